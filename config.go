@@ -267,6 +267,10 @@ type Config struct {
 	Logger *slog.Logger
 	// Trace has callbacks for events of batches and requests. Default nil. Java: none.
 	Trace *Trace
+	// DisableMetricsPush keeps the producer's metrics from the cluster. Default false: if the cluster's operators subscribe
+	// to client metrics (KIP-714), they get a few figures about requests and connections, and nothing of the records.
+	// Java: enable.metrics.push=false.
+	DisableMetricsPush bool
 	// Topics names topics whose metadata is fetched at start, so that their first record does not wait for it, and has
 	// settings for single topics. Ready waits for the metadata. The zero TopicConfig changes no setting. Default none:
 	// metadata is fetched when the first record of a topic arrives. Java: none.

@@ -109,6 +109,7 @@ func (p *Producer) pipelineConfig() pipeline.Config {
 		},
 		Sender: s.sender(), TransactionTimeout: s.TransactionTimeout, Spread: spread, Topic: s.pipelineTopic,
 		Tell: p.tell, Lost: p.dataLost, Updated: p.metadataUpdated, Watch: p.watch(), Logger: p.log,
+		PushMetrics: !s.DisableMetricsPush, Rack: s.Rack,
 	}
 }
 

@@ -59,7 +59,7 @@ var javaKeys = []javaKey{
 	millisKey("LONG", "connections.max.idle.ms"),
 	millisKey("INT", "delivery.timeout.ms"),
 	{name: "enable.idempotence", field: "DisableIdempotence", typ: "BOOLEAN", def: "true", set: setIdempotence, get: func(s *settings) string { return strconv.FormatBool(!s.DisableIdempotence) }},
-	noEffect("enable.metrics.push", "BOOLEAN", "true", "this version sends brokers no telemetry (KIP-714); the program's own metrics have it all"),
+	boolKey("enable.metrics.push", "DisableMetricsPush", "true", func(c *Config) *bool { return &c.DisableMetricsPush }),
 	noEffect("interceptor.classes", "LIST", "", "Java classes cannot run here: write the interceptor in Go and put it into Config.Interceptors"),
 	noEffect("key.serializer", "CLASS", "(required)", whySerializer),
 	millisKey("LONG", "linger.ms"),

@@ -43,6 +43,7 @@ func TestSetReadsJavasValues(t *testing.T) {
 		{"omnibus.batch.size.max", "16384", func(c Config) bool { return c.BatchBytesMax == 16384 }},
 		{"omnibus.halt.on.failure", "true", func(c Config) bool { return c.HaltOnFailure }},
 		{"omnibus.allow.cleartext.secrets", "true", func(c Config) bool { return c.AllowCleartextSecrets }},
+		{"enable.metrics.push", "false", func(c Config) bool { return c.DisableMetricsPush }},
 		{"omnibus.allow.auto.create.topics", "false", func(c Config) bool { return c.DisableTopicCreation }},
 	}
 	for _, c := range cases {
@@ -91,7 +92,7 @@ func TestSetRefusesWhatJavaWouldAndWhatCannotWork(t *testing.T) {
 		{"ssl.cipher.suites", "TLS_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_RSA"},
 		{"ssl.endpoint.identification.algorithm", "none", "to turn it off"},
 		{"metrics.num.samples", "two", "Java's type INT"},
-		{"enable.metrics.push", "1", "Java's type BOOLEAN"},
+		{"enable.metrics.push", "1", "true or false"},
 		{"partitioner.class", "com.example.Mine", "Config.Partitioner"},
 	}
 	for _, c := range cases {
@@ -110,7 +111,6 @@ func TestSetRefusesWhatJavaWouldAndWhatCannotWork(t *testing.T) {
 func TestSetNotesWhatChangesNothing(t *testing.T) {
 	for name, value := range map[string]string{
 		"key.serializer":               "org.apache.kafka.common.serialization.StringSerializer",
-		"enable.metrics.push":          "true",
 		"bootstrap.resolve.timeout.ms": "1000",
 		"group.id":                     "g",
 		"config.providers":             "file",

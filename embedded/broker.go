@@ -136,9 +136,12 @@ func (b *Broker) options() []kfake.Opt {
 
 // servedVersions returns the versions of the newest Kafka that kfake knows, without DescribeTopicPartitions. Kafka's own
 // AdminClient cannot read kfake's answer to that request (NullPointerException), and without it requests metadata instead.
+// The requests of KIP-714 are left out too: kfake would subscribe to all metrics of all clients, and drop them.
 func servedVersions() *kversion.Versions {
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.DescribeTopicPartitions), -1)
+	for _, key := range []kmsg.Key{kmsg.DescribeTopicPartitions, kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry} {
+		versions.SetMaxKeyVersion(int16(key), -1)
+	}
 	return versions
 }
 

@@ -280,3 +280,16 @@ func TestTopicsAreStillCreatedAfterManyMetadataRequests(t *testing.T) {
 	}
 	produce(t, broker.Addr(), "late", 0, 1)
 }
+
+func TestClientsAreNotAskedForMetricsThatNobodyReads(t *testing.T) {
+	broker := openBroker(t, Config{})
+	answer, err := kmsg.NewPtrApiVersionsRequest().RequestWith(testContext(t), newClient(t, broker.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, api := range answer.ApiKeys {
+		if api.ApiKey == int16(kmsg.GetTelemetrySubscriptions) || api.ApiKey == int16(kmsg.PushTelemetry) {
+			t.Errorf("the broker offers %s", kmsg.NameForKey(api.ApiKey))
+		}
+	}
+}

@@ -25,6 +25,7 @@ func inBubble(t *testing.T, partitions int, config omnibus.Config, test func(r *
 	synctest.Test(t, func(t *testing.T) {
 		cluster := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Topic("orders", partitions))
 		config.Brokers, config.Dial, config.Logger = cluster.Brokers(), cluster.Dial, slog.New(slog.DiscardHandler)
+		config.DisableMetricsPush = true // kfake wants all metrics, which takes a connection and its goroutines
 		p, err := omnibus.Open(t.Context(), config)
 		if err != nil {
 			t.Fatal(err)

@@ -240,6 +240,21 @@ var answers = map[kmsg.Key]answer{
 			}}},
 		}},
 	},
+	kmsg.GetTelemetrySubscriptions: {
+		// The names of metrics that operators ask for: a Java client has some hundred.
+		bytesMax: 64 * kib, decodedBytesMax: 256 * kib, flexible: 0,
+		structure: structure{fields: []field{
+			{bytes: 4 + 2 + 16 + 4}, // throttle, error, client, subscription
+			{kind: list, of: &structure{bare: true, decodedBytes: 1, fields: []field{{bytes: 1}}}}, // codecs
+			{bytes: 4 + 4 + 1}, // interval, size, deltas
+			{kind: list, of: &structure{bare: true, decodedBytes: 16, fields: []field{{kind: text}}}},
+		}},
+	},
+	kmsg.PushTelemetry: {
+		// Six bytes; the rest is for tagged fields that newer brokers may add.
+		bytesMax: 16 * kib, decodedBytesMax: 64 * kib, flexible: 0,
+		structure: structure{fields: []field{{bytes: 4 + 2}}},
+	},
 	kmsg.DescribeGroups: {
 		// For the doctor command, about one group: some 200 bytes for a member, and its assignment.
 		bytesMax: 2 * mib, decodedBytesMax: 8 * mib, flexible: 5,

@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
+	"github.com/omnibus-kafka/omnibus/internal/clientmetrics"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
@@ -49,7 +50,10 @@ type Config struct {
 	// Updated is called on the metadata manager's goroutine after metadata has changed.
 	Updated func(changed []string)
 	Watch   sender.Watch
-	Logger  *slog.Logger
+	// PushMetrics sends the cluster the metrics that it subscribes to. They are labeled with Rack, if set.
+	PushMetrics bool
+	Rack        string
+	Logger      *slog.Logger
 }
 
 // Spread is how records without a key are distributed.
@@ -85,6 +89,7 @@ type Pipeline struct {
 	leaderless *accumulator.Leader // for partitions without a leader
 	chance     *broker.Random
 	ledger     *recovery.Ledger // nil unless the source of the records can be resumed
+	metrics    *clientmetrics.Reporter
 
 	// routes has a *Route for each topic in use, by name. firstRoute is the first of them, or nil.
 	routes     sync.Map
@@ -128,6 +133,9 @@ func Open(ctx context.Context, config Config) *Pipeline {
 	if p.ledger != nil {
 		p.ledger.Attach(p.resume)
 	}
+	if config.PushMetrics {
+		p.metrics = p.newReporter(ctx)
+	}
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	p.stop = stop
 	p.running.Go(func() { p.Metadata.Run(background) })
@@ -140,15 +148,7 @@ func (p *Pipeline) openControl() {
 	plane := cluster.ClientConfig{
 		Bootstrap: p.config.Bootstrap, RequestTimeout: p.config.Network.RequestTimeout,
 		Reconnect: p.config.Reconnect, KeepBrokers: p.config.KeepBrokers, Logger: p.config.Logger, Chance: p.chance.Split(),
-		Connect: func(ctx context.Context, address string, dialing *broker.Dialing) (cluster.Requester, error) {
-			conn, err := p.connect(ctx, address, dialing)
-			if err != nil {
-				return nil, err
-			}
-			p.running.Add(1)
-			conn.Start(controlConn{&p.running})
-			return conn, nil
-		},
+		Connect: p.connectControl,
 	}
 	if p.config.CanonicalNames {
 		plane.Resolve = broker.CanonicalAddresses
@@ -157,6 +157,17 @@ func (p *Pipeline) openControl() {
 	about := p.config.Metadata
 	about.OnUpdate, about.Logger, about.Chance = p.metadataChanged, p.config.Logger, p.chance.Split()
 	p.Metadata = cluster.NewManager(p.control, about)
+}
+
+// connectControl opens a connection that carries no records.
+func (p *Pipeline) connectControl(ctx context.Context, address string, dialing *broker.Dialing) (cluster.Requester, error) {
+	conn, err := p.connect(ctx, address, dialing)
+	if err != nil {
+		return nil, err
+	}
+	p.running.Add(1)
+	conn.Start(controlConn{&p.running})
+	return conn, nil
 }
 
 // connect opens a connection on a separate goroutine. The application's code may end that goroutine, while the caller's must go
@@ -276,6 +287,7 @@ func (p *Pipeline) Close(ctx context.Context, cause error) (lost Lost, unsent, u
 	p.Sender.Stop(cause)
 	lost.NotWritten += counts.NotWritten.Load()
 	lost.Unknown += counts.Unknown.Load()
+	p.metrics.Close(ctx)
 	p.stop()
 	p.control.Close()
 	p.pool.Close()

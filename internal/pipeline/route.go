@@ -239,5 +239,6 @@ func (p *Pipeline) metadataChanged(_, next *cluster.Cluster, changed []string) {
 	}
 	p.divideLocked(next)
 	p.mu.Unlock()
+	p.metrics.Begin()
 	p.config.Updated(changed)
 }

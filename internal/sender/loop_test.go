@@ -474,7 +474,8 @@ func TestAnswersOfAllKindsReachTheCore(t *testing.T) {
 		if o := r.Send(); o.Failure != nil || r.broker.batches()[len(r.broker.batches())-1].ProducerEpoch != 1 {
 			t.Errorf("the partition does not go on: %+v", o)
 		}
-		if stats := r.Stats(); stats.Unknown.Load() != 1 || stats.RequestsLost.Load() != 1 || stats.RetriedRecords.Load() != 2 || stats.Throttle.Load() != int64(40*time.Millisecond) {
+		if stats := r.Stats(); stats.Unknown.Load() != 1 || stats.RequestsLost.Load() != 1 || stats.RetriedRecords.Load() != 2 || stats.Throttle.Load() != int64(40*time.Millisecond) ||
+			stats.Throttles.Snapshot().Max != int64(40*time.Millisecond) {
 			t.Errorf("unknown %d, lost %d, retried %d", stats.Unknown.Load(), stats.RequestsLost.Load(), stats.RetriedRecords.Load())
 		}
 	})

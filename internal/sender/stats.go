@@ -30,6 +30,8 @@ type Stats struct {
 	InFlight atomic.Int64
 	// Throttle is the sum of all throttle times that brokers asked for, in nanoseconds.
 	Throttle atomic.Int64
+	// Throttles are these times one by one, without those of 0.
+	Throttles Histogram
 
 	// Queue is the time from a batch's first record to its departure, Request the time from handing a request to the connection
 	// to its response, Ack the time from a batch's first record to its outcome, all in nanoseconds. BatchRecords is the number of
@@ -134,6 +136,9 @@ func (s *Stats) handedOver(n *core.Node, requests int64) {
 func (s *Stats) answered(r *core.Request, throttle time.Duration, err error) {
 	s.handedOver(r.Node, -1)
 	s.Throttle.Add(int64(throttle))
+	if throttle > 0 {
+		s.Throttles.Record(int64(throttle))
+	}
 	broker := s.Brokers.Of(r.Node.ID)
 	broker.Throttle.Add(int64(throttle))
 	if err != nil {
