@@ -42,11 +42,5 @@ func Do(ctx context.Context, f *cli.Factory, flags *connect.Flags, work func(con
 	if flushErr := out.Flush(); flushErr != nil && !cli.OutputClosed(flushErr) {
 		err = errors.Join(err, flushErr)
 	}
-	switch {
-	case err == nil:
-		return nil
-	case cli.Interrupted(ctx):
-		return &cli.ExitError{Code: cli.ExitInterrupted}
-	}
-	return cli.Fatal(err)
+	return cli.Failure(ctx, err)
 }

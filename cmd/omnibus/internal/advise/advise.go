@@ -36,15 +36,12 @@ type Options struct {
 	// URL is the address of the live page.
 	URL string
 	// Output is text or json.
-	Output string
+	Output cli.Output
 }
 
-// NewCmdAdvise returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdAdvise(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdAdvise returns the command.
+func NewCmdAdvise(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f.IO, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "advise URL",
 		Short: "Say which settings of a running producer are worth changing",
@@ -56,19 +53,15 @@ Nothing is changed. It takes some seconds if nobody has asked before.`,
 		Example: `  omnibus advise http://127.0.0.1:6060/debug/omnibus/
   omnibus advise 127.0.0.1:6060/debug/omnibus/ -o json
   omnibus advise 6060`,
-		Args: oneURL,
+		Args:    oneURL,
+		PreRunE: func(*cobra.Command, []string) error { return o.Output.Check() },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.URL = args[0]
-			if err := cli.CheckOutput(o.Output); err != nil {
-				return cli.Usage(err)
-			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f.IO, o)
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	cmd.Flags().StringVarP(&o.Output, "output", "o", cli.OutputText, cli.OutputUsage)
-	forms := cobra.FixedCompletions([]string{cli.OutputText, cli.OutputJSON}, cobra.ShellCompDirectiveNoFileComp)
-	_ = cmd.RegisterFlagCompletionFunc("output", forms)
+	o.Output.AddTo(cmd.Flags())
 	return cmd
 }
 
@@ -163,22 +156,14 @@ func reason(response *http.Response, body []byte) string {
 }
 
 // show prints the advice, one piece on each line.
-func show(out io.Writer, list []advice.Advice, output string) error {
-	if output == cli.OutputJSON {
-		for i := range list {
-			if err := cli.JSONLine(out, &list[i]); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if len(list) == 0 {
+func show(out io.Writer, list []advice.Advice, output cli.Output) error {
+	if len(list) == 0 && output == cli.OutputText {
 		_, err := fmt.Fprintln(out, "Nothing is worth changing, or too few batches have left to tell.")
 		return err
 	}
 	for i := range list {
-		line := fmt.Sprintf("%s (confidence: %s)", list[i].English, list[i].Confidence)
-		if _, err := fmt.Fprintf(out, "%s\n", cli.Escape(nil, []byte(strings.ReplaceAll(line, "\n", " ")))); err != nil {
+		line := strings.ReplaceAll(fmt.Sprintf("%s (confidence: %s)", list[i].English, list[i].Confidence), "\n", " ")
+		if err := output.Print(out, string(cli.Escape(nil, []byte(line))), &list[i]); err != nil {
 			return err
 		}
 	}

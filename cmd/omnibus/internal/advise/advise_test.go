@@ -29,7 +29,7 @@ func page(t *testing.T, status int, body string) string {
 func advise(t *testing.T, args ...string) (code int, out, told string) {
 	t.Helper()
 	var stdout bytes.Buffer
-	cmd := NewCmdAdvise(&cli.Factory{IO: &cli.IO{Out: &stdout, Err: io.Discard}}, nil)
+	cmd := NewCmdAdvise(&cli.Factory{IO: &cli.IO{Out: &stdout, Err: io.Discard}})
 	cmd.SetArgs(args)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	err := cmd.ExecuteContext(t.Context())

@@ -1,6 +1,6 @@
 // Package cli has the parts that all commands of omnibus share: input and output, exit codes and interrupts. A command
-// consists of a constructor that takes a Factory, an options struct that tests can fill in, and a run function that tests
-// can replace. So everything except main can be tested in one process.
+// consists of a constructor that takes a Factory, a struct for its flags, and a run function.
+// So everything except main can be tested in one process.
 package cli
 
 import (

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"slices"
 )
@@ -72,6 +73,33 @@ func Usage(err error) error { return &ExitError{Code: ExitUsage, Err: err} }
 
 // Fatal returns an error that ends the command with ExitFatal and prints err.
 func Fatal(err error) error { return &ExitError{Code: ExitFatal, Err: err} }
+
+// Exit returns an error that ends the command with the most serious of the codes and prints nothing. It returns nil for ExitOK.
+func Exit(codes ...int) error {
+	if code := Gravest(codes...); code != ExitOK {
+		return &ExitError{Code: code}
+	}
+	return nil
+}
+
+// When returns code if holds is true, and else ExitOK. It is for the arguments of Exit and Gravest.
+func When(holds bool, code int) int {
+	if holds {
+		return code
+	}
+	return ExitOK
+}
+
+// Failure returns the error of a command whose work ended with err: nil for nil, ExitInterrupted after a signal, else Fatal(err).
+func Failure(ctx context.Context, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case Interrupted(ctx):
+		return Exit(ExitInterrupted)
+	}
+	return Fatal(err)
+}
 
 // CodeOf returns the exit code for the error of a command. An error without a code is a usage error, because the flag
 // parser returns such errors.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -57,4 +58,12 @@ func Count(n uint64) string {
 		b.WriteRune(digit)
 	}
 	return b.String()
+}
+
+// Plural formats a number with a noun, as in "1 broker" and "3 brokers".
+func Plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -6,24 +6,43 @@ import (
 	"fmt"
 	"io"
 	"syscall"
+
+	"github.com/spf13/pflag"
 )
 
-// These are the output forms of commands with a flag -o for them.
+// Output is the flag -o of commands that print either text or JSON.
+type Output string
+
+// These are the values of Output, and its help.
 const (
 	// OutputText is for people.
-	OutputText = "text"
-	// OutputJSON is a JSON object on a line of its own for each thing that is told.
-	OutputJSON = "json"
+	OutputText Output = "text"
+	// OutputJSON is one JSON object on each line.
+	OutputJSON Output = "json"
 	// OutputUsage is the help of the flag.
 	OutputUsage = "`form` of the output: text, or json for a JSON object a line"
 )
 
-// CheckOutput returns an error if output is none of these forms.
-func CheckOutput(output string) error {
-	if output != OutputText && output != OutputJSON {
-		return fmt.Errorf("--output is %q, want text or json", output)
+// AddTo registers the flag with a command.
+func (o *Output) AddTo(flags *pflag.FlagSet) {
+	flags.StringVarP((*string)(o), "output", "o", string(OutputText), OutputUsage)
+}
+
+// Check returns an error if the flag has neither value.
+func (o Output) Check() error {
+	if o != OutputText && o != OutputJSON {
+		return fmt.Errorf("--output is %q, want text or json", o)
 	}
 	return nil
+}
+
+// Print writes text and a newline, or v as a line of JSON.
+func (o Output) Print(out io.Writer, text string, v any) error {
+	if o == OutputJSON {
+		return JSONLine(out, v)
+	}
+	_, err := fmt.Fprintln(out, text)
+	return err
 }
 
 // JSONLine writes v as JSON on one line, without escapes for HTML.
@@ -36,4 +55,12 @@ func JSONLine(out io.Writer, v any) error {
 // OutputClosed reports whether a write failed because nobody reads any more, as behind `| head`: an end, and no failure.
 func OutputClosed(err error) bool {
 	return errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe)
+}
+
+// WriteFailure returns the error of a command whose output failed with err. It returns nil for nil, and for a closed output.
+func WriteFailure(err error) error {
+	if err == nil || OutputClosed(err) {
+		return nil
+	}
+	return Fatal(err)
 }

@@ -64,7 +64,7 @@ func addFlag(cmd *cobra.Command, flag *pflag.Flag) {
 	complete := cobra.CompletionFunc(cobra.NoFileCompletions)
 	switch {
 	case flag.Usage == cli.OutputUsage:
-		complete = cobra.FixedCompletions([]string{cli.OutputText, cli.OutputJSON}, cobra.ShellCompDirectiveNoFileComp)
+		complete = cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp)
 	case flagValues[flag.Name] != nil:
 		complete = cobra.FixedCompletions(flagValues[flag.Name], cobra.ShellCompDirectiveNoFileComp)
 	case flag.Name == "set":

@@ -4,7 +4,6 @@ package config
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,26 +26,23 @@ type Options struct {
 	// All includes the settings that have no effect in omnibus.
 	All bool
 	// Output is "text" or "json".
-	Output string
+	Output cli.Output
 }
 
-// NewCmdConfig returns the command with its only subcommand. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdConfig(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdConfig returns the command with its only subcommand.
+func NewCmdConfig(f *cli.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
 		Short: "Show the configuration that holds",
 		Args:  cobra.NoArgs,
 		RunE:  cli.NeedSubcommand,
 	}
-	cmd.AddCommand(newCmdShow(f, runF))
+	cmd.AddCommand(newCmdShow(f))
 	return cmd
 }
 
-func newCmdShow(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+func newCmdShow(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(_ context.Context, o *Options) error { return Run(f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "show",
 		Short: "Show each setting's value, and with --why where it comes from",
@@ -66,12 +62,10 @@ Exit codes: 0 shown, 1 something in the configuration is wrong.`,
 		Example: `  omnibus config show --config client.properties --why
   omnibus config show --config kcat.conf --dialect librdkafka > client.properties
   omnibus config show -X linger.ms=20 -X acks=1 -o json`,
-		Args: cobra.NoArgs,
+		Args:    cobra.NoArgs,
+		PreRunE: func(*cobra.Command, []string) error { return o.Output.Check() },
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cli.CheckOutput(o.Output); err != nil {
-				return cli.Usage(err)
-			}
-			return runF(cmd.Context(), o)
+			return Run(f, o)
 		},
 	}
 	flags := cmd.Flags()
@@ -79,7 +73,7 @@ Exit codes: 0 shown, 1 something in the configuration is wrong.`,
 	o.Connect.AddTo(flags)
 	flags.BoolVar(&o.Why, "why", false, "a table with each value's origin")
 	flags.BoolVar(&o.All, "all", false, "settings of Java that change nothing here, too")
-	flags.StringVarP(&o.Output, "output", "o", cli.OutputText, cli.OutputUsage)
+	o.Output.AddTo(flags)
 	return cmd
 }
 

@@ -10,7 +10,6 @@ package consume
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -62,12 +61,9 @@ type Options struct {
 	nullAsNULL bool // kcat's -Z
 }
 
-// NewCmdConsume returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdConsume(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdConsume returns the command.
+func NewCmdConsume(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "consume TOPIC",
 		Short: "Print a topic's records, a line each",
@@ -99,7 +95,7 @@ could not be read, or not to its end, 130 interrupted.`,
 			if err := o.complete(cmd.Flags(), args); err != nil {
 				return cli.Usage(err)
 			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	o.addTo(cmd.Flags())
@@ -129,49 +125,36 @@ func (o *Options) addTo(flags *pflag.FlagSet) {
 
 // complete sets the topic from the argument, and returns all mistakes in the flags.
 func (o *Options) complete(flags *pflag.FlagSet, args []string) error {
-	var errs []error
-	complain := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	var m cli.Mistakes
 	switch {
 	case len(args) == 1 && o.Topic != "":
-		complain("the topic is both %q and %q (--topic): name one", args[0], o.Topic)
+		m.Addf("the topic is both %q and %q (--topic): name one", args[0], o.Topic)
 	case len(args) == 1:
 		o.Topic = args[0]
 	case o.Topic == "":
-		complain("no topic: name it as the argument")
+		m.Addf("no topic: name it as the argument")
 	}
-	if flags.Changed("max") && o.Max < 1 {
-		complain("--max is %d, want 1 or more: leave it out for no bound", o.Max)
-	}
-	if o.FromBeginning && o.Offset != "" {
-		complain("--from-beginning and --offset exclude each other: both say where to start")
-	}
-	if _, err := o.start(); err != nil {
-		errs = append(errs, err)
-	}
-	if !slices.Contains([]string{formatLines, formatEnvelope, formatCSV}, o.Format) {
-		complain("--format is %q, want lines, envelope or csv", o.Format)
-	}
-	if o.nullAsNULL && o.NullMarker != nil {
-		complain("--null-marker and --print-null exclude each other: a null is printed in one way")
-	}
+	m.If(flags.Changed("max") && o.Max < 1, "--max is %d, want 1 or more: leave it out for no bound", o.Max)
+	m.If(o.FromBeginning && o.Offset != "", "--from-beginning and --offset exclude each other: both say where to start")
+	_, err := o.start()
+	m.Add(err)
+	m.If(!slices.Contains([]string{formatLines, formatEnvelope, formatCSV}, o.Format), "--format is %q, want lines, envelope or csv", o.Format)
+	m.If(o.nullAsNULL && o.NullMarker != nil, "--null-marker and --print-null exclude each other: a null is printed in one way")
 	if o.nullAsNULL {
 		o.NullMarker = []byte("NULL")
 	}
-	if o.Format != formatLines && (o.KeySeparator != nil || o.NullMarker != nil || o.Delimiter != nil) {
-		complain("--key-separator, --null-marker, --print-null and --delimiter mean nothing with --format %s", o.Format)
-	}
+	m.If(o.Format != formatLines && (o.KeySeparator != nil || o.NullMarker != nil || o.Delimiter != nil),
+		"--key-separator, --null-marker, --print-null and --delimiter mean nothing with --format %s", o.Format)
 	o.Connect.Schemas = o.Decode
-	if o.Registry != "" && !o.Decode {
-		complain("--registry means nothing without --decode")
-	}
+	m.If(o.Registry != "" && !o.Decode, "--registry means nothing without --decode")
 	switch {
 	case o.FieldSeparator == nil:
 	case o.Format != formatCSV:
-		complain("--field-separator means nothing with --format %s, only with csv", o.Format)
+		m.Addf("--field-separator means nothing with --format %s, only with csv", o.Format)
 	case len(o.FieldSeparator) != 1 || !bytes.Contains([]byte(",;\t|"), o.FieldSeparator):
-		complain(`--field-separator is %q, want , or ; or \t or |`, o.FieldSeparator)
+		m.Addf(`--field-separator is %q, want , or ; or \t or |`, o.FieldSeparator)
 	}
-	return errors.Join(errs...)
+	return m.Err()
 }
 
 // leaveAfter is how long after an interrupt the process exits even if its standard output is blocked.
@@ -212,11 +195,8 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 			fmt.Fprintf(f.IO.Err, "omnibus: numbers that a spreadsheet saves in another form, as 15.4 for 15.40: %d; --format envelope keeps them\n", reader.changing)
 		}
 	}
-	switch {
-	case err == nil:
-		return nil
-	case cli.Interrupted(ctx):
-		return &cli.ExitError{Code: cli.ExitInterrupted}
+	if err != nil {
+		return cli.Failure(ctx, fmt.Errorf("consume %s from %s: %w", o.Topic, target.Cluster, err))
 	}
-	return cli.Fatal(fmt.Errorf("consume %s from %s: %w", o.Topic, target.Cluster, err))
+	return nil
 }

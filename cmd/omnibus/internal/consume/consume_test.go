@@ -58,7 +58,7 @@ func runConsume(ctx context.Context, t *testing.T, out io.Writer, args ...string
 		IO:     &cli.IO{In: strings.NewReader(""), Out: out, Err: io.Discard},
 		Getenv: func(string) string { return "" },
 	}
-	cmd := NewCmdConsume(f, nil)
+	cmd := NewCmdConsume(f)
 	cmd.SetArgs(args)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	err := cmd.ExecuteContext(ctx)
@@ -176,7 +176,7 @@ func TestWhoWaitsForNewRecordsIsTold(t *testing.T) {
 	broker := startTopic(t, 1)
 	ctx, interrupt := context.WithCancelCause(t.Context())
 	said, ended := make(telling, 10), make(chan error)
-	cmd := NewCmdConsume(&cli.Factory{IO: &cli.IO{Out: io.Discard, Err: said}, Getenv: func(string) string { return "" }}, nil)
+	cmd := NewCmdConsume(&cli.Factory{IO: &cli.IO{Out: io.Discard, Err: said}, Getenv: func(string) string { return "" }})
 	cmd.SetArgs([]string{"orders", "-b", broker.Addr()})
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	go func() { ended <- cmd.ExecuteContext(ctx) }()

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 // examineBrokers checks each address that the cluster advertises, because producers send records there, not to the
@@ -90,7 +92,7 @@ func (e *examination) unreachable(b *kmsg.MetadataResponseBroker, subject string
 			what.text += fmt.Sprintf("; it leads no partition of topic %s now", e.topic)
 			return what.warns("advertised", subject)
 		}
-		what.text += fmt.Sprintf("; it leads %s of topic %s", plural(led, "partition"), e.topic)
+		what.text += fmt.Sprintf("; it leads %s of topic %s", cli.Plural(led, "partition"), e.topic)
 	}
 	return what.fails("advertised", subject)
 }

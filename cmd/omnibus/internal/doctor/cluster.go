@@ -101,7 +101,7 @@ func (e *examination) metadataFault(ctx context.Context, address string, err err
 
 // describeCluster returns the findings about the cluster's metadata.
 func (e *examination) describeCluster(address string) []Finding {
-	text := fmt.Sprintf("cluster %s of %s", clusterID(e.cluster), plural(len(e.cluster.Brokers), "broker"))
+	text := fmt.Sprintf("cluster %s of %s", clusterID(e.cluster), cli.Plural(len(e.cluster.Brokers), "broker"))
 	if e.cluster.ControllerID < 0 {
 		return []Finding{
 			pass("cluster", address, "%s", text),

@@ -31,8 +31,6 @@ package doctor
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -55,15 +53,12 @@ type Options struct {
 	// Timeout limits each step.
 	Timeout time.Duration
 	// Output is "text" or "json".
-	Output string
+	Output cli.Output
 }
 
-// NewCmdDoctor returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdDoctor(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdDoctor returns the command.
+func NewCmdDoctor(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "doctor [TOPIC]",
 		Short: "Find out why a producer cannot write",
@@ -79,23 +74,21 @@ Exit codes: 0 nothing would stop a producer, 1 wrong usage or configuration, 3 s
   omnibus doctor orders --config client.properties -o json`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			errs := []error{cli.CheckOutput(o.Output)}
+			m := cli.Mistakes{o.Output.Check()}
 			if len(args) > 0 {
 				o.Topic = args[0]
-				errs = append(errs, admin.CheckTopic(o.Topic))
+				m.Add(admin.CheckTopic(o.Topic))
 			}
-			if o.Timeout < time.Millisecond {
-				errs = append(errs, fmt.Errorf("--timeout is %v, want 1ms or more", o.Timeout))
-			}
-			if err := errors.Join(errs...); err != nil {
+			m.If(o.Timeout < time.Millisecond, "--timeout is %v, want 1ms or more", o.Timeout)
+			if err := m.Err(); err != nil {
 				return cli.Usage(err)
 			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVarP(&o.Output, "output", "o", cli.OutputText, cli.OutputUsage)
+	o.Output.AddTo(flags)
 	flags.DurationVar(&o.Timeout, "timeout", timeoutDefault, "how long each step may take")
 	flags.StringVar(&o.Group, "group", "", "a consumer `group` whose offsets are to be committed with transactions")
 	o.Connect.AddTo(flags)
@@ -110,7 +103,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	}
 	defer target.End(&err)
 	target.Log(f.Logger())
-	report := newReport(f.IO.Out, o.Output)
+	report := &report{out: f.IO.Out, output: o.Output, counts: make(map[Status]int)}
 	e, err := newExamination(target.Config, o)
 	if err != nil {
 		return cli.Usage(err)
@@ -119,7 +112,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	for _, examine := range e.groups() {
 		findings := examine(ctx)
 		if cli.Interrupted(ctx) {
-			return &cli.ExitError{Code: cli.ExitInterrupted}
+			return cli.Exit(cli.ExitInterrupted)
 		}
 		if err := report.tell(findings); err != nil && !cli.OutputClosed(err) {
 			return cli.Fatal(err)

@@ -54,14 +54,10 @@ func (f fault) warns(check, subject string) Finding {
 // report prints findings and counts them by status.
 type report struct {
 	out    io.Writer
-	output string
+	output cli.Output
 
 	counts map[Status]int
 	first  string // the first failure
-}
-
-func newReport(out io.Writer, output string) *report {
-	return &report{out: out, output: output, counts: make(map[Status]int)}
 }
 
 // tell prints the findings.
@@ -71,22 +67,15 @@ func (r *report) tell(findings []Finding) error {
 		if f.Status == Fail && r.first == "" {
 			r.first = f.Subject + ": " + f.Text
 		}
-		if err := r.print(&f); err != nil {
+		text := fmt.Sprintf("%s  %-12s %s: %s", f.Status, f.Check, f.Subject, f.Text)
+		if f.Fix != "" {
+			text += "\n      fix:         " + f.Fix
+		}
+		if err := r.output.Print(r.out, text, f); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (r *report) print(f *Finding) error {
-	if r.output == cli.OutputJSON {
-		return cli.JSONLine(r.out, f)
-	}
-	_, err := fmt.Fprintf(r.out, "%s  %-12s %s: %s\n", f.Status, f.Check, f.Subject, f.Text)
-	if err == nil && f.Fix != "" {
-		_, err = fmt.Fprintf(r.out, "      fix:         %s\n", f.Fix)
-	}
-	return err
 }
 
 // end prints the counts and returns the command's error.

@@ -115,7 +115,7 @@ func ending(address string, state *tls.ConnectionState, now time.Time) []Finding
 func endsOn(certificate *x509.Certificate, now time.Time) string {
 	left := certificate.NotAfter.Sub(now)
 	return fmt.Sprintf("the certificate %q ends on %s, in %s", certificate.Subject.String(),
-		certificate.NotAfter.Format(time.DateOnly), plural(int(left/(24*time.Hour)), "day"))
+		certificate.NotAfter.Format(time.DateOnly), cli.Plural(int(left/(24*time.Hour)), "day"))
 }
 
 // notLetIn returns the finding for a connection that failed because of TLS or SASL. told is false for all other errors.

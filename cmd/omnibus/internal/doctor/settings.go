@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -53,12 +52,4 @@ func (e *examination) examineSettings(context.Context) []Finding {
 			e.values["acks"], e.values["enable.idempotence"], e.values["compression.type"]))
 	}
 	return append(findings, suited...)
-}
-
-// plural formats a number with its noun.
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
@@ -29,7 +30,7 @@ func (e *examination) examineTopic(ctx context.Context) []Finding {
 	}
 	slices.SortFunc(topic.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
 	e.found = topic
-	findings := []Finding{pass("topic", subject, "%s", plural(len(topic.Partitions), "partition"))}
+	findings := []Finding{pass("topic", subject, "%s", cli.Plural(len(topic.Partitions), "partition"))}
 	findings = append(findings, e.examineRights(subject)...)
 	findings = append(findings, e.examineTopicSettings(ctx, subject)...)
 	findings = append(findings, e.examineLeaders(subject))
@@ -52,7 +53,7 @@ func (e *examination) missing(ctx context.Context, subject string, code int16) F
 		case "true":
 			partitions := ""
 			if n, ok := number(e.brokerSettings, "num.partitions"); ok {
-				partitions = ", with " + plural(int(n), "partition")
+				partitions = ", with " + cli.Plural(int(n), "partition")
 			}
 			return fault{"it does not exist; the brokers create it when it is first written to" + partitions, create + ", unless that is what you want"}.warns("topic", subject)
 		case "false":

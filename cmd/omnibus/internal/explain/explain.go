@@ -7,7 +7,6 @@
 package explain
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -40,16 +39,13 @@ type Options struct {
 	// Delivery holds the short forms of Java settings.
 	Delivery transfer.Delivery
 	// Output is "text" or "json".
-	Output string
+	Output cli.Output
 }
 
-// NewCmdExplain returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdExplain(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdExplain returns the command.
+func NewCmdExplain(f *cli.Factory) *cobra.Command {
 	o := &Options{}
 	var line []byte
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "explain TOPIC [FILE…]",
 		Short: "Show what would become of one record, and send nothing",
@@ -76,16 +72,16 @@ one that would be refused, 130 interrupted.`,
 			if o.Schema.Value != "" {
 				o.Input.TakeSchema()
 			}
-			if err := errors.Join(admin.CheckTopic(o.Topic), cli.CheckOutput(o.Output), lineErr, o.Input.Validate(), o.Schema.Validate()); err != nil {
+			if err := errors.Join(admin.CheckTopic(o.Topic), o.Output.Check(), lineErr, o.Input.Validate(), o.Schema.Validate()); err != nil {
 				return cli.Usage(err)
 			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.Var(&cli.TextFlag{To: &line}, "line", "the `text` of a line, in place of a file or standard input")
-	flags.StringVarP(&o.Output, "output", "o", cli.OutputText, cli.OutputUsage)
+	o.Output.AddTo(flags)
 	o.Connect.AddTo(flags)
 	o.Input.AddTo(flags)
 	o.Schema.AddTo(flags)
@@ -123,25 +119,16 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	topic, err := look(ctx, target.Config, o.Topic)
 	switch {
 	case cli.Interrupted(ctx):
-		return &cli.ExitError{Code: cli.ExitInterrupted}
+		return cli.Exit(cli.ExitInterrupted)
 	case err != nil:
 		return cli.Fatal(fmt.Errorf("explain %s on %s: %w", o.Topic, target.Cluster, err))
 	}
 	e := newExplanation(record, topic, newRules(target.Config))
-	if err := e.write(f, o.Output); err != nil && !cli.OutputClosed(err) {
-		return cli.Fatal(err)
+	if err := cli.WriteFailure(o.Output.Print(f.IO.Out, e.text(), e)); err != nil {
+		return err
 	}
 	if len(e.Problems) > 0 {
 		return &cli.ExitError{Code: cli.ExitBadInput, Err: errors.New("the record would be refused: " + strings.Join(e.Problems, "; "))}
 	}
 	return nil
-}
-
-func (e *explanation) write(f *cli.Factory, output string) error {
-	if output == cli.OutputJSON {
-		return cli.JSONLine(f.IO.Out, e)
-	}
-	out := bufio.NewWriter(f.IO.Out)
-	e.print(out)
-	return out.Flush()
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 )
 
-// print writes the explanation for people. out keeps write errors, and its owner must flush it.
-func (e *explanation) print(out io.Writer) {
+// text returns the explanation for people.
+func (e *explanation) text() string {
+	out := new(strings.Builder)
 	fmt.Fprintf(out, "envelope: %s\n", shortened(e.Envelope))
 	fmt.Fprintf(out, "record: %d bytes, as the first of its batch\n", e.RecordBytes)
 	table := newTable(out)
@@ -38,7 +39,7 @@ func (e *explanation) print(out io.Writer) {
 	for _, note := range e.Notes {
 		fmt.Fprintf(out, "\nnote: %s\n", note)
 	}
-	fmt.Fprintln(out, "\nNothing was sent.")
+	return out.String() + "\nNothing was sent."
 }
 
 // envelopeBytesShown is the maximum length of an envelope that is printed in full.

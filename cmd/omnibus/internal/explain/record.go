@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +47,7 @@ func (o *Options) read(ctx context.Context, stdin io.Reader) (*record, error) {
 	case err == nil:
 		return newRecord(first), nil
 	case cli.Interrupted(ctx):
-		return nil, &cli.ExitError{Code: cli.ExitInterrupted}
+		return nil, cli.Exit(cli.ExitInterrupted)
 	case err == io.EOF:
 		return nil, cli.Usage(errors.New("no record: give one as a line on standard input, in a file, or with --line"))
 	case isBad:
@@ -64,18 +65,10 @@ func newRecord(from *omnibus.Record) *record {
 	if r.Timestamp = time.Now().UnixMilli(); !from.Timestamp.IsZero() {
 		r.Timestamp = from.Timestamp.UnixMilli()
 	}
-	r.Record.Key, r.Record.Value = clone(from.Key), clone(from.Value)
+	r.Record.Key, r.Record.Value = bytes.Clone(from.Key), bytes.Clone(from.Value)
 	r.Record.HeaderCount = int32(len(from.Headers))
 	for _, header := range from.Headers {
 		r.Record.Headers = recordbatch.AppendHeader(r.Record.Headers, header.Key, header.Value)
 	}
 	return r
-}
-
-// clone copies b. Null stays null, and an empty slice stays empty.
-func clone(b []byte) []byte {
-	if b == nil {
-		return nil
-	}
-	return append([]byte{}, b...)
 }

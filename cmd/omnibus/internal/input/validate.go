@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/content"
 )
 
@@ -33,44 +34,31 @@ func (o *Options) Validate() error {
 	if o.format() == nil {
 		return fmt.Errorf("--format is %q, want %s", o.Format, anyOf(Formats()))
 	}
-	var errs []error
-	complain := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if o.CRLF != "" && o.CRLF != "keep" && o.CRLF != "strip" {
-		complain("--crlf is %q, want keep or strip", o.CRLF)
-	}
-	if o.Delimiter != nil && len(o.Delimiter) == 0 {
-		complain("--delimiter is empty, want the text that ends a record: leave the flag out for a newline")
-	}
-	if o.KeySeparator != nil && len(o.KeySeparator) == 0 {
-		complain("--key-separator is empty, want the text between key and value: leave the flag out for records without a key")
-	}
-	if o.FieldSeparator != nil && (len(o.FieldSeparator) != 1 || bytes.IndexByte([]byte("\"\r\n"), o.FieldSeparator[0]) >= 0) {
-		complain("--field-separator is %q, want one character such as ; or \\t", o.FieldSeparator)
-	}
+	var m cli.Mistakes
+	m.If(o.CRLF != "" && o.CRLF != "keep" && o.CRLF != "strip", "--crlf is %q, want keep or strip", o.CRLF)
+	m.If(o.Delimiter != nil && len(o.Delimiter) == 0, "--delimiter is empty, want the text that ends a record: leave the flag out for a newline")
+	m.If(o.KeySeparator != nil && len(o.KeySeparator) == 0,
+		"--key-separator is empty, want the text between key and value: leave the flag out for records without a key")
+	m.If(o.FieldSeparator != nil && (len(o.FieldSeparator) != 1 || bytes.IndexByte([]byte("\"\r\n"), o.FieldSeparator[0]) >= 0),
+		"--field-separator is %q, want one character such as ; or \\t", o.FieldSeparator)
 	if keys := names(o.keys()); len(keys) > 1 {
-		complain("%s exclude each other: a record has one key", strings.Join(keys, " and "))
+		m.Addf("%s exclude each other: a record has one key", strings.Join(keys, " and "))
 	}
 	if _, ok := o.Partition.Explicit(); ok && o.KeepPartition {
-		complain("--partition and --keep-partition exclude each other: a record goes to one partition")
+		m.Addf("--partition and --keep-partition exclude each other: a record goes to one partition")
 	}
-	if _, err := content.EncodingOf(o.Encoding); err != nil {
-		errs = append(errs, err)
-	}
-	errs = append(errs, o.misplaced()...)
-	if _, _, err := o.columns(); err != nil {
-		errs = append(errs, err)
-	}
-	errs = append(errs, o.Columns.Validate())
-	if o.Columns.Object() && o.ValueColumn != "" {
-		complain("--value-column and a value that is a JSON object exclude each other")
-	}
-	if o.Columns.TimeZone != "" && o.Columns.Timestamp == "" && o.TimestampPath == "" && !o.Columns.BySchema {
-		complain("--time-zone means nothing without --timestamp-column or --timestamp, or a table with --value-schema")
-	}
-	if _, err := newMapping(o); err != nil {
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
+	_, err := content.EncodingOf(o.Encoding)
+	m.Add(err)
+	m.Add(o.misplaced()...)
+	_, _, err = o.columns()
+	m.Add(err)
+	m.Add(o.Columns.Validate())
+	m.If(o.Columns.Object() && o.ValueColumn != "", "--value-column and a value that is a JSON object exclude each other")
+	m.If(o.Columns.TimeZone != "" && o.Columns.Timestamp == "" && o.TimestampPath == "" && !o.Columns.BySchema,
+		"--time-zone means nothing without --timestamp-column or --timestamp, or a table with --value-schema")
+	_, err = newMapping(o)
+	m.Add(err)
+	return m.Err()
 }
 
 // namesColumns reports whether the options require column names in the first row of csv or tsv.

@@ -40,15 +40,10 @@ func read(ctx context.Context, contents *journal.Contents, visit func(uint64, *j
 		}
 		return visit(position, r)
 	})
-	switch {
-	case err != nil && cli.Interrupted(ctx):
-		return &cli.ExitError{Code: cli.ExitInterrupted}
-	case err != nil:
-		return cli.Fatal(err)
-	case len(contents.Damage) > 0:
+	if err == nil && len(contents.Damage) > 0 {
 		return &cli.ExitError{Code: cli.ExitBadInput, Err: errors.Join(contents.Damage...)}
 	}
-	return nil
+	return cli.Failure(ctx, err)
 }
 
 // over reports whether a record was sent or refused for good, according to its producer's marks.
@@ -58,12 +53,8 @@ func over(marks *recovery.Marks, position uint64) bool {
 
 // flushed flushes the output. It returns err, or the error of writing the output. A closed output is not an error.
 func flushed(out *bufio.Writer, err error) error {
-	failed := out.Flush()
-	switch {
-	case cli.OutputClosed(failed):
-		return nil
-	case failed != nil:
-		return cli.Fatal(failed)
+	if failed := out.Flush(); failed != nil {
+		return cli.WriteFailure(failed)
 	}
 	return err
 }

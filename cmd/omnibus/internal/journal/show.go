@@ -20,7 +20,7 @@ import (
 )
 
 func newCmdShow(f *cli.Factory) *cobra.Command {
-	var output string
+	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "show DIR",
 		Short: "Show what is in a journal",
@@ -33,15 +33,13 @@ counts as waiting. Nothing is changed, and the producer may be running.
 ` + exitHelp,
 		Example: `  omnibus journal show ./journal
   omnibus journal show ./journal -o json`,
-		Args: cobra.ExactArgs(1),
+		Args:    cobra.ExactArgs(1),
+		PreRunE: func(*cobra.Command, []string) error { return output.Check() },
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cli.CheckOutput(output); err != nil {
-				return cli.Usage(err)
-			}
 			return show(cmd.Context(), f, args[0], output)
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", cli.OutputText, cli.OutputUsage)
+	output.AddTo(cmd.Flags())
 	return cmd
 }
 
@@ -77,7 +75,7 @@ type topic struct {
 }
 
 // show prints the journal's summary.
-func show(ctx context.Context, f *cli.Factory, dir, output string) error {
+func show(ctx context.Context, f *cli.Factory, dir string, output cli.Output) error {
 	contents, err := journal.Inspect(dir)
 	if err != nil {
 		return cli.Usage(err)

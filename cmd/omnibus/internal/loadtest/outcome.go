@@ -60,18 +60,10 @@ func (l *Load) outcome(ctx context.Context) *Outcome {
 // Exit returns nil if every record was acknowledged. Otherwise it returns an error with the most serious exit code. The
 // error has no text, because all problems were already reported.
 func (o *Outcome) Exit() error {
-	var codes []int
-	add := func(holds bool, code int) {
-		if holds {
-			codes = append(codes, code)
-		}
-	}
-	add(o.Interrupted, cli.ExitInterrupted)
-	add(o.GaveUp || o.Acked == 0 && !o.unheard, cli.ExitFatal)
-	add(o.Unknown > 0, cli.ExitUnknown)
-	add(o.NotWritten > 0, cli.ExitNotWritten)
-	if code := cli.Gravest(codes...); code != cli.ExitOK {
-		return &cli.ExitError{Code: code}
-	}
-	return nil
+	return cli.Exit(
+		cli.When(o.Interrupted, cli.ExitInterrupted),
+		cli.When(o.GaveUp || o.Acked == 0 && !o.unheard, cli.ExitFatal),
+		cli.When(o.Unknown > 0, cli.ExitUnknown),
+		cli.When(o.NotWritten > 0, cli.ExitNotWritten),
+	)
 }

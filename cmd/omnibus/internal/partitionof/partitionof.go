@@ -5,8 +5,6 @@ package partitionof
 import (
 	"bufio"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"math"
@@ -48,12 +46,9 @@ type Options struct {
 	Keys []string
 }
 
-// NewCmdPartitionOf returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdPartitionOf(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdPartitionOf returns the command.
+func NewCmdPartitionOf(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f.IO, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "partition-of --partitions N [KEY…]",
 		Short: "Print the partition that each key belongs to",
@@ -77,7 +72,7 @@ The count of partitions is part of the rule: a topic that gets more partitions p
 			if err := o.check(cmd.Flags().Changed("partitions")); err != nil {
 				return cli.Usage(err)
 			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f.IO, o)
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -93,17 +88,17 @@ The count of partitions is part of the rule: a topic that gets more partitions p
 func schemeNames() []string { return slices.Sorted(maps.Keys(schemes)) }
 
 func (o *Options) check(partitionsGiven bool) error {
-	var errs []error
+	var m cli.Mistakes
 	switch {
 	case !partitionsGiven:
-		errs = append(errs, errors.New("--partitions is missing: say how many partitions the topic has"))
+		m.Addf("--partitions is missing: say how many partitions the topic has")
 	case o.Partitions < 1 || o.Partitions > math.MaxInt32:
-		errs = append(errs, fmt.Errorf("--partitions is %d, want 1 to %d", o.Partitions, math.MaxInt32))
+		m.Addf("--partitions is %d, want 1 to %d", o.Partitions, math.MaxInt32)
 	}
 	if _, ok := schemes[o.Like]; !ok {
-		errs = append(errs, fmt.Errorf("--like is %q, want one of %s", o.Like, strings.Join(schemeNames(), ", ")))
+		m.Addf("--like is %q, want one of %s", o.Like, strings.Join(schemeNames(), ", "))
 	}
-	return errors.Join(errs...)
+	return m.Err()
 }
 
 // Run prints the partitions of the keys. Standard input may have any number of keys. A closed standard output is a normal
@@ -115,13 +110,10 @@ func Run(ctx context.Context, streams *cli.IO, o *Options) error {
 	if flushErr := out.Flush(); err == nil {
 		err = flushErr
 	}
-	switch {
-	case err == nil, cli.OutputClosed(err):
+	if cli.OutputClosed(err) {
 		return nil
-	case cli.Interrupted(ctx):
-		return &cli.ExitError{Code: cli.ExitInterrupted}
 	}
-	return cli.Fatal(err)
+	return cli.Failure(ctx, err)
 }
 
 // eachKey calls f for each argument. If there are none, it calls f for each line of standard input, without the line's end.

@@ -57,12 +57,9 @@ type Options struct {
 	HDR string
 }
 
-// NewCmdPerf returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdPerf(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdPerf returns the command.
+func NewCmdPerf(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "perf TOPIC",
 		Short: "Send made-up records and measure how long they take",
@@ -87,7 +84,7 @@ stands which setting is worth changing for this load, if one is and it lasted fo
 			if err := o.check(cmd.Flags().Changed("size"), cmd.Flags().Changed("throughput")); err != nil {
 				return cli.Usage(err)
 			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()
@@ -108,21 +105,16 @@ stands which setting is worth changing for this load, if one is and it lasted fo
 
 // check returns every mistake in the flags.
 func (o *Options) check(sizeGiven, throughputGiven bool) error {
-	var errs []error
-	wrong := func(holds bool, format string, args ...any) {
-		if holds {
-			errs = append(errs, fmt.Errorf(format, args...))
-		}
-	}
-	wrong(o.Topic == "", "the topic is empty, want its name")
-	wrong(o.Records == 0, "--records is 0, want 1 or more")
-	wrong(o.Size < 0 || o.Size > sizeMax, "--size is %d, want 0 to %d bytes", o.Size, sizeMax)
-	wrong(sizeGiven && o.PayloadFile != "", "--size and --payload-file exclude each other: leave one out")
-	wrong(throughputGiven && !(o.Throughput > 0 && o.Throughput <= 1e9),
+	var m cli.Mistakes
+	m.If(o.Topic == "", "the topic is empty, want its name")
+	m.If(o.Records == 0, "--records is 0, want 1 or more")
+	m.If(o.Size < 0 || o.Size > sizeMax, "--size is %d, want 0 to %d bytes", o.Size, sizeMax)
+	m.If(sizeGiven && o.PayloadFile != "", "--size and --payload-file exclude each other: leave one out")
+	m.If(throughputGiven && !(o.Throughput > 0 && o.Throughput <= 1e9),
 		"--throughput is %v, want records a second, more than 0; leave it out for as many as the producer takes", o.Throughput)
-	wrong(o.Goroutines < 1 || o.Goroutines > 10_000, "--goroutines is %d, want 1 to 10000", o.Goroutines)
-	wrong(o.Summary != "text" && o.Summary != "json", "--summary is %q, want text or json", o.Summary)
-	return errors.Join(errs...)
+	m.If(o.Goroutines < 1 || o.Goroutines > 10_000, "--goroutines is %d, want 1 to 10000", o.Goroutines)
+	m.If(o.Summary != "text" && o.Summary != "json", "--summary is %q, want text or json", o.Summary)
+	return m.Err()
 }
 
 // plan converts the flags to a plan.
@@ -183,7 +175,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	failed := report(f.IO, o, outcome, target.Cluster, advised(observer, outcome))
 	if err := errors.Join(failed, hdr.finish(outcome.Latency)); err != nil {
 		fmt.Fprintf(f.IO.Err, "omnibus: %v\n", err)
-		return &cli.ExitError{Code: cli.Gravest(cli.CodeOf(outcome.Exit()), cli.ExitFatal)}
+		return cli.Exit(cli.CodeOf(outcome.Exit()), cli.ExitFatal)
 	}
 	return outcome.Exit()
 }

@@ -46,12 +46,9 @@ type Options struct {
 	ReportingMillis int64
 }
 
-// NewCmdPerfTest returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdPerfTest(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdPerfTest returns the command.
+func NewCmdPerfTest(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "perf-test",
 		Short: "Stand in for kafka-producer-perf-test: its flags, its lines, an honest exit code",
@@ -69,7 +66,7 @@ omission.
 			if err := o.take(cmd, args); err != nil {
 				return cli.Usage(err)
 			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()
@@ -94,32 +91,27 @@ omission.
 // take adds the arguments to the properties and returns every mistake in the flags.
 func (o *Options) take(cmd *cobra.Command, args []string) error {
 	given := cmd.Flags().Changed
-	var errs []error
-	wrong := func(holds bool, format string, args ...any) {
-		if holds {
-			errs = append(errs, fmt.Errorf(format, args...))
-		}
-	}
+	var m cli.Mistakes
 	properties := given("command-property") || given("producer-props")
-	wrong(len(args) > 0 && !properties, "%q is no flag: properties stand behind --command-property", args)
+	m.If(len(args) > 0 && !properties, "%q is no flag: properties stand behind --command-property", args)
 	o.Properties = append(o.Properties, args...)
-	wrong(o.Topic == "", "no topic: name it with --topic")
-	wrong(o.NumRecords == 0, "--num-records is missing or 0, want 1 or more")
-	wrong(!given("throughput"), "--throughput is missing: want records a second, or -1 for as many as the producer takes")
-	wrong(given("throughput") && (o.Throughput == 0 || o.Throughput != o.Throughput), "--throughput is %v, want records a second, or -1", o.Throughput)
-	wrong(given("record-size") && (o.RecordSize < 1 || o.RecordSize > 1<<30), "--record-size is %d, want 1 or more bytes", o.RecordSize)
+	m.If(o.Topic == "", "no topic: name it with --topic")
+	m.If(o.NumRecords == 0, "--num-records is missing or 0, want 1 or more")
+	m.If(!given("throughput"), "--throughput is missing: want records a second, or -1 for as many as the producer takes")
+	m.If(given("throughput") && (o.Throughput == 0 || o.Throughput != o.Throughput), "--throughput is %v, want records a second, or -1", o.Throughput)
+	m.If(given("record-size") && (o.RecordSize < 1 || o.RecordSize > 1<<30), "--record-size is %d, want 1 or more bytes", o.RecordSize)
 	payloads := 0
 	for _, name := range []string{"record-size", "payload-file", "payload-monotonic"} {
 		if given(name) {
 			payloads++
 		}
 	}
-	wrong(payloads != 1, "want exactly one of --record-size, --payload-file and --payload-monotonic, not %d", payloads)
-	wrong(o.WarmupRecords > 0 && o.WarmupRecords >= o.NumRecords, "--warmup-records is %d, want less than the %d of --num-records", o.WarmupRecords, o.NumRecords)
-	wrong(o.ReportingMillis < 1 || o.ReportingMillis > 1e9, "--reporting-interval is %d, want 1 to 1000000000 ms", o.ReportingMillis)
-	wrong(o.CommandConfig != "" && o.ProducerConfig != "", "--command-config and --producer.config are two names of one flag: leave one out")
-	wrong(given("command-property") && given("producer-props"), "--command-property and --producer-props are two names of one flag: leave one out")
-	return errors.Join(errs...)
+	m.If(payloads != 1, "want exactly one of --record-size, --payload-file and --payload-monotonic, not %d", payloads)
+	m.If(o.WarmupRecords > 0 && o.WarmupRecords >= o.NumRecords, "--warmup-records is %d, want less than the %d of --num-records", o.WarmupRecords, o.NumRecords)
+	m.If(o.ReportingMillis < 1 || o.ReportingMillis > 1e9, "--reporting-interval is %d, want 1 to 1000000000 ms", o.ReportingMillis)
+	m.If(o.CommandConfig != "" && o.ProducerConfig != "", "--command-config and --producer.config are two names of one flag: leave one out")
+	m.If(given("command-property") && given("producer-props"), "--command-property and --producer-props are two names of one flag: leave one out")
+	return m.Err()
 }
 
 // plan converts the flags to a plan.

@@ -58,12 +58,9 @@ type Options struct {
 	shape map[string]string
 }
 
-// NewCmdProduce returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdProduce(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdProduce returns the command.
+func NewCmdProduce(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC [FILE…]",
 		Short: "Write files or standard input to a topic, a record for each line",
@@ -100,7 +97,7 @@ Settings come from flags, -X, the environment (OMNIBUS_LINGER_MS=20 is linger.ms
 				return cli.Usage(err)
 			}
 			o.shape = given(cmd.Flags())
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()
@@ -146,28 +143,22 @@ func (o *Options) take(args []string, given func(flag string) bool) error {
 		o.Topic, args = args[0], args[1:]
 	}
 	o.Files = args
-	var errs []error
-	if o.Topic == "" {
-		errs = append(errs, errors.New("the topic is empty, want its name"))
-	}
-	if given("repeat") && o.Repeat == 0 {
-		errs = append(errs, fmt.Errorf("--repeat is 0, want 1 or more"))
-	}
+	var m cli.Mistakes
+	m.If(o.Topic == "", "the topic is empty, want its name")
+	m.If(given("repeat") && o.Repeat == 0, "--repeat is 0, want 1 or more")
 	switch {
 	case o.Resume != "":
-		errs = append(errs, o.checkResume(given("repeat")))
+		m.Add(o.checkResume(given("repeat")))
 	case o.Follow:
-		errs = append(errs, errors.New("--follow needs --resume, which keeps how far the file was sent: add that"))
+		m.Addf("--follow needs --resume, which keeps how far the file was sent: add that")
 	case given("on-doubt"):
-		errs = append(errs, errors.New("--on-doubt is for --resume, which knows what was sent: add that"))
+		m.Addf("--on-doubt is for --resume, which knows what was sent: add that")
 	}
-	if o.Olddir != "" && !o.Follow {
-		errs = append(errs, errors.New("--olddir is for --follow, which reads rotated files: add that"))
-	}
+	m.If(o.Olddir != "" && !o.Follow, "--olddir is for --follow, which reads rotated files: add that")
 	if o.Schema.Value != "" {
 		o.Input.TakeSchema()
 	}
-	return errors.Join(append(errs, o.Input.Validate(), o.Schema.Validate())...)
+	return errors.Join(m.Err(), o.Input.Validate(), o.Schema.Validate())
 }
 
 // besideInput is the value of --resume without a file.

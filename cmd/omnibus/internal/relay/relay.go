@@ -84,12 +84,9 @@ const (
 const databaseHelp = `DATABASE is a URL, postgres://user@host/name, or the key=value pairs of libpq. What it lacks comes from PGHOST, PGUSER,
 PGPASSWORD, PGPASSFILE and so on.`
 
-// NewCmdRelay returns the command with its subcommands. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdRelay(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdRelay returns the command with its subcommands.
+func NewCmdRelay(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "relay DATABASE",
 		Short: "Send the rows of an outbox table to Kafka, each once",
@@ -114,7 +111,7 @@ Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 it
 			if o.OnRefused != onRefusedRow && o.OnRefused != onRefusedKey {
 				return cli.Usage(fmt.Errorf("--on-refused is %q, want %s or %s", o.OnRefused, onRefusedRow, onRefusedKey))
 			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()

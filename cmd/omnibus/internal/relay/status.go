@@ -13,7 +13,7 @@ import (
 
 func newCmdStatus(f *cli.Factory) *cobra.Command {
 	d := &Database{}
-	output := ""
+	var output cli.Output
 	cmd := &cobra.Command{
 		Use:   "status DATABASE",
 		Short: "Show who relays, and how many rows wait",
@@ -24,21 +24,19 @@ func newCmdStatus(f *cli.Factory) *cobra.Command {
 Exit codes: 0 a relay works, 1 wrong usage, 3 none works, or the database cannot be asked.`,
 		Example: `  omnibus relay status postgres://localhost/shop -o json`,
 		Args:    cobra.ExactArgs(1),
+		PreRunE: func(*cobra.Command, []string) error { return output.Check() },
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cli.CheckOutput(output); err != nil {
-				return cli.Usage(err)
-			}
 			d.URL = args[0]
 			return d.status(cmd.Context(), f, output)
 		},
 	}
 	d.addTo(cmd.Flags())
-	cmd.Flags().StringVarP(&output, "output", "o", cli.OutputText, cli.OutputUsage)
+	output.AddTo(cmd.Flags())
 	return cmd
 }
 
 // status prints the state of the outbox. The error carries the exit code.
-func (d *Database) status(ctx context.Context, f *cli.Factory, output string) error {
+func (d *Database) status(ctx context.Context, f *cli.Factory, output cli.Output) error {
 	db, err := d.open()
 	if err != nil {
 		return err
@@ -48,22 +46,14 @@ func (d *Database) status(ctx context.Context, f *cli.Factory, output string) er
 	if err != nil {
 		return d.explain(err)
 	}
-	if output == cli.OutputJSON {
-		err = cli.JSONLine(f.IO.Out, s)
-	} else {
-		err = d.print(f, &s)
+	if err := cli.WriteFailure(output.Print(f.IO.Out, d.text(&s), s)); err != nil {
+		return err
 	}
-	if err != nil && !cli.OutputClosed(err) {
-		return cli.Fatal(err)
-	}
-	if !s.Working {
-		return &cli.ExitError{Code: cli.ExitFatal}
-	}
-	return nil
+	return cli.Exit(cli.When(!s.Working, cli.ExitFatal))
 }
 
-// print writes the state for people.
-func (d *Database) print(f *cli.Factory, s *sqloutbox.Status) error {
+// text returns the state for people.
+func (d *Database) text(s *sqloutbox.Status) string {
 	who := "no relay has worked yet"
 	switch {
 	case s.Working:
@@ -81,6 +71,5 @@ func (d *Database) print(f *cli.Factory, s *sqloutbox.Status) error {
 	if s.Oldest != nil && s.Trouble != "" {
 		waiting += ", because of: " + s.Trouble
 	}
-	_, err := fmt.Fprintf(f.IO.Out, "%s: %s; %s; %s were refused\n", d.Table, who, waiting, cli.Count(uint64(s.Refused)))
-	return err
+	return fmt.Sprintf("%s: %s; %s; %s were refused", d.Table, who, waiting, cli.Count(uint64(s.Refused)))
 }

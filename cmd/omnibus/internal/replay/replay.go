@@ -38,12 +38,9 @@ type Options struct {
 	Transfer transfer.Flags
 }
 
-// NewCmdReplay returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdReplay(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdReplay returns the command.
+func NewCmdReplay(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "replay FILE",
 		Short: "Send the records of a dead-letter file again",
@@ -68,7 +65,7 @@ says that the input was not read to its end, what was not read is in the old fil
 				return cli.Usage(errors.New("--topic is empty, want a name: leave it out to send each record to its own topic"))
 			}
 			o.Transfer.PassBadInput(cmd.Flags())
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()

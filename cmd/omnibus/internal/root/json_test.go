@@ -24,9 +24,10 @@ const modulePath = "github.com/omnibus-kafka/omnibus"
 // writers are the functions that write their last argument as JSON. The values are the names of their output in the
 // recorded file.
 var writers = map[string]string{
-	modulePath + "/cmd/omnibus/internal/cli.JSONLine": "JSON of",
-	"(*encoding/json.Encoder).Encode":                 "JSON of",
-	"encoding/json.Marshal":                           "stored by",
+	modulePath + "/cmd/omnibus/internal/cli.JSONLine":            "JSON of",
+	"(" + modulePath + "/cmd/omnibus/internal/cli.Output).Print": "JSON of",
+	"(*encoding/json.Encoder).Encode":                            "JSON of",
+	"encoding/json.Marshal":                                      "stored by",
 }
 
 // recordedAs has the recorded names of packages that were renamed. Their output is unchanged.

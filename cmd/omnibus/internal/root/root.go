@@ -51,25 +51,25 @@ try and for development.`,
 		if !*asked {
 			return cmd.Help()
 		}
-		_, err := fmt.Fprint(f.IO.Out, version.Line(f))
+		_, err := fmt.Fprintln(f.IO.Out, version.Line(f))
 		return err
 	}
 	cmd.AddCommand(
-		produce.NewCmdProduce(f, nil),
-		replay.NewCmdReplay(f, nil),
-		consume.NewCmdConsume(f, nil),
-		serve.NewCmdServe(f, nil),
+		produce.NewCmdProduce(f),
+		replay.NewCmdReplay(f),
+		consume.NewCmdConsume(f),
+		serve.NewCmdServe(f),
 		topic.NewCmdTopic(f),
 		transactions.NewCmdTransactions(f),
 		journal.NewCmdJournal(f),
-		relay.NewCmdRelay(f, nil),
-		perf.NewCmdPerf(f, nil),
-		perftest.NewCmdPerfTest(f, nil),
-		partitionof.NewCmdPartitionOf(f, nil),
-		explaining(explain.NewCmdExplain(f, nil), produce.NewCmdProduce(f, nil)),
-		doctor.NewCmdDoctor(f, nil),
-		advise.NewCmdAdvise(f, nil),
-		config.NewCmdConfig(f, nil),
+		relay.NewCmdRelay(f),
+		perf.NewCmdPerf(f),
+		perftest.NewCmdPerfTest(f),
+		partitionof.NewCmdPartitionOf(f),
+		explaining(explain.NewCmdExplain(f), produce.NewCmdProduce(f)),
+		doctor.NewCmdDoctor(f),
+		advise.NewCmdAdvise(f),
+		config.NewCmdConfig(f),
 		version.NewCmdVersion(f),
 		&cobra.Command{Use: "exit-codes", Short: "Say what the exit codes mean", Long: cli.ExitHelp, Run: func(cmd *cobra.Command, _ []string) {
 			fmt.Fprintln(cmd.OutOrStdout(), cli.ExitHelp)

@@ -44,20 +44,20 @@ func (f *Flags) addShaping(flags *pflag.FlagSet) {
 
 // Validate reports mistakes that can be found in the flags alone.
 func (f *Flags) Validate() error {
-	var errs []error
+	var m cli.Mistakes
 	files := false
 	for _, of := range f.given() {
 		wanted, err := parse(of.flag, of.text)
-		errs = append(errs, err)
+		m.Add(err)
 		files = files || err != nil || wanted.file != ""
 	}
 	switch {
 	case f.Register && !files:
-		errs = append(errs, errors.New("--register is for the schema of a file: name one with --value-schema or --key-schema"))
+		m.Addf("--register is for the schema of a file: name one with --value-schema or --key-schema")
 	case f.Registry != "" && !f.Given():
-		errs = append(errs, errors.New("--registry means nothing without --value-schema or --key-schema"))
+		m.Addf("--registry means nothing without --value-schema or --key-schema")
 	}
-	return errors.Join(errs...)
+	return m.Err()
 }
 
 // Given reports whether keys or values get a schema.
@@ -153,7 +153,7 @@ func (f *Flags) open(ctx context.Context, factory *cli.Factory, cluster *connect
 		switch {
 		case err == nil:
 		case cli.Interrupted(ctx):
-			return missing, &cli.ExitError{Code: cli.ExitInterrupted}
+			return missing, cli.Exit(cli.ExitInterrupted)
 		case errors.Is(err, registry.ErrUnreachable):
 			return missing, cli.Fatal(err)
 		default:

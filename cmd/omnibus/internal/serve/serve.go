@@ -76,12 +76,9 @@ Whoever reaches a port can read, write and delete everything, so both listen whe
 
 Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage, 3 the directory or the port is in use, or the disk failed.`
 
-// NewCmdServe returns the command. runF replaces Run in tests of the flags. Nil means Run.
-func NewCmdServe(f *cli.Factory, runF func(context.Context, *Options) error) *cobra.Command {
+// NewCmdServe returns the command.
+func NewCmdServe(f *cli.Factory) *cobra.Command {
 	o := &Options{}
-	if runF == nil {
-		runF = func(ctx context.Context, o *Options) error { return Run(ctx, f, o) }
-	}
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a durable one-node broker for development",
@@ -101,7 +98,7 @@ func NewCmdServe(f *cli.Factory, runF func(context.Context, *Options) error) *co
 					return cli.Usage(fmt.Errorf("--%s is 0, want 1 or more: leave it out for what held before", name))
 				}
 			}
-			return runF(cmd.Context(), o)
+			return Run(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()

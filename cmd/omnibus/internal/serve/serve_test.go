@@ -57,7 +57,7 @@ func begin(t *testing.T, args ...string) *serving {
 }
 
 func run(ctx context.Context, f *cli.Factory, args ...string) error {
-	cmd := NewCmdServe(f, nil)
+	cmd := NewCmdServe(f)
 	cmd.SetArgs(args)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	return cmd.ExecuteContext(ctx)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 // AddTo registers the flags with a command.
@@ -45,18 +47,12 @@ func (c *Columns) Given() []string {
 
 // Validate reports mistakes that can be found in the flags alone.
 func (c *Columns) Validate() error {
-	var errs []error
-	if c.DecimalSign != "" && c.DecimalSign != "." && c.DecimalSign != "," {
-		errs = append(errs, fmt.Errorf("--decimal-sign is %q, want . or ,", c.DecimalSign))
-	}
-	if c.DecimalSign != "" && len(c.NumberColumns) == 0 && !c.BySchema {
-		errs = append(errs, errors.New("--decimal-sign means nothing without --number-columns"))
-	}
-	if c.OmitEmpty && !c.Object() && len(c.Headers) == 0 {
-		errs = append(errs, errors.New("--omit-empty means nothing without --value-json or --header-column"))
-	}
+	var m cli.Mistakes
+	m.If(c.DecimalSign != "" && c.DecimalSign != "." && c.DecimalSign != ",", "--decimal-sign is %q, want . or ,", c.DecimalSign)
+	m.If(c.DecimalSign != "" && len(c.NumberColumns) == 0 && !c.BySchema, "--decimal-sign means nothing without --number-columns")
+	m.If(c.OmitEmpty && !c.Object() && len(c.Headers) == 0, "--omit-empty means nothing without --value-json or --header-column")
 	_, err := c.Zone()
-	return errors.Join(append(errs, err)...)
+	return errors.Join(m.Err(), err)
 }
 
 // Zone returns the time zone, or nil if none was given.

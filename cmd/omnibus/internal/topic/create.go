@@ -194,7 +194,7 @@ func (s *session) tellCreated(o *createOptions, answer kadm.CreateTopicResponse)
 		text = "created"
 	}
 	if line.Partitions > 0 && line.ReplicationFactor > 0 {
-		text += fmt.Sprintf(", %s, replication factor %d", plural(int(line.Partitions), "partition"), line.ReplicationFactor)
+		text += fmt.Sprintf(", %s, replication factor %d", cli.Plural(int(line.Partitions), "partition"), line.ReplicationFactor)
 	}
 	_, err := fmt.Fprintf(s.Out, "%s: %s\n", line.Topic, text)
 	return err
@@ -206,11 +206,4 @@ func topicID(id kadm.TopicID) string {
 		return ""
 	}
 	return id.String()
-}
-
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }

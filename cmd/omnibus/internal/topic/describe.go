@@ -176,7 +176,7 @@ func (s *session) configs(ctx context.Context, topic string) ([]describedConfig,
 
 // print writes the topic for people.
 func (d *describedTopic) print(out io.Writer) error {
-	fmt.Fprintf(out, "%s: %s, replication factor %d", d.Topic, plural(len(d.Partitions), "partition"), d.ReplicationFactor)
+	fmt.Fprintf(out, "%s: %s, replication factor %d", d.Topic, cli.Plural(len(d.Partitions), "partition"), d.ReplicationFactor)
 	if d.ID != "" {
 		fmt.Fprintf(out, ", id %s", d.ID)
 	}

@@ -34,7 +34,7 @@ func NewCmdTopic(f *cli.Factory) *cobra.Command {
 // request holds the arguments and flags that all subcommands have.
 type request struct {
 	connect connect.Flags
-	output  string
+	output  cli.Output
 	topics  []string
 }
 
@@ -42,13 +42,13 @@ type request struct {
 func (r *request) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVarP(&r.output, "output", "o", cli.OutputText, cli.OutputUsage)
+	r.output.AddTo(flags)
 	r.connect.AddTo(flags)
 }
 
 // check checks the arguments and flags that all subcommands have. It removes duplicate topics.
 func (r *request) check(topics []string) error {
-	errs := []error{cli.CheckOutput(r.output)}
+	errs := []error{r.output.Check()}
 	for _, name := range topics {
 		errs = append(errs, admin.CheckTopic(name))
 	}

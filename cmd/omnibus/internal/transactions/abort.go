@@ -54,7 +54,7 @@ takes the rights Alter on the cluster and Describe on all transactional ids.
 }
 
 func (o *abortOptions) check(ids []string) error {
-	errs := []error{cli.CheckOutput(o.output)}
+	errs := []error{o.output.Check()}
 	switch {
 	case o.hanging && len(ids) > 0:
 		errs = append(errs, errors.New("--hanging goes with --topic, and without transactional ids"))

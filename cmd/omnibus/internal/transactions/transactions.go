@@ -40,12 +40,12 @@ whose that is, and end it.`,
 // common holds the flags that all subcommands have.
 type common struct {
 	connect connect.Flags
-	output  string
+	output  cli.Output
 }
 
 func (c *common) addTo(flags *pflag.FlagSet) {
 	flags.SortFlags = false
-	flags.StringVarP(&c.output, "output", "o", cli.OutputText, cli.OutputUsage)
+	c.output.AddTo(flags)
 	c.connect.AddTo(flags)
 }
 
@@ -73,7 +73,7 @@ consumers for ever. Only those are meant that are older than the brokers let a t
   omnibus transactions list --hanging --topic orders`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			errs := []error{cli.CheckOutput(o.output)}
+			errs := []error{o.output.Check()}
 			for _, topic := range o.topics {
 				errs = append(errs, admin.CheckTopic(topic))
 			}
@@ -144,10 +144,8 @@ func newCmdDescribe(f *cli.Factory) *cobra.Command {
 ` + exitHelp,
 		Example: `  omnibus transactions describe billing-1 --brokers localhost:9092`,
 		Args:    cobra.MinimumNArgs(1),
+		PreRunE: func(*cobra.Command, []string) error { return o.output.Check() },
 		RunE: func(cmd *cobra.Command, ids []string) error {
-			if err := cli.CheckOutput(o.output); err != nil {
-				return cli.Usage(err)
-			}
 			return admin.Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *admin.Session) error { return o.describe(ctx, s, ids) })
 		},
 	}

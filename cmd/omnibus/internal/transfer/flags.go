@@ -1,8 +1,7 @@
 package transfer
 
 import (
-	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -78,24 +77,16 @@ func (f *Flags) PassBadInput(flags *pflag.FlagSet) {
 
 // check returns every mistake that can be found in the flags alone.
 func (f *Flags) check() error {
-	var errs []error
+	var m cli.Mistakes
 	choice := func(name, value string, allowed ...string) {
-		for _, one := range allowed {
-			if value == one {
-				return
-			}
-		}
-		errs = append(errs, fmt.Errorf("%s is %q, want one of %v", name, value, allowed))
+		m.If(!slices.Contains(allowed, value), "%s is %q, want one of %v", name, value, allowed)
 	}
 	choice("--on-bad-input", f.OnBadInput, onBadFail, onBadSkip, onBadDLQ)
 	choice("--summary", f.Summary, summaryText, summaryJSON)
-	if f.OnBadInput == onBadDLQ && f.DLQ == "" {
-		errs = append(errs, errors.New("--on-bad-input is dlq and there is no file for it: name one with --dlq FILE"))
-	}
-	if f.ProgressInterval > 0 && f.ProgressInterval < 10*time.Millisecond {
-		errs = append(errs, fmt.Errorf("--progress-interval is %v, want 10ms or more, or 0 for none", f.ProgressInterval))
-	}
-	return errors.Join(errs...)
+	m.If(f.OnBadInput == onBadDLQ && f.DLQ == "", "--on-bad-input is dlq and there is no file for it: name one with --dlq FILE")
+	m.If(f.ProgressInterval > 0 && f.ProgressInterval < 10*time.Millisecond,
+		"--progress-interval is %v, want 10ms or more, or 0 for none", f.ProgressInterval)
+	return m.Err()
 }
 
 // settings returns the flags that are short forms of Java settings.

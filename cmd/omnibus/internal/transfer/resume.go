@@ -201,7 +201,7 @@ func (j *job) goOn(ctx context.Context, r *Resume) error {
 	err := j.findPosition(ctx, r, time.Duration(javaNumber(j.config, "max.block.ms"))*time.Millisecond)
 	switch {
 	case err != nil && cli.Interrupted(ctx):
-		return &cli.ExitError{Code: cli.ExitInterrupted}
+		return cli.Exit(cli.ExitInterrupted)
 	case err != nil && !j.resumption.mark.Begun():
 		return cli.Fatal(fmt.Errorf("--resume: %w; nothing was sent; a file can also be sent without --resume", err))
 	case err != nil:

@@ -65,7 +65,7 @@ func (w *Work) Run(ctx context.Context, f *cli.Factory) error {
 			if w.Resume != nil && w.Resume.Work.Follow != nil { // a signal is the normal end of a followed input
 				return nil
 			}
-			return &cli.ExitError{Code: cli.ExitInterrupted}
+			return cli.Exit(cli.ExitInterrupted)
 		}
 		if w.Resume == nil || !w.Resume.goesOn(err) {
 			return err

@@ -136,18 +136,13 @@ func (s *Summary) setTime(took time.Duration) {
 
 // exitCode returns the most serious exit code that applies.
 func (s *Summary) exitCode() int {
-	var codes []int
-	add := func(holds bool, code int) {
-		if holds {
-			codes = append(codes, code)
-		}
-	}
-	add(s.trouble.interrupted, cli.ExitInterrupted)
-	add(s.trouble.fatal || s.NotWritten > 0 && s.Acked == 0 && s.Unknown == 0, cli.ExitFatal)
-	add(s.Unknown > 0 && !s.trouble.followed || s.trouble.leftOut > 0, cli.ExitUnknown) // if followed, the next run finds out
-	add(s.NotWritten > 0, cli.ExitNotWritten)
-	add(s.trouble.badInput || len(s.Missing) > 0, cli.ExitBadInput)
-	return cli.Gravest(codes...)
+	return cli.Gravest(
+		cli.When(s.trouble.interrupted, cli.ExitInterrupted),
+		cli.When(s.trouble.fatal || s.NotWritten > 0 && s.Acked == 0 && s.Unknown == 0, cli.ExitFatal),
+		cli.When(s.Unknown > 0 && !s.trouble.followed || s.trouble.leftOut > 0, cli.ExitUnknown), // if followed, the next run finds out
+		cli.When(s.NotWritten > 0, cli.ExitNotWritten),
+		cli.When(s.trouble.badInput || len(s.Missing) > 0, cli.ExitBadInput),
+	)
 }
 
 // text returns the summary as one sentence.
@@ -247,8 +242,5 @@ func (s *Summary) report(io *cli.IO, flags *Flags) error {
 			fmt.Fprintf(io.Err, "omnibus: write the summary: %v\n", err)
 		}
 	}
-	if code != cli.ExitOK {
-		return &cli.ExitError{Code: code}
-	}
-	return nil
+	return cli.Exit(code)
 }

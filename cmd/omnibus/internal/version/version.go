@@ -52,27 +52,21 @@ type program struct {
 // Line returns the version for people. `omnibus --version` prints it too.
 func Line(f *cli.Factory) string {
 	version := strings.TrimSpace(f.Version + " " + f.Commit)
-	return fmt.Sprintf("omnibus %s %s %s/%s\n", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return fmt.Sprintf("omnibus %s %s %s/%s", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 // NewCmdVersion returns the command that prints the version of this program and of Go.
 func NewCmdVersion(f *cli.Factory) *cobra.Command {
-	var output string
+	var output cli.Output
 	cmd := &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  cobra.NoArgs,
+		Use:     "version",
+		Short:   "Print the version",
+		Args:    cobra.NoArgs,
+		PreRunE: func(*cobra.Command, []string) error { return output.Check() },
 		RunE: func(*cobra.Command, []string) error {
-			if err := cli.CheckOutput(output); err != nil {
-				return cli.Usage(err)
-			}
-			if output == cli.OutputJSON {
-				return cli.JSONLine(f.IO.Out, program{f.Version, f.Commit, runtime.Version(), runtime.GOOS, runtime.GOARCH})
-			}
-			_, err := fmt.Fprint(f.IO.Out, Line(f))
-			return err
+			return output.Print(f.IO.Out, Line(f), program{f.Version, f.Commit, runtime.Version(), runtime.GOOS, runtime.GOARCH})
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", cli.OutputText, cli.OutputUsage)
+	output.AddTo(cmd.Flags())
 	return cmd
 }
