@@ -19,7 +19,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/transfer"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 )
 
 // Options holds the command's arguments and flags.
@@ -37,7 +37,7 @@ type Options struct {
 	// Schema holds the flags for schemas, as for produce. No schema is registered.
 	Schema schema.Flags
 	// Delivery holds the short forms of Java settings.
-	Delivery transfer.Delivery
+	Delivery send.Delivery
 	// Output is "text" or "json".
 	Output cli.Output
 }
@@ -87,7 +87,7 @@ one that would be refused, 130 interrupted.`,
 	o.Schema.AddTo(flags)
 	flags.Lookup("register").Usage = "go on if the registry does not have the schema of a file, which is not put there"
 	o.Delivery.AddTo(flags)
-	cli.Section(flags, "acks", transfer.SectionSending)
+	cli.Section(flags, "acks", send.SectionSending)
 	cli.UseSections(cmd)
 	return cmd
 }

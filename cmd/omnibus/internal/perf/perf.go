@@ -15,7 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/loadtest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/transfer"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 	"github.com/omnibus-kafka/omnibus/internal/advice"
 )
 
@@ -36,7 +36,7 @@ type Options struct {
 	// Connect holds the flags for the connection to the cluster.
 	Connect connect.Flags
 	// Delivery holds the short forms of Java settings.
-	Delivery transfer.Delivery
+	Delivery send.Delivery
 	// Observe holds the flags for watching the producer from outside.
 	Observe observe.Flags
 	// Records is the number of records. Size is the size of each in bytes, unless there is a PayloadFile.
@@ -150,7 +150,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = transfer.Closing(f, err, target.Close()) }()
+	defer func() { err = send.Closing(f, err, target.Close()) }()
 	target.Log(f.Logger())
 	hdr, err := createHDR(o.HDR)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/loadtest"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/transfer"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 )
 
 // clientID is the default client.id of Java's tool.
@@ -162,7 +162,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = transfer.Closing(f, err, target.Close()) }()
+	defer func() { err = send.Closing(f, err, target.Close()) }()
 	target.Log(f.Logger())
 	if target.Config.ClientID == "" {
 		target.Config.ClientID = clientID

@@ -19,9 +19,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/partitionof"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perf"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perftest"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/produce"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/relay"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/replay"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/serve"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/topic"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/transactions"
@@ -55,8 +54,8 @@ try and for development.`,
 		return err
 	}
 	cmd.AddCommand(
-		produce.NewCmdProduce(f),
-		replay.NewCmdReplay(f),
+		send.NewCmdProduce(f),
+		send.NewCmdReplay(f),
 		consume.NewCmdConsume(f),
 		serve.NewCmdServe(f),
 		topic.NewCmdTopic(f),
@@ -66,7 +65,7 @@ try and for development.`,
 		perf.NewCmdPerf(f),
 		perftest.NewCmdPerfTest(f),
 		partitionof.NewCmdPartitionOf(f),
-		explaining(explain.NewCmdExplain(f), produce.NewCmdProduce(f)),
+		explaining(explain.NewCmdExplain(f), send.NewCmdProduce(f)),
 		doctor.NewCmdDoctor(f),
 		advise.NewCmdAdvise(f),
 		config.NewCmdConfig(f),

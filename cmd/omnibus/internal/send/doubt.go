@@ -1,0 +1,103 @@
+package send
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
+)
+
+// doubtsShown is the maximum number of partitions listed for each cause.
+const doubtsShown = 20
+
+// Doubt is a partition for which it is unknown how much of the input it holds. Some records may be there twice.
+type Doubt struct {
+	Partition int32 `json:"partition"`
+	// File and Line are the position from which records were sent again.
+	File string `json:"file"`
+	Line uint64 `json:"line"`
+	// Error is the reason for the doubt.
+	Error string `json:"error"`
+}
+
+// doubtsOf converts the partitions of err to their positions in the input.
+func doubtsOf(err *recovery.DoubtError, origin func(tag uint64) input.Origin) (list []Doubt) {
+	for _, d := range err.Partitions {
+		at := origin(d.From)
+		list = append(list, Doubt{d.Partition, at.File, at.Line, d.Err.Error()})
+	}
+	return list
+}
+
+// textOf lists the causes, each with its partitions.
+func textOf(doubts []Doubt) string {
+	var causes []string
+	places := make(map[string][]string)
+	for _, d := range doubts {
+		if places[d.Error] == nil {
+			causes = append(causes, d.Error)
+		}
+		places[d.Error] = append(places[d.Error], fmt.Sprintf("%d from %s on", d.Partition, input.Origin{File: d.File, Line: d.Line}))
+	}
+	for i, cause := range causes {
+		list := places[cause]
+		if more := len(list) - doubtsShown; more > 0 {
+			list = append(list[:doubtsShown], fmt.Sprintf("%d more", more))
+		}
+		causes[i] = fmt.Sprintf("%s: in doubt is partition %s", cause, strings.Join(list, ", "))
+	}
+	return strings.Join(causes, "; ")
+}
+
+// notSentAgain describes the limit of --on-doubt again.
+const notSentAgain = "records before these lines are not sent again, though the topic may have lost them"
+
+// settleDoubt lets the partitions in doubt continue at their saved positions if --on-doubt again was given. Otherwise it
+// returns an error.
+func (j *job) settleDoubt(r *Resume, err *recovery.DoubtError) error {
+	doubts := doubtsOf(err, j.source.Origin)
+	if !r.Again {
+		return fmt.Errorf("%s; --on-doubt again sends them from there on, and some records may then be there twice; %s", textOf(doubts), notSentAgain)
+	}
+	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s; sending them from there on; %s\n", textOf(doubts), notSentAgain)
+	r.doubts = append(r.doubts, doubts...)
+	j.resumption.ledger.Topic(j.topic).Again(err)
+	return nil
+}
+
+// errDiffers is the cause of a doubt that the user can settle.
+var errDiffers = errors.New("the log has other records than the input there: the input or its bookmark is an older copy, or the input was changed")
+
+// differs handles a partition whose log has another record at this position than the input. The input from there on is not
+// in the log, unless the input was changed. With --on-doubt again it is sent, otherwise the run ends.
+func (j *job) differs(r *Resume, partition int32, position uint64) {
+	at := j.source.Origin(position)
+	doubt := []Doubt{{Partition: partition, File: at.File, Line: at.Line, Error: errDiffers.Error()}}
+	if !r.Again {
+		j.resumption.ledger.Stop(fmt.Errorf("%s; --on-doubt again sends these records", textOf(doubt)))
+		return
+	}
+	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s: sending these records\n", textOf(doubt))
+	r.doubts = append(r.doubts, doubt...)
+	r.left.Break(partition, true)
+}
+
+// goesOn reports whether another run must follow one that ended with err.
+func (r *Resume) goesOn(err error) bool {
+	return errors.Is(err, recovery.ErrOvertaken) || r.Again && errors.Is(err, recovery.ErrRecreated)
+}
+
+// textAgain is the summary's text about partitions that were in doubt.
+func textAgain(doubts []Doubt) string {
+	if len(doubts) == 0 {
+		return ""
+	}
+	first := slices.MinFunc(doubts, func(a, b Doubt) int { return cmp.Compare(a.Line, b.Line) })
+	return fmt.Sprintf("; sent again because of doubt, and maybe there twice: records from %s on, of partitions: %s",
+		input.Origin{File: first.File, Line: first.Line}, cli.Count(uint64(len(doubts))))
+}

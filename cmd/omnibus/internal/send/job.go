@@ -1,0 +1,418 @@
+package send
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+)
+
+// hurryAfter is the delay after an interrupt before the user is told how long the rest may take, and how to exit at once.
+const hurryAfter = 500 * time.Millisecond
+
+// creationTimeout limits the request that finds out why a topic was not created.
+const creationTimeout = 5 * time.Second
+
+// Source is a source of records. Only one goroutine may call Next and Count; Origin, Progress and Notes are safe for
+// concurrent use.
+type Source interface {
+	// Next returns the next record, or io.EOF after the last one. The record is valid until the next call, and the caller
+	// may change it. Its Tag is the argument for Origin. A *input.BadInputError and a *LeftOutError count as read. More
+	// records may follow any error except io.EOF and the context's.
+	Next(ctx context.Context) (*omnibus.Record, error)
+	// Origin returns the file and line of the record with this tag.
+	Origin(tag uint64) input.Origin
+	// Count returns the number of records that Next has returned, bad ones included.
+	Count() uint64
+	// Progress returns the number of bytes read, and the size of the input, or -1 if that is unknown.
+	Progress() (done, total int64)
+	// Notes returns warnings about the input read so far.
+	Notes() []input.Note
+	// Typed reports whether a user types some of the input at a terminal.
+	Typed() bool
+	// SkipTo skips the input before a tag. It must be called before Next.
+	SkipTo(tag uint64)
+	// Close stops reading.
+	Close()
+}
+
+// LeftOutError is returned by Source.Next for a letter that must not be sent.
+type LeftOutError struct {
+	// Letter is written to the dead-letter file unchanged. It is valid until the next call of Next.
+	Letter *envelope.Failure
+	// Bad is the reason why the letter never was a valid record. It is nil for a record that may have been written already.
+	Bad *input.BadInputError
+}
+
+// Error returns the reason why the letter is left out.
+func (e *LeftOutError) Error() string {
+	if e.Bad != nil {
+		return e.Bad.Error()
+	}
+	return "left out: it may have been written already"
+}
+
+// errInterrupted is the error of a record that was waiting for buffer space at an interrupt.
+var errInterrupted = errors.New("interrupted before the record was sent")
+
+// errReadingEnded is the cause with which the reading context is canceled after a normal end. Later calls of giveUp have no
+// effect then.
+var errReadingEnded = errors.New("the reading has ended")
+
+// job is the state of one run.
+type job struct {
+	flags    *Flags
+	topic    string // topic of all records; empty if each record names its topic
+	producer *omnibus.Producer
+	source   Source
+	// atHand yields the records that source has already read. It is nil if records need more work than sending.
+	atHand  func(yield func(*omnibus.Record) bool)
+	aging   *agingSource // the wrapper around the opened source
+	letters *letterFile
+	tally   *tally
+	errors  *errorPrinter
+	acks    *ackPrinter // nil without -o
+	pace    *pacer      // nil without --rate
+	factory *cli.Factory
+	// resumption is nil without --resume.
+	resumption *resumption
+	// transactions is nil without --transaction.
+	transactions *transactions
+
+	giveUp   context.CancelCauseFunc // cancels the reading; a cause other than errReadingEnded makes the exit code a failure
+	stop     atomic.Bool             // read no further record
+	patience time.Duration           // how long records may time out without any acknowledgement before the run is given up
+	config   omnibus.Config          // the producer's configuration
+	cluster  string                  // the cluster's name for messages
+	silence  *silence
+
+	// own is accessed only by the goroutine of run.
+	own struct {
+		topic   *topicTally // tally of the last record's topic
+		topics  map[string]*topicTally
+		bytes   uint64
+		skipped uint64
+		leftOut uint64
+		bad     bool
+		stopped bool // at bad input
+		hungUp  bool // the terminal was closed
+		unread  bool // some input was not read: the rest of a file, or all after the record at which --sync stopped
+		fatal   bool
+	}
+}
+
+// run sends every record, closes the producer and returns the summary.
+func (j *job) run(ctx context.Context) *Summary {
+	began := time.Now()
+	var reading context.Context
+	reading, j.giveUp = context.WithCancelCause(ctx)
+	if j.resumption != nil {
+		j.resumption.ledger.OnStop(j.giveUp)
+	}
+	watch := j.startWatch(reading, began)
+	j.read(reading)
+	j.giveUp(errReadingEnded)
+	j.own.fatal = j.own.fatal || gaveUp(reading)
+	if j.transactions != nil {
+		j.endTransaction(ctx)
+	}
+	j.finish(ctx)
+	watch.end()
+	return j.summary(ctx, time.Since(began))
+}
+
+// gaveUp reports whether the reading ended for another reason than an interrupt or its normal end.
+func gaveUp(reading context.Context) bool {
+	return reading.Err() != nil && !cli.Interrupted(reading) && context.Cause(reading) != errReadingEnded
+}
+
+// read sends the records one by one. A panic ends the reading but not the run, because the records already sent still get
+// their outcomes.
+func (j *job) read(ctx context.Context) {
+	defer func() {
+		if broken := recover(); broken != nil {
+			j.factory.Broken(broken)
+			j.own.fatal = true
+		}
+	}()
+	for j.sendAtHand(ctx) && !j.stop.Load() && j.next(ctx) {
+	}
+}
+
+// sendAtHand sends the records that are already read, and reports whether to continue. It is a fast path: for records of
+// 100 bytes, the extra work in next costs a fifth of the producer's time.
+func (j *job) sendAtHand(ctx context.Context) bool {
+	if j.atHand == nil {
+		return true
+	}
+	topic, callback := j.topic, j.tallyOf(j.topic).callback
+	for record := range j.atHand {
+		if record.Topic == "" {
+			record.Topic = topic
+		}
+		err := j.producer.EnqueueFunc(ctx, *record, callback)
+		if err != nil {
+			err = j.insist(ctx, record, callback, err)
+		}
+		if err != nil && !j.refused(ctx, record, err) || j.stop.Load() {
+			return false
+		}
+		if err == nil {
+			j.own.bytes += uint64(len(record.Key) + len(record.Value))
+		}
+	}
+	return true
+}
+
+// next sends one record and reports whether to continue.
+func (j *job) next(ctx context.Context) bool {
+	record, err := j.source.Next(ctx)
+	if err != nil {
+		return j.noRecord(ctx, err)
+	}
+	if j.topic != "" {
+		record.Topic = j.topic
+	}
+	if err := j.send(ctx, record); err != nil {
+		return j.refused(ctx, record, err)
+	}
+	j.own.bytes += uint64(len(record.Key) + len(record.Value))
+	return !j.flags.Sync || j.awaitOutcome(ctx)
+}
+
+// noRecord handles an error of Source.Next and reports whether to continue. Input that was read is counted even if the
+// reading was canceled meanwhile.
+func (j *job) noRecord(ctx context.Context, err error) bool {
+	if left, ok := errors.AsType[*LeftOutError](err); ok {
+		if left.Bad != nil {
+			return j.badInput(left.Letter, left.Bad)
+		}
+		j.own.skipped++
+		j.own.leftOut++
+		j.keep(left.Letter)
+		return true
+	}
+	if bad, ok := errors.AsType[*input.BadInputError](err); ok {
+		return j.badInput(&envelope.Failure{
+			Record: omnibus.Record{Topic: j.topic, Value: bad.Raw}, Raw: true,
+			File: bad.Origin.File, Line: bad.Origin.Line, Error: bad.What, Class: classBadInput,
+		}, bad)
+	}
+	if errors.Is(err, io.EOF) || ctx.Err() != nil {
+		return false
+	}
+	if j.source.Typed() && errors.Is(err, syscall.EIO) { // SIGHUP follows, or has just arrived
+		j.own.hungUp = true
+		return false
+	}
+	j.errors.always(err.Error())
+	if _, over := errors.AsType[*input.GivenUpError](err); over || j.follows() { // a followed input has no other end
+		j.own.fatal = true
+		return false
+	}
+	j.own.bad, j.own.unread = true, true
+	return j.pastBadInput()
+}
+
+// badInput counts an invalid record, prints the error, and reports whether to continue.
+func (j *job) badInput(letter *envelope.Failure, err error) bool {
+	j.own.skipped++
+	j.own.bad = true
+	j.errors.print(err)
+	if j.flags.OnBadInput != onBadSkip {
+		j.keep(letter)
+	}
+	return j.pastBadInput()
+}
+
+// pastBadInput reports whether to continue after bad input.
+func (j *job) pastBadInput() bool {
+	j.own.stopped = j.flags.OnBadInput == onBadFail
+	return !j.own.stopped
+}
+
+// send waits for the rate limit, then enqueues the record.
+func (j *job) send(ctx context.Context, r *omnibus.Record) error {
+	if j.topic == "" || j.own.topic == nil {
+		j.own.topic = j.tallyOf(r.Topic)
+	}
+	if j.pace != nil {
+		if err := j.pace.wait(ctx, len(r.Key)+len(r.Value)); err != nil {
+			return err
+		}
+	}
+	if j.acks == nil {
+		return j.enqueue(ctx, r, j.own.topic.callback)
+	}
+	callback, kept, err := j.own.topic.withLine(ctx, r)
+	if err == nil {
+		if err = j.enqueue(ctx, r, callback); err != nil {
+			j.acks.kept.Add(-kept)
+		}
+	}
+	return err
+}
+
+// enqueue enqueues the record, within a transaction if the run uses them.
+func (j *job) enqueue(ctx context.Context, r *omnibus.Record, callback func(omnibus.Ack, error)) error {
+	if j.transactions != nil {
+		return j.transactions.put(ctx, r, callback)
+	}
+	err := j.producer.EnqueueFunc(ctx, *r, callback)
+	if err != nil {
+		err = j.insist(ctx, r, callback, err)
+	}
+	return err
+}
+
+// insist retries a record that the producer refused with err, as long as the producer is busy and other records get
+// outcomes. A slow cluster alone must not end the run.
+func (j *job) insist(ctx context.Context, r *omnibus.Record, callback func(omnibus.Ack, error), err error) error {
+	var told uint64
+	for err != nil && j.busy(err, &told) {
+		err = j.producer.EnqueueFunc(ctx, *r, callback)
+	}
+	return err
+}
+
+// busy reports whether err only means that the producer is behind, and outcomes have arrived since the last call for the
+// same record. Callbacks may be blocked by a reader of standard output that has paused; this does not end the run.
+func (j *job) busy(err error, told *uint64) bool {
+	if errors.Is(err, omnibus.ErrCallbacksBehind) {
+		return true
+	}
+	if j.resumption != nil && errors.Is(err, omnibus.ErrBufferFull) {
+		return true // a run with --resume waits until the cluster is back
+	}
+	before := *told
+	*told, _ = j.tally.told()
+	return errors.Is(err, omnibus.ErrBufferFull) && *told > before
+}
+
+// tallyOf returns the tally of the topic.
+func (j *job) tallyOf(topic string) *topicTally {
+	if t := j.own.topic; t != nil && t.topic == topic {
+		return t
+	}
+	t, ok := j.own.topics[topic]
+	if !ok {
+		t = newTopicTally(j, topic)
+		j.own.topics[topic] = t
+	}
+	return t
+}
+
+// refused counts a record that the producer did not accept, prints the error, and reports whether to continue.
+func (j *job) refused(ctx context.Context, r *omnibus.Record, err error) bool {
+	origin := j.source.Origin(r.Tag)
+	if j.transactions != nil { // the refusal ends the transaction
+		j.own.skipped++
+		if j.own.unread = true; !cli.Interrupted(ctx) {
+			j.own.fatal = true
+			j.errors.always(fmt.Sprintf("%s: given up here: %v", origin, err))
+		}
+		return false
+	}
+	letter := envelope.Failure{Record: *r, File: origin.File, Line: origin.Line, Error: cli.Words(cause(err).Error()), Class: classOf(err)}
+	if errors.Is(err, omnibus.ErrInvalidRecord) || errors.Is(err, omnibus.ErrRecordTooLarge) {
+		if j.resumption != nil && j.flags.OnBadInput != onBadFail {
+			defer j.noteRefusal(ctx, r, errors.Is(err, omnibus.ErrRecordTooLarge))()
+		}
+		return j.badInput(&letter, fmt.Errorf("%s: %w", origin, err))
+	}
+	j.own.skipped++
+	switch {
+	case cli.Interrupted(ctx):
+		letter.Error, letter.Class = errInterrupted.Error(), classInterrupted
+	case ctx.Err() != nil: // giveUp was called, and its cause was printed
+		letter.Error, letter.Class = context.Cause(ctx).Error(), classGivenUp
+		j.errors.always(fmt.Sprintf("%s: reading ended here", origin))
+	default:
+		j.own.fatal = true
+		switch {
+		case errors.Is(err, kerr.UnknownTopicOrPartition):
+			err = cmp.Or(j.why(ctx, admin.WhyNotCreated, r.Topic), err)
+		case errors.Is(err, kerr.TopicAuthorizationFailed):
+			err = cmp.Or(j.why(ctx, admin.WhyRefused, r.Topic), err)
+		}
+		j.errors.always(fmt.Sprintf("%s: given up here: %v", origin, err))
+	}
+	if j.resumption == nil { // with --resume the next run sends the record
+		j.keep(&letter)
+	}
+	return false
+}
+
+// why asks the brokers why a topic is not available. It returns nil if they give no reason.
+func (j *job) why(ctx context.Context, ask func(context.Context, omnibus.Config, string) error, topic string) error {
+	ctx, cancel := context.WithTimeout(ctx, creationTimeout)
+	defer cancel()
+	if why := ask(ctx, j.config, topic); why != nil {
+		return fmt.Errorf("topic %s: %w", topic, why)
+	}
+	return nil
+}
+
+// keep writes a letter to the dead-letter file, unless an earlier run already did.
+func (j *job) keep(letter *envelope.Failure) {
+	if j.resumption != nil && j.resumption.letters[input.Origin{File: letter.File, Line: letter.Line}] {
+		return // an earlier run wrote it
+	}
+	if err := j.letters.Write(letter); err != nil {
+		j.errors.always(err.Error())
+	}
+}
+
+// awaitOutcome waits for the outcome of the last record, and reports whether it was acknowledged. With --sync no other
+// record is open.
+func (j *job) awaitOutcome(ctx context.Context) bool {
+	select {
+	case <-j.tally.single:
+	case <-ctx.Done():
+		return false
+	}
+	if j.tally.failures() > 0 {
+		j.own.unread = true
+		j.errors.always("stopped here: --sync sends nothing behind a record that failed")
+		return false
+	}
+	return true
+}
+
+// finish waits for all outcomes and closes the producer. After a signal it waits only for a limited time.
+func (j *job) finish(ctx context.Context) {
+	accepted := j.source.Count() - j.own.skipped
+	if j.resumption != nil && j.endWithLedger(ctx, accepted) {
+		return
+	}
+	if err := j.producer.Flush(ctx); err == nil && j.tally.await(ctx, accepted) {
+		j.producer.Close()
+		return
+	}
+	hurry := time.AfterFunc(hurryAfter, func() {
+		j.errors.always(fmt.Sprintf("interrupted: what was read has %s to arrive; interrupt again to leave at once, "+
+			"without a summary and without letters for what is under way", cli.Duration(cli.ArrivalTime)))
+	})
+	defer hurry.Stop()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.ArrivalTime)
+	defer cancel()
+	if err := j.producer.Flush(ctx); err != nil {
+		cancel() // the time is up: fail the remaining records now
+	}
+	j.producer.Shutdown(ctx)
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastOutcomes)
+	defer cancel()
+	j.tally.await(last, accepted)
+}

@@ -1,0 +1,36 @@
+package send_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
+)
+
+// TestResumeSendsNothingWhereNobodyCouldGoOn uses brokers from which a second run could not find out what the topic has.
+func TestResumeSendsNothingWhereNobodyCouldGoOn(t *testing.T) {
+	t.Parallel()
+	topic := kafkatest.Topic("drinks", 1)
+	old := kafkatest.Start(t, kafkatest.Nodes(1), topic, kafkatest.Kfake(kfake.MaxVersions(kversion.V2_7_0())))
+	unreadable := kafkatest.Start(t, kafkatest.Nodes(1), topic)
+	unreadable.Fail(kafkatest.DescribeProducers, kerr.TopicAuthorizationFailed.Code, kafkatest.Always)
+	path := filepath.Join(t.TempDir(), "in.txt")
+	appended(t, path, "tea\n")
+	for name, c := range map[string]*kafkatest.Cluster{"Kafka 2.7": old, "no right to read": unreadable} {
+		for _, flags := range []string{" --resume", " --resume --follow"} {
+			r := onCluster(t, c, nil, "produce drinks "+path+flags)
+			if r.code != cli.ExitFatal || !strings.Contains(r.stderr, "it needs Read on the topic") || len(valuesOf(c, "drinks")) > 0 {
+				t.Errorf("%s:%s: code %d, the topic has %q: %s", name, flags, r.code, valuesOf(c, "drinks"), r.stderr)
+			}
+		}
+		if r := onCluster(t, c, nil, "produce drinks "+path); r.code != 0 {
+			t.Errorf("%s: without --resume: code %d: %s", name, r.code, r.stderr)
+		}
+	}
+}

@@ -1,0 +1,246 @@
+package send
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
+
+// Summary is the result of a run. Its JSON form is the output of --summary json.
+type Summary struct {
+	// Each record that was Read is either Skipped or Accepted. Each Accepted record is Acked, NotWritten or Unknown.
+	Read       uint64 `json:"read"`
+	Skipped    uint64 `json:"skipped"`
+	Accepted   uint64 `json:"accepted"`
+	Acked      uint64 `json:"acked"`
+	NotWritten uint64 `json:"not_written"`
+	Unknown    uint64 `json:"unknown"`
+	// Complete reports whether all of the input was read.
+	Complete bool `json:"complete"`
+	// Retries is the number of records in repeated attempts.
+	Retries uint64 `json:"retries"`
+	// Bytes is the size of the keys and values of accepted records, before compression.
+	Bytes uint64 `json:"bytes"`
+	// Seconds is the time from reading the first record to the last outcome. RecordsPerSecond counts acknowledged records
+	// only.
+	Seconds          float64 `json:"seconds"`
+	RecordsPerSecond float64 `json:"records_per_second"`
+	// ThrottledSeconds is the sum of the throttle times from all brokers, for exceeded quotas. Several brokers may throttle
+	// at once, so it can exceed Seconds.
+	ThrottledSeconds float64 `json:"throttled_seconds"`
+	// AckMillis is the time from a batch's first record to the acknowledgement of the batch.
+	AckMillis quantiles `json:"ack_ms"`
+	// Partitions lists the partitions with acknowledged records.
+	Partitions []PartitionSummary `json:"partitions"`
+	// Cluster is the cluster's name as the user gave it. Topic is the topic of the records, or several topics separated by
+	// commas.
+	Cluster string `json:"cluster"`
+	Topic   string `json:"topic"`
+	// Notes are warnings about input that was sent, such as bytes that are not UTF-8.
+	Notes []input.Note `json:"notes,omitempty"`
+	// Doubts lists the partitions to which records were sent again because it was unknown what they had (--on-doubt again).
+	Doubts []Doubt `json:"sent_again,omitempty"`
+	// Missing lists followed logs of which a part was deleted or unreadable before it was sent.
+	Missing []tail.Loss `json:"missing,omitempty"`
+
+	sentOnly bool  // acks=0: the Acked records were only sent
+	lost     int64 // connections lost
+	trouble  trouble
+}
+
+// trouble holds the details for the summary's text and exit code.
+type trouble struct {
+	interrupted, badInput, stopped, unread, fatal bool
+	followed                                      bool   // the input was followed until a signal arrived
+	leftOut                                       uint64 // skipped because they are in doubt and must not be sent again
+	letters, lost                                 uint64 // written to the dead-letter file; lost if writing failed
+	takenBack                                     uint64 // by an aborted transaction
+	transactions                                  bool   // --transaction was given
+	resumes                                       bool   // the next run continues where this one ended
+}
+
+// quantiles are latencies in milliseconds.
+type quantiles struct {
+	P50 float64 `json:"p50"`
+	P99 float64 `json:"p99"`
+}
+
+// PartitionSummary counts the acknowledged records of one partition. With acks=0 the offsets are unknown, and are -1.
+type PartitionSummary struct {
+	Topic       string `json:"topic,omitempty"` // empty if all records have one topic
+	Partition   int32  `json:"partition"`
+	Acked       uint64 `json:"acked"`
+	FirstOffset int64  `json:"first_offset"`
+	LastOffset  int64  `json:"last_offset"`
+}
+
+// summary returns the summary. All work must have ended.
+func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
+	stats := j.producer.Stats()
+	s := &Summary{
+		Read: j.source.Count(), Skipped: j.own.skipped, NotWritten: j.tally.notWritten.Load(),
+		Retries: uint64(stats.Retries), Bytes: j.own.bytes, ThrottledSeconds: stats.Throttled.Seconds(),
+		AckMillis:  quantiles{milliseconds(stats.AckLatency.Quantile(0.50)), milliseconds(stats.AckLatency.Quantile(0.99))},
+		Partitions: j.tally.partitions(), Topic: j.topic, sentOnly: j.tally.sentOnly, lost: stats.ConnectionsLost,
+		trouble: trouble{
+			interrupted: cli.Interrupted(ctx) || j.own.hungUp, badInput: j.own.bad, stopped: j.own.stopped, unread: j.own.unread, fatal: j.own.fatal || stats.Panics > 0,
+			leftOut: j.own.leftOut, resumes: j.resumption != nil,
+		},
+	}
+	for i := range s.Partitions {
+		s.Acked += s.Partitions[i].Acked
+		if j.topic != "" {
+			s.Partitions[i].Topic = ""
+		}
+	}
+	if j.topic == "" {
+		s.Topic = strings.Join(j.tally.topics(), ",")
+	}
+	if s.sentOnly && s.lost > 0 { // the brokers do not report which records they refused
+		s.Acked, s.Partitions = 0, []PartitionSummary{}
+	}
+	s.Accepted = s.Read - s.Skipped
+	s.Unknown = s.Accepted - s.Acked - s.NotWritten // includes records without any outcome
+	if j.transactions != nil {
+		j.transactions.count(s)
+	}
+	s.Notes = j.source.Notes()
+	s.setTime(took)
+	if j.follows() && s.trouble.interrupted {
+		s.trouble.interrupted, s.trouble.followed = false, true
+	}
+	s.Complete = !s.trouble.followed && !s.trouble.interrupted && !s.trouble.fatal && !s.trouble.stopped && !s.trouble.unread
+	return s
+}
+
+func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+// seconds formats a time of the summary.
+func seconds(n float64) string { return cli.Duration(time.Duration(n * float64(time.Second))) }
+
+// setTime sets the duration and the rate.
+func (s *Summary) setTime(took time.Duration) {
+	s.Seconds = math.Round(took.Seconds()*1000) / 1000
+	if took > 0 {
+		s.RecordsPerSecond = math.Round(float64(s.Acked) / took.Seconds())
+	}
+}
+
+// exitCode returns the most serious exit code that applies.
+func (s *Summary) exitCode() int {
+	return cli.Gravest(
+		cli.When(s.trouble.interrupted, cli.ExitInterrupted),
+		cli.When(s.trouble.fatal || s.NotWritten > 0 && s.Acked == 0 && s.Unknown == 0, cli.ExitFatal),
+		cli.When(s.Unknown > 0 && !s.trouble.followed || s.trouble.leftOut > 0, cli.ExitUnknown), // if followed, the next run finds out
+		cli.When(s.NotWritten > 0, cli.ExitNotWritten),
+		cli.When(s.trouble.badInput || len(s.Missing) > 0, cli.ExitBadInput),
+	)
+}
+
+// text returns the summary as one sentence.
+func (s *Summary) text() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "omnibus: %s on %s: %s of %s records %s", cmp.Or(s.Topic, "no topic"), s.Cluster, cli.Count(s.Acked), cli.Count(s.Read),
+		acknowledged(s.sentOnly && s.lost == 0))
+	fmt.Fprintf(&b, ", %s not written, %s unknown", cli.Count(s.NotWritten), cli.Count(s.Unknown))
+	if s.Skipped > 0 {
+		fmt.Fprintf(&b, ", %s skipped", cli.Count(s.Skipped))
+	}
+	fmt.Fprintf(&b, " in %s", seconds(s.Seconds))
+	switch {
+	case s.Acked > 0 && s.sentOnly:
+		fmt.Fprintf(&b, " (%s records/s)", cli.Count(uint64(s.RecordsPerSecond)))
+	case s.Acked > 0:
+		fmt.Fprintf(&b, " (%s records/s, ack p50 %s, p99 %s)", cli.Count(uint64(s.RecordsPerSecond)),
+			seconds(s.AckMillis.P50/1000), seconds(s.AckMillis.P99/1000))
+	}
+	if s.ThrottledSeconds > 0 {
+		fmt.Fprintf(&b, "; throttled for %s by the brokers' quotas", seconds(s.ThrottledSeconds))
+	}
+	if s.sentOnly && s.lost > 0 {
+		fmt.Fprintf(&b, "; brokers hung up %s times, as they do to refuse records with acks=0: any of them may be lost", cli.Count(uint64(s.lost)))
+	}
+	b.WriteString(s.trouble.text(s.Acked > 0))
+	b.WriteString(textAgain(s.Doubts))
+	if len(s.Missing) > 0 {
+		b.WriteString("; lines of the log were not sent because they are gone or cannot be read, as told above")
+	}
+	return b.String()
+}
+
+// acknowledged returns the word for finished records. With acks=0 they are only sent.
+func acknowledged(sentOnly bool) string {
+	if sentOnly {
+		return "sent"
+	}
+	return "acked"
+}
+
+// text returns the part of the summary after the counts. sent reports whether some of the input is in the topic.
+func (t *trouble) text(sent bool) string {
+	var b strings.Builder
+	if t.leftOut > 0 {
+		fmt.Fprintf(&b, "; %s skipped because they may have been written already (--in-doubt sends them, too)", cli.Count(t.leftOut))
+	}
+	if t.letters > 0 {
+		fmt.Fprintf(&b, "; %s kept in the dead-letter file", cli.Count(t.letters-t.lost))
+	}
+	if t.lost > 0 {
+		fmt.Fprintf(&b, ", %s lost because it could not be written", cli.Count(t.lost))
+	}
+	if t.takenBack > 0 {
+		fmt.Fprintf(&b, "; a transaction was aborted, which takes back %s of them", cli.Count(t.takenBack))
+	}
+	switch {
+	case t.followed:
+		b.WriteString("; ended by a signal, the next run goes on from here")
+	case t.interrupted:
+		b.WriteString("; interrupted, the rest of the input was not read")
+	case t.fatal:
+		b.WriteString("; given up, the rest of the input was not read")
+	case t.stopped:
+		b.WriteString("; stopped at bad input, what follows it was not read: ")
+		switch {
+		case t.resumes:
+			b.WriteString("the same command with " + t.goesOn() + " goes on there")
+		case sent:
+			b.WriteString("mend it and send the input from there on, since the records before it are in the topic (" + t.goesOn() + " would have gone on)")
+		default:
+			b.WriteString(t.goesOn() + " goes on")
+		}
+	case t.unread:
+		b.WriteString("; some of the input was not read")
+	}
+	return b.String()
+}
+
+// goesOn returns the flags that continue after bad input.
+func (t *trouble) goesOn() string {
+	if t.transactions { // --dlq and --transaction exclude each other
+		return "--on-bad-input skip"
+	}
+	return "--on-bad-input skip or dlq"
+}
+
+// report prints the summary and returns the exit code as an error, or nil for 0. If standard output is closed, neither the
+// outcome nor the exit code changes.
+func (s *Summary) report(io *cli.IO, flags *Flags) error {
+	code := s.exitCode()
+	if !flags.Quiet || code != cli.ExitOK {
+		fmt.Fprintln(io.Err, s.text())
+	}
+	if flags.Summary == summaryJSON {
+		if err := json.NewEncoder(io.Out).Encode(s); err != nil {
+			fmt.Fprintf(io.Err, "omnibus: write the summary: %v\n", err)
+		}
+	}
+	return cli.Exit(code)
+}

@@ -1,0 +1,130 @@
+package send
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus"
+)
+
+// TransactionAll is the value of --transaction for one transaction with all of the input.
+const TransactionAll = "all"
+
+// transactionTimeout is the timeout of a transaction. It is the brokers' default limit (transaction.max.timeout.ms).
+const transactionTimeout = 15 * time.Minute
+
+// transactions holds the state of --transaction.
+type transactions struct {
+	producer  *omnibus.Producer
+	size      uint64 // records in each transaction; 0 for all records in one
+	tx        *omnibus.Tx
+	open      uint64 // records in tx
+	committed uint64
+	unknown   uint64 // records of the last transaction if its commit has an unknown outcome
+	takenBack uint64 // records of an aborted transaction
+}
+
+// parseTransaction parses --transaction. It returns nil if the text is empty. The error names the flags that exclude
+// --transaction.
+func parseTransaction(text string, flags *Flags, resumes bool) (*transactions, error) {
+	if text == "" {
+		return nil, nil
+	}
+	t := &transactions{}
+	if text != TransactionAll {
+		size, err := strconv.ParseUint(text, 10, 63)
+		if err != nil || size == 0 {
+			return nil, fmt.Errorf("--transaction is %q, want all, or how many records each transaction is to have", text)
+		}
+		t.size = size
+	}
+	var errs []error
+	for flag, given := range map[string]bool{"--resume": resumes, "--dlq": flags.DLQ != "", "--output": flags.Output != ""} {
+		if given {
+			errs = append(errs, fmt.Errorf("--transaction and %s exclude each other: an aborted transaction takes back what was told of its records", flag))
+		}
+	}
+	return t, errors.Join(errs...)
+}
+
+// complete sets the producer settings that transactions need, unless the user has set them.
+func (t *transactions) complete(config *omnibus.Config, id string) {
+	if t == nil {
+		return
+	}
+	config.TransactionalID = cmp.Or(config.TransactionalID, id, "omnibus-produce-"+rand.Text())
+	config.TransactionTimeout = cmp.Or(config.TransactionTimeout, transactionTimeout)
+	// If a record is not accepted in time, the transaction fails.
+	config.MaxBlock = cmp.Or(config.MaxBlock, config.TransactionTimeout)
+}
+
+// put enqueues a record in the open transaction. It begins and commits transactions as needed.
+func (t *transactions) put(ctx context.Context, r *omnibus.Record, callback func(omnibus.Ack, error)) (err error) {
+	if t.tx != nil && t.open == t.size && t.size > 0 {
+		if err := t.commit(ctx); err != nil {
+			return err
+		}
+	}
+	if t.tx == nil {
+		if t.tx, err = t.producer.Begin(ctx); err != nil {
+			return err
+		}
+	}
+	if err = t.tx.EnqueueFunc(ctx, *r, callback); err == nil {
+		t.open++
+	}
+	return err
+}
+
+// commit commits the open transaction, if there is one.
+func (t *transactions) commit(ctx context.Context) error {
+	if t.tx == nil {
+		return nil
+	}
+	err := t.tx.Commit(ctx)
+	var unknown *omnibus.UnknownCommitError
+	switch {
+	case err == nil:
+		t.committed += t.open
+	case errors.As(err, &unknown):
+		t.unknown = t.open
+	default:
+		t.takenBack = t.open
+	}
+	t.tx, t.open = nil, 0
+	return err
+}
+
+// abort aborts the open transaction, if there is one.
+func (t *transactions) abort(ctx context.Context) {
+	if t.tx != nil {
+		t.tx.Abort(ctx)
+		t.takenBack, t.tx, t.open = t.open, nil, 0
+	}
+}
+
+// endTransaction commits the open transaction if it has all of its input. Otherwise it aborts it.
+func (j *job) endTransaction(ctx context.Context) {
+	t := j.transactions
+	partial := j.own.stopped || j.own.unread || j.own.fatal || ctx.Err() != nil
+	if t.size == 0 && partial || t.unknown > 0 || t.takenBack > 0 {
+		t.abort(ctx)
+		return
+	}
+	if err := t.commit(context.WithoutCancel(ctx)); err != nil {
+		j.own.fatal = true
+		j.errors.always(err.Error())
+	}
+}
+
+// count sets the summary's counts from the transactions, because an aborted transaction discards acknowledged records.
+func (t *transactions) count(s *Summary) {
+	s.Acked, s.Unknown = t.committed, t.unknown
+	s.NotWritten = s.Accepted - s.Acked - s.Unknown
+	s.trouble.takenBack, s.trouble.transactions = t.takenBack, true
+}
