@@ -56,6 +56,12 @@ func Effective(config omnibus.Config) map[string]string {
 	return values
 }
 
+// Number returns the value of a numeric setting, with defaults applied. The configuration must be valid.
+func Number(config omnibus.Config, name string) int {
+	n, _ := strconv.Atoi(Effective(config)[name])
+	return n
+}
+
 // IDs formats broker ids, as in "1,2,3". It returns "none" for an empty list.
 func IDs(brokers []int32) string {
 	if len(brokers) == 0 {

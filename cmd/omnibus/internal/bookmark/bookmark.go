@@ -18,7 +18,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"os"
 	"path/filepath"
@@ -127,8 +126,6 @@ type File struct {
 
 // lockPatience is how long a killed process may take to exit.
 const lockPatience = 2 * time.Second
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Open opens the bookmark at path, or creates it. Its errors explain why the work cannot continue from there.
 func Open(ctx context.Context, path string, work Work) (*File, error) {
@@ -264,10 +261,8 @@ func (f *File) compare() error {
 }
 
 func union(a, b map[string]string) map[string]string {
-	all := maps.Clone(a)
-	if all == nil {
-		all = make(map[string]string)
-	}
+	all := make(map[string]string)
+	maps.Copy(all, a)
 	maps.Copy(all, b)
 	return all
 }
@@ -349,21 +344,15 @@ func (f *File) Read(file int, p []byte) {
 func (f *File) noteRead(file int, p []byte) (begins bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.follower != nil {
-		file = len(f.mu.read) - 1
+	if f.follower == nil {
+		f.mu.read[file].Add(p)
+		return false
 	}
-	in := &f.mu.read[file]
-	begins = f.follower != nil && in.Bytes == 0 && file > 0
-	if f.follower != nil && in.Bytes == 0 {
-		in.Since, in.Led = f.follower.Since(), f.follower.Led()
+	in := &f.mu.read[len(f.mu.read)-1]
+	if in.Bytes == 0 {
+		in.Since, in.Led, begins = f.follower.Since(), f.follower.Led(), len(f.mu.read) > 1
 	}
-	sum := in.sum()
-	if f.follower != nil { // its sum also covers skipped NULs
-		sum = f.follower.Sum()
-	} else {
-		sum.Add(p)
-	}
-	in.Bytes, in.Sum, in.Head = sum.Bytes, sum.Sum, sum.Head
+	in.Sum = f.follower.Sum() // it also covers skipped NULs
 	return begins
 }
 
@@ -427,7 +416,7 @@ func (f *File) write() error {
 			continue
 		}
 		if in := &f.state.Inputs[i]; read.Bytes >= in.Bytes {
-			in.Bytes, in.Sum, in.Head, in.End = read.Bytes, read.Sum, read.Head, max(in.End, read.End)
+			in.Sum, in.End = read.Sum, max(in.End, read.End)
 			if !read.Since.IsZero() {
 				in.Since, in.Led = read.Since, read.Led
 			}

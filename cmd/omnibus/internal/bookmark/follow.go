@@ -85,21 +85,17 @@ func (f *File) sent(part int) string {
 }
 
 func (in *input) part() tail.Part {
-	return tail.Part{Sum: in.sum(), Since: in.Since, End: in.End, Done: in.Next > 0, Led: in.Led}
+	part := in.Part
+	part.Done = in.Next > 0
+	return part
 }
 
 // begin identifies the file before any of it is sent, because it may be rotated before that.
-func (in *input) begin(config tail.Config) error {
-	if in.Bytes > 0 || !in.Since.IsZero() {
-		return nil
+func (in *input) begin(config tail.Config) (err error) {
+	if in.Bytes == 0 && in.Since.IsZero() {
+		in.Part, err = tail.Begin(config)
 	}
-	part, err := tail.Begin(config)
-	in.know(part)
 	return err
-}
-
-func (in *input) know(part tail.Part) {
-	in.Bytes, in.Sum, in.Head, in.Since, in.Led = part.Bytes, part.Sum.Sum, part.Head, part.Since, part.Led
 }
 
 // goOnWithout continues with the oldest file that is newer than the missing ones.
@@ -119,11 +115,9 @@ func (f *File) goOnWithout(gone *tail.GoneError) (err error) {
 	topic.BeginAt(last + gap)
 	sent := f.sent(gone.Part)
 	s.Inputs, f.shift, s.Sent = []input{{Name: f.work.Files[0], First: last + gap}}, 0, 0
-	next, err := f.follower.Begin()
-	if err != nil {
+	if s.Inputs[0].Part, err = f.follower.Begin(); err != nil {
 		return err
 	}
-	s.Inputs[0].know(next)
 	f.work.Follow.Tell(fmt.Sprintf("%v%s: going on with %s, %s", gone, sent, f.follower.Next(), maybeTwice))
 	return f.write()
 }

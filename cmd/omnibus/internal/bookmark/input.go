@@ -3,11 +3,9 @@ package bookmark
 import (
 	"bytes"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
@@ -15,16 +13,8 @@ import (
 // input is an input file and the extent to which it was read.
 type input struct {
 	Name string `json:"name"`
-	// Bytes is the number of bytes read and Sum is their CRC-32C. Head is the CRC-32C of the first 4096 bytes.
-	Bytes int64  `json:"bytes"`
-	Sum   uint32 `json:"sum"`
-	Head  uint32 `json:"head,omitempty"`
-	// Since is Since of tail.Part, for a followed file.
-	Since time.Time `json:"since,omitzero"`
-	// Led is Led of tail.Part, for a followed file.
-	Led string `json:"led,omitempty"`
-	// End is the size of the file when it was read to its end. It is 0 before that.
-	End int64 `json:"end"`
+	// Part identifies the text read. Its End is the size of the file when it was read to its end, and 0 before that.
+	tail.Part
 	// First is the position of the first line. It is 0 if that line was not read.
 	First uint64 `json:"first,omitempty"`
 	// Next is set when nothing of a followed file must be read again. It is then the position of the next file's first
@@ -48,11 +38,11 @@ func (in *input) check(name string, last bool, delimiter []byte) error {
 	if size < in.Bytes || !last && in.End > 0 && size != in.End {
 		return fmt.Errorf("%s has another size than when this began", name)
 	}
-	sum := crc32.New(castagnoli)
-	if _, err := io.CopyN(sum, file, in.Bytes); err != nil {
+	var sum tail.Sum
+	if _, err := io.CopyN(&sum, file, in.Bytes); err != nil {
 		return err
 	}
-	if sum.Sum32() != in.Sum {
+	if sum.CRC != in.CRC {
 		return fmt.Errorf("%s has changed since this began", name)
 	}
 	if in.End == 0 || size == in.End {
@@ -79,5 +69,3 @@ func (in *input) checkGrowth(name string, file io.ReaderAt, delimiter []byte) er
 	}
 	return fmt.Errorf("%s has %w", name, errHalf)
 }
-
-func (in *input) sum() tail.Sum { return tail.Sum{Bytes: in.Bytes, Sum: in.Sum, Head: in.Head} }

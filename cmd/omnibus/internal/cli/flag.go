@@ -46,7 +46,7 @@ func unescape(text string) ([]byte, error) {
 			plain = append(plain, text[i])
 			continue
 		}
-		b, used, ok := escaped(text[i+1:])
+		b, used, ok := ParseEscape(text[i+1:])
 		if !ok {
 			return nil, errors.New(`want after a backslash one of n, r, t, 0, xNN (two hexadecimal digits), or one more backslash`)
 		}
@@ -55,8 +55,8 @@ func unescape(text string) ([]byte, error) {
 	return plain, nil
 }
 
-// escaped parses the escape after a backslash.
-func escaped(text string) (b byte, used int, ok bool) {
+// ParseEscape parses the escape after a backslash. It returns the byte, and the length of the escape without the backslash.
+func ParseEscape(text string) (b byte, used int, ok bool) {
 	if text == "" {
 		return 0, 0, false
 	}

@@ -47,7 +47,7 @@ func newPrinter(o *Options, out *bufio.Writer) *printer {
 func (p *printer) print(r *kgo.Record, decoded schema.Decoded) error {
 	switch p.options.Format {
 	case formatEnvelope:
-		p.line = append(envelope.AppendDecoded(p.line[:0], p.whole(r), r.Offset, decoded.Key, decoded.Value), '\n')
+		p.line = append(envelope.AppendConsumed(p.line[:0], p.whole(r), r.Offset, decoded.Key, decoded.Value), '\n')
 		_, err := p.out.Write(p.line)
 		return err
 	case formatCSV:

@@ -7,10 +7,12 @@ import (
 	"io"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 const (
@@ -20,17 +22,6 @@ const (
 	nameBytesMax = 256
 )
 
-// Error describes why a line is not an envelope.
-type Error struct {
-	// What is the problem.
-	What string
-	// Fix is how to solve the problem.
-	Fix string
-}
-
-// Error returns the problem and the fix on one line.
-func (e *Error) Error() string { return e.What + ": " + e.Fix }
-
 // A Decoder decodes envelopes. It reuses its memory: the result of a call is valid until the next call. The zero value is
 // ready for use. Only one goroutine may use a Decoder at a time.
 type Decoder struct {
@@ -39,14 +30,14 @@ type Decoder struct {
 	options  []jsontext.Options
 	bytes    []byte            // text of this envelope's strings; it has room for all of them, so that it never moves
 	headers  []omnibus.Header  // of this envelope
-	names    map[string]string // header names, so that each is allocated once
+	names    map[string]string // texts, so that each is allocated once
 	result   Failure           // of this envelope
 	dead     bool              // the fields of dead-letter files are allowed
 	consumed bool              // this envelope has an offset
 }
 
 // Decode decodes one envelope. Unknown fields, repeated fields, a missing value, invalid UTF-8 and all other invalid input
-// return an *Error with the expected form. "offset" is accepted and ignored. If the envelope has no topic, partition or
+// return a *cli.InputError with the expected form. "offset" is accepted and ignored. If the envelope has no topic, partition or
 // timestamp, or null, then the record's field is the zero value.
 func (d *Decoder) Decode(line []byte) (omnibus.Record, error) {
 	err := d.decode(line, false)
@@ -91,7 +82,7 @@ func (d *Decoder) whole(text []byte, value func() error) error {
 	}
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		what := fmt.Sprintf("the line is no JSON: %v at byte %d", syntax.Err, syntax.ByteOffset+1)
-		return &Error{what, `write one JSON object a line, and bytes that are not UTF-8 as "value64"`}
+		return cli.BadInput(what, `write one JSON object a line, and bytes that are not UTF-8 as "value64"`)
 	}
 	return err
 }
@@ -101,24 +92,12 @@ func (d *Decoder) record() error {
 	if kind := d.json.PeekKind(); kind != '{' {
 		return d.unlike("the envelope", kind, `a JSON object such as {"key":"k","value":"v"}`)
 	}
-	if _, err := d.json.ReadToken(); err != nil {
+	var seen fields
+	if err := d.object(func(name []byte) error { return d.recordField(name, &seen) }); err != nil {
 		return err
 	}
-	var seen fields
-	for {
-		name, err := d.name()
-		if err != nil {
-			return err
-		}
-		if name == nil {
-			break
-		}
-		if err := d.recordField(name, &seen); err != nil {
-			return err
-		}
-	}
 	if !seen.has(fieldValue) {
-		return &Error{`the envelope has no "value"`, `add one; "value":null is a tombstone`}
+		return cli.BadInput(`the envelope has no "value"`, `add one; "value":null is a tombstone`)
 	}
 	d.consumed = seen.has(fieldOffset)
 	return nil
@@ -136,74 +115,65 @@ func (d *Decoder) end() error {
 	case err != nil:
 		return err
 	}
-	return &Error{"something follows the envelope", "write one JSON object a line"}
+	return cli.BadInput("something follows the envelope", "write one JSON object a line")
 }
 
 // recordField decodes the value of one field of an envelope.
 func (d *Decoder) recordField(name []byte, seen *fields) (err error) {
-	field, ok := fieldOf(name)
+	field := fieldOf(name)
 	switch {
-	case !ok:
-		return &Error{fmt.Sprintf("the envelope has the unknown field %q", shown(name)), "want " + fieldNames}
-	case field.ofDeadLetter(name) && !d.dead:
-		return &Error{fmt.Sprintf("the envelope has the field %q of a dead-letter file", name), "send that file again with omnibus replay"}
+	case field < 0:
+		return cli.BadInput(fmt.Sprintf("the envelope has the unknown field %q", shown(name)), "want "+fieldNames)
+	case (field >= firstOfLetters || name[0] == 'r') && !d.dead:
+		return cli.BadInput(fmt.Sprintf("the envelope has the field %q of a dead-letter file", name), "send that file again with omnibus replay")
 	}
 	if err := seen.add(field, name); err != nil {
 		return err
 	}
-	r := &d.result.Record
-	switch field {
-	case fieldKey:
+	f, r := &d.result, &d.result.Record
+	var n int64
+	var given bool // false for null
+	switch fieldList[field] {
+	case "key":
 		r.Key, err = d.content(name)
-	case fieldValue:
-		d.result.Raw = name[0] == 'r'
+	case "value":
+		f.Raw = name[0] == 'r'
 		r.Value, err = d.content(name)
-	case fieldPartition:
-		r.Partition, err = d.partition(name)
-	case fieldTimestamp:
-		r.Timestamp, err = d.timestamp(name)
-	case fieldHeaders:
+	case "partition":
+		if n, given, err = d.integer(name, 0, math.MaxInt32); given {
+			r.Partition = omnibus.At(int32(n))
+		}
+	case "timestamp":
+		if n, given, err = d.integer(name, 0, math.MaxInt64); given {
+			r.Timestamp = time.UnixMilli(n)
+		}
+	case "headers":
 		r.Headers, err = d.headerList()
-	case fieldTopic:
-		name, err = d.text(name)
-		r.Topic = d.interned(name)
-	case fieldOffset:
+	case "topic":
+		r.Topic, err = d.text(name)
+	case "offset":
 		_, _, err = d.integer(name, math.MinInt64, math.MaxInt64)
-	case fieldVersion:
+	case "version":
 		err = d.version(name)
-	default:
-		err = d.failureField(field, name)
-	}
-	return err
-}
-
-// failureField decodes the value of a field that only dead-letter files have.
-func (d *Decoder) failureField(field field, name []byte) (err error) {
-	f, n := &d.result, int64(0)
-	switch field {
-	case fieldFile:
-		name, err = d.text(name)
-		f.File = string(name)
-	case fieldLine:
+	case "file":
+		f.File, err = d.text(name)
+	case "line":
 		n, _, err = d.integer(name, 0, math.MaxInt64)
 		f.Line = uint64(n)
-	case fieldError:
-		name, err = d.text(name)
-		f.Error = string(name)
-	case fieldClass:
-		name, err = d.text(name)
-		f.Class = string(name)
-	case fieldAttempts:
+	case "error":
+		f.Error, err = d.text(name)
+	case "class":
+		f.Class, err = d.text(name)
+	case "attempts":
 		n, _, err = d.integer(name, 0, math.MaxInt32)
 		f.Attempts = int(n)
-	case fieldInDoubt:
-		var token jsontext.Token
-		if kind := d.json.PeekKind(); kind != 't' && kind != 'f' {
+	case "in_doubt":
+		kind := d.json.PeekKind()
+		if kind != 't' && kind != 'f' {
 			return d.unlike(`"in_doubt"`, kind, "true or false")
 		}
-		if token, err = d.json.ReadToken(); err == nil {
-			f.InDoubt = token.Bool()
-		}
+		f.InDoubt = kind == 't'
+		_, err = d.json.ReadToken()
 	}
 	return err
 }
@@ -236,44 +206,34 @@ func (d *Decoder) headerList() ([]omnibus.Header, error) {
 
 // header decodes one object of the array.
 func (d *Decoder) header() (header omnibus.Header, err error) {
-	if _, err := d.json.ReadToken(); err != nil {
-		return header, err
-	}
 	var seen fields
 	var key []byte
-	for {
-		name, err := d.name()
-		if err != nil {
-			return header, err
-		}
-		if name == nil {
-			break
-		}
-		field, ok := fieldOf(name)
-		if !ok || name[0] == 'r' || field != fieldKey && field != fieldValue {
-			return header, &Error{fmt.Sprintf("a header has the unknown field %q", shown(name)), "want key, key64, value, value64"}
+	err = d.object(func(name []byte) (err error) {
+		field := fieldOf(name)
+		if field != fieldKey && field != fieldValue || name[0] == 'r' {
+			return cli.BadInput(fmt.Sprintf("a header has the unknown field %q", shown(name)), "want key, key64, value, value64")
 		}
 		if err := seen.add(field, name); err != nil {
-			return header, err
-		}
-		content, err := d.content(name)
-		if err != nil {
-			return header, err
+			return err
 		}
 		if field == fieldKey {
-			key = content
+			key, err = d.content(name)
 		} else {
-			header.Value = content
+			header.Value, err = d.content(name)
 		}
+		return err
+	})
+	if err != nil {
+		return header, err
 	}
 	if key == nil || !seen.has(fieldValue) {
-		return header, &Error{"a header needs a key and a value", `write {"key":"k","value":"v"}; the value may be null, the key not`}
+		return header, cli.BadInput("a header needs a key and a value", `write {"key":"k","value":"v"}; the value may be null, the key not`)
 	}
 	header.Key = d.interned(key)
 	return header, nil
 }
 
-// interned returns the name of a header or topic as a string. It caches the strings, because most inputs have only a few
+// interned returns a text, such as the name of a header or topic, as a string. It caches the strings, because most inputs have only a few
 // names.
 func (d *Decoder) interned(name []byte) string {
 	if len(name) > nameBytesMax {

@@ -64,15 +64,11 @@ func Append(dst []byte, r *omnibus.Record) []byte { return append(appendRecord(d
 
 // AppendConsumed is like Append, for a record that was read from a topic. It adds the record's offset as "offset". Decode
 // accepts that field and ignores it, because no producer chooses an offset.
-func AppendConsumed(dst []byte, r *omnibus.Record, offset int64) []byte {
-	dst = append(appendRecord(dst, r, "value"), `,"offset":`...)
-	return append(strconv.AppendInt(dst, offset, 10), '}')
-}
-
-// AppendDecoded is like AppendConsumed, for a record whose key or value was decoded to JSON. key and value report which of
-// them were. Decoded content is written as JSON, not as a string, and Decode returns its text. There are two exceptions
-// that Decode would misinterpret: null, and a string that contains JSON. They are written as strings with the JSON text.
-func AppendDecoded(dst []byte, r *omnibus.Record, offset int64, key, value bool) []byte {
+//
+// key and value report which of them were decoded to JSON. Decoded content is written as JSON, not as a string, and Decode
+// returns its text. There are two exceptions that Decode would misinterpret: null, and a string that contains JSON. They are
+// written as strings with the JSON text.
+func AppendConsumed(dst []byte, r *omnibus.Record, offset int64, key, value bool) []byte {
 	dst = appendContent(append(dst, '{'), "key", r.Key, key)
 	dst = appendContent(append(dst, ','), "value", r.Value, value)
 	dst = append(appendRest(dst, r), `,"offset":`...)

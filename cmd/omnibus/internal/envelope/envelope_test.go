@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 func TestAppendWritesWhatTheRecordHas(t *testing.T) {
@@ -42,7 +43,7 @@ func TestAppendWritesWhatTheRecordHas(t *testing.T) {
 
 func TestAppendConsumedTellsTheOffset(t *testing.T) {
 	record := omnibus.Record{Value: []byte("v"), Topic: "t"}
-	line := AppendConsumed(nil, &record, 7)
+	line := AppendConsumed(nil, &record, 7, false, false)
 	if want := `{"key":null,"value":"v","topic":"t","offset":7}`; string(line) != want {
 		t.Errorf("got  %s\nwant %s", line, want)
 	}
@@ -195,8 +196,8 @@ func TestWhatIsNoEnvelopeIsAnErrorThatSaysWhatWasWanted(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\ngot  %v\nwant %s", line, err, want)
 		}
-		if _, ok := err.(*Error); !ok {
-			t.Errorf("%s: %T is no *Error", line, err)
+		if _, ok := err.(*cli.InputError); !ok {
+			t.Errorf("%s: %T is no *cli.InputError", line, err)
 		}
 	}
 }
@@ -379,7 +380,7 @@ func TestDecodeAllocatesNothingForAnEnvelopeLikeTheLast(t *testing.T) {
 func TestAppendAllocatesNothing(t *testing.T) {
 	record := omnibus.Record{Topic: "t", Key: []byte{0xff}, Value: []byte("v"), Headers: []omnibus.Header{{Key: "trace", Value: []byte("abc")}}}
 	line := make([]byte, 0, 1000)
-	if n := testing.AllocsPerRun(100, func() { line = AppendConsumed(line[:0], &record, 5) }); n > 0 {
+	if n := testing.AllocsPerRun(100, func() { line = AppendConsumed(line[:0], &record, 5, false, false) }); n > 0 {
 		t.Errorf("%v allocations, want none", n)
 	}
 }
@@ -412,7 +413,7 @@ func BenchmarkAppend(b *testing.B) {
 
 func TestDecodedJSONIsReadBackAsWhatItWas(t *testing.T) {
 	for _, value := range []string{`{"a":"b"}`, `5`, `null`, `"q"`, `"\"q\""`, `"5"`, `"null"`, `"[1]"`, `"a \" b"`, `""`} {
-		line := AppendDecoded(nil, &omnibus.Record{Topic: "t", Value: []byte(value)}, 7, false, true)
+		line := AppendConsumed(nil, &omnibus.Record{Topic: "t", Value: []byte(value)}, 7, false, true)
 		back, err := new(Decoder).Decode(line)
 		if err != nil {
 			t.Fatalf("%s: %v", line, err)

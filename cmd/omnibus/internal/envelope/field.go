@@ -7,103 +7,76 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
-	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 // shownBytes is the maximum length of invalid input in errors.
 const shownBytes = 40
 
-// field identifies a field of an envelope. key and key64 are the same field.
-type field uint8
+// fieldList has all fields. Those from firstOfLetters on are only in dead-letter files.
+var fieldList = []string{"key", "value", "partition", "timestamp", "headers", "topic", "offset", "version",
+	"file", "line", "error", "class", "attempts", "in_doubt"}
 
+// These are indexes in fieldList.
 const (
-	fieldKey field = iota
-	fieldValue
-	fieldPartition
-	fieldTimestamp
-	fieldHeaders
-	fieldTopic
-	fieldOffset
-	fieldVersion
-	fieldFile // this and the following fields are only in dead-letter files
-	fieldLine
-	fieldError
-	fieldClass
-	fieldAttempts
-	fieldInDoubt
+	fieldKey       = 0
+	fieldValue     = 1
+	fieldOffset    = 6
+	firstOfLetters = 8
 )
 
 // fieldNames lists the valid fields of an envelope.
 const fieldNames = "key, key64, value, value64, partition, timestamp, headers, topic (and offset, which is passed over)"
 
-func fieldOf(name []byte) (f field, ok bool) {
+// fieldOf returns the index of a name in fieldList, or -1. key and key64 are the same field.
+func fieldOf(name []byte) int {
 	switch string(name) {
-	case "key", "key64":
-		return fieldKey, true
-	case "value", "value64", "raw", "raw64":
-		return fieldValue, true
-	case "partition":
-		return fieldPartition, true
-	case "timestamp":
-		return fieldTimestamp, true
-	case "headers":
-		return fieldHeaders, true
-	case "topic":
-		return fieldTopic, true
-	case "offset":
-		return fieldOffset, true
-	case "version":
-		return fieldVersion, true
-	case "file":
-		return fieldFile, true
-	case "line":
-		return fieldLine, true
-	case "error":
-		return fieldError, true
-	case "class":
-		return fieldClass, true
-	case "attempts":
-		return fieldAttempts, true
-	case "in_doubt":
-		return fieldInDoubt, true
+	case "key64":
+		return fieldKey
+	case "value64", "raw", "raw64":
+		return fieldValue
 	}
-	return 0, false
+	return slices.IndexFunc(fieldList, func(field string) bool { return field == string(name) })
 }
 
-// ofDeadLetter reports whether only dead-letter files have the field with this name.
-func (f field) ofDeadLetter(name []byte) bool {
-	return f >= fieldFile || f == fieldValue && name[0] == 'r'
-}
-
-// fields is a set of fields.
+// fields is a set of indexes in fieldList.
 type fields uint16
 
-func (s fields) has(f field) bool { return s&(1<<f) != 0 }
+func (s fields) has(field int) bool { return s&(1<<field) != 0 }
 
-func (s *fields) add(f field, name []byte) error {
-	if s.has(f) {
-		return &Error{fmt.Sprintf("the field %q stands twice, or with and without 64", name), "leave one of them out"}
+func (s *fields) add(field int, name []byte) error {
+	if s.has(field) {
+		return cli.BadInput(fmt.Sprintf("the field %q stands twice, or with and without 64", name), "leave one of them out")
 	}
-	*s |= 1 << f
+	*s |= 1 << field
 	return nil
 }
 
-// name reads the name of the next field. It returns nil at the end of the object.
-func (d *Decoder) name() ([]byte, error) {
-	if d.json.PeekKind() == '}' {
-		_, err := d.json.ReadToken()
-		return nil, err
+// object reads an object. It calls field with each name, and field reads the value.
+func (d *Decoder) object(field func(name []byte) error) error {
+	if _, err := d.json.ReadToken(); err != nil {
+		return err
 	}
-	value, err := d.json.ReadValue()
-	if err != nil {
-		return nil, unexpected(err)
+	for d.json.PeekKind() != '}' {
+		quoted, err := d.json.ReadValue()
+		if err != nil {
+			return unexpected(err)
+		}
+		name, err := d.unquote(quoted)
+		if err == nil {
+			err = field(name)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return d.unquote(value)
+	_, err := d.json.ReadToken()
+	return err
 }
 
 // unexpected converts io.EOF within an envelope to io.ErrUnexpectedEOF.
@@ -155,45 +128,28 @@ func (d *Decoder) decode64(name []byte, value jsontext.Value) ([]byte, error) {
 	broken := bytes.ContainsAny(text, "\r\n") // the base64 package ignores them
 	n, err := base64.StdEncoding.Strict().Decode(text, text)
 	if err != nil || broken {
-		return nil, &Error{fmt.Sprintf("%q is no base64: %q", name, shown(text)), "want the standard alphabet with padding, as base64 -w0 writes it"}
+		return nil, cli.BadInput(fmt.Sprintf("%q is no base64: %q", name, shown(text)), "want the standard alphabet with padding, as base64 -w0 writes it")
 	}
 	d.bytes = d.bytes[:begin+n]
 	return text[:n:n], nil
 }
 
 // text reads a string. null means the empty string.
-func (d *Decoder) text(name []byte) ([]byte, error) {
+func (d *Decoder) text(name []byte) (string, error) {
 	kind := d.json.PeekKind()
 	if kind != '"' && kind != 'n' {
-		return nil, d.unlike(strconv.Quote(string(name)), kind, "a string")
+		return "", d.unlike(strconv.Quote(string(name)), kind, "a string")
 	}
-	return d.content(name)
-}
-
-// partition reads the number of a partition. null means none.
-func (d *Decoder) partition(name []byte) (omnibus.Partition, error) {
-	n, ok, err := d.integer(name, 0, math.MaxInt32)
-	if err != nil || !ok {
-		return omnibus.Partition{}, err
-	}
-	return omnibus.At(int32(n)), nil
-}
-
-// timestamp reads milliseconds since 1970. null means none.
-func (d *Decoder) timestamp(name []byte) (time.Time, error) {
-	n, ok, err := d.integer(name, 0, math.MaxInt64)
-	if err != nil || !ok {
-		return time.Time{}, err
-	}
-	return time.UnixMilli(n), nil
+	text, err := d.content(name)
+	return d.interned(text), err
 }
 
 // version returns an error if the envelope has a later format.
 func (d *Decoder) version(name []byte) error {
 	n, _, err := d.integer(name, 1, math.MaxInt32)
 	if err == nil && n > formatVersion {
-		return &Error{fmt.Sprintf("the line has format %d, and this version of omnibus reads formats up to %d", n, formatVersion),
-			"use the version that wrote it, or a later one"}
+		return cli.BadInput(fmt.Sprintf("the line has format %d, and this version of omnibus reads formats up to %d", n, formatVersion),
+			"use the version that wrote it, or a later one")
 	}
 	return err
 }
@@ -210,7 +166,7 @@ func (d *Decoder) integer(name []byte, least, most int64) (n int64, ok bool, err
 	}
 	n, err = strconv.ParseInt(string(value), 10, 64)
 	if err != nil || n < least || n > most {
-		return 0, false, &Error{fmt.Sprintf("%q is %s", name, shown(value)), fmt.Sprintf("want a whole number from %d to %d", least, most)}
+		return 0, false, cli.BadInput(fmt.Sprintf("%q is %s", name, shown(value)), fmt.Sprintf("want a whole number from %d to %d", least, most))
 	}
 	return n, true, nil
 }
@@ -221,13 +177,13 @@ func (d *Decoder) unlike(what string, kind jsontext.Kind, want string) error {
 	case 0, '}', ']':
 		_, err := d.json.ReadToken()
 		if errors.Is(err, io.EOF) {
-			return &Error{"the line is empty", "write one JSON object a line"}
+			return cli.BadInput("the line is empty", "write one JSON object a line")
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return &Error{fmt.Sprintf("%s is %s", what, kindNames(kind)), "want " + want}
+	return cli.BadInput(fmt.Sprintf("%s is %s", what, kindNames(kind)), "want "+want)
 }
 
 func kindNames(kind jsontext.Kind) string {

@@ -2,7 +2,7 @@
 // key, value, headers, partition and timestamp from each piece.
 //
 //	files ─ source ─ content.Reader ─ linereader.Reader ─┬─ lines     key SEPARATOR value, or a value
-//	                                                     ├─ envelope  a JSON object a line
+//	                                                     ├─ envelope  a JSON object a line, or a dead letter
 //	                                                     ├─ csv, tsv  a row: columns are key, value, headers, timestamp
 //	                                                     └─ raw       a whole file
 //	                                                         └─ record: -k -H -p --key --header --timestamp

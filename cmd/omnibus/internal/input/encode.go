@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 // coded encodes keys and values by their schemas. Null stays null.
@@ -45,11 +46,11 @@ func made(ctx context.Context, record *omnibus.Record, by Encoder, what string, 
 		return content, nil
 	}
 	if !utf8.Valid(content) {
-		return nil, &problem{"the " + what + " is not UTF-8, as JSON must be", nameEncoding}
+		return nil, cli.BadInput("the "+what+" is not UTF-8, as JSON must be", nameEncoding)
 	}
 	content, headers, err := by.Encode(ctx, record.Tag, record.Headers, content, text)
 	if misfit, ok := errors.AsType[*MisfitError](err); ok {
-		return nil, &problem{"the " + what + " " + misfit.Text, "correct it, or name another --" + what + "-schema"}
+		return nil, cli.BadInput("the "+what+" "+misfit.Text, "correct it, or name another --"+what+"-schema")
 	}
 	if err == nil {
 		record.Headers = headers

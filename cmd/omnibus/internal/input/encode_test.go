@@ -49,8 +49,8 @@ func TestARegistryThatFailsEndsTheReading(t *testing.T) {
 }
 
 func TestCarriageReturnsThatEndLinesOfJSONAreNotTold(t *testing.T) {
-	for _, o := range []*Options{{JSONLines: true}, {}} {
-		reader, err := o.Open(Sources{Stdin: strings.NewReader("{}\r\n{}\r\n"), RecordBytesMax: testLimit})
+	for _, o := range []*Options{{Format: "envelope"}, {}} {
+		reader, err := o.Open(Sources{Stdin: strings.NewReader(strings.Repeat(`{"value":1}`+"\r\n", 2)), RecordBytesMax: testLimit})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
@@ -65,7 +66,7 @@ var formats = []*format{
 		pieceBytesMax: func(recordBytesMax int) int {
 			return 6*recordBytesMax + framingBytesMax // JSON writes a control character in six bytes
 		},
-		parser: func(o *Options, _ nulls) (parser, error) { return &envelopes{keepPartition: o.KeepPartition}, nil },
+		parser: newEnvelopes,
 	},
 	{
 		name:    "csv",
@@ -179,7 +180,7 @@ func (t *texts) fill(ctx context.Context, record *omnibus.Record, piece lineread
 			return errNoRecord
 		}
 		if at < 0 {
-			return &problem{fmt.Sprintf("the line has no key separator %q", t.separator), "put a key and it before the value, or leave --key-separator out"}
+			return cli.BadInput(fmt.Sprintf("the line has no key separator %q", t.separator), "put a key and it before the value, or leave --key-separator out")
 		}
 		record.Key, value = t.nulls.of(value[:at:at]), value[at+len(t.separator):]
 	}
@@ -207,23 +208,27 @@ type envelopes struct {
 	keepPartition bool
 }
 
+func newEnvelopes(o *Options, _ nulls) (parser, error) {
+	if o.Letters != nil {
+		return &letters{Letters: *o.Letters, keepPartition: o.KeepPartition}, nil
+	}
+	return &envelopes{keepPartition: o.KeepPartition}, nil
+}
+
 func (e *envelopes) fill(_ context.Context, record *omnibus.Record, piece linereader.Line) error {
 	if blank(piece.Bytes) {
 		return errNoRecord
 	}
 	read, err := e.decoder.Decode(piece.Bytes)
-	if wrong, ok := errors.AsType[*envelope.Error](err); ok {
-		if !utf8.Valid(piece.Bytes) {
-			wrong.Fix += "; " + nameEncoding
-		}
-		return &problem{wrong.What, wrong.Fix}
+	if wrong, ok := errors.AsType[*cli.InputError](err); ok && !utf8.Valid(piece.Bytes) {
+		wrong.Fix += "; " + nameEncoding
 	}
 	if err != nil {
 		return err
 	}
 	if !e.decoder.Consumed() { // consumed records keep their timestamps, even strange ones
 		if unit, wrong := errors.AsType[*timestamp.UnitError](timestamp.CheckMillis(millis(read.Timestamp))); wrong {
-			return &problem{fmt.Sprintf(`"timestamp" is %d`, read.Timestamp.UnixMilli()), unit.Error()}
+			return cli.BadInput(fmt.Sprintf(`"timestamp" is %d`, read.Timestamp.UnixMilli()), unit.Error())
 		}
 	}
 	if e.keepPartition {

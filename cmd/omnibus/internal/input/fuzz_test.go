@@ -103,7 +103,7 @@ func TestEnvelopesOf100000RecordsBecomeTheSameRecords(t *testing.T) {
 	made := rand.New(rand.NewPCG(1, 2))
 	for i := range count {
 		record := generated(made, i)
-		line = append(envelope.AppendConsumed(line[:0], &record, int64(i)), '\n')
+		line = append(envelope.AppendConsumed(line[:0], &record, int64(i), false, false), '\n')
 		file.Write(line)
 	}
 	reader := open(t, Sources{Stdin: &file}, "--format", "envelope", "--keep-partition")

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 // nameEncoding is the fix for JSON that is not UTF-8.
@@ -29,7 +31,7 @@ func parse(line []byte) (any, error) {
 	case err != nil:
 		return nil, unlikeJSON(line, err)
 	}
-	return nil, &problem{"something follows the line's JSON", "write one JSON value a line, as jq -c does"}
+	return nil, cli.BadInput("something follows the line's JSON", "write one JSON value a line, as jq -c does")
 }
 
 func unlikeJSON(line []byte, err error) error {
@@ -38,12 +40,12 @@ func unlikeJSON(line []byte, err error) error {
 		fix = nameEncoding
 	}
 	if errors.Is(err, io.EOF) {
-		return &problem{"the line is empty and should be JSON", fix}
+		return cli.BadInput("the line is empty and should be JSON", fix)
 	}
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return &problem{fmt.Sprintf("the line is no JSON: %v at byte %d", syntax.Err, syntax.ByteOffset+1), fix}
+		return cli.BadInput(fmt.Sprintf("the line is no JSON: %v at byte %d", syntax.Err, syntax.ByteOffset+1), fix)
 	}
-	return &problem{fmt.Sprintf("the line is no JSON: %v", err), fix}
+	return cli.BadInput(fmt.Sprintf("the line is no JSON: %v", err), fix)
 }
 
 // parseValue parses one value. jsontext limits the nesting depth.

@@ -15,6 +15,7 @@ import (
 	"github.com/itchyny/gojq"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/jsonpath"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
@@ -80,11 +81,11 @@ func newMapping(o *Options) (*mapping, error) {
 }
 
 func compile(flag, text string) (*expression, error) {
+	var code *gojq.Code
 	query, err := gojq.Parse(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s is %q, want a jq expression such as .user.id: %w", flag, text, err)
+	if err == nil {
+		code, err = gojq.Compile(query)
 	}
-	code, err := gojq.Compile(query)
 	if err != nil {
 		return nil, fmt.Errorf("%s is %q, want a jq expression such as .user.id: %w", flag, text, err)
 	}
@@ -135,7 +136,7 @@ func (e *expression) run(ctx context.Context, line jsonLine) (result any, ok boo
 		return nil, false, e.failed(ctx, err)
 	}
 	if _, more := results.Next(); more {
-		return nil, false, &problem{e.flag + " yields more than one result", "make it yield one, such as with first(…)"}
+		return nil, false, cli.BadInput(e.flag+" yields more than one result", "make it yield one, such as with first(…)")
 	}
 	return result, true, nil
 }
@@ -144,7 +145,7 @@ func (e *expression) failed(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return &problem{fmt.Sprintf("%s: %v", e.flag, err), "repair the line, or the expression: .a? is null where .a fails"}
+	return cli.BadInput(fmt.Sprintf("%s: %v", e.flag, err), "repair the line, or the expression: .a? is null where .a fails")
 }
 
 // bytes returns the text of a string result, nil for null, and JSON for any other result.
@@ -180,7 +181,7 @@ func (e *expression) time(ctx context.Context, line jsonLine, zone *time.Locatio
 			return at, nil
 		}
 		if wrong, ok := errors.AsType[*timestamp.Error](err); ok {
-			return at, &problem{e.flag + ": " + wrong.What, wrong.Fix}
+			return at, cli.BadInput(e.flag+": "+wrong.What, wrong.Fix)
 		}
 		if _, err := strconv.ParseFloat(text, 64); err == nil {
 			fix = "it is a number in a text: write " + e.with("|tonumber")
@@ -194,7 +195,7 @@ func (e *expression) time(ctx context.Context, line jsonLine, zone *time.Locatio
 			fix = unit.Error() + ": write " + e.with(unit.ToMillis+rounded(result, unit))
 		}
 	}
-	return time.Time{}, &problem{fmt.Sprintf("%s yields %.60s", e.flag, gojq.Preview(result)), fix}
+	return time.Time{}, cli.BadInput(fmt.Sprintf("%s yields %.60s", e.flag, gojq.Preview(result)), fix)
 }
 
 // with returns the expression followed by more, in parentheses if it needs them.

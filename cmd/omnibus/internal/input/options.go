@@ -52,8 +52,8 @@ type Options struct {
 	// Encoding is the encoding of text without a byte order mark, such as "windows-1252". Empty means UTF-8. With "binary"
 	// the input is never treated as text.
 	Encoding string
-	// JSONLines reports whether the consumers of the records treat each line as JSON. It has no flag.
-	JSONLines bool
+	// Letters, if not nil, makes the format envelope read a dead-letter file. It has no flags here.
+	Letters *Letters
 	// NoDecompress keeps gzip and zstd inputs compressed.
 	NoDecompress bool
 	// KeyEncoder and ValueEncoder encode keys and values by a schema. Nil means that the content is sent unchanged. They

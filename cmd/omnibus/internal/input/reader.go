@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
@@ -86,12 +86,6 @@ func (e *GivenUpError) Error() string { return fmt.Sprintf("%s: given up here: %
 // Unwrap returns Err.
 func (e *GivenUpError) Unwrap() error { return e.Err }
 
-// problem is a BadInputError without its place.
-type problem struct{ what, fix string }
-
-// Error returns the problem and the fix on one line.
-func (p *problem) Error() string { return p.what + ": " + p.fix }
-
 // errNoRecord is returned for a piece that has no record and is not bad input, such as a blank line.
 var errNoRecord = errors.New("no record")
 
@@ -102,7 +96,7 @@ type cutter interface {
 
 // parser makes records from pieces.
 type parser interface {
-	// fill sets the key, the value and everything else that the piece defines. The error is a *problem, errNoRecord, or the
+	// fill sets the key, the value and everything else that the piece defines. The error is a *cli.InputError, errNoRecord, or the
 	// error of ctx. The fields set are valid until the next call.
 	fill(ctx context.Context, record *omnibus.Record, piece linereader.Line) error
 }
@@ -220,7 +214,8 @@ func (r *Reader) open(s Sources, o *Options) ([]linereader.Source, error) {
 // Topic is empty unless an envelope has one. Its Tag is the argument for Origin. Tags are greater than 0 and rise, but not
 // always by 1.
 //
-// A *BadInputError counts as read, and reading may continue after it. After a *linereader.ReadError, reading continues with
+// A *BadInputError or *LeftOutError counts as read, and reading may continue after it.
+// After a *linereader.ReadError, reading continues with
 // the next source. A *GivenUpError ends the reading. If ctx ends while Next waits for input, Next returns the context's
 // cause.
 func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
@@ -247,7 +242,7 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 		}
 		if err == nil && r.coded != nil {
 			err = r.coded.encode(ctx, &r.record)
-			_, misfit := errors.AsType[*problem](err)
+			_, misfit := errors.AsType[*cli.InputError](err)
 			if r.over = err != nil && !misfit; r.over {
 				return nil, &GivenUpError{r.Origin(piece.Seq), err}
 			}
@@ -296,22 +291,22 @@ func (r *Reader) trimmed(piece linereader.Line) linereader.Line {
 	return piece
 }
 
-// bad converts an error about a piece to the error that Next returns. It counts the piece if it is bad input.
+// bad converts an error about a piece to the error that Next returns. It counts the piece if it is bad input or left out.
 func (r *Reader) bad(piece linereader.Line, err error) error {
-	bad := &BadInputError{Tag: piece.Seq}
 	if tooLong, ok := errors.AsType[*linereader.TooLongError](err); ok {
-		bad.What = fmt.Sprintf("it is longer than %d bytes, of which none is kept", tooLong.Limit)
-		bad.Fix = "raise max.request.size and the topic's max.message.bytes, or split it"
-	} else if problem, ok := errors.AsType[*problem](err); ok {
-		bad.What, bad.Fix, bad.Raw = problem.what, problem.fix, piece.Bytes
-	} else if row, ok := errors.AsType[*rows.Error](err); ok {
-		bad.What, bad.Fix, bad.Raw = row.What, row.Fix, piece.Bytes
-	} else {
-		return err
+		piece.Bytes = nil
+		err = cli.BadInput(fmt.Sprintf("it is longer than %d bytes, of which none is kept", tooLong.Limit),
+			"raise max.request.size and the topic's max.message.bytes, or split it")
 	}
-	bad.Origin = r.Origin(piece.Seq)
-	r.count++
-	return bad
+	if wrong, ok := errors.AsType[*cli.InputError](err); ok {
+		r.count++
+		return &BadInputError{Origin: r.Origin(piece.Seq), Tag: piece.Seq, What: wrong.What, Fix: wrong.Fix, Raw: piece.Bytes}
+	}
+	if left, ok := errors.AsType[*LeftOutError](err); ok {
+		r.count++
+		left.Origin = r.Origin(piece.Seq)
+	}
+	return err
 }
 
 // Half returns the tag of the last record if its delimiter is missing, so that the record may continue when the file grows.

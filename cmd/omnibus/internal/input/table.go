@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
@@ -130,11 +131,11 @@ func (t *tables) choose(first []rows.Field) (columns, error) {
 	places, err := t.options.choose(first)
 	switch others := export.Others(); {
 	case err != nil && export.IsComplete() && len(others) > 0:
-		err = &problem{"columns were added to what consume wrote, and would not be sent: " + others.String(),
-			"delete them, or choose with --csv-header, --value-column and --key-column"}
+		err = cli.BadInput("columns were added to what consume wrote, and would not be sent: "+others.String(),
+			"delete them, or choose with --csv-header, --value-column and --key-column")
 		t.wrong = err
 	case err == nil && t.options.KeepPartition:
-		err = &problem{"--keep-partition was given, and the table is none that consume wrote", "leave it out"}
+		err = cli.BadInput("--keep-partition was given, and the table is none that consume wrote", "leave it out")
 	}
 	return places, err
 }
@@ -188,15 +189,15 @@ func (o *Options) chooseByNumber(n int, c columns) (columns, error) {
 	const choose = "choose columns with --value-column and --key-column"
 	switch {
 	case c.value >= 0 && max(c.key, c.value) >= n:
-		return c, &problem{fmt.Sprintf("the row has %d fields and no column %d", n, max(c.key, c.value)+1), choose}
+		return c, cli.BadInput(fmt.Sprintf("the row has %d fields and no column %d", n, max(c.key, c.value)+1), choose)
 	case c.value >= 0:
 	case o.Key != nil:
 		if c.value = 0; n != 1 {
-			return c, &problem{fmt.Sprintf("the row has %d fields, want 1, the value", n), choose}
+			return c, cli.BadInput(fmt.Sprintf("the row has %d fields, want 1, the value", n), choose)
 		}
 	default:
 		if c = (columns{0, 1}); n != 2 {
-			return c, &problem{fmt.Sprintf("the row has %d fields, want 2, key and value", n), choose}
+			return c, cli.BadInput(fmt.Sprintf("the row has %d fields, want 2, key and value", n), choose)
 		}
 	}
 	return c, nil
@@ -230,7 +231,7 @@ func (o *Options) chooseByName(names rows.Columns, c columns) (_ columns, err er
 		}
 	}
 	if n := len(names); max(c.key, c.value) >= n {
-		return c, &problem{fmt.Sprintf("the first row names %d columns, and there is no column %d", n, max(c.key, c.value)+1), "choose another"}
+		return c, cli.BadInput(fmt.Sprintf("the first row names %d columns, and there is no column %d", n, max(c.key, c.value)+1), "choose another")
 	}
 	return c, nil
 }
@@ -242,8 +243,8 @@ func named(names rows.Columns, place int, flag, text string) (int, error) {
 	case place < 0 || err != nil || at == place:
 		return place, nil
 	case place < len(names):
-		return place, &problem{fmt.Sprintf("%s is %s, which is the number of column %q and the name of column %d", flag, text, names[place], at+1),
-			"choose the first by its name, or name the other one otherwise"}
+		return place, cli.BadInput(fmt.Sprintf("%s is %s, which is the number of column %q and the name of column %d", flag, text, names[place], at+1),
+			"choose the first by its name, or name the other one otherwise")
 	}
 	return at, nil
 }
@@ -260,7 +261,7 @@ func (o *Options) defaultKey(names rows.Columns) (int, error) {
 	}
 	at, err := names.Find("key")
 	if err != nil || left > 2 || o.Key != nil {
-		return -1, &problem{"there are columns that would not be sent: " + names.String(), "choose with --value-column and --key-column"}
+		return -1, cli.BadInput("there are columns that would not be sent: "+names.String(), "choose with --value-column and --key-column")
 	}
 	return at, nil
 }

@@ -70,8 +70,8 @@ func (t *typed) check(input string, piece []byte) error {
 	if !cut {
 		return nil
 	}
-	return &problem{
+	return cli.BadInput(
 		fmt.Sprintf("the line has %s bytes, at which a terminal cuts off what is typed or pasted", cli.Count(uint64(t.lineBytesMax))),
 		"put it into a file and name that behind the topic, or pipe it in",
-	}
+	)
 }

@@ -71,7 +71,7 @@ func (o *Options) returnsEndLines() bool {
 }
 
 // jsonLines reports whether each line is JSON. Blank lines are skipped then.
-func (o *Options) jsonLines() bool { return o.JSONLines || o.ValueEncoder != nil && o.Format != "raw" }
+func (o *Options) jsonLines() bool { return o.ValueEncoder != nil && o.Format != "raw" }
 
 // fieldSeparator returns the separator of csv and tsv, or 0 to detect it.
 func (o *Options) fieldSeparator() byte {

@@ -78,7 +78,7 @@ func envelopeKeys(t *testing.T) []string {
 			Topic: "t", Partition: omnibus.At(1), Timestamp: time.UnixMilli(1), Key: []byte(content), Value: []byte(content),
 			Headers: []omnibus.Header{{Key: content, Value: []byte(content)}},
 		}
-		addKeys(t, keys, "envelope", envelope.AppendConsumed(nil, &r, 1))
+		addKeys(t, keys, "envelope", envelope.AppendConsumed(nil, &r, 1, false, false))
 		failure := envelope.Failure{Record: r}
 		fill(reflect.ValueOf(&failure).Elem())
 		for _, failure.Raw = range []bool{false, true} {

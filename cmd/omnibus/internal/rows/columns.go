@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
@@ -20,7 +21,7 @@ func ColumnsOf(first []Field) Columns {
 	return names
 }
 
-// Find returns the index of the column with this name. The error is an *Error. Letter case matters only if two names differ
+// Find returns the index of the column with this name. The error is a *cli.InputError. Letter case matters only if two names differ
 // in nothing else.
 func (c Columns) Find(name string) (int, error) {
 	for _, same := range []func(a, b string) bool{func(a, b string) bool { return a == b }, strings.EqualFold} {
@@ -30,7 +31,7 @@ func (c Columns) Find(name string) (int, error) {
 				continue
 			}
 			if at >= 0 {
-				return -1, &Error{fmt.Sprintf("two columns are named %q", name), "choose one by its number"}
+				return -1, cli.BadInput(fmt.Sprintf("two columns are named %q", name), "choose one by its number")
 			}
 			at = i
 		}
@@ -42,7 +43,7 @@ func (c Columns) Find(name string) (int, error) {
 	if near := c.near(name); near != "" {
 		fix = fmt.Sprintf("did you mean %q?", near)
 	}
-	return -1, &Error{fmt.Sprintf("no column is named %q, but %s", name, c), fix}
+	return -1, cli.BadInput(fmt.Sprintf("no column is named %q, but %s", name, c), fix)
 }
 
 // near returns the column that was probably meant by a misspelled name, or "". It ignores letter case and the number of

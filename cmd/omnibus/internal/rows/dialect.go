@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 // dialect describes how a source is written.
@@ -39,7 +41,7 @@ func (r *Reader) recognize() (err error) {
 		}
 	}
 	if r.config.Header && r.titled() {
-		return &Error{"this is no row of names: those behind it have more fields, and it has one", "take away what stands above the names"}
+		return cli.BadInput("this is no row of names: those behind it have more fields, and it has one", "take away what stands above the names")
 	}
 	r.dialect.known = true
 	r.dialect.spaced = r.config.Header && (r.eachSampled(r.dialect, spaced) || r.spacedQuotes())
@@ -168,8 +170,8 @@ func (r *Reader) findSeparator() (byte, error) {
 		other := r.measure(separator)
 		switch preferred := best.against(&other, usual); {
 		case preferred == nil:
-			return 0, &Error{fmt.Sprintf("the fields may be separated by %q or by %q: the first rows fit both", best.separator, separator),
-				"name the separator with --field-separator"}
+			return 0, cli.BadInput(fmt.Sprintf("the fields may be separated by %q or by %q: the first rows fit both", best.separator, separator),
+				"name the separator with --field-separator")
 		case preferred == &other:
 			best = other
 		}

@@ -3,7 +3,7 @@
 //
 //	reader := rows.NewReader(lines, rows.Config{Header: true, BytesMax: 1 << 20})
 //	for {
-//		row, err := reader.Next(ctx) // io.EOF at the end; an *rows.Error concerns only this row, and reading may continue
+//		row, err := reader.Next(ctx) // io.EOF at the end; a *cli.InputError concerns only this row, and reading may continue
 //		if row.Header {
 //			// row.Fields name the columns of this source: keep copies, or use reader.Columns()
 //		}
@@ -12,7 +12,7 @@
 //
 // Rules, each with its test:
 //
-//  1. A row is never silently cut in the wrong place. Text that fits no rule is an *Error for its row.
+//  1. A row is never silently cut in the wrong place. Text that fits no rule is a *cli.InputError for its row.
 //  2. A row is returned as soon as it is complete. The separator is detected in the first row and in the text that was read
 //     together with it, without waiting for more.
 //  3. Memory is limited by BytesMax and by the buffer of linereader.Reader.
@@ -27,6 +27,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
 )
 
@@ -64,15 +65,6 @@ type Row struct {
 	// Header reports whether the row has the column names of its source.
 	Header bool
 }
-
-// Error describes a problem with a row.
-type Error struct {
-	// What is the problem, and Fix is how to solve it.
-	What, Fix string
-}
-
-// Error returns the problem and the fix on one line.
-func (e *Error) Error() string { return e.What + ": " + e.Fix }
 
 // source provides the lines. It is a linereader.Reader with Config.CR, or without it if carriage returns are data.
 type source interface {
@@ -118,7 +110,7 @@ func (r *Reader) Columns() Columns { return r.columns }
 func (r *Reader) Separator() byte { return r.dialect.separator }
 
 // Next returns the next row, with the Seq and Number of its first line. It skips blank lines, and with Config.Header also
-// empty rows. If the error is an *Error or a *linereader.TooLongError, it concerns this row, and Line is set. Other errors
+// empty rows. If the error is a *cli.InputError or a *linereader.TooLongError, it concerns this row, and Line is set. Other errors
 // are those of linereader.Reader.
 func (r *Reader) Next(ctx context.Context) (*Row, error) {
 	for {
@@ -172,7 +164,7 @@ func (r *Reader) read(ctx context.Context, err error) error {
 	if first && r.config.Header {
 		r.row.Header, r.columns = true, ColumnsOf(r.row.Fields)
 		if err != nil && r.wrong == nil {
-			r.wrong = &Error{"the file's first row, which should name the columns, cannot be read", "repair it"}
+			r.wrong = cli.BadInput("the file's first row, which should name the columns, cannot be read", "repair it")
 		}
 	}
 	return err
@@ -200,7 +192,7 @@ func (r *Row) Fit(width int) error {
 		if n < width {
 			fix = "give all rows as many, or say --pad-rows if those at the end are empty"
 		}
-		return &Error{fmt.Sprintf("the row has %d fields, the first one %d", len(r.Fields), width), fix}
+		return cli.BadInput(fmt.Sprintf("the row has %d fields, the first one %d", len(r.Fields), width), fix)
 	}
 	r.Fields = r.Fields[:n]
 	return nil

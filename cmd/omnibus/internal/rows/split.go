@@ -3,6 +3,8 @@ package rows
 import (
 	"bytes"
 	"cmp"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 // split splits a row into its fields.
@@ -75,7 +77,7 @@ func (r *Reader) plain(row []byte) (field Field, rest []byte, more bool, err err
 		field.Text, rest, more = row[:at], row[at+1:], true
 	}
 	if !r.config.Tabs && len(field.Text) > 0 && field.Text[0] == ' ' && bytes.HasPrefix(bytes.TrimLeft(field.Text, " "), []byte{'"'}) {
-		err = &Error{"a blank stands before a field's opening quote", "delete the blank"}
+		err = cli.BadInput("a blank stands before a field's opening quote", "delete the blank")
 	}
 	return field, rest, more, err
 }
@@ -104,7 +106,7 @@ func (r *Reader) quoted(row []byte) (field Field, rest []byte, more bool, err er
 		case row[0] == r.dialect.separator:
 			return field, row[1:], true, nil
 		}
-		return field, nil, false, &Error{"something stands between a closing quote and the separator", `write a quote inside of a field as ""`}
+		return field, nil, false, cli.BadInput("something stands between a closing quote and the separator", `write a quote inside of a field as ""`)
 	}
 }
 
@@ -166,6 +168,6 @@ func (r *Reader) closesAhead() bool {
 // count returns the number of fields in a line, ignoring quotes.
 func (r *Reader) count(line []byte) int { return bytes.Count(line, []byte{r.dialect.separator}) + 1 }
 
-func errNeverClosed() *Error {
-	return &Error{"a quote is opened and never closed", `close it, and write a quote inside of a field as ""`}
+func errNeverClosed() error {
+	return cli.BadInput("a quote is opened and never closed", `close it, and write a quote inside of a field as ""`)
 }

@@ -79,9 +79,9 @@ func (f *Flags) given() []givenSchema {
 	return list
 }
 
-// Place prepares the input for encoders that Open fills in later, before the first record is read. Open may register
+// Prepare gives the input encoders that Open fills in later, before the first record is read. Open may register
 // schemas permanently, so everything else should be checked before it is called.
-func (f *Flags) Place(factory *cli.Factory, cluster *connect.Flags, to *input.Options) {
+func (f *Flags) Prepare(factory *cli.Factory, cluster *connect.Flags, to *input.Options) {
 	f.Expect(factory, cluster, to)
 	for _, of := range f.given() {
 		*encoderOf(to, of.key) = new(encoder)

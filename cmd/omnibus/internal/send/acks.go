@@ -2,14 +2,12 @@ package send
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -29,7 +27,6 @@ type ackPrinter struct {
 	pieces   []piece
 	keys     bool // some piece needs the key
 	terminal bool // the values of verbs are escaped
-	gathered int  // write once text has this many bytes
 
 	kept atomic.Int64 // bytes of key copies held for unacknowledged records, overhead included
 
@@ -55,7 +52,7 @@ const ackVerbs = "tpoTkKfn"
 const (
 	// ackGatherBytes is the size at which gathered lines are written.
 	ackGatherBytes = 32 << 10
-	// keptBytesMax limits the memory for copies of keys. keyOverheadBytes is added for each copy.
+	// keptBytesMax limits the memory for copies of keys, which buffer.memory does not count. keyOverheadBytes is added for each copy.
 	keptBytesMax     = 8 << 20
 	keyOverheadBytes = 128
 )
@@ -65,73 +62,38 @@ func parseFormat(format string, io *cli.IO) (*ackPrinter, error) {
 	if format == "" {
 		return nil, nil
 	}
-	p := &ackPrinter{gathered: ackGatherBytes, terminal: io.OutTerminal}
+	p := &ackPrinter{terminal: io.OutTerminal}
 	p.mu.out = cli.Unescaped(io.Out)
 	var text []byte
-	for rest := format; rest != ""; {
-		var verb byte
-		var err error
-		text, verb, rest, err = parsePiece(text, rest)
-		if err != nil {
-			return nil, fmt.Errorf("--output is %q, %w", format, err)
+	wrong := func(why string, args ...any) error {
+		return fmt.Errorf("--output is %q, and %s", format, fmt.Sprintf(why, args...))
+	}
+	for i := 0; i < len(format); i++ {
+		switch c, rest := format[i], format[i+1:]; {
+		case c != '%' && c != '\\':
+			text = append(text, c)
+		case rest == "":
+			return nil, wrong("nothing follows the last %c: write it twice to mean itself", c)
+		case c == '\\':
+			b, used, ok := cli.ParseEscape(rest)
+			if !ok && rest[0] == 'x' {
+				return nil, wrong(`\x wants two hexadecimal digits behind it`)
+			} else if !ok {
+				return nil, wrong(`"\%s" is none of \n \t \r \0 \xHH \\`, rest[:1])
+			}
+			text, i = append(text, b), i+used
+		case rest[0] == '%':
+			text, i = append(text, '%'), i+1
+		case strings.IndexByte(ackVerbs, rest[0]) < 0:
+			return nil, wrong("%q is none of %%t %%p %%o %%T %%k %%K %%f %%n %%%%", format[i:i+2])
+		default:
+			p.pieces = append(p.pieces, piece{text: string(text)}, piece{verb: rest[0]})
+			p.keys = p.keys || rest[0] == 'k' || rest[0] == 'K'
+			text, i = text[:0], i+1
 		}
-		if verb == 0 {
-			continue
-		}
-		p.pieces = append(p.pieces, piece{text: string(text)}, piece{verb: verb})
-		p.keys = p.keys || verb == 'k' || verb == 'K'
-		text = text[:0]
 	}
 	p.pieces = append(p.pieces, piece{text: string(text)})
 	return p, nil
-}
-
-// parsePiece parses the first character, escape or verb of a format that is not empty. It appends characters and escapes to
-// text.
-func parsePiece(text []byte, format string) (_ []byte, verb byte, rest string, err error) {
-	if len(format) == 1 && (format == "%" || format == `\`) {
-		return nil, 0, "", fmt.Errorf("and nothing follows the last %s: write it twice to mean itself", format)
-	}
-	switch format[0] {
-	case '%':
-		if format[1] == '%' {
-			return append(text, '%'), 0, format[2:], nil
-		}
-		for i := range len(ackVerbs) {
-			if ackVerbs[i] == format[1] {
-				return text, format[1], format[2:], nil
-			}
-		}
-		return nil, 0, "", fmt.Errorf("and %q is none of %%t %%p %%o %%T %%k %%K %%f %%n %%%%", format[:2])
-	case '\\':
-		b, rest, err := parseEscape(format[1:])
-		return append(text, b), 0, rest, err
-	}
-	return append(text, format[0]), 0, format[1:], nil
-}
-
-// parseEscape parses the escape after a backslash.
-func parseEscape(format string) (b byte, rest string, err error) {
-	switch format[0] {
-	case 'n':
-		return '\n', format[1:], nil
-	case 't':
-		return '\t', format[1:], nil
-	case 'r':
-		return '\r', format[1:], nil
-	case '0':
-		return 0, format[1:], nil
-	case '\\':
-		return '\\', format[1:], nil
-	case 'x':
-		if len(format) >= 3 {
-			if n, err := strconv.ParseUint(format[1:3], 16, 8); err == nil {
-				return byte(n), format[3:], nil
-			}
-		}
-		return 0, "", errors.New(`and \x wants two hexadecimal digits behind it`)
-	}
-	return 0, "", fmt.Errorf(`and "\%s" is none of \n \t \r \0 \xHH \\`, format[:1])
 }
 
 // print adds the line of one acknowledgement.
@@ -153,7 +115,7 @@ func (p *ackPrinter) print(ack *omnibus.Ack, key []byte, origin func(tag uint64)
 		}
 	}
 	p.mu.text = text
-	if len(text) >= p.gathered {
+	if len(text) >= ackGatherBytes {
 		p.writeLocked()
 	}
 }
@@ -203,52 +165,4 @@ func (p *ackPrinter) writeLocked() {
 		_, p.mu.err = p.mu.out.Write(p.mu.text)
 	}
 	p.mu.text = p.mu.text[:0]
-}
-
-// withLine returns a callback for this record that also prints its line. kept is the memory held until the callback runs: a
-// copy of the key, if the format needs it. If the record is not accepted, the caller must subtract kept from acks.kept.
-func (t *topicTally) withLine(ctx context.Context, r *omnibus.Record) (callback func(omnibus.Ack, error), kept int64, err error) {
-	p := t.job.acks
-	if !p.keys || r.Key == nil {
-		return t.printing, 0, nil
-	}
-	if err := p.awaitRoom(ctx); err != nil {
-		return nil, 0, err
-	}
-	key := append(make([]byte, 0, len(r.Key)), r.Key...)
-	kept = int64(len(key)) + keyOverheadBytes
-	p.kept.Add(kept)
-	return func(ack omnibus.Ack, err error) {
-		if err == nil {
-			p.print(&ack, key, t.job.source.Origin)
-		}
-		p.kept.Add(-kept)
-		t.callback(ack, err)
-	}, kept, nil
-}
-
-// awaitRoom waits until the copies of keys take less than keptBytesMax. They need a limit of their own, because
-// buffer.memory counts the records but not these copies.
-func (p *ackPrinter) awaitRoom(ctx context.Context) error {
-	if p.kept.Load() < keptBytesMax {
-		return nil
-	}
-	ticker := time.NewTicker(awaitPoll)
-	defer ticker.Stop()
-	for p.kept.Load() >= keptBytesMax {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	return nil
-}
-
-// print is the callback of records whose line needs no copy of a key.
-func (t *topicTally) print(ack omnibus.Ack, err error) {
-	if err == nil {
-		t.job.acks.print(&ack, nil, t.job.source.Origin)
-	}
-	t.callback(ack, err)
 }

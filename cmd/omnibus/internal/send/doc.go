@@ -20,7 +20,7 @@
 // dead-letter file has all records that were read and not acked, except bad input under --on-bad-input skip, and records
 // that are unknown because of acks=0.
 //
-// The path of a record allocates nothing and reads no clock. Acknowledgements are counted by batch, or by one callback for
-// each topic if the outcome of each record is needed. Latencies and rates come from the producer's statistics. Taking all
+// The path of a record allocates nothing and reads no clock. Acknowledgements are counted by batch; only -o has a callback for
+// each record. Latencies and rates come from the producer's statistics. Taking all
 // counts from there was rejected, because these statistics have neither offsets nor the records that failed.
 package send

@@ -37,15 +37,15 @@ func doubtsOf(err *recovery.DoubtError, origin func(tag uint64) input.Origin) (l
 // textOf lists the causes, each with its partitions.
 func textOf(doubts []Doubt) string {
 	var causes []string
-	places := make(map[string][]string)
+	partitions := make(map[string][]string)
 	for _, d := range doubts {
-		if places[d.Error] == nil {
+		if partitions[d.Error] == nil {
 			causes = append(causes, d.Error)
 		}
-		places[d.Error] = append(places[d.Error], fmt.Sprintf("%d from %s on", d.Partition, input.Origin{File: d.File, Line: d.Line}))
+		partitions[d.Error] = append(partitions[d.Error], fmt.Sprintf("%d from %s on", d.Partition, input.Origin{File: d.File, Line: d.Line}))
 	}
 	for i, cause := range causes {
-		list := places[cause]
+		list := partitions[cause]
 		if more := len(list) - doubtsShown; more > 0 {
 			list = append(list[:doubtsShown], fmt.Sprintf("%d more", more))
 		}
@@ -59,14 +59,14 @@ const notSentAgain = "records before these lines are not sent again, though the 
 
 // settleDoubt lets the partitions in doubt continue at their saved positions if --on-doubt again was given. Otherwise it
 // returns an error.
-func (j *job) settleDoubt(r *Resume, err *recovery.DoubtError) error {
+func (j *job) settleDoubt(err *recovery.DoubtError) error {
 	doubts := doubtsOf(err, j.source.Origin)
-	if !r.Again {
+	if !j.again() {
 		return fmt.Errorf("%s; --on-doubt again sends them from there on, and some records may then be there twice; %s", textOf(doubts), notSentAgain)
 	}
 	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s; sending them from there on; %s\n", textOf(doubts), notSentAgain)
-	r.doubts = append(r.doubts, doubts...)
-	j.resumption.ledger.Topic(j.topic).Again(err)
+	j.doubts = append(j.doubts, doubts...)
+	j.resumption.ledger.Topic(j.Topic).Again(err)
 	return nil
 }
 
@@ -75,21 +75,24 @@ var errDiffers = errors.New("the log has other records than the input there: the
 
 // differs handles a partition whose log has another record at this position than the input. The input from there on is not
 // in the log, unless the input was changed. With --on-doubt again it is sent, otherwise the run ends.
-func (j *job) differs(r *Resume, partition int32, position uint64) {
+func (j *job) differs(partition int32, position uint64) {
 	at := j.source.Origin(position)
 	doubt := []Doubt{{Partition: partition, File: at.File, Line: at.Line, Error: errDiffers.Error()}}
-	if !r.Again {
+	if !j.again() {
 		j.resumption.ledger.Stop(fmt.Errorf("%s; --on-doubt again sends these records", textOf(doubt)))
 		return
 	}
 	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s: sending these records\n", textOf(doubt))
-	r.doubts = append(r.doubts, doubt...)
-	r.left.Break(partition, true)
+	j.doubts = append(j.doubts, doubt...)
+	j.resumption.left.Break(partition, true)
 }
 
+// again reports whether records in doubt are sent again: --on-doubt again.
+func (w *work) again() bool { return w.OnDoubt == onDoubtAgain }
+
 // goesOn reports whether another run must follow one that ended with err.
-func (r *Resume) goesOn(err error) bool {
-	return errors.Is(err, recovery.ErrOvertaken) || r.Again && errors.Is(err, recovery.ErrRecreated)
+func (w *work) goesOn(err error) bool {
+	return w.Resume != "" && (errors.Is(err, recovery.ErrOvertaken) || w.again() && errors.Is(err, recovery.ErrRecreated))
 }
 
 // textAgain is the summary's text about partitions that were in doubt.

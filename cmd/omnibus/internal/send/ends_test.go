@@ -1,4 +1,4 @@
-package send_test
+package send
 
 import (
 	"bytes"
@@ -12,9 +12,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -33,11 +31,7 @@ func (refusing) FormOf(string) table.Form { return table.Any }
 
 func TestARunThatARegistryEndsWasGivenUp(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-	work := send.Work{Topic: "t", Connect: &connect.Flags{}, Flags: &send.Flags{}}
-	work.Open = func(recordBytesMax int) (send.Source, error) {
-		records := &input.Options{Format: "lines", ValueEncoder: refusing{}}
-		return records.Open(input.Sources{Stdin: strings.NewReader("1\n2\n3\n"), RecordBytesMax: recordBytesMax})
-	}
+	work := &work{Topic: "t", Input: input.Options{ValueEncoder: refusing{}}}
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	work.Connect.AddTo(flags)
 	work.Flags.AddTo(flags)
@@ -45,8 +39,8 @@ func TestARunThatARegistryEndsWasGivenUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	var stderr bytes.Buffer
-	factory := &cli.Factory{IO: &cli.IO{Out: io.Discard, Err: cli.Serialized(&stderr)}, Getenv: func(string) string { return "" }}
-	code := cli.CodeOf(work.Run(t.Context(), factory))
+	factory := &cli.Factory{IO: &cli.IO{In: strings.NewReader("1\n2\n3\n"), Out: io.Discard, Err: cli.Serialized(&stderr)}, Getenv: func(string) string { return "" }}
+	code := cli.CodeOf(work.send(t.Context(), factory))
 	for _, want := range []string{"standard input:2: given up here: the login has ended", "1 of 1 records acked"} {
 		if code != cli.ExitFatal || !strings.Contains(stderr.String(), want) {
 			t.Errorf("exit code %d, want %d and %q\n%s", code, cli.ExitFatal, want, &stderr)

@@ -64,8 +64,8 @@ func (f *Flags) AddTo(flags *pflag.FlagSet) {
 	cli.Section(flags, "on-bad-input", "What is told and kept")
 }
 
-// PassBadInput changes the default of --on-bad-input to dlq if there is a dead-letter file, and else to skip.
-func (f *Flags) PassBadInput(flags *pflag.FlagSet) {
+// passBadInput changes the default of --on-bad-input to dlq if there is a dead-letter file, and else to skip.
+func (f *Flags) passBadInput(flags *pflag.FlagSet) {
 	switch {
 	case flags.Changed("on-bad-input"):
 	case f.DLQ != "":

@@ -9,9 +9,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
-// follows reports whether the input is followed, and so ends only by a signal.
-func (j *job) follows() bool { return j.resumption != nil && j.resumption.mark.Follower() != nil }
-
 // lookEvery is how often look checks which file the followed path names.
 const lookEvery = time.Second
 
@@ -22,7 +19,7 @@ func (j *job) look(ctx context.Context) {
 	looks := time.NewTicker(lookEvery)
 	defer looks.Stop()
 	for {
-		j.resumption.mark.Follower().Look()
+		j.resumption.Follower().Look()
 		select {
 		case <-looks.C:
 		case <-ctx.Done():

@@ -1,6 +1,7 @@
 package send
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -25,45 +26,6 @@ const hurryAfter = 500 * time.Millisecond
 // creationTimeout limits the request that finds out why a topic was not created.
 const creationTimeout = 5 * time.Second
 
-// Source is a source of records. Only one goroutine may call Next and Count; Origin, Progress and Notes are safe for
-// concurrent use.
-type Source interface {
-	// Next returns the next record, or io.EOF after the last one. The record is valid until the next call, and the caller
-	// may change it. Its Tag is the argument for Origin. A *input.BadInputError and a *LeftOutError count as read. More
-	// records may follow any error except io.EOF and the context's.
-	Next(ctx context.Context) (*omnibus.Record, error)
-	// Origin returns the file and line of the record with this tag.
-	Origin(tag uint64) input.Origin
-	// Count returns the number of records that Next has returned, bad ones included.
-	Count() uint64
-	// Progress returns the number of bytes read, and the size of the input, or -1 if that is unknown.
-	Progress() (done, total int64)
-	// Notes returns warnings about the input read so far.
-	Notes() []input.Note
-	// Typed reports whether a user types some of the input at a terminal.
-	Typed() bool
-	// SkipTo skips the input before a tag. It must be called before Next.
-	SkipTo(tag uint64)
-	// Close stops reading.
-	Close()
-}
-
-// LeftOutError is returned by Source.Next for a letter that must not be sent.
-type LeftOutError struct {
-	// Letter is written to the dead-letter file unchanged. It is valid until the next call of Next.
-	Letter *envelope.Failure
-	// Bad is the reason why the letter never was a valid record. It is nil for a record that may have been written already.
-	Bad *input.BadInputError
-}
-
-// Error returns the reason why the letter is left out.
-func (e *LeftOutError) Error() string {
-	if e.Bad != nil {
-		return e.Bad.Error()
-	}
-	return "left out: it may have been written already"
-}
-
 // errInterrupted is the error of a record that was waiting for buffer space at an interrupt.
 var errInterrupted = errors.New("interrupted before the record was sent")
 
@@ -73,19 +35,16 @@ var errReadingEnded = errors.New("the reading has ended")
 
 // job is the state of one run.
 type job struct {
-	flags    *Flags
-	topic    string // topic of all records; empty if each record names its topic
+	*work
+	factory  *cli.Factory
 	producer *omnibus.Producer
-	source   Source
-	// atHand yields the records that source has already read. It is nil if records need more work than sending.
-	atHand  func(yield func(*omnibus.Record) bool)
-	aging   *agingSource // the wrapper around the opened source
-	letters *letterFile
-	tally   *tally
-	errors  *errorPrinter
-	acks    *ackPrinter // nil without -o
-	pace    *pacer      // nil without --rate
-	factory *cli.Factory
+	source   *input.Reader
+	letters  *letterFile // nil without --dlq
+	tally    tally
+	errors   *errorPrinter
+	acks     *ackPrinter              // nil without -o
+	callback func(omnibus.Ack, error) // prints a line that needs no key; nil without -o
+	pace     *pacer                   // nil without --rate
 	// resumption is nil without --resume.
 	resumption *resumption
 	// transactions is nil without --transaction.
@@ -100,18 +59,29 @@ type job struct {
 
 	// own is accessed only by the goroutine of run.
 	own struct {
-		topic   *topicTally // tally of the last record's topic
-		topics  map[string]*topicTally
-		bytes   uint64
-		skipped uint64
-		leftOut uint64
-		bad     bool
-		stopped bool // at bad input
-		hungUp  bool // the terminal was closed
-		unread  bool // some input was not read: the rest of a file, or all after the record at which --sync stopped
-		fatal   bool
+		topics     map[string]bool       // topics that records named
+		retentions map[string]*retention // of topics with old records
+		passed     uint64                // records that an earlier run finished
+		bytes      uint64
+		skipped    uint64
+		leftOut    uint64
+		bad        bool
+		stopped    bool // at bad input
+		hungUp     bool // the terminal was closed
+		unread     bool // some input was not read: the rest of a file, or all after the record at which --sync stopped
+		fatal      bool
 	}
 }
+
+func newJob(w *work, f *cli.Factory) *job {
+	j := &job{work: w, factory: f}
+	j.own.topics, j.own.retentions = make(map[string]bool), make(map[string]*retention)
+	j.tally.mu.partitions = make(map[topicPartition]*PartitionSummary)
+	return j
+}
+
+// count returns the number of records that this run has read.
+func (j *job) count() uint64 { return j.source.Count() - j.own.passed }
 
 // run sends every record, closes the producer and returns the summary.
 func (j *job) run(ctx context.Context) *Summary {
@@ -147,24 +117,26 @@ func (j *job) read(ctx context.Context) {
 			j.own.fatal = true
 		}
 	}()
-	for j.sendAtHand(ctx) && !j.stop.Load() && j.next(ctx) {
+	plain := j.source.Plain() && j.acks == nil && j.pace == nil && j.transactions == nil && !j.Flags.Sync
+	for (!plain || j.sendAtHand(ctx)) && !j.stop.Load() && j.next(ctx) {
 	}
 }
 
 // sendAtHand sends the records that are already read, and reports whether to continue. It is a fast path: for records of
 // 100 bytes, the extra work in next costs a fifth of the producer's time.
 func (j *job) sendAtHand(ctx context.Context) bool {
-	if j.atHand == nil {
-		return true
-	}
-	topic, callback := j.topic, j.tallyOf(j.topic).callback
-	for record := range j.atHand {
+	for record := range j.source.AtHand {
 		if record.Topic == "" {
-			record.Topic = topic
+			record.Topic = j.Topic
 		}
-		err := j.producer.EnqueueFunc(ctx, *record, callback)
+		if j.resumption != nil {
+			if record.Partition = j.Input.Partition; !j.unfinished(record) { // the record still has the partition of the last line
+				continue
+			}
+		}
+		err := j.producer.EnqueueFunc(ctx, *record, nil)
 		if err != nil {
-			err = j.insist(ctx, record, callback, err)
+			err = j.insist(ctx, record, nil, err)
 		}
 		if err != nil && !j.refused(ctx, record, err) || j.stop.Load() {
 			return false
@@ -182,22 +154,30 @@ func (j *job) next(ctx context.Context) bool {
 	if err != nil {
 		return j.noRecord(ctx, err)
 	}
-	if j.topic != "" {
-		record.Topic = j.topic
+	if j.Topic != "" {
+		record.Topic = j.Topic
+	} else {
+		j.own.topics[record.Topic] = true
 	}
-	if err := j.send(ctx, record); err != nil {
+	if !record.Timestamp.IsZero() {
+		j.checkAge(ctx, record)
+	}
+	if j.resumption != nil && !j.unfinished(record) {
+		return true
+	}
+	if err := j.submit(ctx, record); err != nil {
 		return j.refused(ctx, record, err)
 	}
 	j.own.bytes += uint64(len(record.Key) + len(record.Value))
-	return !j.flags.Sync || j.awaitOutcome(ctx)
+	return !j.Flags.Sync || j.awaitOutcome(ctx)
 }
 
-// noRecord handles an error of Source.Next and reports whether to continue. Input that was read is counted even if the
+// noRecord handles an error of input.Reader.Next and reports whether to continue. Input that was read is counted even if the
 // reading was canceled meanwhile.
 func (j *job) noRecord(ctx context.Context, err error) bool {
-	if left, ok := errors.AsType[*LeftOutError](err); ok {
-		if left.Bad != nil {
-			return j.badInput(left.Letter, left.Bad)
+	if left, ok := errors.AsType[*input.LeftOutError](err); ok {
+		if left.Letter.Raw {
+			return j.badInput(left.Letter, left)
 		}
 		j.own.skipped++
 		j.own.leftOut++
@@ -206,7 +186,7 @@ func (j *job) noRecord(ctx context.Context, err error) bool {
 	}
 	if bad, ok := errors.AsType[*input.BadInputError](err); ok {
 		return j.badInput(&envelope.Failure{
-			Record: omnibus.Record{Topic: j.topic, Value: bad.Raw}, Raw: true,
+			Record: omnibus.Record{Topic: j.Topic, Value: bad.Raw}, Raw: true,
 			File: bad.Origin.File, Line: bad.Origin.Line, Error: bad.What, Class: classBadInput,
 		}, bad)
 	}
@@ -218,7 +198,7 @@ func (j *job) noRecord(ctx context.Context, err error) bool {
 		return false
 	}
 	j.errors.always(err.Error())
-	if _, over := errors.AsType[*input.GivenUpError](err); over || j.follows() { // a followed input has no other end
+	if _, over := errors.AsType[*input.GivenUpError](err); over || j.Follow { // a followed input has no other end
 		j.own.fatal = true
 		return false
 	}
@@ -231,7 +211,7 @@ func (j *job) badInput(letter *envelope.Failure, err error) bool {
 	j.own.skipped++
 	j.own.bad = true
 	j.errors.print(err)
-	if j.flags.OnBadInput != onBadSkip {
+	if j.Flags.OnBadInput != onBadSkip {
 		j.keep(letter)
 	}
 	return j.pastBadInput()
@@ -239,36 +219,48 @@ func (j *job) badInput(letter *envelope.Failure, err error) bool {
 
 // pastBadInput reports whether to continue after bad input.
 func (j *job) pastBadInput() bool {
-	j.own.stopped = j.flags.OnBadInput == onBadFail
+	j.own.stopped = j.Flags.OnBadInput == onBadFail
 	return !j.own.stopped
 }
 
-// send waits for the rate limit, then enqueues the record.
-func (j *job) send(ctx context.Context, r *omnibus.Record) error {
-	if j.topic == "" || j.own.topic == nil {
-		j.own.topic = j.tallyOf(r.Topic)
-	}
+// submit waits for the rate limit, then enqueues the record. Only -o needs a callback. If its format has the key, the
+// callback holds a copy.
+func (j *job) submit(ctx context.Context, r *omnibus.Record) error {
 	if j.pace != nil {
 		if err := j.pace.wait(ctx, len(r.Key)+len(r.Value)); err != nil {
 			return err
 		}
 	}
-	if j.acks == nil {
-		return j.enqueue(ctx, r, j.own.topic.callback)
+	if j.acks == nil || !j.acks.keys || r.Key == nil {
+		return j.enqueue(ctx, r, j.callback)
 	}
-	callback, kept, err := j.own.topic.withLine(ctx, r)
-	if err == nil {
-		if err = j.enqueue(ctx, r, callback); err != nil {
-			j.acks.kept.Add(-kept)
-		}
+	kept := int64(len(r.Key)) + keyOverheadBytes
+	if !poll(ctx, func() bool { return j.acks.kept.Load() < keptBytesMax }) {
+		return context.Cause(ctx)
+	}
+	j.acks.kept.Add(kept)
+	key := bytes.Clone(r.Key)
+	err := j.enqueue(ctx, r, func(ack omnibus.Ack, err error) {
+		j.printAck(&ack, key, err)
+		j.acks.kept.Add(-kept)
+	})
+	if err != nil {
+		j.acks.kept.Add(-kept)
 	}
 	return err
+}
+
+// printAck prints the line of -o if the record was acknowledged.
+func (j *job) printAck(ack *omnibus.Ack, key []byte, err error) {
+	if err == nil {
+		j.acks.print(ack, key, j.source.Origin)
+	}
 }
 
 // enqueue enqueues the record, within a transaction if the run uses them.
 func (j *job) enqueue(ctx context.Context, r *omnibus.Record, callback func(omnibus.Ack, error)) error {
 	if j.transactions != nil {
-		return j.transactions.put(ctx, r, callback)
+		return j.transactions.put(ctx, j.producer, r, callback)
 	}
 	err := j.producer.EnqueueFunc(ctx, *r, callback)
 	if err != nil {
@@ -297,21 +289,8 @@ func (j *job) busy(err error, told *uint64) bool {
 		return true // a run with --resume waits until the cluster is back
 	}
 	before := *told
-	*told, _ = j.tally.told()
+	*told = j.tally.counts().outcomes()
 	return errors.Is(err, omnibus.ErrBufferFull) && *told > before
-}
-
-// tallyOf returns the tally of the topic.
-func (j *job) tallyOf(topic string) *topicTally {
-	if t := j.own.topic; t != nil && t.topic == topic {
-		return t
-	}
-	t, ok := j.own.topics[topic]
-	if !ok {
-		t = newTopicTally(j, topic)
-		j.own.topics[topic] = t
-	}
-	return t
 }
 
 // refused counts a record that the producer did not accept, prints the error, and reports whether to continue.
@@ -325,12 +304,12 @@ func (j *job) refused(ctx context.Context, r *omnibus.Record, err error) bool {
 		}
 		return false
 	}
-	letter := envelope.Failure{Record: *r, File: origin.File, Line: origin.Line, Error: cli.Words(cause(err).Error()), Class: classOf(err)}
+	letter := j.letter(r, cli.Words(cause(err).Error()), classOf(err))
 	if errors.Is(err, omnibus.ErrInvalidRecord) || errors.Is(err, omnibus.ErrRecordTooLarge) {
-		if j.resumption != nil && j.flags.OnBadInput != onBadFail {
+		if j.resumption != nil && j.Flags.OnBadInput != onBadFail {
 			defer j.noteRefusal(ctx, r, errors.Is(err, omnibus.ErrRecordTooLarge))()
 		}
-		return j.badInput(&letter, fmt.Errorf("%s: %w", origin, err))
+		return j.badInput(letter, fmt.Errorf("%s: %w", origin, err))
 	}
 	j.own.skipped++
 	switch {
@@ -350,7 +329,7 @@ func (j *job) refused(ctx context.Context, r *omnibus.Record, err error) bool {
 		j.errors.always(fmt.Sprintf("%s: given up here: %v", origin, err))
 	}
 	if j.resumption == nil { // with --resume the next run sends the record
-		j.keep(&letter)
+		j.keep(letter)
 	}
 	return false
 }
@@ -363,6 +342,12 @@ func (j *job) why(ctx context.Context, ask func(context.Context, omnibus.Config,
 		return fmt.Errorf("topic %s: %w", topic, why)
 	}
 	return nil
+}
+
+// letter returns the dead-letter entry of a record.
+func (j *job) letter(r *omnibus.Record, text, class string) *envelope.Failure {
+	origin := j.source.Origin(r.Tag)
+	return &envelope.Failure{Record: *r, File: origin.File, Line: origin.Line, Error: text, Class: class}
 }
 
 // keep writes a letter to the dead-letter file, unless an earlier run already did.
@@ -378,12 +363,10 @@ func (j *job) keep(letter *envelope.Failure) {
 // awaitOutcome waits for the outcome of the last record, and reports whether it was acknowledged. With --sync no other
 // record is open.
 func (j *job) awaitOutcome(ctx context.Context) bool {
-	select {
-	case <-j.tally.single:
-	case <-ctx.Done():
+	if j.producer.Flush(ctx) != nil {
 		return false
 	}
-	if j.tally.failures() > 0 {
+	if counts := j.tally.counts(); counts.notWritten+counts.unknown > 0 {
 		j.own.unread = true
 		j.errors.always("stopped here: --sync sends nothing behind a record that failed")
 		return false
@@ -393,7 +376,7 @@ func (j *job) awaitOutcome(ctx context.Context) bool {
 
 // finish waits for all outcomes and closes the producer. After a signal it waits only for a limited time.
 func (j *job) finish(ctx context.Context) {
-	accepted := j.source.Count() - j.own.skipped
+	accepted := j.count() - j.own.skipped
 	if j.resumption != nil && j.endWithLedger(ctx, accepted) {
 		return
 	}
@@ -411,6 +394,11 @@ func (j *job) finish(ctx context.Context) {
 	if err := j.producer.Flush(ctx); err != nil {
 		cancel() // the time is up: fail the remaining records now
 	}
+	j.shutDown(ctx, accepted)
+}
+
+// shutDown closes the producer, and waits until the failures of the remaining records are counted and written.
+func (j *job) shutDown(ctx context.Context, accepted uint64) {
 	j.producer.Shutdown(ctx)
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastOutcomes)
 	defer cancel()

@@ -13,9 +13,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
-func (nothing) Close() {}
-
-// TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted opens only the input, and replaces the log three times.
+// TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted opens only the bookmark, and replaces the log three times.
 func TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "app.log")
@@ -26,15 +24,9 @@ func TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted(t *testing.T) {
 			}
 		}
 		write("tea\n")
-		following := &bookmark.Following{Tell: func(string) {}}
-		j := &job{flags: &Flags{}, factory: &cli.Factory{IO: &cli.IO{}}}
-		w := &Work{
-			Flags: j.flags, Open: func(int) (Source, error) { return nothing{}, nil },
-			Resume: &Resume{Path: path + bookmark.Ending, Work: bookmark.Work{
-				Topic: "drinks", Files: []string{path}, Options: make(map[string]string), Follow: following,
-			}},
-		}
-		if err := j.openInput(t.Context(), w, new(omnibus.Config)); err != nil {
+		w := &work{Topic: "drinks", Files: []string{path}, Resume: path + bookmark.Ending, Follow: true, shape: make(map[string]string)}
+		j := newJob(w, &cli.Factory{IO: &cli.IO{Err: io.Discard}})
+		if err := j.openResumption(t.Context(), new(omnibus.Config)); err != nil {
 			t.Fatal(err)
 		}
 		defer j.closeInput()
@@ -43,7 +35,7 @@ func TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted(t *testing.T) {
 			write(text)
 		}
 		time.Sleep(time.Minute)
-		follower, read := j.resumption.mark.Follower(), ""
+		follower, read := j.resumption.Follower(), ""
 		for range 2 {
 			file, err := follower.Open()
 			if err != nil {

@@ -14,49 +14,13 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 )
 
-// produceOptions holds the command's arguments and flags.
-type produceOptions struct {
-	// Topic is the topic to write to.
-	Topic string
-	// Files are the names of the inputs. "-" is standard input, which is also the input if Files is empty.
-	Files []string
-	// Connect holds the flags for the connection to the cluster.
-	Connect connect.Flags
-	// Input holds the flags for reading the input.
-	Input input.Options
-	// Schema holds the flags for the records' schemas.
-	Schema schema.Flags
-	// Transfer holds the flags for sending.
-	Transfer Flags
-	// Observe holds the flags for watching the producer from outside.
-	Observe observe.Flags
-	// Repeat is how many times the files are sent.
-	Repeat uint64
-	// Resume is --resume: the path of the bookmark, or besideInput for the default path. Empty means that the flag was not
-	// given.
-	Resume string
-	// Follow is --follow: continue with the file as it grows, and after its rotations.
-	Follow bool
-	// Olddir is --olddir: another folder to which rotations move that file.
-	Olddir string
-	// OnDoubt is --on-doubt: what to do if it is unknown how much of the files a partition has.
-	OnDoubt string
-	// Transaction is --transaction: all of the input in one transaction, or a number of records in each. It matters to
-	// consumers that read only committed records.
-	Transaction string
-	// shape has the given flags that affect how files become records.
-	shape map[string]string
-}
-
 // NewCmdProduce returns the command `omnibus produce`.
 func NewCmdProduce(f *cli.Factory) *cobra.Command {
-	o := &produceOptions{}
+	w := &work{}
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC [FILE…]",
 		Short: "Write files or standard input to a topic, a record for each line",
@@ -89,31 +53,31 @@ Settings come from flags, -X, the environment (OMNIBUS_LINGER_MS=20 is linger.ms
   omnibus produce orders orders.ndjson -b localhost:9092 --value-schema latest --registry http://localhost:8081
   omnibus produce orders orders.ndjson.gz -b localhost:9092 --key .customer --dlq failed.ndjson --summary json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.take(args, cmd.Flags().Changed); err != nil {
+			if err := w.take(args, cmd.Flags().Changed); err != nil {
 				return cli.Usage(err)
 			}
-			o.shape = given(cmd.Flags())
-			return runProduce(cmd.Context(), f, o)
+			w.shape = given(cmd.Flags())
+			return w.produce(cmd.Context(), f)
 		},
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVarP(&o.Topic, "topic", "t", "", "`topic` to write to, in place of the first argument")
-	o.Connect.AddTo(flags)
-	o.Input.AddTo(flags)
-	o.Schema.AddTo(flags)
-	flags.Uint64Var(&o.Repeat, "repeat", 1, "send the files so many `times`, one round after the other")
-	flags.StringVar(&o.Resume, "resume", "", "go on where the last run ended, over kill -9 and exactly once; `FILE`, by default one beside the first input, keeps how far that was")
+	flags.StringVarP(&w.Topic, "topic", "t", "", "`topic` to write to, in place of the first argument")
+	w.Connect.AddTo(flags)
+	w.Input.AddTo(flags)
+	w.Schema.AddTo(flags)
+	flags.Uint64Var(&w.Repeat, "repeat", 1, "send the files so many `times`, one round after the other")
+	flags.StringVar(&w.Resume, "resume", "", "go on where the last run ended, over kill -9 and exactly once; `FILE`, by default one beside the first input, keeps how far that was")
 	flags.Lookup("resume").NoOptDefVal = besideInput
-	flags.BoolVar(&o.Follow, "follow", false, "with --resume: go on with the file as it grows, also when it is rotated, until a signal ends it")
-	flags.StringVar(&o.Olddir, "olddir", "", "with --follow: the `folder` to which the file is moved when it is rotated, if that is not its own or one within it")
-	flags.StringVar(&o.OnDoubt, "on-doubt", onDoubtStop,
+	flags.BoolVar(&w.Follow, "follow", false, "with --resume: go on with the file as it grows, also when it is rotated, until a signal ends it")
+	flags.StringVar(&w.Olddir, "olddir", "", "with --follow: the `folder` to which the file is moved when it is rotated, if that is not its own or one within it")
+	flags.StringVar(&w.OnDoubt, "on-doubt", onDoubtStop,
 		"where nobody can tell what a partition has, such as after records were lost, --resume is to stop, or to send again from the saved position")
-	flags.StringVar(&o.Transaction, "transaction", "",
+	flags.StringVar(&w.Transaction, "transaction", "",
 		"have consumers with isolation.level=read_committed see all of the input or nothing: `size` is all, or how many records at a time")
 	cli.Section(flags, "repeat", SectionSending)
-	o.Transfer.AddTo(flags)
-	o.Observe.AddTo(flags)
+	w.Flags.AddTo(flags)
+	w.Observe.AddTo(flags)
 	cli.UseSections(cmd)
 	cli.ShortHelp(cmd, shortHelp, "brokers", "config", "embedded", "format", "key-separator", "key", "key-column", "value-json", "value-schema",
 		"compression", "resume", "dlq", "output", "quiet")
@@ -131,30 +95,30 @@ written, 3 none was written or the work was given up, 4 bad input, 5 unknown
 for some, 130 interrupted. Standard error says which records, and why.`
 
 // take sets the topic and the files from the arguments, and checks the flags.
-func (o *produceOptions) take(args []string, given func(flag string) bool) error {
+func (w *work) take(args []string, given func(flag string) bool) error {
 	if !given("topic") {
 		if len(args) == 0 {
 			return errors.New("no topic: name it as the first argument, or with -t")
 		}
-		o.Topic, args = args[0], args[1:]
+		w.Topic, args = args[0], args[1:]
 	}
-	o.Files = args
+	w.Files = args
 	var m cli.Mistakes
-	m.If(o.Topic == "", "the topic is empty, want its name")
-	m.If(given("repeat") && o.Repeat == 0, "--repeat is 0, want 1 or more")
+	m.If(w.Topic == "", "the topic is empty, want its name")
+	m.If(given("repeat") && w.Repeat == 0, "--repeat is 0, want 1 or more")
 	switch {
-	case o.Resume != "":
-		m.Add(o.checkResume(given("repeat")))
-	case o.Follow:
+	case w.Resume != "":
+		m.Add(w.checkResume(given("repeat")))
+	case w.Follow:
 		m.Addf("--follow needs --resume, which keeps how far the file was sent: add that")
 	case given("on-doubt"):
 		m.Addf("--on-doubt is for --resume, which knows what was sent: add that")
 	}
-	m.If(o.Olddir != "" && !o.Follow, "--olddir is for --follow, which reads rotated files: add that")
-	if o.Schema.Value != "" {
-		o.Input.TakeSchema()
+	m.If(w.Olddir != "" && !w.Follow, "--olddir is for --follow, which reads rotated files: add that")
+	if w.Schema.Value != "" {
+		w.Input.TakeSchema()
 	}
-	return errors.Join(m.Err(), o.Input.Validate(), o.Schema.Validate())
+	return errors.Join(m.Err(), w.Input.Validate(), w.Schema.Validate())
 }
 
 // besideInput is the value of --resume without a file.
@@ -166,29 +130,29 @@ const (
 	onDoubtAgain = "again"
 )
 
-func (o *produceOptions) checkResume(repeatGiven bool) error {
+func (w *work) checkResume(repeatGiven bool) error {
 	switch {
-	case len(o.Files) == 0 || slices.Contains(o.Files, "-"):
+	case len(w.Files) == 0 || slices.Contains(w.Files, "-"):
 		return errors.New("--resume needs files: standard input cannot be read again")
-	case o.Follow && len(o.Files) > 1:
+	case w.Follow && len(w.Files) > 1:
 		return errors.New("--follow follows one file: start a command for each")
-	case o.Follow && o.Input.Format == "raw":
+	case w.Follow && w.Input.Format == "raw":
 		return errors.New("--follow sends lines as they come, and --format raw whole files: leave out one of them")
 	case repeatGiven:
 		return errors.New("--resume and --repeat exclude each other")
-	case o.OnDoubt != onDoubtStop && o.OnDoubt != onDoubtAgain:
-		return fmt.Errorf("--on-doubt is %q, want %s or %s", o.OnDoubt, onDoubtStop, onDoubtAgain)
+	case w.OnDoubt != onDoubtStop && w.OnDoubt != onDoubtAgain:
+		return fmt.Errorf("--on-doubt is %q, want %s or %s", w.OnDoubt, onDoubtStop, onDoubtAgain)
 	}
 	return nil
 }
 
 // checkFiles returns an error with the correct spelling if the word after --resume was meant as its file. With --follow it
 // does nothing, because a followed file may not exist yet.
-func (o *produceOptions) checkFiles() error {
-	if o.Resume != besideInput || o.Follow {
+func (w *work) checkFiles() error {
+	if w.Resume != besideInput || w.Follow {
 		return nil
 	}
-	for _, name := range o.Files {
+	for _, name := range w.Files {
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("there is no file %s; to choose the file in which --resume keeps how far it was, write --resume=FILE, with an equals sign", name)
 		}
@@ -213,69 +177,21 @@ func given(flags *pflag.FlagSet) map[string]string {
 // jqPath matches a fixed key that was probably meant as a jq path.
 var jqPath = regexp.MustCompile(`^\.[A-Za-z_"\[]`)
 
-// runProduce sends the input. The error carries the exit code.
-func runProduce(ctx context.Context, f *cli.Factory, o *produceOptions) error {
-	watchers, err := o.Observe.Listen(f.IO.Err)
-	if err != nil {
+// produce sends the input. The error carries the exit code.
+func (w *work) produce(ctx context.Context, f *cli.Factory) (err error) {
+	if w.watchers, err = w.Observe.Listen(f.IO.Err); err != nil {
 		return cli.Usage(err)
 	}
-	defer watchers.Close()
-	if path := string(o.Input.Key); jqPath.MatchString(path) {
+	defer w.watchers.Close()
+	if path := string(w.Input.Key); jqPath.MatchString(path) {
 		fmt.Fprintf(f.IO.Err, "omnibus: every record gets the same key, %q; --key takes it out of each record's JSON\n", path)
 	}
-	if err := o.checkFiles(); err != nil {
+	if err := w.checkFiles(); err != nil {
 		return cli.Usage(err)
 	}
-	o.Schema.Place(f, &o.Connect, &o.Input)
-	sources := input.Sources{Files: o.Files, Stdin: f.IO.In, Repeat: o.Repeat}
-	var resume *Resume
-	if o.Resume != "" {
-		resume = o.resume(f.IO)
-		sources.Seen = resume.Seen
+	if w.Resume == besideInput {
+		w.Resume = bookmark.PathOf(w.Files)
 	}
-	work := &Work{
-		Topic: o.Topic, Connect: &o.Connect, Flags: &o.Transfer,
-		Open: func(recordBytesMax int) (Source, error) {
-			sources.RecordBytesMax = recordBytesMax
-			if resume == nil {
-				return o.Input.Open(sources)
-			}
-			sources.First, sources.Follow = resume.First(), resume.Follower()
-			reader, err := o.Input.Open(sources)
-			if err == nil {
-				resume.Number(reader)
-			}
-			return reader, err
-		},
-		Ready: func(ctx context.Context) error {
-			if err := o.Schema.Open(ctx, f, &o.Connect, o.Topic, &o.Input); err != nil || resume == nil {
-				return err
-			}
-			schema.Remember(&o.Input, resume)
-			return nil
-		},
-		Opened: watchers.Watch,
-		Resume: resume, Transaction: o.Transaction, TransactionalID: transactionalID(o.Topic, o.Files),
-		Reads: func(letters *letterFile) bool { return letters.Feeds(o.Files, f.IO.In) },
-	}
-	return work.Run(ctx, f)
-}
-
-// resume returns the path of the bookmark and the work that it is for.
-func (o *produceOptions) resume(io *cli.IO) *Resume {
-	path := o.Resume
-	if path == besideInput {
-		path = bookmark.PathOf(o.Files)
-	}
-	_, stamped := o.shape["--timestamp"]
-	work := bookmark.Work{
-		Topic: o.Topic, Files: o.Files, Options: o.shape, Delimiter: o.Input.Delimiter, OwnTimestamps: stamped || o.Input.Format != "lines",
-	}
-	again := o.OnDoubt == onDoubtAgain
-	if o.Follow {
-		work.Follow = &bookmark.Following{
-			Again: again, NULs: o.Input.NULs(), Olddir: o.Olddir, Tell: func(text string) { fmt.Fprintf(io.Err, "omnibus: %s\n", text) },
-		}
-	}
-	return &Resume{Path: path, Again: again, Encoded: o.shape["--value-schema"] != "" || o.shape["--key-schema"] != "", Work: work}
+	w.Schema.Prepare(f, &w.Connect, &w.Input)
+	return w.send(ctx, f)
 }

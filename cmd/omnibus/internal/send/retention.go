@@ -3,7 +3,7 @@ package send
 import (
 	"context"
 	"fmt"
-	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,15 +24,6 @@ const (
 	retentionQuestionsMax = 3
 )
 
-// agingSource counts the records that are older than their topic's retention. Brokers accept such records, and delete them
-// soon.
-type agingSource struct {
-	Source
-	cluster omnibus.Config
-	topic   string // topic of all records; empty if each record names its topic
-	topics  map[string]*retention
-}
-
 // retention holds the retention of one topic, and the number of records that exceed it.
 type retention struct {
 	known     bool
@@ -42,32 +33,21 @@ type retention struct {
 	older     uint64
 }
 
-// Next checks the record's age if the input gives it a timestamp.
-func (s *agingSource) Next(ctx context.Context) (*omnibus.Record, error) {
-	r, err := s.Source.Next(ctx)
-	if err != nil || r.Timestamp.IsZero() {
-		return r, err
+// checkAge counts a record that is older than its topic's retention. Brokers accept such records, and delete them soon.
+func (j *job) checkAge(ctx context.Context, r *omnibus.Record) {
+	topic, age := r.Topic, time.Since(r.Timestamp)
+	if age <= youngAge {
+		return
 	}
-	if age := time.Since(r.Timestamp); age > youngAge {
-		topic := s.topic
-		if topic == "" {
-			topic = r.Topic
-		}
-		s.note(ctx, topic, age)
-	}
-	return r, nil
-}
-
-func (s *agingSource) note(ctx context.Context, topic string, age time.Duration) {
-	kept := s.topics[topic]
+	kept := j.own.retentions[topic]
 	if kept == nil {
 		kept = new(retention)
-		s.topics[topic] = kept
+		j.own.retentions[topic] = kept
 	}
 	if !kept.known && kept.questions < retentionQuestionsMax {
 		kept.questions++
 		kept.ages = append(kept.ages, age)
-		if kept.keeps, kept.known = s.ask(ctx, topic); kept.known {
+		if kept.keeps, kept.known = askRetention(ctx, j.config, topic); kept.known {
 			for _, age := range kept.ages {
 				kept.count(age)
 			}
@@ -83,17 +63,17 @@ func (r *retention) count(age time.Duration) {
 	}
 }
 
-// ask requests the topic's retention from the cluster. It returns 0 if record timestamps do not limit how long the topic
+// askRetention requests the topic's retention from the cluster. It returns 0 if record timestamps do not limit how long the topic
 // keeps records.
-func (s *agingSource) ask(ctx context.Context, topic string) (keeps time.Duration, known bool) {
-	client, err := admin.Open(s.cluster)
+func askRetention(ctx context.Context, cluster omnibus.Config, topic string) (keeps time.Duration, known bool) {
+	client, err := admin.Open(cluster)
 	if err != nil {
 		return 0, false
 	}
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, retentionAnswerMax)
 	defer cancel()
-	settings, err := admin.TopicSettings(ctx, client, admin.Identity(s.cluster), topic)
+	settings, err := admin.TopicSettings(ctx, client, admin.Identity(cluster), topic)
 	if err != nil {
 		return 0, false
 	}
@@ -105,18 +85,12 @@ func (s *agingSource) ask(ctx context.Context, topic string) (keeps time.Duratio
 	return max(time.Duration(millis)*time.Millisecond, 1), true
 }
 
-// tell prints, for each topic, the number of records that are older than its retention.
-func (s *agingSource) tell(w io.Writer) {
-	var topics []string
-	for topic, kept := range s.topics {
-		if kept.older > 0 {
-			topics = append(topics, topic)
+// tellAges prints, for each topic, the number of records that are older than its retention.
+func (j *job) tellAges() {
+	for _, topic := range slices.Sorted(maps.Keys(j.own.retentions)) {
+		if kept := j.own.retentions[topic]; kept.older > 0 {
+			fmt.Fprintf(j.factory.IO.Err, "omnibus: %s of the records are older than %s keeps any (retention.ms=%d): the brokers delete them soon\n",
+				cli.Count(kept.older), topic, kept.keeps.Milliseconds())
 		}
-	}
-	slices.Sort(topics)
-	for _, topic := range topics {
-		kept := s.topics[topic]
-		fmt.Fprintf(w, "omnibus: %s of the records are older than %s keeps any (retention.ms=%d): the brokers delete them soon\n",
-			cli.Count(kept.older), topic, kept.keeps.Milliseconds())
 	}
 }

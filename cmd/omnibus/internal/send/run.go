@@ -14,6 +14,10 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
 // leaveAfter is how long after an interrupt the process exits in any case, for example when nobody reads its standard
@@ -28,53 +32,63 @@ const farewellTime = time.Second
 // process grows.
 const besideBuffer = 30 << 20
 
-// Work describes a run.
-type Work struct {
+// work holds the arguments and flags of produce or replay. It lasts over all runs of the command: with --resume, another
+// run may have to follow at once.
+type work struct {
 	// Topic is the topic of all records. Empty means that each record names its topic.
 	Topic string
+	// Files are the names of the inputs. "-" is standard input, which is also the input if Files is empty.
+	Files []string
 	// Connect holds the flags for the connection to the cluster.
-	Connect *connect.Flags
+	Connect connect.Flags
+	// Input holds the flags for reading the input.
+	Input input.Options
+	// Schema holds the flags for the records' schemas.
+	Schema schema.Flags
 	// Flags holds the flags for sending.
-	Flags *Flags
-	// Open opens the source. No record may have more than recordBytesMax bytes (max.request.size). Errors of Open are usage
-	// errors.
-	Open func(recordBytesMax int) (Source, error)
-	// Ready, if not nil, is called after all flags and files were checked, and before the first record is read. Its errors
-	// carry the exit code.
-	Ready func(context.Context) error
-	// Opened, if not nil, is called with each new producer, before the producer gets any record.
-	Opened func(*omnibus.Producer)
-	// Resume, if not nil, makes the run continue where the last run ended. The source's records must have one topic and
-	// rising tags.
-	Resume *Resume
-	// Transaction is --transaction: all, or the number of records in each transaction. Empty means no transactions.
+	Flags Flags
+	// Observe holds the flags for watching the producer from outside.
+	Observe observe.Flags
+	// Repeat is how many times the files are sent.
+	Repeat uint64
+	// Resume is --resume: the path of the bookmark, or besideInput for the default path. Empty means that the flag was not
+	// given.
+	Resume string
+	// Follow is --follow: continue with the file as it grows, and after its rotations.
+	Follow bool
+	// Olddir is --olddir: another folder to which rotations move that file.
+	Olddir string
+	// OnDoubt is --on-doubt: what to do if it is unknown how much of the files a partition has.
+	OnDoubt string
+	// Transaction is --transaction: all of the input in one transaction, or a number of records in each. It matters to
+	// consumers that read only committed records.
 	Transaction string
-	// TransactionalID is the transactional id if the user sets none. If it is empty too, the id is random.
-	TransactionalID string
-	// Reads reports whether the dead-letter file is also an input. Reading it would never end then.
-	Reads func(*letterFile) bool
+	// shape has the given flags that affect how files become records.
+	shape map[string]string
+
+	watchers *observe.Server // nil unless Observe has an address
+	doubts   []Doubt         // settled in all runs
+	missing  []tail.Loss     // lost logs of all runs
 }
 
-// Run connects to the cluster, sends every record, waits for all outcomes and prints the summary. The error carries the
+// send connects to the cluster, sends every record, waits for all outcomes and prints the summary. The error carries the
 // exit code.
-func (w *Work) Run(ctx context.Context, f *cli.Factory) error {
+func (w *work) send(ctx context.Context, f *cli.Factory) error {
 	for {
 		err := w.run(ctx, f)
 		if errors.Is(err, cli.ErrInterrupted) { // before there was anything for a summary
-			if w.Resume != nil && w.Resume.Work.Follow != nil { // a signal is the normal end of a followed input
-				return nil
-			}
-			return cli.Exit(cli.ExitInterrupted)
+			return cli.Exit(cli.When(!w.Follow, cli.ExitInterrupted)) // a signal is the normal end of a followed input
 		}
-		if w.Resume == nil || !w.Resume.goesOn(err) {
+		if !w.goesOn(err) {
 			return err
 		}
 		fmt.Fprintf(f.IO.Err, "omnibus: %v: going on from what the log has now\n", err)
 	}
 }
 
-func (w *Work) run(ctx context.Context, f *cli.Factory) (err error) {
-	j := &job{flags: w.Flags, topic: w.Topic, factory: f}
+// run is one run, with its own producer.
+func (w *work) run(ctx context.Context, f *cli.Factory) (err error) {
+	j := newJob(w, f)
 	if w.Topic != "" {
 		if err := admin.CheckTopic(w.Topic); err != nil {
 			return cli.Usage(err)
@@ -84,10 +98,10 @@ func (w *Work) run(ctx context.Context, f *cli.Factory) (err error) {
 	if err != nil {
 		return cli.Usage(err)
 	}
-	if w.Resume != nil { // records must not time out in an outage: they would be left to the next run
+	if w.Resume != "" { // records must not time out in an outage: they would be left to the next run
 		settings = append(settings, connect.Setting{Name: "delivery.timeout.ms", Value: strconv.Itoa(math.MaxInt32), Origin: "--resume"})
 	}
-	if j.transactions, err = parseTransaction(w.Transaction, w.Flags, w.Resume != nil); err != nil {
+	if j.transactions, err = parseTransaction(w.Transaction, &w.Flags, w.Resume != ""); err != nil {
 		return cli.Usage(err)
 	}
 	open := w.Connect.OpenSending
@@ -98,103 +112,58 @@ func (w *Work) run(ctx context.Context, f *cli.Factory) (err error) {
 	if err != nil {
 		return err
 	}
-	j.transactions.complete(&target.Config, w.TransactionalID)
+	if j.transactions != nil {
+		forTransactions(&target.Config, transactionalID(w.Topic, w.Files))
+	}
 	defer func() { err = Closing(f, err, target.Close()) }()
 	target.Log(f.Logger())
 	if f.LimitMemory != nil && !w.Connect.Embedded {
-		f.LimitMemory(int64(javaNumber(target.Config, "buffer.memory")) + besideBuffer)
+		f.LimitMemory(int64(admin.Number(target.Config, "buffer.memory")) + besideBuffer)
 	}
 	j.tally.sentOnly = target.Config.Acks == omnibus.AcksNone
-	j.patience = time.Duration(javaNumber(target.Config, "delivery.timeout.ms")) * time.Millisecond
-	if err := j.openInput(ctx, w, &target.Config); err != nil {
-		return cli.Usage(err)
-	}
+	j.patience = time.Duration(admin.Number(target.Config, "delivery.timeout.ms")) * time.Millisecond
 	defer j.closeInput()
-	if w.Ready != nil {
-		if err := w.Ready(ctx); err != nil {
-			return err
-		}
-	}
-	j.silence, j.cluster = &silence{Handler: target.Config.Logger.Handler()}, target.Cluster
-	target.Config.Logger = slog.New(j.silence)
-	j.config = target.Config
-	if j.producer, err = omnibus.Open(j.resumption.with(ctx), target.Config); err != nil {
+	if err := j.openInput(ctx, &target.Config); err != nil {
 		return cli.Usage(err)
 	}
-	if w.Opened != nil {
-		w.Opened(j.producer)
+	if err := w.Schema.Open(ctx, f, &w.Connect, w.Topic, &w.Input); err != nil { // last, because it may register schemas
+		return err
 	}
-	if j.transactions != nil {
-		j.transactions.producer = j.producer
-	}
-	if j.resumption != nil {
-		if err := j.goOn(ctx, w.Resume); err != nil {
-			j.producer.Close()
-			return err
-		}
+	if err := j.openProducer(ctx, target); err != nil {
+		return err
 	}
 	j.errors = &errorPrinter{out: f.IO.Err, origin: j.source.Origin}
 	defer j.boundEnd(ctx)()
 	if j.source.Typed() {
 		j.errors.always("a record for each line you type; Ctrl-D at the beginning of a line ends the input")
 	}
-	return j.report(w, target.Cluster, j.run(ctx))
+	return j.report(j.run(ctx))
 }
 
-// report adds the final counts to the summary and prints it.
-func (j *job) report(w *Work, cluster string, summary *Summary) error {
-	if err := j.letters.Close(); err != nil {
-		j.errors.always(err.Error())
+// openInput opens the bookmark, the input and the dead-letter file. Its errors are usage errors.
+func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error) {
+	sources := input.Sources{Files: j.Files, Stdin: j.factory.IO.In, Repeat: j.Repeat}
+	if j.Resume != "" {
+		if err := j.openResumption(ctx, config); err != nil {
+			return err
+		}
+		sources.Seen, sources.First, sources.Follow = j.resumption.Read, j.resumption.First(), j.resumption.Follower()
 	}
-	summary.trouble.letters, summary.trouble.lost = j.letters.Counts()
+	sources.RecordBytesMax = admin.Number(*config, "max.request.size")
+	if j.source, err = j.Input.Open(sources); err != nil {
+		return err
+	}
 	if j.resumption != nil {
-		if j.follows() {
-			w.Resume.missing = append(w.Resume.missing, j.resumption.mark.Follower().Losses()...)
-			summary.Missing = w.Resume.missing
-		}
-		if err := j.resumption.end(summary); err != nil {
-			return err
-		}
-		summary.Doubts = w.Resume.doubts
+		j.resumption.Number(j.source.First)
 	}
-	j.errors.close()
-	summary.Cluster = cluster
-	j.aging.tell(j.factory.IO.Err)
-	return summary.report(j.factory.IO, j.flags)
-}
-
-// openInput opens the source, the bookmark and the dead-letter file. Its errors are usage errors.
-func (j *job) openInput(ctx context.Context, w *Work, config *omnibus.Config) (err error) {
-	defer func() {
-		if err != nil {
-			j.closeInput()
-		}
-	}()
-	if w.Resume != nil {
-		if j.resumption, err = openResumption(ctx, w.Resume, config, w.Flags.DLQ); err != nil {
-			return err
-		}
-		if j.follows() {
-			var looking context.Context
-			looking, j.resumption.endLooks = context.WithCancel(ctx)
-			go j.look(looking)
-		}
+	if j.Flags.DLQ == "" {
+		return nil
 	}
-	source, err := w.Open(javaNumber(*config, "max.request.size"))
-	if err != nil {
-		return err
+	if j.letters, err = openLetterFile(j.Flags.DLQ); err != nil {
+		return fmt.Errorf("--dlq: %w", err)
 	}
-	j.aging = &agingSource{Source: source, cluster: *config, topic: w.Topic, topics: make(map[string]*retention)}
-	j.source = j.aging
-	if err := j.openLetters(w); err != nil || w.Topic == "" {
-		return err
-	}
-	config.Topics = map[string]omnibus.TopicConfig{w.Topic: {}} // checks the topic and fetches its metadata first
-	if j.acks == nil && !w.Flags.Sync {
-		j.tallyOf(w.Topic).countBatches(config)
-		if reader, ok := source.(*input.Reader); ok && reader.Plain() && j.pace == nil && j.transactions == nil {
-			j.atHand = reader.AtHand
-		}
+	if j.letters.Feeds(j.Files, j.factory.IO.In) { // reading it would never end
+		return fmt.Errorf("--dlq is %s, which is being read: name another file", j.Flags.DLQ)
 	}
 	return nil
 }
@@ -210,36 +179,62 @@ func (j *job) closeInput() {
 	}
 }
 
-// configure checks the flags and converts them to settings and to fields of the job.
-func (j *job) configure() ([]connect.Setting, error) {
-	settings, err := j.flags.settings()
-	errs := []error{j.flags.check(), err}
-	j.pace, err = parseRate(j.flags.Rate)
-	errs = append(errs, err)
-	j.acks, err = parseFormat(j.flags.Output, j.factory.IO)
-	errs = append(errs, err)
-	j.tally = &tally{}
-	if j.flags.Sync {
-		j.tally.single = make(chan struct{}, 1)
+// openProducer opens the producer. With --resume it also finds the records that are left to send. The error carries the
+// exit code.
+func (j *job) openProducer(ctx context.Context, target *connect.Target) (err error) {
+	j.config, j.cluster = target.Config, target.Cluster
+	j.silence = &silence{Handler: j.config.Logger.Handler()}
+	j.config.Logger = slog.New(j.silence)
+	j.config.Trace, j.config.OnFailure = &omnibus.Trace{BatchDone: j.tally.addBatch}, j.failed
+	if j.Topic != "" {
+		j.config.Topics = map[string]omnibus.TopicConfig{j.Topic: {}} // checks the topic and fetches its metadata first
 	}
-	j.own.topics = make(map[string]*topicTally)
-	return settings, errors.Join(errs...)
-}
-
-// openLetters opens the dead-letter file if --dlq is given.
-func (j *job) openLetters(w *Work) error {
-	if j.flags.DLQ == "" {
+	opening := ctx
+	if j.resumption != nil {
+		schema.Remember(&j.Input, j.resumption)
+		opening = recovery.WithLedger(ctx, j.resumption.ledger)
+	}
+	if j.producer, err = omnibus.Open(opening, j.config); err != nil {
+		return cli.Usage(err)
+	}
+	j.watchers.Watch(j.producer)
+	if j.resumption == nil {
 		return nil
 	}
-	letters, err := openLetterFile(j.flags.DLQ)
-	if err != nil {
-		return fmt.Errorf("--dlq: %w", err)
+	if err = j.goOn(ctx); err != nil {
+		j.producer.Close()
 	}
-	if w.Reads != nil && w.Reads(letters) {
-		return errors.Join(fmt.Errorf("--dlq is %s, which is being read: name another file", j.flags.DLQ), letters.Close())
+	return err
+}
+
+// report adds the final counts to the summary and prints it.
+func (j *job) report(summary *Summary) error {
+	if err := j.letters.Close(); err != nil {
+		j.errors.always(err.Error())
 	}
-	j.letters = letters
-	return nil
+	summary.trouble.letters, summary.trouble.lost = j.letters.Counts()
+	if j.resumption != nil {
+		if err := j.endResumption(summary); err != nil {
+			return err
+		}
+	}
+	j.errors.close()
+	j.tellAges()
+	return summary.report(j.factory.IO, &j.Flags)
+}
+
+// configure checks the flags and converts them to settings and to fields of the job.
+func (j *job) configure() ([]connect.Setting, error) {
+	settings, err := j.Flags.settings()
+	m := cli.Mistakes{j.Flags.check(), err}
+	j.pace, err = parseRate(j.Flags.Rate)
+	m.Add(err)
+	j.acks, err = parseFormat(j.Flags.Output, j.factory.IO)
+	m.Add(err)
+	if j.acks != nil {
+		j.callback = func(ack omnibus.Ack, err error) { j.printAck(&ack, nil, err) }
+	}
+	return settings, m.Err()
 }
 
 // boundEnd limits the time that the process may take to exit after an interrupt. The caller must call the returned function
@@ -272,15 +267,4 @@ func Closing(f *cli.Factory, err, closed error) error {
 		fmt.Fprintf(f.IO.Err, "omnibus: %v\n", err)
 	}
 	return &cli.ExitError{Code: cli.Gravest(cli.CodeOf(err), cli.ExitFatal), Err: closed}
-}
-
-// javaNumber returns the value of a numeric Java setting, with defaults applied.
-func javaNumber(config omnibus.Config, name string) int {
-	for _, property := range config.Properties() {
-		if property.Name == name {
-			n, _ := strconv.Atoi(property.Value) // invariant: the configuration is valid
-			return n
-		}
-	}
-	return 0
 }

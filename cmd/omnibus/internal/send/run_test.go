@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
@@ -69,7 +70,7 @@ func TestGivingUpNeedsTimeoutsAndASilenceOfAWholeDelivery(t *testing.T) {
 		defer giveUp(nil)
 		j.giveUp = giveUp
 		w := &watch{job: j, ackedAt: time.Now()}
-		topic := newTopicTally(j, "orders")
+		timeout := &omnibus.RecordError{Err: omnibus.ErrDeliveryTimeout}
 		look := func(after time.Duration, want bool, what string) {
 			t.Helper()
 			<-time.After(after)
@@ -79,13 +80,13 @@ func TestGivingUpNeedsTimeoutsAndASilenceOfAWholeDelivery(t *testing.T) {
 			}
 		}
 		look(2*time.Minute, false, "nothing to send")
-		j.tally.timeouts.Add(1)
-		topic.outcome(ackAt(0), nil)
+		j.tally.addFailure(timeout)
+		ackOne(j)
 		look(time.Second, false, "a timeout and an acknowledgement")
 		look(2*time.Minute, false, "a silence without a further timeout")
-		topic.outcome(ackAt(1), nil)
+		ackOne(j)
 		look(time.Second, false, "one more acknowledgement")
-		j.tally.timeouts.Add(1)
+		j.tally.addFailure(timeout)
 		look(30*time.Second, false, "a timeout after half a minute")
 		look(30*time.Second, true, "a timeout and a minute without acknowledgements")
 	})

@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,10 +88,10 @@ type PartitionSummary struct {
 func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 	stats := j.producer.Stats()
 	s := &Summary{
-		Read: j.source.Count(), Skipped: j.own.skipped, NotWritten: j.tally.notWritten.Load(),
+		Read: j.count(), Skipped: j.own.skipped, NotWritten: j.tally.counts().notWritten,
 		Retries: uint64(stats.Retries), Bytes: j.own.bytes, ThrottledSeconds: stats.Throttled.Seconds(),
 		AckMillis:  quantiles{milliseconds(stats.AckLatency.Quantile(0.50)), milliseconds(stats.AckLatency.Quantile(0.99))},
-		Partitions: j.tally.partitions(), Topic: j.topic, sentOnly: j.tally.sentOnly, lost: stats.ConnectionsLost,
+		Partitions: j.tally.partitions(), Cluster: j.cluster, Topic: j.Topic, sentOnly: j.tally.sentOnly, lost: stats.ConnectionsLost,
 		trouble: trouble{
 			interrupted: cli.Interrupted(ctx) || j.own.hungUp, badInput: j.own.bad, stopped: j.own.stopped, unread: j.own.unread, fatal: j.own.fatal || stats.Panics > 0,
 			leftOut: j.own.leftOut, resumes: j.resumption != nil,
@@ -97,12 +99,12 @@ func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 	}
 	for i := range s.Partitions {
 		s.Acked += s.Partitions[i].Acked
-		if j.topic != "" {
+		if j.Topic != "" {
 			s.Partitions[i].Topic = ""
 		}
 	}
-	if j.topic == "" {
-		s.Topic = strings.Join(j.tally.topics(), ",")
+	if j.Topic == "" {
+		s.Topic = strings.Join(slices.Sorted(maps.Keys(j.own.topics)), ",")
 	}
 	if s.sentOnly && s.lost > 0 { // the brokers do not report which records they refused
 		s.Acked, s.Partitions = 0, []PartitionSummary{}
@@ -114,7 +116,7 @@ func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 	}
 	s.Notes = j.source.Notes()
 	s.setTime(took)
-	if j.follows() && s.trouble.interrupted {
+	if j.Follow && s.trouble.interrupted {
 		s.trouble.interrupted, s.trouble.followed = false, true
 	}
 	s.Complete = !s.trouble.followed && !s.trouble.interrupted && !s.trouble.fatal && !s.trouble.stopped && !s.trouble.unread

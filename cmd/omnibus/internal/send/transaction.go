@@ -4,9 +4,15 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -20,7 +26,6 @@ const transactionTimeout = 15 * time.Minute
 
 // transactions holds the state of --transaction.
 type transactions struct {
-	producer  *omnibus.Producer
 	size      uint64 // records in each transaction; 0 for all records in one
 	tx        *omnibus.Tx
 	open      uint64 // records in tx
@@ -52,11 +57,8 @@ func parseTransaction(text string, flags *Flags, resumes bool) (*transactions, e
 	return t, errors.Join(errs...)
 }
 
-// complete sets the producer settings that transactions need, unless the user has set them.
-func (t *transactions) complete(config *omnibus.Config, id string) {
-	if t == nil {
-		return
-	}
+// forTransactions sets the producer settings that transactions need, unless the user has set them.
+func forTransactions(config *omnibus.Config, id string) {
 	config.TransactionalID = cmp.Or(config.TransactionalID, id, "omnibus-produce-"+rand.Text())
 	config.TransactionTimeout = cmp.Or(config.TransactionTimeout, transactionTimeout)
 	// If a record is not accepted in time, the transaction fails.
@@ -64,14 +66,14 @@ func (t *transactions) complete(config *omnibus.Config, id string) {
 }
 
 // put enqueues a record in the open transaction. It begins and commits transactions as needed.
-func (t *transactions) put(ctx context.Context, r *omnibus.Record, callback func(omnibus.Ack, error)) (err error) {
+func (t *transactions) put(ctx context.Context, p *omnibus.Producer, r *omnibus.Record, callback func(omnibus.Ack, error)) (err error) {
 	if t.tx != nil && t.open == t.size && t.size > 0 {
 		if err := t.commit(ctx); err != nil {
 			return err
 		}
 	}
 	if t.tx == nil {
-		if t.tx, err = t.producer.Begin(ctx); err != nil {
+		if t.tx, err = p.Begin(ctx); err != nil {
 			return err
 		}
 	}
@@ -127,4 +129,24 @@ func (t *transactions) count(s *Summary) {
 	s.Acked, s.Unknown = t.committed, t.unknown
 	s.NotWritten = s.Accepted - s.Acked - s.Unknown
 	s.trouble.takenBack, s.trouble.transactions = t.takenBack, true
+}
+
+// transactionalID returns the same id each time that this machine sends the same files to the same topic. So a new run
+// aborts the transaction that a killed run left open, and readers need not wait for its timeout. The id is empty for
+// standard input.
+func transactionalID(topic string, files []string) string {
+	if len(files) == 0 || slices.Contains(files, "-") {
+		return ""
+	}
+	host, err := os.Hostname()
+	parts := []string{host, topic}
+	for _, file := range files {
+		path, absErr := filepath.Abs(file)
+		if err != nil || absErr != nil {
+			return ""
+		}
+		parts = append(parts, path)
+	}
+	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
+	return "omnibus-produce-" + hex.EncodeToString(sum[:12])
 }

@@ -52,7 +52,7 @@ func (w *watch) run(ctx context.Context) {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
 	var due <-chan time.Time
-	if interval := w.job.flags.interval(w.job.factory.IO, w.job.source.Typed(), w.job.follows()); interval > 0 {
+	if interval := w.job.Flags.interval(w.job.factory.IO, w.job.source.Typed(), w.job.Follow); interval > 0 {
 		progress := time.NewTicker(interval)
 		defer progress.Stop()
 		due = progress.C
@@ -98,10 +98,10 @@ func (w *watch) answered() bool {
 // lookForTopic gives up the run if no record was accepted yet, and the brokers refuse to create the missing topic. The
 // producer alone would wait for up to max.block.ms.
 func (w *watch) lookForTopic(ctx context.Context) {
-	if w.job.topic == "" || w.job.producer.Stats().Accepted > 0 {
+	if w.job.Topic == "" || w.job.producer.Stats().Accepted > 0 {
 		return
 	}
-	if why := w.job.why(ctx, admin.WhyNotCreated, w.job.topic); why != nil {
+	if why := w.job.why(ctx, admin.WhyNotCreated, w.job.Topic); why != nil {
 		w.job.giveUp(why)
 	}
 }
@@ -117,12 +117,11 @@ func (w *watch) stopReading(ctx context.Context) {
 // doubt gives up the run if records time out and none was acknowledged for delivery.timeout.ms. The cluster is gone then,
 // and further input would only turn into failures.
 func (w *watch) doubt() {
-	_, acked := w.job.tally.told()
-	timeouts := w.job.tally.timeouts.Load()
+	now := w.job.tally.counts()
 	switch silence := time.Since(w.ackedAt); {
-	case acked != w.acked:
-		w.acked, w.ackedAt, w.timeouts = acked, time.Now(), timeouts
-	case timeouts > w.timeouts && silence >= w.job.patience:
+	case now.acked != w.acked:
+		w.acked, w.ackedAt, w.timeouts = now.acked, time.Now(), now.timeouts
+	case now.timeouts > w.timeouts && silence >= w.job.patience:
 		w.job.giveUp(fmt.Errorf("no record was acknowledged for %s (delivery.timeout.ms is %s)", cli.Duration(silence.Round(time.Second)), cli.Duration(w.job.patience)))
 	}
 }
@@ -144,7 +143,7 @@ func (w *watch) handOn() {
 // show prints the progress.
 func (w *watch) show() {
 	now := w.job.progress(w.began)
-	text := now.text(w.job.topic, &w.last)
+	text := now.text(w.job.Topic, &w.last)
 	w.last = now
 	if w.job.factory.IO.Status == nil {
 		w.job.errors.always(text)

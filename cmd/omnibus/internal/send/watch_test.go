@@ -9,8 +9,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
-func (nothing) Typed() bool { return false }
-
 // TestWhyAJobWasGivenUpIsToldThoughItEndsAtOnce ends a watch at the moment at which the job is given up.
 func TestWhyAJobWasGivenUpIsToldThoughItEndsAtOnce(t *testing.T) {
 	for range 50 {

@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
 
@@ -156,7 +157,7 @@ func (r *Rows) bindFields(h header) error {
 		switch other, twice := seen[name]; {
 		case len(chosen) > 0 && !chosen[i]:
 			if numeric[i] {
-				return problem(fmt.Sprintf("--number-columns has %q, and --json-columns has not", name), "name it there, too")
+				return cli.BadInput(fmt.Sprintf("--number-columns has %q, and --json-columns has not", name), "name it there, too")
 			}
 			continue
 		case name == "" && i == 0 && len(chosen) == 0 && !r.uses(i):
@@ -168,7 +169,7 @@ func (r *Rows) bindFields(h header) error {
 			}
 			continue
 		case twice:
-			return problem(fmt.Sprintf("columns %d and %d are both named %q", other+1, i+1, name),
+			return cli.BadInput(fmt.Sprintf("columns %d and %d are both named %q", other+1, i+1, name),
 				"rename one, or choose by number with --json-columns")
 		}
 		form := r.formOf(i, name, numeric[i])
@@ -207,5 +208,5 @@ func (r *Rows) uses(place int) bool {
 }
 
 func notUTF8(what string) error {
-	return problem(what+" is not UTF-8, as JSON must be", "say what it is, such as --encoding windows-1252")
+	return cli.BadInput(what+" is not UTF-8, as JSON must be", "say what it is, such as --encoding windows-1252")
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
@@ -112,7 +113,7 @@ func (e *Export) number(row []rows.Field, column int, largest float64) (float64,
 	}
 	number, err := strconv.ParseFloat(string(cell), 64)
 	if err != nil || !(number >= 0 && number <= largest) || number != math.Trunc(number) {
-		return 0, problem(fmt.Sprintf("the %s is %s", names[column], shown(cell)), "want a whole number from 0, or an empty cell")
+		return 0, cli.BadInput(fmt.Sprintf("the %s is %s", names[column], shown(cell)), "want a whole number from 0, or an empty cell")
 	}
 	return number, nil
 }
@@ -138,7 +139,7 @@ func (e *Export) content(row []rows.Field, column int) ([]byte, error) {
 	begin := len(e.bytes)
 	var err error
 	if e.bytes, err = base64.StdEncoding.AppendDecode(e.bytes, encoded); err != nil {
-		return nil, problem(fmt.Sprintf("the %s is %s, and no base64 follows the colon", names[column], shown(cell)),
+		return nil, cli.BadInput(fmt.Sprintf("the %s is %s, and no base64 follows the colon", names[column], shown(cell)),
 			"if it is text, put an apostrophe before it")
 	}
 	return e.bytes[begin:len(e.bytes):len(e.bytes)], nil
@@ -151,10 +152,7 @@ func (e *Export) time(cell string) (time.Time, error) {
 		return time.UnixMilli(millis).UTC(), nil
 	}
 	at, err := parseTime(cell, nil)
-	if wrong, ok := errors.AsType[*rows.Error](err); ok {
-		return at, problem("the timestamp "+wrong.What, wrong.Fix)
-	}
-	return at, err
+	return at, cli.Within("the timestamp ", err)
 }
 
 func (e *Export) headers(record *omnibus.Record, cell []byte) error {
@@ -162,8 +160,8 @@ func (e *Export) headers(record *omnibus.Record, cell []byte) error {
 		return nil
 	}
 	list, err := e.decoder.DecodeHeaders(cell)
-	if wrong, ok := errors.AsType[*envelope.Error](err); ok {
-		return problem("in the column headers, "+wrong.What, `want an array such as [{"key":"k","value":"v"}], or an empty cell`)
+	if wrong, ok := errors.AsType[*cli.InputError](err); ok {
+		return cli.BadInput("in the column headers, "+wrong.What, `want an array such as [{"key":"k","value":"v"}], or an empty cell`)
 	}
 	record.Headers = append(list, record.Headers...)
 	return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
 
@@ -189,7 +190,7 @@ func TestCellsThatWereSpoiltAreErrors(t *testing.T) {
 		"||k|v||x":             `column 6 has "x" here, and no name`,
 	} {
 		err := export.Fill(&omnibus.Record{}, fields(cells, "|"))
-		if wrong, ok := err.(*rows.Error); !ok || !strings.Contains(wrong.What, want) || wrong.Fix == "" {
+		if wrong, ok := err.(*cli.InputError); !ok || !strings.Contains(wrong.What, want) || wrong.Fix == "" {
 			t.Errorf("%s: %v, want an error that says %q", cells, err, want)
 		}
 	}

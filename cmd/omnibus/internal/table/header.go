@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
 
@@ -30,21 +31,18 @@ func (h header) find(flag, text string) (int, error) {
 		if numbered {
 			return number - 1, nil
 		}
-		return -1, problem(fmt.Sprintf("%s is %q, and the row has %d fields without names", flag, text, h.count),
+		return -1, cli.BadInput(fmt.Sprintf("%s is %q, and the row has %d fields without names", flag, text, h.count),
 			"give a number, or say --csv-header if the first row names the columns")
 	}
 	named, err := h.names.Find(text)
-	wrong, missing := err.(*rows.Error)
 	switch {
-	case numbered && !missing && named != number-1:
-		return -1, problem(fmt.Sprintf("%s is %s, which is the number of one column and the name of column %d", flag, text, named+1),
+	case numbered && err == nil && named != number-1:
+		return -1, cli.BadInput(fmt.Sprintf("%s is %s, which is the number of one column and the name of column %d", flag, text, named+1),
 			"name that column otherwise")
 	case numbered:
 		return number - 1, nil
-	case missing:
-		return -1, problem(flag+": "+wrong.What, wrong.Fix)
 	}
-	return named, nil
+	return named, cli.Within(flag+": ", err)
 }
 
 // findAll returns the columns that a flag gives, or nil if it gives none.
@@ -72,11 +70,9 @@ func (h header) kafkaHeader(text string) (column, error) {
 	case err != nil && renamed:
 		place, err = h.find(flag, source)
 	case err == nil && h.names == nil:
-		err = problem(fmt.Sprintf("%s is %s, and the column has no name", flag, text), "name the header: "+flag+" name="+text)
+		err = cli.BadInput(fmt.Sprintf("%s is %s, and the column has no name", flag, text), "name the header: "+flag+" name="+text)
 	case err == nil:
 		name = h.names[place]
 	}
 	return column{place: place, name: name}, err
 }
-
-func problem(what, fix string) error { return &rows.Error{What: what, Fix: fix} }

@@ -3,6 +3,7 @@ package table
 import (
 	"strings"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/number"
 )
 
@@ -26,16 +27,16 @@ func (n numbers) append(dst, cell []byte) ([]byte, error) {
 	text, negative := number.Sign(strings.TrimSpace(string(cell)))
 	sign := n.sign(text)
 	if sign == "" {
-		return dst, problem("the sign in "+shown(cell)+" may stand before decimals or between thousands", "say --decimal-sign . or --decimal-sign ,")
+		return dst, cli.BadInput("the sign in "+shown(cell)+" may stand before decimals or between thousands", "say --decimal-sign . or --decimal-sign ,")
 	}
 	whole, fraction, _ := strings.Cut(text, sign)
 	whole = ungrouped(whole, sign)
 	plain := number.Join(whole, fraction)
 	switch {
 	case !isNumber([]byte(plain), '.'), strings.Contains(whole, "."):
-		return dst, problem(shown(cell)+" is no number", "correct it, or say --null-marker if it stands for nothing; "+n.asText())
+		return dst, cli.BadInput(shown(cell)+" is no number", "correct it, or say --null-marker if it stands for nothing; "+n.asText())
 	case len(whole) > 1 && whole[0] == '0':
-		return dst, problem(shown(cell)+" begins with a zero, which a number would lose", n.asText())
+		return dst, cli.BadInput(shown(cell)+" begins with a zero, which a number would lose", n.asText())
 	}
 	if negative {
 		dst = append(dst, '-')

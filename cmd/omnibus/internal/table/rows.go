@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
@@ -90,8 +91,8 @@ func (r *Rows) cell(object []byte, field *column, cell []byte) ([]byte, error) {
 		if err == nil {
 			return append(at.AppendFormat(append(object, '"'), time.RFC3339Nano), '"'), nil
 		}
-		if wrong, ok := errors.AsType[*timestamp.Error](err); ok {
-			return nil, field.wrong(problem(wrong.What, wrong.Fix))
+		if _, ok := errors.AsType[*timestamp.Error](err); ok {
+			return nil, field.wrong(err)
 		}
 		return r.cell(object, &column{name: field.name, form: Any}, cell)
 	case field.form == Any && jsontext.Value(cell).IsValid(), field.form >= OrNull && field.form.takes(cell):
@@ -142,7 +143,7 @@ func isRowNumber(cell []byte) bool {
 func stray(nameless []int, row []rows.Field) error {
 	for _, place := range nameless {
 		if len(row[place].Text) > 0 {
-			return problem(fmt.Sprintf("column %d has %s here, and no name", place+1, shown(row[place].Text)),
+			return cli.BadInput(fmt.Sprintf("column %d has %s here, and no name", place+1, shown(row[place].Text)),
 				"name it in the first row, or choose columns without it")
 		}
 	}
@@ -151,8 +152,8 @@ func stray(nameless []int, row []rows.Field) error {
 
 // wrong adds the column's name to an error.
 func (c *column) wrong(err error) error {
-	if wrong, ok := errors.AsType[*rows.Error](err); ok {
-		return problem(fmt.Sprintf("under %q, %s", c.name, wrong.What), wrong.Fix)
+	if err == nil {
+		return nil
 	}
-	return err
+	return cli.Within(fmt.Sprintf("under %q, ", c.name), err)
 }

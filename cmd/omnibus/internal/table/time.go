@@ -7,20 +7,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
 const wantTime = "want a time such as 2026-11-22T19:00:00Z, or milliseconds since 1970"
 
-// parseTime parses a timestamp.
+// parseTime parses a timestamp. Its error is for cli.Within.
 func parseTime(text string, zone *time.Location) (time.Time, error) {
 	text = strings.TrimSpace(text)
 	at, err := timestamp.Parse(text, zone)
-	if err == nil {
-		return at, nil
-	}
-	if wrong, ok := errors.AsType[*timestamp.Error](err); ok {
-		return at, problem(wrong.What, wrong.Fix)
+	if _, explained := errors.AsType[*timestamp.Error](err); err == nil || explained {
+		return at, err
 	}
 	return time.Time{}, whyNoTime(text)
 }
@@ -34,20 +32,20 @@ func whyNoTime(text string) error {
 	_, notNumbers := fmt.Sscanf(strings.Replace(text, ".", "/", 2), "%d/%d/", &day, &month)
 	switch {
 	case notNumbers == nil && max(day, month) <= 12:
-		return problem(what+" can be read as day and month, or month and day", show)
+		return cli.BadInput(what+" can be read as day and month, or month and day", show)
 	case strings.Count(text, "/") == 2, strings.Count(text, ".") == 2:
-		return problem(what+" is a time in another order than year, month and day", show)
+		return cli.BadInput(what+" is a time in another order than year, month and day", show)
 	case err != nil:
-		return problem(what+" is no time", wantTime)
+		return cli.BadInput(what+" is no time", wantTime)
 	case number > 0 && number < timestamp.DaysMax:
-		return problem(what+" is a number of days, as spreadsheets count them", show)
+		return cli.BadInput(what+" is a number of days, as spreadsheets count them", show)
 	}
 	unit, ok := errors.AsType[*timestamp.UnitError](timestamp.CheckMillis(number))
 	switch {
 	case ok && strings.HasPrefix(unit.ToMillis, "|"): // not a spreadsheet formula
-		return problem(what+" is in "+unit.Unit, show)
+		return cli.BadInput(what+" is in "+unit.Unit, show)
 	case ok:
-		return problem(what+" is in "+unit.Unit, "want milliseconds since 1970: in a spreadsheet, =A2"+unit.ToMillis)
+		return cli.BadInput(what+" is in "+unit.Unit, "want milliseconds since 1970: in a spreadsheet, =A2"+unit.ToMillis)
 	}
-	return problem(what+" is no time", wantTime)
+	return cli.BadInput(what+" is no time", wantTime)
 }

@@ -16,7 +16,7 @@ import (
 const copyEnding = ".tmp"
 
 // isBeingCopied reports whether the file has the temporary name that renamecopy gives it. All rotated files are older then.
-func (f *Follower) isBeingCopied(of place) bool {
+func (f *Follower) isBeingCopied(of identity) bool {
 	info, err := os.Stat(f.Path + copyEnding)
 	return err == nil && isFile(found{name: f.Path + copyEnding, info: info}, of.info, of.born)
 }

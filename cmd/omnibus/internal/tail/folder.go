@@ -121,7 +121,7 @@ func (at *found) read(f func(text io.Reader) error) error {
 }
 
 // successor finds the file that followed another one. A successor must not be empty.
-func (f *Follower) successor(of place) (found, bool) {
+func (f *Follower) successor(of identity) (found, bool) {
 	newest, err := os.Stat(f.Path)
 	f.note(&f.missing, err)
 	same := err == nil && isFile(found{name: f.Path, info: newest}, of.info, of.born)
@@ -143,7 +143,7 @@ func (f *Follower) successor(of place) (found, bool) {
 }
 
 // following returns the rotated files that followed another file.
-func (f *Follower) following(of place) []found {
+func (f *Follower) following(of identity) []found {
 	list := f.rotated()
 	if i := index(list, of); i >= 0 {
 		_, behind := f.added(filepath.Base(list[i].name))
@@ -175,7 +175,7 @@ func isFile(at found, info os.FileInfo, begun time.Time) bool {
 }
 
 // index returns the index of a file in a list, or the index of its copy or compressed form. It returns -1 if there is none.
-func index(list []found, of place) int {
+func index(list []found, of identity) int {
 	if i := slices.IndexFunc(list, func(at found) bool { return isFile(at, of.info, of.born) }); i >= 0 {
 		return i
 	}

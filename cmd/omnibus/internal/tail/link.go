@@ -135,7 +135,7 @@ func (w *watched) sawChange() bool { return !w.same.IsZero() && w.other.Sub(w.sa
 // missed returns the targets that the link had between the last file and newest, which is the present target. If names and
 // times leave doubt, it reports the files to the user instead. The files in following are read after the returned ones in
 // any case.
-func (f *Follower) missed(last place, newest os.FileInfo, following []found) []found {
+func (f *Follower) missed(last identity, newest os.FileInfo, following []found) []found {
 	target := f.linkTarget()
 	if last.target == "" || last.target == target {
 		return nil
@@ -159,7 +159,7 @@ func (f *Follower) missed(last place, newest os.FileInfo, following []found) []f
 
 // renamedSince handles loggers that also rename a dated file when it is full. If the last file was renamed, next has the
 // files that followed it, up to the one at the path. all also includes the files before it.
-func (f *Follower) renamedSince(last place) (next, all []found) {
+func (f *Follower) renamedSince(last identity) (next, all []found) {
 	info, err := os.Stat(f.Path)
 	all = f.rotated()
 	i := index(all, last)

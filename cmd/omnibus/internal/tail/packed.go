@@ -133,7 +133,7 @@ type archive struct {
 
 // isCopy reports whether the file is the copy or compressed form of another one. It cannot be if it changed before the
 // other one did. That check matters because older files may begin with the same text, and the other file may be empty.
-func (at *found) isCopy(of place) bool {
+func (at *found) isCopy(of identity) bool {
 	if sealed(at.name) || at.info.ModTime().Before(of.info.ModTime().Truncate(time.Second)) {
 		return false
 	}

@@ -21,7 +21,7 @@ var errMoved = errors.New("the file was renamed")
 // reader reads one file. At the end it waits until the next file has begun.
 type reader struct {
 	*Follower
-	place
+	identity
 	file     *os.File
 	plain    bool
 	unpacked io.Reader // the decompressed text
@@ -55,7 +55,7 @@ func (f *Follower) open(at found) (*reader, error) {
 			return nil, errMoved
 		}
 	}
-	r := &reader{Follower: f, place: place{info, new(Sum), target, bornOpen(file), new(archive)}, file: file, plain: !compressed(at.name)}
+	r := &reader{Follower: f, identity: identity{info, new(Sum), target, bornOpen(file), new(archive)}, file: file, plain: !compressed(at.name)}
 	r.unpacked = textOf(file, at.name)
 	if at.part != nil {
 		r.known, r.end = at.part.Sum, at.part.End
@@ -126,7 +126,7 @@ func (r *reader) left() bool {
 			r.info = info
 		}
 	}
-	next, ok := r.successor(r.place)
+	next, ok := r.successor(r.identity)
 	if !ok {
 		r.quiet = time.Time{}
 		return false
@@ -176,7 +176,7 @@ func (r *reader) goOnInCopy() bool {
 	r.Tell(fmt.Sprintf("%s was cut off, and is read from its beginning again: what came to it behind byte %d before that may be missing",
 		r.Path, sum.Bytes))
 	r.cut, r.next = true, []found{{name: r.Path, info: r.info}}
-	later := slices.DeleteFunc(r.following(r.place), func(at found) bool { return sealed(at.name) || at.info.Size() == 0 })
+	later := slices.DeleteFunc(r.following(r.identity), func(at found) bool { return sealed(at.name) || at.info.Size() == 0 })
 	if len(later) > 0 { // the file was copied and cut again since
 		r.next = later[:1]
 	}

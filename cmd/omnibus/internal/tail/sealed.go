@@ -9,7 +9,7 @@ import (
 
 // sealedFrom reports whether an unsupported compressed file was made from another file, which was read. Most programs keep
 // the modification time, and xz files contain the uncompressed size.
-func (at *found) sealedFrom(of place) bool {
+func (at *found) sealedFrom(of identity) bool {
 	if !sealed(at.name) {
 		return false
 	}

@@ -15,9 +15,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Sum identifies a file by the text read from it, whatever the file's name is now.
 type Sum struct {
-	// Bytes is the length of the text and Sum is its CRC-32C. Head is the CRC-32C of the first 4096 bytes, or 0 if unknown.
-	Bytes     int64
-	Sum, Head uint32
+	// Bytes is the length of the text and CRC is its CRC-32C. Head is the CRC-32C of the first 4096 bytes, or 0 if unknown.
+	Bytes int64  `json:"bytes"`
+	CRC   uint32 `json:"sum"`
+	Head  uint32 `json:"head,omitempty"`
 }
 
 // Add adds the next text read.
@@ -26,7 +27,13 @@ func (s *Sum) Add(p []byte) {
 		s.Head = crc32.Update(s.Head, castagnoli, p[:min(int64(len(p)), headBytes-s.Bytes)])
 	}
 	s.Bytes += int64(len(p))
-	s.Sum = crc32.Update(s.Sum, castagnoli, p)
+	s.CRC = crc32.Update(s.CRC, castagnoli, p)
+}
+
+// Write is Add as an io.Writer.
+func (s *Sum) Write(p []byte) (int, error) {
+	s.Add(p)
+	return len(p), nil
 }
 
 // addNULs adds n NULs. Its cost hardly depends on n.
@@ -35,7 +42,7 @@ func (s *Sum) addNULs(n int64) {
 		s.Head = sumNULs(s.Head, min(n, headBytes-s.Bytes))
 	}
 	s.Bytes += n
-	s.Sum = sumNULs(s.Sum, n)
+	s.CRC = sumNULs(s.CRC, n)
 }
 
 // sumNULs returns crc32.Update for n NULs. Each NUL multiplies the remainder by x^8.
@@ -76,14 +83,14 @@ func (s *Sum) begins(text io.Reader) bool {
 		now.addNULs(min(nuls, s.Bytes-now.Bytes))
 		return now.Bytes < s.Bytes && (now.Bytes < headBytes || s.Head == 0 || now.Head == s.Head)
 	})
-	return err == nil && now.Bytes == s.Bytes && now.Sum == s.Sum
+	return err == nil && now.Bytes == s.Bytes && now.CRC == s.CRC
 }
 
 // likelyBegins is like begins, but compares only the first 4096 bytes, because a log may have gigabytes. It compares the
 // whole text if these bytes are all NULs.
 func (s *Sum) likelyBegins(text io.Reader) bool {
 	if s.Bytes > headBytes && s.Head != 0 && s.Head != sumNULs(0, headBytes) {
-		s = &Sum{Bytes: headBytes, Sum: s.Head, Head: s.Head}
+		s = &Sum{Bytes: headBytes, CRC: s.Head, Head: s.Head}
 	}
 	return s.begins(text)
 }

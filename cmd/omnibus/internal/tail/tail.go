@@ -64,17 +64,17 @@ type Config struct {
 	Tell func(string)
 }
 
-// Part is a file that an earlier process read, at least in part.
+// Part is a file that an earlier process read, at least in part. Package bookmark stores it as JSON.
 type Part struct {
 	Sum
 	// Since is the file's modification time at the last read, or zero. Files with an earlier time cannot be this file.
-	Since time.Time
+	Since time.Time `json:"since,omitzero"`
 	// End is the position at which the process continued with the next file. It is 0 if it had not done so.
-	End int64
+	End int64 `json:"end"`
 	// Done reports whether the file is finished. It is then needed only to find the next one.
-	Done bool
+	Done bool `json:"-"`
 	// Led is the file to which the path was a link, relative to the path's folder. It is empty if the path was not a link.
-	Led string
+	Led string `json:"led,omitempty"`
 }
 
 // GoneError is returned for a file that disappeared before it was read to its end.
@@ -108,9 +108,9 @@ type Follower struct {
 	oldKind  string // kind of the subfolders with rotated files; empty for none
 	sought   *Sum   // the file for which findOlddir last searched
 
-	next []found // files to open, in this order
-	last *place  // the file opened last
-	late *late   // the file before it
+	next []found   // files to open, in this order
+	last *identity // the file opened last
+	late *late     // the file before it
 
 	watched watched
 	sights  sights
@@ -125,8 +125,8 @@ type Follower struct {
 	cause  error // set before closed is closed
 }
 
-// place identifies an opened file, even if it was renamed or compressed since.
-type place struct {
+// identity is what is known of an opened file. It finds the file even if it was renamed or compressed since.
+type identity struct {
 	info   os.FileInfo
 	sum    *Sum
 	target string // the link's target when the path named this file
@@ -140,7 +140,7 @@ type found struct {
 	name   string
 	info   os.FileInfo
 	part   *Part   // what an earlier process read of it, or nil
-	target string  // as in place, if the path is now a link to another file
+	target string  // as in identity, if the path is now a link to another file
 	passed []found // skipped files before it
 	held   *reader // its open reader, or nil
 }
@@ -179,7 +179,7 @@ func Follow(config Config, parts []Part) (*Follower, error) {
 		case err != nil:
 			return nil, &GoneError{f.Path, part.Bytes, i, f.sealedSince(part)}
 		case part.Done:
-			f.last = &place{at.info, &part.Sum, cmp.Or(at.target, f.linkTarget()), born(at.name), new(archive)}
+			f.last = &identity{at.info, &part.Sum, cmp.Or(at.target, f.linkTarget()), born(at.name), new(archive)}
 		default:
 			at.part = part
 			f.next = append(f.next, at)
@@ -216,7 +216,7 @@ func (f *Follower) begin(lost *Part) error {
 	if lost == nil {
 		return nil
 	}
-	if next, ok := f.successor(place{lostFile{since: lost.Since}, &lost.Sum, f.absolute(lost.Led), time.Time{}, new(archive)}); ok {
+	if next, ok := f.successor(identity{lostFile{since: lost.Since}, &lost.Sum, f.absolute(lost.Led), time.Time{}, new(archive)}); ok {
 		f.next[0] = next
 	}
 	f.hold()
@@ -301,7 +301,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 			}
 			if err == nil {
 				f.tellPassed(f.next[0])
-				f.next, f.last = f.next[1:], &r.place
+				f.next, f.last = f.next[1:], &r.identity
 				f.watched = watched{}
 				f.note(&f.shut, nil)
 				return r, nil
