@@ -1,7 +1,7 @@
 // Package input turns files and standard input into records. It decompresses the input, cuts it into pieces, and makes a
 // key, value, headers, partition and timestamp from each piece.
 //
-//	files ─ source ─ content.Reader ─ linereader.Reader ─┬─ lines     key SEPARATOR value, or a value
+//	files ─ source ─ text.Content ─ text.Reader ─┬─ lines     key SEPARATOR value, or a value
 //	                                                     ├─ envelope  a JSON object a line, or a dead letter
 //	                                                     ├─ csv, tsv  a row: columns are key, value, headers, timestamp
 //	                                                     └─ raw       a whole file

@@ -13,7 +13,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
@@ -169,7 +169,7 @@ func (t *texts) plain() bool {
 	return t.separator == nil && t.nulls.marker == nil && !t.nulls.empty && !t.json
 }
 
-func (t *texts) fill(ctx context.Context, record *omnibus.Record, piece linereader.Line) error {
+func (t *texts) fill(ctx context.Context, record *omnibus.Record, piece text.Line) error {
 	value := piece.Bytes
 	if t.json && blank(value) {
 		return errNoRecord
@@ -215,7 +215,7 @@ func newEnvelopes(o *Options, _ nulls) (parser, error) {
 	return &envelopes{keepPartition: o.KeepPartition}, nil
 }
 
-func (e *envelopes) fill(_ context.Context, record *omnibus.Record, piece linereader.Line) error {
+func (e *envelopes) fill(_ context.Context, record *omnibus.Record, piece text.Line) error {
 	if blank(piece.Bytes) {
 		return errNoRecord
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // Letters has the options for reading a dead-letter file.
@@ -42,7 +42,7 @@ type letters struct {
 	last          envelope.Failure
 }
 
-func (l *letters) fill(_ context.Context, record *omnibus.Record, piece linereader.Line) (err error) {
+func (l *letters) fill(_ context.Context, record *omnibus.Record, piece text.Line) (err error) {
 	if blank(piece.Bytes) {
 		return errNoRecord
 	}

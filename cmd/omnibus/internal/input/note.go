@@ -7,8 +7,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/content"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // These are the classes of notes. Like the classes of letters, they are part of the command's interface.
@@ -61,10 +60,10 @@ func (r *Reader) Notes() []Note {
 }
 
 // contentOf returns the configuration for reading the content of a source.
-func (r *Reader) contentOf(o *Options, name string) content.Config {
-	encoding, _ := content.EncodingOf(o.Encoding)
-	config := content.Config{
-		AsIs: o.NoDecompress, Binary: o.format().whole || strings.EqualFold(o.Encoding, content.BinaryName),
+func (r *Reader) contentOf(o *Options, name string) text.ContentConfig {
+	encoding, _ := text.EncodingOf(o.Encoding)
+	config := text.ContentConfig{
+		AsIs: o.NoDecompress, Binary: o.format().whole || strings.EqualFold(o.Encoding, text.BinaryName),
 		Encoding: encoding, Delimiter: o.Delimiter,
 	}
 	if o.format().returns == nil && o.CRLF == "" && o.Delimiter == nil {
@@ -78,9 +77,9 @@ func (r *Reader) contentOf(o *Options, name string) content.Config {
 
 // NULs reports whether lines may contain NULs, as in UTF-16.
 func (o *Options) NULs() bool {
-	encoding, _ := content.EncodingOf(o.Encoding)
+	encoding, _ := text.EncodingOf(o.Encoding)
 	if encoding == nil {
-		return strings.EqualFold(o.Encoding, content.BinaryName)
+		return strings.EqualFold(o.Encoding, text.BinaryName)
 	}
 	newline, _ := encoding.NewEncoder().Bytes([]byte{'\n'})
 	return bytes.IndexByte(newline, 0) >= 0
@@ -96,7 +95,7 @@ func (r *Reader) noteReturns(name, end string) {
 }
 
 // noteLoneBracket adds a note if the first line is only a bracket. This is how people and browsers save JSON.
-func (r *Reader) noteLoneBracket(piece linereader.Line) {
+func (r *Reader) noteLoneBracket(piece text.Line) {
 	if first := bytes.TrimSpace(piece.Bytes); len(first) == 1 && (first[0] == '{' || first[0] == '[') {
 		r.notes.add(noteJSON, r.Origin(piece.Seq), "JSON over several lines begins at %s, and each line became a record: jq -c . makes one line of a value, "+
 			"jq -c '.[]' one of each in an array, and --format raw sends the file whole")
@@ -116,7 +115,7 @@ func (r *Reader) noteNoKey(seq uint64) {
 }
 
 // noteOdd adds a note about the first invalid or replaced character in a piece.
-func (r *Reader) noteOdd(piece linereader.Line) {
+func (r *Reader) noteOdd(piece text.Line) {
 	for at := 0; at < len(piece.Bytes); {
 		char, size := utf8.DecodeRune(piece.Bytes[at:])
 		if char != utf8.RuneError {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // Sources lists the inputs to read, one after the other.
@@ -89,22 +89,22 @@ func (e *GivenUpError) Unwrap() error { return e.Err }
 // errNoRecord is returned for a piece that has no record and is not bad input, such as a blank line.
 var errNoRecord = errors.New("no record")
 
-// cutter cuts the input into pieces. It is a linereader.Reader or tables.
+// cutter cuts the input into pieces. It is a text.Reader or tables.
 type cutter interface {
-	Next(ctx context.Context) (linereader.Line, error)
+	Next(ctx context.Context) (text.Line, error)
 }
 
 // parser makes records from pieces.
 type parser interface {
 	// fill sets the key, the value and everything else that the piece defines. The error is a *cli.InputError, errNoRecord, or the
 	// error of ctx. The fields set are valid until the next call.
-	fill(ctx context.Context, record *omnibus.Record, piece linereader.Line) error
+	fill(ctx context.Context, record *omnibus.Record, piece text.Line) error
 }
 
 // Reader returns records from the input. Only one goroutine may call Next and Count; Origin and Progress are safe for
 // concurrent use.
 type Reader struct {
-	lines  *linereader.Reader
+	lines  *text.Reader
 	cutter cutter
 	parser parser
 	whole  bool   // each source is one record
@@ -158,10 +158,10 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	if most := o.format().pieceBytesMax; most != nil {
 		pieceBytesMax = most(pieceBytesMax)
 	}
-	config := linereader.Config{
+	config := text.Config{
 		LineBytesMax: pieceBytesMax, Delimiter: o.Delimiter, CR: o.returnsEndLines(), Whole: r.whole, Repeat: s.Repeat, First: s.First, Follow: s.Follow != nil,
 	}
-	r.lines = linereader.NewReader(sources, config)
+	r.lines = text.NewReader(sources, config)
 	if r.typed != nil {
 		r.typed.delimiter = o.Delimiter
 	}
@@ -175,12 +175,12 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 }
 
 // open checks every source.
-func (r *Reader) open(s Sources, o *Options) ([]linereader.Source, error) {
+func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 	names := s.Files
 	if len(names) == 0 {
 		names = []string{stdinName}
 	}
-	var list []linereader.Source
+	var list []text.Source
 	var errs []error
 	for i, name := range names {
 		source, size, err := newSource(name, s.Stdin, r.contentOf(o, nameOf(name)), s.Follow)
@@ -198,7 +198,7 @@ func (r *Reader) open(s Sources, o *Options) ([]linereader.Source, error) {
 		if r.typed == nil {
 			r.typed = newTyped(name, s.Stdin)
 		}
-		list = append(list, linereader.Source{Name: source.name, Reader: source})
+		list = append(list, text.Source{Name: source.name, Reader: source})
 		if r.total += size; size < 0 {
 			r.total = math.MinInt64 / 2 // stays negative whatever sizes are added
 		}
@@ -215,7 +215,7 @@ func (r *Reader) open(s Sources, o *Options) ([]linereader.Source, error) {
 // always by 1.
 //
 // A *BadInputError or *LeftOutError counts as read, and reading may continue after it.
-// After a *linereader.ReadError, reading continues with
+// After a *text.ReadError, reading continues with
 // the next source. A *GivenUpError ends the reading. If ctx ends while Next waits for input, Next returns the context's
 // cause.
 func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
@@ -284,7 +284,7 @@ func (r *Reader) AtHand(yield func(*omnibus.Record) bool) {
 }
 
 // trimmed returns the piece without a carriage return at its end, if the options strip it.
-func (r *Reader) trimmed(piece linereader.Line) linereader.Line {
+func (r *Reader) trimmed(piece text.Line) text.Line {
 	if r.strip {
 		piece.Bytes = bytes.TrimSuffix(piece.Bytes, []byte{'\r'})
 	}
@@ -292,8 +292,8 @@ func (r *Reader) trimmed(piece linereader.Line) linereader.Line {
 }
 
 // bad converts an error about a piece to the error that Next returns. It counts the piece if it is bad input or left out.
-func (r *Reader) bad(piece linereader.Line, err error) error {
-	if tooLong, ok := errors.AsType[*linereader.TooLongError](err); ok {
+func (r *Reader) bad(piece text.Line, err error) error {
+	if tooLong, ok := errors.AsType[*text.TooLongError](err); ok {
 		piece.Bytes = nil
 		err = cli.BadInput(fmt.Sprintf("it is longer than %d bytes, of which none is kept", tooLong.Limit),
 			"raise max.request.size and the topic's max.message.bytes, or split it")

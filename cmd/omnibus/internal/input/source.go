@@ -7,8 +7,8 @@ import (
 	"os"
 	"sync/atomic"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/content"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // stdinName is the file name that means standard input.
@@ -28,16 +28,16 @@ func nameOf(file string) string {
 type source struct {
 	name    string // as the user gave it
 	open    func() (io.ReadCloser, error)
-	content content.Config
+	content text.ContentConfig
 	done    *atomic.Int64 // bytes read from all sources, before decompression
 	seen    func(p []byte)
 
-	file io.ReadCloser   // nil unless open
-	text *content.Reader // of file
+	file io.ReadCloser // nil unless open
+	text *text.Content // of file
 }
 
 // newSource checks that the file can be read. It returns the source and its size, or -1 if the size is unknown.
-func newSource(name string, stdin io.Reader, config content.Config, follow *tail.Follower) (*source, int64, error) {
+func newSource(name string, stdin io.Reader, config text.ContentConfig, follow *tail.Follower) (*source, int64, error) {
 	if follow != nil {
 		return &source{name: name, open: follow.Open, content: config}, -1, nil
 	}
@@ -61,7 +61,7 @@ func newSource(name string, stdin io.Reader, config content.Config, follow *tail
 	if err != nil {
 		return nil, 0, err
 	}
-	if err := content.Check(file, config); err != nil {
+	if err := text.Check(file, config); err != nil {
 		return nil, 0, errors.Join(fmt.Errorf("%s: %w", name, err), file.Close())
 	}
 	return s, info.Size(), file.Close()
@@ -75,7 +75,7 @@ func (s *source) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		s.file = file
-		s.text = content.NewReader(&counted{from: file, done: s.done, seen: s.seen}, s.content)
+		s.text = text.NewContent(&counted{from: file, done: s.done, seen: s.seen}, s.content)
 	}
 	return s.text.Read(p)
 }

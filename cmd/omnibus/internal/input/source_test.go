@@ -13,7 +13,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 func gzipped(t *testing.T, text string) []byte {
@@ -109,7 +109,7 @@ func TestBrokenCompressedInputsAreReadErrors(t *testing.T) {
 			}
 			value = string(record.Value)
 		}
-		read, ok := errors.AsType[*linereader.ReadError](last)
+		read, ok := errors.AsType[*text.ReadError](last)
 		if !ok || read.Name != file || !strings.Contains(read.Error(), test.want) || value != "next" {
 			t.Errorf("%s: %v, and then %q; want %s, and then the next file", name, last, value, test.want)
 		}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // tables parses csv and tsv. One column is the value and another may be the key, or a row becomes an object.
@@ -47,7 +47,7 @@ func newTables(o *Options, nulls nulls, tabs bool) *tables {
 }
 
 // read sets the lines from which rows are read.
-func (t *tables) read(lines *linereader.Reader, bytesMax int) {
+func (t *tables) read(lines *text.Reader, bytesMax int) {
 	t.rows = rows.NewReader(lines, rows.Config{
 		Tabs: t.tabs, Separator: t.options.fieldSeparator(), Header: t.options.namesColumns(), BytesMax: bytesMax,
 		TrimCR: t.options.CRLF == "strip",
@@ -59,13 +59,13 @@ func (t *tables) read(lines *linereader.Reader, bytesMax int) {
 }
 
 // Next reads the next row and returns its line.
-func (t *tables) Next(ctx context.Context) (piece linereader.Line, err error) {
+func (t *tables) Next(ctx context.Context) (piece text.Line, err error) {
 	t.row, err = t.rows.Next(ctx)
 	return t.row.Line, err
 }
 
 // fill makes a record from the row that Next read last.
-func (t *tables) fill(_ context.Context, record *omnibus.Record, piece linereader.Line) error {
+func (t *tables) fill(_ context.Context, record *omnibus.Record, piece text.Line) error {
 	if base := piece.Seq - piece.Number; base != t.base {
 		t.base, t.width, t.wrong, t.told = base, 0, nil, false
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/content"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // option is the name of a flag in errors, and whether the flag was given.
@@ -47,7 +47,7 @@ func (o *Options) Validate() error {
 	if _, ok := o.Partition.Explicit(); ok && o.KeepPartition {
 		m.Addf("--partition and --keep-partition exclude each other: a record goes to one partition")
 	}
-	_, err := content.EncodingOf(o.Encoding)
+	_, err := text.EncodingOf(o.Encoding)
 	m.Add(err)
 	m.Add(o.misplaced()...)
 	_, _, err = o.columns()

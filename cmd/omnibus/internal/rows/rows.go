@@ -15,7 +15,7 @@
 //  1. A row is never silently cut in the wrong place. Text that fits no rule is a *cli.InputError for its row.
 //  2. A row is returned as soon as it is complete. The separator is detected in the first row and in the text that was read
 //     together with it, without waiting for more.
-//  3. Memory is limited by BytesMax and by the buffer of linereader.Reader.
+//  3. Memory is limited by BytesMax and by the buffer of text.Reader.
 //  4. A row costs no allocation.
 package rows
 
@@ -28,7 +28,7 @@ import (
 	"io"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // Config describes a table.
@@ -40,7 +40,7 @@ type Config struct {
 	Separator byte
 	// Header reports whether the first row of each source has the column names.
 	Header bool
-	// TrimCR removes a carriage return at the end of a line. It is for a linereader.Reader without Config.CR.
+	// TrimCR removes a carriage return at the end of a line. It is for a text.Reader without Config.CR.
 	TrimCR bool
 	// BytesMax is the maximum length of a row with several lines.
 	BytesMax int
@@ -59,16 +59,16 @@ type Field struct {
 // Row is one row. The row and its bytes are valid until the next call of Next.
 type Row struct {
 	// Line is the row as it was read, without its end, and its position.
-	linereader.Line
+	text.Line
 	// Fields has at least one field, unless Next returned an error.
 	Fields []Field
 	// Header reports whether the row has the column names of its source.
 	Header bool
 }
 
-// source provides the lines. It is a linereader.Reader with Config.CR, or without it if carriage returns are data.
+// source provides the lines. It is a text.Reader with Config.CR, or without it if carriage returns are data.
 type source interface {
-	Next(ctx context.Context) (linereader.Line, error)
+	Next(ctx context.Context) (text.Line, error)
 	Ahead() []byte
 }
 
@@ -93,12 +93,12 @@ type Reader struct {
 
 // read is a result of the source.
 type read struct {
-	linereader.Line
+	text.Line
 	err error
 }
 
 // NewReader returns a Reader for lines.
-func NewReader(lines *linereader.Reader, config Config) *Reader {
+func NewReader(lines *text.Reader, config Config) *Reader {
 	return &Reader{source: lines, config: config, begun: ^uint64(0)}
 }
 
@@ -110,8 +110,8 @@ func (r *Reader) Columns() Columns { return r.columns }
 func (r *Reader) Separator() byte { return r.dialect.separator }
 
 // Next returns the next row, with the Seq and Number of its first line. It skips blank lines, and with Config.Header also
-// empty rows. If the error is a *cli.InputError or a *linereader.TooLongError, it concerns this row, and Line is set. Other errors
-// are those of linereader.Reader.
+// empty rows. If the error is a *cli.InputError or a *text.TooLongError, it concerns this row, and Line is set. Other errors
+// are those of text.Reader.
 func (r *Reader) Next(ctx context.Context) (*Row, error) {
 	for {
 		line, err := r.line(ctx)
@@ -206,7 +206,7 @@ func (r *Row) Pad(width int) {
 }
 
 // line returns the line that was read ahead, or the next one.
-func (r *Reader) line(ctx context.Context) (linereader.Line, error) {
+func (r *Reader) line(ctx context.Context) (text.Line, error) {
 	if ahead := r.ahead; ahead != nil {
 		r.ahead = nil
 		return ahead.Line, ahead.err
@@ -232,7 +232,7 @@ func (r *Reader) gather(ctx context.Context) error {
 		case err != nil:
 			return err
 		case len(r.joined)+len(next.Bytes) >= r.config.BytesMax:
-			return &linereader.TooLongError{Limit: r.config.BytesMax}
+			return &text.TooLongError{Limit: r.config.BytesMax}
 		}
 		r.joined = append(r.joined, cmp.Or(end, "\n")...)
 		if next.Late {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // readRows calls f for each row and for each error.
@@ -21,7 +21,7 @@ func readRows(t *testing.T, text string, config Config, f func(row *Row, err err
 func readFrom(t *testing.T, from io.Reader, config Config, f func(row *Row, err error)) {
 	t.Helper()
 	config.BytesMax = 1 << 20
-	reader := linereader.NewReader([]linereader.Source{{Name: "f", Reader: from}}, linereader.Config{LineBytesMax: 1 << 20, CR: true})
+	reader := text.NewReader([]text.Source{{Name: "f", Reader: from}}, text.Config{LineBytesMax: 1 << 20, CR: true})
 	defer reader.Close()
 	for rows := NewReader(reader, config); ; {
 		row, err := rows.Next(t.Context())
@@ -135,7 +135,7 @@ func TestARowDoesNotWaitForTheNext(t *testing.T) {
 	for _, end := range []string{"\n", "\r\n", "\r"} {
 		come, write := io.Pipe()
 		defer write.Close()
-		reader := linereader.NewReader([]linereader.Source{{Name: "f", Reader: come}}, linereader.Config{LineBytesMax: 1 << 10, CR: true})
+		reader := text.NewReader([]text.Source{{Name: "f", Reader: come}}, text.Config{LineBytesMax: 1 << 10, CR: true})
 		defer reader.Close()
 		rows := NewReader(reader, Config{BytesMax: 1 << 10})
 		go io.WriteString(write, "A-1001;15,40"+end)

@@ -5,7 +5,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/linereader"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // These limit the part of a source in which the dialect is detected.
@@ -53,7 +53,7 @@ func (r *Reader) aheadOfText() []byte {
 
 // sample is a source with the lines that were already read.
 type sample struct {
-	first linereader.Line
+	first text.Line
 	ahead []byte
 	count uint64
 }
@@ -62,7 +62,7 @@ type sample struct {
 func (s *sample) Ahead() []byte { return s.ahead }
 
 // Next returns the next complete line.
-func (s *sample) Next(context.Context) (linereader.Line, error) {
+func (s *sample) Next(context.Context) (text.Line, error) {
 	s.count++
 	if s.count == 1 {
 		return s.first, nil
@@ -73,9 +73,9 @@ func (s *sample) Next(context.Context) (linereader.Line, error) {
 	}
 	end := bytes.IndexAny(s.ahead, ends)
 	if end < 0 {
-		return linereader.Line{}, io.EOF
+		return text.Line{}, io.EOF
 	}
-	line := linereader.Line{Bytes: bytes.TrimSuffix(s.ahead[:end], []byte{'\r'}), End: "\n", Seq: s.count, Number: s.count}
+	line := text.Line{Bytes: bytes.TrimSuffix(s.ahead[:end], []byte{'\r'}), End: "\n", Seq: s.count, Number: s.count}
 	if bytes.HasPrefix(s.ahead[end:], []byte("\r\n")) {
 		end++
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/content"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 	"github.com/omnibus-kafka/omnibus/internal/avroparse"
 	"github.com/omnibus-kafka/omnibus/registry"
 )
@@ -117,7 +117,7 @@ func readFile(path string) (string, error) {
 		return "", err
 	}
 	defer file.Close()
-	data, err := io.ReadAll(content.NewReader(file, content.Config{Name: path, AsIs: true}))
+	data, err := io.ReadAll(text.NewContent(file, text.ContentConfig{Name: path, AsIs: true}))
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/pierrec/lz4/v4"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/content"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // unpackers has a decompressor for each ending that logrotate, log4j2 and logback use. It is nil for formats that are not
@@ -53,7 +53,7 @@ func textOf(file *os.File, name string) io.Reader {
 }
 
 func byContent(file *os.File) io.Reader {
-	return content.NewReader(file, content.Config{Name: file.Name(), Binary: true})
+	return text.NewContent(file, text.ContentConfig{Name: file.Name(), Binary: true})
 }
 
 // unzipped reads a zip archive with one file.

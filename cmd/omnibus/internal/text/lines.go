@@ -1,14 +1,4 @@
-// Package linereader reads lines of text, or records with another delimiter, fast and in bounded memory.
-//
-// A newline (or another delimiter) ends a line. The text after an input's last delimiter is a line only if it is not empty.
-// So the final newline does not make another line, but every empty line before it is one. No other byte has a meaning:
-// carriage returns, NULs and invalid UTF-8 are kept. Only with Config.CR, a carriage return ends a line too.
-//
-// One goroutine (the pump) reads ahead in chunks. So reading overlaps with sending, and a blocked standard input does not
-// delay an interrupt. A line within one chunk is returned without a copy. A line that spans chunks is copied to a buffer,
-// which grows to the length of the longest line, but not beyond the limit. The memory is three chunks and this buffer for
-// any input. bufio.Scanner was rejected because it cannot skip a line that is too long, and cannot be interrupted.
-package linereader
+package text
 
 import (
 	"bytes"
@@ -105,11 +95,11 @@ type Reader struct {
 	tooLong bool   // the unfinished line is too long
 	carry   []byte // the unfinished line; if it is too long, only its end, which may be the beginning of a delimiter
 	seq     uint64
-	first   uint64 // Seq of this source's first line
-	ended   int    // number of finished sources
-	half    uint64 // Seq of the last line without a delimiter
-	text    text   // state for Config.CR
-	odd     bool   // a source reported something odd since the last call of Calm
+	first   uint64   // Seq of this source's first line
+	ended   int      // number of finished sources
+	half    uint64   // Seq of the last line without a delimiter
+	text    lineEnds // state for Config.CR
+	odd     bool     // a source reported something odd since the last call of Calm
 
 	mu struct {
 		sync.Mutex

@@ -1,4 +1,4 @@
-package content
+package text
 
 import (
 	"archive/zip"
@@ -48,9 +48,9 @@ func wide(order binary.AppendByteOrder, text string) string {
 }
 
 // read reads an input to its end.
-func read(t *testing.T, from io.Reader, config Config) (text string, odd bool, err error) {
+func read(t *testing.T, from io.Reader, config ContentConfig) (text string, odd bool, err error) {
 	t.Helper()
-	r := NewReader(from, config)
+	r := NewContent(from, config)
 	defer r.Close()
 	var b strings.Builder
 	for p := make([]byte, 64<<10); ; {
@@ -80,43 +80,43 @@ func TestWhatAnInputHolds(t *testing.T) {
 	unix := strings.ReplaceAll(text, "\r", "")
 	for _, test := range []struct {
 		name, input string
-		config      Config
+		config      ContentConfig
 		want        string
 		odd         bool
 	}{
-		{"UTF-8", text, Config{}, text, false},
-		{"nothing", "", Config{}, "", false},
-		{"a mark", "\ufeff" + text, Config{}, text, false},
-		{"a mark alone", "\ufeff", Config{}, "", false},
-		{"a mark further on is data", "a\n\ufeffb", Config{}, "a\n\ufeffb", false},
-		{"a mark and newlines", "\ufeff" + text + "a\rb\r", Config{Newlines: true}, unix + "a\rb\r", false},
-		{"text without a mark keeps its ends", text, Config{Newlines: true}, text, false},
-		{"UTF-16, little-endian", wide(little, "\ufeff"+text), Config{}, text, false},
-		{"UTF-16, big-endian", wide(big, "\ufeff"+text), Config{Newlines: true}, unix, false},
-		{"UTF-16 without a mark", wide(little, text), Config{}, text, false},
-		{"UTF-16 without a mark, big-endian", wide(big, text), Config{}, text, false},
-		{"UTF-16, one line", wide(little, "\ufeff京都"), Config{}, "京都", false},
-		{"UTF-16, one letter a line", wide(little, "\ufeff京\n都\n"), Config{}, "京\n都\n", false},
-		{"bytes that begin like a mark", "\xff\xfe\xfd\nkey\n", Config{}, "\xff\xfe\xfd\nkey\n", true},
-		{"a line of a NUL", "\x00\n", Config{}, "\x00\n", false},
-		{"UTF-16 that is cut off", wide(little, "\ufefftea\n")[:9], Config{}, "tea\ufffd", true},
-		{"UTF-32", utf32LE, Config{}, text, false},
-		{"NULs are no UTF-16", "a\x00b\nc\x00\n", Config{}, "a\x00b\nc\x00\n", false},
-		{"a NUL that ends a line is no UTF-16", "a\x00\nb\x00\n", Config{}, "a\x00\nb\x00\n", false},
-		{"NULs that end records are no UTF-16", "a\x00b\x00c\x00d\x00e\x00f\x00g\x00h\x00\n\x00", Config{Delimiter: []byte{0}}, "a\x00b\x00c\x00d\x00e\x00f\x00g\x00h\x00\n\x00", false},
-		{"a code page", "K\xf6ln\n", Config{Encoding: windows}, "Köln\n", false},
-		{"a code page nobody told of", "K\xf6ln\n", Config{}, "K\xf6ln\n", true},
-		{"a mark in spite of a code page", "\ufeffKöln\n", Config{Encoding: windows}, "Köln\n", false},
-		{"a character that is cut off", "K\xc3", Config{}, "K\xc3", true},
-		{"gzip", gzipped(t, text), Config{}, text, false},
-		{"zstd", zstandard(t, text), Config{}, text, false},
-		{"UTF-16 in gzip", gzipped(t, wide(little, "\ufeff"+text)), Config{}, text, false},
-		{"gzip in zstd", zstandard(t, gzipped(t, text)), Config{}, text, false},
-		{"bytes in gzip", gzipped(t, "\ufeffPK\x03\x04"), Config{Binary: true}, "\ufeffPK\x03\x04", false},
-		{"gzip as it is", gzipped(t, text), Config{AsIs: true, Binary: true}, gzipped(t, text), false},
-		{"bytes", wide(little, "\ufeff"+text), Config{Binary: true}, wide(little, "\ufeff"+text), false},
-		{"words that begin like magic", "BM;1\nGIF;2\nPAR1\n%PDF\nObj\nBZh9\n7z\nII*\nOggS\n", Config{}, "BM;1\nGIF;2\nPAR1\n%PDF\nObj\nBZh9\n7z\nII*\nOggS\n", false},
-		{"a word like magic", "PAR1\n", Config{}, "PAR1\n", false},
+		{"UTF-8", text, ContentConfig{}, text, false},
+		{"nothing", "", ContentConfig{}, "", false},
+		{"a mark", "\ufeff" + text, ContentConfig{}, text, false},
+		{"a mark alone", "\ufeff", ContentConfig{}, "", false},
+		{"a mark further on is data", "a\n\ufeffb", ContentConfig{}, "a\n\ufeffb", false},
+		{"a mark and newlines", "\ufeff" + text + "a\rb\r", ContentConfig{Newlines: true}, unix + "a\rb\r", false},
+		{"text without a mark keeps its ends", text, ContentConfig{Newlines: true}, text, false},
+		{"UTF-16, little-endian", wide(little, "\ufeff"+text), ContentConfig{}, text, false},
+		{"UTF-16, big-endian", wide(big, "\ufeff"+text), ContentConfig{Newlines: true}, unix, false},
+		{"UTF-16 without a mark", wide(little, text), ContentConfig{}, text, false},
+		{"UTF-16 without a mark, big-endian", wide(big, text), ContentConfig{}, text, false},
+		{"UTF-16, one line", wide(little, "\ufeff京都"), ContentConfig{}, "京都", false},
+		{"UTF-16, one letter a line", wide(little, "\ufeff京\n都\n"), ContentConfig{}, "京\n都\n", false},
+		{"bytes that begin like a mark", "\xff\xfe\xfd\nkey\n", ContentConfig{}, "\xff\xfe\xfd\nkey\n", true},
+		{"a line of a NUL", "\x00\n", ContentConfig{}, "\x00\n", false},
+		{"UTF-16 that is cut off", wide(little, "\ufefftea\n")[:9], ContentConfig{}, "tea\ufffd", true},
+		{"UTF-32", utf32LE, ContentConfig{}, text, false},
+		{"NULs are no UTF-16", "a\x00b\nc\x00\n", ContentConfig{}, "a\x00b\nc\x00\n", false},
+		{"a NUL that ends a line is no UTF-16", "a\x00\nb\x00\n", ContentConfig{}, "a\x00\nb\x00\n", false},
+		{"NULs that end records are no UTF-16", "a\x00b\x00c\x00d\x00e\x00f\x00g\x00h\x00\n\x00", ContentConfig{Delimiter: []byte{0}}, "a\x00b\x00c\x00d\x00e\x00f\x00g\x00h\x00\n\x00", false},
+		{"a code page", "K\xf6ln\n", ContentConfig{Encoding: windows}, "Köln\n", false},
+		{"a code page nobody told of", "K\xf6ln\n", ContentConfig{}, "K\xf6ln\n", true},
+		{"a mark in spite of a code page", "\ufeffKöln\n", ContentConfig{Encoding: windows}, "Köln\n", false},
+		{"a character that is cut off", "K\xc3", ContentConfig{}, "K\xc3", true},
+		{"gzip", gzipped(t, text), ContentConfig{}, text, false},
+		{"zstd", zstandard(t, text), ContentConfig{}, text, false},
+		{"UTF-16 in gzip", gzipped(t, wide(little, "\ufeff"+text)), ContentConfig{}, text, false},
+		{"gzip in zstd", zstandard(t, gzipped(t, text)), ContentConfig{}, text, false},
+		{"bytes in gzip", gzipped(t, "\ufeffPK\x03\x04"), ContentConfig{Binary: true}, "\ufeffPK\x03\x04", false},
+		{"gzip as it is", gzipped(t, text), ContentConfig{AsIs: true, Binary: true}, gzipped(t, text), false},
+		{"bytes", wide(little, "\ufeff"+text), ContentConfig{Binary: true}, wide(little, "\ufeff"+text), false},
+		{"words that begin like magic", "BM;1\nGIF;2\nPAR1\n%PDF\nObj\nBZh9\n7z\nII*\nOggS\n", ContentConfig{}, "BM;1\nGIF;2\nPAR1\n%PDF\nObj\nBZh9\n7z\nII*\nOggS\n", false},
+		{"a word like magic", "PAR1\n", ContentConfig{}, "PAR1\n", false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			for name, from := range map[string]io.Reader{
@@ -168,16 +168,16 @@ func TestWhatIsNoTextIsRefusedByItsName(t *testing.T) {
 		{"SQLite format 3\x00", "SQLite", "sqlite3"},
 	} {
 		for name, from := range map[string]io.Reader{"at once": strings.NewReader(test.input), "byte by byte": iotest.OneByteReader(strings.NewReader(test.input))} {
-			got, _, err := read(t, from, Config{})
+			got, _, err := read(t, from, ContentConfig{})
 			refused, ok := errors.AsType[*RefusedError](err)
 			if !ok || got != "" || name == "at once" && !strings.Contains(refused.What, test.is) || name == "at once" && !strings.Contains(refused.Fix, test.fix) {
 				t.Errorf("%.20q, %s: read %q, error %v; want a refusal that says %q and %q", test.input, name, got, err, test.is, test.fix)
 			}
 		}
-		if err := Check(strings.NewReader(test.input), Config{}); err == nil {
+		if err := Check(strings.NewReader(test.input), ContentConfig{}); err == nil {
 			t.Errorf("%.20q is not refused before it is read", test.input)
 		}
-		if got, _, err := read(t, strings.NewReader(test.input), Config{Binary: true, AsIs: true}); err != nil || got != test.input {
+		if got, _, err := read(t, strings.NewReader(test.input), ContentConfig{Binary: true, AsIs: true}); err != nil || got != test.input {
 			t.Errorf("%.20q is not kept byte for byte: %v", test.input, err)
 		}
 	}
@@ -188,7 +188,7 @@ func TestAnInputThatIsCompressedWithoutEndIsRefused(t *testing.T) {
 	for range layersMax {
 		text = gzipped(t, text)
 	}
-	if got, _, err := read(t, strings.NewReader(text), Config{}); err == nil {
+	if got, _, err := read(t, strings.NewReader(text), ContentConfig{}); err == nil {
 		t.Errorf("read %q", got)
 	}
 }
@@ -197,10 +197,10 @@ func TestAnInputThatIsCompressedWithoutEndIsRefused(t *testing.T) {
 func TestACompleteRecordIsReadAtOnce(t *testing.T) {
 	for _, test := range []struct {
 		typed  string
-		config Config
-	}{{"a\n", Config{}}, {"P\n", Config{}}, {"(\r\n", Config{}}, {"a;", Config{Delimiter: []byte(";")}}, {"\ufeffa\n", Config{Newlines: true}}, {"\x1f\n", Config{}}} {
+		config ContentConfig
+	}{{"a\n", ContentConfig{}}, {"P\n", ContentConfig{}}, {"(\r\n", ContentConfig{}}, {"a;", ContentConfig{Delimiter: []byte(";")}}, {"\ufeffa\n", ContentConfig{Newlines: true}}, {"\x1f\n", ContentConfig{}}} {
 		come, typing := io.Pipe()
-		r := NewReader(come, test.config)
+		r := NewContent(come, test.config)
 		go io.WriteString(typing, test.typed)
 		var got []byte
 		for p := make([]byte, 100); !bytes.HasSuffix(got, []byte(test.typed[len(test.typed)-1:])); {

@@ -1,4 +1,4 @@
-package linereader
+package text
 
 import (
 	"errors"

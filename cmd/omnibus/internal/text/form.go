@@ -1,4 +1,4 @@
-package content
+package text
 
 import (
 	"bytes"

@@ -1,12 +1,12 @@
-package linereader
+package text
 
 import (
 	"bytes"
 	"context"
 )
 
-// text is the state for lines that may end in "\n", "\r" or "\r\n".
-type text struct {
+// lineEnds is the state for lines that may end in "\n", "\r" or "\r\n".
+type lineEnds struct {
 	newline, cr int  // index of the next one in the chunk, or the chunk's length if there is none; -1 if unknown
 	pending     bool // the last line ended with "\r" at the end of its chunk, and the "\n" may follow
 	late        bool // the "\n" did follow

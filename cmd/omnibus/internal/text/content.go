@@ -1,15 +1,4 @@
-// Package content detects the kind of an input by its first bytes and converts it to UTF-8. It removes a byte order mark,
-// decompresses gzip and zstd, and decodes UTF-16. It also decodes code pages if the configuration names them. Input that is
-// not text is refused with the name of its format.
-//
-//  1. Decompressed input is examined again.
-//  2. The kind of the input is decided at the latest when the first record is complete, so that a user who types records
-//     does not wait.
-//  3. Input without any mark is UTF-8 text. It is passed on byte for byte, even if it is not valid UTF-8. Odd reports
-//     invalid bytes.
-//
-// The list of signatures is our own, because the existing libraries take a text that begins with "BM" for a picture.
-package content
+package text
 
 import (
 	"bytes"
@@ -21,8 +10,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Config describes what is known about an input.
-type Config struct {
+// ContentConfig describes what is known about an input.
+type ContentConfig struct {
 	// Name is the name of the input. Its ending may name a compression.
 	Name string
 	// AsIs keeps compressed input compressed.
@@ -46,9 +35,9 @@ const (
 	layersMax = 4
 )
 
-// Reader reads the text of an input. Only one goroutine may use it.
-type Reader struct {
-	config Config
+// Content reads the text of an input. Only one goroutine may use it.
+type Content struct {
+	config ContentConfig
 	from   io.Reader
 	begun  bool
 	finish []func() // release the decompressors
@@ -58,13 +47,15 @@ type Reader struct {
 	odd      bool
 }
 
-// NewReader returns a Reader for from.
-func NewReader(from io.Reader, config Config) *Reader { return &Reader{config: config, from: from} }
+// NewContent returns the Content of from.
+func NewContent(from io.Reader, config ContentConfig) *Content {
+	return &Content{config: config, from: from}
+}
 
 // Check returns a *RefusedError if from is not text. It reads the beginning of from.
-func Check(from io.Reader, config Config) error {
+func Check(from io.Reader, config ContentConfig) error {
 	config.Returns = nil
-	r := NewReader(from, config)
+	r := NewContent(from, config)
 	defer r.Close()
 	_, err := r.Read(make([]byte, 8<<10))
 	if refused, ok := errors.AsType[*RefusedError](err); ok {
@@ -74,7 +65,7 @@ func Check(from io.Reader, config Config) error {
 }
 
 // Read reads the text. If the input is not text, the error is a *RefusedError.
-func (r *Reader) Read(p []byte) (n int, err error) {
+func (r *Content) Read(p []byte) (n int, err error) {
 	if r.begun {
 		n, err = r.from.Read(p)
 	} else if n, err = r.begin(p); err == nil && n == 0 {
@@ -96,10 +87,10 @@ func (r *Reader) Read(p []byte) (n int, err error) {
 
 // Odd reports whether the last Read found invalid characters: bytes that are not UTF-8, or that the encoding does not have.
 // Such a character may have begun in the Read before.
-func (r *Reader) Odd() bool { return r.odd }
+func (r *Content) Odd() bool { return r.odd }
 
 // Close releases the decompressors. It does not close the underlying reader.
-func (r *Reader) Close() {
+func (r *Content) Close() {
 	for _, finish := range r.finish {
 		finish()
 	}
@@ -107,7 +98,7 @@ func (r *Reader) Close() {
 }
 
 // begin detects the kind of the input. For plain text, p then has the first part of it.
-func (r *Reader) begin(p []byte) (int, error) {
+func (r *Content) begin(p []byte) (int, error) {
 	r.begun = true
 	for range layersMax {
 		head := r.head(p)
@@ -131,7 +122,7 @@ func (r *Reader) begin(p []byte) (int, error) {
 
 // head reads into p until the kind of the input is decided, and returns the bytes read. It keeps an error, including
 // io.EOF, for the next Read. Otherwise a terminal would be read again after its end.
-func (r *Reader) head(p []byte) []byte {
+func (r *Content) head(p []byte) []byte {
 	for n := 0; ; {
 		more, err := r.from.Read(p[n:])
 		if err != nil {
@@ -150,7 +141,7 @@ type ended struct{ err error }
 func (e ended) Read([]byte) (int, error) { return 0, e.err }
 
 // decided reports whether further bytes cannot change the detected kind.
-func (r *Reader) decided(head []byte) bool {
+func (r *Content) decided(head []byte) bool {
 	compressed, open := compression(head)
 	switch {
 	case compressed != "" || len(head) >= headBytes:
@@ -164,7 +155,7 @@ func (r *Reader) decided(head []byte) bool {
 }
 
 // text returns the number of text bytes in p, where head was read. It returns 0 if the text must be decoded.
-func (r *Reader) text(head []byte) int {
+func (r *Content) text(head []byte) int {
 	form, mark := formOf(head, r.config.Delimiter)
 	if form == nil && mark == 0 {
 		form = r.config.Encoding
@@ -189,12 +180,12 @@ func (r *Reader) text(head []byte) int {
 }
 
 // joined returns a reader for a copy of head and the rest of the input.
-func (r *Reader) joined(head []byte) io.Reader {
+func (r *Content) joined(head []byte) io.Reader {
 	return io.MultiReader(bytes.NewReader(bytes.Clone(head)), r.from)
 }
 
 // tellReturns reports lines that end in CRLF. It checks only the beginning of each piece, which costs almost nothing.
-func (r *Reader) tellReturns(text []byte) {
+func (r *Content) tellReturns(text []byte) {
 	text = text[:min(len(text), 8<<10)]
 	if r.config.Returns == nil || bytes.IndexByte(text, '\r') < 0 || !bytes.Contains(text, []byte("\r\n")) {
 		return

@@ -1,4 +1,4 @@
-package content
+package text
 
 import (
 	"bufio"
@@ -35,7 +35,7 @@ func compression(head []byte) (form string, open bool) {
 
 // decompressed returns the decompressed input. head has its first bytes. It returns nil if the input is not compressed, or
 // must stay compressed.
-func (r *Reader) decompressed(head []byte) (io.Reader, error) {
+func (r *Content) decompressed(head []byte) (io.Reader, error) {
 	if r.config.AsIs {
 		return nil, nil
 	}
@@ -88,7 +88,7 @@ func (g *gunzip) Read(p []byte) (int, error) {
 }
 
 // zstd returns a decompressing reader that starts no goroutines.
-func (r *Reader) zstd(compressed io.Reader) (io.Reader, error) {
+func (r *Content) zstd(compressed io.Reader) (io.Reader, error) {
 	decoder, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
 		zstd.WithDecoderMaxWindow(windowBytesMax))
 	if err != nil {
