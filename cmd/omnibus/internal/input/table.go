@@ -8,7 +8,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
@@ -19,19 +18,19 @@ type tables struct {
 	tabs    bool // tsv, not csv
 	nulls   nulls
 	columns table.Columns
-	rows    *rows.Reader
-	row     *rows.Row // the last row
+	rows    *table.Reader
+	row     *table.Row // the last row
 	tell    func(seq uint64)
 
 	// These fields are for the current source.
-	base   uint64        // Seq before the source's first line
-	width  int           // number of fields in the first valid row; 0 before it
-	places columns       // columns of key and value
-	wrong  error         // why no row of the source can be a record
-	others *table.Rows   // the further columns
-	told   bool          // tell was called about the numbered rows
-	export *table.Export // reads whole records from a table written by consume; nil for other tables
-	marked *table.Export // reads keys and values from such a table if options choose the columns; nil for other tables
+	base   uint64         // Seq before the source's first line
+	width  int            // number of fields in the first valid row; 0 before it
+	places columns        // columns of key and value
+	wrong  error          // why no row of the source can be a record
+	others *table.Binding // the further columns
+	told   bool           // tell was called about the numbered rows
+	export *table.Export  // reads whole records from a table written by consume; nil for other tables
+	marked *table.Export  // reads keys and values from such a table if options choose the columns; nil for other tables
 }
 
 // columns has the indexes of columns in a row, from 0. -1 means none.
@@ -48,10 +47,10 @@ func newTables(o *Options, nulls nulls, tabs bool) *tables {
 
 // read sets the lines from which rows are read.
 func (t *tables) read(lines *text.Reader, bytesMax int) {
-	t.rows = rows.NewReader(lines, rows.Config{
+	t.rows = table.NewReader(lines, table.Config{
 		Tabs: t.tabs, Separator: t.options.fieldSeparator(), Header: t.options.namesColumns(), BytesMax: bytesMax,
 		TrimCR: t.options.CRLF == "strip",
-		Fits: func(first []rows.Field) bool {
+		Fits: func(first []table.Field) bool {
 			_, err := t.options.choose(first)
 			return err == nil || t.options.export(first) != nil
 		},
@@ -106,7 +105,7 @@ func (t *tables) begin() error {
 	}
 	places, err := t.choose(first)
 	if t.columns.Key = places.key; err == nil {
-		t.others, err = t.columns.Bind(t.rows.Columns(), len(first), t.rows.Separator())
+		t.others, err = t.columns.Bind(t.rows.Names(), len(first), t.rows.Separator())
 	}
 	if t.row.Header {
 		t.wrong = err
@@ -122,7 +121,7 @@ func (t *tables) begin() error {
 }
 
 // choose finds the columns of key and value. It also detects a table written by consume.
-func (t *tables) choose(first []rows.Field) (columns, error) {
+func (t *tables) choose(first []table.Field) (columns, error) {
 	t.marked = nil
 	export := table.NewExport(first)
 	if t.row.Header && export.IsComplete() {
@@ -161,13 +160,13 @@ func (t *tables) fillColumns(record *omnibus.Record) error {
 }
 
 // isEmpty reports whether all fields of a row are empty. Spreadsheets write such rows between and below others.
-func isEmpty(row []rows.Field) bool {
-	return !slices.ContainsFunc(row, func(field rows.Field) bool { return len(field.Text) > 0 || field.Quoted })
+func isEmpty(row []table.Field) bool {
+	return !slices.ContainsFunc(row, func(field table.Field) bool { return len(field.Text) > 0 || field.Quoted })
 }
 
 // export returns the reader for a table written by consume, if first is the first row of one and no option chooses columns.
 // Otherwise it returns nil.
-func (o *Options) export(first []rows.Field) *table.Export {
+func (o *Options) export(first []table.Field) *table.Export {
 	export := table.NewExport(first)
 	if !export.HasRecords() || len(first) < 3 && !o.CSVHeader || o.Key != nil || o.ValueColumn != "" || len(o.Columns.Given()) > 0 {
 		return nil
@@ -177,10 +176,10 @@ func (o *Options) export(first []rows.Field) *table.Export {
 }
 
 // choose finds the columns of key and value in the first row.
-func (o *Options) choose(first []rows.Field) (columns, error) {
+func (o *Options) choose(first []table.Field) (columns, error) {
 	key, value, _ := o.columns()
 	if o.namesColumns() {
-		return o.chooseByName(rows.ColumnsOf(first), columns{key, value})
+		return o.chooseByName(table.NamesOf(first), columns{key, value})
 	}
 	return o.chooseByNumber(len(first), columns{key, value})
 }
@@ -203,7 +202,7 @@ func (o *Options) chooseByNumber(n int, c columns) (columns, error) {
 	return c, nil
 }
 
-func (o *Options) chooseByName(names rows.Columns, c columns) (_ columns, err error) {
+func (o *Options) chooseByName(names table.Names, c columns) (_ columns, err error) {
 	if c.key, err = named(names, c.key, "--key-column", o.KeyColumn); err != nil {
 		return c, err
 	}
@@ -237,7 +236,7 @@ func (o *Options) chooseByName(names rows.Columns, c columns) (_ columns, err er
 }
 
 // named resolves a column that was chosen by number. The text may also be a name that looks like a number, such as 2024.
-func named(names rows.Columns, place int, flag, text string) (int, error) {
+func named(names table.Names, place int, flag, text string) (int, error) {
 	at, err := names.Find(text)
 	switch {
 	case place < 0 || err != nil || at == place:
@@ -251,7 +250,7 @@ func named(names rows.Columns, place int, flag, text string) (int, error) {
 
 // defaultKey returns the column "key", or -1 if the value is the only column left. Any further column that no option uses
 // is an error, because its content would be lost silently.
-func (o *Options) defaultKey(names rows.Columns) (int, error) {
+func (o *Options) defaultKey(names table.Names) (int, error) {
 	for len(names) > 1 && names[len(names)-1] == "" { // rows end in a separator
 		names = names[:len(names)-1]
 	}

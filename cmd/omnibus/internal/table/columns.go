@@ -9,7 +9,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
 
 // Columns defines the use of a table's columns besides the key. A column is given by its name in the first row or by its
@@ -76,8 +75,8 @@ const (
 // has reports whether f includes one of the given forms.
 func (f Form) has(one Form) bool { return f&one != 0 }
 
-// Rows converts the rows of one table to records. The fields that Fill sets are valid until its next call.
-type Rows struct {
+// Binding converts the rows of one table to records. The fields that Fill sets are valid until its next call.
+type Binding struct {
 	columns   *Columns
 	numbers   numbers
 	timestamp column
@@ -101,8 +100,8 @@ type column struct {
 
 // Bind finds the columns in the first row. If names is nil, columns can only be given by number. separator is the separator
 // of the cells.
-func (c *Columns) Bind(names rows.Columns, count int, separator byte) (*Rows, error) {
-	r := &Rows{columns: c, numbers: numbers{c.DecimalSign, separator == ',', c.FormOf != nil}, timestamp: column{place: -1}}
+func (c *Columns) Bind(names Names, count int, separator byte) (*Binding, error) {
+	r := &Binding{columns: c, numbers: numbers{c.DecimalSign, separator == ',', c.FormOf != nil}, timestamp: column{place: -1}}
 	var err error
 	if r.zone, err = c.Zone(); err != nil {
 		return nil, err
@@ -129,7 +128,7 @@ func (c *Columns) Bind(names rows.Columns, count int, separator byte) (*Rows, er
 }
 
 // Taken returns the number of columns that become headers or the timestamp.
-func (c *Columns) Taken(names rows.Columns) int {
+func (c *Columns) Taken(names Names) int {
 	h, taken := header{names, len(names)}, make(map[int]bool)
 	if place, err := h.find("", c.Timestamp); err == nil && c.Timestamp != "" {
 		taken[place] = true
@@ -143,7 +142,7 @@ func (c *Columns) Taken(names rows.Columns) int {
 }
 
 // bindFields finds the columns of the JSON object.
-func (r *Rows) bindFields(h header) error {
+func (r *Binding) bindFields(h header) error {
 	chosen, err := h.findAll("--json-columns", r.columns.JSONColumns)
 	if err != nil {
 		return err
@@ -188,7 +187,7 @@ func (r *Rows) bindFields(h header) error {
 
 // formOf returns the form of a column's cells. A column without a field in the schema is omitted if it has another use.
 // Otherwise it stays in the object, and the schema's encoder reports the error.
-func (r *Rows) formOf(place int, name string, number bool) Form {
+func (r *Binding) formOf(place int, name string, number bool) Form {
 	switch {
 	case number:
 		return Number
@@ -203,7 +202,7 @@ func (r *Rows) formOf(place int, name string, number bool) Form {
 }
 
 // uses reports whether a column is the key, the timestamp or a header.
-func (r *Rows) uses(place int) bool {
+func (r *Binding) uses(place int) bool {
 	return place == r.columns.Key || place == r.timestamp.place || slices.ContainsFunc(r.headers, func(h column) bool { return h.place == place })
 }
 

@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
 
 // fields splits text into the fields of a row.
-func fields(text, separator string) []rows.Field {
-	var row []rows.Field
+func fields(text, separator string) []Field {
+	var row []Field
 	for cell := range strings.SplitSeq(text, separator) {
-		row = append(row, rows.Field{Text: []byte(cell)})
+		row = append(row, Field{Text: []byte(cell)})
 	}
 	return row
 }
@@ -28,7 +27,7 @@ func filled(t *testing.T, c *Columns, names, cells string) (string, error) {
 func filledFrom(t *testing.T, c *Columns, names, cells string, separator byte) (string, error) {
 	t.Helper()
 	first := fields(names, "|")
-	bound, err := c.Bind(rows.ColumnsOf(first), len(first), separator)
+	bound, err := c.Bind(NamesOf(first), len(first), separator)
 	if err != nil {
 		return "", err
 	}

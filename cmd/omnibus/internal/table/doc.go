@@ -1,4 +1,22 @@
-// Package table converts records to rows and rows to records, in a form that spreadsheets can edit.
+// Package table reads csv and tsv, and converts rows to records and records to rows. Reader cuts lines into rows. Columns
+// makes records from the rows of any table. Writer and Export write and read a table with whole records.
+//
+// # Reading rows
+//
+// Reader reads csv and tsv as written by databases, spreadsheets and people. It detects the separator, joins the lines of
+// quoted fields, and returns one row after the other.
+//
+// Rules, each with its test:
+//
+//  1. A row is never silently cut in the wrong place. Text that fits no rule is a *cli.InputError for its row.
+//  2. A row is returned as soon as it is complete. The separator is detected in the first row and in the text that was read
+//     together with it, without waiting for more.
+//  3. Memory is limited by BytesMax and by the buffer of text.Reader.
+//  4. A row costs no allocation.
+//
+// # Tables of records
+//
+// Spreadsheets can edit this form:
 //
 //	partition,offset,timestamp,key,value,headers
 //	0,7,2026-11-22T19:00:00.500Z,alice,"{""total"":7}","[{""key"":""trace"",""value"":null}]"
@@ -17,6 +35,8 @@
 // Writing null as an empty cell and an empty text as "" was rejected, because the difference is lost as soon as a
 // spreadsheet saves the file. A tab instead of the apostrophe was rejected too, because it hides the content of the cell
 // from people.
+//
+// # Other tables
 //
 // Columns converts any other table with column names to records. It defines the use of each column. The cells of these
 // tables have no marks and are plain text. Digits are never lost. If a cell can be read in two ways (1.234, 01/02/2026, a

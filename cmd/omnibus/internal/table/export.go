@@ -14,7 +14,6 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
 
 // An Export reads rows that a Writer wrote. A person may have changed the table: columns may have been moved, removed or
@@ -25,16 +24,16 @@ type Export struct {
 
 	places   [len(names)]int // index of each column in a row; -1 if it is missing
 	nameless []int           // columns without a name, as spreadsheets add them
-	others   rows.Columns    // unknown columns, and repeated ones
+	others   Names           // unknown columns, and repeated ones
 
 	decoder envelope.Decoder
 	bytes   []byte // decoded base64 cells
 }
 
 // NewExport finds the columns of a Writer in a first row.
-func NewExport(first []rows.Field) *Export {
+func NewExport(first []Field) *Export {
 	e := &Export{places: [len(names)]int{-1, -1, -1, -1, -1, -1}}
-	for i, name := range rows.ColumnsOf(first) {
+	for i, name := range NamesOf(first) {
 		at := slices.Index(names[:], strings.ToLower(name))
 		switch {
 		case name == "":
@@ -56,13 +55,13 @@ func (e *Export) HasRecords() bool {
 }
 
 // Others returns the names of columns that a Writer does not write.
-func (e *Export) Others() rows.Columns { return e.others }
+func (e *Export) Others() Names { return e.others }
 
 // IsComplete reports whether the table has all columns of a Writer. The names are then not a coincidence.
 func (e *Export) IsComplete() bool { return !slices.Contains(e.places[:], -1) }
 
 // Unmark replaces the cells of keys and values by their content. The Text of a null one is nil.
-func (e *Export) Unmark(row []rows.Field) (err error) {
+func (e *Export) Unmark(row []Field) (err error) {
 	e.bytes = e.bytes[:0]
 	for _, column := range []int{atKey, atValue} {
 		if row[e.places[column]].Text, err = e.content(row, column); err != nil {
@@ -73,7 +72,7 @@ func (e *Export) Unmark(row []rows.Field) (err error) {
 }
 
 // Fill sets the record's fields from the row. The row's headers are added before the record's existing ones.
-func (e *Export) Fill(record *omnibus.Record, row []rows.Field) (err error) {
+func (e *Export) Fill(record *omnibus.Record, row []Field) (err error) {
 	if err := stray(e.nameless, row); err != nil {
 		return err
 	}
@@ -106,7 +105,7 @@ func (e *Export) Fill(record *omnibus.Record, row []rows.Field) (err error) {
 
 // number returns the partition or offset, or -1 for an empty cell. An invalid number is an error, because such a row is not
 // a record. Spreadsheets may have written the number as 1.2E+12.
-func (e *Export) number(row []rows.Field, column int, largest float64) (float64, error) {
+func (e *Export) number(row []Field, column int, largest float64) (float64, error) {
 	cell := e.cell(row, column)
 	if len(cell) == 0 {
 		return -1, nil
@@ -119,7 +118,7 @@ func (e *Export) number(row []rows.Field, column int, largest float64) (float64,
 }
 
 // cell returns the text of a column without the apostrophe. It returns nil if the column does not exist.
-func (e *Export) cell(row []rows.Field, column int) []byte {
+func (e *Export) cell(row []Field, column int) []byte {
 	if e.places[column] < 0 {
 		return nil
 	}
@@ -127,7 +126,7 @@ func (e *Export) cell(row []rows.Field, column int) []byte {
 }
 
 // content returns the key or value in a cell.
-func (e *Export) content(row []rows.Field, column int) ([]byte, error) {
+func (e *Export) content(row []Field, column int) ([]byte, error) {
 	cell := row[e.places[column]].Text
 	if string(cell) == nullCell {
 		return nil, nil

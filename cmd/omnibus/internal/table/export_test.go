@@ -11,13 +11,12 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
 
 // row parses a row by RFC 4180. encoding/csv would turn CRLF within a cell into LF.
-func row(t *testing.T, line []byte, separator byte) []rows.Field {
+func row(t *testing.T, line []byte, separator byte) []Field {
 	t.Helper()
-	cells, quoted := []rows.Field{{Text: []byte{}}}, false
+	cells, quoted := []Field{{Text: []byte{}}}, false
 	for i := 0; i < len(line)-1; i++ {
 		last := &cells[len(cells)-1].Text
 		switch b := line[i]; {
@@ -27,7 +26,7 @@ func row(t *testing.T, line []byte, separator byte) []rows.Field {
 		case b == '"':
 			quoted = !quoted
 		case b == separator && !quoted:
-			cells = append(cells, rows.Field{Text: []byte{}})
+			cells = append(cells, Field{Text: []byte{}})
 		default:
 			*last = append(*last, b)
 		}

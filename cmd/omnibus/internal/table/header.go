@@ -6,12 +6,11 @@ import (
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 )
 
 // header describes the first row: its column names, if it has them, and the number of columns.
 type header struct {
-	names rows.Columns // nil if the row is data
+	names Names // nil if the row is data
 	count int
 }
 

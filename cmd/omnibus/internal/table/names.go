@@ -1,4 +1,4 @@
-package rows
+package table
 
 import (
 	"fmt"
@@ -9,12 +9,12 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
-// Columns are the column names in a first row, without blanks around them.
-type Columns []string
+// Names are the column names in a first row, without blanks around them.
+type Names []string
 
-// ColumnsOf returns the names in a first row.
-func ColumnsOf(first []Field) Columns {
-	names := make(Columns, 0, len(first))
+// NamesOf returns the names in a first row.
+func NamesOf(first []Field) Names {
+	names := make(Names, 0, len(first))
 	for _, field := range first {
 		names = append(names, strings.TrimSpace(string(field.Text)))
 	}
@@ -23,7 +23,7 @@ func ColumnsOf(first []Field) Columns {
 
 // Find returns the index of the column with this name. The error is a *cli.InputError. Letter case matters only if two names differ
 // in nothing else.
-func (c Columns) Find(name string) (int, error) {
+func (c Names) Find(name string) (int, error) {
 	for _, same := range []func(a, b string) bool{func(a, b string) bool { return a == b }, strings.EqualFold} {
 		at := -1
 		for i, column := range c {
@@ -48,7 +48,7 @@ func (c Columns) Find(name string) (int, error) {
 
 // near returns the column that was probably meant by a misspelled name, or "". It ignores letter case and the number of
 // blanks.
-func (c Columns) near(name string) string {
+func (c Names) near(name string) string {
 	plain := func(name string) string { return strings.ToLower(strings.Join(strings.Fields(name), " ")) }
 	var names []string
 	for _, column := range c {
@@ -62,7 +62,7 @@ func (c Columns) near(name string) string {
 }
 
 // String returns the names for an error.
-func (c Columns) String() string {
+func (c Names) String() string {
 	var names []string
 	for _, name := range c[:min(len(c), 20)] {
 		names = append(names, fmt.Sprintf("%.40q", name))

@@ -1,23 +1,4 @@
-// Package rows reads csv and tsv as written by databases, spreadsheets and people. It detects the separator, joins the
-// lines of quoted fields, and returns one row after the other.
-//
-//	reader := rows.NewReader(lines, rows.Config{Header: true, BytesMax: 1 << 20})
-//	for {
-//		row, err := reader.Next(ctx) // io.EOF at the end; a *cli.InputError concerns only this row, and reading may continue
-//		if row.Header {
-//			// row.Fields name the columns of this source: keep copies, or use reader.Columns()
-//		}
-//		// row.Fields[i].Text, row.Fields[i].Quoted; row.Seq and row.Number are its position
-//	}
-//
-// Rules, each with its test:
-//
-//  1. A row is never silently cut in the wrong place. Text that fits no rule is a *cli.InputError for its row.
-//  2. A row is returned as soon as it is complete. The separator is detected in the first row and in the text that was read
-//     together with it, without waiting for more.
-//  3. Memory is limited by BytesMax and by the buffer of text.Reader.
-//  4. A row costs no allocation.
-package rows
+package table
 
 import (
 	"bytes"
@@ -81,7 +62,7 @@ type Reader struct {
 	begun   uint64 // Seq of its first line minus 1; ^0 before the first source
 	first   bool   // the next row is its first
 	wrong   error  // why none of its rows can be read
-	columns Columns
+	names   Names
 	width   int // fields in the last row; 0 if there is none
 	dialect dialect
 
@@ -102,9 +83,9 @@ func NewReader(lines *text.Reader, config Config) *Reader {
 	return &Reader{source: lines, config: config, begun: ^uint64(0)}
 }
 
-// Columns returns the column names of this source, without blanks around them. It returns nil without Config.Header. The
+// Names returns the column names of this source, without blanks around them. It returns nil without Config.Header. The
 // names do not change later.
-func (r *Reader) Columns() Columns { return r.columns }
+func (r *Reader) Names() Names { return r.names }
 
 // Separator returns the separator of this source.
 func (r *Reader) Separator() byte { return r.dialect.separator }
@@ -138,7 +119,7 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 
 // begin resets the state for a new source.
 func (r *Reader) begin(base uint64) {
-	r.begun, r.first, r.wrong, r.columns, r.width = base, true, nil, nil, 0
+	r.begun, r.first, r.wrong, r.names, r.width = base, true, nil, nil, 0
 	r.dialect = dialect{separator: r.config.Separator}
 }
 
@@ -162,7 +143,7 @@ func (r *Reader) read(ctx context.Context, err error) error {
 		r.width = len(r.row.Fields)
 	}
 	if first && r.config.Header {
-		r.row.Header, r.columns = true, ColumnsOf(r.row.Fields)
+		r.row.Header, r.names = true, NamesOf(r.row.Fields)
 		if err != nil && r.wrong == nil {
 			r.wrong = cli.BadInput("the file's first row, which should name the columns, cannot be read", "repair it")
 		}

@@ -12,14 +12,13 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rows"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
 // Fill sets the record's fields from the row: the timestamp, the headers, and the value if it is an object. The headers are
 // added after the record's existing ones. The row must have as many cells as the first row. An empty timestamp is left
 // unset.
-func (r *Rows) Fill(record *omnibus.Record, row []rows.Field) (err error) {
+func (r *Binding) Fill(record *omnibus.Record, row []Field) (err error) {
 	if r.columns.Object() {
 		if record.Value, err = r.value(row); err != nil {
 			return err
@@ -49,7 +48,7 @@ func (r *Rows) Fill(record *omnibus.Record, row []rows.Field) (err error) {
 }
 
 // value returns the row as a JSON object, in the order of the columns.
-func (r *Rows) value(row []rows.Field) ([]byte, error) {
+func (r *Binding) value(row []Field) ([]byte, error) {
 	if err := stray(r.nameless, row); err != nil {
 		return nil, err
 	}
@@ -77,7 +76,7 @@ func (r *Rows) value(row []rows.Field) ([]byte, error) {
 }
 
 // cell appends a cell as JSON. An empty cell is null, except in a text column.
-func (r *Rows) cell(object []byte, field *column, cell []byte) ([]byte, error) {
+func (r *Binding) cell(object []byte, field *column, cell []byte) ([]byte, error) {
 	switch {
 	case r.isNull(cell), field.form != Text && len(cell) == 0:
 		return append(object, "null"...), nil
@@ -127,12 +126,12 @@ func isBoolean(cell []byte) bool {
 	return bytes.EqualFold(cell, []byte("true")) || bytes.EqualFold(cell, []byte("false"))
 }
 
-func (r *Rows) isNull(cell []byte) bool {
+func (r *Binding) isNull(cell []byte) bool {
 	return cell == nil || r.columns.IsNull != nil && r.columns.IsNull(cell)
 }
 
 // Numbered reports whether the row has a row number in an unnamed first column, which the object omits.
-func (r *Rows) Numbered(row []rows.Field) bool { return r.numbered && isRowNumber(row[0].Text) }
+func (r *Binding) Numbered(row []Field) bool { return r.numbered && isRowNumber(row[0].Text) }
 
 func isRowNumber(cell []byte) bool {
 	count, rest := digits(cell)
@@ -140,7 +139,7 @@ func isRowNumber(cell []byte) bool {
 }
 
 // stray returns an error if a column without a name has content. Spreadsheets write such columns, but they should be empty.
-func stray(nameless []int, row []rows.Field) error {
+func stray(nameless []int, row []Field) error {
 	for _, place := range nameless {
 		if len(row[place].Text) > 0 {
 			return cli.BadInput(fmt.Sprintf("column %d has %s here, and no name", place+1, shown(row[place].Text)),
