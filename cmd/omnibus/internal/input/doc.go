@@ -1,11 +1,11 @@
-// Package input turns files and standard input into records. It decompresses the input, cuts it into pieces, and makes a
-// key, value, headers, partition and timestamp from each piece.
+// Package input is the second stage of the command: lines to records. It opens files and standard input, has package text
+// cut them into pieces, and makes a key, value, headers, partition and timestamp from each piece.
 //
-//	files ─ source ─ text.Content ─ text.Reader ─┬─ lines     key SEPARATOR value, or a value
-//	                                                     ├─ envelope  a JSON object a line, or a dead letter
-//	                                                     ├─ csv, tsv  a row: columns are key, value, headers, timestamp
-//	                                                     └─ raw       a whole file
-//	                                                         └─ record: -k -H -p --key --header --timestamp
+//	files ─ text.Content ─ text.Reader ─┬─ lines     key SEPARATOR value, or a value
+//	                                    ├─ envelope  a JSON object a line, or a dead letter
+//	                                    ├─ csv, tsv  a row: columns are key, value, headers, timestamp
+//	                                    └─ raw       a whole file
+//	                                        └─ record: -k -H -p --key --header --timestamp
 //
 // Rules, each with its test:
 //
@@ -18,7 +18,7 @@
 //  3. Memory is bounded for any input. A piece that is too long for a record is counted and skipped, not held.
 //  4. A plain line costs no allocation and no copy.
 //
-// Package rows reads csv and tsv. encoding/csv was rejected because it holds rows of any length, turns CRLF inside quotes
+// Package table reads csv and tsv. encoding/csv was rejected because it holds rows of any length, turns CRLF inside quotes
 // into LF, and knows only one separator. For all other inputs, the tests compare the results with encoding/csv.
 //
 // Compression is recognized by content. A file named .gz or .zst that is not compressed is an error. Recognizing

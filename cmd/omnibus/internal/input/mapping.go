@@ -16,7 +16,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/jsonpath"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
@@ -28,7 +27,7 @@ type mapping struct {
 	zone           *time.Location // for timestamps without a time zone; nil if not given
 	headerPaths    []headerPath
 	headers        []omnibus.Header // of the current record
-	paths          *jsonpath.Paths  // of all expressions; nil if one is not just paths
+	paths          *pathSet         // of all expressions; nil if one is not just paths
 	found          [][]byte         // JSON found at these paths in the current record
 }
 

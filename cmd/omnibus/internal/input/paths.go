@@ -2,8 +2,6 @@ package input
 
 import (
 	"github.com/itchyny/gojq"
-
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/jsonpath"
 )
 
 // Most expressions are only paths, such as .customer, .user.id or .id // .ID. For them a line is searched, not parsed.
@@ -33,7 +31,7 @@ func (m *mapping) findPaths() {
 	for i := range m.headerPaths {
 		all = append(all, &m.headerPaths[i].expression)
 	}
-	paths := new(jsonpath.Paths)
+	paths := new(pathSet)
 	for _, e := range all {
 		if e == nil {
 			continue

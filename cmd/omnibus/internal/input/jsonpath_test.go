@@ -1,4 +1,4 @@
-package jsonpath
+package input
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 )
 
 func TestPathsAreFound(t *testing.T) {
-	var p Paths
+	var p pathSet
 	a, ab, c := p.Add("a"), p.Add("a", "b"), p.Add("c")
 	for text, want := range map[string][3]string{
 		`{"a":{"b":1,"x":[{"b":2}]},"c":"d"}`:      {`{"b":1,"x":[{"b":2}]}`, `1`, `"d"`},
@@ -55,7 +55,7 @@ func FuzzFind(f *testing.F) {
 				err = errors.New("more follows")
 			}
 		}
-		var p Paths
+		var p pathSet
 		if _, ok := p.Find(text, nil); ok != (err == nil) {
 			t.Errorf("%q: taken %v, %v", text, ok, err)
 		}
@@ -65,7 +65,7 @@ func FuzzFind(f *testing.F) {
 func BenchmarkFind(b *testing.B) {
 	line := []byte(`{"id":714400,"customer":"c81234","items":[{"sku":"S1234","qty":3,"price":17.25},{"sku":"S99","qty":1,"price":1.5}],` +
 		`"address":{"city":"Paris","zip":"75001","street":"rue de la Paix 12"},"note":"deliver before noon, ring twice","paid":true,"ts":1790000714400}`)
-	var p Paths
+	var p pathSet
 	p.Add("customer")
 	var found [][]byte
 	b.SetBytes(int64(len(line)))

@@ -1,6 +1,4 @@
-// Package jsonpath finds the values at given paths of a JSON text. It does not parse the other values, so that finding a
-// line's key costs little more than reading the line. It validates the whole text in the same pass.
-package jsonpath
+package input
 
 import (
 	"bytes"
@@ -10,31 +8,32 @@ import (
 	"unicode/utf8"
 )
 
-// Paths is a set of paths to find in one pass.
-type Paths struct {
-	root  node
+// pathSet finds the values at given paths of a JSON text. It does not parse the other values, so that finding a line's key
+// costs little more than reading the line. It validates the whole text in the same pass. The zero value has no paths.
+type pathSet struct {
+	root  pathNode
 	count int
 }
 
-// node is a position on one or more paths.
-type node struct {
+// pathNode is a position on one or more paths.
+type pathNode struct {
 	number   int // number of the path that ends here, from 1; 0 if there is none
-	children []child
+	children []pathChild
 }
 
-type child struct {
+type pathChild struct {
 	name string
-	*node
+	*pathNode
 }
 
 // Add adds a path and returns its number, from 0. names are the field names in the path, at least one.
-func (p *Paths) Add(names ...string) (number int) {
+func (p *pathSet) Add(names ...string) (number int) {
 	at := &p.root
 	for _, name := range names {
 		next := at.child([]byte(name))
 		if next == nil {
-			next = new(node)
-			at.children = append(at.children, child{name, next})
+			next = new(pathNode)
+			at.children = append(at.children, pathChild{name, next})
 		}
 		at = next
 	}
@@ -45,10 +44,10 @@ func (p *Paths) Add(names ...string) (number int) {
 	return at.number - 1
 }
 
-func (n *node) child(name []byte) *node {
+func (n *pathNode) child(name []byte) *pathNode {
 	for i := range n.children {
 		if n.children[i].name == string(name) {
-			return n.children[i].node
+			return n.children[i].pathNode
 		}
 	}
 	return nil
@@ -58,8 +57,8 @@ func (n *node) child(name []byte) *node {
 // counts. ok is false if text is not valid JSON. It is also false for some valid texts: if a path continues into a value
 // without fields, if a field name beside a path has escapes, or if values are nested too deeply. The result reuses found,
 // and grows it if necessary.
-func (p *Paths) Find(text []byte, found [][]byte) (_ [][]byte, ok bool) {
-	s := scan{text: text, found: slices.Grow(found[:0], p.count)[:p.count]}
+func (p *pathSet) Find(text []byte, found [][]byte) (_ [][]byte, ok bool) {
+	s := jsonScan{text: text, found: slices.Grow(found[:0], p.count)[:p.count]}
 	clear(s.found)
 	if !utf8.Valid(text) {
 		return s.found, false
@@ -68,9 +67,9 @@ func (p *Paths) Find(text []byte, found [][]byte) (_ [][]byte, ok bool) {
 	return s.found, end >= 0 && s.space(end) == len(text)
 }
 
-// scan is one pass over a text. Its methods skip the element that begins at i, and return the index after it. They return
+// jsonScan is one pass over a text. Its methods skip the element that begins at i, and return the index after it. They return
 // -1 if there is no such element.
-type scan struct {
+type jsonScan struct {
 	text  []byte
 	found [][]byte
 }
@@ -78,14 +77,14 @@ type scan struct {
 // depthMax is the maximum nesting depth.
 const depthMax = 500
 
-func (s *scan) space(i int) int {
+func (s *jsonScan) space(i int) int {
 	if i < len(s.text) && s.text[i] > ' ' {
 		return i
 	}
 	return s.blanks(i)
 }
 
-func (s *scan) blanks(i int) int {
+func (s *jsonScan) blanks(i int) int {
 	for i < len(s.text) && (s.text[i] == ' ' || s.text[i] == '\t' || s.text[i] == '\r' || s.text[i] == '\n') {
 		i++
 	}
@@ -93,7 +92,7 @@ func (s *scan) blanks(i int) int {
 }
 
 // value skips a value. at is the position of the value on the paths, or nil if no path leads there.
-func (s *scan) value(i int, at *node, depth int) int {
+func (s *jsonScan) value(i int, at *pathNode, depth int) int {
 	if i >= len(s.text) || depth > depthMax {
 		return -1
 	}
@@ -119,7 +118,7 @@ func (s *scan) value(i int, at *node, depth int) int {
 	return s.number(i)
 }
 
-func (s *scan) word(i int, word string) int {
+func (s *jsonScan) word(i int, word string) int {
 	if !bytes.HasPrefix(s.text[i:], []byte(word)) {
 		return -1
 	}
@@ -127,7 +126,7 @@ func (s *scan) word(i int, word string) int {
 }
 
 // object skips the rest of an object.
-func (s *scan) object(i int, at *node, depth int) int {
+func (s *jsonScan) object(i int, at *pathNode, depth int) int {
 	if i = s.space(i); i < len(s.text) && s.text[i] == '}' {
 		return i + 1
 	}
@@ -141,7 +140,7 @@ func (s *scan) object(i int, at *node, depth int) int {
 			return -1
 		}
 		i = s.space(i + 1)
-		var next *node
+		var next *pathNode
 		if at != nil && len(at.children) > 0 {
 			if escaped {
 				return -1
@@ -173,17 +172,17 @@ func (s *scan) object(i int, at *node, depth int) int {
 }
 
 // forget removes the results of an earlier field with the same name.
-func (s *scan) forget(n *node) {
+func (s *jsonScan) forget(n *pathNode) {
 	if n.number > 0 {
 		s.found[n.number-1] = nil
 	}
 	for _, next := range n.children {
-		s.forget(next.node)
+		s.forget(next.pathNode)
 	}
 }
 
 // array skips the rest of an array.
-func (s *scan) array(i int, depth int) int {
+func (s *jsonScan) array(i int, depth int) int {
 	if i = s.space(i); i < len(s.text) && s.text[i] == ']' {
 		return i + 1
 	}
@@ -206,7 +205,7 @@ func (s *scan) array(i int, depth int) int {
 }
 
 // quoted skips the rest of a string, including the closing quote.
-func (s *scan) quoted(i int) (end int, escaped bool) {
+func (s *jsonScan) quoted(i int) (end int, escaped bool) {
 	for {
 		if i = ordinary(s.text, i); i >= len(s.text) {
 			return -1, escaped
@@ -247,7 +246,7 @@ func special(word uint64) uint64 {
 }
 
 // escape skips the escape after a backslash.
-func (s *scan) escape(i int) int {
+func (s *jsonScan) escape(i int) int {
 	if i >= len(s.text) {
 		return -1
 	}
@@ -274,7 +273,7 @@ func (s *scan) escape(i int) int {
 }
 
 // unit parses four hexadecimal digits. It returns -1 if they are invalid.
-func (s *scan) unit(i int) (unit int) {
+func (s *jsonScan) unit(i int) (unit int) {
 	if i+4 > len(s.text) {
 		return -1
 	}
@@ -292,7 +291,7 @@ func (s *scan) unit(i int) (unit int) {
 	return unit
 }
 
-func (s *scan) number(i int) int {
+func (s *jsonScan) number(i int) int {
 	if s.text[i] == '-' {
 		i++
 	}
@@ -316,7 +315,7 @@ func (s *scan) number(i int) int {
 }
 
 // digits skips one or more digits.
-func (s *scan) digits(i int) int {
+func (s *jsonScan) digits(i int) int {
 	begin := i
 	for i < len(s.text) && s.text[i]-'0' <= 9 {
 		i++
