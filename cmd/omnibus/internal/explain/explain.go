@@ -1,5 +1,9 @@
-// Package explain implements the command `omnibus explain`. It shows what the producer would do with one record, without
-// sending it. The output has the record's bytes in a batch, the calculation of its partition, the leader of that partition,
+// Package explain implements the commands that predict what a producer would do, without sending anything.
+//
+// `omnibus partition-of` calculates the partition of a key offline, by the rules of this client or of others.
+//
+// `omnibus explain` shows what would become of one record.
+// The output has the record's bytes in a batch, the calculation of its partition, the leader of that partition,
 // and the size limits.
 //
 // The results come from the producer's own code where possible (encoding, hashes, size check). Only the steps of the

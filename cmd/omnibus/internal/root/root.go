@@ -16,7 +16,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/doctor"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/explain"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/partitionof"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perf"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perftest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/relay"
@@ -64,7 +63,7 @@ try and for development.`,
 		relay.NewCmdRelay(f),
 		perf.NewCmdPerf(f),
 		perftest.NewCmdPerfTest(f),
-		partitionof.NewCmdPartitionOf(f),
+		explain.NewCmdPartitionOf(f),
 		explaining(explain.NewCmdExplain(f), send.NewCmdProduce(f)),
 		doctor.NewCmdDoctor(f),
 		advise.NewCmdAdvise(f),

@@ -1,4 +1,4 @@
-package partitionof_test
+package explain_test
 
 import (
 	"bufio"
@@ -14,7 +14,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/partitionof"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/explain"
 )
 
 func TestPartitionsAreThoseOfOtherClients(t *testing.T) {
@@ -100,8 +100,8 @@ func TestMistakesAreUsage(t *testing.T) {
 func TestAClosedStandardOutputIsAnEnd(t *testing.T) {
 	reader, writer := io.Pipe()
 	reader.Close()
-	err := partitionof.Run(t.Context(), &cli.IO{In: strings.NewReader(strings.Repeat("key\n", 10_000)), Out: writer},
-		&partitionof.Options{Partitions: 6, Like: "java"})
+	err := explain.RunPartitionOf(t.Context(), &cli.IO{In: strings.NewReader(strings.Repeat("key\n", 10_000)), Out: writer},
+		&explain.PartitionOfOptions{Partitions: 6, Like: "java"})
 	if err != nil {
 		t.Errorf("error %v, want none", err)
 	}

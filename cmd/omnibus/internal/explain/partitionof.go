@@ -1,6 +1,4 @@
-// Package partitionof implements the command `omnibus partition-of`. It calculates the partition of a key offline, by the
-// rules of this client or of others.
-package partitionof
+package explain
 
 import (
 	"bufio"
@@ -36,8 +34,8 @@ var schemes = map[string]partitioner.Scheme{
 	"librdkafka-fnv1a":      partitioner.SchemeFNV1a,
 }
 
-// Options holds the command's arguments and flags.
-type Options struct {
+// PartitionOfOptions holds the command's arguments and flags.
+type PartitionOfOptions struct {
 	// Partitions is the topic's number of partitions.
 	Partitions int
 	// Like is the name of the client whose rule applies, a key of schemes.
@@ -48,7 +46,7 @@ type Options struct {
 
 // NewCmdPartitionOf returns the command.
 func NewCmdPartitionOf(f *cli.Factory) *cobra.Command {
-	o := &Options{}
+	o := &PartitionOfOptions{}
 	cmd := &cobra.Command{
 		Use:   "partition-of --partitions N [KEY…]",
 		Short: "Print the partition that each key belongs to",
@@ -72,7 +70,7 @@ The count of partitions is part of the rule: a topic that gets more partitions p
 			if err := o.check(cmd.Flags().Changed("partitions")); err != nil {
 				return cli.Usage(err)
 			}
-			return Run(cmd.Context(), f.IO, o)
+			return RunPartitionOf(cmd.Context(), f.IO, o)
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -87,7 +85,7 @@ The count of partitions is part of the rule: a topic that gets more partitions p
 // schemeNames returns the sorted values of --like.
 func schemeNames() []string { return slices.Sorted(maps.Keys(schemes)) }
 
-func (o *Options) check(partitionsGiven bool) error {
+func (o *PartitionOfOptions) check(partitionsGiven bool) error {
 	var m cli.Mistakes
 	switch {
 	case !partitionsGiven:
@@ -101,9 +99,9 @@ func (o *Options) check(partitionsGiven bool) error {
 	return m.Err()
 }
 
-// Run prints the partitions of the keys. Standard input may have any number of keys. A closed standard output is a normal
+// RunPartitionOf prints the partitions of the keys. Standard input may have any number of keys. A closed standard output is a normal
 // end. The error carries the exit code.
-func Run(ctx context.Context, streams *cli.IO, o *Options) error {
+func RunPartitionOf(ctx context.Context, streams *cli.IO, o *PartitionOfOptions) error {
 	out := bufio.NewWriter(streams.Out)
 	answer := func(key []byte) error { return printPartition(out, key, o) }
 	err := eachKey(ctx, streams, o.Keys, answer)
@@ -146,7 +144,7 @@ func eachKey(ctx context.Context, streams *cli.IO, args []string, f func(key []b
 }
 
 // printPartition prints the line of one key.
-func printPartition(out *bufio.Writer, key []byte, o *Options) error {
+func printPartition(out *bufio.Writer, key []byte, o *PartitionOfOptions) error {
 	partition, keyed := schemes[o.Like].Partition(key, int32(o.Partitions))
 	if !keyed {
 		partition = unassigned
