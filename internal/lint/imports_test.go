@@ -106,8 +106,7 @@ func mayImport() map[string][]string {
 			"internal/recovery"},
 
 		// Commands that predict the producer's behaviour, or read what it stored, use its own code.
-		"cmd/omnibus/internal/admin":  {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", ".", "internal/broker"},
-		"cmd/omnibus/internal/advise": {"cmd/omnibus/internal/cli", "internal/advice"},
+		"cmd/omnibus/internal/admin": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", ".", "internal/broker"},
 		"cmd/omnibus/internal/connect": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/dialect", ".", "embedded", "internal/broker",
 			"internal/javaconfig", "kerberos", "keystore"},
 		"cmd/omnibus/internal/dialect": {".", "internal/javaconfig"},
@@ -116,6 +115,7 @@ func mayImport() map[string][]string {
 			"cmd/omnibus/internal/envelope", "cmd/omnibus/internal/input", "cmd/omnibus/internal/schema", "cmd/omnibus/internal/send", ".",
 			"internal/accumulator", "internal/broker", "internal/partitioner", "internal/recordbatch"},
 		"cmd/omnibus/internal/journal": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/envelope", ".", "internal/journal", "internal/recovery"},
+		"cmd/omnibus/internal/observe": {"cmd/omnibus/internal/cli", ".", "internal/advice", "live", "metrics"},
 		"cmd/omnibus/internal/perf": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", "cmd/omnibus/internal/loadtest",
 			"cmd/omnibus/internal/observe", "cmd/omnibus/internal/send", ".", "internal/advice"},
 		"cmd/omnibus/internal/root": {"cmd/omnibus/internal/...", "internal/javaconfig"},

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/advise"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/completion"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/config"
@@ -16,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/doctor"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/explain"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perf"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perftest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/relay"
@@ -66,7 +66,7 @@ try and for development.`,
 		explain.NewCmdPartitionOf(f),
 		explaining(explain.NewCmdExplain(f), send.NewCmdProduce(f)),
 		doctor.NewCmdDoctor(f),
-		advise.NewCmdAdvise(f),
+		observe.NewCmdAdvise(f),
 		config.NewCmdConfig(f),
 		version.NewCmdVersion(f),
 		&cobra.Command{Use: "exit-codes", Short: "Say what the exit codes mean", Long: cli.ExitHelp, Run: func(cmd *cobra.Command, _ []string) {

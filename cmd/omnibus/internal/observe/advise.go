@@ -1,6 +1,4 @@
-// Package advise implements the command `omnibus advise`. It asks a running program which settings of its producer should
-// be changed.
-package advise
+package observe
 
 import (
 	"context"
@@ -28,11 +26,11 @@ const (
 	answerWithin = time.Minute
 )
 
-// example is the address of a live page.
-const example = "http://127.0.0.1:6060/debug/omnibus/"
+// examplePage is the address of a live page.
+const examplePage = "http://127.0.0.1:6060/debug/omnibus/"
 
-// Options holds the command's arguments and flags.
-type Options struct {
+// adviseOptions holds the command's arguments and flags.
+type adviseOptions struct {
 	// URL is the address of the live page.
 	URL string
 	// Output is text or json.
@@ -41,7 +39,7 @@ type Options struct {
 
 // NewCmdAdvise returns the command.
 func NewCmdAdvise(f *cli.Factory) *cobra.Command {
-	o := &Options{}
+	o := &adviseOptions{}
 	cmd := &cobra.Command{
 		Use:   "advise URL",
 		Short: "Say which settings of a running producer are worth changing",
@@ -57,7 +55,7 @@ Nothing is changed. It takes some seconds if nobody has asked before.`,
 		PreRunE: func(*cobra.Command, []string) error { return o.Output.Check() },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.URL = args[0]
-			return Run(cmd.Context(), f.IO, o)
+			return advise(cmd.Context(), f.IO, o)
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -69,11 +67,11 @@ func oneURL(_ *cobra.Command, args []string) error {
 	if len(args) == 1 {
 		return nil
 	}
-	return cli.Usage(fmt.Errorf("%d arguments, want the address of the program's live page, as %s", len(args), example))
+	return cli.Usage(fmt.Errorf("%d arguments, want the address of the program's live page, as %s", len(args), examplePage))
 }
 
-// Run requests the advice and prints it. The error carries the exit code.
-func Run(ctx context.Context, streams *cli.IO, o *Options) error {
+// advise requests the advice and prints it. The error carries the exit code.
+func advise(ctx context.Context, streams *cli.IO, o *adviseOptions) error {
 	page, err := pageOf(o.URL)
 	if err != nil {
 		return cli.Usage(err)
@@ -99,7 +97,7 @@ func pageOf(text string) (*url.URL, error) {
 	}
 	page, err := url.Parse(text)
 	if err != nil || page.Host == "" || page.Scheme != "http" && page.Scheme != "https" {
-		return nil, errors.New("the URL is not one of a web page, as " + example)
+		return nil, errors.New("the URL is not one of a web page, as " + examplePage)
 	}
 	page.RawQuery, page.Fragment = "", ""
 	return page, nil
