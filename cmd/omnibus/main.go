@@ -13,7 +13,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/version"
 )
 
 func main() { os.Exit(run()) }
@@ -22,7 +21,7 @@ func main() { os.Exit(run()) }
 func run() int {
 	f := &cli.Factory{IO: streams(), Getenv: os.Getenv, Exit: os.Exit}
 	info, _ := debug.ReadBuildInfo()
-	f.Version, f.Commit = version.Of(version.Archive, info)
+	f.Version, f.Commit = root.VersionOf(root.Archive, info)
 	if os.Getenv("GOMEMLIMIT") == "" {
 		f.LimitMemory = func(bytes int64) { debug.SetMemoryLimit(bytes) }
 	}

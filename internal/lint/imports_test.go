@@ -118,7 +118,7 @@ func mayImport() map[string][]string {
 		"cmd/omnibus/internal/observe": {"cmd/omnibus/internal/cli", ".", "internal/advice", "live", "metrics"},
 		"cmd/omnibus/internal/perf": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", "cmd/omnibus/internal/loadtest",
 			"cmd/omnibus/internal/observe", "cmd/omnibus/internal/send", ".", "internal/advice"},
-		"cmd/omnibus/internal/root": {"cmd/omnibus/internal/...", "internal/javaconfig"},
+		"cmd/omnibus/internal/root": {"cmd/omnibus/internal/...", "internal/javaconfig", "."},
 		"cmd/omnibus/internal/schema": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", "cmd/omnibus/internal/input",
 			"cmd/omnibus/internal/table", "cmd/omnibus/internal/text", ".", "embedded/registry", "internal/avroparse", "keystore", "registry",
 			"serde"},

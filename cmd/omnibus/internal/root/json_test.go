@@ -31,7 +31,7 @@ var writers = map[string]string{
 }
 
 // recordedAs has the recorded names of packages that were renamed. Their output is unchanged.
-var recordedAs = map[string]string{"send": "job", "observe": "advise"}
+var recordedAs = map[string]string{"send": "job", "observe": "advise", "root": "version"}
 
 // jsonKeys returns the path and the kind of each value that the command and the embedded broker write as JSON.
 func jsonKeys(packages []*checked) []string {

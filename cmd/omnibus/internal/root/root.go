@@ -1,4 +1,5 @@
-// Package root assembles the command tree.
+// Package root assembles the command tree and runs a command line. It also has what concerns the whole program: the version,
+// shell completions, and advice about the flags of other tools.
 package root
 
 import (
@@ -9,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/completion"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/config"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/consume"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/doctor"
@@ -23,7 +23,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/serve"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/topic"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/transactions"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/version"
 )
 
 // NewCmdRoot returns the command omnibus with all of its subcommands.
@@ -49,7 +48,7 @@ try and for development.`,
 		if !*asked {
 			return cmd.Help()
 		}
-		_, err := fmt.Fprintln(f.IO.Out, version.Line(f))
+		_, err := fmt.Fprintln(f.IO.Out, versionLine(f))
 		return err
 	}
 	cmd.AddCommand(
@@ -68,12 +67,12 @@ try and for development.`,
 		doctor.NewCmdDoctor(f),
 		observe.NewCmdAdvise(f),
 		config.NewCmdConfig(f),
-		version.NewCmdVersion(f),
+		newCmdVersion(f),
 		&cobra.Command{Use: "exit-codes", Short: "Say what the exit codes mean", Long: cli.ExitHelp, Run: func(cmd *cobra.Command, _ []string) {
 			fmt.Fprintln(cmd.OutOrStdout(), cli.ExitHelp)
 		}},
 	)
-	completion.Add(cmd, f)
+	addCompletions(cmd, f)
 	cmd.SetFlagErrorFunc(unknownFlag)
 	return cmd
 }

@@ -1,9 +1,4 @@
-// Package completion provides shell completions: topics of the cluster that the command line names, names of settings,
-// values of flags, and files. The scripts of `omnibus completion` request them.
-//
-// It works on the finished command tree and uses only the commands' usage lines and flags. So a new command gets
-// completions if it names its arguments and flags like the others.
-package completion
+package root
 
 import (
 	"context"
@@ -23,8 +18,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
 
-// patience is how long a completion waits for a cluster, because the user has pressed Tab and is waiting.
-const patience = 2 * time.Second
+// completionPatience is how long a completion waits for a cluster, because the user has pressed Tab and is waiting.
+const completionPatience = 2 * time.Second
 
 // flagValues has the values of flags that accept only a few.
 var flagValues = map[string][]string{
@@ -38,9 +33,13 @@ var flagValues = map[string][]string{
 	"summary":      {"text", "json"},
 }
 
-// Add adds completions to the command and all of its subcommands.
-func Add(cmd *cobra.Command, f *cli.Factory) {
-	topics := &topics{factory: f}
+// addCompletions adds shell completions to the command and all of its subcommands: topics of the cluster that the command line
+// names, names of settings, values of flags, and files. The scripts of `omnibus completion` request them.
+//
+// It works on the finished command tree and uses only the commands' usage lines and flags. So a new command gets
+// completions if it names its arguments and flags like the others.
+func addCompletions(cmd *cobra.Command, f *cli.Factory) {
+	topics := &topicCompleter{factory: f}
 	if cmd.ValidArgsFunction == nil {
 		switch arguments := strings.Fields(cmd.Use)[1:]; {
 		case cmd.HasSubCommands():
@@ -50,14 +49,14 @@ func Add(cmd *cobra.Command, f *cli.Factory) {
 			cmd.ValidArgsFunction = cobra.NoFileCompletions
 		}
 	}
-	cmd.Flags().VisitAll(func(flag *pflag.Flag) { addFlag(cmd, flag) })
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) { addFlagCompletion(cmd, flag) })
 	for _, sub := range cmd.Commands() {
-		Add(sub, f)
+		addCompletions(sub, f)
 	}
 }
 
-// addFlag adds the completion of one flag, unless the command already has one.
-func addFlag(cmd *cobra.Command, flag *pflag.Flag) {
+// addFlagCompletion adds the completion of one flag, unless the command already has one.
+func addFlagCompletion(cmd *cobra.Command, flag *pflag.Flag) {
 	if _, exists := cmd.GetFlagCompletionFunc(flag.Name); exists || flag.NoOptDefVal != "" {
 		return
 	}
@@ -68,7 +67,7 @@ func addFlag(cmd *cobra.Command, flag *pflag.Flag) {
 	case flagValues[flag.Name] != nil:
 		complete = cobra.FixedCompletions(flagValues[flag.Name], cobra.ShellCompDirectiveNoFileComp)
 	case flag.Name == "set":
-		complete = settings
+		complete = completeSetting
 	case flag.Name == "config":
 		complete = cobra.FixedCompletions([]string{"properties", "conf", "config", "yaml", "yml"}, cobra.ShellCompDirectiveFilterFileExt)
 	case flag.Name == "data":
@@ -82,8 +81,8 @@ func addFlag(cmd *cobra.Command, flag *pflag.Flag) {
 	}
 }
 
-// settings completes -X. It completes the name of a setting with "=", and then the values of a boolean setting.
-func settings(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
+// completeSetting completes -X. It completes the name of a setting with "=", and then the values of a boolean setting.
+func completeSetting(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	name, _, named := strings.Cut(typed, "=")
 	var completions []cobra.Completion
 	whose, _ := cmd.Flags().GetString("dialect")
@@ -107,12 +106,12 @@ func settings(cmd *cobra.Command, _ []string, typed string) ([]cobra.Completion,
 	return completions, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
-// topics completes topic names.
-type topics struct{ factory *cli.Factory }
+// topicCompleter completes topic names.
+type topicCompleter struct{ factory *cli.Factory }
 
 // complete returns the completion for a command with these arguments in its usage line. "TOPIC…" means any number of
 // topics. After a single topic come files, if the usage line has them.
-func (t *topics) complete(arguments []string) cobra.CompletionFunc {
+func (t *topicCompleter) complete(arguments []string) cobra.CompletionFunc {
 	many := strings.Contains(arguments[0], "…")
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		switch {
@@ -128,12 +127,12 @@ func (t *topics) complete(arguments []string) cobra.CompletionFunc {
 
 // list returns the names of the cluster's topics, or none if the cluster does not answer in time. It does not start an
 // embedded broker.
-func (t *topics) list(cmd *cobra.Command) []string {
+func (t *topicCompleter) list(cmd *cobra.Command) []string {
 	flags := cmd.Flags()
 	if embedded, err := flags.GetBool("embedded"); err != nil || embedded {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), patience)
+	ctx, cancel := context.WithTimeout(cmd.Context(), completionPatience)
 	defer cancel()
 	var from connect.Flags
 	from.Brokers, _ = flags.GetString("brokers") // the error for a command without one of these flags does not matter

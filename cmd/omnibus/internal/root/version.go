@@ -1,5 +1,4 @@
-// Package version implements the command `omnibus version`, and determines the program's version.
-package version
+package root
 
 import (
 	"fmt"
@@ -13,24 +12,24 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
-// unknown is the Go tool's name for an unknown version.
-const unknown = "(devel)"
+// unknownVersion is the Go tool's name for an unknown version.
+const unknownVersion = "(devel)"
 
 // distance matches the text that `git describe` adds to the last tag if there are later commits.
 var distance = regexp.MustCompile(`-[0-9]+-g[0-9a-f]+$`)
 
-// Of returns a program's version, and its commit if that is known. They come from archive if git has filled it in, and
+// VersionOf returns a program's version, and its commit if that is known. They come from archive if git has filled it in, and
 // otherwise from the Go tool's build info. archive has priority because the source may have been unpacked within another
 // repository.
-func Of(archive string, info *debug.BuildInfo) (version, commit string) {
+func VersionOf(archive string, info *debug.BuildInfo) (version, commit string) {
 	if commit, tag, ok := strings.Cut(archive, " "); ok && !strings.HasPrefix(archive, "$") {
 		if strings.HasPrefix(tag, "v") && !distance.MatchString(tag) {
 			return tag, commit
 		}
-		return unknown, commit
+		return unknownVersion, commit
 	}
 	if info == nil {
-		return unknown, ""
+		return unknownVersion, ""
 	}
 	for _, setting := range info.Settings {
 		if setting.Key == "vcs.revision" {
@@ -49,14 +48,14 @@ type program struct {
 	Arch    string `json:"arch"`
 }
 
-// Line returns the version for people. `omnibus --version` prints it too.
-func Line(f *cli.Factory) string {
+// versionLine returns the version for people. `omnibus --version` prints it too.
+func versionLine(f *cli.Factory) string {
 	version := strings.TrimSpace(f.Version + " " + f.Commit)
 	return fmt.Sprintf("omnibus %s %s %s/%s", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
-// NewCmdVersion returns the command that prints the version of this program and of Go.
-func NewCmdVersion(f *cli.Factory) *cobra.Command {
+// newCmdVersion returns the command that prints the version of this program and of Go.
+func newCmdVersion(f *cli.Factory) *cobra.Command {
 	var output cli.Output
 	cmd := &cobra.Command{
 		Use:     "version",
@@ -64,7 +63,7 @@ func NewCmdVersion(f *cli.Factory) *cobra.Command {
 		Args:    cobra.NoArgs,
 		PreRunE: func(*cobra.Command, []string) error { return output.Check() },
 		RunE: func(*cobra.Command, []string) error {
-			return output.Print(f.IO.Out, Line(f), program{f.Version, f.Commit, runtime.Version(), runtime.GOOS, runtime.GOARCH})
+			return output.Print(f.IO.Out, versionLine(f), program{f.Version, f.Commit, runtime.Version(), runtime.GOOS, runtime.GOARCH})
 		},
 	}
 	output.AddTo(cmd.Flags())

@@ -1,4 +1,4 @@
-package completion_test
+package root_test
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package version_test
+package root_test
 
 import (
 	"encoding/json"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/version"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
 )
 
 func TestTheVersionIsWhatIsKnownOfIt(t *testing.T) {
@@ -25,17 +25,17 @@ func TestTheVersionIsWhatIsKnownOfIt(t *testing.T) {
 		info            *debug.BuildInfo
 		version, commit string
 	}{
-		{"installed by version", version.Archive, &debug.BuildInfo{Main: debug.Module{Version: "v0.1.0"}}, "v0.1.0", ""},
-		{"clone", version.Archive, stamped, "v0.0.0-20260102030405-abcdef012345+dirty", "abcdef0123456789"},
-		{"folder", version.Archive, &debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}, "(devel)", ""},
-		{"no build information", version.Archive, nil, "(devel)", ""},
+		{"installed by version", root.Archive, &debug.BuildInfo{Main: debug.Module{Version: "v0.1.0"}}, "v0.1.0", ""},
+		{"clone", root.Archive, stamped, "v0.0.0-20260102030405-abcdef012345+dirty", "abcdef0123456789"},
+		{"folder", root.Archive, &debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}, "(devel)", ""},
+		{"no build information", root.Archive, nil, "(devel)", ""},
 		{"archive of a release", "0123456789 v0.1.0", stamped, "v0.1.0", "0123456789"},
 		{"archive of a release candidate", "0123456789 v0.2.0-rc.1", nil, "v0.2.0-rc.1", "0123456789"},
 		{"archive of a later commit", "0123456789 v0.1.0-5-g0123456", nil, "(devel)", "0123456789"},
 		{"archive before the first release", "0123456789 ", nil, "(devel)", "0123456789"},
 		{"archive by a git that describes nothing", "0123456789 %(describe:tags=true)", nil, "(devel)", "0123456789"},
 	} {
-		if got, commit := version.Of(test.archive, test.info); got != test.version || commit != test.commit {
+		if got, commit := root.VersionOf(test.archive, test.info); got != test.version || commit != test.commit {
 			t.Errorf("%s: %q and %q, want %q and %q", test.name, got, commit, test.version, test.commit)
 		}
 	}
