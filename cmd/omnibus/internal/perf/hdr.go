@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
-
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/loadtest"
 )
 
 // percentileTicks is the number of percentiles in each half of the remaining distance to 100, as in HdrHistogram's own
@@ -51,7 +49,7 @@ func (h *hdrFile) note(err error) {
 }
 
 // window writes a window to the log, if the file is a log.
-func (h *hdrFile) window(w loadtest.Window) {
+func (h *hdrFile) window(w Window) {
 	if h == nil || h.log == nil {
 		return
 	}

@@ -1,5 +1,3 @@
-// Package perf implements the command `omnibus perf`. It sends generated records at a given rate and reports their
-// latencies. Package loadtest does the measuring; this package shows the results every second and at the end.
 package perf
 
 import (
@@ -13,7 +11,6 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/loadtest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 	"github.com/omnibus-kafka/omnibus/internal/advice"
@@ -29,8 +26,8 @@ const readyTime = 10 * time.Second
 // sizeMax is the maximum of --size. No broker accepts more in one request.
 const sizeMax = 1 << 30
 
-// Options holds the command's arguments and flags.
-type Options struct {
+// perfOptions holds the command's arguments and flags.
+type perfOptions struct {
 	// Topic is the topic of the records.
 	Topic string
 	// Connect holds the flags for the connection to the cluster.
@@ -59,7 +56,7 @@ type Options struct {
 
 // NewCmdPerf returns the command.
 func NewCmdPerf(f *cli.Factory) *cobra.Command {
-	o := &Options{}
+	o := &perfOptions{}
 	cmd := &cobra.Command{
 		Use:   "perf TOPIC",
 		Short: "Send made-up records and measure how long they take",
@@ -84,7 +81,7 @@ stands which setting is worth changing for this load, if one is and it lasted fo
 			if err := o.check(cmd.Flags().Changed("size"), cmd.Flags().Changed("throughput")); err != nil {
 				return cli.Usage(err)
 			}
-			return Run(cmd.Context(), f, o)
+			return runPerf(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()
@@ -104,7 +101,7 @@ stands which setting is worth changing for this load, if one is and it lasted fo
 }
 
 // check returns every mistake in the flags.
-func (o *Options) check(sizeGiven, throughputGiven bool) error {
+func (o *perfOptions) check(sizeGiven, throughputGiven bool) error {
 	var m cli.Mistakes
 	m.If(o.Topic == "", "the topic is empty, want its name")
 	m.If(o.Records == 0, "--records is 0, want 1 or more")
@@ -118,15 +115,15 @@ func (o *Options) check(sizeGiven, throughputGiven bool) error {
 }
 
 // plan converts the flags to a plan.
-func (o *Options) plan() (loadtest.Plan, error) {
-	plan := loadtest.Plan{
+func (o *perfOptions) plan() (Plan, error) {
+	plan := Plan{
 		Topic: o.Topic, Records: o.Records, Rate: o.Throughput, Keys: o.Keys, Goroutines: o.Goroutines,
 	}
 	if o.PayloadFile == "" {
-		plan.Payload = loadtest.Letters(o.Size)
+		plan.Payload = Letters(o.Size)
 		return plan, nil
 	}
-	payload, err := loadtest.FromFile(o.PayloadFile, []byte{'\n'})
+	payload, err := FromFile(o.PayloadFile, []byte{'\n'})
 	if err != nil {
 		return plan, fmt.Errorf("--payload-file: %w", err)
 	}
@@ -134,8 +131,8 @@ func (o *Options) plan() (loadtest.Plan, error) {
 	return plan, nil
 }
 
-// Run sends the records and reports the results. The error carries the exit code.
-func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
+// runPerf sends the records and reports the results. The error carries the exit code.
+func runPerf(ctx context.Context, f *cli.Factory, o *perfOptions) (err error) {
 	settings, err := o.Delivery.Settings()
 	plan, planErr := o.plan()
 	if err := errors.Join(err, planErr); err != nil {
@@ -167,9 +164,9 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	if target.Config.Acks == omnibus.AcksNone {
 		o.acked = "sent"
 	}
-	show := live{io: f.IO, hdr: hdr, acked: o.acked}
+	show := progress{io: f.IO, hdr: hdr, acked: o.acked}
 	observer := advice.Observe(producer)
-	outcome := loadtest.New(f, producer, plan).Run(ctx, interval, show.window)
+	outcome := New(f, producer, plan).Run(ctx, interval, show.window)
 	observer.Stop()
 	show.end()
 	failed := report(f.IO, o, outcome, target.Cluster, advised(observer, outcome))
@@ -188,7 +185,7 @@ const adviceMax = 2
 const advisedAfter = 5 * time.Second
 
 // advised returns the advice for this load. It returns none for a failed load, which has other problems.
-func advised(observer *advice.Observer, outcome *loadtest.Outcome) []advice.Advice {
+func advised(observer *advice.Observer, outcome *Outcome) []advice.Advice {
 	if outcome.Exit() != nil || outcome.Took < advisedAfter {
 		return nil
 	}

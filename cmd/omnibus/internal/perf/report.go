@@ -11,7 +11,6 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/loadtest"
 	"github.com/omnibus-kafka/omnibus/internal/advice"
 )
 
@@ -39,7 +38,7 @@ type summary struct {
 	Topic   string     `json:"topic"`
 	// Advice is the advice that `omnibus advise` would give for this load, if any.
 	Advice []advice.Advice `json:"advice,omitempty"`
-	acked  string          // Options.acked
+	acked  string          // perfOptions.acked
 }
 
 // latencies are in milliseconds, in the order of the table.
@@ -56,7 +55,7 @@ type latencies struct {
 }
 
 // summarize converts an outcome to a summary.
-func summarize(o *Options, outcome *loadtest.Outcome, cluster string) *summary {
+func summarize(o *perfOptions, outcome *Outcome, cluster string) *summary {
 	seconds := max(outcome.Took.Seconds(), 1e-9)
 	rate := float64(outcome.Acked) / seconds
 	s := &summary{
@@ -84,7 +83,7 @@ func milliseconds(nanoseconds int64) float64 {
 func round(n float64) float64 { return math.Round(n*1000) / 1000 }
 
 // report prints the results. A closed output is not an error.
-func report(io *cli.IO, o *Options, outcome *loadtest.Outcome, cluster string, advised []advice.Advice) error {
+func report(io *cli.IO, o *perfOptions, outcome *Outcome, cluster string, advised []advice.Advice) error {
 	s := summarize(o, outcome, cluster)
 	s.Advice = advised
 	table := io.Out
@@ -112,7 +111,7 @@ func report(io *cli.IO, o *Options, outcome *loadtest.Outcome, cluster string, a
 }
 
 // text returns the summary as text.
-func (s *summary) text(outcome *loadtest.Outcome) string {
+func (s *summary) text(outcome *Outcome) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s on %s: %d of %d records %s, %d not written, %d unknown in %.3f s%s\n",
 		s.Topic, s.Cluster, s.Acked, s.Records, s.acked, s.NotWritten, s.Unknown, s.Seconds, ending(outcome))
@@ -141,7 +140,7 @@ func (s *summary) text(outcome *loadtest.Outcome) string {
 }
 
 // ending returns the reason why the load ended early, if it did.
-func ending(outcome *loadtest.Outcome) string {
+func ending(outcome *Outcome) string {
 	switch {
 	case outcome.Interrupted:
 		return "; interrupted"
@@ -173,15 +172,15 @@ func bars(h *hdrhistogram.Histogram) string {
 	return fmt.Sprintf("%15s\n%s", "less than", b.String())
 }
 
-// live prints a line for each second.
-type live struct {
+// progress prints a line for each second.
+type progress struct {
 	io    *cli.IO
 	hdr   *hdrFile
 	acked string
 }
 
 // window prints one window. On a terminal it replaces the last one.
-func (l *live) window(w loadtest.Window) {
+func (l *progress) window(w Window) {
 	l.hdr.window(w)
 	if w.Last {
 		return
@@ -200,7 +199,7 @@ func (l *live) window(w loadtest.Window) {
 }
 
 // end removes the line from the terminal.
-func (l *live) end() {
+func (l *progress) end() {
 	if l.io.Status != nil {
 		l.io.Status("")
 	}

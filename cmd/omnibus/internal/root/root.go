@@ -17,7 +17,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perf"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perftest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/relay"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/serve"
@@ -61,7 +60,7 @@ try and for development.`,
 		journal.NewCmdJournal(f),
 		relay.NewCmdRelay(f),
 		perf.NewCmdPerf(f),
-		perftest.NewCmdPerfTest(f),
+		perf.NewCmdPerfTest(f),
 		explain.NewCmdPartitionOf(f),
 		explaining(explain.NewCmdExplain(f), send.NewCmdProduce(f)),
 		doctor.NewCmdDoctor(f),

@@ -1,4 +1,4 @@
-package perftest
+package perf
 
 import (
 	"fmt"
@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
-
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/loadtest"
 )
 
 // These are the lines of Java's tool (org.apache.kafka.tools.ProducerPerformance), with the same verbs.
@@ -22,21 +20,21 @@ const (
 // megabyte is the size of an MB in that tool.
 const megabyte = 1 << 20
 
-// printer prints the lines and keeps the first error.
-type printer struct {
+// perfTestPrinter prints the lines and keeps the first error.
+type perfTestPrinter struct {
 	out    io.Writer
 	steady bool
 	err    error
 }
 
-func (p *printer) printf(format string, args ...any) {
+func (p *perfTestPrinter) printf(format string, args ...any) {
 	if _, err := fmt.Fprintf(p.out, format, args...); p.err == nil {
 		p.err = err
 	}
 }
 
 // begin announces the warm-up.
-func (p *printer) begin(warmup uint64) {
+func (p *perfTestPrinter) begin(warmup uint64) {
 	if warmup > 0 {
 		p.printf(warmupLine, warmup)
 	}
@@ -44,7 +42,7 @@ func (p *printer) begin(warmup uint64) {
 
 // window prints a line for an interval with acknowledgements. Java's tool has no lines for other intervals either, because
 // it prints only when a record is acknowledged.
-func (p *printer) window(w loadtest.Window) {
+func (p *perfTestPrinter) window(w Window) {
 	if w.Last || w.Acked == 0 {
 		return
 	}
@@ -53,21 +51,21 @@ func (p *printer) window(w loadtest.Window) {
 		p.printf(steadyLine)
 	}
 	rate := float64(w.Acked) / w.Took.Seconds()
-	p.printf(windowLine, w.Acked, rate, rate*w.BytesEach/megabyte, mean(w.Latency), milliseconds(w.Latency.Max()))
+	p.printf(windowLine, w.Acked, rate, rate*w.BytesEach/megabyte, mean(w.Latency), exactMilliseconds(w.Latency.Max()))
 }
 
 // totals prints the last line, and with a warm-up a second one without the warm-up's records.
-func (p *printer) totals(o *loadtest.Outcome) {
+func (p *perfTestPrinter) totals(o *Outcome) {
 	p.total("", o.Latency, o.Took, o.BytesEach)
 	if o.Steady != nil {
 		p.total(" steady state", o.Steady, o.SteadyTook, o.BytesEach)
 	}
 }
 
-func (p *printer) total(kind string, h *hdrhistogram.Histogram, took time.Duration, bytesEach float64) {
+func (p *perfTestPrinter) total(kind string, h *hdrhistogram.Histogram, took time.Duration, bytesEach float64) {
 	rate := float64(h.TotalCount()) / max(took.Seconds(), 1e-9)
 	at := func(percentile float64) int64 { return h.ValueAtPercentile(percentile) / int64(time.Millisecond) }
-	p.printf(totalLine, h.TotalCount(), kind, rate, rate*bytesEach/megabyte, mean(h), milliseconds(h.Max()),
+	p.printf(totalLine, h.TotalCount(), kind, rate, rate*bytesEach/megabyte, mean(h), exactMilliseconds(h.Max()),
 		at(50), at(95), at(99), at(99.9))
 }
 
@@ -79,4 +77,6 @@ func mean(h *hdrhistogram.Histogram) float64 {
 	return h.Mean() / float64(time.Millisecond)
 }
 
-func milliseconds(nanoseconds int64) float64 { return float64(nanoseconds) / float64(time.Millisecond) }
+func exactMilliseconds(nanoseconds int64) float64 {
+	return float64(nanoseconds) / float64(time.Millisecond)
+}

@@ -1,4 +1,4 @@
-package loadtest
+package perf
 
 import (
 	"time"

@@ -1,13 +1,4 @@
-// Package perftest implements the command `omnibus perf-test`, a replacement for kafka-producer-perf-test. It accepts that
-// tool's flags and prints the same lines, so that scripts that parse them continue to work. Package loadtest does the
-// measuring.
-//
-// The help text describes the differences. The exit code shows whether records were lost, while Java's tool exits with 0
-// even if it lost all of them. A run without any acknowledgement has latencies of 0 instead of NaN.
-//
-// Measuring latency from the intended time, as `omnibus perf` does, was rejected. Java's tool measures from the call, and
-// people compare the results of both tools.
-package perftest
+package perf
 
 import (
 	"context"
@@ -21,15 +12,14 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/loadtest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 )
 
 // clientID is the default client.id of Java's tool.
 const clientID = "perf-producer-client"
 
-// Options holds the command's flags, with the names of Java's tool.
-type Options struct {
+// perfTestOptions holds the command's flags, with the names of Java's tool.
+type perfTestOptions struct {
 	Topic            string
 	NumRecords       uint64
 	Throughput       float64
@@ -46,9 +36,16 @@ type Options struct {
 	ReportingMillis int64
 }
 
-// NewCmdPerfTest returns the command.
+// NewCmdPerfTest returns the command `omnibus perf-test`, a replacement for kafka-producer-perf-test. It accepts that tool's
+// flags and prints the same lines, so that scripts that parse them continue to work.
+//
+// The help text describes the differences. The exit code shows whether records were lost, while Java's tool exits with 0
+// even if it lost all of them. A run without any acknowledgement has latencies of 0 instead of NaN.
+//
+// Measuring latency from the intended time, as `omnibus perf` does, was rejected. Java's tool measures from the call, and
+// people compare the results of both tools.
 func NewCmdPerfTest(f *cli.Factory) *cobra.Command {
-	o := &Options{}
+	o := &perfTestOptions{}
 	cmd := &cobra.Command{
 		Use:   "perf-test",
 		Short: "Stand in for kafka-producer-perf-test: its flags, its lines, an honest exit code",
@@ -66,7 +63,7 @@ omission.
 			if err := o.take(cmd, args); err != nil {
 				return cli.Usage(err)
 			}
-			return Run(cmd.Context(), f, o)
+			return runPerfTest(cmd.Context(), f, o)
 		},
 	}
 	flags := cmd.Flags()
@@ -89,7 +86,7 @@ omission.
 }
 
 // take adds the arguments to the properties and returns every mistake in the flags.
-func (o *Options) take(cmd *cobra.Command, args []string) error {
+func (o *perfTestOptions) take(cmd *cobra.Command, args []string) error {
 	given := cmd.Flags().Changed
 	var m cli.Mistakes
 	properties := given("command-property") || given("producer-props")
@@ -115,28 +112,28 @@ func (o *Options) take(cmd *cobra.Command, args []string) error {
 }
 
 // plan converts the flags to a plan.
-func (o *Options) plan() (loadtest.Plan, error) {
-	plan := loadtest.Plan{
+func (o *perfTestOptions) plan() (Plan, error) {
+	plan := Plan{
 		Topic: o.Topic, Records: o.NumRecords, Rate: max(o.Throughput, 0), Goroutines: 1,
 		Warmup: o.WarmupRecords, FromSend: true,
 	}
 	var err error
 	switch {
 	case o.PayloadMonotonic:
-		plan.Payload = loadtest.Monotonic()
+		plan.Payload = Monotonic()
 	case o.PayloadFile != "":
 		delimiter := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\r`, "\r").Replace(o.PayloadDelimiter)
-		if plan.Payload, err = loadtest.FromFile(o.PayloadFile, []byte(delimiter)); err != nil {
+		if plan.Payload, err = FromFile(o.PayloadFile, []byte(delimiter)); err != nil {
 			err = fmt.Errorf("--payload-file: %w", err)
 		}
 	default:
-		plan.Payload = loadtest.Letters(o.RecordSize)
+		plan.Payload = Letters(o.RecordSize)
 	}
 	return plan, err
 }
 
 // settings returns the properties as settings. A value may contain equals signs.
-func (o *Options) settings() ([]connect.Setting, error) {
+func (o *perfTestOptions) settings() ([]connect.Setting, error) {
 	var settings []connect.Setting
 	var errs []error
 	for _, text := range o.Properties {
@@ -150,8 +147,8 @@ func (o *Options) settings() ([]connect.Setting, error) {
 	return settings, errors.Join(errs...)
 }
 
-// Run sends the records and prints the results. The error carries the exit code.
-func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
+// runPerfTest sends the records and prints the results. The error carries the exit code.
+func runPerfTest(ctx context.Context, f *cli.Factory, o *perfTestOptions) (err error) {
 	settings, err := o.settings()
 	plan, planErr := o.plan()
 	if err := errors.Join(err, planErr); err != nil {
@@ -172,9 +169,9 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	if err != nil {
 		return cli.Usage(err)
 	}
-	print := &printer{out: f.IO.Out}
+	print := &perfTestPrinter{out: f.IO.Out}
 	print.begin(o.WarmupRecords)
-	outcome := loadtest.New(f, producer, plan).Run(ctx, time.Duration(o.ReportingMillis)*time.Millisecond, print.window)
+	outcome := New(f, producer, plan).Run(ctx, time.Duration(o.ReportingMillis)*time.Millisecond, print.window)
 	print.totals(outcome)
 	if print.err != nil && !cli.OutputClosed(print.err) {
 		fmt.Fprintf(f.IO.Err, "omnibus: write the figures: %v\n", print.err)

@@ -1,4 +1,4 @@
-package perftest_test
+package perf_test
 
 import (
 	"os"
@@ -25,11 +25,6 @@ func perfTest(t *testing.T, c *kafkatest.Cluster, line string) clitest.Result {
 	return clitest.Run(t, strings.Fields("perf-test --topic bench --bootstrap-server "+strings.Join(c.Brokers(), ",")+" "+line)...)
 }
 
-func start(t *testing.T) *kafkatest.Cluster {
-	t.Helper()
-	return kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("bench", 1))
-}
-
 func TestPatternsFitTheLinesOfJavasTool(t *testing.T) {
 	sample := "30 records sent, 20.161290 records/sec (0.00 MB/sec), 86.50 ms avg latency, 837.00 ms max latency, " +
 		"68 ms 50th, 69 ms 95th, 837 ms 99th, 837 ms 99.9th.\n"
@@ -50,7 +45,7 @@ func TestLinesAreThoseOfJavasTool(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			r := perfTest(t, start(t), test.flags)
+			r := perfTest(t, startOne(t), test.flags)
 			if r.Code != cli.ExitOK || !regexp.MustCompile(test.shape).MatchString(r.Out) {
 				t.Errorf("exit code %d and %s\nwant 0 and %s\nstandard error: %s", r.Code, r.Out, test.shape, r.Err)
 			}
@@ -59,7 +54,7 @@ func TestLinesAreThoseOfJavasTool(t *testing.T) {
 }
 
 func TestFiguresFitTheRate(t *testing.T) {
-	r := perfTest(t, start(t), "--num-records 500 --record-size 104858 --throughput 500")
+	r := perfTest(t, startOne(t), "--num-records 500 --record-size 104858 --throughput 500")
 	m := regexp.MustCompile(`^500 records sent, (\S+) records/sec \((\S+) MB/sec\)`).FindStringSubmatch(r.Out)
 	if m == nil {
 		t.Fatalf("no figures in %q; standard error: %s", r.Out, r.Err)
@@ -73,7 +68,7 @@ func TestFiguresFitTheRate(t *testing.T) {
 
 func TestLosingEveryRecordIsNoSuccess(t *testing.T) {
 	const refused = 29 // TOPIC_AUTHORIZATION_FAILED
-	c := start(t)
+	c := startOne(t)
 	c.Fail(kafkatest.Produce, refused, kafkatest.Always)
 	r := perfTest(t, c, "--num-records 30 --record-size 10 --throughput -1")
 	if r.Code != cli.ExitFatal || !strings.HasPrefix(r.Out, "0 records sent, 0.000000 records/sec") || strings.Contains(r.Out, "NaN") {
@@ -93,7 +88,7 @@ func TestPayloadsAndPropertiesAreTakenAsJavasToolTakesThem(t *testing.T) {
 		"--payload-monotonic":                               "0 1 2 3",
 		"--payload-file " + file + " --payload-delimiter ;": "a b c a",
 	} {
-		c := start(t)
+		c := startOne(t)
 		r := perfTest(t, c, "--num-records 4 --throughput -1 "+flags+" --command-property acks=all linger.ms=1")
 		var values []string
 		for _, record := range c.Records("bench")[0] {
@@ -106,7 +101,7 @@ func TestPayloadsAndPropertiesAreTakenAsJavasToolTakesThem(t *testing.T) {
 }
 
 func TestMistakesInFlagsAreErrorsOfUsage(t *testing.T) {
-	c := start(t)
+	c := startOne(t)
 	const good = "--num-records 1 --throughput -1 --record-size 1 "
 	for flags, want := range map[string]string{
 		"--throughput -1 --record-size 1":                       "--num-records is missing",

@@ -1,4 +1,4 @@
-package loadtest_test
+package perf_test
 
 import (
 	"bytes"
@@ -13,20 +13,20 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/loadtest"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/perf"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 const topic = "measured"
 
 // start starts a cluster with one node and the topic.
-func start(t *testing.T) *kafkatest.Cluster {
+func startOne(t *testing.T) *kafkatest.Cluster {
 	t.Helper()
 	return kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic(topic, 1))
 }
 
 // run runs the plan against the cluster.
-func run(ctx context.Context, t *testing.T, c *kafkatest.Cluster, config omnibus.Config, plan loadtest.Plan) *loadtest.Outcome {
+func run(ctx context.Context, t *testing.T, c *kafkatest.Cluster, config omnibus.Config, plan perf.Plan) *perf.Outcome {
 	t.Helper()
 	config.Brokers = c.Brokers()
 	producer, err := omnibus.Open(t.Context(), config)
@@ -39,13 +39,13 @@ func run(ctx context.Context, t *testing.T, c *kafkatest.Cluster, config omnibus
 	factory := &cli.Factory{IO: &cli.IO{Err: cli.Serialized(t.Output())}}
 	plan.Topic = topic
 	plan.Goroutines = max(plan.Goroutines, 1)
-	return loadtest.New(factory, producer, plan).Run(ctx, time.Second, func(loadtest.Window) {})
+	return perf.New(factory, producer, plan).Run(ctx, time.Second, func(perf.Window) {})
 }
 
 func TestEveryRecordIsSentOnceByWhicheverGoroutine(t *testing.T) {
-	c := start(t)
-	outcome := run(t.Context(), t, c, omnibus.Config{}, loadtest.Plan{
-		Records: 1001, Goroutines: 3, Keys: 7, Payload: loadtest.Monotonic(), Rate: 50_000,
+	c := startOne(t)
+	outcome := run(t.Context(), t, c, omnibus.Config{}, perf.Plan{
+		Records: 1001, Goroutines: 3, Keys: 7, Payload: perf.Monotonic(), Rate: 50_000,
 	})
 	if outcome.Accepted != 1001 || outcome.Acked != 1001 || outcome.Exit() != nil {
 		t.Errorf("%d accepted, %d acked, exit %v, want 1001 records and no error", outcome.Accepted, outcome.Acked, outcome.Exit())
@@ -67,18 +67,18 @@ func TestEveryRecordIsSentOnceByWhicheverGoroutine(t *testing.T) {
 // coordinated omission.
 func TestStalledBrokerShowsInEveryRecordMeantForThatTime(t *testing.T) {
 	const stall = 400 * time.Millisecond
-	measure := func(fromSend bool) *loadtest.Outcome {
-		c := start(t)
+	measure := func(fromSend bool) *perf.Outcome {
+		c := startOne(t)
 		c.Delay(stall, kafkatest.Produce, 1)
-		return run(t.Context(), t, c, omnibus.Config{BufferBytes: 4 << 10, BatchBytes: 1 << 10, Linger: omnibus.None}, loadtest.Plan{
-			Records: 800, Rate: 1000, Payload: loadtest.Letters(1000), FromSend: fromSend,
+		return run(t.Context(), t, c, omnibus.Config{BufferBytes: 4 << 10, BatchBytes: 1 << 10, Linger: omnibus.None}, perf.Plan{
+			Records: 800, Rate: 1000, Payload: perf.Letters(1000), FromSend: fromSend,
 		})
 	}
 	open, closed := measure(false), measure(true)
 	if open.Acked != 800 || closed.Acked != 800 {
 		t.Fatalf("%d and %d records acked, want 800 each", open.Acked, closed.Acked)
 	}
-	at := func(o *loadtest.Outcome, percentile float64) time.Duration {
+	at := func(o *perf.Outcome, percentile float64) time.Duration {
 		return time.Duration(o.Latency.ValueAtPercentile(percentile))
 	}
 	if p99 := at(open, 99); p99 < stall*9/10 {
@@ -110,11 +110,11 @@ func (s *stopwatch) After(state any, _ omnibus.Ack, _ error) {
 }
 
 func TestLatencyAgreesWithAnotherClock(t *testing.T) {
-	c := start(t)
+	c := startOne(t)
 	c.Delay(100*time.Millisecond, kafkatest.Produce, kafkatest.Always)
 	watch := &stopwatch{}
-	outcome := run(t.Context(), t, c, omnibus.Config{Interceptors: []omnibus.Interceptor{watch}}, loadtest.Plan{
-		Records: 1000, Rate: 2000, Payload: loadtest.Letters(100),
+	outcome := run(t.Context(), t, c, omnibus.Config{Interceptors: []omnibus.Interceptor{watch}}, perf.Plan{
+		Records: 1000, Rate: 2000, Payload: perf.Letters(100),
 	})
 	watch.mu.Lock()
 	defer watch.mu.Unlock()
@@ -132,8 +132,8 @@ func TestLatencyAgreesWithAnotherClock(t *testing.T) {
 }
 
 func TestWarmupIsLeftOutOfTheSteadyState(t *testing.T) {
-	c := start(t)
-	outcome := run(t.Context(), t, c, omnibus.Config{}, loadtest.Plan{Records: 100, Warmup: 30, Payload: loadtest.Letters(10)})
+	c := startOne(t)
+	outcome := run(t.Context(), t, c, omnibus.Config{}, perf.Plan{Records: 100, Warmup: 30, Payload: perf.Letters(10)})
 	if all, steady := outcome.Latency.TotalCount(), outcome.Steady.TotalCount(); all != 100 || steady != 70 {
 		t.Errorf("%d latencies, %d of them steady, want 100 and 70", all, steady)
 	}
@@ -143,9 +143,9 @@ func TestWarmupIsLeftOutOfTheSteadyState(t *testing.T) {
 }
 
 func TestInterruptEndsTheLoadWithAnOutcomeForWhatWasSent(t *testing.T) {
-	c := start(t)
+	c := startOne(t)
 	ctx, cancel := context.WithCancelCause(t.Context())
-	outcome := run(ctx, t, c, omnibus.Config{}, loadtest.Plan{Records: 1 << 40, Rate: 1000, Payload: func(_ []byte, i uint64) []byte {
+	outcome := run(ctx, t, c, omnibus.Config{}, perf.Plan{Records: 1 << 40, Rate: 1000, Payload: func(_ []byte, i uint64) []byte {
 		if i == 50 {
 			cancel(cli.ErrInterrupted)
 		}
@@ -164,7 +164,7 @@ func TestPayloadsOfAFileComeInTurn(t *testing.T) {
 	if err := os.WriteFile(name, []byte("a\n\nbc\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	payload, err := loadtest.FromFile(name, []byte("\n"))
+	payload, err := perf.FromFile(name, []byte("\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +176,7 @@ func TestPayloadsOfAFileComeInTurn(t *testing.T) {
 }
 
 func TestLettersDifferAndStayInTheAlphabet(t *testing.T) {
-	payload := loadtest.Letters(100)
+	payload := perf.Letters(100)
 	for i := range uint64(100_000) {
 		if value := payload(nil, i); len(value) != 100 {
 			t.Fatalf("payload %d has %d bytes, want 100", i, len(value))
