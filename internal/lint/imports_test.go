@@ -122,9 +122,6 @@ func mayImport() map[string][]string {
 		"cmd/omnibus/internal/schema": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", "cmd/omnibus/internal/input",
 			"cmd/omnibus/internal/table", "cmd/omnibus/internal/text", ".", "embedded/registry", "internal/avroparse", "keystore", "registry",
 			"serde"},
-		"cmd/omnibus/internal/topic": {"cmd/omnibus/internal/admin", "cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", "internal/broker"},
-		"cmd/omnibus/internal/transactions": {"cmd/omnibus/internal/admin", "cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", ".",
-			"internal/broker"},
 	}
 }
 

@@ -1,5 +1,12 @@
-// Package admin sends requests about topics and brokers to a cluster. It uses franz-go's admin client, because cluster
-// management is not the purpose of this project. Its requests are limited in time, and its errors have advice.
+// Package admin manages a cluster. It implements `omnibus topic`, which lists, describes, creates, changes and deletes
+// topics, and `omnibus transactions`, which lists and aborts open and hanging transactions (KIP-664). Other commands use it
+// to ask about topics and brokers.
+//
+// It uses franz-go's admin client, because cluster management is not the purpose of this project. Its requests are limited
+// in time, and its errors have advice.
+//
+// Each subcommand handles all given topics or ids, even after an error for one of them. It prints a line for each success
+// to standard output, and each error to standard error. The exit code is 3 if there was any error.
 package admin
 
 import (

@@ -30,8 +30,11 @@ var writers = map[string]string{
 	"encoding/json.Marshal":                                      "stored by",
 }
 
-// recordedAs has the recorded names of packages that were renamed. Their output is unchanged.
-var recordedAs = map[string]string{"send": "job", "observe": "advise", "root": "version"}
+// recordedAs has the names under which output is recorded, if they differ from the package's. "package/word" stands for the
+// files of the package whose names begin with that word.
+var recordedAs = map[string]string{
+	"send": "job", "observe": "advise", "root": "version", "admin/topic": "topic", "admin/transactions": "transactions",
+}
 
 // jsonKeys returns the path and the kind of each value that the command and the embedded broker write as JSON.
 func jsonKeys(packages []*checked) []string {
@@ -39,8 +42,10 @@ func jsonKeys(packages []*checked) []string {
 	var lines []string
 	for _, pkg := range packages {
 		for _, root := range pkg.written() {
+			name := pkg.types.Name()
+			word, _, _ := strings.Cut(strings.TrimSuffix(root.file, ".go"), "_")
 			for _, value := range valuesOf("", root.value) {
-				line := fmt.Sprintf("%s %s: %s", root.by, cmp.Or(recordedAs[pkg.types.Name()], pkg.types.Name()), value)
+				line := fmt.Sprintf("%s %s: %s", root.by, cmp.Or(recordedAs[name+"/"+word], recordedAs[name], name), value)
 				if seen[line]++; seen[line] > 1 { // another output of the package has it too
 					line = fmt.Sprintf("%s (%d)", line, seen[line])
 				}
@@ -54,21 +59,22 @@ func jsonKeys(packages []*checked) []string {
 // checked is a package with its types.
 type checked struct {
 	files []*ast.File
+	names []string // of files
 	types *types.Package
 	info  types.Info
 }
 
 // output is a value that is written as JSON.
 type output struct {
-	by    string
-	value types.Type
+	by, file string
+	value    types.Type
 }
 
 // written returns the values that a package passes to the writers. It ignores arguments without a concrete type, because
 // the functions that pass them on are found too.
 func (p *checked) written() []output {
 	var found []output
-	for _, file := range p.files {
+	for i, file := range p.files {
 		ast.Inspect(file, func(n ast.Node) bool {
 			call, ok := n.(*ast.CallExpr)
 			if !ok || len(call.Args) == 0 {
@@ -80,7 +86,7 @@ func (p *checked) written() []output {
 			}
 			value := p.info.TypeOf(call.Args[len(call.Args)-1])
 			if !types.IsInterface(value) {
-				found = append(found, output{writers[callee.FullName()], value})
+				found = append(found, output{writers[callee.FullName()], p.names[i], value})
 			}
 			return true
 		})
@@ -181,7 +187,7 @@ func load(t *testing.T, patterns ...string) []*checked {
 	imports := importer.ForCompiler(files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
 	var all []*checked
 	for _, p := range wanted {
-		c := &checked{info: types.Info{Uses: make(map[*ast.Ident]types.Object), Types: make(map[ast.Expr]types.TypeAndValue)}}
+		c := &checked{names: p.GoFiles, info: types.Info{Uses: make(map[*ast.Ident]types.Object), Types: make(map[ast.Expr]types.TypeAndValue)}}
 		for _, name := range p.GoFiles {
 			file, err := parser.ParseFile(files, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
 			if err != nil {

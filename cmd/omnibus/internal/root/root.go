@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/config"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/consume"
@@ -20,8 +21,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/relay"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/send"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/serve"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/topic"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/transactions"
 )
 
 // NewCmdRoot returns the command omnibus with all of its subcommands.
@@ -55,8 +54,8 @@ try and for development.`,
 		send.NewCmdReplay(f),
 		consume.NewCmdConsume(f),
 		serve.NewCmdServe(f),
-		topic.NewCmdTopic(f),
-		transactions.NewCmdTransactions(f),
+		admin.NewCmdTopic(f),
+		admin.NewCmdTransactions(f),
 		journal.NewCmdJournal(f),
 		relay.NewCmdRelay(f),
 		perf.NewCmdPerf(f),

@@ -1,4 +1,4 @@
-package transactions
+package admin
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
@@ -34,7 +33,7 @@ func (h *hanging) String() string {
 		h.Topic, h.Partition, h.StartOffset, h.ProducerID, h.Epoch, h.LastWritten.Format(time.RFC3339))
 }
 
-func (o *listOptions) listHanging(ctx context.Context, s *admin.Session) error {
+func (o *listTransactionsOptions) listHanging(ctx context.Context, s *Session) error {
 	found, err := findHanging(ctx, s, o.topics)
 	errs := []error{err}
 	for i := range found {
@@ -52,7 +51,7 @@ func (o *listOptions) listHanging(ctx context.Context, s *admin.Session) error {
 // transaction complete when every partition has its marker. So a transaction hangs if a partition had it open before its
 // coordinator called it complete, and still has it open afterwards. Transactions younger than the maximum transaction
 // timeout are ignored, as in kafka-transactions.sh.
-func findHanging(ctx context.Context, s *admin.Session, topics []string) ([]hanging, error) {
+func findHanging(ctx context.Context, s *Session, topics []string) ([]hanging, error) {
 	set, missing := topicsOf(ctx, s, topics)
 	before, unread := openIn(ctx, s, set)
 	errs := []error{missing, unread}
@@ -98,19 +97,19 @@ type openKey struct {
 }
 
 // openIn returns the transactions that are open according to the partitions' leaders.
-func openIn(ctx context.Context, s *admin.Session, set kadm.TopicsSet) (map[openKey]hanging, error) {
+func openIn(ctx context.Context, s *Session, set kadm.TopicsSet) (map[openKey]hanging, error) {
 	if len(set) == 0 {
 		return nil, nil
 	}
 	producers, err := s.Client.DescribeProducers(ctx, set)
 	if err != nil {
-		return nil, fmt.Errorf("ask the leaders of %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return nil, fmt.Errorf("ask the leaders of %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	open := make(map[openKey]hanging)
 	var errs []error
 	for _, p := range producers.SortedPartitions() {
 		if p.Err != nil {
-			errs = append(errs, admin.TopicFailure(s.Who, broker.TopicRight(broker.OperationRead, p.Topic), p.Err, ""))
+			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationRead, p.Topic), p.Err, ""))
 			continue
 		}
 		for _, producer := range p.ActiveProducers {
@@ -128,7 +127,7 @@ func openIn(ctx context.Context, s *admin.Session, set kadm.TopicsSet) (map[open
 
 // longestTransaction returns the brokers' maximum transaction timeout. If the client may not read it, the result is Kafka's
 // default.
-func longestTransaction(ctx context.Context, s *admin.Session) time.Duration {
+func longestTransaction(ctx context.Context, s *Session) time.Duration {
 	longest := 15 * time.Minute
 	brokers, err := s.Client.ListBrokers(ctx)
 	if err != nil {
@@ -147,19 +146,19 @@ func longestTransaction(ctx context.Context, s *admin.Session) time.Duration {
 
 // ownedBy returns the transactions that their coordinators also consider open, and those for which this is unknown. In the
 // second case the error has the reason.
-func ownedBy(ctx context.Context, s *admin.Session, open map[openKey]hanging) (map[openKey]bool, error) {
+func ownedBy(ctx context.Context, s *Session, open map[openKey]hanging) (map[openKey]bool, error) {
 	var producers []int64
 	for key := range open {
 		producers = append(producers, key.producerID)
 	}
 	known, err := s.Client.ListTransactions(ctx, producers, nil)
 	if err != nil {
-		return nil, fmt.Errorf("list the transactions of %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return nil, fmt.Errorf("list the transactions of %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	var all kadm.DescribedTransactions
 	if len(known) > 0 {
 		if all, err = s.Client.DescribeTransactions(ctx, known.TransactionalIDs()...); err != nil {
-			return nil, fmt.Errorf("describe transactions of %s: %w", s.Cluster, admin.Failure(ctx, err))
+			return nil, fmt.Errorf("describe transactions of %s: %w", s.Cluster, Failure(ctx, err))
 		}
 	}
 	listed := make(map[int64]bool)
@@ -190,7 +189,7 @@ func ownedBy(ctx context.Context, s *admin.Session, open map[openKey]hanging) (m
 
 // seesAllIDs reports whether lists of transactions are complete. Brokers silently omit the ids that the client may not
 // describe. But they return an authorization error for a single id, even if it does not exist.
-func seesAllIDs(ctx context.Context, s *admin.Session) bool {
+func seesAllIDs(ctx context.Context, s *Session) bool {
 	id := rand.Text()
 	answers, err := s.Client.DescribeTransactions(ctx, id)
 	return errors.Is(err, kerr.TransactionalIDNotFound) || errors.Is(answers[id].Err, kerr.TransactionalIDNotFound)

@@ -1,8 +1,4 @@
-// Package topic implements the command `omnibus topic`, which lists, describes, creates, changes and deletes topics.
-//
-// Each subcommand handles all given topics, even after an error for one of them. It prints a line for each success to
-// standard output, and each error to standard error. The exit code is 3 if there was any error.
-package topic
+package admin
 
 import (
 	"cmp"
@@ -12,12 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 )
 
-const exitHelp = "Exit codes: 0 done, 1 wrong usage or configuration, 3 not done, for one of the topics at least, 130 interrupted."
+const topicExitHelp = "Exit codes: 0 done, 1 wrong usage or configuration, 3 not done, for one of the topics at least, 130 interrupted."
 
 // NewCmdTopic returns the command with its subcommands.
 func NewCmdTopic(f *cli.Factory) *cobra.Command {
@@ -50,7 +45,7 @@ func (r *request) addTo(cmd *cobra.Command) {
 func (r *request) check(topics []string) error {
 	errs := []error{r.output.Check()}
 	for _, name := range topics {
-		errs = append(errs, admin.CheckTopic(name))
+		errs = append(errs, CheckTopic(name))
 	}
 	r.topics = slices.Clone(topics)
 	slices.Sort(r.topics)
@@ -60,11 +55,11 @@ func (r *request) check(topics []string) error {
 
 // do calls work with a session. The error carries the exit code.
 func (r *request) do(ctx context.Context, f *cli.Factory, work func(context.Context, *session) error) error {
-	return admin.Do(ctx, f, &r.connect, func(ctx context.Context, s *admin.Session) error { return work(ctx, &session{s}) })
+	return Do(ctx, f, &r.connect, func(ctx context.Context, s *Session) error { return work(ctx, &session{s}) })
 }
 
 // session is the session of a subcommand.
-type session struct{ *admin.Session }
+type session struct{ *Session }
 
 // sorted returns the values of m, sorted by topic name.
 func sorted[T any](m map[string]T, name func(T) string) []T {

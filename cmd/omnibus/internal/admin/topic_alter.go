@@ -1,4 +1,4 @@
-package topic
+package admin
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
@@ -32,7 +31,7 @@ func newCmdAlter(f *cli.Factory) *cobra.Command {
 		Long: `Change settings of topics, or add partitions. Other settings stay as they are. Prints a line for each topic that was
 changed. With more partitions, most keys get another one: records with the same key are then in two partitions.
 
-` + exitHelp,
+` + topicExitHelp,
 		Example: `  omnibus topic alter orders --brokers localhost:9092 --config max.message.bytes=2097152
   omnibus topic alter orders --brokers localhost:9092 --default retention.ms --partitions 24`,
 		Args: cobra.MinimumNArgs(1),
@@ -86,13 +85,13 @@ func (s *session) alter(ctx context.Context, o *alterOptions, changes []kadm.Alt
 	failed := make(map[string]error)
 	fail := func(operation, topic string, err error, message string) {
 		if err != nil && failed[topic] == nil {
-			failed[topic] = admin.TopicFailure(s.Who, broker.TopicRight(operation, topic), err, message)
+			failed[topic] = TopicFailure(s.Who, broker.TopicRight(operation, topic), err, message)
 		}
 	}
 	if len(changes) > 0 {
 		answers, err := s.Client.AlterTopicConfigs(ctx, changes, o.topics...)
 		if err != nil {
-			return fmt.Errorf("alter topics on %s: %w", s.Cluster, admin.Failure(ctx, err))
+			return fmt.Errorf("alter topics on %s: %w", s.Cluster, Failure(ctx, err))
 		}
 		for _, answer := range answers {
 			fail(broker.OperationAlterConfigs, answer.Name, answer.Err, answer.ErrMessage)
@@ -102,7 +101,7 @@ func (s *session) alter(ctx context.Context, o *alterOptions, changes []kadm.Alt
 	if o.partitions > 0 && len(rest) > 0 {
 		answers, err := s.Client.UpdatePartitions(ctx, o.partitions, rest...)
 		if err != nil {
-			return fmt.Errorf("add partitions on %s: %w", s.Cluster, admin.Failure(ctx, err))
+			return fmt.Errorf("add partitions on %s: %w", s.Cluster, Failure(ctx, err))
 		}
 		for _, answer := range answers {
 			fail(broker.OperationAlter, answer.Topic, answer.Err, answer.ErrMessage)

@@ -1,4 +1,4 @@
-package transactions
+package admin
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
@@ -33,7 +32,7 @@ started again.
 With --hanging, end the transactions that ` + "`omnibus transactions list --hanging`" + ` finds in the topics, one by one, after naming them. That
 takes the rights Alter on the cluster and Describe on all transactional ids.
 
-` + exitHelp,
+` + transactionsExitHelp,
 		Example: `  omnibus transactions abort billing-1 --brokers localhost:9092
   omnibus transactions abort --hanging --topic orders`,
 		RunE: func(cmd *cobra.Command, ids []string) error {
@@ -41,9 +40,9 @@ takes the rights Alter on the cluster and Describe on all transactional ids.
 				return cli.Usage(err)
 			}
 			if o.hanging {
-				return admin.Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *admin.Session) error { return o.abortHanging(ctx, s, f.IO.Err) })
+				return Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *Session) error { return o.abortHanging(ctx, s, f.IO.Err) })
 			}
-			return admin.Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *admin.Session) error { return o.abort(ctx, s, ids) })
+			return Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *Session) error { return o.abort(ctx, s, ids) })
 		},
 	}
 	flags := cmd.Flags()
@@ -66,7 +65,7 @@ func (o *abortOptions) check(ids []string) error {
 		errs = append(errs, errors.New("--topic goes with --hanging"))
 	}
 	for _, topic := range o.topics {
-		errs = append(errs, admin.CheckTopic(topic))
+		errs = append(errs, CheckTopic(topic))
 	}
 	return errors.Join(errs...)
 }
@@ -78,10 +77,10 @@ type aborted struct {
 }
 
 // abort begins and aborts a transaction with each id. Beginning it ends any open transaction of the id.
-func (o *abortOptions) abort(ctx context.Context, s *admin.Session, ids []string) error {
+func (o *abortOptions) abort(ctx context.Context, s *Session, ids []string) error {
 	known, err := s.Client.DescribeTransactions(ctx, ids...)
 	if err != nil {
-		return fmt.Errorf("describe transactions of %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return fmt.Errorf("describe transactions of %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	var errs []error
 	for _, t := range known.Sorted() {
@@ -90,7 +89,7 @@ func (o *abortOptions) abort(ctx context.Context, s *admin.Session, ids []string
 			continue
 		}
 		if err := abortID(ctx, s.Config, t.TxnID); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", t.TxnID, admin.Failure(ctx, err)))
+			errs = append(errs, fmt.Errorf("%s: %w", t.TxnID, Failure(ctx, err)))
 			continue
 		}
 		text := "aborted"
@@ -127,7 +126,7 @@ type endedHanging struct {
 	Aborted bool `json:"aborted"`
 }
 
-func (o *abortOptions) abortHanging(ctx context.Context, s *admin.Session, announce io.Writer) error {
+func (o *abortOptions) abortHanging(ctx context.Context, s *Session, announce io.Writer) error {
 	found, err := findHanging(ctx, s, o.topics)
 	errs := []error{err}
 	for i := range found {
@@ -145,7 +144,7 @@ func (o *abortOptions) abortHanging(ctx context.Context, s *admin.Session, annou
 		}
 		switch {
 		case err != nil:
-			err = fmt.Errorf("%s partition %d: %w; it takes Alter on the cluster: %s", h.Topic, h.Partition, admin.Failure(ctx, err),
+			err = fmt.Errorf("%s partition %d: %w; it takes Alter on the cluster: %s", h.Topic, h.Partition, Failure(ctx, err),
 				s.Who.Grant(broker.ClusterRight("Alter")))
 		case o.output == cli.OutputJSON:
 			err = cli.JSONLine(s.Out, endedHanging{hanging: *h, Aborted: true})

@@ -1,4 +1,4 @@
-package transactions_test
+package admin_test
 
 import (
 	"encoding/json"
@@ -15,7 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-func run(t *testing.T, c *kafkatest.Cluster, args ...string) clitest.Result {
+func runTransactions(t *testing.T, c *kafkatest.Cluster, args ...string) clitest.Result {
 	t.Helper()
 	return clitest.Run(t, append(append([]string{"transactions"}, args...), "-b", strings.Join(c.Brokers(), ","))...)
 }
@@ -46,13 +46,13 @@ func TestOpenTransactionsAreFoundAndAborted(t *testing.T) {
 	if err := committed.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := run(t, c, "list"); got.Code != cli.ExitOK || !strings.HasPrefix(got.Out, "a: ") || !strings.Contains(got.Out, "\nb: Ongoing, producer ") {
+	if got := runTransactions(t, c, "list"); got.Code != cli.ExitOK || !strings.HasPrefix(got.Out, "a: ") || !strings.Contains(got.Out, "\nb: Ongoing, producer ") {
 		t.Errorf("list: code %d, %q %s", got.Code, got.Out, got.Err)
 	}
-	if got := run(t, c, "list", "--open"); got.Code != cli.ExitOK || strings.Count(got.Out, "\n") != 2 || !strings.HasPrefix(got.Out, "b: ") || !strings.HasSuffix(got.Out, " t 0,1\n") {
+	if got := runTransactions(t, c, "list", "--open"); got.Code != cli.ExitOK || strings.Count(got.Out, "\n") != 2 || !strings.HasPrefix(got.Out, "b: ") || !strings.HasSuffix(got.Out, " t 0,1\n") {
 		t.Errorf("list --open: code %d, %q %s", got.Code, got.Out, got.Err)
 	}
-	if got := run(t, c, "list", "--hanging"); got.Code != cli.ExitOK || got.Out != "" {
+	if got := runTransactions(t, c, "list", "--hanging"); got.Code != cli.ExitOK || got.Out != "" {
 		t.Errorf("list --hanging: code %d, %q %s", got.Code, got.Out, got.Err)
 	}
 	var described struct {
@@ -61,18 +61,18 @@ func TestOpenTransactionsAreFoundAndAborted(t *testing.T) {
 		StartedAt  string             `json:"started_at"`
 		Partitions map[string][]int32 `json:"partitions"`
 	}
-	got := run(t, c, "describe", "b", "-o", "json")
+	got := runTransactions(t, c, "describe", "b", "-o", "json")
 	if err := json.Unmarshal([]byte(got.Out), &described); err != nil || described.ID != "b" || described.State != "Ongoing" || described.StartedAt == "" ||
 		len(described.Partitions["t"]) != 2 {
 		t.Errorf("describe: %v, code %d, %q %s", err, got.Code, got.Out, got.Err)
 	}
-	if got := run(t, c, "abort", "b"); got.Code != cli.ExitOK || got.Out != "b: aborted, and its producer is fenced\n" {
+	if got := runTransactions(t, c, "abort", "b"); got.Code != cli.ExitOK || got.Out != "b: aborted, and its producer is fenced\n" {
 		t.Errorf("abort: code %d, %q %s", got.Code, got.Out, got.Err)
 	}
 	if err := left.Commit(t.Context()); err == nil {
 		t.Error("what was aborted was committed")
 	}
-	if got := run(t, c, "list", "--open"); got.Code != cli.ExitOK || got.Out != "" {
+	if got := runTransactions(t, c, "list", "--open"); got.Code != cli.ExitOK || got.Out != "" {
 		t.Errorf("list --open: code %d, %q %s", got.Code, got.Out, got.Err)
 	}
 }
@@ -126,7 +126,7 @@ func TestOnlyWhatHangsIsAborted(t *testing.T) {
 				markers++
 				return nil, nil, false
 			})
-			got := run(t, c, "abort", "--hanging", "--topic", "t")
+			got := runTransactions(t, c, "abort", "--hanging", "--topic", "t")
 			if got.Code != test.code || !strings.Contains(got.Err, test.says) || (markers > 0) != test.aborted {
 				t.Errorf("code %d, %d markers, %q %s", got.Code, markers, got.Out, got.Err)
 			}
@@ -152,7 +152,7 @@ func TestWhatCannotBeAskedIsRefused(t *testing.T) {
 		{[]string{"abort", "nobody"}, cli.ExitFatal, "no producer used it lately"},
 		{[]string{"list", "--hanging", "--topic", "missing"}, cli.ExitFatal, "it does not exist"},
 	} {
-		if got := run(t, c, test.args...); got.Code != test.code || !strings.Contains(got.Err, test.want) {
+		if got := runTransactions(t, c, test.args...); got.Code != test.code || !strings.Contains(got.Err, test.want) {
 			t.Errorf("%q: code %d, %q, want code %d and %q", test.args, got.Code, got.Err, test.code, test.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package topic
+package admin
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
@@ -28,7 +27,7 @@ func newCmdDelete(f *cli.Factory) *cobra.Command {
 		Short:   "Delete topics and all of their records",
 		Long: `Delete topics and all of their records, without asking back. Prints a line for each topic that was deleted.
 
-` + exitHelp,
+` + topicExitHelp,
 		Example: `  omnibus topic delete orders --brokers localhost:9092`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -54,13 +53,13 @@ type deletedTopic struct {
 func (s *session) delete(ctx context.Context, o *deleteOptions) error {
 	answers, err := s.Client.DeleteTopics(ctx, o.topics...)
 	if err != nil {
-		return fmt.Errorf("delete topics on %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return fmt.Errorf("delete topics on %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	var errs []error
 	for _, answer := range sorted(answers, func(r kadm.DeleteTopicResponse) string { return r.Topic }) {
 		missing := o.ifExists && errors.Is(answer.Err, kerr.UnknownTopicOrPartition)
 		if answer.Err != nil && !missing {
-			errs = append(errs, admin.TopicFailure(s.Who, broker.TopicRight(broker.OperationDelete, answer.Topic), answer.Err, answer.ErrMessage))
+			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationDelete, answer.Topic), answer.Err, answer.ErrMessage))
 			continue
 		}
 		line := deletedTopic{Topic: answer.Topic, ID: topicID(answer.ID), Deleted: answer.Err == nil}

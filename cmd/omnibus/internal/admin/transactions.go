@@ -1,6 +1,4 @@
-// Package transactions implements the command `omnibus transactions`. It lists open transactions, finds hanging ones, and
-// aborts them (KIP-664).
-package transactions
+package admin
 
 import (
 	"context"
@@ -15,13 +13,12 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
-const exitHelp = "Exit codes: 0 done, 1 wrong usage or configuration, 3 not done, 130 interrupted."
+const transactionsExitHelp = "Exit codes: 0 done, 1 wrong usage or configuration, 3 not done, 130 interrupted."
 
 // NewCmdTransactions returns the command with its subcommands.
 func NewCmdTransactions(f *cli.Factory) *cobra.Command {
@@ -33,7 +30,7 @@ whose that is, and end it.`,
 		Args: cobra.NoArgs,
 		RunE: cli.NeedSubcommand,
 	}
-	cmd.AddCommand(newCmdList(f), newCmdDescribe(f), newCmdAbort(f))
+	cmd.AddCommand(newCmdListTransactions(f), newCmdDescribeTransactions(f), newCmdAbort(f))
 	return cmd
 }
 
@@ -49,16 +46,16 @@ func (c *common) addTo(flags *pflag.FlagSet) {
 	c.connect.AddTo(flags)
 }
 
-// listOptions holds the flags of `transactions list`.
-type listOptions struct {
+// listTransactionsOptions holds the flags of `transactions list`.
+type listTransactionsOptions struct {
 	common
 	open    bool
 	hanging bool
 	topics  []string
 }
 
-func newCmdList(f *cli.Factory) *cobra.Command {
-	o := &listOptions{}
+func newCmdListTransactions(f *cli.Factory) *cobra.Command {
+	o := &listTransactionsOptions{}
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List transactional ids, or the transactions that hang",
@@ -68,14 +65,14 @@ With --hanging, print the transactions that are open in a partition although the
 consumers for ever. Only those are meant that are older than the brokers let a transaction get (transaction.max.timeout.ms).
 ` + "`omnibus transactions abort`" + ` ends them.
 
-` + exitHelp,
+` + transactionsExitHelp,
 		Example: `  omnibus transactions list --open --brokers localhost:9092
   omnibus transactions list --hanging --topic orders`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			errs := []error{o.output.Check()}
 			for _, topic := range o.topics {
-				errs = append(errs, admin.CheckTopic(topic))
+				errs = append(errs, CheckTopic(topic))
 			}
 			if len(o.topics) > 0 && !o.hanging {
 				errs = append(errs, errors.New("--topic goes with --hanging"))
@@ -87,7 +84,7 @@ consumers for ever. Only those are meant that are older than the brokers let a t
 			if o.hanging {
 				work = o.listHanging
 			}
-			return admin.Do(cmd.Context(), f, &o.connect, work)
+			return Do(cmd.Context(), f, &o.connect, work)
 		},
 	}
 	flags := cmd.Flags()
@@ -98,8 +95,8 @@ consumers for ever. Only those are meant that are older than the brokers let a t
 	return cmd
 }
 
-// listed is a line of the output.
-type listed struct {
+// listedTransaction is a line of the output.
+type listedTransaction struct {
 	ID         string `json:"transactional_id"`
 	State      string `json:"state"`
 	ProducerID int64  `json:"producer_id"`
@@ -108,10 +105,10 @@ type listed struct {
 // isOpen reports whether a transaction in this state has not ended.
 func isOpen(state string) bool { return state == "Ongoing" || strings.HasPrefix(state, "Prepare") }
 
-func (o *listOptions) list(ctx context.Context, s *admin.Session) error {
+func (o *listTransactionsOptions) list(ctx context.Context, s *Session) error {
 	all, err := s.Client.ListTransactions(ctx, nil, nil)
 	if err != nil {
-		return fmt.Errorf("list the transactions of %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return fmt.Errorf("list the transactions of %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	if o.open {
 		maps.DeleteFunc(all, func(_ string, t kadm.ListedTransaction) bool { return !isOpen(t.State) })
@@ -121,7 +118,7 @@ func (o *listOptions) list(ctx context.Context, s *admin.Session) error {
 		return o.describe(ctx, s, all.TransactionalIDs())
 	}
 	for _, t := range all.Sorted() {
-		line := listed{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID}
+		line := listedTransaction{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID}
 		if o.output == cli.OutputJSON {
 			err = cli.JSONLine(s.Out, line)
 		} else {
@@ -134,38 +131,38 @@ func (o *listOptions) list(ctx context.Context, s *admin.Session) error {
 	return nil
 }
 
-func newCmdDescribe(f *cli.Factory) *cobra.Command {
+func newCmdDescribeTransactions(f *cli.Factory) *cobra.Command {
 	o := &common{}
 	cmd := &cobra.Command{
 		Use:   "describe TRANSACTIONAL_ID…",
 		Short: "Show the last transaction of each id, and where it wrote",
 		Long: `Show the state of the last transaction of each id, for how long it has been open, and the partitions that it wrote to.
 
-` + exitHelp,
+` + transactionsExitHelp,
 		Example: `  omnibus transactions describe billing-1 --brokers localhost:9092`,
 		Args:    cobra.MinimumNArgs(1),
 		PreRunE: func(*cobra.Command, []string) error { return o.output.Check() },
 		RunE: func(cmd *cobra.Command, ids []string) error {
-			return admin.Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *admin.Session) error { return o.describe(ctx, s, ids) })
+			return Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *Session) error { return o.describe(ctx, s, ids) })
 		},
 	}
 	o.addTo(cmd.Flags())
 	return cmd
 }
 
-// described is the output of `transactions describe` for one id.
-type described struct {
-	listed
+// describedTransaction is the output of `transactions describe` for one id.
+type describedTransaction struct {
+	listedTransaction
 	Epoch         int16              `json:"producer_epoch"`
 	TimeoutMillis int32              `json:"timeout_ms"`
 	StartedAt     *time.Time         `json:"started_at,omitempty"` // only for an open transaction
 	Partitions    map[string][]int32 `json:"partitions,omitempty"`
 }
 
-func (c *common) describe(ctx context.Context, s *admin.Session, ids []string) error {
+func (c *common) describe(ctx context.Context, s *Session, ids []string) error {
 	found, err := s.Client.DescribeTransactions(ctx, ids...)
 	if err != nil {
-		return fmt.Errorf("describe transactions of %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return fmt.Errorf("describe transactions of %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	var errs []error
 	for _, t := range found.Sorted() {
@@ -173,7 +170,7 @@ func (c *common) describe(ctx context.Context, s *admin.Session, ids []string) e
 			errs = append(errs, failure(s, t.TxnID, broker.OperationDescribe, t.Err))
 			continue
 		}
-		d := described{listed: listed{t.TxnID, t.State, t.ProducerID}, Epoch: t.ProducerEpoch, TimeoutMillis: t.TimeoutMillis}
+		d := describedTransaction{listedTransaction: listedTransaction{t.TxnID, t.State, t.ProducerID}, Epoch: t.ProducerEpoch, TimeoutMillis: t.TimeoutMillis}
 		if isOpen(t.State) && t.StartTimestamp > 0 {
 			started := time.UnixMilli(t.StartTimestamp).UTC()
 			d.StartedAt = &started
@@ -193,7 +190,7 @@ func (c *common) describe(ctx context.Context, s *admin.Session, ids []string) e
 	return errors.Join(errs...)
 }
 
-func (d *described) print(s *admin.Session) error {
+func (d *describedTransaction) print(s *Session) error {
 	text := fmt.Sprintf("%s: %s, producer %d epoch %d", d.ID, d.State, d.ProducerID, d.Epoch)
 	if d.StartedAt != nil {
 		text += fmt.Sprintf(", open for %v of at most %v", time.Since(*d.StartedAt).Round(time.Second), time.Duration(d.TimeoutMillis)*time.Millisecond)
@@ -206,28 +203,28 @@ func (d *described) print(s *admin.Session) error {
 	slices.Sort(topics)
 	for _, topic := range topics {
 		if err == nil {
-			_, err = fmt.Fprintf(s.Out, "  %s %s\n", topic, admin.IDs(d.Partitions[topic]))
+			_, err = fmt.Fprintf(s.Out, "  %s %s\n", topic, IDs(d.Partitions[topic]))
 		}
 	}
 	return err
 }
 
 // failure returns the error of a request about a transactional id.
-func failure(s *admin.Session, id, operation string, err error) error {
-	return admin.IDFailure(s.Who, broker.Right{Operation: operation, Resource: "transactional-id", Name: id}, err)
+func failure(s *Session, id, operation string, err error) error {
+	return IDFailure(s.Who, broker.Right{Operation: operation, Resource: "transactional-id", Name: id}, err)
 }
 
 // topicsOf returns the given topics, or all topics, with their partitions.
-func topicsOf(ctx context.Context, s *admin.Session, names []string) (kadm.TopicsSet, error) {
+func topicsOf(ctx context.Context, s *Session, names []string) (kadm.TopicsSet, error) {
 	topics, err := s.Client.ListTopics(ctx, names...)
 	if err != nil {
-		return nil, fmt.Errorf("list the topics of %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return nil, fmt.Errorf("list the topics of %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	set := make(kadm.TopicsSet)
 	var errs []error
 	for _, t := range topics {
 		if t.Err != nil {
-			errs = append(errs, admin.TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, t.Topic), t.Err, ""))
+			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, t.Topic), t.Err, ""))
 			continue
 		}
 		set.Add(t.Topic, t.Partitions.Numbers()...)

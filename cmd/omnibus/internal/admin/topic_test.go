@@ -1,4 +1,4 @@
-package topic_test
+package admin_test
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package topic
+package admin
 
 import (
 	"context"
@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
@@ -38,7 +37,7 @@ func newCmdCreate(f *cli.Factory) *cobra.Command {
 		Long: `Create topics. Without --partitions and --replication-factor the brokers' own defaults hold (num.partitions and
 default.replication.factor). Prints a line for each topic that was created.
 
-` + exitHelp,
+` + topicExitHelp,
 		Example: `  omnibus topic create orders --brokers localhost:9092 --partitions 12 --replication-factor 3
   omnibus topic create users --embedded --config cleanup.policy=compact --config max.message.bytes=2097152`,
 		Args: cobra.MinimumNArgs(1),
@@ -130,13 +129,13 @@ func (s *session) create(ctx context.Context, o *createOptions, configs map[stri
 		answers, err = s.Client.CreateTopics(ctx, int32(o.partitions), int16(o.replicationFactor), configs, o.topics...)
 	}
 	if err != nil {
-		return fmt.Errorf("create topics on %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return fmt.Errorf("create topics on %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	var errs []error
 	for _, answer := range sorted(answers, func(r kadm.CreateTopicResponse) string { return r.Topic }) {
 		existed := o.ifNotExists && errors.Is(answer.Err, kerr.TopicAlreadyExists)
 		if answer.Err != nil && !existed {
-			errs = append(errs, admin.TopicFailure(s.Who, broker.TopicRight(broker.OperationCreate, answer.Topic), answer.Err, answer.ErrMessage))
+			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationCreate, answer.Topic), answer.Err, answer.ErrMessage))
 			continue
 		}
 		errs = append(errs, s.tellCreated(o, answer))

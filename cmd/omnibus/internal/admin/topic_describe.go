@@ -1,4 +1,4 @@
-package topic
+package admin
 
 import (
 	"context"
@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
@@ -35,7 +34,7 @@ func newCmdDescribe(f *cli.Factory) *cobra.Command {
 		Long: `Show topics: each partition's leader, replicas, in-sync replicas and offsets, and the topic's settings, of which the
 text has those that are not the default, and -o json all.
 
-` + exitHelp,
+` + topicExitHelp,
 		Example: `  omnibus topic describe orders --embedded
   omnibus topic describe orders users -b localhost:9092 -o json`,
 		Args: cobra.MinimumNArgs(1),
@@ -84,12 +83,12 @@ type describedConfig struct {
 func (s *session) describe(ctx context.Context, o *describeOptions) error {
 	topics, err := s.Client.ListTopicsWithInternal(ctx, o.topics...)
 	if err != nil {
-		return fmt.Errorf("describe topics of %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return fmt.Errorf("describe topics of %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	var errs []error
 	for _, topic := range sorted(topics, func(t kadm.TopicDetail) string { return t.Topic }) {
 		if topic.Err != nil {
-			errs = append(errs, admin.TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, topic.Topic), topic.Err, ""))
+			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, topic.Topic), topic.Err, ""))
 			continue
 		}
 		described, err := s.describeTopic(ctx, topic)
@@ -135,7 +134,7 @@ func (s *session) offsets(
 ) (map[int32]int64, error) {
 	listed, err := list(ctx, topic)
 	if err != nil {
-		return nil, fmt.Errorf("offsets of topic %s: %w", topic, admin.Failure(ctx, err))
+		return nil, fmt.Errorf("offsets of topic %s: %w", topic, Failure(ctx, err))
 	}
 	offsets := make(map[int32]int64)
 	listed.Each(func(o kadm.ListedOffset) {
@@ -157,14 +156,14 @@ func offsetOf(offsets map[int32]int64, partition int32) int64 {
 func (s *session) configs(ctx context.Context, topic string) ([]describedConfig, error) {
 	answers, err := s.Client.DescribeTopicConfigs(ctx, topic)
 	if err != nil {
-		return nil, fmt.Errorf("settings of topic %s: %w", topic, admin.Failure(ctx, err))
+		return nil, fmt.Errorf("settings of topic %s: %w", topic, Failure(ctx, err))
 	}
 	answer, err := answers.On(topic, nil)
 	if err == nil {
 		err = answer.Err
 	}
 	if err != nil {
-		return nil, admin.TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribeConfigs, topic), err, answer.ErrMessage)
+		return nil, TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribeConfigs, topic), err, answer.ErrMessage)
 	}
 	configs := make([]describedConfig, 0, len(answer.Configs))
 	for _, c := range answer.Configs {
@@ -190,7 +189,7 @@ func (d *describedTopic) print(out io.Writer) error {
 	fmt.Fprintln(table, "  PARTITION\tLEADER\tREPLICAS\tIN SYNC\tOFFSETS")
 	for i := range d.Partitions {
 		p := &d.Partitions[i]
-		fmt.Fprintf(table, "  %d\t%s\t%s\t%s\t%s\n", p.Partition, p.leader(), admin.IDs(p.Replicas), admin.IDs(p.InSync), p.offsets())
+		fmt.Fprintf(table, "  %d\t%s\t%s\t%s\t%s\n", p.Partition, p.leader(), IDs(p.Replicas), IDs(p.InSync), p.offsets())
 	}
 	return table.Flush()
 }

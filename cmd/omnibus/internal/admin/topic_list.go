@@ -1,4 +1,4 @@
-package topic
+package admin
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
@@ -27,7 +26,7 @@ func newCmdList(f *cli.Factory) *cobra.Command {
 		Short:   "List the topics",
 		Long: `Print the name of each topic on a line of its own, sorted. With -o json, also the counts of partitions and replicas.
 
-` + exitHelp,
+` + topicExitHelp,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.check(nil); err != nil {
@@ -58,12 +57,12 @@ func (s *session) list(ctx context.Context, o *listOptions) error {
 	}
 	topics, err := list(ctx)
 	if err != nil {
-		return fmt.Errorf("list the topics of %s: %w", s.Cluster, admin.Failure(ctx, err))
+		return fmt.Errorf("list the topics of %s: %w", s.Cluster, Failure(ctx, err))
 	}
 	var errs []error
 	for _, topic := range sorted(topics, func(t kadm.TopicDetail) string { return t.Topic }) {
 		if topic.Err != nil {
-			errs = append(errs, admin.TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, topic.Topic), topic.Err, ""))
+			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, topic.Topic), topic.Err, ""))
 			continue
 		}
 		if o.output == cli.OutputText {
