@@ -64,8 +64,8 @@ func Effective(config omnibus.Config) map[string]string {
 }
 
 // Number returns the value of a numeric setting, with defaults applied. The configuration must be valid.
-func Number(config omnibus.Config, name string) int {
-	n, _ := strconv.Atoi(Effective(config)[name])
+func Number(config omnibus.Config, name string) int64 {
+	n, _ := strconv.ParseInt(Effective(config)[name], 10, 64)
 	return n
 }
 
@@ -173,8 +173,8 @@ var advice = map[int16]string{
 	kerr.RequestTimedOut.Code:            "the controller did not finish in time, and may still do so; look with `omnibus topic list`",
 }
 
-// IDFailure is TopicFailure for a transactional id.
-func IDFailure(who broker.Principal, right broker.Right, err error) error {
+// idFailure is TopicFailure for a transactional id.
+func idFailure(who broker.Principal, right broker.Right, err error) error {
 	switch {
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
 		return fmt.Errorf("%s: %w: %s", right.Name, named(err), who.Lacks(right))

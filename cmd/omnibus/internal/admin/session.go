@@ -4,7 +4,10 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 
+	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -13,18 +16,41 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
-// Session is a command's connection to a cluster, with its output.
-type Session struct {
-	Client  *kadm.Client
-	Who     broker.Principal
-	Cluster string // for messages
-	Config  omnibus.Config
-	Out     *bufio.Writer
+// request holds the flags that all subcommands of topic and transactions have.
+type request struct {
+	connect connect.Flags
+	output  cli.Output
 }
 
-// Do connects to the cluster, calls work and closes the connection. The error carries the exit code.
-func Do(ctx context.Context, f *cli.Factory, flags *connect.Flags, work func(context.Context, *Session) error) (err error) {
-	target, err := flags.Open(ctx, f)
+// bind completes a subcommand whose own flags are registered. The command calls check with its arguments, and then work.
+func (r *request) bind(cmd *cobra.Command, f *cli.Factory, check func(args []string) error, work func(context.Context, *session) error) *cobra.Command {
+	flags := cmd.Flags()
+	flags.SortFlags = false
+	r.output.AddTo(flags)
+	r.connect.AddTo(flags)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := errors.Join(r.output.Check(), check(args)); err != nil {
+			return cli.Usage(err)
+		}
+		return r.do(cmd.Context(), f, work)
+	}
+	return cmd
+}
+
+// session is a subcommand's connection to a cluster, with its output.
+type session struct {
+	client  *kadm.Client
+	who     broker.Principal
+	cluster string // for messages
+	config  omnibus.Config
+	out     *bufio.Writer // keeps the first write error, which do reports
+	stderr  io.Writer
+	errs    []error // of single topics and ids, after which the work continued
+}
+
+// do connects to the cluster, calls work and closes the connection. The error carries the exit code.
+func (r *request) do(ctx context.Context, f *cli.Factory, work func(context.Context, *session) error) (err error) {
+	target, err := r.connect.Open(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -37,10 +63,24 @@ func Do(ctx context.Context, f *cli.Factory, flags *connect.Flags, work func(con
 	defer client.Close()
 	bounded, cancel := Bounded(ctx)
 	defer cancel()
-	out := bufio.NewWriter(f.IO.Out)
-	err = work(bounded, &Session{Client: client, Who: Identity(target.Config), Cluster: target.Cluster, Config: target.Config, Out: out})
-	if flushErr := out.Flush(); flushErr != nil && !cli.OutputClosed(flushErr) {
-		err = errors.Join(err, flushErr)
+	s := &session{client: client, who: Identity(target.Config), cluster: target.Cluster, config: target.Config, out: bufio.NewWriter(f.IO.Out), stderr: f.IO.Err}
+	s.fail(work(bounded, s))
+	s.fail(cli.WriteFailure(s.out.Flush()))
+	return cli.Failure(ctx, errors.Join(s.errs...))
+}
+
+// fail notes an error after which the work continues. It ignores nil.
+func (s *session) fail(err error) { s.errs = append(s.errs, err) }
+
+// topicFailed reports whether a broker's answer about a topic has an error, and notes that. message is the broker's text.
+func (s *session) topicFailed(operation, topic string, err error, message string) bool {
+	if err != nil {
+		s.fail(TopicFailure(s.who, broker.TopicRight(operation, topic), err, message))
 	}
-	return cli.Failure(ctx, err)
+	return err != nil
+}
+
+// failure returns the error of a whole request. The cluster's name follows doing.
+func (s *session) failure(ctx context.Context, doing string, err error) error {
+	return fmt.Errorf("%s %s: %w", doing, s.cluster, Failure(ctx, err))
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,10 +17,7 @@ func TopicSettings(ctx context.Context, client *kadm.Client, who broker.Principa
 		return nil, Failure(ctx, err)
 	}
 	answer, err := answers.On(topic, nil)
-	if err == nil {
-		err = answer.Err
-	}
-	if err != nil {
+	if err := cmp.Or(err, answer.Err); err != nil {
 		return nil, TopicFailure(who, broker.TopicRight(broker.OperationDescribeConfigs, topic), err, answer.ErrMessage)
 	}
 	settings := make(map[string]string)

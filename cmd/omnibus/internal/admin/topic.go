@@ -1,15 +1,16 @@
 package admin
 
 import (
-	"cmp"
 	"context"
-	"errors"
+	"fmt"
+	"math"
+	"regexp"
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 )
 
 const topicExitHelp = "Exit codes: 0 done, 1 wrong usage or configuration, 3 not done, for one of the topics at least, 130 interrupted."
@@ -26,47 +27,84 @@ func NewCmdTopic(f *cli.Factory) *cobra.Command {
 	return cmd
 }
 
-// request holds the arguments and flags that all subcommands have.
-type request struct {
-	connect connect.Flags
-	output  cli.Output
-	topics  []string
+// topicRequest holds the arguments and flags that all subcommands of topic have.
+type topicRequest struct {
+	request
+	topics []string
 }
 
-// addTo registers the flags that all subcommands have, after the subcommand's own.
-func (r *request) addTo(cmd *cobra.Command) {
-	flags := cmd.Flags()
-	flags.SortFlags = false
-	r.output.AddTo(flags)
-	r.connect.AddTo(flags)
+// take sets the topics, without duplicates, and checks their names.
+func (r *topicRequest) take(topics []string) error {
+	r.topics = slices.Compact(slices.Sorted(slices.Values(topics)))
+	return checkTopics(topics)
 }
 
-// check checks the arguments and flags that all subcommands have. It removes duplicate topics.
-func (r *request) check(topics []string) error {
-	errs := []error{r.output.Check()}
-	for _, name := range topics {
-		errs = append(errs, CheckTopic(name))
+func checkTopics(names []string) error {
+	var m cli.Mistakes
+	for _, name := range names {
+		m.Add(CheckTopic(name))
 	}
-	r.topics = slices.Clone(topics)
-	slices.Sort(r.topics)
-	r.topics = slices.Compact(r.topics)
-	return errors.Join(errs...)
+	return m.Err()
 }
 
-// do calls work with a session. The error carries the exit code.
-func (r *request) do(ctx context.Context, f *cli.Factory, work func(context.Context, *session) error) error {
-	return Do(ctx, f, &r.connect, func(ctx context.Context, s *Session) error { return work(ctx, &session{s}) })
+// settingsRequest holds the arguments and flags that `topic create` and `topic alter` share.
+type settingsRequest struct {
+	topicRequest
+	partitions int
+	configs    []string
+	given      func(flag string) bool
 }
 
-// session is the session of a subcommand.
-type session struct{ *Session }
+// bindSettings is like bind, and lets --config take settings of the topic.
+func (r *settingsRequest) bindSettings(cmd *cobra.Command, f *cli.Factory, check func([]string) error, work func(context.Context, *session) error) *cobra.Command {
+	r.given = cmd.Flags().Changed
+	config := r.bind(cmd, f, check, work).Flags().Lookup("config")
+	config.Value = &configFlag{file: &r.connect.ConfigFile, topic: &r.configs}
+	config.Usage = "`name=value` for a setting of the topic (repeatable), else a file to read: Java's .properties, kcat.conf, rpk.yaml"
+	return cmd
+}
 
-// sorted returns the values of m, sorted by topic name.
-func sorted[T any](m map[string]T, name func(T) string) []T {
-	values := make([]T, 0, len(m))
-	for _, value := range m {
-		values = append(values, value)
+// mistakes takes the topics, and checks them and --partitions.
+func (r *settingsRequest) mistakes(topics []string) cli.Mistakes {
+	m := cli.Mistakes{r.take(topics)}
+	m.If(r.given("partitions") && (r.partitions < 1 || r.partitions > math.MaxInt32), "--partitions is %d, want 1 to %d", r.partitions, math.MaxInt32)
+	return m
+}
+
+// configFlag is --config of `topic create` and `topic alter`.
+// It has two meanings: a topic's setting, as in Kafka's own tool, or a
+// configuration file, as for all other commands. Names of settings have no slash, so a file whose name looks like a setting
+// can be given as ./name=value.
+type configFlag struct {
+	file  *string
+	topic *[]string
+}
+
+var topicSetting = regexp.MustCompile(`^[a-zA-Z0-9._-]+=`)
+
+// Set handles one value of the flag.
+func (c *configFlag) Set(text string) error {
+	if topicSetting.MatchString(text) {
+		*c.topic = append(*c.topic, text)
+		return nil
 	}
-	slices.SortFunc(values, func(a, b T) int { return cmp.Compare(name(a), name(b)) })
-	return values
+	if *c.file != "" {
+		return fmt.Errorf("two files, %s and %s: want one, and settings of the topic as name=value", *c.file, text)
+	}
+	*c.file = text
+	return nil
+}
+
+// String returns the default for the help text.
+func (c *configFlag) String() string { return "" }
+
+// Type returns the argument's name for the help text.
+func (c *configFlag) Type() string { return "setting" }
+
+// topicID formats an id as Kafka's own tools do. It returns "" if there is none.
+func topicID(id kadm.TopicID) string {
+	if id == (kadm.TopicID{}) {
+		return ""
+	}
+	return id.String()
 }

@@ -2,9 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -17,10 +14,8 @@ import (
 
 // alterOptions holds the arguments and flags of `topic alter`.
 type alterOptions struct {
-	request
-	partitions int
-	configs    []string
-	defaults   []string
+	settingsRequest
+	defaults []string
 }
 
 func newCmdAlter(f *cli.Factory) *cobra.Command {
@@ -34,44 +29,20 @@ changed. With more partitions, most keys get another one: records with the same 
 ` + topicExitHelp,
 		Example: `  omnibus topic alter orders --brokers localhost:9092 --config max.message.bytes=2097152
   omnibus topic alter orders --brokers localhost:9092 --default retention.ms --partitions 24`,
-		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			changes, err := o.checkAlter(args, cmd.Flags().Changed("partitions"))
-			if err != nil {
-				return cli.Usage(err)
-			}
-			return o.do(cmd.Context(), f, func(ctx context.Context, s *session) error { return s.alter(ctx, o, changes) })
-		},
+		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&o.partitions, "partitions", 0, "`number` of partitions, more than there are")
 	flags.StringArrayVar(&o.defaults, "default", nil, "`name` of a setting that gets the brokers' default again (repeatable)")
-	o.addTo(cmd)
-	config := flags.Lookup("config")
-	config.Value = &configFlag{file: &o.connect.ConfigFile, topic: &o.configs}
-	config.Usage = "`name=value` for a setting of the topic (repeatable), else a file to read: Java's .properties, kcat.conf, rpk.yaml"
-	return cmd
+	return o.bindSettings(cmd, f, o.check, o.alter)
 }
 
-// checkAlter checks the arguments and flags, and returns the changes of settings.
-func (o *alterOptions) checkAlter(topics []string, partitionsGiven bool) ([]kadm.AlterConfig, error) {
-	errs := []error{o.check(topics)}
-	if partitionsGiven && (o.partitions < 1 || o.partitions > math.MaxInt32) {
-		errs = append(errs, fmt.Errorf("--partitions is %d, want 1 to %d", o.partitions, math.MaxInt32))
-	}
-	var changes []kadm.AlterConfig
-	for _, text := range o.configs {
-		name, value, _ := strings.Cut(text, "=")
-		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &value})
-	}
-	for _, name := range o.defaults {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
-	}
-	if len(changes) == 0 && !partitionsGiven {
-		errs = append(errs, errors.New("nothing to change: want --config name=value, --default name or --partitions"))
-	}
-	return changes, errors.Join(errs...)
+// check checks the arguments and flags.
+func (o *alterOptions) check(topics []string) error {
+	m := o.mistakes(topics)
+	m.If(len(o.configs)+len(o.defaults) == 0 && !o.given("partitions"), "nothing to change: want --config name=value, --default name or --partitions")
+	return m.Err()
 }
 
 // alteredTopic is a line of the output.
@@ -81,17 +52,25 @@ type alteredTopic struct {
 }
 
 // alter changes the settings, then the numbers of partitions, and prints a line for each topic that has all of it.
-func (s *session) alter(ctx context.Context, o *alterOptions, changes []kadm.AlterConfig) error {
+func (o *alterOptions) alter(ctx context.Context, s *session) error {
+	var changes []kadm.AlterConfig
+	for _, text := range o.configs {
+		name, value, _ := strings.Cut(text, "=")
+		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &value})
+	}
+	for _, name := range o.defaults {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
+	}
 	failed := make(map[string]error)
 	fail := func(operation, topic string, err error, message string) {
 		if err != nil && failed[topic] == nil {
-			failed[topic] = TopicFailure(s.Who, broker.TopicRight(operation, topic), err, message)
+			failed[topic] = TopicFailure(s.who, broker.TopicRight(operation, topic), err, message)
 		}
 	}
 	if len(changes) > 0 {
-		answers, err := s.Client.AlterTopicConfigs(ctx, changes, o.topics...)
+		answers, err := s.client.AlterTopicConfigs(ctx, changes, o.topics...)
 		if err != nil {
-			return fmt.Errorf("alter topics on %s: %w", s.Cluster, Failure(ctx, err))
+			return s.failure(ctx, "alter topics on", err)
 		}
 		for _, answer := range answers {
 			fail(broker.OperationAlterConfigs, answer.Name, answer.Err, answer.ErrMessage)
@@ -99,25 +78,18 @@ func (s *session) alter(ctx context.Context, o *alterOptions, changes []kadm.Alt
 	}
 	rest := slices.DeleteFunc(slices.Clone(o.topics), func(topic string) bool { return failed[topic] != nil })
 	if o.partitions > 0 && len(rest) > 0 {
-		answers, err := s.Client.UpdatePartitions(ctx, o.partitions, rest...)
+		answers, err := s.client.UpdatePartitions(ctx, o.partitions, rest...)
 		if err != nil {
-			return fmt.Errorf("add partitions on %s: %w", s.Cluster, Failure(ctx, err))
+			return s.failure(ctx, "add partitions on", err)
 		}
 		for _, answer := range answers {
 			fail(broker.OperationAlter, answer.Topic, answer.Err, answer.ErrMessage)
 		}
 	}
-	var errs []error
 	for _, topic := range o.topics {
-		err := failed[topic]
-		switch {
-		case err != nil:
-		case o.output == cli.OutputJSON:
-			err = cli.JSONLine(s.Out, alteredTopic{Topic: topic, Altered: true})
-		default:
-			_, err = fmt.Fprintf(s.Out, "%s: changed\n", topic)
+		if s.fail(failed[topic]); failed[topic] == nil {
+			o.output.Print(s.out, topic+": changed", alteredTopic{Topic: topic, Altered: true})
 		}
-		errs = append(errs, err)
 	}
-	return errors.Join(errs...)
+	return nil
 }

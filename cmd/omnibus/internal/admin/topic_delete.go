@@ -3,10 +3,8 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -15,7 +13,7 @@ import (
 
 // deleteOptions holds the arguments and flags of `topic delete`.
 type deleteOptions struct {
-	request
+	topicRequest
 	ifExists bool
 }
 
@@ -30,16 +28,9 @@ func newCmdDelete(f *cli.Factory) *cobra.Command {
 ` + topicExitHelp,
 		Example: `  omnibus topic delete orders --brokers localhost:9092`,
 		Args:    cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.check(args); err != nil {
-				return cli.Usage(err)
-			}
-			return o.do(cmd.Context(), f, func(ctx context.Context, s *session) error { return s.delete(ctx, o) })
-		},
 	}
 	cmd.Flags().BoolVar(&o.ifExists, "if-exists", false, "a topic that does not exist is no failure")
-	o.addTo(cmd)
-	return cmd
+	return o.bind(cmd, f, o.take, o.delete)
 }
 
 // deletedTopic is a line of the output.
@@ -50,28 +41,22 @@ type deletedTopic struct {
 }
 
 // delete deletes the topics and prints a line for each one.
-func (s *session) delete(ctx context.Context, o *deleteOptions) error {
-	answers, err := s.Client.DeleteTopics(ctx, o.topics...)
+func (o *deleteOptions) delete(ctx context.Context, s *session) error {
+	answers, err := s.client.DeleteTopics(ctx, o.topics...)
 	if err != nil {
-		return fmt.Errorf("delete topics on %s: %w", s.Cluster, Failure(ctx, err))
+		return s.failure(ctx, "delete topics on", err)
 	}
-	var errs []error
-	for _, answer := range sorted(answers, func(r kadm.DeleteTopicResponse) string { return r.Topic }) {
+	for _, answer := range answers.Sorted() {
 		missing := o.ifExists && errors.Is(answer.Err, kerr.UnknownTopicOrPartition)
-		if answer.Err != nil && !missing {
-			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationDelete, answer.Topic), answer.Err, answer.ErrMessage))
+		if !missing && s.topicFailed(broker.OperationDelete, answer.Topic, answer.Err, answer.ErrMessage) {
 			continue
 		}
 		line := deletedTopic{Topic: answer.Topic, ID: topicID(answer.ID), Deleted: answer.Err == nil}
-		switch {
-		case o.output == cli.OutputJSON:
-			err = cli.JSONLine(s.Out, line)
-		case line.Deleted:
-			_, err = fmt.Fprintf(s.Out, "%s: deleted\n", line.Topic)
-		default:
-			_, err = fmt.Fprintf(s.Out, "%s: did not exist\n", line.Topic)
+		text := ": deleted"
+		if missing {
+			text = ": did not exist"
 		}
-		errs = append(errs, err)
+		o.output.Print(s.out, line.Topic+text, line)
 	}
-	return errors.Join(errs...)
+	return nil
 }

@@ -1,10 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,13 +20,8 @@ import (
 // offsetUnknown is the value for an offset that the cluster did not return.
 const offsetUnknown = -1
 
-// describeOptions holds the arguments and flags of `topic describe`.
-type describeOptions struct {
-	request
-}
-
 func newCmdDescribe(f *cli.Factory) *cobra.Command {
-	o := &describeOptions{}
+	o := &topicRequest{}
 	cmd := &cobra.Command{
 		Use:   "describe TOPIC…",
 		Short: "Show topics' partitions, replicas, offsets and settings",
@@ -38,15 +32,8 @@ text has those that are not the default, and -o json all.
 		Example: `  omnibus topic describe orders --embedded
   omnibus topic describe orders users -b localhost:9092 -o json`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.check(args); err != nil {
-				return cli.Usage(err)
-			}
-			return o.do(cmd.Context(), f, func(ctx context.Context, s *session) error { return s.describe(ctx, o) })
-		},
 	}
-	o.addTo(cmd)
-	return cmd
+	return o.bind(cmd, f, o.take, o.describe)
 }
 
 // describedTopic is a line of the output.
@@ -79,102 +66,77 @@ type describedConfig struct {
 	Source string  `json:"source"`
 }
 
-// describe prints the topics. If offsets or settings are not available, it omits them and returns the reason as an error.
-func (s *session) describe(ctx context.Context, o *describeOptions) error {
-	topics, err := s.Client.ListTopicsWithInternal(ctx, o.topics...)
+// describe prints the topics.
+func (r *topicRequest) describe(ctx context.Context, s *session) error {
+	topics, err := s.client.ListTopicsWithInternal(ctx, r.topics...)
 	if err != nil {
-		return fmt.Errorf("describe topics of %s: %w", s.Cluster, Failure(ctx, err))
+		return s.failure(ctx, "describe topics of", err)
 	}
-	var errs []error
-	for _, topic := range sorted(topics, func(t kadm.TopicDetail) string { return t.Topic }) {
-		if topic.Err != nil {
-			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, topic.Topic), topic.Err, ""))
-			continue
-		}
-		described, err := s.describeTopic(ctx, topic)
-		errs = append(errs, err)
-		if o.output == cli.OutputJSON {
-			errs = append(errs, cli.JSONLine(s.Out, described))
-		} else {
-			errs = append(errs, described.print(s.Out))
+	for _, topic := range topics.Sorted() {
+		if !s.topicFailed(broker.OperationDescribe, topic.Topic, topic.Err, "") {
+			described := s.describeTopic(ctx, topic)
+			r.output.Print(s.out, described.text(), described)
 		}
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
-// describeTopic requests everything about one topic.
-func (s *session) describeTopic(ctx context.Context, topic kadm.TopicDetail) (*describedTopic, error) {
+// describeTopic requests everything about one topic. If offsets or settings are not available, it omits them and notes the
+// reason.
+func (s *session) describeTopic(ctx context.Context, topic kadm.TopicDetail) *describedTopic {
 	d := &describedTopic{
 		Topic: topic.Topic, ID: topicID(topic.ID), Internal: topic.IsInternal, ReplicationFactor: replicationFactor(topic),
 	}
-	starts, startErr := s.offsets(ctx, topic.Topic, s.Client.ListStartOffsets)
-	ends, endErr := s.offsets(ctx, topic.Topic, s.Client.ListEndOffsets)
+	starts, startErr := s.client.ListStartOffsets(ctx, topic.Topic)
+	ends, endErr := s.client.ListEndOffsets(ctx, topic.Topic)
+	if err := cmp.Or(endErr, startErr); err != nil {
+		s.fail(fmt.Errorf("offsets of topic %s: %w", topic.Topic, Failure(ctx, err)))
+	}
 	for _, p := range topic.Partitions.Sorted() {
 		described := describedPartition{
 			Partition: p.Partition, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
 			Replicas: p.Replicas, InSync: p.ISR, Offline: p.OfflineReplicas,
-			StartOffset: offsetOf(starts, p.Partition), EndOffset: offsetOf(ends, p.Partition),
+			StartOffset: offsetOf(starts, startErr, p), EndOffset: offsetOf(ends, endErr, p),
 		}
 		if p.Err != nil {
 			described.Error = p.Err.Error()
 		}
 		d.Partitions = append(d.Partitions, described)
 	}
-	var configErr error
-	d.Configs, configErr = s.configs(ctx, topic.Topic)
-	if endErr != nil {
-		startErr = nil // endErr has the same reason
-	}
-	return d, errors.Join(startErr, endErr, configErr)
+	d.Configs = s.configs(ctx, topic.Topic)
+	return d
 }
 
-// offsets requests one offset for each partition. Partitions without an answer are missing in the result.
-func (s *session) offsets(
-	ctx context.Context, topic string, list func(context.Context, ...string) (kadm.ListedOffsets, error),
-) (map[int32]int64, error) {
-	listed, err := list(ctx, topic)
-	if err != nil {
-		return nil, fmt.Errorf("offsets of topic %s: %w", topic, Failure(ctx, err))
-	}
-	offsets := make(map[int32]int64)
-	listed.Each(func(o kadm.ListedOffset) {
-		if o.Err == nil {
-			offsets[o.Partition] = o.Offset
-		}
-	})
-	return offsets, nil
-}
-
-func offsetOf(offsets map[int32]int64, partition int32) int64 {
-	if offset, ok := offsets[partition]; ok {
-		return offset
+// offsetOf returns a partition's offset in the answer to a request that ended with err.
+func offsetOf(listed kadm.ListedOffsets, err error, p kadm.PartitionDetail) int64 {
+	if found, ok := listed.Lookup(p.Topic, p.Partition); ok && err == nil && found.Err == nil {
+		return found.Offset
 	}
 	return offsetUnknown
 }
 
 // configs requests a topic's settings.
-func (s *session) configs(ctx context.Context, topic string) ([]describedConfig, error) {
-	answers, err := s.Client.DescribeTopicConfigs(ctx, topic)
+func (s *session) configs(ctx context.Context, topic string) []describedConfig {
+	answers, err := s.client.DescribeTopicConfigs(ctx, topic)
 	if err != nil {
-		return nil, fmt.Errorf("settings of topic %s: %w", topic, Failure(ctx, err))
+		s.fail(fmt.Errorf("settings of topic %s: %w", topic, Failure(ctx, err)))
+		return nil
 	}
 	answer, err := answers.On(topic, nil)
-	if err == nil {
-		err = answer.Err
-	}
-	if err != nil {
-		return nil, TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribeConfigs, topic), err, answer.ErrMessage)
+	if s.topicFailed(broker.OperationDescribeConfigs, topic, cmp.Or(err, answer.Err), answer.ErrMessage) {
+		return nil
 	}
 	configs := make([]describedConfig, 0, len(answer.Configs))
 	for _, c := range answer.Configs {
 		configs = append(configs, describedConfig{Name: c.Key, Value: c.Value, Source: c.Source.String()})
 	}
 	slices.SortFunc(configs, func(a, b describedConfig) int { return strings.Compare(a.Name, b.Name) })
-	return configs, nil
+	return configs
 }
 
-// print writes the topic for people.
-func (d *describedTopic) print(out io.Writer) error {
+// text returns the topic for people.
+func (d *describedTopic) text() string {
+	out := new(strings.Builder)
 	fmt.Fprintf(out, "%s: %s, replication factor %d", d.Topic, cli.Plural(len(d.Partitions), "partition"), d.ReplicationFactor)
 	if d.ID != "" {
 		fmt.Fprintf(out, ", id %s", d.ID)
@@ -191,7 +153,8 @@ func (d *describedTopic) print(out io.Writer) error {
 		p := &d.Partitions[i]
 		fmt.Fprintf(table, "  %d\t%s\t%s\t%s\t%s\n", p.Partition, p.leader(), IDs(p.Replicas), IDs(p.InSync), p.offsets())
 	}
-	return table.Flush()
+	table.Flush()
+	return strings.TrimSuffix(out.String(), "\n")
 }
 
 // leader returns the partition's leader as text.

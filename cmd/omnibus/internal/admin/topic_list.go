@@ -2,8 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,7 +12,7 @@ import (
 
 // listOptions holds the arguments and flags of `topic list`.
 type listOptions struct {
-	request
+	topicRequest
 	internal bool
 }
 
@@ -28,16 +26,9 @@ func newCmdList(f *cli.Factory) *cobra.Command {
 
 ` + topicExitHelp,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := o.check(nil); err != nil {
-				return cli.Usage(err)
-			}
-			return o.do(cmd.Context(), f, func(ctx context.Context, s *session) error { return s.list(ctx, o) })
-		},
 	}
 	cmd.Flags().BoolVar(&o.internal, "internal", false, "also the topics that Kafka keeps for itself")
-	o.addTo(cmd)
-	return cmd
+	return o.bind(cmd, f, o.take, o.list)
 }
 
 // listedTopic is a line of the output.
@@ -50,32 +41,24 @@ type listedTopic struct {
 }
 
 // list prints the topics.
-func (s *session) list(ctx context.Context, o *listOptions) error {
-	list := s.Client.ListTopics
+func (o *listOptions) list(ctx context.Context, s *session) error {
+	list := s.client.ListTopics
 	if o.internal {
-		list = s.Client.ListTopicsWithInternal
+		list = s.client.ListTopicsWithInternal
 	}
 	topics, err := list(ctx)
 	if err != nil {
-		return fmt.Errorf("list the topics of %s: %w", s.Cluster, Failure(ctx, err))
+		return s.failure(ctx, "list the topics of", err)
 	}
-	var errs []error
-	for _, topic := range sorted(topics, func(t kadm.TopicDetail) string { return t.Topic }) {
-		if topic.Err != nil {
-			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, topic.Topic), topic.Err, ""))
-			continue
-		}
-		if o.output == cli.OutputText {
-			_, err = fmt.Fprintln(s.Out, topic.Topic)
-		} else {
-			err = cli.JSONLine(s.Out, listedTopic{
+	for _, topic := range topics.Sorted() {
+		if !s.topicFailed(broker.OperationDescribe, topic.Topic, topic.Err, "") {
+			o.output.Print(s.out, topic.Topic, listedTopic{
 				Topic: topic.Topic, ID: topicID(topic.ID), Partitions: len(topic.Partitions),
 				ReplicationFactor: replicationFactor(topic), Internal: topic.IsInternal,
 			})
 		}
-		errs = append(errs, err)
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
 // replicationFactor returns the number of replicas of the topic's partitions. If they differ, it returns the lowest.

@@ -2,19 +2,15 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
@@ -34,21 +30,9 @@ whose that is, and end it.`,
 	return cmd
 }
 
-// common holds the flags that all subcommands have.
-type common struct {
-	connect connect.Flags
-	output  cli.Output
-}
-
-func (c *common) addTo(flags *pflag.FlagSet) {
-	flags.SortFlags = false
-	c.output.AddTo(flags)
-	c.connect.AddTo(flags)
-}
-
 // listTransactionsOptions holds the flags of `transactions list`.
 type listTransactionsOptions struct {
-	common
+	request
 	open    bool
 	hanging bool
 	topics  []string
@@ -69,30 +53,18 @@ consumers for ever. Only those are meant that are older than the brokers let a t
 		Example: `  omnibus transactions list --open --brokers localhost:9092
   omnibus transactions list --hanging --topic orders`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			errs := []error{o.output.Check()}
-			for _, topic := range o.topics {
-				errs = append(errs, CheckTopic(topic))
-			}
-			if len(o.topics) > 0 && !o.hanging {
-				errs = append(errs, errors.New("--topic goes with --hanging"))
-			}
-			if err := errors.Join(errs...); err != nil {
-				return cli.Usage(err)
-			}
-			work := o.list
-			if o.hanging {
-				work = o.listHanging
-			}
-			return Do(cmd.Context(), f, &o.connect, work)
-		},
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&o.open, "open", false, "only those whose transaction is open, or being ended, as describe shows them")
 	flags.BoolVar(&o.hanging, "hanging", false, "the transactions that hang, by topic and partition")
 	flags.StringArrayVar(&o.topics, "topic", nil, "look for hanging ones in this `topic`, and others given alike (default all topics)")
-	o.addTo(flags)
-	return cmd
+	return o.bind(cmd, f, o.check, o.list)
+}
+
+func (o *listTransactionsOptions) check([]string) error {
+	m := cli.Mistakes{checkTopics(o.topics)}
+	m.If(len(o.topics) > 0 && !o.hanging, "--topic goes with --hanging")
+	return m.Err()
 }
 
 // listedTransaction is a line of the output.
@@ -105,34 +77,32 @@ type listedTransaction struct {
 // isOpen reports whether a transaction in this state has not ended.
 func isOpen(state string) bool { return state == "Ongoing" || strings.HasPrefix(state, "Prepare") }
 
-func (o *listTransactionsOptions) list(ctx context.Context, s *Session) error {
-	all, err := s.Client.ListTransactions(ctx, nil, nil)
+func (o *listTransactionsOptions) list(ctx context.Context, s *session) error {
+	if o.hanging {
+		for _, h := range s.findHanging(ctx, o.topics) {
+			o.output.Print(s.out, h.String(), h)
+		}
+		return nil
+	}
+	all, err := s.client.ListTransactions(ctx, nil, nil)
 	if err != nil {
-		return fmt.Errorf("list the transactions of %s: %w", s.Cluster, Failure(ctx, err))
+		return s.failure(ctx, "list the transactions of", err)
 	}
 	if o.open {
 		maps.DeleteFunc(all, func(_ string, t kadm.ListedTransaction) bool { return !isOpen(t.State) })
 		if len(all) == 0 {
 			return nil
 		}
-		return o.describe(ctx, s, all.TransactionalIDs())
+		return o.describeTransactions(ctx, s, all.TransactionalIDs())
 	}
 	for _, t := range all.Sorted() {
-		line := listedTransaction{ID: t.TxnID, State: t.State, ProducerID: t.ProducerID}
-		if o.output == cli.OutputJSON {
-			err = cli.JSONLine(s.Out, line)
-		} else {
-			_, err = fmt.Fprintf(s.Out, "%s: %s, producer %d\n", line.ID, line.State, line.ProducerID)
-		}
-		if err != nil {
-			return err
-		}
+		o.output.Print(s.out, fmt.Sprintf("%s: %s, producer %d", t.TxnID, t.State, t.ProducerID), listedTransaction{t.TxnID, t.State, t.ProducerID})
 	}
 	return nil
 }
 
 func newCmdDescribeTransactions(f *cli.Factory) *cobra.Command {
-	o := &common{}
+	o := &request{}
 	cmd := &cobra.Command{
 		Use:   "describe TRANSACTIONAL_ID…",
 		Short: "Show the last transaction of each id, and where it wrote",
@@ -142,12 +112,10 @@ func newCmdDescribeTransactions(f *cli.Factory) *cobra.Command {
 		Example: `  omnibus transactions describe billing-1 --brokers localhost:9092`,
 		Args:    cobra.MinimumNArgs(1),
 		PreRunE: func(*cobra.Command, []string) error { return o.output.Check() },
-		RunE: func(cmd *cobra.Command, ids []string) error {
-			return Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *Session) error { return o.describe(ctx, s, ids) })
-		},
 	}
-	o.addTo(cmd.Flags())
-	return cmd
+	return o.bind(cmd, f, func([]string) error { return nil }, func(ctx context.Context, s *session) error {
+		return o.describeTransactions(ctx, s, cmd.Flags().Args())
+	})
 }
 
 // describedTransaction is the output of `transactions describe` for one id.
@@ -159,75 +127,38 @@ type describedTransaction struct {
 	Partitions    map[string][]int32 `json:"partitions,omitempty"`
 }
 
-func (c *common) describe(ctx context.Context, s *Session, ids []string) error {
-	found, err := s.Client.DescribeTransactions(ctx, ids...)
+// knownTransactions returns the last transactions of the ids, sorted. It notes an error for each id that the cluster does not
+// describe.
+func (s *session) knownTransactions(ctx context.Context, ids []string) (known []kadm.DescribedTransaction, err error) {
+	found, err := s.client.DescribeTransactions(ctx, ids...)
 	if err != nil {
-		return fmt.Errorf("describe transactions of %s: %w", s.Cluster, Failure(ctx, err))
+		return nil, s.failure(ctx, "describe transactions of", err)
 	}
-	var errs []error
 	for _, t := range found.Sorted() {
 		if t.Err != nil {
-			errs = append(errs, failure(s, t.TxnID, broker.OperationDescribe, t.Err))
+			s.fail(idFailure(s.who, broker.Right{Operation: broker.OperationDescribe, Resource: "transactional-id", Name: t.TxnID}, t.Err))
 			continue
 		}
-		d := describedTransaction{listedTransaction: listedTransaction{t.TxnID, t.State, t.ProducerID}, Epoch: t.ProducerEpoch, TimeoutMillis: t.TimeoutMillis}
-		if isOpen(t.State) && t.StartTimestamp > 0 {
-			started := time.UnixMilli(t.StartTimestamp).UTC()
-			d.StartedAt = &started
-		}
-		for _, topic := range t.Topics.Sorted() {
-			if d.Partitions == nil {
-				d.Partitions = make(map[string][]int32)
-			}
-			d.Partitions[topic.Topic] = topic.Partitions
-		}
-		if c.output == cli.OutputJSON {
-			errs = append(errs, cli.JSONLine(s.Out, d))
-		} else {
-			errs = append(errs, d.print(s))
-		}
+		known = append(known, t)
 	}
-	return errors.Join(errs...)
+	return known, nil
 }
 
-func (d *describedTransaction) print(s *Session) error {
-	text := fmt.Sprintf("%s: %s, producer %d epoch %d", d.ID, d.State, d.ProducerID, d.Epoch)
-	if d.StartedAt != nil {
-		text += fmt.Sprintf(", open for %v of at most %v", time.Since(*d.StartedAt).Round(time.Second), time.Duration(d.TimeoutMillis)*time.Millisecond)
-	}
-	_, err := fmt.Fprintln(s.Out, text)
-	topics := make([]string, 0, len(d.Partitions))
-	for topic := range d.Partitions {
-		topics = append(topics, topic)
-	}
-	slices.Sort(topics)
-	for _, topic := range topics {
-		if err == nil {
-			_, err = fmt.Fprintf(s.Out, "  %s %s\n", topic, IDs(d.Partitions[topic]))
+func (r *request) describeTransactions(ctx context.Context, s *session, ids []string) error {
+	known, err := s.knownTransactions(ctx, ids)
+	for _, t := range known {
+		d := describedTransaction{listedTransaction: listedTransaction{t.TxnID, t.State, t.ProducerID}, Epoch: t.ProducerEpoch, TimeoutMillis: t.TimeoutMillis}
+		text := fmt.Sprintf("%s: %s, producer %d epoch %d", d.ID, d.State, d.ProducerID, d.Epoch)
+		if isOpen(t.State) && t.StartTimestamp > 0 {
+			d.StartedAt = new(time.UnixMilli(t.StartTimestamp).UTC())
+			text += fmt.Sprintf(", open for %v of at most %v", time.Since(*d.StartedAt).Round(time.Second), time.Duration(d.TimeoutMillis)*time.Millisecond)
 		}
+		d.Partitions = make(map[string][]int32)
+		for _, topic := range t.Topics.Sorted() {
+			d.Partitions[topic.Topic] = topic.Partitions
+			text += fmt.Sprintf("\n  %s %s", topic.Topic, IDs(topic.Partitions))
+		}
+		r.output.Print(s.out, text, d)
 	}
 	return err
-}
-
-// failure returns the error of a request about a transactional id.
-func failure(s *Session, id, operation string, err error) error {
-	return IDFailure(s.Who, broker.Right{Operation: operation, Resource: "transactional-id", Name: id}, err)
-}
-
-// topicsOf returns the given topics, or all topics, with their partitions.
-func topicsOf(ctx context.Context, s *Session, names []string) (kadm.TopicsSet, error) {
-	topics, err := s.Client.ListTopics(ctx, names...)
-	if err != nil {
-		return nil, fmt.Errorf("list the topics of %s: %w", s.Cluster, Failure(ctx, err))
-	}
-	set := make(kadm.TopicsSet)
-	var errs []error
-	for _, t := range topics {
-		if t.Err != nil {
-			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationDescribe, t.Topic), t.Err, ""))
-			continue
-		}
-		set.Add(t.Topic, t.Partitions.Numbers()...)
-	}
-	return set, errors.Join(errs...)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,9 +15,10 @@ import (
 
 // abortOptions holds the flags of `transactions abort`.
 type abortOptions struct {
-	common
+	request
 	hanging bool
 	topics  []string
+	ids     []string
 }
 
 func newCmdAbort(f *cli.Factory) *cobra.Command {
@@ -35,39 +35,28 @@ takes the rights Alter on the cluster and Describe on all transactional ids.
 ` + transactionsExitHelp,
 		Example: `  omnibus transactions abort billing-1 --brokers localhost:9092
   omnibus transactions abort --hanging --topic orders`,
-		RunE: func(cmd *cobra.Command, ids []string) error {
-			if err := o.check(ids); err != nil {
-				return cli.Usage(err)
-			}
-			if o.hanging {
-				return Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *Session) error { return o.abortHanging(ctx, s, f.IO.Err) })
-			}
-			return Do(cmd.Context(), f, &o.connect, func(ctx context.Context, s *Session) error { return o.abort(ctx, s, ids) })
-		},
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&o.hanging, "hanging", false, "those that hang in the topics behind --topic")
 	flags.StringArrayVar(&o.topics, "topic", nil, "end hanging ones in this `topic`, and others given alike")
-	o.addTo(flags)
-	return cmd
+	return o.bind(cmd, f, o.take, o.abort)
 }
 
-func (o *abortOptions) check(ids []string) error {
-	errs := []error{o.output.Check()}
+// take sets the ids, and checks them and the flags.
+func (o *abortOptions) take(ids []string) error {
+	o.ids = ids
+	var m cli.Mistakes
 	switch {
 	case o.hanging && len(ids) > 0:
-		errs = append(errs, errors.New("--hanging goes with --topic, and without transactional ids"))
+		m.Addf("--hanging goes with --topic, and without transactional ids")
 	case o.hanging && len(o.topics) == 0:
-		errs = append(errs, errors.New("--hanging needs --topic: name the topics whose readers are held up"))
+		m.Addf("--hanging needs --topic: name the topics whose readers are held up")
 	case !o.hanging && len(ids) == 0:
-		errs = append(errs, errors.New("name a transactional id, or give --hanging and --topic"))
+		m.Addf("name a transactional id, or give --hanging and --topic")
 	case !o.hanging && len(o.topics) > 0:
-		errs = append(errs, errors.New("--topic goes with --hanging"))
+		m.Addf("--topic goes with --hanging")
 	}
-	for _, topic := range o.topics {
-		errs = append(errs, CheckTopic(topic))
-	}
-	return errors.Join(errs...)
+	return errors.Join(m.Err(), checkTopics(o.topics))
 }
 
 // aborted is a line of the output.
@@ -77,33 +66,24 @@ type aborted struct {
 }
 
 // abort begins and aborts a transaction with each id. Beginning it ends any open transaction of the id.
-func (o *abortOptions) abort(ctx context.Context, s *Session, ids []string) error {
-	known, err := s.Client.DescribeTransactions(ctx, ids...)
-	if err != nil {
-		return fmt.Errorf("describe transactions of %s: %w", s.Cluster, Failure(ctx, err))
+func (o *abortOptions) abort(ctx context.Context, s *session) error {
+	if o.hanging {
+		o.abortHanging(ctx, s)
+		return nil
 	}
-	var errs []error
-	for _, t := range known.Sorted() {
-		if t.Err != nil {
-			errs = append(errs, failure(s, t.TxnID, broker.OperationDescribe, t.Err))
-			continue
-		}
-		if err := abortID(ctx, s.Config, t.TxnID); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", t.TxnID, Failure(ctx, err)))
+	known, err := s.knownTransactions(ctx, o.ids)
+	for _, t := range known {
+		if err := abortID(ctx, s.config, t.TxnID); err != nil {
+			s.fail(fmt.Errorf("%s: %w", t.TxnID, Failure(ctx, err)))
 			continue
 		}
 		text := "aborted"
 		if !isOpen(t.State) {
 			text = "nothing was open"
 		}
-		if o.output == cli.OutputJSON {
-			err = cli.JSONLine(s.Out, aborted{ID: t.TxnID, Aborted: isOpen(t.State)})
-		} else {
-			_, err = fmt.Fprintf(s.Out, "%s: %s, and its producer is fenced\n", t.TxnID, text)
-		}
-		errs = append(errs, err)
+		o.output.Print(s.out, t.TxnID+": "+text+", and its producer is fenced", aborted{ID: t.TxnID, Aborted: isOpen(t.State)})
 	}
-	return errors.Join(errs...)
+	return err
 }
 
 func abortID(ctx context.Context, config omnibus.Config, id string) error {
@@ -126,36 +106,29 @@ type endedHanging struct {
 	Aborted bool `json:"aborted"`
 }
 
-func (o *abortOptions) abortHanging(ctx context.Context, s *Session, announce io.Writer) error {
-	found, err := findHanging(ctx, s, o.topics)
-	errs := []error{err}
+func (o *abortOptions) abortHanging(ctx context.Context, s *session) {
+	found := s.findHanging(ctx, o.topics)
 	for i := range found {
-		fmt.Fprintf(announce, "to be aborted: %s\n", &found[i])
+		fmt.Fprintf(s.stderr, "to be aborted: %s\n", &found[i])
 	}
 	for i := range found {
 		h := &found[i]
 		topics := make(kadm.TopicsSet)
 		topics.Add(h.Topic, h.Partition)
-		answers, err := s.Client.WriteTxnMarkers(ctx, kadm.TxnMarkers{
+		answers, err := s.client.WriteTxnMarkers(ctx, kadm.TxnMarkers{
 			ProducerID: h.ProducerID, ProducerEpoch: h.Epoch, CoordinatorEpoch: max(h.coordinatorEpoch, 0), Topics: topics,
 		})
 		if err == nil {
 			answers.EachPartition(func(p kadm.TxnMarkersPartitionResponse) { err = errors.Join(err, p.Err) })
 		}
-		switch {
-		case err != nil:
-			err = fmt.Errorf("%s partition %d: %w; it takes Alter on the cluster: %s", h.Topic, h.Partition, Failure(ctx, err),
-				s.Who.Grant(broker.ClusterRight("Alter")))
-		case o.output == cli.OutputJSON:
-			err = cli.JSONLine(s.Out, endedHanging{hanging: *h, Aborted: true})
-		default:
-			_, err = fmt.Fprintf(s.Out, "%s: aborted\n", h)
+		if err != nil {
+			s.fail(fmt.Errorf("%s partition %d: %w; it takes Alter on the cluster: %s", h.Topic, h.Partition, Failure(ctx, err),
+				s.who.Grant(broker.ClusterRight("Alter"))))
+			continue
 		}
-		errs = append(errs, err)
+		o.output.Print(s.out, h.String()+": aborted", endedHanging{hanging: *h, Aborted: true})
 	}
-	if len(found) == 0 && err == nil && o.output == cli.OutputText {
-		_, err := fmt.Fprintln(s.Out, "none hangs")
-		return err
+	if len(found) == 0 && errors.Join(s.errs...) == nil && o.output == cli.OutputText {
+		fmt.Fprintln(s.out, "none hangs")
 	}
-	return errors.Join(errs...)
 }

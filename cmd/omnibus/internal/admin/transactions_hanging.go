@@ -1,18 +1,19 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
@@ -33,37 +34,30 @@ func (h *hanging) String() string {
 		h.Topic, h.Partition, h.StartOffset, h.ProducerID, h.Epoch, h.LastWritten.Format(time.RFC3339))
 }
 
-func (o *listTransactionsOptions) listHanging(ctx context.Context, s *Session) error {
-	found, err := findHanging(ctx, s, o.topics)
-	errs := []error{err}
-	for i := range found {
-		if o.output == cli.OutputJSON {
-			err = cli.JSONLine(s.Out, &found[i])
-		} else {
-			_, err = fmt.Fprintln(s.Out, &found[i])
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
-}
-
 // findHanging returns the hanging transactions in the topics, or in all topics if none are given. A coordinator considers a
 // transaction complete when every partition has its marker. So a transaction hangs if a partition had it open before its
 // coordinator called it complete, and still has it open afterwards. Transactions younger than the maximum transaction
 // timeout are ignored, as in kafka-transactions.sh.
-func findHanging(ctx context.Context, s *Session, topics []string) ([]hanging, error) {
-	set, missing := topicsOf(ctx, s, topics)
-	before, unread := openIn(ctx, s, set)
-	errs := []error{missing, unread}
-	longest := longestTransaction(ctx, s)
+func (s *session) findHanging(ctx context.Context, names []string) (found []hanging) {
+	topics, err := s.client.ListTopics(ctx, names...)
+	if err != nil {
+		s.fail(s.failure(ctx, "list the topics of", err))
+		return nil
+	}
+	set := make(kadm.TopicsSet)
+	for _, t := range topics {
+		if !s.topicFailed(broker.OperationDescribe, t.Topic, t.Err, "") {
+			set.Add(t.Topic, t.Partitions.Numbers()...)
+		}
+	}
+	before, longest := s.openIn(ctx, set), longestTransaction(ctx, s)
 	maps.DeleteFunc(before, func(_ openKey, h hanging) bool { return time.Since(h.LastWritten) <= longest })
 	if len(before) == 0 {
-		return nil, errors.Join(errs...)
+		return nil
 	}
 	own, err := ownedBy(ctx, s, before)
-	errs = append(errs, err)
-	if own == nil {
-		return nil, errors.Join(errs...)
+	if s.fail(err); own == nil {
+		return nil
 	}
 	suspects := make(kadm.TopicsSet)
 	for key := range before {
@@ -71,21 +65,15 @@ func findHanging(ctx context.Context, s *Session, topics []string) ([]hanging, e
 			suspects.Add(key.topic, key.partition)
 		}
 	}
-	if len(suspects) == 0 {
-		return nil, errors.Join(errs...)
-	}
-	after, err := openIn(ctx, s, suspects)
-	var found []hanging
-	for _, topic := range suspects.Sorted() {
-		for _, partition := range topic.Partitions {
-			for key, h := range after {
-				if _, was := before[key]; was && !own[key] && key.topic == topic.Topic && key.partition == partition {
-					found = append(found, h)
-				}
-			}
+	for key, h := range s.openIn(ctx, suspects) {
+		if _, was := before[key]; was && !own[key] {
+			found = append(found, h)
 		}
 	}
-	return found, errors.Join(append(errs, err)...)
+	slices.SortFunc(found, func(a, b hanging) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.StartOffset, b.StartOffset))
+	})
+	return found
 }
 
 // openKey identifies a transaction in a partition.
@@ -97,19 +85,18 @@ type openKey struct {
 }
 
 // openIn returns the transactions that are open according to the partitions' leaders.
-func openIn(ctx context.Context, s *Session, set kadm.TopicsSet) (map[openKey]hanging, error) {
+func (s *session) openIn(ctx context.Context, set kadm.TopicsSet) map[openKey]hanging {
 	if len(set) == 0 {
-		return nil, nil
+		return nil
 	}
-	producers, err := s.Client.DescribeProducers(ctx, set)
+	producers, err := s.client.DescribeProducers(ctx, set)
 	if err != nil {
-		return nil, fmt.Errorf("ask the leaders of %s: %w", s.Cluster, Failure(ctx, err))
+		s.fail(s.failure(ctx, "ask the leaders of", err))
+		return nil
 	}
 	open := make(map[openKey]hanging)
-	var errs []error
 	for _, p := range producers.SortedPartitions() {
-		if p.Err != nil {
-			errs = append(errs, TopicFailure(s.Who, broker.TopicRight(broker.OperationRead, p.Topic), p.Err, ""))
+		if s.topicFailed(broker.OperationRead, p.Topic, p.Err, "") {
 			continue
 		}
 		for _, producer := range p.ActiveProducers {
@@ -122,18 +109,18 @@ func openIn(ctx context.Context, s *Session, set kadm.TopicsSet) (map[openKey]ha
 			}
 		}
 	}
-	return open, errors.Join(errs...)
+	return open
 }
 
 // longestTransaction returns the brokers' maximum transaction timeout. If the client may not read it, the result is Kafka's
 // default.
-func longestTransaction(ctx context.Context, s *Session) time.Duration {
+func longestTransaction(ctx context.Context, s *session) time.Duration {
 	longest := 15 * time.Minute
-	brokers, err := s.Client.ListBrokers(ctx)
+	brokers, err := s.client.ListBrokers(ctx)
 	if err != nil {
 		return longest
 	}
-	settings, _ := s.Client.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
+	settings, _ := s.client.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
 	for _, of := range settings {
 		for _, setting := range of.Configs {
 			if millis, err := strconv.ParseInt(setting.MaybeValue(), 10, 64); err == nil && setting.Key == "transaction.max.timeout.ms" {
@@ -146,19 +133,19 @@ func longestTransaction(ctx context.Context, s *Session) time.Duration {
 
 // ownedBy returns the transactions that their coordinators also consider open, and those for which this is unknown. In the
 // second case the error has the reason.
-func ownedBy(ctx context.Context, s *Session, open map[openKey]hanging) (map[openKey]bool, error) {
+func ownedBy(ctx context.Context, s *session, open map[openKey]hanging) (map[openKey]bool, error) {
 	var producers []int64
 	for key := range open {
 		producers = append(producers, key.producerID)
 	}
-	known, err := s.Client.ListTransactions(ctx, producers, nil)
+	known, err := s.client.ListTransactions(ctx, producers, nil)
 	if err != nil {
-		return nil, fmt.Errorf("list the transactions of %s: %w", s.Cluster, Failure(ctx, err))
+		return nil, s.failure(ctx, "list the transactions of", err)
 	}
 	var all kadm.DescribedTransactions
 	if len(known) > 0 {
-		if all, err = s.Client.DescribeTransactions(ctx, known.TransactionalIDs()...); err != nil {
-			return nil, fmt.Errorf("describe transactions of %s: %w", s.Cluster, Failure(ctx, err))
+		if all, err = s.client.DescribeTransactions(ctx, known.TransactionalIDs()...); err != nil {
+			return nil, s.failure(ctx, "describe transactions of", err)
 		}
 	}
 	listed := make(map[int64]bool)
@@ -184,13 +171,13 @@ func ownedBy(ctx context.Context, s *Session, open map[openKey]hanging) (map[ope
 		own[key] = own[key] || !listed[key.producerID]
 	}
 	right := broker.Right{Operation: broker.OperationDescribe, Resource: "transactional-id", Name: "*"}
-	return own, fmt.Errorf("%d old transactions are left alone: brokers do not say whether they hang, since %s", unlisted, s.Who.Lacks(right))
+	return own, fmt.Errorf("%d old transactions are left alone: brokers do not say whether they hang, since %s", unlisted, s.who.Lacks(right))
 }
 
 // seesAllIDs reports whether lists of transactions are complete. Brokers silently omit the ids that the client may not
 // describe. But they return an authorization error for a single id, even if it does not exist.
-func seesAllIDs(ctx context.Context, s *Session) bool {
+func seesAllIDs(ctx context.Context, s *session) bool {
 	id := rand.Text()
-	answers, err := s.Client.DescribeTransactions(ctx, id)
+	answers, err := s.client.DescribeTransactions(ctx, id)
 	return errors.Is(err, kerr.TransactionalIDNotFound) || errors.Is(answers[id].Err, kerr.TransactionalIDNotFound)
 }

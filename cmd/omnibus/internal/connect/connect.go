@@ -87,9 +87,7 @@ func (f *Flags) AddTo(flags *pflag.FlagSet) {
 }
 
 // Setting is a setting with its Java name and its origin.
-type Setting struct {
-	Name, Value, Origin string
-}
+type Setting = dialect.Setting
 
 // Target is the cluster to connect to.
 type Target struct {
@@ -220,11 +218,11 @@ func environment(getenv func(string) string) []Setting {
 	for _, property := range (omnibus.Config{}).Properties() {
 		name := variable(property.Name)
 		if value := getenv(name); value != "" {
-			settings = append(settings, Setting{property.Name, value, name})
+			settings = append(settings, Setting{Name: property.Name, Value: value, Origin: name})
 		}
 	}
 	if brokers := getenv(brokersVariable); brokers != "" {
-		settings = append(settings, Setting{bootstrapServers, brokers, brokersVariable})
+		settings = append(settings, Setting{Name: bootstrapServers, Value: brokers, Origin: brokersVariable})
 	}
 	return settings
 }

@@ -75,7 +75,7 @@ func (c *configFile) java() (said []Setting, strays []string, mistakes []error) 
 			}
 			s.Value = value
 		}
-		said = append(said, Setting(s))
+		said = append(said, s)
 	}
 	return said, strays, mistakes
 }
@@ -92,23 +92,17 @@ type gathered struct {
 // gather collects the settings from the file, the environment and flags, and the syntax errors in them.
 func (f *Flags) gather(getenv func(string) string) (*gathered, []error) {
 	g := &gathered{environment: environment(getenv)}
-	var errs []error
-	note := func(err error) {
-		if err != nil {
-			errs = append(errs, err)
-		}
-	}
 	said, err := dialect.Named(cmp.Or(f.Dialect, getenv(dialectVariable)))
-	note(err)
+	errs := []error{err}
 	if path := cmp.Or(f.ConfigFile, getenv(configVariable)); path != "" {
 		if f.file == nil {
 			f.file, err = readFile(path, said)
-			note(err)
+			errs = append(errs, err)
 		}
 		g.file = f.file
 	}
 	g.dialect = cmp.Or(said, dialect.Java)
-	var weak []dialect.Setting
+	var weak []Setting
 	if g.file != nil {
 		g.dialect = g.file.dialect
 		if text := g.file.surprising(f.Sends); text != "" {
@@ -123,25 +117,16 @@ func (f *Flags) gather(getenv func(string) string) (*gathered, []error) {
 	}
 	strong, mistakes := f.assignments(g.dialect)
 	below, above := g.dialect.Translate(weak, strong)
-	g.below, g.flags = settings(below), settings(above)
+	g.below, g.flags = below.Settings, above.Settings
 	g.notes = append(append(g.notes, below.Notes...), above.Notes...)
 	if f.Brokers != "" {
-		g.flags = append(g.flags, Setting{bootstrapServers, f.Brokers, "--brokers"})
+		g.flags = append(g.flags, Setting{Name: bootstrapServers, Value: f.Brokers, Origin: "--brokers"})
 	}
 	return g, slices.Concat(errs, mistakes, below.Mistakes, above.Mistakes)
 }
 
-// settings returns the settings of a reading.
-func settings(of dialect.Reading) []Setting {
-	list := make([]Setting, len(of.Settings))
-	for i, s := range of.Settings {
-		list[i] = Setting(s)
-	}
-	return list
-}
-
 // assignments returns the settings from -X, with the dialect's names. Secrets are always refused there.
-func (f *Flags) assignments(of dialect.Dialect) (said []dialect.Setting, mistakes []error) {
+func (f *Flags) assignments(of dialect.Dialect) (said []Setting, mistakes []error) {
 	for _, text := range f.Settings {
 		name, value, ok := strings.Cut(text, "=")
 		switch name = strings.TrimSpace(name); {
@@ -152,7 +137,7 @@ func (f *Flags) assignments(of dialect.Dialect) (said []dialect.Setting, mistake
 			mistakes = append(mistakes, fmt.Errorf("-X: %s is librdkafka's name for a setting: want Java's%s, or --dialect librdkafka",
 				name, javaNameOf(name)))
 		default:
-			said = append(said, dialect.Setting{Name: name, Value: value, Origin: settingFlag})
+			said = append(said, Setting{Name: name, Value: value, Origin: settingFlag})
 		}
 		if secret(name) || of.Secret(name) || dialect.Librdkafka.Secret(name) {
 			mistakes = append(mistakes, exposure(name))

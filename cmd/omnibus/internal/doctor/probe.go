@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,22 +16,13 @@ import (
 func (e *examination) probeTLS(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, e.timeout)
 	defer cancel()
-	var dialer net.Dialer
-	socket, err := dialer.DialContext(ctx, "tcp", address)
-	if err != nil {
-		return ""
-	}
-	defer socket.Close()
-	host, _, _ := net.SplitHostPort(address)
-	conn := tls.Client(socket, &tls.Config{ServerName: host, InsecureSkipVerify: true}) // see above
-	err = conn.HandshakeContext(ctx)
+	state, err := e.greet(ctx, address, &tls.Config{ServerName: hostOf(address), InsecureSkipVerify: true}) // see above
 	if alert, ok := errors.AsType[tls.AlertError](err); ok {
 		return "it refuses with " + alert.Error()
 	}
 	if err != nil {
 		return ""
 	}
-	state := conn.ConnectionState()
 	if len(state.PeerCertificates) == 0 {
 		return tls.VersionName(state.Version)
 	}

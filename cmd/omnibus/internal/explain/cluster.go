@@ -65,18 +65,10 @@ type rules struct {
 
 func newRules(config omnibus.Config) *rules {
 	effective := admin.Effective(config)
-	number := func(name string) int64 {
-		n, err := strconv.ParseInt(effective[name], 10, 64)
-		if err != nil {
-			// invariant: Properties writes these settings as numbers, and Validate has checked them.
-			panic(err)
-		}
-		return n
-	}
 	r := &rules{
 		partitioner: effective["partitioner.class"], ignoreKeys: effective["partitioner.ignore.keys"] == "true",
-		compression: effective["compression.type"], maxRequest: number("max.request.size"),
-		bufferMemory: number("buffer.memory"), batchSize: number("batch.size"), batchSizeMax: number("omnibus.batch.size.max"),
+		compression: effective["compression.type"], maxRequest: admin.Number(config, "max.request.size"),
+		bufferMemory: admin.Number(config, "buffer.memory"), batchSize: admin.Number(config, "batch.size"), batchSizeMax: admin.Number(config, "omnibus.batch.size.max"),
 	}
 	r.recordSizeMax = accumulator.RecordBytesMax(int(r.maxRequest), r.bufferMemory)
 	return r

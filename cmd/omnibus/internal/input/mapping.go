@@ -41,7 +41,7 @@ type expression struct {
 	flag, text string
 	code       *gojq.Code
 	paths      [][]string // alternatives, the first with a value counts; nil if the expression is not just paths
-	places     []int      // indexes of paths in mapping.paths
+	slots      []int      // indexes of paths in mapping.paths
 }
 
 // newMapping compiles the expressions. It returns nil if there are none.

@@ -40,7 +40,7 @@ func (m *mapping) findPaths() {
 			return
 		}
 		for _, names := range e.paths {
-			e.places = append(e.places, paths.Add(names...))
+			e.slots = append(e.slots, paths.Add(names...))
 		}
 	}
 	m.paths = paths
@@ -100,8 +100,8 @@ func (e *expression) pick(line jsonLine) (text []byte) {
 	if line.found == nil {
 		return nil
 	}
-	for _, place := range e.places {
-		if text = line.found[place]; len(text) > 0 && text[0] != 'n' && text[0] != 'f' {
+	for _, slot := range e.slots {
+		if text = line.found[slot]; len(text) > 0 && text[0] != 'n' && text[0] != 'f' {
 			break
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -25,7 +24,7 @@ type tables struct {
 	// These fields are for the current source.
 	base   uint64         // Seq before the source's first line
 	width  int            // number of fields in the first valid row; 0 before it
-	places columns        // columns of key and value
+	chosen columns        // columns of key and value
 	wrong  error          // why no row of the source can be a record
 	others *table.Binding // the further columns
 	told   bool           // tell was called about the numbered rows
@@ -82,7 +81,7 @@ func (t *tables) fill(_ context.Context, record *omnibus.Record, piece text.Line
 	if err := t.row.Fit(t.width); err != nil {
 		return err
 	}
-	if (t.export != nil || t.options.namesColumns()) && isEmpty(t.row.Fields) {
+	if (t.export != nil || t.options.namesColumns()) && t.row.Empty() {
 		return errNoRecord
 	}
 	if t.export != nil {
@@ -103,8 +102,8 @@ func (t *tables) begin() error {
 		t.width = len(first)
 		return errNoRecord
 	}
-	places, err := t.choose(first)
-	if t.columns.Key = places.key; err == nil {
+	chosen, err := t.choose(first)
+	if t.columns.Key = chosen.key; err == nil {
 		t.others, err = t.columns.Bind(t.rows.Names(), len(first), t.rows.Separator())
 	}
 	if t.row.Header {
@@ -113,7 +112,7 @@ func (t *tables) begin() error {
 	if err != nil { // without column names, the next row may be valid
 		return err
 	}
-	t.places, t.width = places, len(first)
+	t.chosen, t.width = chosen, len(first)
 	if t.row.Header {
 		return errNoRecord
 	}
@@ -127,7 +126,7 @@ func (t *tables) choose(first []table.Field) (columns, error) {
 	if t.row.Header && export.IsComplete() {
 		t.marked = export
 	}
-	places, err := t.options.choose(first)
+	chosen, err := t.options.choose(first)
 	switch others := export.Others(); {
 	case err != nil && export.IsComplete() && len(others) > 0:
 		err = cli.BadInput("columns were added to what consume wrote, and would not be sent: "+others.String(),
@@ -136,7 +135,7 @@ func (t *tables) choose(first []table.Field) (columns, error) {
 	case err == nil && t.options.KeepPartition:
 		err = cli.BadInput("--keep-partition was given, and the table is none that consume wrote", "leave it out")
 	}
-	return places, err
+	return chosen, err
 }
 
 // fillColumns sets the record's fields from the chosen columns.
@@ -146,22 +145,17 @@ func (t *tables) fillColumns(record *omnibus.Record) error {
 			return err
 		}
 	}
-	if t.places.key >= 0 {
-		record.Key = t.nulls.of(t.row.Fields[t.places.key].Text)
+	if t.chosen.key >= 0 {
+		record.Key = t.nulls.of(t.row.Fields[t.chosen.key].Text)
 	}
-	if t.places.value >= 0 {
-		record.Value = t.nulls.of(t.row.Fields[t.places.value].Text)
+	if t.chosen.value >= 0 {
+		record.Value = t.nulls.of(t.row.Fields[t.chosen.value].Text)
 	}
 	if !t.told && t.others.Numbered(t.row.Fields) {
 		t.told = true
 		t.tell(t.row.Seq)
 	}
 	return t.others.Fill(record, t.row.Fields)
-}
-
-// isEmpty reports whether all fields of a row are empty. Spreadsheets write such rows between and below others.
-func isEmpty(row []table.Field) bool {
-	return !slices.ContainsFunc(row, func(field table.Field) bool { return len(field.Text) > 0 || field.Quoted })
 }
 
 // export returns the reader for a table written by consume, if first is the first row of one and no option chooses columns.
@@ -236,13 +230,13 @@ func (o *Options) chooseByName(names table.Names, c columns) (_ columns, err err
 }
 
 // named resolves a column that was chosen by number. The text may also be a name that looks like a number, such as 2024.
-func named(names table.Names, place int, flag, text string) (int, error) {
+func named(names table.Names, index int, flag, text string) (int, error) {
 	at, err := names.Find(text)
 	switch {
-	case place < 0 || err != nil || at == place:
-		return place, nil
-	case place < len(names):
-		return place, cli.BadInput(fmt.Sprintf("%s is %s, which is the number of column %q and the name of column %d", flag, text, names[place], at+1),
+	case index < 0 || err != nil || at == index:
+		return index, nil
+	case index < len(names):
+		return index, cli.BadInput(fmt.Sprintf("%s is %s, which is the number of column %q and the name of column %d", flag, text, names[index], at+1),
 			"choose the first by its name, or name the other one otherwise")
 	}
 	return at, nil

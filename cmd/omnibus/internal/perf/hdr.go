@@ -2,6 +2,7 @@ package perf
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"os"
 	"strings"
@@ -42,11 +43,7 @@ func createHDR(name string) (*hdrFile, error) {
 }
 
 // note keeps the first error.
-func (h *hdrFile) note(err error) {
-	if h.err == nil {
-		h.err = err
-	}
-}
+func (h *hdrFile) note(err error) { h.err = cmp.Or(h.err, err) }
 
 // window writes a window to the log, if the file is a log.
 func (h *hdrFile) window(w Window) {

@@ -3,6 +3,7 @@ package perf
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,9 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
+
+// failuresTold is the number of failures to report. The others are only counted.
+const failuresTold = 5
 
 // Plan defines the load.
 type Plan struct {
@@ -42,7 +46,9 @@ type Load struct {
 	counters []counter    // one for each goroutine
 	steadyAt atomic.Int64 // due time of the first record after the warm-up, relative to began
 	recorder *recorder
-	failures failures
+
+	failed, notWritten atomic.Uint64 // records
+	gaveUp             atomic.Bool   // the producer did not accept a record
 }
 
 // counter counts the records sent by one goroutine. It has its own cache line.
@@ -53,10 +59,7 @@ type counter struct {
 
 // New returns a run of the plan with the producer. Run closes the producer.
 func New(f *cli.Factory, producer *omnibus.Producer, plan Plan) *Load {
-	return &Load{
-		plan: plan, producer: producer, factory: f, recorder: newRecorder(plan.Warmup > 0),
-		failures: failures{out: f.IO.Err}, counters: make([]counter, plan.Goroutines),
-	}
+	return &Load{plan: plan, producer: producer, factory: f, recorder: newRecorder(plan.Warmup > 0), counters: make([]counter, plan.Goroutines)}
 }
 
 // Run sends all records, waits for their outcomes, closes the producer and returns the result. It calls show after each
@@ -65,7 +68,6 @@ func New(f *cli.Factory, producer *omnibus.Producer, plan Plan) *Load {
 func (l *Load) Run(ctx context.Context, interval time.Duration, show func(Window)) *Outcome {
 	l.began = time.Now()
 	defer context.AfterFunc(ctx, func() { l.stop.Store(true) })()
-	live := l.startLive(interval, show)
 	var generators sync.WaitGroup
 	for first := range l.plan.Goroutines {
 		generators.Go(func() {
@@ -73,9 +75,14 @@ func (l *Load) Run(ctx context.Context, interval time.Duration, show func(Window
 			l.generate(ctx, uint64(first))
 		})
 	}
-	generators.Wait()
-	l.finish(ctx)
-	live.end()
+	done := make(chan struct{})
+	go func() {
+		defer l.factory.Recover()
+		generators.Wait()
+		l.finish(ctx)
+		close(done)
+	}()
+	l.showWindows(interval, show, done)
 	return l.outcome(ctx)
 }
 
@@ -150,22 +157,29 @@ func (l *Load) enqueue(ctx context.Context, record *omnibus.Record) error {
 	}
 }
 
-// refused ends the sending after a record was not accepted.
+// refused ends the sending after a record was not accepted. It prints the reason only once for all goroutines.
 func (l *Load) refused(ctx context.Context, err error) {
 	l.stop.Store(true)
-	if ctx.Err() == nil {
-		l.failures.giveUp(err)
+	if record, ok := errors.AsType[*omnibus.RecordError](err); ok {
+		err = record.Err
+	}
+	if ctx.Err() == nil && !l.gaveUp.Swap(true) {
+		fmt.Fprintf(l.factory.IO.Err, "omnibus: given up: %v\n", err)
 	}
 }
 
 // told is the callback of all records.
 func (l *Load) told(ack omnibus.Ack, err error) {
-	if err != nil {
-		l.failures.count(err)
+	if err == nil {
+		l.recorder.record(time.Since(l.began)-time.Duration(ack.Tag>>1), ack.Tag&1 != 0)
 		return
 	}
-	due := time.Duration(ack.Tag >> 1)
-	l.recorder.record(time.Since(l.began)-due, ack.Tag&1 != 0)
+	if omnibus.NotWritten(err) {
+		l.notWritten.Add(1)
+	}
+	if l.failed.Add(1) <= failuresTold {
+		fmt.Fprintf(l.factory.IO.Err, "omnibus: %v\n", err)
+	}
 }
 
 // finish waits for all outcomes and closes the producer. After a signal it waits only for a limited time.

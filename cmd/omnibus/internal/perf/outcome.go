@@ -37,13 +37,10 @@ func (l *Load) outcome(ctx context.Context) *Outcome {
 	took := time.Since(l.began)
 	o := &Outcome{
 		Planned: l.plan.Records, BytesEach: l.bytesEach(), Took: took, Stats: l.producer.Stats(),
-		Interrupted: cli.Interrupted(ctx),
+		NotWritten: l.notWritten.Load(), Interrupted: cli.Interrupted(ctx),
 	}
 	o.Accepted, _ = l.accepted()
-	l.failures.mu.Lock()
-	o.NotWritten, o.GaveUp = l.failures.mu.notWritten, l.failures.mu.gaveUp
-	l.failures.mu.Unlock()
-	o.GaveUp = o.GaveUp || ctx.Err() != nil && !o.Interrupted
+	o.GaveUp = l.gaveUp.Load() || ctx.Err() != nil && !o.Interrupted
 	l.recorder.mu.Lock()
 	o.Acked, o.Latency = l.recorder.mu.acked, l.recorder.mu.total
 	if l.recorder.mu.steady != nil {

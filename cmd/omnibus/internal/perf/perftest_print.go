@@ -1,6 +1,7 @@
 package perf
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -28,9 +29,8 @@ type perfTestPrinter struct {
 }
 
 func (p *perfTestPrinter) printf(format string, args ...any) {
-	if _, err := fmt.Fprintf(p.out, format, args...); p.err == nil {
-		p.err = err
-	}
+	_, err := fmt.Fprintf(p.out, format, args...)
+	p.err = cmp.Or(p.err, err)
 }
 
 // begin announces the warm-up.

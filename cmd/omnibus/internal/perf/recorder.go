@@ -1,15 +1,10 @@
 package perf
 
 import (
-	"errors"
-	"fmt"
-	"io"
 	"sync"
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
-
-	"github.com/omnibus-kafka/omnibus"
 )
 
 // newHistogram returns a histogram for nanoseconds, from a microsecond to an hour, with three significant digits.
@@ -67,52 +62,4 @@ func (r *recorder) take(empty *hdrhistogram.Histogram) (window *hdrhistogram.His
 	r.mu.window, r.mu.windowSteady = empty, false
 	r.mu.total.Merge(window)
 	return window, steady
-}
-
-// failures counts failed records and reports the first few.
-type failures struct {
-	out io.Writer
-
-	mu struct {
-		sync.Mutex
-		notWritten, unknown uint64
-		gaveUp              bool
-	}
-}
-
-// failuresTold is the number of failures to report. The others are only counted.
-const failuresTold = 5
-
-// count counts a failed record.
-func (f *failures) count(err error) {
-	if f.add(omnibus.NotWritten(err)) <= failuresTold {
-		fmt.Fprintf(f.out, "omnibus: %v\n", err)
-	}
-}
-
-// add counts a failure and returns the number of failures.
-func (f *failures) add(notWritten bool) uint64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if notWritten {
-		f.mu.notWritten++
-	} else {
-		f.mu.unknown++
-	}
-	return f.mu.notWritten + f.mu.unknown
-}
-
-// giveUp records that a record was not accepted. It prints the reason only once for all goroutines.
-func (f *failures) giveUp(err error) {
-	f.mu.Lock()
-	first := !f.mu.gaveUp
-	f.mu.gaveUp = true
-	f.mu.Unlock()
-	if !first {
-		return
-	}
-	if record, ok := errors.AsType[*omnibus.RecordError](err); ok {
-		err = record.Err
-	}
-	fmt.Fprintf(f.out, "omnibus: given up: %v\n", err)
 }

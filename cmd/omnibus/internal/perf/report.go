@@ -76,9 +76,7 @@ func summarize(o *perfOptions, outcome *Outcome, cluster string) *summary {
 	return s
 }
 
-func milliseconds(nanoseconds int64) float64 {
-	return round(float64(nanoseconds) / float64(time.Millisecond))
-}
+func milliseconds(nanoseconds int64) float64 { return round(exactMilliseconds(nanoseconds)) }
 
 func round(n float64) float64 { return math.Round(n*1000) / 1000 }
 

@@ -22,52 +22,22 @@ type Window struct {
 	Last bool
 }
 
-// live is the goroutine that shows the windows.
-type live struct {
-	load  *Load
-	show  func(Window)
-	last  time.Time
-	stop  chan struct{}
-	ended chan struct{}
-}
-
-func (l *Load) startLive(interval time.Duration, show func(Window)) *live {
-	v := &live{load: l, show: show, last: l.began, stop: make(chan struct{}), ended: make(chan struct{})}
-	go v.run(interval)
-	return v
-}
-
-// end stops the goroutine and shows the last window.
-func (v *live) end() {
-	close(v.stop)
-	<-v.ended
-	v.next(time.Now(), newHistogram(), true)
-}
-
-func (v *live) run(interval time.Duration) {
-	defer v.load.factory.Recover()
-	defer close(v.ended)
+// showWindows calls show after each interval until done is closed, and then once more with the last window.
+func (l *Load) showWindows(interval time.Duration, show func(Window), done <-chan struct{}) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	spare := newHistogram()
-	for {
+	spare, before := newHistogram(), l.began
+	for last := false; !last; spare.Reset() {
+		var now time.Time
 		select {
-		case now := <-ticker.C:
-			spare = v.next(now, spare, false)
-			spare.Reset()
-		case <-v.stop:
-			return
+		case now = <-ticker.C:
+		case <-done:
+			now, last = time.Now(), true
 		}
+		w := Window{At: now.Sub(l.began), Took: now.Sub(before), BytesEach: l.bytesEach(), Last: last}
+		w.Latency, w.Steady = l.recorder.take(spare)
+		w.Acked = uint64(w.Latency.TotalCount())
+		show(w)
+		spare, before = w.Latency, now
 	}
-}
-
-// next shows the window that ends now, and returns its histogram. The next window uses the histogram empty.
-func (v *live) next(now time.Time, empty *hdrhistogram.Histogram, last bool) *hdrhistogram.Histogram {
-	latency, steady := v.load.recorder.take(empty)
-	v.show(Window{
-		At: now.Sub(v.load.began), Took: now.Sub(v.last),
-		Acked: uint64(latency.TotalCount()), BytesEach: v.load.bytesEach(), Latency: latency, Steady: steady, Last: last,
-	})
-	v.last = now
-	return latency
 }

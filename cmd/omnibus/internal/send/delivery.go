@@ -1,8 +1,6 @@
 package send
 
 import (
-	"errors"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -10,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 )
 
@@ -34,84 +33,55 @@ func (d *Delivery) AddTo(flags *pflag.FlagSet) {
 }
 
 // Settings returns the given flags as Java settings. The error names every flag with an invalid value.
-func (d *Delivery) Settings() ([]connect.Setting, error) {
-	var settings []connect.Setting
-	var errs []error
-	add := func(origin, value string, convert func(string) ([]connect.Setting, error)) {
-		if value == "" {
-			return
-		}
-		converted, err := convert(value)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("%s is %q, want %w", origin, value, err))
-		}
-		for _, s := range converted {
-			s.Origin = origin
-			settings = append(settings, s)
-		}
+func (d *Delivery) Settings() (settings []connect.Setting, _ error) {
+	var m cli.Mistakes
+	set := func(flag, name, value string) {
+		settings = append(settings, connect.Setting{Name: name, Value: value, Origin: flag})
 	}
-	add("--acks", d.acks, named("acks"))
-	add("--partitioner", d.partitioner, named("partitioner.class"))
-	add("--compression", d.compression, compressionSettings)
-	add("--linger", d.linger, lingerSettings)
-	add("--batch-size", d.batchSize, batchSizeSettings)
-	return settings, errors.Join(errs...)
+	if d.acks != "" {
+		set("--acks", "acks", d.acks)
+	}
+	if d.partitioner != "" {
+		set("--partitioner", "partitioner.class", d.partitioner)
+	}
+	codec, level, leveled := strings.Cut(d.compression, ":")
+	if d.compression != "" {
+		set("--compression", "compression.type", codec)
+	}
+	if leveled {
+		set("--compression", "compression."+codec+".level", level)
+		m.If(codec != "gzip" && codec != "lz4" && codec != "zstd", "--compression is %q, want a level with gzip, lz4 or zstd only", d.compression)
+	}
+	if d.linger != "" {
+		millis, ok := parseMillis(d.linger)
+		set("--linger", "linger.ms", millis)
+		m.If(!ok, "--linger is %q, want a duration such as 20ms, or whole milliseconds", d.linger)
+	}
+	if d.batchSize != "" {
+		size, ok := parseBytes(d.batchSize)
+		set("--batch-size", "batch.size", size)
+		m.If(!ok, "--batch-size is %q, want a number of bytes, or with a unit as in 64KiB or 1MiB", d.batchSize)
+	}
+	return settings, m.Err()
 }
 
-// named returns a function that makes the flag's value the value of the setting name.
-func named(name string) func(string) ([]connect.Setting, error) {
-	return func(value string) ([]connect.Setting, error) {
-		return []connect.Setting{{Name: name, Value: value}}, nil
+// parseMillis converts a duration, or a number of milliseconds as in Java, to the value of a setting.
+func parseMillis(text string) (value string, ok bool) {
+	if _, err := strconv.ParseUint(text, 10, 63); err == nil {
+		return text, true
 	}
+	duration, err := time.ParseDuration(text)
+	return strconv.FormatInt(duration.Milliseconds(), 10), err == nil && duration >= 0 && duration%time.Millisecond == 0
 }
 
-// compressionSettings parses codec or codec:level.
-func compressionSettings(value string) ([]connect.Setting, error) {
-	codec, level, ok := strings.Cut(value, ":")
-	settings := []connect.Setting{{Name: "compression.type", Value: codec}}
-	if !ok {
-		return settings, nil
-	}
-	switch codec {
-	case "gzip", "lz4", "zstd":
-		return append(settings, connect.Setting{Name: "compression." + codec + ".level", Value: level}), nil
-	}
-	return nil, errors.New("a level with gzip, lz4 or zstd only")
-}
-
-// lingerSettings accepts a duration, or a number of milliseconds as in Java.
-func lingerSettings(value string) ([]connect.Setting, error) {
-	want := errors.New("a duration such as 20ms, or whole milliseconds")
-	if _, err := strconv.ParseUint(value, 10, 63); err == nil {
-		return []connect.Setting{{Name: "linger.ms", Value: value}}, nil
-	}
-	duration, err := time.ParseDuration(value)
-	if err != nil || duration < 0 || duration%time.Millisecond != 0 {
-		return nil, want
-	}
-	return []connect.Setting{{Name: "linger.ms", Value: strconv.FormatInt(duration.Milliseconds(), 10)}}, nil
-}
-
-func batchSizeSettings(value string) ([]connect.Setting, error) {
-	size, err := parseBytes(value)
-	if err != nil {
-		return nil, err
-	}
-	return []connect.Setting{{Name: "batch.size", Value: strconv.FormatInt(size, 10)}}, nil
-}
-
-// parseBytes parses a number of bytes, optionally with the unit KiB or MiB.
-func parseBytes(text string) (int64, error) {
-	unit := int64(1)
-	digits := text
+// parseBytes converts a number of bytes, optionally with the unit KiB or MiB, to the value of a setting.
+func parseBytes(text string) (value string, ok bool) {
+	unit, digits := int64(1), text
 	for suffix, bytes := range map[string]int64{"KiB": 1 << 10, "MiB": 1 << 20} {
 		if before, ok := strings.CutSuffix(text, suffix); ok {
 			unit, digits = bytes, before
 		}
 	}
 	size, err := strconv.ParseInt(digits, 10, 64)
-	if err != nil || size < 0 || size > math.MaxInt64/unit {
-		return 0, errors.New("a number of bytes, or with a unit as in 64KiB or 1MiB")
-	}
-	return size * unit, nil
+	return strconv.FormatInt(size*unit, 10), err == nil && size >= 0 && size <= math.MaxInt64/unit
 }

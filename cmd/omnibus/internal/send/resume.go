@@ -70,7 +70,7 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 	case config.Acks != omnibus.AcksAll || config.DisableIdempotence:
 		return errors.New("--resume needs acks=all and enable.idempotence=true, by which brokers recognize what they have")
 	}
-	requestSize := admin.Number(*config, bookmark.RequestSize)
+	requestSize := int(admin.Number(*config, bookmark.RequestSize))
 	j.shape["partitioner.class"], j.shape[bookmark.RequestSize] = name, strconv.Itoa(requestSize)
 	mark, err := j.openBookmark(ctx)
 	if err != nil {

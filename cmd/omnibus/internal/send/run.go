@@ -118,7 +118,7 @@ func (w *work) run(ctx context.Context, f *cli.Factory) (err error) {
 	defer func() { err = Closing(f, err, target.Close()) }()
 	target.Log(f.Logger())
 	if f.LimitMemory != nil && !w.Connect.Embedded {
-		f.LimitMemory(int64(admin.Number(target.Config, "buffer.memory")) + besideBuffer)
+		f.LimitMemory(admin.Number(target.Config, "buffer.memory") + besideBuffer)
 	}
 	j.tally.sentOnly = target.Config.Acks == omnibus.AcksNone
 	j.patience = time.Duration(admin.Number(target.Config, "delivery.timeout.ms")) * time.Millisecond
@@ -149,7 +149,7 @@ func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error)
 		}
 		sources.Seen, sources.First, sources.Follow = j.resumption.Read, j.resumption.First(), j.resumption.Follower()
 	}
-	sources.RecordBytesMax = admin.Number(*config, "max.request.size")
+	sources.RecordBytesMax = int(admin.Number(*config, "max.request.size"))
 	if j.source, err = j.Input.Open(sources); err != nil {
 		return err
 	}

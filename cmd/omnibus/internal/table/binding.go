@@ -24,8 +24,8 @@ func (r *Binding) Fill(record *omnibus.Record, row []Field) (err error) {
 			return err
 		}
 	}
-	if place := r.timestamp.place; place >= 0 && len(row[place].Text) > 0 && !r.isNull(row[place].Text) {
-		if record.Timestamp, err = parseTime(string(row[place].Text), r.zone); err != nil {
+	if index := r.timestamp.index; index >= 0 && len(row[index].Text) > 0 && !r.isNull(row[index].Text) {
+		if record.Timestamp, err = parseTime(string(row[index].Text), r.zone); err != nil {
 			return r.timestamp.wrong(err)
 		}
 	}
@@ -34,7 +34,7 @@ func (r *Binding) Fill(record *omnibus.Record, row []Field) (err error) {
 	}
 	r.list = append(r.list[:0], record.Headers...)
 	for i := range r.headers {
-		header, cell := &r.headers[i], row[r.headers[i].place].Text
+		header, cell := &r.headers[i], row[r.headers[i].index].Text
 		switch {
 		case len(cell) == 0 && r.columns.OmitEmpty:
 			continue
@@ -60,7 +60,7 @@ func (r *Binding) value(row []Field) ([]byte, error) {
 	object := append(r.object[:0], '{')
 	var err error
 	for i := range r.fields {
-		field, cell := &r.fields[i], row[r.fields[i].place].Text
+		field, cell := &r.fields[i], row[r.fields[i].index].Text
 		if len(cell) == 0 && r.columns.OmitEmpty {
 			continue
 		}
@@ -140,9 +140,9 @@ func isRowNumber(cell []byte) bool {
 
 // stray returns an error if a column without a name has content. Spreadsheets write such columns, but they should be empty.
 func stray(nameless []int, row []Field) error {
-	for _, place := range nameless {
-		if len(row[place].Text) > 0 {
-			return cli.BadInput(fmt.Sprintf("column %d has %s here, and no name", place+1, shown(row[place].Text)),
+	for _, index := range nameless {
+		if len(row[index].Text) > 0 {
+			return cli.BadInput(fmt.Sprintf("column %d has %s here, and no name", index+1, shown(row[index].Text)),
 				"name it in the first row, or choose columns without it")
 		}
 	}

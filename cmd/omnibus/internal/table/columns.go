@@ -92,7 +92,7 @@ type Binding struct {
 
 // column is a column whose cells are used.
 type column struct {
-	place int    // -1 for none
+	index int    // -1 for none
 	name  string // the column's name, or the header's
 	field []byte // the name as JSON, followed by a colon
 	form  Form
@@ -101,18 +101,18 @@ type column struct {
 // Bind finds the columns in the first row. If names is nil, columns can only be given by number. separator is the separator
 // of the cells.
 func (c *Columns) Bind(names Names, count int, separator byte) (*Binding, error) {
-	r := &Binding{columns: c, numbers: numbers{c.DecimalSign, separator == ',', c.FormOf != nil}, timestamp: column{place: -1}}
+	r := &Binding{columns: c, numbers: numbers{c.DecimalSign, separator == ',', c.FormOf != nil}, timestamp: column{index: -1}}
 	var err error
 	if r.zone, err = c.Zone(); err != nil {
 		return nil, err
 	}
 	h := header{names, count}
 	if c.Timestamp != "" {
-		place, err := h.find("--timestamp-column", c.Timestamp)
+		index, err := h.find("--timestamp-column", c.Timestamp)
 		if err != nil {
 			return nil, err
 		}
-		r.timestamp = column{place: place, name: h.name(place)}
+		r.timestamp = column{index: index, name: h.name(index)}
 	}
 	for _, text := range c.Headers {
 		column, err := h.kafkaHeader(text)
@@ -130,12 +130,12 @@ func (c *Columns) Bind(names Names, count int, separator byte) (*Binding, error)
 // Taken returns the number of columns that become headers or the timestamp.
 func (c *Columns) Taken(names Names) int {
 	h, taken := header{names, len(names)}, make(map[int]bool)
-	if place, err := h.find("", c.Timestamp); err == nil && c.Timestamp != "" {
-		taken[place] = true
+	if index, err := h.find("", c.Timestamp); err == nil && c.Timestamp != "" {
+		taken[index] = true
 	}
 	for _, text := range c.Headers {
 		if column, err := h.kafkaHeader(text); err == nil {
-			taken[column.place] = true
+			taken[column.index] = true
 		}
 	}
 	return len(taken)
@@ -180,14 +180,14 @@ func (r *Binding) bindFields(h header) error {
 		if err != nil {
 			return notUTF8(fmt.Sprintf("the name of column %d", i+1))
 		}
-		r.fields = append(r.fields, column{place: i, name: name, field: append(field, ':'), form: form})
+		r.fields = append(r.fields, column{index: i, name: name, field: append(field, ':'), form: form})
 	}
 	return nil
 }
 
 // formOf returns the form of a column's cells. A column without a field in the schema is omitted if it has another use.
 // Otherwise it stays in the object, and the schema's encoder reports the error.
-func (r *Binding) formOf(place int, name string, number bool) Form {
+func (r *Binding) formOf(index int, name string, number bool) Form {
 	switch {
 	case number:
 		return Number
@@ -195,15 +195,15 @@ func (r *Binding) formOf(place int, name string, number bool) Form {
 		return Text
 	}
 	form := r.columns.FormOf(name)
-	if form == Absent && !r.uses(place) {
+	if form == Absent && !r.uses(index) {
 		return Text
 	}
 	return form
 }
 
 // uses reports whether a column is the key, the timestamp or a header.
-func (r *Binding) uses(place int) bool {
-	return place == r.columns.Key || place == r.timestamp.place || slices.ContainsFunc(r.headers, func(h column) bool { return h.place == place })
+func (r *Binding) uses(index int) bool {
+	return index == r.columns.Key || index == r.timestamp.index || slices.ContainsFunc(r.headers, func(h column) bool { return h.index == index })
 }
 
 func notUTF8(what string) error {

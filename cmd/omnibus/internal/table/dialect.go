@@ -15,7 +15,7 @@ type dialect struct {
 	separator byte
 	spaced    bool // blanks follow each separator and are not part of the fields
 	quotes    bool // for tsv: a quote at the beginning of a field has the same meaning as in csv
-	literal   bool // for tsv: quotes are data, because they are in places where no spreadsheet writes them
+	literal   bool // for tsv: quotes are data, because they are in indexes where no spreadsheet writes them
 }
 
 // separators are the separators that can be detected.
@@ -275,11 +275,4 @@ func explained(text []byte, separator byte, first bool) bool {
 }
 
 // numeric reports whether a word consists only of digits and of characters that separate digits.
-func numeric(word []byte) bool {
-	for _, b := range word {
-		if (b < '0' || b > '9') && bytes.IndexByte([]byte("+-.,;|"), b) < 0 {
-			return false
-		}
-	}
-	return true
-}
+func numeric(word []byte) bool { return len(bytes.TrimLeft(word, "0123456789+-.,;|")) == 0 }

@@ -22,7 +22,7 @@ type Export struct {
 	// KeepPartition uses the partitions in the rows.
 	KeepPartition bool
 
-	places   [len(names)]int // index of each column in a row; -1 if it is missing
+	indexes  [len(names)]int // index of each column in a row; -1 if it is missing
 	nameless []int           // columns without a name, as spreadsheets add them
 	others   Names           // unknown columns, and repeated ones
 
@@ -32,16 +32,16 @@ type Export struct {
 
 // NewExport finds the columns of a Writer in a first row.
 func NewExport(first []Field) *Export {
-	e := &Export{places: [len(names)]int{-1, -1, -1, -1, -1, -1}}
+	e := &Export{indexes: [len(names)]int{-1, -1, -1, -1, -1, -1}}
 	for i, name := range NamesOf(first) {
 		at := slices.Index(names[:], strings.ToLower(name))
 		switch {
 		case name == "":
 			e.nameless = append(e.nameless, i)
-		case at < 0 || e.places[at] >= 0:
+		case at < 0 || e.indexes[at] >= 0:
 			e.others = append(e.others, name)
 		default:
-			e.places[at] = i
+			e.indexes[at] = i
 		}
 	}
 	return e
@@ -50,7 +50,7 @@ func NewExport(first []Field) *Export {
 // HasRecords reports whether the table has the columns of records and no others. Other tables rarely have a value column
 // together with headers, or with a partition and an offset.
 func (e *Export) HasRecords() bool {
-	has := func(column int) bool { return e.places[column] >= 0 }
+	has := func(column int) bool { return e.indexes[column] >= 0 }
 	return has(atValue) && (has(atHeaders) || has(atPartition) && has(atOffset)) && len(e.others) == 0
 }
 
@@ -58,13 +58,13 @@ func (e *Export) HasRecords() bool {
 func (e *Export) Others() Names { return e.others }
 
 // IsComplete reports whether the table has all columns of a Writer. The names are then not a coincidence.
-func (e *Export) IsComplete() bool { return !slices.Contains(e.places[:], -1) }
+func (e *Export) IsComplete() bool { return !slices.Contains(e.indexes[:], -1) }
 
 // Unmark replaces the cells of keys and values by their content. The Text of a null one is nil.
 func (e *Export) Unmark(row []Field) (err error) {
 	e.bytes = e.bytes[:0]
 	for _, column := range []int{atKey, atValue} {
-		if row[e.places[column]].Text, err = e.content(row, column); err != nil {
+		if row[e.indexes[column]].Text, err = e.content(row, column); err != nil {
 			return err
 		}
 	}
@@ -80,7 +80,7 @@ func (e *Export) Fill(record *omnibus.Record, row []Field) (err error) {
 	if record.Value, err = e.content(row, atValue); err != nil {
 		return err
 	}
-	if e.places[atKey] >= 0 {
+	if e.indexes[atKey] >= 0 {
 		if record.Key, err = e.content(row, atKey); err != nil {
 			return err
 		}
@@ -119,15 +119,15 @@ func (e *Export) number(row []Field, column int, largest float64) (float64, erro
 
 // cell returns the text of a column without the apostrophe. It returns nil if the column does not exist.
 func (e *Export) cell(row []Field, column int) []byte {
-	if e.places[column] < 0 {
+	if e.indexes[column] < 0 {
 		return nil
 	}
-	return bytes.TrimPrefix(row[e.places[column]].Text, []byte{textMark})
+	return bytes.TrimPrefix(row[e.indexes[column]].Text, []byte{textMark})
 }
 
 // content returns the key or value in a cell.
 func (e *Export) content(row []Field, column int) ([]byte, error) {
-	cell := row[e.places[column]].Text
+	cell := row[e.indexes[column]].Text
 	if string(cell) == nullCell {
 		return nil, nil
 	}

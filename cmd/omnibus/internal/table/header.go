@@ -15,11 +15,11 @@ type header struct {
 }
 
 // name returns a column's name for errors.
-func (h header) name(place int) string {
+func (h header) name(index int) string {
 	if h.names == nil {
-		return strconv.Itoa(place + 1)
+		return strconv.Itoa(index + 1)
 	}
-	return h.names[place]
+	return h.names[index]
 }
 
 // find returns the index of the column that a flag gives by name or number.
@@ -51,11 +51,11 @@ func (h header) findAll(flag string, texts []string) (map[int]bool, error) {
 	}
 	found := make(map[int]bool)
 	for _, text := range texts {
-		place, err := h.find(flag, text)
+		index, err := h.find(flag, text)
 		if err != nil {
 			return nil, err
 		}
-		found[place] = true
+		found[index] = true
 	}
 	return found, nil
 }
@@ -63,15 +63,15 @@ func (h header) findAll(flag string, texts []string) (map[int]bool, error) {
 // kafkaHeader finds the column for NAME or HEADER=NAME. A column's name may contain an equals sign too.
 func (h header) kafkaHeader(text string) (column, error) {
 	const flag = "--header-column"
-	place, err := h.find(flag, text)
+	index, err := h.find(flag, text)
 	name, source, renamed := strings.Cut(text, "=")
 	switch {
 	case err != nil && renamed:
-		place, err = h.find(flag, source)
+		index, err = h.find(flag, source)
 	case err == nil && h.names == nil:
 		err = cli.BadInput(fmt.Sprintf("%s is %s, and the column has no name", flag, text), "name the header: "+flag+" name="+text)
 	case err == nil:
-		name = h.names[place]
+		name = h.names[index]
 	}
-	return column{place: place, name: name}, err
+	return column{index: index, name: name}, err
 }

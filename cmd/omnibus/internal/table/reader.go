@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -110,7 +111,7 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 			continue
 		}
 		r.row = Row{Line: line, Fields: r.row.Fields[:0]}
-		if err = r.read(ctx, err); err == nil && r.config.Header && r.row.empty() {
+		if err = r.read(ctx, err); err == nil && r.config.Header && len(r.row.Fields) > 1 && r.row.Empty() {
 			continue
 		}
 		return &r.row, err
@@ -151,14 +152,9 @@ func (r *Reader) read(ctx context.Context, err error) error {
 	return err
 }
 
-// empty reports whether a row has only separators. Spreadsheets write such rows for empty ones.
-func (r *Row) empty() bool {
-	for _, field := range r.Fields {
-		if len(field.Text) > 0 || field.Quoted {
-			return false
-		}
-	}
-	return len(r.Fields) > 1
+// Empty reports whether all fields are empty and without quotes. Spreadsheets write such rows between and below others.
+func (r *Row) Empty() bool {
+	return !slices.ContainsFunc(r.Fields, func(field Field) bool { return len(field.Text) > 0 || field.Quoted })
 }
 
 // Fit removes empty fields after the given width, because the rows of some tables end with a separator. It returns an error
@@ -240,11 +236,4 @@ func (r *Reader) open() bool {
 }
 
 // blank reports whether a line has only spaces.
-func blank(line []byte) bool {
-	for _, b := range line {
-		if b != ' ' {
-			return false
-		}
-	}
-	return true
-}
+func blank(line []byte) bool { return len(bytes.TrimLeft(line, " ")) == 0 }
