@@ -1,6 +1,7 @@
 package omnibus_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"runtime"
@@ -11,9 +12,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/omnibus-kafka/omnibus/journal"
+	"github.com/omnibus-kafka/omnibus/serde"
 )
 
 // enqueueFunc enqueues a record with a callback. The record must be accepted.
@@ -286,6 +290,81 @@ func TestAFailedRecordCanBeReadWhileItsCallbackRuns(t *testing.T) {
 		})
 	}
 }
+
+// The topic refuses record 5, and is too small for the whole batch, so the batch is split.
+func TestOpaqueComesBackWithEveryOutcome(t *testing.T) {
+	for _, journaled := range []bool{false, true} {
+		var failures []any
+		config := omnibus.Config{OnFailure: func(e *omnibus.RecordError) {
+			failed, _ := e.Record()
+			failures = append(failures, e.Opaque, failed.Opaque)
+		}}
+		if journaled {
+			config.Journal = journal.Dir(t.TempDir())
+		}
+		inBubble(t, 1, config, func(r *rig) {
+			r.cluster.AddTopic("t", 1, sim.TopicOptions{BatchBytesMax: 500})
+			opaques := []any{nil, "b", nil, nil, &r, 5, errors.New("g"), nil}
+			var seen ledger
+			var deliveries []omnibus.Delivery
+			for i, opaque := range opaques {
+				rec := record(strings.Repeat("x", 100))
+				if rec.Opaque = opaque; i == 5 {
+					rec.Timestamp = time.Now().Add(tomorrow)
+				}
+				deliveries = append(deliveries, r.enqueue(rec))
+				rec.Tag = uint64(i)
+				if err := r.producer.TryEnqueueFunc(r.Context(), rec, seen.note); err != nil {
+					t.Fatal(err)
+				}
+			}
+			r.flush()
+			for i, d := range deliveries {
+				ack, err := d.Wait(r.Context())
+				if i == 5 {
+					ack.Opaque = r.failed(err, true).Opaque
+				}
+				if ack.Opaque != opaques[i] {
+					t.Errorf("journal %v: Delivery %d has %v", journaled, i, ack.Opaque)
+				}
+			}
+			for _, told := range seen.all() {
+				if told.ack.Opaque != opaques[told.ack.Tag] {
+					t.Errorf("journal %v: callback %d got %v", journaled, told.ack.Tag, told.ack.Opaque)
+				}
+			}
+			if len(seen.all()) != len(opaques) || !slices.Equal(failures, []any{5, 5, 5, 5}) {
+				t.Errorf("journal %v: %d callbacks; OnFailure got %v", journaled, len(seen.all()), failures)
+			}
+			if _, err := r.producer.Enqueue(r.Context(), omnibus.Record{Opaque: "no topic"}); r.failed(err, true).Opaque != "no topic" {
+				t.Errorf("journal %v: a rejected record lost its value", journaled)
+			}
+		})
+	}
+}
+
+func TestOpaquePassesInterceptorsAndSerializers(t *testing.T) {
+	var after any
+	config := omnibus.Config{Interceptors: []omnibus.Interceptor{wrapsOpaque{&after}}}
+	inBubble(t, 1, config, func(r *rig) {
+		typed := omnibus.ForTopic(r.producer, "t", serde.String, serde.String)
+		ack, err := typed.SendRecord(r.Context(), omnibus.TopicRecord[string, string]{Opaque: "a"})
+		r.flush()
+		if err != nil || ack.Opaque != "(a)" || after != "(a)" {
+			t.Errorf("the Ack has %v, After got %v: %v", ack.Opaque, after, err)
+		}
+	})
+}
+
+// wrapsOpaque is an interceptor that puts Opaque in brackets, and stores the Opaque of the outcome.
+type wrapsOpaque struct{ after *any }
+
+func (wrapsOpaque) Before(_ context.Context, r *omnibus.Outgoing) (any, error) {
+	r.Opaque = fmt.Sprintf("(%v)", r.Opaque)
+	return nil, nil
+}
+
+func (w wrapsOpaque) After(_ any, ack omnibus.Ack, _ error) { *w.after = ack.Opaque }
 
 func TestOnFailureSeesRecordsNobodyLooksAt(t *testing.T) {
 	var failures ledger

@@ -44,7 +44,7 @@ func (c *chain) before(ctx context.Context, next int, out *Outgoing) error {
 // leave reports an error to the interceptors if the call does not return, because a function in it ended the goroutine.
 func (c *chain) leave(r *Record, how *accumulator.AppendOptions) {
 	if !c.settled {
-		c.after(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag}, c.producer.refused(r, how, "interceptor", errExited))
+		c.after(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag, Opaque: r.Opaque}, c.producer.refused(r, how, "interceptor", errExited))
 	}
 }
 
@@ -147,7 +147,7 @@ func (p *Producer) enqueueIntercepted(
 	if i.chain.settled = true; err == nil {
 		return d, nil
 	}
-	i.chain.after(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag}, err)
+	i.chain.after(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag, Opaque: r.Opaque}, err)
 	return Delivery{}, err
 }
 
@@ -168,14 +168,14 @@ func (c *chain) around(callback func(Ack, error)) func(Ack, error) {
 // outgoing returns the record for the interceptors, with key and value as the caller passed them.
 func (r *Record) outgoing(key, value any) *Outgoing {
 	return &Outgoing{
-		Topic: r.Topic, Partition: r.Partition, Timestamp: r.Timestamp, Headers: r.Headers, Tag: r.Tag,
+		Topic: r.Topic, Partition: r.Partition, Timestamp: r.Timestamp, Headers: r.Headers, Tag: r.Tag, Opaque: r.Opaque,
 		Key: key, Value: value,
 	}
 }
 
 // record returns the record as changed by the interceptors, without key and value.
 func (o *Outgoing) record() Record {
-	return Record{Topic: o.Topic, Partition: o.Partition, Timestamp: o.Timestamp, Headers: o.Headers, Tag: o.Tag}
+	return Record{Topic: o.Topic, Partition: o.Partition, Timestamp: o.Timestamp, Headers: o.Headers, Tag: o.Tag, Opaque: o.Opaque}
 }
 
 // takeBack copies key and value from the chain. It fails if an interceptor changed their types.

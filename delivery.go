@@ -45,26 +45,29 @@ func (d Delivery) Done() bool { return d.result != nil && d.result.Done(int(d.in
 // outcome returns the outcome of the record. It must be known already.
 func (d Delivery) outcome() (Ack, error) {
 	o := d.result.Outcome(int(d.index))
-	tag := d.result.Tag(int(d.index))
+	labels := d.result.Labels(int(d.index))
 	if o.Failure != nil {
-		return Ack{}, failed(d.result.Topic, d.result.Partition, tag, o.Failure)
+		return Ack{}, failed(d.result.Topic, d.result.Partition, labels, o.Failure)
 	}
-	return ackOf(d.result.Topic, d.result.Partition, tag, o, d.result.Timestamp(int(d.index), d.delta)), nil
+	return ackOf(d.result.Topic, d.result.Partition, labels, o, d.result.Timestamp(int(d.index), d.delta)), nil
 }
 
 // ackOf returns the Ack of a record with outcome o. created is the record's own timestamp, in milliseconds.
-func ackOf(topic string, partition int32, tag uint64, o recordbatch.Outcome, created int64) Ack {
+func ackOf(topic string, partition int32, labels recordbatch.Labels, o recordbatch.Outcome, created int64) Ack {
 	appended := o.LogAppendTime >= 0
 	if appended {
 		created = o.LogAppendTime
 	}
-	return Ack{Topic: topic, Partition: partition, LogAppendTime: appended, Offset: o.Offset, Timestamp: time.UnixMilli(created), Tag: tag}
+	return Ack{
+		Topic: topic, Partition: partition, LogAppendTime: appended, Offset: o.Offset, Timestamp: time.UnixMilli(created),
+		Tag: labels.Tag, Opaque: labels.Opaque,
+	}
 }
 
 // failed returns the error of a record whose batch failed with f.
-func failed(topic string, partition int32, tag uint64, f *recordbatch.Failure) *RecordError {
+func failed(topic string, partition int32, labels recordbatch.Labels, f *recordbatch.Failure) *RecordError {
 	return &RecordError{
-		Topic: topic, Partition: partition, Tag: tag,
+		Topic: topic, Partition: partition, Tag: labels.Tag, Opaque: labels.Opaque,
 		Attempts: f.Attempts, Waited: f.Age, Where: f.Where, Err: f.Err, notWritten: f.NotWritten,
 	}
 }

@@ -29,7 +29,7 @@ var (
 	// ErrDeliveryTimeout means that delivery.timeout.ms passed before the broker answered.
 	ErrDeliveryTimeout = core.ErrDeliveryTimeout
 	// ErrCallbacksBehind means that too many callbacks of the partition are waiting to run, and that EnqueueFunc waited
-	// for them for longer than max.block.ms.
+	// for them for longer than max.block.ms (or not at all, for TryEnqueueFunc).
 	ErrCallbacksBehind = errors.New("callbacks of this partition are too far behind: make them faster, or hand their work to goroutines of your own")
 	// ErrHalted means that Config.HaltOnFailure is set and a record of the partition failed permanently. All records of
 	// the partition that had no outcome at that time fail with this error, possibly including earlier ones.
@@ -121,8 +121,9 @@ type RecordError struct {
 	Topic string
 	// Partition is the partition, or -1 if none had been chosen yet.
 	Partition int32
-	// Tag is Record.Tag.
-	Tag uint64
+	// Tag and Opaque are those of the Record.
+	Tag    uint64
+	Opaque any
 	// Attempts is the number of requests that contained the record.
 	Attempts int
 	// Waited is the time from the acceptance of the first record of the batch to the outcome. It is 0 for a record that

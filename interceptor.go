@@ -39,6 +39,7 @@ type Outgoing struct {
 	// Key and Value are the caller's arguments: []byte for the methods of Producer, K and V for a TopicProducer[K, V].
 	// An interceptor may replace them by values of the same type.
 	Key, Value any
-	// Tag is Record.Tag. If an interceptor changes it, the Ack and the error have the new value.
-	Tag uint64
+	// Tag and Opaque are those of the Record. If an interceptor changes them, the Ack and the error have the new values.
+	Tag    uint64
+	Opaque any
 }

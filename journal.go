@@ -151,7 +151,7 @@ func (j *journaled) enqueue(
 	}
 	for {
 		room := j.room.wait() // before the append, so that room made in the meantime ends the wait
-		d, err := j.append(&record, callback, how.Result)
+		d, err := j.append(&record, r.labels(), callback, how.Result)
 		if err == nil {
 			return d, nil
 		}
@@ -221,12 +221,12 @@ func (j *journaled) fill(to *journal.Record, r *Record) (where string, err error
 
 // append adds the record to the journal. It registers the callback and the Delivery before the record can have an
 // outcome.
-func (j *journaled) append(r *journal.Record, callback func(Ack, error), result bool) (Delivery, error) {
-	w := waiter{callback: callback, tag: r.Tag}
+func (j *journaled) append(r *journal.Record, labels recordbatch.Labels, callback func(Ack, error), result bool) (Delivery, error) {
+	w := waiter{callback: callback, labels: labels}
 	var stored *storedRecord
 	if result {
 		stored = &storedRecord{journal: j}
-		stored.result.Begin(r.Topic, stored, r.Timestamp, r.Tag)
+		stored.result.Begin(r.Topic, stored, r.Timestamp, labels)
 		w.delivery = weak.Make(stored)
 	}
 	j.outcomes.Lock()
@@ -364,7 +364,7 @@ func (j *journaled) tellKept(position uint64) {
 	if failure == nil {
 		failure = &RecordError{Topic: j.outcomes.topicOf(w), Partition: -1, Where: "journal", Err: j.remains(position)}
 	}
-	failure.setTag(w.tag)
+	failure.relabel(w.labels)
 	w.tellFailure(failure)
 }
 

@@ -35,7 +35,7 @@ type waiter struct {
 	// delivery is a weak pointer, so that a record whose Delivery was dropped uses almost no memory while it waits for
 	// Kafka.
 	delivery weak.Pointer[storedRecord]
-	tag      uint64
+	labels   recordbatch.Labels
 	topic    int32 // index in outcomes.topics, if there is a callback
 	open     bool
 	settled  bool // the Delivery has the outcome
@@ -71,7 +71,7 @@ func (o *outcomes) topicOf(w waiter) string {
 // tellFailure calls the callback of a record that failed, if there is one.
 func (w *waiter) tellFailure(failure *RecordError) {
 	if w.callback != nil {
-		w.callback(Ack{Topic: failure.Topic, Partition: failure.Partition, Offset: -1, Tag: failure.Tag}, failure)
+		w.callback(failure.ack(), failure)
 	}
 }
 
@@ -178,14 +178,14 @@ func (o *outcomes) submit(position uint64, to *callbacks.Dispatcher, queue *call
 	}
 }
 
-// tagOf returns a record's own tag, if the record belongs to this process.
-func (o *outcomes) tagOf(position uint64) (tag uint64, known bool) {
+// labelsOf returns a record's own labels, if the record belongs to this process.
+func (o *outcomes) labelsOf(position uint64) (labels recordbatch.Labels, known bool) {
 	o.Lock()
 	defer o.Unlock()
 	if w := o.open.at(position); w != nil {
-		return w.tag, true
+		return w.labels, true
 	}
-	return 0, false
+	return labels, false
 }
 
 // hasCallback reports whether a record has a callback that was not called yet.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 )
 
 // refusedDir is the directory within a journal's directory for records that Kafka refused permanently. It is a journal
@@ -15,16 +16,16 @@ const refusedDir = "refused"
 const reasonHeader = "omnibus.error"
 
 // keepRefused stores a record with the refused records. It also prepares the failure for the application: it sets the
-// record's own tag, and a copy of the record if it is not in a batch.
+// record's own labels, and a copy of the record if it is not in a batch.
 func (j *journaled) keepRefused(r *Record, failure *RecordError) error {
-	tag := j.tagOf(r.Tag) // before the journal may remove the record
+	labels := j.labelsOf(r.Tag) // before the journal may remove the record
 	if err := j.storeRefused(r, failure); err != nil {
 		return err
 	}
 	if failure.source == nil {
 		failure.source = &recordSource{alone: r.clone()}
 	}
-	failure.setTag(tag)
+	failure.relabel(labels)
 	return nil
 }
 
@@ -84,20 +85,20 @@ func (r *Record) clone() *Record {
 	return &c
 }
 
-// tagOf returns the tag that the application gave to the record at a position. Records in a database table have no tag,
-// so theirs is the position.
-func (j *journaled) tagOf(position uint64) uint64 {
+// labelsOf returns the labels that the application gave to the record at a position. Records in a database table have
+// none, so their tag is the position.
+func (j *journaled) labelsOf(position uint64) recordbatch.Labels {
 	if j.log == nil {
-		return position
+		return recordbatch.Labels{Tag: position}
 	}
-	if tag, known := j.outcomes.tagOf(position); known {
-		return tag
+	if labels, known := j.outcomes.labelsOf(position); known {
+		return labels
 	}
 	r, at, ok, err := j.log.Reader(position).TryNext() // the record was written by an earlier process
 	if err != nil || !ok || at != position {
-		return 0
+		return recordbatch.Labels{}
 	}
-	return r.Tag
+	return recordbatch.Labels{Tag: r.Tag}
 }
 
 // closeRefused closes the journal of refused records, so that another process may open the directory. keepRefused fails

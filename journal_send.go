@@ -164,7 +164,7 @@ func (s *journalSender) acked(ack Ack, err error) {
 // callBack calls the callback of an acknowledged record. The tag of ack is the record's position.
 func (j *journaled) callBack(ack Ack) {
 	if w, _ := j.outcomes.take(ack.Tag); w.callback != nil {
-		ack.Tag = w.tag
+		ack.Tag, ack.Opaque = w.labels.Tag, w.labels.Opaque
 		w.callback(ack, nil)
 	}
 }
@@ -198,7 +198,7 @@ func (j *journaled) tellRefused(position uint64, failure *RecordError) {
 	defer failure.source.close()
 	w, first := j.outcomes.take(position)
 	if first != nil { // the error that the Delivery has
-		first.Tag, first.source = failure.Tag, failure.source
+		first.Tag, first.Opaque, first.source = failure.Tag, failure.Opaque, failure.source
 		failure = first
 	}
 	if f := j.producer.settings.OnFailure; f != nil {

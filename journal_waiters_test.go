@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 )
 
 // TestWaitersAreThoseThatWereAddedAndNotRemoved compares waiters with a map.
@@ -15,27 +17,27 @@ func TestWaitersAreThoseThatWereAddedAndNotRemoved(t *testing.T) {
 		want, next := make(map[uint64]uint64), random.Uint64N(1000)
 		for range 2000 {
 			if position := next - min(next, random.Uint64N(300)); random.IntN(5) < 2 {
-				if got := w.remove(position); got.tag != want[position] {
-					t.Fatalf("seed %d: removed %d at %d, want %d", seed, got.tag, position, want[position])
+				if got := w.remove(position); got.labels.Tag != want[position] {
+					t.Fatalf("seed %d: removed %d at %d, want %d", seed, got.labels.Tag, position, want[position])
 				}
 				delete(want, position)
 				continue
 			}
 			next += 1 + random.Uint64N(2)*random.Uint64N(200)
 			want[next] = random.Uint64()
-			w.add(next, waiter{tag: want[next]})
+			w.add(next, waiter{labels: recordbatch.Labels{Tag: want[next]}})
 		}
 		got := make(map[uint64]uint64)
 		var order []uint64
 		for position, open := range w.all() {
-			got[position] = open.tag
+			got[position] = open.labels.Tag
 			order = append(order, position)
 		}
 		if !maps.Equal(got, want) || !slices.IsSorted(order) {
 			t.Fatalf("seed %d: %v are open, want %v", seed, got, want)
 		}
 		for position := range next + 100 {
-			if found, open := w.at(position), want[position]; (found != nil) != (open != 0) || found != nil && found.tag != open {
+			if found, open := w.at(position), want[position]; (found != nil) != (open != 0) || found != nil && found.labels.Tag != open {
 				t.Fatalf("seed %d: at %d is %v, want %d", seed, position, found, open)
 			}
 		}

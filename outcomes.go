@@ -5,7 +5,6 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
@@ -38,7 +37,7 @@ func (p *Producer) refusalTrouble() string {
 // callbacks follow in the order of the partition's records.
 func (p *Producer) tell(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
 	if o.Failure != nil && p.transactions != nil {
-		p.transactions.failed(failed(part.Topic.Name, part.Number, b.Tag(0), o.Failure))
+		p.transactions.failed(failed(part.Topic.Name, part.Number, b.Labels(0), o.Failure))
 	}
 	b.Resolve(0, b.Count(), o)
 	if p.settled != nil {
@@ -136,9 +135,10 @@ func (t *telling) tellAcked() {
 			t.next = run.End
 			continue
 		}
-		ack := ackOf(t.part.Topic.Name, t.part.Number, 0, o, run.Timestamp)
+		ack := ackOf(t.part.Topic.Name, t.part.Number, recordbatch.Labels{}, o, run.Timestamp)
 		for t.next < run.End {
-			if ack.Tag = b.Tag(t.next); o.Offset >= 0 {
+			labels := b.Labels(t.next)
+			if ack.Tag, ack.Opaque = labels.Tag, labels.Opaque; o.Offset >= 0 {
 				ack.Offset = o.Offset + int64(t.next)
 			}
 			t.next++
@@ -162,13 +162,13 @@ func (t *telling) tellFailed() {
 
 // tellFailure reports the failure of one record.
 func (t *telling) tellFailure(at int, callback func(Ack, error)) {
-	topic, number, tag := t.part.Topic.Name, t.part.Number, t.batch.Tag(at)
-	err := failed(topic, number, tag, t.outcome.Failure)
-	err.source = &recordSource{telling: t, at: at, tag: tag}
+	labels := t.batch.Labels(at)
+	err := failed(t.part.Topic.Name, t.part.Number, labels, t.outcome.Failure)
+	err.source = &recordSource{telling: t, at: at, labels: labels}
 	defer err.source.close()
 	defer t.onFailure(err)
 	if callback != nil {
-		callback(Ack{Topic: topic, Partition: number, Offset: -1, Tag: tag}, err)
+		callback(err.ack(), err)
 	}
 }
 
@@ -189,7 +189,7 @@ type recordSource struct {
 	telling *telling
 	at      int
 	alone   *Record
-	tag     uint64
+	labels  recordbatch.Labels
 }
 
 // read returns the record, or false after close.
@@ -201,20 +201,25 @@ func (s *recordSource) read() (Record, bool) {
 		return Record{}, false
 	case s.alone != nil:
 		r := *s.alone
-		r.Tag = s.tag
+		r.Tag, r.Opaque = s.labels.Tag, s.labels.Opaque
 		return r, true
 	}
-	return s.telling.record(s.at, s.tag)
+	return s.telling.record(s.at, s.labels)
 }
 
-// setTag replaces the tag of the error, and of the record that it returns, by the record's own tag. Producers that send
+// ack returns the Ack that a callback gets together with the error.
+func (e *RecordError) ack() Ack {
+	return Ack{Topic: e.Topic, Partition: e.Partition, Offset: -1, Tag: e.Tag, Opaque: e.Opaque}
+}
+
+// relabel replaces the labels of the error, and of the record that it returns, by the record's own. Producers that send
 // from a journal use Tag for the position in the journal.
-func (e *RecordError) setTag(tag uint64) {
-	e.Tag = tag
+func (e *RecordError) relabel(labels recordbatch.Labels) {
+	e.Tag, e.Opaque = labels.Tag, labels.Opaque
 	if s := e.source; s != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.tag = tag
+		s.labels = labels
 	}
 }
 
@@ -227,7 +232,7 @@ func (s *recordSource) close() {
 }
 
 // record reads a failed record from its batch.
-func (t *telling) record(at int, tag uint64) (Record, bool) {
+func (t *telling) record(at int, labels recordbatch.Labels) (Record, bool) {
 	if t.records == nil {
 		records, _, err := t.batch.Records()
 		if err != nil {
@@ -235,15 +240,7 @@ func (t *telling) record(at int, tag uint64) (Record, bool) {
 		}
 		t.records = records
 	}
-	stored := &t.records[at]
-	r := Record{
-		Topic: t.part.Topic.Name, Partition: At(t.part.Number), Key: stored.Key, Value: stored.Value, Tag: tag,
-		Timestamp: time.UnixMilli(t.batch.BaseTimestamp() + stored.TimestampDelta),
-	}
-	for _, h := range stored.Headers {
-		r.Headers = append(r.Headers, Header{Key: string(h.Name), Value: h.Value})
-	}
-	return r, true
+	return recordOf(t.part.Topic.Name, t.part.Number, t.batch, &t.records[at], labels), true
 }
 
 // panicked logs and counts a panic of the application's code.

@@ -18,6 +18,15 @@ type Partitioner interface {
 	Partition(topic string, key, value []byte, p Partitions) (int32, error)
 }
 
+// PartitionerFunc is a Partitioner that sees the whole record, with its headers, Tag and Opaque, after interceptors and
+// serializers. A zero Timestamp is still zero. The record's slices must not be changed, or used after the call.
+type PartitionerFunc func(r Record, p Partitions) (int32, error)
+
+// Partition calls f with a record of only topic, key and value. A producer calls f itself, with the whole record.
+func (f PartitionerFunc) Partition(topic string, key, value []byte, p Partitions) (int32, error) {
+	return f(Record{Topic: topic, Key: key, Value: value}, p)
+}
+
 // Partitions describes the partitions of a topic to a Partitioner.
 type Partitions struct{ topic *accumulator.Topic }
 

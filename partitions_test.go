@@ -3,6 +3,7 @@ package omnibus_test
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -174,6 +175,23 @@ func TestAnOwnPartitionerSeesTheTopicAndDecides(t *testing.T) {
 		}
 		if ack := r.send(omnibus.Record{Topic: "t", Key: []byte("2"), Partition: omnibus.At(3)}); ack.Partition != 3 {
 			t.Errorf("an explicit partition was overruled: %+v", ack)
+		}
+	})
+}
+
+func TestAPartitionerFuncSeesTheWholeRecord(t *testing.T) {
+	var seen omnibus.Record
+	config := omnibus.Config{Partitioner: omnibus.PartitionerFunc(func(r omnibus.Record, p omnibus.Partitions) (int32, error) {
+		seen = r
+		return int32(p.Count() - 1), nil
+	})}
+	inBubble(t, 4, config, func(r *rig) {
+		sent := omnibus.Record{
+			Topic: "t", Key: []byte("k"), Value: []byte("v"), Timestamp: time.Now().Add(-time.Hour),
+			Headers: []omnibus.Header{{Key: "region", Value: []byte("eu")}}, Tag: 7, Opaque: "order",
+		}
+		if ack := r.send(sent); ack.Partition != 3 || !reflect.DeepEqual(seen, sent) {
+			t.Errorf("partition %d for %+v", ack.Partition, seen)
 		}
 	})
 }

@@ -1,6 +1,10 @@
 package omnibus
 
-import "time"
+import (
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+)
 
 // Record is a record to send. It is passed by value, and the producer never changes it. The caller may reuse its byte
 // slices as soon as the call returns.
@@ -22,6 +26,24 @@ type Record struct {
 	// Tag is for the caller's use and is not sent. Ack and RecordError have the same Tag, so that a callback shared by
 	// many records can identify the record.
 	Tag uint64
+	// Opaque is like Tag, for any value, such as the request that caused the record. The producer keeps it in memory
+	// until the outcome, beside buffer.memory. A journal does not store it: after a restart, it is nil.
+	Opaque any
+}
+
+// labels returns the fields that come back with the outcome.
+func (r *Record) labels() recordbatch.Labels { return recordbatch.Labels{Tag: r.Tag, Opaque: r.Opaque} }
+
+// recordOf returns a record that was read back from its batch.
+func recordOf(topic string, partition int32, b *recordbatch.Batch, stored *recordbatch.Stored, labels recordbatch.Labels) Record {
+	r := Record{
+		Topic: topic, Partition: At(partition), Key: stored.Key, Value: stored.Value,
+		Timestamp: time.UnixMilli(b.BaseTimestamp() + stored.TimestampDelta), Tag: labels.Tag, Opaque: labels.Opaque,
+	}
+	for _, h := range stored.Headers {
+		r.Headers = append(r.Headers, Header{Key: string(h.Name), Value: h.Value})
+	}
+	return r
 }
 
 // Header is a header of a record.
@@ -57,6 +79,7 @@ type Ack struct {
 	Offset int64
 	// Timestamp is the record's timestamp in the log: the broker's with LogAppendTime, else the record's own.
 	Timestamp time.Time
-	// Tag is Record.Tag.
-	Tag uint64
+	// Tag and Opaque are those of the Record.
+	Tag    uint64
+	Opaque any
 }

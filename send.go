@@ -58,6 +58,14 @@ func (p *Producer) TryEnqueue(ctx context.Context, r Record) (Delivery, error) {
 	return p.submit(ctx, &r, nil, &how)
 }
 
+// TryEnqueueFunc is like TryEnqueue, but reports the outcome to a callback, as EnqueueFunc does. If too many callbacks
+// of the partition are waiting to run, the error is ErrCallbacksBehind.
+func (p *Producer) TryEnqueueFunc(ctx context.Context, r Record, callback func(Ack, error)) error {
+	how := accumulator.AppendOptions{Wait: atOnce}
+	_, err := p.submit(ctx, &r, callback, &how)
+	return err
+}
+
 // atOnce is the AppendOptions.Wait of TryEnqueue. The call does not wait, so the end of a context does not matter.
 const atOnce = -1
 
@@ -156,7 +164,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, callback func(Ack, er
 	if callback != nil {
 		how.Callback = callback
 	}
-	how.Tag = r.Tag
+	how.Tag, how.Opaque = r.Tag, r.Opaque
 	if p.transactions != nil && !how.Transaction {
 		return Delivery{}, p.refused(r, how, "transaction", ErrNoTransaction)
 	}
@@ -341,12 +349,15 @@ func (p *Producer) chooseCustom(way *pipeline.Route, r *Record, how *accumulator
 // askPartitioner calls the application's partitioner. A panic becomes the error of the record.
 func (p *Producer) askPartitioner(way *pipeline.Route, r *Record) (n int32, err error) {
 	defer p.recovered("Config.Partitioner", &err)
+	if f, ok := p.settings.Partitioner.(PartitionerFunc); ok {
+		return f(*r, Partitions{way.Topic})
+	}
 	return p.settings.Partitioner.Partition(r.Topic, r.Key, r.Value, Partitions{way.Topic})
 }
 
 // refused returns the error for a record that was not accepted. Such a record is certainly not in the log.
 func (p *Producer) refused(r *Record, how *accumulator.AppendOptions, where string, err error) *RecordError {
-	e := &RecordError{Topic: r.Topic, Partition: -1, Tag: r.Tag, Where: where, Err: p.explain(err), notWritten: true}
+	e := &RecordError{Topic: r.Topic, Partition: -1, Tag: r.Tag, Opaque: r.Opaque, Where: where, Err: p.explain(err), notWritten: true}
 	if how.Partition != nil {
 		e.Partition = how.Partition.Number
 	}

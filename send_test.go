@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -470,6 +471,46 @@ func TestTryEnqueueWaitsForNothing(t *testing.T) {
 		r.flush()
 		r.settles(int64(accepted), 0, 0)
 	})
+}
+
+func TestTryEnqueueFuncWaitsForNothingAndCallsBackOnlyIfAccepted(t *testing.T) {
+	for name, transactionalID := range map[string]string{"plain": "", "in a transaction": "id"} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 1, omnibus.Config{TransactionalID: transactionalID}, func(r *rig) {
+				var told atomic.Int64
+				fill := func(to *omnibus.TopicProducer[[]byte, []byte]) {
+					release := make(chan struct{})
+					defer close(release)
+					callback := func(omnibus.Ack, error) { <-release; told.Add(1) }
+					if err := to.TryEnqueueFunc(r.Context(), nil, nil, callback); !errors.Is(err, omnibus.ErrMetadataPending) {
+						t.Errorf("the first record: %v", err)
+					}
+					for {
+						time.Sleep(time.Second)
+						began := time.Now()
+						for range 5000 {
+							if err := to.TryEnqueueFunc(r.Context(), nil, nil, callback); err != nil {
+								if !errors.Is(err, omnibus.ErrCallbacksBehind) || time.Since(began) > 0 {
+									t.Errorf("after %v: %v", time.Since(began), err)
+								}
+								return
+							}
+						}
+					}
+				}
+				to := omnibus.ForTopic(r.producer, "t", serde.Bytes, serde.Bytes)
+				if transactionalID == "" {
+					fill(to)
+					r.flush()
+				} else if err := r.producer.Transact(r.Context(), func(tx *omnibus.Tx) error { fill(to.In(tx)); return nil }); err != nil {
+					t.Errorf("a call that only tried failed the transaction: %v", err)
+				}
+				if n := r.producer.Stats().Acked; n == 0 || told.Load() != n {
+					t.Errorf("%d callbacks for %d records", told.Load(), n)
+				}
+			})
+		})
+	}
 }
 
 func TestPartitionsForTellsTheLeaders(t *testing.T) {

@@ -28,11 +28,12 @@ type TopicRecord[K, V any] struct {
 	Value V
 	// Tombstone sends a null value, which deletes the key from a compacted topic. Value is then ignored.
 	Tombstone bool
-	// Partition, Timestamp, Headers and Tag are the same as in Record.
+	// Partition, Timestamp, Headers, Tag and Opaque are the same as in Record.
 	Partition Partition
 	Timestamp time.Time
 	Headers   []Header
 	Tag       uint64
+	Opaque    any
 }
 
 // scratch is the memory for serializing one record. The bytes are copied into the batch before the call returns, so the
@@ -85,6 +86,11 @@ func (t *TopicProducer[K, V]) TryEnqueue(ctx context.Context, key K, value V) (D
 	return t.TryEnqueueRecord(ctx, TopicRecord[K, V]{Key: key, Value: value})
 }
 
+// TryEnqueueFunc is like Producer.TryEnqueueFunc, for a typed key and value. It still blocks if a serializer does.
+func (t *TopicProducer[K, V]) TryEnqueueFunc(ctx context.Context, key K, value V, callback func(Ack, error)) error {
+	return t.TryEnqueueRecordFunc(ctx, TopicRecord[K, V]{Key: key, Value: value}, callback)
+}
+
 // SendRecord is like Producer.Send, for a typed record.
 func (t *TopicProducer[K, V]) SendRecord(ctx context.Context, r TopicRecord[K, V]) (Ack, error) {
 	d, err := t.submit(ctx, &r, nil, &accumulator.AppendOptions{Result: true, Waiter: true, Wait: t.producer.settings.MaxBlock})
@@ -110,12 +116,18 @@ func (t *TopicProducer[K, V]) TryEnqueueRecord(ctx context.Context, r TopicRecor
 	return t.submit(ctx, &r, nil, &accumulator.AppendOptions{Result: true, Wait: atOnce})
 }
 
+// TryEnqueueRecordFunc is like TryEnqueueFunc, for a typed record.
+func (t *TopicProducer[K, V]) TryEnqueueRecordFunc(ctx context.Context, r TopicRecord[K, V], callback func(Ack, error)) error {
+	_, err := t.submit(ctx, &r, callback, &accumulator.AppendOptions{Wait: atOnce})
+	return err
+}
+
 // submit passes a record through the interceptors and serializers, and enqueues it.
 func (t *TopicProducer[K, V]) submit(
 	ctx context.Context, r *TopicRecord[K, V], callback func(Ack, error), how *accumulator.AppendOptions,
 ) (d Delivery, err error) {
 	p := t.producer
-	plain := Record{Topic: t.topic, Partition: r.Partition, Timestamp: r.Timestamp, Headers: r.Headers, Tag: r.Tag}
+	plain := Record{Topic: t.topic, Partition: r.Partition, Timestamp: r.Timestamp, Headers: r.Headers, Tag: r.Tag, Opaque: r.Opaque}
 	if t.tx != nil {
 		tried := how.Wait == atOnce
 		if refusal := t.tx.enter(&plain, how); refusal != nil {

@@ -74,14 +74,7 @@ func (b BatchLeave) Contents() iter.Seq[Record] {
 			return
 		}
 		for i := range records {
-			r := Record{
-				Topic: b.Topic, Partition: At(b.Partition), Key: records[i].Key, Value: records[i].Value, Tag: b.batch.Tag(i),
-				Timestamp: time.UnixMilli(b.batch.BaseTimestamp() + records[i].TimestampDelta),
-			}
-			for _, h := range records[i].Headers {
-				r.Headers = append(r.Headers, Header{Key: string(h.Name), Value: h.Value})
-			}
-			if !yield(r) {
+			if !yield(recordOf(b.Topic, b.Partition, b.batch, &records[i], b.batch.Labels(i))) {
 				return
 			}
 		}

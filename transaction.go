@@ -172,7 +172,7 @@ func (tx *Tx) enter(r *Record, how *accumulator.AppendOptions) error {
 // leave ends a call that sends. If the record was not accepted, the transaction fails, because it would be incomplete.
 // The exception is a call that only tried, and that the caller is expected to repeat.
 func (tx *Tx) leave(err error, tried bool) {
-	if err != nil && !(tried && (errors.Is(err, ErrBufferFull) || errors.Is(err, ErrMetadataPending))) {
+	if err != nil && !(tried && (errors.Is(err, ErrBufferFull) || errors.Is(err, ErrMetadataPending) || errors.Is(err, ErrCallbacksBehind))) {
 		tx.fail(err)
 	}
 	tx.using.RUnlock()

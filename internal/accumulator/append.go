@@ -19,9 +19,10 @@ type AppendOptions struct {
 	// nil, the record goes to Partition.
 	Sticky    *partitioner.Sticky
 	Partition *Partition
-	// Callback is called with the outcome and with Tag. Both are optional.
+	// Callback is called with the outcome, Tag and Opaque. All are optional.
 	Callback any
 	Tag      uint64
+	Opaque   any
 	// Result makes Append return the batch's Result.
 	Result bool
 	// Waiter makes the batch leave without lingering, because the caller waits for the outcome.
@@ -85,6 +86,9 @@ func (a *Accumulator) Append(ctx context.Context, t *Topic, e *recordbatch.Entry
 func (p *Partition) appendLocked(e *recordbatch.Entry, how *AppendOptions) Place {
 	b, place := p.mu.open, Place{Partition: p}
 	place.Index, place.Delta = b.Append(e, how.Callback, how.Tag)
+	if how.Opaque != nil {
+		b.Attach(how.Opaque)
+	}
 	if how.Result {
 		place.Result = b.Result(recordbatch.Origin{Topic: p.Topic.Name, Partition: p.Number, Queue: p})
 	}

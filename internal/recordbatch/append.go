@@ -137,7 +137,7 @@ func (b *Batch) Result(origin Origin) *Result {
 	if b.result == nil {
 		b.result = &Result{Origin: origin, BaseTimestamp: b.building.baseTimestamp}
 	}
-	b.result.tags, b.result.far = b.manifest.tags, b.manifest.far
+	b.result.tags, b.result.extras = b.manifest.tags, b.manifest.extras
 	return b.result
 }
 

@@ -29,9 +29,29 @@ type manifest struct {
 	inlineCallbacks [1]run[any]
 	inlineTimes     [inlineTimesMax]run[int32]
 
-	// tags has the records' tags by index, up to the last record with a tag. A Result refers to tags and far.
-	tags []uint64
-	far  map[int32]int64 // timestamps of records whose delta is farDelta
+	// tags has the records' tags by index, up to the last record with a tag. A Result refers to tags and extras.
+	tags   []uint64
+	extras *extras // nil in most batches
+}
+
+// extras is the part of a manifest that few batches need.
+type extras struct {
+	far     map[int32]int64 // timestamps of records whose delta is farDelta
+	opaques []any           // by index, up to the last record with one
+}
+
+// opaque returns the opaque value of the record at index, or nil.
+func (e *extras) opaque(index int) any {
+	if e == nil || index >= len(e.opaques) {
+		return nil
+	}
+	return e.opaques[index]
+}
+
+// Labels are the caller's values that come back with a record's outcome. They are not sent.
+type Labels struct {
+	Tag    uint64
+	Opaque any
 }
 
 // inlineTimesMax is the number of entries in times that need no memory of their own. With thousands of partitions, a batch seldom
@@ -88,10 +108,26 @@ func (m *manifest) mark(index int32, tag uint64) {
 
 // keepFar stores the timestamp of a record whose delta does not fit into 32 bits.
 func (m *manifest) keepFar(index int32, timestamp int64) {
-	if m.far == nil {
-		m.far = make(map[int32]int64)
+	e := m.extend()
+	if e.far == nil {
+		e.far = make(map[int32]int64)
 	}
-	m.far[index] = timestamp
+	e.far[index] = timestamp
+}
+
+// extend returns the manifest's extras. The first call makes them.
+func (m *manifest) extend() *extras {
+	if m.extras == nil {
+		m.extras = new(extras)
+	}
+	return m.extras
+}
+
+// Attach stores the opaque value of the record that was appended last.
+func (b *Batch) Attach(opaque any) {
+	e := b.manifest.extend()
+	e.opaques = append(e.opaques, make([]any, b.Count()-len(e.opaques))...)
+	e.opaques[len(e.opaques)-1] = opaque
 }
 
 // identical reports whether two callbacks are the same value. Go does not compare functions. But an interface with a function is
@@ -122,13 +158,18 @@ func (b *Batch) RunAt(index int) Run {
 	callback, end := at(b.manifest.callbacks, index, b.Count())
 	delta, timeEnd := at(b.manifest.times, index, b.Count())
 	if delta == farDelta {
-		return Run{End: index + 1, Timestamp: b.manifest.far[int32(index)], Callback: callback}
+		return Run{End: index + 1, Timestamp: b.manifest.extras.far[int32(index)], Callback: callback}
 	}
 	return Run{End: min(end, timeEnd), Timestamp: b.BaseTimestamp() + int64(delta), Callback: callback}
 }
 
 // Tag returns the tag of the record at index.
 func (b *Batch) Tag(index int) uint64 { return tagAt(b.manifest.tags, index) }
+
+// Labels returns the labels of the record at index.
+func (b *Batch) Labels(index int) Labels {
+	return Labels{tagAt(b.manifest.tags, index), b.manifest.extras.opaque(index)}
+}
 
 func tagAt(tags []uint64, index int) uint64 {
 	if index < len(tags) {

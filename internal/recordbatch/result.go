@@ -36,10 +36,10 @@ type Result struct {
 	// Origin and BaseTimestamp (in milliseconds) are set before the first Delivery is returned.
 	Origin
 	BaseTimestamp int64
-	// tags and far are the manifest's. They are written under the partition's lock while the batch is building, and read only
+	// tags and extras are the manifest's. They are written under the partition's lock while the batch is building, and read only
 	// once there is an outcome.
-	tags []uint64
-	far  map[int32]int64
+	tags   []uint64
+	extras *extras
 
 	mu struct {
 		sync.Mutex
@@ -79,14 +79,16 @@ func (r *Result) Outcome(index int) Outcome {
 	return o
 }
 
-// Tag returns the tag that the caller gave to the record at index. Its outcome must be known.
-func (r *Result) Tag(index int) uint64 { return tagAt(r.tags, index) }
+// Labels returns the labels of the record at index. Its outcome must be known.
+func (r *Result) Labels(index int) Labels {
+	return Labels{tagAt(r.tags, index), r.extras.opaque(index)}
+}
 
 // Timestamp returns the timestamp of the record at index in milliseconds. Its outcome must be known. delta is the delta that
 // Append returned.
 func (r *Result) Timestamp(index int, delta int32) int64 {
 	if delta == farDelta {
-		return r.far[int32(index)]
+		return r.extras.far[int32(index)]
 	}
 	return r.BaseTimestamp + int64(delta)
 }

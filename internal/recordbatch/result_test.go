@@ -118,7 +118,7 @@ func TestAResultHasTheTagsWhateverBecomesOfTheBatch(t *testing.T) {
 		b.Reset()
 	}
 	for index, want := range tags {
-		if got := r.Tag(index); got != want {
+		if got := r.Labels(index).Tag; got != want {
 			t.Errorf("index %d: tag %d, want %d", index, got, want)
 		}
 	}

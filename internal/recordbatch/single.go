@@ -1,10 +1,13 @@
 package recordbatch
 
 // Begin sets up a zero Result for a single record that is in no batch yet.
-func (r *Result) Begin(topic string, queue Queue, timestamp int64, tag uint64) {
+func (r *Result) Begin(topic string, queue Queue, timestamp int64, labels Labels) {
 	r.Origin, r.BaseTimestamp = Origin{Topic: topic, Partition: -1, Queue: queue}, timestamp
-	if tag != 0 {
-		r.tags = []uint64{tag}
+	if labels.Tag != 0 {
+		r.tags = []uint64{labels.Tag}
+	}
+	if labels.Opaque != nil {
+		r.extras = &extras{opaques: []any{labels.Opaque}}
 	}
 }
 

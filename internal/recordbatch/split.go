@@ -96,7 +96,11 @@ func (b *Batch) parts(records []Stored, cut []stretch) []Part {
 		part.AddSlabs(&bufferpool.Slab{Buf: make([]byte, 0, bytes)})
 		for i := s.first; i < s.first+s.count; i++ {
 			e := records[i].entry(b.building.baseTimestamp)
-			part.Append(&e, b.Callback(i), b.Tag(i))
+			labels := b.Labels(i)
+			part.Append(&e, b.Callback(i), labels.Tag)
+			if labels.Opaque != nil {
+				part.Attach(labels.Opaque)
+			}
 		}
 		part.result, part.indexBase = b.result, b.indexBase+s.first
 		part.Close()
