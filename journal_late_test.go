@@ -80,6 +80,8 @@ func TestATopicThatIsMadeWhileAJournalIsReadGetsAllItsRecords(t *testing.T) {
 		if err := r.cluster.StartNode(1); err != nil {
 			r.Fatal(err)
 		}
+		// Answers take time, so that no topic is ready before the first reader has skipped all records.
+		r.cluster.SetScript(func(sim.Request) sim.Fate { return sim.Fate{Delay: time.Millisecond} })
 
 		paused := &pausingJournal{Journal: journal.Journal{Dir: dir}, at: records}
 		paused.pause = func() {
