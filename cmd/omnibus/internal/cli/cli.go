@@ -45,7 +45,7 @@ func (f *Factory) Logger() *slog.Logger {
 				return slog.Attr{}
 			}
 			if err, ok := a.Value.Any().(error); ok {
-				return slog.String(a.Key, Words(err.Error()))
+				return slog.String(a.Key, new(Words).Of(err.Error()))
 			}
 			return a
 		},

@@ -1,48 +1,65 @@
 package cli
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
+	"unicode"
 
 	"github.com/omnibus-kafka/omnibus"
 )
 
-// fieldName and bothNames match the names of settings in the library's errors. inGoOnly matches advice that applies only to
-// Go programs.
+// fieldName and inBrackets match the names of settings in the library's errors. inGoOnly matches advice that applies only to
+// Go programs. They run for each dead letter, and an expression without a literal prefix is too slow for that.
 var (
-	fieldName = regexp.MustCompile(`Config\.([A-Z]\w*)`)
-	bothNames = regexp.MustCompile(`\b[A-Z]\w* \(([a-z0-9.]+)\)`)
-	inGoOnly  = regexp.MustCompile(`,? or \w+ in Config\.TLS`)
+	fieldName  = regexp.MustCompile(`Config\.[A-Z]\w*`)
+	inBrackets = regexp.MustCompile(` \([a-z0-9.]+\)`)
+	inGoOnly   = regexp.MustCompile(`,? or \w+ in Config\.TLS`)
 )
 
+// Words converts error texts of the library for users of the command. The zero value is ready, and safe for concurrent use.
+type Words struct {
+	once     sync.Once
+	settings map[string]string // the name of each setting, by that name and by its Go field
+}
+
 // settingOf returns the setting with this name or Go field, or "" if there is none.
-func settingOf(name string) string {
-	for _, property := range (omnibus.Config{}).Properties() {
-		if property.Field == name || property.Name == name {
-			return property.Name
+func (w *Words) settingOf(name string) string {
+	w.once.Do(func() {
+		w.settings = make(map[string]string)
+		for _, property := range slices.Backward((omnibus.Config{}).Properties()) { // the first setting of a field counts
+			w.settings[property.Field], w.settings[property.Name] = property.Name, property.Name
 		}
-	}
-	return ""
+	})
+	return w.settings[name]
 }
 
 // IsSetting reports whether name is a setting that -X accepts.
-func IsSetting(name string) bool { return settingOf(name) == name }
+func IsSetting(name string) bool { return new(Words).settingOf(name) == name }
 
-// Words converts an error text of the library for users of the command. It replaces Go fields by the setting names of -X
-// and --config, and Kafka's scripts by omnibus.
-func Words(text string) string {
-	text = inGoOnly.ReplaceAllString(text, "")
-	text = fieldName.ReplaceAllStringFunc(text, func(field string) string {
-		if name := settingOf(strings.TrimPrefix(field, "Config.")); name != "" {
-			return name
+// Of replaces Go fields in text by the setting names of -X and --config, and Kafka's scripts by omnibus.
+func (w *Words) Of(text string) string {
+	if strings.Contains(text, "Config.TLS") {
+		text = inGoOnly.ReplaceAllString(text, "")
+	}
+	if strings.Contains(text, "Config.") {
+		text = fieldName.ReplaceAllStringFunc(text, func(field string) string {
+			return cmp.Or(w.settingOf(strings.TrimPrefix(field, "Config.")), field)
+		})
+	}
+	return strings.ReplaceAll(w.withoutFields(text), "kafka-topics.sh --create --topic ", "omnibus topic create ")
+}
+
+// withoutFields shortens a field that is followed by its setting, as in "MaxBlock (max.block.ms)", to the setting.
+func (w *Words) withoutFields(text string) string {
+	for _, at := range slices.Backward(inBrackets.FindAllStringIndex(text, -1)) {
+		name := text[at[0]+len(" (") : at[1]-len(")")]
+		field := len(strings.TrimRightFunc(text[:at[0]], func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }))
+		if unicode.IsUpper(rune(text[field])) && w.settingOf(name) == name {
+			text = text[:field] + name + text[at[1]:]
 		}
-		return field
-	})
-	text = bothNames.ReplaceAllStringFunc(text, func(both string) string {
-		if name := bothNames.FindStringSubmatch(both)[1]; settingOf(name) != "" {
-			return name
-		}
-		return both
-	})
-	return strings.ReplaceAll(text, "kafka-topics.sh --create --topic ", "omnibus topic create ")
+	}
+	return text
 }

@@ -12,8 +12,17 @@ func TestErrorsNameSettingsAndNotFields(t *testing.T) {
 		"User (kafka.example) stays":                                     "User (kafka.example) stays",
 		"Config.Unheard stays":                                           "Config.Unheard stays",
 	} {
-		if got := Words(text); got != want {
+		if got := new(Words).Of(text); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
+	}
+}
+
+// A command that is stopped has seconds to write the dead letters of a full buffer, each with such a text.
+func TestWordsAreCheapEnoughForEachDeadLetter(t *testing.T) {
+	const text = "buffer.memory is full: raise Config.BufferBytes; waited MaxBlock (max.block.ms)"
+	var words Words
+	if objects := testing.AllocsPerRun(100, func() { words.Of(text) }); objects > 30 {
+		t.Errorf("%v heap objects", objects)
 	}
 }

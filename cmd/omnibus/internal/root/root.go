@@ -117,7 +117,7 @@ func Execute(ctx context.Context, f *cli.Factory, args []string) (code int) {
 	if err == nil || err.Error() == "" {
 		return code
 	}
-	fmt.Fprintf(f.IO.Err, "omnibus: %s\n", cli.Words(err.Error()))
+	fmt.Fprintf(f.IO.Err, "omnibus: %s\n", new(cli.Words).Of(err.Error()))
 	if code == cli.ExitUsage {
 		fmt.Fprintf(f.IO.Err, "Run '%s --help' for usage.\n", used.CommandPath())
 	}

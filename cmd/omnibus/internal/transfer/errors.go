@@ -27,6 +27,7 @@ const (
 type errorPrinter struct {
 	out    io.Writer
 	origin func(tag uint64) input.Origin
+	words  cli.Words
 
 	mu struct {
 		sync.Mutex
@@ -65,7 +66,7 @@ func (p *errorPrinter) due(now time.Time) bool {
 }
 
 // always prints one line, without a rate limit.
-func (p *errorPrinter) always(text string) { fmt.Fprintf(p.out, "omnibus: %s\n", cli.Words(text)) }
+func (p *errorPrinter) always(text string) { fmt.Fprintf(p.out, "omnibus: %s\n", p.words.Of(text)) }
 
 // close prints the number of hidden errors.
 func (p *errorPrinter) close() {

@@ -342,7 +342,7 @@ func (j *job) refused(ctx context.Context, r *omnibus.Record, err error) bool {
 		}
 		return false
 	}
-	letter := envelope.Failure{Record: *r, File: origin.File, Line: origin.Line, Error: cli.Words(cause(err).Error()), Class: classOf(err)}
+	letter := envelope.Failure{Record: *r, File: origin.File, Line: origin.Line, Error: j.errors.words.Of(cause(err).Error()), Class: classOf(err)}
 	if errors.Is(err, omnibus.ErrInvalidRecord) || errors.Is(err, omnibus.ErrRecordTooLarge) {
 		if j.resumption != nil && j.flags.OnBadInput != onBadFail {
 			defer j.noteRefusal(ctx, r, errors.Is(err, omnibus.ErrRecordTooLarge))()

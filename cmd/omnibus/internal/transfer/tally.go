@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 )
 
@@ -143,7 +142,7 @@ func (t *topicTally) letter(err *omnibus.RecordError) *envelope.Failure {
 	origin := t.job.source.Origin(err.Tag)
 	return &envelope.Failure{
 		Record: record, Raw: !ok, // without its bytes, the record must not look like a tombstone
-		File: origin.File, Line: origin.Line, Error: cli.Words(err.Err.Error()), Class: classOf(err),
+		File: origin.File, Line: origin.Line, Error: t.job.errors.words.Of(err.Err.Error()), Class: classOf(err),
 		Attempts: err.Attempts, InDoubt: !err.NotWritten(),
 	}
 }
