@@ -3,6 +3,7 @@ package admin_test
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -242,5 +244,22 @@ func TestTheEmbeddedBrokerKeepsTopics(t *testing.T) {
 	got := clitest.Run(t, "topic", "list", "--embedded", "--data", dir, "-o", "json")
 	if got.Code != cli.ExitOK || !strings.Contains(got.Out, `"topic":"orders"`) || !strings.Contains(got.Out, `"partitions":3`) {
 		t.Errorf("code %d: %s%s", got.Code, got.Out, got.Err)
+	}
+}
+
+// closedPipe is a standard output that nobody reads any more.
+type closedPipe struct{}
+
+func (closedPipe) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+func TestALongListEndsWellIfItsOutputIsClosed(t *testing.T) {
+	options := []kafkatest.Option{kafkatest.Nodes(1)}
+	for i := range 30 { // more than the output's buffer holds
+		options = append(options, kafkatest.Topic(fmt.Sprintf("%0200d", i), 1))
+	}
+	var stderr strings.Builder
+	f := &cli.Factory{IO: &cli.IO{Out: closedPipe{}, Err: cli.Serialized(&stderr)}, Getenv: func(string) string { return "" }}
+	if code := root.Execute(t.Context(), f, []string{"topic", "list", "-b", kafkatest.Start(t, options...).Brokers()[0]}); code != cli.ExitOK {
+		t.Errorf("exit code %d: %s", code, &stderr)
 	}
 }

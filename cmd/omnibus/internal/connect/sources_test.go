@@ -13,13 +13,13 @@ func TestSourcesComeFromTheWeakestToTheStrongest(t *testing.T) {
 	env := map[string]string{"OMNIBUS_BROKERS": "env:1", "OMNIBUS_BATCH_SIZE": "7", "OMNIBUS_CONFIG": "/not/this/file"}
 	got, err := flags.Sources(func(name string) string { return env[name] })
 	want := []Setting{
-		{"linger.ms", "1", file + ":2"},
-		{"acks", "all", file + ":5"},
-		{"batch.size", "7", "OMNIBUS_BATCH_SIZE"},
-		{"bootstrap.servers", "env:1", "OMNIBUS_BROKERS"},
-		{"linger.ms", "3", "-X"},
-		{"acks", "1", "-X"},
-		{"bootstrap.servers", "flag:1", "--brokers"},
+		{Name: "linger.ms", Value: "1", Origin: file + ":2"},
+		{Name: "acks", Value: "all", Origin: file + ":5"},
+		{Name: "batch.size", Value: "7", Origin: "OMNIBUS_BATCH_SIZE"},
+		{Name: "bootstrap.servers", Value: "env:1", Origin: "OMNIBUS_BROKERS"},
+		{Name: "linger.ms", Value: "3", Origin: "-X"},
+		{Name: "acks", Value: "1", Origin: "-X"},
+		{Name: "bootstrap.servers", Value: "flag:1", Origin: "--brokers"},
 	}
 	if stray := file + ":4: nonsense: "; !strings.Contains(strings.Join(got.Notes, "\n"), stray) {
 		t.Errorf("no note begins with %s: %q", stray, got.Notes)

@@ -38,8 +38,8 @@ type explanation struct {
 	Notes, Problems []string
 }
 
-// explain runs the command line with -o json.
-func explain(t *testing.T, cluster *kafkatest.Cluster, stdin string, args ...string) (explanation, clitest.Result) {
+// runExplain runs the command line with -o json.
+func runExplain(t *testing.T, cluster *kafkatest.Cluster, stdin string, args ...string) (explanation, clitest.Result) {
 	t.Helper()
 	args = append([]string{"explain", "orders", "-b", strings.Join(cluster.Brokers(), ","), "-o", "json"}, args...)
 	result := clitest.Command{Stdin: stdin}.Run(t.Context(), t, args...)
@@ -73,7 +73,7 @@ func TestTheRecordIsWhatTheFlagsSay(t *testing.T) {
 		{"bytes beyond UTF-8", nil, "\xff\x00", "10 00 00 00 01 04 ff 00 00"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			e, result := explain(t, cluster, test.stdin, test.args...)
+			e, result := runExplain(t, cluster, test.stdin, test.args...)
 			if result.Code != cli.ExitOK {
 				t.Fatalf("code %d: %s", result.Code, result.Err)
 			}
@@ -108,7 +108,7 @@ func TestThePartitionIsTheOneThatTheProducerChooses(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			e, _ := explain(t, cluster, "", "-k", key, "--line", "", "-X", "partitioner.class="+partitioner)
+			e, _ := runExplain(t, cluster, "", "-k", key, "--line", "", "-X", "partitioner.class="+partitioner)
 			if e.Partition == nil || *e.Partition != ack.Partition || len(e.Steps) == 0 {
 				t.Errorf("%s: %q is said to go to %v by %q, and went to %d", partitioner, key, e.Partition, e.Steps, ack.Partition)
 			}
@@ -133,12 +133,12 @@ func TestRecordsWithoutAHashSayWhy(t *testing.T) {
 		{[]string{"-X", "partitioner.class=keyed-round-robin"}, "no key: the partitions with a leader are taken in turn"},
 		{[]string{"-k", "", "-X", "partitioner.class=consistent_random"}, "no key to hash"},
 	} {
-		e, result := explain(t, cluster, "", append(test.args, "--line", "v")...)
+		e, result := runExplain(t, cluster, "", append(test.args, "--line", "v")...)
 		if result.Code != cli.ExitOK || e.Partition != nil || e.Leader != nil || !strings.Contains(e.Rule, test.want) {
 			t.Errorf("%q: code %d, partition %v, rule %q; want no partition and %q", test.args, result.Code, e.Partition, e.Rule, test.want)
 		}
 	}
-	e, _ := explain(t, cluster, "", "-p", "5", "-k", "k", "--line", "v")
+	e, _ := runExplain(t, cluster, "", "-p", "5", "-k", "k", "--line", "v")
 	if e.Partition == nil || *e.Partition != 5 || e.Rule != "the record names it" {
 		t.Errorf("with -p 5: partition %v, rule %q", e.Partition, e.Rule)
 	}
@@ -157,7 +157,7 @@ func TestTheSizeIsRefusedWhereTheProducerRefusesIt(t *testing.T) {
 		value := strings.Repeat("x", size)
 		_, err := producer.Send(t.Context(), omnibus.Record{Topic: "orders", Key: []byte("k"), Value: []byte(value)})
 		refused := errors.Is(err, omnibus.ErrRecordTooLarge)
-		e, result := explain(t, cluster, "", "-k", "k", "--line", value, "-X", "max.request.size=1000")
+		e, result := runExplain(t, cluster, "", "-k", "k", "--line", value, "-X", "max.request.size=1000")
 		if said := result.Code == cli.ExitBadInput; said != refused || (len(e.Problems) > 0) != refused {
 			t.Fatalf("%d bytes: exit code %d, problems %q; the producer says %v", size, result.Code, e.Problems, err)
 		}
@@ -185,7 +185,7 @@ func TestWhatWouldBeRefusedIsExit4(t *testing.T) {
 		{"no such partition", []string{"-k", "k", "-p", "2", "--line", "v"}, cli.ExitBadInput, "partition 2 of topic \"orders\" does not exist: it has 2 (0 to 1)"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			e, result := explain(t, cluster, "", test.args...)
+			e, result := runExplain(t, cluster, "", test.args...)
 			if result.Code != test.code || !strings.Contains(result.Err, test.want) || (len(e.Problems) > 0) != (test.code != cli.ExitOK) {
 				t.Errorf("code %d, problems %q, standard error %q; want code %d and %q", result.Code, e.Problems, result.Err, test.code, test.want)
 			}
@@ -196,7 +196,7 @@ func TestWhatWouldBeRefusedIsExit4(t *testing.T) {
 func TestNothingIsSentAndNothingCreated(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.AutoCreate(3), kafkatest.Topic("orders", 3))
 	sent := cluster.Observe(kafkatest.Any, kafkatest.When(isWrite))
-	if _, result := explain(t, cluster, "", "-k", "k", "--line", "v"); result.Code != cli.ExitOK {
+	if _, result := runExplain(t, cluster, "", "-k", "k", "--line", "v"); result.Code != cli.ExitOK {
 		t.Fatal(result.Err)
 	}
 	result := clitest.Run(t, "explain", "missing", "-b", cluster.Brokers()[0], "--line", "v")
@@ -211,7 +211,7 @@ func TestNothingIsSentAndNothingCreated(t *testing.T) {
 func TestSettingsThatMayNotBeReadAreANote(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1))
 	cluster.Fail(kmsg.DescribeConfigs, notAuthorized, kafkatest.Always)
-	e, result := explain(t, cluster, "", "--line", "v")
+	e, result := runExplain(t, cluster, "", "--line", "v")
 	if result.Code != cli.ExitOK || len(e.Notes) != 1 || !strings.Contains(e.Notes[0], "TOPIC_AUTHORIZATION_FAILED") {
 		t.Errorf("code %d, notes %q: %s", result.Code, e.Notes, result.Err)
 	}

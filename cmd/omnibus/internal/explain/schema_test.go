@@ -37,12 +37,12 @@ func TestASchemaMakesTheBytesThatProduceSends(t *testing.T) {
 		"--key-schema", filepath.Join(folder, "id.avsc"), "--value-schema", filepath.Join(folder, "order.proto")}
 	flags := append(unregistered[:len(unregistered):len(unregistered)], "--register")
 
-	e, result := explain(t, cluster, "", append(flags, "--line", line)...)
+	e, result := runExplain(t, cluster, "", append(flags, "--line", line)...)
 	if result.Code != cli.ExitOK || e.Partition != nil || len(e.Notes) != 1 || !strings.Contains(e.Rule, "not known before the schema is registered") {
 		t.Fatalf("code %d, partition %v by %q, notes %q: %s", result.Code, e.Partition, e.Rule, e.Notes, result.Err)
 	}
 	pretended := e
-	if _, result = explain(t, cluster, "", append(unregistered, "--line", line)...); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "the registry does not have") {
+	if _, result = runExplain(t, cluster, "", append(unregistered, "--line", line)...); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "the registry does not have") {
 		t.Errorf("its schema is taken for registered: code %d: %s", result.Code, result.Err)
 	}
 
@@ -50,7 +50,7 @@ func TestASchemaMakesTheBytesThatProduceSends(t *testing.T) {
 	if sent.Code != cli.ExitOK {
 		t.Fatal(sent.Err)
 	}
-	e, result = explain(t, cluster, "", append(flags, "--line", line)...)
+	e, result = runExplain(t, cluster, "", append(flags, "--line", line)...)
 	if result.Code != cli.ExitOK || e.Partition == nil || len(e.Notes) > 0 {
 		t.Fatalf("code %d, partition %v, notes %q: %s", result.Code, e.Partition, e.Notes, result.Err)
 	}
@@ -74,7 +74,7 @@ func TestASchemaMakesTheBytesThatProduceSends(t *testing.T) {
 
 func TestTheFlagsOfProduceThatChooseThePartitionCount(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 6))
-	e, result := explain(t, cluster, "", "-k", "k", "--line", "v", "--partitioner", "consistent_random", "-z", "zstd")
+	e, result := runExplain(t, cluster, "", "-k", "k", "--line", "v", "--partitioner", "consistent_random", "-z", "zstd")
 	if result.Code != cli.ExitOK || !strings.Contains(e.Rule, "CRC32") {
 		t.Errorf("code %d, rule %q: %s", result.Code, e.Rule, result.Err)
 	}

@@ -55,7 +55,7 @@ Nothing is changed. It takes some seconds if nobody has asked before.`,
 		PreRunE: func(*cobra.Command, []string) error { return o.Output.Check() },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.URL = args[0]
-			return advise(cmd.Context(), f.IO, o)
+			return runAdvise(cmd.Context(), f.IO, o)
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
@@ -70,8 +70,8 @@ func oneURL(_ *cobra.Command, args []string) error {
 	return cli.Usage(fmt.Errorf("%d arguments, want the address of the program's live page, as %s", len(args), examplePage))
 }
 
-// advise requests the advice and prints it. The error carries the exit code.
-func advise(ctx context.Context, streams *cli.IO, o *adviseOptions) error {
+// runAdvise requests the advice and prints it. The error carries the exit code.
+func runAdvise(ctx context.Context, streams *cli.IO, o *adviseOptions) error {
 	page, err := pageOf(o.URL)
 	if err != nil {
 		return cli.Usage(err)

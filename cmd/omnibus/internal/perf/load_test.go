@@ -17,7 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-const topic = "measured"
+const topic = "bench"
 
 // start starts a cluster with one node and the topic.
 func startOne(t *testing.T) *kafkatest.Cluster {

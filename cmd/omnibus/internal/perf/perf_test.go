@@ -19,8 +19,8 @@ import (
 // impatient has settings with which a run ends soon if the cluster does not answer.
 const impatient = " -X delivery.timeout.ms=1000 -X request.timeout.ms=400 -X max.block.ms=1000 -X retry.backoff.ms=20"
 
-// perf runs `omnibus perf bench` with the flags in line.
-func perf(t *testing.T, c *kafkatest.Cluster, line string) clitest.Result {
+// runPerf runs `omnibus perf bench` with the flags in line.
+func runPerf(t *testing.T, c *kafkatest.Cluster, line string) clitest.Result {
 	t.Helper()
 	return clitest.Run(t, append(strings.Fields("perf bench "+line), "-b", strings.Join(c.Brokers(), ","))...)
 }
@@ -49,7 +49,7 @@ func summaryOf(t *testing.T, r clitest.Result) (s summary) {
 
 func TestCountsAndLatenciesAreSummedUp(t *testing.T) {
 	c := start(t)
-	r := perf(t, c, "--records 2200 --size 100 --throughput 2000 --keys 10 --goroutines 2 --summary json")
+	r := runPerf(t, c, "--records 2200 --size 100 --throughput 2000 --keys 10 --goroutines 2 --summary json")
 	s := summaryOf(t, r)
 	if r.Code != cli.ExitOK || s.Records != 2200 || s.Accepted != 2200 || s.Acked != 2200 || s.Unknown+s.NotWritten != 0 {
 		t.Fatalf("exit code %d and %+v, want 0 and 2200 records acked; standard error: %s", r.Code, s, r.Err)
@@ -83,14 +83,14 @@ func TestCountsAndLatenciesAreSummedUp(t *testing.T) {
 func TestTimeToFindTheClusterIsNoLatency(t *testing.T) {
 	c := start(t)
 	c.Delay(700*time.Millisecond, kafkatest.Metadata, 1)
-	s := summaryOf(t, perf(t, c, "--records 10 --summary json"))
+	s := summaryOf(t, runPerf(t, c, "--records 10 --summary json"))
 	if s.Acked != 10 || s.Latency["max"] >= 600 {
 		t.Errorf("%+v, want 10 records acked, all of them faster than metadata", s)
 	}
 }
 
 func TestTableEndsWithAHistogram(t *testing.T) {
-	r := perf(t, start(t), "--records 100 --size 10")
+	r := runPerf(t, start(t), "--records 100 --size 10")
 	shape := regexp.MustCompile(`(?s)^bench on .+: 100 of 100 records acked, 0 not written, 0 unknown in \S+ s\n` +
 		`\S+ records/s, \S+ MiB/s\n\nlatency from the attempt to send, ms\n    mean +\S+\n     p50 +\S+\n.*  p99.99 +\S+\n     max +\S+\n\n` +
 		`      less than\n( +\S+ ms \|#* +\| +\S+ % \(\d+\)\n)*.*#{40}`)
@@ -109,7 +109,7 @@ func TestALoadIsAdvisedOf(t *testing.T) {
 	}
 	const load = "--throughput 1000 --linger 50ms --summary json --payload-file "
 	for records, advised := range map[string]bool{"100": false, "5200": true} {
-		r := perf(t, c, "--records "+records+" "+load+file)
+		r := runPerf(t, c, "--records "+records+" "+load+file)
 		text := regexp.MustCompile(`(?m)^advice: compression\.type \S+ instead of none: .+\(confidence: \S+\)$`).MatchString(r.Err)
 		var fields struct{ Advice []struct{ Setting string } }
 		if err := json.Unmarshal([]byte(r.Out), &fields); err != nil {
@@ -140,7 +140,7 @@ func TestExitCodeTellsWhatBecameOfTheRecords(t *testing.T) {
 			t.Parallel()
 			c := start(t)
 			test.fault(c)
-			r := perf(t, c, "--records 50 --summary json"+impatient+test.flags)
+			r := runPerf(t, c, "--records 50 --summary json"+impatient+test.flags)
 			if r.Code != test.code {
 				t.Errorf("exit code %d, want %d; standard error: %s", r.Code, test.code, r.Err)
 			}
@@ -169,7 +169,7 @@ func TestMistakesInFlagsAreToldTogether(t *testing.T) {
 func TestHDRFileHasEveryLatency(t *testing.T) {
 	c := start(t)
 	name := filepath.Join(t.TempDir(), "latency.hlog")
-	if r := perf(t, c, "--records 1500 --throughput 1000 --hdr "+name); r.Code != cli.ExitOK {
+	if r := runPerf(t, c, "--records 1500 --throughput 1000 --hdr "+name); r.Code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s", r.Code, r.Err)
 	}
 	file, err := os.Open(name)
@@ -197,7 +197,7 @@ func TestHDRFileHasEveryLatency(t *testing.T) {
 
 func TestHDRFileOfPercentilesEndsWithTheCount(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "latency.hgrm")
-	if r := perf(t, start(t), "--records 100 --hdr "+name); r.Code != cli.ExitOK {
+	if r := runPerf(t, start(t), "--records 100 --hdr "+name); r.Code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s", r.Code, r.Err)
 	}
 	text, err := os.ReadFile(name)

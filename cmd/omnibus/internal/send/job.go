@@ -304,7 +304,7 @@ func (j *job) refused(ctx context.Context, r *omnibus.Record, err error) bool {
 		}
 		return false
 	}
-	letter := j.letter(r, cli.Words(cause(err).Error()), classOf(err))
+	letter := j.letter(r, j.errors.words.Of(cause(err).Error()), classOf(err))
 	if errors.Is(err, omnibus.ErrInvalidRecord) || errors.Is(err, omnibus.ErrRecordTooLarge) {
 		if j.resumption != nil && j.Flags.OnBadInput != onBadFail {
 			defer j.noteRefusal(ctx, r, errors.Is(err, omnibus.ErrRecordTooLarge))()

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 const (
@@ -132,7 +131,7 @@ func (j *job) failed(err *omnibus.RecordError) {
 	if j.letters != nil {
 		record, ok := err.Record()
 		record.Topic, record.Tag = err.Topic, err.Tag
-		letter := j.letter(&record, cli.Words(err.Err.Error()), classOf(err))
+		letter := j.letter(&record, j.errors.words.Of(err.Err.Error()), classOf(err))
 		letter.Raw = !ok // without its bytes, the record must not look like a tombstone
 		letter.Attempts, letter.InDoubt = err.Attempts, !err.NotWritten()
 		j.keep(letter)

@@ -89,8 +89,8 @@ func TestARow(t *testing.T) {
 	}
 }
 
-// text returns random content with a special meaning in csv, in spreadsheets or for an Export.
-func text(random *rand.Rand) []byte {
+// recordText returns random content with a special meaning in csv, in spreadsheets or for an Export.
+func recordText(random *rand.Rand) []byte {
 	parts := []string{"null", "base64:", "'", `"`, ",", ";", "\t", "\r", "\n", "\r\n", "=", "+", "-", "@", " ", "0", "7", "12", "e", ".", "tea", "é", "\ufeff", "\xff", "\x00", "1234567890123456"}
 	var b []byte
 	switch random.IntN(8) {
@@ -108,12 +108,12 @@ func text(random *rand.Rand) []byte {
 }
 
 func randomRecord(random *rand.Rand) *omnibus.Record {
-	r := &omnibus.Record{Key: text(random), Value: text(random), Partition: omnibus.At(random.Int32N(100))}
+	r := &omnibus.Record{Key: recordText(random), Value: recordText(random), Partition: omnibus.At(random.Int32N(100))}
 	if random.IntN(4) > 0 {
 		r.Timestamp = time.UnixMilli(random.Int64N(1 << (1 + random.IntN(56)))).UTC()
 	}
 	for range random.IntN(4) {
-		r.Headers = append(r.Headers, omnibus.Header{Key: string(text(random)), Value: text(random)})
+		r.Headers = append(r.Headers, omnibus.Header{Key: string(recordText(random)), Value: recordText(random)})
 	}
 	return r
 }
