@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -81,7 +83,8 @@ func (o *createOptions) create(ctx context.Context, s *session) error {
 	if err != nil {
 		return s.failure(ctx, "create topics on", err)
 	}
-	for _, answer := range answers.Sorted() {
+	for _, topic := range slices.Sorted(maps.Keys(answers)) { // answers.Sorted would sort by id
+		answer := answers[topic]
 		existed := o.ifNotExists && errors.Is(answer.Err, kerr.TopicAlreadyExists)
 		if existed || !s.topicFailed(broker.OperationCreate, answer.Topic, answer.Err, answer.ErrMessage) {
 			o.print(s.out, answer)

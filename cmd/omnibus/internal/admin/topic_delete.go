@@ -3,6 +3,8 @@ package admin
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,7 +48,8 @@ func (o *deleteOptions) delete(ctx context.Context, s *session) error {
 	if err != nil {
 		return s.failure(ctx, "delete topics on", err)
 	}
-	for _, answer := range answers.Sorted() {
+	for _, topic := range slices.Sorted(maps.Keys(answers)) { // answers.Sorted would sort by id
+		answer := answers[topic]
 		missing := o.ifExists && errors.Is(answer.Err, kerr.UnknownTopicOrPartition)
 		if !missing && s.topicFailed(broker.OperationDelete, answer.Topic, answer.Err, answer.ErrMessage) {
 			continue

@@ -57,7 +57,7 @@ func TestTheStrongerSourceWins(t *testing.T) {
 			name:      "flags over -X",
 			flags:     Flags{ConfigFile: file, Brokers: "flag:1,flag:2", Settings: []string{"bootstrap.servers=x:1", "linger.ms=22"}},
 			env:       environment,
-			overrides: []Setting{{"linger.ms", "33", "--linger"}},
+			overrides: []Setting{{Name: "linger.ms", Value: "33", Origin: "--linger"}},
 			brokers:   "[flag:1 flag:2]", linger: 33 * time.Millisecond,
 		},
 		{

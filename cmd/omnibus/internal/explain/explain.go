@@ -2,9 +2,8 @@
 //
 // `omnibus partition-of` calculates the partition of a key offline, by the rules of this client or of others.
 //
-// `omnibus explain` shows what would become of one record.
-// The output has the record's bytes in a batch, the calculation of its partition, the leader of that partition,
-// and the size limits.
+// `omnibus explain` shows what would become of one record: its bytes in a batch, the calculation of its partition, the leader
+// of that partition, and the size limits.
 //
 // The results come from the producer's own code where possible (encoding, hashes, size check). Only the steps of the
 // partition's calculation are repeated here, and tests compare them with the producer's result.

@@ -80,7 +80,7 @@ func (s *source) Read(p []byte) (int, error) {
 	return s.text.Read(p)
 }
 
-// Odd implements an optional method of linereader's sources.
+// Odd implements the optional method of a text.Source.
 func (s *source) Odd() bool { return s.text != nil && s.text.Odd() }
 
 // Close closes the source. The next Read opens it again.

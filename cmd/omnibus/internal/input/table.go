@@ -46,7 +46,7 @@ func newTables(o *Options, nulls nulls, tabs bool) *tables {
 
 // read sets the lines from which rows are read.
 func (t *tables) read(lines *text.Reader, bytesMax int) {
-	t.rows = table.NewReader(lines, table.Config{
+	t.rows = table.NewReader(lines, table.ReaderConfig{
 		Tabs: t.tabs, Separator: t.options.fieldSeparator(), Header: t.options.namesColumns(), BytesMax: bytesMax,
 		TrimCR: t.options.CRLF == "strip",
 		Fits: func(first []table.Field) bool {

@@ -15,12 +15,12 @@
 //	read     = accepted + skipped
 //	accepted = acked + not_written + unknown
 //
-// A record is read once it was taken from the source. It is skipped if the producer never accepted it: it was bad input, or
+// A record is read once it was taken from the input. It is skipped if the producer never accepted it: it was bad input, or
 // the run was given up at this record. It is unknown if the command ended before its outcome was known. With --dlq, the
 // dead-letter file has all records that were read and not acked, except bad input under --on-bad-input skip, and records
 // that are unknown because of acks=0.
 //
-// The path of a record allocates nothing and reads no clock. Acknowledgements are counted by batch; only -o has a callback for
-// each record. Latencies and rates come from the producer's statistics. Taking all
-// counts from there was rejected, because these statistics have neither offsets nor the records that failed.
+// The path of a record allocates nothing and reads no clock. Acknowledgements are counted by batch; only -o has a callback
+// for each record. Latencies and rates come from the producer's statistics. Taking all counts from there was rejected,
+// because these statistics have neither offsets nor the records that failed.
 package send

@@ -50,7 +50,7 @@ func TestTablesAreReadWithTheSeparatorTheyWereWrittenWith(t *testing.T) {
 		w.Flush()
 		var got []string
 		undecided := false
-		readRows(t, text.String(), Config{Header: named}, func(row *Row, err error) {
+		readRows(t, text.String(), ReaderConfig{Header: named}, func(row *Row, err error) {
 			if err != nil {
 				undecided = undecided || strings.Contains(err.Error(), "--field-separator")
 				got = append(got, err.Error())

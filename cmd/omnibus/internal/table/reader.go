@@ -13,8 +13,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
-// Config describes a table.
-type Config struct {
+// ReaderConfig describes a table.
+type ReaderConfig struct {
 	// Tabs reports whether the table is tsv. The separator is then a tab unless there are signs of another one, and quotes
 	// have a meaning only where a spreadsheet would have written them. Otherwise the table is csv.
 	Tabs bool
@@ -22,7 +22,7 @@ type Config struct {
 	Separator byte
 	// Header reports whether the first row of each source has the column names.
 	Header bool
-	// TrimCR removes a carriage return at the end of a line. It is for a text.Reader without Config.CR.
+	// TrimCR removes a carriage return at the end of a line. It is for a text.Reader without text.Config.CR.
 	TrimCR bool
 	// BytesMax is the maximum length of a row with several lines.
 	BytesMax int
@@ -48,7 +48,7 @@ type Row struct {
 	Header bool
 }
 
-// source provides the lines. It is a text.Reader with Config.CR, or without it if carriage returns are data.
+// source provides the lines. It is a text.Reader with text.Config.CR, or without it if carriage returns are data.
 type source interface {
 	Next(ctx context.Context) (text.Line, error)
 	Ahead() []byte
@@ -57,7 +57,7 @@ type source interface {
 // Reader returns the rows. Only one goroutine may use it.
 type Reader struct {
 	source source
-	config Config
+	config ReaderConfig
 
 	// These fields are for the current source.
 	begun   uint64 // Seq of its first line minus 1; ^0 before the first source
@@ -80,18 +80,18 @@ type read struct {
 }
 
 // NewReader returns a Reader for lines.
-func NewReader(lines *text.Reader, config Config) *Reader {
+func NewReader(lines *text.Reader, config ReaderConfig) *Reader {
 	return &Reader{source: lines, config: config, begun: ^uint64(0)}
 }
 
-// Names returns the column names of this source, without blanks around them. It returns nil without Config.Header. The
+// Names returns the column names of this source, without blanks around them. It returns nil without ReaderConfig.Header. The
 // names do not change later.
 func (r *Reader) Names() Names { return r.names }
 
 // Separator returns the separator of this source.
 func (r *Reader) Separator() byte { return r.dialect.separator }
 
-// Next returns the next row, with the Seq and Number of its first line. It skips blank lines, and with Config.Header also
+// Next returns the next row, with the Seq and Number of its first line. It skips blank lines, and with ReaderConfig.Header also
 // empty rows. If the error is a *cli.InputError or a *text.TooLongError, it concerns this row, and Line is set. Other errors
 // are those of text.Reader.
 func (r *Reader) Next(ctx context.Context) (*Row, error) {

@@ -13,12 +13,12 @@ import (
 )
 
 // readRows calls f for each row and for each error.
-func readRows(t *testing.T, text string, config Config, f func(row *Row, err error)) {
+func readRows(t *testing.T, text string, config ReaderConfig, f func(row *Row, err error)) {
 	t.Helper()
 	readFrom(t, strings.NewReader(text), config, f)
 }
 
-func readFrom(t *testing.T, from io.Reader, config Config, f func(row *Row, err error)) {
+func readFrom(t *testing.T, from io.Reader, config ReaderConfig, f func(row *Row, err error)) {
 	t.Helper()
 	config.BytesMax = 1 << 20
 	reader := text.NewReader([]text.Source{{Name: "f", Reader: from}}, text.Config{LineBytesMax: 1 << 20, CR: true})
@@ -34,7 +34,7 @@ func readFrom(t *testing.T, from io.Reader, config Config, f func(row *Row, err 
 
 // readAll returns all rows and errors as text. Fields are in brackets, quoted ones in angle brackets, and a header follows
 // "#".
-func readAll(t *testing.T, from io.Reader, config Config) (got []string) {
+func readAll(t *testing.T, from io.Reader, config ReaderConfig) (got []string) {
 	t.Helper()
 	readFrom(t, from, config, func(row *Row, err error) {
 		if err != nil {
@@ -58,11 +58,11 @@ func readAll(t *testing.T, from io.Reader, config Config) (got []string) {
 }
 
 func TestWhatIsARow(t *testing.T) {
-	csv, tsv := Config{}, Config{Tabs: true}
-	named, tabbed := Config{Header: true}, Config{Tabs: true, Header: true}
+	csv, tsv := ReaderConfig{}, ReaderConfig{Tabs: true}
+	named, tabbed := ReaderConfig{Header: true}, ReaderConfig{Tabs: true, Header: true}
 	for _, test := range []struct {
 		name   string
-		config Config
+		config ReaderConfig
 		text   string
 		want   []string // errors are given by their beginning
 	}{
@@ -96,7 +96,7 @@ func TestWhatIsARow(t *testing.T) {
 		{"both fit", csv, "a,b;c\nd,e;f\n", []string{`the fields may be separated by ',' or by ';'`, `the fields may be separated by ',' or by ';'`}},
 		{"both fit, and the key is a number", csv, "1001,3;paid\n1002,4;open\n", []string{`the fields may be separated by ',' or by ';'`, `the fields may be separated by ',' or by ';'`}},
 		{"numbers and lists of numbers", csv, "1001,3;4\n1002,5;6\n", []string{"[1001][3;4]", "[1002][5;6]"}},
-		{"both fit, and the user knows", Config{Separator: ';'}, "a,b;c\nd,e;f\n", []string{"[a,b][c]", "[d,e][f]"}},
+		{"both fit, and the user knows", ReaderConfig{Separator: ';'}, "a,b;c\nd,e;f\n", []string{"[a,b][c]", "[d,e][f]"}},
 		{"rows of separators below a table", named, "sku,price\nA,1\n,\n\"\",\n,\n", []string{"#[sku][price]", "[A][1]", "<>[]"}},
 		{"a title above the names", named, "Sales of May\nsku;price\nA;1\nB;2\n", slices.Repeat([]string{"this is no row of names"}, 4)},
 		{"notes above the names", named, "# from: shop\n# on: Monday\nsku,price\nA,1\nB,2\nC,3\n", slices.Repeat([]string{"this is no row of names"}, 6)},
@@ -137,7 +137,7 @@ func TestARowDoesNotWaitForTheNext(t *testing.T) {
 		defer write.Close()
 		reader := text.NewReader([]text.Source{{Name: "f", Reader: come}}, text.Config{LineBytesMax: 1 << 10, CR: true})
 		defer reader.Close()
-		rows := NewReader(reader, Config{BytesMax: 1 << 10})
+		rows := NewReader(reader, ReaderConfig{BytesMax: 1 << 10})
 		go io.WriteString(write, "A-1001;15,40"+end)
 		row, err := rows.Next(t.Context())
 		if err != nil || len(row.Fields) != 2 || string(row.Fields[1].Text) != "15,40" {
@@ -149,8 +149,8 @@ func TestARowDoesNotWaitForTheNext(t *testing.T) {
 // If the first row determines the separator, the rows must not depend on the size of the reads.
 func TestRowsReadByteByByteAreTheSame(t *testing.T) {
 	const text = "sku;price\r\nA;1,5\r\n\"B\r\n;\";\"2\"\"\"\r\n\r\nC;3\r4\n"
-	want := readAll(t, strings.NewReader(text), Config{Header: true})
-	if got := readAll(t, iotest.OneByteReader(strings.NewReader(text)), Config{Header: true}); fmt.Sprint(got) != fmt.Sprint(want) || len(want) != 4 {
+	want := readAll(t, strings.NewReader(text), ReaderConfig{Header: true})
+	if got := readAll(t, iotest.OneByteReader(strings.NewReader(text)), ReaderConfig{Header: true}); fmt.Sprint(got) != fmt.Sprint(want) || len(want) != 4 {
 		t.Errorf("got\n%q\nwant\n%q", got, want)
 	}
 }
