@@ -22,8 +22,11 @@ type reading struct {
 	consumer *kgo.Client
 	producer *omnibus.Producer
 	log      *slog.Logger
-	member   string // the member id for which it last caught up, or "" if it has to catch up
-	troubles int    // errors since records were last transformed
+	member   string // the member id for which it last caught up, or "" if all partitions have to catch up
+	// caughtUp has the partitions that have caught up since then. Each catches up when its records come, because the
+	// consumer does not tell reliably which partitions it has read.
+	caughtUp map[string]map[int32]bool
+	troubles int // errors since records were last transformed
 }
 
 // next transforms the next records of the consumer. It only returns permanent errors.
@@ -103,17 +106,21 @@ func (r *reading) transact(ctx context.Context, records []*kgo.Record, f func(*o
 		return omnibus.ErrRebalanced // the group has excluded this member
 	}
 	if member.MemberID != r.member {
-		err := r.catchUp(ctx, member.Group, records)
-		if err == nil {
-			r.member = member.MemberID
+		r.member, r.caughtUp = member.MemberID, make(map[string]map[int32]bool)
+	}
+	offsets := behind(records)
+	for topic, partitions := range offsets {
+		for partition := range partitions {
+			if !r.caughtUp[topic][partition] {
+				return r.catchUp(ctx, member.Group, records)
+			}
 		}
-		return err
 	}
 	return r.transaction(ctx, func(tx *omnibus.Tx) error {
 		if err := f(tx, records); err != nil {
 			return err
 		}
-		return tx.CommitOffsets(ctx, member, behind(records))
+		return tx.CommitOffsets(ctx, member, offsets)
 	})
 }
 
@@ -143,8 +150,8 @@ const (
 	pauseMax = time.Second
 )
 
-// catchUp moves the consumer to the committed offsets of its group. Where the group has none yet, it moves the consumer
-// to the first of the records.
+// catchUp moves the consumer to the committed offsets of its group, in the partitions of the records. Where the group
+// has none yet, it moves the consumer to the first of the records.
 func (r *reading) catchUp(ctx context.Context, group string, records []*kgo.Record) error {
 	// The result of the last transaction must be known first.
 	if err := r.transaction(ctx, func(*omnibus.Tx) error { return nil }); err != nil {
@@ -173,7 +180,7 @@ func (r *reading) position(ctx context.Context, group string, records []*kgo.Rec
 		return fmt.Errorf("transform: offsets of group %q: %w", group, err)
 	}
 	offsets := firsts(records)
-	for topic, partitions := range r.consumer.CommittedOffsets() { // this has all partitions that were read
+	for topic, partitions := range offsets {
 		for partition := range partitions {
 			switch at, ok := committed.Lookup(topic, partition); {
 			case ok && at.Err != nil: // errors of other members' partitions do not matter
@@ -184,6 +191,11 @@ func (r *reading) position(ctx context.Context, group string, records []*kgo.Rec
 		}
 	}
 	r.consumer.SetOffsets(offsets)
+	for topic, partitions := range offsets {
+		for partition := range partitions {
+			put(r.caughtUp, topic, partition, true)
+		}
+	}
 	return nil
 }
 

@@ -245,7 +245,7 @@ func TestACommitWhoseAnswerWasLostIsNotRepeatedByTheNextRun(t *testing.T) {
 }
 
 // TestAMemberThatWasExcludedGoesOnWhereOthersGot: while a member processes records, another one processes them as well,
-// and the group excludes the first member. The first member then joins again with the same partitions and positions.
+// and the group excludes the first member. The first member then joins again, and gets the same partitions.
 func TestAMemberThatWasExcludedGoesOnWhereOthersGot(t *testing.T) {
 	const records = 10
 	c := kafkatest.Start(t, kafkatest.Kfake(kfake.GroupMinSessionTimeout(100*time.Millisecond)), kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
@@ -275,7 +275,9 @@ func TestAMemberThatWasExcludedGoesOnWhereOthersGot(t *testing.T) {
 				c.Fail(kmsg.TxnOffsetCommit, kerr.UnknownMemberID.Code, kafkatest.Always, kafkatest.When(func(r kmsg.Request) bool {
 					return r.(*kmsg.TxnOffsetCommitRequest).MemberID == excluded
 				}))
-				c.Fail(kmsg.JoinGroup, kerr.UnknownMemberID.Code, 1)
+				c.Fail(kmsg.JoinGroup, kerr.UnknownMemberID.Code, kafkatest.Always, kafkatest.When(func(r kmsg.Request) bool {
+					return r.(*kmsg.JoinGroupRequest).MemberID == excluded
+				}))
 				c.Fail(kmsg.Heartbeat, kerr.RebalanceInProgress.Code, 1) // the member learns it from the answer to JoinGroup
 				fill(t, c, 1)
 			})
