@@ -3,6 +3,7 @@ package input
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -19,6 +20,8 @@ const (
 	noteNoKey    = "no_key"
 	noteJSON     = "multiline_json"
 	noteNumbers  = "row_numbers"
+	noteArray    = "json_array"
+	noteTable    = "table_as_lines"
 )
 
 // Note is a warning about input that became records nevertheless.
@@ -95,12 +98,28 @@ func (r *Reader) noteReturns(name, end string) {
 	r.notes.add(noteReturns, Origin{File: name}, "lines of %s end in CRLF, and the carriage returns were kept: --crlf strip removes them")
 }
 
-// noteLoneBracket adds a note if the first line is only a bracket. This is how people and browsers save JSON.
-func (r *Reader) noteLoneBracket(piece linereader.Line) {
-	if first := bytes.TrimSpace(piece.Bytes); len(first) == 1 && (first[0] == '{' || first[0] == '[') {
-		r.notes.add(noteJSON, r.Origin(piece.Seq), "JSON over several lines begins at %s, and each line became a record: jq -c . makes one line of a value, "+
+// noteFirstLine adds a note if a line of this source is probably not meant as a record: the source is JSON as people and
+// browsers save it, or has the name of a table.
+func (r *Reader) noteFirstLine(piece linereader.Line) {
+	origin, first := r.Origin(piece.Seq), bytes.TrimSpace(piece.Bytes)
+	kind := kindOf(origin.File)
+	switch {
+	case len(first) == 1 && (first[0] == '{' || first[0] == '['):
+		r.notes.add(noteJSON, origin, "JSON over several lines begins at %s, and each line became a record: jq -c . makes one line of a value, "+
 			"jq -c '.[]' one of each in an array, and --format raw sends the file whole")
+	case !r.unasked:
+	case kind == "json" && bytes.HasPrefix(first, []byte("[{")):
+		r.notes.add(noteArray, origin, "the array at %s became one record: jq -c '.[]' makes a line of each element, and --format lines says that one record is meant")
+	case kind == "csv" || kind == "tsv":
+		r.notes.add(noteTable, Origin{File: origin.File}, "each line of %s became a record, the first one too: --format "+kind+
+			" reads a table, and --format lines says that lines are meant")
 	}
+}
+
+// kindOf returns the extension of a file's name in lower case, without that of a compression.
+func kindOf(name string) string {
+	name = strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), ".gz"), ".zst")
+	return strings.TrimPrefix(filepath.Ext(name), ".")
 }
 
 // noteNumbers adds a note about a table whose first column is left out.

@@ -14,6 +14,8 @@ import (
 type Options struct {
 	// Format is one of Formats. Empty means the first.
 	Format string
+	// FormatGiven reports whether the user chose Format.
+	FormatGiven bool
 	// Delimiter ends a record of lines or tsv. Nil means a newline.
 	Delimiter []byte
 	// CRLF is "keep" or "strip", for a carriage return at the end of a record of lines or tsv. Empty means keep for lines

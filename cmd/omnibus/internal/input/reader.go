@@ -133,6 +133,7 @@ type Reader struct {
 	template omnibus.Record // fields that all records share
 	record   omnibus.Record // the last record; a field, because a variable would be allocated for each record
 	count    uint64
+	unasked  bool // no flag says that the input is lines
 }
 
 // Open checks the options and every file, and begins to read. All files are checked first, so that a misspelled name is
@@ -158,6 +159,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	}
 	if text, ok := r.parser.(*texts); ok {
 		r.texts = !r.whole
+		r.unasked = !o.FormatGiven && o.KeySeparator == nil && o.Delimiter == nil
 		r.plain = text.plain() && !r.strip && r.typed == nil && r.coded == nil
 	}
 	pieceBytesMax := s.RecordBytesMax
@@ -259,7 +261,7 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 			return nil, r.bad(piece, err)
 		}
 		if piece.Number == 1 && r.texts {
-			r.noteLoneBracket(piece)
+			r.noteFirstLine(piece)
 		}
 		if r.keyed && r.record.Key == nil {
 			r.noteNoKey(piece.Seq)

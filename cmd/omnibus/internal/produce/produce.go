@@ -146,6 +146,7 @@ func (o *Options) take(args []string, given func(flag string) bool) error {
 		o.Topic, args = args[0], args[1:]
 	}
 	o.Files = args
+	o.Input.FormatGiven = given("format")
 	var errs []error
 	if o.Topic == "" {
 		errs = append(errs, errors.New("the topic is empty, want its name"))
