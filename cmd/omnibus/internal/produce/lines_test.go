@@ -106,6 +106,8 @@ func TestFilesAreReadInTheirOrderOrNotAtAll(t *testing.T) {
 		{name: "repeat of standard input", line: "--repeat 2", in: "a\n", code: 1, stderr: []string{"standard input"}},
 		{name: "repeat never", line: "--repeat 0 {d}/a", file: files, code: 1, stderr: []string{"--repeat is 0"}},
 		{name: "-t names the topic", line: "produce -b {b} -t {t} {d}/a", file: files, want: []string{`-="one"`, `-="two"`}},
+		{name: "the topic forgotten", line: "produce -b {b} lines_test.go", stderr: []string{"lines_test.go is taken for the topic", "produce TOPIC lines_test.go"}},
+		{name: "a topic with a dot", line: "produce -b {b} shop.orders", stderr: []string{"!is taken for the topic"}},
 		{name: "-t without files", line: "produce -b {b} -t {t}", in: "a\n", want: []string{`-="a"`}},
 		{name: "flags behind files", line: "produce {t} {d}/a -b {b}", file: files, want: []string{`-="one"`, `-="two"`}},
 		{name: "a file that looks like a flag", line: "produce -b {b} -t {t} --summary json -- {d}/a", file: files, want: []string{`-="one"`, `-="two"`}},

@@ -10,6 +10,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -210,6 +211,15 @@ func (o *Options) checkFiles() error {
 	return nil
 }
 
+// topicIsFile reports whether the user probably forgot the topic, so that the only file's name was taken for it.
+func (o *Options) topicIsFile() bool {
+	if len(o.Files) > 0 || !strings.Contains(o.Topic, ".") {
+		return false
+	}
+	info, err := os.Stat(o.Topic)
+	return err == nil && info.Mode().IsRegular()
+}
+
 // given returns the given flags that affect how files become records.
 func given(flags *pflag.FlagSet) map[string]string {
 	shaping := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -236,6 +246,9 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) error {
 	defer watchers.Close()
 	if path := string(o.Input.Key); jqPath.MatchString(path) {
 		fmt.Fprintf(f.IO.Err, "omnibus: every record gets the same key, %q; --key takes it out of each record's JSON\n", path)
+	}
+	if o.topicIsFile() {
+		fmt.Fprintf(f.IO.Err, "omnibus: %[1]s is taken for the topic, and standard input is read; to send the file: omnibus produce TOPIC %[1]s\n", o.Topic)
 	}
 	if err := o.checkFiles(); err != nil {
 		return cli.Usage(err)
