@@ -34,6 +34,9 @@ func (r *Reader) namesSeparator(line []byte) bool {
 // recognize detects the dialect of the source. The current line is the beginning of its first row.
 func (r *Reader) recognize() (err error) {
 	if r.dialect.separator == 0 {
+		if r.config.Header && r.drawn() {
+			return &Error{"this table is drawn for the screen, with a rule below its names", "export it as csv, as with psql --csv"}
+		}
 		if r.dialect.separator, err = r.findSeparator(); err != nil {
 			return err
 		}
@@ -47,6 +50,12 @@ func (r *Reader) recognize() (err error) {
 		r.recognizeQuotes()
 	}
 	return nil
+}
+
+// drawn reports whether the names have bars between them and a rule below them, as psql prints them.
+func (r *Reader) drawn() bool {
+	second, _, _ := bytes.Cut(r.aheadOfText(), []byte{'\n'})
+	return bytes.IndexByte(r.row.Bytes, '|') >= 0 && bytes.Contains(second, []byte("-+-")) && len(bytes.Trim(second, "-+\r")) == 0
 }
 
 // spacedQuotes reports whether there are blanks between separators and the quotes around names. Such blanks are not part of
