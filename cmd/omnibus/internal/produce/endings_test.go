@@ -155,7 +155,7 @@ func TestAnInterruptEndsTheInputAndWhatWasReadArrives(t *testing.T) {
 		interrupt(cli.ErrInterrupted)
 	}()
 	r := onClusterUntil(ctx, t, c, in, "produce t")
-	expect(t, r, cli.ExitInterrupted, "2 0 2 0 0", "!interrupt again", "interrupted, the rest of the input was not read")
+	expect(t, r, cli.ExitInterrupted, "2 0 2 0 0", "!interrupt again", "interrupted, the rest of the input was not read: the last record is that of standard input:2")
 }
 
 func TestWhatABrokerMayHaveRefusedWithoutAcksIsUnknown(t *testing.T) {

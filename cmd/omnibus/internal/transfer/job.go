@@ -119,6 +119,7 @@ type job struct {
 	own struct {
 		topic   *topicTally // tally of the last record's topic
 		topics  map[string]*topicTally
+		last    uint64 // tag of the last accepted record
 		bytes   uint64
 		skipped uint64
 		leftOut uint64
@@ -187,6 +188,7 @@ func (j *job) sendAtHand(ctx context.Context) bool {
 			return false
 		}
 		if err == nil {
+			j.own.last = record.Tag
 			j.own.bytes += uint64(len(record.Key) + len(record.Value))
 		}
 	}
@@ -205,6 +207,7 @@ func (j *job) next(ctx context.Context) bool {
 	if err := j.send(ctx, record); err != nil {
 		return j.refused(ctx, record, err)
 	}
+	j.own.last = record.Tag
 	j.own.bytes += uint64(len(record.Key) + len(record.Value))
 	return !j.flags.Sync || j.awaitOutcome(ctx)
 }

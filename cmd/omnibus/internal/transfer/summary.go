@@ -65,6 +65,7 @@ type trouble struct {
 	takenBack                                     uint64 // by an aborted transaction
 	transactions                                  bool   // --transaction was given
 	resumes                                       bool   // the next run continues where this one ended
+	last                                          string // place of the last accepted record, if the user has to go on behind it
 }
 
 // quantiles are latencies in milliseconds.
@@ -111,6 +112,9 @@ func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 	s.Unknown = s.Accepted - s.Acked - s.NotWritten // includes records without any outcome
 	if j.transactions != nil {
 		j.transactions.count(s)
+	}
+	if j.own.last > 0 && j.resumption == nil && j.transactions == nil {
+		s.trouble.last = j.source.Origin(j.own.last).String()
 	}
 	s.Notes = j.source.Notes()
 	s.setTime(took)
@@ -209,6 +213,9 @@ func (t *trouble) text(sent bool) string {
 		b.WriteString("; ended by a signal, the next run goes on from here")
 	case t.interrupted:
 		b.WriteString("; interrupted, the rest of the input was not read")
+		if t.last != "" {
+			b.WriteString(": the last record is that of " + t.last)
+		}
 	case t.fatal:
 		b.WriteString("; given up, the rest of the input was not read")
 	case t.stopped:
