@@ -85,6 +85,9 @@ func compile(flag, text string) (*expression, error) {
 		return nil, fmt.Errorf("%s is %q, want a jq expression such as .user.id: %w", flag, text, err)
 	}
 	code, err := gojq.Compile(query)
+	if err != nil && flag == "--key" {
+		err = fmt.Errorf("%w; --fixed-key gives every record the same key", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is %q, want a jq expression such as .user.id: %w", flag, text, err)
 	}

@@ -121,6 +121,7 @@ func TestPartsOfAValueBecomeKeyHeadersAndTimestamp(t *testing.T) {
 		{name: "a timestamp that is none", line: "--timestamp .origin", in: order, code: 4, sum: "1 1 0 0 0", stderr: []string{"standard input:1: ", "timestamp"}},
 		{name: "no JSON", line: "--key .id", in: "plain\n", code: 4, sum: "1 1 0 0 0", stderr: []string{"standard input:1: "}},
 		{name: "a path that is none", line: "--key ..[", code: 1, stderr: []string{"--key"}},
+		{name: "a key in place of a path", line: "--key alice", code: 1, stderr: []string{"--fixed-key"}},
 		{name: "a header without a path", line: "--header src", code: 1, stderr: []string{"--header"}},
 		{name: "two keys", line: "--key .id -k x", code: 1, stderr: []string{"exclude each other"}},
 		{name: "a path in an envelope", line: "--format envelope --key .id", code: 1, stderr: []string{"--key"}},
