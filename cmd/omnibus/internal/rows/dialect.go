@@ -94,7 +94,8 @@ func (r *Reader) recognizeQuotes() {
 }
 
 // titled reports whether the first row is a title or a note above a table. Such a row has one field, but nearly all rows
-// after it have the same larger number of fields. A separator before a blank is taken for punctuation.
+// after it have the same larger number of fields. If it begins with "# ", one such row is enough. A separator before a
+// blank is taken for punctuation.
 func (r *Reader) titled() bool {
 	if bytes.ContainsAny(r.row.Bytes, ",;\t|") {
 		return false
@@ -115,7 +116,7 @@ func (r *Reader) titled() bool {
 			return true
 		})
 		for _, same := range widths {
-			if rows > 1 && same*4 >= rows*3 {
+			if rows > 1 && same*4 >= rows*3 || bytes.HasPrefix(r.row.Bytes, []byte("# ")) {
 				return true
 			}
 		}
@@ -195,10 +196,12 @@ func (f *fit) against(other *fit, usual byte) *fit {
 		return other
 	}
 	switch {
-	case other.width <= 1 || other.torn:
+	case other.width == 1 || other.torn:
 		return f
-	case f.names[other.separator]: // whatever the other rows are
+	case f.names[other.separator]: // whatever the other rows are, and even if the names cannot be read then
 		return other
+	case other.width == 0:
+		return f
 	case f.wanted != other.wanted:
 		return either(f.wanted)
 	case f.torn:

@@ -99,6 +99,8 @@ func TestWhatIsARow(t *testing.T) {
 		{"both fit, and the user knows", Config{Separator: ';'}, "a,b;c\nd,e;f\n", []string{"[a,b][c]", "[d,e][f]"}},
 		{"rows of separators below a table", named, "sku,price\nA,1\n,\n\"\",\n,\n", []string{"#[sku][price]", "[A][1]", "<>[]"}},
 		{"psql's aligned output", named, " id | name\n----+-----\n  1 | tea\n", slices.Repeat([]string{"this table is drawn"}, 3)},
+		{"comments above and between rows", named, "# shop\nsku;price\n# tea\n# rum\n", slices.Repeat([]string{"this is no row of names"}, 4)},
+		{"semicolons, and names that cannot be read", named, "sku;\"a \"b\" c\"\nA;1\n", []string{"something stands between", "the file's first row"}},
 		{"a title above the names", named, "Sales of May\nsku;price\nA;1\nB;2\n", slices.Repeat([]string{"this is no row of names"}, 4)},
 		{"notes above the names", named, "# from: shop\n# on: Monday\nsku,price\nA,1\nB,2\nC,3\n", slices.Repeat([]string{"this is no row of names"}, 6)},
 		{"one column of texts", named, "text\ntea, milk\nrum; cola\nbeer\n", []string{"#[text]", "[tea][ milk]", "[rum; cola]", "[beer]"}},
