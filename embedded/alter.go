@@ -19,6 +19,7 @@ type settingsGuard struct {
 }
 
 func (g *settingsGuard) install() {
+	hookRequests(g.cluster, keyDescribeConfigs, beforeDescribeConfigs)
 	hookRequests(g.cluster, keyAlterConfigs, g.beforeAlterConfigs)
 	hookRequests(g.cluster, keyIncrementalAlterConfigs, g.beforeIncrementalAlterConfigs)
 }

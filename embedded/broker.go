@@ -101,6 +101,8 @@ func start(cfg Config, dir *directory) (*Broker, error) {
 	separator.cluster = b.cluster
 	separator.install()
 	answerNewGroups(b.cluster)
+	answerAsOneNode(b.cluster)
+	hookRequests(b.cluster, keyListOffsets, beforeListOffsets)
 	if dir != nil {
 		if err := errors.Join(journal.SyncDir(dir.path), dir.announce(b.Addr())); err != nil {
 			b.cluster.Close()
@@ -115,7 +117,7 @@ func start(cfg Config, dir *directory) (*Broker, error) {
 func (b *Broker) options() []kfake.Opt {
 	config := b.Config()
 	settings := ownSettings(config)
-	settings["advertised.listeners"] = "PLAINTEXT://" + b.Addr()
+	settings[advertisedListeners] = "PLAINTEXT://" + b.Addr()
 	options := []kfake.Opt{
 		kfake.NumBrokers(1),
 		kfake.ClusterID(clusterID),
@@ -134,12 +136,11 @@ func (b *Broker) options() []kfake.Opt {
 	return options
 }
 
-// servedVersions returns the versions of the newest Kafka that kfake knows, without DescribeTopicPartitions. Kafka's own
-// AdminClient cannot read kfake's answer to that request (NullPointerException), and without it requests metadata instead.
-// The requests of KIP-714 are left out too: kfake would subscribe to all metrics of all clients, and drop them.
+// servedVersions returns the versions of the newest Kafka that kfake knows, without the requests of KIP-714: kfake would
+// subscribe to all metrics of all clients, and drop them.
 func servedVersions() *kversion.Versions {
 	versions := kversion.Stable()
-	for _, key := range []kmsg.Key{kmsg.DescribeTopicPartitions, kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry} {
+	for _, key := range []kmsg.Key{kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry} {
 		versions.SetMaxKeyVersion(int16(key), -1)
 	}
 	return versions

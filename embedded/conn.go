@@ -175,9 +175,7 @@ func (c *filterConn) Write(p []byte) (int, error) {
 	if len(p) >= answerHeadBytes {
 		if request, ok := c.requestOf([4]byte(p[sizeBytes:])); ok {
 			c.server.beforeAnswer(request, p[answerHeadBytes:])
-			if request.key == keyDescribeConfigs {
-				answer = describeTopics(request.version, p)
-			}
+			answer = corrected(request, p)
 		}
 	}
 	if err := c.server.failure(); err != nil {

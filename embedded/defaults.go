@@ -34,7 +34,9 @@ func (d *defaults) config() Config {
 }
 
 // startSettings are the broker's settings that cannot be changed while it runs.
-var startSettings = []string{"auto.create.topics.enable", "num.partitions"}
+var startSettings = []string{"auto.create.topics.enable", "num.partitions", advertisedListeners}
+
+const advertisedListeners = "advertised.listeners"
 
 // ownSettings are the settings of kfake that clients cannot change: the defaults from cfg, and kfake's interval for removing
 // old records.

@@ -1,34 +1,63 @@
 package embedded
 
 import (
-	"encoding/binary"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describeTopics corrects an answer to DescribeConfigs. For a topic, kfake returns its own defaults, such as a retention of
-// seven days, and in addition the broker's settings, which actually apply, under the broker's names.
-func describeTopics(version int16, frame []byte) []byte {
-	response := kmsg.NewPtrDescribeConfigsResponse()
-	response.SetVersion(version)
-	bodyAt := answerHeadBytes
-	if response.IsFlexible() {
-		bodyAt++ // no tagged fields
+// beforeDescribeConfigs adds the broker's settings that correctTopic needs to a request for some settings of a topic.
+func beforeDescribeConfigs(request kmsg.Request) kmsg.Response {
+	describe, ok := request.(*kmsg.DescribeConfigsRequest)
+	if !ok {
+		return nil
 	}
-	if len(frame) < bodyAt || response.ReadFrom(frame[bodyAt:]) != nil {
-		return frame
-	}
-	for i := range response.Resources {
-		if r := &response.Resources[i]; r.ResourceType == kmsg.ConfigResourceTypeTopic {
-			r.Configs = describeTopic(r.Configs)
+	for i := range describe.Resources {
+		r := &describe.Resources[i]
+		if r.ResourceType != kmsg.ConfigResourceTypeTopic {
+			continue
+		}
+		for _, name := range r.ConfigNames {
+			if ofBroker := topicSettings[name].ofBroker; ofBroker != "" {
+				r.ConfigNames = append(r.ConfigNames, ofBroker)
+			}
 		}
 	}
-	mended := response.AppendTo(append([]byte(nil), frame[:bodyAt]...))
-	binary.BigEndian.PutUint32(mended, uint32(len(mended)-sizeBytes))
-	return mended
+	return nil
 }
 
-func describeTopic(told []kmsg.DescribeConfigsResponseResourceConfig) []kmsg.DescribeConfigsResponseResourceConfig {
+// correctConfigs corrects an answer to DescribeConfigs.
+func correctConfigs(response *kmsg.DescribeConfigsResponse) {
+	for i := range response.Resources {
+		r := &response.Resources[i]
+		for j := range r.Configs {
+			correctSource(&r.Configs[j])
+		}
+		if r.ResourceType == kmsg.ConfigResourceTypeTopic {
+			r.Configs = correctTopic(r.Configs)
+		}
+	}
+}
+
+// correctSource corrects the source of a setting that kfake got at its start. kfake reports each as set by a client.
+func correctSource(c *kmsg.DescribeConfigsResponseResourceConfig) {
+	switch {
+	case slices.Contains(startSettings, c.Name):
+		c.Source, c.ReadOnly = kmsg.ConfigSourceStaticBrokerConfig, true
+	case (c.Name == retentionMsOfBroker || c.Name == retentionBytesOfBroker) && c.Value != nil && *c.Value == "-1":
+		c.Source = kmsg.ConfigSourceDefaultConfig
+	default:
+		return
+	}
+	c.IsDefault, c.ConfigSynonyms = true, nil
+	if c.Name == advertisedListeners {
+		c.ConfigType = kmsg.ConfigTypeList
+	}
+}
+
+// correctTopic returns the settings that apply to a topic. kfake returns its own defaults, such as a retention of seven days,
+// and in addition the broker's settings, which actually apply, under the broker's names.
+func correctTopic(told []kmsg.DescribeConfigsResponseResourceConfig) []kmsg.DescribeConfigsResponseResourceConfig {
 	ofBroker := make(map[string]*kmsg.DescribeConfigsResponseResourceConfig)
 	for i := range told {
 		ofBroker[told[i].Name] = &told[i]

@@ -36,7 +36,11 @@ const (
 	keyDescribeProducers = int16(kmsg.DescribeProducers)
 	keyDescribeConfigs   = int16(kmsg.DescribeConfigs)
 	keyAlterConfigs      = int16(kmsg.AlterConfigs)
+	keyListOffsets       = int16(kmsg.ListOffsets)
+	keyElectLeaders      = int16(kmsg.ElectLeaders)
+	keyDescribeQuorum    = int16(kmsg.DescribeQuorum)
 
+	keyDescribeTopicPartitions = int16(kmsg.DescribeTopicPartitions)
 	keyIncrementalAlterConfigs = int16(kmsg.IncrementalAlterConfigs)
 )
 

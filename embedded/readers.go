@@ -32,6 +32,15 @@ func boundAnswer(fetch *kmsg.FetchRequest) {
 	fetch.MaxBytes = math.MaxInt32
 }
 
+// beforeListOffsets lets kfake take version 11 as 10, which has the same fields. kfake has Kafka 4.2's other versions, but
+// closes the connection at this one. A consumer that is configured for 4.2 would try again for ever.
+func beforeListOffsets(request kmsg.Request) kmsg.Response {
+	if request.GetVersion() == 11 {
+		request.SetVersion(10)
+	}
+	return nil
+}
+
 // answerNewGroups answers requests for the offsets of a group that has no members and no offsets yet: there are none. kfake
 // would answer that there is no such group, which ends a consumer that assigns its own partitions.
 func answerNewGroups(cluster *kfake.Cluster) {

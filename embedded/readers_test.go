@@ -101,7 +101,7 @@ func TestTheBrokerTellsItsAddressAmongItsSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		told := slices.ContainsFunc(settings[0].Configs, func(c kadm.Config) bool {
-			return c.Key == "advertised.listeners" && c.MaybeValue() == "PLAINTEXT://"+broker.Addr()
+			return c.Key == "advertised.listeners" && c.MaybeValue() == "PLAINTEXT://"+broker.Addr() && c.Source == kmsg.ConfigSourceStaticBrokerConfig
 		})
 		if !told {
 			t.Errorf("%s: %+v", broker.Addr(), settings)
