@@ -19,6 +19,7 @@ package transform
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -71,7 +72,11 @@ func Run(ctx context.Context, consumer *kgo.Client, producer *omnibus.Producer, 
 	}
 	r := &reading{consumer: consumer, producer: producer, log: cmp.Or(producer.Config().Logger, slog.Default())}
 	for {
-		if err := r.next(ctx, f); err != nil {
+		err := r.next(ctx, f)
+		if _, aborted := errors.AsType[*omnibus.AbortedError](err); aborted && errors.Is(err, context.Cause(ctx)) {
+			return context.Cause(ctx) // the error would blame the brokers for the request that ctx ended
+		}
+		if err != nil {
 			return err
 		}
 	}

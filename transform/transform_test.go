@@ -297,6 +297,21 @@ func TestRecordsOfAPanicAreReadAgain(t *testing.T) {
 	awaitCopies(t, c, records, func(ctx context.Context) error { return transform.Run(ctx, i.consumer, i.producer, copying(ctx)) })
 }
 
+func TestARunThatIsEndedWithinATransactionReturnsTheCause(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
+	fill(t, c, 1)
+	i, signal := open(t, c, "one"), errors.New("terminated")
+	ctx, end := context.WithCancelCause(t.Context())
+	defer end(nil)
+	err := transform.Run(ctx, i.consumer, i.producer, func(*omnibus.Tx, []*kgo.Record) error {
+		end(signal)
+		return nil
+	})
+	if err != signal {
+		t.Errorf("%v, want the context's cause", err)
+	}
+}
+
 // lostGroup receives the error when a consumer loses its group.
 type lostGroup chan error
 
