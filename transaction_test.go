@@ -292,6 +292,15 @@ func TestACommitThatMovedToAnotherCoordinatorIsInDoubt(t *testing.T) {
 	}
 }
 
+func TestARecordOfATransactionThatLastedTooLongNamesTheCause(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+	c.Fail(kafkatest.Produce, kerr.InvalidProducerEpoch.Code, 1)
+	err := transactor(t, c, "one").Transact(t.Context(), enqueues(t.Context(), "a"))
+	if !errors.Is(err, kerr.InvalidProducerEpoch) || !strings.Contains(err.Error(), "transaction.timeout.ms") {
+		t.Errorf("%v, want the broker's code and its cause", err)
+	}
+}
+
 func TestOffsetsOfAMemberNeedABrokerThatChecksIt(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1), kafkatest.Kfake(kfake.MaxVersions(kversion.V2_4_0())))
 	ctx := t.Context()

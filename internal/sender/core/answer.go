@@ -71,6 +71,9 @@ func (c *Core) judge(r *Request, sent Sent, a *Answer) {
 	}
 	err := c.Config.Refusal(sent.Partition.Topic.Name, a.Code, a.Message)
 	if c.transactional() && endsTransaction(a.Code) {
+		if a.Code == kerr.InvalidProducerEpoch.Code || a.Code == kerr.ProducerFenced.Code {
+			err = fmt.Errorf("the transaction outlasted transaction.timeout.ms, or another producer took over: %w", err)
+		}
 		c.fail(sent, err)
 		return
 	}
