@@ -157,6 +157,9 @@ func TestWrongPasswordsAreToldAndNotShown(t *testing.T) {
 	}
 }
 
+// oldEncryption is an encrypted key with the algorithm pbeWithSHAAnd3-KeyTripleDES-CBC, and one byte of data.
+var oldEncryption = []byte("\x30\x11\x30\x0c\x06\x0a\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01\x03\x04\x01\x00")
+
 func TestWhatCannotBeReadSaysWhy(t *testing.T) {
 	m := newMaterial(t)
 	other := newMaterial(t)
@@ -170,9 +173,10 @@ func TestWhatCannotBeReadSaysWhy(t *testing.T) {
 		"half a JKS":    {m.jksWith(t, true)[:100], "entry"},
 		"half a PKCS12": {m.pkcs12(t, pkcs12.Modern)[:100], "neither a key"},
 		"not its own":   {append(bytes.Clone(m.leaf.KeyPEM), other.leaf.CertPEM...), "is not the private key's"},
+		"PBE with 3DES": {pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: oldEncryption}), "in an old way"},
 		"a key alone":   {m.leaf.KeyPEM, "without a certificate"},
 	} {
-		if _, _, err := keystore.Decode(test.data, password, ""); err == nil || !strings.Contains(err.Error(), test.wanted) {
+		if _, _, err := keystore.Decode(test.data, password, keyPassword); err == nil || !strings.Contains(err.Error(), test.wanted) {
 			t.Errorf("%s: %v, want %q", name, err, test.wanted)
 		}
 	}
