@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/bufbuild/protocompile"
+	"github.com/bufbuild/protocompile/linker"
 	"github.com/jhump/protoreflect/v2/protoprint"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
-	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/omnibus-kafka/omnibus/internal/protofiles"
@@ -23,7 +23,7 @@ const protobufName = "schema"
 // protobufSchema is a .proto file with its imports.
 type protobufSchema struct {
 	text       string
-	file       protoreflect.FileDescriptor
+	file       linker.File
 	references []Reference
 }
 
@@ -88,7 +88,7 @@ func searchResult(text string) (result protocompile.SearchResult, encoded bool) 
 }
 
 // compile links the main file with its imports. It reads nothing from the disk.
-func compile(imports map[string]protocompile.SearchResult) (protoreflect.FileDescriptor, error) {
+func compile(imports map[string]protocompile.SearchResult) (linker.File, error) {
 	find := func(path string) (protocompile.SearchResult, error) {
 		result, ok := imports[path]
 		if text, known := protofiles.Known[path]; known && !ok {
@@ -120,7 +120,14 @@ func (s *protobufSchema) Text() string { return s.text }
 func (s *protobufSchema) Identity() string {
 	descriptor := protodesc.ToFileDescriptorProto(s.file)
 	descriptor.SourceCodeInfo, descriptor.Name = nil, nil
-	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(descriptor)
+	// In a client's descriptor, custom options are unknown fields in any order. Read by their types, they get one encoding.
+	data, err := proto.Marshal(descriptor)
+	if err == nil {
+		err = proto.UnmarshalOptions{Resolver: linker.ResolverFromFile(s.file)}.Unmarshal(data, descriptor)
+	}
+	if err == nil {
+		data, err = proto.MarshalOptions{Deterministic: true}.Marshal(descriptor)
+	}
 	if err != nil {
 		return s.text
 	}

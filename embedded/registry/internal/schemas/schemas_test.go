@@ -7,6 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/types/descriptorpb"
+
 	"github.com/omnibus-kafka/omnibus/internal/protofiles"
 )
 
@@ -127,6 +131,22 @@ func TestADescriptorIsAProtobufSchemaToo(t *testing.T) {
 	}
 	read := parsed(t, Protobuf, encoded)
 	if read.Identity() != written.Identity() || !strings.Contains(read.Text(), "int32 a = 1;") {
+		t.Errorf("the descriptor became %q", read.Text())
+	}
+}
+
+func TestTheOrderOfADescriptorsOptionsMakesNoOtherSchema(t *testing.T) {
+	written := parsed(t, Protobuf, proto3+`import "google/protobuf/descriptor.proto"; option (a) = 1; option (b) = 2;
+		extend google.protobuf.FileOptions { int32 a = 1000; int32 b = 1001; }`).(*protobufSchema)
+	descriptor := protodesc.ToFileDescriptorProto(written.file)
+	descriptor.SourceCodeInfo, descriptor.Options = nil, new(descriptorpb.FileOptions)
+	descriptor.Options.ProtoReflect().SetUnknown([]byte("\xc8\x3e\x02\xc0\x3e\x01")) // b, then a
+	data, err := proto.Marshal(descriptor)
+	if err != nil {
+		t.Fatal(err)
+	}
+	read := parsed(t, Protobuf, base64.StdEncoding.EncodeToString(data))
+	if read.Identity() != written.Identity() || !strings.Contains(read.Text(), "option (a) = 1;") {
 		t.Errorf("the descriptor became %q", read.Text())
 	}
 }
