@@ -30,7 +30,7 @@ func TestACommandLineOfAnotherClientIsToldOurs(t *testing.T) {
 		"produce t --max-block-ms 5":          "-X max.block.ms=… sets it",
 		"topic create t -r 3":                 "--replication-factor",
 		"topic delete --topic t":              "named as arguments",
-		"topic rm":                            "requires at least 1 arg",
+		"topic rm":                            "TOPIC is missing: omnibus topic delete TOPIC",
 		"topic produce orders -b localhost:1": `"produce" is no command of omnibus topic`,
 		"-b localhost:1 -t orders":            "want one of: ",
 		"topic ls --bootstrap-server x":       "port",

@@ -4,6 +4,7 @@ package root
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -77,7 +78,26 @@ try and for development.`,
 	)
 	completion.Add(cmd, f)
 	cmd.SetFlagErrorFunc(unknownFlag)
+	nameMissingArguments(cmd)
 	return cmd
+}
+
+// nameMissingArguments replaces cobra's "accepts 1 arg(s), received 0" with the argument's name, in all commands below cmd.
+func nameMissingArguments(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		nameMissingArguments(sub)
+	}
+	check, words := cmd.Args, strings.Fields(cmd.Use)
+	if check == nil || len(words) < 2 {
+		return
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		err := check(cmd, args)
+		if err != nil && strings.Contains(err.Error(), "arg(s)") && len(args) == 0 {
+			return fmt.Errorf("%s is missing: %s", strings.TrimSuffix(words[1], "…"), cmd.UseLine())
+		}
+		return err
+	}
 }
 
 // explaining makes explain accept the command lines of produce unchanged. It adds the missing flags, which have no effect
