@@ -330,6 +330,15 @@ func awaitRecords(c *kafkatest.Cluster, records int64) {
 	}
 }
 
+func TestARefusedRecordIsToldOnce(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+	c.Fail(kafkatest.Produce, kerr.InvalidRecord.Code, kafkatest.Always)
+	if r := onCluster(t, c, strings.NewReader("a\n"), "produce t"); strings.Count(r.stderr, "INVALID_RECORD") != 1 {
+		t.Errorf("standard error:\n%s", r.stderr)
+	}
+}
+
 func TestAnEndlessInputAndALostBrokerEndInBoundedTime(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))

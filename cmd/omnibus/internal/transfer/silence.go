@@ -22,8 +22,12 @@ type silence struct {
 	cause    atomic.Pointer[error]
 }
 
-// Handle passes on all messages except those about failed metadata requests.
+// Handle passes on all messages except those about failed metadata requests, and about failed batches: the command prints
+// the same error with the record's line.
 func (s *silence) Handle(ctx context.Context, r slog.Record) error {
+	if r.Message == "batch failed" {
+		return nil
+	}
 	if s.answered.Load() || r.Message != "metadata request failed" {
 		return s.Handler.Handle(ctx, r)
 	}
