@@ -138,7 +138,8 @@ func TestABrokerThatDoesNotAnswerIsNamedOnce(t *testing.T) {
 	address := listener.Addr().String()
 	listener.Close()
 	r := execute(t.Context(), t, nil, strings.NewReader("a\n"), "produce", "t", "-b", address, "-X", "max.block.ms=6000")
-	if strings.Count(r.stderr, "still trying") != 1 || !strings.Contains(r.stderr, "no answer from "+address) || strings.Contains(r.stderr, "metadata request") {
+	if strings.Count(r.stderr, "still trying") != 1 || !strings.Contains(r.stderr, "no answer from "+address) || strings.Contains(r.stderr, "metadata request") ||
+		!strings.Contains(r.stderr, "this run wrote nothing") {
 		t.Errorf("standard error:\n%s", r.stderr)
 	}
 }

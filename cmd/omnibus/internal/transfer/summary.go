@@ -177,6 +177,9 @@ func (s *Summary) text() string {
 	if s.sentOnly && s.lost > 0 {
 		fmt.Fprintf(&b, "; brokers hung up %s times, as they do to refuse records with acks=0: any of them may be lost", cli.Count(uint64(s.lost)))
 	}
+	if s.trouble.fatal && s.Acked == 0 && s.Unknown == 0 { // records that were never accepted do not count as not written
+		b.WriteString("; this run wrote nothing")
+	}
 	b.WriteString(s.trouble.text(s.Acked > 0))
 	b.WriteString(textAgain(s.Doubts))
 	if len(s.Missing) > 0 {
