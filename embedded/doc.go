@@ -1,6 +1,6 @@
 // Package embedded is a durable Kafka broker inside the calling process. `omnibus serve` and `omnibus produce --embedded` use
 // it. It is meant for a first try, for local development and for tests. It wraps kfake, the fake cluster of franz-go, and adds
-// what kfake lacks to run for a long time.
+// what kfake lacks to run for a long time. kfake.md lists the faults of kfake that it works around.
 //
 // Limits. The broker is one node in one process: nothing is replicated, so acks=all means one machine's fsync at best, and
 // min.insync.replicas is accepted and never enforced. It does not throttle, and one goroutine does most of its work. It has
