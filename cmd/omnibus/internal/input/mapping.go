@@ -83,7 +83,9 @@ func compile(flag, text string) (*expression, error) {
 	var code *gojq.Code
 	query, err := gojq.Parse(text)
 	if err == nil {
-		code, err = gojq.Compile(query)
+		if code, err = gojq.Compile(query); err != nil && flag == "--key" {
+			err = fmt.Errorf("%w; --fixed-key gives every record the same key", err)
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is %q, want a jq expression such as .user.id: %w", flag, text, err)

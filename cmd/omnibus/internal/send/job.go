@@ -62,6 +62,7 @@ type job struct {
 		topics     map[string]bool       // topics that records named
 		retentions map[string]*retention // of topics with old records
 		passed     uint64                // records that an earlier run finished
+		last       uint64                // tag of the last accepted record
 		bytes      uint64
 		skipped    uint64
 		leftOut    uint64
@@ -142,6 +143,7 @@ func (j *job) sendAtHand(ctx context.Context) bool {
 			return false
 		}
 		if err == nil {
+			j.own.last = record.Tag
 			j.own.bytes += uint64(len(record.Key) + len(record.Value))
 		}
 	}
@@ -168,6 +170,7 @@ func (j *job) next(ctx context.Context) bool {
 	if err := j.submit(ctx, record); err != nil {
 		return j.refused(ctx, record, err)
 	}
+	j.own.last = record.Tag
 	j.own.bytes += uint64(len(record.Key) + len(record.Value))
 	return !j.Flags.Sync || j.awaitOutcome(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -103,6 +104,7 @@ func (w *work) take(args []string, given func(flag string) bool) error {
 		w.Topic, args = args[0], args[1:]
 	}
 	w.Files = args
+	w.Input.FormatGiven = given("format")
 	var m cli.Mistakes
 	m.If(w.Topic == "", "the topic is empty, want its name")
 	m.If(given("repeat") && w.Repeat == 0, "--repeat is 0, want 1 or more")
@@ -160,6 +162,15 @@ func (w *work) checkFiles() error {
 	return nil
 }
 
+// topicIsFile reports whether the user probably forgot the topic, so that the only file's name was taken for it.
+func (w *work) topicIsFile() bool {
+	if len(w.Files) > 0 || !strings.Contains(w.Topic, ".") {
+		return false
+	}
+	info, err := os.Stat(w.Topic)
+	return err == nil && info.Mode().IsRegular()
+}
+
 // given returns the given flags that affect how files become records.
 func given(flags *pflag.FlagSet) map[string]string {
 	shaping := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -185,6 +196,9 @@ func (w *work) produce(ctx context.Context, f *cli.Factory) (err error) {
 	defer w.watchers.Close()
 	if path := string(w.Input.Key); jqPath.MatchString(path) {
 		fmt.Fprintf(f.IO.Err, "omnibus: every record gets the same key, %q; --key takes it out of each record's JSON\n", path)
+	}
+	if w.topicIsFile() {
+		fmt.Fprintf(f.IO.Err, "omnibus: %[1]s is taken for the topic, and standard input is read; to send the file: omnibus produce TOPIC %[1]s\n", w.Topic)
 	}
 	if err := w.checkFiles(); err != nil {
 		return cli.Usage(err)

@@ -67,6 +67,7 @@ type trouble struct {
 	takenBack                                     uint64 // by an aborted transaction
 	transactions                                  bool   // --transaction was given
 	resumes                                       bool   // the next run continues where this one ended
+	last                                          string // place of the last accepted record, if the user has to go on behind it
 }
 
 // quantiles are latencies in milliseconds.
@@ -113,6 +114,9 @@ func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 	s.Unknown = s.Accepted - s.Acked - s.NotWritten // includes records without any outcome
 	if j.transactions != nil {
 		j.transactions.count(s)
+	}
+	if j.own.last > 0 && j.resumption == nil && j.transactions == nil {
+		s.trouble.last = j.source.Origin(j.own.last).String()
 	}
 	s.Notes = j.source.Notes()
 	s.setTime(took)
@@ -170,6 +174,9 @@ func (s *Summary) text() string {
 	if s.sentOnly && s.lost > 0 {
 		fmt.Fprintf(&b, "; brokers hung up %s times, as they do to refuse records with acks=0: any of them may be lost", cli.Count(uint64(s.lost)))
 	}
+	if s.trouble.fatal && s.Acked == 0 && s.Unknown == 0 { // records that were never accepted do not count as not written
+		b.WriteString("; this run wrote nothing")
+	}
 	b.WriteString(s.trouble.text(s.Acked > 0))
 	b.WriteString(textAgain(s.Doubts))
 	if len(s.Missing) > 0 {
@@ -206,6 +213,9 @@ func (t *trouble) text(sent bool) string {
 		b.WriteString("; ended by a signal, the next run goes on from here")
 	case t.interrupted:
 		b.WriteString("; interrupted, the rest of the input was not read")
+		if t.last != "" {
+			b.WriteString(": the last record is that of " + t.last)
+		}
 	case t.fatal:
 		b.WriteString("; given up, the rest of the input was not read")
 	case t.stopped:

@@ -36,6 +36,9 @@ func (r *Reader) namesSeparator(line []byte) bool {
 // recognize detects the dialect of the source. The current line is the beginning of its first row.
 func (r *Reader) recognize() (err error) {
 	if r.dialect.separator == 0 {
+		if r.config.Header && r.drawn() {
+			return cli.BadInput("this table is drawn for the screen, with a rule below its names", "export it as csv, as with psql --csv")
+		}
 		if r.dialect.separator, err = r.findSeparator(); err != nil {
 			return err
 		}
@@ -49,6 +52,12 @@ func (r *Reader) recognize() (err error) {
 		r.recognizeQuotes()
 	}
 	return nil
+}
+
+// drawn reports whether the names have bars between them and a rule below them, as psql prints them.
+func (r *Reader) drawn() bool {
+	second, _, _ := bytes.Cut(r.aheadOfText(), []byte{'\n'})
+	return bytes.IndexByte(r.row.Bytes, '|') >= 0 && bytes.Contains(second, []byte("-+-")) && len(bytes.Trim(second, "-+\r")) == 0
 }
 
 // spacedQuotes reports whether there are blanks between separators and the quotes around names. Such blanks are not part of
@@ -87,7 +96,8 @@ func (r *Reader) recognizeQuotes() {
 }
 
 // titled reports whether the first row is a title or a note above a table. Such a row has one field, but nearly all rows
-// after it have the same larger number of fields. A separator before a blank is taken for punctuation.
+// after it have the same larger number of fields. If it begins with "# ", one such row is enough. A separator before a
+// blank is taken for punctuation.
 func (r *Reader) titled() bool {
 	if bytes.ContainsAny(r.row.Bytes, ",;\t|") {
 		return false
@@ -108,7 +118,7 @@ func (r *Reader) titled() bool {
 			return true
 		})
 		for _, same := range widths {
-			if rows > 1 && same*4 >= rows*3 {
+			if rows > 1 && same*4 >= rows*3 || bytes.HasPrefix(r.row.Bytes, []byte("# ")) {
 				return true
 			}
 		}
@@ -188,10 +198,12 @@ func (f *fit) against(other *fit, usual byte) *fit {
 		return other
 	}
 	switch {
-	case other.width <= 1 || other.torn:
+	case other.width == 1 || other.torn:
 		return f
-	case f.names[other.separator]: // whatever the other rows are
+	case f.names[other.separator]: // whatever the other rows are, and even if the names cannot be read then
 		return other
+	case other.width == 0:
+		return f
 	case f.wanted != other.wanted:
 		return either(f.wanted)
 	case f.torn:
