@@ -18,7 +18,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Journal stores records until Kafka has them. Package journal stores them on disk, package sqloutbox in a database
@@ -32,7 +32,7 @@ type Journal interface {
 
 // journaled is the part of a producer with Config.Journal. Callers append records to the journal. One goroutine sends
 // them in order, through an inner producer. If an outcome stays unknown, another inner producer takes over, in the same
-// way as after a crash of the process (package recovery).
+// way as after a crash of the process (package resume).
 type journaled struct {
 	producer *Producer // the producer that callers use
 	queue    journal.Queue
@@ -57,7 +57,7 @@ type journaled struct {
 	sender   atomic.Pointer[Producer]
 	outcomes outcomes
 	sent     atomic.Pointer[progress]
-	ledger   atomic.Pointer[recovery.Ledger]
+	ledger   atomic.Pointer[resume.Ledger]
 	room     room
 	trouble  atomic.Pointer[error] // the latest error that stopped the sending
 	lost     []uint64              // records that earlier processes skipped, in order
@@ -86,7 +86,7 @@ func (p *Producer) openJournal(ctx context.Context, config Config) error {
 	j := &journaled{
 		producer: p, queue: queue, config: config.ofSender(), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
-	before, err := recovery.ParseMarks(queue.Marks())
+	before, err := resume.ParseMarks(queue.Marks())
 	if err != nil {
 		return errors.Join(fmt.Errorf("Config.Journal: its marks: %w", err), queue.Close())
 	}
@@ -404,11 +404,11 @@ func (j *journaled) waits() error {
 }
 
 // marks returns the marks that earlier producers saved.
-func (j *journaled) marks() (recovery.Marks, error) {
+func (j *journaled) marks() (resume.Marks, error) {
 	if last := j.ledger.Load(); last != nil && j.spilling() { // older marks may refer to records that were already released
 		return last.Marks(), nil
 	}
-	marks, err := recovery.ParseMarks(j.queue.Marks())
+	marks, err := resume.ParseMarks(j.queue.Marks())
 	if err != nil {
 		return marks, fmt.Errorf("Config.Journal: its marks: %w", err)
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // marksPause is the pause between two attempts to save marks on a full disk.
@@ -12,7 +12,7 @@ const marksPause = 250 * time.Millisecond
 
 // save calls journaled.save, and retries while the disk is full. Records that do not depend on the marks are sent in
 // the meantime.
-func (s *journalSender) save(marks recovery.Marks) error {
+func (s *journalSender) save(marks resume.Marks) error {
 	for {
 		err := s.journaled.save(marks)
 		if !journal.NoRoom(err) {

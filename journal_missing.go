@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // missingAfter is how long a record before the marks may lack an outcome until it counts as missing.
@@ -41,7 +41,7 @@ func (j *journaled) passedOver() []uint64 {
 }
 
 // lookForMissing logs skipped records and adds them to the marks. atEnd means that no record is in flight any more.
-func (j *journaled) lookForMissing(marks *recovery.Marks, atEnd bool) {
+func (j *journaled) lookForMissing(marks *resume.Marks, atEnd bool) {
 	j.missing.Lock()
 	defer j.missing.Unlock()
 	m := &j.missing.missing

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // progress is how much of the journal an inner producer has processed.
@@ -69,7 +69,7 @@ func (p *progress) trouble(through *pipeline.Pipeline) error {
 }
 
 // begin returns the position before which no record will be sent again once the marks are saved.
-func (p *progress) begin(marks *recovery.Marks) uint64 {
+func (p *progress) begin(marks *resume.Marks) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	begin := p.next.Load()

@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // journalSender is one inner producer. It sends the records of the journal until an outcome stays unknown or the
@@ -18,7 +19,7 @@ import (
 type journalSender struct {
 	*journaled
 	producer *Producer
-	ledger   *recovery.Ledger
+	ledger   *resume.Ledger
 	progress *progress
 	holds    bool            // whether the queue is a journal.Holder
 	ending   chan struct{}   // closed when no more records are sent
@@ -37,7 +38,7 @@ func (j *journaled) open(ctx context.Context) (*journalSender, error) {
 		return nil, err
 	}
 	s := &journalSender{journaled: j, progress: newProgress(j.queue.Oldest()), ending: make(chan struct{})}
-	s.ledger = recovery.NewLedger(marks, s.save)
+	s.ledger = resume.NewLedger(marks, s.save)
 	s.ledger.Place(j.rule, j.begun)
 	if !j.whole {
 		s.ledger.Fence(j.begun)
@@ -55,7 +56,7 @@ func (j *journaled) open(ctx context.Context) (*journalSender, error) {
 	config.OnFailure = s.failed
 	j.sent.Store(s.progress)
 	j.ledger.Store(s.ledger)
-	if s.producer, err = Open(recovery.WithLedger(ctx, s.ledger), config); err != nil {
+	if s.producer, err = Open(resume.WithLedger(ctx, s.ledger), config); err != nil {
 		s.end()
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (j *journaled) run(ctx context.Context, s *journalSender) {
 			j.producer.log.Error("stored records cannot be sent any more", "err", err)
 			return
 		}
-		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, recovery.ErrRefused) {
+		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, resume.ErrRefused) {
 			failures = 0
 		} else {
 			j.producer.log.Warn("records are sent again from the last that Kafka has", "err", err)
@@ -224,7 +225,7 @@ func (t single) Run() { t() }
 func (single) Records() int { return 1 }
 
 // save stores the marks durably, and removes the records that are no longer needed.
-func (j *journaled) save(marks recovery.Marks) error {
+func (j *journaled) save(marks resume.Marks) error {
 	begin := j.release(&marks)
 	marks.Done, marks.Volatile = begin, j.spilling()
 	select {

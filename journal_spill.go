@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // crowdPause is the interval at which the journal is checked while memory is short.
@@ -56,7 +56,7 @@ func (j *journaled) spill() {
 
 // release frees the records that are not needed by a process that has these marks. It returns the first position that
 // is still needed.
-func (j *journaled) release(marks *recovery.Marks) (begin uint64) {
+func (j *journaled) release(marks *resume.Marks) (begin uint64) {
 	begin = j.sent.Load().begin(marks)
 	if !j.spilling() {
 		return begin
@@ -95,7 +95,7 @@ func (d Delivery) storedOrSent(ctx context.Context, r *storedRecord) error {
 
 // forgetLost removes refused records from the marks that are not in the queue. They were never written to disk, so they
 // can no longer be stored.
-func (j *journaled) forgetLost(marks *recovery.Marks) {
+func (j *journaled) forgetLost(marks *resume.Marks) {
 	for _, topic := range marks.Topics {
 		for partition, m := range topic.Of {
 			m.Refused = slices.DeleteFunc(m.Refused, func(position uint64) bool { return !j.queue.Has(position) })

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // journalTopic is a topic that has records in the journal.
 type journalTopic struct {
-	resumed *recovery.Topic
+	resumed *resume.Topic
 	found   chan struct{} // closed when find has finished
 	ready   bool
-	left    *recovery.Cursor
+	left    *resume.Cursor
 	// settled is the latest result of left.SpreadFrom before which all records are known to have an outcome. It is used
 	// with a journal.Holder.
 	settled uint64
@@ -92,7 +92,7 @@ func (r *journalReading) find(ctx context.Context, name string, t *journalTopic)
 			return
 		}
 		log := r.journaled.producer.log.With("topic", name, "err", err)
-		if doubt, ok := errors.AsType[*recovery.DoubtError](err); ok {
+		if doubt, ok := errors.AsType[*resume.DoubtError](err); ok {
 			option := "journal.Journal.Again"
 			if other, ok := r.queue.(interface{ AgainOption() string }); ok {
 				option = other.AgainOption()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 )
 
@@ -67,9 +67,9 @@ func TestAResumedSourceGoesOnBehindRefusedRecordsAndALostRequest(t *testing.T) {
 					}
 					return sim.Fate{Delay: time.Millisecond}
 				})
-				ledger := recovery.NewLedger(recovery.Marks{}, func(recovery.Marks) error { return nil })
+				ledger := resume.NewLedger(resume.Marks{}, func(resume.Marks) error { return nil })
 				defer ledger.Close()
-				p, err := omnibus.Open(recovery.WithLedger(r.Context(), ledger), omnibus.Config{
+				p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), omnibus.Config{
 					Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, RequestTimeout: time.Second, Logger: slog.New(slog.DiscardHandler),
 				})
 				if err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
@@ -24,11 +24,11 @@ func TestOnlyWhatIsInDoubtIsSentAgain(t *testing.T) {
 		}
 		t.Cleanup(cluster.Close)
 		cluster.AddTopic("t", 2, sim.TopicOptions{})
-		var marks recovery.Marks
-		process := func(last uint64, keep bool) (doubt *recovery.DoubtError) {
+		var marks resume.Marks
+		process := func(last uint64, keep bool) (doubt *resume.DoubtError) {
 			saved := marks
-			ledger := recovery.NewLedger(marks, func(m recovery.Marks) error { saved = m; return nil })
-			p, err := omnibus.Open(recovery.WithLedger(t.Context(), ledger), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)})
+			ledger := resume.NewLedger(marks, func(m resume.Marks) error { saved = m; return nil })
+			p, err := omnibus.Open(resume.WithLedger(t.Context(), ledger), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 )
 
@@ -24,12 +24,12 @@ func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
 			}
 			return fate
 		})
-		var marks recovery.Marks
+		var marks resume.Marks
 		run := func(buffer int64, lines []string) {
 			saved := marks
-			ledger := recovery.NewLedger(marks, func(m recovery.Marks) error { saved = m; return nil })
+			ledger := resume.NewLedger(marks, func(m resume.Marks) error { saved = m; return nil })
 			config := omnibus.Config{BufferBytes: buffer, MaxInFlight: 1, BatchBytes: 1, DeliveryTimeout: time.Hour, Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial}
-			p, err := omnibus.Open(recovery.WithLedger(r.Context(), ledger), config)
+			p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), config)
 			if err != nil {
 				r.Fatal(err)
 			}

@@ -7,18 +7,18 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // A file and its marks are restored from the middle of a run, which had continued with the file after that.
 func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 	for _, codec := range []omnibus.Compression{omnibus.CompressionNone, omnibus.CompressionZstd} {
 		inBubble(t, 1, omnibus.Config{}, func(r *rig) {
-			var old recovery.Marks
-			begin := func(marks recovery.Marks) (*recovery.Ledger, *omnibus.Producer, *recovery.Cursor) {
-				ledger := recovery.NewLedger(marks, func(recovery.Marks) error { return nil })
+			var old resume.Marks
+			begin := func(marks resume.Marks) (*resume.Ledger, *omnibus.Producer, *resume.Cursor) {
+				ledger := resume.NewLedger(marks, func(resume.Marks) error { return nil })
 				ledger.Compare()
-				p, err := omnibus.Open(recovery.WithLedger(r.Context(), ledger), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec})
+				p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec})
 				if err != nil {
 					r.Fatal(err)
 				}
@@ -28,7 +28,7 @@ func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 				}
 				return ledger, p, left
 			}
-			ledger, p, _ := begin(recovery.Marks{})
+			ledger, p, _ := begin(resume.Marks{})
 			for i := range 20 {
 				if i == 10 {
 					time.Sleep(5 * time.Second)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 )
 
@@ -54,7 +55,7 @@ type mortals struct {
 	*testing.T
 	cluster *sim.Cluster
 	dice    *rand.Rand
-	marks   recovery.Marks
+	marks   resume.Marks
 	kills   int
 
 	// overtaken counts the processes that had to start again, because late requests of an earlier process had arrived.
@@ -102,15 +103,15 @@ func (m *mortals) process() (finished bool) {
 	ctx, kill := context.WithCancel(context.Background())
 	defer kill()
 	wire := &mortalWire{cluster: m.cluster}
-	var saved atomic.Pointer[recovery.Marks]
-	ledger := recovery.NewLedger(m.marks, func(marks recovery.Marks) error {
+	var saved atomic.Pointer[resume.Marks]
+	ledger := resume.NewLedger(m.marks, func(marks resume.Marks) error {
 		time.Sleep(time.Millisecond)
 		if !wire.dead.Load() {
 			saved.Store(&marks)
 		}
 		return nil
 	})
-	p, err := omnibus.Open(recovery.WithLedger(ctx, ledger), omnibus.Config{
+	p, err := omnibus.Open(resume.WithLedger(ctx, ledger), omnibus.Config{
 		Brokers: m.cluster.Brokers(), Dial: wire.dial, Logger: slog.New(slog.DiscardHandler), Linger: 2 * time.Millisecond, BatchBytes: 600,
 		DeliveryTimeout: time.Hour, MaxRequestBytes: 5000,
 	})
@@ -137,7 +138,7 @@ func (m *mortals) process() (finished bool) {
 }
 
 // send sends the rest of the source.
-func (m *mortals) send(ctx context.Context, p *omnibus.Producer, ledger *recovery.Ledger) (finished bool) {
+func (m *mortals) send(ctx context.Context, p *omnibus.Producer, ledger *resume.Ledger) (finished bool) {
 	left, _, err := ledger.Topic("t").Recover(ctx)
 	if err != nil {
 		if ctx.Err() == nil {

@@ -84,7 +84,7 @@ var (
 		"and make it with omnibus relay init")
 )
 
-// notes are the fields that the relay adds to the marks of package recovery, because tables of all versions have room there.
+// notes are the fields that the relay adds to the marks of package resume, because tables of all versions have room there.
 type notes struct {
 	Outbox string `json:"outbox"` // the identity of the table that the positions belong to
 	Gaps   []gap  `json:"gaps,omitempty"`

@@ -8,7 +8,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 )
 
@@ -139,7 +139,7 @@ func TestWhereHeldRowsAreMissingIsNotedWhenTheyAreMoved(t *testing.T) {
 	}
 	q := work(t, db)
 	refused := q.Oldest()
-	marks := recovery.Marks{Topics: map[string]recovery.TopicMarks{"orders": {Of: map[int32]recovery.Mark{1: {ProducerID: 7, From: refused}}}}}
+	marks := resume.Marks{Topics: map[string]resume.TopicMarks{"orders": {Of: map[int32]resume.Mark{1: {ProducerID: 7, From: refused}}}}}
 	text, err := marks.Encode()
 	if err != nil {
 		t.Fatal(err)
@@ -170,7 +170,7 @@ func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) 
 				t.Fatal(err)
 			}
 			q := work(t, db)
-			marks := recovery.Marks{Topics: map[string]recovery.TopicMarks{"orders": {Partitions: 2, Rule: rule.String()}}}
+			marks := resume.Marks{Topics: map[string]resume.TopicMarks{"orders": {Partitions: 2, Rule: rule.String()}}}
 			text, err := marks.Encode()
 			if err != nil {
 				t.Fatal(err)
@@ -209,7 +209,7 @@ func TestAHeldRowLeavesNoGapBehindWhichRecordsHaveNumbers(t *testing.T) {
 	q := work(t, db)
 	refused := q.Oldest()
 	save := func(from uint64) error {
-		marks := recovery.Marks{Topics: map[string]recovery.TopicMarks{"orders": {Of: map[int32]recovery.Mark{1: {ProducerID: 7, Epoch: 1, From: from}}}}}
+		marks := resume.Marks{Topics: map[string]resume.TopicMarks{"orders": {Of: map[int32]resume.Mark{1: {ProducerID: 7, Epoch: 1, From: from}}}}}
 		text, err := marks.Encode()
 		return errors.Join(err, q.Save(text, 0))
 	}

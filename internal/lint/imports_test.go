@@ -16,9 +16,9 @@ import (
 func mayImport() map[string][]string {
 	return map[string][]string{
 		".": {"serde", "internal/pipeline", "internal/accumulator", "internal/broker", "internal/bufferpool", "internal/callbacks", "internal/cluster",
-			"internal/javaconfig", "internal/journal", "internal/partitioner", "internal/recordbatch", "internal/recovery", "internal/sender/..."},
+			"internal/javaconfig", "internal/journal", "internal/partitioner", "internal/recordbatch", "internal/recovery", "internal/resume", "internal/sender/..."},
 		"journal":   {"internal/journal"},
-		"sqloutbox": {".", "internal/broker", "internal/journal", "internal/recovery"},
+		"sqloutbox": {".", "internal/broker", "internal/journal", "internal/recovery", "internal/resume"},
 		"serde":     {},
 		"transform": {"."},
 		"registry": {".", "serde", "internal/avroparse", "internal/number", "internal/protofiles",
@@ -36,7 +36,7 @@ func mayImport() map[string][]string {
 		"internal/advice": {".", "internal/accumulator", "internal/broker", "internal/bufferpool", "internal/callbacks", "internal/partitioner",
 			"internal/recordbatch", "internal/recovery", "internal/sender/core"},
 		"internal/pipeline": {"internal/accumulator", "internal/broker", "internal/bufferpool", "internal/callbacks", "internal/clientmetrics", "internal/cluster",
-			"internal/partitioner", "internal/recordbatch", "internal/recovery", "internal/sender/..."},
+			"internal/partitioner", "internal/recordbatch", "internal/recovery", "internal/resume", "internal/sender/..."},
 
 		"internal/partitioner": {},
 		"internal/bufferpool":  {},
@@ -44,10 +44,11 @@ func mayImport() map[string][]string {
 		"internal/recordbatch": {"internal/bufferpool"},
 		"internal/accumulator": {"internal/bufferpool", "internal/callbacks", "internal/partitioner", "internal/recordbatch"},
 		"internal/broker":      {"internal/recordbatch"},
-		"internal/recovery":    {"internal/broker", "internal/partitioner", "internal/recordbatch"},
+		"internal/recovery":    {"internal/broker", "internal/recordbatch"},
+		"internal/resume":      {"internal/partitioner", "internal/recovery"},
 		"internal/sender/core": {"internal/accumulator", "internal/broker", "internal/bufferpool", "internal/recordbatch", "internal/recovery"},
 		"internal/sender": {"internal/accumulator", "internal/broker", "internal/bufferpool", "internal/recordbatch",
-			"internal/recovery", "internal/sender/core"},
+			"internal/recovery", "internal/resume", "internal/sender/core"},
 		"internal/clientmetrics": {"internal/broker", "internal/recordbatch", "internal/sender"},
 		"internal/cluster":       {"internal/broker"},
 		"internal/javaconfig":    {"internal/broker"},
@@ -93,14 +94,14 @@ func mayImport() map[string][]string {
 
 		// Sending a file across restarts requires the producer's numbering of records.
 		"cmd/omnibus/internal/root":     {"cmd/omnibus/internal/...", "internal/javaconfig"},
-		"cmd/omnibus/internal/bookmark": {"cmd/omnibus/internal/tail", "internal/journal", "internal/recovery"},
+		"cmd/omnibus/internal/bookmark": {"cmd/omnibus/internal/tail", "internal/journal", "internal/resume"},
 		"cmd/omnibus/internal/transfer": {"cmd/omnibus/internal/admin", "cmd/omnibus/internal/bookmark", "cmd/omnibus/internal/cli",
 			"cmd/omnibus/internal/connect", "cmd/omnibus/internal/dlq", "cmd/omnibus/internal/envelope", "cmd/omnibus/internal/input", "cmd/omnibus/internal/tail", ".",
-			"internal/broker", "internal/partitioner", "internal/recovery"},
+			"internal/broker", "internal/partitioner", "internal/recovery", "internal/resume"},
 
 		"cmd/omnibus/internal/advise":  {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/observe", "internal/advice"},
 		"cmd/omnibus/internal/dlq":     {"cmd/omnibus/internal/envelope", "cmd/omnibus/internal/input", "internal/journal"},
-		"cmd/omnibus/internal/journal": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/envelope", ".", "internal/journal", "internal/recovery"},
+		"cmd/omnibus/internal/journal": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/envelope", ".", "internal/journal", "internal/resume"},
 
 		// Commands that predict the producer's behaviour use its own code.
 		"cmd/omnibus/internal/admin": {"cmd/omnibus/internal/cli", "cmd/omnibus/internal/connect", ".", "internal/broker"},

@@ -15,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sender"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
@@ -88,7 +89,7 @@ type Pipeline struct {
 	control    *cluster.Client
 	leaderless *accumulator.Leader // for partitions without a leader
 	chance     *broker.Random
-	ledger     *recovery.Ledger // nil unless the source of the records can be resumed
+	ledger     *resume.Ledger // nil unless the source of the records can be resumed
 	metrics    *clientmetrics.Reporter
 
 	// routes has a *Route for each topic in use, by name. firstRoute is the first of them, or nil.
@@ -109,7 +110,7 @@ type Pipeline struct {
 // Open returns a running pipeline. It does not dial. Only the values of ctx are used. With a seed (broker.WithSeed), all random
 // numbers are derived from it, and config.Sender.Seed is ignored.
 func Open(ctx context.Context, config Config) *Pipeline {
-	p := &Pipeline{config: config, Network: new(broker.Counters), chance: broker.RandomFrom(ctx), ledger: recovery.LedgerFrom(ctx)}
+	p := &Pipeline{config: config, Network: new(broker.Counters), chance: broker.RandomFrom(ctx), ledger: resume.LedgerFrom(ctx)}
 	if p.ledger != nil {
 		p.config.Sender.Recorded = true
 		p.config.RequestBytesMax = config.Sender.RequestBytesMax // an earlier process may have sent larger records

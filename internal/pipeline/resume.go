@@ -7,6 +7,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // skewMax is the assumed limit for how far the clocks of brokers are behind this machine's clock.
@@ -14,7 +15,7 @@ const skewMax = time.Hour
 
 // resume implements the ledger's ResumeFunc. It asks the leaders of the topic which records they have, and sets the sequences of
 // the partitions.
-func (p *Pipeline) resume(ctx context.Context, topic string, marks *recovery.TopicInquiry) (map[int32]recovery.Progress, error) {
+func (p *Pipeline) resume(ctx context.Context, topic string, marks *resume.TopicInquiry) (map[int32]resume.Progress, error) {
 	known, err := p.Metadata.Wait(ctx, topic, -1)
 	if err != nil {
 		return nil, err
@@ -24,7 +25,7 @@ func (p *Pipeline) resume(ctx context.Context, topic string, marks *recovery.Top
 			return nil, err
 		}
 	}
-	progress := make(map[int32]recovery.Progress, len(marks.Of))
+	progress := make(map[int32]resume.Progress, len(marks.Of))
 	numbers := make(map[int32]*recovery.Numbering, len(marks.Of))
 	recreated := marks.ID != known.ID && marks.ID != [16]byte{}
 	switch {
@@ -37,9 +38,9 @@ func (p *Pipeline) resume(ctx context.Context, topic string, marks *recovery.Top
 	for partition, m := range marks.Of {
 		switch {
 		case !m.Numbered():
-			progress[partition] = recovery.Progress{}
+			progress[partition] = resume.Progress{}
 		case recreated:
-			progress[partition] = recovery.Progress{Doubt: recovery.ErrRecreated}
+			progress[partition] = resume.Progress{Doubt: recovery.ErrRecreated}
 		}
 	}
 	for failures := 0; len(progress) < len(marks.Of); failures++ {
@@ -91,7 +92,7 @@ func (p *Pipeline) checkAnswers(ctx context.Context, known *cluster.Topic) (err 
 		}
 		recovery.Inquire(ctx, p.control, at.Leader, []recovery.Question{question}, func(_ int, e recovery.Evidence) {
 			if e.Refused {
-				_, err = new(recovery.Mark).Progress(&e)
+				_, err = new(resume.Mark).Progress(&e)
 			}
 		})
 		return err
@@ -101,8 +102,8 @@ func (p *Pipeline) checkAnswers(ctx context.Context, known *cluster.Topic) (err 
 
 // askLeaders asks each leader about the partitions that are not in done, and calls tell with the answers. It returns the first
 // error of tell.
-func (p *Pipeline) askLeaders(ctx context.Context, known *cluster.Topic, marks *recovery.TopicInquiry,
-	tell func(partition int32, e *recovery.Evidence) error, done map[int32]recovery.Progress,
+func (p *Pipeline) askLeaders(ctx context.Context, known *cluster.Topic, marks *resume.TopicInquiry,
+	tell func(partition int32, e *recovery.Evidence) error, done map[int32]resume.Progress,
 ) (err error) {
 	byLeader := make(map[int32][]recovery.Question)
 	for partition, m := range marks.Of {

@@ -16,46 +16,21 @@ type Contents struct {
 	sums []uint64 // 0 for a record that is no longer in the log
 }
 
-// Contents returns the Contents to fill in when the partition's log is read back after its mark. It returns nil if the contents
-// are not to be compared.
-func (m *TopicInquiry) Contents(partition int32) *Contents {
-	if !m.Compare {
-		return nil
-	}
-	if m.contents == nil {
-		m.contents = make(map[int32]*Contents)
-	}
-	m.contents[partition] = &Contents{next: m.Of[partition].Next}
-	return m.contents[partition]
-}
+// NewContents returns empty Contents for the records from a sequence on.
+func NewContents(next int32) *Contents { return &Contents{next: next} }
 
-// of returns the checksums of the first records, 0 for each that is not known.
-func (c *Contents) of(records int64) []uint64 {
+// Sums returns the checksums of the first records, 0 for each that is not known.
+func (c *Contents) Sums(records int64) []uint64 {
 	if c == nil || records == 0 {
 		return nil
 	}
 	return append(c.sums, make([]uint64, max(records-int64(len(c.sums)), 0))...)[:records]
 }
 
-// Compare makes Recover compare the records that the log has after a mark with those of the source: see
-// [Cursor.Differs]. It is called before the first Recover.
-func (l *Ledger) Compare() { l.compare = true }
-
-// Differs reports whether the log has another record in the place of the partition's next one. Then the source is an older
-// copy, or it was changed after records were sent.
-func (c *Cursor) Differs(partition int32, position uint64, key, value []byte) bool {
-	a := c.ahead(partition)
-	if a.skip == 0 || a.sent == nil || position < a.from || reaches(&a.refused, position) || reaches(&a.kept, position) {
-		return false
-	}
-	sum := a.sent[int64(len(a.sent))-a.skip]
-	return sum != 0 && sum != contentSum(key, value)
-}
-
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// contentSum returns the checksum of a record's key and value. It is never 0.
-func contentSum(key, value []byte) uint64 {
+// ContentSum returns the checksum of a record's key and value. It is never 0.
+func ContentSum(key, value []byte) uint64 {
 	sum := uint64(crc32.Checksum(value, castagnoli))<<32 | uint64(crc32.Checksum(key, castagnoli))
 	if value == nil {
 		sum = ^sum
@@ -92,13 +67,13 @@ func (c *Contents) note(batch []byte) {
 			return
 		}
 		records = records[n+int(length):]
-		at := int((AddSequence(first, i) - c.next) & maxSequence)
+		at := int((AddSequence(first, i) - c.next) & MaxSequence)
 		if at > contentsMax { // the record is before the mark
 			continue
 		}
 		if more := at + 1 - len(c.sums); more > 0 {
 			c.sums = append(c.sums, make([]uint64, more)...)
 		}
-		c.sums[at] = contentSum(record.Key, record.Value)
+		c.sums[at] = ContentSum(record.Key, record.Value)
 	}
 }

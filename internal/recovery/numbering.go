@@ -48,8 +48,8 @@ import (
 // broker answers with a new id and forgets nothing. So that costs a round trip and fences nobody.
 
 const (
-	// sequenceMask wraps sequences: 0 follows 2147483647.
-	sequenceMask = math.MaxInt32
+	// MaxSequence is the last sequence, and the mask that wraps sequences: 0 follows.
+	MaxSequence = math.MaxInt32
 	// sequenceEnd is the sequence after which a partition takes the next epoch. Redpanda refuses for good a batch that crosses
 	// the end of the sequences, because its last sequence is below its first. No batch has as many records as there are
 	// sequences left then: a batch has at most 2 GiB, and a record at least 7 bytes.
@@ -137,7 +137,7 @@ func (n *Numbering) Peek() int32 { return n.next }
 // AddSequence returns the sequence that is count after another. Kafka counts modulo 2^31, as in
 // DefaultRecordBatch.incrementSequence: 0 follows 2147483647.
 func AddSequence(sequence, count int32) int32 {
-	return int32((uint32(sequence) + uint32(count)) & sequenceMask)
+	return int32((uint32(sequence) + uint32(count)) & MaxSequence)
 }
 
 // LastSequence returns the last sequence of a batch of count records, at least 1, that begins at base.
@@ -188,7 +188,7 @@ func (n *Numbering) Truncated(from int64) { n.LastAckedOffset = min(n.LastAckedO
 // SequenceAfter reports whether sequence a comes after b. Both must belong to recent batches of one partition, so that they are
 // less than half of all sequences apart.
 func SequenceAfter(a, b int32) bool {
-	distance := (uint32(a) - uint32(b)) & sequenceMask
+	distance := (uint32(a) - uint32(b)) & MaxSequence
 	return distance != 0 && distance < 1<<30
 }
 

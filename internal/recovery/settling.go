@@ -141,8 +141,8 @@ func (e *Evidence) LastOf(epoch int16) (last int32, known bool) {
 	return -1, e.Read
 }
 
-// hasLater reports whether the leader has records of a later epoch, in its memory or in the log.
-func (e *Evidence) hasLater(epoch int16) bool {
+// HasLater reports whether the leader has records of a later epoch, in its memory or in the log.
+func (e *Evidence) HasLater(epoch int16) bool {
 	return e.Remembered && e.Epoch > epoch || slices.ContainsFunc(e.Own, func(own Own) bool { return own.Epoch > epoch })
 }
 

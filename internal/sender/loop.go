@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
@@ -39,7 +40,7 @@ type Dependencies struct {
 	// Join makes the coordinator add partitions to the open transaction. It may block and has its own goroutine.
 	Join func(ctx context.Context, partitions []TopicPartition) error
 	// Ledger links the sequences of partitions to positions in a source. It may be nil.
-	Ledger *recovery.Ledger
+	Ledger *resume.Ledger
 	// Lost is called when a partition no longer has records that were acknowledged.
 	Lost func(topic string, partition int32, loss recovery.Loss)
 	// Tell is called with the outcome of a batch's records before the batch is released. It wakes waiters and queues the

@@ -31,7 +31,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Ending is added to the name of an input to get the name of its bookmark.
@@ -75,16 +75,16 @@ func Advice(path string) string {
 
 // state is the content of the file.
 type state struct {
-	Format       string                  `json:"format"`
-	Version      int                     `json:"version"`
-	OldestReader int                     `json:"oldest_reader"`
-	Topic        string                  `json:"topic"`
-	TopicID      recovery.TopicID        `json:"topic_id"`
-	Partitions   int32                   `json:"partitions"`
-	Rule         string                  `json:"rule,omitempty"`
-	Options      map[string]string       `json:"options"`
-	Inputs       []input                 `json:"inputs"`
-	Marks        map[int32]recovery.Mark `json:"marks"`
+	Format       string                `json:"format"`
+	Version      int                   `json:"version"`
+	OldestReader int                   `json:"oldest_reader"`
+	Topic        string                `json:"topic"`
+	TopicID      resume.TopicID        `json:"topic_id"`
+	Partitions   int32                 `json:"partitions"`
+	Rule         string                `json:"rule,omitempty"`
+	Options      map[string]string     `json:"options"`
+	Inputs       []input               `json:"inputs"`
+	Marks        map[int32]resume.Mark `json:"marks"`
 	// Schemas are the schemas that keys and values were written with, by position.
 	Schemas map[string][]schemaFrom `json:"schemas,omitempty"`
 	SavedAt time.Time               `json:"saved_at"`
@@ -121,7 +121,7 @@ type File struct {
 		sync.Mutex
 		read  []input // by this process
 		first func() []uint64
-		open  func(marks map[int32]recovery.Mark) (open, sent uint64)
+		open  func(marks map[int32]resume.Mark) (open, sent uint64)
 	}
 }
 
@@ -170,7 +170,7 @@ func (f *File) load() error {
 	if s.OldestReader > formatVersion {
 		return fmt.Errorf("%s was written by a newer omnibus (version %d, this one reads %d): use that one", f.path, s.Version, formatVersion)
 	}
-	sent := slices.ContainsFunc(slices.Collect(maps.Values(s.Marks)), func(m recovery.Mark) bool { return m.Begun() })
+	sent := slices.ContainsFunc(slices.Collect(maps.Values(s.Marks)), func(m resume.Mark) bool { return m.Begun() })
 	if !sent && !(s.Followed && f.work.Follow != nil) {
 		return f.begin()
 	}
@@ -190,7 +190,7 @@ func (f *File) load() error {
 // begin creates the state of new work.
 func (f *File) begin() error {
 	f.state = state{
-		Format: format, Version: formatVersion, OldestReader: 1, Topic: f.work.Topic, Options: f.work.Options, Marks: make(map[int32]recovery.Mark),
+		Format: format, Version: formatVersion, OldestReader: 1, Topic: f.work.Topic, Options: f.work.Options, Marks: make(map[int32]resume.Mark),
 	}
 	for _, name := range f.work.Files {
 		info, err := os.Stat(name)
@@ -218,8 +218,8 @@ func (f *File) rebind() {
 	if s.Topic == f.work.Topic && maps.Equal(s.Options, f.work.Options) {
 		return
 	}
-	s.Topic, s.Options, s.Marks = f.work.Topic, f.work.Options, make(map[int32]recovery.Mark)
-	s.TopicID, s.Partitions, s.Rule, s.Schemas, s.Sent = recovery.TopicID{}, 0, "", nil, 0
+	s.Topic, s.Options, s.Marks = f.work.Topic, f.work.Options, make(map[int32]resume.Mark)
+	s.TopicID, s.Partitions, s.Rule, s.Schemas, s.Sent = resume.TopicID{}, 0, "", nil, 0
 	for i := range s.Inputs {
 		s.Inputs[i].First, s.Inputs[i].Next = 0, 0
 	}
@@ -306,10 +306,10 @@ func (f *File) Partitioner() (rule, class string) {
 }
 
 // Marks returns the saved marks.
-func (f *File) Marks() recovery.Marks {
+func (f *File) Marks() resume.Marks {
 	s := &f.state
-	topic := recovery.TopicMarks{ID: s.TopicID, Partitions: s.Partitions, Rule: s.Rule, Of: s.Marks}
-	return recovery.Marks{Topics: map[string]recovery.TopicMarks{s.Topic: topic}, At: s.SavedAt, OwnTimestamps: f.work.OwnTimestamps}
+	topic := resume.TopicMarks{ID: s.TopicID, Partitions: s.Partitions, Rule: s.Rule, Of: s.Marks}
+	return resume.Marks{Topics: map[string]resume.TopicMarks{s.Topic: topic}, At: s.SavedAt, OwnTimestamps: f.work.OwnTimestamps}
 }
 
 // First returns the position of each input's first line, as far as known.
@@ -386,8 +386,8 @@ func (f *File) writeOrFail() {
 	} // the next Save returns the error
 }
 
-// Save saves the marks. It is the save function for recovery.NewLedger.
-func (f *File) Save(marks recovery.Marks) error {
+// Save saves the marks. It is the save function for resume.NewLedger.
+func (f *File) Save(marks resume.Marks) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	s := &f.state

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Following describes how a file is followed over its rotations. The bookmark lists the files that the path named. The list
@@ -115,7 +115,7 @@ func (f *File) goOnWithout(gone *tail.GoneError) (err error) {
 	for _, m := range s.Marks {
 		last = max(last, m.From)
 	}
-	topic := recovery.TopicMarks{Of: s.Marks}
+	topic := resume.TopicMarks{Of: s.Marks}
 	topic.BeginAt(last + gap)
 	sent := f.sent(gone.Part)
 	s.Inputs, f.shift, s.Sent = []input{{Name: f.work.Files[0], First: last + gap}}, 0, 0
@@ -146,7 +146,7 @@ func (f *File) Follower() *tail.Follower { return f.follower }
 
 // Open sets a function that is called when marks are saved. It returns two positions: the text before open need not be read
 // again, and everything before sent was sent.
-func (f *File) Open(open func(marks map[int32]recovery.Mark) (open, sent uint64)) {
+func (f *File) Open(open func(marks map[int32]resume.Mark) (open, sent uint64)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mu.open = open

@@ -3,7 +3,7 @@ package bookmark
 import (
 	"errors"
 
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // errHalf is returned if the last record of a file was read before it was complete.
@@ -16,7 +16,7 @@ func (f *File) sendWhole() {
 		if s.Half == 0 || m.From <= s.Half {
 			continue
 		}
-		sent := recovery.TopicMarks{Of: map[int32]recovery.Mark{partition: m}}
+		sent := resume.TopicMarks{Of: map[int32]resume.Mark{partition: m}}
 		sent.BeginAt(s.Half)
 		s.Marks[partition] = sent.Of[partition]
 		f.completes = true

@@ -12,7 +12,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 func newCmdExport(f *cli.Factory) *cobra.Command {
@@ -48,7 +48,7 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 	}
 	out := bufio.NewWriterSize(f.IO.Out, 64<<10)
 	letter := envelope.Failure{File: dir}
-	marks, _ := recovery.ParseMarks(contents.Marks) // if the marks are invalid, no record counts as sent
+	marks, _ := resume.ParseMarks(contents.Marks) // if the marks are invalid, no record counts as sent
 	var line []byte
 	sent := uint64(0)
 	err = read(ctx, contents, func(position uint64, r *journal.Record) error {

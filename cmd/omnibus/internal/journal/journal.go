@@ -15,7 +15,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 const exitHelp = "Exit codes: 0 done, 1 wrong usage, 3 not done, 4 some of the journal cannot be read, 130 interrupted."
@@ -52,7 +52,7 @@ func read(ctx context.Context, contents *journal.Contents, visit func(uint64, *j
 }
 
 // over reports whether a record was sent or refused for good, according to its producer's marks.
-func over(marks *recovery.Marks, position uint64) bool {
+func over(marks *resume.Marks, position uint64) bool {
 	return position < marks.Done && !slices.Contains(marks.Missing, position)
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	journaldir "github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -72,13 +72,13 @@ func TestShowTellsWhatWasSentFromWhatWaits(t *testing.T) {
 	dir, log := begun(t)
 	for _, test := range []struct {
 		name       string
-		marks      recovery.Marks
+		marks      resume.Marks
 		text, json string
 	}{
-		{"some", recovery.Marks{Done: 3}, "2 sent, 1 waiting or sent in the last ", `"sent":2,"waiting":1,`},
-		{"all", recovery.Marks{Done: 4}, "3 sent, 0 waiting\n", `"sent":3,"waiting":0,`},
-		{"one was passed over", recovery.Marks{Done: 4, Missing: []uint64{2}}, "2 sent, 1 waiting", `"sent":2,"waiting":1,`},
-		{"marks of another kind", recovery.Marks{}, "is not known", `"sent":null,"waiting":null,`},
+		{"some", resume.Marks{Done: 3}, "2 sent, 1 waiting or sent in the last ", `"sent":2,"waiting":1,`},
+		{"all", resume.Marks{Done: 4}, "3 sent, 0 waiting\n", `"sent":3,"waiting":0,`},
+		{"one was passed over", resume.Marks{Done: 4, Missing: []uint64{2}}, "2 sent, 1 waiting", `"sent":2,"waiting":1,`},
+		{"marks of another kind", resume.Marks{}, "is not known", `"sent":null,"waiting":null,`},
 	} {
 		test.marks.At = time.Now()
 		text, err := test.marks.Encode()
@@ -137,7 +137,7 @@ func TestWhatIsExportedCanBeReplayed(t *testing.T) {
 // Replaying sent records would write them to their topics twice.
 func TestWhatWasSentIsNotExported(t *testing.T) {
 	dir, log := begun(t)
-	text, err := recovery.Marks{Done: 3}.Encode()
+	text, err := resume.Marks{Done: 3}.Encode()
 	if err == nil {
 		err = log.SaveMarks(text)
 	}

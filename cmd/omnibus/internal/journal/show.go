@@ -16,7 +16,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 func newCmdShow(f *cli.Factory) *cobra.Command {
@@ -84,7 +84,7 @@ func show(ctx context.Context, f *cli.Factory, dir, output string) error {
 	}
 	s := &summary{}
 	topics := make(map[string]*topic)
-	marks, marksErr := recovery.ParseMarks(contents.Marks)
+	marks, marksErr := resume.ParseMarks(contents.Marks)
 	known := marksErr == nil && len(contents.Damage) == 0 && (marks.Done > 0 || contents.Marks == nil)
 	var sent uint64
 	err = read(ctx, contents, func(position uint64, r *journal.Record) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // doubtsShown is the maximum number of partitions listed for each cause.
@@ -26,7 +27,7 @@ type Doubt struct {
 }
 
 // doubtsOf converts the partitions of err to their positions in the input.
-func doubtsOf(err *recovery.DoubtError, origin func(tag uint64) input.Origin) (list []Doubt) {
+func doubtsOf(err *resume.DoubtError, origin func(tag uint64) input.Origin) (list []Doubt) {
 	for _, d := range err.Partitions {
 		at := origin(d.From)
 		list = append(list, Doubt{d.Partition, at.File, at.Line, d.Err.Error()})
@@ -59,7 +60,7 @@ const notSentAgain = "records before these lines are not sent again, though the 
 
 // settleDoubt lets the partitions in doubt continue at their saved positions if --on-doubt again was given. Otherwise it
 // returns an error.
-func (j *job) settleDoubt(r *Resume, err *recovery.DoubtError) error {
+func (j *job) settleDoubt(r *Resume, err *resume.DoubtError) error {
 	doubts := doubtsOf(err, j.source.Origin)
 	if !r.Again {
 		return fmt.Errorf("%s; --on-doubt again sends them from there on, and some records may then be there twice; %s", textOf(doubts), notSentAgain)

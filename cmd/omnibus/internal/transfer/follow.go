@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // follows reports whether the input is followed, and so ends only by a signal.
@@ -46,7 +46,7 @@ func (h *handed) note(partition int32, position uint64) {
 
 // open returns two positions, by the given marks. No record before open is unfinished. All records before sent are
 // finished; sent is 0 if there are none.
-func (h *handed) open(marks map[int32]recovery.Mark) (open, sent uint64) {
+func (h *handed) open(marks map[int32]resume.Mark) (open, sent uint64) {
 	h.Lock()
 	defer h.Unlock()
 	open = math.MaxUint64

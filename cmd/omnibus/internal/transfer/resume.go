@@ -16,7 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Resume makes a run continue where the last run ended.
@@ -31,8 +31,8 @@ type Resume struct {
 	Encoded bool
 
 	mark   *bookmark.File
-	left   *recovery.Cursor // set after the log was read
-	doubts []Doubt          // doubts that were settled
+	left   *resume.Cursor // set after the log was read
+	doubts []Doubt        // doubts that were settled
 
 	missing []tail.Loss // from all runs
 	half    func() uint64
@@ -70,8 +70,8 @@ func (r *Resume) NoteSchema(key bool, tag uint64, id int) error {
 // resumption is the state of a run with --resume.
 type resumption struct {
 	mark   *bookmark.File
-	ledger *recovery.Ledger
-	left   *recovery.Cursor // set after the log was read
+	ledger *resume.Ledger
+	left   *resume.Cursor // set after the log was read
 	// rule is the partitioning rule of the configuration. kept is the rule that the run uses: the one with which the input
 	// was begun.
 	rule, kept partitioner.Stored
@@ -137,7 +137,7 @@ func openResumption(ctx context.Context, r *Resume, config *omnibus.Config, lett
 	if resumed.kept, err = keptRule(mark, resumed.rule); err != nil {
 		return nil, errors.Join(err, mark.Close())
 	}
-	resumed.ledger = recovery.NewLedger(mark.Marks(), mark.Save)
+	resumed.ledger = resume.NewLedger(mark.Marks(), mark.Save)
 	resumed.ledger.Place(resumed.kept, 0)
 	if !r.Encoded {
 		resumed.ledger.Compare()
@@ -166,7 +166,7 @@ func (r *resumption) with(ctx context.Context) context.Context {
 	if r == nil {
 		return ctx
 	}
-	return recovery.WithLedger(ctx, r.ledger)
+	return resume.WithLedger(ctx, r.ledger)
 }
 
 // stopped reports whether the ledger has stopped, so that unfinished records are left to the next run.
@@ -232,7 +232,7 @@ func (j *job) findPosition(ctx context.Context, r *Resume, patience time.Duratio
 		left, _, err := j.resumption.ledger.Topic(j.topic).Recover(bounded)
 		away := bounded.Err() != nil && ctx.Err() == nil
 		cancel()
-		doubt, inDoubt := errors.AsType[*recovery.DoubtError](err)
+		doubt, inDoubt := errors.AsType[*resume.DoubtError](err)
 		switch {
 		case err == nil:
 			r.left, j.resumption.left = left, left
@@ -251,7 +251,7 @@ func (j *job) findPosition(ctx context.Context, r *Resume, patience time.Duratio
 }
 
 // leaveOut makes the source return only the records that are left to send.
-func (j *job) leaveOut(r *Resume, left *recovery.Cursor) {
+func (j *job) leaveOut(r *Resume, left *resume.Cursor) {
 	if j.resumption.complete {
 		left.AllNew()
 	}

@@ -1,10 +1,12 @@
-package recovery
+package resume
 
 import (
 	"context"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
 // TestMarksStayOldUntilTheLeadersWereAsked simulates a process that saves marks and dies before it reaches the cluster.
@@ -36,7 +38,7 @@ func TestMarksOfAJournalTellWhenTheyWereTakenAfterItWasOvertaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewLedger(Marks{OwnTimestamps: true}, func(Marks) error { return nil })
 		defer l.Close()
-		l.Stop(ErrOvertaken)
+		l.Stop(recovery.ErrOvertaken)
 		if at := l.Marks().At; !at.Equal(time.Now()) {
 			t.Errorf("the marks are of %v, want %v", at, time.Now())
 		}

@@ -1,4 +1,4 @@
-package recovery
+package resume
 
 import "slices"
 
@@ -34,7 +34,7 @@ func (t *Topic) newCursor(marks *TopicInquiry, progress map[int32]Progress) *Cur
 			c.behind++
 		}
 		c.last = max(c.last, m.From)
-		*c.ahead(partition) = ahead{known: true, from: m.From, skip: progress[partition].Skip, next: progress[partition].Next, sent: marks.contents[partition].of(progress[partition].Skip), fence: m.Fence != noFence, refused: slices.Sorted(slices.Values(m.Refused)), kept: slices.Sorted(slices.Values(m.Kept))}
+		*c.ahead(partition) = ahead{known: true, from: m.From, skip: progress[partition].Skip, next: progress[partition].Next, sent: marks.contents[partition].Sums(progress[partition].Skip), fence: m.Fence != noFence, refused: slices.Sorted(slices.Values(m.Refused)), kept: slices.Sorted(slices.Values(m.Kept))}
 	}
 	return c
 }
@@ -74,7 +74,7 @@ func (c *Cursor) From(partition int32) uint64 { return c.ahead(partition).from }
 
 // Break notes that an earlier run sent none of the partition's next records, whatever the log has: the source may lack the
 // records that the earlier run sent last. It returns the number of records that the log has and the source lacks. The next
-// records get new sequences: see [Numbering.End]. No record of the partition may be open.
+// records get new sequences: see [recovery.Numbering.End]. No record of the partition may be open.
 func (c *Cursor) Break(partition int32, own bool) (missing int64) {
 	a := c.ahead(partition)
 	if missing, a.skip = a.skip, 0; missing > 0 {

@@ -1,4 +1,4 @@
-package recovery
+package resume
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
 // saveEvery is how often marks are saved if no caller waits for them. The first saves come sooner, starting with an interval of
@@ -18,12 +19,6 @@ const (
 )
 
 var (
-	// ErrOvertaken means that a leader has more records than this process sent: requests of an earlier process arrived after
-	// this one began.
-	ErrOvertaken = errors.New("records of an earlier run arrived after this one began")
-	// ErrRecreated means that the records that were sent before are gone, together with the topic.
-	ErrRecreated = errors.New("the topic was deleted and made anew, or this is another cluster: what was sent before is not there")
-
 	// ErrRefused means that the leader refused a record. The partition's next records are not sent before the caller has
 	// decided what to do about it: see [Ledger.EndAtRefusal].
 	ErrRefused = errors.New("a record was refused")
@@ -126,7 +121,7 @@ func (l *Ledger) Marks() Marks {
 func (l *Ledger) copyLocked() Marks {
 	marks := Marks{Topics: make(map[string]TopicMarks, len(l.mu.topics)), At: time.Now(), OwnTimestamps: l.ownTimestamps}
 	switch {
-	case errors.Is(l.mu.err, ErrOvertaken) && !l.ownTimestamps: // leaders remembered less than their logs have: the logs must be read
+	case errors.Is(l.mu.err, recovery.ErrOvertaken) && !l.ownTimestamps: // leaders remembered less than their logs have: the logs must be read
 		if marks.At = marks.At.Add(-2 * forgetful); !l.began.IsZero() && l.began.Before(marks.At) {
 			marks.At = l.began
 		}
@@ -205,7 +200,7 @@ func (l *Ledger) stopLocked(err error) {
 		return
 	}
 	l.mu.err = err
-	l.mu.changed = l.mu.changed || errors.Is(err, ErrOvertaken) // see copyLocked
+	l.mu.changed = l.mu.changed || errors.Is(err, recovery.ErrOvertaken) // see copyLocked
 	close(l.stopped)
 	for _, tell := range l.mu.onStop {
 		tell(err)

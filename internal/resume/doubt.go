@@ -1,10 +1,12 @@
-package recovery
+package resume
 
 import (
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
 // DoubtError lists the partitions of a topic for which it is not known what their logs have after the marks. [Topic.Again]
@@ -80,7 +82,7 @@ func (r *TopicInquiry) Doubt(topic string, progress map[int32]Progress) error {
 
 // Fewer returns the error for a topic that was recreated with fewer partitions than its records are spread over.
 func (r *TopicInquiry) Fewer(topic string, id TopicID, partitions int32) error {
-	err := fmt.Errorf("%v; and it has %d partitions, where there were %d", ErrRecreated, partitions, r.spreadMax())
+	err := fmt.Errorf("%v; and it has %d partitions, where there were %d", recovery.ErrRecreated, partitions, r.spreadMax())
 	if r.Done == 0 {
 		return err
 	}

@@ -1,4 +1,4 @@
-package recovery
+package resume
 
 import (
 	"encoding/hex"
@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Producer ids of marks without sequences.
@@ -123,10 +121,4 @@ func ParseMarks(text []byte) (Marks, error) {
 		return v.Marks, fmt.Errorf("a newer omnibus wrote them (version %d, this one reads %d): use that one", v.Version, formatVersion)
 	}
 	return v.Marks, nil
-}
-
-// RecordAtFault reports whether the error is the record's own: it would fail again, whenever and with whatever it is sent.
-func RecordAtFault(err error) bool {
-	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) ||
-		errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp)
 }

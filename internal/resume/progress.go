@@ -1,10 +1,12 @@
-package recovery
+package resume
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
 // ResumeFunc asks the leaders of a topic how far each partition with a mark has got, and makes the producer continue with the
@@ -21,9 +23,9 @@ type TopicInquiry struct {
 	Done          uint64
 	// Compare asks for checksums of the records that the logs have after the marks.
 	Compare  bool
-	contents map[int32]*Contents
+	contents map[int32]*recovery.Contents
 	// Renew is set by the ResumeFunc. It gives the next records of a partition new sequences, so that brokers do not mistake
-	// records of an earlier process for them: see [Numbering.End].
+	// records of an earlier process for them: see [recovery.Numbering.End].
 	Renew func(partition int32, own bool)
 }
 
@@ -60,29 +62,26 @@ func (m *Mark) Numbered() bool { return m.ProducerID >= 0 }
 
 // Progress returns how far the partition has got, from the evidence of its leader and its log. It returns an error if the
 // client may not ask for that.
-func (m *Mark) Progress(e *Evidence) (Progress, error) {
+func (m *Mark) Progress(e *recovery.Evidence) (Progress, error) {
 	last, _ := e.LastOf(m.Epoch)
-	next := AddSequence(last, 1)
-	ahead := (next - m.Next) & maxSequence
+	next := recovery.AddSequence(last, 1)
+	ahead := (next - m.Next) & recovery.MaxSequence
 	switch {
 	case e.Refused:
 		return Progress{}, errMute
 	case e.Loss != nil:
 		return Progress{Doubt: &LostError{e.Loss.From}}, nil
-	case e.hasLater(m.Epoch):
+	case e.HasLater(m.Epoch):
 		return Progress{Doubt: errOldMark}, nil
 	case last < 0 && e.Removed:
 		return Progress{Doubt: errForgot}, nil
 	case last < 0 && !e.Remembered: // the log has the acknowledged records, and none after them
 		return Progress{Next: m.Next}, nil
-	case ahead > maxSequence/2:
-		return Progress{Doubt: &LostError{m.Offset - int64(maxSequence-ahead)}}, nil
+	case ahead > recovery.MaxSequence/2:
+		return Progress{Doubt: &LostError{m.Offset - int64(recovery.MaxSequence-ahead)}}, nil
 	}
 	return Progress{Next: next, Skip: int64(ahead)}, nil
 }
-
-// maxSequence is the last sequence; 0 follows.
-const maxSequence = 1<<31 - 1
 
 // forgetful is the age from which on a leader may have forgotten a producer.
 const forgetful = time.Hour
