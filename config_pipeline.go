@@ -1,24 +1,72 @@
 package omnibus
 
 import (
+	"context"
+	"log/slog"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/callbacks"
+	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
+
+// openPipeline opens a pipeline that reports to p. ledger is nil unless the source of the records can be resumed.
+func (p *Producer) openPipeline(ctx context.Context, ledger *resume.Ledger) *pipeline.Pipeline {
+	s := p.settings
+	spread := pipeline.Spread{Uniform: s.DisableAdaptive, AvailabilityMax: s.AvailabilityTimeout}
+	if s.RackAware {
+		spread.Rack = s.Rack
+	}
+	line := pipeline.Open(ctx, pipeline.Config{
+		BufferBytes: s.BufferBytes, RequestBytesMax: s.MaxRequestBytes,
+		Callbacks: callbacks.Config{OnPanic: p.panicked, Shared: p.callbacks},
+		Network:   s.network(p.log), Bootstrap: s.Brokers, CanonicalNames: s.DNSLookup == DNSCanonicalBootstrap,
+		KeepBrokers: s.MetadataRecovery == RecoveryNone,
+		Reconnect:   broker.Backoff{Min: s.ReconnectBackoff, Max: s.ReconnectBackoffMax},
+		Metadata: cluster.Config{
+			MaxAge: s.MetadataMaxAge, MaxIdle: s.MetadataMaxIdle, RebootstrapTrigger: s.RebootstrapTrigger, KeepMissing: s.DisableTopicCreation,
+			Retry: broker.Backoff{Min: s.RetryBackoff, Max: s.RetryBackoffMax}, Client: s.connection.Client,
+		},
+		Sender: s.sender(), TransactionTimeout: s.TransactionTimeout, Spread: spread, Topic: s.pipelineTopic,
+		Tell: p.tell, Lost: p.dataLost, Updated: p.metadataUpdated, Watch: p.watch(), Logger: p.log,
+		PushMetrics: !s.DisableMetricsPush, Rack: s.Rack, Ledger: ledger,
+	})
+	for topic := range s.Topics {
+		line.Metadata.Want(topic)
+	}
+	return line
+}
+
+// network returns the configuration that all connections share.
+func (s *settings) network(log *slog.Logger) broker.Config {
+	return broker.Config{
+		ClientID: s.ClientID, SoftwareVersion: Version, Dial: s.Dial, TLS: s.eachTLS(log), CommonNames: s.TLS == nil, SASL: s.connection.SASL,
+		ConnectTimeout: s.ConnectTimeout, ConnectTimeoutMax: s.ConnectTimeoutMax,
+		RequestTimeout: s.RequestTimeout, Idle: max(s.ConnectionIdle, 0),
+		SendBufferBytes: s.SendBufferBytes, ReceiveBufferBytes: s.ReceiveBufferBytes,
+		Logger: log,
+	}
+}
 
 // requestHeaderBytes is the largest size of a Produce request without its topics and the client id.
 const requestHeaderBytes = 48
 
 // sender returns the configuration of the sender.
 func (s *settings) sender() core.Config {
+	retries := s.Retries
+	if s.Journal != nil { // stored records must not fail before a broker has answered
+		retries = math.MaxInt32
+	}
 	return core.Config{
-		InFlightMax: s.MaxInFlight, ConnectionsMax: s.connectionsMax(), RequestBytes: s.MaxRequestBytes, RequestBytesMax: s.BrokerRequestBytesMax - requestHeaderBytes - len(s.ClientID), Retries: s.Retries,
+		InFlightMax: s.MaxInFlight, ConnectionsMax: s.connectionsMax(), RequestBytes: s.MaxRequestBytes, RequestBytesMax: s.BrokerRequestBytesMax - requestHeaderBytes - len(s.ClientID), Retries: retries,
 		ProduceTimeoutMillis: int32(produceTimeout(s.RequestTimeout).Milliseconds()),
 		RetryBackoff:         broker.Backoff{Min: s.RetryBackoff, Max: s.RetryBackoffMax},
 		Reconnect:            broker.Backoff{Min: s.ReconnectBackoff, Max: s.ReconnectBackoffMax},
@@ -40,6 +88,10 @@ func produceTimeout(request time.Duration) time.Duration {
 // pipelineTopic returns the pipeline's configuration for a topic.
 func (s *settings) pipelineTopic(name string) pipeline.TopicConfig {
 	t := s.topic(name)
+	timeout := t.deliveryTimeout
+	if s.Journal != nil { // as for the retries
+		timeout = max(timeout, javaIntMax)
+	}
 	return pipeline.TopicConfig{
 		Batching: accumulator.Settings{
 			BatchBytes: t.batchBytes, BatchBytesMax: t.batchBytesMax, OneRecord: t.batchBytes <= 1,
@@ -47,7 +99,7 @@ func (s *settings) pipelineTopic(name string) pipeline.TopicConfig {
 		},
 		Sender: core.TopicConfig{
 			Acks: t.acks.wire(), Idempotent: t.idempotent, Codec: recordbatch.Codec(t.codec), Level: t.compressLevel(),
-			Linger: core.LingerAim(t.linger), DeliveryTimeout: t.deliveryTimeout,
+			Linger: core.LingerAim(t.linger), DeliveryTimeout: timeout,
 		},
 	}
 }

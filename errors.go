@@ -41,7 +41,7 @@ var (
 	// record was written.
 	ErrInDoubt = core.ErrInDoubt
 	// ErrInvalidRecord means that the record cannot be sent as it is. The text names the field.
-	ErrInvalidRecord = errors.New("invalid record")
+	ErrInvalidRecord = pipeline.ErrInvalidRecord
 	// ErrPanic means that the application's code (serializer, interceptor, partitioner) panicked while it handled the
 	// record.
 	ErrPanic = errors.New("application code panicked")

@@ -1,24 +1,21 @@
 package omnibus
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 	"weak"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
+	"github.com/omnibus-kafka/omnibus/internal/feed"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Journal stores records until Kafka has them. Package journal stores them on disk, package sqloutbox in a database
@@ -30,112 +27,68 @@ type Journal interface {
 	Open() (journal.Queue, error)
 }
 
-// journaled is the part of a producer with Config.Journal. Callers append records to the journal. One goroutine sends
-// them in order, through an inner producer. If an outcome stays unknown, another inner producer takes over, in the same
-// way as after a crash of the process (package resume).
+// journaled is the part of a producer with Config.Journal. Callers append records to the journal, the feed sends them,
+// and their outcomes come back by position (journal_report.go).
 type journaled struct {
-	producer *Producer // the producer that callers use
+	producer *Producer
 	queue    journal.Queue
 	log      *journal.Log // the queue if it is a *journal.Log, to which callers append; else nil
-	config   Config       // of the inner producers
-	rule     partitioner.Stored
-	begun    uint64 // the position of the first record of this process
-	whole    bool   // whether the queue has every record that the previous process may have sent
+	feed     *feed.Feed
 
-	refused struct {
+	outcomes outcomes
+	acked    func(Ack, error) // the callback in batches, for all records with a callback of their own
+	unsent   *callbacks.Queue // for records that the current pipeline does not send; the feed's goroutine owns the field
+	refused  struct {
 		sync.Mutex
 		log    *journal.Log // opened with the first refused record
 		closed bool
 	}
-
-	released struct { // with Journal.Spill
-		sync.Mutex
-		begin uint64    // records before this position are not needed any more
-		at    time.Time // according to marks from this time or later
-	}
-
-	sender   atomic.Pointer[Producer]
-	outcomes outcomes
-	sent     atomic.Pointer[progress]
-	ledger   atomic.Pointer[resume.Ledger]
-	room     room
-	trouble  atomic.Pointer[error] // the latest error that stopped the sending
-	lost     []uint64              // records that earlier processes skipped, in order
-	unstored struct {              // records that were not on the disk when the producer was closed
+	unstored struct { // records that were not on the disk when the producer was closed
 		from uint64
 		err  error // nil if there are none
-	}
-	missing struct {
-		sync.Mutex
-		missing
 	}
 
 	noWait  context.Context // a context that has already ended
 	life    context.Context // ends when records without an outcome are given up
-	closing chan struct{}   // closed when no more records are accepted
 	kill    context.CancelCauseFunc
-	ended   chan struct{}
+	closing chan struct{} // closed when no more records are accepted
 }
 
-// openJournal opens the journal, and the first inner producer that sends its records.
-func (p *Producer) openJournal(ctx context.Context, config Config) error {
-	queue, err := config.Journal.Open()
+// openJournal opens the journal, and starts to send its records.
+func (p *Producer) openJournal(ctx context.Context) error {
+	queue, err := p.settings.Journal.Open()
 	if err != nil {
 		return fmt.Errorf("Config.Journal: %w", err)
 	}
-	j := &journaled{
-		producer: p, queue: queue, config: config.ofSender(), closing: make(chan struct{}), ended: make(chan struct{}),
+	j := &journaled{producer: p, queue: queue, closing: make(chan struct{})}
+	p.journal, j.acked = j, j.tellAcked
+	if j.log, _ = queue.(*journal.Log); j.log != nil {
+		j.log.OnTrouble(j.tellDisk)
 	}
-	before, err := resume.ParseMarks(queue.Marks())
-	if err != nil {
-		return errors.Join(fmt.Errorf("Config.Journal: its marks: %w", err), queue.Close())
-	}
-	j.log, _ = queue.(*journal.Log)
-	j.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !queue.Has(position) })
-	j.whole = !before.Volatile || j.log == nil || j.log.Orderly()
 	var end context.CancelFunc
 	j.noWait, end = context.WithCancel(context.Background())
 	end()
-	j.begun, j.rule.IgnoreKeys = queue.Next(), config.IgnoreKeys
-	if s, ok := config.Partitioner.(scheme); ok {
-		j.rule.Scheme = s.hash
+	j.life, j.kill = context.WithCancelCause(context.WithoutCancel(ctx))
+	rule := partitioner.Stored{IgnoreKeys: p.settings.IgnoreKeys}
+	if s, ok := p.settings.Partitioner.(scheme); ok {
+		rule.Scheme = s.hash
 	}
-	ctx, j.kill = context.WithCancelCause(context.WithValue(context.WithoutCancel(ctx), tracesKey{}, p.traces))
-	j.life = ctx
-	if j.log != nil {
-		j.log.OnTrouble(j.tellDisk)
-	}
-	first, err := j.open(ctx)
+	j.feed, err = feed.Open(j.life, feed.Config{Queue: queue, Rule: rule, Owner: j, Closing: j.closing, Closed: ErrClosed, Logger: p.log})
 	if err != nil {
 		j.kill(err)
 		return errors.Join(err, queue.Close())
 	}
-	p.journal = j
-	go j.run(ctx, first)
-	if j.spilling() {
-		go j.spill()
-	}
+	j.feed.Start()
 	return nil
 }
 
-// ofSender returns the configuration of an inner producer. Its records must not fail before a broker has answered.
-func (c Config) ofSender() Config {
-	c.Journal, c.Interceptors, c.OnFailure = nil, nil, nil
-	c.DeliveryTimeout, c.Retries, c.MaxBlock = javaIntMax, 0, forever
-	c.Topics = maps.Clone(c.Topics)
-	for name, t := range c.Topics {
-		t.DeliveryTimeout = 0
-		c.Topics[name] = t
+// tellDisk logs that the disk no longer accepts records, or that it does again.
+func (j *journaled) tellDisk(trouble error) {
+	if trouble != nil {
+		j.producer.log.Error("the journal takes no records until its disk does; those that it has are sent", "err", trouble)
+		return
 	}
-	return c
-}
-
-// sending returns the producer that communicates with the cluster: p, or with a journal the current inner producer.
-func (p *Producer) sending() *Producer {
-	if p.journal == nil {
-		return p
-	}
-	return p.journal.sender.Load()
+	j.producer.log.Info("the journal takes records again")
 }
 
 // enqueue does the work of Producer.enqueue.
@@ -150,7 +103,7 @@ func (j *journaled) enqueue(
 		return Delivery{}, j.producer.refused(r, how, where, err)
 	}
 	for {
-		room := j.room.wait() // before the append, so that room made in the meantime ends the wait
+		room := j.feed.Room() // before the append, so that room made in the meantime ends the wait
 		d, err := j.append(&record, r.labels(), callback, how.Result)
 		if err == nil {
 			return d, nil
@@ -197,17 +150,17 @@ func (j *journaled) fill(to *journal.Record, r *Record) (where string, err error
 	}
 	if n, explicit := r.Partition.Explicit(); explicit {
 		if to.Partition = n; n < 0 {
-			return "partitioner", negativePartition(n)
+			return "partitioner", pipeline.NegativePartition(n)
 		}
 	}
 	for _, h := range r.Headers {
 		to.Headers = append(to.Headers, journal.Header(h))
 	}
 	if to.Timestamp = time.Now().UnixMilli(); !r.Timestamp.IsZero() {
-		to.Timestamp = millis(r.Timestamp)
+		to.Timestamp = pipeline.Millis(r.Timestamp)
 	}
 	if to.Timestamp < 0 {
-		return "timestamp check", invalidTimestamp(r.Timestamp)
+		return "timestamp check", pipeline.InvalidTimestamp(r.Timestamp)
 	}
 	s := j.producer.settings
 	var space [headerSpace]byte
@@ -265,6 +218,19 @@ func (j *journaled) wait(
 	return err
 }
 
+// storedRecord connects a Delivery to its record in the journal.
+type storedRecord struct {
+	result   recordbatch.Result
+	journal  *journaled
+	position uint64
+}
+
+// Hurry implements recordbatch.Queue. Records in a journal do not linger.
+func (r *storedRecord) Hurry() {}
+
+// Trouble implements recordbatch.Queue.
+func (r *storedRecord) Trouble() error { return r.journal.feed.Err() }
+
 // Stored waits until the record is on disk, where it survives a crash of the process and a power failure, or until
 // Kafka has it. It requires Config.Journal, with which the record will be sent, if necessary after a restart. Without a
 // journal the error is ErrNoJournal.
@@ -276,10 +242,28 @@ func (d Delivery) Stored(ctx context.Context) error {
 	if !ok {
 		return ErrNoJournal
 	}
-	if r.journal.spilling() {
+	if r.journal.feed.Spills() {
 		return d.storedOrSent(ctx, r)
 	}
 	return r.journal.log.WaitSynced(ctx, r.position)
+}
+
+// storedOrSent does the work of Stored for a journal that spills.
+func (d Delivery) storedOrSent(ctx context.Context, r *storedRecord) error {
+	either, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
+		if _, err := d.Wait(either); err == nil {
+			stop()
+		}
+	}()
+	err := r.journal.log.WaitSynced(either, r.position)
+	if err != nil && d.Done() {
+		if _, failure := d.outcome(); failure == nil {
+			return nil
+		}
+	}
+	return err
 }
 
 // shutdown does the work of Producer.Shutdown. Records without an outcome when ctx ends stay in the journal.
@@ -288,15 +272,16 @@ func (j *journaled) shutdown(ctx context.Context) error {
 	close(j.closing)
 	j.outcomes.Unlock()
 	stop := context.AfterFunc(ctx, func() { j.kill(context.Cause(ctx)) })
-	<-j.ended
+	j.feed.Wait()
+	j.producer.tracing.clear()
 	stop()
 	j.store()
 	j.keep()
 	untold := j.producer.callbacks.Drain(ctx)
 	j.producer.callbacks.Close()
 	j.kill(ErrClosed) // a callback worker may be waiting for the disk
-	missing := j.saveMissing()
-	kept := j.left()
+	missing := j.feed.SaveMissing()
+	kept := j.feed.Left()
 	if err := errors.Join(missing, j.closeRefused(), j.queue.Close()); err != nil { // the queue last: its lock covers both
 		return fmt.Errorf("Config.Journal: %w", err)
 	}
@@ -346,42 +331,9 @@ func (j *journaled) remains(position uint64) error {
 	return ErrKept
 }
 
-// keep calls the callbacks of records without an outcome with ErrKept: the next start sends these records.
-func (j *journaled) keep() {
-	queue := new(callbacks.Queue)
-	for _, position := range j.outcomes.keep(j.remains) {
-		j.callLater(queue, position, func() { j.tellKept(position) })
-	}
-}
-
-// tellKept calls the callback of a record that is left to the next start. If Kafka refused the record, but the refusal
-// could not be stored, the callback gets the refusal, like the Delivery.
-func (j *journaled) tellKept(position uint64) {
-	w, failure := j.outcomes.take(position)
-	if w.callback == nil {
-		return
-	}
-	if failure == nil {
-		failure = &RecordError{Topic: j.outcomes.topicOf(w), Partition: -1, Where: "journal", Err: j.remains(position)}
-	}
-	failure.relabel(w.labels)
-	w.tellFailure(failure)
-}
-
-// left returns the number of records that Kafka does not have, as far as the current inner producer knows.
-func (j *journaled) left() int64 {
-	p := j.sent.Load()
-	return j.queue.Count(p.read.Load()) + p.behind.Load() + p.open() + int64(len(j.passedOver()))
-}
-
-func (j *journaled) stats() Stats {
-	s := j.sender.Load().Stats()
-	s.Refused += j.producer.failures.refused.Load()
-	s.RefusalTrouble = cmp.Or(j.producer.refusalTrouble(), s.RefusalTrouble)
-	s.Panics += j.producer.failures.panics.Load()
-	s.JournalMissing = int64(len(j.passedOver()))
-	s.JournalRecords = j.left()
-	if err := j.waits(); err != nil && s.JournalRecords > 0 {
+func (j *journaled) stats() JournalStats {
+	s := JournalStats{JournalMissing: int64(len(j.feed.Missing())), JournalRecords: j.feed.Left()}
+	if err := j.feed.Waits(); err != nil && s.JournalRecords > 0 {
 		s.JournalTrouble = err.Error()
 	}
 	if j.log != nil {
@@ -390,30 +342,4 @@ func (j *journaled) stats() Stats {
 		}
 	}
 	return s
-}
-
-// waits returns the reason why records are not being sent, or nil.
-func (j *journaled) waits() error {
-	if err := j.queue.Err(); err != nil {
-		return err
-	}
-	if err := j.trouble.Load(); err != nil {
-		return *err
-	}
-	return j.sent.Load().trouble(j.sender.Load().pipeline)
-}
-
-// marks returns the marks that earlier producers saved.
-func (j *journaled) marks() (resume.Marks, error) {
-	if last := j.ledger.Load(); last != nil && j.spilling() { // older marks may refer to records that were already released
-		return last.Marks(), nil
-	}
-	marks, err := resume.ParseMarks(j.queue.Marks())
-	if err != nil {
-		return marks, fmt.Errorf("Config.Journal: its marks: %w", err)
-	}
-	marks.OwnTimestamps = true // a record may have waited for days
-	marks.Done = cmp.Or(marks.Done, j.queue.Oldest())
-	j.forgetLost(&marks)
-	return marks, nil
 }

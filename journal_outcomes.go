@@ -2,11 +2,13 @@ package omnibus
 
 import (
 	"cmp"
+	"context"
+	"iter"
+	"slices"
 	"strings"
 	"sync"
 	"weak"
 
-	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 )
@@ -75,19 +77,15 @@ func (w *waiter) tellFailure(failure *RecordError) {
 	}
 }
 
-// settleBatch sets the outcome of the records of a batch, and leaves o locked. The caller submits the callbacks and
-// then calls submitted, which unlocks o. The lock is needed because a Flush that finds no open record must find the
-// callbacks.
-func (o *outcomes) settleBatch(part *accumulator.Partition, b *recordbatch.Batch, outcome recordbatch.Outcome) (submitted func()) {
-	o.Lock()
+// settleBatchLocked sets the outcome of the records of a batch. The caller submits the callbacks before it unlocks o.
+func (o *outcomes) settleBatchLocked(partition int32, b *recordbatch.Batch, outcome recordbatch.Outcome) {
 	for i := range b.Count() {
 		of := outcome
 		if of.Offset >= 0 {
 			of.Offset += int64(i)
 		}
-		o.settleLocked(b.Tag(i), part.Number, of, true)
+		o.settleLocked(b.Tag(i), partition, of, true)
 	}
-	return o.Unlock
 }
 
 // settle sets the outcome of a record. It reports whether the caller has to submit a callback, with callLater.
@@ -108,7 +106,7 @@ func (o *outcomes) fail(position uint64, e *RecordError) (submitted bool) {
 	return w != nil && w.submitted
 }
 
-// claim reports whether the caller has to store and report a refusal. Several senders may see the same refusal; told
+// claim reports whether the caller has to store and report a refusal. Several pipelines may see the same refusal; told
 // means that another one has already reported it.
 func (o *outcomes) claim(position uint64) (claimed, told bool) {
 	o.Lock()
@@ -206,7 +204,7 @@ func (o *outcomes) take(position uint64) (w waiter, refusal *RecordError) {
 	return o.open.remove(position), refusal
 }
 
-// miss is called if a refusal could not be stored. The callback is then not called yet: the next sender tries again, or
+// miss is called if a refusal could not be stored. The callback is then not called yet: the next pipeline tries again, or
 // keep returns the record. late means that neither will happen any more.
 func (o *outcomes) miss(position uint64, refusal *RecordError) (late bool) {
 	o.Lock()
@@ -262,23 +260,150 @@ func (o *outcomes) keep(why func(position uint64) error) (untold []uint64) {
 	return untold
 }
 
-// storedRecord connects a Delivery to its record in the journal.
-type storedRecord struct {
-	result   recordbatch.Result
-	journal  *journaled
-	position uint64
+// flush is the state of one call of Flush.
+type flush struct {
+	before uint64        // the position of the first record that it does not wait for
+	open   int           // how many earlier records are not submitted yet
+	none   chan struct{} // closed when open becomes 0
 }
 
-// Hurry implements recordbatch.Queue. Records in a journal do not linger.
-func (r *storedRecord) Hurry() {}
-
-// Trouble implements recordbatch.Queue.
-func (r *storedRecord) Trouble() error {
-	if err := r.journal.queue.Err(); err != nil {
-		return err
+// flush waits until the outcomes of all records before a position have been reported.
+func (o *outcomes) flush(ctx context.Context, told *callbacks.Dispatcher, before uint64) error {
+	f := o.begin(before)
+	defer o.end(f)
+	for {
+		err := told.Flush(ctx, func(ctx context.Context) error { return o.wait(ctx, f) })
+		if err != nil {
+			return err
+		}
+		if _, open := o.state(f); open == 0 { // otherwise a refusal could not be stored, see miss
+			return nil
+		}
 	}
-	if err := r.journal.trouble.Load(); err != nil {
-		return *err
+}
+
+func (o *outcomes) begin(before uint64) *flush {
+	o.Lock()
+	defer o.Unlock()
+	f := &flush{before: before, none: make(chan struct{})}
+	for position, w := range o.open.all() {
+		if position < before && !w.submitted {
+			f.open++
+		}
+	}
+	o.flushes = append(o.flushes, f)
+	return f
+}
+
+func (o *outcomes) end(f *flush) {
+	o.Lock()
+	defer o.Unlock()
+	o.flushes = slices.DeleteFunc(o.flushes, func(other *flush) bool { return other == f })
+}
+
+func (o *outcomes) state(f *flush) (none <-chan struct{}, open int) {
+	o.Lock()
+	defer o.Unlock()
+	return f.none, f.open
+}
+
+// wait waits until the callbacks of all records that f waits for have been submitted.
+func (o *outcomes) wait(ctx context.Context, f *flush) error {
+	for {
+		none, open := o.state(f)
+		if open == 0 {
+			return nil
+		}
+		select {
+		case <-none:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// waiters has the open records of one process, by position. Positions are consecutive, so the records are stored in
+// arrays: with a million records in a map, every lookup would miss the cache.
+type waiters struct {
+	chunks []*waiterChunk // nil for a chunk without open records
+	first  uint64         // the number of the first chunk
+	spare  *waiterChunk
+}
+
+// chunkWaiters is the number of positions per chunk. A single open record keeps its whole chunk in memory.
+const chunkWaiters = 64
+
+type waiterChunk struct {
+	count   int // the number of open records
+	waiters [chunkWaiters]waiter
+}
+
+// add adds the record at a position, which must be higher than all positions before.
+func (w *waiters) add(position uint64, added waiter) {
+	number := position / chunkWaiters
+	if len(w.chunks) == 0 {
+		w.first = number
+	}
+	for w.first+uint64(len(w.chunks)) <= number {
+		w.chunks = append(w.chunks, nil)
+	}
+	c := w.chunks[number-w.first]
+	if c == nil {
+		if c, w.spare = w.spare, nil; c == nil {
+			c = new(waiterChunk)
+		}
+		w.chunks[number-w.first] = c
+	}
+	added.open = true
+	c.count++
+	c.waiters[position%chunkWaiters] = added
+}
+
+// at returns the record at a position, or nil if it is not open. The pointer is valid until the record is removed.
+func (w *waiters) at(position uint64) *waiter {
+	i := position/chunkWaiters - w.first // underflows to a large number for a position before the first chunk
+	if i >= uint64(len(w.chunks)) || w.chunks[i] == nil {
+		return nil
+	}
+	if found := &w.chunks[i].waiters[position%chunkWaiters]; found.open {
+		return found
 	}
 	return nil
+}
+
+// remove removes and returns the record at a position, if it is open.
+func (w *waiters) remove(position uint64) (removed waiter) {
+	found := w.at(position)
+	if found == nil {
+		return waiter{}
+	}
+	removed, *found = *found, waiter{}
+	i := position/chunkWaiters - w.first
+	c := w.chunks[i]
+	if c.count--; c.count > 0 {
+		return removed
+	}
+	w.chunks[i], w.spare = nil, c
+	for len(w.chunks) > 0 && w.chunks[0] == nil {
+		w.chunks = w.chunks[1:]
+		w.first++
+	}
+	return removed
+}
+
+// all returns the open records in order. The loop may remove the current record.
+func (w *waiters) all() iter.Seq2[uint64, *waiter] {
+	return func(yield func(uint64, *waiter) bool) {
+		first := w.first
+		for i, c := range w.chunks {
+			if c == nil {
+				continue
+			}
+			for k := range c.waiters {
+				if c.waiters[k].open && !yield((first+uint64(i))*chunkWaiters+uint64(k), &c.waiters[k]) {
+					return
+				}
+			}
+		}
+	}
 }

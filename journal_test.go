@@ -138,6 +138,9 @@ func TestAPartitionThatTakesNothingHoldsUpNoOther(t *testing.T) {
 		if n := len(r.cluster.Records("t", 1)); n > 0 {
 			r.Fatalf("the broker that is away has %d records", n)
 		}
+		if s := r.producer.Stats(); s.Refused > 0 {
+			r.Errorf("%d records that wait in the journal count as refused: %s", s.Refused, s.RefusalTrouble)
+		}
 		if err := r.cluster.StartNode(2); err != nil {
 			r.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 )
 
@@ -15,6 +16,12 @@ type failureCounters struct {
 	// refused counts records that were not accepted, panics counts panics of the application's code.
 	refused, panics atomic.Int64
 	refusal         atomic.Pointer[RecordError] // the latest
+}
+
+// count counts a record that was not accepted.
+func (c *failureCounters) count(e *RecordError) {
+	c.refused.Add(1)
+	c.refusal.Store(e)
 }
 
 // refusalTrouble returns why the latest record was rejected. The text of errors from the application's own code is left
@@ -35,42 +42,48 @@ func (p *Producer) refusalTrouble() string {
 
 // tell reports the outcome of a batch. It runs on the send loop. Goroutines that wait for a Delivery are woken at once;
 // callbacks follow in the order of the partition's records.
-func (p *Producer) tell(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
+func (p *Producer) tell(from *pipeline.Pipeline, part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
 	if o.Failure != nil && p.transactions != nil {
 		p.transactions.failed(failed(part.Topic.Name, part.Number, b.Labels(0), o.Failure))
 	}
 	b.Resolve(0, b.Count(), o)
-	if p.settled != nil {
-		defer p.settled(part, b, o)()
+	if j := p.journal; j != nil && j.feed.Settle(part, b, o) {
+		j.outcomes.Lock() // until the callbacks are submitted: a Flush that finds no open record must find them
+		defer j.outcomes.Unlock()
+		j.outcomes.settleBatchLocked(part.Number, b, o)
 	}
 	if !part.Turns.Pass(b, o) {
 		return
 	}
 	for ok := true; ok; b, o, ok = part.Turns.Next() {
-		p.callBack(part, b, o)
+		p.callBack(from, part, b, o)
 	}
 }
 
 // callBack submits the callbacks of a batch to the partition's queue.
-func (p *Producer) callBack(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
-	if !b.HasCallbacks() && (o.Failure == nil || p.settings.OnFailure == nil) {
-		p.pipeline.Accumulator.ReleaseBatch(b)
+func (p *Producer) callBack(from *pipeline.Pipeline, part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
+	if !b.HasCallbacks() && (o.Failure == nil || !p.wantsFailures()) {
+		from.Accumulator.ReleaseBatch(b)
 		return
 	}
 	if o.Failure == nil {
-		p.pipeline.Accumulator.ReleaseSlabs(b) // acknowledged records are not read again
+		from.Accumulator.ReleaseSlabs(b) // acknowledged records are not read again
 	}
 	t, _ := p.tellings.Get().(*telling)
 	if t == nil {
 		t = new(telling)
 	}
-	*t = telling{producer: p, part: part, batch: b, outcome: o}
-	p.pipeline.Callbacks.Submit(&part.Callbacks, t)
+	*t = telling{producer: p, from: from, part: part, batch: b, outcome: o}
+	from.Callbacks.Submit(&part.Callbacks, t)
 }
+
+// wantsFailures reports whether failed records are reported even if they have no callback.
+func (p *Producer) wantsFailures() bool { return p.settings.OnFailure != nil || p.journal != nil }
 
 // telling is the job that runs the callbacks of a batch.
 type telling struct {
 	producer *Producer
+	from     *pipeline.Pipeline // with a journal, it may have been replaced by the time the job runs
 	part     *accumulator.Partition
 	batch    *recordbatch.Batch
 	outcome  recordbatch.Outcome
@@ -91,7 +104,7 @@ func (t *telling) Run() {
 // end releases the batch, and returns the job to the pool.
 func (t *telling) end() {
 	p := t.producer
-	p.pipeline.Accumulator.ReleaseBatch(t.batch)
+	t.from.Accumulator.ReleaseBatch(t.batch)
 	*t = telling{}
 	p.tellings.Put(t)
 }
@@ -153,7 +166,7 @@ func (t *telling) tellFailed() {
 		at := t.next
 		t.next++
 		callback, _ := t.batch.Callback(at).(func(Ack, error))
-		if callback == nil && t.producer.settings.OnFailure == nil {
+		if callback == nil && !t.producer.wantsFailures() {
 			continue
 		}
 		t.tellFailure(at, callback)
@@ -172,10 +185,13 @@ func (t *telling) tellFailure(at int, callback func(Ack, error)) {
 	}
 }
 
-// onFailure calls Config.OnFailure.
+// onFailure calls Config.OnFailure. With a journal, that decides first whether the failure is final.
 func (t *telling) onFailure(err *RecordError) {
-	if f := t.producer.settings.OnFailure; f != nil {
-		t.producer.guard("Config.OnFailure", func() { f(err) })
+	switch p := t.producer; {
+	case p.journal != nil:
+		p.guard("Config.OnFailure", func() { p.journal.failed(t.from, err) })
+	case p.settings.OnFailure != nil:
+		p.guard("Config.OnFailure", func() { p.settings.OnFailure(err) })
 	}
 }
 
@@ -212,8 +228,8 @@ func (e *RecordError) ack() Ack {
 	return Ack{Topic: e.Topic, Partition: e.Partition, Offset: -1, Tag: e.Tag, Opaque: e.Opaque}
 }
 
-// relabel replaces the labels of the error, and of the record that it returns, by the record's own. Producers that send
-// from a journal use Tag for the position in the journal.
+// relabel replaces the labels of the error, and of the record that it returns, by the record's own. In the batches of a
+// journal, Tag is the record's position.
 func (e *RecordError) relabel(labels recordbatch.Labels) {
 	e.Tag, e.Opaque = labels.Tag, labels.Opaque
 	if s := e.source; s != nil {

@@ -26,10 +26,10 @@ func (p *Producer) PartitionsFor(ctx context.Context, topic string) ([]Partition
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, p.settings.MaxBlock, pipeline.ErrMaxBlock)
 	defer cancel()
-	p = p.sending()
-	known, err := p.pipeline.Metadata.Look(ctx, topic)
+	line := p.sending()
+	known, err := line.Metadata.Look(ctx, topic)
 	if err != nil {
-		return nil, p.closedOr(err)
+		return nil, closedOr(line, err)
 	}
 	infos := make([]PartitionInfo, len(known.Partitions))
 	for i, partition := range known.Partitions {

@@ -9,12 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/accumulator"
-	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
-	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
-	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Producer sends records to the partitions of a Kafka cluster. It is made to be shared: all methods are safe for
@@ -22,20 +19,17 @@ import (
 type Producer struct {
 	config   Config // as given to Open
 	settings *settings
-	pipeline *pipeline.Pipeline
-	journal  *journaled // nil without Config.Journal
+	pipeline *pipeline.Pipeline // nil with Config.Journal, see sending
+	journal  *journaled         // nil without Config.Journal
 	// transactions is nil without Config.TransactionalID.
 	transactions *transactions
-	// settled is for producers that send from a journal, and nil for all others. It is called with the outcome of each
-	// batch before the callbacks are submitted. The function that it returns is called after that.
-	settled  func(*accumulator.Partition, *recordbatch.Batch, recordbatch.Outcome) (submitted func())
-	log      *slog.Logger
-	failures failureCounters
-	traces   *traces
-	tracing  coroutine // the send loop calls the functions of traces here
-	tellings sync.Pool // of *telling, one per batch whose callbacks run
-	// callbacks is nil without a journal. The producer with the journal shares it with the producers that send from the
-	// journal, one after another, so that Flush finds the callbacks of all of them.
+	log          *slog.Logger
+	failures     failureCounters
+	traces       traces
+	tracing      coroutine // the send loop calls the functions of traces here
+	tellings     sync.Pool // of *telling, one per batch whose callbacks run
+	// callbacks is nil without a journal. The pipelines that send from a journal, one after another, share it, so that
+	// Flush finds the callbacks of all of them.
 	callbacks *callbacks.Dispatcher
 
 	shutdown struct {
@@ -54,7 +48,8 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Producer{config: config, settings: settings, log: limitedLogger(settings.Logger), traces: tracesFrom(ctx, settings.Trace)}
+	p := &Producer{config: config, settings: settings, log: limitedLogger(settings.Logger)}
+	p.traces.attach(settings.Trace)
 	for _, note := range notes {
 		level := slog.LevelWarn
 		switch {
@@ -66,10 +61,9 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 		p.log.Log(ctx, level, "configuration: "+note.String())
 	}
 	p.shutdown.done = make(chan struct{})
-	p.callbacks, _ = ctx.Value(callbacksKey{}).(*callbacks.Dispatcher)
 	if settings.Journal != nil {
 		p.callbacks = callbacks.New(callbacks.Config{OnPanic: p.panicked})
-		if err := p.openJournal(context.WithValue(ctx, callbacksKey{}, p.callbacks), config); err != nil {
+		if err := p.openJournal(ctx); err != nil {
 			return nil, err
 		}
 		return p, nil
@@ -77,67 +71,35 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 	if settings.TransactionalID != "" {
 		p.transactions = new(transactions)
 	}
-	p.pipeline = pipeline.Open(ctx, p.pipelineConfig())
-	for topic := range settings.Topics {
-		p.pipeline.Metadata.Want(topic)
-	}
+	p.pipeline = p.openPipeline(ctx, resume.LedgerFrom(ctx))
 	return p, nil
 }
-
-// callbacksKey is the context key that passes Producer.callbacks to producers that send from a journal.
-type callbacksKey struct{}
 
 // Config returns the configuration that was given to Open. Its Properties method returns the effective values.
 func (p *Producer) Config() Config { return p.config }
 
-// pipelineConfig returns the configuration of the pipeline.
-func (p *Producer) pipelineConfig() pipeline.Config {
-	s := p.settings
-	spread := pipeline.Spread{Uniform: s.DisableAdaptive, AvailabilityMax: s.AvailabilityTimeout}
-	if s.RackAware {
-		spread.Rack = s.Rack
+// sending returns the pipeline. With a journal it is the current one, which another may replace at any time.
+func (p *Producer) sending() *pipeline.Pipeline {
+	if p.journal == nil {
+		return p.pipeline
 	}
-	return pipeline.Config{
-		BufferBytes: s.BufferBytes, RequestBytesMax: s.MaxRequestBytes,
-		Callbacks: callbacks.Config{OnPanic: p.panicked, Shared: p.callbacks},
-		Network:   s.network(p.log), Bootstrap: s.Brokers, CanonicalNames: s.DNSLookup == DNSCanonicalBootstrap,
-		KeepBrokers: s.MetadataRecovery == RecoveryNone,
-		Reconnect:   broker.Backoff{Min: s.ReconnectBackoff, Max: s.ReconnectBackoffMax},
-		Metadata: cluster.Config{
-			MaxAge: s.MetadataMaxAge, MaxIdle: s.MetadataMaxIdle, RebootstrapTrigger: s.RebootstrapTrigger, KeepMissing: s.DisableTopicCreation,
-			Retry: broker.Backoff{Min: s.RetryBackoff, Max: s.RetryBackoffMax}, Client: s.connection.Client,
-		},
-		Sender: s.sender(), TransactionTimeout: s.TransactionTimeout, Spread: spread, Topic: s.pipelineTopic,
-		Tell: p.tell, Lost: p.dataLost, Updated: p.metadataUpdated, Watch: p.watch(), Logger: p.log,
-		PushMetrics: !s.DisableMetricsPush, Rack: s.Rack,
-	}
-}
-
-// network returns the configuration that all connections share.
-func (s *settings) network(log *slog.Logger) broker.Config {
-	return broker.Config{
-		ClientID: s.ClientID, SoftwareVersion: Version, Dial: s.Dial, TLS: s.eachTLS(log), CommonNames: s.TLS == nil, SASL: s.connection.SASL,
-		ConnectTimeout: s.ConnectTimeout, ConnectTimeoutMax: s.ConnectTimeoutMax,
-		RequestTimeout: s.RequestTimeout, Idle: max(s.ConnectionIdle, 0),
-		SendBufferBytes: s.SendBufferBytes, ReceiveBufferBytes: s.ReceiveBufferBytes,
-		Logger: log,
-	}
+	return p.journal.feed.Pipeline()
 }
 
 // Ready waits until the cluster has answered and the metadata of every topic in Config.Topics is known, or until ctx
 // ends. The error then explains what is missing. Ready has no timeout of its own, so ctx should have a deadline.
 // Calling it is optional: it is for services that want to detect problems at start.
 func (p *Producer) Ready(ctx context.Context) error {
-	p = p.sending()
-	if p.pipeline.Closing() {
+	line := p.sending()
+	if line.Closing() {
 		return ErrClosed
 	}
-	if err := p.pipeline.Metadata.Ready(ctx); err != nil {
-		return p.closedOr(err)
+	if err := line.Metadata.Ready(ctx); err != nil {
+		return closedOr(line, err)
 	}
 	for topic := range p.settings.Topics {
-		if _, err := p.pipeline.Metadata.Wait(ctx, topic, -1); err != nil {
-			return p.closedOr(err)
+		if _, err := line.Metadata.Wait(ctx, topic, -1); err != nil {
+			return closedOr(line, err)
 		}
 	}
 	return nil
@@ -151,18 +113,18 @@ func (p *Producer) Ready(ctx context.Context) error {
 // In Kubernetes, use Ping in a readiness probe and not in a liveness probe. A liveness probe that fails during an
 // outage restarts the program, and the records that wait for the cluster are lost.
 func (p *Producer) Ping(ctx context.Context) error {
-	p = p.sending()
-	if p.pipeline.Closing() {
+	line := p.sending()
+	if line.Closing() {
 		return ErrClosed
 	}
-	err := p.pipeline.Ping(ctx)
+	err := line.Ping(ctx)
 	if err == nil {
 		return nil
 	}
-	if err = p.closedOr(err); errors.Is(err, ErrClosed) {
+	if err = closedOr(line, err); errors.Is(err, ErrClosed) {
 		return err
 	}
-	if last := p.lastAnswer(); !last.IsZero() {
+	if last := lastAnswer(line); !last.IsZero() {
 		return fmt.Errorf("the cluster last answered %v ago: %w", time.Since(last).Round(time.Second), err)
 	}
 	return fmt.Errorf("the cluster has not answered yet: %w", err)
@@ -208,7 +170,7 @@ func (p *Producer) Shutdown(ctx context.Context) error {
 		close(p.shutdown.done)
 		return p.shutdown.err
 	}
-	if p.sending().pipeline.Callbacks.OnWorker() {
+	if p.sending().Callbacks.OnWorker() {
 		return nil // the first call waits for this callback
 	}
 	select {

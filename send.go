@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
@@ -219,8 +218,8 @@ func (p *Producer) enqueueTo(
 	entry.Record.Headers, entry.Record.HeaderCount = headers, int32(len(r.Headers))
 	if r.Timestamp.IsZero() {
 		entry.Timestamp = p.pipeline.Accumulator.Clock.Millis()
-	} else if entry.Timestamp = millis(r.Timestamp); entry.Timestamp < 0 {
-		return Delivery{}, p.refused(r, how, "timestamp check", invalidTimestamp(r.Timestamp))
+	} else if entry.Timestamp = pipeline.Millis(r.Timestamp); entry.Timestamp < 0 {
+		return Delivery{}, p.refused(r, how, "timestamp check", pipeline.InvalidTimestamp(r.Timestamp))
 	}
 	if size := entry.SizeMax(); size > way.SizeMax {
 		return Delivery{}, p.refused(r, how, "size check", p.settings.tooLarge(size, way.SizeMax))
@@ -235,24 +234,12 @@ func (p *Producer) enqueueTo(
 	return Delivery{result: place.Result, index: place.Index, delta: place.Delta}, nil
 }
 
-func invalidTimestamp(t time.Time) error {
-	return fmt.Errorf("%w: timestamp %v is before 1970 or beyond all that Kafka can store; leave Record.Timestamp zero for now", ErrInvalidRecord, t)
-}
-
 // appendHeaders encodes the headers of a record.
 func appendHeaders(dst []byte, headers []Header) []byte {
 	for i := range headers {
 		dst = recordbatch.AppendHeader(dst, headers[i].Key, headers[i].Value)
 	}
 	return dst
-}
-
-// millis returns t in milliseconds since the epoch, or a negative number if Kafka cannot store it.
-func millis(t time.Time) int64 {
-	if s := t.Unix(); s < 0 || s >= math.MaxInt64/1000 {
-		return -1 // UnixMilli would overflow
-	}
-	return t.UnixMilli()
 }
 
 // route returns the route to a topic that was not used before, and subtracts the time for its metadata from how.Wait.
@@ -262,7 +249,7 @@ func (p *Producer) route(ctx context.Context, topic string, how *accumulator.App
 	}
 	r, left, err := p.pipeline.Route(ctx, topic, how.Wait)
 	how.Wait = left
-	return r, p.closedOr(err)
+	return r, closedOr(p.pipeline, err)
 }
 
 // invalidTopic returns the error for an invalid topic name. The name may have any length, so it is truncated.
@@ -270,9 +257,9 @@ func invalidTopic(topic, fault string) error {
 	return fmt.Errorf("%w: %.249q is no topic's name; a name has %s", ErrInvalidRecord, topic, fault)
 }
 
-// closedOr returns err, or ErrClosed instead of any error if the producer is closing.
-func (p *Producer) closedOr(err error) error {
-	if err != nil && p.pipeline.Closing() {
+// closedOr returns err, or ErrClosed instead of any error if the pipeline is closing.
+func closedOr(line *pipeline.Pipeline, err error) error {
+	if err != nil && line.Closing() {
 		return ErrClosed
 	}
 	return err
@@ -281,7 +268,7 @@ func (p *Producer) closedOr(err error) error {
 // choose sets how.Partition, or how.Sticky for a record that may go to any partition.
 func (p *Producer) choose(ctx context.Context, way *pipeline.Route, r *Record, how *accumulator.AppendOptions) error {
 	if n, explicit := r.Partition.Explicit(); explicit {
-		return p.chooseExplicit(ctx, way, n, how)
+		return p.pipeline.Choose(ctx, way, n, how)
 	}
 	if p.settings.Partitioner != nil {
 		return p.chooseCustom(way, r, how)
@@ -293,34 +280,6 @@ func (p *Producer) choose(ctx context.Context, way *pipeline.Route, r *Record, h
 	how.Sticky = way.Topic.Sticky.Mine()
 	return nil
 }
-
-// chooseExplicit selects the partition that the record names. If it does not exist, it may have been added recently, so
-// the metadata is refreshed once.
-func (p *Producer) chooseExplicit(ctx context.Context, way *pipeline.Route, n int32, how *accumulator.AppendOptions) error {
-	if n < 0 {
-		return negativePartition(n)
-	}
-	if int(n) >= len(way.Topic.Current()) {
-		began := time.Now()
-		bounded, cancel := context.WithTimeout(ctx, min(how.Wait, growthWait))
-		defer cancel()
-		err := p.pipeline.Grow(bounded, way, n)
-		how.Wait = max(how.Wait-time.Since(began), 0)
-		if err != nil {
-			return fmt.Errorf("%w: %w", ErrInvalidRecord, err)
-		}
-	}
-	how.Partition = way.Topic.Partitions()[n]
-	return nil
-}
-
-func negativePartition(n int32) error {
-	return fmt.Errorf("%w: partition %d is negative; leave Record.Partition zero to let the partitioner decide", ErrInvalidRecord, n)
-}
-
-// growthWait limits the wait for an explicit partition that does not exist yet. It is enough for one metadata refresh.
-// Java waits for all of max.block.ms.
-const growthWait = 3 * time.Second
 
 // chooseCustom selects the partition with the configured partitioner.
 func (p *Producer) chooseCustom(way *pipeline.Route, r *Record, how *accumulator.AppendOptions) error {
@@ -361,8 +320,7 @@ func (p *Producer) refused(r *Record, how *accumulator.AppendOptions, where stri
 	if how.Partition != nil {
 		e.Partition = how.Partition.Number
 	}
-	p.failures.refused.Add(1)
-	p.failures.refusal.Store(e)
+	p.failures.count(e)
 	return e
 }
 

@@ -88,9 +88,9 @@ type RequestSnapshot struct {
 // some microseconds, or milliseconds with thousands of partitions, so a few calls per second are fine. The error is
 // ErrClosed or the cause of ctx.
 func (p *Producer) Snapshot(ctx context.Context) (Snapshot, error) {
-	sending := p.sending()
-	s := Snapshot{At: time.Now(), TopicWaits: sending.topicWaits()}
-	looked, err := sending.pipeline.Sender.Look(ctx, func(now time.Duration, c *core.Core) { s.take(now, c) })
+	line := p.sending()
+	s := Snapshot{At: time.Now(), TopicWaits: topicWaits(line)}
+	looked, err := line.Sender.Look(ctx, func(now time.Duration, c *core.Core) { s.take(now, c) })
 	switch {
 	case err != nil:
 		return Snapshot{}, err

@@ -3,6 +3,8 @@ package omnibus
 import (
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/sender"
 )
 
@@ -163,8 +165,8 @@ type MetadataStats struct {
 	MetadataWaitTime               time.Duration
 }
 
-// JournalStats are the statistics of the journal (Config.Journal), or 0 without a journal. With a journal, all other
-// counters start from 0 whenever its records have to be sent again.
+// JournalStats are the statistics of the journal (Config.Journal), or 0 without a journal. With a journal, the other
+// counters, except Refused and Panics, start from 0 whenever its records have to be sent again.
 type JournalStats struct {
 	// JournalRecords is the number of records that Kafka does not have yet, JournalBytes the disk space that the
 	// journal uses.
@@ -178,15 +180,16 @@ type JournalStats struct {
 
 // Stats returns the current statistics.
 func (p *Producer) Stats() Stats {
-	if p.journal != nil {
-		return p.journal.stats()
-	}
 	var s Stats
-	s.Accepted = p.pipeline.Accepted()
-	s.fromSender(p.pipeline.Sender.Stats())
+	line := p.sending()
+	s.Accepted = line.Accepted()
+	s.fromSender(line.Sender.Stats())
 	s.Pending = max(s.Accepted-s.Acked-s.NotWritten-s.Unknown-s.Aborted, 0)
-	s.fromPool(p)
-	s.fromRest(p)
+	s.fromPool(line.PoolStats())
+	s.fromRest(p, line)
+	if p.journal != nil {
+		s.JournalStats = p.journal.stats()
+	}
 	return s
 }
 
@@ -251,33 +254,32 @@ func brokerStats(from *sender.BrokerStats) BrokerStats {
 	}
 }
 
-func (s *Stats) fromPool(p *Producer) {
-	pool := p.pipeline.PoolStats()
+func (s *Stats) fromPool(pool bufferpool.Stats) {
 	s.BufferBytes, s.BufferUsedBytes, s.BufferHeldBytes = pool.Total, pool.Used, pool.Held
 	s.Blocked, s.Blocks, s.BufferExhausted = int64(pool.Waiters), int64(pool.Waits), int64(pool.Exhausted)
 	s.BlockedTime = pool.WaitTime
 }
 
-func (s *Stats) fromRest(p *Producer) {
-	callbacks := p.pipeline.Callbacks.Stats()
+func (s *Stats) fromRest(p *Producer, line *pipeline.Pipeline) {
+	callbacks := line.Callbacks.Stats()
 	s.CallbacksPending, s.CallbacksHeld = int64(callbacks.PendingRecords), int64(callbacks.Held)
 	s.Refused, s.RefusalTrouble = p.failures.refused.Load(), p.refusalTrouble()
 	s.Panics = p.failures.panics.Load() + int64(callbacks.Panics)
-	s.BytesOut, s.BytesIn = p.pipeline.Network.BytesOut.Load(), p.pipeline.Network.BytesIn.Load()
-	s.ConnectionsOpened, s.ConnectionsClosed = p.pipeline.Network.Opened.Load(), p.pipeline.Network.Closed.Load()
-	s.ConnectionsLost = p.pipeline.Network.Lost.Load()
-	s.LastAnswer = p.lastAnswer()
-	m := p.pipeline.Metadata.Stats()
+	s.BytesOut, s.BytesIn = line.Network.BytesOut.Load(), line.Network.BytesIn.Load()
+	s.ConnectionsOpened, s.ConnectionsClosed = line.Network.Opened.Load(), line.Network.Closed.Load()
+	s.ConnectionsLost = line.Network.Lost.Load()
+	s.LastAnswer = lastAnswer(line)
+	m := line.Metadata.Stats()
 	s.MetadataAge = m.Age
 	s.MetadataRefreshes, s.MetadataFailures = int64(m.Refreshes), int64(m.Failures)
 	s.LeaderChanges, s.PartitionsAdded, s.Rebootstraps = int64(m.LeaderChanges), int64(m.PartitionsAdded), int64(m.Rebootstraps)
 	s.MetadataWaiting, s.MetadataWaits, s.MetadataWaitTime = m.Waiting, m.Waits, m.WaitTime
-	s.TopicWaits = p.topicWaits()
+	s.TopicWaits = topicWaits(line)
 }
 
 // lastAnswer returns when a broker last answered any request, or zero before the first answer.
-func (p *Producer) lastAnswer() time.Time {
-	if at := p.pipeline.Network.AnsweredAt.Load(); at > 0 {
+func lastAnswer(line *pipeline.Pipeline) time.Time {
+	if at := line.Network.AnsweredAt.Load(); at > 0 {
 		return time.Unix(0, at)
 	}
 	return time.Time{}

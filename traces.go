@@ -1,7 +1,6 @@
 package omnibus
 
 import (
-	"context"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -85,18 +84,4 @@ func tellOne[T any](p *Producer, name string, f func(T), told T) {
 		}
 	}()
 	f(told)
-}
-
-// tracesKey is the context key that passes the traces of a producer with a journal to the producers that send from the
-// journal.
-type tracesKey struct{}
-
-// tracesFrom returns the traces for a new producer. If it sends from a journal, they are in ctx.
-func tracesFrom(ctx context.Context, configured *Trace) *traces {
-	if t, ok := ctx.Value(tracesKey{}).(*traces); ok {
-		return t
-	}
-	t := new(traces)
-	t.attach(configured)
-	return t
 }

@@ -116,7 +116,7 @@ func (p *Producer) transactionError(err error) error {
 	if errors.Is(err, pipeline.ErrFenced) {
 		p.transactions.fenced.CompareAndSwap(nil, &err)
 	}
-	return p.closedOr(err)
+	return closedOr(p.pipeline, err)
 }
 
 // Send is like Producer.Send.
@@ -282,7 +282,7 @@ func (tx *Tx) commit(ctx context.Context) error {
 	case errors.Is(err, pipeline.ErrFenced):
 		return tx.over(&UnknownCommitError{Tx: tx, Err: err})
 	}
-	return &UnknownCommitError{Tx: tx, Err: p.closedOr(err)} // Commit may be called again
+	return &UnknownCommitError{Tx: tx, Err: closedOr(p.pipeline, err)} // Commit may be called again
 }
 
 // Abort aborts the transaction. Its records stay in the partitions, but consumers with isolation.level=read_committed
@@ -347,7 +347,7 @@ func (tx *Tx) abortLocked(ctx context.Context, cause error) error {
 	case errors.Is(err, pipeline.ErrFenced):
 		return tx.over(err)
 	case cause == nil:
-		return fmt.Errorf("the coordinator was not told, and aborts the transaction in time: %w", p.closedOr(err))
+		return fmt.Errorf("the coordinator was not told, and aborts the transaction in time: %w", closedOr(p.pipeline, err))
 	}
 	return cause // the next transaction tries again
 }

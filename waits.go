@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/sender"
 )
 
@@ -28,8 +29,8 @@ type TopicWait struct {
 
 // topicWaits returns the topics that callers wait for, longest wait first. If there are more than 1,000 topics,
 // OtherTopics stands for the rest, with one entry for each value of Wait.
-func (p *Producer) topicWaits() []TopicWait {
-	waits := p.pipeline.Metadata.Waits()
+func topicWaits(line *pipeline.Pipeline) []TopicWait {
+	waits := line.Metadata.Waits()
 	slices.SortFunc(waits, func(a, b cluster.TopicWait) int {
 		return cmp.Or(cmp.Compare(b.Age, a.Age), cmp.Compare(a.Topic, b.Topic))
 	})

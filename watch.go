@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
+	"github.com/omnibus-kafka/omnibus/internal/feed"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 	"github.com/omnibus-kafka/omnibus/internal/sender"
@@ -15,7 +16,7 @@ func (p *Producer) watch() sender.Watch {
 	return sender.Watch{
 		Leaves: p.batchLeaves, Done: p.batchDone, Retried: p.batchRetried, Answered: p.requestDone,
 		Connected: p.brokerConnected, Disconnected: p.brokerDisconnected,
-		Final: func(f *recordbatch.Failure) bool { return p.settled == nil || final(f.Err, f.NotWritten) }, // only a journal's senders settle
+		Final: func(f *recordbatch.Failure) bool { return p.journal == nil || feed.Final(f) },
 	}
 }
 

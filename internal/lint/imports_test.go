@@ -16,7 +16,7 @@ import (
 func mayImport() map[string][]string {
 	return map[string][]string{
 		".": {"serde", "internal/pipeline", "internal/accumulator", "internal/broker", "internal/bufferpool", "internal/callbacks", "internal/cluster",
-			"internal/javaconfig", "internal/journal", "internal/partitioner", "internal/recordbatch", "internal/recovery", "internal/resume", "internal/sender/..."},
+			"internal/feed", "internal/javaconfig", "internal/journal", "internal/partitioner", "internal/recordbatch", "internal/recovery", "internal/resume", "internal/sender/..."},
 		"journal":   {"internal/journal"},
 		"sqloutbox": {".", "internal/broker", "internal/journal", "internal/recovery", "internal/resume"},
 		"serde":     {},
@@ -35,6 +35,8 @@ func mayImport() map[string][]string {
 		// The advice about other settings comes from the sender's own decisions.
 		"internal/advice": {".", "internal/accumulator", "internal/broker", "internal/bufferpool", "internal/callbacks", "internal/partitioner",
 			"internal/recordbatch", "internal/recovery", "internal/sender/core"},
+		"internal/feed": {"internal/accumulator", "internal/broker", "internal/bufferpool", "internal/callbacks", "internal/journal",
+			"internal/partitioner", "internal/pipeline", "internal/recordbatch", "internal/recovery", "internal/resume"},
 		"internal/pipeline": {"internal/accumulator", "internal/broker", "internal/bufferpool", "internal/callbacks", "internal/clientmetrics", "internal/cluster",
 			"internal/partitioner", "internal/recordbatch", "internal/recovery", "internal/resume", "internal/sender/..."},
 

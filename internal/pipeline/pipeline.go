@@ -45,7 +45,9 @@ type Config struct {
 	// Topic returns the settings of a topic.
 	Topic func(name string) TopicConfig
 	// Tell is called on the send loop with the outcome of a batch; see sender.Dependencies.
-	Tell func(p *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome)
+	Tell func(from *Pipeline, p *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome)
+	// Ledger is nil unless the source of the records can be resumed.
+	Ledger *resume.Ledger
 	// Lost is called on the send loop when a partition no longer has acknowledged records.
 	Lost func(topic string, partition int32, loss recovery.Loss)
 	// Updated is called on the metadata manager's goroutine after metadata has changed.
@@ -89,7 +91,6 @@ type Pipeline struct {
 	control    *cluster.Client
 	leaderless *accumulator.Leader // for partitions without a leader
 	chance     *broker.Random
-	ledger     *resume.Ledger // nil unless the source of the records can be resumed
 	metrics    *clientmetrics.Reporter
 
 	// routes has a *Route for each topic in use, by name. firstRoute is the first of them, or nil.
@@ -110,8 +111,8 @@ type Pipeline struct {
 // Open returns a running pipeline. It does not dial. Only the values of ctx are used. With a seed (broker.WithSeed), all random
 // numbers are derived from it, and config.Sender.Seed is ignored.
 func Open(ctx context.Context, config Config) *Pipeline {
-	p := &Pipeline{config: config, Network: new(broker.Counters), chance: broker.RandomFrom(ctx), ledger: resume.LedgerFrom(ctx)}
-	if p.ledger != nil {
+	p := &Pipeline{config: config, Network: new(broker.Counters), chance: broker.RandomFrom(ctx)}
+	if config.Ledger != nil {
 		p.config.Sender.Recorded = true
 		p.config.RequestBytesMax = config.Sender.RequestBytesMax // an earlier process may have sent larger records
 	}
@@ -131,8 +132,8 @@ func Open(ctx context.Context, config Config) *Pipeline {
 		p.Transactions = p.newTransactions(id, config.TransactionTimeout)
 	}
 	p.Sender = sender.Start(p.config.Sender, p.dependencies())
-	if p.ledger != nil {
-		p.ledger.Attach(p.resume)
+	if config.Ledger != nil {
+		config.Ledger.Attach(p.resume)
 	}
 	if config.PushMetrics {
 		p.metrics = p.newReporter(ctx)
@@ -216,9 +217,11 @@ func (p *Pipeline) dependencies() sender.Dependencies {
 		Join: func(ctx context.Context, partitions []sender.TopicPartition) error {
 			return p.Transactions.join(ctx, partitions)
 		},
-		Ledger: p.ledger,
+		Ledger: p.config.Ledger,
 		Lost:   p.config.Lost,
-		Tell:   p.config.Tell,
+		Tell: func(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
+			p.config.Tell(p, part, b, o)
+		},
 		Watch:  p.config.Watch,
 		Logger: p.config.Logger,
 	}
@@ -252,6 +255,9 @@ func (p *Pipeline) trim(ctx context.Context) {
 		}
 	}
 }
+
+// Ledger returns Config.Ledger.
+func (p *Pipeline) Ledger() *resume.Ledger { return p.config.Ledger }
 
 // PoolStats returns the statistics of the buffer pool.
 func (p *Pipeline) PoolStats() bufferpool.Stats { return p.pool.Stats() }

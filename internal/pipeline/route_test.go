@@ -41,7 +41,7 @@ func onCluster(t *testing.T, test func(t *testing.T, brokers *sim.Cluster, p *Pi
 					Sender:   core.TopicConfig{Acks: -1, Idempotent: true, DeliveryTimeout: 2 * time.Minute},
 				}
 			},
-			Tell: func(_ *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
+			Tell: func(_ *Pipeline, _ *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
 				for range b.Count() {
 					outcomes <- o
 				}

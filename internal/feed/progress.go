@@ -1,4 +1,4 @@
-package omnibus
+package feed
 
 import (
 	"sync"
@@ -8,7 +8,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
-// progress is how much of the journal an inner producer has processed.
+// progress is how much of the queue a session has processed.
 type progress struct {
 	// All records before next have been passed on, and all records before read have been read. behind is the number of
 	// records that were read and wait for room.
@@ -17,7 +17,7 @@ type progress struct {
 
 	mu struct {
 		sync.Mutex
-		partitions map[topicPartition]*journalPartition
+		partitions map[topicPartition]*partitionState
 	}
 }
 
@@ -25,7 +25,7 @@ func newProgress(first uint64) *progress {
 	p := new(progress)
 	p.next.Store(first)
 	p.read.Store(first)
-	p.mu.partitions = make(map[topicPartition]*journalPartition)
+	p.mu.partitions = make(map[topicPartition]*partitionState)
 	return p
 }
 
@@ -35,7 +35,7 @@ type topicPartition struct {
 }
 
 // of returns a partition for which records were passed on, or nil.
-func (p *progress) of(topic string, partition int32) *journalPartition {
+func (p *progress) of(topic string, partition int32) *partitionState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.partitions[topicPartition{topic, partition}]
@@ -88,14 +88,15 @@ func (p *progress) begin(marks *resume.Marks) uint64 {
 	return begin
 }
 
-// room lets callers wait until a segment of the journal is removed.
+// room lets callers wait until a segment of the queue is removed.
 type room struct {
 	sync.Mutex
 	made chan struct{}
 }
 
-// wait returns a channel that is closed when there is room.
-func (r *room) wait() <-chan struct{} {
+// Room returns a channel that is closed when records have been removed from the queue.
+func (f *Feed) Room() <-chan struct{} {
+	r := &f.room
 	r.Lock()
 	defer r.Unlock()
 	if r.made == nil {

@@ -1,4 +1,4 @@
-package omnibus
+package feed
 
 import (
 	"context"
@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
-// journalTopic is a topic that has records in the journal.
-type journalTopic struct {
+// topicState is a topic that has records in the queue.
+type topicState struct {
 	resumed *resume.Topic
 	found   chan struct{} // closed when find has finished
 	ready   bool
@@ -21,12 +22,12 @@ type journalTopic struct {
 	// with a journal.Holder.
 	settled uint64
 
-	all        journalPartition // behind while the topic is not ready, and until it has caught up
-	partitions map[int32]*journalPartition
+	all        partitionState // behind while the topic is not ready, and until it has caught up
+	partitions map[int32]*partitionState
 }
 
-// journalPartition is a partition of a journalTopic.
-type journalPartition struct {
+// partitionState is a partition of a topic.
+type partitionState struct {
 	// next is the position at which the partition continues if it is behind. waits is set if it did not accept a record
 	// in this round.
 	next  uint64
@@ -42,14 +43,14 @@ type journalPartition struct {
 
 // grow distributes new records over partitions that were added to their topics. Records that are already in the queue
 // keep their partitions, because an earlier process may have sent some of them.
-func (r *journalReading) grow() error {
+func (r *reading) grow() error {
 	if time.Since(r.grownAt) < time.Second {
 		return nil
 	}
 	r.grownAt = time.Now()
 	from, grown := r.queue.Next(), false
 	for name, t := range r.topics {
-		if route := r.producer.pipeline.Known(name); t.ready && route != nil && t.left.Grow(from, int32(len(route.Topic.Current()))) {
+		if route := r.pipeline.Known(name); t.ready && route != nil && t.left.Grow(from, int32(len(route.Topic.Current()))) {
 			grown = true
 		}
 	}
@@ -60,11 +61,11 @@ func (r *journalReading) grow() error {
 }
 
 // topic returns the record's topic. For a new topic, find runs in the background.
-func (r *journalReading) topic(ctx context.Context, name string) *journalTopic {
+func (r *reading) topic(ctx context.Context, name string) *topicState {
 	t := r.topics[name]
 	if t == nil {
-		t = &journalTopic{
-			resumed: r.ledger.Topic(name), found: make(chan struct{}), partitions: make(map[int32]*journalPartition),
+		t = &topicState{
+			resumed: r.ledger.Topic(name), found: make(chan struct{}), partitions: make(map[int32]*partitionState),
 		}
 		r.topics[name] = t
 		r.finding.Go(func() { r.find(ctx, name, t) })
@@ -80,7 +81,7 @@ func (r *journalReading) topic(ctx context.Context, name string) *journalTopic {
 }
 
 // find determines which records of a topic were already sent, and retries until it succeeds.
-func (r *journalReading) find(ctx context.Context, name string, t *journalTopic) {
+func (r *reading) find(ctx context.Context, name string, t *topicState) {
 	for failures := 1; ; failures++ {
 		var err error
 		if t.left, _, err = t.resumed.Recover(ctx); err == nil {
@@ -91,7 +92,7 @@ func (r *journalReading) find(ctx context.Context, name string, t *journalTopic)
 		if ctx.Err() != nil {
 			return
 		}
-		log := r.journaled.producer.log.With("topic", name, "err", err)
+		log := r.log.With("topic", name, "err", err)
 		if doubt, ok := errors.AsType[*resume.DoubtError](err); ok {
 			option := "journal.Journal.Again"
 			if other, ok := r.queue.(interface{ AgainOption() string }); ok {
@@ -108,7 +109,7 @@ func (r *journalReading) find(ctx context.Context, name string, t *journalTopic)
 		r.trouble.Store(&err)
 		log.Warn("records wait for their topic")
 		select {
-		case <-time.After(senderPause(failures)):
+		case <-time.After(restartPause(failures)):
 		case <-ctx.Done():
 			return
 		}
@@ -116,22 +117,22 @@ func (r *journalReading) find(ctx context.Context, name string, t *journalTopic)
 }
 
 // awaited reports whether a record has to wait for its partition, which may have been added recently.
-func (r *journalReading) awaited(p *journalPartition, topic string, number int32) bool {
-	route := r.producer.pipeline.Known(topic)
+func (r *reading) awaited(p *partitionState, topic string, number int32) bool {
+	route := r.pipeline.Known(topic)
 	if route == nil || int(number) < len(route.Topic.Current()) {
 		return false
 	}
 	if p.missed.IsZero() {
 		p.missed = time.Now()
 	}
-	r.producer.pipeline.Metadata.Refresh(topic)
-	return time.Since(p.missed) < growthWait
+	r.pipeline.Metadata.Refresh(topic)
+	return time.Since(p.missed) < pipeline.GrowthWait
 }
 
-func (r *journalReading) partition(t *journalTopic, topic string, number int32) *journalPartition {
+func (r *reading) partition(t *topicState, topic string, number int32) *partitionState {
 	p := t.partitions[number]
 	if p == nil {
-		p = &journalPartition{life: journal.Life(t.left.From(number))}
+		p = &partitionState{life: journal.Life(t.left.From(number))}
 		t.partitions[number] = p
 		r.progress.mu.Lock()
 		defer r.progress.mu.Unlock()
@@ -141,7 +142,7 @@ func (r *journalReading) partition(t *journalTopic, topic string, number int32) 
 }
 
 // partitionOf returns the partition of a record. It is the same in every process.
-func (t *journalTopic) partitionOf(record *journal.Record, position uint64) int32 {
+func (t *topicState) partitionOf(record *journal.Record, position uint64) int32 {
 	if record.Partition >= 0 {
 		return record.Partition
 	}
@@ -150,7 +151,7 @@ func (t *journalTopic) partitionOf(record *journal.Record, position uint64) int3
 
 // followsAll reports whether a record may be sent now, given the earlier records that were distributed over fewer
 // partitions. One with the same key may be in another partition, and may still be refused there.
-func (r *journalReading) followsAll(t *journalTopic, position uint64) bool {
+func (r *reading) followsAll(t *topicState, position uint64) bool {
 	from := t.left.SpreadFrom(position)
 	if from <= t.settled {
 		return true

@@ -1,0 +1,229 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/accumulator"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/partitioner"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
+)
+
+// Config is the configuration of a Feed.
+type Config struct {
+	Queue journal.Queue
+	// Rule picks the partitions of the records from Queue.Next on. Earlier records keep the rule in the marks.
+	Rule  partitioner.Stored
+	Owner Owner
+	// Closing is closed when the queue gets no more records. The feed ends once it has sent them all.
+	Closing <-chan struct{}
+	// Closed is the error of the batches that a pipeline gives up when it is closed.
+	Closed error
+	Logger *slog.Logger
+}
+
+// Owner is the producer that a Feed works for. One goroutine at a time calls its methods. Records are valid during the call.
+type Owner interface {
+	// OpenPipeline opens a pipeline that keeps its marks in the ledger. Its records must not fail before a broker has answered,
+	// and it must pass the outcome of each batch to [Feed.Settle].
+	OpenPipeline(context.Context, *resume.Ledger) *pipeline.Pipeline
+	// Callback returns the accumulator.AppendOptions.Callback for the record at a position, or nil.
+	Callback(position uint64) any
+	// Found reports a record that an earlier session has finished.
+	Found(r *journal.Record, partition int32, position uint64)
+	// Refuse stores and reports a record that will not be sent, and calls [Feed.Kept]. where is [InQueue], or the step of
+	// pipeline.Put that failed. An error ends the session.
+	Refuse(r *journal.Record, partition int32, position uint64, where string, why error) error
+}
+
+// InQueue is the step for a record that is refused before it is offered to the pipeline.
+const InQueue = "journal"
+
+// Feed sends the records of a queue. Its methods may be called from any goroutine.
+type Feed struct {
+	queue journal.Queue
+	// These are the queue if it has their type, else nil.
+	disk    *journal.Log
+	tracker journal.Tracker
+	holder  journal.Holder
+	refuser journal.Refuser
+
+	life    context.Context // see Open
+	owner   Owner
+	rule    partitioner.Stored
+	closing <-chan struct{}
+	closed  error
+	log     *slog.Logger
+	begun   uint64   // the position of the first record of this process
+	whole   bool     // whether the queue has every record that the previous process may have sent
+	lost    []uint64 // records that earlier processes skipped, in order
+
+	// These belong to the current session.
+	line   atomic.Pointer[pipeline.Pipeline]
+	sent   atomic.Pointer[progress]
+	ledger atomic.Pointer[resume.Ledger]
+
+	opened   *session // the first session, until Start
+	room     room
+	trouble  atomic.Pointer[error] // the latest error that stopped the sending
+	released struct {              // if the queue spills
+		sync.Mutex
+		begin uint64    // records before this position are not needed any more
+		at    time.Time // according to marks from this time or later
+	}
+	missing struct {
+		sync.Mutex
+		missing
+	}
+	ended chan struct{}
+}
+
+// Open reads the queue's marks and opens the first pipeline. If it succeeds, Start must be called. When ctx ends, the feed ends,
+// and records without an outcome stay in the queue.
+func Open(ctx context.Context, c Config) (*Feed, error) {
+	before, err := parseMarks(c.Queue)
+	if err != nil {
+		return nil, err
+	}
+	f := &Feed{
+		life: ctx, queue: c.Queue, owner: c.Owner, rule: c.Rule, closing: c.Closing, closed: c.Closed, log: c.Logger,
+		begun: c.Queue.Next(), ended: make(chan struct{}),
+	}
+	f.disk, _ = c.Queue.(*journal.Log)
+	f.tracker, _ = c.Queue.(journal.Tracker)
+	f.holder, _ = c.Queue.(journal.Holder)
+	f.refuser, _ = c.Queue.(journal.Refuser)
+	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
+	f.whole = !before.Volatile || f.disk == nil || f.disk.Orderly()
+	f.opened, err = f.open(ctx)
+	return f, err
+}
+
+// Start starts to send.
+func (f *Feed) Start() {
+	go f.run(f.life, f.opened)
+	f.opened = nil
+	if f.Spills() {
+		go f.spill()
+	}
+}
+
+// Wait waits until the feed has ended and its last pipeline is closed.
+func (f *Feed) Wait() { <-f.ended }
+
+// run sends records until the queue is closed and all of them have been sent, or until ctx ends.
+func (f *Feed) run(ctx context.Context, s *session) {
+	defer close(f.ended)
+	for failures := 1; ; failures++ {
+		err := s.run(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		f.trouble.Store(new(err)) // a copy, because err is reused
+		if _, damaged := errors.AsType[*journal.DamageError](err); damaged {
+			f.log.Error("stored records cannot be sent any more", "err", err)
+			return
+		}
+		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, resume.ErrRefused) {
+			failures = 0
+		} else {
+			f.log.Warn("records are sent again from the last that Kafka has", "err", err)
+		}
+		if s = f.follow(ctx, failures); s == nil {
+			return
+		}
+	}
+}
+
+// follow starts the next session after a pause, and retries until it succeeds. It returns nil if ctx ends first.
+func (f *Feed) follow(ctx context.Context, failures int) *session {
+	for ; ; failures++ {
+		select {
+		case <-time.After(restartPause(failures)):
+		case <-ctx.Done():
+			return nil
+		}
+		s, err := f.open(ctx)
+		if err == nil {
+			return s
+		}
+		f.trouble.Store(&err)
+		f.log.Warn("the journal's records wait for another producer", "err", err)
+	}
+}
+
+// restartPause returns the pause before the next session starts.
+func restartPause(failures int) time.Duration {
+	return broker.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}.After(failures, .5)
+}
+
+// Pipeline returns the current pipeline. Between two sessions it is closed.
+func (f *Feed) Pipeline() *pipeline.Pipeline { return f.line.Load() }
+
+// Final reports whether a failure is the final outcome of its records. Otherwise the next session sends them again.
+func Final(f *recordbatch.Failure) bool { return f.NotWritten && recovery.RecordAtFault(f.Err) }
+
+// Settle notes the outcome of a batch, whose tags are positions, and reports whether it is final. It must be called on the send
+// loop, which ends before the next session begins.
+func (f *Feed) Settle(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) (final bool) {
+	if o.Failure != nil && !Final(o.Failure) {
+		return false
+	}
+	if f.holder == nil || o.Failure == nil { // else this session ends, and no record may be sent as if the refused one had never existed
+		f.sent.Load().of(part.Topic.Name, part.Number).open.Add(-int64(b.Count()))
+	}
+	if o.Failure == nil {
+		f.queue.Tally().Settle(b.Count(), b.Tag)
+	}
+	return true
+}
+
+// Kept notes that a refused record has been stored with the refused records.
+func (f *Feed) Kept(position uint64) {
+	f.settled(position)
+	f.KeptBefore(position)
+}
+
+// KeptBefore notes that Kept was called for a record in an earlier session, whose marks may not have it. The ledger may be that
+// of a later session than the refusal, if callbacks took long.
+func (f *Feed) KeptBefore(position uint64) { f.ledger.Load().Kept(position) }
+
+// settled is called when a record has its final outcome, so that the queue may remove it.
+func (f *Feed) settled(position uint64) {
+	f.queue.Tally().Settle(1, func(int) uint64 { return position })
+}
+
+// Left returns the number of records that Kafka does not have, as far as the current session knows.
+func (f *Feed) Left() int64 {
+	p := f.sent.Load()
+	return f.queue.Count(p.read.Load()) + p.behind.Load() + p.open() + int64(len(f.Missing()))
+}
+
+// Err returns the error that stops the sending of all records or of a topic, or nil.
+func (f *Feed) Err() error {
+	if err := f.queue.Err(); err != nil {
+		return err
+	}
+	if err := f.trouble.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Waits is like Err, but also returns the trouble of single partitions and of the connections.
+func (f *Feed) Waits() error {
+	if err := f.Err(); err != nil {
+		return err
+	}
+	return f.sent.Load().trouble(f.Pipeline())
+}

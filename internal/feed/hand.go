@@ -1,0 +1,137 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/accumulator"
+	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
+	"github.com/omnibus-kafka/omnibus/internal/callbacks"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+)
+
+// hand passes a record to the pipeline, unless an earlier session has dealt with it. taken is false if there was no
+// room within the time.
+func (r *reading) hand(
+	ctx context.Context, t *topicState, p *partitionState, partition int32, stored *journal.Record, position uint64,
+	wait time.Duration,
+) (taken bool, err error) {
+	if !r.renewBefore(t, p, partition, stored.Topic, position) {
+		return false, nil
+	}
+	if r.tracker != nil {
+		r.tracker.Handed(position, stored.Topic, partition)
+	}
+	if _, lost := slices.BinarySearch(r.lost, position); lost {
+		return true, nil
+	}
+	finished, refused := t.left.Finished(partition, position)
+	switch {
+	case refused:
+		return true, r.owner.Refuse(stored, partition, position, InQueue, errRefusedBefore)
+	case finished:
+		r.settled(position)
+		r.owner.Found(stored, partition, position)
+		return true, nil
+	}
+	if r.holder != nil {
+		if !r.followsAll(t, position) {
+			return false, nil
+		}
+		reason, err := r.holder.Held(position, stored)
+		if err != nil {
+			return false, err
+		}
+		if reason != "" {
+			return r.refuse(t, p, partition, stored, position, InQueue, errors.New(reason))
+		}
+	}
+	if r.awaited(p, stored.Topic, partition) {
+		return false, nil
+	}
+	p.open.Add(1)
+	where, err := r.put(ctx, partition, stored, position, wait)
+	if err == nil {
+		p.last.Store(position) // before progress says that it was passed on
+		return true, nil
+	}
+	p.open.Add(-1)
+	switch {
+	case ctx.Err() != nil: // the cause may be the failure of another record
+		return false, context.Cause(ctx)
+	case tooLarge(err), errors.Is(err, pipeline.ErrInvalidRecord):
+		return r.refuse(t, p, partition, stored, position, where, err)
+	case errors.Is(err, accumulator.ErrFull), errors.Is(err, pipeline.ErrPending), errors.Is(err, callbacks.ErrQueueFull):
+		return false, nil
+	}
+	return false, fmt.Errorf("record for topic %q (%s): %w", stored.Topic, where, err)
+}
+
+// put appends a record to its partition, with its position as the tag.
+func (r *reading) put(
+	ctx context.Context, partition int32, stored *journal.Record, position uint64, wait time.Duration,
+) (where string, err error) {
+	r.headers = r.headers[:0]
+	for _, h := range stored.Headers {
+		r.headers = recordbatch.AppendHeader(r.headers, h.Key, h.Value)
+	}
+	var entry recordbatch.Entry
+	entry.Record.Key, entry.Record.Value = stored.Key, stored.Value
+	entry.Record.Headers, entry.Record.HeaderCount = r.headers, int32(len(stored.Headers))
+	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.owner.Callback(position)}
+	return r.pipeline.Put(ctx, stored.Topic, partition, time.UnixMilli(stored.Timestamp), &entry, &how)
+}
+
+func tooLarge(err error) bool {
+	_, is := errors.AsType[*bufferpool.TooLargeError](err)
+	return is
+}
+
+// refuse refuses a record that must not be sent. taken is false if this has to wait.
+func (r *reading) refuse(
+	t *topicState, p *partitionState, number int32, stored *journal.Record, position uint64, where string, why error,
+) (taken bool, err error) {
+	if !t.left.Refuse(number, position, tooLarge(why), p.open.Load() > 0) {
+		return false, nil
+	}
+	if err := r.owner.Refuse(stored, number, position, where, why); err != nil {
+		return false, err
+	}
+	// This must be saved before the next record of the partition gets the sequence number of this one.
+	return true, r.ledger.Sync()
+}
+
+// renewBefore starts new sequence numbers for the partition if the next number may already be in use: by an earlier
+// process, or by requests in flight with records after a refused one. It returns false if this has to wait for open
+// records.
+func (r *reading) renewBefore(t *topicState, p *partitionState, partition int32, topic string, position uint64) bool {
+	life, gap := max(journal.Life(position), p.life), p.gap
+	if r.refuser != nil {
+		if at := r.refuser.Gap(topic, partition); at != 0 && at < position {
+			gap = at
+		}
+	}
+	if life == p.life && gap == p.gap {
+		return true
+	}
+	// Each process has its own producer id, so that the records of two processes with copies of the same journal are
+	// not mistaken for each other. After a refused record, the next epoch fences requests that may still be in flight.
+	own := gap == p.gap
+	if p.open.Load() > 0 {
+		return false
+	}
+	p.life, p.gap = life, gap
+	if missing := t.left.Break(partition, own); missing > 0 && own {
+		r.log.Warn("the topic has records that the journal does not have: the journal is an older copy, and goes on behind them",
+			"topic", topic, "partition", partition, "records", missing)
+	}
+	return true
+}
+
+// errRefusedBefore is the error of a record that was refused in an earlier process, which may not have reported it.
+var errRefusedBefore = errors.New("it was refused before the last restart")
