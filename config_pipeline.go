@@ -10,7 +10,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
-	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
@@ -27,7 +26,7 @@ func (p *Producer) openPipeline(ctx context.Context, ledger *resume.Ledger) *pip
 	}
 	line := pipeline.Open(ctx, pipeline.Config{
 		BufferBytes: s.BufferBytes, RequestBytesMax: s.MaxRequestBytes,
-		Callbacks: callbacks.Config{OnPanic: p.panicked, Shared: p.callbacks},
+		Callbacks: p.callbacks,
 		Network:   s.network(p.log), Bootstrap: s.Brokers, CanonicalNames: s.DNSLookup == DNSCanonicalBootstrap,
 		KeepBrokers: s.MetadataRecovery == RecoveryNone,
 		Reconnect:   broker.Backoff{Min: s.ReconnectBackoff, Max: s.ReconnectBackoffMax},

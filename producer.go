@@ -28,8 +28,7 @@ type Producer struct {
 	traces       traces
 	tracing      coroutine // the send loop calls the functions of traces here
 	tellings     sync.Pool // of *telling, one per batch whose callbacks run
-	// callbacks is nil without a journal. The pipelines that send from a journal, one after another, share it, so that
-	// Flush finds the callbacks of all of them.
+	// callbacks outlives the pipelines of a journal, so that Flush finds the callbacks of all of them.
 	callbacks *callbacks.Dispatcher
 
 	shutdown struct {
@@ -61,8 +60,8 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 		p.log.Log(ctx, level, "configuration: "+note.String())
 	}
 	p.shutdown.done = make(chan struct{})
+	p.callbacks = callbacks.New(callbacks.Config{OnPanic: p.panicked})
 	if settings.Journal != nil {
-		p.callbacks = callbacks.New(callbacks.Config{OnPanic: p.panicked})
 		if err := p.openJournal(ctx); err != nil {
 			return nil, err
 		}
@@ -170,7 +169,7 @@ func (p *Producer) Shutdown(ctx context.Context) error {
 		close(p.shutdown.done)
 		return p.shutdown.err
 	}
-	if p.sending().Callbacks.OnWorker() {
+	if p.callbacks.OnWorker() {
 		return nil // the first call waits for this callback
 	}
 	select {
@@ -188,6 +187,7 @@ func (p *Producer) closePipeline(ctx context.Context) error {
 	}
 	p.endOpen(ctx)
 	lost, unsent, untold := p.pipeline.Close(ctx, ErrClosed)
+	p.callbacks.Close()
 	p.tracing.clear()
 	switch {
 	case lost != (pipeline.Lost{}):

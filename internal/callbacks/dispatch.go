@@ -49,9 +49,6 @@ type Config struct {
 	QueuePendingMax int
 	// OnPanic, if set, is called with the value and the stack of a panic that a job let through. All panics are counted.
 	OnPanic func(value any, stack []byte)
-	// Shared, if set, is returned by New as the Dispatcher, whatever the other fields are. It closes when the last of its owners
-	// closes it.
-	Shared *Dispatcher
 }
 
 // Dispatcher runs the jobs of any number of queues. Its methods may be called from any goroutine, including callbacks.
@@ -67,7 +64,6 @@ type Dispatcher struct {
 		pending     int64  // records in all queues
 		free        *task  // unused tasks
 		held        uint64
-		owners      int // calls of New minus calls of Close
 		closed      bool
 
 		workers map[uint64]*worker // by goroutine number
@@ -90,18 +86,12 @@ type worker struct {
 
 // New returns a Dispatcher without goroutines. The first worker starts with the first job.
 func New(config Config) *Dispatcher {
-	if d := config.Shared; d != nil {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.mu.owners++
-		return d
-	}
 	if config.QueuePendingMax <= 0 {
 		config.QueuePendingMax = defaultPendingMax
 	}
 	d := &Dispatcher{config: config}
 	d.work.L, d.room.L = &d.mu, &d.mu
-	d.mu.owners, d.mu.workers, d.mu.awaited = 1, make(map[uint64]*worker), make(map[*task][]*flush)
+	d.mu.workers, d.mu.awaited = make(map[uint64]*worker), make(map[*task][]*flush)
 	return d
 }
 
@@ -256,9 +246,6 @@ func (d *Dispatcher) Trim() {
 func (d *Dispatcher) Close() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.mu.owners--; d.mu.owners > 0 {
-		return
-	}
 	d.mu.closed = true
 	d.work.Broadcast()
 	d.room.Broadcast()

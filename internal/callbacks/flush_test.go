@@ -82,24 +82,6 @@ func TestDrainGivesCallbacksTimeThoughItsContextHasEnded(t *testing.T) {
 	})
 }
 
-func TestASharedDispatcherClosesWithItsLastOwner(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		d := New(Config{})
-		if New(Config{Shared: d}) != d {
-			t.Fatal("it is another one")
-		}
-		for left := 1; left >= 0; left-- {
-			d.Submit(new(Queue), jobFunc(func() {}))
-			synctest.Wait()
-			d.Close()
-			synctest.Wait()
-			if got := workers(d); got != left {
-				t.Errorf("%d workers with %d owners left, want %d", got, left, left)
-			}
-		}
-	})
-}
-
 func TestFlushInACallbackWaitsForOtherCallbacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Config{})

@@ -28,7 +28,8 @@ type Config struct {
 	BufferBytes int64
 	// RequestBytesMax limits the size of a record, as the buffer does.
 	RequestBytesMax int
-	Callbacks       callbacks.Config
+	// Callbacks runs the callbacks. The caller closes it, after the pipeline.
+	Callbacks *callbacks.Dispatcher
 	// Network is the configuration of all connections, Bootstrap the addresses of the first ones.
 	Network   broker.Config
 	Bootstrap []string
@@ -111,7 +112,7 @@ type Pipeline struct {
 // Open returns a running pipeline. It does not dial. Only the values of ctx are used. With a seed (broker.WithSeed), all random
 // numbers are derived from it, and config.Sender.Seed is ignored.
 func Open(ctx context.Context, config Config) *Pipeline {
-	p := &Pipeline{config: config, Network: new(broker.Counters), chance: broker.RandomFrom(ctx)}
+	p := &Pipeline{config: config, Callbacks: config.Callbacks, Network: new(broker.Counters), chance: broker.RandomFrom(ctx)}
 	if config.Ledger != nil {
 		p.config.Sender.Recorded = true
 		p.config.RequestBytesMax = config.Sender.RequestBytesMax // an earlier process may have sent larger records
@@ -125,7 +126,6 @@ func Open(ctx context.Context, config Config) *Pipeline {
 		Account: p.pool.Account(bufferpool.NoLeader),
 		Away:    func() error { return core.ErrNoLeader },
 	}
-	p.Callbacks = callbacks.New(config.Callbacks)
 	p.Accumulator = accumulator.New(p.pool, p.Callbacks)
 	p.openControl()
 	if id := config.Sender.TransactionalID; id != "" {
@@ -300,7 +300,6 @@ func (p *Pipeline) Close(ctx context.Context, cause error) (lost Lost, unsent, u
 	p.pool.Close()
 	p.running.Wait()
 	untold = p.Callbacks.Drain(ctx)
-	p.Callbacks.Close()
 	return lost, unsent, untold
 }
 

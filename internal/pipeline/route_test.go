@@ -9,6 +9,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
@@ -47,7 +48,7 @@ func onCluster(t *testing.T, test func(t *testing.T, brokers *sim.Cluster, p *Pi
 				}
 				p.Accumulator.ReleaseBatch(b)
 			},
-			Updated: func([]string) {}, Logger: slog.New(slog.DiscardHandler),
+			Callbacks: callbacks.New(callbacks.Config{}), Updated: func([]string) {}, Logger: slog.New(slog.DiscardHandler),
 		})
 		defer p.Close(t.Context(), errors.New("closed"))
 		test(t, brokers, p, outcomes)
