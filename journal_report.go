@@ -3,7 +3,6 @@ package omnibus
 import (
 	"bytes"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
@@ -78,22 +77,24 @@ func (j *journaled) Refuse(r *journal.Record, partition int32, position uint64, 
 	if j.outcomes.fail(position, failure) || !j.claim(position) {
 		return nil
 	}
-	if err := j.keepRefused(new(recordFrom(r, partition, position)), failure); err != nil {
+	record := recordFrom(r, partition, position)
+	if err := j.keepRefused(record, failure); err != nil {
 		j.outcomes.miss(position, failure)
 		return err
 	}
+	failure.source = &recordSource{alone: record, labels: recordbatch.Labels{Tag: failure.Tag, Opaque: failure.Opaque}}
 	j.callLater(j.unsent, position, func() { j.tellRefused(position, failure) })
 	return nil
 }
 
-// recordFrom converts a record of the journal to a Record.
-func recordFrom(stored *journal.Record, partition int32, position uint64) Record {
-	record := Record{
-		Topic: stored.Topic, Partition: At(partition), Key: stored.Key, Value: stored.Value,
+// recordFrom returns a copy of a record of the journal that shares no memory with it.
+func recordFrom(stored *journal.Record, partition int32, position uint64) *Record {
+	record := &Record{
+		Topic: stored.Topic, Partition: At(partition), Key: bytes.Clone(stored.Key), Value: bytes.Clone(stored.Value),
 		Timestamp: time.UnixMilli(stored.Timestamp), Tag: position,
 	}
 	for _, h := range stored.Headers {
-		record.Headers = append(record.Headers, Header(h))
+		record.Headers = append(record.Headers, Header{Key: h.Key, Value: bytes.Clone(h.Value)})
 	}
 	return record
 }
@@ -171,28 +172,15 @@ const refusedDir = "refused"
 const reasonHeader = "omnibus.error"
 
 // keepRefused stores a record with the refused records. It also prepares the failure for the application: it sets the
-// record's own labels, and a copy of the record if it is not in a batch.
+// record's own labels.
 func (j *journaled) keepRefused(r *Record, failure *RecordError) error {
 	labels := j.labelsOf(r.Tag) // before the journal may remove the record
 	if err := j.storeRefused(r, failure); err != nil {
 		return err
 	}
-	if failure.source == nil {
-		failure.source = &recordSource{alone: r.clone()}
-	}
 	failure.relabel(labels)
 	j.feed.Kept(r.Tag)
 	return nil
-}
-
-// clone returns a copy that shares no memory with the record.
-func (r *Record) clone() *Record {
-	c := *r
-	c.Key, c.Value, c.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
-	for i := range c.Headers {
-		c.Headers[i].Value = bytes.Clone(c.Headers[i].Value)
-	}
-	return &c
 }
 
 func (j *journaled) storeRefused(r *Record, failure *RecordError) error {

@@ -51,22 +51,17 @@ const InQueue = "journal"
 
 // Feed sends the records of a queue. Its methods may be called from any goroutine.
 type Feed struct {
-	queue journal.Queue
+	Config
+	life context.Context // see Open
 	// These are the queue if it has their type, else nil.
 	disk    *journal.Log
 	tracker journal.Tracker
 	holder  journal.Holder
 	refuser journal.Refuser
 
-	life    context.Context // see Open
-	owner   Owner
-	rule    partitioner.Stored
-	closing <-chan struct{}
-	closed  error
-	log     *slog.Logger
-	begun   uint64   // the position of the first record of this process
-	whole   bool     // whether the queue has every record that the previous process may have sent
-	lost    []uint64 // records that earlier processes skipped, in order
+	begun uint64   // the position of the first record of this process
+	whole bool     // whether the queue has every record that the previous process may have sent
+	lost  []uint64 // records that earlier processes skipped, in order
 
 	// These belong to the current session.
 	line   atomic.Pointer[pipeline.Pipeline]
@@ -81,11 +76,8 @@ type Feed struct {
 		begin uint64    // records before this position are not needed any more
 		at    time.Time // according to marks from this time or later
 	}
-	missing struct {
-		sync.Mutex
-		missing
-	}
-	ended chan struct{}
+	missing missing
+	ended   chan struct{}
 }
 
 // Open reads the queue's marks and opens the first pipeline. If it succeeds, Start must be called. When ctx ends, the feed ends,
@@ -95,10 +87,7 @@ func Open(ctx context.Context, c Config) (*Feed, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Feed{
-		life: ctx, queue: c.Queue, owner: c.Owner, rule: c.Rule, closing: c.Closing, closed: c.Closed, log: c.Logger,
-		begun: c.Queue.Next(), ended: make(chan struct{}),
-	}
+	f := &Feed{Config: c, life: ctx, begun: c.Queue.Next(), ended: make(chan struct{})}
 	f.disk, _ = c.Queue.(*journal.Log)
 	f.tracker, _ = c.Queue.(journal.Tracker)
 	f.holder, _ = c.Queue.(journal.Holder)
@@ -131,13 +120,13 @@ func (f *Feed) run(ctx context.Context, s *session) {
 		}
 		f.trouble.Store(new(err)) // a copy, because err is reused
 		if _, damaged := errors.AsType[*journal.DamageError](err); damaged {
-			f.log.Error("stored records cannot be sent any more", "err", err)
+			f.Logger.Error("stored records cannot be sent any more", "err", err)
 			return
 		}
 		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, resume.ErrRefused) {
 			failures = 0
 		} else {
-			f.log.Warn("records are sent again from the last that Kafka has", "err", err)
+			f.Logger.Warn("records are sent again from the last that Kafka has", "err", err)
 		}
 		if s = f.follow(ctx, failures); s == nil {
 			return
@@ -158,7 +147,7 @@ func (f *Feed) follow(ctx context.Context, failures int) *session {
 			return s
 		}
 		f.trouble.Store(&err)
-		f.log.Warn("the journal's records wait for another producer", "err", err)
+		f.Logger.Warn("the journal's records wait for another producer", "err", err)
 	}
 }
 
@@ -183,7 +172,7 @@ func (f *Feed) Settle(part *accumulator.Partition, b *recordbatch.Batch, o recor
 		f.sent.Load().of(part.Topic.Name, part.Number).open.Add(-int64(b.Count()))
 	}
 	if o.Failure == nil {
-		f.queue.Tally().Settle(b.Count(), b.Tag)
+		f.Queue.Tally().Settle(b.Count(), b.Tag)
 	}
 	return true
 }
@@ -200,18 +189,18 @@ func (f *Feed) KeptBefore(position uint64) { f.ledger.Load().Kept(position) }
 
 // settled is called when a record has its final outcome, so that the queue may remove it.
 func (f *Feed) settled(position uint64) {
-	f.queue.Tally().Settle(1, func(int) uint64 { return position })
+	f.Queue.Tally().Settle(1, func(int) uint64 { return position })
 }
 
 // Left returns the number of records that Kafka does not have, as far as the current session knows.
 func (f *Feed) Left() int64 {
 	p := f.sent.Load()
-	return f.queue.Count(p.read.Load()) + p.behind.Load() + p.open() + int64(len(f.Missing()))
+	return f.Queue.Count(p.read.Load()) + p.behind.Load() + p.open() + int64(len(f.Missing()))
 }
 
 // Err returns the error that stops the sending of all records or of a topic, or nil.
 func (f *Feed) Err() error {
-	if err := f.queue.Err(); err != nil {
+	if err := f.Queue.Err(); err != nil {
 		return err
 	}
 	if err := f.trouble.Load(); err != nil {

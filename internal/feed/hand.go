@@ -33,10 +33,10 @@ func (r *reading) hand(
 	finished, refused := t.left.Finished(partition, position)
 	switch {
 	case refused:
-		return true, r.owner.Refuse(stored, partition, position, InQueue, errRefusedBefore)
+		return true, r.Owner.Refuse(stored, partition, position, InQueue, errRefusedBefore)
 	case finished:
 		r.settled(position)
-		r.owner.Found(stored, partition, position)
+		r.Owner.Found(stored, partition, position)
 		return true, nil
 	}
 	if r.holder != nil {
@@ -83,7 +83,7 @@ func (r *reading) put(
 	var entry recordbatch.Entry
 	entry.Record.Key, entry.Record.Value = stored.Key, stored.Value
 	entry.Record.Headers, entry.Record.HeaderCount = r.headers, int32(len(stored.Headers))
-	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.owner.Callback(position)}
+	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.Owner.Callback(position)}
 	return r.pipeline.Put(ctx, stored.Topic, partition, time.UnixMilli(stored.Timestamp), &entry, &how)
 }
 
@@ -99,7 +99,7 @@ func (r *reading) refuse(
 	if !t.left.Refuse(number, position, tooLarge(why), p.open.Load() > 0) {
 		return false, nil
 	}
-	if err := r.owner.Refuse(stored, number, position, where, why); err != nil {
+	if err := r.Owner.Refuse(stored, number, position, where, why); err != nil {
 		return false, err
 	}
 	// This must be saved before the next record of the partition gets the sequence number of this one.
@@ -127,7 +127,7 @@ func (r *reading) renewBefore(t *topicState, p *partitionState, partition int32,
 	}
 	p.life, p.gap = life, gap
 	if missing := t.left.Break(partition, own); missing > 0 && own {
-		r.log.Warn("the topic has records that the journal does not have: the journal is an older copy, and goes on behind them",
+		r.Logger.Warn("the topic has records that the journal does not have: the journal is an older copy, and goes on behind them",
 			"topic", topic, "partition", partition, "records", missing)
 	}
 	return true

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
@@ -15,12 +16,12 @@ func (f *Feed) marks() (resume.Marks, error) {
 	if last := f.ledger.Load(); last != nil && f.Spills() { // older marks may refer to records that were already released
 		return last.Marks(), nil
 	}
-	marks, err := parseMarks(f.queue)
+	marks, err := parseMarks(f.Queue)
 	if err != nil {
 		return marks, err
 	}
 	marks.OwnTimestamps = true // a record may have waited for days
-	marks.Done = cmp.Or(marks.Done, f.queue.Oldest())
+	marks.Done = cmp.Or(marks.Done, f.Queue.Oldest())
 	f.forgetLost(&marks)
 	return marks, nil
 }
@@ -38,27 +39,22 @@ func parseMarks(q journal.Queue) (resume.Marks, error) {
 func (f *Feed) forgetLost(marks *resume.Marks) {
 	for _, topic := range marks.Topics {
 		for partition, m := range topic.Of {
-			m.Refused = slices.DeleteFunc(m.Refused, func(position uint64) bool { return !f.queue.Has(position) })
+			m.Refused = slices.DeleteFunc(m.Refused, func(position uint64) bool { return !f.Queue.Has(position) })
 			topic.Of[partition] = m
 		}
 	}
 }
 
-// save stores the marks durably, and removes the records that are no longer needed.
-func (f *Feed) save(marks resume.Marks) error {
+// save stores the marks durably, and removes the records that are no longer needed. atEnd means that the feed has ended.
+func (f *Feed) save(marks resume.Marks, atEnd bool) error {
 	begin := f.release(&marks)
 	marks.Done, marks.Volatile = begin, f.Spills()
-	select {
-	case <-f.ended:
-		f.lookForMissing(&marks, true)
-	default:
-		f.lookForMissing(&marks, false)
-	}
+	f.lookForMissing(&marks, atEnd)
 	text, err := marks.Encode()
 	if err != nil {
 		return err
 	}
-	if err := f.queue.Save(text, begin); err != nil {
+	if err := f.Queue.Save(text, begin); err != nil {
 		return err
 	}
 	f.room.make()
@@ -72,17 +68,85 @@ const marksPause = 250 * time.Millisecond
 // the meantime.
 func (s *session) save(marks resume.Marks) error {
 	for {
-		err := s.Feed.save(marks)
+		err := s.Feed.save(marks, false)
 		if !journal.NoRoom(err) {
 			return err
 		}
-		s.log.Warn("how far the journal was sent cannot be saved, which some of its records wait for", "err", err)
+		s.Logger.Warn("how far the journal was sent cannot be saved, which some of its records wait for", "err", err)
 		select {
 		case <-time.After(marksPause):
 		case <-s.ending:
 			return err
 		case <-s.life.Done():
 			return err
+		}
+	}
+}
+
+// missingAfter is how long a record before the marks may lack an outcome until it counts as missing.
+const missingAfter = 3 * time.Second
+
+// missing has the records that were skipped: they are before the marks, but never had an outcome. This can only be
+// caused by a bug in omnibus. The queue keeps them, and later processes do not assume that they were sent.
+type missing struct {
+	sync.Mutex
+	first     uint64 // the first record without an outcome at the last check
+	since     time.Time
+	positions []uint64 // nil until they were reported
+}
+
+// Missing returns the positions of the records that were skipped, by this process or by earlier ones.
+func (f *Feed) Missing() []uint64 {
+	missing := f.Queue.Missing()
+	if len(f.lost) == 0 {
+		return missing
+	}
+	missing = slices.Concat(f.lost, missing)
+	slices.Sort(missing)
+	return slices.Compact(missing)
+}
+
+// lookForMissing logs skipped records and adds them to the marks. atEnd means that no record is in flight any more.
+func (f *Feed) lookForMissing(marks *resume.Marks, atEnd bool) {
+	m := &f.missing
+	m.Lock()
+	defer m.Unlock()
+	positions := f.Missing()
+	switch {
+	case len(positions) == 0:
+		m.first, m.positions = 0, nil
+	case positions[0] != m.first:
+		m.first, m.since = positions[0], time.Now()
+	}
+	if len(positions) > 0 && (atEnd || time.Since(m.since) > missingAfter) {
+		if m.positions == nil {
+			f.Logger.Error("records of the journal were passed over, by a fault that should be reported: they are kept, and omnibus journal export has them",
+				"records", len(positions), "topics", f.topicsOf(positions), "first", positions[0])
+		}
+		m.positions = positions
+	}
+	marks.Missing = m.positions
+}
+
+// SaveMissing saves the positions of skipped records after the feed has ended.
+func (f *Feed) SaveMissing() error {
+	if len(f.Missing()) == 0 {
+		return nil
+	}
+	return f.save(f.ledger.Load().Marks(), true)
+}
+
+// topicsOf returns the number of records at the given positions, by topic.
+func (f *Feed) topicsOf(positions []uint64) map[string]int {
+	topics := make(map[string]int)
+	reader := f.Queue.ReadFrom(positions[0])
+	for {
+		record, position, ok, err := reader.TryNext()
+		if !ok || err != nil || position > positions[len(positions)-1] {
+			return topics
+		}
+		if _, missing := slices.BinarySearch(positions, position); missing {
+			topics[record.Topic]++
 		}
 	}
 }

@@ -46,7 +46,7 @@ const (
 func newReading(s *session) *reading {
 	return &reading{
 		session: s, topics: make(map[string]*topicState), behind: make(map[*partitionState]bool),
-		first: s.queue.ReadFrom(0), second: s.queue.ReadFrom(0), next: s.progress.next.Load(), pause: pauseMin, patience: patienceMax,
+		first: s.Queue.ReadFrom(0), second: s.Queue.ReadFrom(0), next: s.progress.next.Load(), pause: pauseMin, patience: patienceMax,
 	}
 }
 
@@ -57,14 +57,14 @@ func (r *reading) run(ctx context.Context) error {
 	defer stop(nil)
 	go func() {
 		select {
-		case <-r.closing:
-			r.queue.WaitReadable(more, r.queue.Next()-1)
+		case <-r.Closing:
+			r.Queue.WaitReadable(more, r.Queue.Next()-1)
 			stop(nil)
 		case <-more.Done():
 		}
 	}()
 	for {
-		drained, readable := more.Err() != nil, r.queue.Readable() // before reading, so that later records start another round
+		drained, readable := more.Err() != nil, r.Queue.Readable() // before reading, so that later records start another round
 		moved, err := r.readOn(ctx)
 		if err == nil && len(r.behind) > 0 {
 			var caught bool
@@ -84,7 +84,7 @@ func (r *reading) run(ctx context.Context) error {
 		case len(r.behind) > 0:
 			r.rest(ctx, more, readable)
 		default:
-			if err := r.queue.WaitReadable(more, readable+1); err != nil && more.Err() == nil {
+			if err := r.Queue.WaitReadable(more, readable+1); err != nil && more.Err() == nil {
 				return err
 			}
 		}
@@ -96,7 +96,7 @@ func (r *reading) rest(ctx, more context.Context, readable uint64) {
 	if more.Err() == nil {
 		bounded, cancel := context.WithDeadline(more, r.again)
 		defer cancel()
-		r.queue.WaitReadable(bounded, readable+1)
+		r.Queue.WaitReadable(bounded, readable+1)
 		return
 	}
 	select {

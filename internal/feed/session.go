@@ -23,9 +23,9 @@ func (f *Feed) open(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &session{Feed: f, progress: newProgress(f.queue.Oldest()), ending: make(chan struct{})}
+	s := &session{Feed: f, progress: newProgress(f.Queue.Oldest()), ending: make(chan struct{})}
 	s.ledger = resume.NewLedger(marks, s.save)
-	s.ledger.Place(f.rule, f.begun)
+	s.ledger.Place(f.Rule, f.begun)
 	if !f.whole {
 		s.ledger.Fence(f.begun)
 	}
@@ -40,7 +40,7 @@ func (f *Feed) open(ctx context.Context) (*session, error) {
 	}
 	f.sent.Store(s.progress)
 	f.ledger.Store(s.ledger)
-	s.pipeline = f.owner.OpenPipeline(ctx, s.ledger)
+	s.pipeline = f.Owner.OpenPipeline(ctx, s.ledger)
 	f.line.Store(s.pipeline)
 	return s, nil
 }
@@ -57,7 +57,7 @@ func (s *session) run(ctx context.Context) error {
 	if err != nil {
 		stop(err)
 	}
-	s.pipeline.Close(sending, s.closed) // immediately, if sending has ended
+	s.pipeline.Close(sending, s.Closed) // immediately, if sending has ended
 	s.end()
 	stopped := s.ledger.Err()
 	if stopped == nil || err == nil && journal.NoRoom(stopped) { // all was sent; the next process will detect that

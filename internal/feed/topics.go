@@ -48,7 +48,7 @@ func (r *reading) grow() error {
 		return nil
 	}
 	r.grownAt = time.Now()
-	from, grown := r.queue.Next(), false
+	from, grown := r.Queue.Next(), false
 	for name, t := range r.topics {
 		if route := r.pipeline.Known(name); t.ready && route != nil && t.left.Grow(from, int32(len(route.Topic.Current()))) {
 			grown = true
@@ -92,14 +92,14 @@ func (r *reading) find(ctx context.Context, name string, t *topicState) {
 		if ctx.Err() != nil {
 			return
 		}
-		log := r.log.With("topic", name, "err", err)
+		log := r.Logger.With("topic", name, "err", err)
 		if doubt, ok := errors.AsType[*resume.DoubtError](err); ok {
 			option := "journal.Journal.Again"
-			if other, ok := r.queue.(interface{ AgainOption() string }); ok {
+			if other, ok := r.Queue.(interface{ AgainOption() string }); ok {
 				option = other.AgainOption()
 			}
 			log = log.With("partitions", doubt.Numbers(), "option", option)
-			if r.queue.Again() {
+			if r.Queue.Again() {
 				log.Warn("records are sent again from the last saved position, and some may be there twice")
 				t.resumed.Again(doubt)
 				continue

@@ -1,6 +1,10 @@
 package resume
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
+)
 
 // Cursor determines the partition of each record of the source, and whether an earlier run finished the record. It is used in
 // the order of the source, and notes where each partition begins.
@@ -149,6 +153,17 @@ func (c *Cursor) Finished(partition int32, position uint64) (finished, refused b
 	}
 	a.passed = len(a.refused)+len(a.kept) == 0
 	return false, false
+}
+
+// Differs reports whether the log has another record in the place of the partition's next one. Then the source is an older
+// copy, or it was changed after records were sent.
+func (c *Cursor) Differs(partition int32, position uint64, key, value []byte) bool {
+	a := c.ahead(partition)
+	if a.skip == 0 || a.sent == nil || position < a.from || reaches(&a.refused, position) || reaches(&a.kept, position) {
+		return false
+	}
+	sum := a.sent[int64(len(a.sent))-a.skip]
+	return sum != 0 && sum != recovery.ContentSum(key, value)
 }
 
 // reaches reports whether a position is among positions, which are sorted. It removes those before it, because the positions of

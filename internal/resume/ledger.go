@@ -188,6 +188,10 @@ func (l *Ledger) Kept(position uint64) {
 // producer opens.
 func (l *Ledger) EndAtRefusal() { l.endsAtRefusal = true }
 
+// Compare makes Recover compare the records that the log has after a mark with those of the source: see
+// [Cursor.Differs]. It is called before the first Recover.
+func (l *Ledger) Compare() { l.compare = true }
+
 // Stop ends recording. Records that have no outcome yet are left to the next run.
 func (l *Ledger) Stop(err error) {
 	l.mu.Lock()

@@ -98,6 +98,19 @@ func (m *TopicInquiry) Since(skew time.Duration) int64 {
 	return m.At.Add(-skew).UnixMilli()
 }
 
+// Contents returns the Contents to fill in when the partition's log is read back after its mark. It returns nil if the contents
+// are not to be compared.
+func (m *TopicInquiry) Contents(partition int32) *recovery.Contents {
+	if !m.Compare {
+		return nil
+	}
+	if m.contents == nil {
+		m.contents = make(map[int32]*recovery.Contents)
+	}
+	m.contents[partition] = recovery.NewContents(m.Of[partition].Next)
+	return m.contents[partition]
+}
+
 // Attach sets the function by which Recover asks the leaders.
 func (l *Ledger) Attach(r ResumeFunc) { l.recover = r }
 

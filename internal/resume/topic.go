@@ -137,15 +137,20 @@ func (t *Topic) Acked(partition int32, epoch int16, next int32, position uint64,
 func (t *Topic) Refused(partition int32, position uint64, sent bool) {
 	t.ledger.mu.Lock()
 	defer t.ledger.mu.Unlock()
+	if t.refuseLocked(partition, position) && sent && t.ledger.endsAtRefusal {
+		t.ledger.stopLocked(ErrRefused)
+	}
+}
+
+// refuseLocked notes a refused record, unless recording has ended.
+func (t *Topic) refuseLocked(partition int32, position uint64) (noted bool) {
 	if t.ledger.mu.err != nil {
-		return
+		return false
 	}
 	t.refused[partition] = append(t.refused[partition], position)
 	t.ledger.mu.keeping[position] = struct{}{}
 	t.ledger.mu.changed = true
-	if sent && t.ledger.endsAtRefusal {
-		t.ledger.stopLocked(ErrRefused)
-	}
+	return true
 }
 
 // Unsendable is Refused for a record that this process cannot send, although an earlier process may have a request with it
@@ -154,12 +159,9 @@ func (t *Topic) Refused(partition int32, position uint64, sent bool) {
 func (t *Topic) Unsendable(partition int32, position uint64) {
 	t.ledger.mu.Lock()
 	defer t.ledger.mu.Unlock()
-	if t.ledger.mu.err != nil {
+	if !t.refuseLocked(partition, position) {
 		return
 	}
-	t.refused[partition] = append(t.refused[partition], position)
-	t.ledger.mu.keeping[position] = struct{}{}
-	t.ledger.mu.changed = true
 	switch m := t.marks.Of[partition]; {
 	case !m.Numbered():
 	case m.Epoch == math.MaxInt16:
