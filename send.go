@@ -224,14 +224,14 @@ func (p *Producer) enqueueTo(
 	if size := entry.SizeMax(); size > way.SizeMax {
 		return Delivery{}, p.refused(r, how, "size check", p.settings.tooLarge(size, way.SizeMax))
 	}
-	place, err := p.pipeline.Accumulator.Append(ctx, way.Topic, &entry, how)
+	appended, err := p.pipeline.Accumulator.Append(ctx, way.Topic, &entry, how)
 	if err != nil {
 		if errors.Is(err, accumulator.ErrRetired) {
 			return p.enqueueAgain(ctx, r, how)
 		}
 		return Delivery{}, p.refused(r, how, "buffer", err)
 	}
-	return Delivery{result: place.Result, index: place.Index, delta: place.Delta}, nil
+	return Delivery{result: appended.Result, index: appended.Index, delta: appended.Delta}, nil
 }
 
 // appendHeaders encodes the headers of a record.

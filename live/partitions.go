@@ -22,7 +22,7 @@ const (
 // row is a partition that has records, or had some recently. There may be thousands, so only the rows that are shown are
 // converted to a partitionState.
 type row struct {
-	at   place
+	at   topicPartition
 	now  *omnibus.PartitionSnapshot // nil if all its records have an outcome
 	lane *lane                      // nil if no batch left recently
 	held bool                       // see partitionState
@@ -82,7 +82,7 @@ func (w *watch) rows(snapshot omnibus.Snapshot) []row {
 	topics, idle := make(map[string][]row), len(w.tally.mu.lanes)
 	for i := range snapshot.Partitions {
 		p := &snapshot.Partitions[i]
-		r := row{at: place{p.Topic, p.Partition}, now: p, held: w.heldUp(p)}
+		r := row{at: topicPartition{p.Topic, p.Partition}, now: p, held: w.heldUp(p)}
 		if r.lane = w.tally.mu.lanes[r.at]; r.lane != nil {
 			r.lane.listed = snapshot.At
 			idle--

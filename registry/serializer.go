@@ -33,19 +33,19 @@ type serializer[T any] struct {
 	key, value options
 
 	recent   atomic.Pointer[binding[T]] // the binding that was used last: most serializers have only one
-	bindings sync.Map                   // from place to *binding[T]
+	bindings sync.Map                   // from bindingKey to *binding[T]
 }
 
-// place is a key for which one schema is used.
-type place struct {
+// bindingKey identifies the records that share a schema.
+type bindingKey struct {
 	topic   string
 	key     bool
 	variant any
 }
 
-// binding is a place with its schema and encoder.
+// binding is a bindingKey with its schema and encoder.
 type binding[T any] struct {
-	place
+	bindingKey
 	answer *answer // the answer with the schema
 	encode encoder[T]
 	err    error       // set instead of encode
@@ -62,14 +62,14 @@ func newSerializer[T any](c *Client, f format[T], with []Option) serde.Serialize
 }
 
 func (s *serializer[T]) serialize(dst []byte, m serde.Meta, v T) ([]byte, error) {
-	at := place{m.Topic, m.IsKey, s.format.variant(v)}
+	at := bindingKey{m.Topic, m.IsKey, s.format.variant(v)}
 	b := s.recent.Load()
-	if b == nil || b.place != at {
+	if b == nil || b.bindingKey != at {
 		if known, ok := s.bindings.Load(at); ok {
 			b = known.(*binding[T])
 		}
 	}
-	if b == nil || b.place != at || b.answer.stale.Load() {
+	if b == nil || b.bindingKey != at || b.answer.stale.Load() {
 		var err error
 		if b, err = s.bind(m, at, v); err != nil {
 			return nil, err
@@ -102,8 +102,8 @@ func (b *binding[T]) write(dst []byte, m serde.Meta, v T) ([]byte, error) {
 	return b.encode(append(dst, b.frame...), v)
 }
 
-// bind returns the binding of a place.
-func (s *serializer[T]) bind(m serde.Meta, at place, v T) (*binding[T], error) {
+// bind returns the binding of a bindingKey.
+func (s *serializer[T]) bind(m serde.Meta, at bindingKey, v T) (*binding[T], error) {
 	ctx := contextOf(m)
 	o := &s.value
 	if m.IsKey {
@@ -113,7 +113,7 @@ func (s *serializer[T]) bind(m serde.Meta, at place, v T) (*binding[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &binding[T]{place: at, answer: a}
+	b := &binding[T]{bindingKey: at, answer: a}
 	if found, ok := s.bindings.Load(at); ok {
 		known := found.(*binding[T])
 		if known.answer == a {
@@ -142,7 +142,7 @@ func contextOf(m serde.Meta) context.Context {
 }
 
 // choose returns the answer with the schema that the options select.
-func (s *serializer[T]) choose(ctx context.Context, o *options, at place, v T) (*answer, error) {
+func (s *serializer[T]) choose(ctx context.Context, o *options, at bindingKey, v T) (*answer, error) {
 	if o.use == useID && !o.header {
 		return asked(s.client.byID(ctx, o.number))
 	}

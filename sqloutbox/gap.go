@@ -28,7 +28,7 @@ func (g *gap) numbers() recovery.ProducerID {
 
 // findGaps reads the gaps that were saved with the marks.
 func (q *queue) findGaps(marks []byte) error {
-	q.mu.gaps = make(map[place]gap)
+	q.mu.gaps = make(map[topicPartition]gap)
 	if len(marks) == 0 {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (q *queue) findGaps(marks []byte) error {
 		return fmt.Errorf("the marks of the outbox: %w", err)
 	}
 	for _, g := range before.Gaps {
-		q.mu.gaps[place{g.Topic, g.Partition}] = g
+		q.mu.gaps[topicPartition{g.Topic, g.Partition}] = g
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func (q *queue) Gap(topic string, partition int32) uint64 {
 	if len(q.mu.gaps) == 0 {
 		return 0
 	}
-	return q.mu.gaps[place{topic, partition}].Position
+	return q.mu.gaps[topicPartition{topic, partition}].Position
 }
 
 // noteGap notes that the row at a position is about to be removed from the partition to which it was handed over. It does

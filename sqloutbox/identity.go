@@ -171,7 +171,7 @@ func (q *queue) giveUp(ctx context.Context, tx *sql.Tx, noted *lease) error {
 	if _, err := tx.ExecContext(ctx, q.lease.sql(`delete from {_order}`)); err != nil {
 		return err
 	}
-	q.mu.pages, q.mu.known, q.mu.gaps = nil, make(idSet), make(map[place]gap)
+	q.mu.pages, q.mu.known, q.mu.gaps = nil, make(idSet), make(map[topicPartition]gap)
 	return q.lease.ageRefused(ctx, tx)
 }
 

@@ -48,8 +48,8 @@ func (how *AppendOptions) goesTo(p *Partition) bool {
 	return how.Sticky == nil || p.Number == how.Sticky.Current()
 }
 
-// Place is the position of an appended record.
-type Place struct {
+// Appended is the position of an appended record.
+type Appended struct {
 	Partition *Partition
 	Result    *recordbatch.Result // nil unless AppendOptions.Result is set
 	Index     int32
@@ -62,7 +62,7 @@ type Place struct {
 //
 // Most records of a batch take the fast path below: there is an open batch with room for the record, and the sender need not be
 // notified. It costs half as much as appendSlowly.
-func (a *Accumulator) Append(ctx context.Context, t *Topic, e *recordbatch.Entry, how *AppendOptions) (Place, error) {
+func (a *Accumulator) Append(ctx context.Context, t *Topic, e *recordbatch.Entry, how *AppendOptions) (Appended, error) {
 	p, sizeMax := how.partition(t), e.SizeMax()
 	if !p.mu.TryLock() {
 		if how.Sticky != nil {
@@ -71,28 +71,28 @@ func (a *Accumulator) Append(ctx context.Context, t *Topic, e *recordbatch.Entry
 		p.mu.Lock()
 	}
 	if b := p.mu.open; b != nil && !how.Waiter && b.Takes(sizeMax, int(p.mu.fastBytes)) && how.goesTo(p) {
-		place := p.appendLocked(e, how)
+		appended := p.appendLocked(e, how)
 		if how.Sticky != nil {
 			p.countTurnLocked(how.Sticky, sizeMax, false)
 		}
 		p.mu.Unlock()
-		return place, nil
+		return appended, nil
 	}
 	p.mu.Unlock()
 	return a.appendSlowly(ctx, t, e, how)
 }
 
 // appendLocked appends the record to the open batch, which has room for it.
-func (p *Partition) appendLocked(e *recordbatch.Entry, how *AppendOptions) Place {
-	b, place := p.mu.open, Place{Partition: p}
-	place.Index, place.Delta = b.Append(e, how.Callback, how.Tag)
+func (p *Partition) appendLocked(e *recordbatch.Entry, how *AppendOptions) Appended {
+	b, appended := p.mu.open, Appended{Partition: p}
+	appended.Index, appended.Delta = b.Append(e, how.Callback, how.Tag)
 	if how.Opaque != nil {
 		b.Attach(how.Opaque)
 	}
 	if how.Result {
-		place.Result = b.Result(recordbatch.Origin{Topic: p.Topic.Name, Partition: p.Number, Queue: p})
+		appended.Result = b.Result(recordbatch.Origin{Topic: p.Topic.Name, Partition: p.Number, Queue: p})
 	}
-	return place
+	return appended
 }
 
 // appending is the state of an Append that cannot take the fast path. It holds memory taken in advance, because nothing is taken
@@ -116,56 +116,56 @@ type shortage struct {
 
 // appendSlowly is Append without the fast path. Only here is the number of waiting callbacks checked, not for each record: with
 // many partitions the check alone is a cache miss, and it does not count callbacks of records that are still on their way anyway.
-func (a *Accumulator) appendSlowly(ctx context.Context, t *Topic, e *recordbatch.Entry, how *AppendOptions) (Place, error) {
+func (a *Accumulator) appendSlowly(ctx context.Context, t *Topic, e *recordbatch.Entry, how *AppendOptions) (Appended, error) {
 	w := appending{accumulator: a, sizeMax: e.SizeMax()}
 	defer w.giveBack()
 	for {
 		p := how.partition(t)
 		if how.Callback != nil {
 			if err := a.admit(ctx, p, &how.Wait); err != nil {
-				return Place{}, err
+				return Appended{}, err
 			}
 		}
-		place, lack, err := w.attempt(p, e, how)
+		appended, lack, err := w.attempt(p, e, how)
 		switch {
 		case err != nil && p.detour(how):
 			continue // another partition, which takes records, has the turn now
-		case err != nil || place.Partition != nil:
-			return place, err
+		case err != nil || appended.Partition != nil:
+			return appended, err
 		case lack.bytes == 0:
 			continue // the sticky partition changed in the meantime: follow it
 		}
 		if err := w.takeRoom(ctx, p, lack, how); err != nil {
-			return Place{}, err
+			return Appended{}, err
 		}
 	}
 }
 
-// attempt appends the record to the partition. If it cannot, it returns no place and the reason:
+// attempt appends the record to the partition. If it cannot, it returns the zero Appended and the reason:
 //   - lack.bytes > 0: the caller must take that much from the pool and try again;
 //   - lack.bytes == 0: another partition has the turn of records without a key now;
 //   - err != nil: the partition takes no more records.
-func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptions) (place Place, lack shortage, err error) {
+func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptions) (appended Appended, lack shortage, err error) {
 	var spare *bufferpool.Slab
 	defer func() { w.accumulator.pool.Put(spare) }() // runs after the partition's lock is released
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if refused := p.refused.Load(); refused != nil {
-		return Place{}, shortage{}, *refused
+		return Appended{}, shortage{}, *refused
 	}
 	if !how.goesTo(p) {
-		return Place{}, shortage{}, nil
+		return Appended{}, shortage{}, nil
 	}
 	if b := p.mu.open; b != nil && (p.Settings.OneRecord || b.Bytes()+w.sizeMax > p.Topic.BatchLimit()) {
 		spare = p.closeLocked()
 		p.raiseLocked(newsAny)
 		if how.Sticky != nil && p.countTurnLocked(how.Sticky, 0, true) {
-			return Place{}, shortage{}, nil
+			return Appended{}, shortage{}, nil
 		}
 	}
 	lack = p.lackLocked(w.sizeMax)
 	if lack.bytes > 0 && !w.covers(lack, p) {
-		return Place{}, lack, nil
+		return Appended{}, lack, nil
 	}
 	begins := p.mu.open == nil
 	if begins { // there was no open batch in the previous attempt either, so takeRoom has set w.batch
@@ -179,7 +179,7 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 		b.AddSlabs(w.chain)
 		w.chain = nil
 	}
-	place = p.appendLocked(e, how)
+	appended = p.appendLocked(e, how)
 	full := !b.Full.Load() && b.Bytes() >= int(p.mu.readyBytes)
 	if full {
 		b.Full.Store(true)
@@ -193,7 +193,7 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 	} else if begins || full {
 		p.raiseLocked(newsAny)
 	}
-	return place, shortage{}, nil
+	return appended, shortage{}, nil
 }
 
 // countTurnLocked adds the bytes of a record without a key to the partition's turn, and reports whether another partition has the

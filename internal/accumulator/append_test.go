@@ -52,9 +52,9 @@ func TestConcurrentAppendsKeepTheirOrderAndLoseNothing(t *testing.T) {
 				if g%2 == 1 {
 					how.Sticky = s.topic.Sticky
 				}
-				place, err := s.Append(t.Context(), s.topic, entry(numbered(uint32(g<<16|i), i%200)), how)
-				if err != nil || (place.Result == nil) == how.Result || (how.Sticky == nil && place.Partition != how.Partition) {
-					t.Errorf("append: %+v, %v", place, err)
+				appended, err := s.Append(t.Context(), s.topic, entry(numbered(uint32(g<<16|i), i%200)), how)
+				if err != nil || (appended.Result == nil) == how.Result || (how.Sticky == nil && appended.Partition != how.Partition) {
+					t.Errorf("append: %+v, %v", appended, err)
 					return
 				}
 			}
@@ -169,12 +169,12 @@ func TestRoomForAnOldLeaderIsExchanged(t *testing.T) {
 	p.SetLeader(old)
 	w := appending{accumulator: s.Accumulator, sizeMax: 100}
 	e, how := entry(make([]byte, 50)), &AppendOptions{Partition: p}
-	if place, lack, _ := w.attempt(p, e, how); place.Partition != nil || w.takeRoom(t.Context(), p, lack, how) != nil {
+	if appended, lack, _ := w.attempt(p, e, how); appended.Partition != nil || w.takeRoom(t.Context(), p, lack, how) != nil {
 		t.Fatal("no room")
 	}
 	p.SetLeader(successor)
-	place, lack, err := w.attempt(p, e, how)
-	if place.Partition != nil || err != nil || lack.bytes == 0 {
+	appended, lack, err := w.attempt(p, e, how)
+	if appended.Partition != nil || err != nil || lack.bytes == 0 {
 		t.Fatalf("boarded with the memory of another broker: %v", err)
 	}
 	if err := w.takeRoom(t.Context(), p, lack, how); err != nil {
@@ -183,7 +183,7 @@ func TestRoomForAnOldLeaderIsExchanged(t *testing.T) {
 	if used := s.pool.AccountStats(old.Account).Used; used != 0 {
 		t.Errorf("the old leader is still charged %d bytes", used)
 	}
-	if place, _, _ := w.attempt(p, e, how); place.Partition == nil || s.pool.AccountStats(successor.Account).Used == 0 {
+	if appended, _, _ := w.attempt(p, e, how); appended.Partition == nil || s.pool.AccountStats(successor.Account).Used == 0 {
 		t.Error("not boarded with the new leader's memory")
 	}
 	_, batches := s.news(p)
@@ -334,9 +334,9 @@ func TestStickyRecordThatComesTooLateFollowsTheTurn(t *testing.T) {
 	s := newStop(t, 1<<20, 2, &Settings{BatchBytes: 1000, BatchBytesMax: 1 << 20})
 	other := s.partition(1 - int(s.topic.Sticky.Current()))
 	w := appending{accumulator: s.Accumulator, sizeMax: 100}
-	place, lack, err := w.attempt(other, entry(nil), &AppendOptions{Sticky: s.topic.Sticky})
-	if place.Partition != nil || err != nil || lack.bytes != 0 {
-		t.Errorf("boarded a partition whose turn is over: %v %v %v", lack, place, err)
+	appended, lack, err := w.attempt(other, entry(nil), &AppendOptions{Sticky: s.topic.Sticky})
+	if appended.Partition != nil || err != nil || lack.bytes != 0 {
+		t.Errorf("boarded a partition whose turn is over: %v %v %v", lack, appended, err)
 	}
 }
 
@@ -345,12 +345,12 @@ func TestStickyRecordsStayUntilTheBatchIsFull(t *testing.T) {
 	var runs []int
 	last := int32(-1)
 	for range 200 {
-		place, err := s.Append(t.Context(), s.topic, entry(make([]byte, 90)), &AppendOptions{Sticky: s.topic.Sticky})
+		appended, err := s.Append(t.Context(), s.topic, entry(make([]byte, 90)), &AppendOptions{Sticky: s.topic.Sticky})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if place.Partition.Number != last {
-			runs, last = append(runs, 0), place.Partition.Number
+		if appended.Partition.Number != last {
+			runs, last = append(runs, 0), appended.Partition.Number
 		}
 		runs[len(runs)-1]++
 	}
@@ -437,20 +437,20 @@ func TestCallbackFindsRoomOfItsOwn(t *testing.T) {
 	s.pool.SetAccounts([]int32{1})
 	hog := s.partition(0)
 	hog.SetLeader(&Leader{Account: s.pool.Account(1)})
-	var places []Place
+	var all []Appended
 	for {
-		place, err := s.Append(t.Context(), s.topic, entry(make([]byte, 1000)), &AppendOptions{Partition: hog})
+		appended, err := s.Append(t.Context(), s.topic, entry(make([]byte, 1000)), &AppendOptions{Partition: hog})
 		if err != nil {
 			break
 		}
-		places = append(places, place)
+		all = append(all, appended)
 	}
 	outcome := make(chan error)
 	s.callbacks.Submit(&hog.Callbacks, job(func() {
 		_, err := s.Append(t.Context(), s.topic, entry(make([]byte, 500)), &AppendOptions{Partition: hog})
 		outcome <- err
 	}))
-	if err := <-outcome; err != nil || len(places) == 0 {
+	if err := <-outcome; err != nil || len(all) == 0 {
 		t.Errorf("a callback cannot enqueue while callers have taken everything: %v", err)
 	}
 }
@@ -572,11 +572,11 @@ func TestFinishedBatchesLiveAgainWhileTheyAreNeeded(t *testing.T) {
 // unkeyed appends a record of the given size to the partition whose turn it is, and returns the partition's number.
 func (s *stop) unkeyed(bytes int) int32 {
 	s.t.Helper()
-	place, err := s.Append(s.t.Context(), s.topic, entry(make([]byte, bytes)), &AppendOptions{Sticky: s.topic.Sticky})
+	appended, err := s.Append(s.t.Context(), s.topic, entry(make([]byte, bytes)), &AppendOptions{Sticky: s.topic.Sticky})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return place.Partition.Number
+	return appended.Partition.Number
 }
 
 func TestRunsWithoutAKeyAreWholeBatches(t *testing.T) {

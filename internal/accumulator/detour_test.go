@@ -51,11 +51,11 @@ func TestRecordsWithoutAKeyDoNotWaitForRoomAtABrokerThatTakesNothing(t *testing.
 	s.Update(s.topic, view, func([]*Partition) {})
 	s.topic.Sticky.PassTurn(1, 0)
 	for {
-		place, err := s.Append(t.Context(), s.topic, entry(make([]byte, 900)), &AppendOptions{Sticky: s.topic.Sticky})
+		appended, err := s.Append(t.Context(), s.topic, entry(make([]byte, 900)), &AppendOptions{Sticky: s.topic.Sticky})
 		if err != nil {
 			return // the first leader's share is used up, and the caller does not wait
 		}
-		if place.Partition.Number != 0 {
+		if appended.Partition.Number != 0 {
 			t.Fatal("a record went to the broker that takes nothing")
 		}
 	}

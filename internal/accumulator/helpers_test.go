@@ -51,13 +51,13 @@ func numbered(n uint32, bytes int) []byte {
 }
 
 // add appends a record of the given size to a partition, without waiting for room.
-func (s *stop) add(p *Partition, bytes int) Place {
+func (s *stop) add(p *Partition, bytes int) Appended {
 	s.t.Helper()
-	place, err := s.Append(context.Background(), s.topic, entry(make([]byte, bytes)), &AppendOptions{Partition: p})
+	appended, err := s.Append(context.Background(), s.topic, entry(make([]byte, bytes)), &AppendOptions{Partition: p})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return place
+	return appended
 }
 
 // news returns the partition's news, as the send loop gets it.

@@ -198,6 +198,6 @@ func (r *Reader) read(s *segment, end int64) error {
 	}
 	r.log.mu.Lock()
 	defer r.log.mu.Unlock()
-	s.note(place{decodeFrameHeader(r.frames).first, begin})
+	s.note(indexEntry{decodeFrameHeader(r.frames).first, begin})
 	return nil
 }

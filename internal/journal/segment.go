@@ -17,24 +17,24 @@ const segmentEnding = ".journal"
 const (
 	// stretchBytes is the size of one read.
 	stretchBytes = 1 << 20
-	// placeEvery is the distance between the places that are kept in memory.
-	placeEvery = 256 << 10
+	// indexEvery is the distance between the entries of a segment's index.
+	indexEvery = 256 << 10
 )
 
-// segment is a file of the log. The log's lock guards last, bytes and places.
+// segment is a file of the log. The log's lock guards last, bytes and index.
 type segment struct {
-	path   string
-	first  uint64
-	last   uint64 // position of the last record; first - 1 without records
-	bytes  int64  // size of the synced part
-	places []place
+	path  string
+	first uint64
+	last  uint64 // position of the last record; first - 1 without records
+	bytes int64  // size of the synced part
+	index []indexEntry
 
 	use     sync.RWMutex // held while the file is read, because some systems cannot remove an open file
 	removed bool
 }
 
-// place is the offset of a frame, and the position of its first record.
-type place struct {
+// indexEntry is the offset of a frame, and the position of its first record.
+type indexEntry struct {
 	position uint64
 	offset   int64
 }
@@ -46,26 +46,26 @@ func newSegment(dir string, first uint64) *segment {
 
 // add notes a frame after the last one.
 func (s *segment) add(first uint64, count uint32, bytes int64) {
-	s.note(place{first, s.bytes})
+	s.note(indexEntry{first, s.bytes})
 	s.last += uint64(count)
 	s.bytes += bytes
 }
 
-// note adds a place, unless there is one near it.
-func (s *segment) note(p place) {
-	i := sort.Search(len(s.places), func(i int) bool { return s.places[i].offset > p.offset-placeEvery })
-	if i == len(s.places) || s.places[i].offset >= p.offset+placeEvery {
-		s.places = slices.Insert(s.places, i, p)
+// note adds an entry to the index, unless there is one near it.
+func (s *segment) note(p indexEntry) {
+	i := sort.Search(len(s.index), func(i int) bool { return s.index[i].offset > p.offset-indexEvery })
+	if i == len(s.index) || s.index[i].offset >= p.offset+indexEvery {
+		s.index = slices.Insert(s.index, i, p)
 	}
 }
 
 // offsetOf returns the offset at which to start reading for the record at a position.
 func (s *segment) offsetOf(position uint64) int64 {
-	behind := sort.Search(len(s.places), func(i int) bool { return s.places[i].position > position })
+	behind := sort.Search(len(s.index), func(i int) bool { return s.index[i].position > position })
 	if behind == 0 {
 		return segmentHeaderBytes
 	}
-	return s.places[behind-1].offset
+	return s.index[behind-1].offset
 }
 
 // firstOf returns the first position, from the name of a segment.

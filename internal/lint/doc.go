@@ -6,6 +6,7 @@
 //	goroutines_test.go  goroutines start only where docs/map.md says so
 //	bans_test.go        time.Sleep, init, panic, dot imports
 //	vars_test.go        package-level variables
+//	words_test.go       retired words name no type of the library
 //	text_test.go        open ends, and traces of one machine, in any text file
 //	modules_test.go     go.mod files: the pinned dependencies, and no replacements
 //	api_test.go         the exported names are in api/next.txt, and none is removed

@@ -37,20 +37,20 @@ func ParseStored(name string) (Stored, error) {
 	return Stored{}, fmt.Errorf("the partitioner %q is unknown: a newer omnibus may have saved it", name)
 }
 
-// Over returns the Places of the records in a topic with the given number of partitions, at least 1.
-func (r Stored) Over(partitions int32) Places {
-	return Places{rule: r, partitions: partitions, divisor: NewDivisor(int(partitions))}
+// Over returns the Picker for a topic with the given number of partitions, at least 1.
+func (r Stored) Over(partitions int32) Picker {
+	return Picker{rule: r, partitions: partitions, divisor: NewDivisor(int(partitions))}
 }
 
-// Places returns the partition of each stored record.
-type Places struct {
+// Picker picks the partition of each stored record.
+type Picker struct {
 	rule       Stored
 	partitions int32
 	divisor    Divisor // of partitions
 }
 
 // Of returns the partition of the record at a position.
-func (p *Places) Of(key []byte, position uint64) int32 {
+func (p *Picker) Of(key []byte, position uint64) int32 {
 	if !p.rule.IgnoreKeys {
 		if p.rule.Scheme == SchemeJava && key != nil { // the case of nearly all records
 			return p.divisor.Remainder(JavaHash(key))

@@ -29,8 +29,8 @@ func TestAStoredRecordStaysInItsPartition(t *testing.T) {
 		if c.key != "-" {
 			key = []byte(c.key)
 		}
-		places := c.rule.Over(c.partitions)
-		if got := places.Of(key, c.position); got != c.want {
+		picker := c.rule.Over(c.partitions)
+		if got := picker.Of(key, c.position); got != c.want {
 			t.Errorf("%v, key %s at %d of %d partitions: got %d, want %d", c.rule, c.key, c.position, c.partitions, got, c.want)
 		}
 	}

@@ -120,7 +120,7 @@ func awaitReplicas(ctx context.Context, asker Asker, leader int32, behind []*Que
 		}
 		behind = slices.DeleteFunc(behind, func(q *Question) bool {
 			end, _ := ends.of(q)
-			readable, known := high[place{q.Topic, q.Partition}]
+			readable, known := high[topicPartition{q.Topic, q.Partition}]
 			return known && readable >= end
 		})
 		if len(behind) == 0 || pause > replicasMax {
@@ -159,14 +159,14 @@ func (q *Question) wantsReading(e *Evidence) bool {
 	return e.Epoch < q.ID.Epoch || (e.Epoch == q.ID.Epoch && SequenceAfter(q.Acked, e.Last)) // it lacks acked batches
 }
 
-// place is the key of an answer about a partition.
-type place struct {
+// topicPartition is the key of an answer about a partition.
+type topicPartition struct {
 	topic     string
 	partition int32
 }
 
 // descriptions are a leader's DescribeProducers answers by partition.
-type descriptions map[place]*kmsg.DescribeProducersResponseTopicPartition
+type descriptions map[topicPartition]*kmsg.DescribeProducersResponseTopicPartition
 
 // byTopic groups questions by topic.
 func byTopic(questions []*Question) (topics [][]*Question) {
@@ -201,7 +201,7 @@ func describe(ctx context.Context, asker Asker, leader int32, questions []*Quest
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
 		for j := range t.Partitions {
-			found[place{t.Topic, t.Partitions[j].Partition}] = &t.Partitions[j]
+			found[topicPartition{t.Topic, t.Partitions[j].Partition}] = &t.Partitions[j]
 		}
 	}
 	return found, nil
@@ -209,7 +209,7 @@ func describe(ctx context.Context, asker Asker, leader int32, questions []*Quest
 
 // evidence returns the evidence in the answer about one partition.
 func (d descriptions) evidence(q *Question) Evidence {
-	answer := d[place{q.Topic, q.Partition}]
+	answer := d[topicPartition{q.Topic, q.Partition}]
 	switch {
 	case answer == nil:
 		return Evidence{Err: errors.New("the DescribeProducers answer leaves the partition out")}
@@ -227,7 +227,7 @@ func (d descriptions) evidence(q *Question) Evidence {
 }
 
 // watermarks asks a leader for the high watermarks of some partitions. Partitions without an answer are left out.
-func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Question) (map[place]int64, error) {
+func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Question) (map[topicPartition]int64, error) {
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.ReplicaID = -1
 	for _, asked := range byTopic(questions) {
@@ -244,12 +244,12 @@ func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Que
 	if err != nil {
 		return nil, err
 	}
-	found := make(map[place]int64)
+	found := make(map[topicPartition]int64)
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
 		for j := range t.Partitions {
 			if p := &t.Partitions[j]; p.ErrorCode == 0 {
-				found[place{t.Topic, p.Partition}] = p.Offset
+				found[topicPartition{t.Topic, p.Partition}] = p.Offset
 			}
 		}
 	}
@@ -257,7 +257,7 @@ func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Que
 }
 
 // ends are a leader's answers about the ends of its epochs.
-type ends map[place]*kmsg.OffsetForLeaderEpochResponseTopicPartition
+type ends map[topicPartition]*kmsg.OffsetForLeaderEpochResponseTopicPartition
 
 // epochEnds asks a broker where its current epoch ends in some partitions (OffsetForLeaderEpoch, KIP-101). A broker that does
 // not lead a partition, or leads it in another epoch, answers with an error.
@@ -282,7 +282,7 @@ func epochEnds(ctx context.Context, asker Asker, leader int32, questions []*Ques
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
 		for j := range t.Partitions {
-			found[place{t.Topic, t.Partitions[j].Partition}] = &t.Partitions[j]
+			found[topicPartition{t.Topic, t.Partitions[j].Partition}] = &t.Partitions[j]
 		}
 	}
 	return found, nil
@@ -290,7 +290,7 @@ func epochEnds(ctx context.Context, asker Asker, leader int32, questions []*Ques
 
 // of returns the log end offset of a partition, or an error if it is not known.
 func (e ends) of(q *Question) (int64, error) {
-	p := e[place{q.Topic, q.Partition}]
+	p := e[topicPartition{q.Topic, q.Partition}]
 	switch {
 	case p == nil:
 		return 0, errors.New("the OffsetForLeaderEpoch answer leaves the partition out")

@@ -10,7 +10,7 @@ import (
 // the order of the source, and notes where each partition begins.
 type Cursor struct {
 	topic  *Topic
-	spread []placed // by position
+	spread []spreading // by position
 	renew  func(partition int32, own bool)
 	first  []ahead          // partitions, from 0
 	others map[int32]*ahead // partitions that the topic got later, or does not have
@@ -32,7 +32,7 @@ type ahead struct {
 }
 
 func (t *Topic) newCursor(marks *TopicInquiry, progress map[int32]Progress) *Cursor {
-	c := &Cursor{topic: t, spread: placing(&marks.TopicMarks), renew: marks.Renew, first: make([]ahead, marks.Partitions), others: make(map[int32]*ahead)}
+	c := &Cursor{topic: t, spread: spreadings(&marks.TopicMarks), renew: marks.Renew, first: make([]ahead, marks.Partitions), others: make(map[int32]*ahead)}
 	for partition, m := range marks.Of {
 		if progress[partition].Skip > 0 {
 			c.behind++

@@ -127,7 +127,7 @@ func (t *Topic) Recover(ctx context.Context) (left *Cursor, partitions int32, er
 	}
 	l.mu.Lock()
 	t.marks.ID, t.marks.Partitions, l.mu.reached = r.ID, r.Partitions, true
-	err = t.placeLocked()
+	err = t.applyRuleLocked()
 	r.TopicMarks = t.copyLocked()
 	l.mu.Unlock()
 	if err != nil {

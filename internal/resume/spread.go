@@ -21,8 +21,8 @@ func (s *Spread) IgnoresKeys(configured bool) bool {
 // called before the first Recover.
 func (l *Ledger) Place(rule partitioner.Stored, from uint64) { l.rule, l.ruleFrom = rule, from }
 
-// placeLocked adds the rule to marks that have none, and begins a new spread if the rule has changed.
-func (t *Topic) placeLocked() (err error) {
+// applyRuleLocked adds the rule to marks that have none, and begins a new spread if the rule has changed.
+func (t *Topic) applyRuleLocked() (err error) {
 	rule, m := t.ledger.rule.String(), &t.marks
 	spreads := slices.Clone(m.Grown)
 	last := &m.Rule
@@ -85,32 +85,32 @@ func (m *TopicMarks) spreadOver() int32 {
 	return m.Partitions
 }
 
-// placed is a Spread with the function that picks the partitions.
-type placed struct {
+// spreading is a Spread with the function that picks the partitions.
+type spreading struct {
 	Spread
-	places partitioner.Places
+	picker partitioner.Picker
 }
 
-func newPlaced(s Spread) placed {
-	rule, _ := partitioner.ParseStored(s.Rule) // placeLocked has checked the rule
-	return placed{s, rule.Over(s.Partitions)}
+func newSpreading(s Spread) spreading {
+	rule, _ := partitioner.ParseStored(s.Rule) // applyRuleLocked has checked the rule
+	return spreading{s, rule.Over(s.Partitions)}
 }
 
-// placing returns the spreads of a topic, in order of position.
-func placing(m *TopicMarks) []placed {
-	all := []placed{newPlaced(Spread{Partitions: m.Partitions, Rule: m.Rule})}
+// spreadings returns the spreads of a topic, in order of position.
+func spreadings(m *TopicMarks) []spreading {
+	all := []spreading{newSpreading(Spread{Partitions: m.Partitions, Rule: m.Rule})}
 	for _, s := range m.Grown {
-		all = append(all, newPlaced(s))
+		all = append(all, newSpreading(s))
 	}
 	return all
 }
 
 // Partition returns the partition of the record at a position. It is the same in each process.
 func (c *Cursor) Partition(key []byte, position uint64) int32 {
-	return c.at(position).places.Of(key, position)
+	return c.at(position).picker.Of(key, position)
 }
 
-func (c *Cursor) at(position uint64) *placed {
+func (c *Cursor) at(position uint64) *spreading {
 	at := len(c.spread) - 1
 	for at > 0 && position < c.spread[at].From {
 		at--
@@ -129,7 +129,7 @@ func (c *Cursor) Grow(from uint64, partitions int32) bool {
 		return false
 	}
 	next.From, next.Partitions = from, partitions
-	c.spread = append(c.spread, newPlaced(next))
+	c.spread = append(c.spread, newSpreading(next))
 	c.topic.ledger.mu.Lock()
 	defer c.topic.ledger.mu.Unlock()
 	c.topic.growLocked(next)

@@ -299,13 +299,13 @@ func (r *running) lead(epoch int32) {
 func (r *running) add(waiter bool) *recordbatch.Result {
 	r.t.Helper()
 	e := &recordbatch.Entry{Record: recordbatch.Record{Value: make([]byte, 100)}, Timestamp: r.acc.Clock.Millis()}
-	place, err := r.acc.Append(r.t.Context(), r.topic, e, &accumulator.AppendOptions{
+	appended, err := r.acc.Append(r.t.Context(), r.topic, e, &accumulator.AppendOptions{
 		Partition: r.topic.Partitions()[0], Result: true, Waiter: waiter, Wait: time.Minute,
 	})
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return place.Result
+	return appended.Result
 }
 
 // Send appends a record to partition 0 and waits for its outcome.

@@ -21,7 +21,7 @@ func (c *Core) exhausted(b *Batch) bool {
 // unreachable counts a failed attempt for all batches that wait for the node, because no connection could be made.
 func (c *Core) unreachable(n *Node, err error) {
 	c.countAttempt(&n.countedAt, fmt.Errorf("its broker cannot be reached: %w", err), func(p *Partition) bool {
-		return p.leader == n && (p.place.ready() || p.unresolved.Stage != recovery.Settled)
+		return p.leader == n && (p.slot.ready() || p.unresolved.Stage != recovery.Settled)
 	})
 }
 

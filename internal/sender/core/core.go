@@ -167,10 +167,10 @@ func (c *Core) place(p *Partition) {
 	}
 	p.why = why
 	p.leader.note(p, leaves && due <= c.now && (why == recordbatch.ReasonFull || why == recordbatch.ReasonRetry || why == recordbatch.ReasonClose))
-	if leaves && (due <= c.now && p.place.ready() || due > c.now && p.place.lingers(due)) {
+	if leaves && (due <= c.now && p.slot.ready() || due > c.now && p.slot.lingers(due)) {
 		return // and the partition keeps its turn
 	}
-	p.place.leave()
+	p.slot.leave()
 	switch {
 	case !leaves:
 	case due > c.now:
@@ -325,7 +325,7 @@ func (c *Core) Tick(now time.Duration) {
 	c.endFlushes()
 	c.retireBatches()
 	for _, n := range c.Nodes {
-		for p := n.lingering.first(); p != nil && p.place.due <= now; p = n.lingering.first() {
+		for p := n.lingering.first(); p != nil && p.slot.due <= now; p = n.lingering.first() {
 			c.place(p)
 		}
 		c.lookForFewer(n)
@@ -363,7 +363,7 @@ func (c *Core) Next() time.Duration {
 	for _, n := range c.Nodes {
 		next = sooner(next, n.connections.lookAt)
 		if p := n.lingering.first(); p != nil {
-			next = sooner(next, p.place.due)
+			next = sooner(next, p.slot.due)
 		}
 		if n.ready.waiting == 0 {
 			continue

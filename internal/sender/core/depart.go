@@ -72,7 +72,7 @@ func (c *Core) add(r *Request, p *Partition, why recordbatch.Reason) bool {
 		// The batch is closed now and leaves with the next request. Looking for another one that still fits would close all the
 		// others too.
 		r.full = true
-		p.leader.note(p, p.place.ready())
+		p.leader.note(p, p.slot.ready())
 		return false
 	}
 	p.leader.dequeue(p)

@@ -41,7 +41,7 @@ func (c *Core) Pressure(now time.Duration) {
 	c.now, c.short = now, true
 	hurried := 0
 	for b := c.open.oldestWaiting(); b != nil && hurried < pressureBatches; b = b.next {
-		if p := b.partition; b.waits() && p.leader != nil && !p.leader.away() && !p.place.ready() {
+		if p := b.partition; b.waits() && p.leader != nil && !p.leader.away() && !p.slot.ready() {
 			p.hurry(b.id, recordbatch.ReasonPressure)
 			c.place(p)
 			hurried++

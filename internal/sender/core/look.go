@@ -93,11 +93,11 @@ func (c *Core) waitsFor(p *Partition) (Wait, time.Duration) {
 		return WaitProducerID, 0
 	case p.unresolved.Stage != recovery.Settled && p.unresolved.probe == nil:
 		return WaitRecovery, 0
-	case p.place.queue == &n.lingering && p.why == recordbatch.ReasonRetry:
-		return WaitRetry, p.place.due
-	case p.place.queue == &n.lingering:
-		return WaitLinger, p.place.due
-	case p.place.queue == nil:
+	case p.slot.queue == &n.lingering && p.why == recordbatch.ReasonRetry:
+		return WaitRetry, p.slot.due
+	case p.slot.queue == &n.lingering:
+		return WaitLinger, p.slot.due
+	case p.slot.queue == nil:
 		return WaitAnswer, 0
 	case n.link != linkUp:
 		return WaitConnection, n.retryAt

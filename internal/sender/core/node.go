@@ -74,7 +74,7 @@ func (n *Node) note(p *Partition, grown bool) {
 
 // dequeue removes the partition from its queue.
 func (n *Node) dequeue(p *Partition) {
-	p.place.leave()
+	p.slot.leave()
 	n.note(p, false)
 }
 

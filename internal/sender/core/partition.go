@@ -47,9 +47,9 @@ type Partition struct {
 	// backoffUntil is when the backoff of a retry ends. sparedUntil is when a backoff would have ended that a new leader cut
 	// short.
 	backoffUntil, sparedUntil time.Duration
-	// place is the partition's place in a queue of its leader. why is the reason for which its next batch leaves, now or later.
-	place place
-	why   recordbatch.Reason
+	// slot is the partition's place in a queue of its leader. why is the reason for which its next batch leaves, now or later.
+	slot queueSlot
+	why  recordbatch.Reason
 	// grown is set while the partition is counted in its leader's grown.
 	grown bool
 	// moves is the connection to the same broker that the partition moves to as soon as none of its batches is in flight, or nil.

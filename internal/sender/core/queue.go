@@ -8,7 +8,7 @@ import (
 
 // queue is where partitions wait at their leader, ordered by when they are due. Partitions that are due at the same time, such as
 // all that are ready, are served in the order in which they came. A partition is in at most one queue, and records its place
-// there in Partition.place. The zero value is an empty queue.
+// there in Partition.slot. The zero value is an empty queue.
 //
 // It is a binary heap in one piece of memory, which includes the times, and nothing outside refers to positions in it.
 // container/heap, over pointers that each know their position, touches some twenty of them whenever the first one is removed.
@@ -27,21 +27,21 @@ type queueEntry struct {
 	due       time.Duration
 }
 
-// place is a partition's place in a queue. The zero value means none.
-type place struct {
+// queueSlot is a partition's place in a queue. The zero value means none.
+type queueSlot struct {
 	queue  *queue
 	number uint64        // of its entry; counts the queues that the partition has left
 	due    time.Duration // 0 if the partition is ready
 }
 
 // ready reports whether the partition is in a queue and due now.
-func (p *place) ready() bool { return p.queue != nil && p.due == 0 }
+func (p *queueSlot) ready() bool { return p.queue != nil && p.due == 0 }
 
 // lingers reports whether the partition is in a queue and due at exactly this time.
-func (p *place) lingers(due time.Duration) bool { return p.queue != nil && p.due == due }
+func (p *queueSlot) lingers(due time.Duration) bool { return p.queue != nil && p.due == due }
 
 // leave removes the partition from its queue, if it is in one.
-func (p *place) leave() {
+func (p *queueSlot) leave() {
 	if p.queue != nil {
 		p.queue.waiting--
 		p.queue, p.number = nil, p.number+1
@@ -51,7 +51,7 @@ func (p *place) leave() {
 // staleSpare is the number of stale entries that a queue may have whatever its length.
 const staleSpare = 64
 
-func (e queueEntry) stale() bool { return e.partition.place.number != e.number }
+func (e queueEntry) stale() bool { return e.partition.slot.number != e.number }
 
 // add queues a partition that is in no queue until due, or as ready if due is 0. Partitions usually come in the order in which
 // they are due, so the entry stays at the end.
@@ -61,14 +61,14 @@ func (q *queue) add(p *Partition, due time.Duration) {
 		slices.SortStableFunc(q.entries, func(a, b queueEntry) int { return cmp.Compare(a.due, b.due) }) // sorted is a heap
 	}
 	q.waiting++
-	p.place.queue, p.place.due = q, due
+	p.slot.queue, p.slot.due = q, due
 	q.entries = append(q.entries, queueEntry{})
 	i := len(q.entries) - 1
 	for up := (i - 1) / 2; i > 0 && due < q.entries[up].due; up = (i - 1) / 2 {
 		q.entries[i] = q.entries[up]
 		i = up
 	}
-	q.entries[i] = queueEntry{p, p.place.number, due}
+	q.entries[i] = queueEntry{p, p.slot.number, due}
 }
 
 // first returns the lingering partition that is due first, or nil. It does not keep the order of ready partitions: use serve for

@@ -20,10 +20,10 @@ func TestPartitionsComeInTheOrderInWhichTheyAreDue(t *testing.T) {
 		}
 		slices.Sort(wanted)
 		p := q.first()
-		if p.place.due != wanted[0] {
-			t.Fatalf("step %d: %d is first, wanted %d", i, p.place.due, wanted[0])
+		if p.slot.due != wanted[0] {
+			t.Fatalf("step %d: %d is first, wanted %d", i, p.slot.due, wanted[0])
 		}
-		p.place.leave()
+		p.slot.leave()
 		wanted = wanted[1:]
 	}
 	if q.waiting != len(wanted) || len(wanted) < 1000 {
@@ -35,7 +35,7 @@ func TestAnEntryAtAFormerPlaceStaysStale(t *testing.T) {
 	var former, now queue
 	p := new(Partition)
 	former.add(p, 0)
-	p.place.leave()
+	p.slot.leave()
 	now.add(p, 0)
 	if former.first() != nil || now.first() != p {
 		t.Error("the former place would serve who waits elsewhere")
@@ -49,7 +49,7 @@ func TestStaleEntriesDoNotPileUp(t *testing.T) {
 		q.add(stays, min(due, time.Minute))
 		for range 10_000 { // a batch becomes ready when its time has passed, or earlier because it is full
 			q.add(comes, due)
-			comes.place.leave()
+			comes.slot.leave()
 		}
 		if len(q.entries) > 2*staleSpare || q.waiting != 1 || q.first() != stays {
 			t.Errorf("%s: %d entries, %d of them good", name, len(q.entries), q.waiting)
@@ -69,13 +69,13 @@ func TestWhoIsNotServedKeepsItsTurn(t *testing.T) {
 		if p == &partitions[1] {
 			return false, false
 		}
-		p.place.leave()
+		p.slot.leave()
 		return true, p == &partitions[2]
 	})
 	if len(asked) != 3 || q.waiting != 3 || q.entries[0].partition != &partitions[1] {
 		t.Errorf("%d were asked, %d are left", len(asked), q.waiting)
 	}
-	partitions[1].place.leave()
+	partitions[1].slot.leave()
 	q.serve(func(p *Partition) (served, last bool) {
 		if p != &partitions[3] {
 			t.Error("who was not asked lost its turn")

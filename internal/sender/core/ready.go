@@ -110,7 +110,7 @@ func (c *Core) backpressureUntil(n *Node) time.Duration {
 func (c *Core) sendAlong(r *Request) {
 	n := r.Node
 	soon := func(p *Partition) bool {
-		return p.why == recordbatch.ReasonLinger && (p.place.due <= c.now+p.Topic.Config.Linger/4 || c.short && c.wide(n))
+		return p.why == recordbatch.ReasonLinger && (p.slot.due <= c.now+p.Topic.Config.Linger/4 || c.short && c.wide(n))
 	}
 	for p := n.lingering.first(); p != nil && !r.full && soon(p); p = n.lingering.first() {
 		if !c.add(r, p, recordbatch.ReasonAlong) {

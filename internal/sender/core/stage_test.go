@@ -86,7 +86,7 @@ func (s *stage) broker(id int32, address string) Broker {
 }
 
 // appendRecord appends a record without waiting for room. The core does not know of it before news.
-func (s *stage) appendRecord(part *accumulator.Partition, value []byte, waiter bool) (accumulator.Place, error) {
+func (s *stage) appendRecord(part *accumulator.Partition, value []byte, waiter bool) (accumulator.Appended, error) {
 	entry := &recordbatch.Entry{Record: recordbatch.Record{Value: value}, Timestamp: s.now.Milliseconds()}
 	return s.acc.Append(context.Background(), part.Topic, entry, &accumulator.AppendOptions{Partition: part, Result: true, Waiter: waiter})
 }
@@ -128,8 +128,8 @@ func (s *stage) leak() error {
 	}
 	for _, t := range s.core.topics {
 		for _, p := range t.partitions {
-			if len(p.batches) != 0 || p.InFlight != 0 || p.place.queue != nil {
-				complain("lane %s: %d batches, %d in flight, place %+v", laneName(p), len(p.batches), p.InFlight, p.place)
+			if len(p.batches) != 0 || p.InFlight != 0 || p.slot.queue != nil {
+				complain("lane %s: %d batches, %d in flight, place %+v", laneName(p), len(p.batches), p.InFlight, p.slot)
 			}
 		}
 	}

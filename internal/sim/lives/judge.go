@@ -22,12 +22,12 @@ type Wrote struct {
 type Judge struct {
 	wrote  []Wrote
 	where  map[int]int32 // the partition of each record that was read
-	last   map[place]int
+	last   map[writerPartition]int
 	faults []string
 }
 
-// place identifies the records of one writer in one partition.
-type place struct {
+// writerPartition identifies the records of one writer in one partition.
+type writerPartition struct {
 	topic     string
 	partition int32
 	writer    int
@@ -35,7 +35,7 @@ type place struct {
 
 // NewJudge returns a Judge. The index in wrote is the number of a record.
 func NewJudge(wrote []Wrote) *Judge {
-	return &Judge{wrote: wrote, where: make(map[int]int32), last: make(map[place]int)}
+	return &Judge{wrote: wrote, where: make(map[int]int32), last: make(map[writerPartition]int)}
 }
 
 func (j *Judge) faultf(format string, args ...any) {
@@ -49,7 +49,7 @@ func (j *Judge) Read(topic string, partition int32, offset int64, number int) {
 		return
 	}
 	w := &j.wrote[number]
-	at := place{topic, partition, w.Writer}
+	at := writerPartition{topic, partition, w.Writer}
 	_, twice := j.where[number]
 	j.where[number] = partition
 	if w.Twice {
