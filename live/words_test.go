@@ -56,7 +56,7 @@ func TestEachNameHasItsWords(t *testing.T) {
 	for _, wait := range waits {
 		names = append(names, "wait "+wait[1])
 	}
-	awaited := regexp.MustCompile(`cluster\.Why\w+: "([a-z]+)"`).FindAllStringSubmatch(source(t, "../waits.go"), -1)
+	awaited := regexp.MustCompile(`cluster\.Why\w+: "([a-z]+)"`).FindAllStringSubmatch(source(t, "../snapshot.go"), -1)
 	if len(awaited) < 5 {
 		t.Fatalf("only %v were found", awaited)
 	}
