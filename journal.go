@@ -33,7 +33,7 @@ type journaled struct {
 	producer *Producer
 	queue    journal.Queue
 	log      *journal.Log // the queue if it is a *journal.Log, to which callers append; else nil
-	feed     *feed.Feed
+	feed     feed.Feed
 
 	outcomes outcomes
 	acked    func(Ack, error) // the callback in batches, for all records with a callback of their own
@@ -73,12 +73,11 @@ func (p *Producer) openJournal(ctx context.Context) error {
 	if s, ok := p.settings.Partitioner.(scheme); ok {
 		rule.Scheme = s.hash
 	}
-	j.feed, err = feed.Open(j.life, feed.Config{Queue: queue, Rule: rule, Owner: j, Closing: j.closing, Closed: ErrClosed, Logger: p.log})
+	err = j.feed.Start(j.life, feed.Config{Queue: queue, Rule: rule, Owner: j, Closing: j.closing, Closed: ErrClosed, Logger: p.log})
 	if err != nil {
 		j.kill(err)
 		return errors.Join(err, queue.Close())
 	}
-	j.feed.Start()
 	return nil
 }
 

@@ -70,13 +70,6 @@ func (o *outcomes) topicOf(w waiter) string {
 	return o.topics[w.topic]
 }
 
-// tellFailure calls the callback of a record that failed, if there is one.
-func (w *waiter) tellFailure(failure *RecordError) {
-	if w.callback != nil {
-		w.callback(failure.ack(), failure)
-	}
-}
-
 // settleBatchLocked sets the outcome of the records of a batch. The caller submits the callbacks before it unlocks o.
 func (o *outcomes) settleBatchLocked(partition int32, b *recordbatch.Batch, outcome recordbatch.Outcome) {
 	for i := range b.Count() {
@@ -176,22 +169,14 @@ func (o *outcomes) submit(position uint64, to *callbacks.Dispatcher, queue *call
 	}
 }
 
-// labelsOf returns a record's own labels, if the record belongs to this process.
-func (o *outcomes) labelsOf(position uint64) (labels recordbatch.Labels, known bool) {
+// peek returns the waiter of a record of this process that was not reported yet. Otherwise its field open is false.
+func (o *outcomes) peek(position uint64) waiter {
 	o.Lock()
 	defer o.Unlock()
 	if w := o.open.at(position); w != nil {
-		return w.labels, true
+		return *w
 	}
-	return labels, false
-}
-
-// hasCallback reports whether a record has a callback that was not called yet.
-func (o *outcomes) hasCallback(position uint64) bool {
-	o.Lock()
-	defer o.Unlock()
-	w := o.open.at(position)
-	return w != nil && w.callback != nil
+	return waiter{}
 }
 
 // take removes a record whose callback is about to be called. If a refusal of the record could not be stored at first,
@@ -273,11 +258,8 @@ func (o *outcomes) flush(ctx context.Context, told *callbacks.Dispatcher, before
 	defer o.end(f)
 	for {
 		err := told.Flush(ctx, func(ctx context.Context) error { return o.wait(ctx, f) })
-		if err != nil {
+		if _, open := o.state(f); err != nil || open == 0 { // otherwise a refusal could not be stored, see miss
 			return err
-		}
-		if _, open := o.state(f); open == 0 { // otherwise a refusal could not be stored, see miss
-			return nil
 		}
 	}
 }

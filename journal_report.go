@@ -21,7 +21,7 @@ func (j *journaled) OpenPipeline(ctx context.Context, ledger *resume.Ledger) *pi
 
 // Callback implements feed.Owner.
 func (j *journaled) Callback(position uint64) any {
-	if !j.outcomes.hasCallback(position) {
+	if j.outcomes.peek(position).callback == nil {
 		return nil
 	}
 	return j.acked
@@ -123,7 +123,9 @@ func (j *journaled) tellRefused(position uint64, failure *RecordError) {
 	if f := j.producer.settings.OnFailure; f != nil {
 		defer j.producer.guard("Config.OnFailure", func() { f(failure) }) // deferred, in case the callback does not return
 	}
-	w.tellFailure(failure)
+	if w.callback != nil {
+		w.callback(failure.ack(), failure)
+	}
 }
 
 // keep calls the callbacks of records without an outcome with ErrKept: the next start sends these records.
@@ -145,7 +147,7 @@ func (j *journaled) tellKept(position uint64) {
 		failure = &RecordError{Topic: j.outcomes.topicOf(w), Partition: -1, Where: "journal", Err: j.remains(position)}
 	}
 	failure.relabel(w.labels)
-	w.tellFailure(failure)
+	w.callback(failure.ack(), failure)
 }
 
 // callLater submits a function that reports the outcome of a record that is not in a batch. It runs on a callback
@@ -222,8 +224,8 @@ func (j *journaled) labelsOf(position uint64) recordbatch.Labels {
 	if j.log == nil {
 		return recordbatch.Labels{Tag: position}
 	}
-	if labels, known := j.outcomes.labelsOf(position); known {
-		return labels
+	if w := j.outcomes.peek(position); w.open {
+		return w.labels
 	}
 	r, at, ok, err := j.log.Reader(position).TryNext() // the record was written by an earlier process
 	if err != nil || !ok || at != position {

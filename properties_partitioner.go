@@ -29,14 +29,6 @@ func setPartitioner(c *Config, value string) (note string, err error) {
 	case "fnv1a":
 		c.Partitioner = SaramaHash()
 		return "records without a key are spread, where librdkafka's fnv1a sends them all to one partition", nil
-	default:
-		return "", setNamedPartitioner(c, name)
-	}
-	return "", nil
-}
-
-func setNamedPartitioner(c *Config, name string) error {
-	switch strings.ToLower(name) {
 	case "roundrobinpartitioner", "round-robin", "roundrobin":
 		c.Partitioner = RoundRobin()
 	case "keyed-round-robin":
@@ -50,9 +42,9 @@ func setNamedPartitioner(c *Config, name string) error {
 	case "consistent_random", "librdkafka-consistent-random":
 		c.Partitioner = LibrdkafkaConsistentRandom()
 	default:
-		return errors.New("default, round-robin, keyed-round-robin, sarama-hash, sarama-reference-hash, consistent, consistent_random, or the class name of one of Kafka's own partitioners; one of your own goes into Config.Partitioner, in Go")
+		return "", errors.New("default, round-robin, keyed-round-robin, sarama-hash, sarama-reference-hash, consistent, consistent_random, or the class name of one of Kafka's own partitioners; one of your own goes into Config.Partitioner, in Go")
 	}
-	return nil
+	return "", nil
 }
 
 // partitionerName returns the name of the partitioner. setPartitioner accepts it, unless the partitioner is the

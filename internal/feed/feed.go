@@ -49,10 +49,10 @@ type Owner interface {
 // InQueue is the step for a record that is refused before it is offered to the pipeline.
 const InQueue = "journal"
 
-// Feed sends the records of a queue. Its methods may be called from any goroutine.
+// Feed sends the records of a queue. After Start, its methods may be called from any goroutine.
 type Feed struct {
 	Config
-	life context.Context // see Open
+	life context.Context // see Start
 	// These are the queue if it has their type, else nil.
 	disk    *journal.Log
 	tracker journal.Tracker
@@ -68,7 +68,6 @@ type Feed struct {
 	sent   atomic.Pointer[progress]
 	ledger atomic.Pointer[resume.Ledger]
 
-	opened   *session // the first session, until Start
 	room     room
 	trouble  atomic.Pointer[error] // the latest error that stopped the sending
 	released struct {              // if the queue spills
@@ -80,31 +79,30 @@ type Feed struct {
 	ended   chan struct{}
 }
 
-// Open reads the queue's marks and opens the first pipeline. If it succeeds, Start must be called. When ctx ends, the feed ends,
-// and records without an outcome stay in the queue.
-func Open(ctx context.Context, c Config) (*Feed, error) {
+// Start reads the queue's marks, opens the first pipeline and starts to send. When ctx ends, the feed ends, and records without an
+// outcome stay in the queue.
+func (f *Feed) Start(ctx context.Context, c Config) error {
 	before, err := parseMarks(c.Queue)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	f := &Feed{Config: c, life: ctx, begun: c.Queue.Next(), ended: make(chan struct{})}
+	f.Config, f.life, f.begun, f.ended = c, ctx, c.Queue.Next(), make(chan struct{})
 	f.disk, _ = c.Queue.(*journal.Log)
 	f.tracker, _ = c.Queue.(journal.Tracker)
 	f.holder, _ = c.Queue.(journal.Holder)
 	f.refuser, _ = c.Queue.(journal.Refuser)
 	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
 	f.whole = !before.Volatile || f.disk == nil || f.disk.Orderly()
-	f.opened, err = f.open(ctx)
-	return f, err
-}
-
-// Start starts to send.
-func (f *Feed) Start() {
-	go f.run(f.life, f.opened)
-	f.opened = nil
+	f.sent.Store(newProgress(c.Queue.Oldest())) // the first ledger may save its marks before its session is the current one
+	first, err := f.open(ctx)
+	if err != nil {
+		return err
+	}
+	go f.run(ctx, first)
 	if f.Spills() {
 		go f.spill()
 	}
+	return nil
 }
 
 // Wait waits until the feed has ended and its last pipeline is closed.

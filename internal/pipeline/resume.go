@@ -123,22 +123,18 @@ func (p *Pipeline) askLeaders(ctx context.Context, known *cluster.Topic, marks *
 	for leader, questions := range byLeader {
 		var again []recovery.Question
 		recovery.Inquire(ctx, p.control, leader, questions, func(i int, e recovery.Evidence) {
-			switch {
-			case err != nil || e.Err != nil:
-			case marks.Old() && !e.Remembered && !e.Read && !e.Refused: // the leader may have forgotten the producer
-				q := questions[i]
+			if err != nil || e.Err != nil {
+				return
+			}
+			q, m := questions[i], marks.Of[questions[i].Partition]
+			found, wrong := m.Progress(&e)
+			forgotten := marks.Old() && !e.Remembered && !e.Read && !e.Refused // the leader may have forgotten the producer
+			if forgotten || wrong == nil && found.Skip > 0 && marks.Compare {
 				q.Locate, q.Contents = true, marks.Contents(q.Partition)
 				again = append(again, q)
-			default:
-				q := questions[i]
-				m := marks.Of[q.Partition]
-				if found, wrong := m.Progress(&e); wrong == nil && found.Skip > 0 && marks.Compare {
-					q.Locate, q.Contents = true, marks.Contents(q.Partition)
-					again = append(again, q)
-					return
-				}
-				err = tell(q.Partition, &e)
+				return
 			}
+			err = tell(q.Partition, &e)
 		})
 		if len(again) > 0 && err == nil {
 			recovery.Inquire(ctx, p.control, leader, again, func(i int, e recovery.Evidence) {

@@ -37,7 +37,6 @@ type Disk struct {
 	fullIn  int         // operations until the disk is full
 	slow    func(path string)
 	onOut   func()
-	syncs   int
 }
 
 // File is the interface File of package journal.
@@ -131,13 +130,6 @@ func (m *Disk) SetSlow(slow func(path string)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.slow = slow
-}
-
-// Syncs returns how often a file was synced.
-func (m *Disk) Syncs() int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.syncs
 }
 
 // spendLocked counts an operation that changes something.
@@ -414,7 +406,6 @@ func (f *file) Sync() error {
 	slow(f.path)
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	f.m.syncs++
 	if err := f.m.spendLocked(); err != nil {
 		return err
 	}
