@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
 // The test sends a sequence of numbers to a topic, with a process that is killed again and again.
@@ -268,4 +270,184 @@ func (c *mortalConn) Close() error {
 		return nil
 	}
 	return c.Conn.Close()
+}
+
+// TestOnlyWhatIsInDoubtIsSentAgain: one of two partitions loses records that it acknowledged, while the saved marks are
+// older than both.
+func TestOnlyWhatIsInDoubtIsSentAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, err := sim.Start(sim.Options{Nodes: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cluster.Close)
+		cluster.AddTopic("t", 2, sim.TopicOptions{})
+		var marks resume.Marks
+		process := func(last uint64, keep bool) (doubt *resume.DoubtError) {
+			saved := marks
+			ledger := resume.NewLedger(marks, func(m resume.Marks) error { saved = m; return nil })
+			p, err := omnibus.Open(resume.WithLedger(t.Context(), ledger), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			left, _, err := ledger.Topic("t").Recover(t.Context())
+			if errors.As(err, &doubt) {
+				ledger.Topic("t").Again(doubt)
+				left, _, err = ledger.Topic("t").Recover(t.Context())
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			for position := uint64(1); position <= last; position++ {
+				partition := int32(position % 2)
+				if finished, _ := left.Finished(partition, position); !finished {
+					r := omnibus.Record{Topic: "t", Partition: omnibus.At(partition), Value: []byte{byte(position)}, Tag: position}
+					if _, err := p.Send(t.Context(), r); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			p.Close()
+			if ledger.Close(); keep {
+				marks = saved
+			}
+			return doubt
+		}
+		process(10, true)
+		process(20, false) // the process dies before it saves its marks
+		cluster.Model(func(now time.Time, m *model.Cluster) {
+			m.Truncate(now, model.TopicPartition{Topic: "t", Partition: 1}, 1, 3)
+		})
+		doubt := process(30, true)
+		if doubt == nil || len(doubt.Partitions) != 1 || doubt.Partitions[0].Partition != 1 || doubt.Partitions[0].From != 10 {
+			t.Errorf("in doubt is %+v, want partition 1 from 10 on", doubt)
+		}
+		if again := process(40, true); again != nil {
+			t.Errorf("still in doubt: %v", again)
+		}
+		for partition, want := range [][]byte{
+			{2, 4, 6, 8, 10, 12, 14, 16, 18, 20, 22, 24, 26, 28, 30, 32, 34, 36, 38, 40},
+			{1, 3, 5, 11, 13, 15, 17, 19, 21, 23, 25, 27, 29, 31, 33, 35, 37, 39},
+		} {
+			var got []byte
+			for _, r := range cluster.Records("t", int32(partition)) {
+				got = append(got, r.Value...)
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("partition %d has %v, want %v", partition, got, want)
+			}
+		}
+	})
+}
+
+// The second process has a lower size limit than the first, which still has a record above that limit in flight. This
+// record arrives before the next line is sent.
+func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
+	large := strings.Repeat("large", 1000)
+	lines := []string{"first", large, "behind", "last"}
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+			if q.API == sim.Produce && q.Number == 2 {
+				fate.Delay = time.Minute
+			}
+			return fate
+		})
+		var marks resume.Marks
+		run := func(buffer int64, lines []string) {
+			saved := marks
+			ledger := resume.NewLedger(marks, func(m resume.Marks) error { saved = m; return nil })
+			config := omnibus.Config{BufferBytes: buffer, MaxInFlight: 1, BatchBytes: 1, DeliveryTimeout: time.Hour, Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial}
+			p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), config)
+			if err != nil {
+				r.Fatal(err)
+			}
+			left, _, err := ledger.Topic("t").Recover(r.Context())
+			if err != nil {
+				r.Fatal(err)
+			}
+			for i, line := range lines {
+				position := uint64(i + 1)
+				if finished, _ := left.Finished(0, position); finished {
+					continue
+				}
+				rec := record(line)
+				rec.Tag = position
+				_, err := p.Enqueue(r.Context(), rec)
+				if errors.Is(err, omnibus.ErrRecordTooLarge) {
+					if err = p.Flush(r.Context()); err == nil && !left.Refuse(0, position, true, false) {
+						r.Error("the refusal was not noted")
+					}
+					ledger.Kept(position)
+					time.Sleep(2 * time.Minute)
+				}
+				if err != nil {
+					r.Fatal(err)
+				}
+				time.Sleep(time.Second)
+			}
+			now, cancel := context.WithCancel(r.Context())
+			cancel()
+			p.Shutdown(now)
+			ledger.Close()
+			marks = saved
+		}
+		run(32<<20, lines[:2])
+		run(4096, lines)
+		r.holds(0, lines...)
+	})
+}
+
+// A file and its marks are restored from the middle of a run, which had continued with the file after that.
+func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
+	for _, codec := range []omnibus.Compression{omnibus.CompressionNone, omnibus.CompressionZstd} {
+		inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+			var old resume.Marks
+			begin := func(marks resume.Marks) (*resume.Ledger, *omnibus.Producer, *resume.Cursor) {
+				ledger := resume.NewLedger(marks, func(resume.Marks) error { return nil })
+				ledger.Compare()
+				p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec})
+				if err != nil {
+					r.Fatal(err)
+				}
+				left, _, err := ledger.Topic("t").Recover(r.Context())
+				if err != nil {
+					r.Fatal(err)
+				}
+				return ledger, p, left
+			}
+			ledger, p, _ := begin(resume.Marks{})
+			for i := range 20 {
+				if i == 10 {
+					time.Sleep(5 * time.Second)
+					old = ledger.Marks()
+				}
+				rec := record(fmt.Sprint("line ", i))
+				rec.Tag = uint64(i + 1)
+				if _, err := p.Send(r.Context(), rec); err != nil {
+					r.Fatal(err)
+				}
+			}
+			now, cancel := context.WithCancel(r.Context())
+			cancel()
+			p.Shutdown(now)
+			ledger.Close()
+
+			ledger, p, left := begin(old)
+			defer ledger.Close()
+			defer p.Close()
+			for i := range 20 {
+				value := fmt.Sprint("line ", i)
+				other := i == 15
+				if other {
+					value = "another line"
+				}
+				if differs := left.Differs(0, uint64(i+1), nil, []byte(value)); differs != other {
+					r.Errorf("line %d differs: %v", i, differs)
+				}
+				if finished, _ := left.Finished(0, uint64(i+1)); !finished {
+					r.Errorf("line %d counts as new", i)
+				}
+			}
+		})
+	}
 }

@@ -3,6 +3,7 @@ package omnibus_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -278,4 +279,143 @@ func TestARefusalIsToldOnceThoughOtherSendersFollow(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Callbacks may call any method of the producer. This includes callbacks of records that are in a journal and not in a
+// batch.
+func TestAJournalsCallbacksMayCallTheProducer(t *testing.T) {
+	calls := map[string]func(r *rig, ctx context.Context) error{
+		"send": func(r *rig, ctx context.Context) error {
+			_, err := r.producer.Send(ctx, record("instead"))
+			return err
+		},
+		"flush":    func(r *rig, ctx context.Context) error { return r.producer.Flush(ctx) },
+		"shutdown": func(r *rig, ctx context.Context) error { return r.producer.Shutdown(ctx) },
+	}
+	for name, call := range calls {
+		t.Run("refused, "+name, func(t *testing.T) {
+			inBubble(t, 1, omnibus.Config{Journal: journal.Dir(t.TempDir())}, func(r *rig) {
+				called := make(chan error, 1)
+				r.enqueueFunc(omnibus.Record{Topic: "t", Partition: omnibus.At(7)}, func(omnibus.Ack, error) {
+					called <- call(r, r.within(time.Minute))
+				})
+				if err := <-called; err != nil {
+					t.Error(err)
+				}
+			})
+		})
+		if name == "send" {
+			continue // the producer is closed and does not accept records
+		}
+		t.Run("kept, "+name, func(t *testing.T) {
+			inBubble(t, 1, omnibus.Config{Journal: journal.Dir(t.TempDir())}, func(r *rig) {
+				r.cluster.StopNode(1)
+				called := make(chan error, 2)
+				for range 2 {
+					r.enqueueFunc(record("a"), func(_ omnibus.Ack, err error) {
+						if !errors.Is(err, omnibus.ErrKept) {
+							t.Errorf("%v, want ErrKept", err)
+						}
+						called <- call(r, r.within(time.Minute))
+					})
+				}
+				_ = r.producer.Shutdown(r.within(time.Second))
+				if err := errors.Join(<-called, <-called); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
+
+func TestNobodyIsToldThatARecordIsKeptWhichKafkaHas(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{Journal: journal.Dir(t.TempDir())}, func(r *rig) {
+		told := make(chan int64, 3)
+		for range 3 {
+			r.enqueueFunc(record("a"), func(ack omnibus.Ack, err error) {
+				time.Sleep(10 * time.Second)
+				if err != nil {
+					t.Error(err)
+				}
+				told <- ack.Offset
+			})
+		}
+		r.send(record("b")) // after this, the earlier records are in the log too
+		if err := r.producer.Shutdown(r.within(time.Second)); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%v, though callbacks are left", err)
+		}
+		if got := []int64{<-told, <-told, <-told}; !slices.Equal(got, []int64{0, 1, 2}) {
+			t.Errorf("told in the order %v", got)
+		}
+	})
+}
+
+// The refused record is the last one of its partition. So there is no later record in the log from which a later start
+// could conclude that it was dealt with.
+func TestARecordThatWasToldAsRefusedIsNotSentByALaterStart(t *testing.T) {
+	for _, killed := range []bool{false, true} {
+		for _, spill := range []bool{false, true} {
+			t.Run(fmt.Sprintf("killed %v, spill %v", killed, spill), func(t *testing.T) {
+				dir := t.TempDir()
+				inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+					c := &copies{rig: r, dir: dir, spill: spill}
+					r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+						if q.API == sim.Produce {
+							return refuse(kerr.InvalidTimestamp.Code)
+						}
+						return fate
+					})
+					told := 0
+					config := omnibus.Config{Journal: &journal.Journal{Dir: dir, Spill: spill}, OnFailure: func(*omnibus.RecordError) { told++ }}
+					p := r.open(config)
+					if _, err := p.Send(r.Context(), record("refused")); !omnibus.NotWritten(err) {
+						r.Fatalf("got %v", err)
+					}
+					time.Sleep(5 * time.Second)
+					if killed {
+						dir = c.copy(dir)
+					}
+					if err := p.Close(); err != nil {
+						r.Error(err)
+					}
+					r.cluster.SetScript(nil) // the topic accepts such records from now on
+					for range 2 {
+						config.Journal = &journal.Journal{Dir: dir, Spill: spill}
+						if err := r.open(config).Close(); err != nil {
+							r.Error(err)
+						}
+					}
+					r.holds(0)
+					if told != 1 {
+						r.Errorf("the refusal was told %d times", told)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestARecordThatWasRefusedUnsentIsToldOnce(t *testing.T) {
+	dir := t.TempDir()
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		told := 0
+		config := journaledIn(dir)
+		config.OnFailure = func(*omnibus.RecordError) { told++ }
+		for life := range 3 {
+			p := r.open(config)
+			if life == 0 {
+				nowhere := record("nowhere")
+				nowhere.Partition = omnibus.At(7)
+				if _, err := p.Send(r.Context(), nowhere); !omnibus.NotWritten(err) {
+					r.Fatalf("got %v", err)
+				}
+			}
+			if err := p.Close(); err != nil {
+				r.Error(err)
+			}
+		}
+		if told != 1 {
+			r.Errorf("the refusal was told %d times", told)
+		}
+	})
 }

@@ -2,6 +2,7 @@ package omnibus_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/journal"
 )
@@ -216,5 +218,127 @@ func TestAJournalGoesOnWithATopicThatHasFewerPartitions(t *testing.T) {
 			c.Error(err)
 		}
 		c.judge()
+	})
+}
+
+// The second process has a lower size limit. It refuses a record that the first process still has in flight, and ends
+// before it sends another one.
+func TestWhatFollowsARecordThatIsTooLargeByNowIsNotTakenForIt(t *testing.T) {
+	config := journaledIn(t.TempDir())
+	config.MaxInFlight, config.BatchBytes = 1, 1
+	large := strings.Repeat("large", 1000)
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+			if q.API == sim.Produce && q.Number == 2 {
+				fate.Delay = time.Minute
+			}
+			return fate
+		})
+		end := func(p *omnibus.Producer) {
+			now, cancel := context.WithCancel(r.Context())
+			cancel()
+			p.Shutdown(now)
+		}
+		wide := r.open(config)
+		if _, err := wide.Send(r.Context(), record("first")); err != nil {
+			r.Fatal(err)
+		}
+		for _, value := range []string{large, "behind"} {
+			if _, err := wide.Enqueue(r.Context(), record(value)); err != nil {
+				r.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		end(wide)
+
+		narrow := config
+		narrow.BufferBytes, narrow.MaxRequestBytes = 4096, 4096
+		lingering, refused := narrow, make(chan error, 1)
+		lingering.Linger, lingering.BatchBytes = time.Hour, 1000
+		lingering.OnFailure = func(e *omnibus.RecordError) { refused <- e }
+		p := r.open(lingering)
+		select {
+		case <-refused:
+		case <-time.After(time.Minute):
+			r.Fatalf("nothing was refused: %+v", p.Stats())
+		}
+		time.Sleep(time.Second)
+		end(p)
+		time.Sleep(time.Minute) // until the late request has arrived
+		if err := r.open(narrow).Close(); err != nil {
+			r.Error(err)
+		}
+		r.holds(0, "first", large, "behind")
+	})
+}
+
+// leakyJournal is a journal whose readers skip one record, to simulate a bug in the sender.
+type leakyJournal struct {
+	journal.Journal
+	passed uint64
+}
+
+func (j *leakyJournal) Open() (stored.Queue, error) {
+	queue, err := j.Journal.Open()
+	return &leakyQueue{queue, j.passed}, err
+}
+
+type leakyQueue struct {
+	stored.Queue
+	passed uint64
+}
+
+func (q *leakyQueue) ReadFrom(position uint64) stored.QueueReader {
+	return &leakyReader{q.Queue.ReadFrom(position), q.passed}
+}
+
+type leakyReader struct {
+	stored.QueueReader
+	passed uint64
+}
+
+func (r *leakyReader) TryNext() (*stored.Record, uint64, bool, error) {
+	record, position, ok, err := r.QueueReader.TryNext()
+	if ok && position == r.passed {
+		return r.QueueReader.TryNext()
+	}
+	return record, position, ok, err
+}
+
+func TestARecordThatIsPassedOverStaysInTheJournalAndIsNamed(t *testing.T) {
+	dir := t.TempDir()
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		r.cluster.StopNode(1)
+		p := r.open(journaledIn(dir))
+		for i := range 100 {
+			if _, err := p.Enqueue(r.Context(), record(fmt.Sprint(i))); err != nil {
+				r.Fatal(err)
+			}
+		}
+		now, cancel := context.WithCancel(r.Context())
+		cancel()
+		p.Shutdown(now)
+		if err := r.cluster.StartNode(1); err != nil {
+			r.Fatal(err)
+		}
+		for _, config := range []omnibus.Config{
+			{Journal: &leakyJournal{journal.Journal{Dir: dir}, 50}}, journaledIn(dir), journaledIn(dir),
+		} {
+			log := new(logged)
+			config.Logger = log.logger()
+			p := r.open(config)
+			if unsent, ok := errors.AsType[*omnibus.UnsentError](p.Close()); !ok || unsent.Kept != 1 {
+				r.Errorf("Close returned %v", unsent)
+			}
+			if missing := p.Stats().JournalMissing; missing != 1 {
+				r.Errorf("%d records are missing", missing)
+			}
+			if text := log.String(); !strings.Contains(text, "records=1") || !strings.Contains(text, "first=50") {
+				r.Errorf("the log says %q", text)
+			}
+		}
+		if records := r.cluster.Records("t", 0); len(records) != 99 {
+			r.Errorf("%d records were sent", len(records))
+		}
 	})
 }
