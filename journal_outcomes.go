@@ -135,8 +135,7 @@ func (o *outcomes) settleLocked(position uint64, partition int32, outcome record
 	}
 	silent := w.callback == nil && outcome.Failure == nil
 	if silent || submitted {
-		w.submitted = true
-		o.submittedLocked(position)
+		o.markLocked(position, w, true)
 	}
 	untold = !w.submitted
 	if silent {
@@ -145,15 +144,24 @@ func (o *outcomes) settleLocked(position uint64, partition int32, outcome record
 	return untold
 }
 
-// submittedLocked updates the flushes that wait for a record. It is called when the record's callback was submitted, or
-// if it has none.
-func (o *outcomes) submittedLocked(position uint64) {
+// markLocked sets whether a record's callback was submitted, and updates the flushes that wait for the record. A record
+// without a callback counts as submitted.
+func (o *outcomes) markLocked(position uint64, w *waiter, submitted bool) {
+	if w == nil || w.submitted == submitted {
+		return
+	}
+	w.submitted = submitted
 	for _, f := range o.flushes {
-		if position >= f.before {
-			continue
-		}
-		if f.open--; f.open == 0 {
-			close(f.none)
+		switch {
+		case position >= f.before:
+		case submitted:
+			if f.open--; f.open == 0 {
+				close(f.none)
+			}
+		default:
+			if f.open++; f.open == 1 {
+				f.none = make(chan struct{})
+			}
 		}
 	}
 }
@@ -163,10 +171,7 @@ func (o *outcomes) submit(position uint64, to *callbacks.Dispatcher, queue *call
 	o.Lock()
 	defer o.Unlock()
 	to.Submit(queue, job)
-	if w := o.open.at(position); w != nil && !w.submitted {
-		w.submitted = true
-		o.submittedLocked(position)
-	}
+	o.markLocked(position, o.open.at(position), true)
 }
 
 // peek returns the waiter of a record of this process that was not reported yet. Otherwise its field open is false.
@@ -208,19 +213,8 @@ func (o *outcomes) miss(position uint64, refusal *RecordError) (late bool) {
 	if o.closed {
 		return true
 	}
-	submitted := w.submitted
-	w.claimed, w.submitted = false, false
-	if !submitted {
-		return false
-	}
-	for _, f := range o.flushes {
-		if position >= f.before {
-			continue
-		}
-		if f.open++; f.open == 1 {
-			f.none = make(chan struct{})
-		}
-	}
+	w.claimed = false
+	o.markLocked(position, w, false)
 	return false
 }
 

@@ -18,7 +18,9 @@ const (
 // unavailable broker does not fill the disk. It also recovers from panics of the handler, so that they do not crash the
 // producer.
 func limitedLogger(to *slog.Logger) *slog.Logger {
-	return slog.New(&limitedHandler{Handler: to.Handler(), limits: newLogLimits()})
+	limits := new(logLimits)
+	limits.mu.spans = make(map[string]*logCount)
+	return slog.New(&limitedHandler{Handler: to.Handler(), limits: limits})
 }
 
 // limitedHandler passes on the messages that the limits allow.
@@ -82,12 +84,6 @@ type logCount struct {
 	began   time.Time
 	passed  int
 	dropped int
-}
-
-func newLogLimits() *logLimits {
-	l := new(logLimits)
-	l.mu.spans = make(map[string]*logCount)
-	return l
 }
 
 // take reports whether the message may be logged now, and how often the same message was dropped before.

@@ -20,13 +20,13 @@ type transactions struct {
 		status  sarama.ProducerTxnStatusFlag
 		failure error       // the reason for sarama.ProducerTxnFlagInError in status
 		tx      *omnibus.Tx // the open transaction; if none is open, the next one, or nil
-		offsets map[place]position
+		offsets map[groupPartition]position
 	}
 }
 
-// place is a partition that a consumer group reads, and position the offset to commit for it.
+// groupPartition is a partition that a consumer group reads, and position the offset to commit for it.
 type (
-	place struct {
+	groupPartition struct {
 		group, topic string
 		partition    int32
 	}
@@ -44,7 +44,7 @@ func newTransactions(p *omnibus.Producer) (*transactions, error) {
 		return nil, translated(err)
 	}
 	t := &transactions{producer: p}
-	t.mu.status, t.mu.tx, t.mu.offsets = sarama.ProducerTxnFlagReady, tx, map[place]position{}
+	t.mu.status, t.mu.tx, t.mu.offsets = sarama.ProducerTxnFlagReady, tx, map[groupPartition]position{}
 	return t, nil
 }
 
@@ -181,7 +181,7 @@ func (t *transactions) addOffsets(offsets map[string][]*sarama.PartitionOffsetMe
 			if p.Metadata != nil {
 				member.Metadata = *p.Metadata
 			}
-			t.mu.offsets[place{group.GroupID, topic, p.Partition}] = position{member, p.Offset}
+			t.mu.offsets[groupPartition{group.GroupID, topic, p.Partition}] = position{member, p.Offset}
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package feed
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
-	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
@@ -82,15 +80,15 @@ type Feed struct {
 // Start reads the queue's marks, opens the first pipeline and starts to send. When ctx ends, the feed ends, and records without an
 // outcome stay in the queue.
 func (f *Feed) Start(ctx context.Context, c Config) error {
-	before, err := parseMarks(c.Queue)
-	if err != nil {
-		return err
-	}
 	f.Config, f.life, f.begun, f.ended = c, ctx, c.Queue.Next(), make(chan struct{})
 	f.disk, _ = c.Queue.(*journal.Log)
 	f.tracker, _ = c.Queue.(journal.Tracker)
 	f.holder, _ = c.Queue.(journal.Holder)
 	f.refuser, _ = c.Queue.(journal.Refuser)
+	before, err := f.marks()
+	if err != nil {
+		return err
+	}
 	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
 	f.whole = !before.Volatile || f.disk == nil || f.disk.Orderly()
 	f.sent.Store(newProgress(c.Queue.Oldest())) // the first ledger may save its marks before its session is the current one
@@ -107,52 +105,6 @@ func (f *Feed) Start(ctx context.Context, c Config) error {
 
 // Wait waits until the feed has ended and its last pipeline is closed.
 func (f *Feed) Wait() { <-f.ended }
-
-// run sends records until the queue is closed and all of them have been sent, or until ctx ends.
-func (f *Feed) run(ctx context.Context, s *session) {
-	defer close(f.ended)
-	for failures := 1; ; failures++ {
-		err := s.run(ctx)
-		if err == nil || ctx.Err() != nil {
-			return
-		}
-		f.trouble.Store(new(err)) // a copy, because err is reused
-		if _, damaged := errors.AsType[*journal.DamageError](err); damaged {
-			f.Logger.Error("stored records cannot be sent any more", "err", err)
-			return
-		}
-		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, resume.ErrRefused) {
-			failures = 0
-		} else {
-			f.Logger.Warn("records are sent again from the last that Kafka has", "err", err)
-		}
-		if s = f.follow(ctx, failures); s == nil {
-			return
-		}
-	}
-}
-
-// follow starts the next session after a pause, and retries until it succeeds. It returns nil if ctx ends first.
-func (f *Feed) follow(ctx context.Context, failures int) *session {
-	for ; ; failures++ {
-		select {
-		case <-time.After(restartPause(failures)):
-		case <-ctx.Done():
-			return nil
-		}
-		s, err := f.open(ctx)
-		if err == nil {
-			return s
-		}
-		f.trouble.Store(&err)
-		f.Logger.Warn("the journal's records wait for another producer", "err", err)
-	}
-}
-
-// restartPause returns the pause before the next session starts.
-func restartPause(failures int) time.Duration {
-	return broker.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}.After(failures, .5)
-}
 
 // Pipeline returns the current pipeline. Between two sessions it is closed.
 func (f *Feed) Pipeline() *pipeline.Pipeline { return f.line.Load() }

@@ -16,22 +16,14 @@ func (f *Feed) marks() (resume.Marks, error) {
 	if last := f.ledger.Load(); last != nil && f.Spills() { // older marks may refer to records that were already released
 		return last.Marks(), nil
 	}
-	marks, err := parseMarks(f.Queue)
+	marks, err := resume.ParseMarks(f.Queue.Marks())
 	if err != nil {
-		return marks, err
+		return marks, fmt.Errorf("Config.Journal: its marks: %w", err)
 	}
 	marks.OwnTimestamps = true // a record may have waited for days
 	marks.Done = cmp.Or(marks.Done, f.Queue.Oldest())
 	f.forgetLost(&marks)
 	return marks, nil
-}
-
-func parseMarks(q journal.Queue) (resume.Marks, error) {
-	marks, err := resume.ParseMarks(q.Marks())
-	if err != nil {
-		err = fmt.Errorf("Config.Journal: its marks: %w", err)
-	}
-	return marks, err
 }
 
 // forgetLost removes refused records from the marks that are not in the queue. They were never written to disk, so they
@@ -148,5 +140,31 @@ func (f *Feed) topicsOf(positions []uint64) map[string]int {
 		if _, missing := slices.BinarySearch(positions, position); missing {
 			topics[record.Topic]++
 		}
+	}
+}
+
+// room lets callers wait until a segment of the queue is removed.
+type room struct {
+	sync.Mutex
+	made chan struct{}
+}
+
+// Room returns a channel that is closed when records have been removed from the queue.
+func (f *Feed) Room() <-chan struct{} {
+	r := &f.room
+	r.Lock()
+	defer r.Unlock()
+	if r.made == nil {
+		r.made = make(chan struct{})
+	}
+	return r.made
+}
+
+func (r *room) make() {
+	r.Lock()
+	defer r.Unlock()
+	if r.made != nil {
+		close(r.made)
+		r.made = nil
 	}
 }

@@ -2,9 +2,13 @@ package feed
 
 import (
 	"context"
+	"errors"
+	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
@@ -15,6 +19,52 @@ type session struct {
 	ledger   *resume.Ledger
 	progress *progress
 	ending   chan struct{} // closed when no more records are sent
+}
+
+// run sends records until the queue is closed and all of them have been sent, or until ctx ends.
+func (f *Feed) run(ctx context.Context, s *session) {
+	defer close(f.ended)
+	for failures := 1; ; failures++ {
+		err := s.run(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		f.trouble.Store(new(err)) // a copy, because err is reused
+		if _, damaged := errors.AsType[*journal.DamageError](err); damaged {
+			f.Logger.Error("stored records cannot be sent any more", "err", err)
+			return
+		}
+		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, resume.ErrRefused) {
+			failures = 0
+		} else {
+			f.Logger.Warn("records are sent again from the last that Kafka has", "err", err)
+		}
+		if s = f.follow(ctx, failures); s == nil {
+			return
+		}
+	}
+}
+
+// follow starts the next session after a pause, and retries until it succeeds. It returns nil if ctx ends first.
+func (f *Feed) follow(ctx context.Context, failures int) *session {
+	for ; ; failures++ {
+		select {
+		case <-time.After(restartPause(failures)):
+		case <-ctx.Done():
+			return nil
+		}
+		s, err := f.open(ctx)
+		if err == nil {
+			return s
+		}
+		f.trouble.Store(&err)
+		f.Logger.Warn("the journal's records wait for another producer", "err", err)
+	}
+}
+
+// restartPause returns the pause before the next session starts.
+func restartPause(failures int) time.Duration {
+	return broker.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}.After(failures, .5)
 }
 
 // open starts a session that continues where the previous one ended.

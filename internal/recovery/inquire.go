@@ -198,8 +198,7 @@ func describe(ctx context.Context, asker Asker, leader int32, questions []*Quest
 		return nil, err
 	}
 	found := make(descriptions)
-	for i := range answer.Topics {
-		t := &answer.Topics[i]
+	for _, t := range answer.Topics {
 		for j := range t.Partitions {
 			found[topicPartition{t.Topic, t.Partitions[j].Partition}] = &t.Partitions[j]
 		}
@@ -245,8 +244,7 @@ func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Que
 		return nil, err
 	}
 	found := make(map[topicPartition]int64)
-	for i := range answer.Topics {
-		t := &answer.Topics[i]
+	for _, t := range answer.Topics {
 		for j := range t.Partitions {
 			if p := &t.Partitions[j]; p.ErrorCode == 0 {
 				found[topicPartition{t.Topic, p.Partition}] = p.Offset
@@ -279,8 +277,7 @@ func epochEnds(ctx context.Context, asker Asker, leader int32, questions []*Ques
 		return nil, err
 	}
 	found := make(ends)
-	for i := range answer.Topics {
-		t := &answer.Topics[i]
+	for _, t := range answer.Topics {
 		for j := range t.Partitions {
 			found[topicPartition{t.Topic, t.Partitions[j].Partition}] = &t.Partitions[j]
 		}

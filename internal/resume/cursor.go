@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
@@ -57,20 +58,24 @@ func (c *Cursor) ahead(partition int32) *ahead {
 
 // Begin returns the position of the first record that may not be finished.
 func (c *Cursor) Begin() (begin uint64) {
-	look := func(a *ahead) {
+	for _, a := range c.known() {
 		for _, position := range append(slices.Clone(a.refused), a.from) {
-			if a.known && (begin == 0 || position < begin) {
+			if begin == 0 || position < begin {
 				begin = position
 			}
 		}
 	}
-	for i := range c.first {
-		look(&c.first[i])
-	}
-	for _, a := range c.others {
-		look(a)
-	}
 	return begin
+}
+
+// known returns the partitions that have a mark.
+func (c *Cursor) known() map[int32]*ahead {
+	known := maps.Clone(c.others)
+	for partition := range c.first {
+		known[int32(partition)] = &c.first[partition]
+	}
+	maps.DeleteFunc(known, func(_ int32, a *ahead) bool { return !a.known })
+	return known
 }
 
 // From returns the position from which on records of a partition may be unfinished, or 0 if there are none before.
@@ -94,15 +99,8 @@ func (c *Cursor) Break(partition int32, own bool) (missing int64) {
 // AllNew notes that the source has no record left that an earlier run knew. The records that follow are sent under this
 // process's own producer id, so that brokers do not mistake them for records that another copy of the source has sent since.
 func (c *Cursor) AllNew() {
-	for partition := range c.first {
-		if c.first[partition].known {
-			c.Break(int32(partition), true)
-		}
-	}
-	for partition, a := range c.others {
-		if a.known {
-			c.Break(partition, true)
-		}
+	for _, partition := range slices.Sorted(maps.Keys(c.known())) {
+		c.Break(partition, true)
 	}
 }
 
