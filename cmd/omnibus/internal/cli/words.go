@@ -1,48 +1,58 @@
 package cli
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
+	"unicode"
 
 	"github.com/omnibus-kafka/omnibus"
 )
 
-// fieldName and bothNames match the names of settings in the library's errors. inGoOnly matches advice that applies only to
-// Go programs.
+// fieldName and inBrackets match the names of settings in the library's errors. inGoOnly matches advice that applies only to
+// Go programs. Words runs for each dead letter, and an expression without a literal prefix is too slow for that.
 var (
-	fieldName = regexp.MustCompile(`Config\.([A-Z]\w*)`)
-	bothNames = regexp.MustCompile(`\b[A-Z]\w* \(([a-z0-9.]+)\)`)
-	inGoOnly  = regexp.MustCompile(`,? or \w+ in Config\.TLS`)
+	fieldName  = regexp.MustCompile(`Config\.[A-Z]\w*`)
+	inBrackets = regexp.MustCompile(` \([a-z0-9.]+\)`)
+	inGoOnly   = regexp.MustCompile(`,? or \w+ in Config\.TLS`)
 )
 
-// settingOf returns the setting with this name or Go field, or "" if there is none.
-func settingOf(name string) string {
-	for _, property := range (omnibus.Config{}).Properties() {
-		if property.Field == name || property.Name == name {
-			return property.Name
-		}
+// settings has the name of each setting, by that name and by its Go field.
+var settings = sync.OnceValue(func() map[string]string {
+	names := make(map[string]string)
+	for _, property := range slices.Backward((omnibus.Config{}).Properties()) { // the first setting of a field counts
+		names[property.Field], names[property.Name] = property.Name, property.Name
 	}
-	return ""
-}
+	return names
+})
 
 // IsSetting reports whether name is a setting that -X accepts.
-func IsSetting(name string) bool { return settingOf(name) == name }
+func IsSetting(name string) bool { return settings()[name] == name }
 
 // Words converts an error text of the library for users of the command. It replaces Go fields by the setting names of -X
 // and --config, and Kafka's scripts by omnibus.
 func Words(text string) string {
-	text = inGoOnly.ReplaceAllString(text, "")
-	text = fieldName.ReplaceAllStringFunc(text, func(field string) string {
-		if name := settingOf(strings.TrimPrefix(field, "Config.")); name != "" {
-			return name
+	if strings.Contains(text, "Config.TLS") {
+		text = inGoOnly.ReplaceAllString(text, "")
+	}
+	if strings.Contains(text, "Config.") {
+		text = fieldName.ReplaceAllStringFunc(text, func(field string) string {
+			return cmp.Or(settings()[strings.TrimPrefix(field, "Config.")], field)
+		})
+	}
+	return strings.ReplaceAll(withoutFields(text), "kafka-topics.sh --create --topic ", "omnibus topic create ")
+}
+
+// withoutFields shortens a field that is followed by its setting, as in "MaxBlock (max.block.ms)", to the setting.
+func withoutFields(text string) string {
+	for _, at := range slices.Backward(inBrackets.FindAllStringIndex(text, -1)) {
+		name := text[at[0]+len(" (") : at[1]-len(")")]
+		field := len(strings.TrimRightFunc(text[:at[0]], func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }))
+		if IsSetting(name) && unicode.IsUpper(rune(text[field])) {
+			text = text[:field] + name + text[at[1]:]
 		}
-		return field
-	})
-	text = bothNames.ReplaceAllStringFunc(text, func(both string) string {
-		if name := bothNames.FindStringSubmatch(both)[1]; settingOf(name) != "" {
-			return name
-		}
-		return both
-	})
-	return strings.ReplaceAll(text, "kafka-topics.sh --create --topic ", "omnibus topic create ")
+	}
+	return text
 }

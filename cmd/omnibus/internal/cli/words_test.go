@@ -17,3 +17,11 @@ func TestErrorsNameSettingsAndNotFields(t *testing.T) {
 		}
 	}
 }
+
+// A command that is stopped has seconds to write the dead letters of a full buffer, each with such a text.
+func TestWordsAreCheapEnoughForEachDeadLetter(t *testing.T) {
+	const text = "buffer.memory is full: raise Config.BufferBytes; waited MaxBlock (max.block.ms)"
+	if objects := testing.AllocsPerRun(100, func() { Words(text) }); objects > 30 {
+		t.Errorf("%v heap objects", objects)
+	}
+}
