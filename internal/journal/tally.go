@@ -92,6 +92,9 @@ func (l *Log) Tally() *Tally { return &l.tally }
 func (l *Log) settled(before uint64) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if before <= l.mu.proven { // the tally may have forgotten these outcomes
+		return before
+	}
 	l.mu.claimed = max(l.mu.claimed, before)
 	for _, held := range l.spansLocked() {
 		if held.last >= l.mu.proven && held.first < before {
@@ -102,7 +105,7 @@ func (l *Log) settled(before uint64) uint64 {
 			}
 		}
 	}
-	l.mu.proven = max(l.mu.proven, before)
+	l.mu.proven = before
 	l.tally.Forget(l.mu.proven)
 	return before
 }

@@ -81,3 +81,27 @@ func TestALogRemovesNoRecordWithoutAnOutcome(t *testing.T) {
 		})
 	}
 }
+
+// A log that spills releases records while older marks are still being saved. The tally has forgotten their outcomes by then.
+func TestOlderMarksMakeNoRecordMissing(t *testing.T) {
+	l := mustOpen(t, t.TempDir(), Options{SpillAfter: 1})
+	defer l.Close()
+	var last uint64
+	for range chunkPositions + 10 {
+		var err error
+		if last, err = l.Append(&Record{Topic: "t"}); err != nil {
+			t.Fatal(err)
+		}
+		l.Tally().Settle(1, func(int) uint64 { return last })
+	}
+	if err := l.WaitWritten(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	l.Release(last)
+	if err := l.Save(nil, last-20); err != nil {
+		t.Fatal(err)
+	}
+	if missing := l.Missing(); len(missing) > 0 {
+		t.Errorf("%d records are missing, though each has an outcome", len(missing))
+	}
+}
