@@ -84,7 +84,7 @@ var (
 		"and make it with omnibus relay init")
 )
 
-// notes are the fields that the relay adds to the marks of package recovery, because tables of all versions have room there.
+// notes are the fields that the relay adds to the marks of package resume, because tables of all versions have room there.
 type notes struct {
 	Outbox string `json:"outbox"` // the identity of the table that the positions belong to
 	Gaps   []gap  `json:"gaps,omitempty"`
@@ -171,7 +171,7 @@ func (q *queue) giveUp(ctx context.Context, tx *sql.Tx, noted *lease) error {
 	if _, err := tx.ExecContext(ctx, q.lease.sql(`delete from {_order}`)); err != nil {
 		return err
 	}
-	q.mu.pages, q.mu.known, q.mu.gaps = nil, make(idSet), make(map[place]gap)
+	q.mu.pages, q.mu.known, q.mu.gaps = nil, make(idSet), make(map[topicPartition]gap)
 	return q.lease.ageRefused(ctx, tx)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
@@ -41,13 +42,13 @@ func onCluster(t *testing.T, test func(t *testing.T, brokers *sim.Cluster, p *Pi
 					Sender:   core.TopicConfig{Acks: -1, Idempotent: true, DeliveryTimeout: 2 * time.Minute},
 				}
 			},
-			Tell: func(_ *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
+			Tell: func(_ *Pipeline, _ *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
 				for range b.Count() {
 					outcomes <- o
 				}
 				p.Accumulator.ReleaseBatch(b)
 			},
-			Updated: func([]string) {}, Logger: slog.New(slog.DiscardHandler),
+			Callbacks: callbacks.New(callbacks.Config{}), Updated: func([]string) {}, Logger: slog.New(slog.DiscardHandler),
 		})
 		defer p.Close(t.Context(), errors.New("closed"))
 		test(t, brokers, p, outcomes)

@@ -15,14 +15,14 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // resumption is the state of a run with --resume: the open bookmark, and the ledger that saves its marks there.
 type resumption struct {
 	*bookmark.File
-	ledger *recovery.Ledger
-	left   *recovery.Cursor // set after the log was read
+	ledger *resume.Ledger
+	left   *resume.Cursor // set after the log was read
 	// rule is the partitioning rule of the configuration. kept is the rule that the run uses: the one with which the input
 	// was begun.
 	rule, kept partitioner.Stored
@@ -77,7 +77,7 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 		return err
 	}
 	r := &resumption{
-		File: mark, ledger: recovery.NewLedger(mark.Marks(), mark.Save), finished: mark.Finished(), complete: mark.Complete(),
+		File: mark, ledger: resume.NewLedger(mark.Marks(), mark.Save), finished: mark.Finished(), complete: mark.Complete(),
 		rule: partitioner.Stored{Scheme: hash, IgnoreKeys: config.IgnoreKeys},
 	}
 	j.resumption = r
@@ -195,7 +195,7 @@ func (j *job) findPosition(ctx context.Context, patience time.Duration) error {
 		left, _, err := j.resumption.ledger.Topic(j.Topic).Recover(bounded)
 		away := bounded.Err() != nil && ctx.Err() == nil
 		cancel()
-		doubt, inDoubt := errors.AsType[*recovery.DoubtError](err)
+		doubt, inDoubt := errors.AsType[*resume.DoubtError](err)
 		switch {
 		case err == nil:
 			j.leaveOut(left)
@@ -213,7 +213,7 @@ func (j *job) findPosition(ctx context.Context, patience time.Duration) error {
 }
 
 // leaveOut prepares unfinished, and skips the input that no partition needs.
-func (j *job) leaveOut(left *recovery.Cursor) {
+func (j *job) leaveOut(left *resume.Cursor) {
 	r := j.resumption
 	if r.left = left; r.complete {
 		left.AllNew()

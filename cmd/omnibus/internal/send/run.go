@@ -17,7 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // leaveAfter is how long after an interrupt the process exits in any case, for example when nobody reads its standard
@@ -192,7 +192,7 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	opening := ctx
 	if j.resumption != nil {
 		schema.Remember(&j.Input, j.resumption)
-		opening = recovery.WithLedger(ctx, j.resumption.ledger)
+		opening = resume.WithLedger(ctx, j.resumption.ledger)
 	}
 	if j.producer, err = omnibus.Open(opening, j.config); err != nil {
 		return cli.Usage(err)

@@ -1,0 +1,126 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
+)
+
+// session sends the records of the queue through one pipeline, until an outcome stays unknown or the queue is closed.
+type session struct {
+	*Feed
+	pipeline *pipeline.Pipeline
+	ledger   *resume.Ledger
+	progress *progress
+	ending   chan struct{} // closed when no more records are sent
+}
+
+// run sends records until the queue is closed and all of them have been sent, or until ctx ends.
+func (f *Feed) run(ctx context.Context, s *session) {
+	defer close(f.ended)
+	for failures := 1; ; failures++ {
+		err := s.run(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		f.trouble.Store(new(err)) // a copy, because err is reused
+		if _, damaged := errors.AsType[*journal.DamageError](err); damaged {
+			f.Logger.Error("stored records cannot be sent any more", "err", err)
+			return
+		}
+		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, resume.ErrRefused) {
+			failures = 0
+		} else {
+			f.Logger.Warn("records are sent again from the last that Kafka has", "err", err)
+		}
+		if s = f.follow(ctx, failures); s == nil {
+			return
+		}
+	}
+}
+
+// follow starts the next session after a pause, and retries until it succeeds. It returns nil if ctx ends first.
+func (f *Feed) follow(ctx context.Context, failures int) *session {
+	for ; ; failures++ {
+		select {
+		case <-time.After(restartPause(failures)):
+		case <-ctx.Done():
+			return nil
+		}
+		s, err := f.open(ctx)
+		if err == nil {
+			return s
+		}
+		f.trouble.Store(&err)
+		f.Logger.Warn("the journal's records wait for another producer", "err", err)
+	}
+}
+
+// restartPause returns the pause before the next session starts.
+func restartPause(failures int) time.Duration {
+	return broker.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}.After(failures, .5)
+}
+
+// open starts a session that continues where the previous one ended.
+func (f *Feed) open(ctx context.Context) (*session, error) {
+	marks, err := f.marks()
+	if err != nil {
+		return nil, err
+	}
+	s := &session{Feed: f, progress: newProgress(f.Queue.Oldest()), ending: make(chan struct{})}
+	s.ledger = resume.NewLedger(marks, s.save)
+	s.ledger.Place(f.Rule, f.begun)
+	if !f.whole {
+		s.ledger.Fence(f.begun)
+	}
+	if f.Spills() && f.ledger.Load() != nil { // the last changes of the previous ledger may not have been saved
+		if err := s.ledger.Sync(); err != nil {
+			s.end()
+			return nil, err
+		}
+	}
+	if f.holder != nil {
+		s.ledger.EndAtRefusal()
+	}
+	f.sent.Store(s.progress)
+	f.ledger.Store(s.ledger)
+	s.pipeline = f.Owner.OpenPipeline(ctx, s.ledger)
+	f.line.Store(s.pipeline)
+	return s, nil
+}
+
+// run sends the records of the queue. If it returns an error, another session must take over.
+func (s *session) run(ctx context.Context) error {
+	sending, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	s.ledger.OnStop(stop)
+	err := newReading(s).run(sending)
+	if err == nil {
+		err = s.pipeline.Callbacks.Flush(sending, s.pipeline.Sender.Flush)
+	}
+	if err != nil {
+		stop(err)
+	}
+	s.pipeline.Close(sending, s.Closed) // immediately, if sending has ended
+	s.end()
+	stopped := s.ledger.Err()
+	if stopped == nil || err == nil && journal.NoRoom(stopped) { // all was sent; the next process will detect that
+		return err
+	}
+	return stopped
+}
+
+// end saves the marks for the last time.
+func (s *session) end() {
+	close(s.ending)
+	if s.Spills() {
+		s.ledger.Sync() // even without changes: the saved marks must cover all records that were released
+	}
+	s.ledger.Close()
+}

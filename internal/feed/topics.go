@@ -1,0 +1,250 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
+)
+
+// topicState is a topic that has records in the queue.
+type topicState struct {
+	resumed *resume.Topic
+	found   chan struct{} // closed when find has finished
+	ready   bool
+	left    *resume.Cursor
+	// settled is the latest result of left.SpreadFrom before which all records are known to have an outcome. It is used
+	// with a journal.Holder.
+	settled uint64
+
+	all        partitionState // behind while the topic is not ready, and until it has caught up
+	partitions map[int32]*partitionState
+}
+
+// partitionState is a partition of a topic.
+type partitionState struct {
+	// next is the position at which the partition continues if it is behind. waits is set if it did not accept a record
+	// in this round.
+	next  uint64
+	waits bool
+	// last is the position of the last record that was passed on, and open the number of records without an outcome.
+	last atomic.Uint64
+	open atomic.Int64
+	life uint64 // of the process that wrote the latest record, see journal.Life
+	gap  uint64 // the last refused record after which new sequence numbers were started
+	// missed is when a record first needed this partition although the topic did not have it.
+	missed time.Time
+}
+
+// grow distributes new records over partitions that were added to their topics. Records that are already in the queue
+// keep their partitions, because an earlier process may have sent some of them.
+func (r *reading) grow() error {
+	if time.Since(r.grownAt) < time.Second {
+		return nil
+	}
+	r.grownAt = time.Now()
+	from, grown := r.Queue.Next(), false
+	for name, t := range r.topics {
+		if route := r.pipeline.Known(name); t.ready && route != nil && t.left.Grow(from, int32(len(route.Topic.Current()))) {
+			grown = true
+		}
+	}
+	if !grown {
+		return nil
+	}
+	return r.ledger.Sync()
+}
+
+// topic returns the record's topic. For a new topic, find runs in the background.
+func (r *reading) topic(ctx context.Context, name string) *topicState {
+	t := r.topics[name]
+	if t == nil {
+		t = &topicState{
+			resumed: r.ledger.Topic(name), found: make(chan struct{}), partitions: make(map[int32]*partitionState),
+		}
+		r.topics[name] = t
+		r.finding.Go(func() { r.find(ctx, name, t) })
+	}
+	if !t.ready {
+		select {
+		case <-t.found:
+			t.ready = true
+		default:
+		}
+	}
+	return t
+}
+
+// find determines which records of a topic were already sent, and retries until it succeeds.
+func (r *reading) find(ctx context.Context, name string, t *topicState) {
+	for failures := 1; ; failures++ {
+		var err error
+		if t.left, _, err = t.resumed.Recover(ctx); err == nil {
+			r.trouble.Store(nil)
+			close(t.found)
+			return
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		log := r.Logger.With("topic", name, "err", err)
+		if doubt, ok := errors.AsType[*resume.DoubtError](err); ok {
+			option := "journal.Journal.Again"
+			if other, ok := r.Queue.(interface{ AgainOption() string }); ok {
+				option = other.AgainOption()
+			}
+			log = log.With("partitions", doubt.Numbers(), "option", option)
+			if r.Queue.Again() {
+				log.Warn("records are sent again from the last saved position, and some may be there twice")
+				t.resumed.Again(doubt)
+				continue
+			}
+			err = fmt.Errorf("%w; %s sends its records again, and some may then be there twice", err, option)
+		}
+		r.trouble.Store(&err)
+		log.Warn("records wait for their topic")
+		select {
+		case <-time.After(restartPause(failures)):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// awaited reports whether a record has to wait for its partition, which may have been added recently.
+func (r *reading) awaited(p *partitionState, topic string, number int32) bool {
+	route := r.pipeline.Known(topic)
+	if route == nil || int(number) < len(route.Topic.Current()) {
+		return false
+	}
+	if p.missed.IsZero() {
+		p.missed = time.Now()
+	}
+	r.pipeline.Metadata.Refresh(topic)
+	return time.Since(p.missed) < pipeline.GrowthWait
+}
+
+func (r *reading) partition(t *topicState, topic string, number int32) *partitionState {
+	p := t.partitions[number]
+	if p == nil {
+		p = &partitionState{life: journal.Life(t.left.From(number))}
+		t.partitions[number] = p
+		r.progress.mu.Lock()
+		defer r.progress.mu.Unlock()
+		r.progress.mu.partitions[topicPartition{topic, number}] = p
+	}
+	return p
+}
+
+// partitionOf returns the partition of a record. It is the same in every process.
+func (t *topicState) partitionOf(record *journal.Record, position uint64) int32 {
+	if record.Partition >= 0 {
+		return record.Partition
+	}
+	return t.left.Partition(record.Key, position)
+}
+
+// followsAll reports whether a record may be sent now, given the earlier records that were distributed over fewer
+// partitions. One with the same key may be in another partition, and may still be refused there.
+func (r *reading) followsAll(t *topicState, position uint64) bool {
+	from := t.left.SpreadFrom(position)
+	if from <= t.settled {
+		return true
+	}
+	if r.behind[&t.all] && t.all.next < from {
+		return false
+	}
+	for _, p := range t.partitions {
+		if p.open.Load() > 0 || r.behind[p] && p.next < from {
+			return false
+		}
+	}
+	t.settled = from
+	return true
+}
+
+// progress is how much of the queue a session has processed.
+type progress struct {
+	// All records before next have been passed on, and all records before read have been read. behind is the number of
+	// records that were read and wait for room.
+	next, read atomic.Uint64
+	behind     atomic.Int64
+
+	mu struct {
+		sync.Mutex
+		partitions map[topicPartition]*partitionState
+	}
+}
+
+func newProgress(first uint64) *progress {
+	p := new(progress)
+	p.next.Store(first)
+	p.read.Store(first)
+	p.mu.partitions = make(map[topicPartition]*partitionState)
+	return p
+}
+
+type topicPartition struct {
+	topic     string
+	partition int32
+}
+
+// of returns a partition for which records were passed on, or nil.
+func (p *progress) of(topic string, partition int32) *partitionState {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.partitions[topicPartition{topic, partition}]
+}
+
+// open returns the number of records that were passed on and have no outcome.
+func (p *progress) open() (records int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, partition := range p.mu.partitions {
+		records += partition.open.Load()
+	}
+	return records
+}
+
+// trouble returns the reason why a partition does not acknowledge records, or why no topic can be found, or nil.
+func (p *progress) trouble(through *pipeline.Pipeline) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for at, partition := range p.mu.partitions {
+		if partition.open.Load() > 0 {
+			if err := through.Failure(at.topic, at.partition); err != nil {
+				return err
+			}
+		}
+	}
+	if len(p.mu.partitions) == 0 {
+		return through.Unreachable()
+	}
+	return nil
+}
+
+// begin returns the position before which no record will be sent again once the marks are saved.
+func (p *progress) begin(marks *resume.Marks) uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	begin := p.next.Load()
+	for at, partition := range p.mu.partitions {
+		if m := marks.Topics[at.topic].Of[at.partition]; partition.last.Load() >= m.From {
+			begin = min(begin, m.From)
+		}
+	}
+	for _, topic := range marks.Topics {
+		for _, m := range topic.Of {
+			for _, position := range m.Refused { // they must be stored with the refused records first
+				begin = min(begin, position)
+			}
+		}
+	}
+	return begin
+}

@@ -1,0 +1,117 @@
+package resume
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
+)
+
+// DoubtError lists the partitions of a topic for which it is not known what their logs have after the marks. [Topic.Again]
+// makes the next run continue all the same.
+type DoubtError struct {
+	Topic string
+	// ID is the id of the topic whose leaders were asked.
+	ID TopicID
+	// Partitions has at least one element, ordered by partition.
+	Partitions []Doubt
+	// Fewer is the new number of partitions if the topic was recreated with fewer than its records are spread over, otherwise
+	// 0.
+	Fewer int32
+}
+
+// Doubt is a partition of a [DoubtError].
+type Doubt struct {
+	Partition int32
+	// From is the position of the mark. All of the partition's records before it were sent. Which of those from it on were sent
+	// is not known.
+	From uint64
+	// Err is the reason.
+	Err error
+}
+
+// Error returns each cause with its partitions.
+func (e *DoubtError) Error() string {
+	var causes []string
+	partitions := make(map[string][]string)
+	for _, d := range e.Partitions {
+		cause := d.Err.Error()
+		if partitions[cause] == nil {
+			causes = append(causes, cause)
+		}
+		partitions[cause] = append(partitions[cause], fmt.Sprint(d.Partition))
+	}
+	for i, cause := range causes {
+		causes[i] = fmt.Sprintf("partition %s of topic %s: %s", strings.Join(partitions[cause], ", "), e.Topic, cause)
+	}
+	return strings.Join(causes, "; ")
+}
+
+// Numbers returns the partitions.
+func (e *DoubtError) Numbers() (partitions []int32) {
+	for _, d := range e.Partitions {
+		partitions = append(partitions, d.Partition)
+	}
+	return partitions
+}
+
+// Unwrap returns the causes.
+func (e *DoubtError) Unwrap() []error {
+	var errs []error
+	for _, d := range e.Partitions {
+		errs = append(errs, d.Err)
+	}
+	return errs
+}
+
+// Doubt returns a *[DoubtError] if it is not known how far some of the partitions have got, otherwise nil.
+func (r *TopicInquiry) Doubt(topic string, progress map[int32]Progress) error {
+	doubt := &DoubtError{Topic: topic, ID: r.ID}
+	for _, partition := range slices.Sorted(maps.Keys(progress)) {
+		if err := progress[partition].Doubt; err != nil {
+			doubt.Partitions = append(doubt.Partitions, Doubt{partition, r.Of[partition].From, err})
+		}
+	}
+	if len(doubt.Partitions) == 0 {
+		return nil
+	}
+	return doubt
+}
+
+// Fewer returns the error for a topic that was recreated with fewer partitions than its records are spread over.
+func (r *TopicInquiry) Fewer(topic string, id TopicID, partitions int32) error {
+	err := fmt.Errorf("%v; and it has %d partitions, where there were %d", recovery.ErrRecreated, partitions, r.spreadMax())
+	if r.Done == 0 {
+		return err
+	}
+	doubt := &DoubtError{Topic: topic, ID: id, Fewer: partitions}
+	for _, partition := range slices.Sorted(maps.Keys(r.Of)) {
+		doubt.Partitions = append(doubt.Partitions, Doubt{partition, r.Done, err})
+	}
+	return doubt
+}
+
+// BeginAt makes sending continue at a position after all others, whatever became of the records before it.
+func (m *TopicMarks) BeginAt(position uint64) {
+	for partition := range m.Of {
+		m.Of[partition] = Mark{ProducerID: doubted, From: position, Offset: -1}
+	}
+}
+
+// Again makes the next Recover continue at the marks of the partitions in doubt, under new sequences, as if no record after the
+// marks had been sent. So the log may get some of their records twice. The other partitions continue exactly.
+func (t *Topic) Again(doubt *DoubtError) {
+	t.ledger.mu.Lock()
+	defer t.ledger.mu.Unlock()
+	if doubt.Fewer > 0 {
+		t.spreadAnewLocked(doubt)
+		return
+	}
+	for _, d := range doubt.Partitions {
+		t.marks.Of[d.Partition] = Mark{ProducerID: doubted, From: d.From, Offset: -1}
+	}
+	t.marks.ID = doubt.ID
+	t.ledger.mu.changed = true
+}
