@@ -2,6 +2,7 @@ package omnisarama
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -25,6 +26,7 @@ func NewAsyncProducer(addrs []string, config *sarama.Config) (sarama.AsyncProduc
 		sender: s, input: make(chan *sarama.ProducerMessage, size), successes: make(chan *sarama.ProducerMessage, size), errors: make(chan *sarama.ProducerError, size),
 	}
 	p.transactional = transactional{s.txn, func() { p.settle(false) }}
+	p.callback, p.enough = p.report, int64(flushCount(config))
 	go p.run()
 	return p, nil
 }
@@ -45,8 +47,10 @@ type asyncProducer struct {
 	input     chan *sarama.ProducerMessage
 	successes chan *sarama.ProducerMessage
 	errors    chan *sarama.ProducerError
-	behind    sync.WaitGroup // messages that wait for the metadata of their topics
-	accepted  atomic.Int64   // counted only for Flush.Messages
+	behind    sync.WaitGroup           // messages that wait for the metadata of their topics
+	accepted  atomic.Int64             // counted only if enough is set
+	enough    int64                    // see flushCount
+	callback  func(omnibus.Ack, error) // report; a method value would be allocated for each message
 	closing   sync.Once
 }
 
@@ -115,23 +119,24 @@ func (p *asyncProducer) sendLater(t *topic, m *sarama.ProducerMessage) {
 
 func (p *asyncProducer) send(t *topic, m *sarama.ProducerMessage) {
 	err := p.enqueue(context.Background(), t, m, func(ctx context.Context, way way, r omnibus.Record) error {
-		return way.EnqueueFunc(ctx, r, func(ack omnibus.Ack, err error) { p.tell(m, ack, err) })
+		return way.EnqueueFunc(ctx, r, p.callback)
 	})
 	if err != nil {
 		p.refuse(m, p.failed(err))
 		return
 	}
-	if enough := int64(p.config.Producer.Flush.Messages); enough > 1 && p.accepted.Add(1)%enough == 0 {
+	if p.enough > 0 && p.accepted.Add(1)%p.enough == 0 {
 		p.producer.Flush(ended()) // ends their lingering
 	}
 }
 
-// tell reports the outcome of a message.
-func (p *asyncProducer) tell(m *sarama.ProducerMessage, ack omnibus.Ack, err error) {
-	if err != nil {
-		p.refuse(m, p.failed(err))
+// report reports the outcome of a message, which is the Opaque of its record.
+func (p *asyncProducer) report(ack omnibus.Ack, err error) {
+	if failed, ok := errors.AsType[*omnibus.RecordError](err); ok {
+		p.refuse(failed.Opaque.(*sarama.ProducerMessage), p.failed(err))
 		return
 	}
+	m := ack.Opaque.(*sarama.ProducerMessage)
 	written(m, ack)
 	if p.config.Producer.Return.Successes {
 		p.successes <- m

@@ -97,17 +97,25 @@ func TestCloseReturnsTheErrorsThatNobodyRead(t *testing.T) {
 }
 
 func TestEnoughMessagesLingerNoLonger(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Topic("orders", 3))
-	config := settings()
-	config.Producer.Flush.Frequency, config.Producer.Flush.Messages = time.Hour, 10
-	p := newAsync(t, c.Brokers(), config)
-	for range 2 {
-		for range 10 {
-			p.Input() <- text("orders", "v")
-		}
-		for range 10 {
-			<-p.Successes()
-		}
+	for _, flush := range []struct{ messages, most, sent int }{{10, 0, 10}, {0, 10, 10}, {10, 50, 10}, {1, 0, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Topic("orders", 3))
+			config := settings()
+			config.Net.Proxy.Enable, config.Net.Proxy.Dialer = true, dialer{c}
+			config.Producer.Flush.Frequency, config.Producer.Flush.Messages, config.Producer.Flush.MaxMessages = time.Hour, flush.messages, flush.most
+			p, began := newAsync(t, c.Brokers(), config), time.Now()
+			for range 2 {
+				for range flush.sent {
+					p.Input() <- text("orders", "v")
+				}
+				for range flush.sent {
+					<-p.Successes()
+				}
+			}
+			if took := time.Since(began); took > time.Minute {
+				t.Errorf("%+v: it took %v", flush, took)
+			}
+		})
 	}
 }
 

@@ -50,8 +50,6 @@ func refused(c *sarama.Config) error {
 	switch p := &c.Producer; {
 	case p.RequiredAcks > 1:
 		return wrong("Producer.RequiredAcks", p.RequiredAcks, "sarama.WaitForAll, sarama.WaitForLocal or sarama.NoResponse")
-	case p.Flush.MaxMessages > 1:
-		return wrong("Producer.Flush.MaxMessages", p.Flush.MaxMessages, "0, or 1: other batches are bounded by their bytes, with Producer.MaxMessageBytes")
 	case p.Compression == sarama.CompressionGZIP && p.CompressionLevel != sarama.CompressionLevelDefault && p.CompressionLevel < 1:
 		return wrong("Producer.CompressionLevel", p.CompressionLevel, "1 to 9 for gzip, or sarama.CompressionLevelDefault")
 	}
@@ -90,12 +88,29 @@ func inFlight(c *sarama.Config) int {
 func flushes(config *omnibus.Config, c *sarama.Config) {
 	flush := &c.Producer.Flush
 	config.Linger = flush.Frequency
-	if flush.Frequency == 0 && flush.Bytes == 0 && flush.Messages <= 1 {
+	if !lingers(c) {
 		config.Linger = omnibus.None
 	}
-	if flush.MaxMessages == 1 {
+	switch {
+	case flush.MaxMessages == 1:
 		config.BatchBytes, config.BatchBytesMax = omnibus.None, 0
+	case flush.MaxMessages > 1:
+		config.Logger.Info("Producer.Flush.MaxMessages starts a flush, but only Producer.MaxMessageBytes limits a batch")
 	}
+}
+
+// lingers reports whether messages wait for others.
+func lingers(c *sarama.Config) bool {
+	flush := &c.Producer.Flush
+	return flush.Messages != 1 && flush.MaxMessages != 1 && (flush.Frequency > 0 || flush.Bytes > 0 || flush.Messages > 0)
+}
+
+// flushCount returns the number of messages that ends their lingering, or 0 for none.
+func flushCount(c *sarama.Config) int {
+	if !lingers(c) {
+		return 0
+	}
+	return cmp.Or(c.Producer.Flush.Messages, c.Producer.Flush.MaxMessages) // sarama requires that Messages is the smaller
 }
 
 // sizes sets the size limits so that the same messages are accepted. sarama does not count the header of the batch.

@@ -20,8 +20,7 @@ import (
 
 func TestFieldsThatCannotBeHonouredAreNamed(t *testing.T) {
 	for field, set := range map[string]func(*sarama.Config){
-		"Producer.RequiredAcks":      func(c *sarama.Config) { c.Producer.RequiredAcks = 2 },
-		"Producer.Flush.MaxMessages": func(c *sarama.Config) { c.Producer.Flush.MaxMessages = 100 },
+		"Producer.RequiredAcks": func(c *sarama.Config) { c.Producer.RequiredAcks = 2 },
 		"Producer.CompressionLevel": func(c *sarama.Config) {
 			c.Producer.Compression, c.Producer.CompressionLevel = sarama.CompressionGZIP, 0
 		},

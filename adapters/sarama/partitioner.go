@@ -1,6 +1,7 @@
 package omnisarama
 
 import (
+	"errors"
 	"reflect"
 	"sync"
 	"sync/atomic"
@@ -23,7 +24,7 @@ func (s *sender) partition(config *omnibus.Config) {
 	case reflect.ValueOf(sarama.NewRandomPartitioner).Pointer():
 		config.IgnoreKeys = true
 	default:
-		config.Partitioner, s.asks = s, true
+		config.Partitioner, s.asks = omnibus.PartitionerFunc(s.choose), true
 	}
 }
 
@@ -31,11 +32,8 @@ func (s *sender) partition(config *omnibus.Config) {
 type topic struct {
 	known atomic.Bool // a message was accepted, so the next one does not have to wait for metadata
 
-	// choosing is held while partitioner chooses the partition for message: sarama's partitioners are called by one
-	// goroutine at a time, and get the whole message.
-	choosing    sync.Mutex
+	choosing    sync.Mutex // because sarama calls a partitioner from one goroutine
 	partitioner sarama.Partitioner
-	message     *sarama.ProducerMessage
 
 	// behind has the messages of an async producer that wait for the topic's metadata. waiting is their number.
 	behind  chan *sarama.ProducerMessage
@@ -54,12 +52,18 @@ func (s *sender) topic(name string) *topic {
 	return kept.(*topic)
 }
 
-// Partition calls the application's partitioner.
-func (s *sender) Partition(name string, _, _ []byte, p omnibus.Partitions) (int32, error) {
-	t := s.topic(name)
+// choose calls the application's partitioner.
+func (s *sender) choose(r omnibus.Record, p omnibus.Partitions) (int32, error) {
+	m, ours := r.Opaque.(*sarama.ProducerMessage)
+	if !ours {
+		return 0, errors.New("omnisarama: Producer is for metrics and health checks: send with sarama's methods")
+	}
+	t := s.topic(r.Topic)
+	t.choosing.Lock()
+	defer t.choosing.Unlock()
 	all := t.partitioner.RequiresConsistency()
 	if d, ok := t.partitioner.(sarama.DynamicConsistencyPartitioner); ok {
-		all = d.MessageRequiresConsistency(t.message)
+		all = d.MessageRequiresConsistency(m)
 	}
 	count := p.Count()
 	if !all {
@@ -68,7 +72,7 @@ func (s *sender) Partition(name string, _, _ []byte, p omnibus.Partitions) (int3
 	if count == 0 {
 		return 0, sarama.ErrLeaderNotAvailable
 	}
-	n, err := t.partitioner.Partition(t.message, int32(count))
+	n, err := t.partitioner.Partition(m, int32(count))
 	switch {
 	case err != nil:
 		return 0, err

@@ -150,11 +150,6 @@ func (s *sender) enqueue(ctx context.Context, t *topic, m *sarama.ProducerMessag
 		ctx, cancel = context.WithTimeoutCause(ctx, s.patience(), sarama.ErrOutOfBrokers)
 		defer cancel()
 	}
-	if s.asks {
-		t.choosing.Lock()
-		defer t.choosing.Unlock()
-		t.message = m
-	}
 	err = submit(ctx, way, r)
 	if known := err == nil; known != t.known.Load() {
 		t.known.Store(known)
@@ -168,7 +163,7 @@ func (s *sender) record(m *sarama.ProducerMessage) (r omnibus.Record, err error)
 	if size := m.ByteSize(headers); size > s.config.Producer.MaxMessageBytes {
 		return r, sarama.ConfigurationError(fmt.Sprintf("a message takes %d bytes: want at most Producer.MaxMessageBytes, which is %d", size, s.config.Producer.MaxMessageBytes))
 	}
-	r = omnibus.Record{Topic: m.Topic, Timestamp: m.Timestamp}
+	r = omnibus.Record{Topic: m.Topic, Timestamp: m.Timestamp, Opaque: m}
 	if m.Key != nil {
 		if r.Key, err = m.Key.Encode(); err != nil {
 			return r, err

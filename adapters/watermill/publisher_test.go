@@ -76,11 +76,12 @@ func TestAClosedPublisherRefusesMessages(t *testing.T) {
 
 func TestWhatIsMissingOrCannotBeHonouredIsNamed(t *testing.T) {
 	settings := kafka.DefaultSaramaSyncPublisherConfig()
-	settings.Producer.Flush.MaxMessages = 100
+	settings.Producer.RequiredAcks = 2
+	brokers := kafkatest.Start(t).Brokers()
 	for _, config := range []kafka.PublisherConfig{
 		{Marshaler: kafka.DefaultMarshaler{}},
-		{Brokers: []string{"localhost:9092"}},
-		{Brokers: []string{"localhost:9092"}, Marshaler: kafka.DefaultMarshaler{}, OverwriteSaramaConfig: settings},
+		{Brokers: brokers},
+		{Brokers: brokers, Marshaler: kafka.DefaultMarshaler{}, OverwriteSaramaConfig: settings},
 	} {
 		if _, err := NewPublisher(config, nil); err == nil {
 			t.Errorf("%+v is accepted", config)
