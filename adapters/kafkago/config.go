@@ -1,37 +1,92 @@
 package omnikafkago
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
-	"net"
-	"slices"
-	"strconv"
+	"math"
 	"strings"
-	"sync"
+	"time"
 
 	"github.com/segmentio/kafka-go"
-	kafkasasl "github.com/segmentio/kafka-go/sasl"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/omnibus-kafka/omnibus"
 )
 
+// limits has the numeric fields of a Writer, with their defaults.
+type limits struct {
+	attempts, batchSize                     int
+	batchBytes                              int64
+	backoffMin, backoffMax                  time.Duration
+	batchTimeout, readTimeout, writeTimeout time.Duration
+}
+
+func (w *Writer) limits() limits {
+	return limits{
+		attempts: positive(w.MaxAttempts, math.MaxInt32), batchSize: positive(w.BatchSize, 100), batchBytes: positive(w.BatchBytes, 1<<20),
+		backoffMin: positive(w.WriteBackoffMin, 100*time.Millisecond), backoffMax: positive(w.WriteBackoffMax, time.Second),
+		batchTimeout: positive(w.BatchTimeout, 5*time.Millisecond), readTimeout: positive(w.ReadTimeout, time.Minute), writeTimeout: positive(w.WriteTimeout, 30*time.Second),
+	}
+}
+
+// positive returns value, or else the default. kafka-go takes a negative value for the default too.
+func positive[T int | int64 | time.Duration](value, usual T) T {
+	if value > 0 {
+		return value
+	}
+	return usual
+}
+
+// inRange limits a duration to the range of omnibus, where two of them together must fit Kafka's 24 days. Programs
+// write far larger ones to mean "never".
+func inRange(d time.Duration) time.Duration {
+	return min(max(d, time.Millisecond), math.MaxInt32/2*time.Millisecond)
+}
+
 // config converts the writer's fields to the configuration of a producer. The error names the field that is not
 // supported.
 func (w *Writer) config() (omnibus.Config, error) {
+	if err := w.refused(); err != nil {
+		return omnibus.Config{}, err
+	}
+	// omnibus counts a batch's header and the longest framing of a record. BatchBytes alone decides which messages are
+	// too large.
+	const overhead, usualBatch = 128, 16 << 10
+	l := w.limits()
+	bytes := int(min(l.batchBytes, math.MaxInt32-overhead))
 	c := omnibus.Config{
-		Brokers: strings.Split(w.Addr.String(), ","), Acks: omnibus.AcksOf(int(w.RequiredAcks)), Partitioner: newBalanced(w.Balancer),
-		Compression: omnibus.Compression(w.Compression), DisableTopicCreation: !w.AllowAutoTopicCreation, Linger: w.BatchTimeout,
-		MaxRequestBytes: int(w.batchBytes()), RequestTimeout: w.WriteTimeout, MaxBlock: w.ReadTimeout,
-		RetryBackoff: w.WriteBackoffMin, RetryBackoffMax: w.WriteBackoffMax, Logger: w.logger(),
+		Brokers: strings.Split(w.Addr.String(), ","), Acks: omnibus.AcksOf(int(w.RequiredAcks)), Compression: omnibus.Compression(w.Compression),
+		Partitioner: w.partitioner(), DisableTopicCreation: !w.AllowAutoTopicCreation,
+		BatchBytes: min(bytes, usualBatch), BatchBytesMax: bytes, MaxRequestBytes: bytes + overhead,
+		Linger: inRange(l.batchTimeout), RequestTimeout: inRange(l.writeTimeout), MaxBlock: inRange(l.readTimeout),
+		Retries: omnibus.Exactly(min(l.attempts, math.MaxInt32) - 1), RetryBackoff: inRange(l.backoffMin), RetryBackoffMax: inRange(l.backoffMax),
+		Logger: w.logger(), Trace: w.trace(),
 	}
-	if w.MaxAttempts > 0 {
-		c.Retries = omnibus.Exactly(w.MaxAttempts - 1)
+	if w.RequiredAcks == kafka.RequireOne {
+		c.MaxInFlight = 1 // without idempotence, a second request could overtake one that is retried
 	}
+	return c, w.connections(&c)
+}
+
+// refused returns an error for fields that are not supported.
+func (w *Writer) refused() error {
+	switch {
+	case w.Addr == nil:
+		return errors.New("omnikafkago: Writer.Addr is nil: want the brokers, as in kafka.TCP(\"localhost:9092\")")
+	case w.RequiredAcks < kafka.RequireAll || w.RequiredAcks > kafka.RequireOne:
+		return fmt.Errorf("omnikafkago: Writer.RequiredAcks is %d: want kafka.RequireAll, kafka.RequireOne or kafka.RequireNone", w.RequiredAcks)
+	case w.Compression < 0 || w.Compression > kafka.Zstd:
+		return fmt.Errorf("omnikafkago: Writer.Compression is %d: want 0, kafka.Gzip, kafka.Snappy, kafka.Lz4 or kafka.Zstd", w.Compression)
+	}
+	for network := range strings.SplitSeq(w.Addr.Network(), ",") {
+		if network != "tcp" {
+			return fmt.Errorf("omnikafkago: Writer.Addr has the network %q: want \"tcp\"; reach other networks in the Dial of a kafka.Transport", network)
+		}
+	}
+	return nil
+}
+
+// connections takes over the settings of the transport, with kafka-go's defaults.
+func (w *Writer) connections(c *omnibus.Config) error {
 	transport := w.Transport
 	if transport == nil {
 		transport = kafka.DefaultTransport
@@ -39,132 +94,19 @@ func (w *Writer) config() (omnibus.Config, error) {
 	t, ok := transport.(*kafka.Transport)
 	switch {
 	case !ok:
-		return c, fmt.Errorf("omnikafkago: Writer.Transport is a %T: want a *kafka.Transport", transport)
+		return fmt.Errorf("omnikafkago: Writer.Transport is a %T: want a *kafka.Transport", transport)
 	case t == nil:
-		return c, nil
+		t = new(kafka.Transport)
 	case t.Resolver != nil:
-		return c, errors.New("omnikafkago: Writer.Transport has a Resolver: look addresses up in its Dial")
+		return errors.New("omnikafkago: Writer.Transport has a Resolver: look addresses up in its Dial")
 	}
-	c.Dial, c.ConnectTimeout, c.ConnectionIdle, c.MetadataMaxAge, c.ClientID, c.TLS = t.Dial, t.DialTimeout, t.IdleTimeout, t.MetadataTTL, t.ClientID, t.TLS
+	c.Dial, c.ClientID, c.TLS = t.Dial, t.ClientID, t.TLS
+	c.ConnectTimeout = inRange(positive(t.DialTimeout, 5*time.Second))
+	c.ConnectTimeoutMax = c.ConnectTimeout
+	c.ConnectionIdle = inRange(positive(t.IdleTimeout, 30*time.Second))
+	c.MetadataMaxAge = inRange(positive(t.MetadataTTL, 6*time.Second)) // keys move to new partitions as soon as with kafka-go
 	if t.SASL != nil {
 		c.SASL, c.AllowCleartextSecrets = mechanism{t.SASL}, true // as in kafka-go; the producer logs a warning
 	}
-	return c, nil
-}
-
-// translated converts an error to kafka-go's, because programs compare errors with == and check for kafka.Error.
-func translated(err error) error {
-	if code, ok := errors.AsType[*kerr.Error](err); ok {
-		return kafka.Error(code.Code)
-	}
-	switch {
-	case errors.Is(err, omnibus.ErrRecordTooLarge):
-		return kafka.MessageSizeTooLarge
-	case errors.Is(err, omnibus.ErrClosed):
-		return io.ErrClosedPipe
-	}
-	return err
-}
-
-// balanced implements omnibus.Partitioner with a kafka.Balancer.
-type balanced struct {
-	balancer kafka.Balancer
-	numbers  struct {
-		sync.Mutex
-		all []int // 0, 1, 2, …, up to the largest count so far
-	}
-}
-
-func newBalanced(b kafka.Balancer) *balanced {
-	if b == nil {
-		b = &kafka.RoundRobin{}
-	}
-	return &balanced{balancer: b}
-}
-
-// Partition calls the balancer.
-func (b *balanced) Partition(topic string, key, value []byte, p omnibus.Partitions) (int32, error) {
-	return int32(b.balancer.Balance(kafka.Message{Topic: topic, Key: key, Value: value}, b.upTo(p.Count())...)), nil
-}
-
-// upTo returns the partition numbers from 0 to count-1.
-func (b *balanced) upTo(count int) []int {
-	b.numbers.Lock()
-	defer b.numbers.Unlock()
-	for len(b.numbers.all) < count {
-		b.numbers.all = append(b.numbers.all, len(b.numbers.all))
-	}
-	return slices.Clip(b.numbers.all[:count])
-}
-
-// mechanism implements sasl.Mechanism with a mechanism of kafka-go.
-type mechanism struct{ kafkasasl.Mechanism }
-
-// Authenticate starts an authentication.
-func (m mechanism) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
-	about := &kafkasasl.Metadata{Host: host}
-	if name, port, err := net.SplitHostPort(host); err == nil {
-		about.Host = name
-		about.Port, _ = strconv.Atoi(port)
-	}
-	ctx = kafkasasl.WithMetadata(ctx, about)
-	states, first, err := m.Start(ctx)
-	return session{ctx, states}, first, err
-}
-
-type session struct {
-	ctx    context.Context
-	states kafkasasl.StateMachine
-}
-
-// Challenge answers a challenge of the broker.
-func (s session) Challenge(challenge []byte) (done bool, answer []byte, err error) {
-	return s.states.Next(s.ctx, challenge)
-}
-
-// logger returns a logger that writes warnings and errors to ErrorLogger, and all other messages to Logger.
-func (w *Writer) logger() *slog.Logger {
-	errorLogger := w.ErrorLogger
-	if errorLogger == nil {
-		errorLogger = w.Logger
-	}
-	return slog.New(&printer{info: w.Logger, errors: errorLogger})
-}
-
-// printer is a slog.Handler for kafka-go's loggers. Either may be nil.
-type printer struct {
-	info, errors kafka.Logger
-	attributes   string
-}
-
-func (p *printer) of(level slog.Level) kafka.Logger {
-	if level >= slog.LevelWarn {
-		return p.errors
-	}
-	return p.info
-}
-
-// Enabled, like the next methods, implements slog.Handler.
-func (p *printer) Enabled(_ context.Context, level slog.Level) bool {
-	return level >= slog.LevelInfo && p.of(level) != nil
-}
-
-func (p *printer) Handle(_ context.Context, r slog.Record) error {
-	text := r.Message + p.attributes
-	r.Attrs(func(a slog.Attr) bool {
-		text += " " + a.String()
-		return true
-	})
-	p.of(r.Level).Printf("%s", text)
 	return nil
 }
-
-func (p *printer) WithAttrs(all []slog.Attr) slog.Handler {
-	with := *p
-	for _, a := range all {
-		with.attributes += " " + a.String()
-	}
-	return &with
-}
-
-func (p *printer) WithGroup(string) slog.Handler { return p }

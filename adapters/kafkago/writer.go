@@ -2,7 +2,6 @@ package omnikafkago
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net"
 	"sync"
@@ -20,7 +19,7 @@ type Writer struct {
 	Addr net.Addr
 	// Topic is the topic of all messages. If it is empty, each message must have a topic.
 	Topic string
-	// Balancer gets the topic, key and value of each message. Default kafka.RoundRobin.
+	// Balancer chooses the partition of each message. Default kafka.RoundRobin.
 	Balancer kafka.Balancer
 
 	// MaxAttempts is the maximum number of attempts for a message. By default, only the time is limited, to two
@@ -30,8 +29,8 @@ type Writer struct {
 	// 1s.
 	WriteBackoffMin, WriteBackoffMax time.Duration
 
-	// BatchSize has no effect. A batch is sent when it is full by its bytes, after BatchTimeout, or at once if a call
-	// waits for it.
+	// BatchSize is the number of messages for a partition after which they stop waiting for BatchTimeout, and the most
+	// that Completion gets in one call. A batch on the wire is limited only by BatchBytes. Default 100.
 	BatchSize int
 	// BatchBytes is the size limit for a message and for a batch. Default 1 MiB.
 	BatchBytes int64
@@ -47,13 +46,16 @@ type Writer struct {
 	// Async makes WriteMessages return as soon as all messages are accepted. It still blocks while the memory for
 	// messages, 32 MiB, is used up.
 	Async bool
-	// Completion is called for each message separately. WriteMessages waits for these calls unless Async is set.
+	// Completion is called with messages of one partition that have the same outcome, in their order. WriteMessages
+	// waits for these calls unless Async is set. A panic is logged with slog.Default and does not end the program.
 	Completion func(messages []kafka.Message, err error)
 	// Compression is the codec for batches.
 	Compression kafka.Compression
 	// Logger gets informational messages. ErrorLogger gets warnings and errors; if it is nil, Logger gets them too.
 	Logger, ErrorLogger kafka.Logger
-	// Transport must be a *kafka.Transport without a Resolver. Default kafka.DefaultTransport.
+	// Transport must be a *kafka.Transport without a Resolver. Default kafka.DefaultTransport. The writer takes its
+	// settings and opens its own connections. It requests metadata only for the topics in use, and stops at Close, so
+	// it needs neither MetadataTopics nor Context.
 	Transport kafka.RoundTripper
 
 	// AllowAutoTopicCreation creates missing topics, if the brokers allow it.
@@ -63,21 +65,28 @@ type Writer struct {
 		sync.Mutex
 		producer *omnibus.Producer // nil before the first use
 		closed   bool
-		told     omnibus.Stats // returned by the last call of Stats
 	}
+	calls      sync.WaitGroup // of WriteMessages
+	known      sync.Map       // names of the topics that have passed find
+	partitions partitions
+	stats      stats
+	origin     *kafka.Writer // set by NewWriter; its transport counts the dials
 }
 
 // NewWriter is like kafka.NewWriter. It also panics if there are no brokers.
-func NewWriter(config kafka.WriterConfig) *Writer {
-	w := kafka.NewWriter(config)
+func NewWriter(config kafka.WriterConfig) *Writer { return from(kafka.NewWriter(config)) }
+
+// from returns a Writer with the fields of w.
+func from(w *kafka.Writer) *Writer {
 	return &Writer{
-		Addr: w.Addr, Topic: w.Topic, Balancer: w.Balancer, MaxAttempts: w.MaxAttempts, BatchSize: w.BatchSize, BatchBytes: w.BatchBytes,
-		BatchTimeout: w.BatchTimeout, ReadTimeout: w.ReadTimeout, WriteTimeout: w.WriteTimeout, RequiredAcks: w.RequiredAcks, Async: w.Async,
-		Compression: w.Compression, Logger: w.Logger, ErrorLogger: w.ErrorLogger, Transport: w.Transport,
+		Addr: w.Addr, Topic: w.Topic, Balancer: w.Balancer, MaxAttempts: w.MaxAttempts, WriteBackoffMin: w.WriteBackoffMin, WriteBackoffMax: w.WriteBackoffMax,
+		BatchSize: w.BatchSize, BatchBytes: w.BatchBytes, BatchTimeout: w.BatchTimeout, ReadTimeout: w.ReadTimeout, WriteTimeout: w.WriteTimeout,
+		RequiredAcks: w.RequiredAcks, Async: w.Async, Completion: w.Completion, Compression: w.Compression, Logger: w.Logger, ErrorLogger: w.ErrorLogger,
+		Transport: w.Transport, AllowAutoTopicCreation: w.AllowAutoTopicCreation, origin: w,
 	}
 }
 
-// open returns the producer. The first call creates it.
+// open returns the producer. The first call creates it. If open succeeds, Close waits until w.calls.Done is called.
 func (w *Writer) open() (*omnibus.Producer, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -95,148 +104,29 @@ func (w *Writer) open() (*omnibus.Producer, error) {
 		}
 		w.mu.producer = producer
 	}
+	w.calls.Add(1)
 	return w.mu.producer, nil
 }
 
-// Close waits until all messages have been written or have failed, and until Completion has been called for them.
+// Close waits for the running calls of WriteMessages, until all messages have been written or have failed, and until
+// Completion has been called for them.
 func (w *Writer) Close() error {
 	w.mu.Lock()
 	producer := w.mu.producer
 	w.mu.closed = true
 	w.mu.Unlock()
 	if producer != nil {
+		w.calls.Wait()
 		producer.Shutdown(context.Background()) // the error of each message was already reported
 	}
 	return nil
 }
 
-// WriteMessages writes messages, and waits for them unless Async is set. If any of them failed, the error is a
-// kafka.WriteErrors. If ctx ends first, the error is that of ctx, and the messages may still be written.
-func (w *Writer) WriteMessages(ctx context.Context, messages ...kafka.Message) error {
-	if w.Addr == nil {
-		return errors.New("omnikafkago: Writer.Addr is nil: want the brokers, as in kafka.TCP(\"localhost:9092\")")
-	}
+// Producer returns the underlying producer, for metrics and health checks. Do not send with it.
+func (w *Writer) Producer() (*omnibus.Producer, error) {
 	producer, err := w.open()
-	if err != nil {
-		return err
+	if err == nil {
+		w.calls.Done()
 	}
-	records := make([]omnibus.Record, len(messages))
-	for i := range messages {
-		if records[i], err = w.record(&messages[i]); err != nil {
-			return err
-		}
-		if size(&messages[i]) > w.batchBytes() {
-			return kafka.MessageTooLargeError{Message: messages[i], Remaining: append(append([]kafka.Message{}, messages[:i]...), messages[i+1:]...)}
-		}
-	}
-	errs := make(kafka.WriteErrors, len(messages))
-	if w.Async || w.Completion != nil {
-		err = w.enqueue(ctx, producer, records, messages, errs)
-	} else {
-		for i, result := range producer.SendAll(ctx, records) {
-			errs[i] = translated(result.Err)
-		}
-		err = ctx.Err()
-	}
-	switch {
-	case errs.Count() == 0:
-		return nil
-	case err != nil:
-		return err
-	}
-	return errs
+	return producer, err
 }
-
-// enqueue sends the messages, calls Completion for each of them, and waits for that unless Async is set. It stores the
-// errors in errs.
-func (w *Writer) enqueue(ctx context.Context, producer *omnibus.Producer, records []omnibus.Record, messages []kafka.Message, errs kafka.WriteErrors) error {
-	type outcome struct {
-		message int
-		err     error
-	}
-	outcomes, open := make(chan outcome, len(messages)), 0
-	for i := range records {
-		message := messages[i]
-		err := producer.EnqueueFunc(ctx, records[i], func(ack omnibus.Ack, err error) {
-			err = translated(err)
-			if w.Completion != nil {
-				message.Topic, message.Partition, message.Offset, message.Time = records[i].Topic, int(ack.Partition), ack.Offset, ack.Timestamp
-				w.Completion([]kafka.Message{message}, err)
-			}
-			outcomes <- outcome{i, err}
-		})
-		if errs[i] = translated(err); err == nil {
-			open++
-		}
-	}
-	for ; open > 0 && !w.Async; open-- {
-		select {
-		case o := <-outcomes:
-			errs[o.message] = o.err
-		case <-ctx.Done():
-			errs[0] = ctx.Err()
-			return ctx.Err()
-		}
-	}
-	return nil
-}
-
-// record converts a message to a Record.
-func (w *Writer) record(m *kafka.Message) (omnibus.Record, error) {
-	r := omnibus.Record{Topic: m.Topic, Key: m.Key, Value: m.Value, Timestamp: m.Time}
-	switch {
-	case w.Topic != "" && m.Topic != "":
-		return r, errors.New("omnikafkago: both Writer.Topic and Message.Topic are set: leave one out")
-	case w.Topic == "" && m.Topic == "":
-		return r, errors.New("omnikafkago: neither Writer.Topic nor Message.Topic is set: name the topic in one of them")
-	case m.Topic == "":
-		r.Topic = w.Topic
-	}
-	for _, h := range m.Headers {
-		r.Headers = append(r.Headers, omnibus.Header{Key: h.Key, Value: h.Value})
-	}
-	return r, nil
-}
-
-// size returns how much of BatchBytes a message uses. It counts like kafka-go: the fields of the old message format,
-// and the headers.
-func size(m *kafka.Message) int64 {
-	const fields = 4 + 1 + 1 + 4 + 4 + 8
-	bytes := fields + len(m.Key) + len(m.Value)
-	for _, h := range m.Headers {
-		bytes += 2 + len(h.Key) + len(h.Value)
-	}
-	return int64(bytes)
-}
-
-func (w *Writer) batchBytes() int64 {
-	if w.BatchBytes > 0 {
-		return w.BatchBytes
-	}
-	return 1 << 20
-}
-
-// Stats returns the statistics since the last call. It has no durations and sizes of single batches; see Producer for
-// more.
-func (w *Writer) Stats() kafka.WriterStats {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	stats := kafka.WriterStats{
-		Topic: w.Topic, Async: w.Async, RequiredAcks: int64(w.RequiredAcks), MaxAttempts: int64(w.MaxAttempts), MaxBatchSize: int64(w.BatchSize),
-		BatchTimeout: w.BatchTimeout, ReadTimeout: w.ReadTimeout, WriteTimeout: w.WriteTimeout, WriteBackoffMin: w.WriteBackoffMin, WriteBackoffMax: w.WriteBackoffMax,
-	}
-	if w.mu.producer == nil {
-		return stats
-	}
-	now, told := w.mu.producer.Stats(), &w.mu.told
-	stats.Writes = now.Requests - told.Requests
-	stats.Messages = now.Accepted - told.Accepted
-	stats.Bytes = now.RecordsBytes - told.RecordsBytes
-	stats.Errors = now.NotWritten + now.Unknown - told.NotWritten - told.Unknown
-	stats.Retries = now.RetriedBatches - told.RetriedBatches
-	w.mu.told = now
-	return stats
-}
-
-// Producer returns the underlying producer, for metrics and health checks.
-func (w *Writer) Producer() (*omnibus.Producer, error) { return w.open() }

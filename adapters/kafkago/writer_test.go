@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
+	"net"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/segmentio/kafka-go"
@@ -110,9 +114,9 @@ func TestCompletionIsToldWhereMessagesAre(t *testing.T) {
 }
 
 func TestErrorsAreThoseThatProgramsCompareWith(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	c := kafkatest.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("secret", 1))
 	w := newWriter(t, c)
-	w.BatchBytes, w.ReadTimeout = 1000, time.Second
+	w.BatchBytes = 1000
 	large := make([]byte, 2000)
 	rand.Read(large)
 	small := kafka.Message{Topic: "orders", Value: []byte("small")}
@@ -121,9 +125,10 @@ func TestErrorsAreThoseThatProgramsCompareWith(t *testing.T) {
 	if tooLarge, ok := errors.AsType[kafka.MessageTooLargeError](err); !ok || len(tooLarge.Remaining) != 1 || !errors.Is(err, kafka.MessageSizeTooLarge) {
 		t.Errorf("too large: %v", err)
 	}
-	err = w.WriteMessages(t.Context(), small, kafka.Message{Topic: "missing"})
-	if each, ok := err.(kafka.WriteErrors); !ok || each[0] != nil || each[1] != kafka.UnknownTopicOrPartition {
-		t.Errorf("missing topic: %#v", err)
+	c.Fail(kafkatest.Produce, int16(kafka.TopicAuthorizationFailed), 1, kafkatest.OnTopic("secret"))
+	err = w.WriteMessages(t.Context(), small, kafka.Message{Topic: "secret"})
+	if each, ok := err.(kafka.WriteErrors); !ok || each[0] != nil || each[1] != kafka.TopicAuthorizationFailed {
+		t.Errorf("one of two fails: %#v", err)
 	}
 	w.Topic = "orders"
 	if err := w.WriteMessages(t.Context(), small); err == nil || !strings.Contains(err.Error(), "Topic") {
@@ -138,9 +143,6 @@ func TestErrorsAreThoseThatProgramsCompareWith(t *testing.T) {
 	if err := w.WriteMessages(t.Context(), kafka.Message{}); err != io.ErrClosedPipe {
 		t.Errorf("closed: %v", err)
 	}
-	if err := new(Writer).WriteMessages(t.Context(), small); err == nil || !strings.Contains(err.Error(), "Addr") {
-		t.Errorf("no address: %v", err)
-	}
 }
 
 func TestLoginsAreKafkaGos(t *testing.T) {
@@ -154,6 +156,222 @@ func TestLoginsAreKafkaGos(t *testing.T) {
 		if err := w.WriteMessages(t.Context(), kafka.Message{Value: []byte(name)}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
+		if stats := w.Stats(); stats.Dials == 0 || stats.DialTime.Count != stats.Dials {
+			t.Errorf("%s: %+v", name, stats)
+		}
 		w.Close()
 	}
+}
+
+// simulated runs f in invented time, with a writer for the topic "orders", which has two partitions.
+func simulated(t *testing.T, f func(t *testing.T, c *kafkatest.Cluster, w *Writer)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Topic("orders", 2))
+		w := newWriter(t, c)
+		w.Topic, w.Transport = "orders", &kafka.Transport{Dial: c.Dial}
+		f(t, c, w)
+	})
+}
+
+// write writes n empty messages in one call.
+func write(t *testing.T, w *Writer, n int) {
+	t.Helper()
+	if err := w.WriteMessages(t.Context(), make([]kafka.Message, n)...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAMissingTopicIsTheErrorOfTheCallAndNothingIsWritten(t *testing.T) {
+	for _, async := range []bool{false, true} {
+		simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
+			w.Topic, w.Async = "", async
+			if err := w.WriteMessages(t.Context(), kafka.Message{Topic: "orders"}, kafka.Message{Topic: "missing"}); err != kafka.UnknownTopicOrPartition {
+				t.Errorf("async %v: %#v", async, err)
+			}
+			w.Close()
+			if stats := w.Stats(); stats.Messages != 0 {
+				t.Errorf("async %v: %d messages were sent", async, stats.Messages)
+			}
+		})
+		simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
+			w.Topic, w.Async, w.AllowAutoTopicCreation = "missing", async, true // the brokers do not allow it
+			if err := w.WriteMessages(t.Context(), make([]kafka.Message, 2)...); err != kafka.UnknownTopicOrPartition {
+				t.Errorf("async %v, with creation: %#v", async, err)
+			}
+		})
+	}
+}
+
+func TestBrokersThatRefuseConnectionsFailTheFirstCallAtOnce(t *testing.T) {
+	simulated(t, func(t *testing.T, _ *kafkatest.Cluster, w *Writer) {
+		refusal := errors.New("refused")
+		w.Transport = &kafka.Transport{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, refusal }}
+		began := time.Now()
+		if err := w.WriteMessages(t.Context(), kafka.Message{}); !errors.Is(err, refusal) || time.Since(began) > time.Second {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestABalancerSeesTheWholeMessage(t *testing.T) {
+	simulated(t, func(t *testing.T, _ *kafkatest.Cluster, w *Writer) {
+		sent := kafka.Message{Partition: 1, Key: []byte("k"), Headers: []kafka.Header{{Key: "h"}}, WriterData: 7, Time: time.Now()}
+		w.Balancer = kafka.BalancerFunc(func(m kafka.Message, _ ...int) int {
+			if !reflect.DeepEqual(m, sent) {
+				t.Errorf("the balancer got %+v", m)
+			}
+			return m.Partition
+		})
+		if err := w.WriteMessages(t.Context(), sent); err != nil {
+			t.Error(err)
+		}
+		sent.Partition = 2
+		if each, ok := w.WriteMessages(t.Context(), sent).(kafka.WriteErrors); !ok || each[0] != kafka.UnknownTopicOrPartition {
+			t.Errorf("a partition that is not there: %v", each)
+		}
+	})
+}
+
+func TestBatchSizeMessagesLingerNoLonger(t *testing.T) {
+	simulated(t, func(t *testing.T, _ *kafkatest.Cluster, w *Writer) {
+		w.Async, w.BatchSize, w.BatchTimeout = true, 3, math.MaxInt64
+		for _, step := range []struct{ written, sent int }{{4, 0}, {2, 6}, {4, 0}, {2, 6}} { // in turn to two partitions
+			write(t, w, step.written)
+			time.Sleep(time.Second)
+			if sent := w.Stats().Messages; sent != int64(step.sent) {
+				t.Fatalf("%d messages were sent, want %d", sent, step.sent)
+			}
+		}
+	})
+}
+
+func TestCompletionGetsBatchesWithOneOutcome(t *testing.T) {
+	simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
+		var mu sync.Mutex
+		var calls []string
+		w.BatchSize, w.BatchTimeout = 3, time.Hour
+		w.Completion = func(messages []kafka.Message, err error) {
+			mu.Lock()
+			defer mu.Unlock()
+			calls = append(calls, fmt.Sprint(messages[0].Topic, messages[0].Partition, len(messages), err == kafka.TopicAuthorizationFailed))
+		}
+		c.Fail(kafkatest.Produce, int16(kafka.TopicAuthorizationFailed), 1, kafkatest.OnPartition(1))
+		began := time.Now()
+		each, _ := w.WriteMessages(t.Context(), make([]kafka.Message, 10)...).(kafka.WriteErrors)
+		if each.Count() != 5 || each[1] != kafka.TopicAuthorizationFailed || time.Since(began) > time.Minute {
+			t.Errorf("after %v: %v", time.Since(began), each)
+		}
+		slices.Sort(calls)
+		if want := []string{"orders0 2 false", "orders0 3 false", "orders1 2 true", "orders1 3 true"}; !slices.Equal(calls, want) {
+			t.Errorf("calls %q, want %q", calls, want)
+		}
+	})
+}
+
+func TestASlowCompletionGetsNoFailureTogetherWithASuccess(t *testing.T) {
+	simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
+		var calls []string
+		w.Async, w.Balancer = true, first
+		w.Completion = func(messages []kafka.Message, err error) {
+			calls = append(calls, fmt.Sprint(len(messages), err == nil))
+			time.Sleep(time.Minute)
+		}
+		for i, fails := range []bool{false, false, true, false} {
+			if fails {
+				c.Fail(kafkatest.Produce, int16(kafka.TopicAuthorizationFailed), 1)
+			}
+			write(t, w, i+1)
+			time.Sleep(time.Second)
+		}
+		w.Close()
+		if want := []string{"1 true", "2 true", "3 false", "4 true"}; !slices.Equal(calls, want) {
+			t.Errorf("calls %q, want %q", calls, want)
+		}
+	})
+}
+
+func TestACallReturnsAfterItsCompletionHasPanicked(t *testing.T) {
+	simulated(t, func(t *testing.T, _ *kafkatest.Cluster, w *Writer) {
+		w.Completion = func([]kafka.Message, error) { panic("on purpose") }
+		write(t, w, 1)
+	})
+}
+
+func TestCloseWaitsForRunningCalls(t *testing.T) {
+	simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
+		c.Delay(time.Second, kafkatest.Metadata, kafkatest.Always)
+		errs := make(chan error)
+		go func() { errs <- w.WriteMessages(t.Context(), kafka.Message{}) }()
+		synctest.Wait()
+		w.Close()
+		if err := <-errs; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestStatsCountAttemptsLikeKafkaGo(t *testing.T) {
+	simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
+		c.Fail(kafkatest.Produce, int16(kafka.NotEnoughReplicas), 1, kafkatest.OnPartition(1))
+		c.Delay(time.Second, kafkatest.Produce, kafkatest.Always)
+		write(t, w, 5)
+		s := w.Stats()
+		if s.Writes != 3 || s.Messages != 7 || s.Errors != 1 || s.Retries != 1 || s.BatchSize != (kafka.SummaryStats{Avg: 2, Min: 2, Max: 3, Count: 2, Sum: 5}) ||
+			s.BatchBytes.Count != 2 || s.Bytes <= s.BatchBytes.Sum || s.BatchTime.Count != 2 || s.WriteTime.Min < time.Second {
+			t.Errorf("%+v", s)
+		}
+	})
+}
+
+func TestBatchBytesAcceptsTheMessagesThatKafkaGoAccepts(t *testing.T) {
+	simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
+		w.BatchBytes = 200
+		theirs := &kafka.Writer{Addr: w.Addr, Transport: w.Transport, BatchBytes: w.BatchBytes} // without a topic, it stops after the size check
+		for n := range 200 {
+			m := kafka.Message{Headers: []kafka.Header{{Key: "h", Value: make([]byte, n)}}}
+			_, want := errors.AsType[kafka.MessageTooLargeError](theirs.WriteMessages(t.Context(), m))
+			if err := w.WriteMessages(t.Context(), m); want != (err != nil) {
+				t.Errorf("%d bytes: %v; too large for kafka-go: %v", n, err, want)
+			}
+		}
+	})
+}
+
+func TestFieldsThatCannotBeHonouredAreNamed(t *testing.T) {
+	for field, set := range map[string]func(*Writer){
+		"Writer.Addr is nil":  func(w *Writer) { w.Addr = nil },
+		"Writer.Addr has":     func(w *Writer) { w.Addr = &net.UnixAddr{Net: "unix"} },
+		"Writer.RequiredAcks": func(w *Writer) { w.RequiredAcks = 2 },
+		"Writer.Compression":  func(w *Writer) { w.Compression = 5 },
+		"Writer.Transport is": func(w *Writer) { w.Transport = struct{ kafka.RoundTripper }{} },
+		"Resolver":            func(w *Writer) { w.Transport.(*kafka.Transport).Resolver = kafka.NewBrokerResolver(nil) },
+	} {
+		simulated(t, func(t *testing.T, _ *kafkatest.Cluster, w *Writer) {
+			set(w)
+			if err := w.WriteMessages(t.Context(), kafka.Message{}); err == nil || !strings.Contains(err.Error(), field) {
+				t.Errorf("%s: %v", field, err)
+			}
+		})
+	}
+}
+
+func TestTheWriterHasEveryFieldOfKafkaGos(t *testing.T) {
+	for theirs := range reflect.TypeFor[kafka.Writer]().Fields() {
+		if ours, ok := reflect.TypeFor[Writer]().FieldByName(theirs.Name); theirs.IsExported() && (!ok || ours.Type != theirs.Type) {
+			t.Errorf("%s %v is missing", theirs.Name, theirs.Type)
+		}
+	}
+}
+
+func TestKeysReachNewPartitionsAsSoonAsWithKafkaGo(t *testing.T) {
+	simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
+		count := 0
+		w.Balancer = kafka.BalancerFunc(func(_ kafka.Message, all ...int) int { count = len(all); return 0 })
+		write(t, w, 1)
+		c.AddPartitions("orders", 1)
+		time.Sleep(7 * time.Second)
+		if write(t, w, 1); count != 3 {
+			t.Errorf("the balancer got %d partitions", count)
+		}
+	})
 }

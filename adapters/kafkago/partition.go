@@ -1,0 +1,137 @@
+package omnikafkago
+
+import (
+	"errors"
+	"log/slog"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/segmentio/kafka-go"
+
+	"github.com/omnibus-kafka/omnibus"
+)
+
+// partitioner returns a partitioner that calls the Balancer, and counts messages for BatchSize.
+func (w *Writer) partitioner() omnibus.PartitionerFunc {
+	balancer, batchSize := w.Balancer, int64(w.limits().batchSize)
+	if balancer == nil {
+		balancer = new(kafka.RoundRobin)
+	}
+	var numbers atomic.Pointer[[]int] // 0, 1, 2, …
+	return func(r omnibus.Record, p omnibus.Partitions) (int32, error) {
+		all := numbers.Load()
+		if all == nil || len(*all) < p.Count() {
+			all = new(make([]int, p.Count()))
+			for i := range *all {
+				(*all)[i] = i
+			}
+			numbers.Store(all)
+		}
+		c, ours := r.Opaque.(*call)
+		if !ours {
+			return 0, errors.New("omnikafkago: Writer.Producer is for metrics and health checks: send with WriteMessages")
+		}
+		n := balancer.Balance(c.messages[r.Tag], slices.Clip((*all)[:p.Count()])...)
+		if n < 0 || n >= p.Count() {
+			return 0, kafka.UnknownTopicOrPartition
+		}
+		if w.Async && w.partitions.get(r.Topic, int32(n)).chosen.Add(1)%batchSize == 0 {
+			c.full = true
+		}
+		return int32(n), nil
+	}
+}
+
+// partitions has the state of the partitions in use.
+type partitions struct {
+	mu struct {
+		sync.RWMutex
+		all map[topicPartition]*partition
+	}
+}
+
+type topicPartition struct {
+	topic  string
+	number int32
+}
+
+type partition struct {
+	chosen   atomic.Int64 // messages that the Balancer has sent here
+	resolved atomic.Int64 // messages that have an outcome, and whose callbacks have not run yet
+
+	// The callbacks of a partition run one after the other. They collect messages here for one call of Completion.
+	messages []kafka.Message
+	origins  []origin
+	err      error
+}
+
+// origin is the place of a message in its call.
+type origin struct {
+	call  *call
+	index uint64
+}
+
+func (ps *partitions) get(topic string, number int32) *partition {
+	key := topicPartition{topic, number}
+	ps.mu.RLock()
+	p := ps.mu.all[key]
+	ps.mu.RUnlock()
+	if p != nil {
+		return p
+	}
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.mu.all == nil {
+		ps.mu.all = make(map[topicPartition]*partition)
+	}
+	if ps.mu.all[key] == nil {
+		ps.mu.all[key] = new(partition)
+	}
+	return ps.mu.all[key]
+}
+
+// completed is the callback of a message. It leaves the call of Completion to the next message's callback if that
+// message has its outcome already.
+func (w *Writer) completed(ack omnibus.Ack, err error) {
+	failed, _ := errors.AsType[*omnibus.RecordError](err)
+	if failed != nil {
+		ack = omnibus.Ack{Topic: failed.Topic, Partition: failed.Partition, Offset: -1, Tag: failed.Tag, Opaque: failed.Opaque}
+	}
+	p, c, batchSize := w.partitions.get(ack.Topic, ack.Partition), ack.Opaque.(*call), w.limits().batchSize
+	if len(p.messages) > 0 && !errors.Is(err, errors.Unwrap(p.err)) {
+		w.complete(p)
+	}
+	m := c.messages[ack.Tag]
+	m.Topic, m.Partition = ack.Topic, int(ack.Partition)
+	if ack.Offset >= 0 {
+		m.Offset = ack.Offset
+	}
+	if m.Time.IsZero() {
+		m.Time = ack.Timestamp
+	}
+	more := p.resolved.Add(-1)
+	if p.messages == nil {
+		p.messages = make([]kafka.Message, 0, min(max(more, 0)+1, int64(batchSize)))
+	}
+	p.messages, p.origins, p.err = append(p.messages, m), append(p.origins, origin{c, ack.Tag}), err
+	if more <= 0 || len(p.messages) == batchSize {
+		w.complete(p)
+	}
+}
+
+// complete calls Completion with the collected messages, and then lets their calls return.
+func (w *Writer) complete(p *partition) {
+	defer func() {
+		if r := recover(); r != nil { // the writer may have no logger
+			slog.Error("omnikafkago: Writer.Completion panicked", "panic", r, "stack", string(debug.Stack()))
+		}
+		for _, o := range p.origins {
+			o.call.end(o.index, p.err)
+		}
+		clear(p.origins)
+		p.messages, p.origins = nil, p.origins[:0] // Completion may keep the messages
+	}()
+	w.Completion(p.messages, translated(p.err))
+}
