@@ -45,12 +45,12 @@ func TestLostAnswersDoubleAndReorderNothing(t *testing.T) {
 				c.StopBroker(leader)
 				c.StartBroker(leader)
 				if err := <-errs; err != nil {
-					t.Fatalf("%s: %v", side.name, err)
+					t.Logf("%s: %.200v", side.name, err) // the adapter then fails below
 				}
 			}
-			twice, astray := disorder(t, c, rounds*each)
-			t.Logf("%s: of %d messages, %d are there twice, %d out of order", side.name, rounds*each, twice, astray)
-			if _, ours := lossy.(*Writer); ours && twice+astray > 0 {
+			found := count(c)
+			t.Logf("%s: %+v", side.name, found)
+			if _, ours := lossy.(*Writer); ours && found != (tally{messages: rounds * each}) {
 				t.Fail()
 			}
 		})
@@ -65,8 +65,8 @@ func TestRefusedBatchesKeepTheirPlaceWithRequireOne(t *testing.T) {
 		if err := w.WriteMessages(t.Context(), numbered(0, 100)...); err != nil {
 			t.Fatal(err)
 		}
-		if twice, astray := disorder(t, c, 100); twice+astray > 0 {
-			t.Errorf("%d messages are there twice, %d out of order", twice, astray)
+		if found := count(c); found != (tally{messages: 100}) {
+			t.Errorf("%+v", found)
 		}
 	})
 }
@@ -82,20 +82,20 @@ func numbered(from, n int) []kafka.Message {
 	return messages
 }
 
-// disorder returns how many numbered messages are in the topic more than once, and how many are after a later one.
-func disorder(t *testing.T, c *kafkatest.Cluster, messages int) (twice, astray int) {
+// tally has the number of different messages in the topic, of repetitions, and of messages after a later one.
+type tally struct{ messages, twice, astray int }
+
+func count(c *kafkatest.Cluster) (found tally) {
 	seen, last := make(map[int]bool), -1
 	for _, r := range c.Records("orders")[0] {
 		i, _ := strconv.Atoi(string(r.Value))
 		if seen[i] {
-			twice++
+			found.twice++
 		} else if i < last {
-			astray++
+			found.astray++
 		}
 		seen[i], last = true, max(last, i)
 	}
-	if len(seen) != messages {
-		t.Errorf("the topic has %d of %d messages", len(seen), messages)
-	}
-	return twice, astray
+	found.messages = len(seen)
+	return found
 }

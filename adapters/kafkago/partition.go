@@ -33,11 +33,15 @@ func (w *Writer) partitioner() omnibus.PartitionerFunc {
 		if !ours {
 			return 0, errors.New("omnikafkago: Writer.Producer is for metrics and health checks: send with WriteMessages")
 		}
-		n := balancer.Balance(c.messages[r.Tag], slices.Clip((*all)[:p.Count()])...)
+		m := &c.messages[r.Tag]
+		n := balancer.Balance(m.Message, slices.Clip((*all)[:p.Count()])...)
 		if n < 0 || n >= p.Count() {
 			return 0, kafka.UnknownTopicOrPartition
 		}
-		if w.Async && w.partitions.get(r.Topic, int32(n)).chosen.Add(1)%batchSize == 0 {
+		if w.Async || w.Completion != nil {
+			m.to = w.partitions.get(r.Topic, int32(n))
+		}
+		if w.Async && m.to.chosen.Add(1)%batchSize == 0 {
 			c.full = true
 		}
 		return int32(n), nil
@@ -67,12 +71,6 @@ type partition struct {
 	err      error
 }
 
-// origin is the place of a message in its call.
-type origin struct {
-	call  *call
-	index uint64
-}
-
 func (ps *partitions) get(topic string, number int32) *partition {
 	key := topicPartition{topic, number}
 	ps.mu.RLock()
@@ -99,11 +97,12 @@ func (w *Writer) completed(ack omnibus.Ack, err error) {
 	if failed != nil {
 		ack = omnibus.Ack{Topic: failed.Topic, Partition: failed.Partition, Offset: -1, Tag: failed.Tag, Opaque: failed.Opaque}
 	}
-	p, c, batchSize := w.partitions.get(ack.Topic, ack.Partition), ack.Opaque.(*call), w.limits().batchSize
+	o := origin{ack.Opaque.(*call), int(ack.Tag)}
+	m, batchSize := &o.call.messages[o.index], w.used.batchSize
+	p := m.to
 	if len(p.messages) > 0 && !errors.Is(err, errors.Unwrap(p.err)) {
 		w.complete(p)
 	}
-	m := c.messages[ack.Tag]
 	m.Topic, m.Partition = ack.Topic, int(ack.Partition)
 	if ack.Offset >= 0 {
 		m.Offset = ack.Offset
@@ -115,7 +114,7 @@ func (w *Writer) completed(ack omnibus.Ack, err error) {
 	if p.messages == nil {
 		p.messages = make([]kafka.Message, 0, min(max(more, 0)+1, int64(batchSize)))
 	}
-	p.messages, p.origins, p.err = append(p.messages, m), append(p.origins, origin{c, ack.Tag}), err
+	p.messages, p.origins, p.err = append(p.messages, m.Message), append(p.origins, o), err
 	if more <= 0 || len(p.messages) == batchSize {
 		w.complete(p)
 	}
@@ -128,7 +127,7 @@ func (w *Writer) complete(p *partition) {
 			slog.Error("omnikafkago: Writer.Completion panicked", "panic", r, "stack", string(debug.Stack()))
 		}
 		for _, o := range p.origins {
-			o.call.end(o.index, p.err)
+			w.end(o, p.err)
 		}
 		clear(p.origins)
 		p.messages, p.origins = nil, p.origins[:0] // Completion may keep the messages

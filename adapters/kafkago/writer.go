@@ -66,8 +66,11 @@ type Writer struct {
 		producer *omnibus.Producer // nil before the first use
 		closed   bool
 	}
-	calls      sync.WaitGroup // of WriteMessages
-	known      sync.Map       // names of the topics that have passed find
+	calls      sync.WaitGroup           // of WriteMessages
+	known      sync.Map                 // names of the topics that have passed find
+	used       limits                   // set with the producer
+	callback   func(omnibus.Ack, error) // completed; a method value would be allocated for each call
+	unused     sync.Pool                // of *call
 	partitions partitions
 	stats      stats
 	origin     *kafka.Writer // set by NewWriter; its transport counts the dials
@@ -102,7 +105,7 @@ func (w *Writer) open() (*omnibus.Producer, error) {
 		if err != nil {
 			return nil, err
 		}
-		w.mu.producer = producer
+		w.mu.producer, w.used, w.callback = producer, w.limits(), w.completed
 	}
 	w.calls.Add(1)
 	return w.mu.producer, nil

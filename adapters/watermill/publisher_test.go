@@ -15,7 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-func newPublisher(t *testing.T, config kafka.PublisherConfig) *Publisher {
+func newPublisher(t testing.TB, config kafka.PublisherConfig) *Publisher {
 	t.Helper()
 	if config.Marshaler == nil {
 		config.Marshaler = kafka.DefaultMarshaler{}

@@ -1,0 +1,107 @@
+//go:build unix
+
+package omnikafkago
+
+import (
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/segmentio/kafka-go"
+
+	"github.com/omnibus-kafka/omnibus/kafkatest"
+)
+
+// BenchmarkBesideKafkaGo compares both writers with the same settings on real Kafka: Async, a BatchTimeout of 5 ms, and
+// one message of 100 bytes in each call. At full speed it measures the CPU time per message. At 5,000 messages per
+// second it measures the latency. The writers take turns, so that other load on the machine affects both.
+//
+//	go test -run '^$' -bench BesideKafkaGo -benchtime 300000x -count 5
+func BenchmarkBesideKafkaGo(b *testing.B) {
+	const turns = 10
+	k := kafkatest.StartKafka(b, 1, kafkatest.FullSpeed())
+	k.CreateTopic("orders", 6, nil)
+	for _, acks := range []kafka.RequiredAcks{kafka.RequireOne, kafka.RequireAll} {
+		var loads [2]load
+		for i, side := range both {
+			loads[i].writer = side.from(&kafka.Writer{
+				Addr: kafka.TCP(k.Brokers()...), Topic: "orders", RequiredAcks: acks, Async: true, BatchTimeout: 5 * time.Millisecond, Completion: loads[i].completion,
+			})
+			loads[i].send(b, 50_000, 0) // warms up the broker
+			defer loads[i].Close()
+		}
+		b.Run("acks="+acks.String(), func(b *testing.B) {
+			var used [2]time.Duration
+			var took [2][]time.Duration
+			each := b.N/turns + 1
+			for turn := range 2 * turns {
+				i, before := turn%2, cpu(b)
+				loads[i].send(b, each, 0)
+				used[i] += cpu(b) - before
+			}
+			for turn := range 2 * turns {
+				took[turn%2] = append(took[turn%2], loads[turn%2].send(b, each/20+1, 5000)...)
+			}
+			b.ReportMetric(0, "ns/op")
+			for i, side := range both {
+				slices.Sort(took[i])
+				b.ReportMetric(float64(used[i])/float64(turns*each), side.name+"-cpu-ns/op")
+				b.ReportMetric(took[i][len(took[i])*99/100].Seconds()*1000, side.name+"-p99-ms")
+			}
+		})
+	}
+}
+
+// cpu returns the CPU time of this process. The broker runs in another process.
+func cpu(b *testing.B) time.Duration {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// load measures the latency of a writer's messages.
+type load struct {
+	writer
+	outcomes chan outcome
+}
+
+type outcome struct {
+	messages []kafka.Message
+	at       time.Time
+	err      error
+}
+
+func (l *load) completion(messages []kafka.Message, err error) {
+	l.outcomes <- outcome{messages, time.Now(), err}
+}
+
+// send returns the latency of each message. If rate is set, it sends the messages of each millisecond together.
+func (l *load) send(b *testing.B, messages, rate int) []time.Duration {
+	l.outcomes = make(chan outcome, 1000)
+	go func() {
+		value, began := make([]byte, 100), time.Now()
+		for i := range messages {
+			if rate > 0 && i%(rate/1000) == 0 {
+				time.Sleep(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(rate))))
+			}
+			if err := l.WriteMessages(b.Context(), kafka.Message{Value: value, Time: time.Now()}); err != nil {
+				l.completion(nil, err)
+				return
+			}
+		}
+	}()
+	took := make([]time.Duration, 0, messages)
+	for len(took) < messages {
+		o := <-l.outcomes
+		if o.err != nil {
+			b.Fatal(o.err)
+		}
+		for i := range o.messages {
+			took = append(took, o.at.Sub(o.messages[i].Time))
+		}
+	}
+	return took
+}

@@ -1,0 +1,82 @@
+//go:build unix
+
+package omniwatermill
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/ThreeDotsLabs/watermill-kafka/v3/pkg/kafka"
+	"github.com/ThreeDotsLabs/watermill/message"
+
+	"github.com/omnibus-kafka/omnibus/kafkatest"
+)
+
+// BenchmarkBesideWatermill compares both publishers with the same settings on real Kafka: watermill's defaults with
+// sarama.WaitForAll, and messages of 100 bytes. Each caller publishes one message after the other. The publishers take
+// turns, so that other load on the machine affects both.
+//
+//	go test -run '^$' -bench BesideWatermill -benchtime 20000x -count 5
+func BenchmarkBesideWatermill(b *testing.B) {
+	const turns = 10
+	k := kafkatest.StartKafka(b, 1, kafkatest.FullSpeed())
+	k.CreateTopic("orders", 6, nil)
+	settings := kafka.DefaultSaramaSyncPublisherConfig()
+	settings.Producer.RequiredAcks = sarama.WaitForAll
+	publishers := both(b, k.Brokers(), settings)
+	for _, p := range publishers {
+		publish(b, p, 64, 300) // warms up the broker
+	}
+	for _, callers := range []int{1, 64} {
+		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
+			var used [2]time.Duration
+			var took [2][]time.Duration
+			for turn := range 2 * turns {
+				i, before := turn%2, cpu(b)
+				took[i] = append(took[i], publish(b, publishers[i], callers, b.N/turns/callers+1)...)
+				used[i] += cpu(b) - before
+			}
+			b.ReportMetric(0, "ns/op")
+			for i, name := range names {
+				slices.Sort(took[i])
+				b.ReportMetric(float64(used[i])/float64(len(took[i])), name+"-cpu-ns/op")
+				b.ReportMetric(took[i][len(took[i])*99/100].Seconds()*1000, name+"-p99-ms")
+			}
+		})
+	}
+}
+
+// cpu returns the CPU time of this process. The broker runs in another process.
+func cpu(b *testing.B) time.Duration {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
+// publish returns the latency of each message.
+func publish(b *testing.B, p message.Publisher, callers, each int) []time.Duration {
+	took := make([]time.Duration, callers*each)
+	var running sync.WaitGroup
+	for own := range slices.Chunk(took, each) {
+		running.Go(func() {
+			m := message.NewMessage("7", make([]byte, 100))
+			for i := range own {
+				began := time.Now()
+				if err := p.Publish("orders", m); err != nil {
+					b.Error(err)
+					return
+				}
+				own[i] = time.Since(began)
+			}
+		})
+	}
+	running.Wait()
+	return took
+}
