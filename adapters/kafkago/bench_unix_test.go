@@ -3,6 +3,7 @@
 package omnikafkago
 
 import (
+	"runtime"
 	"slices"
 	"syscall"
 	"testing"
@@ -17,7 +18,7 @@ import (
 // one message of 100 bytes in each call. At full speed it measures the CPU time per message. At 5,000 messages per
 // second it measures the latency. The writers take turns, so that other load on the machine affects both.
 //
-//	go test -run '^$' -bench BesideKafkaGo -benchtime 300000x -count 5
+//	go test -run '^$' -bench BesideKafkaGo -benchtime 500000x -count 5
 func BenchmarkBesideKafkaGo(b *testing.B) {
 	const turns = 10
 	k := kafkatest.StartKafka(b, 1, kafkatest.FullSpeed())
@@ -34,19 +35,19 @@ func BenchmarkBesideKafkaGo(b *testing.B) {
 		b.Run("acks="+acks.String(), func(b *testing.B) {
 			var used [2]time.Duration
 			var took [2][]time.Duration
-			each := b.N/turns + 1
-			for turn := range 2 * turns {
-				i, before := turn%2, cpu(b)
-				loads[i].send(b, each, 0)
-				used[i] += cpu(b) - before
+			for i := range loads {
+				runtime.GC() // of the other writer's garbage
+				before := cpu(b)
+				loads[i].send(b, b.N, 0)
+				used[i] = cpu(b) - before
 			}
 			for turn := range 2 * turns {
-				took[turn%2] = append(took[turn%2], loads[turn%2].send(b, each/20+1, 5000)...)
+				took[turn%2] = append(took[turn%2], loads[turn%2].send(b, b.N/1000+1, 5000)...)
 			}
 			b.ReportMetric(0, "ns/op")
 			for i, side := range both {
 				slices.Sort(took[i])
-				b.ReportMetric(float64(used[i])/float64(turns*each), side.name+"-cpu-ns/op")
+				b.ReportMetric(float64(used[i])/float64(b.N), side.name+"-cpu-ns/op")
 				b.ReportMetric(took[i][len(took[i])*99/100].Seconds()*1000, side.name+"-p99-ms")
 			}
 		})
