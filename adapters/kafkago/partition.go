@@ -29,11 +29,10 @@ func (w *Writer) partitioner() omnibus.PartitionerFunc {
 			}
 			numbers.Store(all)
 		}
-		c, ours := r.Opaque.(*call)
+		m, ours := r.Opaque.(*message)
 		if !ours {
 			return 0, errors.New("omnikafkago: Writer.Producer is for metrics and health checks: send with WriteMessages")
 		}
-		m := &c.messages[r.Tag]
 		n := balancer.Balance(m.Message, slices.Clip((*all)[:p.Count()])...)
 		if n < 0 || n >= p.Count() {
 			return 0, kafka.UnknownTopicOrPartition
@@ -41,9 +40,7 @@ func (w *Writer) partitioner() omnibus.PartitionerFunc {
 		if w.Async || w.Completion != nil {
 			m.to = w.partitions.get(r.Topic, int32(n))
 		}
-		if w.Async && m.to.chosen.Add(1)%batchSize == 0 {
-			c.full = true
-		}
+		m.fills = w.Async && m.to.chosen.Add(1)%batchSize == 0
 		return int32(n), nil
 	}
 }
@@ -67,7 +64,7 @@ type partition struct {
 
 	// The callbacks of a partition run one after the other. They collect messages here for one call of Completion.
 	messages []kafka.Message
-	origins  []origin
+	origins  []*message
 	err      error
 }
 
@@ -95,10 +92,9 @@ func (ps *partitions) get(topic string, number int32) *partition {
 func (w *Writer) completed(ack omnibus.Ack, err error) {
 	failed, _ := errors.AsType[*omnibus.RecordError](err)
 	if failed != nil {
-		ack = omnibus.Ack{Topic: failed.Topic, Partition: failed.Partition, Offset: -1, Tag: failed.Tag, Opaque: failed.Opaque}
+		ack = omnibus.Ack{Topic: failed.Topic, Partition: failed.Partition, Offset: -1, Opaque: failed.Opaque}
 	}
-	o := origin{ack.Opaque.(*call), int(ack.Tag)}
-	m, batchSize := &o.call.messages[o.index], w.used.batchSize
+	m, batchSize := ack.Opaque.(*message), w.used.batchSize
 	p := m.to
 	if len(p.messages) > 0 && !errors.Is(err, errors.Unwrap(p.err)) {
 		w.complete(p)
@@ -114,7 +110,7 @@ func (w *Writer) completed(ack omnibus.Ack, err error) {
 	if p.messages == nil {
 		p.messages = make([]kafka.Message, 0, min(max(more, 0)+1, int64(batchSize)))
 	}
-	p.messages, p.origins, p.err = append(p.messages, m.Message), append(p.origins, o), err
+	p.messages, p.origins, p.err = append(p.messages, m.Message), append(p.origins, m), err
 	if more <= 0 || len(p.messages) == batchSize {
 		w.complete(p)
 	}
@@ -126,8 +122,8 @@ func (w *Writer) complete(p *partition) {
 		if r := recover(); r != nil { // the writer may have no logger
 			slog.Error("omnikafkago: Writer.Completion panicked", "panic", r, "stack", string(debug.Stack()))
 		}
-		for _, o := range p.origins {
-			w.end(o, p.err)
+		for _, m := range p.origins {
+			m.end(p.err)
 		}
 		clear(p.origins)
 		p.messages, p.origins = nil, p.origins[:0] // Completion may keep the messages

@@ -95,11 +95,10 @@ func (w *Writer) find(ctx context.Context, producer *omnibus.Producer, messages 
 
 // send sends the messages and waits for them.
 func (w *Writer) send(ctx context.Context, producer *omnibus.Producer, messages []kafka.Message) error {
-	c := w.newCall(messages)
-	defer w.release(c)
-	records := make([]omnibus.Record, len(messages))
-	for i := range records {
-		records[i] = w.record(c, i)
+	own, records := make([]message, len(messages)), make([]omnibus.Record, len(messages))
+	for i := range own {
+		own[i].Message = messages[i]
+		records[i] = w.record(&own[i])
 	}
 	var errs kafka.WriteErrors
 	for i, result := range producer.SendAll(ctx, records) {
@@ -110,31 +109,31 @@ func (w *Writer) send(ctx context.Context, producer *omnibus.Producer, messages 
 
 // enqueue sends the messages. Unless Async is set, it waits until Completion has been called for them.
 func (w *Writer) enqueue(ctx context.Context, producer *omnibus.Producer, messages []kafka.Message) error {
-	c := w.newCall(messages)
-	defer w.release(c)
-	if w.Completion != nil {
-		c.users.Add(int64(len(messages)))
-	}
+	var c *call
 	if !w.Async {
-		c.errs, c.done = make(kafka.WriteErrors, len(messages)), make(chan struct{})
+		c = &call{errs: make(kafka.WriteErrors, len(messages)), done: make(chan struct{})}
 		c.open.Store(int64(len(messages)))
 	}
 	var errs kafka.WriteErrors
 	var err error
-	for i := range messages {
+	own, flush := w.reserve(len(messages)), !w.Async
+	for i := range own {
+		m := &own[i]
+		m.Message, m.call, m.index = messages[i], c, int32(i)
 		switch {
 		case rejectedAt(err, "buffer"), rejectedAt(err, "metadata") && messages[i].Topic == messages[i-1].Topic:
 			// The message fails like the previous one, instead of waiting for ReadTimeout again.
 		case w.Completion != nil:
-			err = producer.EnqueueFunc(ctx, w.record(c, i), w.callback)
+			err = producer.EnqueueFunc(ctx, w.record(m), w.callback)
 		default:
-			_, err = producer.Enqueue(ctx, w.record(c, i))
+			_, err = producer.Enqueue(ctx, w.record(m))
 		}
-		if errs = noted(errs, len(messages), i, err); err != nil && w.Completion != nil {
-			w.end(origin{c, i}, err)
+		errs, flush = noted(errs, len(messages), i, err), flush || m.fills
+		if err != nil || w.Completion == nil {
+			m.end(err)
 		}
 	}
-	if c.full || !w.Async {
+	if flush {
 		ended, end := context.WithCancel(context.Background())
 		end()
 		producer.Flush(ended) // ends the lingering, and does not wait

@@ -65,12 +65,12 @@ type Writer struct {
 		sync.Mutex
 		producer *omnibus.Producer // nil before the first use
 		closed   bool
+		unused   []message // see reserve
 	}
 	calls      sync.WaitGroup           // of WriteMessages
 	known      sync.Map                 // names of the topics that have passed find
 	used       limits                   // set with the producer
 	callback   func(omnibus.Ack, error) // completed; a method value would be allocated for each call
-	unused     sync.Pool                // of *call
 	partitions partitions
 	stats      stats
 	origin     *kafka.Writer // set by NewWriter; its transport counts the dials
