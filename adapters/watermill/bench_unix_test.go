@@ -21,7 +21,7 @@ import (
 // sarama.WaitForAll, and messages of 100 bytes. Each caller publishes one message after the other. The publishers take
 // turns, so that other load on the machine affects both.
 //
-//	go test -run '^$' -bench BesideWatermill -benchtime 20000x -count 5
+//	go test -run '^$' -bench BesideWatermill -benchtime 5000x -count 5
 func BenchmarkBesideWatermill(b *testing.B) {
 	const turns = 10
 	k := kafkatest.StartKafka(b, 1, kafkatest.FullSpeed())

@@ -7,7 +7,7 @@ require (
 	github.com/ThreeDotsLabs/watermill v1.5.2
 	github.com/ThreeDotsLabs/watermill-kafka/v3 v3.0.6
 	github.com/omnibus-kafka/omnibus v0.0.0-20261225183115-734a4d5aa490
-	github.com/omnibus-kafka/omnibus/adapters/sarama v0.0.0-20261223094212-ccadc05fd7bf
+	github.com/omnibus-kafka/omnibus/adapters/sarama v0.0.0-20261225185829-d34dc590a5b1
 )
 
 require (
