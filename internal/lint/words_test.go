@@ -13,11 +13,8 @@ func retiredWords() map[string]string {
 	return map[string]string{"place": "topicPartition, indexEntry, queueSlot", "places": "Picker", "placed": "spreading"}
 }
 
-// retiredTypes complains about a type of the library that is named by a retired word.
+// retiredTypes complains about a type that is named by a retired word.
 func retiredTypes(s *source) []string {
-	if strings.HasPrefix(s.path, "cmd/") {
-		return nil
-	}
 	var complaints []string
 	ast.Inspect(s.file, func(n ast.Node) bool {
 		if spec, ok := n.(*ast.TypeSpec); ok {
