@@ -230,11 +230,11 @@ func (r *relayed) awaitEmpty(t *testing.T) {
 // account moves to another. If keys were ignored, a mended event may follow later ones.
 func (r *relayed) judge(t *testing.T) (total int) {
 	t.Helper()
-	type place struct {
+	type accountPartition struct {
 		account   string
 		partition int32
 	}
-	last, seen, wrong := make(map[place]int), make(map[string]map[int]bool), 0
+	last, seen, wrong := make(map[accountPartition]int), make(map[string]map[int]bool), 0
 	read := func(record *kgo.Record) {
 		n, err := strconv.Atoi(strings.TrimSpace(string(record.Value))) // with compression a topic accepts some spoiled events
 		if err != nil {

@@ -217,6 +217,30 @@ func TestTheManifestHasCallbacksTagsAndTimesByRun(t *testing.T) {
 	}
 }
 
+func TestOpaquesOutliveAResetOnlyInAResult(t *testing.T) {
+	b := New()
+	fill := func(opaques ...any) {
+		b.Reset()
+		b.AddSlabs(slabs(1000))
+		for _, opaque := range opaques {
+			if b.Append((&record{}).entry(), nil, 0); opaque != nil {
+				b.Attach(opaque)
+			}
+		}
+	}
+	fill("a", "b")
+	memory := &b.manifest.extras.opaques[0]
+	fill(nil, "c")
+	result := b.Result(Origin{})
+	if &b.manifest.extras.opaques[0] != memory {
+		t.Error("the memory is not reused")
+	}
+	fill("d", "e")
+	if first, second := result.Labels(0).Opaque, result.Labels(1).Opaque; first != nil || second != "c" {
+		t.Errorf("the Result has %v and %v", first, second)
+	}
+}
+
 func TestResetForgetsEverything(t *testing.T) {
 	b := New()
 	b.AddSlabs(slabs(64, 1000))

@@ -126,8 +126,10 @@ func (m *manifest) extend() *extras {
 // Attach stores the opaque value of the record that was appended last.
 func (b *Batch) Attach(opaque any) {
 	e := b.manifest.extend()
-	e.opaques = append(e.opaques, make([]any, b.Count()-len(e.opaques))...)
-	e.opaques[len(e.opaques)-1] = opaque
+	for len(e.opaques) < b.Count()-1 {
+		e.opaques = append(e.opaques, nil)
+	}
+	e.opaques = append(e.opaques, opaque)
 }
 
 // identical reports whether two callbacks are the same value. Go does not compare functions. But an interface with a function is
@@ -148,8 +150,14 @@ func (m *manifest) reset(result bool) {
 	if cap(m.callbacks) > manifestKept {
 		m.callbacks = nil
 	}
+	if e := m.extras; e == nil || result || cap(e.opaques) > manifestKept {
+		m.extras = nil
+	} else {
+		clear(e.opaques)
+		*e = extras{opaques: e.opaques[:0]}
+	}
 	clear(m.callbacks)
-	*m = manifest{times: m.times[:0], callbacks: m.callbacks[:0], tags: m.tags[:0]}
+	*m = manifest{times: m.times[:0], callbacks: m.callbacks[:0], tags: m.tags[:0], extras: m.extras}
 }
 
 // RunAt returns the run of the record at index, from that record on. Records before the first one with a callback have neither a
