@@ -202,7 +202,7 @@ func TestMistakesAreUsage(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"create"}, "arg"},
+		{[]string{"create"}, "TOPIC is missing"},
 		{[]string{"list", "orders"}, "orders"},
 		{[]string{"list"}, "--brokers"},
 		{[]string{"create", "a b", "-b", "x:1"}, `"a b" is no topic's name`},

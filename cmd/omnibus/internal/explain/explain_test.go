@@ -235,7 +235,7 @@ func TestMistakesAreUsageAndBadInputIsNone(t *testing.T) {
 		args []string
 		want string
 	}{
-		{nil, "arg"},
+		{nil, "TOPIC is missing"},
 		{[]string{"a b", "--line", "v"}, "is no topic's name"},
 		{[]string{"orders", "--line", "v"}, "--brokers"},
 		{[]string{"orders", "-b", "x:1"}, "no record: give one as a line"},

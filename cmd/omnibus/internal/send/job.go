@@ -126,14 +126,13 @@ func (j *job) read(ctx context.Context) {
 // sendAtHand sends the records that are already read, and reports whether to continue. It is a fast path: for records of
 // 100 bytes, the extra work in next costs a fifth of the producer's time.
 func (j *job) sendAtHand(ctx context.Context) bool {
+	resumes, given := j.resumption != nil, j.Input.Partition // given, because the record keeps the partition of the last line
 	for record := range j.source.AtHand {
 		if record.Topic == "" {
 			record.Topic = j.Topic
 		}
-		if j.resumption != nil {
-			if record.Partition = j.Input.Partition; !j.unfinished(record) { // the record still has the partition of the last line
-				continue
-			}
+		if resumes && !j.unfinished(record, given) {
+			continue
 		}
 		err := j.producer.EnqueueFunc(ctx, *record, nil)
 		if err != nil {
@@ -164,7 +163,7 @@ func (j *job) next(ctx context.Context) bool {
 	if !record.Timestamp.IsZero() {
 		j.checkAge(ctx, record)
 	}
-	if j.resumption != nil && !j.unfinished(record) {
+	if j.resumption != nil && !j.unfinished(record, record.Partition) {
 		return true
 	}
 	if err := j.submit(ctx, record); err != nil {

@@ -263,15 +263,18 @@ func (j *job) letterKept(position uint64) {
 }
 
 // unfinished reports whether the record is left to send. If so, it sets the partition, which is the same in every run.
-func (j *job) unfinished(record *omnibus.Record) bool {
+// given is the partition that the input or a flag gives.
+func (j *job) unfinished(record *omnibus.Record, given omnibus.Partition) bool {
 	r := j.resumption
-	partition, explicit := record.Partition.Explicit()
+	partition, explicit := given.Explicit()
 	if !explicit {
 		partition = r.left.Partition(record.Key, record.Tag)
 	}
-	if (r.handed != nil || !r.left.Passed(partition)) && j.finished(partition, record) {
-		j.own.passed++
-		return false
+	if r.handed != nil || !r.left.Passed(partition) {
+		if record.Partition = given; j.finished(partition, record) { // a letter has the given partition
+			j.own.passed++
+			return false
+		}
 	}
 	record.Partition = omnibus.At(partition)
 	return true
