@@ -164,9 +164,9 @@ func newTexts(o *Options, nulls nulls) (parser, error) {
 	return &texts{separator: o.KeySeparator, nulls: nulls, mapping: mapping, json: o.jsonLines() || mapping != nil}, err
 }
 
-// plain reports whether each piece is a value as it stands, and sets nothing else.
+// plain reports whether each piece is a value, or a key and a value, as it stands, and sets nothing else.
 func (t *texts) plain() bool {
-	return t.separator == nil && t.nulls.marker == nil && !t.nulls.empty && !t.json
+	return t.nulls.marker == nil && !t.nulls.empty && !t.json
 }
 
 func (t *texts) fill(ctx context.Context, record *omnibus.Record, piece text.Line) error {

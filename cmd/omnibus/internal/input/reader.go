@@ -110,7 +110,7 @@ type Reader struct {
 	whole  bool   // each source is one record
 	strip  bool   // a carriage return at the end of a piece is removed
 	texts  bool   // pieces are lines of any text
-	plain  bool   // each piece is a value as it stands; all other fields are from template
+	plain  bool   // each piece is a value, or a key and a value, as it stands; all other fields are from template
 	typed  *typed // nil unless an input is a terminal
 	keyed  bool   // --key was given and has found a key in each record so far
 	coded  *coded // nil unless keys or values have a schema
@@ -270,7 +270,7 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 // SkipTo makes Next skip all records before a tag.
 func (r *Reader) SkipTo(tag uint64) { r.from = tag }
 
-// Plain reports whether each record is just a line. Only then does AtHand return records.
+// Plain reports whether each record is just a line, or a line split at its key separator. Only then does AtHand return records.
 func (r *Reader) Plain() bool { return r.plain }
 
 // AtHand yields the records that were already read, as Next would return them. Only plain readers have such records. The
@@ -282,7 +282,7 @@ func (r *Reader) AtHand(yield func(*omnibus.Record) bool) {
 	before := r.lines.Count()
 	defer func() { r.count += r.lines.Count() - before }()
 	r.record = r.template
-	r.lines.AtHand(&r.record, yield)
+	r.lines.AtHand(&r.record, r.parser.(*texts).separator, yield)
 }
 
 // trimmed returns the piece without a carriage return at its end, if the options strip it.
