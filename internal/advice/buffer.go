@@ -15,7 +15,7 @@ const (
 	// bufferGrowsMost is the maximum factor for a larger buffer. A program that needs more sends faster than the brokers accept
 	// records.
 	bufferGrowsMost = 8
-	// rushPause is the minimum time without waiting callers between two rushes.
+	// rushPause ends a rush, a period in which callers wait for memory: no caller has waited for this long.
 	rushPause = 200 * time.Millisecond
 )
 

@@ -82,11 +82,11 @@ func runs(free uint64, c Class) uint64 {
 	return free
 }
 
-// largest returns the largest class of which a slab is free, or a value above Class64K if there is none.
+// largest returns the largest class that has a free slab, or a value above Class64K if none has.
 func largest(free uint64) Class {
 	c := Class64K
 	for c < classes && runs(free, c) == 0 {
-		c-- // from Class1K to 255
+		c-- // wraps around below Class1K, which ends the loop
 	}
 	return c
 }

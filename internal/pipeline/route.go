@@ -73,7 +73,7 @@ func (p *Pipeline) routeNow(topic string) (r *Route, left time.Duration, err err
 	return nil, 0, ErrPending
 }
 
-// Grow waits until a topic has the partition, which is not known yet, or until ctx ends.
+// Grow waits until the topic's metadata includes the partition, or until ctx ends.
 func (p *Pipeline) Grow(ctx context.Context, r *Route, partition int32) error {
 	for int(partition) >= len(r.Topic.Current()) { // again if the topic was recreated since, with fewer partitions
 		known, err := p.Metadata.Wait(ctx, r.Topic.Name, partition)

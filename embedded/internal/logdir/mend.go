@@ -60,8 +60,8 @@ func (m *mender) mendPartition(partition Partition) error {
 	if len(segments) == 0 {
 		return nil
 	}
-	// A batch that was written but not synced when the process died was not acknowledged. Now it is in the log, and a producer
-	// that sends it again is answered that it is.
+	// The last process may have died before it synced a batch. If a producer sends that batch again, the broker acknowledges
+	// it as a duplicate, so the batch must be synced now.
 	newest := segments[len(segments)-1]
 	return errors.Join(syncFile(newest.Path), syncFile(newest.index()), journal.SyncDir(partition.Dir))
 }

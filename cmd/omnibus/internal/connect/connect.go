@@ -203,7 +203,7 @@ func (f *Flags) configure(getenv func(string) string, overrides []Setting) (conf
 	return config, notes, errors.Join(errs...)
 }
 
-// remark is like Remark, but takes into account that this command may use settings that have no effect on the producer.
+// remark is like Remark, but returns "" for settings of schemas that the producer ignores and the command handles itself.
 func (f *Flags) remark(name, value, note string) string {
 	_, class := serializerOf(name, value)
 	if f.Schemas && javaconfig.Owner(name) == javaconfig.Registry || (f.Schemas || f.Sends) && slices.Contains(schemaClasses, class) {

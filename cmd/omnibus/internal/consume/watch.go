@@ -16,8 +16,8 @@ const (
 	// clusterPatience is how long the cluster may be silent. It is longer than the restart of a broker, so that a waiting
 	// command need not be started again.
 	clusterPatience = time.Minute
-	// attachedPatience is the same for an embedded broker in another process. When that process ends, this one connects to
-	// the next embedded broker, or runs it itself, before the cluster counts as silent.
+	// attachedPatience replaces clusterPatience if another process runs the embedded broker. It can be short: when that
+	// process ends, the command connects to its successor or starts the broker itself.
 	attachedPatience = time.Second
 )
 

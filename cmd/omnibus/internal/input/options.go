@@ -70,9 +70,9 @@ type Options struct {
 
 // Encoder encodes keys or values by a schema.
 type Encoder interface {
-	// Encode encodes JSON, or text without quotes if text is true. Tag and headers are the record's. It returns the bytes
-	// and the headers that the record must have with them. The error is a *MisfitError if the content does not fit the
-	// schema. Any other error ends the reading.
+	// Encode encodes content by the schema. content is JSON or, if text is true, a string without quotes. tag and headers
+	// are the record's. Encode returns the encoded bytes and the headers to send. The error is a *MisfitError if content
+	// does not fit the schema. Any other error ends the reading.
 	Encode(ctx context.Context, tag uint64, headers []omnibus.Header, content []byte, text bool) ([]byte, []omnibus.Header, error)
 	// FormOf returns the form of the schema's field with the name of a table's column.
 	FormOf(column string) table.Form
