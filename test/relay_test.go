@@ -240,7 +240,7 @@ func (r *relayed) judge(t *testing.T) (total int) {
 		if err != nil {
 			t.Fatalf("the topic has %q: %q", record.Key, record.Value)
 		}
-		at := place{string(record.Key), record.Partition}
+		at := accountPartition{string(record.Key), record.Partition}
 		if seen[at.account] == nil {
 			seen[at.account] = make(map[int]bool)
 		}
