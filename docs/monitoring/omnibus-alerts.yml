@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "{{ $labels.client_id }}: accepted records failed ({{ $labels.outcome }})"
           description: >-
-            The program was told of each one, and its log has "batch failed" with the reason. Those that were not written can be sent again;
+            The program was told of each one, and its log has the reason. Those that were not written can be sent again;
             unknown ones may be in the topic, so look there first.
 
       - alert: OmnibusRecordsRefused
