@@ -138,12 +138,12 @@ func (j *job) sendAtHand(ctx context.Context) bool {
 		if err != nil {
 			err = j.insist(ctx, record, nil, err)
 		}
-		if err != nil && !j.refused(ctx, record, err) || j.stop.Load() {
-			return false
-		}
 		if err == nil {
 			j.own.last = record.Tag
 			j.own.bytes += uint64(len(record.Key) + len(record.Value))
+		}
+		if err != nil && !j.refused(ctx, record, err) || j.stop.Load() {
+			return false
 		}
 	}
 	return true
