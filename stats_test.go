@@ -106,17 +106,20 @@ func TestStatsAsJSONHaveTopicsAndBrokersByName(t *testing.T) {
 	})
 }
 
-// onSubscribers runs a test against a broker that wants all metrics every 30 seconds.
-func onSubscribers(t *testing.T, config omnibus.Config, test func(*testing.T, *kafkatest.Cluster, *omnibus.Producer)) {
+// onSubscribers runs a test against a broker that wants all metrics every 30 seconds. The test opens the producer
+// after it has set its faults, because a producer asks for subscriptions at once.
+func onSubscribers(t *testing.T, config omnibus.Config, test func(t *testing.T, c *kafkatest.Cluster, open func() *omnibus.Producer)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Nodes(1), kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
 		config.Brokers, config.Dial = c.Brokers(), c.Dial
-		p, err := omnibus.Open(t.Context(), config)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer p.Close()
-		test(t, c, p)
+		test(t, c, func() *omnibus.Producer {
+			p, err := omnibus.Open(t.Context(), config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { p.Close() })
+			return p
+		})
 	})
 }
 
@@ -130,9 +133,10 @@ func sendWithin(t *testing.T, p *omnibus.Producer, topic string, d time.Duration
 }
 
 func TestABrokerThatHangsOverMetricsHoldsNoRecordUp(t *testing.T) {
-	onSubscribers(t, omnibus.Config{}, func(t *testing.T, c *kafkatest.Cluster, p *omnibus.Producer) {
-		sendWithin(t, p, "a", time.Second)
+	onSubscribers(t, omnibus.Config{}, func(t *testing.T, c *kafkatest.Cluster, open func() *omnibus.Producer) {
 		pushes := c.Swallow(kmsg.PushTelemetry, kafkatest.Always)
+		p := open()
+		sendWithin(t, p, "a", time.Second)
 		time.Sleep(46 * time.Second)
 		if pushes.Hits() != 1 {
 			t.Errorf("%d pushes", pushes.Hits())
@@ -147,8 +151,9 @@ func TestABrokerThatHangsOverMetricsHoldsNoRecordUp(t *testing.T) {
 
 func TestMetricsArePushedUnlessThatIsDisabled(t *testing.T) {
 	for _, disabled := range []bool{false, true} {
-		onSubscribers(t, omnibus.Config{DisableMetricsPush: disabled}, func(t *testing.T, c *kafkatest.Cluster, p *omnibus.Producer) {
+		onSubscribers(t, omnibus.Config{DisableMetricsPush: disabled}, func(t *testing.T, c *kafkatest.Cluster, open func() *omnibus.Producer) {
 			asked, pushed := c.Observe(kmsg.GetTelemetrySubscriptions), c.Observe(kmsg.PushTelemetry)
+			p := open()
 			sendWithin(t, p, "a", time.Second)
 			time.Sleep(time.Minute)
 			p.Close()
