@@ -145,7 +145,7 @@ type NetworkStats struct {
 	// BytesOut and BytesIn count the bytes sent and received, ConnectionsOpened and ConnectionsClosed the connections.
 	BytesOut, BytesIn, ConnectionsOpened, ConnectionsClosed int64
 	// ConnectionsLost counts closed connections, except for those that were closed because they were idle or no longer
-	// needed. With AcksNone, it is the only sign that brokers reject records.
+	// needed, or during a request about client metrics. With AcksNone, it is the only sign that brokers reject records.
 	ConnectionsLost int64
 	// LastAnswer is when a broker last answered any request. It is zero before the first answer. An idle producer sends
 	// a request only every few minutes; Ping sends one immediately.

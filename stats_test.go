@@ -149,6 +149,22 @@ func TestABrokerThatHangsOverMetricsHoldsNoRecordUp(t *testing.T) {
 	})
 }
 
+// With acks=0, a lost connection is taken to mean that records were refused.
+func TestAConnectionThatEndsOverMetricsDoesNotCountAsLost(t *testing.T) {
+	for _, key := range []kmsg.Key{kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry} {
+		onSubscribers(t, omnibus.Config{Acks: omnibus.AcksNone}, func(t *testing.T, c *kafkatest.Cluster, open func() *omnibus.Producer) {
+			closed := c.Disconnect(key, kafkatest.Always)
+			p := open()
+			sendWithin(t, p, "a", time.Minute)
+			time.Sleep(time.Minute)
+			p.Close()
+			if lost := p.Stats().ConnectionsLost; closed.Hits() == 0 || lost != 0 {
+				t.Errorf("%s: %d connections were closed, and %d count as lost", key.Name(), closed.Hits(), lost)
+			}
+		})
+	}
+}
+
 func TestMetricsArePushedUnlessThatIsDisabled(t *testing.T) {
 	for _, disabled := range []bool{false, true} {
 		onSubscribers(t, omnibus.Config{DisableMetricsPush: disabled}, func(t *testing.T, c *kafkatest.Cluster, open func() *omnibus.Producer) {

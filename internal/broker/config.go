@@ -59,7 +59,7 @@ type Counters struct {
 	// BytesOut and BytesIn count the bytes written and read, including lengths and headers, without the overhead of TLS.
 	BytesOut, BytesIn atomic.Int64
 	// Opened counts the connections that were started. Closed counts those that have ended, Lost those that ended for a reason
-	// that is not Peaceful.
+	// that is not Peaceful, unless a request about client metrics was waiting.
 	Opened, Closed, Lost atomic.Int64
 	// Requests counts requests that were written completely, Responses the valid responses. The handshake is included.
 	Requests, Responses atomic.Int64

@@ -217,15 +217,18 @@ func (c *Conn) loopEnded() {
 	if c.loops.Add(-1) > 0 {
 		return
 	}
-	cause := c.closedBy()
+	cause, overMetrics := c.closedBy(), false
 	for left, sent, ok := c.takeLeft(); ok; left, sent, ok = c.takeLeft() {
+		overMetrics = overMetrics || left.key == kmsg.GetTelemetrySubscriptions.Int16() || left.key == kmsg.PushTelemetry.Int16()
 		c.settleLeft(left, sent, cause)
 	}
 	c.counters.Closed.Add(1)
 	if Peaceful(cause) {
 		c.logger.Debug("connection closed", "reason", cause)
 	} else {
-		c.counters.Lost.Add(1)
+		if !overMetrics { // with acks=0, Lost is the sign that records were refused
+			c.counters.Lost.Add(1)
+		}
 		c.logger.Log(context.Background(), c.lossLevel(cause), "connection lost", "error", cause)
 	}
 	if c.handler != nil {
