@@ -12,7 +12,8 @@
 //
 //  1. No goroutine waits: a timer starts one for each request, one at a time.
 //  2. A broker without the feature is sent nothing, and none is dialed to ask for subscriptions.
-//  3. A failure changes when the next request goes, and nothing else. Close waits for closeMax at most.
+//  3. A failure changes when the next request goes, and nothing else. Close waits for closeMax at most. The exception is a broker
+//     that offers GetTelemetrySubscriptions and never answers it: that holds up the control connection for the request timeout.
 //
 // Metrics, their names and labels, and what error codes do are those of Java's producer (ClientTelemetryReporter, ClientTelemetryUtils,
 // KafkaMetricsCollector). It differs where Java's would lose or invent something: what a push that failed
