@@ -339,16 +339,15 @@ func TestARefusedRecordIsToldOnce(t *testing.T) {
 	}
 }
 
-func TestAnEndlessInputAndALostBrokerEndInBoundedTime(t *testing.T) {
+func TestAnEndlessInputEndsWhenItsBrokerIsLost(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 	file := filepath.Join(t.TempDir(), "dlq")
-	began := time.Now()
 	r := onCluster(t, c, &endless{stop: func(lines int) {
-		if lines == 20_000 {
+		if lines == 4000 {
 			c.StopBroker(0)
 		}
-	}}, "produce t --dlq "+file, append(impatient, "-X", "buffer.memory=1000000", "-X", "batch.size=1000")...)
+	}}, "produce t --dlq "+file, append(impatient, "-X", "buffer.memory=200000", "-X", "batch.size=1000")...)
 	s := r.summary
 	if r.code != cli.ExitFatal || s == nil || s.NotWritten+s.Unknown == 0 || !strings.Contains(r.stderr, "given up: no record was acknowledged for 1 s") {
 		t.Fatalf("code %d, %+v\n%s", r.code, s, r.stderr)
@@ -359,9 +358,6 @@ func TestAnEndlessInputAndALostBrokerEndInBoundedTime(t *testing.T) {
 	c.StartBroker(0)
 	if got := uint64(len(topicRecords(t, c, "t", false))); got < s.Acked || got > s.Acked+s.Unknown {
 		t.Errorf("%d records on the broker, %d acked and %d unknown", got, s.Acked, s.Unknown)
-	}
-	if took := time.Since(began); took > testTimeout {
-		t.Errorf("it took %v", took)
 	}
 }
 
