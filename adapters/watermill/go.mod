@@ -6,8 +6,8 @@ require (
 	github.com/IBM/sarama v1.62.0
 	github.com/ThreeDotsLabs/watermill v1.5.3
 	github.com/ThreeDotsLabs/watermill-kafka/v3 v3.0.6
-	github.com/omnibus-kafka/omnibus v0.0.0-20261225183115-734a4d5aa490
-	github.com/omnibus-kafka/omnibus/adapters/sarama v0.0.0-20261225185829-d34dc590a5b1
+	github.com/omnibus-kafka/omnibus v0.0.0-20261225195824-a73176950e95
+	github.com/omnibus-kafka/omnibus/adapters/sarama v0.0.0-20261225195824-a73176950e95
 )
 
 require (
