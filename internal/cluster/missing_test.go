@@ -151,6 +151,23 @@ func TestADeletedTopicIsNotCreatedWhileNobodyWritesToIt(t *testing.T) {
 	})
 }
 
+func TestATopicThatCameWhileItWasWantedIsNotCreatedLater(t *testing.T) {
+	run(t, func(t *testing.T, s *scripted) {
+		s.setTopic("t", 1, 0, 1)
+		s.mustWait("t")
+		n := len(s.requests())
+		s.manager.mu.Lock()
+		s.manager.pendLocked("t", demand{create: true}) // as by a caller that saw the picture before the response
+		s.manager.mu.Unlock()
+		s.manager.signal()
+		s.setTopicCode("t", 3)
+		s.pass(2 * time.Second)
+		if created := s.creations(n); created != nil {
+			t.Errorf("the brokers may create %q", created)
+		}
+	})
+}
+
 func TestOnlyTopicsThatRecordsWaitForMayBeCreated(t *testing.T) {
 	run(t, func(t *testing.T, s *scripted) {
 		s.setTopic("known", 1, 0, 1)

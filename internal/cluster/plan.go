@@ -60,6 +60,7 @@ func (m *Manager) plan(now time.Time) (*question, time.Time) {
 	if m.run.failures > 0 && now.Before(m.run.retryAt) {
 		return nil, m.run.retryAt
 	}
+	m.dropStaleCreationsLocked()
 	q := &question{topics: make(map[string]struct{}), sentAt: now}
 	if !now.Before(m.mu.fullAt) {
 		m.askForAllLocked(q, now)
@@ -87,6 +88,17 @@ func (m *Manager) plan(now time.Time) (*question, time.Time) {
 		delete(m.mu.pending, name)
 	}
 	return q, time.Time{}
+}
+
+// dropStaleCreationsLocked withdraws the permission to create a topic that has become usable. A caller may have missed the topic
+// just before its response was published, and no record waits for it any more.
+func (m *Manager) dropStaleCreationsLocked() {
+	topics := m.cluster.Load().Topics
+	for name, d := range m.mu.pending {
+		if t := topics[name]; d.create && !d.byError && t != nil && t.Usable() && m.mu.topics[name].waiters == 0 {
+			m.mu.pending[name] = demand{}
+		}
+	}
 }
 
 // askForAllLocked makes the request one for all topics in use. It allows the creation of topics only if records wait for all of
