@@ -519,6 +519,24 @@ func (c countingFile) ReadAt(b []byte, offset int64) (int, error) {
 	return n, err
 }
 
+func TestSmallRecordsGoIntoRoomThatWasWrittenAhead(t *testing.T) {
+	dir := t.TempDir()
+	l := mustOpen(t, dir, Options{})
+	defer l.Close()
+	sizes := make(map[int64]bool)
+	for range 20 {
+		mustStore(t, l, "small")
+		info, err := os.Stat(newSegment(dir, 1).path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sizes[info.Size()] = true
+	}
+	if len(sizes) != 1 {
+		t.Errorf("the file had %d sizes: each change of its size makes a sync slow", len(sizes))
+	}
+}
+
 func TestOpeningReadsNoRecordsOfALogThatWasClosed(t *testing.T) {
 	dir, value := t.TempDir(), strings.Repeat("x", 100_000)
 	l := mustOpen(t, dir, Options{SegmentBytes: 4 << 20})

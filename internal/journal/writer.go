@@ -234,9 +234,9 @@ func (w *writer) grow(group int64) error {
 	}
 	_, err := w.file.WriteAt(make([]byte, room), w.size)
 	if NoRoom(err) { // the space is better used for records
-		w.extent = w.size
 		return w.file.Truncate(w.size)
 	}
+	w.extent += room
 	return err
 }
 
