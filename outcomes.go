@@ -140,7 +140,7 @@ func (t *telling) tellUntilPanic() (finished bool) {
 // tellAcked calls the callbacks of an acknowledged batch. After the broker's answer, this is the only code that runs
 // once per record.
 func (t *telling) tellAcked() {
-	b, o := t.batch, t.outcome
+	b, o, labelled := t.batch, t.outcome, t.batch.HasLabels()
 	for t.next < b.Count() {
 		run := b.RunAt(t.next)
 		callback, _ := run.Callback.(func(Ack, error))
@@ -150,8 +150,11 @@ func (t *telling) tellAcked() {
 		}
 		ack := ackOf(t.part.Topic.Name, t.part.Number, recordbatch.Labels{}, o, run.Timestamp)
 		for t.next < run.End {
-			labels := b.Labels(t.next)
-			if ack.Tag, ack.Opaque = labels.Tag, labels.Opaque; o.Offset >= 0 {
+			if labelled {
+				labels := b.Labels(t.next)
+				ack.Tag, ack.Opaque = labels.Tag, labels.Opaque
+			}
+			if o.Offset >= 0 {
 				ack.Offset = o.Offset + int64(t.next)
 			}
 			t.next++

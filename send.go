@@ -217,7 +217,7 @@ func (p *Producer) enqueueTo(
 	entry.Record.Key, entry.Record.Value = r.Key, r.Value
 	entry.Record.Headers, entry.Record.HeaderCount = headers, int32(len(r.Headers))
 	if r.Timestamp.IsZero() {
-		entry.Timestamp = p.pipeline.Accumulator.Clock.Millis()
+		entry.Timestamp = way.Clock.Millis()
 	} else if entry.Timestamp = pipeline.Millis(r.Timestamp); entry.Timestamp < 0 {
 		return Delivery{}, p.refused(r, how, "timestamp check", pipeline.InvalidTimestamp(r.Timestamp))
 	}

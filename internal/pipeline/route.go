@@ -22,6 +22,8 @@ type Route struct {
 	Topic *accumulator.Topic
 	// SizeMax is the maximum size of a record in a batch, in bytes.
 	SizeMax int
+	// Clock is the accumulator's. Each record reads it, and from here that takes two loads less.
+	Clock *accumulator.Clock
 
 	sender *core.Topic
 }
@@ -127,6 +129,7 @@ func (p *Pipeline) addRoute(known *cluster.Topic) (*Route, error) {
 	spread := partitioner.StickyOptions{Uniform: p.config.Spread.Uniform, Seed: p.chance.Uint64()}
 	sticky := partitioner.NewSticky(spread, new(partitioner.View))
 	r := &Route{
+		Clock:   p.Accumulator.Clock,
 		Topic:   accumulator.NewTopic(known.Name, &own.Batching, sticky, p.leaderless),
 		sender:  &core.Topic{Name: known.Name, Config: own.Sender},
 		SizeMax: accumulator.RecordBytesMax(p.config.RequestBytesMax, p.config.BufferBytes),

@@ -80,7 +80,7 @@ func at[T any](runs []run[T], index, count int) (what T, end int) {
 // repeats reports whether the record has the same callback and timestamp as the previous one, so that note would change nothing.
 // That is so for nearly all records, and repeats is inlined.
 func (m *manifest) repeats(delta int32, callback any) bool {
-	return len(m.callbacks) > 0 && m.delta == delta && identical(m.callback, callback)
+	return len(m.callbacks) > 0 && m.delta == delta && identical(&m.callback, &callback)
 }
 
 // note adds the callback and the timestamp delta of the record at index, which is the last one in the batch.
@@ -88,7 +88,7 @@ func (m *manifest) note(index, delta int32, callback any) {
 	if m.callbacks == nil {
 		m.callbacks, m.times = m.inlineCallbacks[:0], m.inlineTimes[:0]
 	}
-	if len(m.callbacks) == 0 || !identical(m.callback, callback) {
+	if len(m.callbacks) == 0 || !identical(&m.callback, &callback) {
 		m.callbacks = append(m.callbacks, run[any]{callback, index})
 		m.callback, m.hasCallbacks = callback, m.hasCallbacks || callback != nil
 	}
@@ -134,8 +134,8 @@ func (b *Batch) Attach(opaque any) {
 
 // identical reports whether two callbacks are the same value. Go does not compare functions. But an interface with a function is
 // two words, its type and a pointer to the function with its variables. If both words are equal, so are the functions.
-func identical(a, b any) bool {
-	return *(*[2]uintptr)(unsafe.Pointer(&a)) == *(*[2]uintptr)(unsafe.Pointer(&b))
+func identical(a, b *any) bool {
+	return *(*[2]uintptr)(unsafe.Pointer(a)) == *(*[2]uintptr)(unsafe.Pointer(b))
 }
 
 // manifestKept is the number of entries of each kind for which an empty manifest keeps its memory. It is limited because
@@ -178,6 +178,9 @@ func (b *Batch) Tag(index int) uint64 { return tagAt(b.manifest.tags, index) }
 func (b *Batch) Labels(index int) Labels {
 	return Labels{tagAt(b.manifest.tags, index), b.manifest.extras.opaque(index)}
 }
+
+// HasLabels reports whether any record may have labels.
+func (b *Batch) HasLabels() bool { return len(b.manifest.tags) > 0 || b.manifest.extras != nil }
 
 func tagAt(tags []uint64, index int) uint64 {
 	if index < len(tags) {
