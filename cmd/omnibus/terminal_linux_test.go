@@ -200,10 +200,10 @@ func TestWhatWasReadArrivesAlthoughTheWindowIsClosed(t *testing.T) {
 		t.Errorf("exit code %d, want %d", code, cli.ExitInterrupted)
 	}
 	text, _ := os.ReadFile(stdout.Name())
-	var summary struct{ Read, Acked int }
-	// Up to three lines may have been read ahead and not sent.
-	if err := json.Unmarshal(text, &summary); err != nil || summary.Acked != summary.Read || summary.Read < 7 {
-		t.Errorf("summary %q (%v), want 7 records or more, all acked", text, err)
+	var summary struct{ Accepted, Acked int }
+	// When the signal comes, up to three lines may be read ahead, and one may be on its way to the producer.
+	if err := json.Unmarshal(text, &summary); err != nil || summary.Acked != summary.Accepted || summary.Acked < 6 {
+		t.Errorf("summary %q (%v), want 6 records or more accepted, all acked", text, err)
 	}
 }
 

@@ -279,6 +279,7 @@ func (w *writer) begin(first uint64) error {
 	w.log.mu.segments = append(w.log.mu.segments, s)
 	w.log.mu.bytes += s.bytes
 	w.log.mu.begun = true
+	w.log.mu.crowded = false // an Append may have asked again while this segment was made
 	w.log.changedLocked()
 	return nil
 }

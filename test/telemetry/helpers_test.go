@@ -95,7 +95,7 @@ func (r *rig) headers() map[string]string {
 func attributes(list []attribute.KeyValue) map[string]string {
 	all := make(map[string]string)
 	for _, a := range list {
-		all[string(a.Key)] = a.Value.Emit()
+		all[string(a.Key)] = a.Value.String()
 	}
 	return all
 }
