@@ -15,14 +15,15 @@ func (p *page) onKafka() {
 		return
 	}
 	p.line("## On Kafka\n")
-	p.line("Three nodes of Apache Kafka %s on the same machine, replication factor 3. Medians of the rounds. Latency is from the call, in M from the", p.Kafka)
-	p.line("moment at which the record was meant to leave, to the acknowledgement.\n")
+	p.line("Three nodes of Apache Kafka %s on the same machine, replication factor 3. Figures are medians over the rounds. Latency is the time from the", p.Kafka)
+	p.line("call to the acknowledgement; in M it starts at the record's scheduled send time.\n")
 	for _, w := range p.Workloads {
 		if w.Kafka && p.ran(w) {
 			p.onKafkaOne(w)
 		}
 	}
-	p.line("Pairs are rounds in which %s and that rival ran one after the other; the ratio is the median of theirs.\n", p.ours)
+	p.line("A pair is a round in which %s and the rival ran one after the other. Each ratio is %s's figure divided by the rival's, as the", p.ours, p.ours)
+	p.line("median over the pairs.\n")
 	p.table("", "rival", ">pairs", ">p50", ">p99", ">worse p99 in", ">records/s", ">CPU")
 	for _, w := range p.Workloads {
 		if w.Kafka && p.ran(w) {

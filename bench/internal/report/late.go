@@ -19,13 +19,13 @@ func (p *page) late() {
 		return
 	}
 	p.line("## Where answers take long\n")
-	p.line("Records a second while the broker holds each answer back, as one in another region or on an object store does. Above 1.00 %s is the", p.ours)
-	p.line("faster one.\n")
+	p.line("Records per second while the broker delays each answer, like a broker in another region or on an object store. Above a ratio of")
+	p.line("1.00, %s is faster.\n", p.ours)
 	p.table("", "workload", ">"+p.ours, "best rival", ">its records/s", ">ratio", "", ">CPU ns a record", ">its CPU ns")
 	for _, w := range late {
 		p.lateOne(w)
 	}
-	p.line("\nWith [everyone's defaults](#everyones-defaults) some clients wait for no answer, and so lose no time.\n")
+	p.line("\nWith [everyone's defaults](#everyones-defaults) some clients do not wait for answers, so the delay does not slow them.\n")
 }
 
 func (p *page) lateOne(w workload.Workload) {

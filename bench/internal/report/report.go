@@ -98,7 +98,7 @@ func (p *page) head() {
 	p.line("\nMeasured by `make %s` on %s, in %s: %s, %d cores, %s of memory, %s, %s.", target, p.Day.Format("2 January 2006"),
 		p.Took.Round(time.Second), m.CPU, m.Cores, m.Memory, m.System, m.Go)
 	if p.Quick {
-		p.line("\n**A quick look: few and short runs. `make bench` takes its time.**")
+		p.line("\n**A quick measurement, with few and short runs. `make bench` is more thorough.**")
 	}
 	p.line("\n![CPU time a record, as a multiple of omnibus's](bench.svg)\n")
 }
@@ -112,14 +112,14 @@ func (p *page) ran(w workload.Workload) bool {
 // ratios writes the most important table, our CPU time compared with the best rival's.
 func (p *page) ratios() {
 	p.line("## CPU time\n")
-	p.line("CPU nanoseconds a record, the least of the rounds, with a broker that acknowledges at once. Below 1.00 %s is the cheaper one.\n", p.ours)
+	p.line("CPU nanoseconds per record, the minimum over the rounds, with a broker that acknowledges at once. Below a ratio of 1.00, %s uses less.\n", p.ours)
 	p.table("", "workload", ">"+p.ours, "best rival", ">its ns", ">ratio", "", ">wire bytes", ">floor", ">of the floor")
 	for _, w := range p.Workloads {
 		if w.ByCPU() && p.ran(w) {
 			p.ratio(w)
 		}
 	}
-	p.line("\nWire bytes are %s's against that rival's. The floor is about the least that a program can do for the same bytes (bench/internal/floor).\n", p.ours)
+	p.line("\nWire bytes are %s's divided by the rival's. The floor is a minimal program that sends the same bytes (bench/internal/floor).\n", p.ours)
 }
 
 func (p *page) ratio(w workload.Workload) {
@@ -155,8 +155,8 @@ func nanos(n float64) string {
 // figures writes all figures, by workload.
 func (p *page) figures() {
 	p.line("## All figures\n")
-	p.line("CPU: nanoseconds a record, the least and the median of the rounds; the other figures are of the round with the least. Heap and wire: for each")
-	p.line("record. Memory: the process's peak, less the payloads. A request: its records.\n")
+	p.line("CPU and median are the minimum and the median over the rounds, in nanoseconds per record. The other figures are from the round with the")
+	p.line("minimum. Heap and wire figures are per record. Memory is the process's peak minus the payloads. The column `a request` is records per request.\n")
 	for _, w := range p.Workloads {
 		if p.ran(w) {
 			p.workload(w)
