@@ -39,6 +39,7 @@ type planner struct {
 	seen, begin int64
 	writers     map[string]*writer // by transaction
 	whole       time.Time          // when the next search begins at the first id again
+	wholeTook   time.Duration      // how long the last such search took
 }
 
 // writer is a transaction that may have rows that are not visible yet.
@@ -53,7 +54,7 @@ const (
 	// lasting is the age of a writer from which on searches no longer begin at its ids. After it ends, one search does.
 	lasting = time.Second
 	// wholeEvery is how often a search begins at the first id, to find rows whose id was set by hand, or taken long before they
-	// were inserted. If such a search takes long, the pause is wholeShare times as long.
+	// were inserted. If such searches take long, the pause is wholeShare times as long.
 	wholeEvery = 10 * time.Second
 	wholeShare = 200
 )
@@ -112,11 +113,11 @@ func (p *planner) look(ctx context.Context) (found int, err error) {
 		return 0, err
 	}
 	if from == noID {
-		p.whole = began.Add(max(wholeEvery, wholeShare*time.Since(began)))
+		p.whole = began.Add(p.wholePause(time.Since(began)))
 	}
 	fresh, upTo := p.fresh(ids, from)
 	switch {
-	case from == noID && len(fresh) > 0 && fresh[len(fresh)-1] < p.begin: // the ids were set back, and more will follow
+	case from == noID && len(fresh) > 0 && fresh[len(fresh)-1] < p.seen: // the ids were set back, and more will follow
 		upTo = fresh[len(fresh)-1]
 	case all && len(fresh) < pageMax:
 		upTo = max(upTo, p.seen)
@@ -137,6 +138,13 @@ func (p *planner) look(ctx context.Context) (found int, err error) {
 	}
 	p.note(writing, upTo)
 	return len(fresh), nil
+}
+
+// wholePause returns the pause after a search from the first id. The shorter of the last two searches counts: one that waited
+// for a lock or a busy machine says nothing about the table.
+func (p *planner) wholePause(took time.Duration) time.Duration {
+	took, p.wholeTook = min(took, p.wholeTook), took
+	return max(wholeEvery, wholeShare*took)
 }
 
 // from returns the id after which a search begins.
