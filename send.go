@@ -173,18 +173,24 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, callback func(Ack, er
 	if how.Wait != atOnce && ctx.Err() != nil {
 		return Delivery{}, p.refused(r, how, "context", context.Cause(ctx))
 	}
-	way := p.pipeline.Known(r.Topic)
+	way := p.pipeline.First(r.Topic)
 	if way == nil {
 		var err error
 		if way, err = p.route(ctx, r.Topic, how); err != nil {
 			return Delivery{}, p.refused(r, how, "metadata", err)
 		}
 	}
-	if err := p.choose(ctx, way, r, how); err != nil {
-		if errors.Is(err, accumulator.ErrRetired) {
+	switch {
+	case r.Partition.chosen || p.settings.Partitioner != nil:
+		if err := p.choose(ctx, way, r, how); errors.Is(err, accumulator.ErrRetired) {
 			return p.enqueueAgain(ctx, r, how)
+		} else if err != nil {
+			return Delivery{}, p.refused(r, how, "partitioner", err)
 		}
-		return Delivery{}, p.refused(r, how, "partitioner", err)
+	case r.Key != nil && !p.settings.IgnoreKeys:
+		how.Partition = way.Topic.ByHash(partitioner.JavaHash(r.Key))
+	default:
+		how.Sticky = way.Topic.Sticky.Mine()
 	}
 	if len(r.Headers) > 0 {
 		return p.enqueueWithHeaders(ctx, way, r, how)
@@ -242,8 +248,11 @@ func appendHeaders(dst []byte, headers []Header) []byte {
 	return dst
 }
 
-// route returns the route to a topic that was not used before, and subtracts the time for its metadata from how.Wait.
+// route returns the route to a topic. For a topic that was not used before, it subtracts the time for its metadata from how.Wait.
 func (p *Producer) route(ctx context.Context, topic string, how *accumulator.AppendOptions) (*pipeline.Route, error) {
+	if r := p.pipeline.Known(topic); r != nil {
+		return r, nil
+	}
 	if fault := broker.TopicNameFault(topic); fault != "" {
 		return nil, invalidTopic(topic, fault)
 	}
@@ -265,24 +274,12 @@ func closedOr(line *pipeline.Pipeline, err error) error {
 	return err
 }
 
-// choose sets how.Partition, or how.Sticky for a record that may go to any partition.
+// choose takes the record's explicit partition, or asks Config.Partitioner. It sets how.Partition, or how.Sticky for a record
+// that may go to any partition.
 func (p *Producer) choose(ctx context.Context, way *pipeline.Route, r *Record, how *accumulator.AppendOptions) error {
 	if n, explicit := r.Partition.Explicit(); explicit {
 		return p.pipeline.Choose(ctx, way, n, how)
 	}
-	if p.settings.Partitioner != nil {
-		return p.chooseCustom(way, r, how)
-	}
-	if r.Key != nil && !p.settings.IgnoreKeys {
-		how.Partition = way.Topic.ByHash(partitioner.JavaHash(r.Key))
-		return nil
-	}
-	how.Sticky = way.Topic.Sticky.Mine()
-	return nil
-}
-
-// chooseCustom selects the partition with the configured partitioner.
-func (p *Producer) chooseCustom(way *pipeline.Route, r *Record, how *accumulator.AppendOptions) error {
 	if s, ok := p.settings.Partitioner.(scheme); ok {
 		partitions := way.Topic.Current()
 		n, keyed := s.hash.Partition(r.Key, int32(len(partitions)))

@@ -71,9 +71,13 @@ func (a *Accumulator) Append(ctx context.Context, t *Topic, e *recordbatch.Entry
 		p.mu.Lock()
 	}
 	if b := p.mu.open; b != nil && !how.Waiter && b.Takes(sizeMax, int(p.mu.fastBytes)) && how.goesTo(p) {
-		appended := p.appendLocked(e, how)
-		if how.Sticky != nil {
-			p.countTurnLocked(how.Sticky, sizeMax, false)
+		appended := Appended{Partition: p}
+		appended.Index, appended.Delta = b.Append(e, how.Callback, how.Tag)
+		if how.Opaque != nil || how.Result {
+			appended.Result = p.attachLocked(how)
+		}
+		if how.Sticky != nil && p.countTurnLocked(sizeMax, false) {
+			p.endTurnLocked(how.Sticky)
 		}
 		p.mu.Unlock()
 		return appended, nil
@@ -82,17 +86,15 @@ func (a *Accumulator) Append(ctx context.Context, t *Topic, e *recordbatch.Entry
 	return a.appendSlowly(ctx, t, e, how)
 }
 
-// appendLocked appends the record to the open batch, which has room for it.
-func (p *Partition) appendLocked(e *recordbatch.Entry, how *AppendOptions) Appended {
-	b, appended := p.mu.open, Appended{Partition: p}
-	appended.Index, appended.Delta = b.Append(e, how.Callback, how.Tag)
+// attachLocked stores the Opaque of the record that was appended last, and returns the batch's Result if it is wanted.
+func (p *Partition) attachLocked(how *AppendOptions) *recordbatch.Result {
 	if how.Opaque != nil {
-		b.Attach(how.Opaque)
+		p.mu.open.Attach(how.Opaque)
 	}
-	if how.Result {
-		appended.Result = b.Result(recordbatch.Origin{Topic: p.Topic.Name, Partition: p.Number, Queue: p})
+	if !how.Result {
+		return nil
 	}
-	return appended
+	return p.mu.open.Result(recordbatch.Origin{Topic: p.Topic.Name, Partition: p.Number, Queue: p})
 }
 
 // appending is the state of an Append that cannot take the fast path. It holds memory taken in advance, because nothing is taken
@@ -159,7 +161,7 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 	if b := p.mu.open; b != nil && (p.Settings.OneRecord || b.Bytes()+w.sizeMax > p.Topic.BatchLimit()) {
 		spare = p.closeLocked()
 		p.raiseLocked(newsAny)
-		if how.Sticky != nil && p.countTurnLocked(how.Sticky, 0, true) {
+		if how.Sticky != nil && p.countTurnLocked(0, true) && p.endTurnLocked(how.Sticky) {
 			return Appended{}, shortage{}, nil
 		}
 	}
@@ -179,13 +181,14 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 		b.AddSlabs(w.chain)
 		w.chain = nil
 	}
-	appended = p.appendLocked(e, how)
+	appended.Index, appended.Delta = b.Append(e, how.Callback, how.Tag)
+	appended.Partition, appended.Result = p, p.attachLocked(how)
 	full := !b.Full.Load() && b.Bytes() >= int(p.mu.readyBytes)
 	if full {
 		b.Full.Store(true)
 	}
-	if how.Sticky != nil {
-		p.countTurnLocked(how.Sticky, w.sizeMax, full)
+	if how.Sticky != nil && p.countTurnLocked(w.sizeMax, full) {
+		p.endTurnLocked(how.Sticky)
 	}
 	p.limitLocked()
 	if how.Waiter {
@@ -196,15 +199,17 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 	return appended, shortage{}, nil
 }
 
-// countTurnLocked adds the bytes of a record without a key to the partition's turn, and reports whether another partition has the
-// turn now. A turn ends when the partition has got batch.size bytes and its batch is full, and at the latest after twice
-// batch.size. If new metadata ends a turn early, its bytes count towards the partition's next turn.
-func (p *Partition) countTurnLocked(sticky *partitioner.Sticky, bytes int, batchDone bool) (moved bool) {
+// countTurnLocked adds the bytes of a record without a key to the partition's turn, and reports whether the turn is over: when
+// the partition has got batch.size bytes and its batch is full, and at the latest after twice batch.size. If new metadata ends a
+// turn early, its bytes count towards the partition's next turn.
+func (p *Partition) countTurnLocked(bytes int, batchDone bool) (over bool) {
 	p.mu.stickyBytes += int32(bytes)
 	quantum := int32(p.Settings.BatchBytes)
-	if p.mu.stickyBytes < quantum || !batchDone && p.mu.stickyBytes < 2*quantum {
-		return false
-	}
+	return p.mu.stickyBytes >= quantum && (batchDone || p.mu.stickyBytes >= 2*quantum)
+}
+
+// endTurnLocked ends the partition's turn, and reports whether another partition has the turn now.
+func (p *Partition) endTurnLocked(sticky *partitioner.Sticky) (moved bool) {
 	p.mu.stickyBytes = 0
 	sticky.EndTurn(p.Number)
 	return sticky.Current() != p.Number
@@ -242,7 +247,6 @@ func (w *appending) takeRoom(ctx context.Context, p *Partition, lack shortage, h
 	began := time.Now()
 	w.chain, err = a.pool.Get(ctx, w.account, lack.bytes, lack.hint, how.Wait)
 	how.Wait -= time.Since(began)
-	a.Clock.Busy() // a caller that waited for memory has many records, and the clock may have stopped in the meantime
 	return err
 }
 

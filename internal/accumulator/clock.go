@@ -8,9 +8,13 @@ import (
 // clockTick is the interval at which the coarse clock reads the system's clock.
 const clockTick = time.Millisecond
 
+// burstReadings is the number of readings within a millisecond that starts the ticking. A caller that was paused for a moment,
+// and so let the ticking stop, may have thousands of records before the next request announces them.
+const burstReadings = 128
+
 // Clock returns the timestamps of records. Reading the system's clock costs tens of nanoseconds, a considerable part of the cost
-// of a small record. So while many records come, a timer reads it once a millisecond for all of them. The timer runs from Busy
-// until a millisecond passes without a call of Millis, because a tick wakes a sleeping process, which costs as much as some
+// of a small record. So while many records come, a timer reads it once a millisecond for all of them. The timer runs from Busy or a
+// burst until a millisecond passes without a call of Millis, because a tick wakes a sleeping process, which costs as much as some
 // hundred readings. While the timer is stopped, the system's clock is read for each record.
 type Clock struct {
 	start time.Time
@@ -19,6 +23,8 @@ type Clock struct {
 	// after that tick, and 0 while the clock does not tick.
 	coarse  atomic.Int64
 	stopped atomic.Bool
+	// exact is the last reading of the system's clock for a record, and readings counts how often it came out the same.
+	exact, readings atomic.Int64
 }
 
 // NewClock returns a clock whose monotonic time begins now.
@@ -39,12 +45,18 @@ func (c *Clock) Millis() int64 {
 
 // ask is Millis for the first call after a tick, and while the clock does not tick.
 func (c *Clock) ask() int64 {
-	ms := c.coarse.Load()
-	if ms >= 0 {
-		return exactMillis()
+	if ms := c.coarse.Load(); ms < 0 {
+		c.coarse.CompareAndSwap(ms, -ms)
+		return -ms
 	}
-	c.coarse.CompareAndSwap(ms, -ms)
-	return -ms
+	ms := exactMillis()
+	if ms != c.exact.Load() {
+		c.exact.Store(ms)
+		c.readings.Store(0)
+	} else if c.readings.Add(1) == burstReadings {
+		c.Busy()
+	}
+	return ms
 }
 
 func exactMillis() int64 { return time.Now().UnixMilli() }

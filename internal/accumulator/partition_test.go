@@ -261,7 +261,12 @@ func TestTheClockTicksWhileItIsAskedAndElseIsExact(t *testing.T) {
 		if ticking() || c.Millis() != exact() {
 			t.Error("it ticks on although nobody asks")
 		}
-		c.Busy()
+		for range burstReadings {
+			c.Millis()
+		}
+		if !ticking() {
+			t.Error("a burst does not start the ticking")
+		}
 		time.Sleep(clockTick / 2)
 		c.Stop()
 		if c.Busy(); ticking() || c.Millis() != exact() {

@@ -12,6 +12,14 @@ const splitFor = 100 * time.Millisecond
 
 // Mine returns the Sticky for the caller's records: s, or the part of the caller's processor while s is split.
 func (s *Sticky) Mine() *Sticky {
+	if s.parts.Load() == nil {
+		return s
+	}
+	return s.part()
+}
+
+// part is Mine for a Sticky that was split a moment ago. It is separate so that Mine is inlined.
+func (s *Sticky) part() *Sticky {
 	if parts := s.parts.Load(); parts != nil {
 		if part, _ := parts.Get().(*Sticky); part != nil {
 			parts.Put(part)

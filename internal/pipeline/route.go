@@ -28,16 +28,20 @@ type Route struct {
 	sender *core.Topic
 }
 
-// Known returns the route of a topic that was used before, or nil. The first topic is checked without a map look-up, because most
+// First returns the route of a topic if it is the first one in use, otherwise nil. It is inlined and needs no map look-up: most
 // producers write to one topic, and hashing its name took a tenth of the cost of a 100-byte record.
-func (p *Pipeline) Known(topic string) *Route {
+func (p *Pipeline) First(topic string) *Route {
 	if first := p.firstRoute.Load(); first != nil && first.Topic.Name == topic {
 		return first
 	}
-	return p.lookUp(topic)
+	return nil
 }
 
-func (p *Pipeline) lookUp(topic string) *Route {
+// Known returns the route of a topic that was used before, or nil.
+func (p *Pipeline) Known(topic string) *Route {
+	if first := p.First(topic); first != nil {
+		return first
+	}
 	r, _ := p.routes.Load(topic)
 	route, _ := r.(*Route)
 	return route
@@ -96,7 +100,7 @@ func (p *Pipeline) follow(r *Route, known *cluster.Topic) error {
 	switch {
 	case p.mu.closed != nil:
 		return cluster.ErrClosed
-	case p.lookUp(r.Topic.Name) != r:
+	case p.Known(r.Topic.Name) != r:
 		return accumulator.ErrRetired
 	}
 	known, cluster := p.newestLocked(known)
