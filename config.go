@@ -288,8 +288,8 @@ type Config struct {
 	// security.protocol says otherwise. Java: sasl.mechanism and sasl.jaas.config.
 	SASL sasl.Mechanism
 	// AllowCleartextSecrets permits PLAIN and OAUTHBEARER, which send the password or token itself, without TLS or
-	// without verification of the brokers' certificates. Default false. Java: none, it is always allowed;
-	// omnibus.allow.cleartext.secrets.
+	// without verification of the brokers' certificates. Default false. Java: none, it is always allowed. In a
+	// properties file: omnibus.allow.cleartext.secrets.
 	AllowCleartextSecrets bool
 	// KeyStore decodes the files named by ssl.* that are not plain PEM. Use keystore.Decode for PKCS#12, JKS and
 	// encrypted keys. Default nil: such files are an error. Java: none.

@@ -99,8 +99,9 @@ func (o *outcomes) fail(position uint64, e *RecordError) (submitted bool) {
 	return w != nil && w.submitted
 }
 
-// claim reports whether the caller has to store and report a refusal. Several pipelines may see the same refusal; told
-// means that another one has already reported it.
+// claim reports whether the caller has to store and report a refusal. Several pipelines may see the same refusal, and
+// only the first caller claims it. told means that the record needs nothing more. Both are false while another caller
+// is handling the refusal.
 func (o *outcomes) claim(position uint64) (claimed, told bool) {
 	o.Lock()
 	defer o.Unlock()

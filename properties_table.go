@@ -40,7 +40,12 @@ type javaKey struct {
 }
 
 // javaKeys has every setting of the Java producer 4.4, sorted by name, and then the additional settings of this
-// producer. It is read-only.
+// producer. It is read-only. Config.Set looks a setting up here and calls its set. To add a setting:
+//
+//  1. add the field to Config, with a comment that names the setting;
+//  2. add its default and range in config_defaults.go;
+//  3. add its entry here;
+//  4. run go test ./internal/lint -args -update, which writes docs/settings.md and api/next.txt.
 var javaKeys = []javaKey{
 	enumKey("acks", "Acks", acksNames, func(c *Config) textEnum { return &c.Acks }),
 	countKey("batch.size"),

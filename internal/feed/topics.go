@@ -150,8 +150,8 @@ func (t *topicState) partitionOf(record *journal.Record, position uint64) int32 
 	return t.left.Partition(record.Key, position)
 }
 
-// followsAll reports whether a record may be sent now, given the earlier records that were distributed over fewer
-// partitions. One with the same key may be in another partition, and may still be refused there.
+// followsAll reports whether all records from before the last change of the partition count or rule are finished.
+// Until then this record waits: an earlier record with its key may be in another partition, and may be refused there.
 func (r *reading) followsAll(t *topicState, position uint64) bool {
 	from := t.left.SpreadFrom(position)
 	if from <= t.settled {

@@ -146,7 +146,7 @@ func (r *resolving) contradictions() {
 	}
 }
 
-// careless returns a fault or a note if others could read a secret.
+// careless adds a fault or a note if others could read a secret.
 func (r *resolving) careless() {
 	mechanism := ""
 	if r.made.SASL != nil {

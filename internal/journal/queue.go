@@ -74,7 +74,8 @@ func (l *Log) Oldest() uint64 { return l.Segments()[0].First }
 // ReadFrom implements [Queue]. It is Reader with another result type.
 func (l *Log) ReadFrom(position uint64) QueueReader { return l.Reader(position) }
 
-// Save saves the marks, and removes the segments that end before a position.
+// Save saves the marks. Then it removes the segments that end before a position, if the Tally has an outcome for each of their
+// records (settled). The newest segment stays. The feed calls Save with the position before which all topics are finished.
 func (l *Log) Save(marks []byte, before uint64) error {
 	if err := l.SaveMarks(marks); err != nil {
 		return err

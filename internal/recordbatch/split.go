@@ -30,8 +30,8 @@ func (b *Batch) SplitBySize(targetBytes, refusedBytes int) ([]Part, error) {
 		return nil, err
 	}
 	targetBytes = min(targetBytes, refusedBytes-1) - BatchHeaderLen
-	// For a compressed batch, the limit applies to uncompressed records and assumes that each part compresses as well as the
-	// whole.
+	// targetBytes is a compressed size, but the sizes of records are not. Scale it by the batch's ratio, assuming that each
+	// part compresses as well as the whole.
 	if b.body.compressed > 0 {
 		targetBytes = int(int64(targetBytes) * int64(plain) / int64(b.body.compressed))
 	}

@@ -100,7 +100,8 @@ const (
 	Locate                 // the proven batches end, with the offsets in the evidence
 )
 
-// Step is what the sender does after an answer. First it ends the batches whose offsets are in Acked, then it does Do.
+// Step is what the sender does after a leader's answer. First it acknowledges the oldest open batches, one for each entry of
+// Acked, which is that batch's offset or -1. Then it carries out the action in Do.
 type Step struct {
 	Acked []int64
 	Do    Action

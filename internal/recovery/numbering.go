@@ -268,8 +268,8 @@ func (t *Numberings) Put(topicID [16]byte, name string, partition int32, n *Numb
 // holesMin is the least number of deleted entries after which the map is copied.
 const holesMin = 1000
 
-// Drop forgets the sequences of a partition that was deleted. newest is the producer id that new partitions get. If the
-// partition was only hidden, it continues under a later epoch of that id, or under that id, so that no sequence is used twice.
+// Drop forgets the sequences of a partition that was deleted. newest is the producer id that new partitions get. The
+// partition may come back: if it used that id, Ensure starts it at a later epoch, so that no sequence is used twice.
 // Drop returns false if the epochs are used up: then Ensure must be called with another id.
 func (t *Numberings) Drop(topicID [16]byte, name string, partition int32, newest ProducerID) bool {
 	n := t.Get(topicID, name, partition)

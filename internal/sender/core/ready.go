@@ -14,7 +14,8 @@ import (
 //	backpressureUntil  has the broker so much to do that the request should wait and grow?
 //	sendAlong          which other batches would leave soon anyway, and go with it?
 //
-// The size at which a batch is full grows with the partition's batches in flight: Settings.ReadyBytes in package accumulator.
+// linger.ms counts from a batch's first record. batch.size is applied while records are appended, which sets Batch.Full. That
+// size grows fourfold with each of the partition's batches in flight: Settings.ReadyBytes in internal/accumulator/partition.go.
 
 // departure returns whether a batch of the partition is to leave, why and when. If a producer id, a leader, or the leader's
 // answer about batches in doubt is missing, departure requests it.
