@@ -126,8 +126,8 @@ func (c *configFile) guessed() string {
 			"Records with keys go where librdkafka puts them (partitioner consistent_random), and not where Java's client does: " +
 			"add --dialect java for that"
 	}
-	return c.path + " is read as Java's, whose partitions records with keys go to, because it has no name that only another client knows: " +
-		"add --dialect librdkafka if it is for librdkafka or kcat"
+	return c.path + " is read as Java's, because it has no name that only another client knows. " +
+		"Records with keys go where Java's client puts them: add --dialect librdkafka if the file is for librdkafka or kcat"
 }
 
 // surprising returns the warning of guessed if the file name suggests the other client. If the name suggests none, it

@@ -158,7 +158,7 @@ func TestEachLineOfARotatedLogArrivesOnceAndInOrder(t *testing.T) {
 				appended(t, path, text.String()[:cut])
 				time.Sleep(time.Duration(dice.IntN(50)) * time.Millisecond)
 				appended(t, path, text.String()[cut:])
-				if lines < 200 || dice.IntN(3) > 0 { // the first file must exist when the command begins
+				if lines < 200 || dice.IntN(3) > 0 { // the first file is not rotated before the first start
 					return
 				}
 				for n := rotations; n > 0; n-- {
@@ -173,6 +173,7 @@ func TestEachLineOfARotatedLogArrivesOnceAndInOrder(t *testing.T) {
 			write()
 			for range 4 {
 				run := follow(t, c, "produce lines "+path+" --key-separator : --resume --follow")
+				awaitValues(t, c, "lines", 1) // a file that is rotated before the first start has opened it is not followed
 				for range dice.IntN(8) {
 					write()
 				}
