@@ -28,6 +28,11 @@ func newSlowNetwork() *slowNetwork {
 	return &slowNetwork{kept: make(chan struct{}), deliver: make(chan struct{}), delivered: make(chan struct{})}
 }
 
+// config returns settings with which a row of 2 MB is sent, and shares its batch with no other row.
+func (n *slowNetwork) config() omnibus.Config {
+	return omnibus.Config{MaxRequestBytes: 4 << 20, BatchBytes: 1, BatchBytesMax: 1 << 20, Dial: n.dial}
+}
+
 type slowConn struct {
 	net.Conn
 	network *slowNetwork
@@ -103,7 +108,7 @@ func TestWhatWasUnderWayBehindARefusedRowIsNotWritten(t *testing.T) {
 	o := newOutbox(t)
 	o.create()
 	network := newSlowNetwork()
-	defer o.run(&sqloutbox.Relay{HoldKeys: true, Config: omnibus.Config{MaxRequestBytes: 4 << 20, Dial: network.dial}})()
+	defer o.run(&sqloutbox.Relay{HoldKeys: true, Config: network.config()})()
 	o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', repeat('o', 900000)::bytea, 'first', 0)`) // after it, several requests may be in flight
 	o.awaitEmpty()
 	o.exec(`insert into omnibus_outbox (topic, key, value, partition)
@@ -140,9 +145,7 @@ func TestWhatADeadRelaySentBehindARefusedRowIsNotWritten(t *testing.T) {
 			o.create()
 			network := newSlowNetwork()
 			network.severed = true
-			end := o.run(&sqloutbox.Relay{
-				HoldKeys: c.hold, Config: omnibus.Config{MaxRequestBytes: 4 << 20, BatchBytes: 1, Dial: network.dial},
-			})
+			end := o.run(&sqloutbox.Relay{HoldKeys: c.hold, Config: network.config()})
 			o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', repeat('o', 900000)::bytea, 'first', 0)`) // after it, several requests may be in flight
 			o.awaitEmpty()
 			o.exec(`insert into omnibus_outbox (topic, key, value, partition) values

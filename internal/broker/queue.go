@@ -107,6 +107,11 @@ func (q *queue) acksNoneIsDone() bool {
 	return q.head < q.written && !q.at(q.head).expectsAnswer
 }
 
+// writesAcksNone reports whether an acks=0 request is being written.
+func (q *queue) writesAcksNone() bool {
+	return q.written < q.begun && !q.at(q.written).expectsAnswer
+}
+
 // Pending is an unanswered Produce request.
 type Pending struct {
 	Call *ProduceCall

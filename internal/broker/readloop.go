@@ -191,7 +191,8 @@ func (c *Conn) readTimedOut() error {
 
 // readCauseLocked returns the reason for closing the connection after the read loop ended with err.
 func (c *Conn) readCauseLocked(err error) error {
-	refused := isDisconnect(err) && c.mu.unheard.recent(time.Now())
+	// The broker may refuse a request before the write loop has returned from sending it.
+	refused := isDisconnect(err) && (c.mu.unheard.recent(time.Now()) || c.mu.calls.writesAcksNone())
 	if c.mu.calls.empty() && !refused && !errors.Is(err, ErrProtocol) && !LoginRefused(err) {
 		return fmt.Errorf("%w: %w", ErrPeerClosed, err)
 	}

@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"context"
 	"errors"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,4 +46,32 @@ func TestAHangUpSoonAfterAcksZeroIsARefusal(t *testing.T) {
 			})
 		})
 	}
+}
+
+// lateConn returns from each write a moment after the peer has got the bytes.
+type lateConn struct{ net.Conn }
+
+func (c lateConn) Write(p []byte) (int, error) {
+	defer time.Sleep(time.Millisecond)
+	return c.Conn.Write(p)
+}
+
+func TestAHangUpBeforeTheWriteHasReturnedIsARefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := scripted(t, func(b *scriptedBroker) {
+			b.handshake()
+			b.read()
+		})
+		dial := cfg.Dial
+		cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
+			return lateConn{conn}, err
+		}
+		c, r := start(t, cfg)
+		mustProduce(t, c, request(0, 10))
+		<-r.told
+		if err := r.cause(); !errors.Is(err, ErrUnheard) {
+			t.Errorf("cause %v, want %v", err, ErrUnheard)
+		}
+	})
 }
