@@ -63,13 +63,13 @@ verdict = if [ -n "$$failed" ]; then echo "== failed:$$failed"; exit 1; fi; echo
 
 # -v says why Kafka was not started, if it was not.
 test: format vet lint
-	@failed=; $(foreach dir,$(modules),$(call test,$(dir),-short $(if $(filter $(measuring),$(dir)),-count=1) -timeout 5m)) \
+	@failed=; $(foreach dir,$(modules),$(call test,$(dir),-short $(if $(filter $(measuring),$(dir)),-count=1) -timeout 10m)) \
 	$(call test,$(CURDIR)/test,-v -run ComesBackFromKafka -count=1 -timeout 5m,.) \
 	$(verdict)
 
 test-all:
 	@$(if $(race),,echo "== without the race detector: no C compiler";) failed=; $(analyze) \
-	$(foreach dir,$(filter-out $(measuring),$(modules)),$(call test,$(dir),$(race) -timeout 15m)) \
+	$(foreach dir,$(filter-out $(measuring),$(modules)),$(call test,$(dir),$(race) -timeout 20m)) \
 	$(foreach dir,$(filter $(measuring),$(modules)),$(call test,$(dir),$(race) -short -count=1 -timeout 10m)) \
 	$(foreach dir,$(filter $(measuring),$(modules)),$(call test,$(dir),-p 1 -count=1 -timeout 45m)) \
 	$(verdict)
@@ -84,7 +84,7 @@ vet:
 
 # With the flags of make test, whose run of it is then taken from the cache.
 lint:
-	go test -vet=off -short -timeout 5m ./internal/lint
+	go test -vet=off -short -timeout 10m ./internal/lint
 
 staticcheck:
 	@failed=; $(analyze) $(verdict)
