@@ -92,6 +92,32 @@ func TestFilesThatAnEarlierVersionBeganAreSentOnce(t *testing.T) {
 	program := buildCommand(t)
 	goOnWithFile(t, program)
 	goOnWithLog(t, program)
+	t.Run("after a start with another partitioner", func(t *testing.T) { goOnAfterWrongRule(t, program) })
+}
+
+// goOnAfterWrongRule follows the advice for a bookmark that lacks the partitioning rule.
+func goOnAfterWrongRule(t *testing.T, program string) {
+	dir, broker := Open(t, filepath.Join("testdata", "resume-1.zip"))
+	appendTo(t, dir, "lines.txt", lines(fileLines, fileLines+fileAdded))
+	run := func(flags ...string) (string, error) {
+		cmd := produce(program, broker.Addr(), "lines.txt", flags...)
+		cmd.Dir = dir
+		said, err := cmd.CombinedOutput()
+		return string(said), err
+	}
+	for range 2 {
+		said, err := run("-X", "partitioner.ignore.keys=true")
+		if first, _, _ := strings.Cut(said, "older copy"); err == nil || !strings.Contains(first, "partitioner settings of the earlier run") {
+			t.Errorf("with ignored keys: %v:\n%s", err, said)
+		}
+	}
+	if said, err := run(); err != nil {
+		t.Errorf("with the earlier settings: %v:\n%s", err, said)
+	}
+	topicsWithout(fileLarge).Compare(t, broker)
+	if said, err := run("-X", "partitioner.ignore.keys=true"); err != nil || !strings.Contains(said, "begun with the partitioner java") {
+		t.Errorf("the rule was not saved: %v:\n%s", err, said)
+	}
 }
 
 func goOnWithFile(t *testing.T, program string) {

@@ -300,6 +300,13 @@ func (f *File) Partitioner() (rule, class string) {
 	return f.state.Rule, f.state.Options[partitionerClass]
 }
 
+// ConfirmRule sets the rule of a bookmark from an older version, once no record in the log is left to contradict it.
+func (f *File) ConfirmRule(rule string) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	f.state.Rule = rule
+}
+
 // Marks returns the saved marks.
 func (f *File) Marks() resume.Marks {
 	s := &f.state
@@ -381,7 +388,10 @@ func (f *File) Save(marks resume.Marks) error {
 	defer f.writing.Unlock()
 	s := &f.state
 	topic := marks.Topics[s.Topic]
-	s.TopicID, s.Partitions, s.Rule, s.Marks, s.SavedAt = topic.ID, topic.Partitions, topic.Rule, topic.Of, marks.At
+	s.TopicID, s.Partitions, s.Marks, s.SavedAt = topic.ID, topic.Partitions, topic.Of, marks.At
+	if !f.begun { // otherwise the rule is saved already, or is a guess until ConfirmRule
+		s.Rule = topic.Rule
+	}
 	s.Finished, s.Settled, s.Half = false, false, 0
 	if s.Followed {
 		f.leaveOut()

@@ -74,13 +74,22 @@ func (j *job) settleDoubt(err *resume.DoubtError) error {
 // errDiffers is the cause of a doubt that the user can settle.
 var errDiffers = errors.New("the log has other records than the input there: the input or its bookmark is an older copy, or the input was changed")
 
+// guessedRule precedes errDiffers if a likelier cause is that this run puts lines in other partitions than the earlier run.
+const guessedRule = "the bookmark is from an older omnibus, which did not save partitioner.ignore.keys: " +
+	"start once more with the partitioner settings of the earlier run; if they are unchanged, "
+
 // differs handles a partition whose log has another record at this position than the input. The input from there on is not
 // in the log, unless the input was changed. With --on-doubt again it is sent, otherwise the run ends.
 func (j *job) differs(partition int32, position uint64) {
 	at := j.source.Origin(position)
 	doubt := []Doubt{{Partition: partition, File: at.File, Line: at.Line, Error: errDiffers.Error()}}
 	if !j.again() {
-		j.resumption.ledger.Stop(fmt.Errorf("%s; --on-doubt again sends these records", textOf(doubt)))
+		text := textOf(doubt)
+		if j.resumption.guessed {
+			text = guessedRule + text
+		}
+		j.resumption.differed = true
+		j.resumption.ledger.Stop(fmt.Errorf("%s; --on-doubt again sends these records", text))
 		return
 	}
 	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s: sending these records\n", textOf(doubt))

@@ -26,6 +26,10 @@ type resumption struct {
 	// rule is the partitioning rule of the configuration. kept is the rule that the run uses: the one with which the input
 	// was begun.
 	rule, kept partitioner.Stored
+	// guessed is set while kept is a guess: the bookmark has no rule, and not all of the log's records were compared yet.
+	guessed bool
+	// differed is set if the run stops because the log has another record than the input.
+	differed bool
 	// requestSize is the configured max.request.size if the run must keep an earlier value, else 0.
 	requestSize int
 	// finished reports whether nothing was left to send when the run began. It is saved here because input read later would
@@ -84,7 +88,7 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 	if kept, err := strconv.Atoi(mark.Option(bookmark.RequestSize)); err == nil && kept != requestSize {
 		config.MaxRequestBytes, r.requestSize = kept, requestSize
 	}
-	if r.kept, err = keptRule(mark, r.rule); err != nil {
+	if err := r.keepRule(); err != nil {
 		return err
 	}
 	r.ledger.Place(r.kept, 0)
@@ -118,15 +122,16 @@ func (j *job) openBookmark(ctx context.Context) (*bookmark.File, error) {
 	return bookmark.Open(ctx, j.Resume, work)
 }
 
-// keptRule returns the partitioning rule for the input, which is the same in each run. It is the rule of the first run, as
+// keepRule sets the partitioning rule for the input, which is the same in each run. It is the rule of the first run, as
 // far as the bookmark has it.
-func keptRule(mark *bookmark.File, configured partitioner.Stored) (partitioner.Stored, error) {
-	rule, class := mark.Partitioner()
+func (r *resumption) keepRule() (err error) {
+	rule, class := r.Partitioner()
 	if rule != "" {
-		return partitioner.ParseStored(rule)
+		r.kept, err = partitioner.ParseStored(rule)
+		return err
 	}
-	configured.Scheme = hashes[class]
-	return configured, nil
+	r.kept, r.guessed = partitioner.Stored{Scheme: hashes[class], IgnoreKeys: r.rule.IgnoreKeys}, r.Begun()
+	return nil
 }
 
 // stopped reports whether the ledger has stopped, so that unfinished records are left to the next run.
@@ -288,11 +293,16 @@ func (j *job) finished(partition int32, record *omnibus.Record) bool {
 		r.handed.note(partition, record.Tag)
 	}
 	if r.left.Differs(partition, record.Tag, record.Key, record.Value) {
-		if j.differs(partition, record.Tag); r.stopped() {
-			return true
-		}
+		j.differs(partition, record.Tag)
+	}
+	if r.differed { // later lines may match the log, and must not move the mark past the difference
+		return true
 	}
 	finished, refused := r.left.Finished(partition, record.Tag)
+	if r.guessed && r.left.Over(record.Tag+1) {
+		r.guessed = false
+		r.ConfirmRule(r.kept.String())
+	}
 	if refused {
 		j.keep(j.letter(record, "refused in an earlier run", classOther))
 		j.letterKept(record.Tag)
