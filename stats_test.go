@@ -149,6 +149,19 @@ func TestABrokerThatHangsOverMetricsHoldsNoRecordUp(t *testing.T) {
 	})
 }
 
+func TestAnUnansweredRequestForSubscriptionsHoldsNoMetadataUp(t *testing.T) {
+	onSubscribers(t, omnibus.Config{}, func(t *testing.T, c *kafkatest.Cluster, open func() *omnibus.Producer) {
+		asked := c.Swallow(kmsg.GetTelemetrySubscriptions, kafkatest.Always)
+		p := open()
+		sendWithin(t, p, "a", time.Second)
+		time.Sleep(time.Second)
+		if asked.Hits() != 1 {
+			t.Errorf("asked %d times", asked.Hits())
+		}
+		sendWithin(t, p, "b", 100*time.Millisecond) // whose metadata is not known yet
+	})
+}
+
 // With acks=0, a lost connection is taken to mean that records were refused.
 func TestAConnectionThatEndsOverMetricsDoesNotCountAsLost(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry} {

@@ -85,6 +85,12 @@ func (c *Conn) closedBy() error {
 	return c.mu.cause
 }
 
+// Offers reports whether the broker knows a request, in any version.
+func (c *Conn) Offers(key kmsg.Key) bool {
+	_, ok := c.versions[key.Int16()]
+	return ok
+}
+
 func (c *Conn) commonVersion(request kmsg.Request) (int16, error) {
 	theirs, ok := c.versions[request.Key()]
 	if !ok {

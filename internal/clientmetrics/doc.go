@@ -11,14 +11,14 @@
 // Invariants:
 //
 //  1. No goroutine waits: a timer starts one for each request, one at a time.
-//  2. A broker without the feature is sent nothing, and none is dialed to ask for subscriptions.
-//  3. A failure changes when the next request goes, and nothing else. Close waits for closeMax at most. The exception is a broker
-//     that offers GetTelemetrySubscriptions and never answers it: that holds up the control connection for the request timeout.
+//  2. A broker without the feature is not dialed, and is sent nothing.
+//  3. All requests use a connection of their own, to one broker. It is closed while no metric is wanted.
+//  4. A failure changes when the next request goes, and nothing else. Close waits for closeMax at most.
 //
 // Metrics, their names and labels, and what error codes do are those of Java's producer (ClientTelemetryReporter, ClientTelemetryUtils,
 // KafkaMetricsCollector). It differs where Java's would lose or invent something: what a push that failed
 // had is in the next one, averages cover the whole time since then, and one of nothing is left out where Java says NaN.
 //
-// Rejected: pushes over the control connection, as Java sends them. A broker answers a connection's requests one by one, and
-// calls the operator's reporter in between: if that hangs, so would metadata.
+// Rejected: sharing the control connection, as Java does. A connection's requests are answered one by one: if the operator's
+// reporter hangs, or a proxy leaves these requests unanswered, metadata would wait too.
 package clientmetrics

@@ -31,8 +31,8 @@ type Config struct {
 	Network *broker.Counters
 	// Rack, TransactionalID and Version describe the client. Brokers know its client id.
 	Rack, TransactionalID, Version string
-	// Ask asks a broker that is connected, and tells its address; it dials none.
-	Ask func(ctx context.Context, request kmsg.Request) (kmsg.Response, string, error)
+	// Offering returns the address of a connected broker that knows a request, or "".
+	Offering func(key kmsg.Key) string
 	// Connect opens a connection to host:port.
 	Connect func(ctx context.Context, address string) (Conn, error)
 	// Chance is for the time of the first push.
@@ -63,7 +63,7 @@ type Reporter struct {
 	refused      map[recordbatch.Codec]bool
 	interval     time.Duration
 	last         *reading // the last that was pushed
-	address      string   // of the broker that answered
+	address      string   // of the broker that is asked, and gets the pushes
 	conn         Conn     // to it, nil while there is none
 }
 
@@ -105,6 +105,9 @@ func (r *Reporter) turn() {
 		next = r.push
 	}
 	pause, again := next(r.ctx)
+	if !again {
+		r.hangUp()
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if again && !r.mu.closed {
@@ -114,9 +117,14 @@ func (r *Reporter) turn() {
 
 // subscribe asks what the operators want, and says when the next turn is.
 func (r *Reporter) subscribe(ctx context.Context) (pause time.Duration, again bool) {
+	if r.conn == nil {
+		if r.address = r.config.Offering(kmsg.GetTelemetrySubscriptions); r.address == "" {
+			return r.interval, true
+		}
+	}
 	request := kmsg.NewPtrGetTelemetrySubscriptionsRequest()
 	request.ClientInstanceID = r.instance
-	response, err := r.ask(ctx, request)
+	response, err := r.do(ctx, request)
 	if err != nil {
 		r.config.Logger.Debug("no subscriptions to client metrics", "error", err, "again_in", r.interval)
 		return r.interval, true
@@ -197,22 +205,7 @@ func (r *Reporter) judge(code int16) (pause time.Duration, again bool) {
 	return pause, again
 }
 
-// ask asks the broker that gets the pushes, while there is a connection to it, and else one that is connected anyway.
-func (r *Reporter) ask(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
-	if r.conn != nil {
-		if response, err := r.conn.Do(ctx, request); err == nil {
-			return response, nil
-		}
-		r.hangUp()
-	}
-	response, address, err := r.config.Ask(ctx, request)
-	if err == nil {
-		r.address = address
-	}
-	return response, err
-}
-
-// do carries a push to the broker that answered the question. Connections at rest may have been closed since: then it dials again.
+// do sends a request over the Reporter's own connection. An idle connection may have been closed since: then it dials again.
 func (r *Reporter) do(ctx context.Context, request kmsg.Request) (response kmsg.Response, err error) {
 	for rested := r.conn != nil; ; rested = false {
 		if r.conn == nil {

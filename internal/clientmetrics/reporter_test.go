@@ -70,9 +70,11 @@ func subscribed(t *testing.T, test func(o *operators)) {
 		}
 		o.Reporter = New(t.Context(), Config{
 			Sender: new(sender.Stats), Network: new(broker.Counters), Rack: "r1", TransactionalID: "t1", Version: "v1",
-			Ask: func(ctx context.Context, request kmsg.Request) (kmsg.Response, string, error) {
-				response, err := o.answer(ctx, request)
-				return response, "k1:9092", err
+			Offering: func(kmsg.Key) string {
+				if o.unsupported {
+					return ""
+				}
+				return "k1:9092"
 			},
 			Connect: o.connect,
 		})
@@ -97,9 +99,6 @@ func (o *operators) connect(ctx context.Context, address string) (Conn, error) {
 }
 
 func (o *operators) answer(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
-	if o.unsupported {
-		return nil, broker.ErrUnsupported
-	}
 	at := time.Since(o.began)
 	asked, ok := request.(*kmsg.PushTelemetryRequest)
 	if !ok {
@@ -167,8 +166,8 @@ func TestWhereNoMetricOfProducersIsWantedTheClusterIsAskedAgain(t *testing.T) {
 		subscribed(t, func(o *operators) {
 			o.subscription.RequestedMetrics = wanted
 			o.after(25 * time.Second)
-			if len(o.asked) != 3 || len(o.dialed) > 0 {
-				t.Errorf("%q: asked at %v, dialed at %v", wanted, o.asked, o.dialed)
+			if len(o.asked) != 3 || !slices.Equal(o.hungUp, o.asked) {
+				t.Errorf("%q: asked at %v, hung up at %v", wanted, o.asked, o.hungUp)
 			}
 			o.subscription.RequestedMetrics = []string{"", "x"}
 			o.after(20 * time.Second)
@@ -211,8 +210,8 @@ func TestErrorCodesDoWhatTheyDoInJava(t *testing.T) {
 			if len(o.asked) > 1 {
 				then = o.asked[1] - o.pushes[0].at
 			}
-			if then != c.then || (then == never) != (len(o.pushes) == 1) {
-				t.Errorf("%s: asked again after %v, %d pushes", c.code.Message, then, len(o.pushes))
+			if then != c.then || (then == never) != (len(o.pushes) == 1) || (then == never) != o.conn.closed || len(o.dialed) != 1 {
+				t.Errorf("%s: asked again after %v, %d pushes, dialed at %v, hung up at %v", c.code.Message, then, len(o.pushes), o.dialed, o.hungUp)
 			}
 		})
 		subscribed(t, func(o *operators) {

@@ -24,6 +24,8 @@ type Requester interface {
 	// for concurrent use. After an error the connection cannot be used any more, unless ctx ended or the error is
 	// broker.ErrUnsupported.
 	Do(ctx context.Context, request kmsg.Request) (kmsg.Response, error)
+	// Offers reports whether the broker knows a request. It does not block.
+	Offers(key kmsg.Key) bool
 	// Close closes the connection and does not wait. Requests in flight fail with the reason.
 	Close(reason error)
 }
@@ -132,6 +134,18 @@ func (c *Client) RequestTo(ctx context.Context, brokerID int32, request kmsg.Req
 		return nil, fmt.Errorf("broker %d at %s: %w", brokerID, address, err)
 	}
 	return response, nil
+}
+
+// Offering returns the address of a connected broker that knows a request, or "". It does not dial.
+func (c *Client) Offering(key kmsg.Key) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for address, l := range c.mu.lines {
+		if l.conn != nil && l.conn.Offers(key) {
+			return address
+		}
+	}
+	return ""
 }
 
 // Close closes all connections. Requests in flight and later ones fail with ErrClientClosed.

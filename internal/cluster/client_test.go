@@ -100,6 +100,8 @@ type conn struct {
 	closed  chan struct{}
 }
 
+func (*conn) Offers(key kmsg.Key) bool { return key == kmsg.Metadata }
+
 func (c *conn) Do(ctx context.Context, _ kmsg.Request) (kmsg.Response, error) {
 	c.network.mu.Lock()
 	silent, wait, throttle, refusal := c.host.silent, c.host.answer, c.host.throttle, c.host.refusal
@@ -596,6 +598,20 @@ func TestBrokerThatDemandsRebootstrapIsForgotten(t *testing.T) {
 		c.SetBrokers(map[int32]string{1: "b1:1"})
 		if from := ask(t, c); from != "boot:1" || len(c.mu.former) != 0 {
 			t.Fatalf("answered by %s, former brokers %v, want boot:1 and none", from, c.mu.former)
+		}
+	})
+}
+
+func TestOnlyAConnectedBrokerOffersARequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newNetwork("a:1", "b:1").client("a:1", "b:1")
+		defer c.Close()
+		if got := c.Offering(kmsg.Metadata); got != "" {
+			t.Errorf("without a connection: %q", got)
+		}
+		connected := ask(t, c)
+		if known, unknown := c.Offering(kmsg.Metadata), c.Offering(kmsg.PushTelemetry); known != connected || unknown != "" {
+			t.Errorf("%q and %q, want %s and none", known, unknown, connected)
 		}
 	})
 }

@@ -188,6 +188,8 @@ type scriptedConn struct {
 
 func (c *scriptedConn) Close(error) { c.once.Do(func() { close(c.closed) }) }
 
+func (*scriptedConn) Offers(kmsg.Key) bool { return true }
+
 func (c *scriptedConn) Do(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	select {
 	case <-c.closed:

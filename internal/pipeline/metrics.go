@@ -12,7 +12,7 @@ func (p *Pipeline) newReporter(ctx context.Context) *clientmetrics.Reporter {
 	return clientmetrics.New(ctx, clientmetrics.Config{
 		Sender: p.Sender.Stats(), Network: p.Network,
 		Rack: p.config.Rack, TransactionalID: p.config.Sender.TransactionalID, Version: p.config.Network.SoftwareVersion,
-		Ask: p.control.AskAside,
+		Offering: p.control.Offering,
 		Connect: func(ctx context.Context, address string) (clientmetrics.Conn, error) {
 			return p.connectControl(ctx, address, new(broker.Dialing))
 		},
