@@ -135,8 +135,8 @@ func TestFailuresAreToldAsTheyHappen(t *testing.T) {
 			time.Sleep(time.Second)
 			s = get[state](r, "state")
 		}
-		if len(s.Findings) > 0 {
-			t.Errorf("what is over is still told: %+v", s.Findings)
+		if len(s.Findings) > 0 || s.Flow.Failed != 3 {
+			t.Errorf("findings %+v and %d failed records, want none and 3", s.Findings, s.Flow.Failed)
 		}
 	})
 }

@@ -46,6 +46,7 @@ type flow struct {
 	P99      float64 `json:"p99_ms"`
 	Max      float64 `json:"max_ms"`
 	Pending  int64   `json:"pending_records"`
+	Failed   int64   `json:"failed_records"` // since the producer was opened
 }
 
 // stages are the stages of a record. The times of Filling, Ready and Way add up to the average time of a batch.

@@ -109,6 +109,7 @@ func (w *watch) flow(now moment) flow {
 	f := flow{
 		Records: rate(now.stats.Acked, then.stats.Acked), Bytes: rate(now.stats.WireBytes, then.stats.WireBytes),
 		Requests: rate(now.stats.Requests, then.stats.Requests), Pending: now.stats.Pending,
+		Failed: now.stats.NotWritten + now.stats.Unknown,
 	}
 	then, _ = w.since(now, timesSpan)
 	times := now.stats.AckLatency.Since(then.stats.AckLatency)

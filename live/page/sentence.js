@@ -146,15 +146,18 @@ export function sentence(s) {
   const rate = number(s.flow.records_per_s);
   const p99 = time(s.flow.p99_ms);
   let flow = zh ? `每秒 ${rate} 条消息，p99 为 ${p99}` : `${rate} records/s, p99 ${p99}`;
+  const failed = s.flow.failed_records; // findings cover only the last ten seconds, and nothing before the page was opened
+  const earlier = failed > 0 && (zh ? `此前有 ${number(failed)} 条消息发送失败` : `${count(failed, 'record')} failed earlier`);
   if (s.flow.records_per_s < 0.5) {
     const pending = s.flow.pending_records;
     if (!first) {
-      if (pending === 0) return zh ? '没有消息在等待：已接受的消息都有了结果。' : 'Nothing waits: every accepted record has its outcome.';
-      return zh ? `${number(pending)} 条消息在等待，没有受阻。` : `${count(pending, 'record')} ${wait(pending)}, and nothing holds ${pending === 1 ? 'it' : 'them'} up.`;
+      const end = zh ? `${earlier ? `；${earlier}` : ''}。` : `${earlier ? `; ${earlier}` : ''}.`;
+      if (pending === 0) return (zh ? '没有消息在等待：已接受的消息都有了结果' : 'Nothing waits: every accepted record has its outcome') + end;
+      return (zh ? `${number(pending)} 条消息在等待，没有受阻` : `${count(pending, 'record')} ${wait(pending)}, and nothing holds ${pending === 1 ? 'it' : 'them'} up`) + end;
     }
     flow = zh ? '没有消息被确认' : 'Nothing is being acknowledged';
     if (pending > 0) flow += zh ? `，${number(pending)} 条在等待` : `, and ${count(pending, 'record')} ${wait(pending)}`;
   }
-  const trouble = first ? tell(first).says : zh ? '一切正常' : 'all is well';
+  const trouble = first ? tell(first).says : earlier || (zh ? '一切正常' : 'all is well');
   return zh ? `${flow}；${trouble}。` : `${flow}; ${trouble}.`;
 }

@@ -94,6 +94,17 @@ func TestThePageTellsOfFailures(t *testing.T) {
 	tab.says("h1", `^The producer is closed\.$`)
 }
 
+func TestThePageTellsOfFailuresBeforeItWasOpened(t *testing.T) {
+	s := start(t, load{topics: 1, partitions: 1, rate: 0})
+	s.cluster.Fail(kafkatest.Produce, 87, 1) // INVALID_RECORD
+	if _, err := s.producer.Send(t.Context(), omnibus.Record{Topic: "orders"}); err == nil {
+		t.Fatal("the record was written")
+	}
+	tab := browser(t, "en-US")
+	tab.do(chromedp.Navigate(s.url))
+	tab.says("h1", `; 1 record failed earlier\.$`)
+}
+
 func TestThePageSaysWhatCallersWaitFor(t *testing.T) {
 	s := start(t, load{topics: 1, partitions: 1, rate: 0})
 	tab := browser(t, "en-US")
