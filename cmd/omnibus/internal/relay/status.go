@@ -57,13 +57,13 @@ func (d *Database) text(s *sqloutbox.Status) string {
 	who := "no relay has worked yet"
 	switch {
 	case s.Working:
-		who = fmt.Sprintf("relayed by %s, %s rows a second", s.Relay, cli.Count(uint64(s.Rate)))
+		who = fmt.Sprintf("relayed by %s, %s a second", s.Relay, counted(s.Rate, "row", "rows"))
 	case s.Relay != "":
 		who = "no relay works; the last one was " + s.Relay
 	}
 	waiting := "no rows wait"
 	if s.Oldest != nil {
-		waiting = fmt.Sprintf("%s rows wait, the first is row %d for topic %s", cli.Count(uint64(s.Rows)), s.Oldest.ID, s.Oldest.Topic)
+		waiting = fmt.Sprintf("%s, the first is row %d for topic %s", counted(s.Rows, "row waits", "rows wait"), s.Oldest.ID, s.Oldest.Topic)
 		if s.Oldest.CreatedAt != nil {
 			waiting += fmt.Sprintf(", %s old", cli.Duration(time.Since(*s.Oldest.CreatedAt)))
 		}
@@ -71,5 +71,13 @@ func (d *Database) text(s *sqloutbox.Status) string {
 	if s.Oldest != nil && s.Trouble != "" {
 		waiting += ", because of: " + s.Trouble
 	}
-	return fmt.Sprintf("%s: %s; %s; %s were refused", d.Table, who, waiting, cli.Count(uint64(s.Refused)))
+	return fmt.Sprintf("%s: %s; %s; %s refused", d.Table, who, waiting, counted(s.Refused, "was", "were"))
+}
+
+// counted returns a number with the singular or the plural of the words that follow it.
+func counted(n int64, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return cli.Count(uint64(n)) + " " + many
 }
