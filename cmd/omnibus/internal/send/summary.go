@@ -224,7 +224,8 @@ func (t *trouble) text(sent bool) string {
 		case t.resumes:
 			b.WriteString("the same command with " + t.goesOn() + " goes on there")
 		case sent:
-			b.WriteString("mend it and send the input from there on, since the records before it are in the topic (" + t.goesOn() + " would have gone on)")
+			b.WriteString("do as its error says and send the input from there on, since the records before it are in the topic (" +
+				t.goesOn() + " would have gone on)")
 		default:
 			b.WriteString(t.goesOn() + " goes on")
 		}

@@ -90,7 +90,7 @@ func TestTheSummaryForPeopleTellsTheTrouble(t *testing.T) {
 		{trouble{leftOut: 3}, "3 skipped because they may have been written already"},
 		{trouble{interrupted: true, fatal: true}, "interrupted, the rest"},
 		{trouble{fatal: true}, "given up, the rest"},
-		{trouble{stopped: true}, "send the input from there on"},
+		{trouble{stopped: true}, "do as its error says and send the input from there on"},
 		{trouble{stopped: true, resumes: true}, "the same command with --on-bad-input skip or dlq goes on there"},
 	} {
 		if got := test.trouble.text(true); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
