@@ -53,7 +53,7 @@ func (f *Flags) AddTo(flags *pflag.FlagSet) {
 	flags.StringVar(&f.OnBadInput, "on-bad-input", onBadFail,
 		"at bad input fail (stop reading), skip (go on) or dlq (go on, and keep it in the --dlq file, of a line too long its place only); "+
 			"all exit 4")
-	flags.StringVar(&f.DLQ, "dlq", "", "append a line to this `file` for each record that did not get through; see omnibus replay")
+	flags.StringVar(&f.DLQ, "dlq", "", "append a line to this `file` for each record that did not get through; it is created even if all do; see omnibus replay")
 	flags.StringVarP(&f.Output, "output", "o", "", "print a line for each acknowledged record, in this `format`, such as '%p %o\\n'")
 	flags.StringVar(&f.Summary, "summary", summaryText, "text, or json for a JSON object on standard output besides")
 	flags.DurationVar(&f.ProgressInterval, "progress-interval", -1,
