@@ -1,0 +1,110 @@
+package bookmark
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
+)
+
+const (
+	format = "omnibus bookmark"
+	// formatVersion is the version that this program writes. It can read files whose oldest_reader is not higher. Version 2
+	// added followed files.
+	formatVersion = 2
+)
+
+// state is the content of the file.
+type state struct {
+	Format       string                `json:"format"`
+	Version      int                   `json:"version"`
+	OldestReader int                   `json:"oldest_reader"`
+	Topic        string                `json:"topic"`
+	TopicID      resume.TopicID        `json:"topic_id"`
+	Partitions   int32                 `json:"partitions"`
+	Rule         string                `json:"rule,omitempty"`
+	Options      map[string]string     `json:"options"`
+	Inputs       []input               `json:"inputs"`
+	Marks        map[int32]resume.Mark `json:"marks"`
+	// Schemas are the schemas that keys and values were written with, by position.
+	Schemas map[string][]schemaFrom `json:"schemas,omitempty"`
+	SavedAt time.Time               `json:"saved_at"`
+	// Finished is set when all of the input is in the topic or was refused.
+	Finished bool `json:"finished"`
+	// Settled is set when each record handed over is in the topic or was refused. Half is then the position of the last
+	// record if its delimiter was missing, else 0.
+	Settled bool   `json:"settled,omitempty"`
+	Half    uint64 `json:"half,omitempty"`
+	// Followed reports whether the inputs are one file over its rotations.
+	Followed bool `json:"followed,omitempty"`
+	// Sent is the position up to which all records of a followed file are in the topic or were refused. It is 0 if unknown.
+	Sent uint64 `json:"sent,omitempty"`
+}
+
+func (f *File) writeOrFail() {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if err := f.write(); err != nil && f.follower != nil {
+		f.follower.Fail(fmt.Errorf("the bookmark cannot be written: %w", err))
+	} // the next Save returns the error
+}
+
+// errClosed is the error of a reader that continues after the end of its run.
+var errClosed = errors.New("the bookmark was closed")
+
+// write replaces the file.
+func (f *File) write() error {
+	if f.closed {
+		return errClosed
+	}
+	f.mu.Lock()
+	for i, read := range f.mu.read {
+		i += f.shift
+		if i == len(f.state.Inputs) && read.Bytes > 0 {
+			f.state.Inputs = append(f.state.Inputs, input{Name: f.work.Files[0]})
+		}
+		if i < 0 || i >= len(f.state.Inputs) {
+			continue
+		}
+		if in := &f.state.Inputs[i]; read.Bytes >= in.Bytes {
+			in.Sum, in.End = read.Sum, max(in.End, read.End)
+			if !read.Since.IsZero() {
+				in.Since, in.Led = read.Since, read.Led
+			}
+		}
+	}
+	if f.mu.first != nil {
+		for i, first := range f.mu.first() {
+			if i += f.shift; i >= 0 && i < len(f.state.Inputs) {
+				f.state.Inputs[i].First = first
+			}
+		}
+	}
+	f.mu.Unlock()
+	text, err := json.Marshal(&f.state)
+	if err != nil {
+		return err
+	}
+	next := f.path + ".next"
+	if err := writeSynced(next, append(text, '\n')); err != nil {
+		return err
+	}
+	if err := os.Rename(next, f.path); err != nil {
+		return err
+	}
+	return journal.SyncDir(filepath.Dir(f.path))
+}
+
+func writeSynced(path string, text []byte) error {
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	return errors.Join(err, file.Sync(), file.Close())
+}

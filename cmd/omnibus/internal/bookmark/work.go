@@ -1,0 +1,114 @@
+package bookmark
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/resume"
+)
+
+// Work describes the work that a bookmark is for.
+type Work struct {
+	Topic string
+	Files []string
+	// Options are the settings that make records of the files, by the names that users give them.
+	Options map[string]string
+	// Delimiter ends a record. Empty means a newline.
+	Delimiter []byte
+	// Follow, if not nil, follows the only file over its rotations.
+	Follow *Following
+	// OwnTimestamps reports whether records have other timestamps than the time of sending.
+	OwnTimestamps bool
+}
+
+func (w *Work) delimiter() []byte {
+	if len(w.Delimiter) == 0 {
+		return []byte{'\n'}
+	}
+	return w.Delimiter
+}
+
+// rebind changes the work of a bookmark of followed files if nothing was sent yet. The list of files stays, because they
+// may have been rotated since.
+func (f *File) rebind() {
+	s := &f.state
+	if s.Topic == f.work.Topic && maps.Equal(s.Options, f.work.Options) {
+		return
+	}
+	s.Topic, s.Options, s.Marks = f.work.Topic, f.work.Options, make(map[int32]resume.Mark)
+	s.TopicID, s.Partitions, s.Rule, s.Schemas, s.Sent = resume.TopicID{}, 0, "", nil, 0
+	for i := range s.Inputs {
+		s.Inputs[i].First, s.Inputs[i].Next = 0, 0
+	}
+}
+
+// compare returns an error if the work differs from the work that was begun.
+func (f *File) compare() error {
+	s := &f.state
+	if s.Topic != f.work.Topic {
+		return fmt.Errorf("this input is being sent to topic %s, not %s", s.Topic, f.work.Topic)
+	}
+	if s.Followed && f.work.Follow == nil {
+		return fmt.Errorf("%s was followed over its rotations: go on with --follow", s.Inputs[0].Name)
+	}
+	if !s.Followed && len(s.Inputs) != len(f.work.Files) {
+		return fmt.Errorf("there were %d files when this began, and there are %d", len(s.Inputs), len(f.work.Files))
+	}
+	for _, name := range slices.Sorted(maps.Keys(union(s.Options, f.work.Options))) {
+		before, now := s.Options[name], f.work.Options[name]
+		switch {
+		case before == now || name == partitionerClass || name == RequestSize && !s.Settled:
+		case name == RequestSize:
+			s.Options[name] = now
+		default:
+			return fmt.Errorf("%s was %q when this began, and is %q", name, before, now)
+		}
+	}
+	if f.work.Follow != nil {
+		return f.follow()
+	}
+	for i := range s.Inputs {
+		err := s.Inputs[i].check(f.work.Files[i], i == len(s.Inputs)-1, f.work.delimiter())
+		if errors.Is(err, errHalf) && s.Settled {
+			f.sendWhole()
+			err = nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func union(a, b map[string]string) map[string]string {
+	all := make(map[string]string)
+	maps.Copy(all, a)
+	maps.Copy(all, b)
+	return all
+}
+
+const (
+	// partitionerClass is an option that may change, because the input keeps the partitioner with which it was begun.
+	partitionerClass = "partitioner.class"
+	// RequestSize is another option that may change. But a run that finds records with unknown outcomes keeps the previous
+	// size, because lines that are too long get no numbers.
+	RequestSize = "max.request.size"
+)
+
+// Option returns the value of an option for this run.
+func (f *File) Option(name string) string { return f.state.Options[name] }
+
+// Partitioner returns the partitioning rule of the input, and the partitioner with which the input was begun. The rule is
+// "" if the bookmark is from an older version.
+func (f *File) Partitioner() (rule, class string) {
+	return f.state.Rule, f.state.Options[partitionerClass]
+}
+
+// ConfirmRule sets the rule of a bookmark from an older version, once no record in the log is left to contradict it.
+func (f *File) ConfirmRule(rule string) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	f.state.Rule = rule
+}
