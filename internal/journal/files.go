@@ -1,0 +1,88 @@
+package journal
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Segment is a file of the log.
+type Segment struct {
+	First, Last uint64 // positions; without records Last is First - 1
+	Bytes       int64
+	Path        string
+}
+
+// Count returns the number of records from a position on, without the released ones.
+func (l *Log) Count(from uint64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	count := l.mu.next - max(l.mu.synced+1, from)
+	for _, s := range l.mu.segments {
+		if s.last >= from {
+			count += s.last + 1 - max(s.first, from)
+		}
+	}
+	return int64(count)
+}
+
+// Segments returns the files of the log. The last one is being written.
+func (l *Log) Segments() []Segment {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := make([]Segment, len(l.mu.segments))
+	for i, s := range l.mu.segments {
+		all[i] = Segment{First: s.first, Last: s.last, Bytes: s.bytes, Path: s.path}
+	}
+	return all
+}
+
+// Remove removes the segment that begins at a position. Segments can be removed in any order, except the last one. The file
+// replaces the spare file: overwriting a file takes a fraction of the time that it takes to extend one.
+func (l *Log) Remove(first uint64) error {
+	s, err := l.removable(first)
+	if err != nil {
+		return err
+	}
+	s.use.Lock()
+	defer s.use.Unlock()
+	if s.removed {
+		return nil
+	}
+	l.files.Lock()
+	defer l.files.Unlock()
+	l.reserved.Store(false)
+	if err := l.options.Files.Rename(s.path, l.sparePath()); err != nil {
+		return advise(err)
+	}
+	s.removed = true
+	l.forget(s)
+	if err := l.options.Files.SyncDir(l.dir); err != nil {
+		l.returning = true
+		return advise(err)
+	}
+	wake(l.retry)
+	return nil
+}
+
+func (l *Log) forget(s *segment) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.segments = slices.DeleteFunc(l.mu.segments, func(other *segment) bool { return other == s })
+	l.mu.bytes -= s.bytes
+}
+
+func (l *Log) removable(first uint64) (*segment, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.closed {
+		return nil, ErrClosed
+	}
+	i := slices.IndexFunc(l.mu.segments, func(s *segment) bool { return s.first == first })
+	if i < 0 {
+		return nil, fmt.Errorf("journal: no segment begins at %d", first)
+	}
+	if i == len(l.mu.segments)-1 {
+		return nil, fmt.Errorf("journal: the segment from %d on is being written", first)
+	}
+	return l.mu.segments[i], nil
+}
