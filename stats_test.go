@@ -138,8 +138,8 @@ func TestABrokerThatHangsOverMetricsHoldsNoRecordUp(t *testing.T) {
 		p := open()
 		sendWithin(t, p, "a", time.Second)
 		time.Sleep(46 * time.Second)
-		if pushes.Hits() != 1 {
-			t.Errorf("%d pushes", pushes.Hits())
+		if pushes.Hits() == 0 { // an early one is repeated by now
+			t.Error("no push")
 		}
 		sendWithin(t, p, "b", 100*time.Millisecond) // whose metadata is not known yet
 		begun := time.Now()
@@ -165,14 +165,15 @@ func TestAnUnansweredRequestForSubscriptionsHoldsNoMetadataUp(t *testing.T) {
 // With acks=0, a lost connection is taken to mean that records were refused.
 func TestAConnectionThatEndsOverMetricsDoesNotCountAsLost(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.GetTelemetrySubscriptions, kmsg.PushTelemetry} {
-		onSubscribers(t, omnibus.Config{Acks: omnibus.AcksNone}, func(t *testing.T, c *kafkatest.Cluster, open func() *omnibus.Producer) {
+		log := new(logged)
+		onSubscribers(t, omnibus.Config{Acks: omnibus.AcksNone, Logger: log.logger()}, func(t *testing.T, c *kafkatest.Cluster, open func() *omnibus.Producer) {
 			closed := c.Disconnect(key, kafkatest.Always)
 			p := open()
 			sendWithin(t, p, "a", time.Minute)
 			time.Sleep(time.Minute)
 			p.Close()
-			if lost := p.Stats().ConnectionsLost; closed.Hits() == 0 || lost != 0 {
-				t.Errorf("%s: %d connections were closed, and %d count as lost", key.Name(), closed.Hits(), lost)
+			if lost := p.Stats().ConnectionsLost; closed.Hits() == 0 || lost != 0 || strings.Contains(log.String(), "connection lost") {
+				t.Errorf("%s: %d connections were closed, and %d count as lost:\n%s", key.Name(), closed.Hits(), lost, log)
 			}
 		})
 	}

@@ -223,12 +223,10 @@ func (c *Conn) loopEnded() {
 		c.settleLeft(left, sent, cause)
 	}
 	c.counters.Closed.Add(1)
-	if Peaceful(cause) {
+	if Peaceful(cause) || overMetrics { // client metrics have their own connection; with acks=0, Lost means refused records
 		c.logger.Debug("connection closed", "reason", cause)
 	} else {
-		if !overMetrics { // with acks=0, Lost is the sign that records were refused
-			c.counters.Lost.Add(1)
-		}
+		c.counters.Lost.Add(1)
 		c.logger.Log(context.Background(), c.lossLevel(cause), "connection lost", "error", cause)
 	}
 	if c.handler != nil {
