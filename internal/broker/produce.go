@@ -89,6 +89,19 @@ func (p *ProducePartition) recordsLen() int {
 	return n
 }
 
+// small reports whether the request's batches have at most smallBytes.
+func (r *ProduceRequest) small() bool {
+	bytes := 0
+	for i := range r.Topics {
+		for j := range r.Topics[i].Partitions {
+			if bytes += r.Topics[i].Partitions[j].recordsLen(); bytes > smallBytes {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // ProduceEncoder encodes Produce requests and reuses its memory. Each connection has one. The zero value is ready to use. It is
 // not safe for concurrent use.
 type ProduceEncoder struct {

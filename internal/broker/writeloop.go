@@ -12,6 +12,10 @@ import (
 // older requests just before.
 const answersGrace = 500 * time.Millisecond
 
+// smallBytes is the size up to which a request is copied into one piece, and written without notifying the scheduler (tcpConn).
+// A larger write takes long enough that the scheduler should give its processor to other goroutines.
+const smallBytes = 16 << 10
+
 func (c *Conn) startWriting() { go c.writeLoop() }
 
 // writeLoop sends the calls in order until the connection closes. It sleeps while there are none.
@@ -87,18 +91,28 @@ func (c *Conn) write(next *call) (sent int64, err error) {
 	slot := c.mu.calls.at(c.mu.calls.begun - 1)
 	slot.bytes, slot.end = total, c.mu.sent
 	c.mu.Unlock()
-	sent, err = c.out.WriteTo(c.socket)
+	sent, err = c.writeOut()
 	for err != nil && isTimeout(err) && time.Since(next.deadline) > pauseLeast && sent < total && !c.gather { // as in readTimedOut
 		next.deadline = time.Now().Add(c.cfg.requestTimeout())
 		c.socket.SetWriteDeadline(next.deadline)
 		var more int64
-		more, err = c.out.WriteTo(c.socket)
+		more, err = c.writeOut()
 		sent += more
 	}
 	if err == nil && sent != total {
 		err = io.ErrShortWrite
 	}
 	return sent, err
+}
+
+// writeOut writes out, and leaves in it what the socket did not accept. A single piece needs no writev.
+func (c *Conn) writeOut() (int64, error) {
+	if len(c.out) != 1 {
+		return c.out.WriteTo(c.socket)
+	}
+	n, err := c.socket.Write(c.out[0])
+	c.out[0] = c.out[0][max(n, 0):] // an application's net.Conn may pass on the -1 of a system call
+	return int64(n), err
 }
 
 // layOut encodes the call into out. If a request cannot be encoded, for instance because it has 2 GiB, the connection ends as
@@ -113,7 +127,7 @@ func (c *Conn) layOut(next *call) (err error) {
 	c.handler.BeforeWrite(next.produce)
 	request := &next.produce.Wire
 	request.Version, request.CorrelationID, request.ClientID = next.version, next.id, c.cfg.ClientID
-	c.out, err = c.encoder.Encode(request, c.gather)
+	c.out, err = c.encoder.Encode(request, c.gather || request.small())
 	return err
 }
 

@@ -1,8 +1,10 @@
 package broker
 
 import (
+	"bytes"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"strings"
@@ -65,6 +67,54 @@ func TestReadsEndAsThoseOfPackageNet(t *testing.T) {
 			}
 			if err != io.EOF && !strings.HasPrefix(err.Error(), "read tcp 127.0.0.1:") {
 				t.Errorf("%q does not say what was read", err)
+			}
+		})
+	}
+}
+
+func TestSmallWritesArriveWholeThoughTheSocketIsFull(t *testing.T) {
+	conn, peer := pair(t)
+	want := make([]byte, 16<<20)
+	rand.NewChaCha8([32]byte{}).Read(want)
+	// Nobody reads yet, so a write is cut short at last. The rest follows while the peer reads.
+	sent := 0
+	write := func() (err error) {
+		for n := 0; err == nil && sent < len(want); sent += n {
+			n, err = conn.Write(want[sent:min(sent+smallBytes-1, len(want))])
+		}
+		return err
+	}
+	conn.SetWriteDeadline(time.Now().Add(100 * time.Millisecond))
+	if err := write(); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatal(err)
+	}
+	conn.SetWriteDeadline(time.Time{})
+	written := make(chan error, 1)
+	go func() { written <- errors.Join(write(), conn.Close()) }()
+	got, err := io.ReadAll(peer)
+	if err = errors.Join(err, <-written); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%d of %d bytes arrived, or others: %v", len(got), len(want), err)
+	}
+}
+
+func TestWritesEndAsThoseOfPackageNet(t *testing.T) {
+	for name, test := range map[string]struct {
+		end  func(conn, peer net.Conn)
+		want func(error) bool
+	}{
+		"too late":         {func(conn, _ net.Conn) { conn.SetWriteDeadline(time.Now()) }, isTimeout},
+		"the peer is gone": {func(_, peer net.Conn) { peer.Close() }, isDisconnect},
+		"closed here":      {func(conn, _ net.Conn) { conn.Close() }, func(err error) bool { return errors.Is(err, net.ErrClosed) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			conn, peer := pair(t)
+			test.end(conn, peer)
+			var err error
+			for err == nil {
+				_, err = conn.Write([]byte("request"))
+			}
+			if !test.want(err) || !strings.HasPrefix(err.Error(), "write tcp 127.0.0.1:") {
+				t.Errorf("got %v", err)
 			}
 		})
 	}
