@@ -98,6 +98,9 @@ func (p *syncProducer) submit(ctx context.Context, m *sarama.ProducerMessage) (d
 	}
 	p.intercept(m)
 	err = p.enqueue(ctx, p.topic(m.Topic), m, func(ctx context.Context, way way, r omnibus.Record) error {
+		if !p.asks {
+			r.Opaque = nil // only the partitioner would read it
+		}
 		var err error
 		d, err = way.Enqueue(ctx, r)
 		return err

@@ -3,6 +3,7 @@ package omniwatermill
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,6 +47,23 @@ func TestMessagesArriveAsWatermillWritesThem(t *testing.T) {
 	}
 	if headers[kafka.UUIDHeaderKey] != "7" || headers["shop"] != "north" {
 		t.Errorf("headers %v", headers)
+	}
+}
+
+func TestALoggerThatWantsTracesGetsOneForEachMessage(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	var log strings.Builder
+	config := kafka.PublisherConfig{Brokers: c.Brokers(), Marshaler: kafka.DefaultMarshaler{}}
+	p, err := NewPublisher(config, watermill.NewStdLoggerWithOut(&log, false, true))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	if err := p.Publish("orders", message.NewMessage("7", nil), message.NewMessage("8", nil)); err != nil {
+		t.Fatal(err)
+	}
+	if got := log.String(); strings.Count(got, "Message sent to Kafka") != 2 || !strings.Contains(got, "kafka_partition_offset=1") {
+		t.Errorf("the log has %q", got)
 	}
 }
 
