@@ -76,6 +76,7 @@ func (b *Batch) Append(e *Entry, callback any, tag uint64) (index, delta int32) 
 	if had := len(g.room); cap(g.room)-had >= e.SizeMax() {
 		g.room = AppendRecord(g.room, r)
 		g.recordsBytes += len(g.room) - had
+		prefetchAfter(&g.room[len(g.room)-1])
 	} else {
 		b.appendAcross(r)
 	}
