@@ -62,7 +62,7 @@ func TestACallbackIsAdmittedBeyondTheMaximum(t *testing.T) {
 			}
 			d.Submit(&lane, jobFunc(func() {}))
 		}))
-		drain(t, d)
+		synctest.Wait() // a Flush would not wait for the second job
 		if lane.Pending() != 0 {
 			t.Errorf("%d pending at the end", lane.Pending())
 		}

@@ -111,7 +111,7 @@ func TestEveryRecordArrivesOnceInOrder(t *testing.T) {
 
 func TestRecordsWithoutKeyFillOnePartitionsBatchAfterTheOther(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 3))
-	p, o := open(t, c, func(config *floor.Config) { config.BatchBytesMax = 4 << 10 }, "t")
+	p, o := open(t, c, func(config *floor.Config) { config.BatchBytesMax, config.Linger = 4<<10, time.Hour }, "t")
 	const n = 300
 	for range n {
 		if err := p.Enqueue(0, nil, make([]byte, 100)); err != nil {
