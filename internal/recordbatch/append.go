@@ -47,6 +47,9 @@ func (b *Batch) AddSlabs(chain *bufferpool.Slab) {
 // and must be called before the first record is appended. The caller holds the partition's lock.
 func (b *Batch) SumWhileAppending() { b.building.sums = true }
 
+// prefetchMax is the size of the largest record after which prefetchAfter is called. With 1 KiB, that cost more than it saved.
+const prefetchMax = 256
+
 // farDelta stands for a timestamp delta that does not fit into 32 bits (24 days). With 32 bits, a Delivery takes only 16 bytes.
 const farDelta = math.MinInt32
 
@@ -76,7 +79,9 @@ func (b *Batch) Append(e *Entry, callback any, tag uint64) (index, delta int32) 
 	if had := len(g.room); cap(g.room)-had >= e.SizeMax() {
 		g.room = AppendRecord(g.room, r)
 		g.recordsBytes += len(g.room) - had
-		prefetchAfter(&g.room[len(g.room)-1])
+		if len(g.room)-had <= prefetchMax {
+			prefetchAfter(&g.room[len(g.room)-1])
+		}
 	} else {
 		b.appendAcross(r)
 	}
