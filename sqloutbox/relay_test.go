@@ -84,6 +84,9 @@ func (o *outbox) read(topic string, count int) []*kgo.Record {
 		records = append(records, client.PollFetches(ctx).Records()...)
 	}
 	if len(records) != count {
+		for _, r := range records[:min(len(records), 10)] {
+			o.Logf("offset %d, epoch %d: %.20q", r.Offset, r.ProducerEpoch, r.Value)
+		}
 		o.Fatalf("%s has %d records, want %d", topic, len(records), count)
 	}
 	return records
