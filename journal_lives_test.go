@@ -65,8 +65,11 @@ func TestWhatAJournalStoredArrivesOnceOverItsLives(t *testing.T) {
 		}
 	}
 	first, last := livesSeeds(t)
+	processes := 0
+	defer func() { t.Logf("%d processes", processes) }()
 	for seed := first; seed <= last; seed++ {
 		p := lives.Draw(seed)
+		processes += len(p.Lives)
 		faults := liveThrough(t, p)
 		if len(faults) == 0 {
 			continue
@@ -141,6 +144,7 @@ func (w *livesWorld) live(life *lives.Life) {
 	}
 	lives.Befall(w, life.During)
 	defer w.disk.SetRoom(-1)
+	defer w.held.Store(nil)
 	if w.missing > 0 { // otherwise, records for missing topics would wait for ever
 		time.AfterFunc(time.Second, cancel)
 	}
@@ -187,14 +191,20 @@ func (w *livesWorld) open(ctx context.Context, wire *mortalWire, life *lives.Lif
 		w.faultf("open: %v", err)
 	}
 	if p != nil && life.Watched > 0 {
-		go func() {
-			for ctx.Err() == nil {
-				p.Snapshot(ctx)
-				time.Sleep(life.Watched)
-			}
-		}()
+		go takeSnapshots(ctx, p, life.Watched)
 	}
 	return p
+}
+
+// takeSnapshots takes snapshots until ctx ends. The pauses grow, because a process that lives long mostly waits for timeouts.
+func takeSnapshots(ctx context.Context, p *omnibus.Producer, pauseMin time.Duration) {
+	for began := time.Now(); ctx.Err() == nil; {
+		p.Snapshot(ctx)
+		select {
+		case <-time.After(max(pauseMin, time.Since(began)/50)):
+		case <-ctx.Done():
+		}
+	}
 }
 
 // slowTrace returns a Trace whose functions sometimes take a random time, which is less than most.

@@ -1,13 +1,18 @@
 package omnibus_test
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,6 +37,7 @@ type livesWorld struct {
 	records []*lived // by number; the values start with the number
 	faults  []string
 	copies  livesCopies
+	held    atomic.Pointer[lives.Trouble] // see HoldRequests
 }
 
 func newLivesWorld(t *testing.T, p *lives.Program) *livesWorld {
@@ -53,12 +59,12 @@ func newLivesWorld(t *testing.T, p *lives.Program) *livesWorld {
 		slowness.Unlock()
 		time.Sleep(d)
 	})
-	cluster.SetScript(livesFates(dice(3)))
+	cluster.SetScript(w.fates(dice(3)))
 	return w
 }
 
-// livesFates returns a script that delays requests, loses some of them or their answers, and rejects some.
-func livesFates(dice *rand.Rand) sim.Script {
+// fates returns a script that delays requests, loses some of them or their answers, and rejects some.
+func (w *livesWorld) fates(dice *rand.Rand) sim.Script {
 	var mu sync.Mutex
 	return func(r sim.Request) sim.Fate {
 		mu.Lock()
@@ -67,6 +73,9 @@ func livesFates(dice *rand.Rand) sim.Script {
 			return sim.Fate{}
 		}
 		fate := sim.Fate{Delay: time.Duration(dice.IntN(10)) * time.Millisecond}
+		if held := w.held.Load(); held != nil && dice.IntN(held.N) == 0 {
+			fate.Delay = time.Duration(dice.Int64N(int64(held.Lasts)))
+		}
 		switch dice.IntN(30) {
 		case 0, 1:
 			fate.Refusal = &sim.Refusal{Code: kerr.NotEnoughReplicas.Code}
@@ -154,6 +163,10 @@ func (w *livesWorld) FillDisk(writes int, lasts time.Duration) {
 	time.AfterFunc(lasts, func() { w.disk.SetRoom(-1) })
 }
 
+func (w *livesWorld) HoldRequests(n int, most time.Duration) {
+	w.held.Store(&lives.Trouble{N: n, Lasts: most})
+}
+
 func (w *livesWorld) Rest(d time.Duration) { time.Sleep(d) }
 
 // judge compares the log and the refused records with the records that the processes wrote.
@@ -222,11 +235,23 @@ type livesCopies struct {
 	late    map[int]bool // records that only the other copy had, and whose last requests may still arrive
 }
 
-// Backup copies the directory, unless a process that spills has crashed: then only one of the copies may be used.
+// Backup copies the directory, unless a process that spills has crashed and a partition has had no record since: then only
+// one of the copies may be used.
 func (w *livesWorld) Backup() {
-	if w.orderly || !w.program.Spills() {
+	if !w.program.Spills() || w.orderly && !w.fenced() {
 		w.copies.restore, w.copies.before, w.copies.pending = w.disk.Backup(), len(w.records), w.unsent()
 	}
+}
+
+// fenced reports whether the saved marks have a fence against the requests of a process that crashed.
+func (w *livesWorld) fenced() bool {
+	file, err := w.disk.Open(filepath.Join("journal", "marks"), os.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	marks, _ := io.ReadAll(io.NewSectionReader(file, 0, math.MaxInt32))
+	return bytes.Contains(marks, []byte(`"fence"`))
 }
 
 func (w *livesWorld) Restore() {

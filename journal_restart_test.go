@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/omnibus-kafka/omnibus"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
@@ -126,6 +128,32 @@ func TestAJournalThatWasCopiedWhileItWorkedSendsEachRecordOnce(t *testing.T) {
 		}
 		c.life(backup, "restored", 200)
 		c.judge()
+	})
+}
+
+// A broker accepts the requests behind a refused record as soon as another record has taken that record's sequence.
+func TestWhatAnEarlierProcessSentBehindARefusedRecordIsNotWritten(t *testing.T) {
+	config := omnibus.Config{Journal: newSmallDisk(false), BatchBytes: 1}
+	inBubble(t, 1, config, func(r *rig) {
+		r.send(record("first"))
+		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+			switch {
+			case q.API == sim.Produce && q.Number == 2:
+				fate = refuse(kerr.InvalidTimestamp.Code)
+				fate.Delay = time.Second
+			case q.API == sim.Produce && q.Number == 3:
+				fate = sim.Fate{Delay: time.Minute, End: sim.AnswerSwallowed}
+			}
+			return fate
+		})
+		for _, value := range []string{"refused", "behind", "next"} {
+			r.enqueue(record(value))
+			time.Sleep(100 * time.Millisecond)
+		}
+		r.producer.Shutdown(r.within(3 * time.Second))
+		r.producer = r.open(config)
+		time.Sleep(2 * time.Minute)
+		r.holds(0, "first", "behind", "next")
 	})
 }
 

@@ -148,8 +148,17 @@ func (m *mortals) send(ctx context.Context, p *omnibus.Producer, ledger *resume.
 		}
 		return ctx.Err() == nil
 	}
+	open, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	ledger.OnStop(stop)
 	for position := max(left.Begin(), 1); position <= resumeRecords; position++ {
 		partition := partitionOf(position)
+		if left.AfterGap(partition, position) {
+			if p.Flush(open) != nil {
+				return false
+			}
+			left.Break(partition, false)
+		}
 		if finished, _ := left.Finished(partition, position); finished {
 			continue
 		}
@@ -177,9 +186,6 @@ func (m *mortals) send(ctx context.Context, p *omnibus.Producer, ledger *resume.
 			time.Sleep(time.Millisecond)
 		}
 	}
-	open, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	ledger.OnStop(stop)
 	err = p.Flush(open)
 	switch ended := ledger.Err(); {
 	case errors.Is(ended, recovery.ErrOvertaken):

@@ -116,12 +116,12 @@ func (r *reading) renewBefore(t *topicState, p *partitionState, partition int32,
 			gap = at
 		}
 	}
-	if life == p.life && gap == p.gap {
+	if life == p.life && gap == p.gap && !t.left.AfterGap(partition, position) {
 		return true
 	}
 	// Each process has its own producer id, so that the records of two processes with copies of the same journal are
 	// not mistaken for each other. After a refused record, the next epoch fences requests that may still be in flight.
-	own := gap == p.gap
+	own := life != p.life && gap == p.gap
 	if p.open.Load() > 0 {
 		return false
 	}

@@ -27,6 +27,7 @@ type ahead struct {
 	skip    int64
 	next    int32    // sequence of the first record after the skipped ones
 	fence   bool     // see Mark.Fence
+	gap     uint64   // see Mark.Gap
 	sent    []uint64 // checksums of the records to skip, or nil
 	refused []uint64 // positions of refused records that are still to be kept elsewhere
 	kept    []uint64 // positions of refused records that were kept
@@ -39,7 +40,12 @@ func (t *Topic) newCursor(marks *TopicInquiry, progress map[int32]Progress) *Cur
 			c.behind++
 		}
 		c.last = max(c.last, m.From)
-		*c.ahead(partition) = ahead{known: true, from: m.From, skip: progress[partition].Skip, next: progress[partition].Next, sent: marks.contents[partition].Sums(progress[partition].Skip), fence: m.Fence != noFence, refused: slices.Sorted(slices.Values(m.Refused)), kept: slices.Sorted(slices.Values(m.Kept))}
+		got := progress[partition]
+		*c.ahead(partition) = ahead{
+			known: true, from: m.From, skip: got.Skip, next: got.Next, fence: m.Fence != noFence, gap: m.Gap,
+			sent:    marks.contents[partition].Sums(got.Skip),
+			refused: slices.Sorted(slices.Values(m.Refused)), kept: slices.Sorted(slices.Values(m.Kept)),
+		}
 	}
 	return c
 }
@@ -89,11 +95,19 @@ func (c *Cursor) Break(partition int32, own bool) (missing int64) {
 	if missing, a.skip = a.skip, 0; missing > 0 {
 		c.behind--
 	}
+	a.gap = 0
 	if a.fence {
 		missing = 0 // missing records were expected
 	}
 	c.renew(partition, own && !a.fence)
 	return missing
+}
+
+// AfterGap reports whether a record would take the sequence of one that a broker refused in an earlier run. Then the caller
+// waits for the partition's open records and calls Break.
+func (c *Cursor) AfterGap(partition int32, position uint64) bool {
+	gap := c.ahead(partition).gap
+	return gap != 0 && position > gap
 }
 
 // AllNew notes that the source has no record left that an earlier run knew. The records that follow are sent under this

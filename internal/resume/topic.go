@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -84,7 +85,7 @@ func (t *Topic) Begin(partition int32, producerID int64, epoch int16, position u
 
 func (t *Topic) beginLocked(partition int32, producerID int64, epoch int16, position uint64) {
 	m := t.marks.Of[partition]
-	m.ProducerID, m.Epoch, m.Next = producerID, epoch, 0
+	m.ProducerID, m.Epoch, m.Next, m.Gap = producerID, epoch, 0, 0
 	if m.Fence != noFence {
 		m.Fence = fenceBegun
 	}
@@ -137,7 +138,14 @@ func (t *Topic) Acked(partition int32, epoch int16, next int32, position uint64,
 func (t *Topic) Refused(partition int32, position uint64, sent bool) {
 	t.ledger.mu.Lock()
 	defer t.ledger.mu.Unlock()
-	if t.refuseLocked(partition, position) && sent && t.ledger.endsAtRefusal {
+	if !t.refuseLocked(partition, position) || !sent {
+		return
+	}
+	if m, known := t.marks.Of[partition]; known && m.Numbered() {
+		m.Gap = min(cmp.Or(m.Gap, position), position)
+		t.marks.Of[partition] = m
+	}
+	if t.ledger.endsAtRefusal {
 		t.ledger.stopLocked(ErrRefused)
 	}
 }

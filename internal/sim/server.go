@@ -90,7 +90,7 @@ func (c *Cluster) serve(n *node, conn net.Conn) bool {
 		defer c.hangUp(n, conn)
 		out := io.Writer(conn)
 		in := bufio.NewReader(conn)
-		for c.exchange(n, &out, in) {
+		for c.exchange(n, conn, &out, in) {
 		}
 	})
 	return true
@@ -105,14 +105,14 @@ func (c *Cluster) hangUp(n *node, conn net.Conn) {
 
 // exchange reads one request and writes its response to out. It replaces out with io.Discard when the client is to get no
 // more responses. It reports whether the connection stays open.
-func (c *Cluster) exchange(n *node, out *io.Writer, in *bufio.Reader) bool {
+func (c *Cluster) exchange(n *node, conn net.Conn, out *io.Writer, in *bufio.Reader) bool {
 	raw, correlationID, err := readRequest(in)
 	if err != nil {
 		return false
 	}
 	r := c.describe(n.id, raw)
 	fate := c.admit(&r)
-	if !c.wait(fate.Delay) {
+	if !c.wait(fate.Delay) || !c.serves(n, conn) {
 		return false
 	}
 	switch fate.End {
@@ -133,6 +133,14 @@ func (c *Cluster) exchange(n *node, out *io.Writer, in *bufio.Reader) bool {
 	}
 	_, err = (*out).Write(frame(response, correlationID))
 	return err == nil && c.wait(c.silence(n))
+}
+
+// serves reports whether the broker still has the connection. A delayed request does not survive a restart of its broker.
+func (c *Cluster) serves(n *node, conn net.Conn) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, open := n.conns[conn]
+	return open
 }
 
 // silence is how long a broker stops reading from a connection after a response, because of a quota (KIP-219). The

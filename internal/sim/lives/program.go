@@ -118,6 +118,8 @@ type World interface {
 	ForgetProducers()
 	// FillDisk makes the disk full after the given number of writes, for a while.
 	FillDisk(writes int, lasts time.Duration)
+	// HoldRequests delays one in n of the process's produce requests, by less than most.
+	HoldRequests(n int, most time.Duration)
 	// Backup copies the source. Restore replaces the source by that copy.
 	Backup()
 	Restore()

@@ -87,6 +87,9 @@ func (j *job) differs(partition int32, position uint64) {
 		text := textOf(doubt)
 		if j.resumption.guessed {
 			text = guessedRule + text
+			if j.own.last != 0 {
+				text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or there twice", j.source.Origin(j.resumption.left.Begin()))
+			}
 		}
 		j.resumption.differed = true
 		j.resumption.ledger.Stop(fmt.Errorf("%s; --on-doubt again sends these records", text))

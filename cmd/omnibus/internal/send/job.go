@@ -131,7 +131,7 @@ func (j *job) sendAtHand(ctx context.Context) bool {
 		if record.Topic == "" {
 			record.Topic = j.Topic
 		}
-		if resumes && !j.unfinished(record, given) {
+		if resumes && !j.unfinished(ctx, record, given) {
 			continue
 		}
 		err := j.producer.EnqueueFunc(ctx, *record, nil)
@@ -163,7 +163,7 @@ func (j *job) next(ctx context.Context) bool {
 	if !record.Timestamp.IsZero() {
 		j.checkAge(ctx, record)
 	}
-	if j.resumption != nil && !j.unfinished(record, record.Partition) {
+	if j.resumption != nil && !j.unfinished(ctx, record, record.Partition) {
 		return true
 	}
 	if err := j.submit(ctx, record); err != nil {

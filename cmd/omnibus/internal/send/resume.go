@@ -269,14 +269,14 @@ func (j *job) letterKept(position uint64) {
 
 // unfinished reports whether the record is left to send. If so, it sets the partition, which is the same in every run.
 // given is the partition that the input or a flag gives.
-func (j *job) unfinished(record *omnibus.Record, given omnibus.Partition) bool {
+func (j *job) unfinished(ctx context.Context, record *omnibus.Record, given omnibus.Partition) bool {
 	r := j.resumption
 	partition, explicit := given.Explicit()
 	if !explicit {
 		partition = r.left.Partition(record.Key, record.Tag)
 	}
 	if r.handed != nil || !r.left.Passed(partition) {
-		if record.Partition = given; j.finished(partition, record) { // a letter has the given partition
+		if record.Partition = given; j.finished(ctx, partition, record) { // a letter has the given partition
 			j.own.passed++
 			return false
 		}
@@ -287,10 +287,17 @@ func (j *job) unfinished(record *omnibus.Record, given omnibus.Partition) bool {
 
 // finished reports whether an earlier run finished the record. If that run may have ended before it wrote the record's
 // letter, finished writes it now.
-func (j *job) finished(partition int32, record *omnibus.Record) bool {
+func (j *job) finished(ctx context.Context, partition int32, record *omnibus.Record) bool {
 	r := j.resumption
 	if r.handed != nil {
 		r.handed.note(partition, record.Tag)
+	}
+	if r.left.AfterGap(partition, record.Tag) {
+		if j.producer.Flush(ctx) != nil { // the run ends, and the next one reads the record again
+			j.own.unread = true
+			return true
+		}
+		r.left.Break(partition, false)
 	}
 	if r.left.Differs(partition, record.Tag, record.Key, record.Value) {
 		j.differs(partition, record.Tag)

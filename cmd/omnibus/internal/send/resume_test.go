@@ -249,6 +249,34 @@ func TestResumeGoesOnAtRecordsThatTheTopicRefuses(t *testing.T) {
 	}
 }
 
+// A killed run may have requests under way, which a broker accepts once a line has taken the sequence of a refused one.
+func TestNoLineTakesTheSequenceOfOneThatTheTopicRefused(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Nodes(1))
+	c.CreateTopic("drinks", 1, map[string]string{"max.message.bytes": "1500"})
+	path := filepath.Join(t.TempDir(), "in.txt")
+	line := "produce drinks " + path + " --resume"
+	appended(t, path, "tea\n"+strings.Repeat("x", 2000)+"\n")
+	expect(t, onCluster(t, c, nil, line), 2, "2 0 1 1 0")
+	text, err := os.ReadFile(path + ".omnibus")
+	if err != nil {
+		t.Fatal(err)
+	}
+	killed := strings.Replace(string(text), `,"settled":true`, "", 1)
+	if err := os.WriteFile(path+".omnibus", []byte(killed), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	appended(t, path, "coffee\n")
+	expect(t, onCluster(t, c, nil, line), 0, "1 0 1 0 0")
+	records := c.Records("drinks")[0]
+	if len(records) != 2 {
+		t.Fatalf("the topic has %d records, want 2", len(records))
+	}
+	if a, b := records[0], records[1]; a.ProducerID == b.ProducerID && a.ProducerEpoch == b.ProducerEpoch {
+		t.Errorf("both lines are in epoch %d of producer %d", a.ProducerEpoch, a.ProducerID)
+	}
+}
+
 func TestWhatIsInDoubtStopsOrIsSentAgain(t *testing.T) {
 	t.Parallel()
 	first := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("drinks", 1))
