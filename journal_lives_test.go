@@ -122,6 +122,7 @@ type lived struct {
 func (w *livesWorld) live(life *lives.Life) {
 	w.life++
 	lives.Befall(w, life.Before)
+	w.orderly = false
 	last := w.life == len(w.program.Lives)
 	w.makeTopics(last)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
@@ -166,7 +167,6 @@ func (w *livesWorld) live(life *lives.Life) {
 	} else {
 		w.disk.Kill()
 	}
-	w.orderly = life.End.Orderly()
 }
 
 // open starts a process. It returns nil if the process died during that.
@@ -277,14 +277,14 @@ func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire,
 	if err != nil && ctx.Err() == nil {
 		w.faultf("shutdown: %v", err)
 	}
-	closed := end.Orderly() && !errors.Is(err, syscall.ENOSPC) // with a full disk, not all records may be stored
+	w.orderly = end.Orderly() && !errors.Is(err, syscall.ENOSPC) // with a full disk, not all records may be stored
 	now, stop := context.WithCancel(context.Background())
 	stop()
 	for number, r := range w.records {
 		if r.delivery == (omnibus.Delivery{}) {
 			continue
 		}
-		if r.Stored = r.delivery.Stored(now) == nil; closed && !r.Stored {
+		if r.Stored = r.delivery.Stored(now) == nil; w.orderly && !r.Stored {
 			w.faultf("record %d was not stored when the process was closed", number)
 		}
 		if r.delivery.Done() {
