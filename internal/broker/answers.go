@@ -270,34 +270,6 @@ var answers = map[kmsg.Key]answer{
 			}}},
 		}},
 	},
-	kmsg.ListTransactions: {
-		// For the transactions command: under 100 bytes for a transactional id, so there is room for 80,000.
-		bytesMax: 8 * mib, decodedBytesMax: 12 * mib, flexible: 0,
-		structure: structure{fields: []field{
-			{bytes: 4 + 2}, // throttle, error
-			{kind: list, of: &structure{bare: true, decodedBytes: 16, fields: []field{{kind: text}}}}, // unknown filters
-			{kind: list, of: &structure{decodedBytes: 48, fields: []field{{kind: text}, {bytes: 8}, {kind: text}}}},
-		}},
-	},
-	kmsg.DescribeTransactions: {
-		// For the transactions command: 4 bytes for each partition of one transaction.
-		bytesMax: 2 * mib, decodedBytesMax: 8 * mib, flexible: 0,
-		structure: structure{fields: []field{
-			{bytes: 4}, // throttle
-			{kind: list, of: &structure{decodedBytes: 104, fields: []field{ // transactions
-				{bytes: 2}, {kind: text}, {kind: text}, // error, id, state
-				{bytes: 4 + 8 + 8 + 2}, // timeout, start, producer id, epoch
-				{kind: list, of: &structure{decodedBytes: 48, fields: []field{{kind: text}, {kind: int32s}}}},
-			}}},
-		}},
-	},
-	kmsg.WriteTxnMarkers: {
-		// For the transactions command, about one partition.
-		bytesMax: 64 * kib, decodedBytesMax: 256 * kib, flexible: 1,
-		structure: structure{fields: []field{
-			{kind: list, of: &structure{decodedBytes: 40, fields: []field{{bytes: 8}, {kind: list, of: joinedTopic()}}}},
-		}},
-	},
 }
 
 // joinedTopic describes a topic in which each partition has an error code.
