@@ -100,10 +100,6 @@ type Stats struct {
 	PartitionsAdded uint64
 	// LeaderChanges counts changes of a known partition's leader, including losses.
 	LeaderChanges uint64
-	// StaleAnswers counts topics for which a response had outdated data.
-	StaleAnswers uint64
-	// Refused counts parts of responses that were invalid.
-	Refused uint64
 	// Waits counts the calls that had to wait for a topic, Waiting those that wait now. WaitTime is the total time of all of
 	// them.
 	Waits, Waiting int64

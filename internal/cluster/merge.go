@@ -32,7 +32,6 @@ type change struct {
 
 	partitionsAdded int
 	leaderChanges   int
-	staleAnswers    int
 }
 
 // growth is a topic that has got more partitions.
@@ -115,7 +114,7 @@ func (t *Topic) merge(told *Topic, anew bool, ch *change) *Topic {
 	}
 	merged.Partitions = slices.Clone(told.Partitions)
 	if !anew {
-		merged.keepNewer(t, ch)
+		merged.keepNewer(t)
 	}
 	merged.Available = available(merged.Partitions)
 	merged.count(t, ch)
@@ -131,7 +130,6 @@ func (t *Topic) replace(told *Topic, ch *change) *Topic {
 	if told.ID == t.former && t.stale+1 < staleMax {
 		merged := *t
 		merged.stale++
-		ch.staleAnswers++
 		return &merged
 	}
 	ch.recreated = append(ch.recreated, t.Name)
@@ -161,7 +159,7 @@ func (t *Topic) mergeError(told *Topic, ch *change) *Topic {
 
 // keepNewer restores the partitions of old that are newer than those in the response. Kafka never removes partitions, so a
 // response with fewer partitions under the same id is outdated too.
-func (t *Topic) keepNewer(old *Topic, ch *change) {
+func (t *Topic) keepNewer(old *Topic) {
 	withoutID, insists := t.ID == [16]byte{}, old.stale+1 >= staleMax
 	if withoutID && insists {
 		return
@@ -184,11 +182,8 @@ func (t *Topic) keepNewer(old *Topic, ch *change) {
 		t.Partitions = append(t.Partitions, old.Partitions[n:]...)
 		stale++
 	}
-	if stale > 0 {
-		ch.staleAnswers++
-		if disputed && !insists {
-			t.stale = old.stale + 1
-		}
+	if stale > 0 && disputed && !insists {
+		t.stale = old.stale + 1
 	}
 }
 

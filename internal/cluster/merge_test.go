@@ -30,9 +30,6 @@ func TestLeaderOfAnOlderEpochIsIgnored(t *testing.T) {
 		if leader, epoch := s.leader("t", 0); leader != 1 || epoch != 5 {
 			t.Fatalf("leader %d in epoch %d, want 1 in 5", leader, epoch)
 		}
-		if n := s.manager.Stats().StaleAnswers; n != 1 {
-			t.Fatalf("%d stale answers, want 1", n)
-		}
 		s.setTopic("t", 1, 6, 2)
 		s.refresh("t")
 		if leader, epoch := s.leader("t", 0); leader != 2 || epoch != 6 {

@@ -226,7 +226,6 @@ func (m *Manager) succeed(r reply) {
 	m.mu.ready = true
 	m.mu.lastErr = nil
 	m.mu.stats.Refreshes++
-	m.mu.stats.Refused += uint64(r.answer.refused)
 	m.mu.Unlock()
 
 	m.client.SetBrokers(next.addresses())
@@ -330,7 +329,6 @@ func (m *Manager) publish(previous, next *Cluster, ch change) {
 	m.mu.Lock()
 	m.mu.stats.PartitionsAdded += uint64(ch.partitionsAdded)
 	m.mu.stats.LeaderChanges += uint64(ch.leaderChanges)
-	m.mu.stats.StaleAnswers += uint64(ch.staleAnswers)
 	m.newsLocked()
 	m.mu.Unlock()
 	if ch.differs && m.config.OnUpdate != nil {
