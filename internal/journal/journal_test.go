@@ -557,3 +557,16 @@ func TestOpeningReadsNoRecordsOfALogThatWasClosed(t *testing.T) {
 		t.Errorf("record %d after %d bytes: %v", position, *read, err)
 	}
 }
+
+// Next is TryNext, and waits until there is a record.
+func (r *Reader) Next(ctx context.Context) (*Record, uint64, error) {
+	for {
+		record, position, ok, err := r.TryNext()
+		if ok || err != nil {
+			return record, position, err
+		}
+		if err := r.log.WaitReadable(ctx, r.next); err != nil {
+			return nil, 0, err
+		}
+	}
+}

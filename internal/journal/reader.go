@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"context"
 	"errors"
 	"io"
 	"os"
@@ -41,21 +40,8 @@ func (r *Reader) Seek(position uint64) {
 	}
 }
 
-// Next returns the next record and its position. It blocks until there is one. The record is valid until the next call. The
-// error is the context's cause, or the reason why there will be no more records.
-func (r *Reader) Next(ctx context.Context) (*Record, uint64, error) {
-	for {
-		record, position, ok, err := r.TryNext()
-		if ok || err != nil {
-			return record, position, err
-		}
-		if err := r.log.WaitReadable(ctx, r.next); err != nil {
-			return nil, 0, err
-		}
-	}
-}
-
-// TryNext is like Next but does not block: ok is false if there is no record yet.
+// TryNext returns the next record and its position. It does not block: ok is false if there is no record yet. The record is
+// valid until the next call. The error is the reason why there will be no more records.
 func (r *Reader) TryNext() (record *Record, position uint64, ok bool, err error) {
 	for r.left == 0 {
 		if ok, err := r.nextFrame(); !ok || err != nil {
