@@ -53,10 +53,10 @@ func switched(value string) (java, note string) {
 	return value, ""
 }
 
-// nullIs returns a function that converts librdkafka's 0 to the given Java value.
-func nullIs(java string) func(string) (string, string) {
+// means returns a function that converts one special value of librdkafka's, in any case, to Java's for the same thing.
+func means(special, java string) func(string) (string, string) {
 	return func(value string) (string, string) {
-		if value == "0" {
+		if strings.EqualFold(value, special) {
 			return java, ""
 		}
 		return value, ""
@@ -96,21 +96,8 @@ var opensslSuites = map[string]string{
 	"ECDHE-RSA-CHACHA20-POLY1305":   "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
 }
 
-// hostCheck converts "none" to the empty value, with which Java disables host name verification.
-func hostCheck(value string) (java, note string) {
-	if strings.EqualFold(value, "none") {
-		return "", ""
-	}
-	return value, ""
-}
-
 // authorities converts "probe" to the empty value, which means the system's CAs.
-func authorities(value string) (java, note string) {
-	if strings.EqualFold(value, "probe") {
-		return "", ""
-	}
-	return value, ""
-}
+func authorities(value string) (java, note string) { return means("probe", "")(value) }
 
 // quoted quotes a value for a JAAS configuration.
 func quoted(value string) string {
@@ -131,12 +118,4 @@ func quoted(value string) string {
 	}
 	text.WriteByte('"')
 	return text.String()
-}
-
-// never converts -1 to a time that is never reached.
-func never(value string) (java, note string) {
-	if value == "-1" {
-		return strconv.FormatInt(math.MaxInt64, 10), ""
-	}
-	return value, ""
 }

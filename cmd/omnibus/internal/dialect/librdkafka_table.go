@@ -9,6 +9,9 @@ const (
 	whyConsumer  = "it is a consumer's"
 )
 
+// never is the largest of Java's times, which is not reached.
+const never = "9223372036854775807"
+
 // librdkafkaRules has the settings of librdkafka 2.15 that a file can have. It omits the consumer settings that Kafka's own
 // consumer has too.
 var librdkafkaRules = map[string]rule{
@@ -60,10 +63,10 @@ var librdkafkaRules = map[string]rule{
 	"socket.timeout.ms":   {},
 
 	// Connections.
-	"socket.send.buffer.bytes":           {to: "send.buffer.bytes", turn: nullIs("-1")},
-	"socket.receive.buffer.bytes":        {to: "receive.buffer.bytes", turn: nullIs("-1")},
+	"socket.send.buffer.bytes":           {to: "send.buffer.bytes", turn: means("0", "-1")},
+	"socket.receive.buffer.bytes":        {to: "receive.buffer.bytes", turn: means("0", "-1")},
 	"socket.connection.setup.timeout.ms": {to: "socket.connection.setup.timeout.ms"},
-	"connections.max.idle.ms":            {to: "connections.max.idle.ms", turn: nullIs("-1")},
+	"connections.max.idle.ms":            {to: "connections.max.idle.ms", turn: means("0", "-1")},
 	"reconnect.backoff.ms":               {},
 	"reconnect.backoff.max.ms":           {},
 	"reconnect.backoff.jitter.ms":        {idle: "pauses vary by a fifth"},
@@ -79,7 +82,7 @@ var librdkafkaRules = map[string]rule{
 	"api.version.fallback.ms":            {idle: whyVersions},
 
 	// Metadata.
-	"topic.metadata.refresh.interval.ms":       {to: "metadata.max.age.ms", turn: never},
+	"topic.metadata.refresh.interval.ms":       {to: "metadata.max.age.ms", turn: means("-1", never)},
 	"metadata.max.age.ms":                      {idle: "what is known of topics is kept while it is refreshed: topic.metadata.refresh.interval.ms says how often"},
 	"metadata.recovery.strategy":               {to: "metadata.recovery.strategy"},
 	"metadata.recovery.rebootstrap.trigger.ms": {to: "metadata.recovery.rebootstrap.trigger.ms"},
@@ -110,7 +113,7 @@ var librdkafkaRules = map[string]rule{
 	"ssl.engine.id":             {idle: "OpenSSL is not used"},
 	"enable.ssl.certificate.verification": {refused: "a broker that nobody checks may be anybody: name the authority that signed its certificate with ssl.ca.location " +
 		"(omnibus doctor shows which), and turn off no more than the name, with ssl.endpoint.identification.algorithm=none", unless: []string{"true", "t", "1"}},
-	"ssl.endpoint.identification.algorithm": {to: "ssl.endpoint.identification.algorithm", turn: hostCheck},
+	"ssl.endpoint.identification.algorithm": {to: "ssl.endpoint.identification.algorithm", turn: means("none", "")}, // empty: the name is not verified
 	"https.ca.location":                     {},
 	"https.ca.pem":                          {},
 
