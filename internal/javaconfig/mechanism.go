@@ -3,6 +3,7 @@ package javaconfig
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -111,23 +112,28 @@ var modules = []module{
 	{"com.sun.security.auth.module.Krb5LoginModule", []string{"GSSAPI"}},
 }
 
-// exampleOf returns an example of a login for the mechanism.
-func exampleOf(name string) string {
+// classOf returns the class of a mechanism's login module, or "" for an unknown mechanism.
+func classOf(mechanism string) string {
 	for _, m := range modules {
-		for _, mechanism := range m.mechanisms {
-			if mechanism != name {
-				continue
-			}
-			switch name {
-			case "OAUTHBEARER":
-				return m.class + ` required clientId="…" clientSecret="…";`
-			case "AWS_MSK_IAM":
-				return m.class + " required;"
-			case "GSSAPI":
-				return m.class + ` required useKeyTab=true keyTab="…" principal="…";`
-			}
-			return m.class + ` required username="…" password="…";`
+		if slices.Contains(m.mechanisms, mechanism) {
+			return m.class
 		}
+	}
+	return ""
+}
+
+// exampleOf returns an example of a login for a mechanism, or "" for an unknown one.
+func exampleOf(name string) string {
+	class := classOf(name)
+	switch name {
+	case "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512":
+		return class + ` required username="…" password="…";`
+	case "OAUTHBEARER":
+		return class + ` required clientId="…" clientSecret="…";`
+	case "AWS_MSK_IAM":
+		return class + " required;"
+	case "GSSAPI":
+		return class + ` required useKeyTab=true keyTab="…" principal="…";`
 	}
 	return ""
 }
@@ -192,15 +198,8 @@ func fits(l *LoginModule, name string) error {
 	if l.Module == "" {
 		return nil
 	}
-	for _, m := range modules {
-		for _, mechanism := range m.mechanisms {
-			if mechanism != name {
-				continue
-			}
-			if l.Module != m.class {
-				return fmt.Errorf("the login module of %s (%s), or another %s: %.100q does not fit", name, m.class, mechanismName, l.Module)
-			}
-		}
+	if class := classOf(name); class != "" && l.Module != class {
+		return fmt.Errorf("the login module of %s (%s), or another %s: %.100q does not fit", name, class, mechanismName, l.Module)
 	}
 	return nil
 }
