@@ -216,7 +216,7 @@ func (f *Flags) remark(name, value, note string) string {
 func environment(getenv func(string) string) []Setting {
 	var settings []Setting
 	for _, property := range (omnibus.Config{}).Properties() {
-		name := variable(property.Name)
+		name := Variable(property.Name)
 		if value := getenv(name); value != "" {
 			settings = append(settings, Setting{Name: property.Name, Value: value, Origin: name})
 		}
@@ -227,9 +227,9 @@ func environment(getenv func(string) string) []Setting {
 	return settings
 }
 
-// variable returns the environment variable of a setting: OMNIBUS_LINGER_MS for linger.ms. Settings that Java does not have
+// Variable returns the environment variable of a setting: OMNIBUS_LINGER_MS for linger.ms. Settings that Java does not have
 // already begin with the prefix.
-func variable(setting string) string {
+func Variable(setting string) string {
 	name := strings.ToUpper(strings.ReplaceAll(setting, ".", "_"))
 	return variablePrefix + strings.TrimPrefix(name, variablePrefix)
 }

@@ -212,7 +212,7 @@ func TestDataDirFollowsTheOperatingSystem(t *testing.T) {
 		{"windows", map[string]string{"LocalAppData": "/l"}, "/l/omnibus/broker"},
 		{"linux", nil, ""},
 	} {
-		got, err := DataDir(func(name string) string { return test.env[name] }, test.goos)
+		got, err := DataDir("", func(name string) string { return test.env[name] }, test.goos)
 		if filepath.ToSlash(got) != test.want || (err == nil) != (test.want != "") {
 			t.Errorf("%s %v: %q, %v; want %q", test.goos, test.env, got, err, test.want)
 		}
@@ -225,13 +225,13 @@ func TestEverySettingHasAVariable(t *testing.T) {
 		"max.in.flight.requests.per.connection": "OMNIBUS_MAX_IN_FLIGHT_REQUESTS_PER_CONNECTION",
 		"omnibus.close.timeout.ms":              "OMNIBUS_CLOSE_TIMEOUT_MS",
 	} {
-		if got := variable(setting); got != want {
+		if got := Variable(setting); got != want {
 			t.Errorf("%s: %s, want %s", setting, got, want)
 		}
 	}
 	names := make(map[string]string)
 	for _, property := range (omnibus.Config{}).Properties() {
-		name := variable(property.Name)
+		name := Variable(property.Name)
 		if other := names[name]; other != "" || name == brokersVariable || name == configVariable || name == dialectVariable {
 			t.Errorf("%s and %s have the same variable", property.Name, other)
 		}

@@ -29,11 +29,9 @@ func (t *Target) embed(ctx context.Context, dir string, factory *cli.Factory) er
 	if _, err := t.Config.Set("security.protocol", "PLAINTEXT"); err != nil {
 		return cli.Usage(err)
 	}
-	if dir == "" {
-		var err error
-		if dir, err = DataDir(factory.Getenv, runtime.GOOS); err != nil {
-			return cli.Usage(err)
-		}
+	dir, err := DataDir(dir, factory.Getenv, runtime.GOOS)
+	if err != nil {
+		return cli.Usage(err)
 	}
 	t.interrupted, t.stderr = ctx.Done(), factory.IO.Err
 	config := embedded.Config{Dir: dir, Logger: factory.Logger()}
@@ -97,9 +95,12 @@ func openEmbedded(ctx context.Context, cfg embedded.Config) (*embedded.Broker, e
 	}
 }
 
-// DataDir returns the default directory of the embedded broker. This is omnibus/broker in the operating system's directory
-// for user data. goos is the system's name as in runtime.GOOS.
-func DataDir(getenv func(string) string, goos string) (string, error) {
+// DataDir returns the directory of the embedded broker: the one given with --data, or else omnibus/broker in the operating
+// system's directory for user data. goos is the system's name as in runtime.GOOS.
+func DataDir(given string, getenv func(string) string, goos string) (string, error) {
+	if given != "" {
+		return given, nil
+	}
 	var bases []string
 	switch goos {
 	case "windows":

@@ -150,7 +150,7 @@ func (f *Flags) assignments(of dialect.Dialect) (said []Setting, mistakes []erro
 func exposure(name string) error {
 	elsewhere := "put it into the file of --config"
 	if secret(name) {
-		elsewhere += ", or into the variable " + variable(name)
+		elsewhere += ", or into the variable " + Variable(name)
 	}
 	return errors.New(settingFlag + ": " + name + " is a secret, and everybody on this machine can read a command line: " + elsewhere)
 }

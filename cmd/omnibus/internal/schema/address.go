@@ -45,11 +45,9 @@ func (a Address) open(factory *cli.Factory, cluster *connect.Flags) (*source, er
 		return nil, cli.Usage(err)
 	}
 	if len(config.URLs) == 0 && cluster.Embedded {
-		dir := cluster.Data
-		if dir == "" {
-			if dir, err = connect.DataDir(factory.Getenv, runtime.GOOS); err != nil {
-				return nil, cli.Usage(err)
-			}
+		dir, err := connect.DataDir(cluster.Data, factory.Getenv, runtime.GOOS)
+		if err != nil {
+			return nil, cli.Usage(err)
 		}
 		config.URLs, config.Transport = []string{embeddedURL}, &embedded.Transport{Dir: dir}
 	}
@@ -102,17 +100,13 @@ func variables() []string {
 	}
 }
 
-func variable(setting string) string {
-	return "OMNIBUS_" + strings.ToUpper(strings.ReplaceAll(setting, ".", "_"))
-}
-
 // settings combines the file, the environment, -X and the flag. Later ones override earlier ones, as in package connect.
 func (a Address) settings(factory *cli.Factory, cluster *connect.Flags) (map[string]string, error) {
 	said := make(map[string]string)
 	sources, _ := cluster.Sources(factory.Getenv) // mistakes are reported when the cluster is opened
 	for _, setting := range sources.Settings {
 		if setting.Origin == "-X" && isSecret(setting.Name) {
-			elsewhere := variable("schema.registry." + strings.TrimPrefix(setting.Name, "schema.registry."))
+			elsewhere := connect.Variable("schema.registry." + strings.TrimPrefix(setting.Name, "schema.registry."))
 			return nil, fmt.Errorf("-X: %s is a secret, and everybody on this machine can read a command line: "+
 				"put it into the file of --config, or into the variable %s", setting.Name, elsewhere)
 		}
@@ -121,7 +115,7 @@ func (a Address) settings(factory *cli.Factory, cluster *connect.Flags) (map[str
 		}
 	}
 	for _, name := range variables() {
-		if value := factory.Getenv(variable(name)); value != "" {
+		if value := factory.Getenv(connect.Variable(name)); value != "" {
 			said[name] = value
 		}
 	}

@@ -119,12 +119,9 @@ func NewCmdServe(f *cli.Factory) *cobra.Command {
 
 // config returns the broker's configuration.
 func (o *Options) config(f *cli.Factory) (embedded.Config, error) {
-	dir := o.Data
-	if dir == "" {
-		var err error
-		if dir, err = connect.DataDir(f.Getenv, runtime.GOOS); err != nil {
-			return embedded.Config{}, err
-		}
+	dir, err := connect.DataDir(o.Data, f.Getenv, runtime.GOOS)
+	if err != nil {
+		return embedded.Config{}, err
 	}
 	config := embedded.Config{
 		Dir: dir, Listen: o.Listen, Advertise: o.Advertise, PartitionsDefault: o.Partitions,
