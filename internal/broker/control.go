@@ -120,3 +120,14 @@ func decode(into kmsg.Response, body []byte) error {
 	}
 	return into.ReadFrom(body)
 }
+
+// AtMost limits the version in which a request is sent.
+func AtMost(request kmsg.Request, version int16) kmsg.Request { return capped{request, version} }
+
+type capped struct {
+	kmsg.Request
+	version int16
+}
+
+// MaxVersion implements kmsg.Request.
+func (c capped) MaxVersion() int16 { return min(c.version, c.Request.MaxVersion()) }

@@ -66,7 +66,7 @@ func (t *Transactions) CommitOffsets(ctx context.Context, member GroupMember, of
 		request.Topics = append(request.Topics, topic)
 	}
 	group := t.pipeline.control.Coordinator(cluster.KeptGroup, member.Group, t.retry)
-	response, late, err := group.Request(ctx, atMost(request, version), func(r kmsg.Response) int16 {
+	response, late, err := group.Request(ctx, broker.AtMost(request, version), func(r kmsg.Response) int16 {
 		for _, topic := range r.(*kmsg.TxnOffsetCommitResponse).Topics {
 			for _, p := range topic.Partitions {
 				if p.ErrorCode != 0 {

@@ -154,7 +154,7 @@ func (t *Transactions) join(ctx context.Context, partitions []sender.TopicPartit
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p.Partition)
 	}
 	t.joins.pause(ctx)
-	_, doubt, err := t.coordinator.Request(ctx, atMost(request, 3), func(r kmsg.Response) int16 {
+	_, doubt, err := t.coordinator.Request(ctx, broker.AtMost(request, 3), func(r kmsg.Response) int16 {
 		code := addedCode(r.(*kmsg.AddPartitionsToTxnResponse))
 		t.joins.answered(code)
 		return code
@@ -246,7 +246,7 @@ func (t *Transactions) End(ctx context.Context, commit, clean bool) (doubt bool,
 	request.TransactionalID, request.ProducerID, request.ProducerEpoch, request.Commit = t.id, now.ID, now.Epoch, commit
 	var capped kmsg.Request = request
 	if !now.verified {
-		capped = atMost(request, 4)
+		capped = broker.AtMost(request, 4)
 	}
 	response, late, err := t.coordinator.Request(ctx, capped, func(r kmsg.Response) int16 { return r.(*kmsg.EndTxnResponse).ErrorCode })
 	if late {
@@ -293,14 +293,3 @@ func (t *Transactions) explain(err error) error {
 	}
 	return err
 }
-
-// atMost limits the version in which a request is sent.
-func atMost(request kmsg.Request, version int16) kmsg.Request { return capped{request, version} }
-
-type capped struct {
-	kmsg.Request
-	version int16
-}
-
-// MaxVersion implements kmsg.Request.
-func (c capped) MaxVersion() int16 { return min(c.version, c.Request.MaxVersion()) }

@@ -153,22 +153,13 @@ func (e *examination) inquire(ctx context.Context, address string, request kmsg.
 		if err != nil || highest < 0 {
 			return nil, cmp.Or(err, io.EOF)
 		}
-		response, err := e.ask(ctx, conn, &upTo{request, highest})
+		response, err := e.ask(ctx, conn, broker.AtMost(request, highest))
 		if !closed(err) {
 			return response, err
 		}
 		e.drop(address)
 	}
 }
-
-// upTo is a request with a lower maximum version.
-type upTo struct {
-	kmsg.Request
-	highest int16
-}
-
-// MaxVersion returns the maximum version to send.
-func (u *upTo) MaxVersion() int16 { return u.highest }
 
 // anyAddress returns an address with an open connection, or "" if there is none.
 func (e *examination) anyAddress() string {
