@@ -227,19 +227,7 @@ func (d descriptions) evidence(q *Question) Evidence {
 
 // watermarks asks a leader for the high watermarks of some partitions. Partitions without an answer are left out.
 func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Question) (map[topicPartition]int64, error) {
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.ReplicaID = -1
-	for _, asked := range byTopic(questions) {
-		topic := kmsg.NewListOffsetsRequestTopic()
-		topic.Topic = asked[0].Topic
-		for _, q := range asked {
-			partition := kmsg.NewListOffsetsRequestTopicPartition()
-			partition.Partition, partition.CurrentLeaderEpoch, partition.Timestamp = q.Partition, q.LeaderEpoch, timestampLatest
-			topic.Partitions = append(topic.Partitions, partition)
-		}
-		request.Topics = append(request.Topics, topic)
-	}
-	answer, err := ask[*kmsg.ListOffsetsResponse](ctx, asker, leader, request)
+	answer, err := ask[*kmsg.ListOffsetsResponse](ctx, asker, leader, listOffsets(questions, timestampLatest))
 	if err != nil {
 		return nil, err
 	}
@@ -252,6 +240,23 @@ func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Que
 		}
 	}
 	return found, nil
+}
+
+// listOffsets makes the request for the offset at a timestamp in the partitions of the questions.
+func listOffsets(questions []*Question, timestampMillis int64) *kmsg.ListOffsetsRequest {
+	request := kmsg.NewPtrListOffsetsRequest()
+	request.ReplicaID = -1
+	for _, asked := range byTopic(questions) {
+		topic := kmsg.NewListOffsetsRequestTopic()
+		topic.Topic = asked[0].Topic
+		for _, q := range asked {
+			partition := kmsg.NewListOffsetsRequestTopicPartition()
+			partition.Partition, partition.CurrentLeaderEpoch, partition.Timestamp = q.Partition, q.LeaderEpoch, timestampMillis
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+	return request
 }
 
 // ends are a leader's answers about the ends of its epochs.

@@ -132,16 +132,7 @@ func (r *reading) logEnd() (int64, error) {
 // offsetAt returns the offset of the first record from a time on (in milliseconds), negative if consumers can read none yet.
 // With timestampEarliest or timestampLatest it returns that end of the log.
 func (r *reading) offsetAt(timestampMillis int64) (int64, error) {
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.ReplicaID = -1
-	partition := kmsg.NewListOffsetsRequestTopicPartition()
-	partition.Partition = r.question.Partition
-	partition.CurrentLeaderEpoch = r.question.LeaderEpoch
-	partition.Timestamp = timestampMillis
-	topic := kmsg.NewListOffsetsRequestTopic()
-	topic.Topic = r.question.Topic
-	topic.Partitions = append(topic.Partitions, partition)
-	request.Topics = append(request.Topics, topic)
+	request := listOffsets([]*Question{r.question}, timestampMillis)
 	answer, err := ask[*kmsg.ListOffsetsResponse](r.ctx, r.asker, r.leader, request)
 	switch {
 	case err != nil:
