@@ -195,10 +195,8 @@ func (j *joins) pause(ctx context.Context) {
 		return
 	}
 	if left := j.wait - time.Since(*since); left > 0 {
-		timer := time.NewTimer(left)
-		defer timer.Stop()
 		select {
-		case <-timer.C:
+		case <-time.After(left):
 		case <-ctx.Done():
 		}
 	}

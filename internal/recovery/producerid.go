@@ -39,11 +39,9 @@ func FetchProducerID(ctx context.Context, requester Requester, client broker.Pri
 		if _, refused := errors.AsType[*RefusedError](err); refused {
 			return ProducerID{}, err
 		}
-		timer := time.NewTimer(failed(failures, err))
 		select {
-		case <-timer.C:
+		case <-time.After(failed(failures, err)):
 		case <-ctx.Done():
-			timer.Stop()
 			waited := time.Since(start).Round(time.Millisecond)
 			return ProducerID{}, fmt.Errorf("no producer id after %v (%w): %w", waited, context.Cause(ctx), err)
 		}
