@@ -1,6 +1,7 @@
 package omnibus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -134,12 +135,8 @@ func resolve(c Config) (*settings, []Note) {
 	fill(&s.Config, countLimits)
 	fill(&s.Config, byteLimits)
 	s.suitMemory(&c, containerLimit())
-	if s.ClientID == "" {
-		s.ClientID = defaultClientID
-	}
-	if s.Logger == nil {
-		s.Logger = slog.Default()
-	}
+	s.ClientID = cmp.Or(s.ClientID, defaultClientID)
+	s.Logger = cmp.Or(s.Logger, slog.Default())
 	s.Interceptors = slices.Clone(c.Interceptors)
 	s.Topics = maps.Clone(c.Topics)
 	s.levels(&c)

@@ -1,6 +1,7 @@
 package omnibus
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -78,10 +79,7 @@ func (s *settings) join(name string, own TopicConfig) (topicSettings, []Note) {
 	if own.Compression != nil {
 		t.codec = *own.Compression
 	}
-	t.level = s.level(t.codec)
-	if own.CompressionLevel != 0 {
-		t.level = own.CompressionLevel
-	}
+	t.level = cmp.Or(own.CompressionLevel, s.level(t.codec))
 	if own.Linger != 0 {
 		t.linger = durationLimit("linger.ms").resolve(own.Linger)
 	}
@@ -97,9 +95,7 @@ func (t *topicSettings) joinSizes(own TopicConfig) {
 	if own.BatchBytes == None {
 		t.batchBytesMax = t.batchBytes
 	}
-	if own.BatchBytesMax != 0 {
-		t.batchBytesMax = own.BatchBytesMax
-	}
+	t.batchBytesMax = cmp.Or(own.BatchBytesMax, t.batchBytesMax)
 }
 
 func (s *settings) joinDelivery(t *topicSettings, name string, own TopicConfig) []Note {

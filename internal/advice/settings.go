@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -30,15 +31,9 @@ func (v values) number(name string) int64 {
 // topicValues returns the settings and the exact linger of a topic, which may override some settings.
 func topicValues(c omnibus.Config, topic string) (values, time.Duration) {
 	own := c.Topics[topic]
-	if own.Linger != 0 {
-		c.Linger = own.Linger
-	}
-	if own.BatchBytes != 0 {
-		c.BatchBytes = own.BatchBytes
-	}
-	if own.BatchBytesMax != 0 {
-		c.BatchBytesMax = own.BatchBytesMax
-	}
+	c.Linger = cmp.Or(own.Linger, c.Linger)
+	c.BatchBytes = cmp.Or(own.BatchBytes, c.BatchBytes)
+	c.BatchBytesMax = cmp.Or(own.BatchBytesMax, c.BatchBytesMax)
 	if own.Compression != nil {
 		c.Compression = *own.Compression
 	}

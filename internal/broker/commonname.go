@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -12,9 +13,7 @@ import (
 // accepted by its common name. crypto/tls does not accept that, but Java's client does if the certificate has no host names, and
 // Kafka's guide long recommended such certificates. ByCommonName returns nil if err has another cause.
 func ByCommonName(config *tls.Config, host string, err error) *tls.Config {
-	if config.ServerName != "" {
-		host = config.ServerName
-	}
+	host = cmp.Or(config.ServerName, host)
 	wrong, ok := errors.AsType[x509.HostnameError](err)
 	if !ok || !commonNameFits(wrong.Certificate, host) {
 		return nil

@@ -157,11 +157,8 @@ func (c *Conn) ProduceVersion(topicIDs bool) (version int16, ok bool) {
 // as the reason. nil means ErrClosed. Only the first reason counts. If the connection was never started, only its socket is
 // closed.
 func (c *Conn) Close(err error) {
-	if err == nil {
-		err = ErrClosed
-	}
 	c.mu.Lock()
-	c.closeLocked(err)
+	c.closeLocked(cmp.Or(err, ErrClosed))
 	c.mu.Unlock()
 	c.transport.Close()
 }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -139,11 +140,8 @@ func (c *Conn) askApiVersions(version int16) (*kmsg.ApiVersionsResponse, error) 
 // exchange sends one request of the handshake and waits for its response.
 func (c *Conn) exchange(request kmsg.Request) (body []byte, err error) {
 	c.mu.Lock()
-	id := c.nextIDLocked()
+	id := cmp.Or(c.nextIDLocked(), firstCorrelationID)
 	c.mu.Unlock()
-	if id == 0 {
-		id = firstCorrelationID
-	}
 	sent, err := c.socket.Write(c.format.AppendRequest(nil, request, id))
 	c.counters.BytesOut.Add(int64(sent))
 	if err != nil {
@@ -177,8 +175,5 @@ func softwareVersion(version string) string {
 		}
 		return '-'
 	}, version)
-	if fit = strings.Trim(fit, "-."); fit == "" {
-		return "unknown"
-	}
-	return fit
+	return cmp.Or(strings.Trim(fit, "-."), "unknown")
 }

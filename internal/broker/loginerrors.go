@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -82,10 +83,7 @@ func (e *LoginError) advice() string {
 
 // Unwrap returns the failure on this side, or the *kerr.Error of the code.
 func (e *LoginError) Unwrap() error {
-	if e.Err != nil {
-		return e.Err
-	}
-	return kerr.ErrorForCode(e.Code)
+	return cmp.Or(e.Err, kerr.ErrorForCode(e.Code))
 }
 
 // Permanent reports whether the same attempt would fail again.

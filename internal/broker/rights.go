@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -124,10 +125,7 @@ func (c Principal) Lacks(r Right) string {
 	if action, ok := c.action(r.Operation); ok {
 		return fmt.Sprintf("this client's role lacks %s: allow %s on it in the role's IAM policy", r, action)
 	}
-	who := c.Principal()
-	if who == "" {
-		who = "this client"
-	}
+	who := cmp.Or(c.Principal(), "this client")
 	return fmt.Sprintf("%s lacks %s: %s", who, r, c.Grant(r))
 }
 
@@ -136,10 +134,7 @@ func (c Principal) Grant(r Right) string {
 	if action, ok := c.action(r.Operation); ok {
 		return "allow " + action + " in the role's IAM policy"
 	}
-	principal := c.Principal()
-	if principal == "" {
-		principal = "User:NAME" // the authorizer's log on the broker has the name
-	}
+	principal := cmp.Or(c.Principal(), "User:NAME") // the authorizer's log on the broker has the name
 	command := "kafka-acls.sh --bootstrap-server HOST:PORT --add --allow-principal " + quoted(principal) +
 		" --operation " + r.Operation + " --" + r.Resource
 	if r.Name == "" {

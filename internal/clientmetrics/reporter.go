@@ -134,9 +134,7 @@ func (r *Reporter) subscribe(ctx context.Context) (pause time.Duration, again bo
 		pause, again = r.judge(answer.ErrorCode)
 		return max(pause, time.Second), again
 	}
-	if answer.ClientInstanceID != [16]byte{} { // the KIP lets brokers leave out an id that they were told
-		r.instance = answer.ClientInstanceID
-	}
+	r.instance = cmp.Or(answer.ClientInstanceID, r.instance) // the KIP lets brokers leave out an id that they were told
 	s := subscriptionOf(answer, r.refused)
 	r.interval = s.interval
 	if s.empty() {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -26,10 +27,7 @@ func (c *Cluster) apply(hints map[hintKey]Hint) (*Cluster, change) {
 	brokers := c.Brokers
 	replaced := make(map[string]*Topic)
 	for _, h := range hints {
-		t := replaced[h.Topic]
-		if t == nil {
-			t = c.Topics[h.Topic]
-		}
+		t := cmp.Or(replaced[h.Topic], c.Topics[h.Topic])
 		node, reachable := h.leader(brokers)
 		if !reachable || !h.newer(t) {
 			continue

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -108,9 +109,7 @@ type Stats struct {
 
 // NewManager returns a Manager that sends its requests through client. It does nothing before Run.
 func NewManager(client *Client, config Config) *Manager {
-	if config.Logger == nil {
-		config.Logger = slog.New(slog.DiscardHandler)
-	}
+	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	config.Retry.Min = max(config.Retry.Min, retryMin)
 	config.Retry.Max = max(config.Retry.Max, retryMin)
 	m := &Manager{config: config, client: client, started: time.Now(), wake: make(chan struct{}, 1)}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -44,10 +45,7 @@ type growth struct {
 // the response replaces the known data whatever its epochs are. forget are topics to remove.
 func (c *Cluster) merge(a *answer, anew bool, forget []string) (*Cluster, change) {
 	var ch change
-	next := &Cluster{ClusterID: a.clusterID, Brokers: a.brokers}
-	if next.ClusterID == "" {
-		next.ClusterID = c.ClusterID
-	}
+	next := &Cluster{ClusterID: cmp.Or(a.clusterID, c.ClusterID), Brokers: a.brokers}
 	if next.ClusterID != c.ClusterID || !maps.Equal(c.Brokers, a.brokers) {
 		ch.differs = true
 	}
@@ -109,9 +107,7 @@ func (t *Topic) merge(told *Topic, anew bool, ch *change) *Topic {
 	}
 	merged := *told
 	merged.former = t.former
-	if merged.ID == [16]byte{} {
-		merged.ID = t.ID
-	}
+	merged.ID = cmp.Or(told.ID, t.ID)
 	merged.Partitions = slices.Clone(told.Partitions)
 	if !anew {
 		merged.keepNewer(t)

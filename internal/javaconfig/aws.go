@@ -1,6 +1,7 @@
 package javaconfig
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,12 +35,7 @@ func awsCredentials(l *LoginModule) (func(context.Context) (aws.Auth, error), er
 
 // awsProfile reads an access key from the file of Amazon's tools.
 func awsProfile(profile string) (aws.Auth, error) {
-	if profile == "" {
-		profile = os.Getenv("AWS_PROFILE")
-	}
-	if profile == "" {
-		profile = "default"
-	}
+	profile = cmp.Or(profile, os.Getenv("AWS_PROFILE"), "default")
 	path := os.Getenv("AWS_SHARED_CREDENTIALS_FILE")
 	if path == "" {
 		home, err := os.UserHomeDir()

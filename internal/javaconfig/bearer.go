@@ -1,6 +1,7 @@
 package javaconfig
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -126,10 +127,7 @@ func (s *Settings) provider(endpoint string, first *LoginModule, decode Decoder)
 	if err != nil {
 		return nil, err
 	}
-	scope := first.Option("scope")
-	if own := s.text("sasl.oauthbearer.scope"); own != "" {
-		scope = own
-	}
+	scope := cmp.Or(s.text("sasl.oauthbearer.scope"), first.Option("scope"))
 	return NewTokenSource(OAuthConfig{
 		Endpoint: endpoint, Credentials: credentials, Scope: scope, Client: client,
 		URLEncode: strings.EqualFold(s.text("sasl.oauthbearer.header.urlencode"), "true"),

@@ -83,9 +83,7 @@ func (l *Log) OpenWithin(name string) (*Log, error) {
 func (l *Log) fail(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.err == nil {
-		l.mu.err = err
-	}
+	l.mu.err = cmp.Or(l.mu.err, err)
 	l.changedLocked()
 	return l.mu.err
 }
@@ -127,9 +125,7 @@ func (l *Log) finish() error {
 	l.mu.Lock()
 	err := l.mu.err
 	l.mu.closed = true
-	if err == nil {
-		l.mu.err = ErrClosed
-	}
+	l.mu.err = cmp.Or(err, ErrClosed)
 	l.changedLocked()
 	l.mu.Unlock()
 	return errors.Join(err, l.unlock())

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -148,9 +149,7 @@ func (r *reader) grow(ctx context.Context, partitions int) {
 func (r *reader) copy(ctx context.Context, out io.Writer) error {
 	buffered := bufio.NewWriterSize(out, outputBytes)
 	err := r.print(ctx, buffered)
-	if flushErr := buffered.Flush(); flushErr != nil {
-		err = flushErr
-	}
+	err = cmp.Or(buffered.Flush(), err)
 	if cli.OutputClosed(err) {
 		return nil
 	}

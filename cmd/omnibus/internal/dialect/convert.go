@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"cmp"
 	"math"
 	"net"
 	"slices"
@@ -79,9 +80,7 @@ func inlinePEM(value string) (java, note string) { return strings.ReplaceAll(val
 func namesOfSuites(value string) (java, note string) {
 	suites := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(":, ", r) })
 	for i, name := range suites {
-		if standard, ok := opensslSuites[name]; ok {
-			suites[i] = standard
-		}
+		suites[i] = cmp.Or(opensslSuites[name], name)
 	}
 	return strings.Join(suites, ","), ""
 }

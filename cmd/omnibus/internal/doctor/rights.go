@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,10 +39,7 @@ func (e *examination) examineRights(subject string) []Finding {
 
 // who returns the client's name on the brokers, if it is known.
 func (e *examination) who() string {
-	if principal := e.client.Principal(); principal != "" {
-		return principal
-	}
-	return "this client"
+	return cmp.Or(e.client.Principal(), "this client")
 }
 
 // asWhom returns the user of the login as text.

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -22,9 +23,7 @@ func (e *examination) examineTLS(ctx context.Context, address string) []Finding 
 	ctx, cancel := context.WithTimeout(ctx, e.timeout)
 	defer cancel()
 	config := e.network.TLS().Clone()
-	if config.ServerName == "" {
-		config.ServerName = hostOf(address)
-	}
+	config.ServerName = cmp.Or(config.ServerName, hostOf(address))
 	state, err := e.greet(ctx, address, config)
 	if named := broker.ByCommonName(config, config.ServerName, err); named != nil {
 		if state, err = e.greet(ctx, address, named); err == nil {

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -17,10 +18,7 @@ func (e *examination) examineSettings(context.Context) []Finding {
 			suited = append(suited, pass("settings", note.Name, "%s, since %s", e.values[note.Name], note.Text))
 			continue
 		}
-		name := note.Name
-		if name == "" {
-			name = "configuration"
-		}
+		name := cmp.Or(note.Name, "configuration")
 		fix := "say what is meant, so that nothing else is done"
 		if strings.HasPrefix(name, "ssl.") || strings.HasPrefix(name, "sasl.") || name == "security.protocol" {
 			fix = "mend it, unless it is meant"

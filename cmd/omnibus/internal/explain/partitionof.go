@@ -2,6 +2,7 @@ package explain
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"io"
 	"maps"
@@ -105,9 +106,7 @@ func RunPartitionOf(ctx context.Context, streams *cli.IO, o *PartitionOfOptions)
 	out := bufio.NewWriter(streams.Out)
 	answer := func(key []byte) error { return printPartition(out, key, o) }
 	err := eachKey(ctx, streams, o.Keys, answer)
-	if flushErr := out.Flush(); err == nil {
-		err = flushErr
-	}
+	err = cmp.Or(err, out.Flush())
 	if cli.OutputClosed(err) {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package perf
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,9 +162,7 @@ func runPerfTest(ctx context.Context, f *cli.Factory, o *perfTestOptions) (err e
 	}
 	defer func() { err = send.Closing(f, err, target.Close()) }()
 	target.Log(f.Logger())
-	if target.Config.ClientID == "" {
-		target.Config.ClientID = clientID
-	}
+	target.Config.ClientID = cmp.Or(target.Config.ClientID, clientID)
 	target.Config.Topics = map[string]omnibus.TopicConfig{o.Topic: {}} // checks its name before the first record
 	producer, err := omnibus.Open(ctx, target.Config)
 	if err != nil {

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -70,9 +71,7 @@ func hostsApart(address string) (string, error) {
 	}
 	if strings.Join(ports, "") != "" && !parameters.Has("port") {
 		for i, port := range ports {
-			if port == "" {
-				ports[i] = "5432"
-			}
+			ports[i] = cmp.Or(port, "5432")
 		}
 		parameters.Set("port", strings.Join(ports, ","))
 	}

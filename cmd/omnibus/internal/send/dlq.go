@@ -2,6 +2,7 @@ package send
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -150,9 +151,7 @@ func (f *letterFile) Close() error {
 	if f.mu.failed == nil {
 		f.mu.failed = journal.IgnoreUnsupported(f.file.Sync())
 	}
-	if err := f.file.Close(); f.mu.failed == nil {
-		f.mu.failed = err
-	}
+	f.mu.failed = cmp.Or(f.mu.failed, f.file.Close())
 	return f.failureLocked()
 }
 

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -19,9 +20,7 @@ var codePages = map[string]string{"cp932": "shift_jis", "cp936": "gbk", "cp949":
 // BinaryName.
 func EncodingOf(name string) (encoding.Encoding, error) {
 	name = strings.ToLower(strings.TrimSpace(name))
-	if known, ok := codePages[name]; ok {
-		name = known
-	}
+	name = cmp.Or(codePages[name], name)
 	if name == "" || name == BinaryName {
 		return nil, nil
 	}

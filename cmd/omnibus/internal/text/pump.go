@@ -1,6 +1,7 @@
 package text
 
 import (
+	"cmp"
 	"errors"
 	"io"
 )
@@ -101,9 +102,7 @@ func (p *pump) read(i int, buffer []byte) (c chunk) {
 		c.err = err
 	}
 	if closer, ok := reader.(io.Closer); ok {
-		if err := closer.Close(); c.err == nil {
-			c.err = err
-		}
+		c.err = cmp.Or(c.err, closer.Close())
 	}
 	return c
 }
