@@ -1,6 +1,7 @@
 package omnibus
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -52,10 +53,5 @@ func (c *Config) isSet(javaName string) bool {
 }
 
 func isSet[T int | int64 | time.Duration](c *Config, limits []limit[T], javaName string) bool {
-	for i := range limits {
-		if limits[i].javaName == javaName {
-			return *limits[i].at(c) != 0
-		}
-	}
-	return false
+	return slices.ContainsFunc(limits, func(l limit[T]) bool { return l.javaName == javaName && *l.at(c) != 0 })
 }

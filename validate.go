@@ -84,12 +84,7 @@ func (k *checker) add(field, javaName string, value any, want string) {
 }
 
 func (k *checker) sound(fields ...string) bool {
-	for _, field := range fields {
-		if k.bad[field] {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(fields, func(field string) bool { return k.bad[field] })
 }
 
 func checkLimits[T int | int64 | time.Duration](k *checker, limits []limit[T]) {

@@ -69,12 +69,7 @@ func (r *recorder) snapshot() (l *load, now time.Duration) {
 		lanes: slices.Clone(r.known), samples: slices.Clone(r.samples.kept),
 		failures: float64(r.failed) / float64(max(r.sent.added, 1)),
 	}
-	for b := range r.sent.all() {
-		l.batches = append(l.batches, *b)
-	}
-	for a := range r.answered.all() {
-		l.answers = append(l.answers, *a)
-	}
+	l.batches, l.answers = slices.Collect(r.sent.all()), slices.Collect(r.answered.all())
 	return l, now
 }
 

@@ -30,10 +30,10 @@ func (r *ring[T]) at(number int64) *T {
 }
 
 // all returns the values, oldest first.
-func (r *ring[T]) all() iter.Seq[*T] {
-	return func(yield func(*T) bool) {
+func (r *ring[T]) all() iter.Seq[T] {
+	return func(yield func(T) bool) {
 		for number := r.added - int64(len(r.values)) + 1; number <= r.added; number++ {
-			if !yield(r.at(number)) {
+			if !yield(*r.at(number)) {
 				return
 			}
 		}

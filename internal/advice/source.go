@@ -202,8 +202,7 @@ func (l *load) single(callers int) {
 			l.singles = append(l.singles, one)
 		}
 	}
-	for from := 0; from < len(l.singles); from += callers {
-		some := l.singles[from:min(from+callers, len(l.singles))]
+	for some := range slices.Chunk(l.singles, callers) {
 		random.Shuffle(len(some), func(i, j int) { some[i], some[j] = some[j], some[i] })
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -181,15 +182,13 @@ func CanonicalAddresses(ctx context.Context, address string) ([]string, error) {
 		return nil, dialError(address, err)
 	}
 	var canonical []string
-	seen := make(map[string]bool, len(ips))
 	for _, ip := range ips {
 		name := ip
 		if names, err := net.DefaultResolver.LookupAddr(ctx, ip); err == nil && len(names) > 0 {
 			name = strings.TrimSuffix(names[0], ".")
 		}
-		if !seen[name] {
-			seen[name] = true
-			canonical = append(canonical, net.JoinHostPort(name, port))
+		if found := net.JoinHostPort(name, port); !slices.Contains(canonical, found) {
+			canonical = append(canonical, found)
 		}
 	}
 	return canonical, nil

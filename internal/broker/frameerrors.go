@@ -3,6 +3,7 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -24,12 +25,7 @@ func (e *ForeignError) IsTLS() bool {
 }
 
 func (e *ForeignError) isText() bool {
-	for _, b := range e.head {
-		if b != '\r' && b != '\n' && (b < ' ' || b > '~') {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(e.head[:], func(b byte) bool { return b != '\r' && b != '\n' && (b < ' ' || b > '~') })
 }
 
 // Error describes what the bytes look like.

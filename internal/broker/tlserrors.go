@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 )
@@ -76,8 +77,7 @@ func unknownAuthority(err error) string {
 }
 
 func wrongName(e x509.HostnameError) string {
-	var names []string
-	names = append(names, e.Certificate.DNSNames...)
+	names := slices.Clone(e.Certificate.DNSNames)
 	for _, ip := range e.Certificate.IPAddresses {
 		names = append(names, ip.String())
 	}

@@ -1,6 +1,9 @@
 package journal
 
-import "sync"
+import (
+	"maps"
+	"sync"
+)
 
 // Tally has the positions of records whose outcome is final: they are in Kafka, or were refused and kept. It is filled from the
 // outcomes themselves, one by one, and does not depend on the marks, from which the positions to remove are derived. A record
@@ -74,11 +77,7 @@ func (t *Tally) Through(from, before uint64) uint64 {
 func (t *Tally) Forget(before uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for at := range t.chunks {
-		if (at+1)*chunkPositions <= before {
-			delete(t.chunks, at)
-		}
-	}
+	maps.DeleteFunc(t.chunks, func(at uint64, _ *tallyChunk) bool { return (at+1)*chunkPositions <= before })
 	if (t.lastAt+1)*chunkPositions <= before {
 		t.last = nil
 	}

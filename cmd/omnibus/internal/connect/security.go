@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -76,20 +77,10 @@ func secret(name string) bool {
 	case "ssl.truststore.certificates", "ssl.keystore.certificate.chain":
 		return false
 	}
-	for _, p := range (omnibus.Config{}).Properties() {
-		if p.Name == name {
-			return p.Type == "PASSWORD"
-		}
-	}
-	return false
+	return slices.ContainsFunc(omnibus.Config{}.Properties(), func(p omnibus.Property) bool { return p.Name == name && p.Type == "PASSWORD" })
 }
 
 // holdsSecret reports whether a configuration contains a secret.
 func holdsSecret(config omnibus.Config) bool {
-	for _, p := range config.Properties() {
-		if p.Value != p.Default && secret(p.Name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(config.Properties(), func(p omnibus.Property) bool { return p.Value != p.Default && secret(p.Name) })
 }

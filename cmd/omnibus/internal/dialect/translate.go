@@ -70,8 +70,7 @@ func (v *vocabulary) translate(weak, strong []Setting) (below, above Reading) {
 		}
 		t.said[name] = entry{s, at}
 	}
-	names := slices.Collect(maps.Keys(t.said))
-	slices.SortFunc(names, func(a, b string) int { return t.said[a].at - t.said[b].at })
+	names := slices.SortedFunc(maps.Keys(t.said), func(a, b string) int { return t.said[a].at - t.said[b].at })
 	for _, name := range names {
 		t.apply(name, t.said[name])
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -47,10 +48,8 @@ type notes struct {
 func (n *notes) add(class string, at Origin, format string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, note := range n.mu.list {
-		if note.Class == class {
-			return
-		}
+	if slices.ContainsFunc(n.mu.list, func(note Note) bool { return note.Class == class }) {
+		return
 	}
 	n.mu.list = append(n.mu.list, Note{class, at.File, at.Line, fmt.Sprintf(format, at)})
 }

@@ -2,6 +2,7 @@ package text
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 )
 
@@ -67,12 +68,9 @@ var signatures = []signature{
 
 // mayBeRefused reports whether head is the beginning of a signature.
 func mayBeRefused(head []byte) bool {
-	for _, known := range signatures {
-		if known.at == 0 && len(head) < len(known.magic) && strings.HasPrefix(known.magic, string(head)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(signatures, func(known signature) bool {
+		return known.at == 0 && len(head) < len(known.magic) && strings.HasPrefix(known.magic, string(head))
+	})
 }
 
 // refusal returns an error if head is the beginning of an input that is not text.
