@@ -17,14 +17,8 @@ const topicExitHelp = "Exit codes: 0 done, 1 wrong usage or configuration, 3 not
 
 // NewCmdTopic returns the command with its subcommands.
 func NewCmdTopic(f *cli.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "topic",
-		Short: "List, describe, create, change and delete topics",
-		Args:  cobra.NoArgs,
-		RunE:  cli.NeedSubcommand,
-	}
-	cmd.AddCommand(newCmdCreate(f), newCmdList(f), newCmdDescribe(f), newCmdAlter(f), newCmdDelete(f))
-	return cmd
+	return cli.Group("topic", "List, describe, create, change and delete topics",
+		newCmdCreate(f), newCmdList(f), newCmdDescribe(f), newCmdAlter(f), newCmdDelete(f))
 }
 
 // topicRequest holds the arguments and flags that all subcommands of topic have.

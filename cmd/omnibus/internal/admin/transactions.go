@@ -18,15 +18,10 @@ const transactionsExitHelp = "Exit codes: 0 done, 1 wrong usage or configuration
 
 // NewCmdTransactions returns the command with its subcommands.
 func NewCmdTransactions(f *cli.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "transactions",
-		Short: "List, describe and abort transactions",
-		Long: `Consumers with isolation.level=read_committed read nothing behind the oldest open transaction of a partition. These commands tell
-whose that is, and end it.`,
-		Args: cobra.NoArgs,
-		RunE: cli.NeedSubcommand,
-	}
-	cmd.AddCommand(newCmdListTransactions(f), newCmdDescribeTransactions(f), newCmdAbort(f))
+	cmd := cli.Group("transactions", "List, describe and abort transactions",
+		newCmdListTransactions(f), newCmdDescribeTransactions(f), newCmdAbort(f))
+	cmd.Long = `Consumers with isolation.level=read_committed read nothing behind the oldest open transaction of a partition. These commands tell
+whose that is, and end it.`
 	return cmd
 }
 
@@ -111,7 +106,6 @@ func newCmdDescribeTransactions(f *cli.Factory) *cobra.Command {
 ` + transactionsExitHelp,
 		Example: `  omnibus transactions describe billing-1 --brokers localhost:9092`,
 		Args:    cobra.MinimumNArgs(1),
-		PreRunE: func(*cobra.Command, []string) error { return o.output.Check() },
 	}
 	return o.bind(cmd, f, func([]string) error { return nil }, func(ctx context.Context, s *session) error {
 		return o.describeTransactions(ctx, s, cmd.Flags().Args())

@@ -18,3 +18,10 @@ func NeedSubcommand(cmd *cobra.Command, _ []string) error {
 	}
 	return Usage(fmt.Errorf("%s does nothing by itself, want one of: %s", cmd.CommandPath(), strings.Join(names, ", ")))
 }
+
+// Group returns a command that does nothing but hold others.
+func Group(use, short string, commands ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, RunE: NeedSubcommand}
+	cmd.AddCommand(commands...)
+	return cmd
+}

@@ -31,14 +31,7 @@ type Options struct {
 
 // NewCmdConfig returns the command with its only subcommand.
 func NewCmdConfig(f *cli.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "config",
-		Short: "Show the configuration that holds",
-		Args:  cobra.NoArgs,
-		RunE:  cli.NeedSubcommand,
-	}
-	cmd.AddCommand(newCmdShow(f))
-	return cmd
+	return cli.Group("config", "Show the configuration that holds", newCmdShow(f))
 }
 
 func newCmdShow(f *cli.Factory) *cobra.Command {

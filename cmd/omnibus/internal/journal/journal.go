@@ -22,14 +22,7 @@ const exitHelp = "Exit codes: 0 done, 1 wrong usage, 3 not done, 4 some of the j
 
 // NewCmdJournal returns the command with its subcommands.
 func NewCmdJournal(f *cli.Factory) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "journal",
-		Short: "Look into a producer's journal, and get the records out",
-		Args:  cobra.NoArgs,
-		RunE:  cli.NeedSubcommand,
-	}
-	cmd.AddCommand(newCmdShow(f), newCmdExport(f))
-	return cmd
+	return cli.Group("journal", "Look into a producer's journal, and get the records out", newCmdShow(f), newCmdExport(f))
 }
 
 // read calls visit for each record of the journal. The error carries the exit code.
