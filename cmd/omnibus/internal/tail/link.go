@@ -37,11 +37,7 @@ func (f *Follower) isLink() bool {
 
 // folder returns the folder of the path, with symbolic links resolved.
 func (f *Follower) folder() string {
-	dir := filepath.Dir(f.Path)
-	if real, err := filepath.EvalSymlinks(dir); err == nil {
-		return real
-	}
-	return dir
+	return targetOf(filepath.Dir(f.Path))
 }
 
 // relative converts a target to the form of Part.Led. That is relative to the folder, so that it stays valid if the folder
