@@ -100,21 +100,5 @@ func authorities(value string) (java, note string) { return means("probe", "")(v
 
 // quoted quotes a value for a JAAS configuration.
 func quoted(value string) string {
-	var text strings.Builder
-	text.WriteByte('"')
-	for i := range len(value) {
-		switch c := value[i]; {
-		case c == '"' || c == '\\':
-			text.WriteByte('\\')
-			text.WriteByte(c)
-		case c == '\n':
-			text.WriteString(`\n`)
-		case c == '\r':
-			text.WriteString(`\r`)
-		default:
-			text.WriteByte(c)
-		}
-	}
-	text.WriteByte('"')
-	return text.String()
+	return `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`, "\n", `\n`, "\r", `\r`).Replace(value) + `"`
 }
