@@ -48,10 +48,7 @@ func TakeProviders(lines []Line) (*Providers, []Line, []LineError) {
 	}
 	p := &Providers{byName: make(map[string]provider)}
 	var errs []LineError
-	for name := range strings.SplitSeq(settings[providersName].Value, ",") {
-		if name = strings.TrimSpace(name); name == "" {
-			continue
-		}
+	for _, name := range list(settings[providersName].Value) {
 		made, err := newProvider(name, settings)
 		if err != nil {
 			errs = append(errs, LineError{settings[providersName].Number, err})
@@ -72,10 +69,8 @@ func newProvider(name string, settings map[string]Line) (p provider, err error) 
 		return p, fmt.Errorf("%s.class is %q: want %sEnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider; "+
 			"other Java classes cannot run here", prefix, class.Value, providerPackage)
 	}
-	for path := range strings.SplitSeq(settings[prefix+".param.allowed.paths"].Value, ",") {
-		if path = strings.TrimSpace(path); path != "" {
-			p.allowed = append(p.allowed, filepath.Clean(path))
-		}
+	for _, path := range list(settings[prefix+".param.allowed.paths"].Value) {
+		p.allowed = append(p.allowed, filepath.Clean(path))
 	}
 	if pattern := settings[prefix+".param.allowlist.pattern"].Value; pattern != "" {
 		if p.pattern, err = regexp.Compile("^(?:" + pattern + ")$"); err != nil {

@@ -138,17 +138,12 @@ var checks = map[string]func(text string) error{
 	"ssl.truststore.type":               oneOf("JKS", "PKCS12", "PEM"),
 	"ssl.enabled.protocols":             checkVersions,
 	"ssl.cipher.suites":                 checkSuites,
-	mechanismName:                       oneOf(mechanisms()...),
+	mechanismName:                       oneOf("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "AWS_MSK_IAM", "GSSAPI"),
 	login:                               checkLogin,
 	"sasl.login.connect.timeout.ms":     checkMillis,
 	"sasl.login.read.timeout.ms":        checkMillis,
 	"sasl.oauthbearer.header.urlencode": oneOf("true", "false"),
 	tokenEndpoint:                       checkEndpoint,
-}
-
-// mechanisms returns the names of the mechanisms that can be configured by name.
-func mechanisms() []string {
-	return []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "AWS_MSK_IAM", "GSSAPI"}
 }
 
 // oneOf returns a check for one of the words. It ignores case, as Java does.
