@@ -57,16 +57,10 @@ func (s *settings) topicDefaults() topicSettings {
 
 // level returns the configured level of a codec, or 0 for codecs without levels.
 func (s *settings) level(codec Compression) int {
-	switch codec {
-	case CompressionGzip:
-		return s.GzipLevel
-	case CompressionLZ4:
-		return s.LZ4Level
-	case CompressionZstd:
-		return s.ZstdLevel
-	default:
-		return 0
+	if name := levelNames[codec]; name != "" {
+		return *countLimit(name).at(&s.Config)
 	}
+	return 0
 }
 
 // join returns the settings for the named topic, which own overrides, and notes about them.
