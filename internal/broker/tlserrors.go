@@ -67,8 +67,7 @@ func ExplainTLS(err error, host string, ownCertificate, greeted bool) *TLSError 
 
 func unknownAuthority(err error) string {
 	signer := "an authority"
-	var failed *tls.CertificateVerificationError
-	if errors.As(err, &failed) && len(failed.UnverifiedCertificates) > 0 {
+	if failed, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && len(failed.UnverifiedCertificates) > 0 {
 		chain := failed.UnverifiedCertificates
 		signer = fmt.Sprintf("%.200q", chain[len(chain)-1].Issuer.String())
 	}

@@ -13,10 +13,7 @@ import (
 
 // shareLocked adds the leaders of one more topic to the brokers that have a share.
 func (p *Pipeline) shareLocked(known *cluster.Topic) {
-	leading := maps.Clone(p.mu.leading)
-	if leading == nil {
-		leading = make(map[int32]struct{})
-	}
+	leading := maps.Collect(maps.All(p.mu.leading))
 	leaders(known, leading)
 	p.setLeadingLocked(leading)
 }

@@ -50,8 +50,7 @@ func (e *examination) greet(ctx context.Context, address string, config *tls.Con
 	if err := conn.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}
-	state := conn.ConnectionState()
-	return &state, nil
+	return new(conn.ConnectionState()), nil
 }
 
 // open opens a TCP connection as a producer does.

@@ -20,9 +20,6 @@ type field struct {
 	Means string `json:"means"`
 }
 
-// encode returns the record as encoded at the beginning of a batch.
-func (r *record) encode() []byte { return recordbatch.AppendRecord(nil, &r.Record) }
-
 // dissector splits an encoded record into its parts.
 type dissector struct {
 	data   []byte

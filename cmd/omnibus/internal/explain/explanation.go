@@ -55,7 +55,7 @@ type limit struct {
 }
 
 func newExplanation(r *record, t *topic, rules *rules) *explanation {
-	data := r.encode()
+	data := recordbatch.AppendRecord(nil, &r.Record)
 	e := &explanation{
 		Topic: t.name, Envelope: r.envelope, RecordBytes: len(data), BatchBytes: recordbatch.BatchHeaderLen + len(data), Partitions: len(t.partitions),
 	}

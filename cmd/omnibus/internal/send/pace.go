@@ -2,7 +2,6 @@ package send
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -48,8 +47,7 @@ func parseRate(text string) (*pacer, error) {
 	}
 	rate, err := strconv.ParseFloat(number, 64)
 	if err != nil || !(rate*unit > 0) || rate*unit > 1e15 {
-		return nil, fmt.Errorf("--rate is %q, %w", text,
-			errors.New("want records a second such as 500/s, or bytes a second such as 10MB/s or 64KiB/s"))
+		return nil, fmt.Errorf("--rate is %q, want records a second such as 500/s, or bytes a second such as 10MB/s or 64KiB/s", text)
 	}
 	p.perSecond = rate * unit
 	return p, nil
