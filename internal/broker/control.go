@@ -3,9 +3,12 @@ package broker
 import (
 	"context"
 	"fmt"
+	"net"
+	"strconv"
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -131,3 +134,16 @@ type capped struct {
 
 // MaxVersion implements kmsg.Request.
 func (c capped) MaxVersion() int16 { return min(c.version, c.Request.MaxVersion()) }
+
+// CoordinatorAddress returns the address in an answer about one coordinator, or the error of its code.
+func CoordinatorAddress(answer *kmsg.FindCoordinatorResponse) (string, error) {
+	code, host, port := answer.ErrorCode, answer.Host, answer.Port
+	if len(answer.Coordinators) > 0 { // from version 4 on
+		found := &answer.Coordinators[0]
+		code, host, port = found.ErrorCode, found.Host, found.Port
+	}
+	if err := kerr.ErrorForCode(code); err != nil {
+		return "", err
+	}
+	return net.JoinHostPort(host, strconv.Itoa(int(port))), nil
+}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
 	"sync"
 	"time"
 
@@ -134,15 +132,9 @@ func (c *Coordinator) find(ctx context.Context) (string, error) {
 	if !ok {
 		return "", fmt.Errorf("a FindCoordinator request was answered with %T", response)
 	}
-	code, host, port := answer.ErrorCode, answer.Host, answer.Port
-	if len(answer.Coordinators) > 0 { // from version 4 on
-		found := &answer.Coordinators[0]
-		code, host, port = found.ErrorCode, found.Host, found.Port
-	}
-	if err := kerr.ErrorForCode(code); err != nil {
+	if address, err = broker.CoordinatorAddress(answer); err != nil {
 		return "", err
 	}
-	address = net.JoinHostPort(host, strconv.Itoa(int(port)))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.address = address

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -66,15 +64,7 @@ func (e *examination) coordinator(ctx context.Context, kind int8, key string) (a
 	if err != nil {
 		return "", err
 	}
-	answer := response.(*kmsg.FindCoordinatorResponse)
-	code, host, port := answer.ErrorCode, answer.Host, answer.Port
-	if len(answer.Coordinators) > 0 {
-		code, host, port = answer.Coordinators[0].ErrorCode, answer.Coordinators[0].Host, answer.Coordinators[0].Port
-	}
-	if err := kerr.ErrorForCode(code); err != nil {
-		return "", err
-	}
-	return net.JoinHostPort(host, strconv.Itoa(int(port))), nil
+	return broker.CoordinatorAddress(response.(*kmsg.FindCoordinatorResponse))
 }
 
 func (e *examination) noCoordinator(err error, right broker.Right) fault {
