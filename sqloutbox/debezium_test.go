@@ -12,6 +12,7 @@ import (
 // A table of Debezium's event router is relayed in the same way as by the router. It has one more column, which applications
 // can ignore. The roles have only the rights in docs/outbox.md.
 func TestATableOfDebeziumIsRelayedAsItsRouterDid(t *testing.T) {
+	t.Parallel()
 	const (
 		key     = "00000000-0000-0000-0000-000000000017"
 		primary = `id uuid primary key, made timestamptz default now()`

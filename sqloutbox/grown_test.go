@@ -29,6 +29,7 @@ func (c produceWaits) Write(request []byte) (int, error) {
 }
 
 func TestAKeyWaitsBehindItsRefusedRowThoughItMovesToAnotherPartition(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	broker, err := embedded.Open(embedded.Config{Dir: t.TempDir(), NoSync: true, PartitionsDefault: 1})

@@ -11,6 +11,7 @@ import (
 
 // Kafka refuses the second row of a key while later ones may be in flight.
 func TestTheKeyOfARefusedRowWaitsAlone(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	o.commitLate()

@@ -115,6 +115,7 @@ func (o *outbox) awaitOrders(topics *kafkatest.Cluster, value string, rows int, 
 
 // Refused rows keep their ids from the outbox, where other rows get the same ids.
 func TestAKeyWaitsBehindARefusedRowThoughIDsBeginAgain(t *testing.T) {
+	t.Parallel()
 	for _, again := range []string{
 		`truncate omnibus_outbox restart identity`, `select setval('omnibus_outbox_id_seq', 8)`,
 	} {
@@ -141,6 +142,7 @@ func TestAKeyWaitsBehindARefusedRowThoughIDsBeginAgain(t *testing.T) {
 
 // If a table is renamed, the view of Debezium's layout still refers to it.
 func TestAViewOfARenamedTableStopsTheRelay(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	const table sqloutbox.Table = "outbox"
 	create := table.Schema(sqloutbox.LayoutDebezium)

@@ -88,6 +88,7 @@ func (t observedTx) Rollback() error {
 
 // Behind a pooler, an application's statement may get the arguments of another one.
 func TestEachStatementRunsInATransaction(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	connector, err := pq.NewConnector(o.server.URL())
 	if err != nil {
@@ -122,6 +123,7 @@ func TestEachStatementRunsInATransaction(t *testing.T) {
 }
 
 func TestAPoolerOfStatementsIsRefused(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	db := o.server.StartPooler("statement", 4).Open(t)
@@ -155,6 +157,7 @@ func (o *outbox) awaitGeneration(n int, within time.Duration) {
 
 // A relay behind a pooler has no lock. Another relay must not conclude that it is dead.
 func TestARelayBehindAPoolerIsNotReplacedByOneBesideIt(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	direct := o.db
@@ -179,6 +182,7 @@ func TestARelayBehindAPoolerIsNotReplacedByOneBesideIt(t *testing.T) {
 // An application may change the search path of a session, which the pooler then gives to another client. The relay must still
 // find its table.
 func TestTheRelayKeepsItsTableWhateverPathASessionHas(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	o.exec(`create schema other; set search_path = other;` + sqloutbox.DefaultTable.Schema(sqloutbox.LayoutRecord) + `reset search_path`)

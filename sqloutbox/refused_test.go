@@ -14,6 +14,7 @@ import (
 
 // A process that was frozen or killed may still have such a statement in flight.
 func TestARelayThatWasReplacedRefusesNothing(t *testing.T) {
+	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
 	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
@@ -49,6 +50,7 @@ func TestARelayThatWasReplacedRefusesNothing(t *testing.T) {
 
 // A relay that was frozen continues with its old state. If it removed positions of rows, these would be sent again.
 func TestARelayThatWasReplacedForgetsNoPosition(t *testing.T) {
+	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
 	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
@@ -75,6 +77,7 @@ func TestARelayThatWasReplacedForgetsNoPosition(t *testing.T) {
 
 // Kafka may refuse a row when there are no other changes to save.
 func TestARefusedRowIsNotCountedAmongThoseThatWait(t *testing.T) {
+	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
 	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
@@ -128,6 +131,7 @@ func work(t *testing.T, db *sql.DB) *queue {
 // An earlier relay may have rows of a held key in flight. If they arrive after they were moved, other rows must not be mistaken
 // for them.
 func TestWhereHeldRowsAreMissingIsNotedWhenTheyAreMoved(t *testing.T) {
+	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
 	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
@@ -159,6 +163,7 @@ func TestWhereHeldRowsAreMissingIsNotedWhenTheyAreMoved(t *testing.T) {
 
 // An earlier relay that ignored keys may already have sent rows of the same key to other partitions.
 func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) {
+	t.Parallel()
 	for rule, want := range map[partitioner.Stored]int{{IgnoreKeys: true}: 0, {}: 2} {
 		t.Run(rule.String(), func(t *testing.T) {
 			db := pgtest.Start(t).Open()
@@ -197,6 +202,7 @@ func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) 
 // A row after one that is too large may be held before the next epoch has a sequence. The marks then never get another epoch,
 // and the next relay must not mistake records of this epoch for rows that are still to be sent.
 func TestAHeldRowLeavesNoGapBehindWhichRecordsHaveNumbers(t *testing.T) {
+	t.Parallel()
 	db := pgtest.Start(t).Open()
 	defer db.Close()
 	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {

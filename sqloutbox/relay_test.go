@@ -119,6 +119,7 @@ func (o *outbox) awaitEmpty() {
 }
 
 func TestCommittedRowsArriveInTheirOrderAndAreDeleted(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	end := o.relay()
@@ -164,6 +165,7 @@ func TestCommittedRowsArriveInTheirOrderAndAreDeleted(t *testing.T) {
 
 // A relay sends all rows that a killed one left, whatever its version was.
 func TestTablesOfEachFormatGoOn(t *testing.T) {
+	t.Parallel()
 	stored, err := filepath.Glob("testdata/format-*.sql")
 	if err != nil || len(stored) == 0 {
 		t.Fatal("no samples", err)
@@ -193,6 +195,7 @@ func TestTablesOfEachFormatGoOn(t *testing.T) {
 }
 
 func TestARowThatIsNoRecordHoldsUpNoOther(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	_, err := o.db.Exec(`insert into omnibus_outbox (topic, value, headers) values
@@ -213,6 +216,7 @@ func TestARowThatIsNoRecordHoldsUpNoOther(t *testing.T) {
 }
 
 func TestARowForAPartitionThatDoesNotExistIsRefused(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	_, err := o.db.Exec(`insert into omnibus_outbox (topic, value, partition) values ('orders', 'first', 0), ('orders', 'stuck', 9), ('orders', 'stuck', -5), ('orders', 'last', 0)`)
@@ -229,6 +233,7 @@ func TestARowForAPartitionThatDoesNotExistIsRefused(t *testing.T) {
 
 // A long transaction has small ids. The relay must not skip them because of other rows.
 func TestATransactionThatLastsKeepsItsPlaceInTheOrderOfAKey(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	defer o.relay()()
@@ -316,6 +321,7 @@ func (c *lateConn) Read(answer []byte) (int, error) {
 }
 
 func TestStatusSaysWhyRowsWait(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	defer o.relay()()
@@ -342,6 +348,7 @@ func (o *outbox) awaitTrouble(text string) {
 }
 
 func TestStatusSaysHowRowsOfATopicThatWasMadeAnewAreSent(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	relay := func(partitions int) (end func()) {
@@ -363,6 +370,7 @@ func TestStatusSaysHowRowsOfATopicThatWasMadeAnewAreSent(t *testing.T) {
 }
 
 func TestADatabaseThatWillNeverAnswerIsAnErrorAtTheStart(t *testing.T) {
+	t.Parallel()
 	server := pgtest.Start(t)
 	for name, address := range map[string]string{
 		"no such database": strings.Replace(server.URL(), "/postgres?", "/missing?", 1),
@@ -384,6 +392,7 @@ func TestADatabaseThatWillNeverAnswerIsAnErrorAtTheStart(t *testing.T) {
 
 // A failover or a backup may restore a database that lacks the relay's last changes, and uses ids again.
 func TestWhatIsNewToAnOlderDatabaseIsSent(t *testing.T) {
+	t.Parallel()
 	o := newOutbox(t)
 	o.create()
 	run := func(statements ...string) {

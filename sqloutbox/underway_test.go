@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
@@ -28,9 +31,26 @@ func newSlowNetwork() *slowNetwork {
 	return &slowNetwork{kept: make(chan struct{}), deliver: make(chan struct{}), delivered: make(chan struct{})}
 }
 
-// config returns settings with which a row of 2 MB is sent, and shares its batch with no other row.
+// config returns settings with which a row that the topic refuses shares its batch with no other row.
 func (n *slowNetwork) config() omnibus.Config {
-	return omnibus.Config{MaxRequestBytes: 4 << 20, BatchBytes: 1, BatchBytesMax: 1 << 20, Dial: n.dial}
+	return omnibus.Config{BatchBytes: 1, BatchBytesMax: 2000, Dial: n.dial}
+}
+
+// newNarrowOutbox returns an outbox whose topic refuses rows of 4,000 bytes. Requests behind such a small one leave at once,
+// however slow the machine is.
+func newNarrowOutbox(t *testing.T) *outbox {
+	t.Helper()
+	o := newOutbox(t)
+	o.create()
+	client, err := kgo.NewClient(kgo.SeedBrokers(o.broker.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 2, 1, map[string]*string{"max.message.bytes": new("3000")}, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	return o
 }
 
 type slowConn struct {
@@ -105,14 +125,14 @@ func (c *slowConn) Close() error {
 }
 
 func TestWhatWasUnderWayBehindARefusedRowIsNotWritten(t *testing.T) {
-	o := newOutbox(t)
-	o.create()
+	t.Parallel()
+	o := newNarrowOutbox(t)
 	network := newSlowNetwork()
 	defer o.run(&sqloutbox.Relay{HoldKeys: true, Config: network.config()})()
-	o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', repeat('o', 900000)::bytea, 'first', 0)`) // after it, several requests may be in flight
+	o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', 'other', 'first', 0)`) // after it, several requests may be in flight
 	o.awaitEmpty()
 	o.exec(`insert into omnibus_outbox (topic, key, value, partition)
-		values ('orders', 'held', decode(repeat('00', 2000000), 'hex'), 0), ('orders', 'held', 'waits', 0)`)
+		values ('orders', 'held', decode(repeat('00', 4000), 'hex'), 0), ('orders', 'held', 'waits', 0)`)
 	o.awaitEmpty()
 	o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', 'other', 'next', 0)`)
 	o.awaitEmpty()
@@ -132,6 +152,7 @@ func TestWhatWasUnderWayBehindARefusedRowIsNotWritten(t *testing.T) {
 
 // The relay ends after it has moved the row, and before it can begin an epoch.
 func TestWhatADeadRelaySentBehindARefusedRowIsNotWritten(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		hold    bool
 		refused int
@@ -141,15 +162,14 @@ func TestWhatADeadRelaySentBehindARefusedRowIsNotWritten(t *testing.T) {
 		"its key goes on": {false, 1, []string{"first", "behind", "next", "last"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := newOutbox(t)
-			o.create()
+			o := newNarrowOutbox(t)
 			network := newSlowNetwork()
 			network.severed = true
 			end := o.run(&sqloutbox.Relay{HoldKeys: c.hold, Config: network.config()})
-			o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', repeat('o', 900000)::bytea, 'first', 0)`) // after it, several requests may be in flight
+			o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', 'other', 'first', 0)`) // after it, several requests may be in flight
 			o.awaitEmpty()
 			o.exec(`insert into omnibus_outbox (topic, key, value, partition) values
-				('orders', 'held', decode(repeat('00', 2000000), 'hex'), 0), ('orders', 'held', 'behind', 0), ('orders', 'other', 'next', 0)`)
+				('orders', 'held', decode(repeat('00', 4000), 'hex'), 0), ('orders', 'held', 'behind', 0), ('orders', 'other', 'next', 0)`)
 			for o.count("omnibus_outbox_refused") == 0 {
 				time.Sleep(time.Millisecond)
 			}
@@ -174,15 +194,15 @@ func TestWhatADeadRelaySentBehindARefusedRowIsNotWritten(t *testing.T) {
 
 // Rows of a key may have different partitions. The next record in the held row's partition must not be mistaken for that row.
 func TestNothingIsLostBehindAHeldRowThatWasUnderWay(t *testing.T) {
-	o := newOutbox(t)
-	o.create()
+	t.Parallel()
+	o := newNarrowOutbox(t)
 	network := newSlowNetwork()
-	config := omnibus.Config{MaxRequestBytes: 2_050_000, Dial: network.dial}
+	config := omnibus.Config{MaxRequestBytes: 4500, Dial: network.dial}
 	defer o.run(&sqloutbox.Relay{HoldKeys: true, Config: config})()
-	o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', repeat('o', 900000)::bytea, 'first', 0)`) // after it, several requests may be in flight
+	o.exec(`insert into omnibus_outbox (topic, key, value, partition) values ('orders', 'other', 'first', 0)`) // after it, several requests may be in flight
 	o.awaitEmpty()
 	o.exec(`insert into omnibus_outbox (topic, key, value, partition) values
-		('orders', 'held', decode(repeat('00', 2000000), 'hex'), 0), ('orders', 'held', decode(repeat('00', 100000), 'hex'), 1)`)
+		('orders', 'held', decode(repeat('00', 4000), 'hex'), 0), ('orders', 'held', decode(repeat('00', 1000), 'hex'), 1)`)
 	o.awaitEmpty()
 	close(network.deliver)
 	<-network.delivered

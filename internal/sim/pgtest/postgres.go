@@ -51,16 +51,8 @@ func Start(t testing.TB, settings ...string) *Server {
 	for _, setting := range settings {
 		s.set = append(s.set, "-c", setting)
 	}
-	if owner := s.owner(); owner != nil {
-		uid, _ := strconv.Atoi(owner.Uid)
-		gid, _ := strconv.Atoi(owner.Gid)
-		if err := os.Chown(root, uid, gid); err != nil {
-			t.Fatal(err)
-		}
-	}
-	init := s.command("initdb", "--auth=trust", "--username=test", "--no-sync", "--encoding=UTF8", "--locale=C", "-D", s.data())
-	if out, err := init.CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
+	if err := s.createData(); err != nil {
+		t.Fatal(err)
 	}
 	s.Run()
 	t.Cleanup(func() {
