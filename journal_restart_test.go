@@ -15,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 	"github.com/omnibus-kafka/omnibus/journal"
 )
 
@@ -135,26 +136,35 @@ func TestAJournalThatWasCopiedWhileItWorkedSendsEachRecordOnce(t *testing.T) {
 func TestWhatAnEarlierProcessSentBehindARefusedRecordIsNotWritten(t *testing.T) {
 	config := omnibus.Config{Journal: newSmallDisk(false), BatchBytes: 1}
 	inBubble(t, 1, config, func(r *rig) {
-		r.send(record("first"))
-		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
-			switch {
-			case q.API == sim.Produce && q.Number == 2:
-				fate = refuse(kerr.InvalidTimestamp.Code)
-				fate.Delay = time.Second
-			case q.API == sim.Produce && q.Number == 3:
-				fate = sim.Fate{Delay: time.Minute, End: sim.AnswerSwallowed}
-			}
-			return fate
-		})
-		for _, value := range []string{"refused", "behind", "next"} {
-			r.enqueue(record(value))
-			time.Sleep(100 * time.Millisecond)
-		}
-		r.producer.Shutdown(r.within(3 * time.Second))
-		r.producer = r.open(config)
-		time.Sleep(2 * time.Minute)
-		r.holds(0, "first", "behind", "next")
+		r.sendBehindRefused(3, sim.Fate{Delay: time.Minute, End: sim.AnswerSwallowed})
+		r.restartAndExpect(config, "first", "behind", "next")
 	})
+}
+
+// sendBehindRefused sends four records in a request each. The second is refused after a second, when all are in flight.
+func (r *rig) sendBehindRefused(request int, fate sim.Fate) {
+	refusal := refuse(kerr.InvalidTimestamp.Code)
+	refusal.Delay = time.Second
+	r.send(record("first"))
+	r.cluster.SetScript(func(q sim.Request) sim.Fate {
+		if q.API != sim.Produce {
+			return sim.Fate{}
+		}
+		return map[int]sim.Fate{2: refusal, request: fate}[q.Number]
+	})
+	for _, value := range []string{"refused", "behind", "next"} {
+		r.enqueue(record(value))
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// restartAndExpect replaces the producer before all records have an outcome, and checks the partition two minutes later.
+func (r *rig) restartAndExpect(config omnibus.Config, want ...string) {
+	r.Helper()
+	r.producer.Shutdown(r.within(3 * time.Second))
+	r.producer = r.open(config)
+	time.Sleep(2 * time.Minute)
+	r.holds(0, want...)
 }
 
 // This happens, for example, if a virtual machine is cloned.
@@ -173,6 +183,35 @@ func TestTwoProcessesWithCopiesOfAJournalLoseNothing(t *testing.T) {
 			}
 		}
 		c.judge()
+	})
+}
+
+func TestCopiesOfAJournalWhoseLastRecordsWereRefusedLoseNothing(t *testing.T) {
+	eachKindOfJournal(t, func(c *copies) {
+		c.life(c.dir, "first", 30)
+		c.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidTimestamp.Code)))
+		c.life(c.dir, "refused", 30)
+		c.cluster.SetScript(nil)
+		c.written = c.written[:30]
+		both := []*omnibus.Producer{c.open(c.config(c.copy(c.dir))), c.open(c.config(c.dir))}
+		time.Sleep(5 * time.Second)
+		for i, p := range both {
+			c.write(p, fmt.Sprint("copy", i, "-"), 30)
+			if err := p.Close(); err != nil {
+				c.Error(err)
+			}
+		}
+		c.judge()
+	})
+}
+
+// A leader that has forgotten the producer accepts any sequence.
+func TestWhatALeaderAcceptedBehindARefusedRecordIsNotSentAgain(t *testing.T) {
+	config := omnibus.Config{Journal: newSmallDisk(false), BatchBytes: 1}
+	inBubble(t, 1, config, func(r *rig) {
+		r.sendBehindRefused(4, sim.Fate{End: sim.AnswerSwallowed})
+		r.cluster.Model(func(now time.Time, m *model.Cluster) { m.ExpireProducers(now.Add(25 * time.Hour)) })
+		r.restartAndExpect(config, "first", "behind", "next")
 	})
 }
 

@@ -215,3 +215,20 @@ func TestNothingIsLostBehindAHeldRowThatWasUnderWay(t *testing.T) {
 	}
 	t.Error("the row behind the held one is lost")
 }
+
+// Relays on two copies of a database would otherwise both take the next epoch of the same producer id.
+func TestRowsAfterARefusedOneHaveTheProducerIDOfTheirRelay(t *testing.T) {
+	t.Parallel()
+	o := newNarrowOutbox(t)
+	for _, values := range [][]string{{"'first'", "decode(repeat('00', 4000), 'hex')"}, {"'next'"}} {
+		end := o.run(&sqloutbox.Relay{})
+		for _, value := range values {
+			o.exec(`insert into omnibus_outbox (topic, value, partition) values ('orders', ` + value + `, 0)`)
+			o.awaitEmpty()
+		}
+		end()
+	}
+	if records := o.read("orders", 2); records[0].ProducerID == records[1].ProducerID {
+		t.Errorf("both relays sent as producer %d", records[0].ProducerID)
+	}
+}

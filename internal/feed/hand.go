@@ -120,8 +120,8 @@ func (r *reading) renewBefore(t *topicState, p *partitionState, partition int32,
 		return true
 	}
 	// Each process has its own producer id, so that the records of two processes with copies of the same journal are
-	// not mistaken for each other. After a refused record, the next epoch fences requests that may still be in flight.
-	own := life != p.life && gap == p.gap
+	// not mistaken for each other. Only the next epoch fences a held record, which may still be in flight.
+	own := life != p.life && (gap == p.gap || r.holder == nil)
 	if p.open.Load() > 0 {
 		return false
 	}

@@ -106,8 +106,8 @@ func (c *Cursor) Break(partition int32, own bool) (missing int64) {
 // AfterGap reports whether a record would take the sequence of one that a broker refused in an earlier run. Then the caller
 // waits for the partition's open records and calls Break.
 func (c *Cursor) AfterGap(partition int32, position uint64) bool {
-	gap := c.ahead(partition).gap
-	return gap != 0 && position > gap
+	a := c.ahead(partition)
+	return a.gap != 0 && position > a.gap && !reaches(&a.refused, position) && !reaches(&a.kept, position)
 }
 
 // AllNew notes that the source has no record left that an earlier run knew. The records that follow are sent under this

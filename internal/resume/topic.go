@@ -94,7 +94,9 @@ func (t *Topic) beginLocked(partition int32, producerID int64, epoch int16, posi
 
 // moveLocked sets a partition's mark, at a later position.
 func (t *Topic) moveLocked(partition int32, m Mark, position uint64) {
-	m.From = position
+	if m.From = position; m.Gap < position { // a leader that forgot the producer accepts records behind a gap
+		m.Gap = 0
+	}
 	t.marks.Of[partition] = m
 	t.ledger.mu.changed = true
 	if refused := t.refused[partition]; len(refused) > 0 {
