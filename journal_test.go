@@ -180,8 +180,8 @@ func TestARecordThatIsRefusedStaysInTheJournal(t *testing.T) {
 			r.Fatal(err)
 		}
 		defer refused.Close()
-		kept, _, err := refused.Reader(0).Next(r.Context())
-		if err != nil || len(kept.Value) != 5000 || !strings.Contains(string(kept.Headers[0].Value), "MESSAGE_TOO_LARGE") {
+		kept, _, ok, err := refused.Reader(0).TryNext()
+		if err != nil || !ok || len(kept.Value) != 5000 || !strings.Contains(string(kept.Headers[0].Value), "MESSAGE_TOO_LARGE") {
 			r.Errorf("got %v, %v", kept, err)
 		}
 	})
