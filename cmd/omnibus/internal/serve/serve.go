@@ -182,9 +182,9 @@ func serve(ctx context.Context, f *cli.Factory, broker *embedded.Broker, schemas
 	addresses := broker.Addr() + "\n"
 	greet(f.IO.Err, broker)
 	if schemas.Listen != "" {
-		beside, err := registry.Open(schemas)
-		if err != nil {
-			return err
+		beside, failed := registry.Open(schemas)
+		if failed != nil {
+			return failed
 		}
 		defer func() { err = errors.Join(err, beside.Close()) }()
 		fmt.Fprintf(f.IO.Err, "omnibus: schema registry on %s\n", beside.URL())
