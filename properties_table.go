@@ -45,7 +45,8 @@ type javaKey struct {
 //  1. add the field to Config, with a comment that names the setting;
 //  2. add its default and range in config_defaults.go;
 //  3. add its entry here;
-//  4. run go test ./internal/lint -args -update, which writes docs/settings.md and api/next.txt.
+//  4. pass it on to the stage that uses it, in config_pipeline.go;
+//  5. run go test ./internal/lint -args -update, which writes docs/settings.md and api/next.txt.
 var javaKeys = []javaKey{
 	enumKey("acks", "Acks", acksNames, func(c *Config) textEnum { return &c.Acks }),
 	countKey("batch.size"),

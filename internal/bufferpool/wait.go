@@ -17,9 +17,10 @@ type waiter struct {
 	chain chan *Slab // receives the slabs, or nil from Close; buffered, so that sending does not block
 }
 
-// Get is TryGet, but waits for memory. Calls with the same account are served in order, and the accounts take turns. Get waits
-// until ctx ends (the error wraps ctx.Err()), until timeout has passed (a *TimeoutError), or until Close (ErrClosed). A request
-// larger than buffer.memory fails at once with a *TooLargeError.
+// Get is TryGet, but waits for memory. A record is charged to the account of its partition's leader. Calls with the same account
+// are served in order, and the accounts take turns. Get waits until ctx ends (the error wraps ctx.Err()), until timeout, which is
+// what is left of max.block.ms, has passed (a *TimeoutError), or until Close (ErrClosed). A request larger than buffer.memory
+// fails at once with a *TooLargeError.
 func (p *Pool) Get(ctx context.Context, a *Account, bytes int, hint Class, timeout time.Duration) (*Slab, error) {
 	if int64(bytes) > p.total {
 		return nil, &TooLargeError{Wanted: int64(bytes), Most: p.total}

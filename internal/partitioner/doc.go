@@ -6,7 +6,10 @@
 //	record.Partition set ─────────────────────────────────────────► that partition
 //	key ──► JavaHash, or a Scheme ──► hash mod ALL partitions ──────► always the same partition
 //	             │ null key
-//	             └──► Sticky.Mine ──► Sticky.Current ──► one partition for batch.size bytes, then another
+//	             └──► Sticky.Mine ──► Sticky.Current ──► the partition whose turn it is
+//
+// A turn ends when the partition has got batch.size bytes and its batch is full, and at the latest at twice that size. The
+// accumulator counts them (Partition.countTurnLocked). The next partition is drawn at random, and short queues are favoured.
 //
 // Invariants:
 //

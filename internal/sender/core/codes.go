@@ -8,7 +8,7 @@ type Meaning uint8
 const (
 	MeansRefused    Meaning = iota // not in the log, and another attempt would fail the same way
 	MeansAccepted                  // in the log
-	MeansMoved                     // the partition has another leader: find it and retry
+	MeansMoved                     // the partition has another leader, and the old one may have appended: find it and retry
 	MeansAgain                     // not in the log; retry
 	MeansMaybe                     // may be in the log; retry under the same sequence
 	MeansOnceMore                  // damaged on the way: one more attempt
@@ -28,7 +28,7 @@ func MeaningOf(code int16) Meaning {
 		return MeansAccepted
 	case kerr.UnknownTopicOrPartition, kerr.LeaderNotAvailable, kerr.NotLeaderForPartition, kerr.ReplicaNotAvailable, kerr.KafkaStorageError,
 		kerr.ListenerNotFound, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.UnknownTopicID, kerr.InconsistentTopicID:
-		return MeansMoved
+		return MeansMoved // NotLeaderForPartition is kerr's name of NOT_LEADER_OR_FOLLOWER
 	case kerr.BrokerNotAvailable, // Redpanda, while its disk is nearly full
 		kerr.NotEnoughReplicas, kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable, kerr.NotCoordinator,
 		kerr.ConcurrentTransactions, kerr.ThrottlingQuotaExceeded:

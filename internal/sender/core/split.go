@@ -67,8 +67,9 @@ func (c *Core) divide(p *Partition, b *Batch, a *Answer, err error) {
 	c.replace(p, b, parts)
 }
 
-// smaller splits a batch that the topic refused for its size. The parts are as large as the largest batch that the topic has
-// accepted, or half as large as the refused one if that is more or nothing is known. No part has the refused size.
+// smaller splits a batch that the topic refused for its size (MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE). The parts are as large
+// as the largest batch that the topic has accepted, or half as large as the refused one if that is more or nothing is known. No
+// part has the refused size.
 func (c *Core) smaller(p *Partition, b *Batch, err error) ([]recordbatch.Part, error) {
 	if b.Count() == 1 {
 		return nil, fmt.Errorf("%w; alone in its batch it has %d bytes; %w", ErrTooLarge, b.Bytes(), err)
