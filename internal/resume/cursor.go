@@ -144,7 +144,8 @@ func (c *Cursor) Passed(partition int32) bool {
 func (c *Cursor) Over(position uint64) bool { return c.behind == 0 && position >= c.last }
 
 // Finished reports whether an earlier run finished the record at a position of the partition, and whether that record was
-// refused for good.
+// refused for good. Records before the saved mark are finished, and so are as many after it as the leader's last sequence is
+// ahead of the mark's.
 func (c *Cursor) Finished(partition int32, position uint64) (finished, refused bool) {
 	a := c.ahead(partition)
 	switch {
