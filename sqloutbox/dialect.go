@@ -31,7 +31,7 @@ func postgres() *dialect {
 		"{now}", "now()",
 		"{never}", "'epoch'",
 		"{heard}", "beat_at > now() - interval '4 seconds'",
-		"{created}", "(extract(epoch from case when isfinite(created_at) then created_at else now() end) * 1000)::bigint",
+		"{created}", "(date_part('epoch', case when isfinite(created_at) then created_at else now() end) * 1000)::bigint", // extract is slower
 		"{size}", "coalesce(octet_length(value), 0)",
 		"{listed}", "= any ($1::bigint[])",
 		"{also listed}", "= any ($2::bigint[])",

@@ -216,7 +216,7 @@ func (q *queue) openLocked() (rows int) {
 // there are no others.
 func (p *planner) visible(ctx context.Context, from int64) (ids []int64, all bool, err error) {
 	p.mu.Lock()
-	most := p.openLocked() + pageMax
+	most := p.mu.known.above(from) + pageMax
 	p.mu.Unlock()
 	var id sql.NullInt64
 	err = p.lease.rows(ctx, p.lease.only(), func() error {

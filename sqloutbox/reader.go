@@ -9,8 +9,11 @@ import (
 
 const (
 	// readMax and readBytesMax bound what one statement reads. A single row may be larger.
-	readMax      = 1000
+	readMax      = pageMax
 	readBytesMax = 1 << 20
+	// readMin is the number of rows that the first statement asks for. Later ones ask for as many as are likely to fit, because
+	// the database looks up even the rows that do not.
+	readMin = 500
 )
 
 // reader reads rows by their positions. It implements journal.QueueReader.
@@ -19,6 +22,7 @@ type reader struct {
 	next  uint64
 	ready []row
 	last  row // returned by the last TryNext
+	fit   int // number of rows of the last statement's size that fit into readBytesMax
 }
 
 // row is a record with its position.
@@ -28,12 +32,12 @@ type row struct {
 }
 
 // Seek implements journal.QueueReader, like TryNext.
-func (r *reader) Seek(position uint64) { r.next, r.ready = position, nil }
+func (r *reader) Seek(position uint64) { r.next, r.ready, r.fit = position, nil, 0 }
 
 func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, err error) {
 	for {
 		for len(r.ready) == 0 {
-			places := r.queue.behind(r.next, readMax)
+			places := r.queue.behind(r.next, min(max(r.fit, readMin), readMax))
 			if len(places) == 0 {
 				return nil, 0, false, nil
 			}
@@ -59,14 +63,14 @@ func (r *reader) read(places []positioned) error {
 	for i, p := range places {
 		ids[i] = p.id
 	}
-	n, at, bytes := 0, 0, 0
+	n, at, bytes, others := 0, 0, 0, 0
 	var headers []byte
 	next, record := row{}, journal.Record{}
 	broken := make(map[uint64]error)
 	err := r.queue.lease.rows(r.queue.ctx, r.queue.lease.db, func() error {
 		r.queue.noteAbsent(places[at : n-1])
 		next.position, next.record = places[n-1].position, record
-		bytes += len(record.Value)
+		bytes, others = bytes+len(record.Value), others+len(record.Key)+len(headers)
 		at = n
 		if err := complete(&next.record, headers); err != nil {
 			broken[next.position] = err
@@ -86,7 +90,7 @@ func (r *reader) read(places []positioned) error {
 		r.queue.noteAbsent(places[at:])
 		at = len(places)
 	}
-	r.next = places[at-1].position + 1
+	r.next, r.fit = places[at-1].position+1, readBytesMax/((bytes+others)/at+1)
 	r.queue.readUpTo(r.next)
 	for position, err := range broken {
 		if err := r.queue.Refuse(position, err.Error()); err != nil {

@@ -3,6 +3,7 @@ package sqloutbox
 import (
 	"context"
 	"database/sql"
+	"math/bits"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
@@ -147,6 +148,16 @@ type idSet map[int64]uint64
 
 func (s idSet) add(id int64)      { s[id>>6] |= 1 << (id & 63) }
 func (s idSet) has(id int64) bool { return s[id>>6]&(1<<(id&63)) != 0 }
+
+// above returns at least the number of ids above one, and at most 64 more.
+func (s idSet) above(id int64) (count int) {
+	for word, ids := range s {
+		if word >= id>>6 {
+			count += bits.OnesCount64(ids)
+		}
+	}
+	return count
+}
 
 func (s idSet) remove(id int64) {
 	if s[id>>6] &^= 1 << (id & 63); s[id>>6] == 0 {
