@@ -18,9 +18,9 @@ import (
 // one message of 100 bytes in each call. At full speed it measures the CPU time per message. At 5,000 messages per
 // second it measures the latency. The writers take turns, so that other load on the machine affects both.
 //
-//	go test -run '^$' -bench BesideKafkaGo -benchtime 500000x -count 5
+//	go test -run '^$' -bench BesideKafkaGo -benchtime 1000000x -count 5
 func BenchmarkBesideKafkaGo(b *testing.B) {
-	const turns = 10
+	const turns, cpuTurns = 10, 4
 	k := kafkatest.StartKafka(b, 1, kafkatest.FullSpeed())
 	k.CreateTopic("orders", 6, nil)
 	for _, acks := range []kafka.RequiredAcks{kafka.RequireOne, kafka.RequireAll} {
@@ -35,14 +35,14 @@ func BenchmarkBesideKafkaGo(b *testing.B) {
 		b.Run("acks="+acks.String(), func(b *testing.B) {
 			var used [2]time.Duration
 			var took [2][]time.Duration
-			for i := range loads {
+			for turn := range 2 * cpuTurns {
 				runtime.GC() // of the other writer's garbage
 				before := cpu(b)
-				loads[i].send(b, b.N, 0)
-				used[i] = cpu(b) - before
+				loads[turn%2].send(b, b.N/cpuTurns, 0)
+				used[turn%2] += cpu(b) - before
 			}
 			for turn := range 2 * turns {
-				took[turn%2] = append(took[turn%2], loads[turn%2].send(b, b.N/1000+1, 5000)...)
+				took[turn%2] = append(took[turn%2], loads[turn%2].send(b, b.N/2000+1, 5000)...)
 			}
 			b.ReportMetric(0, "ns/op")
 			for i, side := range both {
@@ -79,7 +79,8 @@ func (l *load) completion(messages []kafka.Message, err error) {
 	l.outcomes <- outcome{messages, time.Now(), err}
 }
 
-// send returns the latency of each message. If rate is set, it sends the messages of each millisecond together.
+// send sends messages and waits for them. If rate is set, it sends those of each millisecond together, and returns the latency of
+// each. Otherwise it reads no clock, whose cost would count as the writer's.
 func (l *load) send(b *testing.B, messages, rate int) []time.Duration {
 	l.outcomes = make(chan outcome, 1000)
 	go func() {
@@ -88,17 +89,24 @@ func (l *load) send(b *testing.B, messages, rate int) []time.Duration {
 			if rate > 0 && i%(rate/1000) == 0 {
 				time.Sleep(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(rate))))
 			}
-			if err := l.WriteMessages(b.Context(), kafka.Message{Value: value, Time: time.Now()}); err != nil {
+			m := kafka.Message{Value: value}
+			if rate > 0 {
+				m.Time = time.Now()
+			}
+			if err := l.WriteMessages(b.Context(), m); err != nil {
 				l.completion(nil, err)
 				return
 			}
 		}
 	}()
-	took := make([]time.Duration, 0, messages)
-	for len(took) < messages {
+	var took []time.Duration
+	for left := messages; left > 0; {
 		o := <-l.outcomes
 		if o.err != nil {
 			b.Fatal(o.err)
+		}
+		if left -= len(o.messages); rate == 0 {
+			continue
 		}
 		for i := range o.messages {
 			took = append(took, o.at.Sub(o.messages[i].Time))

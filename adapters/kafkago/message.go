@@ -1,6 +1,8 @@
 package omnikafkago
 
 import (
+	"cmp"
+	"sync"
 	"sync/atomic"
 
 	"github.com/segmentio/kafka-go"
@@ -8,10 +10,10 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 )
 
-// message is the writer's copy of a message, because the caller may reuse its slice before Completion is called. It is
-// the Opaque of its record.
+// message is the Opaque of a record.
 type message struct {
-	kafka.Message
+	// one has the message: a copy for the Balancer, and then one for Completion, because the caller may reuse its slice.
+	one   []kafka.Message
 	to    *partition // nil unless Async or Completion is set
 	call  *call      // nil unless WriteMessages waits for Completion
 	index int32      // in the call
@@ -43,7 +45,7 @@ func (w *Writer) reserve(n int) []message {
 
 // end notes the outcome of a message that the writer no longer needs.
 func (m *message) end(err error) {
-	m.Message = kafka.Message{} // its block may live much longer
+	m.one = nil // its block may live much longer
 	if c := m.call; c != nil {
 		c.errs[m.index] = err
 		if c.open.Add(-1) == 0 {
@@ -52,9 +54,13 @@ func (m *message) end(err error) {
 	}
 }
 
+// offered has memory for the message that a call offers to the Balancer. The caller's slice would escape to the heap.
+var offered = sync.Pool{New: func() any { return new([1]kafka.Message) }}
+
 // record converts a message to a Record.
-func (w *Writer) record(m *message) omnibus.Record {
-	r := omnibus.Record{Topic: w.Topic + m.Topic, Key: m.Key, Value: m.Value, Timestamp: m.Time, Opaque: m}
+func (w *Writer) record(own *message) omnibus.Record {
+	m := &own.one[0]
+	r := omnibus.Record{Topic: cmp.Or(w.Topic, m.Topic), Key: m.Key, Value: m.Value, Timestamp: m.Time, Opaque: own}
 	if len(m.Headers) > 0 {
 		r.Headers = make([]omnibus.Header, len(m.Headers))
 		for i, h := range m.Headers {

@@ -33,12 +33,15 @@ func (w *Writer) partitioner() omnibus.PartitionerFunc {
 		if !ours {
 			return 0, errors.New("omnikafkago: Writer.Producer is for metrics and health checks: send with WriteMessages")
 		}
-		n := balancer.Balance(m.Message, slices.Clip((*all)[:p.Count()])...)
+		n := balancer.Balance(m.one[0], slices.Clip((*all)[:p.Count()])...)
 		if n < 0 || n >= p.Count() {
 			return 0, kafka.UnknownTopicOrPartition
 		}
 		if w.Async || w.Completion != nil {
 			m.to = w.partitions.get(r.Topic, int32(n))
+		}
+		if w.Completion != nil {
+			m.one = m.to.room.keep(&m.one[0])
 		}
 		m.fills = w.Async && m.to.chosen.Add(1)%batchSize == 0
 		return int32(n), nil
@@ -61,11 +64,12 @@ type topicPartition struct {
 type partition struct {
 	chosen   atomic.Int64 // messages that the Balancer has sent here
 	resolved atomic.Int64 // messages that have an outcome, and whose callbacks have not run yet
+	room     room
 
 	// The callbacks of a partition run one after the other. They collect messages here for one call of Completion.
-	messages []kafka.Message
-	origins  []*message
-	err      error
+	run     run
+	origins []*message
+	err     error
 }
 
 func (ps *partitions) get(topic string, number int32) *partition {
@@ -94,9 +98,9 @@ func (w *Writer) completed(ack omnibus.Ack, err error) {
 	if failed != nil {
 		ack = omnibus.Ack{Topic: failed.Topic, Partition: failed.Partition, Offset: -1, Opaque: failed.Opaque}
 	}
-	m, batchSize := ack.Opaque.(*message), w.used.batchSize
-	p := m.to
-	if len(p.messages) > 0 && !errors.Is(err, errors.Unwrap(p.err)) {
+	own := ack.Opaque.(*message)
+	p, m := own.to, &own.one[0]
+	if len(p.origins) > 0 && !errors.Is(err, errors.Unwrap(p.err)) {
 		w.complete(p)
 	}
 	m.Topic, m.Partition = ack.Topic, int(ack.Partition)
@@ -106,12 +110,10 @@ func (w *Writer) completed(ack omnibus.Ack, err error) {
 	if m.Time.IsZero() {
 		m.Time = ack.Timestamp
 	}
-	more := p.resolved.Add(-1)
-	if p.messages == nil {
-		p.messages = make([]kafka.Message, 0, min(max(more, 0)+1, int64(batchSize)))
-	}
-	p.messages, p.origins, p.err = append(p.messages, m.Message), append(p.origins, m), err
-	if more <= 0 || len(p.messages) == batchSize {
+	p.run.add(own.one)
+	p.origins, p.err = append(p.origins, own), err
+	if more := p.resolved.Add(-1); more <= 0 || len(p.origins) == w.used.batchSize {
+		p.room.leave(m)
 		w.complete(p)
 	}
 }
@@ -126,7 +128,7 @@ func (w *Writer) complete(p *partition) {
 			m.end(p.err)
 		}
 		clear(p.origins)
-		p.messages, p.origins = nil, p.origins[:0] // Completion may keep the messages
+		p.run, p.origins = run{}, p.origins[:0] // Completion may keep the messages
 	}()
-	w.Completion(p.messages, translated(p.err))
+	w.Completion(slices.Clip(p.run.messages), translated(p.err))
 }

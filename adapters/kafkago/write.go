@@ -76,6 +76,9 @@ func (w *Writer) find(ctx context.Context, producer *omnibus.Producer, messages 
 			continue
 		}
 		topic := w.Topic + messages[i].Topic // one of them is empty
+		if last := w.lastKnown.Load(); last != nil && *last == topic {
+			continue
+		}
 		if _, ok := w.known.Load(topic); ok {
 			continue
 		}
@@ -89,6 +92,7 @@ func (w *Writer) find(ctx context.Context, producer *omnibus.Producer, messages 
 			return translated(err)
 		}
 		w.known.Store(topic, nil)
+		w.lastKnown.Store(new(topic))
 	}
 	return nil
 }
@@ -96,8 +100,9 @@ func (w *Writer) find(ctx context.Context, producer *omnibus.Producer, messages 
 // send sends the messages and waits for them.
 func (w *Writer) send(ctx context.Context, producer *omnibus.Producer, messages []kafka.Message) error {
 	own, records := make([]message, len(messages)), make([]omnibus.Record, len(messages))
+	copies := slices.Clone(messages)
 	for i := range own {
-		own[i].Message = messages[i]
+		own[i].one = copies[i : i+1]
 		records[i] = w.record(&own[i])
 	}
 	var errs kafka.WriteErrors
@@ -117,9 +122,10 @@ func (w *Writer) enqueue(ctx context.Context, producer *omnibus.Producer, messag
 	var errs kafka.WriteErrors
 	var err error
 	own, flush := w.reserve(len(messages)), !w.Async
+	offer := offered.Get().(*[1]kafka.Message)
 	for i := range own {
 		m := &own[i]
-		m.Message, m.call, m.index = messages[i], c, int32(i)
+		offer[0], m.one, m.call, m.index = messages[i], offer[:], c, int32(i)
 		switch {
 		case rejectedAt(err, "buffer"), rejectedAt(err, "metadata") && messages[i].Topic == messages[i-1].Topic:
 			// The message fails like the previous one, instead of waiting for ReadTimeout again.
@@ -133,6 +139,8 @@ func (w *Writer) enqueue(ctx context.Context, producer *omnibus.Producer, messag
 			m.end(err)
 		}
 	}
+	clear(offer[:])
+	offered.Put(offer)
 	if flush {
 		ended, end := context.WithCancel(context.Background())
 		end()

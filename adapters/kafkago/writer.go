@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/segmentio/kafka-go"
@@ -69,6 +70,7 @@ type Writer struct {
 	}
 	calls      sync.WaitGroup           // of WriteMessages
 	known      sync.Map                 // names of the topics that have passed find
+	lastKnown  atomic.Pointer[string]   // the newest of known, which spares a writer of one topic the lookup
 	used       limits                   // set with the producer
 	callback   func(omnibus.Ack, error) // completed; a method value would be allocated for each call
 	partitions partitions
