@@ -288,6 +288,22 @@ func TestAJournalGoesOnWithATopicThatHasFewerPartitions(t *testing.T) {
 	})
 }
 
+// The first process may have sent the record, so the second one must not call it refused.
+func TestAStoredRecordIsSentThoughTheRequestSizeIsLowerByNow(t *testing.T) {
+	config, large := omnibus.Config{Journal: newSmallDisk(false)}, strings.Repeat("large", 500)
+	inBubble(t, 1, config, func(r *rig) {
+		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+			if q.API == sim.Produce && q.Number == 1 {
+				fate.End = sim.RequestSwallowed
+			}
+			return fate
+		})
+		r.enqueue(record(large))
+		config.MaxRequestBytes = 1000
+		r.restartAndExpect(config, large)
+	})
+}
+
 // The second process has a lower size limit. It refuses a record that the first process still has in flight, and ends
 // before it sends another one.
 func TestWhatFollowsARecordThatIsTooLargeByNowIsNotTakenForIt(t *testing.T) {
