@@ -2,7 +2,6 @@ package omnikafkago
 
 import (
 	"cmp"
-	"sync"
 	"sync/atomic"
 
 	"github.com/segmentio/kafka-go"
@@ -53,9 +52,6 @@ func (m *message) end(err error) {
 		}
 	}
 }
-
-// offered has memory for the message that a call offers to the Balancer. The caller's slice would escape to the heap.
-var offered = sync.Pool{New: func() any { return new([1]kafka.Message) }}
 
 // record converts a message to a Record.
 func (w *Writer) record(own *message) omnibus.Record {

@@ -122,7 +122,7 @@ func (w *Writer) enqueue(ctx context.Context, producer *omnibus.Producer, messag
 	var errs kafka.WriteErrors
 	var err error
 	own, flush := w.reserve(len(messages)), !w.Async
-	offer := offered.Get().(*[1]kafka.Message)
+	offer := w.offers.Get().(*[1]kafka.Message)
 	for i := range own {
 		m := &own[i]
 		offer[0], m.one, m.call, m.index = messages[i], offer[:], c, int32(i)
@@ -140,7 +140,7 @@ func (w *Writer) enqueue(ctx context.Context, producer *omnibus.Producer, messag
 		}
 	}
 	clear(offer[:])
-	offered.Put(offer)
+	w.offers.Put(offer)
 	if flush {
 		ended, end := context.WithCancel(context.Background())
 		end()

@@ -73,6 +73,7 @@ type Writer struct {
 	lastKnown  atomic.Pointer[string]   // the newest of known, which spares a writer of one topic the lookup
 	used       limits                   // set with the producer
 	callback   func(omnibus.Ack, error) // completed; a method value would be allocated for each call
+	offers     sync.Pool                // of *[1]kafka.Message, for the Balancer: the caller's slice would escape to the heap
 	partitions partitions
 	stats      stats
 	origin     *kafka.Writer // set by NewWriter; its transport counts the dials
@@ -108,6 +109,7 @@ func (w *Writer) open() (*omnibus.Producer, error) {
 			return nil, err
 		}
 		w.mu.producer, w.used, w.callback = producer, w.limits(), w.completed
+		w.offers.New = func() any { return new([1]kafka.Message) }
 	}
 	w.calls.Add(1)
 	return w.mu.producer, nil
