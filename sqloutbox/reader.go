@@ -68,6 +68,9 @@ func (r *reader) read(places []positioned) error {
 	next, record := row{}, journal.Record{}
 	broken := make(map[uint64]error)
 	err := r.queue.lease.rows(r.queue.ctx, r.queue.lease.db, func() error {
+		if others >= readBytesMax { // the statement limits only values: the next one reads this row again
+			return nil
+		}
 		r.queue.noteAbsent(places[at : n-1])
 		next.position, next.record = places[n-1].position, record
 		bytes, others = bytes+len(record.Value), others+len(record.Key)+len(headers)
@@ -86,7 +89,7 @@ func (r *reader) read(places []positioned) error {
 		r.ready = nil
 		return err
 	}
-	if bytes < readBytesMax { // no row was left out
+	if max(bytes, others) < readBytesMax { // no row was left out
 		r.queue.noteAbsent(places[at:])
 		at = len(places)
 	}

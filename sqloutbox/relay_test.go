@@ -163,6 +163,20 @@ func TestCommittedRowsArriveInTheirOrderAndAreDeleted(t *testing.T) {
 	o.awaitEmpty()
 }
 
+func TestRowsWithLargeKeysAreAllSent(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`insert into omnibus_outbox (topic, key, value, partition)
+		select 'orders', repeat('k', 100000)::bytea, i::text::bytea, 0 from generate_series(0, 29) i`)
+	defer o.relay()()
+	for i, r := range o.read("orders", 30) {
+		if string(r.Value) != fmt.Sprint(i) {
+			t.Errorf("record %d is %q", i, r.Value)
+		}
+	}
+}
+
 // A relay sends all rows that a killed one left, whatever its version was.
 func TestTablesOfEachFormatGoOn(t *testing.T) {
 	t.Parallel()

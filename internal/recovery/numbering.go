@@ -125,8 +125,12 @@ func (n *Numbering) Spent() bool { return n.ended || n.next > sequenceEnd }
 
 // End marks the epoch's sequences as used up. If own is set, the next batches are sent under the producer id of this process,
 // which no copy of the source shares. Otherwise they take the next epoch, which makes brokers refuse older requests that are
-// still under way.
-func (n *Numbering) End(own bool) { n.ended, n.leaves = true, own && (n.leaves || !n.ended) }
+// still under way. Until a batch is sent, the first call decides: it knows whether such requests may exist.
+func (n *Numbering) End(own bool) {
+	if !n.ended {
+		n.ended, n.leaves = true, own
+	}
+}
 
 // Leaves reports whether the next sequences belong to the process's own id.
 func (n *Numbering) Leaves() bool { return n.leaves }

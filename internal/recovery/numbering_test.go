@@ -200,3 +200,14 @@ func TestNothingBehindAnAbsentSequenceCanBeInTheLog(t *testing.T) {
 		t.Error("5 is barred in the next epoch")
 	}
 }
+
+// A record that is too large ends the epoch again. Two copies of a source would then share the next epoch of one id.
+func TestTheFirstEndOfAnEpochDecidesWhoseIDFollows(t *testing.T) {
+	for _, own := range []bool{true, false} {
+		n := NewNumbering(ProducerID{ID: 1})
+		n.End(own)
+		if n.End(!own); n.Leaves() != own {
+			t.Errorf("after End(%v) and End(%v), Leaves is %v", own, !own, n.Leaves())
+		}
+	}
+}
