@@ -149,7 +149,7 @@ type idSet map[int64]uint64
 func (s idSet) add(id int64)      { s[id>>6] |= 1 << (id & 63) }
 func (s idSet) has(id int64) bool { return s[id>>6]&(1<<(id&63)) != 0 }
 
-// above returns at least the number of ids above one, and at most 64 more.
+// above returns at least the number of ids greater than id, and at most 64 more.
 func (s idSet) above(id int64) (count int) {
 	for word, ids := range s {
 		if word >= id>>6 {

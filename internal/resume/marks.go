@@ -25,8 +25,8 @@ type Mark struct {
 	Refused []uint64 `json:"refused,omitempty"`
 	// Kept are the positions, from From on, of refused records that were kept elsewhere and reported.
 	Kept []uint64 `json:"kept,omitempty"`
-	// Gap is the position of the epoch's first record that a broker refused, or 0. Its sequence must stay unused: a broker would
-	// then accept requests that are still under way, with the records after it.
+	// Gap is the position of the epoch's first record that a broker refused, or 0. Its sequence must stay unused. Otherwise a
+	// broker would accept requests that are still under way, with the records after it.
 	Gap uint64 `json:"gap,omitempty"`
 	// Offset is the offset of the last acknowledged record, -1 if there is none. OffsetBy is the producer id that wrote it.
 	Offset   int64 `json:"offset"`
