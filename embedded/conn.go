@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -32,8 +33,8 @@ type outstanding struct {
 	key, version int16
 }
 
-// filterConn passes on valid frames and closes the connection at the first invalid one. It buffers only the first twelve bytes
-// of a frame. Before it sends an answer, it lets the server finish the work that must be done first.
+// filterConn passes on valid frames and closes the connection at the first invalid one. It buffers only the beginning of a
+// frame. Before it sends an answer, it lets the server finish the work that must be done first.
 type filterConn struct {
 	net.Conn
 	server *server
@@ -41,7 +42,7 @@ type filterConn struct {
 
 	// The reading goroutine owns these fields.
 	head     head
-	headLeft int    // number of bytes of head that are still to be passed on
+	ahead    []byte // bytes of the frame that were read, and are still to be passed on
 	bodyLeft uint32 // number of bytes of the frame that are still to be read from the socket
 
 	mu struct {
@@ -54,15 +55,16 @@ type filterConn struct {
 
 // Read passes on bytes of the current frame. Before a new frame it first checks that frame's head.
 func (c *filterConn) Read(p []byte) (int, error) {
-	if c.headLeft == 0 && c.bodyLeft == 0 {
+	if len(c.ahead) == 0 && c.bodyLeft == 0 {
 		if err := c.nextFrame(); err != nil {
+			c.free()
 			c.server.dropped(c.Conn, err)
 			return 0, err
 		}
 	}
-	if c.headLeft > 0 {
-		n := copy(p, c.head[headBytes-c.headLeft:])
-		c.headLeft -= n
+	if len(c.ahead) > 0 {
+		n := copy(p, c.ahead)
+		c.ahead = c.ahead[n:]
 		return n, nil
 	}
 	if uint32(len(p)) > c.bodyLeft {
@@ -74,7 +76,7 @@ func (c *filterConn) Read(p []byte) (int, error) {
 		c.free() // here too, because Close may have been called before hold
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		c.server.dropped(c.Conn, fmt.Errorf("%w: %d bytes of a frame of %d did not come in time", errNotKafka, c.bodyLeft, c.head.size()))
+		c.server.dropped(c.Conn, c.errLate(c.bodyLeft))
 	}
 	return n, err
 }
@@ -82,6 +84,7 @@ func (c *filterConn) Read(p []byte) (int, error) {
 // nextFrame reads and checks the head of the next frame. It releases the memory of the previous frame, which has been passed
 // on.
 func (c *filterConn) nextFrame() error {
+	c.ahead = nil
 	c.free()
 	c.SetReadDeadline(time.Now().Add(idleMax))
 	n, err := io.ReadAtLeast(c.Conn, c.head[:sizeBytes], 1)
@@ -106,14 +109,40 @@ func (c *filterConn) nextFrame() error {
 	}
 	size := c.head.size()
 	c.SetReadDeadline(time.Now().Add(frameTime + time.Duration(size>>20)*frameTimePerMiB))
+	if err := c.readAhead(); err != nil {
+		return err
+	}
 	if c.head.key() == keyProduce {
 		c.wrote.Store(new(time.Now()))
 		c.server.producedBytes.Add(int64(size))
 	}
 	c.expectAnswer()
-	c.headLeft = headBytes
-	c.bodyLeft = size - (headBytes - sizeBytes)
 	return nil
+}
+
+// readAhead reads the first bytes of the frame's body, before kfake sees the size and allocates as much. The buffer grows with
+// the bytes that arrive, so a size that is only claimed costs no memory.
+func (c *filterConn) readAhead() error {
+	ahead, bodyLeft := c.head[:], c.head.size()-(headBytes-sizeBytes)
+	if want := c.head.aheadBytes(); want > 0 {
+		begun, err := io.ReadAll(io.MultiReader(bytes.NewReader(ahead), io.LimitReader(c.Conn, int64(want))))
+		ahead, bodyLeft = begun, bodyLeft-uint32(len(begun)-headBytes)
+		switch {
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			return c.errLate(bodyLeft)
+		case err != nil:
+			return err
+		case len(begun) < headBytes+want:
+			return io.ErrUnexpectedEOF
+		}
+	}
+	c.ahead, c.bodyLeft = ahead, bodyLeft
+	return nil
+}
+
+// errLate returns the error for a frame whose time ran out while bytes were missing.
+func (c *filterConn) errLate(missing uint32) error {
+	return fmt.Errorf("%w: %d bytes of a frame of %d did not come in time", errNotKafka, missing, c.head.size())
 }
 
 // readHead reads the bytes of the head between two positions.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"os"
 	"strings"
@@ -48,7 +49,8 @@ func TestARequestThatDoesNotGoOnEndsTheConnection(t *testing.T) {
 		{"two bytes", []byte{0, 0}, frameTime},
 		{"half a head", frame(50, 3, 9)[:7], frameTime},
 		{"half a request", frame(50, 3, 9), frameTime},
-		{"half a large request", frame(10<<20, 0, 9), frameTime + 10*frameTimePerMiB},
+		{"the head of a large request", frame(10<<20, 0, 9), frameTime + 10*frameTimePerMiB},
+		{"half a large request", frame(10<<20, 0, 9, make([]byte, 5<<20)...), frameTime + 10*frameTimePerMiB},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -100,7 +102,7 @@ func TestRequestsWaitForOneAnothersMemory(t *testing.T) {
 		}
 		synctest.Wait()
 		held := framesBytesMax - s.memory.mu.free
-		if held != 2*produceBytesMax {
+		if held != 2*(produceBytesMax+produceBytesMax/claimGrowth) {
 			t.Fatalf("two half requests hold %d bytes", held)
 		}
 
@@ -120,13 +122,45 @@ func TestRequestsWaitForOneAnothersMemory(t *testing.T) {
 		// After the first two have ended, a large request passes again.
 		<-time.After(frameTime + produceBytesMax>>20*frameTimePerMiB)
 		fourth, client := filtered(t, s)
-		go client.Write(frame(produceBytesMax, 0, 9))
+		go client.Write(frame(produceBytesMax, 0, 9, make([]byte, produceBytesMax/claimGrowth)...))
 		if n, err := fourth.Read(make([]byte, headBytes)); n != headBytes || err != nil {
 			t.Errorf("the fourth: %d bytes, %v", n, err)
 		}
 		fourth.Close()
 		if s.memory.mu.free != framesBytesMax {
 			t.Errorf("%d bytes are still held", framesBytesMax-s.memory.mu.free)
+		}
+	})
+}
+
+// kfake allocates a request's size when it reads the size.
+func TestALargeSizeIsPassedOnOnlyAfterAPartOfItsBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 1 << 20
+		body := make([]byte, size-requestBytesMin)
+		rand.NewChaCha8([32]byte{3}).Read(body)
+		sent := frame(size, keyProduce, 9, body...)
+		conn, client := filtered(t, newTestServer(io.Discard))
+		passed, began := make([]byte, len(sent)), make(chan struct{})
+		var err error
+		go func() {
+			conn.Read(passed[:1])
+			close(began)
+			_, err = io.ReadFull(conn, passed[1:])
+		}()
+
+		const tooFew = headBytes + size/claimGrowth - 1
+		client.Write(sent[:tooFew])
+		synctest.Wait()
+		select {
+		case <-began:
+			t.Errorf("the size was passed on after %d bytes", tooFew)
+		default:
+		}
+		client.Write(sent[tooFew:])
+		synctest.Wait()
+		if err != nil || !bytes.Equal(passed, sent) {
+			t.Errorf("the request did not pass unchanged: %v", err)
 		}
 	})
 }
@@ -161,6 +195,7 @@ func FuzzFilter(f *testing.F) {
 	f.Add(bytes.Repeat(metadata, 3), 1)
 	f.Add(frame(14, 9999, 0, 0, 0, 0, 0), 3)
 	f.Add(frame(1<<31, 0, 9), 5)
+	f.Add(frame(1<<20, 0, 9, 1, 2, 3), 7)
 	f.Add([]byte("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"), 2)
 	f.Add(append(frame(10, keyAPIVersions, 77), 0, 0, 0, 2, 0, 3), 4)
 	f.Fuzz(func(t *testing.T, sent []byte, chunk int) {
@@ -197,6 +232,9 @@ func framesThatMayPass(known knownVersions, sent []byte) (n int, refused bool) {
 		h := head(rest[:headBytes])
 		if known.check(&h) != nil || kmsg.RequestForKey(h.key()) == nil {
 			return n, true
+		}
+		if len(rest) < headBytes+h.aheadBytes() {
+			return n, false
 		}
 		end := sizeBytes + int64(binary.BigEndian.Uint32(rest))
 		if end > int64(len(rest)) {

@@ -15,6 +15,10 @@ const (
 	// bytes for each byte that claims to be an array element.
 	controlBytesMax = 1 << 20
 	controlGrowth   = 100
+	// trustedBytesMax is the largest request that is allocated on the word of its head. A larger one must first send one part
+	// in claimGrowth.
+	trustedBytesMax = 64 << 10
+	claimGrowth     = 8
 	// headBytes is the length of the size, API key, version and correlation id at the start of every request.
 	headBytes = 12
 	// sizeBytes is the length of the size, which does not count itself.
@@ -55,10 +59,18 @@ func (h *head) key() int16           { return int16(binary.BigEndian.Uint16(h[4:
 func (h *head) version() int16       { return int16(binary.BigEndian.Uint16(h[6:])) }
 func (h *head) correlation() [4]byte { return [4]byte(h[8:]) }
 
+// aheadBytes returns how many bytes of the body must arrive before the request is passed on.
+func (h *head) aheadBytes() int {
+	if h.size() <= trustedBytesMax {
+		return 0
+	}
+	return int(h.size()) / claimGrowth
+}
+
 // cost returns how much memory the request may need until it has been processed.
 func (h *head) cost() int64 {
 	if h.key() == keyProduce {
-		return int64(h.size())
+		return int64(h.size()) + int64(h.aheadBytes())
 	}
 	return int64(h.size()) * controlGrowth
 }

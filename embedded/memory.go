@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// framesBytesMax bounds the memory of all arriving requests, over all connections. kfake allocates a request's size as soon
-	// as it knows it. Without this limit, a thousand connections that only claim to send 100 MiB would need 100 GiB.
+	// framesBytesMax bounds the memory of all arriving requests, over all connections. Without this limit, a thousand
+	// connections that are sending 100 MiB would need 100 GiB.
 	framesBytesMax = 256 << 20
 	// smallCost is the size up to which requests are not counted. A thousand connections need a quarter of the limit for such
 	// requests.
