@@ -29,6 +29,20 @@ type reading struct {
 	troubles int // errors since records were last transformed
 }
 
+// takeOver aborts the transaction that an earlier process with the producer's id left open. If that transaction has offsets,
+// the group tells no consumer where to read until the transaction has ended or timed out.
+func (r *reading) takeOver(ctx context.Context) error {
+	for {
+		err := r.transaction(ctx, func(*omnibus.Tx) error { return nil })
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if !errors.Is(err, errAway) {
+			return err
+		}
+	}
+}
+
 // next transforms the next records of the consumer. It only returns permanent errors.
 func (r *reading) next(ctx context.Context, f func(*omnibus.Tx, []*kgo.Record) error) error {
 	fetches := r.consumer.PollRecords(ctx, recordsMax) // blocks rebalances until AllowRebalance

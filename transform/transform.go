@@ -71,6 +71,9 @@ func Run(ctx context.Context, consumer *kgo.Client, producer *omnibus.Producer, 
 		return err
 	}
 	r := &reading{consumer: consumer, producer: producer, log: cmp.Or(producer.Config().Logger, slog.Default())}
+	if err := r.takeOver(ctx); err != nil {
+		return err
+	}
 	for {
 		err := r.next(ctx, f)
 		if _, aborted := errors.AsType[*omnibus.AbortedError](err); aborted && errors.Is(err, context.Cause(ctx)) {

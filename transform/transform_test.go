@@ -314,6 +314,27 @@ func TestARunThatIsEndedWithinATransactionReturnsTheCause(t *testing.T) {
 	}
 }
 
+// A consumer gets no offsets from its group while an open transaction has some.
+func TestARunDoesNotWaitForTheTimeoutOfItsPredecessorsTransaction(t *testing.T) {
+	const records = 10
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
+	fill(t, c, records+1)
+	dead, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: c.Brokers(), TransactionalID: "one", TransactionTimeout: 10 * time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dead.Close()
+	tx, err := dead.Begin(t.Context())
+	if err == nil {
+		err = tx.CommitOffsets(t.Context(), omnibus.GroupMember{Group: "g", Generation: -1}, map[string]map[int32]int64{"in": {0: records}})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := open(t, c, "one")
+	awaitCopies(t, c, records, func(ctx context.Context) error { return transform.Run(ctx, i.consumer, i.producer, copying(ctx)) })
+}
+
 // lostGroup receives the error when a consumer loses its group.
 type lostGroup chan error
 
