@@ -2,6 +2,7 @@ package tail
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -140,6 +141,73 @@ func TestLogsOfOtherProcessesAreLeftAlone(t *testing.T) {
 				time.Sleep(3 * time.Second)
 				if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() {
 					t.Errorf("read %q, want %q", texts, f.written.String())
+				}
+			})
+		})
+	}
+}
+
+// A pause after each file would leave the follower behind for good if the log is rotated more often than that.
+func TestOnlyTheLastRotatedFileIsGivenTimeToGrow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		parts, texts := p.kill(nil, nil)
+		const files = 30
+		for n := range files {
+			f.write(1)
+			f.rotateTo(fmt.Sprintf("app.log.2026-12-%02d", n+1))
+			time.Sleep(time.Second)
+		}
+		lastRotated, err := os.OpenFile(fmt.Sprintf("%s.2026-12-%02d", f.path, files), os.O_APPEND|os.O_WRONLY, 0)
+		f.must(err)
+		defer lastRotated.Close()
+		before := f.written.String()
+		f.write(1)
+		newest := strings.TrimPrefix(f.written.String(), before)
+
+		p, err = start(f, parts)
+		f.must(err)
+		time.Sleep(quietMin / 2)
+		_, err = lastRotated.WriteString("late\n")
+		f.must(err)
+		time.Sleep(4 * quietMin)
+		_, texts = p.kill(parts, texts)
+		if got, want := strings.Join(texts, ""), before+"late\n"+newest; got != want {
+			t.Errorf("read %q, want %q", got, want)
+		}
+	})
+}
+
+// A process can stand still between the read that finds the end of a file and its look for the next file.
+func TestTextThatCameBeforeTheLookForTheNextFileIsRead(t *testing.T) {
+	for name, readBefore := range map[string]int{"the file was empty": 0, "the file had text": 1} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFolder(t)
+				f.write(readBefore)
+				p, err := hold(f, nil)
+				f.must(err)
+				defer p.follower.Close()
+				r, err := p.follower.Open()
+				f.must(err)
+				defer r.Close()
+				_, err = io.ReadFull(r, make([]byte, f.written.Len()))
+				f.must(err)
+				for _, name := range []string{"app.log.2026-12-01", "app.log.2026-12-02"} {
+					f.write(1)
+					f.rotateTo(name)
+					time.Sleep(time.Second)
+				}
+				f.write(1)
+				if r.(*reader).left() {
+					t.Error("the file is left")
+				}
+				if text, err := io.ReadAll(r); string(text) != fmt.Sprintf("line %d\n", readBefore) {
+					t.Errorf("the rest of the file is %q, %v", text, err)
 				}
 			})
 		})

@@ -131,23 +131,39 @@ func (r *reader) left() bool {
 		r.quiet = time.Time{}
 		return false
 	}
+	first := r.quiet.IsZero()
+	if first {
+		r.quiet = time.Now()
+	}
 	if r.sum.Bytes == 0 { // an empty file is replaced by the next one
+		if first && r.plain {
+			return false // text may have come between the last read and the rotation
+		}
 		if other, err := r.Follower.open(next); err == nil {
 			r.tellPassed(next)
 			r.become(other)
+			r.quiet = time.Time{}
 		}
 		return false
 	}
-	if r.quiet.IsZero() {
-		r.quiet = time.Now()
-	}
-	if r.plain && time.Since(r.quiet) < quietMin {
+	if r.plain && time.Since(r.quiet) < quietMin && !r.longLeft(next) {
 		return false
 	}
 	if r.replacedBy(next) {
 		return false
 	}
 	return true // Open finds the next file again: this one may be deleted by then, and its inode number reused
+}
+
+// longLeft reports whether the next file was rotated too, and this one is read to its end and has not changed for a while.
+// Then no program is about to add its last lines to this one.
+func (r *reader) longLeft(next found) bool {
+	current, err := os.Stat(r.Path)
+	if err != nil || os.SameFile(current, next.info) {
+		return false
+	}
+	own, err := r.file.Stat() // not r.info, which may be from before the rotation
+	return err == nil && own.Size() == r.sum.Bytes && time.Since(own.ModTime()) >= quietMin
 }
 
 // replacedBy continues in a file that replaced this one and begins with the same text. Editors replace files in this way.
