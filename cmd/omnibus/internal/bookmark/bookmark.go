@@ -64,7 +64,7 @@ type File struct {
 		sync.Mutex
 		read  []input // by this process
 		first func() []uint64
-		open  func(marks map[int32]resume.Mark) (open, sent uint64)
+		sent  func(marks map[int32]resume.Mark) uint64
 	}
 }
 

@@ -138,12 +138,11 @@ func (in *input) goOn(delimiter []byte) error {
 // Follower returns the follower that opens the files.
 func (f *File) Follower() *tail.Follower { return f.follower }
 
-// Open sets a function that is called when marks are saved. It returns two positions: the text before open need not be read
-// again, and everything before sent was sent.
-func (f *File) Open(open func(marks map[int32]resume.Mark) (open, sent uint64)) {
+// SentBy sets a function that is called when marks are saved. It returns the position before which everything was sent.
+func (f *File) SentBy(sent func(marks map[int32]resume.Mark) uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.mu.open = open
+	f.mu.sent = sent
 }
 
 // leaveOut marks the files that need not be read again. It removes them once a later file in the list shows where to
@@ -151,15 +150,14 @@ func (f *File) Open(open func(marks map[int32]resume.Mark) (open, sent uint64)) 
 func (f *File) leaveOut() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.mu.first == nil || f.mu.open == nil {
+	if f.mu.first == nil || f.mu.sent == nil {
 		return
 	}
 	s := &f.state
-	first := f.mu.first() // called first: all records of the files before the last one were handed over by then
-	open, sent := f.mu.open(s.Marks)
+	first, sent := f.mu.first(), f.mu.sent(s.Marks)
 	s.Sent = max(s.Sent, sent)
 	for i := 1; i < len(first); i++ {
-		if at := i - 1 + f.shift; at >= 0 && at < len(s.Inputs) && s.Inputs[at].End > 0 && first[i] <= open {
+		if at := i - 1 + f.shift; at >= 0 && at < len(s.Inputs) && s.Inputs[at].End > 0 && first[i] <= sent {
 			s.Inputs[at].Next = first[i]
 		}
 	}

@@ -46,7 +46,7 @@ func TestAFileThatWasSentIsLeftOutWhenTheNextOneHasBegun(t *testing.T) {
 	f := open(t, work)
 	first, unsent := []uint64{1}, uint64(1)
 	f.Number(func() []uint64 { return first })
-	f.Open(func(map[int32]resume.Mark) (open, sent uint64) { return unsent, unsent })
+	f.SentBy(func(map[int32]resume.Mark) uint64 { return unsent })
 	if err := os.Rename(work.Files[0], work.Files[0]+".1"); err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestOfAFileThatIsGoneTheLastSentLineIsTold(t *testing.T) {
 	work, _ := followed(t, "a\nb\nc\n")
 	f := open(t, work)
 	f.Number(func() []uint64 { return []uint64{1} })
-	f.Open(func(map[int32]resume.Mark) (open, sent uint64) { return 2, 2 })
+	f.SentBy(func(map[int32]resume.Mark) uint64 { return 2 })
 	readOne(t, f, 6)
 	if err := f.Save(sentUpTo(2)); err != nil {
 		t.Fatal(err)

@@ -40,6 +40,8 @@ type state struct {
 	// record if its delimiter was missing, else 0.
 	Settled bool   `json:"settled,omitempty"`
 	Half    uint64 `json:"half,omitempty"`
+	// BufferBytesMin is the buffer.memory that holds every record that was handed over since the bookmark was last settled.
+	BufferBytesMin int64 `json:"buffer_bytes_min,omitempty"`
 	// Followed reports whether the inputs are one file over its rotations.
 	Followed bool `json:"followed,omitempty"`
 	// Sent is the position up to which all records of a followed file are in the topic or were refused. It is 0 if unknown.

@@ -100,6 +100,21 @@ const (
 // Option returns the value of an option for this run.
 func (f *File) Option(name string) string { return f.state.Options[name] }
 
+// Buffer returns the buffer.memory for this run: the one asked for, or more while records of an earlier run have no outcome. If
+// this run refused such a record, the request of the earlier run could still write it, and the records behind it once more.
+func (f *File) Buffer(asked, requestBytes int64) (int64, error) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	s, before := &f.state, f.state.BufferBytesMin
+	if !s.Settled {
+		asked = max(asked, before)
+	}
+	if s.BufferBytesMin = min(asked, requestBytes); f.begun && !s.Settled && s.BufferBytesMin > before {
+		return asked, f.write() // this run may send before it saves
+	}
+	return asked, nil
+}
+
 // Partitioner returns the partitioning rule of the input, and the partitioner with which the input was begun. The rule is
 // "" if the bookmark is from an older version.
 func (f *File) Partitioner() (rule, class string) {

@@ -41,14 +41,14 @@ func (h *handed) note(partition int32, position uint64) {
 	h.last[partition] = position
 }
 
-// open returns two positions, by the given marks. No record before open is unfinished. All records before sent are
-// finished; sent is 0 if there are none.
-func (h *handed) open(marks map[int32]resume.Mark) (open, sent uint64) {
+// sent returns the position before which all records are finished, by the given marks. Records that this run has not reached
+// yet do not count as finished, although an earlier run may have read them.
+func (h *handed) sent(marks map[int32]resume.Mark) uint64 {
 	h.Lock()
 	defer h.Unlock()
-	open = math.MaxUint64
+	reached, open := uint64(0), uint64(math.MaxUint64)
 	for partition, last := range h.last {
-		sent = max(sent, last+1)
+		reached = max(reached, last+1)
 		if from := marks[partition].From; last >= from {
 			open = min(open, from)
 		}
@@ -58,5 +58,5 @@ func (h *handed) open(marks map[int32]resume.Mark) (open, sent uint64) {
 			open = min(open, refused)
 		}
 	}
-	return open, min(open, sent)
+	return min(open, reached)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted opens only the bookmark, and replaces the log three times.
@@ -55,4 +56,19 @@ func TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted(t *testing.T) {
 			t.Errorf("read %q, and told of %+v", read, lost)
 		}
 	})
+}
+
+// A bookmark lists the files that an earlier run read. It may be saved before this run has read them again, and must keep them.
+func TestLinesThatARunHasNotReachedDoNotCountAsSent(t *testing.T) {
+	h := &handed{last: make(map[int32]uint64)}
+	marks := map[int32]resume.Mark{0: {From: 5}, 1: {From: 20}}
+	for _, c := range []struct {
+		partition      int32
+		position, want uint64
+	}{{0, 3, 4}, {1, 4, 5}, {1, 6, 7}, {0, 7, 5}} {
+		h.note(c.partition, c.position)
+		if got := h.sent(marks); got != c.want {
+			t.Errorf("after record %d, all before %d counts as sent, want %d", c.position, got, c.want)
+		}
+	}
 }

@@ -88,6 +88,12 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 	if kept, err := strconv.Atoi(mark.Option(bookmark.RequestSize)); err == nil && kept != requestSize {
 		config.MaxRequestBytes, r.requestSize = kept, requestSize
 	}
+	bufferBytes := admin.Number(*config, "buffer.memory")
+	if needed, err := mark.Buffer(bufferBytes, admin.Number(*config, bookmark.RequestSize)); err != nil {
+		return err
+	} else if needed > bufferBytes {
+		config.BufferBytes = needed
+	}
 	if err := r.keepRule(); err != nil {
 		return err
 	}
@@ -226,7 +232,7 @@ func (j *job) leaveOut(left *resume.Cursor) {
 	j.source.SkipTo(left.Begin())
 	if j.Follow {
 		r.handed = &handed{last: make(map[int32]uint64)}
-		r.Open(r.handed.open)
+		r.SentBy(r.handed.sent)
 	}
 }
 

@@ -167,6 +167,29 @@ func TestALargerRequestSizeHoldsOnceEachOutcomeIsKnown(t *testing.T) {
 	expect(t, onCluster(t, c, nil, line+"2000"), 4, "1 1 0 0 0")
 }
 
+// A killed run may have a line under way that the smaller buffer would refuse.
+func TestASmallerBufferHoldsOnceEachOutcomeIsKnown(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("drinks", 1))
+	path := filepath.Join(t.TempDir(), "in.txt")
+	long := strings.Repeat("x", 3000) + "\n"
+	line := "produce drinks " + path + " --resume -X batch.size=100 -X buffer.memory="
+	appended(t, path, "tea\n")
+	expect(t, onCluster(t, c, nil, line+"8000"), 0, "1 0 1 0 0")
+	text, err := os.ReadFile(path + ".omnibus")
+	if err != nil {
+		t.Fatal(err)
+	}
+	killed := strings.Replace(string(text), `,"settled":true`, "", 1)
+	if err := os.WriteFile(path+".omnibus", []byte(killed), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	appended(t, path, long)
+	expect(t, onCluster(t, c, nil, line+"2000"), 0, "1 0 1 0 0")
+	appended(t, path, "coffee\n"+long)
+	expect(t, onCluster(t, c, nil, line+"2000"), 4, "2 1 1 0 0")
+}
+
 // This happens if a virtual machine is reset to a snapshot: the file and its bookmark are older than the topic, and other
 // lines follow.
 func TestAFileThatIsOlderThanTheTopicIsNotTakenForSent(t *testing.T) {
