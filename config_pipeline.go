@@ -18,14 +18,14 @@ import (
 )
 
 // openPipeline opens a pipeline that reports to p. ledger is nil unless the source of the records can be resumed.
-func (p *Producer) openPipeline(ctx context.Context, ledger *resume.Ledger) *pipeline.Pipeline {
+func (p *Producer) openPipeline(ctx context.Context, ledger *resume.Ledger, bufferBytes int64) *pipeline.Pipeline {
 	s := p.settings
 	spread := pipeline.Spread{Uniform: s.DisableAdaptive, AvailabilityMax: s.AvailabilityTimeout}
 	if s.RackAware {
 		spread.Rack = s.Rack
 	}
 	line := pipeline.Open(ctx, pipeline.Config{
-		BufferBytes: s.BufferBytes, RequestBytesMax: s.MaxRequestBytes,
+		BufferBytes: bufferBytes, RequestBytesMax: s.MaxRequestBytes,
 		Callbacks: p.callbacks,
 		Network:   s.network(p.log), Bootstrap: s.Brokers, CanonicalNames: s.DNSLookup == DNSCanonicalBootstrap,
 		KeepBrokers: s.MetadataRecovery == RecoveryNone,

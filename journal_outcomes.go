@@ -19,8 +19,8 @@ type outcomes struct {
 	sync.Mutex
 	open  waiters
 	first uint64 // the position of this process's first record, or 0. Later records that are not in open have been reported.
-	// refused has the refused records of earlier processes for which claim was called.
-	refused map[uint64]struct{}
+	// refused has the refused records of earlier processes for which claim was called, and whether they are stored.
+	refused map[uint64]bool
 	// unstored has the refusals that could not be stored yet. Their callbacks are called after they have been stored.
 	unstored map[uint64]*RecordError
 	flushes  []*flush
@@ -107,11 +107,11 @@ func (o *outcomes) claim(position uint64) (claimed, told bool) {
 	defer o.Unlock()
 	if o.first == 0 || position < o.first {
 		if o.refused == nil {
-			o.refused = make(map[uint64]struct{})
+			o.refused = make(map[uint64]bool)
 		}
-		_, before := o.refused[position]
-		o.refused[position] = struct{}{}
-		return !before, before
+		stored, before := o.refused[position]
+		o.refused[position] = stored
+		return !before, stored
 	}
 	w := o.open.at(position)
 	if w == nil || w.claimed {
@@ -119,6 +119,15 @@ func (o *outcomes) claim(position uint64) (claimed, told bool) {
 	}
 	w.claimed = true
 	return true, false
+}
+
+// stored notes that the caller of claim has stored the refusal.
+func (o *outcomes) stored(position uint64) {
+	o.Lock()
+	defer o.Unlock()
+	if _, claimed := o.refused[position]; claimed {
+		o.refused[position] = true
+	}
 }
 
 // settleLocked sets the outcome of a record's Delivery, unless it has one. submitted means that the caller submits the

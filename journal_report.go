@@ -14,9 +14,9 @@ import (
 )
 
 // OpenPipeline implements feed.Owner.
-func (j *journaled) OpenPipeline(ctx context.Context, ledger *resume.Ledger) *pipeline.Pipeline {
+func (j *journaled) OpenPipeline(ctx context.Context, ledger *resume.Ledger, bufferBytesMin int64) *pipeline.Pipeline {
 	j.unsent = new(callbacks.Queue)
-	return j.producer.openPipeline(ctx, ledger)
+	return j.producer.openPipeline(ctx, ledger, max(j.producer.settings.BufferBytes, bufferBytesMin))
 }
 
 // Callback implements feed.Owner.
@@ -181,6 +181,7 @@ func (j *journaled) keepRefused(r *Record, failure *RecordError) error {
 		return err
 	}
 	failure.relabel(labels)
+	j.outcomes.stored(r.Tag) // first, so that a session which finds it unset gets the next call
 	j.feed.Kept(r.Tag)
 	return nil
 }

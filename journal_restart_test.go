@@ -304,24 +304,17 @@ func TestAStoredRecordIsSentThoughTheRequestSizeIsLowerByNow(t *testing.T) {
 	})
 }
 
-// The second process has a lower size limit. It refuses a record that the first process still has in flight, and ends
-// before it sends another one.
-func TestWhatFollowsARecordThatIsTooLargeByNowIsNotTakenForIt(t *testing.T) {
+// The second process has less memory than a record that the first process still has in flight, together with the next one.
+func TestAStoredRecordIsSentThoughTheBufferIsSmallerByNow(t *testing.T) {
 	config := journaledIn(t.TempDir())
-	config.MaxInFlight, config.BatchBytes = 1, 1
 	large := strings.Repeat("large", 1000)
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
 		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
 			if q.API == sim.Produce && q.Number == 2 {
-				fate.Delay = time.Minute
+				fate.Delay = 2 * time.Second
 			}
 			return fate
 		})
-		end := func(p *omnibus.Producer) {
-			now, cancel := context.WithCancel(r.Context())
-			cancel()
-			p.Shutdown(now)
-		}
 		wide := r.open(config)
 		if _, err := wide.Send(r.Context(), record("first")); err != nil {
 			r.Fatal(err)
@@ -330,27 +323,18 @@ func TestWhatFollowsARecordThatIsTooLargeByNowIsNotTakenForIt(t *testing.T) {
 			if _, err := wide.Enqueue(r.Context(), record(value)); err != nil {
 				r.Fatal(err)
 			}
-			time.Sleep(time.Second)
-		}
-		end(wide)
-
-		narrow := config
-		narrow.BufferBytes, narrow.MaxRequestBytes = 4096, 4096
-		lingering, refused := narrow, make(chan error, 1)
-		lingering.Linger, lingering.BatchBytes = time.Hour, 1000
-		lingering.OnFailure = func(e *omnibus.RecordError) { refused <- e }
-		p := r.open(lingering)
-		select {
-		case <-refused:
-		case <-time.After(time.Minute):
-			r.Fatalf("nothing was refused: %+v", p.Stats())
 		}
 		time.Sleep(time.Second)
-		end(p)
-		time.Sleep(time.Minute) // until the late request has arrived
-		if err := r.open(narrow).Close(); err != nil {
+		now, cancel := context.WithCancel(r.Context())
+		cancel()
+		wide.Shutdown(now)
+
+		config.BufferBytes, config.BatchBytes = 4096, 1000
+		config.OnFailure = func(e *omnibus.RecordError) { r.Error(e) }
+		if err := r.open(config).Close(); err != nil {
 			r.Error(err)
 		}
+		time.Sleep(time.Minute) // until the late request has arrived
 		r.holds(0, "first", large, "behind")
 	})
 }

@@ -121,6 +121,28 @@ func TestAJournalSendsToAPartitionThatWasJustAdded(t *testing.T) {
 	})
 }
 
+// The producer knows the topic from its start, and has not sent to it yet.
+func TestAJournalSendsItsFirstRecordToAPartitionThatWasJustAdded(t *testing.T) {
+	config := journaledIn(t.TempDir())
+	config.Topics = map[string]omnibus.TopicConfig{"t": {}}
+	inBubble(t, 1, config, func(r *rig) {
+		time.Sleep(time.Second)
+		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+			if q.API == sim.Metadata {
+				fate.Delay = time.Second
+			}
+			return fate
+		})
+		r.cluster.AddPartitions("t", 2)
+		added := record("first")
+		added.Partition = omnibus.At(1)
+		if _, err := r.producer.Send(r.within(time.Minute), added); err != nil {
+			r.Error(err)
+		}
+		r.holds(1, "first")
+	})
+}
+
 func TestAJournalRefusesARecordWhosePartitionDoesNotExist(t *testing.T) {
 	inBubble(t, 1, journaledIn(t.TempDir()), func(r *rig) {
 		absent := record("nowhere")

@@ -49,3 +49,21 @@ func TestWaitersAreThoseThatWereAddedAndNotRemoved(t *testing.T) {
 		}
 	}
 }
+
+// A full disk can hold up the first caller until the producer is closed. The marks must not say meanwhile that the refused
+// record is stored.
+func TestARefusalOfAnOldRecordIsDoneOnlyOnceItIsStored(t *testing.T) {
+	var o outcomes
+	expect := func(when string, wantClaimed, wantTold bool) {
+		t.Helper()
+		if claimed, told := o.claim(7); claimed != wantClaimed || told != wantTold {
+			t.Errorf("%s: claimed %v, told %v; want %v, %v", when, claimed, told, wantClaimed, wantTold)
+		}
+	}
+	expect("at first", true, false)
+	expect("while it is being stored", false, false)
+	o.miss(7, nil)
+	expect("after storing has failed", true, false)
+	o.stored(7)
+	expect("after it was stored", false, true)
+}

@@ -71,7 +71,7 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 	if settings.TransactionalID != "" {
 		p.transactions = new(transactions)
 	}
-	p.pipeline = p.openPipeline(ctx, resume.LedgerFrom(ctx))
+	p.pipeline = p.openPipeline(ctx, resume.LedgerFrom(ctx), p.settings.BufferBytes)
 	return p, nil
 }
 

@@ -33,8 +33,8 @@ type Config struct {
 // Owner is the producer that a Feed works for. One goroutine at a time calls its methods. Records are valid during the call.
 type Owner interface {
 	// OpenPipeline opens a pipeline that keeps its marks in the ledger. Its records must not fail before a broker has answered,
-	// and it must pass the outcome of each batch to [Feed.Settle].
-	OpenPipeline(context.Context, *resume.Ledger) *pipeline.Pipeline
+	// and it must pass the outcome of each batch to [Feed.Settle]. Its buffer has at least bufferBytesMin.
+	OpenPipeline(ctx context.Context, ledger *resume.Ledger, bufferBytesMin int64) *pipeline.Pipeline
 	// Callback returns the accumulator.AppendOptions.Callback for the record at a position, or nil.
 	Callback(position uint64) any
 	// Found reports a record that an earlier session has finished.
@@ -60,6 +60,8 @@ type Feed struct {
 	begun uint64   // the position of the first record of this process
 	whole bool     // whether the queue has every record that the previous process may have sent
 	lost  []uint64 // records that earlier processes skipped, in order
+
+	bufferBytesMin int64 // see outgrowsBuffer; the feed's goroutine owns the field
 
 	// These belong to the current session.
 	line   atomic.Pointer[pipeline.Pipeline]

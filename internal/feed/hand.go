@@ -64,6 +64,10 @@ func (r *reading) hand(
 	switch {
 	case ctx.Err() != nil: // the cause may be the failure of another record
 		return false, context.Cause(ctx)
+	case where == "partitioner" && r.awaited(p, stored.Topic, partition): // the pipeline had not known the topic before
+		return false, nil
+	case r.outgrowsBuffer(err):
+		return false, errSmallBuffer
 	case tooLarge(err), errors.Is(err, pipeline.ErrInvalidRecord):
 		return r.refuse(t, p, partition, stored, position, where, err)
 	case errors.Is(err, accumulator.ErrFull), errors.Is(err, pipeline.ErrPending), errors.Is(err, callbacks.ErrQueueFull):
@@ -90,6 +94,20 @@ func (r *reading) put(
 func tooLarge(err error) bool {
 	_, is := errors.AsType[*bufferpool.TooLargeError](err)
 	return is
+}
+
+// errSmallBuffer ends a session, so that the next one has a larger buffer.
+var errSmallBuffer = errors.New("a stored record is larger than buffer.memory, which is raised for this process")
+
+// outgrowsBuffer reports whether a journal's record needs a larger buffer, and notes the size. An earlier process accepted the
+// record, and its request may still arrive. To refuse the record would be untrue then, and would duplicate the records behind it.
+func (r *reading) outgrowsBuffer(err error) bool {
+	large, is := errors.AsType[*bufferpool.TooLargeError](err)
+	if !is || r.disk == nil || large.Wanted+recordbatch.BatchHeaderLen <= r.bufferBytesMin {
+		return false
+	}
+	r.bufferBytesMin = 2 * (large.Wanted + recordbatch.BatchHeaderLen) // so that growing records end few sessions
+	return true
 }
 
 // refuse refuses a record that must not be sent. taken is false if this has to wait.

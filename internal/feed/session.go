@@ -90,7 +90,7 @@ func (f *Feed) open(ctx context.Context) (*session, error) {
 	}
 	f.sent.Store(s.progress)
 	f.ledger.Store(s.ledger)
-	s.pipeline = f.Owner.OpenPipeline(ctx, s.ledger)
+	s.pipeline = f.Owner.OpenPipeline(ctx, s.ledger, f.bufferBytesMin)
 	f.line.Store(s.pipeline)
 	return s, nil
 }
