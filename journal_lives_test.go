@@ -94,6 +94,8 @@ const (
 	livesTurns = 5
 	// livesShrinkTries is the maximum number of smaller programs to try.
 	livesShrinkTries = 3000
+	// livesCloseMax is how long an interrupted process may take to close. It may wait some seconds for its disk.
+	livesCloseMax = 10 * time.Second
 )
 
 // liveThrough runs a program and returns the faults that it found.
@@ -146,6 +148,9 @@ func (w *livesWorld) live(life *lives.Life) {
 	lives.Befall(w, life.During)
 	defer w.disk.SetRoom(-1)
 	defer w.held.Store(nil)
+	defer w.DelayMetadata(0)
+	over := make(chan struct{})
+	defer close(over)
 	if w.missing > 0 { // otherwise, records for missing topics would wait for ever
 		time.AfterFunc(time.Second, cancel)
 	}
@@ -153,7 +158,7 @@ func (w *livesWorld) live(life *lives.Life) {
 		w.cluster.SetScript(nil)
 	}
 	if p := w.open(ctx, wire, life); p != nil {
-		w.write(ctx, p, life)
+		w.write(ctx, p, life, over)
 		w.close(ctx, cancel, wire, p, life.End)
 	}
 	if last {
@@ -183,6 +188,7 @@ func (w *livesWorld) open(ctx context.Context, wire *mortalWire, life *lives.Lif
 		return nil
 	}
 	config.Brokers, config.Dial, config.Logger, config.Journal = w.cluster.Brokers(), wire.dial, w.log.logger(), &livesJournal{w, life}
+	config.OnFailure = w.failures.of(w.life)
 	if life.Watched > 0 {
 		config.Trace = slowTrace(rand.New(rand.NewPCG(w.program.Seed, uint64(w.life))), life.Watched)
 	}
@@ -226,12 +232,18 @@ func slowTrace(dice *rand.Rand, most time.Duration) *omnibus.Trace {
 	}
 }
 
-// write writes the records of a process, and waits for some of them to be stored.
-func (w *livesWorld) write(ctx context.Context, p *omnibus.Producer, life *lives.Life) {
+// write writes the records of a process, and waits for some of them to be stored. Callbacks that block return when over is
+// closed.
+func (w *livesWorld) write(ctx context.Context, p *omnibus.Producer, life *lives.Life, over <-chan struct{}) {
 	for _, r := range life.Records {
-		l := &lived{life: w.life, Wrote: lives.Wrote{Topic: w.program.Topics[r.Topic].Name, Key: r.Key, Partition: r.Partition - 1, Size: r.Size}}
-		record := omnibus.Record{Topic: l.Topic, Value: binary.BigEndian.AppendUint64(nil, uint64(len(w.records)))}
-		if r.Partition > 0 {
+		l := &lived{life: w.life, Wrote: lives.Wrote{Topic: w.program.Topics[r.Topic].Name, Key: r.Key, Partition: r.Partition - 1, Size: r.Size, InRun: r.InRun}}
+		number := uint64(len(w.records))
+		record := omnibus.Record{Topic: l.Topic, Tag: number, Value: binary.BigEndian.AppendUint64(nil, number)}
+		if n := w.cluster.Partitions(l.Topic); r.AddsPartition && n > 0 {
+			w.AddPartition(l.Topic)
+			l.Partition = int32(n)
+		}
+		if l.Partition >= 0 {
 			record.Partition = omnibus.At(l.Partition)
 		}
 		if r.Key != "" {
@@ -243,7 +255,18 @@ func (w *livesWorld) write(ctx context.Context, p *omnibus.Producer, life *lives
 		case lives.TooLarge:
 			record.Value = append(record.Value, noise(lives.RecordBytesMax)...)
 		}
-		d, err := p.Enqueue(ctx, record)
+		var d omnibus.Delivery
+		var err error
+		if r.Blocks {
+			err = p.EnqueueFunc(ctx, record, func(omnibus.Ack, error) {
+				select {
+				case <-over:
+				case <-time.After(2 * livesCloseMax):
+				}
+			})
+		} else {
+			d, err = p.Enqueue(ctx, record)
+		}
 		if errors.Is(err, omnibus.ErrRecordTooLarge) {
 			continue
 		}
@@ -255,7 +278,7 @@ func (w *livesWorld) write(ctx context.Context, p *omnibus.Producer, life *lives
 		}
 		l.delivery = d
 		w.records = append(w.records, l)
-		if r.Stored && d.Stored(ctx) != nil {
+		if r.Stored && !r.Blocks && d.Stored(ctx) != nil {
 			return
 		}
 		time.Sleep(r.Pause)
@@ -273,7 +296,14 @@ func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire,
 		wire.dead.Store(end.Away)
 		time.AfterFunc(end.After, cancel)
 	}
+	began := time.Now()
 	err := p.Shutdown(ctx)
+	if took := time.Since(began); end.Kind == lives.Interrupted && took > livesCloseMax {
+		w.faultf("shutdown took %v, and had %v", took, end.After)
+	}
+	if err == nil && end.Orderly() {
+		w.failures.closed = append(w.failures.closed, w.life)
+	}
 	if err != nil && ctx.Err() == nil {
 		w.faultf("shutdown: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/omnibus-kafka/omnibus"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
@@ -27,17 +29,19 @@ import (
 
 // livesWorld is a simulated cluster and disk, in simulated time, with a journal that one process after another opens.
 type livesWorld struct {
-	program *lives.Program
-	cluster *sim.Cluster
-	disk    *disk.Disk
-	log     logged
-	life    int      // the number of the current process, from 1
-	missing int      // number of topics that do not exist yet
-	orderly bool     // whether the last process closed its producer
-	records []*lived // by number; the values start with the number
-	faults  []string
-	copies  livesCopies
-	held    atomic.Pointer[lives.Trouble] // see HoldRequests
+	program       *lives.Program
+	cluster       *sim.Cluster
+	disk          *disk.Disk
+	log           logged
+	life          int      // the number of the current process, from 1
+	missing       int      // number of topics that do not exist yet
+	orderly       bool     // whether the last process closed its producer
+	records       []*lived // by number; the values start with the number
+	faults        []string
+	copies        livesCopies
+	held          atomic.Pointer[lives.Trouble] // see HoldRequests
+	metadataDelay atomic.Int64
+	failures      livesFailures
 }
 
 func newLivesWorld(t *testing.T, p *lives.Program) *livesWorld {
@@ -69,6 +73,9 @@ func (w *livesWorld) fates(dice *rand.Rand) sim.Script {
 	return func(r sim.Request) sim.Fate {
 		mu.Lock()
 		defer mu.Unlock()
+		if r.API == sim.Metadata {
+			return sim.Fate{Delay: time.Duration(w.metadataDelay.Load())}
+		}
 		if r.API != sim.Produce {
 			return sim.Fate{}
 		}
@@ -167,6 +174,8 @@ func (w *livesWorld) HoldRequests(n int, most time.Duration) {
 	w.held.Store(&lives.Trouble{N: n, Lasts: most})
 }
 
+func (w *livesWorld) DelayMetadata(d time.Duration) { w.metadataDelay.Store(int64(d)) }
+
 func (w *livesWorld) Rest(d time.Duration) { time.Sleep(d) }
 
 // judge compares the log and the refused records with the records that the processes wrote.
@@ -187,7 +196,45 @@ func (w *livesWorld) judge() []string {
 	if w.copies.restored > 0 {
 		keyMoves = nil
 	}
+	if w.copies.restored == 0 {
+		w.faults = append(w.faults, w.failures.repeated()...)
+	}
 	return append(w.faults, j.Finish(refused, keyMoves)...)
+}
+
+// livesFailures has the calls of Config.OnFailure in all processes.
+type livesFailures struct {
+	mu     sync.Mutex
+	calls  []livesFailure
+	closed []int // the processes that closed without an error
+}
+
+type livesFailure struct {
+	life   int
+	number uint64
+}
+
+// of returns Config.OnFailure for a process.
+func (f *livesFailures) of(life int) func(*omnibus.RecordError) {
+	return func(e *omnibus.RecordError) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.calls = append(f.calls, livesFailure{life, e.Tag})
+	}
+}
+
+// repeated returns a fault for each failure that was told again, unless a crash explains that.
+func (f *livesFailures) repeated() (faults []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	last := make(map[uint64]int)
+	for _, call := range f.calls {
+		if before := last[call.number]; before == call.life || slices.Contains(f.closed, before) {
+			faults = append(faults, fmt.Sprintf("the failure of record %d was told in process %d, and again in %d", call.number, before, call.life))
+		}
+		last[call.number] = max(last[call.number], call.life)
+	}
+	return faults
 }
 
 // eachRecord calls f for all records in the log, with their numbers.
@@ -245,7 +292,8 @@ func (w *livesWorld) Backup() {
 
 // fenced reports whether the saved marks have a fence against the requests of a process that crashed.
 func (w *livesWorld) fenced() bool {
-	file, err := w.disk.Open(filepath.Join("journal", "marks"), os.O_RDONLY)
+	path, _ := filepath.Abs(filepath.Join("journal", "marks")) // as the journal names it
+	file, err := w.disk.Open(path, os.O_RDONLY)
 	if err != nil {
 		return false
 	}

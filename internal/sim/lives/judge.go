@@ -8,6 +8,7 @@ type Wrote struct {
 	Writer     int   // the records of one writer stay in order
 	Partition  int32 // the partition that the record names, or -1
 	Size       Size
+	InRun      bool // see UnkeyedRun
 	Stored     bool // the source is known to have stored it
 	Acked      bool
 	Offset     int64 // of an acked record; -1 if it is not known
@@ -74,7 +75,7 @@ func (j *Judge) Finish(refused map[int]bool, keyMoves func(topic string) int) []
 		partition, there := j.where[number]
 		kept := refused[number]
 		switch {
-		case w.Size == TooLarge:
+		case w.Size == TooLarge || w.Partition == NoSuchPartition:
 			if there || w.Acked || w.Stored && !kept {
 				j.faultf("record %d was to be refused: in the log %v, acked %v, among the refused %v", number, there, w.Acked, kept)
 			}
@@ -97,5 +98,6 @@ func (j *Judge) Finish(refused map[int]bool, keyMoves func(topic string) int) []
 			j.faultf("%s changed its partition %d times in %s, which %d changes explain", of.key, count, of.topic, keyMoves(of.topic))
 		}
 	}
+	j.checkRun()
 	return j.faults
 }

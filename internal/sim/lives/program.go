@@ -53,6 +53,10 @@ type Record struct {
 	Size      Size          `json:",omitempty"`
 	Stored    bool          `json:",omitempty"` // the writer waits until the record is on the disk
 	Pause     time.Duration `json:",omitempty"`
+
+	AddsPartition bool `json:",omitempty"` // the writer adds a partition to the topic, and requests that one
+	Blocks        bool `json:",omitempty"` // the record's callback does not return while its process lives
+	InRun         bool `json:",omitempty"` // see UnkeyedRun
 }
 
 // Size is a size class: it determines what refuses a record.
@@ -120,6 +124,8 @@ type World interface {
 	FillDisk(writes int, lasts time.Duration)
 	// HoldRequests delays one in n of the process's produce requests, by less than most.
 	HoldRequests(n int, most time.Duration)
+	// DelayMetadata delays the process's metadata requests.
+	DelayMetadata(time.Duration)
 	// Backup copies the source. Restore replaces the source by that copy.
 	Backup()
 	Restore()
@@ -205,6 +211,11 @@ func (p *Program) KeyMoves(topic string) (moves int) {
 		last = rule
 		for _, t := range life.Before {
 			if t.Feature == growth && t.Topic == topic {
+				moves++
+			}
+		}
+		for _, r := range life.Records {
+			if r.AddsPartition && p.Topics[r.Topic].Name == topic {
 				moves++
 			}
 		}
