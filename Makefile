@@ -10,12 +10,13 @@
 # make sim     the sender's core against the model of the brokers: SEEDS schedules, from the seed FROM on, or as many as
 #              SECONDS allow; one of them, with its trace: go run ./internal/sim/simulate -seed 17. Then the whole
 #              producer, WHOLE schedules (a fiftieth) or half of SECONDS; one of them, with its trace:
-#              go test ./internal/sim/whole -run Schedules -v -args -seed 17. Then as many journals, each over the lives of its producers
+#              go test ./internal/sim/whole -run Schedules -v -args -seed 17. Then as many journals, each over the lives of its
+#              producers, and KILLS kills of real processes for each kind of source
 # make sim-mutants   that the simulation finds deliberate bugs, each within 1,000 schedules; or the tests that a bug names
-# make chaos MINUTES=30   three real brokers that are killed, frozen, restarted and cut off under load; SEED names the plan, PLAN a
-#              file of one, RATE the records a second; with ACKS=1 or IDEMPOTENCE=false what these allow must be found
-# make kills KILLS=1000   as many kill -9 of programs with a journal, and of commands with a file, a followed log and a table, with other
-#              settings in every second start; then of all these and `transform` on three real brokers that break, a tenth as many
+# make chaos MINUTES=30   three real brokers that are killed, frozen, restarted and cut off, while producers write from memory and
+#              the processes of journals, files, followed logs, tables and `transform` are killed; SEED names the plan, PLAN a
+#              file of one, RATE the records a second, SOURCES the kinds to kill, as in SOURCES=table,table,log; with ACKS=1 or
+#              IDEMPOTENCE=false what these allow must be found
 # make release VERSION=v1.2.3   programs, packages and images of the commit that is checked out, into dist/: see docs/release.md
 #
 # Each module is tested in its own folder. All of them are run, and the failed ones named at the end.
@@ -44,7 +45,7 @@ staticcheck := go run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 FUZZTIME ?= 2m
 MINUTES ?= 5
-KILLS ?= 100
+KILLS ?= 20
 FROM ?= 1
 SEEDS ?= $(if $(filter-out 0,$(SECONDS)),0,100000)
 SECONDS ?= 0
@@ -59,7 +60,7 @@ test = echo "== $(subst $(CURDIR),.,$(1)): go test $(2)"; began=$$SECONDS; \
 analyze = $(foreach dir,$(modules),(cd $(dir) && $(staticcheck) ./...) || failed="$$failed staticcheck:$(subst $(CURDIR),.,$(dir))";)
 verdict = if [ -n "$$failed" ]; then echo "== failed:$$failed"; exit 1; fi; echo "== all passed"
 
-.PHONY: test test-all check fuzz sim sim-mutants chaos kills format vet lint staticcheck bench bench-quick release
+.PHONY: test test-all check fuzz sim sim-mutants chaos format vet lint staticcheck bench bench-quick release
 
 # -v says why Kafka was not started, if it was not.
 test: format vet lint
@@ -110,6 +111,7 @@ sim:
 	go run ./internal/sim/simulate -from $(FROM) -seeds $(SEEDS) -seconds $$(( $(SECONDS) / 2 ))
 	go test -timeout 0 -count=1 -v -run Schedules ./internal/sim/whole -args -from $(FROM) -seeds $(WHOLE) -seconds $$(( $(SECONDS) / 2 ))
 	[ $(WHOLE) = 0 ] || OMNIBUS_TEST_LIVES=$(FROM)-$$(( $(FROM) + $(WHOLE) - 1 )) go test -timeout 0 -count=1 -v -run ArrivesOnceOverItsLives .
+	cd test && OMNIBUS_TEST_KILLS=$(KILLS) go test -timeout 0 -count=1 -v -run TheirSendersAreKilled .
 
 sim-mutants:
 	go test -timeout 30m -v -run Catches ./internal/sim/mutants -args -schedules=1000
@@ -117,12 +119,8 @@ sim-mutants:
 # The load may go on for 3 minutes after the last fault, until all outcomes are told; then all records are read.
 chaos:
 	cd test && OMNIBUS_CHAOS_MINUTES=$(MINUTES) OMNIBUS_CHAOS_SEED=$(SEED) OMNIBUS_CHAOS_PLAN=$(abspath $(PLAN)) OMNIBUS_CHAOS_RATE=$(RATE) \
-	  OMNIBUS_CHAOS_ACKS=$(ACKS) OMNIBUS_CHAOS_IDEMPOTENCE=$(IDEMPOTENCE) \
+	  OMNIBUS_CHAOS_ACKS=$(ACKS) OMNIBUS_CHAOS_IDEMPOTENCE=$(IDEMPOTENCE) OMNIBUS_CHAOS_SOURCES=$(SOURCES) \
 	  go test -count=1 -v -timeout $$(awk 'BEGIN { print int(1.5 * $(MINUTES)) + 20 }')m -run '^TestChaos$$' .
-
-kills:
-	cd test && OMNIBUS_TEST_KILLS=$(KILLS) go test -count=1 -v -timeout 0 -run 'Once.*(Their|Its).*Killed$$' .
-	cd test && OMNIBUS_TEST_KILLS=$$(( $(KILLS) / 10 + 1 )) go test -count=1 -v -timeout 0 -run 'AndBrokersAreKilled$$' .
 
 release:
 	go -C cmd/omnibus/release run . -version "$(VERSION)"

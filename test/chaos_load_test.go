@@ -25,10 +25,14 @@ const outcomesMax = 150 * time.Second
 //	chaos-mortal   deleted and created again; before a deletion the records so far are read and checked; records
 //	               written during the deletion may be deleted with the topic
 //
+// A third producer writes chaos-plain without idempotence and with one request in flight: it may duplicate records, but
+// must keep their order.
+//
 // Each history takes 16 bytes a record, and records are checked while they are read: a run of 20 million records takes 400 MB.
 type chaosLoad struct {
 	k         *kafkatest.Kafka
 	producers []*omnibus.Producer
+	plain     *load
 	run       uint64
 	rate      int // records per second of all writers together
 	writers   uint32
@@ -44,13 +48,13 @@ type strand struct {
 }
 
 // chaosWays returns the ways in which the writers of a producer send their records to a topic.
-func chaosWays() []way { return []way{wayKeyed, waySticky, wayExplicit} }
+func chaosWays() []way { return []way{wayKeyed, waySticky, wayExplicit, waySend} }
 
 // startChaosLoad creates the topics and starts the writers.
 func startChaosLoad(t *testing.T, k *kafkatest.Kafka, o *chaosOptions) *chaosLoad {
 	t.Helper()
 	c := &chaosLoad{k: k, run: o.seed, rate: o.rate, strands: make(map[string]*strand)}
-	for _, topic := range []string{topicSteady, topicGrown, topicMortal} {
+	for _, topic := range []string{topicSteady, topicGrown, topicMortal, topicPlain} {
 		k.CreateTopic(topic, chaosPartitions, nil)
 	}
 	for _, config := range o.producers() {
@@ -73,6 +77,10 @@ func startChaosLoad(t *testing.T, k *kafkatest.Kafka, o *chaosOptions) *chaosLoa
 	for _, topic := range []string{topicSteady, topicGrown, topicMortal} {
 		c.write(topic, false)
 	}
+	keyed := newWriter(topicPlain, c.run, 1, wayKeyed, 0)
+	keyed.rate, keyed.limit = 500, math.MaxInt32
+	// Its requests time out before a frozen leader continues, which then has requests that were retried elsewhere.
+	c.plain = startLoad(t, omnibus.Config{Brokers: k.Brokers(), DisableIdempotence: true, MaxInFlight: 1, RequestTimeout: 2 * time.Second}, topicPlain, keyed)
 	return c
 }
 
@@ -80,7 +88,7 @@ func startChaosLoad(t *testing.T, k *kafkatest.Kafka, o *chaosOptions) *chaosLoa
 func (c *chaosLoad) write(topic string, doomed bool) {
 	s := &strand{topic: topic}
 	const topics = 3
-	each := c.rate / (topics * len(c.producers) * len(chaosWays()))
+	each := c.rate / (topics * len(c.producers) * (len(chaosWays()) - 1)) // writers that wait for each record add little
 	for _, p := range c.producers {
 		var writers []*writer
 		for _, way := range chaosWays() {
@@ -167,6 +175,8 @@ func (c *chaosLoad) finish(t *testing.T) {
 	}
 	c.judge(t, topicSteady, steady)
 	c.judge(t, topicGrown, grown)
+	mustFinish(t, c.plain)
+	mustBeInnocent(t, checked(kafkatest.ReadTopic(t, c.k.DirectBrokers(), topicPlain), check.Rules{Duplicates: true}, c.plain.histories()))
 }
 
 // total returns the sum of all reports.

@@ -15,6 +15,7 @@ const (
 	topicSteady = "chaos-steady"
 	topicGrown  = "chaos-grown"  // gets more partitions
 	topicMortal = "chaos-mortal" // is deleted and created again
+	topicPlain  = "chaos-plain"  // is written without idempotence
 
 	chaosNodes      = 3
 	chaosPartitions = 6
@@ -35,7 +36,9 @@ func fullDeck() []disaster {
 }
 
 // shortDeck is for the short run in the ordinary tests.
-func shortDeck() []disaster { return []disaster{answersLost, recreated, moved, grown, reset} }
+func shortDeck() []disaster {
+	return []disaster{answersLost, frozen, swallowed, recreated, moved, grown, reset}
+}
 
 // drawnPlan is a plan under construction.
 type drawnPlan struct {

@@ -11,10 +11,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
+
+// transactionVersionEvery is the number of faults after which the cluster changes between the two protocols of transactions.
+const transactionVersionEvery = 6
 
 // chaosPlayer injects the faults of a plan into a cluster. A fault begins only when all replicas of all topics are in
 // sync. Otherwise the cluster itself could lose acknowledged records, or stop.
@@ -52,6 +56,9 @@ func (p *chaosPlayer) play(t *testing.T, plan fault.Plan, lasts time.Duration) (
 		pause(due - time.Since(p.began))
 		p.inSync(t)
 		p.slip = max(p.slip, time.Since(p.began)-f.Time())
+		if i%transactionVersionEvery == transactionVersionEvery-1 {
+			setTransactionVersion(t, p.client, int16(1+i/transactionVersionEvery%2))
+		}
 		if p.begin(t, f) {
 			p.begun.Add(1)
 			p.kinds[f.Kind]++
@@ -74,6 +81,18 @@ func (p *chaosPlayer) inSync(t *testing.T) {
 	for _, topic := range []string{topicSteady, topicGrown, topicMortal} {
 		p.k.WaitInSync(topic)
 	}
+	eventually(t, 2*time.Minute, "the replicas of the other topics are in sync", func() bool {
+		metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), p.client)
+		if err != nil || slices.ContainsFunc(metadata.Topics, lacksReplicas) {
+			pause(100 * time.Millisecond)
+			return false
+		}
+		return true
+	})
+}
+
+func lacksReplicas(topic kmsg.MetadataResponseTopic) bool {
+	return slices.ContainsFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(p.Replicas) })
 }
 
 // begin injects a fault. It returns false if the fault is not possible here. Faults of a broker's process have ended when

@@ -9,10 +9,12 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -23,12 +25,13 @@ import (
 
 // chaosOptions are the variables that `make chaos` sets. Their names begin with OMNIBUS_CHAOS_.
 type chaosOptions struct {
-	lasts time.Duration // MINUTES; without it the plan is short
-	seed  uint64        // SEED; random without it
-	rate  int           // RATE, in records per second
-	plan  string        // PLAN, the file of a plan to use instead of the seed's
-	acks  omnibus.Acks  // ACKS, "all" or "1"
-	plain bool          // IDEMPOTENCE=false
+	lasts   time.Duration // MINUTES; without it the plan is short
+	seed    uint64        // SEED; random without it
+	rate    int           // RATE, in records per second
+	plan    string        // PLAN, the file of a plan to use instead of the seed's
+	acks    omnibus.Acks  // ACKS, "all" or "1"
+	sources []string      // SOURCES, the kinds that are killed; a kind may be named several times
+	plain   bool          // IDEMPOTENCE=false
 }
 
 // chaosVariable parses a variable. It returns without if the variable is not set.
@@ -51,7 +54,8 @@ func readChaosOptions(t *testing.T) *chaosOptions {
 	minutes := chaosVariable(t, "MINUTES", func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }, 0)
 	o.lasts = time.Duration(minutes * float64(time.Minute))
 	o.seed = chaosVariable(t, "SEED", func(s string) (uint64, error) { return strconv.ParseUint(s, 10, 64) }, rand.Uint64())
-	o.rate = chaosVariable(t, "RATE", strconv.Atoi, 12_500)
+	o.rate = chaosVariable(t, "RATE", strconv.Atoi, 3000)
+	o.sources = strings.Split(cmp.Or(os.Getenv("OMNIBUS_CHAOS_SOURCES"), sourceKinds), ",")
 	o.acks = chaosVariable(t, "ACKS", func(s string) (a omnibus.Acks, err error) { return a, a.UnmarshalText([]byte(s)) }, omnibus.AcksAll)
 	o.plain = !chaosVariable(t, "IDEMPOTENCE", strconv.ParseBool, o.acks == omnibus.AcksAll)
 	return o
@@ -90,9 +94,10 @@ func (o *chaosOptions) makePlan(t *testing.T) fault.Plan {
 	return drawPlan(o.seed, shortDeck(), 0)
 }
 
-// TestChaos injects the faults of a plan into three real brokers and the network before them while two producers write.
-// Then it compares the outcomes that the producers reported with the records that another client reads. Without variables
-// it takes less than a minute, with the few disasters of shortDeck; `make chaos` sets the variables.
+// TestChaos injects the faults of a plan into three real brokers and the network before them. Meanwhile producers write
+// from memory, and processes that send stored records are killed. Then it compares the outcomes and the sources with the
+// records that another client reads. Without variables it plays the few disasters of shortDeck; `make chaos` sets the
+// variables.
 //
 // With idempotence and acks=all each record must be acknowledged, and be in the log exactly once, in order, at the
 // reported offset. With weaker settings the checker must find the violations that these allow, and no others.
@@ -104,6 +109,7 @@ func TestChaos(t *testing.T) {
 	fmt.Fprintf(out, "seed %d, acks=%v, idempotence=%v, %d records a second; the plan:\n%v", o.seed, o.acks, !o.plain, o.rate, plan)
 	k := kafkatest.StartKafka(t, chaosNodes, kafkatest.BehindProxies(),
 		kafkatest.Property("auto.create.topics.enable", "false"),
+		kafkatest.Property("group.min.session.timeout.ms", "1000"),
 		// Limits the part of the log that a broker reads again after a kill.
 		kafkatest.Property("log.segment.bytes", "67108864"))
 	client, err := kgo.NewClient(kgo.SeedBrokers(k.DirectBrokers()...))
@@ -112,6 +118,7 @@ func TestChaos(t *testing.T) {
 	}
 	t.Cleanup(client.Close)
 
+	sources := startChaosSources(t, k.Brokers(), kadm.NewClient(client), o)
 	p := &chaosPlayer{k: k, client: client, load: startChaosLoad(t, k, o), began: time.Now(), kinds: make(map[fault.Kind]int)}
 	t.Cleanup(p.mending.Wait)
 	stop := p.showProgress(t, max(10*time.Second, o.lasts/60))
@@ -119,6 +126,7 @@ func TestChaos(t *testing.T) {
 	took := time.Since(p.began)
 	p.load.finish(t)
 	stop()
+	sources.finish(t, out)
 	p.summarize(out, took, left)
 	o.mustHold(t, p)
 }

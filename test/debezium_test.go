@@ -119,10 +119,10 @@ func (c *compared) measure(name string, rows int, relay *exec.Cmd) {
 	c.insert(name, warmUpRows)
 	c.await(topic, before+warmUpRows)
 
-	signal(c.T, "STOP", process)
+	sendSignal(c.T, "STOP", process)
 	c.insert(name, rows)
 	cpu, databaseCPU, before := cpuOf(c.T, process), c.databaseCPU(), c.count(topic)
-	signal(c.T, "CONT", process)
+	sendSignal(c.T, "CONT", process)
 	began := time.Now()
 	c.await(topic, before+int64(rows))
 	took := time.Since(began)

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,6 +28,8 @@ const (
 )
 
 const (
+	// loadPartitions is the number of partitions of the topics under load.
+	loadPartitions = 6
 	// historyPartitions is the largest number of partitions of a topic under load.
 	historyPartitions = 16
 	// loadKeys is the number of keys of the keyed writers.
@@ -69,60 +70,6 @@ type load struct {
 	calm chan struct{}
 	stop context.CancelFunc
 	ctx  context.Context
-
-	traffic *traffic
-}
-
-// traffic counts, by means of Trace, the answered and lost requests to each broker, and the retried batches of each partition.
-type traffic struct {
-	mu struct {
-		sync.Mutex
-		answered, lost map[int32]int // by broker
-		retried        [historyPartitions]int
-	}
-}
-
-func newTraffic() *traffic {
-	c := new(traffic)
-	c.mu.answered, c.mu.lost = make(map[int32]int), make(map[int32]int)
-	return c
-}
-
-func (c *traffic) trace() *omnibus.Trace {
-	return &omnibus.Trace{RequestDone: c.requestDone, BatchRetried: c.batchRetried}
-}
-
-func (c *traffic) requestDone(o omnibus.RequestOutcome) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if o.Err != nil {
-		c.mu.lost[o.Broker]++
-	} else {
-		c.mu.answered[o.Broker]++
-	}
-}
-
-func (c *traffic) batchRetried(o omnibus.BatchOutcome) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.mu.retried[o.Partition]++
-}
-
-// of returns how many requests to a broker were answered, and how many were not.
-func (c *traffic) of(broker int32) (answered, lost int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.mu.answered[broker], c.mu.lost[broker]
-}
-
-// retried returns how many batches of the partitions were retried.
-func (c *traffic) retried(partitions []int32) (n int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, partition := range partitions {
-		n += c.mu.retried[partition]
-	}
-	return n
 }
 
 // startLoad opens a producer and starts the writers. If the test fails, it shows the producer's log.
@@ -142,14 +89,13 @@ func startLoad(t *testing.T, config omnibus.Config, topic string, writers ...*wr
 }
 
 func newLoad(ctx context.Context, topic string, writers []*writer) *load {
-	l := &load{topic: topic, writers: writers, calm: make(chan struct{}), traffic: newTraffic()}
+	l := &load{topic: topic, writers: writers, calm: make(chan struct{})}
 	l.ctx, l.stop = context.WithCancel(ctx)
 	return l
 }
 
 // begin opens the producer and starts the writers.
 func (l *load) begin(config omnibus.Config) error {
-	config.Trace = l.traffic.trace()
 	producer, err := omnibus.Open(l.ctx, config)
 	if err != nil {
 		return err
@@ -238,10 +184,6 @@ func (l *load) writeOne(w *writer) bool {
 	if w.way == wayExplicit {
 		asked = int32(w.Count()) % w.partitions
 	}
-	return l.writeTo(w, asked)
-}
-
-func (l *load) writeTo(w *writer, asked int32) bool {
 	if w.Count() >= w.limit {
 		return false
 	}
@@ -306,33 +248,44 @@ func (w *writer) collect() {
 	}
 }
 
-// burst writes to the partitions as fast as possible until it is stopped, so that there are always requests in flight to
-// their leader. No other goroutine may use the writer meanwhile.
-func (l *load) burst(w *writer, partitions []int32) (stop func()) {
-	var done sync.WaitGroup
-	var stopped atomic.Bool
-	done.Go(func() {
-		for i := 0; !stopped.Load(); i++ {
-			if !l.writeTo(w, partitions[i%len(partitions)]) {
-				return
-			}
-			if i%1000 == 999 { // leaves some memory to the other writers
-				pause(time.Millisecond)
-			}
-		}
-	})
-	return func() {
-		stopped.Store(true)
-		done.Wait()
-	}
-}
-
 // finish ends the pacing, waits for the writers and closes the producer. The producer must have no open records then.
 func (l *load) finish() error {
 	close(l.calm)
 	l.running.Wait()
 	flushed := l.producer.Flush(context.Background())
 	return errors.Join(flushed, l.producer.Close())
+}
+
+// mustFinish ends a load. All of its records must have arrived.
+func mustFinish(t *testing.T, l *load) {
+	t.Helper()
+	began, before := time.Now(), l.producer.Stats()
+	if err := l.finish(); err != nil {
+		t.Errorf("%s: the producer did not end well: %v", l.topic, err)
+	}
+	after := l.producer.Stats()
+	if after.BufferUsedBytes != 0 {
+		t.Errorf("%s: %d bytes of buffer.memory were not given back", l.topic, after.BufferUsedBytes)
+	}
+	if after.DataLosses > 0 {
+		t.Errorf("%s: %d false alarms of lost data", l.topic, after.DataLosses)
+	}
+	t.Logf("%s: %d records before it was to end, %d more in %v; %d batches sent again, %d requests lost",
+		l.topic, before.Accepted, after.Accepted-before.Accepted, time.Since(began).Round(time.Millisecond),
+		after.RetriedBatches, after.RequestsLost)
+}
+
+// mustBeInnocent fails the test for every violation, and for records with an unknown outcome, because all faults here are
+// shorter than the delivery timeout.
+func mustBeInnocent(t *testing.T, r *check.Report) {
+	t.Helper()
+	t.Log(r)
+	if len(r.Violations) > 0 {
+		t.Errorf("the contract was broken: see above")
+	}
+	if r.Acked == 0 || r.Acked != r.Records {
+		t.Errorf("%d of %d records were acked, want all", r.Acked, r.Records)
+	}
 }
 
 // asRecordError returns the *omnibus.RecordError in err, or nil.

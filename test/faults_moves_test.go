@@ -127,12 +127,10 @@ func onBothClusters(t *testing.T, k *kafkatest.Kafka, name string, test func(t *
 
 // TestEachRecordOnceAndInOrderWhileTheClusterChanges tests changes that do not stop a broker.
 func TestEachRecordOnceAndInOrderWhileTheClusterChanges(t *testing.T) {
-	kafkatest.RequireKafka(t)
-	k := kafkatest.StartKafka(t, 3, kafkatest.BehindProxies(), kafkatest.Property("auto.create.topics.enable", "false"))
+	k := realKafka(t)
 	onBothClusters(t, k, "leaders move", leadersMove)
 	onBothClusters(t, k, "the topic appears late", topicAppearsLate)
 	onBothClusters(t, k, "partitions are added", partitionsAreAdded)
-	t.Run("a broker's answers are swallowed", func(t *testing.T) { noLeaks(t); answersAreSwallowed(t, k) })
 }
 
 // leadersMove moves the leadership of every partition twice, under load.
@@ -185,32 +183,4 @@ func partitionsAreAdded(t *testing.T, m *movable) {
 			t.Errorf("partition %d, which was added, was not used", partition)
 		}
 	}
-}
-
-// answersAreSwallowed makes one broker serve requests while its responses are dropped, until requests have timed out
-// several times. The records of these requests are in the log, and retries must not append them again.
-func answersAreSwallowed(t *testing.T, k *kafkatest.Kafka) {
-	const topic = "silent"
-	m := movableKafka(t, k)
-	m.createTopic(topic, loadPartitions)
-	config := movesConfig(m)
-	config.RequestTimeout, config.ConnectTimeout = 2*time.Second, time.Second
-	l := startLoad(t, config, topic, movesWriters(topic, 60_000, 4000)...)
-	silent := k.Leader(topic, 0)
-	eventually(t, 30*time.Second, "the broker answers", func() bool {
-		answered, _ := l.traffic.of(silent)
-		return answered > 20 && l.producer.Stats().RequestsInFlight > 0
-	})
-	k.Proxy(silent).SwallowResponses(true)
-	pause(7 * time.Second)
-	k.Proxy(silent).SwallowResponses(false)
-	before, lost := l.traffic.of(silent)
-	if lost == 0 {
-		t.Error("no request to the silent broker was lost")
-	}
-	eventually(t, 30*time.Second, "the broker is used again", func() bool {
-		answered, _ := l.traffic.of(silent)
-		return answered > before
-	})
-	finishAndCheck(t, m, l)
 }

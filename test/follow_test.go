@@ -1,95 +1,108 @@
 package test
 
 import (
+	"bytes"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"strconv"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
 )
 
-// TestALogIsInTheTopicOnceThoughItIsRotatedAndItsSenderIsKilled kills `omnibus produce --follow` while a log is written
-// and rotated.
-func TestALogIsInTheTopicOnceThoughItIsRotatedAndItsSenderIsKilled(t *testing.T) {
-	program := buildCommand(t)
-	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
-	admin := kadm.NewClient(s.client(t))
-	f := &followed{resumed: newResumed(t, program, []string{s.addr}, 0), killer: newKiller(t, admin, "followed")}
-	f.name = "followed"
-	createTopics(t, admin, nil, f)
-	f.grow(t, 1000)
-	sendWithKills(t, admin, []sender{f}, kills(t, 5), func() {})
-	t.Logf("%d rotations", f.rotations)
-}
+const followKeys = 500
 
-// followed is a log that `omnibus produce --follow` sends.
+// followed is a log for each topic, which is written and rotated while `omnibus produce --follow` sends it.
 type followed struct {
 	*resumed
-	killer    *killer // knows the number of records in the topic
-	rotations int
+	admin *kadm.Client
+	dice  *rand.Rand
 }
 
-func (f *followed) live(t *testing.T, settings map[string]string, end func(*exec.Cmd)) {
+func newFollowed(t *testing.T, program string, brokers []string, admin *kadm.Client, n int) *followed {
+	return &followed{resumed: newResumed(t, program, brokers, "log", n), admin: admin, dice: rand.New(rand.NewPCG(uint64(n), 3))}
+}
+
+func followFlags() []string { return []string{"--follow", "--key-separator", ":"} }
+
+func (l *followed) live(t *testing.T, life *lives.Life, run func(*exec.Cmd)) {
 	t.Helper()
+	f := l.next()
+	l.appendLines(t, f)
 	var writing sync.WaitGroup
-	ended, dice := make(chan struct{}), rand.New(rand.NewPCG(f.killer.random.Uint64(), 3))
-	writing.Go(func() { f.write(t, dice, ended) })
-	f.run(t, end, append(setFlags(settings), "--follow")...)
-	close(ended)
-	writing.Wait()
+	defer writing.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	writing.Go(func() {
+		for ctx.Err() == nil {
+			time.Sleep(time.Duration(l.dice.IntN(20)) * time.Millisecond)
+			if exists(f.path+".omnibus") && l.dice.IntN(50) == 0 {
+				rotate(t, f.path)
+			}
+			l.appendLines(t, f)
+		}
+	})
+	l.send(t, f, run, append(followFlags(), setFlags(life.Settings)...), codeSignal, codeInterrupted, 0)
 }
 
-// write appends lines until ended is closed, and sometimes rotates the log.
-func (f *followed) write(t *testing.T, dice *rand.Rand, ended <-chan struct{}) {
-	for {
-		select {
-		case <-ended:
-			return
-		case <-time.After(time.Duration(dice.IntN(20)) * time.Millisecond):
-		}
-		f.grow(t, dice.IntN(300))
-		if _, err := os.Stat(f.path + ".omnibus"); err == nil && dice.IntN(30) == 0 {
-			f.rotate(t)
-		}
+func (l *followed) appendLines(t *testing.T, f *sentFile) {
+	var text bytes.Buffer
+	for range 1 + l.dice.IntN(12) {
+		key := strconv.Itoa(len(f.wrote) % followKeys)
+		fmt.Fprintf(&text, "%s:%s\n", key, valueOf(len(f.wrote), lives.Small))
+		f.wrote = append(f.wrote, lives.Wrote{Topic: f.topic, Key: key, Partition: -1, Stored: true})
 	}
+	f.append(t, text.Bytes())
 }
 
-func (f *followed) rotate(t *testing.T) {
-	names := []string{f.path}
-	for f.rotations++; len(names) <= f.rotations; {
-		names = append(names, fmt.Sprintf("%s.%d", f.path, len(names)))
+// rotate renames a log and its older files, as logrotate does.
+func rotate(t *testing.T, path string) {
+	names := []string{path}
+	for exists(names[len(names)-1]) {
+		names = append(names, fmt.Sprintf("%s.%d", path, len(names)))
 	}
-	for n := f.rotations; n > 0; n-- {
+	for n := len(names) - 1; n > 0; n-- {
 		if err := os.Rename(names[n-1], names[n]); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
-func (f *followed) finish(t *testing.T) (records int) {
+func (l *followed) finish(t *testing.T) (records int) {
 	t.Helper()
-	f.run(t, func(cmd *exec.Cmd) {
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		most := int64(0)
-		for since := time.Now(); most < int64(f.lines) && time.Since(since) < time.Minute; time.Sleep(10 * time.Millisecond) {
-			if records, ok := f.killer.records(t.Context()); ok && records > most {
-				most, since = records, time.Now()
+	for _, f := range l.used() {
+		l.appendLines(t, f) // the process handles SIGTERM once it has sent these
+		l.send(t, f, func(cmd *exec.Cmd) {
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
 			}
-		}
-		cmd.Process.Signal(syscall.SIGTERM)
-		cmd.Wait()
-	}, "--follow")
-	f.judge(t)
-	if t.Failed() {
-		text, err := os.ReadFile(f.path + ".omnibus")
-		t.Logf("the bookmark: %s %v\nthe last process said: %s", text, err, f.said)
+			l.awaitLines(f)
+			cmd.Process.Signal(syscall.SIGTERM)
+			cmd.Wait()
+		}, followFlags(), 0)
+		records += judgeLives(t, l.brokers, []string{f.topic}, f.wrote, nil)
 	}
-	return f.lines
+	return records
+}
+
+// awaitLines waits until the topic has as many records as the log has lines, or has stopped growing.
+func (l *followed) awaitLines(f *sentFile) {
+	most := int64(0)
+	for since := time.Now(); most < int64(len(f.wrote)) && time.Since(since) < time.Minute; time.Sleep(10 * time.Millisecond) {
+		records := int64(0)
+		for _, end := range logEnds(l.admin, f.topic) {
+			records += end
+		}
+		if records > most {
+			most, since = records, time.Now()
+		}
+	}
 }

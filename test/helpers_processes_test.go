@@ -4,6 +4,7 @@ package test
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"syscall"
 	"time"
@@ -27,3 +28,9 @@ func inOwnGroup(cmd *exec.Cmd) {
 
 // killGroup kills a command of inOwnGroup, and the processes that it has started.
 func killGroup(cmd *exec.Cmd) error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+
+// freeze suspends a process until thaw is called. Both do nothing if the process has ended.
+func freeze(p *os.Process) (thaw func()) {
+	p.Signal(syscall.SIGSTOP)
+	return func() { p.Signal(syscall.SIGCONT) }
+}

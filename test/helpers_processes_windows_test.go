@@ -2,6 +2,7 @@ package test
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"syscall"
 	"time"
@@ -26,3 +27,6 @@ func inOwnGroup(*exec.Cmd) {}
 
 // killGroup kills only the command itself.
 func killGroup(cmd *exec.Cmd) error { return cmd.Process.Kill() }
+
+// freeze does nothing: Windows has no signal that suspends a process.
+func freeze(*os.Process) (thaw func()) { return func() {} }

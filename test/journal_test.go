@@ -1,19 +1,15 @@
 package test
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
+	"path/filepath"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
@@ -21,120 +17,113 @@ import (
 )
 
 const (
-	journalKeys = 500
-	// journalBurst is how many records a process sends each millisecond.
+	// journalBurst is how many records a process enqueues before it waits until they are stored.
 	journalBurst = 20
-	// journalLast is how many records the last process sends.
-	journalLast = 10_000
+	// journalPause is the time between two bursts.
+	journalPause = 4 * time.Millisecond
+	// journalLast is how many bursts the last process sends.
+	journalLast = 50
 	// journalingVariable makes the test binary a producer with a journal. The value is a journaled as JSON.
 	journalingVariable = "OMNIBUS_TEST_JOURNALING"
 )
 
-// journaled is a producer with a journal. It runs in a process of its own, which the test kills.
+// journaled is a producer with a journal.
 type journaled struct {
-	Brokers  []string
-	Topics   []string
-	Dir      string
-	Settings map[string]string
-	// First is the number of its first record. Records is how many it sends, 0 for no limit.
-	First, Records int
+	Brokers []string
+	Topics  []string
+	Dir     string
+	Life    *lives.Life
+	// First is the number of the process's first record. Bursts is how many it sends, 0 for no limit.
+	First, Bursts int
 
 	wrote []lives.Wrote // the records of all processes
 }
 
 func newJournaled(t *testing.T, brokers []string, n int) *journaled {
-	return &journaled{Brokers: brokers, Topics: topicsOf("journaled", n), Dir: t.TempDir()}
+	return &journaled{Brokers: brokers, Topics: topicsOf("journal", n), Dir: t.TempDir()}
 }
 
 func (j *journaled) topics() []string { return j.Topics }
 
-// record returns the record with a number.
-func (j *journaled) record(number int) omnibus.Record {
-	key := number % journalKeys
-	return omnibus.Record{Topic: j.Topics[key%len(j.Topics)], Key: strconv.AppendInt(nil, int64(key), 10), Value: strconv.AppendInt(nil, int64(number), 10)}
-}
-
-// journaling is the main function of such a process. It prints the number of a record when that and all earlier ones are stored.
-func journaling(settings string) (exitCode int) {
-	var j journaled
-	err := json.Unmarshal([]byte(settings), &j)
-	if err == nil {
-		err = j.send()
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
-}
-
-func (j *journaled) send() error {
-	ctx := context.Background()
-	config, err := configOf(j.Settings)
+// main is the main function of a process. It sends until ctx ends.
+func (j *journaled) main(ctx context.Context) error {
+	config, err := configOf(j.Life.Settings)
 	if err != nil {
 		return err
 	}
-	config.Brokers, config.Journal, config.CloseTimeout = j.Brokers, journal.Dir(j.Dir), 10*time.Minute
-	p, err := omnibus.Open(ctx, config)
+	config.Brokers, config.Journal, config.CloseTimeout = j.Brokers, &journal.Journal{Dir: j.Dir, Spill: j.Life.SpillAfter > 0}, 10*time.Minute
+	p, err := omnibus.Open(context.Background(), config)
 	if err != nil {
 		return err
 	}
-	for i := 0; j.Records == 0 || i < j.Records; i++ {
-		d, err := p.Enqueue(ctx, j.record(j.First+i))
-		if err != nil {
+	for burst := 0; ctx.Err() == nil && (j.Bursts == 0 || burst < j.Bursts); burst++ {
+		if err := j.sendBurst(p, burst*journalBurst); err != nil {
 			return err
 		}
-		if i%journalBurst != 0 {
-			continue
-		}
-		if err := d.Stored(ctx); err != nil {
-			return err
-		}
-		fmt.Println(i)
-		time.Sleep(time.Millisecond)
+		time.Sleep(journalPause)
 	}
 	return p.Close()
 }
 
-func (j *journaled) live(t *testing.T, settings map[string]string, end func(*exec.Cmd)) {
-	t.Helper()
-	j.First, j.Settings = len(j.wrote), settings
-	encoded, err := json.Marshal(j)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	cmd.Env = append(os.Environ(), journalingVariable+"="+string(encoded))
-	var said, complaints bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &complaints
-	end(cmd)
-	if code := cmd.ProcessState.ExitCode(); code > 0 || code < 0 && j.Records > 0 {
-		t.Errorf("records from %d on: exit code %d:\n%s", j.First, code, complaints.String())
-	}
-	stored := -1
-	for lines := bufio.NewScanner(&said); lines.Scan(); {
-		if n, err := strconv.Atoi(lines.Text()); err == nil {
-			stored = n
+// sendBurst enqueues records from the nth on. When they are stored, it prints a byte for each: '+', or '-' if the producer
+// did not take the record.
+func (j *journaled) sendBurst(p *omnibus.Producer, n int) error {
+	ctx, taken := context.Background(), bytes.Repeat([]byte{'+'}, journalBurst)
+	var deliveries []omnibus.Delivery
+	for i := range taken {
+		r := nthRecord(j.Life, n+i)
+		record := omnibus.Record{Topic: j.Topics[r.Topic], Value: []byte(valueOf(j.First+n+i, r.Size))}
+		if r.Key != "" {
+			record.Key = []byte(r.Key)
+		}
+		if r.Partition > 0 {
+			record.Partition = omnibus.At(r.Partition - 1)
+		}
+		switch d, err := p.Enqueue(ctx, record); {
+		case errors.Is(err, omnibus.ErrRecordTooLarge) && r.Size != lives.Small:
+			taken[i] = '-'
+		case err != nil:
+			return err
+		default:
+			deliveries = append(deliveries, d)
 		}
 	}
-	if j.Records > 0 {
-		stored = j.Records - 1 // Close returned without an error
+	for _, d := range deliveries {
+		if err := d.Stored(ctx); err != nil {
+			return fmt.Errorf("wait until a record is stored: %w", err)
+		}
 	}
-	for i := range stored + 1 + 2*journalBurst { // records that were enqueued, and perhaps stored, when the process was killed
-		r := j.record(j.First + i)
-		j.wrote = append(j.wrote, lives.Wrote{Topic: r.Topic, Key: string(r.Key), Partition: -1, Stored: i <= stored})
+	_, err := os.Stdout.Write(taken)
+	return err
+}
+
+func (j *journaled) live(t *testing.T, life *lives.Life, run func(*exec.Cmd)) {
+	t.Helper()
+	j.First, j.Life = len(j.wrote), life
+	cmd := mortalCommand(t, journalingVariable, j)
+	var taken, complaints bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &taken, &complaints
+	run(cmd)
+	if code := cmd.ProcessState.ExitCode(); code > 0 || code < 0 && j.Bursts > 0 {
+		t.Errorf("records from %d on: exit code %d:\n%s", j.First, code, complaints.String())
+	}
+	taken.Write(make([]byte, journalBurst)) // records that were enqueued, and perhaps stored, when the process was killed
+	for n, mark := range taken.Bytes() {
+		r := nthRecord(life, n)
+		j.wrote = append(j.wrote, lives.Wrote{Topic: j.Topics[r.Topic], Key: r.Key, Partition: r.Partition - 1, Size: r.Size, Stored: mark == '+'})
 	}
 }
 
 func (j *journaled) finish(t *testing.T) (records int) {
 	t.Helper()
-	j.Records = journalLast
-	j.live(t, nil, func(cmd *exec.Cmd) { cmd.Run() })
-	return judgeLives(t, j.Brokers, j.wrote, func(r *kgo.Record) (int, error) {
-		number, err := strconv.Atoi(string(r.Value))
-		if err == nil && !bytes.Equal(r.Key, j.record(number).Key) {
-			err = errors.New("that is another record's key")
+	j.Bursts = journalLast
+	j.live(t, lastLife(), func(cmd *exec.Cmd) { cmd.Run() })
+	var refused []byte
+	if dir := filepath.Join(j.Dir, "refused"); exists(dir) {
+		var err error
+		if refused, err = exec.CommandContext(t.Context(), buildCommand(t), "journal", "export", dir).Output(); err != nil {
+			t.Errorf("export the refused records: %v", err)
 		}
-		return number, err
-	})
+	}
+	return judgeLives(t, j.Brokers, j.Topics, j.wrote, numbersIn(refused))
 }

@@ -1,7 +1,15 @@
 package test
 
 import (
+	"context"
+	"encoding/json"
+	"fmt"
 	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus/kafkatest"
@@ -12,10 +20,72 @@ import (
 var shared kafkatest.SharedKafka
 
 func TestMain(m *testing.M) {
-	if settings := os.Getenv(journalingVariable); settings != "" {
-		os.Exit(journaling(settings))
+	for variable, c := range map[string]mortal{journalingVariable: new(journaled), transformingVariable: new(transformer)} {
+		if task := os.Getenv(variable); task != "" {
+			os.Exit(runMortal(c, task))
+		}
 	}
-	os.Exit(shared.Run(m))
+	code := shared.Run(m)
+	os.RemoveAll(built.dir)
+	os.Exit(code)
+}
+
+// mortal is a task for a process of its own, which a test can kill.
+type mortal interface {
+	// main returns soon after ctx ends, at SIGTERM.
+	main(ctx context.Context) error
+}
+
+// mortalCommand returns the command that runs a task in this test binary. The variable tells TestMain the type of the task.
+func mortalCommand(t *testing.T, variable string, c mortal) *exec.Cmd {
+	t.Helper()
+	task, err := json.Marshal(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0])
+	cmd.Env = append(os.Environ(), variable+"="+string(task))
+	return cmd
+}
+
+func runMortal(c mortal, task string) (exitCode int) {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	err := json.Unmarshal([]byte(task), c)
+	if err == nil {
+		err = c.main(ctx)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return 0
+}
+
+// built is the omnibus program of all tests. Linking it takes seconds.
+var built struct {
+	once sync.Once
+	dir  string
+	err  error
+}
+
+// buildCommand returns the path of the omnibus program.
+func buildCommand(t *testing.T) string {
+	t.Helper()
+	built.once.Do(func() {
+		if built.dir, built.err = os.MkdirTemp("", "omnibus-command-"); built.err != nil {
+			return
+		}
+		build := exec.Command("go", "build", "-o", filepath.Join(built.dir, "omnibus"), "./cmd/omnibus")
+		build.Dir = repository // its go.mod has the command's dependencies
+		if out, err := build.CombinedOutput(); err != nil {
+			built.err = fmt.Errorf("%v: %w\n%s", build, err, out)
+		}
+	})
+	if built.err != nil {
+		t.Fatal(built.err)
+	}
+	return filepath.Join(built.dir, "omnibus")
 }
 
 // realKafka returns the shared cluster: three nodes, replication factor 3, min.insync.replicas 2, and no automatic

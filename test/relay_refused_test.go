@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os/exec"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -80,7 +79,7 @@ func (m *mended) finish(t *testing.T) (records int) {
 	t.Helper()
 	m.stop()
 	m.writing.Wait()
-	m.live(t, nil, func(cmd *exec.Cmd) {
+	m.relay(t, nil, func(cmd *exec.Cmd) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -100,12 +99,10 @@ func (m *mended) finish(t *testing.T) (records int) {
 func TestAKeyWaitsBehindItsRefusedEventThoughTheRelayIsKilled(t *testing.T) {
 	program := buildCommand(t)
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
-	m := &mended{relayed: newRelayed(t, program, []string{s.addr}, 0, "--on-refused", "key")}
-	admin, largest := kadm.NewClient(s.client(t)), strconv.Itoa(spoiledBytes)
-	createTopics(t, admin, map[string]*string{"max.message.bytes": &largest}, m)
+	m := &mended{relayed: newRelayed(t, program, []string{s.addr}, 0, 0, "--on-refused", "key")}
 	ctx, stop := context.WithCancel(t.Context())
 	m.mending.Go(func() { m.mendAll(ctx) })
-	sendWithKills(t, admin, []sender{m}, kills(t, 10), func() {})
+	sendWithKills(t, kadm.NewClient(s.client(t)), m, spoiledBytes)
 	stop()
 	m.mending.Wait()
 	t.Logf("%d events were refused, or waited behind such", m.events)

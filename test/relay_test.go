@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
-	"errors"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -17,10 +16,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
@@ -29,10 +28,10 @@ import (
 const (
 	relayKeys    = 60
 	relayWriters = 6
-	// relayCrashEvery is the number of relay processes for each crash of the database. relayGrowsAt is the number of
-	// relay processes before the topics get more partitions.
+	// relayCrashEvery is the number of relay processes for each crash of the database.
 	relayCrashEvery = 8
-	relayGrowsAt    = 5
+	// relayPace is the pause of a writer between two transactions, where other sources need the processors too.
+	relayPace = 50 * time.Millisecond
 )
 
 // relayed is an outbox that `omnibus relay` sends while transactions write to it. Each transaction increments the numbers
@@ -42,6 +41,7 @@ type relayed struct {
 	brokers []string
 	names   []string // the topics
 	server  *pgtest.Server
+	proxy   *kafkatest.Proxy // between relay and database
 	db      *sql.DB
 
 	flags   []string // of the command
@@ -53,18 +53,13 @@ type relayed struct {
 	stop    context.CancelFunc
 }
 
-func newRelayed(t *testing.T, program string, brokers []string, n int, flags ...string) *relayed {
+func newRelayed(t *testing.T, program string, brokers []string, n int, pace time.Duration, flags ...string) *relayed {
 	t.Helper()
 	server := pgtest.Start(t)
-	r := &relayed{program: program, brokers: brokers, names: topicsOf("relayed", n), server: server, db: server.Open(), burst: 1}
+	r := &relayed{program: program, brokers: brokers, names: topicsOf("table", n), server: server, db: server.Open(), burst: 2}
+	r.proxy = kafkatest.NewProxy(t, "127.0.0.1:"+server.Port())
 	if r.flags, r.spoils = flags, slices.Contains(flags, "--on-refused"); r.spoils {
 		r.burst = spoiledBurst
-	}
-	if text := os.Getenv("OMNIBUS_TEST_BURST"); text != "" {
-		var err error
-		if r.burst, err = strconv.Atoi(text); err != nil {
-			t.Fatal("OMNIBUS_TEST_BURST:", err)
-		}
 	}
 	t.Cleanup(func() { r.db.Close() })
 	if out, err := exec.Command(program, "relay", "init", server.URL()).CombinedOutput(); err != nil {
@@ -84,7 +79,7 @@ func newRelayed(t *testing.T, program string, brokers []string, n int, flags ...
 	for i := range relayWriters {
 		random := rand.New(rand.NewPCG(uint64(n), uint64(i)))
 		r.writing.Go(func() {
-			for ctx.Err() == nil {
+			for ; ctx.Err() == nil; time.Sleep(pace) {
 				r.transact(random) // fails, without any effect, while the database is not available
 			}
 		})
@@ -143,53 +138,37 @@ func (r *relayed) transact(random *rand.Rand) error {
 
 func (r *relayed) topics() []string { return r.names }
 
-// live also crashes the database at times.
-func (r *relayed) live(t *testing.T, settings map[string]string, end func(*exec.Cmd)) {
+// live also crashes the database at times, or loses its answers.
+func (r *relayed) live(t *testing.T, life *lives.Life, run func(*exec.Cmd)) {
 	t.Helper()
-	if r.lives++; r.lives%relayCrashEvery == 0 {
-		var crashing sync.WaitGroup
-		crashing.Go(r.server.Crash)
-		defer crashing.Wait()
+	var breaking sync.WaitGroup
+	defer breaking.Wait()
+	switch r.lives++; r.lives % relayCrashEvery {
+	case 0:
+		breaking.Go(r.server.Crash)
+	case 2, 5:
+		after := time.Duration(50+r.lives*37%200) * time.Millisecond
+		breaking.Go(func() {
+			time.Sleep(after)
+			r.proxy.SwallowResponses(true)
+			time.Sleep(50 * time.Millisecond)
+			r.proxy.CutAll()
+			r.proxy.SwallowResponses(false)
+		})
 	}
-	if r.lives == relayGrowsAt {
-		r.grow(t)
-	}
-	r.keyless = r.keyless || settings["partitioner.ignore.keys"] == "true"
-	args := []string{"relay", r.server.URL(), "--brokers", strings.Join(r.brokers, ",")}
-	cmd := exec.CommandContext(t.Context(), r.program, slices.Concat(args, r.flags, setFlags(settings))...)
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	end(cmd)
-	if code := cmd.ProcessState.ExitCode(); code > 0 {
-		t.Errorf("exit code %d:\n%s", code, said.String())
-	}
+	r.relay(t, life.Settings, run)
 }
 
-// grow adds partitions to the topics, so that some keys move. Kafka refuses this while a broker is down.
-func (r *relayed) grow(t *testing.T) {
+// relay makes a process of the relay, and calls run.
+func (r *relayed) relay(t *testing.T, settings map[string]string, run func(*exec.Cmd)) {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(r.brokers...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for _, topic := range r.names {
-		for {
-			grown, err := kadm.NewClient(client).UpdatePartitions(ctx, killedPartitions+5, topic)
-			if err == nil {
-				err = grown.Error()
-			}
-			if err == nil || errors.Is(err, kerr.InvalidPartitions) { // the response to an earlier request was lost
-				break
-			}
-			if ctx.Err() != nil {
-				t.Errorf("add partitions to %s: %v", topic, err)
-				return
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
+	r.keyless = r.keyless || settings["partitioner.ignore.keys"] == "true"
+	args := []string{"relay", strings.Replace(r.server.URL(), r.proxy.Target(), r.proxy.Addr(), 1), "--brokers", strings.Join(r.brokers, ",")}
+	cmd, said := exec.CommandContext(t.Context(), r.program, slices.Concat(args, r.flags, setFlags(settings))...), new(tailWriter)
+	cmd.Stderr = said
+	run(cmd)
+	if code := cmd.ProcessState.ExitCode(); code > 0 {
+		t.Errorf("%v: exit code %d:\n%s", cmd, code, said)
 	}
 }
 
@@ -197,7 +176,7 @@ func (r *relayed) finish(t *testing.T) (records int) {
 	t.Helper()
 	r.stop()
 	r.writing.Wait()
-	r.live(t, nil, func(cmd *exec.Cmd) {
+	r.relay(t, nil, func(cmd *exec.Cmd) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -281,16 +260,6 @@ func (r *relayed) judge(t *testing.T) (total int) {
 	return total
 }
 
-// TestCommittedRowsAreInTheTopicOnceThoughTheirRelayIsKilled runs with a broker and a database that are always available.
-func TestCommittedRowsAreInTheTopicOnceThoughTheirRelayIsKilled(t *testing.T) {
-	program := buildCommand(t)
-	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
-	relay := newRelayed(t, program, []string{s.addr}, 0)
-	admin := kadm.NewClient(s.client(t))
-	createTopics(t, admin, nil, relay)
-	sendWithKills(t, admin, []sender{relay}, kills(t, 10), func() {})
-}
-
 // TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes freezes the active relays, one after another.
 func TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes(t *testing.T) {
 	if testing.Short() {
@@ -298,9 +267,9 @@ func TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes(t *testing.T) {
 	}
 	program := buildCommand(t)
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
-	r := newRelayed(t, program, []string{s.addr}, 0)
+	r := newRelayed(t, program, []string{s.addr}, 0, relayPace)
 	admin := kadm.NewClient(s.client(t))
-	createTopics(t, admin, nil, r)
+	createTopics(t, admin, lives.RecordBytesMax, r.topics()...)
 	var relays []*exec.Cmd
 	for range 2 {
 		cmd := exec.Command(program, "relay", r.server.URL(), "--brokers", s.addr)
@@ -318,22 +287,26 @@ func TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes(t *testing.T) {
 		})
 		relays = append(relays, cmd)
 	}
-	k := newKiller(t, admin, r.topics()...)
+	arrive := func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), recordsWaitMax)
+		defer cancel()
+		return awaitGrowth(ctx, admin, r.topics()...)
+	}
 	working := r.awaitOther(t, "")
 	for range 4 {
-		if !k.awaitRecords(t.Context(), nil) {
+		if !arrive() {
 			t.Fatalf("process %s works, and nothing arrives", working)
 		}
-		signal(t, "STOP", working)
+		sendSignal(t, "STOP", working)
 		began := time.Now()
 		successor := r.awaitOther(t, working)
-		if !k.awaitRecords(t.Context(), nil) {
+		if !arrive() {
 			t.Fatalf("process %s took over, and nothing arrived", successor)
 		}
 		if took := time.Since(began); took > 7*time.Second {
 			t.Errorf("the next record came %v after the relay was frozen, want 5 s", took)
 		}
-		signal(t, "CONT", working)
+		sendSignal(t, "CONT", working)
 		working = successor
 	}
 	time.Sleep(3 * time.Second) // for a frozen relay that tries to become active again
@@ -362,7 +335,7 @@ func (r *relayed) awaitOther(t *testing.T, than string) (process string) {
 	return ""
 }
 
-func signal(t *testing.T, name, process string) {
+func sendSignal(t *testing.T, name, process string) {
 	t.Helper()
 	if out, err := exec.Command("kill", "-"+name, process).CombinedOutput(); err != nil {
 		t.Fatalf("kill -%s: %v %s", name, err, out)

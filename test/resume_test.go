@@ -2,98 +2,135 @@ package test
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
 )
 
 const (
-	resumeKeys = 500
 	// resumeRate is the number of records per second of a process, so that some are on their way when it is killed.
-	resumeRate = 20_000
+	resumeRate = 2000
+	// fileLives is the number of processes in a row that send the same file.
+	fileLives = 5
 )
 
-// resumed is a growing file that `omnibus produce --resume` sends.
+// resumed is a file for each topic, which grows and which `omnibus produce --resume` sends.
 type resumed struct {
 	program string
 	brokers []string
-
-	name, path string // of the topic, and of the file
-	lines      int
-	said       string // output of the last process
+	files   []*sentFile
+	lives   int
 }
 
-func newResumed(t *testing.T, program string, brokers []string, n int) *resumed {
-	return &resumed{program: program, brokers: brokers, name: fmt.Sprint("resumed-", n), path: filepath.Join(t.TempDir(), "lines.txt")}
+// sentFile is the file of a topic.
+type sentFile struct {
+	topic, path string
+	wrote       []lives.Wrote // by line
+	behind      bool          // the last process did not reach the end
 }
 
-func (r *resumed) topics() []string { return []string{r.name} }
+func newResumed(t *testing.T, program string, brokers []string, kind string, n int) *resumed {
+	r, dir := &resumed{program: program, brokers: brokers}, t.TempDir()
+	for _, topic := range topicsOf(kind, n) {
+		r.files = append(r.files, &sentFile{topic: topic, path: filepath.Join(dir, topic+".txt")})
+	}
+	return r
+}
 
-func (r *resumed) live(t *testing.T, settings map[string]string, end func(*exec.Cmd)) {
+func (r *resumed) topics() (topics []string) {
+	for _, f := range r.files {
+		topics = append(topics, f.topic)
+	}
+	return topics
+}
+
+// next returns the file of the next process.
+func (r *resumed) next() *sentFile {
+	r.lives++
+	return r.files[r.lives/fileLives%len(r.files)]
+}
+
+// used returns the files that have lines.
+func (r *resumed) used() []*sentFile {
+	return slices.DeleteFunc(slices.Clone(r.files), func(f *sentFile) bool { return len(f.wrote) == 0 })
+}
+
+// envelopeFlags returns the flags for a file of envelopes, some of which are too large.
+func (f *sentFile) envelopeFlags() []string {
+	return []string{"--format", "envelope", "--keep-partition", "--on-bad-input", "dlq", "--dlq", f.path + ".failed"}
+}
+
+func (r *resumed) live(t *testing.T, life *lives.Life, run func(*exec.Cmd)) {
 	t.Helper()
-	r.grow(t, resumeRate)
-	r.run(t, end, append(setFlags(settings), "--rate", fmt.Sprintf("%d/s", resumeRate))...)
+	f, lines := r.next(), resumeRate
+	if f.behind {
+		lines /= 20
+	}
+	var text bytes.Buffer
+	for n := range lines {
+		record := nthRecord(life, n)
+		fmt.Fprintf(&text, `{"value":%q`, valueOf(len(f.wrote), record.Size))
+		if record.Key != "" {
+			fmt.Fprintf(&text, `,"key":%q`, record.Key)
+		}
+		if record.Partition > 0 {
+			fmt.Fprintf(&text, `,"partition":%d`, record.Partition-1)
+		}
+		text.WriteString("}\n")
+		f.wrote = append(f.wrote, lives.Wrote{Topic: f.topic, Key: record.Key, Partition: record.Partition - 1, Size: record.Size, Stored: true})
+	}
+	f.append(t, text.Bytes())
+	flags := slices.Concat(f.envelopeFlags(), setFlags(life.Settings), []string{"--rate", fmt.Sprintf("%d/s", resumeRate)})
+	code := r.send(t, f, run, flags, codeSignal, codeInterrupted, 0, codeNotWritten, codeBadInput)
+	f.behind = code == codeSignal || code == codeInterrupted
 }
 
 func (r *resumed) finish(t *testing.T) (records int) {
 	t.Helper()
-	r.run(t, func(cmd *exec.Cmd) { cmd.Run() })
-	r.judge(t)
-	return r.lines
+	for _, f := range r.used() {
+		r.send(t, f, func(cmd *exec.Cmd) { cmd.Run() }, f.envelopeFlags(), 0, codeNotWritten, codeBadInput)
+		failed, _ := os.ReadFile(f.path + ".failed") // without the file, the judge misses the refused records
+		records += judgeLives(t, r.brokers, []string{f.topic}, f.wrote, numbersIn(failed))
+	}
+	return records
 }
 
-// grow appends lines to the file.
-func (r *resumed) grow(t *testing.T, lines int) {
+// Exit codes of the command.
+const (
+	codeSignal      = -1
+	codeNotWritten  = 2
+	codeBadInput    = 4
+	codeInterrupted = 130
+)
+
+// send makes a process that sends the rest of a file, and calls run. The exit code must be one of those allowed.
+func (r *resumed) send(t *testing.T, f *sentFile, run func(*exec.Cmd), flags []string, allowed ...int) (code int) {
 	t.Helper()
-	var text bytes.Buffer
-	for range lines {
-		fmt.Fprintf(&text, "%d:%d\n", r.lines%resumeKeys, r.lines)
-		r.lines++
+	args := []string{"produce", f.topic, f.path, "--brokers", strings.Join(r.brokers, ","), "--resume"}
+	cmd, said := exec.CommandContext(t.Context(), r.program, append(args, flags...)...), new(tailWriter)
+	cmd.Stderr = said
+	run(cmd)
+	if code = cmd.ProcessState.ExitCode(); !slices.Contains(allowed, code) {
+		bookmark, _ := os.ReadFile(f.path + ".omnibus")
+		t.Errorf("%v: exit code %d:\n%s\nthe bookmark: %s", cmd, code, said, bookmark)
 	}
-	file, err := os.OpenFile(r.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	return code
+}
+
+func (f *sentFile) append(t *testing.T, text []byte) {
+	t.Helper()
+	file, err := os.OpenFile(f.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err == nil {
+		defer file.Close()
+		_, err = file.Write(text)
+	}
 	if err != nil {
-		t.Fatal(err)
+		t.Error(err)
 	}
-	defer file.Close()
-	if _, err := file.Write(text.Bytes()); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// run starts a process that sends the rest of the file, and calls end to end it.
-func (r *resumed) run(t *testing.T, end func(*exec.Cmd), flags ...string) {
-	t.Helper()
-	args := []string{"produce", r.name, r.path, "--brokers", strings.Join(r.brokers, ","), "--key-separator", ":", "--resume"}
-	cmd := exec.CommandContext(t.Context(), r.program, append(args, flags...)...)
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	end(cmd)
-	if code := cmd.ProcessState.ExitCode(); code > 0 || code < 0 && len(flags) == 0 {
-		t.Errorf("exit code %d:\n%s", code, said.String())
-	}
-	r.said = said.String()
-}
-
-func (r *resumed) judge(t *testing.T) {
-	t.Helper()
-	wrote := make([]lives.Wrote, r.lines)
-	for i := range wrote {
-		wrote[i] = lives.Wrote{Topic: r.name, Key: strconv.Itoa(i % resumeKeys), Partition: -1, Stored: true}
-	}
-	judgeLives(t, r.brokers, wrote, func(record *kgo.Record) (int, error) {
-		i, err := strconv.Atoi(string(record.Value))
-		if err == nil && string(record.Key) != strconv.Itoa(i%resumeKeys) {
-			err = errors.New("that is another line's key")
-		}
-		return i, err
-	})
 }

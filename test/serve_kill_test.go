@@ -117,7 +117,7 @@ func TestServeKilledAtAnyMomentLosesAndDoublesNothing(t *testing.T) {
 	}
 	mustFinish(t, l)
 	mustBeInnocent(t, checked(kafkatest.ReadTopic(t, []string{s.addr}, "orders"), check.Rules{}, l.histories()))
-	if _, lost := l.traffic.of(0); lost < rounds/4 {
+	if lost := int(l.producer.Stats().RequestsLost); lost < rounds/4 {
 		t.Errorf("%d requests lost their answer in %d kills: the kills do not hit", lost, rounds)
 	}
 	if code := s.terminate(t); code != 0 {

@@ -76,18 +76,6 @@ func TestEveryLineOfGoArrivesUnchanged(t *testing.T) {
 	})
 }
 
-// buildCommand builds cmd/omnibus and returns the path of the program.
-func buildCommand(t *testing.T) string {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "omnibus")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", program, "./cmd/omnibus")
-	build.Dir = repository // its go.mod has the command's dependencies
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", build, err, out)
-	}
-	return program
-}
-
 // goSources is the text of a Go distribution in one file, and in a second file with the line number before each line.
 type goSources struct {
 	path, keyedPath string

@@ -347,3 +347,19 @@ func hang(t *testing.T, client *kgo.Client, topic string) {
 		t.Fatalf("produce: %v, %+v", err, response)
 	}
 }
+
+// setTransactionVersion sets the feature transaction.version of the cluster. Version 2 is KIP-890.
+func setTransactionVersion(t *testing.T, client *kgo.Client, version int16) {
+	t.Helper()
+	request := kmsg.NewPtrUpdateFeaturesRequest()
+	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
+	update.Feature, update.MaxVersionLevel, update.UpgradeType = "transaction.version", version, 2
+	if version == 2 {
+		update.UpgradeType = 1
+	}
+	request.FeatureUpdates = append(request.FeatureUpdates, update)
+	response, err := request.RequestWith(t.Context(), client)
+	if err != nil || response.ErrorCode != 0 && version != 2 {
+		t.Fatalf("transaction.version=%d: %v, %+v", version, err, response)
+	}
+}

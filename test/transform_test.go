@@ -2,264 +2,218 @@ package test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/transform"
 )
 
-// transformVariable contains a transformTask as JSON. If it is set, TestTransformInAChildProcess executes that task.
-const transformVariable = "OMNIBUS_TEST_TRANSFORM"
-
-// transformTask copies the topic "in" to several topics. It is one of two instances that share the work.
-type transformTask struct {
-	Brokers  []string
-	Instance int
-	Settings map[string]string
-}
-
-// transformed returns the output record for an input record.
-func transformed(key, value []byte) omnibus.Record {
-	n, _ := strconv.Atoi(string(key))
-	return omnibus.Record{Topic: topicsOf("out", 0)[n%killedTopics], Key: key, Value: value}
-}
-
 const (
-	transformKeys = 500
-	// transformEach is the number of records for each kill.
-	transformEach = 4000
-	// transformRate is the number of records per second of an instance, so that some are on their way when it is killed.
-	transformRate = 20_000
+	// transformingVariable makes the test binary an instance of a pipeline. The value is a transformer as JSON.
+	transformingVariable = "OMNIBUS_TEST_TRANSFORMING"
+	transformKeys        = 500
+	// The input gets transformBurst records after each transformPause. A transaction stays open as long.
+	transformBurst = 10
+	transformPause = 50 * time.Millisecond
 )
 
-func (c *transformTask) run(ctx context.Context) error {
-	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	config, err := configOf(c.Settings)
+// pipeline is a consumer group that copies a growing topic to several others. The topic has the name of the group.
+type pipeline struct {
+	Brokers []string
+	Group   string
+	Topics  []string
+
+	admin     *kadm.Client
+	instances []*transformer
+	wrote     []lives.Wrote
+	// stop ends the input, and returns when Kafka has all of it.
+	stop func() error
+}
+
+// transformer is an instance of a pipeline. Its partitions move to the other instance when it is killed.
+type transformer struct {
+	Pipeline *pipeline
+	ID       string
+	Life     *lives.Life
+
+	working chan struct{} // the process has put records into a transaction
+}
+
+func newPipeline(t *testing.T, brokers []string, admin *kadm.Client, n int) *pipeline {
+	t.Helper()
+	p := &pipeline{Brokers: brokers, Group: fmt.Sprint("input-", n), Topics: topicsOf("transform", n), admin: admin}
+	for instance := range 2 {
+		p.instances = append(p.instances, &transformer{Pipeline: p, ID: fmt.Sprint(p.Group, "-", instance)})
+	}
+	createTopics(t, admin, 1<<20, p.Group)
+	producer, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: brokers, Logger: failureLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, time.Minute, "the brokers know the input topic", func() bool {
+		_, err := producer.PartitionsFor(t.Context(), p.Group)
+		return err == nil
+	})
+	var feeding sync.WaitGroup
+	ctx, cancel := context.WithCancel(t.Context())
+	feeding.Go(func() { err = p.feed(ctx, producer) })
+	p.stop = sync.OnceValue(func() error {
+		cancel()
+		feeding.Wait()
+		return errors.Join(err, producer.Close())
+	})
+	t.Cleanup(func() { p.stop() })
+	return p
+}
+
+// feed writes the input until ctx ends.
+func (p *pipeline) feed(ctx context.Context, producer *omnibus.Producer) error {
+	for ; ctx.Err() == nil; time.Sleep(transformPause) {
+		for range transformBurst {
+			number := len(p.wrote)
+			key := strconv.Itoa(number % transformKeys)
+			record := omnibus.Record{Topic: p.Group, Key: []byte(key), Value: []byte(valueOf(number, lives.Small))}
+			if err := producer.EnqueueFunc(context.Background(), record, nil); err != nil {
+				return err
+			}
+			p.wrote = append(p.wrote, lives.Wrote{Topic: p.topicOf(key), Key: key, Writer: number % transformKeys, Partition: -1, Stored: true})
+		}
+	}
+	return nil
+}
+
+// topicOf returns the output topic of a key.
+func (p *pipeline) topicOf(key string) string {
+	n, _ := strconv.Atoi(key)
+	return p.Topics[n%len(p.Topics)]
+}
+
+// main is the main function of a process. It copies until ctx ends, and prints a byte for each transaction.
+func (c *transformer) main(ctx context.Context) error {
+	config, err := configOf(c.Life.Settings)
 	if err != nil {
 		return err
 	}
-	config.Brokers, config.Logger = c.Brokers, log
-	config.TransactionalID, config.TransactionTimeout = fmt.Sprint("copy-", c.Instance), 20*time.Second
-	producer, err := omnibus.Open(ctx, config)
+	p := c.Pipeline
+	config.Brokers, config.Logger = p.Brokers, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	config.TransactionalID, config.TransactionTimeout = c.ID, 20*time.Second
+	producer, err := omnibus.Open(context.Background(), config)
 	if err != nil {
 		return err
 	}
-	consumer, err := kgo.NewClient(append(transform.Options("copiers", "in"), kgo.SeedBrokers(c.Brokers...),
-		kgo.SessionTimeout(2*time.Second), kgo.HeartbeatInterval(300*time.Millisecond), kgo.FetchMaxBytes(40_000), kgo.FetchMaxPartitionBytes(10_000))...)
+	defer producer.Close()
+	consumer, err := kgo.NewClient(append(transform.Options(p.Group, p.Group), kgo.SeedBrokers(p.Brokers...),
+		kgo.SessionTimeout(time.Second), kgo.HeartbeatInterval(200*time.Millisecond), kgo.FetchMaxPartitionBytes(10_000))...)
 	if err != nil {
 		return err
 	}
-	for {
+	defer consumer.CloseAllowingRebalance()
+	for ; ctx.Err() == nil; time.Sleep(transformPause) {
 		err := transform.Run(ctx, consumer, producer, func(tx *omnibus.Tx, records []*kgo.Record) error {
 			for _, r := range records {
-				if _, err := tx.Enqueue(ctx, transformed(r.Key, r.Value)); err != nil {
+				if _, err := tx.Enqueue(ctx, omnibus.Record{Topic: p.topicOf(string(r.Key)), Key: r.Key, Value: r.Value}); err != nil {
 					return err
 				}
 			}
-			time.Sleep(time.Duration(len(records)) * time.Second / transformRate)
+			fmt.Print(".")
+			time.Sleep(transformPause)
 			return nil
 		})
+		if errors.Is(err, omnibus.ErrFenced) { // a late request of the previous process can do that
+			return nil
+		}
 		fmt.Fprintln(os.Stderr, "transform:", err)
-		var aborted *omnibus.AbortedError
-		if !errors.As(err, &aborted) && !errors.Is(err, omnibus.ErrFenced) {
-			time.Sleep(100 * time.Millisecond)
-		}
-		if errors.Is(err, omnibus.ErrFenced) {
-			return err
-		}
 	}
+	return nil
 }
 
-func TestTransformInAChildProcess(t *testing.T) {
-	encoded := os.Getenv(transformVariable)
-	if encoded == "" {
-		t.Skip("runs only in a child process of another test")
-	}
-	var task transformTask
-	if err := json.Unmarshal([]byte(encoded), &task); err != nil {
-		t.Fatal(err)
-	}
-	t.Fatal(task.run(context.Background()))
-}
+func (c *transformer) topics() []string { return c.Pipeline.Topics }
 
-// command returns the command of a process that executes the task.
-func (c *transformTask) command(t *testing.T) *exec.Cmd {
+func (c *transformer) live(t *testing.T, life *lives.Life, run func(*exec.Cmd)) {
 	t.Helper()
-	encoded, err := json.Marshal(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.CommandContext(t.Context(), self, "-test.run=^TestTransformInAChildProcess$")
-	cmd.Env = append(os.Environ(), transformVariable+"="+string(encoded))
-	return cmd
-}
-
-// TestRecordsAreTransformedOnceThoughInstancesAndBrokersAreKilled makes two instances copy a topic on three nodes of
-// Kafka. Both are killed repeatedly, so that the partitions move between them, and brokers are killed, stopped and
-// frozen. Every second instance has other settings.
-func TestRecordsAreTransformedOnceThoughInstancesAndBrokersAreKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts three nodes of Kafka, and stops them one by one")
-	}
-	t.Parallel()
-	kafkatest.RequireKafka(t)
-	count := kills(t, 12)
-	for _, protocol := range []int16{2, 1} {
-		t.Run(fmt.Sprint("transaction.version ", protocol), func(t *testing.T) { transformWithKills(t, protocol, (count+1)/2) })
+	c.Life, c.working = life, make(chan struct{}, 1)
+	cmd, said := mortalCommand(t, transformingVariable, c), new(tailWriter)
+	cmd.Stdout, cmd.Stderr = c, said
+	run(cmd)
+	if code := cmd.ProcessState.ExitCode(); code > 0 {
+		t.Errorf("exit code %d:\n%s", code, said)
 	}
 }
 
-func transformWithKills(t *testing.T, protocol int16, count int) {
-	k := kafkatest.StartKafka(t, 3, kafkatest.BehindProxies(), kafkatest.Property("auto.create.topics.enable", "false"), kafkatest.Property("group.min.session.timeout.ms", "1000"))
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.DirectBrokers()...))
-	if err != nil {
-		t.Fatal(err)
+// Write takes the output of the process.
+func (c *transformer) Write(p []byte) (int, error) {
+	select {
+	case c.working <- struct{}{}:
+	default:
 	}
-	defer client.Close()
-	setTransactionVersion(t, client, protocol)
-	topics := append(topicsOf("out", 0), "in")
-	for _, topic := range topics {
-		k.CreateTopic(topic, killedPartitions, nil)
-	}
-	records := max(count*transformEach, 50_000)
-	fillInput(t, k.Brokers(), records)
+	return len(p), nil
+}
 
-	seed := rand.Uint64()
-	t.Logf("seed of the brokers' faults %d", seed)
-	ended, faults := make(chan struct{}), 0
-	var breaking, killing sync.WaitGroup
-	breaking.Go(func() {
-		faults = breakBrokers(t, k, client, topics, rand.New(rand.NewPCG(seed, 1)), ended)
-	})
-	admin := kadm.NewClient(client)
-	var killed atomic.Int64
-	for instance := range 2 {
-		killer := newKiller(t, admin, topicsOf("out", 0)...)
-		killing.Go(func() {
-			for life := uint64(0); int(killed.Load()) < count && killer.idle < 2*count+50 && t.Context().Err() == nil; life++ {
-				task := transformTask{k.Brokers(), instance, lives.Draw(killer.seed + life/2).Lives[0].Settings}
-				before := killer.hits
-				killer.kill(t, task.command(t))
-				killed.Add(int64(killer.hits - before))
-			}
+// awaitOwn reports whether the process begins a transaction before ctx ends.
+func (c *transformer) awaitOwn(ctx context.Context) bool {
+	select {
+	case <-c.working:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// finish finishes the whole pipeline if c is its first instance.
+func (c *transformer) finish(t *testing.T) (records int) {
+	t.Helper()
+	p := c.Pipeline
+	if c != p.instances[0] {
+		return 0
+	}
+	if err := p.stop(); err != nil {
+		t.Fatalf("the input: %v", err)
+	}
+	p.abortOpen(t)
+	c.live(t, lastLife(), func(cmd *exec.Cmd) {
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		defer cmd.Wait()
+		defer cmd.Process.Kill()
+		eventually(t, 3*time.Minute, "the group has committed all of the input", func() bool {
+			pause(100 * time.Millisecond)
+			return p.committed(t) >= len(p.wrote)
 		})
-	}
-	killing.Wait()
-	close(ended)
-	breaking.Wait()
-	t.Logf("%d kills while records were written, %d faults befell brokers", killed.Load(), faults)
-
-	last := (&transformTask{Brokers: k.Brokers()}).command(t)
-	if err := last.Start(); err != nil {
-		t.Fatal(err)
-	}
-	awaitCommitted(t, admin, records)
-	last.Process.Kill()
-	last.Wait()
-	for instance := range 2 {
-		abortOpen(t, k.Brokers(), instance)
-	}
-	judgeTransformed(t, k.Brokers(), records)
+	})
+	p.abortOpen(t)
+	return judgeLives(t, p.Brokers, p.Topics, p.wrote, nil, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 }
 
-// setTransactionVersion sets the feature transaction.version of the cluster. Version 2 is KIP-890.
-func setTransactionVersion(t *testing.T, client *kgo.Client, version int16) {
+// abortOpen aborts the transactions that killed instances left open, because readers would wait for their end.
+func (p *pipeline) abortOpen(t *testing.T) {
 	t.Helper()
-	request := kmsg.NewPtrUpdateFeaturesRequest()
-	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-	update.Feature, update.MaxVersionLevel, update.UpgradeType = "transaction.version", version, 2
-	if version == 2 {
-		update.UpgradeType = 1
-	}
-	request.FeatureUpdates = append(request.FeatureUpdates, update)
-	response, err := request.RequestWith(t.Context(), client)
-	if err != nil || response.ErrorCode != 0 && version != 2 {
-		t.Fatalf("transaction.version=%d: %v, %+v", version, err, response)
-	}
-}
-
-// fillInput writes numbers with keys to the topic "in".
-func fillInput(t *testing.T, brokers []string, records int) {
-	t.Helper()
-	p, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: brokers})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range records {
-		if err := p.EnqueueFunc(t.Context(), omnibus.Record{Topic: "in", Key: fmt.Append(nil, i%transformKeys), Value: fmt.Append(nil, i)}, nil); err != nil {
+	for _, c := range p.instances {
+		producer, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: p.Brokers, TransactionalID: c.ID})
+		if err == nil {
+			err = errors.Join(producer.Transact(t.Context(), func(*omnibus.Tx) error { return nil }), producer.Close())
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := p.Close(); err != nil {
-		t.Fatal(err)
-	}
 }
 
-// abortOpen aborts the transaction that a killed instance left open, because readers would wait for its end.
-func abortOpen(t *testing.T, brokers []string, instance int) {
-	t.Helper()
-	p, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: brokers, TransactionalID: fmt.Sprint("copy-", instance)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
-	if err := p.Transact(t.Context(), func(*omnibus.Tx) error { return nil }); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// awaitCommitted waits until the group has committed the given number of records.
-func awaitCommitted(t *testing.T, admin *kadm.Client, records int) {
-	t.Helper()
-	done := int64(0)
-	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); pause(200 * time.Millisecond) {
-		offsets, err := admin.FetchOffsets(t.Context(), "copiers")
-		if err != nil {
-			continue
-		}
-		done = 0
-		offsets.Each(func(o kadm.OffsetResponse) { done += max(o.At, 0) })
-		if done >= int64(records) {
-			return
-		}
-	}
-	t.Fatalf("%d of %d records are dealt with", done, records)
-}
-
-// judgeTransformed checks the committed records with another client.
-func judgeTransformed(t *testing.T, brokers []string, records int) {
-	t.Helper()
-	wrote := make([]lives.Wrote, records)
-	for i := range wrote {
-		r := transformed(strconv.AppendInt(nil, int64(i%transformKeys), 10), nil)
-		wrote[i] = lives.Wrote{Topic: r.Topic, Key: string(r.Key), Writer: i % transformKeys, Partition: -1, Stored: true}
-	}
-	judgeLives(t, brokers, wrote, func(r *kgo.Record) (int, error) {
-		i, err := strconv.Atoi(string(r.Value))
-		if err == nil && string(r.Key) != strconv.Itoa(i%transformKeys) {
-			err = errors.New("that is another record's key")
-		}
-		return i, err
-	}, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+// committed returns the number of records that the group has committed, 0 if its coordinator does not answer.
+func (p *pipeline) committed(t *testing.T) (records int) {
+	offsets, _ := p.admin.FetchOffsets(t.Context(), p.Group)
+	offsets.Each(func(o kadm.OffsetResponse) { records += int(max(o.At, 0)) })
+	return records
 }

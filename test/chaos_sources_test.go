@@ -1,0 +1,106 @@
+package test
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+)
+
+const (
+	sourceKinds = "journal,file,log,table,transform"
+	// chaosKillsMin is the least number of kills of each source. A source that has fewer goes on after the plan.
+	chaosKillsMin = 3
+	// lateTopicAfter is how long the last topic of each source is missing.
+	lateTopicAfter = 2 * time.Second
+)
+
+// chaosSources are journals, files, followed logs, tables and pipelines, whose processes are killed while brokers fail.
+type chaosSources struct {
+	all     []*chaosSource
+	playing sync.WaitGroup
+	ended   atomic.Bool
+}
+
+type chaosSource struct {
+	source
+	kind string
+	processCounts
+}
+
+// startChaosSources starts the sources of the options.
+func startChaosSources(t *testing.T, brokers []string, admin *kadm.Client, o *chaosOptions) *chaosSources {
+	t.Helper()
+	c, program := new(chaosSources), buildCommand(t)
+	add := func(kind string, s source) {
+		c.all = append(c.all, &chaosSource{source: s, kind: kind})
+		createTopics(t, admin, lives.RecordBytesMax, s.topics()[:sourceTopics-1]...)
+	}
+	for n, kind := range o.sources {
+		switch kind {
+		case "journal":
+			add(kind, newJournaled(t, brokers, n))
+		case "file":
+			add(kind, newResumed(t, program, brokers, kind, n))
+		case "log":
+			add(kind, newFollowed(t, program, brokers, admin, n))
+		case "table":
+			add(kind, newRelayed(t, program, brokers, n, relayPace))
+		case "transform":
+			for _, instance := range newPipeline(t, brokers, admin, n).instances {
+				add(kind, instance)
+			}
+		default:
+			t.Fatalf("SOURCES has %q, want some of %s", kind, sourceKinds)
+		}
+	}
+	t.Cleanup(c.stop)
+	for i, s := range c.all {
+		c.playing.Go(func() {
+			t.Run(s.kind, func(t *testing.T) {
+				w := newRealWorld(t, admin, s.source, o.seed+uint64(i)<<32)
+				defer func() { s.processCounts = w.processCounts }()
+				w.play(func() bool { return c.ended.Load() && w.kills >= chaosKillsMin })
+			})
+		})
+	}
+	pause(lateTopicAfter)
+	for _, s := range c.all {
+		createTopics(t, admin, lives.RecordBytesMax, s.topics()[sourceTopics-1])
+	}
+	return c
+}
+
+// stop returns when no process is left.
+func (c *chaosSources) stop() {
+	c.ended.Store(true)
+	c.playing.Wait()
+}
+
+// finish lets each source send its rest, checks the topics, and prints the sums of each kind.
+func (c *chaosSources) finish(t *testing.T, out io.Writer) {
+	t.Helper()
+	c.stop()
+	records := make([]int, len(c.all))
+	for i, s := range c.all {
+		c.playing.Go(func() {
+			t.Run("the rest of "+s.kind, func(t *testing.T) { records[i] = s.finish(t) })
+		})
+	}
+	c.playing.Wait()
+	counts, sums := make(map[string]processCounts), make(map[string]int)
+	for i, s := range c.all {
+		counts[s.kind], sums[s.kind] = counts[s.kind].plus(s.processCounts), sums[s.kind]+records[i]
+	}
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		fmt.Fprintf(out, "%s: %v; %d records\n", kind, counts[kind], sums[kind])
+	}
+}
