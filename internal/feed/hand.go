@@ -51,7 +51,8 @@ func (r *reading) hand(
 			return r.refuse(t, p, partition, stored, position, InQueue, errors.New(reason))
 		}
 	}
-	if r.awaited(p, stored.Topic, partition) {
+	route := r.pipeline.Known(stored.Topic)
+	if r.awaited(p, route, stored.Topic, partition) {
 		return false, nil
 	}
 	p.open.Add(1)
@@ -64,7 +65,7 @@ func (r *reading) hand(
 	switch {
 	case ctx.Err() != nil: // the cause may be the failure of another record
 		return false, context.Cause(ctx)
-	case where == "partitioner" && r.awaited(p, stored.Topic, partition): // the pipeline had not known the topic before
+	case where == "partitioner" && route == nil: // the record has not waited for its partition yet
 		return false, nil
 	case r.outgrowsBuffer(err):
 		return false, errSmallBuffer

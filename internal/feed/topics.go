@@ -118,8 +118,7 @@ func (r *reading) find(ctx context.Context, name string, t *topicState) {
 }
 
 // awaited reports whether a record has to wait for its partition, which may have been added recently.
-func (r *reading) awaited(p *partitionState, topic string, number int32) bool {
-	route := r.pipeline.Known(topic)
+func (r *reading) awaited(p *partitionState, route *pipeline.Route, topic string, number int32) bool {
 	if route == nil || int(number) < len(route.Topic.Current()) {
 		return false
 	}

@@ -110,18 +110,26 @@ func (at *found) begins(sum *Sum) (begins bool) {
 	return begins
 }
 
-// read calls f with the file's text, decompressed.
+// read calls f with the file's text, decompressed. It returns errMoved if the name has become that of another file.
 func (at *found) read(f func(text io.Reader) error) error {
 	file, err := os.Open(at.name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
+	if info, err := file.Stat(); err == nil && at.info != nil && !os.SameFile(info, at.info) {
+		return errMoved
+	}
 	return f(textOf(file, at.name))
 }
 
-// successor finds the file that followed another one. A successor must not be empty.
+// errPacking means that the next file is still being compressed.
+var errPacking = errors.New("a rotated file is being compressed")
+
+// successor finds the file that followed another one. A successor must not be empty. If there may be one that cannot be
+// told yet, it sets f.unsure.
 func (f *Follower) successor(of identity) (found, bool) {
+	f.unsure = nil
 	newest, err := os.Stat(f.Path)
 	f.note(&f.missing, err)
 	same := err == nil && isFile(found{name: f.Path, info: newest}, of.info, of.born)
@@ -133,9 +141,16 @@ func (f *Follower) successor(of identity) (found, bool) {
 	if err == nil {
 		list = slices.Concat(f.missed(of, newest, list), list, []found{{name: f.Path, info: newest}})
 	}
+	if f.note(&f.unlisted, f.unsure); f.unsure != nil {
+		return found{}, false
+	}
 	list = slices.DeleteFunc(list, func(at found) bool { return at.info.Size() == 0 })
 	i := slices.IndexFunc(list, func(at found) bool { return !sealed(at.name) })
-	if i < 0 || f.packing.goesOn(list[:i+1]) {
+	if i < 0 {
+		return found{}, false
+	}
+	if f.packing.goesOn(list[:i+1]) {
+		f.unsure = errPacking
 		return found{}, false
 	}
 	list[i].passed = list[:i]
@@ -196,7 +211,7 @@ func (f *Follower) rotated() []found {
 }
 
 func (f *Follower) rotatedIn(folder string) []found {
-	list := f.withoutOthers(list(folder, func(string) bool { return true }))
+	list := f.withoutOthers(f.list(folder, func(string) bool { return true }))
 	plain := make(map[string]bool)
 	for _, at := range list {
 		plain[at.name] = true
@@ -209,28 +224,46 @@ func (f *Follower) rotatedIn(folder string) []found {
 
 // beside returns the files in the log's folder with a wanted name.
 func (f *Follower) beside(wanted func(name string) bool) []found {
-	return list(filepath.Dir(f.resolved), wanted)
+	return f.list(filepath.Dir(f.resolved), wanted)
 }
 
-// list returns the files in a folder with a wanted name. It repeats the listing until no file was renamed in between.
-func list(folder string, wanted func(name string) bool) (list []found) {
-	for round := range 10 {
-		before := list
-		list = nil
-		entries, err := os.ReadDir(folder)
+// listRounds is how often a folder is listed at most, until two listings agree.
+const listRounds = 10
+
+// errRotating means that rotated files were renamed during each listing of their folder.
+var errRotating = errors.New("the rotated files keep changing their names")
+
+// list returns the files in a folder with a wanted name. It repeats the listing until no file was renamed in between. If the
+// result may lack a rotated file, it sets f.unsure.
+func (f *Follower) list(folder string, wanted func(name string) bool) (list []found) {
+	var before []found
+	for round := range listRounds {
+		before, list = list, nil
+		entries, err := f.readDir(folder)
 		if err != nil {
-			return nil // successor reports the error
+			if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) { // a log may be readable in a folder that is not
+				f.unsure = err
+			}
+			return nil
 		}
 		for _, entry := range entries {
 			if info, err := entry.Info(); err == nil && info.Mode().IsRegular() && wanted(entry.Name()) {
 				list = append(list, found{name: filepath.Join(folder, entry.Name()), info: info})
 			}
 		}
-		if round > 0 && slices.EqualFunc(before, list, func(a, b found) bool { return a.name == b.name && os.SameFile(a.info, b.info) }) {
-			break
+		if round > 0 && sameFiles(before, list) {
+			return list
 		}
 	}
+	foreign := func(at found) bool { return !f.isRotated(filepath.Base(at.name)) }
+	if !sameFiles(slices.DeleteFunc(before, foreign), slices.DeleteFunc(slices.Clone(list), foreign)) {
+		f.unsure = errRotating
+	}
 	return list
+}
+
+func sameFiles(a, b []found) bool {
+	return slices.EqualFunc(a, b, func(a, b found) bool { return a.name == b.name && os.SameFile(a.info, b.info) })
 }
 
 // resolve follows the symbolic links in the path. The logs of containers are read through such links.

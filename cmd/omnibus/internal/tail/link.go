@@ -74,7 +74,7 @@ func (f *Follower) findPart(part *Part) (found, error) {
 // then calls find.
 func (f *Follower) findTarget(target string, sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
 	if target != "" && target != f.linkTarget() {
-		there := &Follower{Config: Config{Path: target, Olddir: f.Olddir}}
+		there := newFollower(Config{Path: target, Olddir: f.Olddir})
 		at, err := there.findUnmoved(sum)
 		if err != nil {
 			at, err = there.find(sum, since, cut)
@@ -136,7 +136,12 @@ func (f *Follower) missed(last identity, newest os.FileInfo, following []found) 
 	if last.target == "" || last.target == target {
 		return nil
 	}
-	next, known := (&Follower{Config: Config{Path: last.target, Olddir: f.Olddir}}).renamedSince(last)
+	there := newFollower(Config{Path: last.target, Olddir: f.Olddir})
+	next, known := there.renamedSince(last)
+	if there.unsure != nil {
+		f.unsure = there.unsure
+		return nil
+	}
 	known = append(known, following...)
 	s := newSeries(last.target, target)
 	if begun := born(f.Path); !begun.IsZero() && begun.Before(last.born) {

@@ -80,7 +80,7 @@ func (r *rotated) rotate() {
 	}
 	r.date()
 	if r.days++; strings.Contains(r.settings, "dateext") {
-		for _, at := range list(filepath.Dir(r.path), today.MatchString) {
+		for _, at := range newFollower(Config{}).list(filepath.Dir(r.path), today.MatchString) {
 			if day := today.FindString(at.name); !strings.HasPrefix(day, "-2001") {
 				r.must(os.Rename(at.name, strings.Replace(at.name, day, fmt.Sprintf("-200101%02d", r.days), 1)))
 			}

@@ -84,7 +84,7 @@ func TestEachLoggersOrderOfFilesIsSeen(t *testing.T) {
 }
 
 func TestAnOldFileThatIsTouchedKeepsItsPlace(t *testing.T) {
-	f := &Follower{Config: Config{Path: filepath.Join(t.TempDir(), "app.log")}}
+	f := newFollower(Config{Path: filepath.Join(t.TempDir(), "app.log")})
 	for i, name := range []string{".4", ".3", ".2", ".1", ""} {
 		if err := os.WriteFile(f.Path+name, []byte(name+"\n"), 0o600); err != nil {
 			t.Fatal(err)

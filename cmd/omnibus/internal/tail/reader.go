@@ -225,6 +225,7 @@ func (r *reader) become(other *reader) {
 
 // Close closes the file. If more text may arrive, the Follower checks the file for some time before it closes it.
 func (r *reader) Close() error {
+	r.late.check(r.Follower)
 	r.late.close()
 	if !r.plain || r.end > 0 || r.cut {
 		return r.file.Close()

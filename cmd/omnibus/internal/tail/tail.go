@@ -117,8 +117,10 @@ type Follower struct {
 	packing packing
 	told    string // the two targets in the last message of tellDoubt or tellBack
 
-	missing, shut trouble // no file at the path; the file cannot be opened
-	toldNULs      bool
+	missing, shut, unlisted trouble                                  // no file at the path; the file cannot be opened; its folder cannot be listed
+	unsure                  error                                    // why the last search may have missed a file
+	readDir                 func(name string) ([]os.DirEntry, error) // os.ReadDir, except in tests
+	toldNULs                bool
 
 	closed chan struct{}
 	close  sync.Once
@@ -150,7 +152,7 @@ func newFollower(config Config) *Follower {
 	if len(config.Delimiter) == 0 {
 		config.Delimiter = []byte{'\n'}
 	}
-	return &Follower{Config: config, closed: make(chan struct{})}
+	return &Follower{Config: config, readDir: os.ReadDir, closed: make(chan struct{})}
 }
 
 // Follow starts with the parts that an earlier process read, or with the file at the path. The error is a *GoneError, or
@@ -216,7 +218,14 @@ func (f *Follower) begin(lost *Part) error {
 	if lost == nil {
 		return nil
 	}
-	if next, ok := f.successor(identity{lostFile{since: lost.Since}, &lost.Sum, f.absolute(lost.Led), time.Time{}, new(archive)}); ok {
+	f.last = &identity{lostFile{since: lost.Since}, &lost.Sum, f.absolute(lost.Led), time.Time{}, new(archive)}
+	next, ok := f.successor(*f.last)
+	for since := time.Now(); f.unsure != nil; next, ok = f.successor(*f.last) {
+		if f.unsure != errPacking && time.Since(since) >= patience || !f.wait() {
+			return fmt.Errorf("the file that follows in %s is not known: %w", filepath.Dir(f.Path), f.unsure)
+		}
+	}
+	if ok {
 		f.next[0] = next
 	}
 	f.hold()

@@ -1,0 +1,98 @@
+package tail
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// behind returns a log with three rotated files, and the bookmark of a process that has read the first line of the oldest.
+func behind(t *testing.T) (f *folder, parts []Part, texts []string) {
+	f = newFolder(t)
+	f.write(1)
+	p, err := start(f, nil)
+	f.must(err)
+	time.Sleep(time.Second)
+	parts, texts = p.kill(nil, nil)
+	parts[0].Since = time.Now()
+	for range 3 {
+		f.write(1)
+		f.rotateTo("app.log.1", "app.log.2", "app.log.3")
+		time.Sleep(time.Second)
+	}
+	f.write(1)
+	return f, parts, texts
+}
+
+func TestNoFileIsSkippedBecauseOfABadListing(t *testing.T) {
+	for name, spoil := range map[string]func(call int, entries []os.DirEntry) ([]os.DirEntry, error){
+		"an error": func(int, []os.DirEntry) ([]os.DirEntry, error) { return nil, syscall.EIO },
+		"each listing lacks a file that is being renamed": func(call int, entries []os.DirEntry) ([]os.DirEntry, error) {
+			lacks := 1 + call%2 // app.log.1 or app.log.2
+			return append(entries[:lacks:lacks], entries[lacks+1:]...), nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, parts, texts := behind(t)
+				p, err := hold(f, parts)
+				f.must(err)
+				calls, until := 0, time.Now().Add(time.Second)
+				p.follower.readDir = func(name string) ([]os.DirEntry, error) {
+					entries, err := os.ReadDir(name)
+					if time.Now().After(until) {
+						return entries, err
+					}
+					calls++
+					return spoil(calls-1, entries)
+				}
+				go p.run()
+				time.Sleep(3 * time.Second)
+				if _, texts = p.kill(parts, texts); strings.Join(texts, "") != f.written.String() {
+					t.Errorf("read %q, want %q", texts, f.written.String())
+				}
+			})
+		})
+	}
+}
+
+func TestAfterALostFileTheOldestNewerOneIsRead(t *testing.T) {
+	for name, c := range map[string]struct{ before, after func(*folder) }{
+		"it was just compressed": {before: func(f *folder) {
+			f.must(os.Rename(f.path+".2", f.path+".9"))
+			f.must(os.Rename(f.path+".1", f.path+".0"))
+			f.must(os.Rename(f.path+".9", f.path+".1"))
+			f.shift(true)
+			f.must(os.Rename(f.path+".0", f.path+".1"))
+			f.must(os.Chtimes(f.path+".2.gz", time.Now(), time.Now()))
+		}},
+		"it is renamed before it is opened": {after: func(f *folder) { f.shift(false) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, parts, _ := behind(t)
+				f.must(os.Remove(f.path + ".3"))
+				if c.before != nil {
+					c.before(f)
+				}
+				follower, err := FollowWithout(Config{Path: f.path, Tell: func(string) {}}, parts[0])
+				f.must(err)
+				if c.after != nil {
+					follower.next[0].held.file.Close()
+					follower.next[0].held = nil
+					c.after(f)
+				}
+				p := &process{follower: follower, ended: make(chan struct{})}
+				go p.run()
+				time.Sleep(time.Minute)
+				if _, texts := p.kill(nil, nil); fmt.Sprint(texts) != fmt.Sprint([]string{"line 2\n", "line 3\n", "line 4\n"}) {
+					t.Errorf("read %q", texts)
+				}
+			})
+		})
+	}
+}
