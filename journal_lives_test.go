@@ -304,14 +304,15 @@ func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire,
 	if err == nil && end.Orderly() {
 		w.failures.closed = append(w.failures.closed, w.life)
 	}
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, syscall.ENOSPC) {
 		w.faultf("shutdown: %v", err)
 	}
 	w.orderly = end.Orderly() && !errors.Is(err, syscall.ENOSPC) // with a full disk, not all records may be stored
 	now, stop := context.WithCancel(context.Background())
 	stop()
 	for number, r := range w.records {
-		if r.delivery == (omnibus.Delivery{}) {
+		if r.delivery == (omnibus.Delivery{}) { // of an earlier process, or with a callback in its place
+			r.Stored = r.Stored || r.life == w.life && w.orderly
 			continue
 		}
 		if r.Stored = r.delivery.Stored(now) == nil; w.orderly && !r.Stored {

@@ -79,7 +79,7 @@ func startChaosLoad(t *testing.T, k *kafkatest.Kafka, o *chaosOptions) *chaosLoa
 	}
 	keyed := newWriter(topicPlain, c.run, 1, wayKeyed, 0)
 	keyed.rate, keyed.limit = 500, math.MaxInt32
-	// Its requests time out before a frozen leader continues, which then has requests that were retried elsewhere.
+	// With this timeout, a thawed leader still holds requests that were already retried elsewhere.
 	c.plain = startLoad(t, omnibus.Config{Brokers: k.Brokers(), DisableIdempotence: true, MaxInFlight: 1, RequestTimeout: 2 * time.Second}, topicPlain, keyed)
 	return c
 }
@@ -100,12 +100,7 @@ func (c *chaosLoad) write(topic string, doomed bool) {
 			}
 			writers = append(writers, w)
 		}
-		l := newLoad(context.Background(), topic, writers)
-		l.producer = p
-		for _, w := range writers {
-			l.running.Go(func() { l.write(w) })
-		}
-		s.loads = append(s.loads, l)
+		s.loads = append(s.loads, newLoad(p, topic, writers))
 	}
 	c.strands[topic] = s
 }
@@ -133,11 +128,16 @@ func (c *chaosLoad) end(t *testing.T, topic string) (histories []*check.History)
 // judge reads a topic and checks the histories of all its writers.
 func (c *chaosLoad) judge(t *testing.T, topic string, histories []*check.History) {
 	t.Helper()
-	checker := check.New(check.Rules{}, histories...)
+	c.reports = append(c.reports, c.read(t, topic, check.Rules{}, histories))
+}
+
+func (c *chaosLoad) read(t *testing.T, topic string, rules check.Rules, histories []*check.History) *check.Report {
+	t.Helper()
+	checker := check.New(rules, histories...)
 	kafkatest.EachRecord(t, c.k.DirectBrokers(), topic, func(r *kgo.Record) {
 		checker.Read(&check.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Key: r.Key, Value: r.Value})
 	})
-	c.reports = append(c.reports, checker.Finish())
+	return checker.Finish()
 }
 
 // recreate deletes chaos-mortal under load and creates it again after a while.
@@ -176,7 +176,7 @@ func (c *chaosLoad) finish(t *testing.T) {
 	c.judge(t, topicSteady, steady)
 	c.judge(t, topicGrown, grown)
 	mustFinish(t, c.plain)
-	mustBeInnocent(t, checked(kafkatest.ReadTopic(t, c.k.DirectBrokers(), topicPlain), check.Rules{Duplicates: true}, c.plain.histories()))
+	mustBeInnocent(t, c.read(t, topicPlain, check.Rules{Duplicates: true}, c.plain.histories()))
 }
 
 // total returns the sum of all reports.

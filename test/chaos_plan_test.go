@@ -37,7 +37,7 @@ func fullDeck() []disaster {
 
 // shortDeck is for the short run in the ordinary tests.
 func shortDeck() []disaster {
-	return []disaster{answersLost, frozen, swallowed, recreated, moved, grown, reset}
+	return []disaster{answersLost, killed, frozen, swallowed, recreated, moved, grown, reset}
 }
 
 // drawnPlan is a plan under construction.

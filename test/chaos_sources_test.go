@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 )
 
 const (
@@ -53,7 +55,11 @@ func startChaosSources(t *testing.T, brokers []string, admin *kadm.Client, o *ch
 		case "log":
 			add(kind, newFollowed(t, program, brokers, admin, n))
 		case "table":
-			add(kind, newRelayed(t, program, brokers, n, relayPace))
+			if pgtest.Installed() || os.Getenv("CI") == "true" {
+				add(kind, newRelayed(t, program, brokers, n, relayPace))
+			} else {
+				t.Log("the table is skipped: install postgresql")
+			}
 		case "transform":
 			for _, instance := range newPipeline(t, brokers, admin, n).instances {
 				add(kind, instance)
@@ -65,10 +71,11 @@ func startChaosSources(t *testing.T, brokers []string, admin *kadm.Client, o *ch
 	t.Cleanup(c.stop)
 	for i, s := range c.all {
 		c.playing.Go(func() {
+			whole := t
 			t.Run(s.kind, func(t *testing.T) {
 				w := newRealWorld(t, admin, s.source, o.seed+uint64(i)<<32)
 				defer func() { s.processCounts = w.processCounts }()
-				w.play(func() bool { return c.ended.Load() && w.kills >= chaosKillsMin })
+				w.play(func() bool { return c.ended.Load() && (w.kills >= chaosKillsMin || whole.Failed()) })
 			})
 		})
 	}

@@ -194,6 +194,9 @@ func (o *chaosOptions) mustHold(t *testing.T, p *chaosPlayer) {
 	if r.Acked == 0 || r.Acked != r.Records {
 		t.Errorf("%d of %d records were acked, want all: %d not written, %d unknown, %d refused", r.Acked, r.Records, r.NotWritten, r.Unknown, r.Refused)
 	}
+	if o.plan == "" && p.kinds[fault.Swallow] > 0 && p.load.stats().RetriedBatches == 0 {
+		t.Error("no batch was sent again, so the faults missed the producers")
+	}
 	if n := p.load.stats().DataLosses; n > 0 {
 		t.Errorf("%d false alarms of lost data", n)
 	}

@@ -75,11 +75,12 @@ type load struct {
 // startLoad opens a producer and starts the writers. If the test fails, it shows the producer's log.
 func startLoad(t *testing.T, config omnibus.Config, topic string, writers ...*writer) *load {
 	t.Helper()
-	l := newLoad(context.Background(), topic, writers)
 	config.Logger = failureLog(t)
-	if err := l.begin(config); err != nil {
+	producer, err := omnibus.Open(context.Background(), config)
+	if err != nil {
 		t.Fatal(err)
 	}
+	l := newLoad(producer, topic, writers)
 	t.Cleanup(func() {
 		l.stop() // so that a failed test leaves no writers behind
 		l.running.Wait()
@@ -88,23 +89,14 @@ func startLoad(t *testing.T, config omnibus.Config, topic string, writers ...*wr
 	return l
 }
 
-func newLoad(ctx context.Context, topic string, writers []*writer) *load {
-	l := &load{topic: topic, writers: writers, calm: make(chan struct{})}
-	l.ctx, l.stop = context.WithCancel(ctx)
-	return l
-}
-
-// begin opens the producer and starts the writers.
-func (l *load) begin(config omnibus.Config) error {
-	producer, err := omnibus.Open(l.ctx, config)
-	if err != nil {
-		return err
-	}
-	l.producer = producer
-	for _, w := range l.writers {
+// newLoad starts the writers on a producer.
+func newLoad(producer *omnibus.Producer, topic string, writers []*writer) *load {
+	l := &load{producer: producer, topic: topic, writers: writers, calm: make(chan struct{})}
+	l.ctx, l.stop = context.WithCancel(context.Background())
+	for _, w := range writers {
 		l.running.Go(func() { l.write(w) })
 	}
-	return nil
+	return l
 }
 
 // histories returns the histories of the writers. The load must be finished.

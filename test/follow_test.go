@@ -35,7 +35,7 @@ func followFlags() []string { return []string{"--follow", "--key-separator", ":"
 
 func (l *followed) live(t *testing.T, life *lives.Life, run func(*exec.Cmd)) {
 	t.Helper()
-	f := l.next()
+	f := l.next(life)
 	l.appendLines(t, f)
 	var writing sync.WaitGroup
 	defer writing.Wait()
@@ -79,7 +79,7 @@ func rotate(t *testing.T, path string) {
 func (l *followed) finish(t *testing.T) (records int) {
 	t.Helper()
 	for _, f := range l.used() {
-		l.appendLines(t, f) // the process handles SIGTERM once it has sent these
+		l.appendLines(t, f) // their arrival shows that the process handles SIGTERM
 		l.send(t, f, func(cmd *exec.Cmd) {
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
@@ -88,7 +88,7 @@ func (l *followed) finish(t *testing.T) (records int) {
 			cmd.Process.Signal(syscall.SIGTERM)
 			cmd.Wait()
 		}, followFlags(), 0)
-		records += judgeLives(t, l.brokers, []string{f.topic}, f.wrote, nil)
+		records += l.judge(t, f)
 	}
 	return records
 }

@@ -125,5 +125,5 @@ func (j *journaled) finish(t *testing.T) (records int) {
 			t.Errorf("export the refused records: %v", err)
 		}
 	}
-	return judgeLives(t, j.Brokers, j.Topics, j.wrote, numbersIn(refused))
+	return judgeLives(t, j.Brokers, j.Topics, j.wrote, numbersIn(refused), nil)
 }

@@ -32,6 +32,7 @@ type resumed struct {
 type sentFile struct {
 	topic, path string
 	wrote       []lives.Wrote // by line
+	keyless     bool          // a process ignored keys, and the file may have kept that rule
 	behind      bool          // the last process did not reach the end
 }
 
@@ -51,9 +52,11 @@ func (r *resumed) topics() (topics []string) {
 }
 
 // next returns the file of the next process.
-func (r *resumed) next() *sentFile {
+func (r *resumed) next(life *lives.Life) *sentFile {
 	r.lives++
-	return r.files[r.lives/fileLives%len(r.files)]
+	f := r.files[r.lives/fileLives%len(r.files)]
+	f.keyless = f.keyless || life.Settings["partitioner.ignore.keys"] == "true"
+	return f
 }
 
 // used returns the files that have lines.
@@ -68,7 +71,7 @@ func (f *sentFile) envelopeFlags() []string {
 
 func (r *resumed) live(t *testing.T, life *lives.Life, run func(*exec.Cmd)) {
 	t.Helper()
-	f, lines := r.next(), resumeRate
+	f, lines := r.next(life), resumeRate
 	if f.behind {
 		lines /= 20
 	}
@@ -95,16 +98,27 @@ func (r *resumed) finish(t *testing.T) (records int) {
 	t.Helper()
 	for _, f := range r.used() {
 		r.send(t, f, func(cmd *exec.Cmd) { cmd.Run() }, f.envelopeFlags(), 0, codeNotWritten, codeBadInput)
-		failed, _ := os.ReadFile(f.path + ".failed") // without the file, the judge misses the refused records
-		records += judgeLives(t, r.brokers, []string{f.topic}, f.wrote, numbersIn(failed))
+		records += r.judge(t, f)
 	}
 	return records
+}
+
+// judge checks the topic of a file. A file keeps each key in one partition, whatever changes.
+func (r *resumed) judge(t *testing.T, f *sentFile) (records int) {
+	t.Helper()
+	failed, _ := os.ReadFile(f.path + ".failed") // without the file, refused records count as lost
+	keyMoves := func(string) int { return 0 }
+	if f.keyless {
+		keyMoves = nil
+	}
+	return judgeLives(t, r.brokers, []string{f.topic}, f.wrote, numbersIn(failed), keyMoves)
 }
 
 // Exit codes of the command.
 const (
 	codeSignal      = -1
 	codeNotWritten  = 2
+	codeNothing     = 3
 	codeBadInput    = 4
 	codeInterrupted = 130
 )
@@ -116,7 +130,10 @@ func (r *resumed) send(t *testing.T, f *sentFile, run func(*exec.Cmd), flags []s
 	cmd, said := exec.CommandContext(t.Context(), r.program, append(args, flags...)...), new(tailWriter)
 	cmd.Stderr = said
 	run(cmd)
-	if code = cmd.ProcessState.ExitCode(); !slices.Contains(allowed, code) {
+	if code = cmd.ProcessState.ExitCode(); code == codeNothing && !strings.Contains(said.String(), "given up") {
+		code = codeNotWritten // only records that are too large were left
+	}
+	if !slices.Contains(allowed, code) {
 		bookmark, _ := os.ReadFile(f.path + ".omnibus")
 		t.Errorf("%v: exit code %d:\n%s\nthe bookmark: %s", cmd, code, said, bookmark)
 	}

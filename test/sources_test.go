@@ -69,8 +69,8 @@ func topicsOf(kind string, n int) []string {
 	return topics
 }
 
-// largeEvery is the number of rounds through a life's records for each round that keeps their sizes. A refusal costs
-// several requests, so more large records would leave no time for the others.
+// Only one round in largeEvery keeps its large records. A refusal costs several requests, so more of them would leave no time
+// for the other records.
 const largeEvery = 16
 
 // nthRecord returns a record of a life. A real process needs more records than a life has, so it repeats them, with other
@@ -117,9 +117,11 @@ func numbersIn(text []byte) map[int]bool {
 	return numbers
 }
 
-// judgeLives reads the topics with another client, and compares them with the records of the processes. refused has the
-// records that the source keeps as refused.
-func judgeLives(t *testing.T, brokers, topics []string, wrote []lives.Wrote, refused map[int]bool, opts ...kgo.Opt) (records int) {
+// judgeLives reads the topics with another client, and compares them with the records of the processes. refused and
+// keyMoves are those of [lives.Judge.Finish].
+func judgeLives(
+	t *testing.T, brokers, topics []string, wrote []lives.Wrote, refused map[int]bool, keyMoves func(topic string) int, opts ...kgo.Opt,
+) (records int) {
 	t.Helper()
 	j := lives.NewJudge(wrote)
 	for _, topic := range topics {
@@ -133,7 +135,7 @@ func judgeLives(t *testing.T, brokers, topics []string, wrote []lives.Wrote, ref
 			records++
 		}, opts...)
 	}
-	faults := j.Finish(refused, nil)
+	faults := j.Finish(refused, keyMoves)
 	for _, fault := range faults[:min(len(faults), 20)] {
 		t.Error(fault)
 	}

@@ -55,15 +55,15 @@ func (c processCounts) String() string {
 }
 
 func newRealWorld(t *testing.T, admin *kadm.Client, s source, seed uint64) *realWorld {
-	t.Helper()
-	t.Logf("the first program has the seed %d", seed)
 	return &realWorld{t: t, admin: admin, source: s, seed: seed, dice: rand.New(rand.NewPCG(seed, 2)), grown: make(map[string]int)}
 }
 
 // play runs one program after another, until enough reports true.
 func (w *realWorld) play(enough func() bool) {
 	var settings map[string]string
-	for seed := w.seed; ; seed++ {
+	seed := w.seed
+	defer func() { w.t.Logf("the programs had the seeds %d-%d", w.seed, seed) }()
+	for ; ; seed++ {
 		program := lives.Draw(seed)
 		for _, life := range program.Lives {
 			if enough() || w.t.Failed() {

@@ -131,10 +131,12 @@ func (c *transformer) main(ctx context.Context) error {
 			time.Sleep(transformPause)
 			return nil
 		})
-		if errors.Is(err, omnibus.ErrFenced) { // a late request of the previous process can do that
+		switch _, aborted := errors.AsType[*omnibus.AbortedError](err); {
+		case errors.Is(err, omnibus.ErrFenced): // a late request of the previous process can do that
 			return nil
+		case !aborted && ctx.Err() == nil:
+			return err
 		}
-		fmt.Fprintln(os.Stderr, "transform:", err)
 	}
 	return nil
 }
@@ -182,19 +184,22 @@ func (c *transformer) finish(t *testing.T) (records int) {
 		t.Fatalf("the input: %v", err)
 	}
 	p.abortOpen(t)
-	c.live(t, lastLife(), func(cmd *exec.Cmd) {
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		defer cmd.Wait()
-		defer cmd.Process.Kill()
-		eventually(t, 3*time.Minute, "the group has committed all of the input", func() bool {
-			pause(100 * time.Millisecond)
-			return p.committed(t) >= len(p.wrote)
+	done := func() bool { return p.committed(t) >= len(p.wrote) }
+	eventually(t, 5*time.Minute, "the group has committed all of the input", func() bool {
+		c.live(t, lastLife(), func(cmd *exec.Cmd) { // it may be fenced, and is replaced after a while
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			for began := time.Now(); !done() && time.Since(began) < time.Minute; {
+				pause(100 * time.Millisecond)
+			}
+			cmd.Process.Kill()
+			cmd.Wait()
 		})
+		return done()
 	})
 	p.abortOpen(t)
-	return judgeLives(t, p.Brokers, p.Topics, p.wrote, nil, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	return judgeLives(t, p.Brokers, p.Topics, p.wrote, nil, nil, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 }
 
 // abortOpen aborts the transactions that killed instances left open, because readers would wait for their end.

@@ -207,30 +207,6 @@ func TestExamplesAreFewHoweverManyViolationsThereAre(t *testing.T) {
 	}
 }
 
-func TestAHistoryOutlivesItsProcess(t *testing.T) {
-	w := honestWorld()
-	w.histories[0].misordered.Add(2)
-	w.histories[1].entry(4).setFate(NotWritten)
-	for i, h := range w.histories {
-		raw, err := h.MarshalBinary()
-		if err != nil {
-			t.Fatal(err)
-		}
-		back := new(History)
-		if err := back.UnmarshalBinary(raw); err != nil {
-			t.Fatal(err)
-		}
-		if err := new(History).UnmarshalBinary(raw[:len(raw)-1]); err == nil {
-			t.Error("a history that is cut off can be read")
-		}
-		w.histories[i] = back
-	}
-	r := w.check(Rules{})
-	if r.Acked != 199 || r.Violations[Lie] != 1 || r.Violations[Callbacks] != 1 || len(r.Violations) != 2 {
-		t.Error(r)
-	}
-}
-
 func TestARunCanBeCheckedInPieces(t *testing.T) {
 	first, second := NewHistory(topic, 7, 1, 1), NewHistory(topic, 7, 2, 1)
 	var log []*Record

@@ -2,7 +2,6 @@ package check
 
 import (
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 	"sync/atomic"
 )
@@ -166,46 +165,4 @@ func checksum(topic string, key, value []byte) uint32 {
 	sum = crc32.Update(sum, table, key)
 	sum = crc32.Update(sum, table, value[:16])
 	return crc32.Update(sum, table, value[StampBytes:])
-}
-
-// entryBytes is the size of an entry in MarshalBinary.
-const entryBytes = 16
-
-// MarshalBinary encodes the history for another process. The writer and all callbacks must be done.
-func (h *History) MarshalBinary() ([]byte, error) {
-	out := binary.BigEndian.AppendUint64(nil, h.id.run)
-	out = binary.BigEndian.AppendUint32(out, h.id.writer)
-	out = binary.BigEndian.AppendUint32(out, h.count)
-	out = binary.BigEndian.AppendUint64(out, uint64(h.misordered.Load()))
-	out = binary.BigEndian.AppendUint32(out, uint32(len(h.topic)))
-	out = append(out, h.topic...)
-	for sequence := range h.count {
-		e := h.entry(sequence)
-		out = binary.BigEndian.AppendUint64(out, uint64(e.offset))
-		out = binary.BigEndian.AppendUint32(out, uint32(e.partition))
-		out = binary.BigEndian.AppendUint32(out, e.state.Load())
-	}
-	return out, nil
-}
-
-// UnmarshalBinary decodes a history. Records cannot be added to it.
-func (h *History) UnmarshalBinary(in []byte) error {
-	const head = 28
-	if len(in) < head || len(in)-head < int(binary.BigEndian.Uint32(in[24:])) {
-		return fmt.Errorf("check: %d bytes are no history", len(in))
-	}
-	name := int(binary.BigEndian.Uint32(in[24:]))
-	*h = *NewHistory(string(in[head:head+name]), binary.BigEndian.Uint64(in), binary.BigEndian.Uint32(in[8:]), 0)
-	count := binary.BigEndian.Uint32(in[12:])
-	h.misordered.Store(int64(binary.BigEndian.Uint64(in[16:])))
-	if in = in[head+name:]; len(in) != int(count)*entryBytes {
-		return fmt.Errorf("check: %d bytes for %d records", len(in), count)
-	}
-	for range count {
-		e := h.entry(h.Add(NoPartition))
-		e.offset, e.partition = int64(binary.BigEndian.Uint64(in)), int32(binary.BigEndian.Uint32(in[8:]))
-		e.state.Store(binary.BigEndian.Uint32(in[12:]))
-		in = in[entryBytes:]
-	}
-	return nil
 }

@@ -18,11 +18,12 @@ func (features) NewPartitions() Feature {
 			}
 			for i := range p.Lives {
 				life := &p.Lives[i]
-				r := &life.Records[dice.IntN(len(life.Records))]
+				at, delay := 1+dice.IntN(len(life.Records)-1), time.Duration(dice.IntN(400))*time.Millisecond
+				r := &life.Records[at]
 				switch dice.IntN(3) {
 				case 0:
-					r.AddsPartition = true
-					life.During = append(life.During, Trouble{Feature: "NewPartitions", Lasts: time.Duration(dice.IntN(400)) * time.Millisecond})
+					r.AddsPartition, life.Records[at-1].Pause = true, 3*delay // so that the process knows the topic from before
+					life.During = append(life.During, Trouble{Feature: "NewPartitions", Lasts: delay})
 				case 1:
 					if !p.Copies { // as for records that are too large
 						r.Partition = 1 + NoSuchPartition

@@ -64,6 +64,9 @@ func Start(t testing.TB, settings ...string) *Server {
 	return s
 }
 
+// Installed reports whether Start can find Postgres.
+func Installed() bool { return programs() != "" }
+
 // programs returns the directory of the Postgres programs, or "".
 func programs() string {
 	if path, err := exec.LookPath("initdb"); err == nil {
