@@ -1,6 +1,7 @@
 package table
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -24,6 +25,31 @@ func (n numbers) asText() string {
 
 // append appends a cell's number as JSON. It copies the digits, because a float64 would lose some digits of a long id.
 func (n numbers) append(dst, cell []byte) ([]byte, error) {
+	if n.isJSON(cell) {
+		return append(dst, cell...), nil
+	}
+	return n.appendConverted(dst, cell)
+}
+
+// isJSON reports whether the cell is a plain number that means the same in JSON, as nearly all numbers in tables are.
+func (n numbers) isJSON(cell []byte) bool {
+	cell = bytes.TrimPrefix(cell, []byte{'-'})
+	whole, rest := digits(cell)
+	switch {
+	case whole == 0, whole > 1 && cell[0] == '0':
+		return false
+	case len(rest) == 0:
+		return true
+	case rest[0] != '.', n.decimalSign == ",":
+		return false
+	}
+	fraction, rest := digits(rest[1:])
+	mayBeGrouped := fraction == 3 && !n.commas && n.decimalSign == ""
+	return fraction > 0 && len(rest) == 0 && !mayBeGrouped
+}
+
+// appendConverted is append for a number in any form.
+func (n numbers) appendConverted(dst, cell []byte) ([]byte, error) {
 	text, negative := number.Sign(strings.TrimSpace(string(cell)))
 	sign := n.sign(text)
 	if sign == "" {
@@ -79,12 +105,14 @@ func ungrouped(whole, decimalSign string) string {
 
 // isGrouped reports whether text is a number such as 1.234 or 1.234.567, with this separator.
 func isGrouped(text, separator string) bool {
-	groups := strings.Split(text, separator)
-	for i, group := range groups {
+	if !strings.Contains(text, separator) {
+		return false
+	}
+	for i, group := range strings.Split(text, separator) {
 		count, rest := digits([]byte(group))
 		if len(rest) > 0 || count > 3 || i > 0 && count < 3 || count == 0 || group[0] == '0' && i == 0 {
 			return false
 		}
 	}
-	return len(groups) > 1
+	return true
 }
