@@ -301,7 +301,7 @@ func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire,
 	if took := time.Since(began); end.Kind == lives.Interrupted && took > livesCloseMax {
 		w.faultf("shutdown took %v, and had %v", took, end.After)
 	}
-	if err == nil && end.Orderly() {
+	if err == nil && end.Orderly() && w.filled != w.life { // a full disk may not take the note that a failure was told
 		w.failures.closed = append(w.failures.closed, w.life)
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, syscall.ENOSPC) {

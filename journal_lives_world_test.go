@@ -35,6 +35,7 @@ type livesWorld struct {
 	log           logged
 	life          int      // the number of the current process, from 1
 	missing       int      // number of topics that do not exist yet
+	filled        int      // the last process whose disk was full
 	orderly       bool     // whether the last process closed its producer
 	records       []*lived // by number; the values start with the number
 	faults        []string
@@ -166,6 +167,7 @@ func (w *livesWorld) ForgetProducers() {
 }
 
 func (w *livesWorld) FillDisk(writes int, lasts time.Duration) {
+	w.filled = w.life
 	w.disk.FillAfter(writes)
 	time.AfterFunc(lasts, func() { w.disk.SetRoom(-1) })
 }

@@ -23,7 +23,9 @@ import (
 const (
 	// transformingVariable makes the test binary an instance of a pipeline. The value is a transformer as JSON.
 	transformingVariable = "OMNIBUS_TEST_TRANSFORMING"
-	transformKeys        = 500
+	// transformFetchBytes is small, so that a process with little memory gets to commit before it is killed.
+	transformFetchBytes = 600
+	transformKeys       = 500
 	// The input gets transformBurst records after each transformPause. A transaction stays open as long.
 	transformBurst = 10
 	transformPause = 50 * time.Millisecond
@@ -34,6 +36,7 @@ type pipeline struct {
 	Brokers []string
 	Group   string
 	Topics  []string
+	Static  bool // a restarted instance keeps its partitions, unless it is late
 
 	admin     *kadm.Client
 	instances []*transformer
@@ -47,15 +50,17 @@ type transformer struct {
 	Pipeline *pipeline
 	ID       string
 	Life     *lives.Life
+	// FetchBytes limits the records of a partition in one transaction.
+	FetchBytes int32
 
 	working chan struct{} // the process has put records into a transaction
 }
 
 func newPipeline(t *testing.T, brokers []string, admin *kadm.Client, n int) *pipeline {
 	t.Helper()
-	p := &pipeline{Brokers: brokers, Group: fmt.Sprint("input-", n), Topics: topicsOf("transform", n), admin: admin}
+	p := &pipeline{Brokers: brokers, Group: fmt.Sprint("input-", n), Topics: topicsOf("transform", n), Static: n%2 == 1, admin: admin}
 	for instance := range 2 {
-		p.instances = append(p.instances, &transformer{Pipeline: p, ID: fmt.Sprint(p.Group, "-", instance)})
+		p.instances = append(p.instances, &transformer{Pipeline: p, ID: fmt.Sprint(p.Group, "-", instance), FetchBytes: transformFetchBytes})
 	}
 	createTopics(t, admin, 1<<20, p.Group)
 	producer, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: brokers, Logger: failureLog(t)})
@@ -114,8 +119,12 @@ func (c *transformer) main(ctx context.Context) error {
 		return err
 	}
 	defer producer.Close()
-	consumer, err := kgo.NewClient(append(transform.Options(p.Group, p.Group), kgo.SeedBrokers(p.Brokers...),
-		kgo.SessionTimeout(time.Second), kgo.HeartbeatInterval(200*time.Millisecond), kgo.FetchMaxPartitionBytes(10_000))...)
+	options := append(transform.Options(p.Group, p.Group), kgo.SeedBrokers(p.Brokers...), kgo.SessionTimeout(2*time.Second),
+		kgo.HeartbeatInterval(200*time.Millisecond), kgo.FetchMaxPartitionBytes(c.FetchBytes))
+	if p.Static {
+		options = append(options, kgo.InstanceID(c.ID))
+	}
+	consumer, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}
@@ -184,6 +193,7 @@ func (c *transformer) finish(t *testing.T) (records int) {
 		t.Fatalf("the input: %v", err)
 	}
 	p.abortOpen(t)
+	c.FetchBytes = 1 << 20
 	done := func() bool { return p.committed(t) >= len(p.wrote) }
 	eventually(t, 5*time.Minute, "the group has committed all of the input", func() bool {
 		c.live(t, lastLife(), func(cmd *exec.Cmd) { // it may be fenced, and is replaced after a while
