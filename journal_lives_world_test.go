@@ -155,6 +155,7 @@ func (w *livesWorld) AddPartition(topic string) {
 func (w *livesWorld) StopBroker(number int, lasts time.Duration) {
 	w.cluster.StopNode(int32(number))
 	time.AfterFunc(lasts, func() {
+		w.cluster.Disconnect(int32(number)) // if two stops overlap, it runs already, and no request survives a restart
 		if err := w.cluster.StartNode(int32(number)); err != nil {
 			w.faultf("%v", err)
 		}
