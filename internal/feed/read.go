@@ -111,7 +111,9 @@ func (r *reading) note() {
 	for p := range r.behind {
 		next = min(next, p.next)
 	}
-	r.progress.next.Store(next)
+	if r.progress.next.Swap(next) != next {
+		r.ledger.SaveSoon() // the queue removes records only at a save, and no acknowledgement may follow a refused record
+	}
 	r.progress.read.Store(r.next)
 	r.progress.behind.Store(r.passed)
 }

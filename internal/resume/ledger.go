@@ -159,6 +159,13 @@ func (l *Ledger) Sync() error {
 	}
 }
 
+// SaveSoon has the marks saved at the next interval, even if they have not changed.
+func (l *Ledger) SaveSoon() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.changed = true
+}
+
 // Fence notes that the earlier process may have sent records that the source lacks. The source has no record of that process
 // from position before on. Fence is called before the first Recover.
 func (l *Ledger) Fence(before uint64) {
