@@ -107,11 +107,18 @@ func (r *resumed) finish(t *testing.T) (records int) {
 func (r *resumed) judge(t *testing.T, f *sentFile) (records int) {
 	t.Helper()
 	failed, _ := os.ReadFile(f.path + ".failed") // without the file, refused records count as lost
+	refused := numbersIn(failed)
+	for number := range refused {
+		// A line that was too large for one run may fit the next one: see "What a file needs" in docs/exactly-once.md.
+		if w := &f.wrote[number]; w.Size == lives.Wide {
+			w.Stored, refused[number] = false, false
+		}
+	}
 	keyMoves := func(string) int { return 0 }
 	if f.keyless {
 		keyMoves = nil
 	}
-	return judgeLives(t, r.brokers, []string{f.topic}, f.wrote, numbersIn(failed), keyMoves)
+	return judgeLives(t, r.brokers, []string{f.topic}, f.wrote, refused, keyMoves)
 }
 
 // Exit codes of the command.
