@@ -17,10 +17,12 @@ import (
 
 const nodes = 3
 
-// startScriptFlags are the JVM flags of Kafka's own start scripts. With a heap of half a gigabyte the garbage collector
-// would run every two seconds, and determine most of the measured latency.
-var startScriptFlags = []string{
+// jvmFlags are those of Kafka's own start scripts, and the young generation that a production heap of 6 GB has at least.
+// On few cores G1 misses its pause goal and shrinks a heap of 1 GB to 50 MB of young objects. The brokers then stand still
+// for more than a hundredth of the time, and every client's 99th percentile is the length of their pauses.
+var jvmFlags = []string{
 	"-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
+	"-Xmn400m", "-XX:+AlwaysPreTouch",
 }
 
 func main() {
@@ -36,7 +38,7 @@ func main() {
 // serve runs the cluster at full speed. The files of deleted topics are removed soon, because a run of all workloads
 // writes tens of gigabytes.
 func serve(ctx context.Context) error {
-	brokers, stop, err := kafkatest.Standalone(ctx, nodes, kafkatest.FullSpeed(), kafkatest.JVMFlags(startScriptFlags...),
+	brokers, stop, err := kafkatest.Standalone(ctx, nodes, kafkatest.FullSpeed(), kafkatest.JVMFlags(jvmFlags...),
 		kafkatest.Property("log.segment.delete.delay.ms", "1000"))
 	if err != nil {
 		return err

@@ -13,7 +13,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/compare"
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
 	"github.com/omnibus-kafka/omnibus/bench/internal/measure"
-	"github.com/omnibus-kafka/omnibus/bench/internal/nullack"
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
@@ -127,7 +126,7 @@ func brokerCommand(args []string, s Streams) error {
 	if len(args) != 1 {
 		return mistake{errors.New("nullack: wanted one argument, a configuration as JSON")}
 	}
-	var config nullack.Config
+	var config measure.BrokerConfig
 	if err := json.Unmarshal([]byte(args[0]), &config); err != nil {
 		return mistake{fmt.Errorf("nullack: %q: %w", args[0], err)}
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
-// effort is how much a report measures: on the null-ack broker, on one that answers late, and on Kafka. Each part has a
+// effort is how much a report measures: on the null-ack broker, on roads, and on Kafka. Each part has a
 // time limit.
 type effort struct {
-	null, late, kafka part
+	null, roads, warmUp, kafka part
 }
 
 type part struct {
@@ -26,12 +26,13 @@ type part struct {
 	span, within  time.Duration
 }
 
-// full takes less than 25 minutes, quick less than 2, on an idle machine with two cores.
+// full takes about half an hour, quick less than 2, on an idle machine with two cores.
 func full() effort {
 	return effort{
-		null:  part{rounds: 1, pairs: 8, span: 500 * time.Millisecond, within: 8 * time.Minute},
-		late:  part{rounds: 1}, // 5 minutes, most of it waiting for answers
-		kafka: part{rounds: 2, pairs: 10, span: time.Second, within: 11 * time.Minute},
+		null:   part{rounds: 1, pairs: 8, span: 500 * time.Millisecond, within: 8 * time.Minute},
+		roads:  part{rounds: 1, pairs: 4}, // 14 minutes
+		warmUp: part{rounds: 2, span: time.Second},
+		kafka:  part{rounds: 2, pairs: 10, span: time.Second, within: 11 * time.Minute},
 	}
 }
 
@@ -83,9 +84,9 @@ func reportCommand(ctx context.Context, args []string, s Streams) error {
 	r := report.Report{Quick: *short, Day: began, Machine: report.ThisMachine(), Candidates: candidates, Workloads: workload.All()}
 	r.Failures = append(r.Failures, how.null.run(ctx, &r, (*workload.Workload).ByCPU, nil, s))
 	if *short {
-		r.NoLate, r.NoKafka = "a quick look has no time for them", "a quick look has no time for them"
+		r.NoRoads, r.NoKafka = "a quick look has no time for them", "a quick look has no time for them"
 	} else {
-		r.Failures = append(r.Failures, how.late.run(ctx, &r, answersLate, nil, s), how.onKafka(ctx, &r, s))
+		r.Failures = append(r.Failures, how.roads.run(ctx, &r, onRoad, nil, s), how.onKafka(ctx, &r, s))
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -98,7 +99,7 @@ func reportCommand(ctx context.Context, args []string, s Streams) error {
 	return errors.Join(err, write(*markdown, s.Out, page(*markdown, r)), write(*chart, s.Out, r.WriteChart), failed(r.Failures))
 }
 
-func answersLate(w *workload.Workload) bool { return w.AnswerAfter > 0 }
+func onRoad(w *workload.Workload) bool { return w.Road != nil }
 
 func onKafka(w *workload.Workload) bool { return w.Kafka }
 
@@ -131,6 +132,10 @@ func (e effort) onKafka(ctx context.Context, r *report.Report, s Streams) error 
 	}
 	defer kafka.Stop()
 	r.Kafka = kafka.Version
+	warmUp := report.Report{Candidates: r.Candidates[:1], Workloads: r.Workloads} // until the brokers' code is compiled
+	if err := e.warmUp.run(ctx, &warmUp, onKafka, kafka.Brokers, s); err != nil {
+		return err
+	}
 	return e.kafka.run(ctx, r, onKafka, kafka.Brokers, s)
 }
 

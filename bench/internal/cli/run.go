@@ -6,12 +6,14 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/bench/internal/compare"
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
+	"github.com/omnibus-kafka/omnibus/bench/internal/line"
 	"github.com/omnibus-kafka/omnibus/bench/internal/measure"
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
@@ -48,6 +50,9 @@ func runCommand(ctx context.Context, args []string, s Streams, clients []drive.C
 	if i < 0 {
 		return mistake{fmt.Errorf("client %q: wanted one of %s", *name, strings.Join(names, ", "))}
 	}
+	if w.Road.HasLine() && !line.Isolated() {
+		return runIsolated(ctx, args, s)
+	}
 	result, err := measure.Run{
 		Contender: clients[i], Workload: w, Records: *records, Span: *span, Brokers: list(*brokers),
 		Nodes: *nodes, Seed: *seed, ProfilePath: *profile,
@@ -56,6 +61,20 @@ func runCommand(ctx context.Context, args []string, s Streams, clients []drive.C
 		return err
 	}
 	return writeJSON(s.Out, result)
+}
+
+// runIsolated executes "bench run" in a network namespace of its own.
+func runIsolated(ctx context.Context, args []string, s Streams) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, self, append([]string{compare.RunCommand}, args...)...)
+	cmd.Stdout, cmd.Stderr = s.Out, s.Err
+	if err := line.Isolate(cmd); err != nil {
+		return err
+	}
+	return cmd.Run()
 }
 
 // list splits at commas. It returns nil for an empty string.
@@ -109,7 +128,14 @@ func compareCommand(ctx context.Context, args []string, s Streams) error {
 // progress writes a line for each result.
 func progress(s Streams) func(measure.Result) {
 	return func(r measure.Result) {
-		fmt.Fprintf(s.Err, "%s %s: %.0f ns, %.0f records/s\n", r.Workload, r.Client, r.CPUNanos, r.RecordsPerSecond)
+		switch {
+		case r.Failure != "":
+			fmt.Fprintf(s.Err, "%s %s: %s\n", r.Workload, r.Client, r.Failure)
+		case r.Resumed > 0:
+			fmt.Fprintf(s.Err, "%s %s: resumed after %v\n", r.Workload, r.Client, r.Resumed.Round(time.Millisecond))
+		default:
+			fmt.Fprintf(s.Err, "%s %s: %.0f ns, %.0f records/s\n", r.Workload, r.Client, r.CPUNanos, r.RecordsPerSecond)
+		}
 	}
 }
 

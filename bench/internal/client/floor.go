@@ -13,7 +13,7 @@ const FloorName = "floor"
 
 func floorMaker() Maker {
 	return Maker{Name: FloorName, Version: "-", Open: openFloor, Declines: func(w workload.Workload) string {
-		if w.Codec != "none" || w.TLS || w.Defaults || w.Kafka || w.AnswerAfter > 0 || w.Drive != workload.Throughput {
+		if w.Codec != "none" || w.TLS || w.Defaults || w.Kafka || w.Road != nil || w.Drive != workload.Throughput {
 			return "the floor has no codecs, no TLS, no defaults, one broker near by and nobody who waits"
 		}
 		return ""

@@ -86,9 +86,9 @@ func franzOptions(w workload.Workload) ([]kgo.Opt, error) {
 	return options, nil
 }
 
-// franzRecords is the limit of buffered records. With late answers it is as high as the memory allows.
+// franzRecords is the limit of buffered records. On a road it is as high as the memory allows.
 func franzRecords(w workload.Workload) int {
-	if w.AnswerAfter > 0 {
+	if w.Road != nil {
 		return w.BufferBytes
 	}
 	return franzRecordsMax

@@ -45,6 +45,9 @@ func omnibusConfig(w workload.Workload) (omnibus.Config, error) {
 	if w.Defaults {
 		return omnibus.Config{}, nil
 	}
+	if w.Road != nil { // users do not tune for their road
+		return omnibus.Config{BufferBytes: int64(w.BufferBytes)}, nil
+	}
 	codec, ok := map[string]omnibus.Compression{
 		"none": omnibus.CompressionNone, "lz4": omnibus.CompressionLZ4, "zstd": omnibus.CompressionZstd,
 	}[w.Codec]

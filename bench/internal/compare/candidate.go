@@ -12,6 +12,7 @@ import (
 	"runtime"
 
 	"github.com/omnibus-kafka/omnibus/bench/internal/client"
+	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
 // Candidate is a client, and the program that runs it.
@@ -29,6 +30,9 @@ type Candidate struct {
 	// Program is the path of the program.
 	Program string `json:"-"`
 }
+
+// runs reports whether the client can run the workload here.
+func (c Candidate) runs(w workload.Workload) bool { return c.Missing == "" && c.Declined[w.ID] == "" }
 
 // ClientsCommand is the argument with which a program prints its candidates as JSON.
 const ClientsCommand = "clients"

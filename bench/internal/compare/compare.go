@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/bench/internal/client"
@@ -47,7 +48,9 @@ const RunCommand = "run"
 // Do runs all rounds and returns the results in the order of the runs. A client that fails with a workload does not run
 // it again. The other clients go on, and the error contains all failures.
 func (p Plan) Do(ctx context.Context) ([]measure.Result, error) {
-	r := rounds{plan: p, failed: make(map[string]bool), began: time.Now()}
+	r := rounds{plan: p, failed: make(map[string]bool)}
+	r.together(ctx)
+	r.began = time.Now()
 	for range p.Rounds {
 		r.round(ctx, func(workload.Workload) []Candidate { return p.Candidates })
 	}
@@ -76,7 +79,9 @@ func (r *rounds) round(ctx context.Context, clients func(workload.Workload) []Ca
 		return
 	}
 	for _, w := range r.plan.Workloads {
-		r.run(ctx, w, clients(w))
+		if !w.Road.Waits() {
+			r.run(ctx, w, clients(w))
+		}
 	}
 	r.number++
 	r.next = time.Since(start)
@@ -90,20 +95,53 @@ func (r *rounds) run(ctx context.Context, w workload.Workload, clients []Candida
 		slices.Reverse(clients)
 	}
 	for _, c := range clients {
-		attempt := c.Name + " " + w.ID
-		if c.Missing != "" || c.Declined[w.ID] != "" || r.failed[attempt] || ctx.Err() != nil {
-			continue
+		if c.runs(w) && !r.failed[c.Name+" "+w.ID] && ctx.Err() == nil {
+			result, err := r.plan.one(ctx, c, w)
+			result.Round = r.number
+			r.note(c, w, result, err)
 		}
-		result, err := r.plan.one(ctx, c, w)
-		if err != nil {
-			r.failed[attempt] = true
-			r.errs = append(r.errs, err)
-			continue
-		}
-		result.Round = r.number
-		r.results = append(r.results, result)
-		if r.plan.Progress != nil {
-			r.plan.Progress(result)
+	}
+}
+
+// note keeps the result of a run.
+func (r *rounds) note(c Candidate, w workload.Workload, result measure.Result, err error) {
+	if err != nil {
+		r.failed[c.Name+" "+w.ID] = true
+		r.errs = append(r.errs, err)
+		return
+	}
+	r.results = append(r.results, result)
+	if r.plan.Progress != nil {
+		r.plan.Progress(result)
+	}
+}
+
+// stagger is the time between the starts of runs that share the machine. Only their starts take much CPU time.
+const stagger = 700 * time.Millisecond
+
+// together runs all rounds of the workloads that mostly wait, with all clients, side by side. The last workloads take
+// longest, so they start first.
+func (r *rounds) together(ctx context.Context) {
+	var (
+		runs   sync.WaitGroup
+		noting sync.Mutex
+	)
+	defer runs.Wait()
+	for _, w := range slices.Backward(r.plan.Workloads) {
+		for round := range r.plan.Rounds + r.plan.PairRounds {
+			for _, c := range r.plan.Candidates {
+				if !w.Road.Waits() || !c.runs(w) || ctx.Err() != nil {
+					continue
+				}
+				runs.Go(func() {
+					result, err := r.plan.one(ctx, c, w)
+					result.Round = round
+					noting.Lock()
+					defer noting.Unlock()
+					r.note(c, w, result, err)
+				})
+				<-time.After(stagger)
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -24,6 +25,10 @@ type Summary struct {
 	// P50 and P99 are the medians of the rounds' latencies, 0 if none was measured.
 	P50 time.Duration `json:"p50_median_ns,omitempty"`
 	P99 time.Duration `json:"p99_median_ns,omitempty"`
+	// Resumed is the median time from the end of an outage until records arrived, over the rounds without a failure.
+	Resumed time.Duration `json:"resumed_median_ns,omitempty"`
+	// Failures is the number of rounds in which the client did not deliver its records on a road.
+	Failures int `json:"failures,omitempty"`
 	// Best is the round with the least CPU time. Figures that are not in Summary are taken from it.
 	Best measure.Result `json:"best"`
 }
@@ -44,8 +49,10 @@ func Summarize(results []measure.Result) []Summary {
 	for _, k := range order {
 		all := rounds[k]
 		best := slices.MinFunc(all, func(a, b measure.Result) int { return cmp.Compare(a.CPUNanos, b.CPUNanos) })
+		delivered := slices.DeleteFunc(slices.Clone(all), func(r measure.Result) bool { return r.Failure != "" })
 		summaries = append(summaries, Summary{
-			Client: k.client, Workload: k.workload, Best: best, Rounds: len(all),
+			Client: k.client, Workload: k.workload, Best: best, Rounds: len(all), Failures: len(all) - len(delivered),
+			Resumed:        time.Duration(medianOf(delivered, func(r measure.Result) float64 { return float64(r.Resumed) })),
 			CPUNanosMin:    best.CPUNanos,
 			CPUNanosMedian: medianOf(all, func(r measure.Result) float64 { return r.CPUNanos }),
 			RateMedian:     medianOf(all, func(r measure.Result) float64 { return r.RecordsPerSecond }),
@@ -100,7 +107,7 @@ func Of(summaries []Summary, client, workload string) (Summary, bool) {
 }
 
 // BestRival returns the best client with the workload, without ours and the floor. The best client is that with the least
-// CPU time, or, if answers are late or callers wait for their records, the fastest one. A client with more rounds than
+// CPU time, or, on a road or if callers wait for their records, the fastest one. A client with more rounds than
 // the others wins, because it was the best one when the pairs were chosen.
 func BestRival(summaries []Summary, ours string, w workload.Workload) (best Summary, ok bool) {
 	for _, s := range summaries {
@@ -117,7 +124,11 @@ func BestRival(summaries []Summary, ours string, w workload.Workload) (best Summ
 // merit returns the figure by which the clients are ranked with a workload; less is better.
 func merit(s Summary, w workload.Workload) float64 {
 	switch {
-	case w.AnswerAfter > 0:
+	case s.Failures > s.Rounds/2:
+		return math.Inf(1)
+	case w.Road != nil && w.Road.Outage > 0:
+		return float64(s.Resumed)
+	case w.Road != nil:
 		return -s.RateMedian
 	case w.Drive == workload.Throughput:
 		return s.CPUNanosMin
@@ -127,14 +138,20 @@ func merit(s Summary, w workload.Workload) float64 {
 	return float64(s.P50)
 }
 
-// Ratio returns our CPU time for each record divided by that of the best rival, both minima. It returns 0 if there is no rival.
+// Ratio returns our figure divided by that of the best rival: the least CPU time for each record, or on a road the median
+// time for the records or for resuming. It returns 0 if there is no rival.
 func Ratio(summaries []Summary, ours string, w workload.Workload) float64 {
 	own, ran := Of(summaries, ours, w.ID)
 	rival, ok := BestRival(summaries, ours, w)
-	if !ran || !ok {
+	switch {
+	case !ran || !ok:
 		return 0
+	case w.Road == nil:
+		return own.CPUNanosMin / rival.CPUNanosMin
+	case w.Road.Outage > 0:
+		return merit(own, w) / merit(rival, w)
 	}
-	return own.CPUNanosMin / rival.CPUNanosMin
+	return rival.RateMedian / own.RateMedian
 }
 
 // Pairs returns the ratios of our figure to the rival's, for each round in which both ran.

@@ -10,11 +10,25 @@ import (
 	"os"
 	"os/exec"
 
+	"github.com/omnibus-kafka/omnibus/bench/internal/line"
 	"github.com/omnibus-kafka/omnibus/bench/internal/nullack"
 )
 
-// BrokerCommand is the argument with which this program is a broker. The next argument is its nullack.Config as JSON.
+// BrokerCommand is the argument with which this program is a broker. The next argument is its BrokerConfig as JSON.
 const BrokerCommand = "nullack"
+
+// BrokerConfig is the configuration of a broker process.
+type BrokerConfig struct {
+	nullack.Config
+	// Line, unless it is zero, lies between a single node and its clients.
+	Line line.Config
+}
+
+// With these lines of input, a broker process cuts its line and joins it again.
+const (
+	askCut  = "cut"
+	askJoin = "join"
+)
 
 // hello is the first line of output of a broker process. For each line of input the process then writes a line of
 // nullack.Counts. It ends when its input ends, so that it does not outlive a run that was killed.
@@ -24,17 +38,31 @@ type hello struct {
 }
 
 // ServeBroker runs the broker process.
-func ServeBroker(config nullack.Config, in io.Reader, out io.Writer) error {
-	broker, err := nullack.Listen(config)
+func ServeBroker(config BrokerConfig, in io.Reader, out io.Writer) (err error) {
+	var between *line.Line
+	if config.Line != (line.Config{}) {
+		if between, err = line.Open(config.Line); err != nil {
+			return err
+		}
+		defer between.Close()
+		config.Host, config.AdvertisedHost = line.Near, line.Far
+	}
+	broker, err := nullack.Listen(config.Config)
 	if err != nil {
 		return err
 	}
 	defer broker.Close()
+	if between != nil {
+		between.LeadsTo(broker.Port(0))
+	}
 	answers := json.NewEncoder(out)
 	if err := answers.Encode(hello{broker.Addresses(), broker.Certificate()}); err != nil {
 		return err
 	}
 	for questions := bufio.NewScanner(in); questions.Scan(); {
+		if q := questions.Text(); between != nil && (q == askCut || q == askJoin) {
+			between.Cut(q == askCut)
+		}
 		if err := answers.Encode(broker.Counts()); err != nil {
 			return err
 		}
@@ -51,7 +79,7 @@ type brokerProcess struct {
 }
 
 // startBroker starts this program as a broker.
-func startBroker(ctx context.Context, config nullack.Config) (*brokerProcess, error) {
+func startBroker(ctx context.Context, config BrokerConfig) (*brokerProcess, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -79,9 +107,9 @@ func startBroker(ctx context.Context, config nullack.Config) (*brokerProcess, er
 	return b, nil
 }
 
-// counts returns what the broker has received so far.
-func (b *brokerProcess) counts() (c nullack.Counts, err error) {
-	if _, err := io.WriteString(b.in, "\n"); err != nil {
+// ask sends a line of input, and returns what the broker has received so far.
+func (b *brokerProcess) ask(question string) (c nullack.Counts, err error) {
+	if _, err := io.WriteString(b.in, question+"\n"); err != nil {
 		return c, err
 	}
 	err = b.out.Decode(&c)

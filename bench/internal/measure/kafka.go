@@ -38,8 +38,8 @@ func onKafka(ctx context.Context, brokers []string, w workload.Workload) (otherE
 	}
 	return otherEnd{
 		brokers: brokers, topics: topics,
-		counts: func() (nullack.Counts, error) { return nullack.Counts{}, nil },
-		end:    func() error { return deleteTopics(brokers, topics) },
+		ask: func(string) (nullack.Counts, error) { return nullack.Counts{}, nil },
+		end: func() error { return deleteTopics(brokers, topics) },
 	}, nil
 }
 

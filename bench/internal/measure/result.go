@@ -2,6 +2,7 @@ package measure
 
 import (
 	"runtime"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
 	"github.com/omnibus-kafka/omnibus/bench/internal/nullack"
@@ -32,6 +33,10 @@ type Result struct {
 	Wire nullack.Counts `json:"wire"`
 	// Latency is set for workloads whose records are waited for or sent at fixed moments.
 	Latency *drive.Latency `json:"latency,omitempty"`
+	// Resumed is the time from the end of an outage until records arrived again.
+	Resumed time.Duration `json:"resumed_ns,omitempty"`
+	// Failure says why the client did not deliver its records on a road, "" if it did.
+	Failure string `json:"failure,omitempty"`
 	// Go is the version of Go.
 	Go string `json:"go"`
 }

@@ -36,18 +36,15 @@ type Run struct {
 // are many partitions.
 const spanOfAll = 8 * time.Second
 
-// answersMin is the least number of successive responses that a run lasts for, if the broker answers late.
-const answersMin = 12
-
 // records returns how many records the run measures, given the client's rate per second.
 func (r Run) records(rate float64) int {
 	if r.Records > 0 {
 		return r.Records
 	}
-	least := int(float64(r.Workload.Records) * float64(r.Span) / float64(spanOfAll))
-	if r.Workload.AnswerAfter > 0 {
-		least = 0 // all clients reach their steady rate soon
+	if r.Workload.Road != nil {
+		return r.Workload.Records
 	}
+	least := int(float64(r.Workload.Records) * float64(r.Span) / float64(spanOfAll))
 	return min(max(int(rate*r.Span.Seconds()), least, 1), r.Workload.Records)
 }
 
@@ -56,7 +53,6 @@ func (r Run) Do(ctx context.Context) (result Result, err error) {
 	if why := r.Contender.Declined(r.Workload); why != "" {
 		return Result{}, fmt.Errorf("%s does not run workload %s: %s", r.Contender.Name, r.Workload.ID, why)
 	}
-	r.Span = max(r.Span, answersMin*r.Workload.AnswerAfter)
 	other, err := r.otherEnd(ctx)
 	if err != nil {
 		return Result{}, err
@@ -66,7 +62,7 @@ func (r Run) Do(ctx context.Context) (result Result, err error) {
 			err = ended
 		}
 	}()
-	if r.Workload.Drive != workload.Throughput {
+	if r.Workload.Drive != workload.Throughput && r.Workload.Road == nil {
 		sleep, err := keepAwake(ctx)
 		if err != nil {
 			return Result{}, err
@@ -75,15 +71,23 @@ func (r Run) Do(ctx context.Context) (result Result, err error) {
 	}
 	data := workload.NewData(r.Workload, r.Seed)
 	drive.ForgetPeakRSS() // so that creating the payloads does not count
-	driver, err := r.Contender.Start(ctx, client.Target{
+	driving, stop := context.WithCancel(ctx)
+	defer stop()
+	driver, err := r.Contender.Start(driving, client.Target{
 		Brokers: other.brokers, Certificate: other.certificate, Topics: other.topics, Load: r.Workload, Data: data,
 	})
 	if err != nil {
 		return Result{}, err
 	}
-	defer driver.Close()
 	result = Result{Client: r.Contender.Name, Workload: r.Workload.ID, PayloadBytes: data.Bytes()}
-	if err := r.measure(ctx, driver, other, &result); err != nil {
+	if r.Workload.Road != nil {
+		// The client is not closed: it may be in the middle of its load, and would wait for the rest.
+		err = r.onRoad(driving, driver, other, &result)
+	} else {
+		defer driver.Close()
+		err = r.measure(ctx, driver, other, &result)
+	}
+	if err != nil {
 		return Result{}, fmt.Errorf("%s, workload %s: %w", r.Contender.Name, r.Workload.ID, err)
 	}
 	return result, nil
@@ -126,9 +130,12 @@ type otherEnd struct {
 	brokers     []string
 	certificate []byte
 	topics      []string
-	counts      func() (nullack.Counts, error)
+	ask         func(question string) (nullack.Counts, error)
 	end         func() error
 }
+
+// counts returns what the brokers have received so far.
+func (o otherEnd) counts() (nullack.Counts, error) { return o.ask("") }
 
 // otherEnd starts a null-ack broker, or creates topics on the real cluster.
 func (r Run) otherEnd(ctx context.Context) (otherEnd, error) {
@@ -139,7 +146,10 @@ func (r Run) otherEnd(ctx context.Context) (otherEnd, error) {
 		return otherEnd{}, fmt.Errorf("workload %s runs on real Kafka: name its brokers", r.Workload.ID)
 	}
 	const topic = "bench"
-	config := nullack.Config{Nodes: r.Nodes, TLS: r.Workload.TLS, AnswerAfter: r.Workload.AnswerAfter}
+	config := BrokerConfig{Config: nullack.Config{Nodes: r.Nodes, TLS: r.Workload.TLS}}
+	if road := r.Workload.Road; road != nil {
+		config.AnswerAfter, config.Line = road.AnswerAfter, road.Line
+	}
 	for _, name := range r.Workload.AllTopics(topic) {
 		config.Topics = append(config.Topics, nullack.Topic{Name: name, Partitions: r.Workload.Partitions})
 	}
@@ -149,7 +159,7 @@ func (r Run) otherEnd(ctx context.Context) (otherEnd, error) {
 	}
 	return otherEnd{
 		brokers: broker.Addresses, certificate: broker.Certificate, topics: r.Workload.AllTopics(topic),
-		counts: broker.counts, end: broker.stop,
+		ask: broker.ask, end: broker.stop,
 	}, nil
 }
 

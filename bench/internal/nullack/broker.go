@@ -1,10 +1,12 @@
 package nullack
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +23,9 @@ type Config struct {
 	// AnswerAfter is the time from a Produce request to its response, as with a distant broker or one that writes to an
 	// object store. The requests behind it are read meanwhile.
 	AnswerAfter time.Duration
+	// Host is the address to listen on, by default the loopback interface. AdvertisedHost is the address for clients, by
+	// default Host.
+	Host, AdvertisedHost string
 }
 
 // Topic is a topic with partitions 0 to Partitions-1.
@@ -81,6 +86,7 @@ type Broker struct {
 	byName map[string]*topic
 	byID   map[[16]byte]*topic
 
+	host        string // as advertised
 	answerAfter time.Duration
 	certificate []byte // in PEM
 	producerIDs atomic.Int64
@@ -94,9 +100,11 @@ type Broker struct {
 	}
 }
 
-// Listen starts a broker on free ports of the loopback interface. The caller must close it.
+// Listen starts a broker on free ports. The caller must close it.
 func Listen(config Config) (*Broker, error) {
 	b := &Broker{byName: make(map[string]*topic), byID: make(map[[16]byte]*topic), answerAfter: config.AnswerAfter}
+	host := cmp.Or(config.Host, "127.0.0.1")
+	b.host = cmp.Or(config.AdvertisedHost, host)
 	b.mu.conns = make(map[net.Conn]struct{})
 	for i, t := range config.Topics {
 		b.addTopic(i, t)
@@ -109,7 +117,7 @@ func Listen(config Config) (*Broker, error) {
 		}
 	}
 	for range max(config.Nodes, 1) {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("null-ack broker: %w", err), b.Close())
 		}
@@ -134,11 +142,14 @@ func (b *Broker) addTopic(i int, t Topic) {
 // Addresses returns the addresses of the nodes, "host:port", in the order of their ids.
 func (b *Broker) Addresses() []string {
 	addresses := make([]string, len(b.nodes))
-	for i, listener := range b.nodes {
-		addresses[i] = listener.Addr().String()
+	for i := range b.nodes {
+		addresses[i] = net.JoinHostPort(b.host, strconv.Itoa(b.Port(i)))
 	}
 	return addresses
 }
+
+// Port returns the port of a node.
+func (b *Broker) Port(node int) int { return b.nodes[node].Addr().(*net.TCPAddr).Port }
 
 // Certificate returns the certificate of the nodes in PEM encoding, nil without TLS.
 func (b *Broker) Certificate() []byte { return b.certificate }

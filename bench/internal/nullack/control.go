@@ -1,8 +1,6 @@
 package nullack
 
 import (
-	"net"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -48,8 +46,7 @@ func (b *Broker) control(request kmsg.Request) kmsg.Response {
 // coordinator returns the first node as the coordinator of all transactional ids.
 func (b *Broker) coordinator(request *kmsg.FindCoordinatorRequest) kmsg.Response {
 	response := kmsg.NewPtrFindCoordinatorResponse()
-	address := b.nodes[0].Addr().(*net.TCPAddr)
-	response.NodeID, response.Host, response.Port = 0, address.IP.String(), int32(address.Port)
+	response.NodeID, response.Host, response.Port = 0, b.host, int32(b.Port(0))
 	for _, key := range request.CoordinatorKeys {
 		found := kmsg.NewFindCoordinatorResponseCoordinator()
 		found.Key, found.NodeID, found.Host, found.Port = key, 0, response.Host, response.Port
@@ -106,10 +103,9 @@ func (b *Broker) metadata(request *kmsg.MetadataRequest) kmsg.Response {
 	response := kmsg.NewPtrMetadataResponse()
 	cluster := "null-ack"
 	response.ClusterID, response.ControllerID = &cluster, 0
-	for i, listener := range b.nodes {
+	for i := range b.nodes {
 		node := kmsg.NewMetadataResponseBroker()
-		address := listener.Addr().(*net.TCPAddr)
-		node.NodeID, node.Host, node.Port = int32(i), address.IP.String(), int32(address.Port)
+		node.NodeID, node.Host, node.Port = int32(i), b.host, int32(b.Port(i))
 		response.Brokers = append(response.Brokers, node)
 	}
 	if request.Topics == nil {

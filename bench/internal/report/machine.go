@@ -15,6 +15,8 @@ type Machine struct {
 	Memory string
 	System string
 	Go     string
+	// TCP has the kernel's settings that matter on a road.
+	TCP string
 }
 
 // ThisMachine describes this machine, as far as /proc has the values.
@@ -24,10 +26,20 @@ func ThisMachine() Machine {
 	if kib, err := strconv.Atoi(strings.TrimSuffix(field("/proc/meminfo", "MemTotal"), " kB")); err == nil {
 		m.Memory = fmt.Sprintf("%.0f GiB", float64(kib)/(1<<20))
 	}
-	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
-		m.System += ", Linux " + strings.TrimSpace(string(release))
+	if runtime.GOOS == "linux" {
+		m.System += ", Linux " + sysctl("kernel.osrelease")
+		m.TCP = "congestion control " + sysctl("net.ipv4.tcp_congestion_control") + ", `net.core.wmem_max` " + sysctl("net.core.wmem_max")
 	}
 	return m
+}
+
+// sysctl returns a setting of Linux, "unknown" if it cannot be read.
+func sysctl(name string) string {
+	value, err := os.ReadFile("/proc/sys/" + strings.ReplaceAll(name, ".", "/"))
+	if err != nil {
+		return "unknown"
+	}
+	return strings.TrimSpace(string(value))
 }
 
 // field returns the first value of a name in a file with lines "name: value", "unknown" if there is none.

@@ -17,15 +17,16 @@ func (p *page) method() {
 		}
 	}
 	p.line("- **Clients**: %s.", strings.Join(versions, ", "))
-	p.line("- **Settings**: acks=all, idempotence, linger 5 ms, batches up to %d KiB, %d requests in flight, %d MiB of buffered records (%d where answers",
-		client.BatchBytes>>10, client.InFlight, workload.BufferBytes>>20, workload.LateBufferBytes>>20)
-	p.line("  take long), lz4's fast compressor, zstd's level 3, Java's murmur2; otherwise each client's advice for throughput. Requests are up to %d KiB,",
+	p.line("- **Settings**: acks=all, idempotence, linger 5 ms, batches up to %d KiB, %d requests in flight, %d MiB of buffered records,",
+		client.BatchBytes>>10, client.InFlight, workload.BufferBytes>>20)
+	p.line("  lz4's fast compressor, zstd's level 3, Java's murmur2; otherwise each client's advice for throughput. Requests are up to %d KiB,",
 		client.BatchBytes>>10)
 	p.line("  on Kafka %d, since a broker answers one at a time; franz-go's are up to 100 MiB.", client.RequestBytes(workload.Workload{Kafka: true})>>10)
 	p.line("- **Load**: the same bytes in every run, at least %d MiB of payloads and %s keys, from one goroutine unless the title says otherwise. The broker's", workload.ValuesBytesMin>>20, nanos(workload.Keys))
 	p.line("  count must confirm the acknowledged records.")
 	p.line("- **Broker**: a process that acknowledges batches without reading their records, so that only the client is measured.")
 	p.line("- **Kafka**: new topics for each run. Each partition gets two records beforehand, because its first batches wait for the replicas' disks.")
+	p.line("  The brokers are warmed up, and have 400 MB for young objects: with less, their garbage collection is every client's 99th percentile.")
 	p.line("- **Runs**: each is a new process with a warm-up (five times as long for Java). Each round reverses the clients' order. After the first rounds")
 	p.line("  only %s, the best rival and the floor continue. Other programs can only add CPU time, so minima are compared; latencies are compared in pairs.", p.ours)
 	p.line("- **Sleep**: in L, M and N, threads of the lowest priority keep the processors awake: waking one in a virtual machine can take milliseconds.")

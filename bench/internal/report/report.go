@@ -28,8 +28,8 @@ type Report struct {
 	Results    []measure.Result
 	// Kafka is the version of the real cluster, "" if there was none. NoKafka is then the reason.
 	Kafka, NoKafka string
-	// NoLate is the reason why no workload with late answers was run.
-	NoLate string
+	// NoRoads is the reason why no workload on a road was run.
+	NoRoads string
 	// Failures are the errors of failed runs.
 	Failures []error
 }
@@ -60,7 +60,7 @@ func (r Report) WriteMarkdown(out io.Writer, old string) error {
 	p.out.WriteString(before + begin)
 	p.head()
 	p.ratios()
-	p.late()
+	p.roads()
 	p.onKafka()
 	p.method()
 	p.differences()
@@ -158,7 +158,7 @@ func (p *page) figures() {
 	p.line("CPU and median are the minimum and the median over the rounds, in nanoseconds per record. The other figures are from the round with the")
 	p.line("minimum. Heap and wire figures are per record. Memory is the process's peak minus the payloads. The column `a request` is records per request.\n")
 	for _, w := range p.Workloads {
-		if p.ran(w) {
+		if p.ran(w) && w.Road == nil {
 			p.workload(w)
 		}
 	}
@@ -218,8 +218,8 @@ func (p *page) gaps() {
 		}
 		gaps = append(gaps, declined(c, p.Workloads)...)
 	}
-	if p.NoLate != "" {
-		gaps = append(gaps, "the workloads whose answers take long: "+p.NoLate)
+	if p.NoRoads != "" {
+		gaps = append(gaps, "the workloads on roads: "+p.NoRoads)
 	}
 	if p.NoKafka != "" {
 		gaps = append(gaps, "the workloads on real Kafka: "+p.NoKafka)

@@ -39,6 +39,8 @@ func sample() Report {
 		Results: []measure.Result{
 			null("omnibus", "A", 100, 500), null(client.FloorName, "A", 50, 500), null("franz-go", "A", 250, 400),
 			null("omnibus", "H", 1234, 500), null("franz-go", "H", 1000, 500),
+			{Client: "omnibus", Workload: "Z10", Resumed: 300 * time.Millisecond}, {Client: "franz-go", Workload: "Z10", Resumed: 200 * time.Millisecond},
+			{Client: "franz-go", Workload: "Z10", Failure: "no records"}, {Client: "sarama", Workload: "Z10", Failure: "no records"},
 			late("omnibus", 900, 200_000), late("franz-go", 1000, 160_000), late("sarama", 500, 4000),
 			kafka("omnibus", 0, 30*time.Millisecond), kafka("franz-go", 0, 20*time.Millisecond),
 			kafka("omnibus", 1, 10*time.Millisecond), kafka("franz-go", 1, 20*time.Millisecond),
@@ -55,7 +57,8 @@ func TestPageSaysWhatIsWonLostAndMissing(t *testing.T) {
 	for _, want := range []string{
 		"| A | 100 B | 100 | franz-go | 250 | **0.40** |  | 1.25 | 50 | 2.00 |",
 		"| H | 10 KiB | 1,234 | franz-go | 1,000 | **1.23** | lost | 1.00 | - | - |",
-		"| P | 1 KiB, 12 partitions, answers after 250 ms | 200,000 | franz-go | 160,000 | **1.25** |  | 900 | 1,000 |", // sarama is cheaper, but far slower
+		"| P | 150 MB, answers after 250 ms | 205 | 164 | **0.80** |  |", // sarama is cheaper, but far slower
+		"| Z10 | no line for 10 s | 0.30 | 0.20, failed in 1 of 2 | **1.50** | lost |",
 		"| L | franz-go | 2 | 1.00 | 1.00 | 1 of 2 | 1.00 | 1.00 |",
 		"| franz-go | zstd | a small window |",
 		"## Everyone's defaults\n\n- franz-go: acks=all, snappy\n",

@@ -31,6 +31,9 @@ type Data struct {
 func NewData(w Workload, seed uint64) *Data {
 	random := rand.New(rand.NewPCG(seed, 0x62656e6368))
 	count := (ValuesBytesMin + w.ValueBytes - 1) / w.ValueBytes
+	if w.Road.Waits() {
+		count = min(count, w.Records) // many such runs share the machine's memory
+	}
 	d := &Data{values: make([]byte, count*w.ValueBytes), valueSize: w.ValueBytes, count: count}
 	if w.JSON {
 		for i := range count {

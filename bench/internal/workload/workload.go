@@ -2,9 +2,12 @@
 package workload
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/bench/internal/line"
 )
 
 // Workload is a kind of load.
@@ -45,12 +48,30 @@ type Workload struct {
 	Kafka bool
 	// TLS encrypts the connections.
 	TLS bool
-	// AnswerAfter is the delay of the null-ack broker's responses. With a delay the clients are compared by records per
-	// second, not by CPU time.
-	AnswerAfter time.Duration
+	// Road is what lies between the clients and the null-ack broker, nil for nothing. On a road the clients are compared by
+	// speed, not by CPU time.
+	Road *Road
 	// BufferBytes is the memory of all clients for unacknowledged records.
 	BufferBytes int
 }
+
+// Road is the way to a broker that is not nearby.
+type Road struct {
+	// Line carries the packets. Its zero value is the loopback interface.
+	Line line.Config
+	// AnswerAfter is the delay of the broker's responses.
+	AnswerAfter time.Duration
+	// Outage is how long the line is cut. The clients are then compared by how soon records arrive after its return.
+	Outage time.Duration
+	// Within is the time after which a run is ended: from its start, or from the end of the outage.
+	Within time.Duration
+}
+
+// HasLine reports whether the road needs package line.
+func (r *Road) HasLine() bool { return r != nil && r.Line != line.Config{} }
+
+// Waits reports whether a run on the road takes long but hardly any CPU time.
+func (r *Road) Waits() bool { return r != nil && (r.Outage > 0 || r.Line.BytesPerSecond > 0) }
 
 // Drive is the way in which the records of a load are sent.
 type Drive int
@@ -92,7 +113,7 @@ func (w *Workload) AllTopics(name string) []string {
 // (of 0, 1 and 5 ms) for 256.
 const linger = 5 * time.Millisecond
 
-// All returns all workloads, in the order of their letters.
+// All returns all workloads.
 func All() []Workload {
 	all := []Workload{
 		{ID: "A", Title: "100 B", ValueBytes: 100, Records: 4_000_000},
@@ -108,39 +129,62 @@ func All() []Workload {
 
 		{ID: "K", Title: "1 KiB JSON keyed", ValueBytes: 1 << 10, Keyed: true, JSON: true, Kafka: true, Records: 200_000},
 		{ID: "L", Title: "100 B, one record at a time", ValueBytes: 100, Drive: Synchronous, Linger: -1, Kafka: true, Records: 10_000},
-		{ID: "M", Title: "100 B, 5,000 records/s", ValueBytes: 100, Drive: Paced, Rate: 5000, Kafka: true, Records: 50_000},
+		{ID: "M", Title: "100 B, 5,000 records/s", ValueBytes: 100, Drive: Paced, Rate: 5000, Kafka: true, Records: 160_000},
 		{ID: "N", Title: "100 B, 256 goroutines that wait", ValueBytes: 100, Drive: Synchronous, Goroutines: 256, Linger: time.Millisecond, Kafka: true, Records: 200_000},
 		{ID: "O", Title: "100 B over TLS", ValueBytes: 100, TLS: true, Records: 2_000_000},
-
-		{ID: "P", Title: "1 KiB, 12 partitions, answers after 250 ms", AnswerAfter: 250 * time.Millisecond, Partitions: 12, BufferBytes: LateBufferBytes},
-		{ID: "Q", Title: "1 KiB, 1 partition, answers after 250 ms", AnswerAfter: 250 * time.Millisecond, Partitions: 1, BufferBytes: LateBufferBytes},
-		{ID: "R", Title: "1 KiB, 12 partitions, answers after 100 ms", AnswerAfter: 100 * time.Millisecond, Partitions: 12, BufferBytes: LateBufferBytes},
-		{ID: "S", Title: "1 KiB, 1 partition, answers after 100 ms", AnswerAfter: 100 * time.Millisecond, Partitions: 1, BufferBytes: LateBufferBytes},
-		{ID: "T", Title: "1 KiB, 12 partitions, answers after 250 ms, everyone's defaults", AnswerAfter: 250 * time.Millisecond, Partitions: 12, Defaults: true},
 
 		{ID: "U", Title: "100 B keyed, transactions of 1,000", ValueBytes: 100, Keyed: true, Transaction: 1000, Kafka: true, Records: 200_000},
 		{ID: "V", Title: "100 B keyed, transactions of 10", ValueBytes: 100, Keyed: true, Transaction: 10, Kafka: true, Records: 5000},
 		{ID: "W", Title: "100 B keyed, transactions of 1,000", ValueBytes: 100, Keyed: true, Transaction: 1000, Records: 1_000_000},
 		{ID: "X", Title: "100 B keyed, transactions of 10", ValueBytes: 100, Keyed: true, Transaction: 10, Records: 100_000},
 	}
+	all = append(all, roads()...)
 	for i := range all {
 		all[i].fill()
 	}
 	return all
 }
 
-// BufferBytes is the default of the Java producer, and that of the workloads without a BufferBytes. LateBufferBytes is
-// the default of the workloads with late answers.
+// roads returns the workloads on roads.
+func roads() []Workload {
+	const mb, within = 1_000_000 >> 10, 10 * time.Second // records of 1 KiB in a megabyte
+	late := &Road{AnswerAfter: 250 * time.Millisecond, Within: within}
+	far := &Road{Line: line.Config{RoundTrip: 100 * time.Millisecond}, Within: within}
+	lossy := &Road{Line: line.Config{RoundTrip: 100 * time.Millisecond, Loss: 0.02}, Within: within}
+	near := line.Config{RoundTrip: 20 * time.Millisecond}
+	narrow := &Road{Line: line.Config{RoundTrip: near.RoundTrip, BytesPerSecond: 50_000}, Within: 150 * time.Second}
+	all := []Workload{
+		{ID: "P", Title: "150 MB, answers after 250 ms", ValueBytes: 1 << 10, Records: 150 * mb, Road: late},
+		{ID: "Q", Title: "1 GB, answers after 250 ms", ValueBytes: 1 << 10, Records: 1000 * mb, Road: late},
+		{ID: "R", Title: "1 GB, round trip of 100 ms", ValueBytes: 1 << 10, Records: 1000 * mb, Road: far},
+		{ID: "S", Title: "the same to one partition", ValueBytes: 1 << 10, Records: 1000 * mb, Partitions: 1, Road: far},
+		{ID: "T", Title: "100 MB, 100 ms, 2 % loss", ValueBytes: 1 << 10, Records: 100 * mb, Road: lossy},
+		{ID: "Y", Title: "500 records of 10 KiB, 50 kB/s", ValueBytes: 10 << 10, Records: 500, Road: narrow},
+	}
+	for _, seconds := range []int{10, 40, 150} {
+		const rate, after = 100, 60
+		all = append(all, Workload{
+			ID: fmt.Sprint("Z", seconds), Title: fmt.Sprintf("no line for %d s", seconds),
+			ValueBytes: 100, Drive: Paced, Rate: rate, Records: rate * (seconds + 2*after),
+			Road: &Road{Line: near, Outage: time.Duration(seconds) * time.Second, Within: after * time.Second},
+		})
+	}
+	for i := range all {
+		all[i].BufferBytes, all[i].Partitions = RoadBufferBytes, cmp.Or(all[i].Partitions, RoadPartitions)
+	}
+	return all
+}
+
 const (
-	BufferBytes     = 32 << 20
-	LateBufferBytes = 2 * BufferBytes
+	// BufferBytes is the default of the Java producer, and that of the workloads without a BufferBytes.
+	BufferBytes = 32 << 20
+	// RoadBufferBytes and RoadPartitions are the memory and the partitions of the workloads on roads.
+	RoadBufferBytes = 2 * BufferBytes
+	RoadPartitions  = 12
 )
 
 // fill sets the defaults of a workload.
 func (w *Workload) fill() {
-	if w.AnswerAfter > 0 {
-		w.ValueBytes, w.Records = 1<<10, 1_000_000
-	}
 	if w.BufferBytes == 0 {
 		w.BufferBytes = BufferBytes
 	}
@@ -158,7 +202,7 @@ func (w *Workload) fill() {
 }
 
 // ByCPU reports whether clients are compared by CPU time for each record: on a broker that answers at once.
-func (w *Workload) ByCPU() bool { return !w.Kafka && w.AnswerAfter == 0 }
+func (w *Workload) ByCPU() bool { return !w.Kafka && w.Road == nil }
 
 // Find returns the workload with the letter.
 func Find(id string) (Workload, error) {

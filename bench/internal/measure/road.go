@@ -1,0 +1,106 @@
+package measure
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
+	"github.com/omnibus-kafka/omnibus/bench/internal/nullack"
+)
+
+const (
+	// beforeOutage is how long records flow before the line is cut.
+	beforeOutage = 2 * time.Second
+	// flowRecords is how many records must arrive after an outage. Fewer could be those of a connection that the client has
+	// given up, which the kernel still sends.
+	flowRecords = 10
+	// flowLookEvery is the precision of Result.Resumed.
+	flowLookEvery = 10 * time.Millisecond
+)
+
+// travel is a run on a road. It has no warm-up, because finding the road's speed is part of a client's work.
+type travel struct {
+	Run
+	other  otherEnd
+	before nullack.Counts
+	done   chan struct{} // closed when the load has ended
+	// The results of the load, valid after done.
+	figures drive.Figures
+	err     error
+}
+
+// onRoad measures the load. A client that fails records is a result, not an error. The load may go on until ctx ends.
+func (r Run) onRoad(ctx context.Context, driver drive.Driver, other otherEnd, result *Result) (err error) {
+	if _, err := driver.Drive(ctx, 1); err != nil { // so that a virtual machine's start does not count
+		return err
+	}
+	t := &travel{Run: r, other: other, done: make(chan struct{})}
+	if t.before, err = other.counts(); err != nil {
+		return err
+	}
+	result.Records = r.records(0)
+	go func(records int) {
+		defer close(t.done)
+		t.figures, t.err = driver.Drive(ctx, records)
+	}(result.Records)
+	if r.Workload.Road.Outage > 0 {
+		return t.outage(ctx, result)
+	}
+	return t.speed(ctx, result)
+}
+
+// speed measures the rate. That of a client which has not finished in the road's time is the rate until then.
+func (t *travel) speed(ctx context.Context, result *Result) error {
+	finished := false
+	select {
+	case <-t.done:
+		finished = true
+	case <-time.After(t.Workload.Road.Within):
+	}
+	counts, err := t.other.counts()
+	result.Wire = counts.Less(t.before)
+	switch {
+	case !finished:
+		result.RecordsPerSecond = float64(result.Wire.Records) / t.Workload.Road.Within.Seconds()
+	case t.err != nil:
+		result.Failure, _, _ = strings.Cut(t.err.Error(), "\n")
+	default:
+		result.take(t.figures)
+	}
+	return errors.Join(err, ctx.Err())
+}
+
+// outage cuts the line, and measures how long after its return records arrive again.
+func (t *travel) outage(ctx context.Context, result *Result) (err error) {
+	road := t.Workload.Road
+	pause(ctx, beforeOutage)
+	if _, err = t.other.ask(askCut); err != nil {
+		return err
+	}
+	pause(ctx, road.Outage+rand.N(time.Second)) // so that the line does not return in step with a client's timers
+	if t.before, err = t.other.ask(askJoin); err != nil {
+		return err
+	}
+	for joined := time.Now(); time.Since(joined) < road.Within; pause(ctx, flowLookEvery) {
+		counts, err := t.other.counts()
+		if err != nil {
+			return err
+		}
+		if counts.Less(t.before).Records >= flowRecords {
+			result.Resumed = time.Since(joined)
+			return nil
+		}
+	}
+	result.Failure = "no records " + road.Within.String() + " after the outage"
+	return ctx.Err()
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
