@@ -11,11 +11,12 @@ import (
 )
 
 const (
-	// dialAgain is the interval at which an address that has not answered is dialed again. Otherwise a lost first packet is sent
-	// again only after 1, 3, 7 and 15 seconds, and it takes that long to notice that a line is back.
+	// dialAgain is the time after which an address that has not answered is dialed again, and then every dialNext. Otherwise a
+	// lost first packet is sent again only after 1, 3, 7 and 15 seconds, and it takes that long to notice that a line is back.
+	// Only the first attempt lasts longer than dialAgain, so that a long outage does not pile up sockets.
 	dialAgain = time.Second
 	// dialNext is the delay before the next address is dialed while the earlier ones have not answered (RFC 8305).
-	dialNext = 250 * time.Millisecond
+	dialNext = 150 * time.Millisecond
 )
 
 // addressesOf looks up the host of "host:port" and returns its addresses, each with the port.
@@ -46,9 +47,17 @@ func dialAny(ctx context.Context, addresses []string, dial func(ctx context.Cont
 		err     error
 	}
 	ended := make(chan attempt)
-	begin := func(address string) {
-		a := attempt{address: address}
+	begin := func(address string, again bool) {
+		a, within := attempt{address: address}, ctx
+		if again {
+			var stop func()
+			within, stop = context.WithTimeout(ctx, dialAgain)
+			defer stop()
+		}
 		defer func() {
+			if again && isTimeout(a.err) {
+				return
+			}
 			select {
 			case ended <- a:
 			case <-ctx.Done():
@@ -57,14 +66,18 @@ func dialAny(ctx context.Context, addresses []string, dial func(ctx context.Cont
 				}
 			}
 		}()
-		a.conn, a.err = dial(ctx, address)
+		a.conn, a.err = dial(within, address)
 	}
 	first, left := addresses[0], slices.Clone(addresses)
 	var refused error
-	for len(left) > 0 {
+	for begun := 1; len(left) > 0; begun++ {
 		address := left[0]
 		left = append(left[1:], address)
-		go begin(address)
+		go begin(address, begun > len(addresses))
+		pause := dialNext
+		if begun == len(addresses) {
+			pause = dialAgain
+		}
 		select {
 		case a := <-ended:
 			if a.err == nil {
@@ -72,7 +85,7 @@ func dialAny(ctx context.Context, addresses []string, dial func(ctx context.Cont
 			}
 			refused = cmp.Or(refused, a.err)
 			left = slices.DeleteFunc(left, func(other string) bool { return other == a.address })
-		case <-time.After(max(dialNext, dialAgain/time.Duration(len(left)))):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return nil, cmp.Or(refused, notDialed(ctx, first))
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,19 +28,24 @@ func TestANameConnectsWhileOneOfItsAddressesLives(t *testing.T) {
 	})
 }
 
-func TestAnAddressThatIsBackIsReachedWithinASecond(t *testing.T) {
+func TestAnAddressThatIsBackIsReachedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		back := time.Now().Add(5300 * time.Millisecond)
+		var sockets atomic.Int32
 		_, err := dialAny(ctx, []string{"1"}, func(ctx context.Context, _ string) (net.Conn, error) {
+			defer sockets.Add(-1)
+			if open := sockets.Add(1); open > 8 {
+				t.Errorf("%d attempts are under way", open)
+			}
 			if time.Now().After(back) {
 				return new(net.TCPConn), nil
 			}
 			<-ctx.Done() // its first packet was lost
 			return nil, ctx.Err()
 		})
-		if late := time.Since(back); err != nil || late > time.Second {
+		if late := time.Since(back); err != nil || late > dialNext {
 			t.Errorf("%v, %v after it was back", err, late)
 		}
 	})

@@ -113,10 +113,19 @@ func (c *Conn) Way() time.Duration { return c.way }
 // Address returns the broker's "host:port" as it was passed to Connect.
 func (c *Conn) Address() string { return c.address }
 
-// Held returns the throughput of the connection in bytes per second if the broker is far away and the sockets' buffers, not the
-// line, limit it. Otherwise it returns 0. It also returns 0 most of the time because the system is asked only now and then. It
-// must be called from Handler.Done, with the time of the response.
+// Held returns the throughput of the connection in bytes per second if the broker is far away and the sockets' buffers or lost
+// packets, not the line's width, limit it. Otherwise it returns 0. It also returns 0 most of the time because the system is asked
+// only now and then. It must be called from Handler.Done, with the time of the response.
 func (c *Conn) Held(now time.Time) int { return c.hold.look(now) }
+
+// Width returns the bytes per second with which the line delivered the latest data, or 0 if that is not known. The line may be
+// wider.
+func (c *Conn) Width() int {
+	if c.progress == nil {
+		return 0
+	}
+	return c.progress().width
+}
 
 // Produce queues a request and reports whether the connection accepted it. It never blocks. The caller must limit the number of
 // requests in flight. If the connection has begun to close, Produce returns false, the request still belongs to the caller, and

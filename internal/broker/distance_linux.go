@@ -3,6 +3,7 @@
 package broker
 
 import (
+	"math"
 	"net"
 	"syscall"
 	"time"
@@ -15,11 +16,15 @@ type tcpInfo struct {
 	retransmits  uint8 // of the oldest unacknowledged packet, since the last acknowledgement
 	_            [65]byte
 	rttMicros    uint32 // smoothed; right after connecting, that of the first packets
-	_            [48]byte
-	ackedBytes   uint64
-	_            [20]byte
-	rttMinMicros uint32
+	_            [28]byte
+	resent       uint32 // packets
 	_            [16]byte
+	ackedBytes   uint64
+	_            [16]byte
+	unsentBytes  uint32
+	rttMinMicros uint32
+	_            [8]byte
+	deliveryRate uint64 // bytes per second
 	busyMicros   uint64 // time with data to send or to be acknowledged; includes the next two
 	windowMicros uint64 // limited by the peer's receive buffer
 	sndbufMicros uint64 // limited by our send buffer
@@ -46,7 +51,7 @@ func roundTrip(tcp *net.TCPConn) (way time.Duration, known bool) {
 	return time.Duration(info.rttMicros) * time.Microsecond, known
 }
 
-// hold finds out whether the sockets' buffers limit the throughput of a connection.
+// hold finds out whether a connection carries less than its line could, because of the sockets' buffers or of lost packets.
 type hold struct {
 	tcp  *net.TCPConn // nil if the connection is not checked
 	last tcpInfo
@@ -56,7 +61,7 @@ type hold struct {
 // holdEvery is the minimum time between two checks.
 const holdEvery = 250 * time.Millisecond
 
-// look returns the throughput of the connection in bytes per second if the sockets' buffers limit it, otherwise 0.
+// look returns the throughput of the connection in bytes per second if it is held back, otherwise 0.
 func (h *hold) look(now time.Time) int {
 	span := now.Sub(h.at)
 	if h.tcp == nil || span < holdEvery {
@@ -76,10 +81,12 @@ func (h *hold) look(now time.Time) int {
 }
 
 // heldSince returns the result of look, from the values now and those of the last check, a span earlier. If the round trip time
-// has risen, packets are queueing because the line is full. Then larger buffers would gain nothing.
+// has risen, packets are queueing because the line is full. Then more connections would gain nothing. Without such a queue, lost
+// packets are no sign of a full line, but TCP slows down for them all the same.
 func (info *tcpInfo) heldSince(last *tcpInfo, span time.Duration) int {
 	held := info.windowMicros - last.windowMicros + info.sndbufMicros - last.sndbufMicros
-	if held < uint64(span.Microseconds()/2) || info.rttMicros > info.rttMinMicros*3/2 {
+	lossy := info.resent > last.resent && info.unsentBytes > 0
+	if held < uint64(span.Microseconds()/2) && !lossy || info.rttMicros > info.rttMinMicros*3/2 {
 		return 0
 	}
 	return int(float64(info.ackedBytes-last.ackedBytes) / span.Seconds())
@@ -91,5 +98,5 @@ func progressOf(tcp *net.TCPConn) progress {
 	if !info.read(tcp) {
 		return progress{}
 	}
-	return progress{acked: int64(info.ackedBytes), dead: info.retransmits > 1}
+	return progress{acked: int64(info.ackedBytes), width: int(min(info.deliveryRate, math.MaxInt32)), dead: info.retransmits > 1}
 }

@@ -13,10 +13,13 @@ func TestBuffersHoldAConnectionUpOnlyWhileTheLineIsNotFull(t *testing.T) {
 		now  tcpInfo
 		want int
 	}{
-		"by the receiver's":   {tcpInfo{rttMicros: 100, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 600_010, sndbufMicros: 20}, 5000},
-		"by ours":             {tcpInfo{rttMicros: 100, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 10, sndbufMicros: 600_020}, 5000},
-		"rarely":              {tcpInfo{rttMicros: 100, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 200_010, sndbufMicros: 200_020}, 0},
-		"while packets queue": {tcpInfo{rttMicros: 200, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 900_010, sndbufMicros: 20}, 0},
+		"by the receiver's":             {tcpInfo{rttMicros: 100, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 600_010, sndbufMicros: 20}, 5000},
+		"by ours":                       {tcpInfo{rttMicros: 100, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 10, sndbufMicros: 600_020}, 5000},
+		"rarely":                        {tcpInfo{rttMicros: 100, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 200_010, sndbufMicros: 200_020}, 0},
+		"by loss":                       {tcpInfo{rttMicros: 100, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 10, sndbufMicros: 20, resent: 1, unsentBytes: 1}, 5000},
+		"by loss, with nothing to send": {tcpInfo{rttMicros: 100, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 10, sndbufMicros: 20, resent: 1}, 0},
+		"by loss in a queue":            {tcpInfo{rttMicros: 200, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 10, sndbufMicros: 20, resent: 1, unsentBytes: 1}, 0},
+		"while packets queue":           {tcpInfo{rttMicros: 200, rttMinMicros: 90, ackedBytes: 6000, windowMicros: 900_010, sndbufMicros: 20}, 0},
 	} {
 		if got := c.now.heldSince(&last, time.Second); got != c.want {
 			t.Errorf("held up %s: %d, want %d", name, got, c.want)

@@ -19,6 +19,7 @@ const lookEvery = time.Second
 // progress is the system's state of a connection.
 type progress struct {
 	acked int64 // bytes acknowledged by the peer, including the handshake and TLS
+	width int   // bytes per second of the latest deliveries
 	dead  bool  // the peer acknowledges nothing, although packets were sent again
 }
 

@@ -25,25 +25,36 @@ type stretch struct {
 // SplitBySize splits the batch into parts of at most about targetBytes each, including the header, and smaller than refusedBytes.
 // A record larger than the target gets a part of its own.
 func (b *Batch) SplitBySize(targetBytes, refusedBytes int) ([]Part, error) {
+	return b.SplitGrowing(targetBytes, targetBytes, refusedBytes)
+}
+
+// SplitGrowing is like SplitBySize, but only the first part has firstBytes. Each later one may have four times the size of the
+// previous one, up to targetBytes.
+func (b *Batch) SplitGrowing(firstBytes, targetBytes, refusedBytes int) ([]Part, error) {
 	records, plain, err := b.Records()
 	if err != nil {
 		return nil, err
 	}
-	targetBytes = min(targetBytes, refusedBytes-1) - BatchHeaderLen
-	// targetBytes is a compressed size, but the sizes of records are not. Scale it by the batch's ratio, assuming that each
-	// part compresses as well as the whole.
-	if b.body.compressed > 0 {
-		targetBytes = int(int64(targetBytes) * int64(plain) / int64(b.body.compressed))
+	// Targets are compressed sizes, but the sizes of records are not. Scale them by the batch's ratio, assuming that each part
+	// compresses as well as the whole.
+	ofRecords := func(bytes int) int {
+		bytes = min(bytes, targetBytes, refusedBytes-1) - BatchHeaderLen
+		if b.body.compressed > 0 {
+			bytes = int(int64(bytes) * int64(plain) / int64(b.body.compressed))
+		}
+		return bytes
 	}
 	var cut []stretch
+	room, next := 0, firstBytes
 	for i := range records {
 		size := records[i].size
-		if n := len(cut); n > 0 && cut[n-1].bytes+size <= targetBytes {
+		if n := len(cut); n > 0 && cut[n-1].bytes+size <= room {
 			cut[n-1].count++
 			cut[n-1].bytes += size
 			continue
 		}
 		cut = append(cut, stretch{first: i, count: 1, bytes: size})
+		room, next = ofRecords(next), int(min(4*int64(next), int64(targetBytes)))
 	}
 	return b.parts(records, cut), nil
 }

@@ -237,6 +237,9 @@ func (k *link) Done(p *broker.ProduceCall, resp *broker.ProduceResponse, written
 		throttle = time.Duration(resp.ThrottleMillis) * time.Millisecond
 		r.Note(resp)
 		r.Held = k.conn.Held(p.AnsweredAt)
+		if r.Latency() >= core.FarAway {
+			r.Width = k.conn.Width()
+		}
 	}
 	k.sender.post(func(now time.Duration) {
 		k.sender.core.Done(now, r, throttle, written, err)

@@ -6,9 +6,11 @@ import (
 )
 
 // In a round trip, a connection carries no more than the buffers of its sockets hold. For a distant broker that is little,
-// whatever the bandwidth. So a broker gets more connections while these buffers limit the throughput (Request.Held):
+// whatever the bandwidth, and it is even less on a line that loses packets. So a broker gets more connections while the one in
+// use carries less than the line could (Request.Held):
 //
-//   - Their number doubles, up to Config.ConnectionsMax and the number of partitions that the broker leads.
+//   - Their number doubles, or grows by one for each partition with a full batch that waits, up to Config.ConnectionsMax and
+//     the number of partitions that the broker leads.
 //   - Each partition uses one connection. It changes connections only while none of its batches is in flight, which keeps their
 //     order and their sequences valid.
 //   - Half of the connections are given up when a quarter would do. One that fails or ends is not replaced until it is needed.
@@ -50,8 +52,7 @@ func (n *Node) inUse() []*Node {
 	return used
 }
 
-// carried counts the bytes of an answered request. It opens more connections if the buffers limit the throughput of the request's
-// connection.
+// carried counts the bytes of an answered request. It opens more connections if the request's connection is held back.
 func (c *Core) carried(r *Request, bytes int) {
 	n := r.Node.first
 	s := &n.connections
@@ -61,7 +62,7 @@ func (c *Core) carried(r *Request, bytes int) {
 	}
 	s.each = r.Held
 	have := len(n.inUse())
-	for want := min(2*have, c.Config.ConnectionsMax, c.movable(n)); have < want; have++ {
+	for want := min(max(2*have, have+r.Node.grown), c.Config.ConnectionsMax, c.movable(n)); have < want; have++ {
 		c.connectFurther(n)
 	}
 }

@@ -46,7 +46,7 @@ const BackpressureBatches = 256
 
 // ConnectionsMax is the Config.ConnectionsMax of a producer. A connection costs the broker some socket buffers, which most
 // brokers have in plenty.
-const ConnectionsMax = 8
+const ConnectionsMax = 16
 
 // TopicConfig is the part of a topic's configuration that the core needs.
 type TopicConfig struct {

@@ -93,7 +93,7 @@ func (c *Core) backpressureUntil(n *Node) time.Duration {
 		return 0
 	case !c.wide(n):
 		return n.lastDeparture + backpressurePause
-	case c.short: // callers are blocked for memory, so no records come in the meantime
+	case c.short, c.closing, len(c.open.waiters) > 0: // callers are blocked, so no records come in the meantime
 		return 0
 	}
 	// A node with a wide window is far away and needs all its slots for the data. So that no slot is spent on a few records, a

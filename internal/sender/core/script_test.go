@@ -427,7 +427,7 @@ func (s *script) answer(c *command) {
 		}
 		r.answers[i] = a
 	}
-	r.Held = c.number("held", 0)
+	r.Held, r.Width = c.number("held", 0), c.number("width", 0)
 	s.core.Done(s.now, r, c.duration("throttle", 0), true, nil)
 }
 

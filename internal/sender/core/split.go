@@ -95,14 +95,20 @@ func (c *Core) cutToFit(r *Request, p *Partition, b *Batch) bool {
 	if p.Topic.Config.Codec == recordbatch.Uncompressed && b.Bytes() > limit {
 		target = min(limit, p.Topic.partBytes(limit+1))
 	}
+	first := target
 	// If the request has other batches, this one waits for the next request.
 	if room := r.Node.batchMost(); len(r.Batches) == 0 && b.Bytes() > 2*room && room < c.requestBytesMin()/8 {
-		target = min(cmp.Or(target, limit), room)
+		target = cmp.Or(target, limit)
+		first = min(target, room)
+		// A line that is not known to be slow will take more soon. Many small parts would then cost round trips.
+		if r.Node.flight.full() {
+			target = first
+		}
 	}
 	if target == 0 || b.Count() == 1 || b.numbered || b.unresolved || b.Encoded() {
 		return false
 	}
-	parts, err := b.SplitBySize(target, limit+1)
+	parts, err := b.SplitGrowing(first, target, limit+1)
 	if err != nil {
 		return false
 	}

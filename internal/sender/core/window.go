@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// farAway is the response time from which on larger requests are worthwhile. A nearer broker has answered the first request by
+// FarAway is the response time from which on larger requests are worthwhile. A nearer broker has answered the first request by
 // the time that the last of the requests in flight is filled.
-const farAway = 20 * time.Millisecond
+const FarAway = 20 * time.Millisecond
 
 // window limits the size of requests to one broker. It starts at Config.RequestBytes. While the number of requests in flight is
-// what limits the throughput, it doubles with each round trip, as TCP's window does, up to Config.RequestBytesMax.
+// what limits the throughput, it doubles with each round trip, as TCP's window does, up to Config.RequestBytesMax. If a
+// slow broker is behind a wide line, and more full batches wait than there are requests, it leaps with flight's limit.
 //
 // A request must be answered within RequestTimeout, which includes its time in the queue behind other requests. So the window
 // stops growing when requests take an eighth of that time, and shrinks when they take a quarter. Below Config.RequestBytes,
@@ -86,6 +87,23 @@ func (f *flight) learn(behind int, took, way, patience time.Duration) {
 	f.most = max(carried, flightMin)
 }
 
+// leap raises the limit at once if the broker is slow but the line is not, where learn would take a round trip for each factor of
+// four. It needs two witnesses: more bytes took hardly longer than those of the last response, which might be chance; and the
+// system measured the line's width, which might be that of the way to a proxy. took is without the round trip. leap must be
+// called before learn, and reports whether it had both witnesses.
+func (f *flight) leap(behind int, took time.Duration, width int) bool {
+	longer := max((took - f.took).Abs(), took/1024)
+	if width == 0 || took < FarAway || took >= flightTime || behind < f.behind/2*3 || longer > took/16 {
+		return false
+	}
+	bytesPerSecond := min(float64(behind-f.behind)/longer.Seconds(), float64(width))
+	f.most = max(f.most, int(bytesPerSecond*(flightTime-took).Seconds()))
+	return true
+}
+
+// full reports whether the last response took about as long as the limit allows.
+func (f *flight) full() bool { return f.took > flightTime/2 }
+
 // batchMost returns the maximum size of a request to the node, unless it is a single record. It is half of what may be in flight,
 // so that the line is in use while the previous response is on its way.
 func (n *Node) batchMost() int {
@@ -113,21 +131,20 @@ func (c *Core) pace(r *Request, err error) {
 	}
 	c.carried(r, bytes)
 	w.took, w.answered = c.now-r.departed, c.now
+	leapt := r.Node.flight.leap(r.behind, c.now-r.handed-r.Node.Way, r.Width)
 	r.Node.flight.learn(r.behind, c.now-r.handed, r.Node.Way, time.Duration(c.Config.ProduceTimeoutMillis)*time.Millisecond)
 	if w.taken = max(w.taken, bytes); w.taken >= w.lost {
 		w.lost, w.ended = 0, 0 // the size was not the reason
 	}
-	if r.window != c.requestBytes(r.Node) {
-		return // the request left before the last change of the window
-	}
 	patience := time.Duration(c.Config.ProduceTimeoutMillis) * time.Millisecond
-	switch most := w.most; {
+	most := cmp.Or(w.most, c.Config.RequestBytesMax)
+	switch share := r.Node.flight.most / c.Config.InFlightMax; {
+	case leapt && share > c.requestBytes(r.Node) && r.Node.grown >= c.Config.InFlightMax:
+		w.bytes = min(share, most)
+	case r.window != c.requestBytes(r.Node): // the request left before the last change of the window
 	case w.took > patience/4:
 		w.bytes = r.window / 2
-	case r.last && w.took >= farAway && w.took <= patience/8:
-		if most == 0 {
-			most = c.Config.RequestBytesMax
-		}
+	case r.last && w.took >= FarAway && w.took <= patience/8:
 		w.bytes = min(2*r.window, most)
 	}
 }
