@@ -143,6 +143,9 @@ type nulls struct {
 	empty  bool
 }
 
+// any reports whether some text means null.
+func (n nulls) any() bool { return n.empty || n.marker != nil }
+
 // of returns nil if b means null. Otherwise it returns b.
 func (n nulls) of(b []byte) []byte {
 	if n.empty && len(b) == 0 || n.marker != nil && bytes.Equal(b, n.marker) {
@@ -164,9 +167,32 @@ func newTexts(o *Options, nulls nulls) (parser, error) {
 	return &texts{separator: o.KeySeparator, nulls: nulls, mapping: mapping, json: o.jsonLines() || mapping != nil}, err
 }
 
-// plain reports whether each piece is a value, or a key and a value, as it stands, and sets nothing else.
+// plain reports whether each piece is a value, or a key and a value, as it stands, and sets at most a key and headers that are
+// found at paths.
 func (t *texts) plain() bool {
-	return t.nulls.marker == nil && !t.nulls.empty && !t.json
+	if m := t.mapping; m != nil {
+		return !t.nulls.any() && t.separator == nil && m.paths != nil && m.timestamp == nil
+	}
+	return !t.nulls.any() && !t.json
+}
+
+// splitter returns the function that completes a plain record whose Value is a line, or nil if the line is all of it. The
+// function returns false if the line needs fill. headers are those of every record.
+func (t *texts) splitter(headers []omnibus.Header) func(*omnibus.Record) bool {
+	switch {
+	case t.mapping != nil:
+		return func(record *omnibus.Record) bool {
+			record.Headers = headers
+			return t.mapping.search(record)
+		}
+	case t.separator != nil:
+		return func(record *omnibus.Record) (found bool) {
+			key, value, found := bytes.Cut(record.Value, t.separator)
+			record.Key, record.Value = slices.Clip(key), value
+			return found
+		}
+	}
+	return nil
 }
 
 func (t *texts) fill(ctx context.Context, record *omnibus.Record, piece text.Line) error {

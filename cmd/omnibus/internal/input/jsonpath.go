@@ -2,18 +2,18 @@ package input
 
 import (
 	"bytes"
-	"encoding/binary"
-	"math/bits"
-	"slices"
-	"unicode/utf8"
 )
 
 // pathSet finds the values at given paths of a JSON text. It does not parse the other values, so that finding a line's key
 // costs little more than reading the line. It validates the whole text in the same pass. The zero value has no paths.
 type pathSet struct {
 	root  pathNode
-	count int
+	known layouts
+	spans []span // of the current text
 }
+
+// span is where a value is in a text. It is empty if there is none.
+type span struct{ begin, end int }
 
 // pathNode is a position on one or more paths.
 type pathNode struct {
@@ -26,7 +26,8 @@ type pathChild struct {
 	*pathNode
 }
 
-// Add adds a path and returns its number, from 0. names are the field names in the path, at least one.
+// Add adds a path and returns its number, from 0. names are the field names in the path, at least one. Add must not
+// be called after Find.
 func (p *pathSet) Add(names ...string) (number int) {
 	at := &p.root
 	for _, name := range names {
@@ -38,8 +39,8 @@ func (p *pathSet) Add(names ...string) (number int) {
 		at = next
 	}
 	if at.number == 0 {
-		p.count++
-		at.number = p.count
+		p.spans = append(p.spans, span{})
+		at.number = len(p.spans)
 	}
 	return at.number - 1
 }
@@ -58,20 +59,35 @@ func (n *pathNode) child(name []byte) *pathNode {
 // without fields, if a field name beside a path has escapes, or if values are nested too deeply. The result reuses found,
 // and grows it if necessary.
 func (p *pathSet) Find(text []byte, found [][]byte) (_ [][]byte, ok bool) {
-	s := jsonScan{text: text, found: slices.Grow(found[:0], p.count)[:p.count]}
-	clear(s.found)
-	if !utf8.Valid(text) {
-		return s.found, false
+	if !p.known.match(text, p.spans) {
+		if !p.scan(text) {
+			return found, false
+		}
+		p.known.learn(text, p.spans)
 	}
+	found = found[:0]
+	for _, at := range p.spans {
+		found = append(found, text[at.begin:at.end:at.end])
+		if at.end == 0 {
+			found[len(found)-1] = nil
+		}
+	}
+	return found, true
+}
+
+// scan validates a text of any layout and sets the spans.
+func (p *pathSet) scan(text []byte) bool {
+	clear(p.spans)
+	s := jsonScan{text: text, found: p.spans}
 	end := s.value(s.space(0), &p.root, 0)
-	return s.found, end >= 0 && s.space(end) == len(text)
+	return end >= 0 && s.space(end) == len(text)
 }
 
 // jsonScan is one pass over a text. Its methods skip the element that begins at i, and return the index after it. They return
 // -1 if there is no such element.
 type jsonScan struct {
 	text  []byte
-	found [][]byte
+	found []span
 }
 
 // depthMax is the maximum nesting depth.
@@ -102,8 +118,7 @@ func (s *jsonScan) value(i int, at *pathNode, depth int) int {
 	}
 	switch c {
 	case '"':
-		end, _ := s.quoted(i + 1)
-		return end
+		return s.quoted(i + 1)
 	case '{':
 		return s.object(i+1, at, depth)
 	case '[':
@@ -115,7 +130,7 @@ func (s *jsonScan) value(i int, at *pathNode, depth int) int {
 	case 'n':
 		return s.word(i, "null")
 	}
-	return s.number(i)
+	return skipNumber(s.text, i)
 }
 
 func (s *jsonScan) word(i int, word string) int {
@@ -132,7 +147,7 @@ func (s *jsonScan) object(i int, at *pathNode, depth int) int {
 	}
 	for i < len(s.text) && s.text[i] == '"' {
 		name := i + 1
-		end, escaped := s.quoted(name)
+		end := s.quoted(name)
 		if end < 0 {
 			return -1
 		}
@@ -142,7 +157,7 @@ func (s *jsonScan) object(i int, at *pathNode, depth int) int {
 		i = s.space(i + 1)
 		var next *pathNode
 		if at != nil && len(at.children) > 0 {
-			if escaped {
+			if bytes.IndexByte(s.text[name:end], '\\') >= 0 {
 				return -1
 			}
 			if next = at.child(s.text[name : end-1]); next != nil {
@@ -154,7 +169,7 @@ func (s *jsonScan) object(i int, at *pathNode, depth int) int {
 			return -1
 		}
 		if next != nil && next.number > 0 {
-			s.found[next.number-1] = s.text[begin:i:i]
+			s.found[next.number-1] = span{begin, i}
 		}
 		if i = s.space(i); i >= len(s.text) {
 			return -1
@@ -174,7 +189,7 @@ func (s *jsonScan) object(i int, at *pathNode, depth int) int {
 // forget removes the results of an earlier field with the same name.
 func (s *jsonScan) forget(n *pathNode) {
 	if n.number > 0 {
-		s.found[n.number-1] = nil
+		s.found[n.number-1] = span{}
 	}
 	for _, next := range n.children {
 		s.forget(next.pathNode)
@@ -205,123 +220,9 @@ func (s *jsonScan) array(i int, depth int) int {
 }
 
 // quoted skips the rest of a string, including the closing quote.
-func (s *jsonScan) quoted(i int) (end int, escaped bool) {
-	for {
-		if i = ordinary(s.text, i); i >= len(s.text) {
-			return -1, escaped
-		}
-		switch s.text[i] {
-		case '"':
-			return i + 1, escaped
-		case '\\':
-			escaped = true
-			if i = s.escape(i + 1); i < 0 {
-				return -1, escaped
-			}
-		default: // a control character
-			return -1, escaped
-		}
-	}
-}
-
-// ordinary skips the characters of a string that need no special handling, eight at a time.
-func ordinary(text []byte, i int) int {
-	for ; i+8 <= len(text); i += 8 {
-		if special := special(binary.LittleEndian.Uint64(text[i:])); special != 0 {
-			return i + bits.TrailingZeros64(special)/8
-		}
-	}
-	for i < len(text) && text[i] != '"' && text[i] != '\\' && text[i] >= ' ' {
-		i++
-	}
-	return i
-}
-
-// special sets the high bit of the first byte that is a quote, a backslash or a control character. The high bits of later
-// bytes may be set without a reason.
-func special(word uint64) uint64 {
-	const ones, highs = 0x0101010101010101, 0x8080808080808080
-	quotes, slashes := word^(ones*'"'), word^(ones*'\\')
-	return ((quotes-ones)&^quotes | (slashes-ones)&^slashes | (word-ones*' ')&^word) & highs
-}
-
-// escape skips the escape after a backslash.
-func (s *jsonScan) escape(i int) int {
-	if i >= len(s.text) {
+func (s *jsonScan) quoted(i int) int {
+	if i = content(s.text, i); i < 0 {
 		return -1
 	}
-	if s.text[i] != 'u' {
-		if bytes.IndexByte([]byte(`"\/bfnrt`), s.text[i]) < 0 {
-			return -1
-		}
-		return i + 1
-	}
-	unit := s.unit(i + 1)
-	switch {
-	case unit < 0, unit >= 0xdc00 && unit < 0xe000:
-		return -1
-	case unit < 0xd800 || unit >= 0xe000:
-		return i + 5
-	}
-	if !bytes.HasPrefix(s.text[i+5:], []byte(`\u`)) { // the second half of a surrogate pair
-		return -1
-	}
-	if low := s.unit(i + 7); low < 0xdc00 || low >= 0xe000 {
-		return -1
-	}
-	return i + 11
-}
-
-// unit parses four hexadecimal digits. It returns -1 if they are invalid.
-func (s *jsonScan) unit(i int) (unit int) {
-	if i+4 > len(s.text) {
-		return -1
-	}
-	for _, c := range s.text[i : i+4] {
-		switch {
-		case c >= '0' && c <= '9':
-			c -= '0'
-		case c|' ' >= 'a' && c|' ' <= 'f':
-			c = c | ' ' - 'a' + 10
-		default:
-			return -1
-		}
-		unit = unit<<4 | int(c)
-	}
-	return unit
-}
-
-func (s *jsonScan) number(i int) int {
-	if s.text[i] == '-' {
-		i++
-	}
-	if i < len(s.text) && s.text[i] == '0' {
-		i++
-	} else if i = s.digits(i); i < 0 {
-		return -1
-	}
-	if i < len(s.text) && s.text[i] == '.' {
-		if i = s.digits(i + 1); i < 0 {
-			return -1
-		}
-	}
-	if i < len(s.text) && s.text[i]|' ' == 'e' {
-		if i++; i < len(s.text) && (s.text[i] == '+' || s.text[i] == '-') {
-			i++
-		}
-		return s.digits(i)
-	}
-	return i
-}
-
-// digits skips one or more digits.
-func (s *jsonScan) digits(i int) int {
-	begin := i
-	for i < len(s.text) && s.text[i]-'0' <= 9 {
-		i++
-	}
-	if i == begin {
-		return -1
-	}
-	return i
+	return i + 1
 }

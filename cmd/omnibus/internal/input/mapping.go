@@ -99,6 +99,26 @@ func (m *mapping) apply(ctx context.Context, record *omnibus.Record, value []byt
 	if err != nil {
 		return err
 	}
+	return m.set(ctx, record, line)
+}
+
+// search is apply for a mapping that has only paths. It returns false if the record needs jq, has no key, or is bad input.
+func (m *mapping) search(record *omnibus.Record) (ok bool) {
+	if m.found, ok = m.paths.Find(record.Value, m.found); !ok {
+		return false
+	}
+	line := jsonLine{found: m.found}
+	if len(m.headerPaths) == 0 {
+		if record.Key, ok = asWritten(m.key.pick(line)); ok {
+			return true
+		}
+	}
+	err := m.set(context.Background(), record, line) // only jq uses the context
+	return err == nil && (m.key == nil || record.Key != nil)
+}
+
+// set sets the record's key, headers and timestamp from a line.
+func (m *mapping) set(ctx context.Context, record *omnibus.Record, line jsonLine) (err error) {
 	if m.key != nil {
 		if record.Key, _, err = m.key.bytes(ctx, line); err != nil {
 			return err
@@ -151,8 +171,8 @@ func (e *expression) failed(ctx context.Context, err error) error {
 
 // bytes returns the text of a string result, nil for null, and JSON for any other result.
 func (e *expression) bytes(ctx context.Context, line jsonLine) (content []byte, ok bool, err error) {
-	if text := e.pick(line); len(text) > 0 && text[0] == '"' && bytes.IndexByte(text, '\\') < 0 {
-		return text[1 : len(text)-1 : len(text)-1], true, nil
+	if content, ok = asWritten(e.pick(line)); ok {
+		return content, true, nil
 	}
 	result, ok, err := e.run(ctx, line)
 	if err != nil || !ok {
@@ -166,6 +186,14 @@ func (e *expression) bytes(ctx context.Context, line jsonLine) (content []byte, 
 	}
 	content, err = gojq.Marshal(result)
 	return content, true, err
+}
+
+// asWritten returns the content of a JSON string without escapes, or a whole number. It returns false for other JSON.
+func asWritten(text []byte) (content []byte, ok bool) {
+	if len(text) > 0 && text[0] == '"' {
+		return text[1 : len(text)-1 : len(text)-1], bytes.IndexByte(text, '\\') < 0
+	}
+	return text, digits(text, 0) == len(text)
 }
 
 // time returns the result as a time. The result must be milliseconds since 1970 or text in RFC 3339 format. The time is

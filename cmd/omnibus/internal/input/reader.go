@@ -107,14 +107,15 @@ type Reader struct {
 	lines  *text.Reader
 	cutter cutter
 	parser parser
-	whole  bool   // each source is one record
-	strip  bool   // a carriage return at the end of a piece is removed
-	texts  bool   // pieces are lines of any text
-	plain  bool   // each piece is a value, or a key and a value, as it stands; all other fields are from template
-	typed  *typed // nil unless an input is a terminal
-	keyed  bool   // --key was given and has found a key in each record so far
-	coded  *coded // nil unless keys or values have a schema
-	over   bool   // the schema registry failed, so the reading has ended
+	whole  bool                       // each source is one record
+	strip  bool                       // a carriage return at the end of a piece is removed
+	texts  bool                       // pieces are lines of any text
+	plain  bool                       // each piece is a value, or a key and a value, as it stands; all other fields are from template
+	split  func(*omnibus.Record) bool // for AtHand
+	typed  *typed                     // nil unless an input is a terminal
+	keyed  bool                       // --key was given and has found a key in each record so far
+	coded  *coded                     // nil unless keys or values have a schema
+	over   bool                       // the schema registry failed, so the reading has ended
 	notes  notes
 	follow *tail.Follower // or nil
 	done   atomic.Int64
@@ -154,6 +155,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	if text, ok := r.parser.(*texts); ok {
 		r.texts = !r.whole
 		r.unasked = !o.FormatGiven && o.KeySeparator == nil && o.Delimiter == nil
+		r.split = text.splitter(r.template.Headers)
 		r.plain = text.plain() && !r.strip && r.typed == nil && r.coded == nil
 	}
 	pieceBytesMax := s.RecordBytesMax
@@ -270,7 +272,8 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 // SkipTo makes Next skip all records before a tag.
 func (r *Reader) SkipTo(tag uint64) { r.from = tag }
 
-// Plain reports whether each record is just a line, or a line split at its key separator. Only then does AtHand return records.
+// Plain reports whether each record is just a line, with a key or headers that are quickly found in it. Only then
+// does AtHand return records.
 func (r *Reader) Plain() bool { return r.plain }
 
 // AtHand yields the records that were already read, as Next would return them. Only plain readers have such records. The
@@ -282,7 +285,7 @@ func (r *Reader) AtHand(yield func(*omnibus.Record) bool) {
 	before := r.lines.Count()
 	defer func() { r.count += r.lines.Count() - before }()
 	r.record = r.template
-	r.lines.AtHand(&r.record, r.parser.(*texts).separator, yield)
+	r.lines.AtHand(&r.record, r.split, yield)
 }
 
 // trimmed returns the piece without a carriage return at its end, if the options strip it.

@@ -37,7 +37,9 @@ type columns struct{ key, value int }
 
 func newTables(o *Options, nulls nulls, tabs bool) *tables {
 	t := &tables{options: o, tabs: tabs, nulls: nulls, columns: o.Columns, base: ^uint64(0)}
-	t.columns.IsNull = func(cell []byte) bool { return nulls.of(cell) == nil }
+	if nulls.any() {
+		t.columns.IsNull = func(cell []byte) bool { return nulls.of(cell) == nil }
+	}
 	if o.Columns.BySchema && o.ValueEncoder != nil {
 		t.columns.FormOf = o.ValueEncoder.FormOf
 	}

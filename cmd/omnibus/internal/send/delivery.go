@@ -27,7 +27,7 @@ func (d *Delivery) AddTo(flags *pflag.FlagSet) {
 	flags.StringVar(&d.acks, "acks", "", "who must have a record before it counts: all (default), 1 (the leader) or 0 (nobody)")
 	flags.StringVarP(&d.compression, "compression", "z", "", "`codec` none (default), gzip, snappy, lz4 or zstd, with a level as in zstd:6")
 	flags.StringVar(&d.linger, "linger", "", "how long a record may wait for company, such as 20ms (default 5ms)")
-	flags.StringVar(&d.batchSize, "batch-size", "", "`bytes` at which a batch is full, such as 64KiB (default 16KiB)")
+	flags.StringVar(&d.batchSize, "batch-size", "", "`bytes` at which a batch is full, such as 64KiB (default 16KiB, for large files 256KiB)")
 	flags.StringVar(&d.partitioner, "partitioner", "",
 		"`name` of the rule for keys: default (Java's murmur2), consistent_random (librdkafka's, kcat's), sarama-hash, round-robin, …")
 }

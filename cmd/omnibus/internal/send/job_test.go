@@ -34,3 +34,15 @@ func TestARecordThatIsAcceptedDuringAnInterruptIsTheLast(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeFilesGetLargeBatchesUnlessASizeIsSet(t *testing.T) {
+	for setting, want := range map[string]int{"linger.ms": bulkBatchBytes, "batch.size": 100_000, "max.request.size": 0, "buffer.memory": 0} {
+		var config omnibus.Config
+		if err := config.Set(setting, "100000"); err != nil {
+			t.Fatal(err)
+		}
+		if forBulk(&config); config.BatchBytes != want {
+			t.Errorf("with %s, BatchBytes is %d, want %d", setting, config.BatchBytes, want)
+		}
+	}
+}

@@ -179,6 +179,17 @@ func (j *job) closeInput() {
 	}
 }
 
+// From bulkBytes of input files on, batches are full at bulkBatchBytes. A broker that answers quickly would otherwise get a
+// request for every 16 KiB, which costs a third of the command's CPU time. Smaller files still spread over the partitions.
+const bulkBytes, bulkBatchBytes = 16 << 20, 256 << 10
+
+// forBulk sets batch.size for large files, unless the user has set a size that it would have to fit.
+func forBulk(config *omnibus.Config) {
+	if config.BatchBytes == 0 && config.BatchBytesMax == 0 && config.MaxRequestBytes == 0 && config.BufferBytes == 0 {
+		config.BatchBytes = bulkBatchBytes
+	}
+}
+
 // openProducer opens the producer. With --resume it also finds the records that are left to send. The error carries the
 // exit code.
 func (j *job) openProducer(ctx context.Context, target *connect.Target) (err error) {
@@ -186,6 +197,9 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	j.silence = &silence{Handler: j.config.Logger.Handler()}
 	j.config.Logger = slog.New(j.silence)
 	j.config.Trace, j.config.OnFailure = &omnibus.Trace{BatchDone: j.tally.addBatch}, j.failed
+	if _, total := j.source.Progress(); total >= bulkBytes && !j.Follow {
+		forBulk(&j.config)
+	}
 	if j.Topic != "" {
 		j.config.Topics = map[string]omnibus.TopicConfig{j.Topic: {}} // checks the topic and fetches its metadata first
 	}

@@ -57,6 +57,9 @@ func (r *Binding) value(row []Field) ([]byte, error) {
 			return nil, err
 		}
 	}
+	if r.textual && r.texts(row) {
+		return r.object, nil
+	}
 	object := append(r.object[:0], '{')
 	var err error
 	for i := range r.fields {
@@ -67,12 +70,30 @@ func (r *Binding) value(row []Field) ([]byte, error) {
 		if len(object) > 1 {
 			object = append(object, ',')
 		}
-		if object, err = r.cell(append(object, field.field...), field, cell); err != nil {
+		object = append(object, field.field...)
+		if field.form == Text && row[field.index].simple && !r.isNull(cell) {
+			object = append(append(append(object, '"'), cell...), '"')
+		} else if object, err = r.cell(object, field, cell); err != nil {
 			return nil, err
 		}
 	}
 	r.object = append(object, '}')
 	return r.object, nil
+}
+
+// texts builds the object if all its cells are simple texts, with half as many copies as value needs. Otherwise it returns false.
+func (r *Binding) texts(row []Field) bool {
+	object := r.object[:0]
+	for i := range r.fields {
+		field := &r.fields[i]
+		cell := &row[field.index]
+		if !cell.simple {
+			return false
+		}
+		object = append(append(object, field.joint...), cell.Text...)
+	}
+	r.object = append(object, `"}`...)
+	return true
 }
 
 // cell appends a cell as JSON. An empty cell is null, except in a text column.

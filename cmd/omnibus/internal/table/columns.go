@@ -84,6 +84,7 @@ type Binding struct {
 	headers   []column
 	fields    []column // of the JSON object
 	nameless  []int    // columns of the object without a name
+	textual   bool     // every cell of the object is a text, even an empty one
 	numbered  bool     // the first column has no name; pandas and R write row numbers in it
 
 	list   []omnibus.Header
@@ -95,6 +96,7 @@ type column struct {
 	index int    // -1 for none
 	name  string // the column's name, or the header's
 	field []byte // the name as JSON, followed by a colon
+	joint []byte // what precedes the cell in an object of texts, from the end of the previous cell
 	form  Form
 }
 
@@ -122,9 +124,21 @@ func (c *Columns) Bind(names Names, count int, separator byte) (*Binding, error)
 		r.headers = append(r.headers, column)
 	}
 	if c.Object() {
-		return r, r.bindFields(h)
+		err = r.bindFields(h)
+		r.bindTexts()
 	}
-	return r, nil
+	return r, err
+}
+
+// bindTexts prepares the fields for Binding.texts.
+func (r *Binding) bindTexts() {
+	r.textual = len(r.fields) > 0 && r.columns.IsNull == nil && !r.columns.OmitEmpty
+	before := "{"
+	for i := range r.fields {
+		field := &r.fields[i]
+		r.textual = r.textual && field.form == Text
+		field.joint, before = []byte(before+string(field.field)+`"`), `",`
+	}
 }
 
 // Taken returns the number of columns that become headers or the timestamp.

@@ -64,9 +64,11 @@ func (e *Export) IsComplete() bool { return !slices.Contains(e.indexes[:], -1) }
 func (e *Export) Unmark(row []Field) (err error) {
 	e.bytes = e.bytes[:0]
 	for _, column := range []int{atKey, atValue} {
-		if row[e.indexes[column]].Text, err = e.content(row, column); err != nil {
+		field := &row[e.indexes[column]]
+		if field.Text, err = e.content(row, column); err != nil {
 			return err
 		}
+		field.simple = false
 	}
 	return nil
 }

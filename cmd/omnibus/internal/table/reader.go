@@ -36,6 +36,8 @@ type Field struct {
 	Text []byte
 	// Quoted reports whether the field had quotes. This may distinguish null from an empty text.
 	Quoted bool
+	// simple is true if Text is known to need no escapes in a JSON string.
+	simple bool
 }
 
 // Row is one row. The row and its bytes are valid until the next call of Next.
@@ -134,11 +136,11 @@ func (r *Reader) read(ctx context.Context, err error) error {
 	if err == nil {
 		err = r.wrong
 	}
-	if err == nil {
-		err = r.gather(ctx)
-	}
-	if err == nil {
-		err = r.split(r.row.Bytes)
+	if err == nil && !r.splitSimple(r.row.Bytes) {
+		r.row.Fields = r.row.Fields[:0]
+		if err = r.gather(ctx); err == nil {
+			err = r.split(r.row.Bytes)
+		}
 	}
 	if err == nil {
 		r.width = len(r.row.Fields)

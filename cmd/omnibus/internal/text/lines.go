@@ -163,31 +163,26 @@ func (r *Reader) Next(ctx context.Context) (Line, error) {
 	}
 }
 
-// AtHand yields the record once for each line that can be returned quickly. The line is the record's Value, or its Key and
-// Value if there is a separator, and Seq is its Tag. These are the lines that are complete in the current chunk, have the
-// separator, and have a delimiter of one byte. The caller must call Next for the lines that follow. Nearly every line can
-// be returned in this way, so it has its own fast path.
+// AtHand yields the record once for each line that can be returned quickly. The line is the record's Value, and Seq is its Tag.
+// These are the lines that are complete in the current chunk and have a delimiter of one byte. split, unless it is nil, may
+// change the record, or decline its line. The caller must call Next for the lines that follow. Nearly every line can be
+// returned in this way, so it has its own fast path.
 //
 // AtHand searches for the end of the next line between changing the record and yielding it. Without this order, code that
 // copies the record waits until the processor has written it, which took as long as everything else here.
-func (r *Reader) AtHand(record *omnibus.Record, separator []byte, yield func(*omnibus.Record) bool) {
+func (r *Reader) AtHand(record *omnibus.Record, split, yield func(*omnibus.Record) bool) {
 	if r.begun || r.odd || r.config.Whole || r.config.CR || len(r.config.Delimiter) != 1 {
 		return
 	}
 	delimiter, rest := r.config.Delimiter[0], r.chunk.bytes[r.at:]
 	end := bytes.IndexByte(rest, delimiter)
 	for end >= 0 && end <= r.config.LineBytesMax {
-		value := rest[:end]
-		if separator != nil {
-			at := bytes.Index(value, separator)
-			if at < 0 {
-				return
-			}
-			record.Key, value = value[:at:at], value[at+len(separator):]
+		if record.Value = rest[:end]; split != nil && !split(record) {
+			return
 		}
 		r.at += end + 1
 		r.seq++
-		record.Value, record.Tag = value, r.seq
+		record.Tag = r.seq
 		rest = rest[end+1:]
 		end = bytes.IndexByte(rest, delimiter)
 		if !yield(record) {

@@ -1,0 +1,202 @@
+package input
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/bits"
+	"sort"
+)
+
+// The lines of a file mostly differ only in their strings and numbers. A layout is a valid JSON text without these: a series
+// of fixed parts, with a gap for a string's content or a number after each but the last. A line that matches a known layout is
+// valid too, and has its paths at the same places. Matching costs a third of a scan.
+
+// layouts is a tree of the layouts seen so far. Layouts that begin alike share their first parts.
+type layouts struct {
+	first *part
+	bytes int // memory of the tree, roughly
+}
+
+// Limits for lines whose field names are data, so that each has a layout of its own.
+const (
+	layoutsBytesMax = 1 << 20
+	partBytes       = 100 // without its text
+	alternativesMax = 8
+)
+
+// part is a fixed part of a layout.
+type part struct {
+	text       string
+	word, mask [2]uint64 // the first 16 bytes of text
+	gap        gap
+	at         int     // where the part begins in the current line
+	next       *part   // the first of the parts that may follow the gap
+	other      *part   // the next alternative to this part; longer ones come first, since one may begin with another
+	found      []place // in the last part: where each path's value is
+}
+
+// gap is what follows a part.
+type gap uint8
+
+const (
+	gapNone gap = iota // the layout ends
+	gapString
+	gapNumber
+)
+
+// place is where a value is in a layout.
+type place struct{ begin, end position }
+
+// position is an index relative to the beginning of a part.
+type position struct {
+	part   *part
+	offset int
+}
+
+// index returns the position in the current line.
+func (p position) index() int { return p.part.at + p.offset }
+
+// match reports whether the text has a known layout. If so, it sets the spans of the paths. Usual strings and numbers are
+// skipped here, because a call for each would cost as much as the rest.
+func (l *layouts) match(text []byte, spans []span) bool {
+	for p, i := l.first, 0; i >= 0; p = p.next {
+		var low, high uint64
+		if i+16 <= len(text) {
+			low, high = words((*[16]byte)(text[i : i+16]))
+		} else {
+			low, high = padded(text[i:])
+		}
+		for p != nil && ((low^p.word[0])&p.mask[0]|(high^p.word[1])&p.mask[1] != 0 || len(p.text) > 16 && !p.begins(text[i:])) {
+			p = p.other
+		}
+		if p == nil {
+			return false
+		}
+		p.at = i
+		switch i += len(p.text); {
+		case p.gap == gapString:
+			for marks := uint64(0); marks == 0 && i+8 <= len(text); i += bits.TrailingZeros64(marks) >> 3 {
+				marks = special(binary.LittleEndian.Uint64(text[i : i+8]))
+			}
+			if i == len(text) || text[i] != '"' {
+				i = content(text, i)
+			}
+		case p.gap == gapNumber && i < len(text):
+			end := digits(text, i)
+			if end > 0 && end < len(text) && text[end] == '.' {
+				end = digits(text, end+1)
+			}
+			if end < 0 || end == len(text) || text[i] == '0' || text[end]|' ' == 'e' {
+				end = skipNumber(text, i)
+			}
+			i = end
+		case p.gap == gapNone && i == len(text):
+			for k, place := range p.found {
+				spans[k] = span{place.begin.index(), place.end.index()}
+			}
+			return true
+		default:
+			return false
+		}
+	}
+	return false
+}
+
+func words(text *[16]byte) (low, high uint64) {
+	return binary.LittleEndian.Uint64(text[:8]), binary.LittleEndian.Uint64(text[8:])
+}
+
+// padded returns the first 16 bytes of a text. Those after its end are 0, which no part contains.
+func padded(text []byte) (low, high uint64) {
+	var first [16]byte
+	copy(first[:], text)
+	return words(&first)
+}
+
+// begins reports whether the text begins with the part.
+func (p *part) begins(text []byte) bool {
+	return len(text) >= len(p.text) && string(text[:len(p.text)]) == p.text
+}
+
+func beginsNumber(c byte) bool { return c-'0' <= 9 || c == '-' }
+
+// learn adds the layout of a valid text, whose paths are at the spans.
+func (l *layouts) learn(text []byte, spans []span) {
+	if l.bytes+len(text) > layoutsBytesMax {
+		return
+	}
+	s, link := jsonScan{text: text}, &l.first
+	var parts []*part
+	for i := 0; l.bytes < layoutsBytesMax; {
+		end, gap := s.nextGap(i, len(parts) > 0 && i < len(text) && text[i] == '"')
+		p := l.insert(link, text[i:end], gap)
+		if p == nil {
+			return
+		}
+		p.at, parts, link = i, append(parts, p), &p.next
+		switch gap {
+		case gapString:
+			i = content(s.text, end)
+		case gapNumber:
+			i = skipNumber(s.text, end)
+		default:
+			p.found = placesOf(spans, parts)
+			return
+		}
+	}
+}
+
+// nextGap returns where the part that begins at i ends, in a valid text. closes is true if it begins with a closing quote.
+func (s *jsonScan) nextGap(i int, closes bool) (end int, _ gap) {
+	if closes {
+		i++
+	}
+	for ; i < len(s.text); i++ {
+		if beginsNumber(s.text[i]) {
+			return i, gapNumber
+		}
+		if s.text[i] == '"' {
+			quote := content(s.text, i+1)
+			if after := s.space(quote + 1); after == len(s.text) || s.text[after] != ':' {
+				return i + 1, gapString
+			}
+			i = quote // of a field's name
+		}
+	}
+	return i, gapNone
+}
+
+// insert returns the part among the alternatives at link, and adds it if it is new. It returns nil if there are too many.
+func (l *layouts) insert(link **part, text []byte, gap gap) *part {
+	count := 0
+	for p := *link; p != nil; p = p.other {
+		if count++; p.text == string(text) && p.gap == gap {
+			return p
+		}
+	}
+	if count == alternativesMax {
+		return nil
+	}
+	for *link != nil && len((*link).text) > len(text) {
+		link = &(*link).other
+	}
+	p := &part{text: string(text), gap: gap, other: *link}
+	p.word[0], p.word[1] = padded(text)
+	p.mask[0], p.mask[1] = padded(bytes.Repeat([]byte{0xff}, min(len(text), 16)))
+	*link = p
+	l.bytes += partBytes + len(text)
+	return p
+}
+
+// placesOf converts the spans of the current line. Both ends of a value are in a part or at its border.
+func placesOf(spans []span, parts []*part) []place {
+	locate := func(index int) position {
+		after := sort.Search(len(parts), func(n int) bool { return parts[n].at > index })
+		return position{parts[after-1], index - parts[after-1].at}
+	}
+	places := make([]place, len(spans))
+	for k, span := range spans {
+		places[k] = place{locate(span.begin), locate(span.end)}
+	}
+	return places
+}

@@ -1,0 +1,37 @@
+package table
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+func TestASimpleRowIsSplitAsAnyOther(t *testing.T) {
+	pieces := []string{",", ",", ",", "\t", ";", `"`, `"`, `"a,b"`, "a", "some words", " ", "ü", "東京", `\`, "\x1f", "\x7f", "\xac", "\xa2", "\xdc"}
+	random, simple := rand.New(rand.NewPCG(1, 2)), 0
+	for range 100_000 {
+		var line []byte
+		for range random.IntN(10) {
+			line = append(line, pieces[random.IntN(len(pieces))]...)
+		}
+		r := &Reader{config: ReaderConfig{Tabs: random.IntN(4) == 0}, dialect: dialect{separator: ",,;\t"[random.IntN(4)]}}
+		if !r.splitSimple(line) {
+			continue
+		}
+		simple++
+		got := slices.Clone(r.row.Fields)
+		err := r.split(line)
+		same := func(a, b Field) bool {
+			quoted, err := jsontext.AppendQuote(nil, b.Text)
+			return err == nil && string(quoted) == `"`+string(a.Text)+`"` && a.Quoted == b.Quoted
+		}
+		if err != nil || r.leavesOpen(line, false) || !slices.EqualFunc(got, r.row.Fields, same) {
+			t.Fatalf("%q with %q: %+v, want %+v, %v", line, r.dialect.separator, got, r.row.Fields, err)
+		}
+	}
+	if simple < 15_000 {
+		t.Errorf("only %d rows were simple", simple)
+	}
+}
