@@ -86,6 +86,10 @@ type Config struct {
 	// ZstdLevel is the level for zstd, from -131072 (fast) to 22 (small). Default 3, which zstd also uses for 0. Here
 	// -1 is a level, not None. Java: compression.zstd.level.
 	ZstdLevel int
+	// NewCompressor lets a program replace the implementation of a codec, for example by a C library. It is called once by
+	// each compression worker, possibly concurrently, with the codec and its level (0 for snappy). If it returns nil, the
+	// built-in implementation is used. Default nil. Java: none.
+	NewCompressor func(codec Compression, level int) Compressor
 
 	// BatchBytes is the size of a full batch, before compression. A full batch is sent without lingering if its
 	// partition has no request in flight. Larger batches add latency at low rates and save CPU time at high rates.

@@ -37,6 +37,11 @@ func AcksOf(n int) Acks {
 	return Acks(n)
 }
 
+// Compressor compresses the records of a batch: it appends the compressed form of src to dst and returns the result. The
+// form must be the one that Kafka expects for the codec, such as a zstd frame. A Compressor is called by one goroutine at a
+// time, and must neither change src nor keep it. If it fails or panics, the batch is sent uncompressed and the error is logged.
+type Compressor func(dst, src []byte) ([]byte, error)
+
 // Compression is the codec of a batch. Its text is Java's: "none", "gzip", "snappy", "lz4", "zstd".
 type Compression int8
 

@@ -36,12 +36,23 @@ func (p *Producer) openPipeline(ctx context.Context, ledger *resume.Ledger, buff
 		},
 		Sender: s.sender(), TransactionTimeout: s.TransactionTimeout, Spread: spread, Topic: s.pipelineTopic,
 		Tell: p.tell, Lost: p.dataLost, Updated: p.metadataUpdated, Watch: p.watch(), Logger: p.log,
-		PushMetrics: !s.DisableMetricsPush, Rack: s.Rack, Ledger: ledger,
+		PushMetrics: !s.DisableMetricsPush, Rack: s.Rack, Ledger: ledger, Compressor: s.compressor,
 	})
 	for topic := range s.Topics {
 		line.Metadata.Want(topic)
 	}
 	return line
+}
+
+// compressor returns the application's compressor, or nil if it has none for the codec.
+func (s *settings) compressor(codec recordbatch.Codec, level recordbatch.Level) *recordbatch.Compressor {
+	if s.NewCompressor == nil {
+		return nil
+	}
+	if compress := s.NewCompressor(Compression(codec), level.Of(codec)); compress != nil {
+		return recordbatch.NewForeign(codec, compress)
+	}
+	return nil
 }
 
 // network returns the configuration that all connections share.

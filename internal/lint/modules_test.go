@@ -112,8 +112,8 @@ func moduleComplaints(m module) []string {
 		complaints = append(complaints, fmt.Sprintf("%s: the module is %s instead of %s", file, m.Module.Path, want))
 	}
 	top, _, _ := strings.Cut(m.dir, "/")
-	if !slices.Contains([]string{".", "adapters", "bench", "test"}, top) && m.dir != "cmd/omnibus/release" {
-		complaints = append(complaints, fmt.Sprintf("%s: only adapters, bench, test and the program for releases are modules of their own", file))
+	if !slices.Contains([]string{".", "adapters", "bench", "test"}, top) && m.dir != "cmd/omnibus/release" && m.dir != "examples/libzstd" {
+		complaints = append(complaints, fmt.Sprintf("%s: only adapters, bench, test, the example with cgo and the program for releases are modules of their own", file))
 	}
 	for _, r := range m.Replace {
 		ours := r.Old.Path == modulePath || strings.HasPrefix(r.Old.Path, modulePath+"/")

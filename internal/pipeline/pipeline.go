@@ -47,6 +47,8 @@ type Config struct {
 	Topic func(name string) TopicConfig
 	// Tell is called on the send loop with the outcome of a batch; see sender.Dependencies.
 	Tell func(from *Pipeline, p *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome)
+	// Compressor is sender.Dependencies.Compressor.
+	Compressor func(recordbatch.Codec, recordbatch.Level) *recordbatch.Compressor
 	// Ledger is nil unless the source of the records can be resumed.
 	Ledger *resume.Ledger
 	// Lost is called on the send loop when a partition no longer has acknowledged records.
@@ -217,8 +219,8 @@ func (p *Pipeline) dependencies() sender.Dependencies {
 		Join: func(ctx context.Context, partitions []sender.TopicPartition) error {
 			return p.Transactions.join(ctx, partitions)
 		},
-		Ledger: p.config.Ledger,
-		Lost:   p.config.Lost,
+		Ledger: p.config.Ledger, Compressor: p.config.Compressor,
+		Lost: p.config.Lost,
 		Tell: func(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
 			p.config.Tell(p, part, b, o)
 		},

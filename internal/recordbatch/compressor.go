@@ -2,6 +2,7 @@ package recordbatch
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -50,6 +51,11 @@ func NewCompressor(codec Codec, level Level) (*Compressor, error) {
 		return nil, fmt.Errorf("%s: %w", codec, err)
 	}
 	return c, nil
+}
+
+// NewForeign returns a Compressor that uses the application's function for the codec. The function appends to dst.
+func NewForeign(codec Codec, compress func(dst, src []byte) ([]byte, error)) *Compressor {
+	return &Compressor{codec: codec, encoder: &foreignEncoder{compress: compress}}
 }
 
 // Codec returns the codec that was passed to NewCompressor.
@@ -108,24 +114,16 @@ func (e *streamEncoder) Append(dst []byte, pieces [][]byte) ([]byte, error) {
 }
 
 func newGzip(level Level) (*streamEncoder, error) {
-	n, explicit := level.Explicit()
-	if !explicit || n == gzipLevelJavaDefault {
-		n = gzipLevelDefault
-	}
 	e := new(streamEncoder)
-	w, err := gzip.NewWriterLevel(&e.out, n)
+	w, err := gzip.NewWriterLevel(&e.out, level.Of(Gzip))
 	e.WriteCloser, e.begin = w, func(int64) { w.Reset(&e.out) }
 	return e, err
 }
 
 func newZstd(level Level) (*streamEncoder, error) {
-	n, explicit := level.Explicit()
-	if !explicit || n == zstdLevelJavaDefault {
-		n = zstdLevelDefault
-	}
 	e := new(streamEncoder)
 	w, err := zstd.NewWriter(&e.out,
-		zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(n)),
+		zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(level.Of(Zstd))),
 		zstd.WithEncoderConcurrency(1), // uses only the caller's goroutine
 		zstd.WithWindowSize(zstdWindow),
 		zstd.WithEncoderCRC(false),     // the batch has its own
@@ -136,17 +134,36 @@ func newZstd(level Level) (*streamEncoder, error) {
 	return e, err
 }
 
-// snappyEncoder joins the pieces first, because a raw block is made from one slice.
-type snappyEncoder struct{ joined []byte }
+// joiner joins pieces for an encoder that needs one slice.
+type joiner struct{ joined []byte }
+
+func (j *joiner) join(pieces [][]byte) []byte {
+	if len(pieces) == 1 {
+		return pieces[0]
+	}
+	j.joined, _ = copier{}.Append(j.joined[:0], pieces)
+	return j.joined
+}
+
+// foreignEncoder calls the application's function.
+type foreignEncoder struct {
+	joiner
+	compress func(dst, src []byte) ([]byte, error)
+}
+
+func (e *foreignEncoder) Append(dst []byte, pieces [][]byte) ([]byte, error) {
+	out, err := e.compress(dst[len(dst):], e.join(pieces))
+	if err == nil && len(out) == 0 {
+		err = errors.New("the application's compressor returned no bytes")
+	}
+	return append(dst, out...), err // copies nothing if out is in dst; otherwise its memory is not ours to reuse
+}
+
+// snappyEncoder makes one raw block.
+type snappyEncoder struct{ joiner }
 
 func (e *snappyEncoder) Append(dst []byte, pieces [][]byte) ([]byte, error) {
-	var src []byte
-	if len(pieces) == 1 {
-		src = pieces[0]
-	} else {
-		e.joined, _ = copier{}.Append(e.joined[:0], pieces)
-		src = e.joined
-	}
+	src := e.join(pieces)
 	room := s2.MaxEncodedLen(len(src))
 	if room < 0 {
 		return nil, s2.ErrTooLarge

@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"fmt"
 	"sync"
 
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
@@ -20,6 +21,7 @@ type encoding struct {
 type encoders struct {
 	workersMax int
 	done       func(r *core.Request, e encoding) // called on the worker
+	foreign    func(recordbatch.Codec, recordbatch.Level) *recordbatch.Compressor
 	workers    sync.WaitGroup
 
 	mu struct {
@@ -56,14 +58,27 @@ func (e *encoders) encode(r *core.Request, b *recordbatch.Batch, t core.TopicCon
 	if last := len(e.mu.idle) - 1; last >= 0 {
 		worker, e.mu.idle = e.mu.idle[last], e.mu.idle[:last]
 	} else {
-		worker = &encoder{compressors: make(map[compression]*recordbatch.Compressor)}
-		worker.work = func() {
-			for job, ok := e.next(worker); ok; job, ok = e.next(worker) {
-				e.done(job.request, worker.compress(job.batch, job.how))
-			}
-		}
+		worker = &encoder{foreign: e.foreign, compressors: make(map[compression]*recordbatch.Compressor)}
+		worker.work = func() { e.work(worker) }
 	}
 	e.workers.Go(worker.work)
+}
+
+// work compresses batches until none is left. If the application's compressor panics or ends the goroutine, the batch is sent
+// uncompressed and a new goroutine continues.
+func (e *encoders) work(worker *encoder) {
+	job, busy := e.next(worker)
+	defer func() {
+		if busy {
+			delete(worker.compressors, job.how)
+			size := job.batch.Bytes()
+			e.done(job.request, encoding{before: size, after: size, err: fmt.Errorf("the compressor did not return: %v", recover())})
+			e.workers.Go(worker.work)
+		}
+	}()
+	for ; busy; job, busy = e.next(worker) {
+		e.done(job.request, worker.compress(job.batch, job.how))
+	}
 }
 
 // next returns the worker's next batch, or false if there is none. The worker must then end.
@@ -89,11 +104,15 @@ type encoder struct {
 	work        func()                                  // runs until no job is left
 	compressors map[compression]*recordbatch.Compressor // made at first use
 	scratch     recordbatch.Scratch
+	foreign     func(recordbatch.Codec, recordbatch.Level) *recordbatch.Compressor
 }
 
 func (e *encoder) compress(b *recordbatch.Batch, how compression) (out encoding) {
 	out.before = b.Bytes()
 	c := e.compressors[how]
+	if c == nil && e.foreign != nil {
+		c = e.foreign(how.codec, how.level)
+	}
 	if c == nil {
 		c, out.err = recordbatch.NewCompressor(how.codec, how.level)
 	}

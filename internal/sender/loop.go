@@ -46,6 +46,8 @@ type Dependencies struct {
 	// Tell is called with the outcome of a batch's records before the batch is released. It wakes waiters and queues the
 	// callbacks. It takes over the pipeline's reference to the batch.
 	Tell func(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome)
+	// Compressor returns the application's compressor, or nil for the built-in one. It is called on a worker, and may be nil.
+	Compressor func(recordbatch.Codec, recordbatch.Level) *recordbatch.Compressor
 	// Watch has the functions behind the user's Trace.
 	Watch  Watch
 	Logger *slog.Logger
@@ -101,7 +103,7 @@ func Start(config core.Config, around Dependencies) *Sender {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.core = core.New(config, effects{s})
-	s.workers = &encoders{workersMax: config.Encoders, done: s.encodedBatch}
+	s.workers = &encoders{workersMax: config.Encoders, done: s.encodedBatch, foreign: around.Compressor}
 	go s.run()
 	return s
 }
