@@ -37,7 +37,7 @@ type Conn struct {
 	handler Handler      // set by Start
 	loops   atomic.Int32 // number of loops that have not ended
 
-	// Used only by the write loop.
+	// Used only by the write loop, or by writeDirectly while the loop sleeps.
 	encoder ProduceEncoder
 	out     net.Buffers
 
@@ -61,6 +61,8 @@ type connState struct {
 	closed        bool // no more requests are accepted; cause is the reason
 	cause         error
 	writeEnded    bool
+	drained       bool      // the broker has answered everything, so the socket's send buffer is empty
+	direct        bool      // a caller of Produce writes in place of the write loop
 	armed         time.Time // the socket's read deadline; zero if there is none
 	reread        bool      // a deadline fired late, and there was no response since
 	lastUsed      time.Time // when a request was last accepted or answered, not counting renewals
@@ -187,8 +189,8 @@ func (c *Conn) closeLocked(err error) {
 
 func (c *Conn) enqueue(next call) bool {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	if c.mu.closed {
+		c.mu.Unlock()
 		return false
 	}
 	if silence := c.mu.silentUntil.Sub(next.queuedAt); silence > 0 {
@@ -201,7 +203,16 @@ func (c *Conn) enqueue(next call) bool {
 		c.mu.calls.push(next)
 	}
 	c.armLocked(c.wakeAt(next.queuedAt, next.deadline))
-	c.mu.sendable.Signal()
+	direct := c.mu.drained && !c.mu.direct && !c.heldBackLocked() && c.fitsAtOnce(&next)
+	c.mu.drained = false
+	if !direct {
+		c.mu.sendable.Signal()
+		c.mu.Unlock()
+		return true
+	}
+	next, c.mu.direct = c.beginLocked(), true
+	c.mu.Unlock()
+	c.writeDirectly(&next)
 	return true
 }
 

@@ -28,7 +28,8 @@
 //  7. A control response is decoded only after CheckAnswer has found it well-formed and small enough. A Produce response may name
 //     only partitions of the request, each once. Everything else is a protocol violation.
 //
-// The write loop sends the queued requests with one write or writev each, and sleeps when the queue is empty. There is no flush timer,
+// The write loop sends the queued requests with one write or writev each, and sleeps when the queue is empty. Only a tiny
+// request on an idle connection is written by its caller, while the loop sleeps (writeDirectly). There is no flush timer,
 // because requests collect by themselves while the socket is busy. Timeouts need no goroutine: the read deadline of the socket is
 // at or before the earliest deadline in the queue. When it wakes the read loop, the loop checks whether a request has really
 // timed out or whether the deadline only has to be moved.

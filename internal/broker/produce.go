@@ -89,12 +89,14 @@ func (p *ProducePartition) recordsLen() int {
 	return n
 }
 
-// small reports whether the request's batches have at most smallBytes.
-func (r *ProduceRequest) small() bool {
-	bytes := 0
+// within reports whether the request certainly has at most so many bytes, without its client id.
+func (r *ProduceRequest) within(bytes int) bool {
+	const fieldsMax = 48 // of the request, of a topic, or of a partition
+	bytes -= fieldsMax + len(r.TransactionalID)
 	for i := range r.Topics {
+		bytes -= fieldsMax + len(r.Topics[i].Name)
 		for j := range r.Topics[i].Partitions {
-			if bytes += r.Topics[i].Partitions[j].recordsLen(); bytes > smallBytes {
+			if bytes -= fieldsMax + r.Topics[i].Partitions[j].recordsLen(); bytes < 0 {
 				return false
 			}
 		}

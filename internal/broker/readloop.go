@@ -123,6 +123,7 @@ func (c *Conn) takeWritten(seq uint64, now time.Time, silence time.Duration) err
 	if answered := c.mu.calls.pop(); !answered.renewal {
 		c.mu.lastUsed = now.Add(silence)
 	}
+	c.mu.drained = c.mu.calls.empty()
 	if silence > 0 {
 		c.silenceLocked(now, silence)
 	}

@@ -27,9 +27,9 @@ type ProduceCall struct {
 // everything else on the connection. So they should pass the event on and return. They may call Produce and Close of the same
 // connection, but not Do.
 type Handler interface {
-	// BeforeWrite is called by the write loop right before it encodes the request. It is the place for work that should be done
-	// late and not on the sender's goroutine, such as computing CRCs. It is not called if the connection ends before the request
-	// is written.
+	// BeforeWrite is called right before the request is encoded: by the write loop, or for a tiny request by Produce. It is the
+	// place for work that should be done late and not on the sender's goroutine, such as computing CRCs. It is not called if the
+	// connection ends before the request is written.
 	BeforeWrite(r *ProduceCall)
 	// Done is called exactly once for each request that Produce accepted, in the order of Produce, and never concurrently. If err
 	// is nil, resp is the broker's response, which is valid only during the call. For acks=0, resp is nil and the request has

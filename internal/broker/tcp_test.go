@@ -240,3 +240,30 @@ func BenchmarkConnect(b *testing.B) {
 		})
 	}
 }
+
+func TestATinyRequestOnAnIdleConnectionIsWrittenByItsCaller(t *testing.T) {
+	const answers = 200
+	counters := new(Counters)
+	c, err := Connect(t.Context(), &Config{Counters: counters, SendBufferBytes: 1}, loopback(t, acking(t, answers)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newRecorder()
+	c.Start(r)
+	for i := range answers {
+		before := counters.Requests.Load()
+		mustProduce(t, c, request(-1, 1000))
+		if i > 0 && counters.Requests.Load() == before {
+			t.Fatalf("request %d was left to the write loop", i)
+		}
+		if o := <-r.told; o.err != nil {
+			t.Fatal(o)
+		}
+	}
+	if c.Produce(request(-1, 1000)) { // while the broker hangs up
+		if o := <-r.told; o.err == nil {
+			t.Errorf("after the last answer: %v", o)
+		}
+	}
+	r.cause()
+}

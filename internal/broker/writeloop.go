@@ -27,13 +27,37 @@ func (c *Conn) writeLoop() {
 		if !ok {
 			break
 		}
-		sent, err := c.write(&next)
-		c.counters.BytesOut.Add(sent)
-		if !c.endCall(sent > 0, err) {
+		if !c.send(&next) {
 			break
 		}
 	}
 	returned = true
+}
+
+// send writes the call that was begun last, and reports whether the connection can be written to further.
+func (c *Conn) send(next *call) bool {
+	sent, err := c.write(next)
+	c.counters.BytesOut.Add(sent)
+	return c.endCall(sent > 0, err)
+}
+
+// directBytes is the size of a request that an empty socket accepts without blocking, however small its buffer is.
+const directBytes = 2 << 10
+
+// fitsAtOnce reports whether writing the call to an empty socket neither blocks nor runs the application's code or Handler.Done.
+func (c *Conn) fitsAtOnce(next *call) bool {
+	return !c.gather && next.produce != nil && next.expectsAnswer && next.produce.Wire.within(directBytes-len(c.cfg.ClientID))
+}
+
+// writeDirectly sends a call on the goroutine of Produce. Waking the write loop would also wake a thread, which costs a tenth of
+// the CPU time when a caller waits for each record.
+func (c *Conn) writeDirectly(next *call) {
+	c.send(next)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.direct = false; c.mu.closed || !c.heldBackLocked() {
+		c.mu.sendable.Signal()
+	}
 }
 
 // writingEnded tells the read loop that nothing more will be written. If a write did not return, it is unknown how much of it was
@@ -52,23 +76,28 @@ func (c *Conn) writingEnded(returned bool) {
 	c.mu.writeReturned.Signal()
 }
 
-// beginCall waits for the next call to send. It assigns correlation ids, so that they ascend on the wire. The write gets the
-// deadline of the call, so that it cannot block for longer than the request may take, even if the read loop is held up in the
-// handler. The deadline is set under the lock because a response may move it.
+// beginCall waits for the next call to send.
 func (c *Conn) beginCall() (next call, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for c.heldBackLocked() && !c.mu.closed {
+	for c.mu.direct || c.heldBackLocked() && !c.mu.closed {
 		c.mu.sendable.Wait()
 	}
 	if c.mu.closed {
 		return call{}, false
 	}
+	return c.beginLocked(), true
+}
+
+// beginLocked begins the next call. It assigns correlation ids, so that they ascend on the wire. The write gets the deadline of
+// the call, so that it cannot block for longer than the request may take, even if the read loop is held up in the handler. The
+// deadline is set under the lock because a response may move it.
+func (c *Conn) beginLocked() call {
 	slot := c.mu.calls.at(c.mu.calls.begun)
 	slot.id = c.nextIDLocked()
 	c.mu.calls.begun++
 	c.socket.SetWriteDeadline(slot.deadline) // fails only on a closed socket, as the write will
-	return *slot, true
+	return *slot
 }
 
 func (c *Conn) nextIDLocked() int32 {
@@ -127,7 +156,7 @@ func (c *Conn) layOut(next *call) (err error) {
 	c.handler.BeforeWrite(next.produce)
 	request := &next.produce.Wire
 	request.Version, request.CorrelationID, request.ClientID = next.version, next.id, c.cfg.ClientID
-	c.out, err = c.encoder.Encode(request, c.gather || request.small())
+	c.out, err = c.encoder.Encode(request, c.gather || request.within(smallBytes))
 	return err
 }
 
