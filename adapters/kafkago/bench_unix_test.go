@@ -3,6 +3,7 @@
 package omnikafkago
 
 import (
+	"context"
 	"runtime"
 	"slices"
 	"syscall"
@@ -79,6 +80,14 @@ func (l *load) completion(messages []kafka.Message, err error) {
 	l.outcomes <- outcome{messages, time.Now(), err}
 }
 
+// write calls the writer as programs do, by its type. Through an interface, each call would allocate its arguments.
+func (l *load) write(ctx context.Context, m kafka.Message) error {
+	if w, ours := l.writer.(*Writer); ours {
+		return w.WriteMessages(ctx, m)
+	}
+	return l.writer.(*kafka.Writer).WriteMessages(ctx, m)
+}
+
 // send sends messages and waits for them. If rate is set, it sends those of each millisecond together, and returns the latency of
 // each. Otherwise it reads no clock, whose cost would count as the writer's.
 func (l *load) send(b *testing.B, messages, rate int) []time.Duration {
@@ -93,7 +102,7 @@ func (l *load) send(b *testing.B, messages, rate int) []time.Duration {
 			if rate > 0 {
 				m.Time = time.Now()
 			}
-			if err := l.WriteMessages(b.Context(), m); err != nil {
+			if err := l.write(b.Context(), m); err != nil {
 				l.completion(nil, err)
 				return
 			}

@@ -50,15 +50,17 @@ func (w *Writer) partitioner() omnibus.PartitionerFunc {
 
 // partitions has the state of the partitions in use.
 type partitions struct {
-	mu struct {
-		sync.RWMutex
-		all map[topicPartition]*partition
+	last atomic.Pointer[topic] // spares a writer of one topic the lock and the lookup
+	mu   struct {
+		sync.Mutex
+		topics map[string]*topic
 	}
 }
 
-type topicPartition struct {
-	topic  string
-	number int32
+// topic is immutable. It is replaced when a higher partition is used.
+type topic struct {
+	name       string
+	partitions []*partition
 }
 
 type partition struct {
@@ -72,23 +74,28 @@ type partition struct {
 	err     error
 }
 
-func (ps *partitions) get(topic string, number int32) *partition {
-	key := topicPartition{topic, number}
-	ps.mu.RLock()
-	p := ps.mu.all[key]
-	ps.mu.RUnlock()
-	if p != nil {
-		return p
+func (ps *partitions) get(name string, number int32) *partition {
+	if t := ps.last.Load(); t != nil && t.name == name && int(number) < len(t.partitions) {
+		return t.partitions[number]
 	}
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	if ps.mu.all == nil {
-		ps.mu.all = make(map[topicPartition]*partition)
+	t := ps.mu.topics[name]
+	if t == nil || int(number) >= len(t.partitions) {
+		grown := &topic{name: name}
+		if t != nil {
+			grown.partitions = t.partitions // appending leaves the old topic's part as it is
+		}
+		for len(grown.partitions) <= int(number) {
+			grown.partitions = append(grown.partitions, new(partition))
+		}
+		if ps.mu.topics == nil {
+			ps.mu.topics = make(map[string]*topic)
+		}
+		t, ps.mu.topics[name] = grown, grown
 	}
-	if ps.mu.all[key] == nil {
-		ps.mu.all[key] = new(partition)
-	}
-	return ps.mu.all[key]
+	ps.last.Store(t)
+	return t.partitions[number]
 }
 
 // completed is the callback of a message. It leaves the call of Completion to the next message's callback if that

@@ -59,6 +59,9 @@ func (w *Writer) check(messages []kafka.Message) error {
 // and the headers.
 func size(m *kafka.Message) int64 {
 	const fields = 4 + 1 + 1 + 4 + 4 + 8
+	if len(m.Headers) == 0 {
+		return int64(fields + len(m.Key) + len(m.Value) + 1)
+	}
 	var scratch [binary.MaxVarintLen64]byte
 	varint := func(n int) int { return binary.PutVarint(scratch[:], int64(n)) }
 	bytes := fields + len(m.Key) + len(m.Value) + varint(len(m.Headers))
@@ -142,9 +145,7 @@ func (w *Writer) enqueue(ctx context.Context, producer *omnibus.Producer, messag
 	clear(offer[:])
 	w.offers.Put(offer)
 	if flush {
-		ended, end := context.WithCancel(context.Background())
-		end()
-		producer.Flush(ended) // ends the lingering, and does not wait
+		producer.Flush(w.ended) // ends the lingering, and does not wait
 	}
 	if w.Async {
 		return failure(errs)

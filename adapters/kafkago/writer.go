@@ -74,6 +74,7 @@ type Writer struct {
 	used       limits                   // set with the producer
 	callback   func(omnibus.Ack, error) // completed; a method value would be allocated for each call
 	offers     sync.Pool                // of *[1]kafka.Message, for the Balancer: the caller's slice would escape to the heap
+	ended      context.Context          // for Flush
 	partitions partitions
 	stats      stats
 	origin     *kafka.Writer // set by NewWriter; its transport counts the dials
@@ -109,6 +110,9 @@ func (w *Writer) open() (*omnibus.Producer, error) {
 			return nil, err
 		}
 		w.mu.producer, w.used, w.callback = producer, w.limits(), w.completed
+		ended, end := context.WithCancel(context.Background())
+		end()
+		w.ended = ended
 		w.offers.New = func() any { return new([1]kafka.Message) }
 	}
 	w.calls.Add(1)
