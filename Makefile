@@ -3,9 +3,9 @@
 # make test-all   what CI runs beside it: staticcheck, everything with the race detector, and all that takes long, most of it on real Kafka
 # make check   another name of make test
 # make fuzz    each fuzz test of all modules for FUZZTIME, two minutes if it is not set
-# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: under 25 minutes on a machine
+# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about 35 minutes on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
-#              compiler also librdkafka
+#              compiler also librdkafka, on Linux also far, lossy, narrow and cut lines
 # make bench-quick   the same in under 2 minutes, of less worth and without the cluster
 # make sim     the sender's core against the model of the brokers: SEEDS schedules, from the seed FROM on, or as many as
 #              SECONDS allow; one of them, with its trace: go run ./internal/sim/simulate -seed 17. Then the whole

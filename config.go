@@ -86,9 +86,9 @@ type Config struct {
 	// ZstdLevel is the level for zstd, from -131072 (fast) to 22 (small). Default 3, which zstd also uses for 0. Here
 	// -1 is a level, not None. Java: compression.zstd.level.
 	ZstdLevel int
-	// NewCompressor lets a program replace the implementation of a codec, for example by a C library. It is called once by
-	// each compression worker, possibly concurrently, with the codec and its level (0 for snappy). If it returns nil, the
-	// built-in implementation is used. Default nil. Java: none.
+	// NewCompressor lets a program replace the implementation of a codec, for example by a C library. Each compression
+	// worker calls it when it first needs a codec and level, possibly concurrently. The level is 0 for snappy and for LZ4's
+	// fast compressor. If it returns nil, the built-in implementation is used. Default nil. Java: none.
 	NewCompressor func(codec Compression, level int) Compressor
 
 	// BatchBytes is the size of a full batch, before compression. A full batch is sent without lingering if its
@@ -125,7 +125,7 @@ type Config struct {
 	// MaxInFlight is the number of unanswered Produce requests per broker connection. Range 1 and more, but at most 5
 	// with idempotence, because a broker remembers only the last five batches of a producer. Default 5. Fewer requests
 	// reduce throughput over long distances. Without idempotence, 1 preserves the order of records. If socket buffers
-	// are too small for the distance, the producer opens up to eight connections to a broker, but only one if
+	// are too small for the distance, the producer opens up to 16 connections to a broker, but only one if
 	// MaxInFlight is below 5. A request may be held back for up to 4 ms so that its batches fill. That happens while
 	// the broker has 256 unanswered batches, or while it has two unanswered requests and no batch that is ready is
 	// full. Java: max.in.flight.requests.per.connection.

@@ -9,6 +9,7 @@
 //	rivals              sarama and kafka-go: a module and a command of their own
 //	rivals/librdkafka   librdkafka through confluent-kafka-go, with cgo: likewise
 //	internal/nullack    a broker that answers at once, in a process of its own
+//	internal/line       distance, width and loss between client and broker
 //	internal/cluster    real Kafka, which cmd/kafka runs
 //	internal/drive      runs a load, and measures its cost to the process
 //	internal/measure    one run

@@ -13,8 +13,9 @@ import (
 const (
 	// dialAgain is the time after which an address that has not answered is dialed again, and then every dialNext. Otherwise a
 	// lost first packet is sent again only after 1, 3, 7 and 15 seconds, and it takes that long to notice that a line is back.
-	// Only the first attempt lasts longer than dialAgain, so that a long outage does not pile up sockets.
 	dialAgain = time.Second
+	// dialAgainFor limits the attempts after the first, so that a long outage does not pile up sockets.
+	dialAgainFor = 3 * time.Second
 	// dialNext is the delay before the next address is dialed while the earlier ones have not answered (RFC 8305).
 	dialNext = 150 * time.Millisecond
 )
@@ -51,7 +52,7 @@ func dialAny(ctx context.Context, addresses []string, dial func(ctx context.Cont
 		a, within := attempt{address: address}, ctx
 		if again {
 			var stop func()
-			within, stop = context.WithTimeout(ctx, dialAgain)
+			within, stop = context.WithTimeout(ctx, dialAgainFor)
 			defer stop()
 		}
 		defer func() {

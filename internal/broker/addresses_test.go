@@ -36,7 +36,7 @@ func TestAnAddressThatIsBackIsReachedAtOnce(t *testing.T) {
 		var sockets atomic.Int32
 		_, err := dialAny(ctx, []string{"1"}, func(ctx context.Context, _ string) (net.Conn, error) {
 			defer sockets.Add(-1)
-			if open := sockets.Add(1); open > 8 {
+			if open := sockets.Add(1); open > 22 {
 				t.Errorf("%d attempts are under way", open)
 			}
 			if time.Now().After(back) {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -242,6 +243,9 @@ func BenchmarkConnect(b *testing.B) {
 }
 
 func TestATinyRequestOnAnIdleConnectionIsWrittenByItsCaller(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has a known minimum for a socket's buffer")
+	}
 	const answers = 200
 	counters := new(Counters)
 	c, err := Connect(t.Context(), &Config{Counters: counters, SendBufferBytes: 1}, loopback(t, acking(t, answers)))

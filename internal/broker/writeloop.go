@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"time"
 )
 
@@ -41,12 +42,13 @@ func (c *Conn) send(next *call) bool {
 	return c.endCall(sent > 0, err)
 }
 
-// directBytes is the size of a request that an empty socket accepts without blocking, however small its buffer is.
+// directBytes is the size of a request that an empty socket accepts without blocking. Linux gives no socket less
+// than 4,608 bytes.
 const directBytes = 2 << 10
 
 // fitsAtOnce reports whether writing the call to an empty socket neither blocks nor runs the application's code or Handler.Done.
 func (c *Conn) fitsAtOnce(next *call) bool {
-	return !c.gather && next.produce != nil && next.expectsAnswer && next.produce.Wire.within(directBytes-len(c.cfg.ClientID))
+	return runtime.GOOS == "linux" && !c.gather && next.produce != nil && next.expectsAnswer && next.produce.Wire.within(directBytes-len(c.cfg.ClientID))
 }
 
 // writeDirectly sends a call on the goroutine of Produce. Waking the write loop would also wake a thread, which costs a tenth of

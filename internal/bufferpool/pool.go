@@ -80,6 +80,9 @@ func (p *Pool) accountLocked(id int32) *Account {
 	return a
 }
 
+// leaderlessBytesMax limits NoLeader's share. In a large pool a 32nd would lie idle, while it could be in flight to a far broker.
+const leaderlessBytesMax = 1 << 20
+
 // SetAccounts sets the accounts that have a share. It must be called whenever the brokers that are written to change. NoLeader
 // always has a share. Half of the pool is divided into equal shares for the brokers, in whole KiB. If there are brokers, NoLeader
 // and Callbacks have at most a 32nd of the pool each. An account that has lost its share keeps its memory until that is returned,
@@ -91,10 +94,13 @@ func (p *Pool) SetAccounts(ids []int32) {
 	others, _ := slices.BinarySearch(named, 0) // ids below 0 are not brokers
 	brokers := len(named) - others
 	reserve := p.total / 2 / int64(len(named)) &^ 1023
+	leaderless := reserve
 	if brokers > 0 {
 		reserve = min(reserve, p.total/32&^1023)
+		leaderless = min(reserve, leaderlessBytesMax)
 	}
-	share := (p.total/2 - reserve*int64(others)) / int64(max(brokers, 1)) &^ 1023
+	reserved := reserve*int64(others-1) + leaderless
+	share := (p.total/2 - reserved) / int64(max(brokers, 1)) &^ 1023
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -102,13 +108,16 @@ func (p *Pool) SetAccounts(ids []int32) {
 		a.share = 0
 	}
 	for i, id := range named {
-		if i < others {
-			p.accountLocked(id).share = reserve
-		} else {
-			p.accountLocked(id).share = share
+		switch a := p.accountLocked(id); {
+		case id == NoLeader:
+			a.share = leaderless
+		case i < others:
+			a.share = reserve
+		default:
+			a.share = share
 		}
 	}
-	p.mu.brokers, p.mu.shared, p.mu.over = brokers, p.total-reserve*int64(others)-share*int64(brokers), 0
+	p.mu.brokers, p.mu.shared, p.mu.over = brokers, p.total-reserved-share*int64(brokers), 0
 	for _, a := range p.mu.accounts {
 		p.mu.over += a.over()
 	}

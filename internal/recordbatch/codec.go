@@ -74,13 +74,15 @@ func AtLevel(n int) Level { return Level{n: n, explicit: true} }
 // Explicit returns the level and whether it was set explicitly.
 func (l Level) Explicit() (n int, ok bool) { return l.n, l.explicit }
 
-// Of returns the level as the codec's own libraries count it, with the defaults of gzip and zstd resolved.
+// Of returns the level as the codec's own libraries count it, with Java's defaults resolved.
 func (l Level) Of(codec Codec) int {
 	switch {
 	case codec == Gzip && (!l.explicit || l.n == gzipLevelJavaDefault):
 		return gzipLevelDefault
 	case codec == Zstd && (!l.explicit || l.n == zstdLevelJavaDefault):
 		return zstdLevelDefault
+	case codec == LZ4 && l.n == lz4LevelJavaDefault:
+		return 0 // the fast compressor
 	}
 	return l.n
 }

@@ -91,7 +91,7 @@ func (b *Batch) SplitAround(culprits map[int]error) ([]Part, error) {
 }
 
 // parts makes a batch of each stretch, with memory from outside the pool. The slabs of the whole batch stay charged to the pool
-// until all parts are done. So a split takes at most as much memory again as the pool has. Each part holds a reference to the
+// until all parts are done. So each split takes as much memory again as the batch has. Each part holds a reference to the
 // whole batch.
 func (b *Batch) parts(records []Stored, cut []stretch) []Part {
 	parts := make([]Part, 0, len(cut))

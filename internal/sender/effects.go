@@ -221,7 +221,7 @@ type link struct {
 	conn   *broker.Conn
 }
 
-// BeforeWrite seals the batches. It runs on the connection's write loop, so the checksum costs the send loop nothing and brings
+// BeforeWrite seals the batches. Except for tiny requests it runs on the write loop, so the checksum costs the send loop nothing and brings
 // the records into the cache for the write that follows.
 func (k *link) BeforeWrite(p *broker.ProduceCall) {
 	for _, b := range p.Tag.(*core.Request).Batches {

@@ -249,7 +249,10 @@ func (s *Sender) Lead(brokers []core.Broker, leaders []core.Leader) {
 
 // Flush makes all batches that exist now leave without lingering. It returns when all of them have their outcome or ctx ends.
 func (s *Sender) Flush(ctx context.Context) error {
-	done := make(chan struct{})
+	var done chan struct{}
+	if ctx.Err() == nil {
+		done = make(chan struct{})
+	}
 	s.post(func(now time.Duration) {
 		s.catchUp(now) // with the records that were appended before Flush was called
 		s.core.Flush(now, done)

@@ -15,8 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
-// effort is how much a report measures: on the null-ack broker, on roads, and on Kafka. Each part has a
-// time limit.
+// effort is how much a report measures: on the null-ack broker, on roads, and on Kafka.
 type effort struct {
 	null, roads, warmUp, kafka part
 }
@@ -26,7 +25,7 @@ type part struct {
 	span, within  time.Duration
 }
 
-// full takes about half an hour, quick less than 2, on an idle machine with two cores.
+// full takes about 35 minutes, quick less than 2, on an idle machine with two cores.
 func full() effort {
 	return effort{
 		null:   part{rounds: 1, pairs: 8, span: 500 * time.Millisecond, within: 8 * time.Minute},
@@ -86,7 +85,7 @@ func reportCommand(ctx context.Context, args []string, s Streams) error {
 	if *short {
 		r.NoRoads, r.NoKafka = "a quick look has no time for them", "a quick look has no time for them"
 	} else {
-		r.Failures = append(r.Failures, how.roads.run(ctx, &r, onRoad, nil, s), how.onKafka(ctx, &r, s))
+		r.Failures = append(r.Failures, how.onRoads(ctx, &r, s), how.onKafka(ctx, &r, s))
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -98,8 +97,6 @@ func reportCommand(ctx context.Context, args []string, s Streams) error {
 	}
 	return errors.Join(err, write(*markdown, s.Out, page(*markdown, r)), write(*chart, s.Out, r.WriteChart), failed(r.Failures))
 }
-
-func onRoad(w *workload.Workload) bool { return w.Road != nil }
 
 func onKafka(w *workload.Workload) bool { return w.Kafka }
 
@@ -117,6 +114,15 @@ func (p part) run(ctx context.Context, r *report.Report, belongs func(*workload.
 	}.Do(ctx)
 	r.Results = append(r.Results, results...)
 	return err
+}
+
+// onRoads runs the workloads on roads. If this system cannot make a line, the report contains the reason.
+func (e effort) onRoads(ctx context.Context, r *report.Report, s Streams) error {
+	lines := runIsolated(ctx, []string{"-h"}, Streams{})
+	if lines != nil {
+		r.NoRoads = "those with a line need Linux with user namespaces and a TUN device: " + lines.Error()
+	}
+	return e.roads.run(ctx, r, func(w *workload.Workload) bool { return w.Road != nil && (lines == nil || !w.Road.HasLine()) }, nil, s)
 }
 
 // onKafka starts a real cluster and runs the workloads for it. If the cluster cannot be started, the report contains the reason.

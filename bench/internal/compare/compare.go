@@ -45,8 +45,8 @@ type Plan struct {
 // RunCommand is the argument with which a program executes one run and prints its measure.Result.
 const RunCommand = "run"
 
-// Do runs all rounds and returns the results in the order of the runs. A client that fails with a workload does not run
-// it again. The other clients go on, and the error contains all failures.
+// Do runs all rounds and returns the results in the order of the runs. A client that fails with a workload does not
+// begin it again. The other clients go on, and the error contains all failures.
 func (p Plan) Do(ctx context.Context) ([]measure.Result, error) {
 	r := rounds{plan: p, failed: make(map[string]bool)}
 	r.together(ctx)
@@ -130,7 +130,10 @@ func (r *rounds) together(ctx context.Context) {
 	for _, w := range slices.Backward(r.plan.Workloads) {
 		for round := range r.plan.Rounds + r.plan.PairRounds {
 			for _, c := range r.plan.Candidates {
-				if !w.Road.Waits() || !c.runs(w) || ctx.Err() != nil {
+				noting.Lock()
+				failed := r.failed[c.Name+" "+w.ID]
+				noting.Unlock()
+				if !w.Road.Waits() || !c.runs(w) || failed || ctx.Err() != nil {
 					continue
 				}
 				runs.Go(func() {

@@ -20,7 +20,7 @@ type Summary struct {
 	// CPUNanosMin and CPUNanosMedian are the CPU nanoseconds for each record.
 	CPUNanosMin    float64 `json:"cpu_ns_per_record_min"`
 	CPUNanosMedian float64 `json:"cpu_ns_per_record_median"`
-	// RateMedian is the median of the records per second.
+	// RateMedian is the median of the records per second, over the rounds without a failure.
 	RateMedian float64 `json:"records_per_second_median"`
 	// P50 and P99 are the medians of the rounds' latencies, 0 if none was measured.
 	P50 time.Duration `json:"p50_median_ns,omitempty"`
@@ -55,7 +55,7 @@ func Summarize(results []measure.Result) []Summary {
 			Resumed:        time.Duration(medianOf(delivered, func(r measure.Result) float64 { return float64(r.Resumed) })),
 			CPUNanosMin:    best.CPUNanos,
 			CPUNanosMedian: medianOf(all, func(r measure.Result) float64 { return r.CPUNanos }),
-			RateMedian:     medianOf(all, func(r measure.Result) float64 { return r.RecordsPerSecond }),
+			RateMedian:     medianOf(delivered, func(r measure.Result) float64 { return r.RecordsPerSecond }),
 			P50:            time.Duration(medianOf(all, P50)),
 			P99:            time.Duration(medianOf(all, P99)),
 		})
@@ -114,7 +114,11 @@ func BestRival(summaries []Summary, ours string, w workload.Workload) (best Summ
 		if s.Workload != w.ID || s.Client == ours || s.Client == client.FloorName {
 			continue
 		}
-		if !ok || s.Rounds > best.Rounds || s.Rounds == best.Rounds && merit(s, w) < merit(best, w) {
+		more := s.Rounds - best.Rounds
+		if w.Road.Waits() { // all clients run all rounds
+			more = 0
+		}
+		if !ok || more > 0 || more == 0 && merit(s, w) < merit(best, w) {
 			best, ok = s, true
 		}
 	}
@@ -139,12 +143,12 @@ func merit(s Summary, w workload.Workload) float64 {
 }
 
 // Ratio returns our figure divided by that of the best rival: the least CPU time for each record, or on a road the median
-// time for the records or for resuming. It returns 0 if there is no rival.
+// time for the records or for resuming. It returns 0 if there is no rival, or if either mostly failed.
 func Ratio(summaries []Summary, ours string, w workload.Workload) float64 {
 	own, ran := Of(summaries, ours, w.ID)
 	rival, ok := BestRival(summaries, ours, w)
 	switch {
-	case !ran || !ok:
+	case !ran || !ok || math.IsInf(merit(own, w), 1) || math.IsInf(merit(rival, w), 1):
 		return 0
 	case w.Road == nil:
 		return own.CPUNanosMin / rival.CPUNanosMin

@@ -132,6 +132,7 @@ func (p *process) ask(order string, n int64, want string) ([]string, error) {
 	if !p.out.Scan() {
 		return nil, p.explain(errors.Join(errors.New("the program has ended"), p.out.Err()))
 	}
+	os.RemoveAll(p.dir) // the program has read its files, and may be killed without Close
 	words := strings.Fields(p.out.Text())
 	if len(words) < 2 || words[0] != want {
 		return nil, p.explain(fmt.Errorf("%s was answered with %q", order, p.out.Text()))

@@ -64,7 +64,8 @@ func (t *travel) speed(ctx context.Context, result *Result) error {
 	result.Wire = counts.Less(t.before)
 	switch {
 	case !finished:
-		result.RecordsPerSecond = float64(result.Wire.Records) / t.Workload.Road.Within.Seconds()
+		result.Records = int(result.Wire.Records) // includes batches that were sent again, in the client's favour
+		result.RecordsPerSecond = float64(result.Records) / t.Workload.Road.Within.Seconds()
 	case t.err != nil:
 		result.Failure, _, _ = strings.Cut(t.err.Error(), "\n")
 	default:

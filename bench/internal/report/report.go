@@ -28,7 +28,7 @@ type Report struct {
 	Results    []measure.Result
 	// Kafka is the version of the real cluster, "" if there was none. NoKafka is then the reason.
 	Kafka, NoKafka string
-	// NoRoads is the reason why no workload on a road was run.
+	// NoRoads is the reason why workloads on roads were not run.
 	NoRoads string
 	// Failures are the errors of failed runs.
 	Failures []error

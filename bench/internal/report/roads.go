@@ -30,16 +30,25 @@ func (p *page) roads() {
 		for _, name := range clients {
 			cells = append(cells, p.onRoad(name, w))
 		}
-		ratio, verdict := compare.Ratio(p.summaries, p.ours, w), ""
-		if ratio >= 1.005 {
-			verdict = "lost"
-		}
-		p.row(append(cells, fmt.Sprintf("**%.2f**", ratio), verdict)...)
+		p.row(append(cells, p.verdict(w)...)...)
 	}
 	p.line("\nFigures are medians over the rounds, without a warm-up. Records have 1 KiB and go to %d partitions unless the title says otherwise; in Z,", workload.RoadPartitions)
 	p.line("100 small records a second. Each client has %d MiB for records. %s keeps its other defaults, and the rivals have the settings below.", workload.RoadBufferBytes>>20, p.ours)
-	p.line("In P to T a run ends after 10 s at the latest. The line delays and drops IP packets of 9,000 bytes (bench/internal/line);")
+	p.line("In P to T a run ends after 10 s at the latest; Z ignores records that timed out. The line delays and drops IP packets of 9,000 bytes (bench/internal/line);")
 	p.line("%s.\n", p.Machine.TCP)
+}
+
+// verdict returns the cells for the ratio and for a defeat.
+func (p *page) verdict(w workload.Workload) []string {
+	own, _ := compare.Of(p.summaries, p.ours, w.ID)
+	ratio, cells := compare.Ratio(p.summaries, p.ours, w), []string{"-", ""}
+	if ratio > 0 {
+		cells[0] = fmt.Sprintf("**%.2f**", ratio)
+	}
+	if ratio >= 1.005 || own.Failures > 0 {
+		cells[1] = "lost"
+	}
+	return cells
 }
 
 // onRoad returns a client's cell.

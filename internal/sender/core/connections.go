@@ -60,10 +60,17 @@ func (c *Core) carried(r *Request, bytes int) {
 	if r.Held == 0 || c.Config.ConnectionsMax <= 1 || s.dialing > 0 || c.now < s.moreAt || c.closing {
 		return
 	}
-	s.each = r.Held
 	have := len(n.inUse())
-	for want := min(max(2*have, have+r.Node.grown), c.Config.ConnectionsMax, c.movable(n)); have < want; have++ {
-		c.connectFurther(n)
+	if have > 1 && r.Held < s.each/2 {
+		return // the connections share a line that is full
+	}
+	if have == 1 || r.Held > s.each {
+		s.each = r.Held
+	}
+	want := min(max(2*have, have+r.Node.grown), c.Config.ConnectionsMax, c.movable(n))
+	for range want - have {
+		// Until they have their own responses, the new connections together get what one may have in flight.
+		c.connectFurther(n, flight{most: max(r.Node.flight.most/(want-have), flightMin)})
 	}
 }
 
@@ -78,7 +85,7 @@ func (c *Core) movable(n *Node) (count int) {
 }
 
 // connectFurther opens one more connection to a broker.
-func (c *Core) connectFurther(first *Node) {
+func (c *Core) connectFurther(first *Node, limit flight) {
 	s := &first.connections
 	s.dialing++
 	i := slices.IndexFunc(s.further, func(n *Node) bool { return n.link == linkDown && len(n.departures) == 0 })
@@ -89,7 +96,7 @@ func (c *Core) connectFurther(first *Node) {
 		s.further = append(s.further, n)
 	}
 	n := s.further[i]
-	n.Address, n.link, n.spare, n.flight = first.Address, linkConnecting, false, first.flight
+	n.Address, n.link, n.spare, n.flight = first.Address, linkConnecting, false, limit
 	c.do.Connect(n)
 }
 

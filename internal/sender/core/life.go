@@ -10,10 +10,13 @@ import (
 // pressureBatches is the number of batches that leave early when a caller is blocked for memory.
 const pressureBatches = 64
 
-// Flush makes all queued batches leave, and closes done when all batches that exist now have an outcome.
+// Flush makes all queued batches leave, and closes done when all batches that exist now have an outcome. done is nil if
+// nobody waits.
 func (c *Core) Flush(now time.Duration, done chan<- struct{}) {
 	c.now = now
-	c.open.closeWhenDone(done)
+	if done != nil {
+		c.open.closeWhenDone(done)
+	}
 	c.hurryAll(recordbatch.ReasonFlush)
 	c.endFlushes()
 }

@@ -82,7 +82,7 @@ func (f *flight) learn(behind int, took, way, patience time.Duration) {
 	span := min(max(flightTime, 2*f.least), max(patience/4, flightTime))
 	carried := int(min(float64(behind)*float64(span)/float64(took), math.MaxInt32))
 	if took <= span { // more bytes might have arrived in this time, had they been in flight
-		carried = max(carried, cmp.Or(f.most, flightFirst))
+		carried = max(carried, cmp.Or(f.most, 2*flightFirst))
 	}
 	f.most = max(carried, flightMin)
 }
@@ -93,7 +93,8 @@ func (f *flight) learn(behind int, took, way, patience time.Duration) {
 // called before learn, and reports whether it had both witnesses.
 func (f *flight) leap(behind int, took time.Duration, width int) bool {
 	longer := max((took - f.took).Abs(), took/1024)
-	if width == 0 || took < FarAway || took >= flightTime || behind < f.behind/2*3 || longer > took/16 {
+	more := behind >= f.behind/2*3 && behind-f.behind >= flightMin/2 // fewer bytes would be lost in the jitter of any line
+	if width == 0 || took < FarAway || took >= flightTime || !more || longer > took/16 {
 		return false
 	}
 	bytesPerSecond := min(float64(behind-f.behind)/longer.Seconds(), float64(width))
@@ -101,7 +102,7 @@ func (f *flight) leap(behind int, took time.Duration, width int) bool {
 	return true
 }
 
-// full reports whether the last response took about as long as the limit allows.
+// full reports whether the line is known to be slow: the last response took more than half of flightTime.
 func (f *flight) full() bool { return f.took > flightTime/2 }
 
 // batchMost returns the maximum size of a request to the node, unless it is a single record. It is half of what may be in flight,
@@ -139,7 +140,7 @@ func (c *Core) pace(r *Request, err error) {
 	patience := time.Duration(c.Config.ProduceTimeoutMillis) * time.Millisecond
 	most := cmp.Or(w.most, c.Config.RequestBytesMax)
 	switch share := r.Node.flight.most / c.Config.InFlightMax; {
-	case leapt && share > c.requestBytes(r.Node) && r.Node.grown >= c.Config.InFlightMax:
+	case leapt && w.took <= patience/8 && share > c.requestBytes(r.Node) && r.Node.grown >= c.Config.InFlightMax:
 		w.bytes = min(share, most)
 	case r.window != c.requestBytes(r.Node): // the request left before the last change of the window
 	case w.took > patience/4:

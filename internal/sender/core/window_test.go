@@ -41,14 +41,15 @@ func TestTheLimitLeapsOnlyWithTwoWitnesses(t *testing.T) {
 		took          time.Duration
 		want          int
 	}{
-		"both":                             {32_000, 100 << 20, took + time.Millisecond, 11_984_000},
-		"a narrower line":                  {32_000, 1_000_000, took + time.Millisecond, 749_000},
-		"the width is not known":           {32_000, 0, took, flightFirst},
-		"a proxy before a narrow line":     {32_000, 100 << 20, 2 * took, flightFirst},
-		"the last response was slow":       {32_000, 100 << 20, took / 2, flightFirst},
-		"no more bytes than the last time": {16_000, 100 << 20, took, flightFirst},
+		"both":                             {31_000, 100 << 20, took + time.Millisecond, 11_984_000},
+		"a narrower line":                  {31_000, 1_000_000, took + time.Millisecond, 749_000},
+		"the width is not known":           {31_000, 0, took, flightFirst},
+		"a proxy before a narrow line":     {31_000, 100 << 20, 2 * took, flightFirst},
+		"the last response was slow":       {31_000, 100 << 20, took / 2, flightFirst},
+		"hardly more bytes":                {22_600, 100 << 20, took, flightFirst},
+		"no more bytes than the last time": {15_000, 100 << 20, took, flightFirst},
 	} {
-		f := flight{most: flightFirst, behind: 16_000, took: took}
+		f := flight{most: flightFirst, behind: 15_000, took: took}
 		if f.leap(c.behind, c.took, c.width); f.most/1000 != c.want/1000 {
 			t.Errorf("%s: %d bytes may be in flight, want %d", name, f.most, c.want)
 		}

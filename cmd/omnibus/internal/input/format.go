@@ -177,13 +177,13 @@ func (t *texts) plain() bool {
 }
 
 // splitter returns the function that completes a plain record whose Value is a line, or nil if the line is all of it. The
-// function returns false if the line needs fill. headers are those of every record.
-func (t *texts) splitter(headers []omnibus.Header) func(*omnibus.Record) bool {
+// function returns false if the line needs fill. r is the reader of the lines.
+func (t *texts) splitter(r *Reader) func(*omnibus.Record) bool {
 	switch {
 	case t.mapping != nil:
 		return func(record *omnibus.Record) bool {
-			record.Headers = headers
-			return t.mapping.search(record)
+			record.Headers = r.template.Headers
+			return t.mapping.search(record) && (record.Key != nil || !r.keyed) // Next notes the first line without a key
 		}
 	case t.separator != nil:
 		return func(record *omnibus.Record) (found bool) {

@@ -15,13 +15,15 @@ import (
 type layouts struct {
 	first *part
 	bytes int // memory of the tree, roughly
+	rest  int // how many more lines are not learned
 }
 
 // Limits for lines whose field names are data, so that each has a layout of its own.
 const (
 	layoutsBytesMax = 1 << 20
 	partBytes       = 100 // without its text
-	alternativesMax = 8
+	alternativesMax = 16
+	restLines       = 64 // after a line that had no room, since the next ones may have none either
 )
 
 // part is a fixed part of a layout.
@@ -122,7 +124,8 @@ func beginsNumber(c byte) bool { return c-'0' <= 9 || c == '-' }
 
 // learn adds the layout of a valid text, whose paths are at the spans.
 func (l *layouts) learn(text []byte, spans []span) {
-	if l.bytes+len(text) > layoutsBytesMax {
+	if l.rest > 0 || l.bytes+len(text) > layoutsBytesMax {
+		l.rest--
 		return
 	}
 	s, link := jsonScan{text: text}, &l.first
@@ -131,6 +134,7 @@ func (l *layouts) learn(text []byte, spans []span) {
 		end, gap := s.nextGap(i, len(parts) > 0 && i < len(text) && text[i] == '"')
 		p := l.insert(link, text[i:end], gap)
 		if p == nil {
+			l.rest = restLines
 			return
 		}
 		p.at, parts, link = i, append(parts, p), &p.next

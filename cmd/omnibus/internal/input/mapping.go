@@ -102,7 +102,7 @@ func (m *mapping) apply(ctx context.Context, record *omnibus.Record, value []byt
 	return m.set(ctx, record, line)
 }
 
-// search is apply for a mapping that has only paths. It returns false if the record needs jq, has no key, or is bad input.
+// search is apply for a mapping that has only paths. It returns false if the record needs jq or is bad input.
 func (m *mapping) search(record *omnibus.Record) (ok bool) {
 	if m.found, ok = m.paths.Find(record.Value, m.found); !ok {
 		return false
@@ -113,8 +113,7 @@ func (m *mapping) search(record *omnibus.Record) (ok bool) {
 			return true
 		}
 	}
-	err := m.set(context.Background(), record, line) // only jq uses the context
-	return err == nil && (m.key == nil || record.Key != nil)
+	return m.set(context.Background(), record, line) == nil // only jq uses the context
 }
 
 // set sets the record's key, headers and timestamp from a line.

@@ -110,7 +110,7 @@ type Reader struct {
 	whole  bool                       // each source is one record
 	strip  bool                       // a carriage return at the end of a piece is removed
 	texts  bool                       // pieces are lines of any text
-	plain  bool                       // each piece is a value, or a key and a value, as it stands; all other fields are from template
+	plain  bool                       // each piece is a value, or a key and a value, as it stands; split or template has the other fields
 	split  func(*omnibus.Record) bool // for AtHand
 	typed  *typed                     // nil unless an input is a terminal
 	keyed  bool                       // --key was given and has found a key in each record so far
@@ -155,7 +155,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	if text, ok := r.parser.(*texts); ok {
 		r.texts = !r.whole
 		r.unasked = !o.FormatGiven && o.KeySeparator == nil && o.Delimiter == nil
-		r.split = text.splitter(r.template.Headers)
+		r.split = text.splitter(r)
 		r.plain = text.plain() && !r.strip && r.typed == nil && r.coded == nil
 	}
 	pieceBytesMax := s.RecordBytesMax

@@ -36,9 +36,12 @@ func TestARecordThatIsAcceptedDuringAnInterruptIsTheLast(t *testing.T) {
 }
 
 func TestLargeFilesGetLargeBatchesUnlessASizeIsSet(t *testing.T) {
-	for setting, want := range map[string]int{"linger.ms": bulkBatchBytes, "batch.size": 100_000, "max.request.size": 0, "buffer.memory": 0} {
+	for setting, want := range map[string]int{
+		"linger.ms=1": bulkBatchBytes, "batch.size=100": 100, "max.request.size=100000": 0, "buffer.memory=100000": 0, "acks=0": 0,
+	} {
 		var config omnibus.Config
-		if err := config.Set(setting, "100000"); err != nil {
+		name, value, _ := strings.Cut(setting, "=")
+		if err := config.Set(name, value); err != nil {
 			t.Fatal(err)
 		}
 		if forBulk(&config); config.BatchBytes != want {

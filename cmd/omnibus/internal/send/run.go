@@ -181,11 +181,13 @@ func (j *job) closeInput() {
 
 // From bulkBytes of input files on, batches are full at bulkBatchBytes. A broker that answers quickly would otherwise get a
 // request for every 16 KiB, which costs a third of the command's CPU time. Smaller files still spread over the partitions.
-const bulkBytes, bulkBatchBytes = 16 << 20, 256 << 10
+const bulkBytes, bulkBatchBytes = 64 << 20, 256 << 10
 
-// forBulk sets batch.size for large files, unless the user has set a size that it would have to fit.
+// forBulk sets batch.size for large files. It does not if batch.size, its maximum, max.request.size or buffer.memory is set, nor
+// with acks=0, where a topic refuses a large batch in silence.
 func forBulk(config *omnibus.Config) {
-	if config.BatchBytes == 0 && config.BatchBytesMax == 0 && config.MaxRequestBytes == 0 && config.BufferBytes == 0 {
+	sized := config.BatchBytes != 0 || config.BatchBytesMax != 0 || config.MaxRequestBytes != 0 || config.BufferBytes != 0
+	if !sized && config.Acks != omnibus.AcksNone {
 		config.BatchBytes = bulkBatchBytes
 	}
 }
@@ -197,7 +199,7 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	j.silence = &silence{Handler: j.config.Logger.Handler()}
 	j.config.Logger = slog.New(j.silence)
 	j.config.Trace, j.config.OnFailure = &omnibus.Trace{BatchDone: j.tally.addBatch}, j.failed
-	if _, total := j.source.Progress(); total >= bulkBytes && !j.Follow {
+	if _, total := j.source.Progress(); total >= bulkBytes && !j.Follow && j.pace == nil {
 		forBulk(&j.config)
 	}
 	if j.Topic != "" {

@@ -14,7 +14,7 @@ func (r *Reader) splitSimple(line []byte) bool {
 		return false
 	}
 	begin, open := 0, false
-	from, to := len(line), 0 // the part that is not ASCII
+	from, to := len(line), 0 // from the first to the last word that is not ASCII
 	for at := 0; at < len(line); at += 8 {
 		word := wordAt(line, at)
 		if word&highs != 0 {
