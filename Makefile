@@ -40,6 +40,12 @@ race := $(if $(compiler)$(filter true,$(CI)),-race)
 # Go 1.26's detector crashes now and then where a test's fake clock runs timers (golang/go#78156); that of 1.27 does not.
 detector := $(if $(findstring go1.26,$(shell go env GOVERSION)),GOTOOLCHAIN=go1.27.3)
 
+# A program built for the detector otherwise sleeps for a second before it exits.
+export GORACE ?= atexit_sleep_ms=0
+
+# Runs a command only on processors that have nothing else to do.
+idle := $(if $(shell chrt --idle 0 true 2> /dev/null && echo yes),chrt --idle 0,nice -n 19)
+
 # It has a go.mod of its own, so that the versions of its dependencies are not ours.
 staticcheck := go run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -56,11 +62,9 @@ WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 test = echo "== $(subst $(CURDIR),.,$(1)): go test $(2)"; began=$$SECONDS; \
 	(cd $(1) && $(if $(findstring -race,$(2)),$(detector)) go test -vet=off $(2) $(or $(3),./...)) || failed="$$failed $(subst $(CURDIR),.,$(1))"; \
 	echo "== $(subst $(CURDIR),.,$(1)): $$((SECONDS - began)) seconds";
-# $(analyze) runs staticcheck on all modules, and notes in $failed which it faults.
-analyze = $(foreach dir,$(modules),(cd $(dir) && $(staticcheck) ./...) || failed="$$failed staticcheck:$(subst $(CURDIR),.,$(dir))";)
 verdict = if [ -n "$$failed" ]; then echo "== failed:$$failed"; exit 1; fi; echo "== all passed"
 
-.PHONY: test test-all check fuzz sim sim-mutants chaos format vet lint staticcheck bench bench-quick release
+.PHONY: test test-all check fuzz sim sim-mutants chaos format vet lint staticcheck race-packages bench bench-quick release
 
 # -v says why Kafka was not started, if it was not.
 test: format vet lint
@@ -68,12 +72,21 @@ test: format vet lint
 	$(call test,$(CURDIR)/test,-v -run ComesBackFromKafka -count=1 -timeout 5m,.) \
 	$(verdict)
 
+# The module test mostly waits for brokers and timeouts. Meanwhile staticcheck and the compiler for the race detector get the
+# CPU time that it leaves.
 test-all:
-	@$(if $(race),,echo "== without the race detector: no C compiler";) failed=; $(analyze) \
+	@$(if $(race),,echo "== without the race detector: no C compiler";) failed=; \
+	$(idle) $(MAKE) --no-print-directory -k staticcheck race-packages & meanwhile=$$!; \
+	$(call test,$(CURDIR)/test,-p 1 -count=1 -timeout 45m) \
+	wait $$meanwhile || failed="$$failed staticcheck-or-compiler"; \
+	$(foreach dir,$(filter-out $(CURDIR)/test,$(filter $(measuring),$(modules))),$(call test,$(dir),-p 1 -count=1 -timeout 45m)) \
 	$(foreach dir,$(filter-out $(measuring),$(modules)),$(call test,$(dir),$(race) -timeout 20m)) \
 	$(foreach dir,$(filter $(measuring),$(modules)),$(call test,$(dir),$(race) -short -count=1 -timeout 10m)) \
-	$(foreach dir,$(filter $(measuring),$(modules)),$(call test,$(dir),-p 1 -count=1 -timeout 45m)) \
 	$(verdict)
+
+# Compiles all packages and their tests into Go's cache.
+race-packages:
+	@$(foreach dir,$(modules),(cd $(dir) && $(if $(race),$(detector)) go list $(race) -export -test -deps ./... > /dev/null);)
 
 check: test
 
@@ -88,7 +101,7 @@ lint:
 	go test -vet=off -short -timeout 10m ./internal/lint
 
 staticcheck:
-	@failed=; $(analyze) $(verdict)
+	@failed=; $(foreach dir,$(modules),(cd $(dir) && $(staticcheck) ./...) || failed="$$failed staticcheck:$(subst $(CURDIR),.,$(dir))";) $(verdict)
 
 # Without its limit, minimizing what is merely interesting takes most of the time.
 fuzz:

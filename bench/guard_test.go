@@ -2,7 +2,6 @@ package bench
 
 import (
 	"math"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -116,8 +115,7 @@ func contest(t *testing.T) []compare.Candidate {
 	if runtime.GOOS == "windows" {
 		program += ".exe"
 	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", program, "./cmd/bench")
-	build.Env = append(os.Environ(), "GOFLAGS=")
+	build := exec.CommandContext(t.Context(), "go", "build", "-race=false", "-cover=false", "-o", program, "./cmd/bench")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

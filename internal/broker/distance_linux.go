@@ -80,16 +80,20 @@ func (h *hold) look(now time.Time) int {
 	return info.heldSince(&last, span)
 }
 
+// busyRate is the throughput in bytes per second from which on loss slows a connection, even if its socket is empty just now.
+const busyRate = 1 << 20
+
 // heldSince returns the result of look, from the values now and those of the last check, a span earlier. If the round trip time
 // has risen, packets are queueing because the line is full. Then more connections would gain nothing. Without such a queue, lost
 // packets are no sign of a full line, but TCP slows down for them all the same.
 func (info *tcpInfo) heldSince(last *tcpInfo, span time.Duration) int {
 	held := info.windowMicros - last.windowMicros + info.sndbufMicros - last.sndbufMicros
-	lossy := info.resent > last.resent && info.unsentBytes > 0
+	rate := int(float64(info.ackedBytes-last.ackedBytes) / span.Seconds())
+	lossy := info.resent > last.resent && (info.unsentBytes > 0 || rate >= busyRate)
 	if held < uint64(span.Microseconds()/2) && !lossy || info.rttMicros > info.rttMinMicros*3/2 {
 		return 0
 	}
-	return int(float64(info.ackedBytes-last.ackedBytes) / span.Seconds())
+	return rate
 }
 
 // progressOf returns the progress of a connection.

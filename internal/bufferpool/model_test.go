@@ -36,7 +36,7 @@ func (m *model) share(id int32) int64 {
 	half, brokers := m.pool.total/2, int64(len(m.named))
 	reserve := half &^ 1023
 	if brokers > 0 {
-		reserve = min(half/(brokers+1), m.pool.total/32, leaderlessBytesMax) &^ 1023
+		reserve = min(half/(brokers+1), m.pool.total/32, max(1<<20, m.pool.total/64)) &^ 1023
 	}
 	switch {
 	case id == NoLeader:

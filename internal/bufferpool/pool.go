@@ -80,13 +80,10 @@ func (p *Pool) accountLocked(id int32) *Account {
 	return a
 }
 
-// leaderlessBytesMax limits NoLeader's share. In a large pool a 32nd would lie idle, while it could be in flight to a far broker.
-const leaderlessBytesMax = 1 << 20
-
 // SetAccounts sets the accounts that have a share. It must be called whenever the brokers that are written to change. NoLeader
 // always has a share. Half of the pool is divided into equal shares for the brokers, in whole KiB. If there are brokers, NoLeader
-// and Callbacks have at most a 32nd of the pool each. An account that has lost its share keeps its memory until that is returned,
-// as part of the shared half.
+// and Callbacks have at most a 32nd of the pool each; above 1 MiB a 64th, since these shares mostly lie idle. An account that
+// has lost its share keeps its memory until that is returned, as part of the shared half.
 func (p *Pool) SetAccounts(ids []int32) {
 	named := slices.Concat(ids, []int32{NoLeader})
 	slices.Sort(named)
@@ -94,13 +91,10 @@ func (p *Pool) SetAccounts(ids []int32) {
 	others, _ := slices.BinarySearch(named, 0) // ids below 0 are not brokers
 	brokers := len(named) - others
 	reserve := p.total / 2 / int64(len(named)) &^ 1023
-	leaderless := reserve
 	if brokers > 0 {
-		reserve = min(reserve, p.total/32&^1023)
-		leaderless = min(reserve, leaderlessBytesMax)
+		reserve = min(reserve, min(p.total/32, max(1<<20, p.total/64))&^1023)
 	}
-	reserved := reserve*int64(others-1) + leaderless
-	share := (p.total/2 - reserved) / int64(max(brokers, 1)) &^ 1023
+	share := (p.total/2 - reserve*int64(others)) / int64(max(brokers, 1)) &^ 1023
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -108,16 +102,13 @@ func (p *Pool) SetAccounts(ids []int32) {
 		a.share = 0
 	}
 	for i, id := range named {
-		switch a := p.accountLocked(id); {
-		case id == NoLeader:
-			a.share = leaderless
-		case i < others:
-			a.share = reserve
-		default:
-			a.share = share
+		if i < others {
+			p.accountLocked(id).share = reserve
+		} else {
+			p.accountLocked(id).share = share
 		}
 	}
-	p.mu.brokers, p.mu.shared, p.mu.over = brokers, p.total-reserved-share*int64(brokers), 0
+	p.mu.brokers, p.mu.shared, p.mu.over = brokers, p.total-reserve*int64(others)-share*int64(brokers), 0
 	for _, a := range p.mu.accounts {
 		p.mu.over += a.over()
 	}

@@ -178,9 +178,10 @@ func roads() []Workload {
 const (
 	// BufferBytes is the default of the Java producer, and that of the workloads without a BufferBytes.
 	BufferBytes = 32 << 20
-	// RoadBufferBytes and RoadPartitions are the memory and the partitions of the workloads on roads.
+	// RoadBufferBytes is the memory of the workloads on roads.
 	RoadBufferBytes = 2 * BufferBytes
-	RoadPartitions  = 12
+	// RoadPartitions is their number of partitions.
+	RoadPartitions = 12
 )
 
 // fill sets the defaults of a workload.

@@ -107,7 +107,32 @@ func (c *Core) dialed(n *Node, rest time.Duration) {
 	s.moreAt = max(s.moreAt, c.now+rest)
 	if s.dialing--; s.dialing == 0 {
 		c.spread(n.first)
+	} else if n.link == linkUp {
+		c.adopt(n)
 	}
+}
+
+// adopt gives a new connection the partitions that spread will give it if the other attempts succeed. On a lossy line the last
+// attempt often takes a second longer.
+func (c *Core) adopt(n *Node) {
+	planned := []*Node{n.first}
+	for _, f := range n.first.connections.further {
+		if f.link == linkConnecting || f.link == linkUp && !f.spare {
+			planned = append(planned, f)
+		}
+	}
+	turn := 0
+	for p := range c.Partitions() {
+		if p.leader == nil || p.leader.first != n.first || p.Topic.Config.Acks == 0 {
+			continue
+		}
+		if planned[turn%len(planned)] == n {
+			p.moves = n
+			c.place(p)
+		}
+		turn++
+	}
+	c.pumpAll()
 }
 
 // spread distributes a broker's partitions over its connections in turn.

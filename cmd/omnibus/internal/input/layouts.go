@@ -31,10 +31,10 @@ type part struct {
 	text       string
 	word, mask [2]uint64 // the first 16 bytes of text
 	gap        gap
-	at         int     // where the part begins in the current line
-	next       *part   // the first of the parts that may follow the gap
-	other      *part   // the next alternative to this part; longer ones come first, since one may begin with another
-	found      []place // in the last part: where each path's value is
+	at         int          // where the part begins in the current line
+	next       *part        // the first of the parts that may follow the gap
+	other      *part        // the next alternative to this part; longer ones come first, since one may begin with another
+	found      []layoutSpan // in the last part: where each path's value is
 }
 
 // gap is what follows a part.
@@ -46,8 +46,8 @@ const (
 	gapNumber
 )
 
-// place is where a value is in a layout.
-type place struct{ begin, end position }
+// layoutSpan is where a value is in a layout.
+type layoutSpan struct{ begin, end position }
 
 // position is an index relative to the beginning of a part.
 type position struct {
@@ -193,14 +193,14 @@ func (l *layouts) insert(link **part, text []byte, gap gap) *part {
 }
 
 // placesOf converts the spans of the current line. Both ends of a value are in a part or at its border.
-func placesOf(spans []span, parts []*part) []place {
+func placesOf(spans []span, parts []*part) []layoutSpan {
 	locate := func(index int) position {
 		after := sort.Search(len(parts), func(n int) bool { return parts[n].at > index })
 		return position{parts[after-1], index - parts[after-1].at}
 	}
-	places := make([]place, len(spans))
+	places := make([]layoutSpan, len(spans))
 	for k, span := range spans {
-		places[k] = place{locate(span.begin), locate(span.end)}
+		places[k] = layoutSpan{locate(span.begin), locate(span.end)}
 	}
 	return places
 }
