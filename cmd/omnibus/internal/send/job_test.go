@@ -41,7 +41,7 @@ func TestLargeFilesGetLargeBatchesUnlessASizeIsSet(t *testing.T) {
 	} {
 		var config omnibus.Config
 		name, value, _ := strings.Cut(setting, "=")
-		if err := config.Set(name, value); err != nil {
+		if _, err := config.Set(name, value); err != nil {
 			t.Fatal(err)
 		}
 		if forBulk(&config); config.BatchBytes != want {
