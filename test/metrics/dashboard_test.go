@@ -8,7 +8,9 @@ import (
 	"go/importer"
 	"go/token"
 	"go/types"
+	"io"
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -144,7 +146,14 @@ func placed(p *board.Panel, before []board.PanelOrRowPanel) error {
 // unitsOfGrafana returns the valid names of units.
 func unitsOfGrafana(t *testing.T) map[string]bool {
 	t.Helper()
-	known, err := importer.ForCompiler(token.NewFileSet(), "source", nil).Import("github.com/grafana/grafana-foundation-sdk/go/units")
+	compiled := func(path string) (io.ReadCloser, error) { // go/build finds no source in a test that was built with -trimpath
+		file, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-f", "{{.Export}}", path).Output()
+		if err != nil {
+			return nil, err
+		}
+		return os.Open(strings.TrimSpace(string(file)))
+	}
+	known, err := importer.ForCompiler(token.NewFileSet(), "gc", compiled).Import("github.com/grafana/grafana-foundation-sdk/go/units")
 	if err != nil {
 		t.Fatal(err)
 	}
