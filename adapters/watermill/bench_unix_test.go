@@ -23,7 +23,7 @@ import (
 //
 //	go test -run '^$' -bench BesideWatermill -benchtime 5000x -count 5
 func BenchmarkBesideWatermill(b *testing.B) {
-	const turns = 10
+	const turns = 100
 	k := kafkatest.StartKafka(b, 1, kafkatest.FullSpeed())
 	k.CreateTopic("orders", 6, nil)
 	settings := kafka.DefaultSaramaSyncPublisherConfig()

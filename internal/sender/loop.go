@@ -111,8 +111,8 @@ func Start(config core.Config, around Dependencies) *Sender {
 // run is the send loop.
 func (s *Sender) run() {
 	defer close(s.done)
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
+	alarm := newAlarm(s.inbox.Wake)
+	defer alarm.timer.Stop()
 	for {
 		s.turn()
 		s.inbox.Park()
@@ -125,12 +125,9 @@ func (s *Sender) run() {
 			return
 		}
 		if s.due = s.core.Next(); s.due != 0 {
-			timer.Reset(max(s.due-s.clock.Now(), 0))
+			alarm.ringBy(s.due, s.clock.Now())
 		}
-		select {
-		case <-s.inbox.C():
-		case <-timer.C:
-		}
+		<-s.inbox.C()
 		s.inbox.Unpark()
 	}
 }
