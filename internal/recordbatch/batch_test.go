@@ -342,6 +342,28 @@ func TestSplitBySizeKeepsRecordsOrderAndCallbacks(t *testing.T) {
 	}
 }
 
+func TestSplitHeadLeavesTheRestInOnePart(t *testing.T) {
+	for seed := range uint64(60) {
+		r := rand.New(rand.NewPCG(seed, 4))
+		records := randomRecords(r, 2+r.IntN(40), 200)
+		b := New()
+		b.AddSlabs(slabs(1 << 16))
+		for i := range records {
+			b.Append(records[i].entry(), i, uint64(i))
+		}
+		b.Close()
+		target := 1 + r.IntN(2*b.Bytes())
+		parts, err := b.SplitHead(target)
+		if err != nil || len(parts) != 2 {
+			t.Fatalf("seed %d: %d parts, %v", seed, len(parts), err)
+		}
+		checkParts(t, b, parts, records)
+		if head := parts[0].Batch; head.Count() > 1 && head.Bytes() > target {
+			t.Errorf("seed %d: the head has %d bytes, want at most %d", seed, head.Bytes(), target)
+		}
+	}
+}
+
 // A record may be 24 days before the batch's first one, and another 24 days after it.
 func TestAPartHasRecordsOfAnyTwoTimes(t *testing.T) {
 	var records []record

@@ -59,6 +59,20 @@ func (b *Batch) SplitGrowing(firstBytes, targetBytes, refusedBytes int) ([]Part,
 	return b.parts(records, cut), nil
 }
 
+// SplitHead splits an uncompressed batch of several records in two: a head of at most headBytes or of one record, and the rest.
+func (b *Batch) SplitHead(headBytes int) ([]Part, error) {
+	records, _, err := b.Records()
+	if err != nil {
+		return nil, err
+	}
+	head := stretch{count: 1, bytes: records[0].size}
+	for head.count < len(records)-1 && BatchHeaderLen+head.bytes+records[head.count].size <= headBytes {
+		head.bytes += records[head.count].size
+		head.count++
+	}
+	return b.parts(records, []stretch{head, {first: head.count, count: len(records) - head.count}}), nil
+}
+
 // Plain returns the batch uncompressed, as a single part with all records.
 func (b *Batch) Plain() ([]Part, error) {
 	records, _, err := b.Records()

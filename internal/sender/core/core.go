@@ -165,7 +165,9 @@ func (c *Core) place(p *Partition) {
 	if p.leader == nil {
 		return
 	}
-	p.why = why
+	if p.why = why; why == recordbatch.ReasonFull {
+		c.keepSmall(p)
+	}
 	p.leader.note(p, leaves && due <= c.now && (why == recordbatch.ReasonFull || why == recordbatch.ReasonRetry || why == recordbatch.ReasonClose))
 	if leaves && (due <= c.now && p.slot.ready() || due > c.now && p.slot.lingers(due)) {
 		return // and the partition keeps its turn
@@ -209,7 +211,7 @@ func (c *Core) pump(n *Node) {
 	if n.ready.waiting == 0 || !c.reach(n) {
 		return
 	}
-	for n.ready.waiting > 0 && n.link == linkUp && n.slots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !n.laden() {
+	for n.ready.waiting > 0 && n.link == linkUp && n.slots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !c.laden(n) {
 		if c.backpressureUntil(n) > c.now || !c.depart(n) {
 			return
 		}
@@ -373,7 +375,7 @@ func (c *Core) Next() time.Duration {
 			next = sooner(next, n.retryAt)
 		case n.link == linkUp && n.throttled > c.now:
 			next = sooner(next, n.throttled)
-		case n.link == linkUp && n.slots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !n.laden():
+		case n.link == linkUp && n.slots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !c.laden(n):
 			next = sooner(next, c.backpressureUntil(n))
 		}
 	}

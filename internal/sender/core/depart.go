@@ -17,8 +17,8 @@ const perTopicBytes = 24
 // order, then batches that would leave soon anyway. All its batches have the same acks, and it has one batch of each partition.
 func (c *Core) depart(n *Node) bool {
 	r := c.newRequest(n)
-	r.window, r.departed = c.requestBytes(n), c.now
-	r.room = min(r.window, n.batchMost())
+	r.window, r.departed, r.opening = c.requestBytes(n), c.now, c.opening(n)
+	r.room = c.room(n)
 	if c.transactional() {
 		r.Wire.TransactionalID, r.Unverified = c.Config.TransactionalID, !c.transaction.verified
 	}
@@ -56,7 +56,7 @@ func (c *Core) add(r *Request, p *Partition, why recordbatch.Reason) bool {
 		return false
 	}
 	p.Part.CloseBatch(b.Batch, p.Part.Settings.ReadyBytes(p.InFlight+1))
-	if c.cutToFit(r, p, b) {
+	if c.cutToShare(r, p, b) || c.cutToFit(r, p, b) {
 		b = p.next(c.inFlightMax(p))
 	}
 	if c.record(p, b) {

@@ -86,7 +86,10 @@ const busyRequests = 2
 // batches and requests is in their number, not in their bytes, for the broker as for the client. Batches that wait become larger,
 // not more.
 func (c *Core) backpressureUntil(n *Node) time.Duration {
-	fillsRequest := n.grown*c.requestBytesMin() >= c.requestBytes(n) // then waiting would gain nothing
+	if until := n.openingUntil(); until > c.now {
+		return until
+	}
+	fillsRequest := n.grown*c.requestBytesMin() >= c.requestBytes(n) && !c.opening(n) // then waiting would gain nothing
 	busy := n.unanswered+len(n.departures) >= busyRequests && !fillsRequest
 	switch {
 	case c.Config.BackpressureBatches == 0 || !busy && n.underway < c.Config.BackpressureBatches:

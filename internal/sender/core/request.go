@@ -18,6 +18,7 @@ type Request struct {
 	last     bool // it was full and took the last slot while other batches waited, so larger requests would have helped
 	window   int  // the node's requestBytes when the request was filled
 	room     int  // maximum size: window, or less if the line is slow
+	opening  bool // it left during the opening; see opening.go
 	departed time.Duration
 	handed   time.Duration // when it was handed to its connection
 	behind   int           // bytes in flight to the node at that time, including this request

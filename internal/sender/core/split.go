@@ -105,7 +105,7 @@ func (c *Core) cutToFit(r *Request, p *Partition, b *Batch) bool {
 			target = first
 		}
 	}
-	if target == 0 || b.Count() == 1 || b.numbered || b.unresolved || b.Encoded() {
+	if target == 0 || !b.cuttable() {
 		return false
 	}
 	parts, err := b.SplitGrowing(first, target, limit+1)
@@ -115,6 +115,23 @@ func (c *Core) cutToFit(r *Request, p *Partition, b *Batch) bool {
 	c.replace(p, b, parts)
 	return true
 }
+
+// cutHead splits the first headBytes off a batch that is about to leave and has more than twice as many. It reports whether it
+// did.
+func (c *Core) cutHead(p *Partition, b *Batch, headBytes int) bool {
+	if b.Bytes() <= 2*headBytes || !b.cuttable() {
+		return false
+	}
+	parts, err := b.SplitHead(min(headBytes, p.Part.Topic.BatchLimit()))
+	if err != nil {
+		return false
+	}
+	c.replace(p, b, parts)
+	return true
+}
+
+// cuttable reports whether the batch may be split before it leaves.
+func (b *Batch) cuttable() bool { return b.Count() > 1 && !b.numbered && !b.unresolved && !b.Encoded() }
 
 // aroundCulprits splits a batch so that each record that the broker named is alone in a batch. If the broker named none, the
 // whole batch fails.

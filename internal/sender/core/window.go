@@ -28,6 +28,8 @@ type window struct {
 
 	took     time.Duration // time until the last response
 	answered time.Duration // when the last response came
+	opened   bool          // the last response was to a request of the opening
+	shared   bool          // since that response, partitions have competed for the opening
 
 	overreached bool // a request larger than taken was lost with this connection
 	ended       int  // connections lost like that since the last response to a larger request
@@ -92,7 +94,7 @@ func (f *flight) learn(behind int, took, way, patience time.Duration) {
 // system measured the line's width, which might be that of the way to a proxy. took is without the round trip. leap must be
 // called before learn, and reports whether it had both witnesses.
 func (f *flight) leap(behind int, took time.Duration, width int) bool {
-	longer := max((took - f.took).Abs(), took/1024)
+	longer := max((took-f.took).Abs()-time.Millisecond, took/1024)   // a broker's timers count in milliseconds
 	more := behind >= f.behind/2*3 && behind-f.behind >= flightMin/2 // fewer bytes would be lost in the jitter of any line
 	if width == 0 || took < FarAway || took >= flightTime || !more || longer > took/16 {
 		return false
@@ -114,8 +116,11 @@ func (n *Node) batchMost() int {
 	return n.flight.most / 2
 }
 
+// room returns the maximum size of the node's next request.
+func (c *Core) room(n *Node) int { return min(c.requestBytes(n), n.batchMost()) }
+
 // laden reports whether the node must answer a request before it gets another one.
-func (n *Node) laden() bool { return n.bytes > n.batchMost() }
+func (c *Core) laden(n *Node) bool { return n.bytes+c.room(n) > 2*n.batchMost() }
 
 // pace adjusts the node's window after a request.
 func (c *Core) pace(r *Request, err error) {
@@ -132,15 +137,17 @@ func (c *Core) pace(r *Request, err error) {
 	}
 	c.carried(r, bytes)
 	w.took, w.answered = c.now-r.departed, c.now
-	leapt := r.Node.flight.leap(r.behind, c.now-r.handed-r.Node.Way, r.Width)
-	r.Node.flight.learn(r.behind, c.now-r.handed, r.Node.Way, time.Duration(c.Config.ProduceTimeoutMillis)*time.Millisecond)
+	w.opened, w.shared = r.opening, false
+	patience := time.Duration(c.Config.ProduceTimeoutMillis) * time.Millisecond
+	took := cmp.Or(r.Latency(), c.now-r.handed) // the connection's clock leaves out the send loop's own work
+	leapt := r.Node.flight.leap(r.behind, took-r.Node.Way, r.Width)
+	r.Node.flight.learn(r.behind, took, r.Node.Way, patience)
 	if w.taken = max(w.taken, bytes); w.taken >= w.lost {
 		w.lost, w.ended = 0, 0 // the size was not the reason
 	}
-	patience := time.Duration(c.Config.ProduceTimeoutMillis) * time.Millisecond
 	most := cmp.Or(w.most, c.Config.RequestBytesMax)
 	switch share := r.Node.flight.most / c.Config.InFlightMax; {
-	case leapt && w.took <= patience/8 && share > c.requestBytes(r.Node) && r.Node.grown >= c.Config.InFlightMax:
+	case leapt && w.took <= patience/8 && share > c.requestBytes(r.Node) && r.backlog() >= c.Config.InFlightMax:
 		w.bytes = min(share, most)
 	case r.window != c.requestBytes(r.Node): // the request left before the last change of the window
 	case w.took > patience/4:
@@ -148,6 +155,17 @@ func (c *Core) pace(r *Request, err error) {
 	case r.last && w.took >= FarAway && w.took <= patience/8:
 		w.bytes = min(2*r.window, most)
 	}
+}
+
+// backlog returns how many partitions of the node have a full batch to send once the request is answered.
+func (r *Request) backlog() int {
+	count := r.Node.grown
+	for _, sent := range r.Batches {
+		if p := sent.Partition; !p.grown && len(p.batches) > p.InFlight+1 {
+			count++
+		}
+	}
+	return count
 }
 
 // lostWindow resets the window after the connection has ended.

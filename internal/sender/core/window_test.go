@@ -41,7 +41,8 @@ func TestTheLimitLeapsOnlyWithTwoWitnesses(t *testing.T) {
 		took          time.Duration
 		want          int
 	}{
-		"both":                             {31_000, 100 << 20, took + time.Millisecond, 11_984_000},
+		"both":                             {31_000, 100 << 20, took + 2*time.Millisecond, 11_968_000},
+		"a timer's tick longer":            {31_000, 100 << 20, took + time.Millisecond, 48_890_000},
 		"a narrower line":                  {31_000, 1_000_000, took + time.Millisecond, 749_000},
 		"the width is not known":           {31_000, 0, took, flightFirst},
 		"a proxy before a narrow line":     {31_000, 100 << 20, 2 * took, flightFirst},
@@ -53,5 +54,19 @@ func TestTheLimitLeapsOnlyWithTwoWitnesses(t *testing.T) {
 		if f.leap(c.behind, c.took, c.width); f.most/1000 != c.want/1000 {
 			t.Errorf("%s: %d bytes may be in flight, want %d", name, f.most, c.want)
 		}
+	}
+}
+
+func TestPartitionsThatAResponseFreesCountAsBacklog(t *testing.T) {
+	r := &Request{Node: &Node{grown: 1}}
+	for _, p := range []*Partition{
+		{batches: make([]*Batch, 3), InFlight: 1},              // a closed batch waits
+		{batches: make([]*Batch, 3), InFlight: 1, grown: true}, // the node counts it already
+		{batches: make([]*Batch, 2), InFlight: 1},              // the waiting batch may be open and small
+	} {
+		r.Batches = append(r.Batches, Sent{Partition: p})
+	}
+	if got := r.backlog(); got != 2 {
+		t.Errorf("the backlog is %d, want 2", got)
 	}
 }
