@@ -2,6 +2,7 @@
 // versions run with a ZooKeeper. Maven provides the jars. The package does not depend on tests, and returns errors.
 //
 //	cache/kafka-4.3.1/*.jar      Installation, shared by all processes of the user
+//	cache/kafka-4.3.1-*.jsa      their classes, archived for a faster start
 //	tmp/kafkatest-*/node-N/      server.properties, data/, server.log, output.txt
 //
 // Each node has three listeners: for clients (optionally behind a proxy), for the other brokers and this package (never behind
@@ -13,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -50,6 +52,9 @@ type Ensemble struct {
 
 // Start starts a cluster and waits until it is ready.
 func Start(ctx context.Context, inst Installation, settings Settings) (*Ensemble, error) {
+	if !settings.FullSpeed {
+		inst.makeArchive(ctx)
+	}
 	for attempt := 1; ; attempt++ {
 		e, err := try(ctx, inst, settings)
 		if err == nil {
@@ -160,6 +165,9 @@ func (e *Ensemble) Close() {
 	e.endOnce.Do(func() {
 		for _, s := range e.servers {
 			s.close()
+			if e.readyIn > 0 {
+				e.install.keepClasses(filepath.Join(s.dir, classesFile))
+			}
 		}
 		if e.keeper != nil {
 			e.keeper.Kill()

@@ -104,7 +104,7 @@ func (s *Server) format(ctx context.Context, clusterID string) error {
 	if s.ensemble.keeps() {
 		return nil
 	}
-	cmd := s.ensemble.install.command(ctx, fastFlags(), "kafka.tools.StorageTool", "format",
+	cmd := s.ensemble.install.command(ctx, append(fastFlags(), s.ensemble.install.archiveFlags("")...), "kafka.tools.StorageTool", "format",
 		"-t", clusterID, "-c", filepath.Join(s.dir, propertiesFile))
 	var out strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &out
@@ -136,6 +136,7 @@ func (s *Server) Start() error {
 	flags := []string{"-Xms128m", "-Xmx512m"}
 	if !s.ensemble.settings.FullSpeed {
 		flags = append(flags, fastFlags()...)
+		flags = append(flags, s.ensemble.install.archiveFlags(filepath.Join(s.dir, classesFile))...)
 	}
 	flags = append(flags, s.ensemble.settings.Secured.flags()...)
 	flags = append(flags, s.ensemble.settings.JVMFlags...)
