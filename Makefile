@@ -46,8 +46,11 @@ export GORACE ?= atexit_sleep_ms=0
 # Runs a command only on processors that have nothing else to do.
 idle := $(if $(shell chrt --idle 0 true 2> /dev/null && echo yes),chrt --idle 0,nice -n 19)
 
+# Vet, staticcheck and the compiler trade memory for time. Tests keep the default, since some of them measure memory.
+roomy := GOGC=400
+
 # It has a go.mod of its own, so that the versions of its dependencies are not ours.
-staticcheck := go run honnef.co/go/tools/cmd/staticcheck@v0.8.2
+staticcheck := $(roomy) go run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 FUZZTIME ?= 2m
 MINUTES ?= 5
@@ -86,7 +89,7 @@ test-all:
 
 # Compiles all packages and their tests into Go's cache.
 race-packages:
-	@$(foreach dir,$(modules),(cd $(dir) && $(if $(race),$(detector)) go list $(race) -export -test -deps ./... > /dev/null);)
+	@$(foreach dir,$(modules),(cd $(dir) && $(roomy) $(if $(race),$(detector)) go list $(race) -export -test -deps ./... > /dev/null);)
 
 check: test
 
@@ -94,7 +97,7 @@ format:
 	@bad=$$(gofmt -l .); if [ -n "$$bad" ]; then echo "not formatted (gofmt -w):"; echo "$$bad"; exit 1; fi
 
 vet:
-	@$(foreach dir,$(modules),(cd $(dir) && go vet ./...) || exit 1;)
+	@$(foreach dir,$(modules),(cd $(dir) && $(roomy) go vet ./...) || exit 1;)
 
 # With the flags of make test, whose run of it is then taken from the cache.
 lint:

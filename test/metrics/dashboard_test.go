@@ -1,3 +1,6 @@
+// These tests only read a file, and Grafana's packages take a minute to compile for the race detector.
+//go:build !race
+
 package metrics
 
 import (
