@@ -28,9 +28,11 @@ func (c *Core) keepSmall(p *Partition) {
 // cutToShare cuts a batch of the opening so that other partitions have room, and reports whether it did. A partition that is not
 // fresh gives way only if fresh ones have shown that they compete.
 func (c *Core) cutToShare(r *Request, p *Partition, b *Batch) bool {
+	if !r.opening {
+		return false
+	}
 	n, shares := r.Node, min(len(p.Topic.partitions), openingShares)
-	fresh := c.inFlightMax(p) < c.Config.InFlightMax
-	if !r.opening || shares == 1 || !fresh && !n.window.shared {
+	if fresh := c.inFlightMax(p) < c.Config.InFlightMax; shares == 1 || !fresh && !n.window.shared {
 		return false
 	}
 	if alone := len(r.Batches) == 0 && n.ready.waiting <= 1 && n.unanswered == 0; alone {
