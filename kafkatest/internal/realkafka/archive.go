@@ -31,12 +31,12 @@ func (i Installation) archive() string {
 func (i Installation) classes() string { return i.lib + ".classes" }
 
 // archiveFlags returns the flags with which a JVM uses the archive. If there is none yet, the JVM writes its classes to list,
-// unless list is "".
+// unless list is "" or has been written by an earlier start.
 func (i Installation) archiveFlags(list string) []string {
 	switch archive := i.archive(); {
 	case exists(archive):
 		return []string{"-XX:SharedArchiveFile=" + archive}
-	case archive == "" || list == "" || exists(i.classes()):
+	case archive == "" || list == "" || exists(list) || exists(i.classes()):
 		return nil
 	}
 	return []string{"-XX:DumpLoadedClassList=" + list}

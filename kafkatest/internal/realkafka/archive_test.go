@@ -17,15 +17,16 @@ func TestTheFirstClusterListsItsClassesAndTheNextArchivesThem(t *testing.T) {
 	i := Installation{java: filepath.Join(dir, "java"), lib: filepath.Join(dir, "kafka"), version: Version}
 	list := filepath.Join(dir, classesFile)
 	const java = "#!/bin/sh\nfor flag; do case $flag in -XX:SharedArchiveFile=*) : > \"${flag#*=}\";; esac; done\n"
-	for path, text := range map[string]string{i.java: java, list: "kafka/Kafka\nkafka/ser"} {
-		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.WriteFile(i.java, []byte(java), 0o755); err != nil {
+		t.Fatal(err)
 	}
 	for _, want := range []string{"-XX:DumpLoadedClassList=" + list, "-XX:SharedArchiveFile=" + i.archive()} {
 		i.makeArchive(t.Context())
 		if got := i.archiveFlags(list); !slices.Equal(got, []string{want}) {
 			t.Errorf("the flags are %q, want %q", got, want)
+		}
+		if err := os.WriteFile(list, []byte("kafka/Kafka\nkafka/ser"), 0o644); err != nil {
+			t.Fatal(err)
 		}
 		i.keepClasses(list)
 	}
