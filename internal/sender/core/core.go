@@ -212,7 +212,7 @@ func (c *Core) pump(n *Node) {
 		return
 	}
 	for n.ready.waiting > 0 && n.link == linkUp && n.slots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !c.laden(n) {
-		if c.backpressureUntil(n) > c.now || !c.depart(n) {
+		if c.heldUntil(n) > c.now || !c.depart(n) {
 			return
 		}
 	}
@@ -376,7 +376,7 @@ func (c *Core) Next() time.Duration {
 		case n.link == linkUp && n.throttled > c.now:
 			next = sooner(next, n.throttled)
 		case n.link == linkUp && n.slots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !c.laden(n):
-			next = sooner(next, c.backpressureUntil(n))
+			next = sooner(next, c.heldUntil(n))
 		}
 	}
 	return next

@@ -17,7 +17,7 @@ const perTopicBytes = 24
 // order, then batches that would leave soon anyway. All its batches have the same acks, and it has one batch of each partition.
 func (c *Core) depart(n *Node) bool {
 	r := c.newRequest(n)
-	r.window, r.departed, r.opening = c.requestBytes(n), c.now, c.opening(n)
+	r.window, r.departed, r.opening = c.requestBytes(n), c.now, c.opens(n)
 	r.room = c.room(n)
 	if c.transactional() {
 		r.Wire.TransactionalID, r.Unverified = c.Config.TransactionalID, !c.transaction.verified

@@ -39,6 +39,7 @@ type Node struct {
 	lastDeparture time.Duration // when the last request was filled
 	window        window
 	flight        flight
+	opening       opening
 	bytes         int         // in the requests that unanswered counts
 	connections   connections // used in the first Node of a broker only
 

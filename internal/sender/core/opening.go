@@ -1,52 +1,77 @@
 package core
 
-import "time"
+import (
+	"time"
 
-// Little may be in flight until the first responses have shown what a line carries, and a fresh partition may have only one batch
-// in flight until its first ack. With a distant broker each of these steps costs a round trip. So the first round trip, the
-// opening, serves both at once:
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+)
+
+// A producer starts with two limits: few bytes in flight until responses have shown what the line carries, and one batch of each
+// partition until that batch is acknowledged. With a distant broker, lifting each limit costs a round trip. The opening, which
+// is the time until a node's first few responses, lifts both in the same round trip:
 //
-//   - Its few bytes are shared among the fresh partitions, so that all of them are acknowledged once.
+//   - The few bytes are shared among the partitions, so that each gets its first acknowledgement.
 //   - Requests that left together are awaited together. Otherwise the first response would spend all slots on small requests
 //     for a few partitions, moments before the other responses allow large requests for all.
 
-// openingShares is the largest number of partitions that share a request of the opening.
-const openingShares = 16
+const (
+	// openingAnswers is the number of responses after which the opening is over.
+	openingAnswers = 4
+	// openingShares is the largest number of partitions that share a request of the opening.
+	openingShares = 16
+)
 
-// opening reports whether the node is known to be far away, and may have less in flight than fills a usual request.
-func (c *Core) opening(n *Node) bool {
-	return max(n.Way, n.window.took) >= FarAway && n.batchMost() < c.requestBytesMin()/8 && !n.flight.full()
+// opening is the state of a node's opening.
+type opening struct {
+	answers int  // responses so far, up to openingAnswers
+	shared  bool // full batches have competed for the first bytes
+	awaited bool // the last response was to a request of a shared opening
+}
+
+// answered counts the response to a request.
+func (o *opening) answered(r *Request) {
+	o.answers = min(o.answers+1, openingAnswers)
+	o.awaited = o.shared && r.opening
+}
+
+// opens reports whether the node is in its opening, is known to be far away, and takes only small requests.
+func (c *Core) opens(n *Node) bool {
+	return n.opening.answers < openingAnswers && max(n.Way, n.window.took) >= FarAway && c.cramped(n) && !n.flight.full()
 }
 
 // keepSmall closes a partition's full first batch during the opening. The batch would grow while it waits, and cutting copies it.
 func (c *Core) keepSmall(p *Partition) {
-	if b := p.batches[0]; p.open(b) && len(p.Topic.partitions) > 1 && c.opening(p.leader) {
+	if !c.opens(p.leader) || len(p.Topic.partitions) == 1 {
+		return
+	}
+	if b := p.batches[0]; p.open(b) {
 		p.Part.CloseBatch(b.Batch, p.Part.Settings.ReadyBytes(1))
 	}
 }
 
-// cutToShare cuts a batch of the opening so that other partitions have room, and reports whether it did. A partition that is not
-// fresh gives way only if fresh ones have shown that they compete.
+// cutToShare cuts a full batch of the opening so that other partitions have room, and reports whether it did. A partition that
+// has been acknowledged gives way only once others compete. No batch is cut twice, nor the last one that a caller waits for, whose
+// rest would take another round trip.
 func (c *Core) cutToShare(r *Request, p *Partition, b *Batch) bool {
-	if !r.opening {
+	if !r.opening || p.why != recordbatch.ReasonFull || b.Whole() != nil || len(p.batches) == 1 && (c.closing || b.id <= p.urgent) {
 		return false
 	}
 	n, shares := r.Node, min(len(p.Topic.partitions), openingShares)
-	if fresh := c.inFlightMax(p) < c.Config.InFlightMax; shares == 1 || !fresh && !n.window.shared {
+	if fresh := c.inFlightMax(p) < c.Config.InFlightMax; shares == 1 || !fresh && !n.opening.shared {
 		return false
 	}
 	if alone := len(r.Batches) == 0 && n.ready.waiting <= 1 && n.unanswered == 0; alone {
-		return c.cutHead(p, b, flightMin) // enough to tell the line's width by
+		return c.cutHead(p, b, flightMin) // flight.leap needs that many bytes
 	}
-	n.window.shared = true
+	n.opening.shared = true
 	return c.cutHead(p, b, r.room/shares)
 }
 
 // openingUntil returns until when the next request waits for the other responses of the opening, or 0.
 func (n *Node) openingUntil() time.Duration {
 	w := &n.window
-	together := w.took / 16
-	if !w.opened || n.unanswered == 0 || n.lastDeparture > w.answered-w.took+together {
+	departed, together := w.answered-w.took, w.took/16
+	if !n.opening.awaited || n.unanswered == 0 || n.lastDeparture > departed+together {
 		return 0
 	}
 	return w.answered + together

@@ -11,7 +11,7 @@ import (
 //
 //	departure          may the partition send at all? It needs a producer id, a leader, no doubts, and a slot for one more batch
 //	readiness          why, and when: a retry, its size, the closing producer, a caller who waits, its linger
-//	backpressureUntil  has the broker so much to do that the request should wait and grow?
+//	heldUntil          has the broker so much to do that the request should wait and grow? See also opening.go
 //	sendAlong          which other batches would leave soon anyway, and go with it?
 //
 // linger.ms counts from a batch's first record. batch.size is applied while records are appended, which sets Batch.Full. That
@@ -82,14 +82,14 @@ const backpressurePause = 4 * time.Millisecond
 // has the next one at hand when that is done. A third one would only wait there, where no record can join it any more.
 const busyRequests = 2
 
+// heldUntil returns until when the next request to a node waits, or 0 if nothing holds it back. The time may have passed.
+func (c *Core) heldUntil(n *Node) time.Duration { return max(c.backpressureUntil(n), n.openingUntil()) }
+
 // backpressureUntil returns until when the next request to a node with ready partitions waits, or 0 if it does not. The cost of
 // batches and requests is in their number, not in their bytes, for the broker as for the client. Batches that wait become larger,
 // not more.
 func (c *Core) backpressureUntil(n *Node) time.Duration {
-	if until := n.openingUntil(); until > c.now {
-		return until
-	}
-	fillsRequest := n.grown*c.requestBytesMin() >= c.requestBytes(n) && !c.opening(n) // then waiting would gain nothing
+	fillsRequest := n.grown*c.requestBytesMin() >= c.requestBytes(n) && !c.opens(n) // then waiting would gain nothing
 	busy := n.unanswered+len(n.departures) >= busyRequests && !fillsRequest
 	switch {
 	case c.Config.BackpressureBatches == 0 || !busy && n.underway < c.Config.BackpressureBatches:

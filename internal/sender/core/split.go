@@ -97,7 +97,7 @@ func (c *Core) cutToFit(r *Request, p *Partition, b *Batch) bool {
 	}
 	first := target
 	// If the request has other batches, this one waits for the next request.
-	if room := r.Node.batchMost(); len(r.Batches) == 0 && b.Bytes() > 2*room && room < c.requestBytesMin()/8 {
+	if room := r.Node.batchMost(); len(r.Batches) == 0 && b.Bytes() > 2*room && c.cramped(r.Node) {
 		target = cmp.Or(target, limit)
 		first = min(target, room)
 		// A line that is not known to be slow will take more soon. Many small parts would then cost round trips.

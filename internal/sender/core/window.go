@@ -28,8 +28,6 @@ type window struct {
 
 	took     time.Duration // time until the last response
 	answered time.Duration // when the last response came
-	opened   bool          // the last response was to a request of the opening
-	shared   bool          // since that response, partitions have competed for the opening
 
 	overreached bool // a request larger than taken was lost with this connection
 	ended       int  // connections lost like that since the last response to a larger request
@@ -94,7 +92,7 @@ func (f *flight) learn(behind int, took, way, patience time.Duration) {
 // system measured the line's width, which might be that of the way to a proxy. took is without the round trip. leap must be
 // called before learn, and reports whether it had both witnesses.
 func (f *flight) leap(behind int, took time.Duration, width int) bool {
-	longer := max((took-f.took).Abs()-time.Millisecond, took/1024)   // a broker's timers count in milliseconds
+	longer := max((took-f.took).Abs()-time.Millisecond, took/1024)   // the broker's timers may be a millisecond late
 	more := behind >= f.behind/2*3 && behind-f.behind >= flightMin/2 // fewer bytes would be lost in the jitter of any line
 	if width == 0 || took < FarAway || took >= flightTime || !more || longer > took/16 {
 		return false
@@ -119,6 +117,9 @@ func (n *Node) batchMost() int {
 // room returns the maximum size of the node's next request.
 func (c *Core) room(n *Node) int { return min(c.requestBytes(n), n.batchMost()) }
 
+// cramped reports whether the limit of the node's bytes in flight keeps its requests far below the usual size.
+func (c *Core) cramped(n *Node) bool { return n.batchMost() < c.requestBytesMin()/8 }
+
 // laden reports whether the node must answer a request before it gets another one.
 func (c *Core) laden(n *Node) bool { return n.bytes+c.room(n) > 2*n.batchMost() }
 
@@ -132,12 +133,12 @@ func (c *Core) pace(r *Request, err error) {
 		}
 		return
 	}
+	r.Node.opening.answered(r)
 	if r.acks == 0 {
 		return // there was no response
 	}
 	c.carried(r, bytes)
 	w.took, w.answered = c.now-r.departed, c.now
-	w.opened, w.shared = r.opening, false
 	patience := time.Duration(c.Config.ProduceTimeoutMillis) * time.Millisecond
 	took := cmp.Or(r.Latency(), c.now-r.handed) // the connection's clock leaves out the send loop's own work
 	leapt := r.Node.flight.leap(r.behind, took-r.Node.Way, r.Width)
