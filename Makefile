@@ -40,6 +40,9 @@ race := $(if $(compiler)$(filter true,$(CI)),-race)
 # Go 1.26's detector crashes now and then where a test's fake clock runs timers (golang/go#78156); that of 1.27 does not.
 detector := $(if $(findstring go1.26,$(shell go env GOVERSION)),GOTOOLCHAIN=go1.27.3)
 
+# Tests that build programs do so with the usual Go, whose cache has the packages, and not with the detector's.
+usual := $(if $(detector),-exec "env 'GOROOT=$(shell go env GOROOT)' GOTOOLCHAIN=local 'PATH=$(shell go env GOROOT)/bin:$$PATH'")
+
 # A program built for the detector otherwise sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 
@@ -63,11 +66,12 @@ WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 # $(call test,folder,flags,packages) tests a module, or some of its packages, says how long that took, and notes in $failed
 # whether it went wrong. Vet was there before.
 test = echo "== $(subst $(CURDIR),.,$(1)): go test $(2)"; began=$$SECONDS; \
-	(cd $(1) && $(if $(findstring -race,$(2)),$(detector)) go test -vet=off $(2) $(or $(3),./...)) || failed="$$failed $(subst $(CURDIR),.,$(1))"; \
+	(cd $(1) && $(if $(findstring -race,$(2)),$(detector)) go test -vet=off $(2) $(if $(findstring -race,$(2)),$(usual)) \
+	  $(or $(3),./...)) || failed="$$failed $(subst $(CURDIR),.,$(1))"; \
 	echo "== $(subst $(CURDIR),.,$(1)): $$((SECONDS - began)) seconds";
 verdict = if [ -n "$$failed" ]; then echo "== failed:$$failed"; exit 1; fi; echo "== all passed"
 
-.PHONY: test test-all check fuzz sim sim-mutants chaos format vet lint staticcheck race-packages bench bench-quick release
+.PHONY: test test-all check fuzz sim sim-mutants chaos format vet lint staticcheck race-packages collector bench bench-quick release
 
 # -v says why Kafka was not started, if it was not.
 test: format vet lint
@@ -75,11 +79,11 @@ test: format vet lint
 	$(call test,$(CURDIR)/test,-v -run ComesBackFromKafka -count=1 -timeout 5m,.) \
 	$(verdict)
 
-# The module test mostly waits for brokers and timeouts. Meanwhile staticcheck and the compiler for the race detector get the
-# CPU time that it leaves.
+# The module test mostly waits for brokers and timeouts. Meanwhile staticcheck and the compiler get the CPU time that it
+# leaves.
 test-all:
 	@$(if $(race),,echo "== without the race detector: no C compiler";) failed=; \
-	$(idle) $(MAKE) --no-print-directory -k staticcheck race-packages & meanwhile=$$!; \
+	$(idle) $(MAKE) --no-print-directory -k collector staticcheck race-packages & meanwhile=$$!; \
 	$(call test,$(CURDIR)/test,-p 1 -count=1 -timeout 45m) \
 	wait $$meanwhile || failed="$$failed staticcheck-or-compiler"; \
 	$(foreach dir,$(filter-out $(CURDIR)/test,$(filter $(measuring),$(modules))),$(call test,$(dir),-p 1 -count=1 -timeout 45m)) \
@@ -90,6 +94,10 @@ test-all:
 # Compiles all packages and their tests into Go's cache.
 race-packages:
 	@$(foreach dir,$(modules),(cd $(dir) && $(roomy) $(if $(race),$(detector)) go list $(race) -export -test -deps ./... > /dev/null);)
+
+# Compiles OpenTelemetry's collector, which a test in test/telemetry builds, into Go's cache.
+collector:
+	@cd test/telemetry/collector && $(roomy) go list -tags collector -export -deps . > /dev/null
 
 check: test
 

@@ -271,9 +271,7 @@ func (l *line) Read(p []byte) (int, error) {
 		return copy(p, "\n"), nil
 	}
 	n := min(len(p), l.left-1)
-	for i := range p[:n] {
-		p[i] = 'x'
-	}
+	copy(p, strings.Repeat("x", n)) // the race detector would check each byte of a loop
 	l.left -= n
 	return n, nil
 }
