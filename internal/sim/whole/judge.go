@@ -40,9 +40,10 @@ func (s *schedule) judge() {
 func (s *schedule) judgeStats() {
 	stats := s.producer.Stats()
 	s.result.Inquiries, s.result.Alarms = stats.Inquiries, stats.DataLosses
+	s.judgeHooks(&stats)
 	for what, held := range map[string]int64{
 		"bytes of the buffer": stats.BufferUsedBytes, "records without an outcome": stats.Pending, "callbacks": stats.CallbacksPending,
-		"panics": stats.Panics, "connections": stats.ConnectionsOpened - stats.ConnectionsClosed, "requests in flight": stats.RequestsInFlight,
+		"connections": stats.ConnectionsOpened - stats.ConnectionsClosed, "requests in flight": stats.RequestsInFlight,
 	} {
 		if held != 0 {
 			s.broke("%s: %d %s", check.Leak, held, what)
@@ -95,7 +96,7 @@ func (s *schedule) judgeUnheard(t *topic) {
 	}
 	h := t.histories[0]
 	for sequence := t.arriveFrom; sequence < t.arriveTo; sequence++ {
-		if !arrived[uint64(sequence)] {
+		if !arrived[uint64(sequence)] && !s.application.hooks.rejects(uint64(sequence)) {
 			s.broke("topic %s: record %d is not there, %v after the last fault; it was told %v", t.Name, sequence, onArrives-draw.FaultsEnd,
 				h.Outcome(uint32(sequence)))
 		}

@@ -71,6 +71,7 @@ const recordBytes = 20
 type application struct {
 	writing sync.WaitGroup
 	rest    sync.WaitGroup
+	hooks   hooks
 	mu      struct {
 		sync.Mutex
 		complaints []string
@@ -173,6 +174,7 @@ func (s *schedule) callback(t *topic, h *check.History) func(omnibus.Ack, error)
 		if every > 0 && a.Tag%uint64(every) == 0 {
 			<-time.After(time.Duration(a.Tag) * time.Microsecond % slowMax)
 		}
+		s.application.hooks.mayPanic(a.Tag)
 	}
 }
 

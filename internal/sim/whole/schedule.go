@@ -160,6 +160,10 @@ func (s *schedule) start() (err error) {
 	config := s.setup.config()
 	config.Brokers, config.Dial, config.Logger = s.cluster.Brokers(), s.network.dial, slog.New(slog.DiscardHandler)
 	config.Trace = s.trace()
+	hooks := &s.application.hooks
+	if hooks.panicEvery, hooks.rejectEvery = s.setup.Whole.PanicEvery, s.setup.Whole.RejectEvery; hooks.rejectEvery > 0 {
+		config.Interceptors = []omnibus.Interceptor{hooks}
+	}
 	s.producer, err = omnibus.Open(broker.WithSeed(context.Background(), s.setup.Seed), config)
 	return err
 }

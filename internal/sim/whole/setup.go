@@ -30,6 +30,10 @@ type Whole struct {
 	Idle      time.Duration
 	// SlowEvery makes one in so many callbacks slow; 0 for none.
 	SlowEvery uint32
+	// PanicEvery makes one in so many calls of the application's code panic; 0 for none.
+	PanicEvery uint64
+	// RejectEvery adds an interceptor that rejects one in so many records; 0 for none.
+	RejectEvery uint64
 	// TraceTakes is how long a slow call of a function of Config.Trace takes.
 	TraceTakes time.Duration
 	// MaxAge is Config.MetadataMaxAge.
@@ -47,6 +51,7 @@ const (
 	forWhole   = 8
 	forAge     = 9
 	forTrace   = 10
+	forHooks   = 12
 	forWriters = 64
 )
 
@@ -69,6 +74,8 @@ func Plan(seed uint64) (*Setup, fault.Plan) {
 	d = draw.NewDice(seed, forAge)
 	s.Whole.MaxAge, s.Whole.Undescribed = draw.Pick[time.Duration](d, 10_000, 10_000, 200)*time.Millisecond, d.Chance(10) && !s.Aged()
 	s.Whole.TraceTakes = draw.Pick[time.Duration](draw.NewDice(seed, forTrace), 0, 0, 0, 10, 2000) * time.Microsecond
+	d = draw.NewDice(seed, forHooks)
+	s.Whole.PanicEvery, s.Whole.RejectEvery = draw.Pick[uint64](d, 0, 0, 0, 41), draw.Pick[uint64](d, 0, 0, 0, 13)
 	return s, plan
 }
 
