@@ -24,7 +24,7 @@ func TestABurstAtTheStartArrivesOnceAndInOrderAtDistantBrokers(t *testing.T) {
 			}
 			onNodes(t, draw.Pick(d, 1, 3), draw.Pick(d, 3, 12), config, func(r *rig) {
 				r.cluster.AddTopic("u", 6, sim.TopicOptions{})
-				lost := 2 + d.IntN(12)
+				lost := draw.Pick(d, 2, 3)
 				r.cluster.SetScript(func(q sim.Request) sim.Fate {
 					switch {
 					case q.API != sim.Produce:
@@ -35,6 +35,9 @@ func TestABurstAtTheStartArrivesOnceAndInOrderAtDistantBrokers(t *testing.T) {
 					return sim.Fate{Delay: 100 * time.Millisecond}
 				})
 				r.burst(d.Rand, draw.Pick(d, []string{"t"}, []string{"t", "u"}), d.Chance(50))
+				if n := len(r.cluster.Requests(sim.Produce)); n <= lost {
+					r.Errorf("only %d requests, so the response to number %d was not missed", n, lost)
+				}
 			})
 		})
 	}
@@ -77,7 +80,7 @@ func (r *rig) burst(random *rand.Rand, topics []string, keyed bool) {
 	for i, ack := range append([]omnibus.Ack{first}, acks...) {
 		at := place{ack.Topic, ack.Partition}
 		log := unclaimed[at]
-		if len(log) == 0 || !bytes.Equal(log[0].Value, values[i]) || ack.Offset >= 0 && log[0].Offset != ack.Offset {
+		if len(log) == 0 || !bytes.Equal(log[0].Value, values[i]) || log[0].Offset != ack.Offset {
 			r.Fatalf("record %d, acknowledged at offset %d, is not the next in %v", i, ack.Offset, at)
 		}
 		unclaimed[at] = log[1:]
