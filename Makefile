@@ -6,7 +6,7 @@
 # make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about 35 minutes on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
 #              compiler also librdkafka, on Linux also far, lossy, narrow and cut lines
-# make bench-quick   the same in under 2 minutes, of less worth and without the cluster
+# make bench-quick   the same in under 2 minutes, of less worth and without the cluster, the lines and Java
 # make sim     the sender's core against the model of the brokers: SEEDS schedules, from the seed FROM on, or as many as
 #              SECONDS allow; one of them, with its trace: go run ./internal/sim/simulate -seed 17. Then the whole
 #              producer, WHOLE schedules (a fiftieth) or half of SECONDS; one of them, with its trace:
@@ -40,8 +40,9 @@ race := $(if $(compiler)$(filter true,$(CI)),-race)
 # Go 1.26's detector crashes now and then where a test's fake clock runs timers (golang/go#78156); that of 1.27 does not.
 detector := $(if $(findstring go1.26,$(shell go env GOVERSION)),GOTOOLCHAIN=go1.27.3)
 
-# Tests that build programs do so with the usual Go, whose cache has the packages, and not with the detector's.
-usual := $(if $(detector),-exec "env 'GOROOT=$(shell go env GOROOT)' GOTOOLCHAIN=local 'PATH=$(shell go env GOROOT)/bin:$$PATH'")
+# Tests that build programs do so with the usual Go, whose cache has the packages, and not with the detector's. Go caches
+# no results of tests that are run with -exec.
+usual := $(if $(detector),-exec "env \"GOROOT=$(shell go env GOROOT)\" GOTOOLCHAIN=local \"PATH=$(shell go env GOROOT)/bin:$$PATH\"")
 
 # A program built for the detector otherwise sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
