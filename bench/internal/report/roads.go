@@ -16,7 +16,8 @@ func (p *page) roads() {
 		return
 	}
 	p.line("## On roads\n")
-	p.line("MB/s; in Z, seconds from the line's return until records arrive. The ratio is %s's time divided by the best rival's.\n", p.ours)
+	p.line("Roads are distant, lossy, narrow or interrupted lines. Figures are MB/s, 0 if no record was acknowledged; in Z, seconds from the line's return")
+	p.line("until records arrive. The ratio is %s's time divided by the best rival's.\n", p.ours)
 	var clients []string
 	columns := []string{"", "workload"}
 	for _, c := range p.Candidates {
