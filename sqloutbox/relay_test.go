@@ -72,7 +72,8 @@ func (o *outbox) run(r *sqloutbox.Relay) (end func()) {
 // read reads count records of a topic.
 func (o *outbox) read(topic string, count int) []*kgo.Record {
 	o.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(o.broker.Addr()), kgo.ConsumeTopics(topic))
+	// The first fetch may ask for empty partitions only, and would then hold up the others for 5 seconds.
+	client, err := kgo.NewClient(kgo.SeedBrokers(o.broker.Addr()), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100*time.Millisecond))
 	if err != nil {
 		o.Fatal(err)
 	}
