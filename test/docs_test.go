@@ -277,8 +277,8 @@ func TestTheReadmesFiguresWereMeasured(t *testing.T) {
 			}
 		}
 	}
-	if figures != 10 {
-		t.Errorf("%d figures were found, want two for each of five workloads", figures)
+	if figures != 12 {
+		t.Errorf("%d figures were found, want two for each of six workloads", figures)
 	}
 }
 
