@@ -90,10 +90,23 @@ func (r *Binding) texts(row []Field) bool {
 		if !cell.simple {
 			return false
 		}
-		object = append(append(object, field.joint...), cell.Text...)
+		object = appendShort(appendShort(object, field.joint), cell.Text)
 	}
 	r.object = append(object, `"}`...)
 	return true
+}
+
+// shortBytes is what a processor copies with one instruction.
+const shortBytes = 16
+
+// appendShort is append, but saves its call if the text is short and both slices have the capacity for copying a little more.
+func appendShort(object, text []byte) []byte {
+	n := len(object)
+	if len(text) > shortBytes || cap(text) < shortBytes || cap(object)-n < shortBytes {
+		return append(object, text...)
+	}
+	*(*[shortBytes]byte)(object[n : n+shortBytes]) = [shortBytes]byte(text[:shortBytes])
+	return object[:n+len(text)]
 }
 
 // cell appends a cell as JSON. An empty cell is null, except in a text column.

@@ -137,7 +137,7 @@ func (r *Binding) bindTexts() {
 	for i := range r.fields {
 		field := &r.fields[i]
 		r.textual = r.textual && field.form == Text
-		field.joint, before = []byte(before+string(field.field)+`"`), `",`
+		field.joint, before = slices.Grow([]byte(before+string(field.field)+`"`), shortBytes), `",`
 	}
 }
 

@@ -32,7 +32,7 @@ type ReaderConfig struct {
 
 // Field is one field of a row.
 type Field struct {
-	// Text is the content of the field, without the quotes around it. It is never nil.
+	// Text is the content of the field, without the quotes around it. It is never nil, and must not be appended to.
 	Text []byte
 	// Quoted reports whether the field had quotes. This may distinguish null from an empty text.
 	Quoted bool
@@ -52,6 +52,7 @@ type Row struct {
 
 // source provides the lines. It is a text.Reader with text.Config.CR, or without it if carriage returns are data.
 type source interface {
+	NextAtHand(line *text.Line) bool
 	Next(ctx context.Context) (text.Line, error)
 	Ahead() []byte
 }
@@ -97,8 +98,8 @@ func (r *Reader) Separator() byte { return r.dialect.separator }
 // empty rows. If the error is a *cli.InputError or a *text.TooLongError, it concerns this row, and Line is set. Other errors
 // are those of text.Reader.
 func (r *Reader) Next(ctx context.Context) (*Row, error) {
-	for {
-		line, err := r.line(ctx)
+	for line := &r.row.Line; ; {
+		err := r.line(ctx)
 		if line.Seq == 0 { // the end, or an unreadable source
 			r.row = Row{}
 			return &r.row, err
@@ -112,7 +113,7 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 		if err == nil && (blank(line.Bytes) || r.first && r.namesSeparator(line.Bytes)) {
 			continue
 		}
-		r.row = Row{Line: line, Fields: r.row.Fields[:0]}
+		r.row.Fields, r.row.Header = r.row.Fields[:0], false
 		if err = r.read(ctx, err); err == nil && r.config.Header && len(r.row.Fields) > 1 && r.row.Empty() {
 			continue
 		}
@@ -184,13 +185,14 @@ func (r *Row) Pad(width int) {
 	}
 }
 
-// line returns the line that was read ahead, or the next one.
-func (r *Reader) line(ctx context.Context) (text.Line, error) {
+// line begins the row with the line that was read ahead, or with the next one.
+func (r *Reader) line(ctx context.Context) (err error) {
 	if ahead := r.ahead; ahead != nil {
-		r.ahead = nil
-		return ahead.Line, ahead.err
+		r.row.Line, err, r.ahead = ahead.Line, ahead.err, nil
+	} else if !r.source.NextAtHand(&r.row.Line) {
+		r.row.Line, err = r.source.Next(ctx)
 	}
-	return r.source.Next(ctx)
+	return err
 }
 
 // gather reads further lines until the row's last quoted field is closed. If it is never closed, the row ends with its

@@ -58,6 +58,9 @@ type sample struct {
 	count uint64
 }
 
+// NextAtHand leaves every line to Next.
+func (s *sample) NextAtHand(*text.Line) bool { return false }
+
 // Ahead returns the text after the last line.
 func (s *sample) Ahead() []byte { return s.ahead }
 

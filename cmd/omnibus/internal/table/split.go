@@ -23,7 +23,6 @@ func (r *Reader) split(row []byte) (err error) {
 		if err != nil {
 			return err
 		}
-		field.Text = field.Text[:len(field.Text):len(field.Text)]
 		r.row.Fields = append(r.row.Fields, field)
 	}
 	return nil

@@ -163,6 +163,31 @@ func (r *Reader) Next(ctx context.Context) (Line, error) {
 	}
 }
 
+// NextAtHand is a fast Next for a line that is complete in the current chunk and has a usual end. It sets the line in place,
+// because returning it through several calls costs more than finding it. If it returns false, the caller must call Next.
+func (r *Reader) NextAtHand(line *Line) bool {
+	if r.begun || r.config.Whole || len(r.config.Delimiter) != 1 || r.config.CR && (!r.returnsAreData() || r.text.pending || r.text.late) {
+		return false
+	}
+	rest := r.chunk.bytes[r.at:]
+	end := bytes.IndexByte(rest, r.config.Delimiter[0])
+	if end < 0 || end > r.config.LineBytesMax {
+		return false
+	}
+	r.at += end + 1
+	r.seq++
+	switch {
+	case !r.config.CR:
+		line.End = ""
+	case end > 0 && rest[end-1] == '\r':
+		line.End, end = "\r\n", end-1
+	default:
+		line.End = "\n"
+	}
+	line.Bytes, line.Seq, line.Number, line.Late = rest[:end], r.seq, r.seq-r.first+1, false
+	return true
+}
+
 // AtHand yields the record once for each line that can be returned quickly. The line is the record's Value, and Seq is its Tag.
 // These are the lines that are complete in the current chunk and have a delimiter of one byte. split, unless it is nil, may
 // change the record, or decline its line. The caller must call Next for the lines that follow. Nearly every line can be

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -325,6 +327,43 @@ func FuzzReader(f *testing.F) {
 			t.Errorf("%q by %q: got %q, want %q", text, delimiter, got, want)
 		}
 	})
+}
+
+func TestNextAtHandReturnsTheLinesOfNext(t *testing.T) {
+	random, atHand := rand.New(rand.NewPCG(1, 2)), 0
+	for range 3000 {
+		var texts [2]string
+		for range random.IntN(40) {
+			texts[random.IntN(2)] += []string{"a", "bcd", "\n", "\n", "\r", "\r\n", ";"}[random.IntN(7)]
+		}
+		config, size := Config{LineBytesMax: 1 + random.IntN(12), CR: random.IntN(2) == 0}, 1+random.IntN(30)
+		if !config.CR {
+			config.Delimiter, config.Whole = [][]byte{nil, []byte(";"), []byte("\r\n")}[random.IntN(3)], random.IntN(10) == 0
+		}
+		open := func() *Reader {
+			return NewReader([]Source{{Reader: &pieces{texts[0], size}}, {Reader: &pieces{texts[1], size}}}, config)
+		}
+		slow, fast := open(), open()
+		var got Line
+		for ended := false; !ended; {
+			want, wantErr := slow.Next(t.Context())
+			var err error
+			if fast.NextAtHand(&got) {
+				atHand++
+			} else {
+				got, err = fast.Next(t.Context())
+			}
+			if !reflect.DeepEqual(got, want) || !reflect.DeepEqual(err, wantErr) || fast.Half() != slow.Half() {
+				t.Fatalf("%q in reads of %d with %+v: got %+v, %v; want %+v, %v", texts, size, config, got, err, want, wantErr)
+			}
+			ended = errors.Is(err, io.EOF)
+		}
+		slow.Close()
+		fast.Close()
+	}
+	if atHand < 3000 {
+		t.Errorf("only %d lines were at hand", atHand)
+	}
 }
 
 // pieces is a reader that returns only a few bytes at a time.
