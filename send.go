@@ -22,12 +22,20 @@ import (
 // accepted. If ctx ends before that, the error is a *RecordError and the record is not sent. If ctx ends later, the
 // error is a *PendingError and delivery continues. Any other error is a *RecordError.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) {
+	alone := p.waiting.Add(1) == 1
+	defer p.waiting.Add(-1)
 	how := accumulator.AppendOptions{Result: true, Waiter: true, Wait: p.settings.MaxBlock}
+	// The send loop is better at batching the records of several callers, and at calling traces.
+	how.Attended = alone && p.journal == nil && len(p.traces.all()) == 0
 	d, err := p.submit(ctx, &r, nil, &how)
-	if err != nil {
+	switch {
+	case err != nil:
 		return Ack{}, err
+	case !how.Attended:
+		return d.Wait(ctx)
 	}
-	return d.Wait(ctx)
+	p.pipeline.Sender.Attend(ctx, d.result.Queue.(*accumulator.Partition))
+	return d.await(ctx)
 }
 
 // Enqueue accepts a record and returns its Delivery, to wait on later or to ignore. It blocks while the buffer is full,
@@ -83,6 +91,10 @@ type Result struct {
 // the same topic do not wait.
 func (p *Producer) SendAll(ctx context.Context, records []Record) []Result {
 	results := make([]Result, len(records))
+	if len(records) == 1 {
+		results[0].Ack, results[0].Err = p.Send(ctx, records[0])
+		return results
+	}
 	deliveries := p.enqueueAll(ctx, records, results)
 	// Hurry all batches before the first wait. Wait alone would hurry the second batch only after the answer for the
 	// first.

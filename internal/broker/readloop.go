@@ -13,7 +13,9 @@ func (c *Conn) readLoop() {
 	var err error
 	defer func() { c.readingEnded(err) }() // also runs if the application's net.Conn ends the goroutine
 	for err == nil {
-		err = c.readResponse()
+		if err = c.readResponse(); err == nil {
+			err = c.restIfDue()
+		}
 	}
 }
 
@@ -82,7 +84,7 @@ func (c *Conn) settle(seq uint64, asked call, frame []byte) error {
 			return refusal
 		}
 	} else {
-		asked.produce.AnsweredAt = answeredAt
+		asked.produce.AnsweredAt, asked.produce.ReadByCaller = answeredAt, c.attended
 		c.handler.Done(asked.produce, &c.response, true, nil)
 	}
 	c.tellAcksNone()
@@ -120,7 +122,10 @@ func (c *Conn) takeWritten(seq uint64, now time.Time, silence time.Duration) err
 	c.mu.unheard.answered(seq)
 	c.mu.reread = false
 	c.mu.telling = true
-	if answered := c.mu.calls.pop(); !answered.renewal {
+	answered := c.mu.calls.pop()
+	c.mu.rest.due = answered.attended && now.Sub(c.mu.rest.last) < briskMax
+	c.mu.rest.last = now
+	if !answered.renewal {
 		c.mu.lastUsed = now.Add(silence)
 	}
 	c.mu.drained = c.mu.calls.empty()
@@ -134,7 +139,7 @@ func (c *Conn) takeWritten(seq uint64, now time.Time, silence time.Duration) err
 type incoming struct{ *Conn }
 
 // Read reads from the socket. If the read deadline has fired too early, it is set anew and Read continues. Before Start, the
-// deadline is the handshake's.
+// deadline is the handshake's. Attend leaves every deadline to the read loop.
 func (c incoming) Read(p []byte) (int, error) {
 	for {
 		n, err := c.socket.Read(p)
@@ -142,7 +147,7 @@ func (c incoming) Read(p []byte) (int, error) {
 		if n > 0 {
 			return n, nil // if there was an error too, the next read returns it again
 		}
-		if isTimeout(err) && c.loops.Load() > 0 {
+		if isTimeout(err) && c.loops.Load() > 0 && !c.attended {
 			if err = c.readTimedOut(); err == nil {
 				continue
 			}

@@ -45,6 +45,7 @@ func (s effects) Send(n *core.Node, r *core.Request) bool {
 	if r.Records() >= busyRecords {
 		s.clock.Busy()
 	}
+	r.Attended = s.attendance.claims(n, r)
 	s.stats.handedOver(n, 1)
 	if n.Conn.Produce(&r.ProduceCall) {
 		return true
@@ -241,10 +242,15 @@ func (k *link) Done(p *broker.ProduceCall, resp *broker.ProduceResponse, written
 			r.Width = k.conn.Width()
 		}
 	}
-	k.sender.post(func(now time.Duration) {
+	done := func(now time.Duration) {
 		k.sender.core.Done(now, r, throttle, written, err)
 		k.sender.relieve(now, k.node)
-	})
+	}
+	if p.ReadByCaller && len(resp.Partitions) == 1 && resp.Partitions[0].Code == 0 {
+		k.sender.postToCaller(done)
+	} else {
+		k.sender.post(done)
+	}
 }
 
 // relieve makes more batches leave early when callers are still blocked for memory after all the earlier ones have left.

@@ -15,8 +15,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
-// Dependencies are the functions and objects that the loop calls. All functions are called on the send loop and must not block,
-// unless their comment says otherwise.
+// Dependencies are the functions and objects that the loop calls. All functions are called in a turn of the send loop and must
+// not block, unless their comment says otherwise.
 type Dependencies struct {
 	Accumulator *accumulator.Accumulator
 	Broker      *broker.Config
@@ -65,7 +65,10 @@ type Sender struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 
-	// Used by the loop alone.
+	// turning is held by the loop unless it sleeps, or by a caller of Attend. It guards the core and the following fields.
+	turning    sync.Mutex
+	attendance attendance
+	alarm      *alarm
 	now        time.Duration // when the current turn began
 	due        time.Duration // when the current turn was to begin at the latest; 0 for never
 	partitions []*accumulator.Partition
@@ -79,6 +82,7 @@ type Sender struct {
 	mu struct {
 		sync.Mutex
 		steps   []step
+		posted  bool // one of the steps is for the loop itself
 		stopped bool
 	}
 	// helpers counts the goroutines that dial, fetch ids or ask brokers, and the open connections.
@@ -104,6 +108,7 @@ func Start(config core.Config, around Dependencies) *Sender {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.core = core.New(config, effects{s})
 	s.workers = &encoders{workersMax: config.Encoders, done: s.encodedBatch, foreign: around.Compressor}
+	s.alarm = newAlarm(s.inbox.Wake)
 	go s.run()
 	return s
 }
@@ -111,8 +116,9 @@ func Start(config core.Config, around Dependencies) *Sender {
 // run is the send loop.
 func (s *Sender) run() {
 	defer close(s.done)
-	alarm := newAlarm(s.inbox.Wake)
-	defer alarm.timer.Stop()
+	defer s.alarm.timer.Stop()
+	s.turning.Lock()
+	defer s.turning.Unlock()
 	for {
 		s.turn()
 		s.inbox.Park()
@@ -124,11 +130,18 @@ func (s *Sender) run() {
 		if stopped {
 			return
 		}
-		if s.due = s.core.Next(); s.due != 0 {
-			alarm.ringBy(s.due, s.clock.Now())
-		}
+		s.setAlarm()
+		s.turning.Unlock()
 		<-s.inbox.C()
+		s.turning.Lock()
 		s.inbox.Unpark()
+	}
+}
+
+// setAlarm makes the loop wake up when the core wants its next turn.
+func (s *Sender) setAlarm() {
+	if s.due = s.core.Next(); s.due != 0 {
+		s.alarm.ringBy(s.due, s.clock.Now())
 	}
 }
 
@@ -137,14 +150,14 @@ func (s *Sender) run() {
 func (s *Sender) turn() {
 	s.partitions = s.inbox.Take(s.partitions)
 	s.mu.Lock()
-	s.running, s.mu.steps = s.mu.steps, s.running[:0]
+	s.running, s.mu.steps, s.mu.posted = s.mu.steps, s.running[:0], false
 	s.mu.Unlock()
 	s.now = s.clock.Now()
 	now := s.now
 	if s.due != 0 && now-s.due > pauseLeast {
 		s.core.Paused(now)
 	}
-	s.due = now // run sets it again if the loop sleeps
+	s.due = now // setAlarm sets it again if the loop sleeps
 	for i, run := range s.running {
 		run(now)
 		s.running[i] = nil
@@ -193,7 +206,7 @@ func (s *Sender) catchUp(now time.Duration) {
 func (s *Sender) post(run step) {
 	s.mu.Lock()
 	if !s.mu.stopped { // otherwise nothing would ever run it
-		s.mu.steps = append(s.mu.steps, run)
+		s.mu.steps, s.mu.posted = append(s.mu.steps, run), true
 	}
 	s.mu.Unlock()
 	s.inbox.Wake()
