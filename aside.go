@@ -21,7 +21,8 @@ func aside(f func()) {
 }
 
 // coroutine calls functions like aside, at a tenth of the cost, because it reuses one goroutine. This matters because
-// traces are called for each batch. It belongs to the send loop. After the send loop has ended, Shutdown clears it.
+// traces are called for each batch. It belongs to the send loop. After the send loop has ended, Shutdown clears it
+// aside, because a goroutine that is locked to its thread cannot enter it.
 type coroutine struct {
 	f    func()                   // the next function to call; it recovers its own panics
 	next func() (exited, ok bool) // lets the coroutine call f

@@ -272,7 +272,7 @@ func (j *journaled) shutdown(ctx context.Context) error {
 	j.outcomes.Unlock()
 	stop := context.AfterFunc(ctx, func() { j.kill(context.Cause(ctx)) })
 	j.feed.Wait()
-	j.producer.tracing.clear()
+	aside(j.producer.tracing.clear)
 	stop()
 	j.store()
 	j.keep()

@@ -190,7 +190,7 @@ func (p *Producer) closePipeline(ctx context.Context) error {
 	p.endOpen(ctx)
 	lost, unsent, untold := p.pipeline.Close(ctx, ErrClosed)
 	p.callbacks.Close()
-	p.tracing.clear()
+	aside(p.tracing.clear)
 	switch {
 	case lost != (pipeline.Lost{}):
 		return &UnsentError{NotWritten: lost.NotWritten, Unknown: lost.Unknown, Err: unsent}

@@ -22,16 +22,28 @@ import (
 // accepted. If ctx ends before that, the error is a *RecordError and the record is not sent. If ctx ends later, the
 // error is a *PendingError and delivery continues. Any other error is a *RecordError.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) {
-	alone := p.waiting.Add(1) == 1
+	how := p.beginSend()
 	defer p.waiting.Add(-1)
-	how := accumulator.AppendOptions{Result: true, Waiter: true, Wait: p.settings.MaxBlock}
-	// The send loop is better at batching the records of several callers, and at calling traces.
-	how.Attended = alone && p.journal == nil && len(p.traces.all()) == 0
 	d, err := p.submit(ctx, &r, nil, &how)
-	switch {
-	case err != nil:
+	if err != nil {
 		return Ack{}, err
-	case !how.Attended:
+	}
+	return p.awaitSent(ctx, d, &how)
+}
+
+// beginSend counts a call of Send in p.waiting, and returns how to append its record. A lone caller does the work of the
+// send loop itself. That loop is better at batching the records of several callers, and at calling traces.
+func (p *Producer) beginSend() accumulator.AppendOptions {
+	alone := p.waiting.Add(1) == 1
+	return accumulator.AppendOptions{
+		Result: true, Waiter: true, Wait: p.settings.MaxBlock,
+		Attended: alone && p.journal == nil && p.transactions == nil && len(p.traces.all()) == 0,
+	}
+}
+
+// awaitSent waits for the outcome of a record that was appended as beginSend said.
+func (p *Producer) awaitSent(ctx context.Context, d Delivery, how *accumulator.AppendOptions) (Ack, error) {
+	if !how.Attended {
 		return d.Wait(ctx)
 	}
 	p.pipeline.Sender.Attend(ctx, d.result.Queue.(*accumulator.Partition))

@@ -1,6 +1,7 @@
 package omnibus_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -37,6 +38,26 @@ func onSockets(t *testing.T, nodes, partitions int, config omnibus.Config) (*kaf
 	}
 	t.Cleanup(func() { p.Close() })
 	return cluster, p
+}
+
+func TestALoneCallerReadsItsResponseItself(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only on Linux")
+	}
+	cluster, p := onSockets(t, 1, 1, omnibus.Config{})
+	var seen atomic.Bool
+	stacks := make([]byte, 1<<20)
+	cluster.Kfake().ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		if bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("broker.(*Conn).Attend(")) {
+			seen.Store(true)
+		}
+		return nil, nil, false
+	})
+	for i := 0; !seen.Load(); i++ {
+		if _, err := p.Send(t.Context(), record("a")); err != nil || i == 5000 {
+			t.Fatalf("the read loop has read %d responses; %v", i, err)
+		}
+	}
 }
 
 func TestALoneCallersRecordsAreWrittenOnceAndInOrder(t *testing.T) {
@@ -104,7 +125,7 @@ func sendImpatiently(t *testing.T, p *omnibus.Producer, value []byte, random *ra
 	return ack
 }
 
-func TestACallerThatIsLockedToItsThreadMaySendWhileTracesComeAndGo(t *testing.T) {
+func TestACallerThatIsLockedToItsThreadMaySendAndCloseWhileTracesComeAndGo(t *testing.T) {
 	var calls atomic.Int64
 	trace := &omnibus.Trace{BatchDone: func(omnibus.BatchOutcome) { calls.Add(1) }}
 	var p *omnibus.Producer
@@ -129,6 +150,11 @@ func TestACallerThatIsLockedToItsThreadMaySendWhileTracesComeAndGo(t *testing.T)
 	if n := calls.Load(); n != 200 {
 		t.Errorf("the trace was called for %d batches, want 200", n)
 	}
+	p.Watch(trace)
+	if _, err := p.Send(t.Context(), omnibus.Record{Topic: "t"}); err != nil {
+		t.Fatal(err)
+	}
+	p.Close()
 }
 
 // stuckHandler is a log handler that blocks at warnings until it is released, like one whose pipe is full.

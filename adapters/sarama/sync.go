@@ -103,7 +103,7 @@ func (p *syncProducer) prepare(ctx context.Context, m *sarama.ProducerMessage) (
 	return p.topic(m.Topic), nil
 }
 
-// send is submit and wait. Where it can, it calls Producer.Send, which costs a third less.
+// send is submit and wait. If possible it calls Producer.Send, which saves a lone caller a third of the CPU time.
 func (p *syncProducer) send(ctx context.Context, t *topic, m *sarama.ProducerMessage) error {
 	if p.sender.txn != nil || !t.known.Load() {
 		d, err := p.submit(ctx, t, m)
@@ -117,7 +117,8 @@ func (p *syncProducer) send(ctx context.Context, t *topic, m *sarama.ProducerMes
 		return p.failed(err)
 	}
 	ack, err := p.producer.Send(ctx, p.unlabeled(r))
-	if failure, ok := errors.AsType[*omnibus.RecordError](err); ok && failure.Where != "queue" && failure.Where != "in flight" {
+	// Not errors.As: a PendingError wraps the cause of ctx, which may be another message's error.
+	if failure, ok := err.(*omnibus.RecordError); ok && failure.Where != "queue" && failure.Where != "in flight" {
 		t.known.Store(false)
 		return p.rejected(ctx, err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -187,5 +188,22 @@ func TestWithoutBrokersMessagesFailSoon(t *testing.T) {
 	}
 	if took := time.Since(began); took > 30*time.Second { // the longest wait for metadata is a minute
 		t.Errorf("it took %v", took)
+	}
+}
+
+func TestAnAcceptedMessageIsNotCalledUnsubmittedBecauseOfAnothersError(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	p := newSync(t, c.Brokers(), settings()).(sarama.SyncProducerContext)
+	if _, _, err := p.SendMessage(text("orders", "v")); err != nil {
+		t.Fatal(err)
+	}
+	ctx, end := context.WithCancelCause(t.Context()) // like errgroup's
+	delayed := c.Delay(200*time.Millisecond, kafkatest.Produce, 1)
+	go func() {
+		delayed.Wait(t.Context(), 1)
+		end(&omnibus.RecordError{Where: "buffer", Err: omnibus.ErrBufferFull})
+	}()
+	if _, _, err := p.SendMessageContext(ctx, text("orders", "v")); errors.Is(err, sarama.ErrMessageNotSubmitted) {
+		t.Error(err)
 	}
 }

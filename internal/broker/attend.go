@@ -2,6 +2,8 @@ package broker
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"sync"
 	"time"
 )
@@ -13,7 +15,7 @@ const (
 	// briskMax is the longest time between two attended responses after which the read loop rests. With more, the rest would
 	// seldom be used.
 	briskMax = 10 * time.Millisecond
-	// restMax limits a rest. So long, a caller may be kept in Attend, and the end of an idle connection may go unnoticed.
+	// restMax limits a rest. For this long a caller may be kept in Attend, and the end of an idle connection may go unnoticed.
 	restMax = 40 * time.Millisecond
 )
 
@@ -29,8 +31,8 @@ type rest struct {
 }
 
 // Attend must be called after Produce has accepted a request that is Attended. If the read loop rests, Attend waits for one
-// response and calls Handler.Done with it. It reports whether it did. It gives up when ctx or the rest ends, and leaves the
-// response to the read loop.
+// response and handles it as the read loop does. It reports whether it read one. It gives up when ctx or the rest ends, and leaves
+// the response to the read loop.
 func (c *Conn) Attend(ctx context.Context) (answered bool) {
 	if !c.takeSocket() {
 		return false
@@ -90,6 +92,14 @@ func (c *Conn) restIfDue() error {
 		r.wakeUp.Wait()
 	}
 	return r.err
+}
+
+// noticeEndLocked closes the connection if the broker has closed it during the rest. Otherwise the next request would be written
+// in vain, and its outcome would be unknown.
+func (c *Conn) noticeEndLocked() {
+	if c.mu.rest.open && !c.mu.rest.taken && c.mu.calls.empty() && hasEnded(c.socket) {
+		c.closeLocked(fmt.Errorf("%w: %w", ErrPeerClosed, io.EOF))
+	}
 }
 
 // endRestLocked makes the read loop read again, after the caller that reads now.

@@ -102,21 +102,30 @@ func TestARequestThatNobodyAttendsEndsTheRest(t *testing.T) {
 }
 
 func TestTheReadLoopReadsTheResponseAfterTheCallers(t *testing.T) {
-	for _, attended := range []bool{false, true} {
-		c := newRestingConn(t)
-		first := c.ask()
-		answered := c.attend(t.Context())
-		second := request(-1, 10)
-		second.Attended = attended
-		mustProduce(t, c.Conn, second)
-		if attended && c.Attend(t.Context()) {
-			t.Fatal("two callers read at once")
+	c := newRestingConn(t)
+	first := c.ask()
+	answered := c.attend(t.Context())
+	mustProduce(t, c.Conn, request(-1, 10))
+	c.broker.write(append(frameFor(first, produced(1)), frameFor(c.broker.read(), produced(2))...))
+	<-answered
+	c.acknowledged(1, true)
+	c.acknowledged(2, false)
+}
+
+func TestASecondCallerLeavesItsResponseToTheReadLoop(t *testing.T) {
+	c := newRestingConn(t)
+	c.told.onDone = func(r *ProduceCall) {
+		if r.ReadByCaller { // the first caller still has the socket
+			c.broker.answer(c.ask(), produced(2))
+			if c.Attend(t.Context()) {
+				t.Error("two callers read at once")
+			}
 		}
-		c.broker.write(append(frameFor(first, produced(1)), frameFor(c.broker.read(), produced(2))...))
-		<-answered
-		c.acknowledged(1, true)
-		c.acknowledged(2, false)
 	}
+	c.broker.answer(c.ask(), produced(1))
+	c.Attend(t.Context())
+	c.acknowledged(1, true)
+	c.acknowledged(2, false)
 }
 
 func TestTheReadLoopFinishesAResponseThatTheCallerGaveUpOn(t *testing.T) {
@@ -167,6 +176,10 @@ func TestAFailureThatACallerFindsEndsTheConnection(t *testing.T) {
 			func(c *restingConn, a ask) { c.broker.answer(ask{version: a.version, id: a.id + 1}, produced(1)) },
 			func(err error) bool { return errors.Is(err, ErrProtocol) },
 		},
+		"the response is cut short": {
+			func(c *restingConn, a ask) { c.broker.write(withLength(frameFor(a, produced(1))[:12])) },
+			func(err error) bool { return errors.Is(err, ErrProtocol) },
+		},
 		"Close": {func(c *restingConn, _ ask) { c.Close(nil) }, func(err error) bool { return errors.Is(err, ErrClosed) }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -186,6 +199,20 @@ func TestTheEndOfAnIdleConnectionIsNoticedAfterTheRest(t *testing.T) {
 	c := newRestingConn(t)
 	c.broker.conn.Close()
 	c.mu.rest.timer.Reset(0)
+	if err := c.told.cause(); !errors.Is(err, ErrPeerClosed) {
+		t.Errorf("closed by %v", err)
+	}
+}
+
+func TestNoRequestIsWrittenToAConnectionThatEndedDuringTheRest(t *testing.T) {
+	c := newRestingConn(t)
+	c.broker.conn.Close()
+	for !hasEnded(c.socket) {
+		runtime.Gosched()
+	}
+	if c.Produce(request(-1, 10)) {
+		t.Error("the request was accepted")
+	}
 	if err := c.told.cause(); !errors.Is(err, ErrPeerClosed) {
 		t.Errorf("closed by %v", err)
 	}

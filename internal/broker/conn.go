@@ -193,7 +193,7 @@ func (c *Conn) closeLocked(err error) {
 
 func (c *Conn) enqueue(next call) bool {
 	c.mu.Lock()
-	if c.mu.closed {
+	if c.noticeEndLocked(); c.mu.closed {
 		c.mu.Unlock()
 		return false
 	}

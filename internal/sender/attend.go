@@ -29,16 +29,13 @@ func (s *Sender) Attend(ctx context.Context, part *accumulator.Partition) {
 func (s *Sender) OnCaller() bool { return s.attendance.onCaller }
 
 // turnOnCaller takes one turn, or wakes the loop for it. It returns the connection on which a batch of awaited has left, if any.
+// Other events and timeouts are left to the loop: they may log, and a slow log handler would keep the caller beyond its context.
 func (s *Sender) turnOnCaller(awaited *accumulator.Partition) *broker.Conn {
 	if !s.turning.TryLock() {
 		s.inbox.Wake()
 		return nil
 	}
 	defer s.turning.Unlock()
-	if s.needsLoop() {
-		s.inbox.Wake()
-		return nil
-	}
 	s.attendance = attendance{onCaller: true, awaited: awaited}
 	s.turn()
 	conn := s.attendance.conn
@@ -48,14 +45,6 @@ func (s *Sender) turnOnCaller(awaited *accumulator.Partition) *broker.Conn {
 		s.inbox.Wake()
 	}
 	return conn
-}
-
-// needsLoop reports whether the next turn is not for a caller. Posted events may log, and a slow log handler would keep the caller
-// beyond the end of its context.
-func (s *Sender) needsLoop() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.posted || s.mu.stopped
 }
 
 // postToCaller queues an event for the turn that the caller of Attend takes next.

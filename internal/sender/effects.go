@@ -215,7 +215,7 @@ func (s effects) Answered(r *core.Request, throttle time.Duration, err error) {
 	}
 }
 
-// link is the handler of a connection. Its methods run on the connection's loops and pass events on to the send loop.
+// link is the handler of a connection. Its methods run on the connection's loops, or in Attend, and pass events on to the send loop.
 type link struct {
 	sender *Sender
 	node   *core.Node

@@ -82,7 +82,7 @@ type Sender struct {
 	mu struct {
 		sync.Mutex
 		steps   []step
-		posted  bool // one of the steps is for the loop itself
+		posted  bool // one of the steps is not for a caller of Attend
 		stopped bool
 	}
 	// helpers counts the goroutines that dial, fetch ids or ask brokers, and the open connections.
@@ -145,13 +145,26 @@ func (s *Sender) setAlarm() {
 	}
 }
 
+// takeEvents takes the events and the news for a turn. It declines, and returns false, if the turn is a caller's but one of the
+// events is for the loop.
+func (s *Sender) takeEvents() bool {
+	s.partitions = s.inbox.Take(s.partitions)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.OnCaller() && (s.mu.posted || s.mu.stopped) {
+		return false
+	}
+	s.running, s.mu.steps, s.mu.posted = s.mu.steps, s.running[:0], false
+	return true
+}
+
 // turn handles everything that happened since the last turn and lets the core decide. Events are handled before news, because the
 // event that adds a partition is posted before its first record can be appended.
 func (s *Sender) turn() {
-	s.partitions = s.inbox.Take(s.partitions)
-	s.mu.Lock()
-	s.running, s.mu.steps, s.mu.posted = s.mu.steps, s.running[:0], false
-	s.mu.Unlock()
+	if !s.takeEvents() {
+		s.inbox.Wake()
+		return
+	}
 	s.now = s.clock.Now()
 	now := s.now
 	if s.due != 0 && now-s.due > pauseLeast {
@@ -163,7 +176,7 @@ func (s *Sender) turn() {
 		s.running[i] = nil
 	}
 	s.takeNews(now)
-	if next := s.core.Next(); next != 0 && next <= now {
+	if next := s.core.Next(); next != 0 && next <= now && !s.OnCaller() {
 		s.core.Tick(now)
 	}
 	s.inquire()
