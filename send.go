@@ -32,11 +32,12 @@ func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) {
 }
 
 // beginSend counts a call of Send in p.waiting, and returns how to append its record. A lone caller does the work of the
-// send loop itself. That loop is better at batching the records of several callers, and at calling traces.
+// send loop itself, unless a trace needs that loop. Several callers append as Enqueue does, which is cheaper for an open
+// batch, and end its lingering in Wait.
 func (p *Producer) beginSend() accumulator.AppendOptions {
 	alone := p.waiting.Add(1) == 1
 	return accumulator.AppendOptions{
-		Result: true, Waiter: true, Wait: p.settings.MaxBlock,
+		Result: true, Waiter: alone || p.journal != nil, Wait: p.settings.MaxBlock,
 		Attended: alone && p.journal == nil && p.transactions == nil && len(p.traces.all()) == 0,
 	}
 }
