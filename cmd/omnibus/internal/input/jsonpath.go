@@ -59,12 +59,26 @@ func (n *pathNode) child(name []byte) *pathNode {
 // without fields, if a field name beside a path has escapes, or if values are nested too deeply. The result reuses found,
 // and grows it if necessary.
 func (p *pathSet) Find(text []byte, found [][]byte) (_ [][]byte, ok bool) {
-	if !p.known.match(text, p.spans) {
-		if !p.scan(text) {
-			return found, false
-		}
-		p.known.learn(text, p.spans)
+	if !p.locate(text) {
+		return found, false
 	}
+	return p.contents(text, found), true
+}
+
+// locate validates a text and sets the spans.
+func (p *pathSet) locate(text []byte) bool {
+	if p.known.match(text, p.spans) {
+		return true
+	}
+	if !p.scan(text) {
+		return false
+	}
+	p.known.learn(text, p.spans)
+	return true
+}
+
+// contents returns the JSON at the spans of a located text, in the memory of found.
+func (p *pathSet) contents(text []byte, found [][]byte) [][]byte {
 	found = found[:0]
 	for _, at := range p.spans {
 		found = append(found, text[at.begin:at.end:at.end])
@@ -72,7 +86,7 @@ func (p *pathSet) Find(text []byte, found [][]byte) (_ [][]byte, ok bool) {
 			found[len(found)-1] = nil
 		}
 	}
-	return found, true
+	return found
 }
 
 // scan validates a text of any layout and sets the spans.

@@ -13,6 +13,7 @@ import (
 // content skips the content of a string and validates it. It returns the index of the closing quote, or -1.
 func content(text []byte, i int) int {
 	for ; i >= 0; i = character(text, i) {
+		i = skipLetters(text, i)
 		for ; i+8 <= len(text); i += 8 {
 			word := binary.LittleEndian.Uint64(text[i : i+8])
 			if marks := special(word); marks != 0 {
@@ -22,6 +23,21 @@ func content(text []byte, i int) int {
 		}
 		if i < len(text) && text[i] == '"' {
 			break
+		}
+	}
+	return i
+}
+
+// skipLetters skips characters of two and three bytes whose first byte allows every continuation. Few others are used.
+func skipLetters(text []byte, i int) int {
+	for i+4 <= len(text) {
+		switch word := binary.LittleEndian.Uint32(text[i : i+4]); {
+		case word&0xc0e0 == 0x80c0 && byte(word) >= 0xc2:
+			i += 2
+		case word&0xc0c0f0 == 0x8080e0 && byte(word) != 0xe0 && byte(word) != 0xed:
+			i += 3
+		default:
+			return i
 		}
 	}
 	return i

@@ -21,7 +21,7 @@ type layouts struct {
 // Limits for lines whose field names are data, so that each has a layout of its own.
 const (
 	layoutsBytesMax = 1 << 20
-	partBytes       = 100 // without its text
+	partBytes       = 120 // without its text
 	alternativesMax = 16
 	restLines       = 64 // after a line that had no room, since the next ones may have none either
 )
@@ -30,6 +30,7 @@ const (
 type part struct {
 	text       string
 	word, mask [2]uint64 // the first 16 bytes of text
+	last       [2]uint64 // the last 16 bytes of a longer text
 	gap        gap
 	at         int          // where the part begins in the current line
 	next       *part        // the first of the parts that may follow the gap
@@ -58,40 +59,24 @@ type position struct {
 // index returns the position in the current line.
 func (p position) index() int { return p.part.at + p.offset }
 
-// match reports whether the text has a known layout. If so, it sets the spans of the paths. Usual strings and numbers are
-// skipped here, because a call for each would cost as much as the rest.
+// match reports whether the text has a known layout. If so, it sets the spans of the paths.
 func (l *layouts) match(text []byte, spans []span) bool {
 	for p, i := l.first, 0; i >= 0; p = p.next {
-		var low, high uint64
-		if i+16 <= len(text) {
-			low, high = words((*[16]byte)(text[i : i+16]))
-		} else {
-			low, high = padded(text[i:])
+		var inGap bool
+		if p, i, inGap = followUsual(p, text, i); !inGap {
+			for p != nil && !p.begins(text[i:]) {
+				p = p.other
+			}
+			if p == nil {
+				return false
+			}
+			p.at, i = i, i+len(p.text)
 		}
-		for p != nil && ((low^p.word[0])&p.mask[0]|(high^p.word[1])&p.mask[1] != 0 || len(p.text) > 16 && !p.begins(text[i:])) {
-			p = p.other
-		}
-		if p == nil {
-			return false
-		}
-		p.at = i
-		switch i += len(p.text); {
+		switch {
 		case p.gap == gapString:
-			for marks := uint64(0); marks == 0 && i+8 <= len(text); i += bits.TrailingZeros64(marks) >> 3 {
-				marks = special(binary.LittleEndian.Uint64(text[i : i+8]))
-			}
-			if i == len(text) || text[i] != '"' {
-				i = content(text, i)
-			}
+			i = content(text, i)
 		case p.gap == gapNumber && i < len(text):
-			end := digits(text, i)
-			if end > 0 && end < len(text) && text[end] == '.' {
-				end = digits(text, end+1)
-			}
-			if end < 0 || end == len(text) || text[i] == '0' || text[end]|' ' == 'e' {
-				end = skipNumber(text, i)
-			}
-			i = end
+			i = skipNumber(text, i)
 		case p.gap == gapNone && i == len(text):
 			for k, place := range p.found {
 				spans[k] = span{place.begin.index(), place.end.index()}
@@ -102,6 +87,51 @@ func (l *layouts) match(text []byte, spans []span) bool {
 		}
 	}
 	return false
+}
+
+// followUsual matches parts from i on, as long as they are short and their gaps have plain strings and numbers. It calls
+// nothing, so that its variables stay in registers. If inGap is true, i is in the gap after p, at its beginning if that is a
+// number. Otherwise p is the first part that may still begin at i.
+func followUsual(p *part, text []byte, i int) (_ *part, _ int, inGap bool) {
+	room := text[:cap(text)] // so that the end of the text can be read in words too
+	for p != nil && i+16 <= len(room) {
+		low, high := words((*[16]byte)(room[i : i+16]))
+		end := i + len(p.text)
+		if (low^p.word[0])&p.mask[0]|(high^p.word[1])&p.mask[1] != 0 || end > len(text) {
+			p = p.other
+			continue
+		}
+		if len(p.text) > 16 {
+			if len(p.text) > 32 {
+				break
+			}
+			if low, high = words((*[16]byte)(room[end-16 : end])); low != p.last[0] || high != p.last[1] {
+				p = p.other
+				continue
+			}
+		}
+		p.at, i = i, end
+		switch p.gap {
+		case gapString:
+			for marks := uint64(0); marks == 0 && end < len(text) && end+8 <= len(room); end += bits.TrailingZeros64(marks) >> 3 {
+				marks = special(binary.LittleEndian.Uint64(room[end : end+8]))
+			}
+			if end >= len(text) || text[end] != '"' {
+				return p, min(end, len(text)), true
+			}
+		case gapNumber:
+			if end = digits(text, i); end > 0 && end < len(text) && text[end] == '.' {
+				end = digits(text, end+1)
+			}
+			if end < 0 || end == len(text) || text[i] == '0' || text[end]|' ' == 'e' {
+				return p, i, true
+			}
+		default:
+			return p, i, true
+		}
+		p, i = p.next, end
+	}
+	return p, i, false
 }
 
 func words(text *[16]byte) (low, high uint64) {
@@ -187,6 +217,7 @@ func (l *layouts) insert(link **part, text []byte, gap gap) *part {
 	p := &part{text: string(text), gap: gap, other: *link}
 	p.word[0], p.word[1] = padded(text)
 	p.mask[0], p.mask[1] = padded(bytes.Repeat([]byte{0xff}, min(len(text), 16)))
+	p.last[0], p.last[1] = padded(text[max(0, len(text)-16):])
 	*link = p
 	l.bytes += partBytes + len(text)
 	return p

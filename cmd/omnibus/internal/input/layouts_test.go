@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 // TestAKnownLayoutGivesWhatAScanGives learns lines, and then reads them with a few bytes changed.
@@ -13,6 +14,7 @@ func TestAKnownLayoutGivesWhatAScanGives(t *testing.T) {
 	lines := []string{
 		`{"a":{"b":"x"},"c":"\u00e9\"","d":[1,{"a":2},"s","t"],"a very long name of a field":-1.5e3}`, `{"a":null,"c":false}`, `{"c":"Zürich 東京"}`,
 		`{"c":1,"c":"",  "a" : { "b" : [ ] } } `, `{"a":{"b":1},"a":{"1":2}}`, `{"c":12}`, `{"c":true}`, `{"":"","c":{"x":"y"}}`, `null`,
+		`{"a name of 16 to 32 bytes":"x","c":"some longer words","a":0.5}`,
 	}
 	const bytes = "\"\\{}[]:,-019.eE ntuaxc\x00\x1f\xc3\xbc\xff"
 	var known, fresh pathSet
@@ -31,6 +33,8 @@ func TestAKnownLayoutGivesWhatAScanGives(t *testing.T) {
 			at, with := random.IntN(len(text)), []byte{bytes[random.IntN(len(bytes))]}
 			text = slices.Replace(text, at, at+random.IntN(2), with[:random.IntN(2)]...)
 		}
+		beyond := []string{"", `"}`, "abc", "12}"}[random.IntN(4)] // in the capacity, which is read but must not count
+		text = append(text, strings.Repeat(beyond, 10)...)[:len(text)]
 		if known.known.match(text, known.spans) {
 			matched++
 		}
@@ -55,5 +59,21 @@ func TestLinesWhoseNamesAreDataTakeLimitedMemory(t *testing.T) {
 	}
 	if p.known.bytes > layoutsBytesMax+1000 {
 		t.Errorf("the layouts take %d bytes", p.known.bytes)
+	}
+}
+
+func TestOnlyValidCharactersAreSkippedAsLetters(t *testing.T) {
+	for first := 0x80; first <= 0xff; first++ {
+		for second := range 0x100 {
+			for _, third := range []byte{'a', 0x80, 0xbf, 0xc0} {
+				text := []byte{byte(first), byte(second), third, '"', '"', '"'}
+				if n := skipLetters(text, 0); !utf8.Valid(text[:n]) {
+					t.Fatalf("% x was skipped", text[:n])
+				}
+			}
+		}
+	}
+	if text := []byte(`ü東京","`); skipLetters(append(text, ' '), 0) != len("ü東京") {
+		t.Errorf("%s is not skipped", text)
 	}
 }

@@ -1,13 +1,13 @@
 package input
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -104,16 +104,17 @@ func (m *mapping) apply(ctx context.Context, record *omnibus.Record, value []byt
 
 // search is apply for a mapping that has only paths. It returns false if the record needs jq or is bad input.
 func (m *mapping) search(record *omnibus.Record) (ok bool) {
-	if m.found, ok = m.paths.Find(record.Value, m.found); !ok {
+	if !m.paths.locate(record.Value) {
 		return false
 	}
-	line := jsonLine{found: m.found}
-	if len(m.headerPaths) == 0 {
-		if record.Key, ok = asWritten(m.key.pick(line)); ok {
+	if len(m.headerPaths) == 0 { // a string or a number at the key's first path is the key
+		at := m.paths.spans[m.key.slots[0]]
+		if record.Key, ok = asWritten(record.Value[at.begin:at.end:at.end]); ok {
 			return true
 		}
 	}
-	return m.set(context.Background(), record, line) == nil // only jq uses the context
+	m.found = m.paths.contents(record.Value, m.found)
+	return m.set(context.Background(), record, jsonLine{found: m.found}) == nil // only jq uses the context
 }
 
 // set sets the record's key, headers and timestamp from a line.
@@ -190,7 +191,7 @@ func (e *expression) bytes(ctx context.Context, line jsonLine) (content []byte, 
 // asWritten returns the content of a JSON string without escapes, or a whole number. It returns false for other JSON.
 func asWritten(text []byte) (content []byte, ok bool) {
 	if len(text) > 0 && text[0] == '"' {
-		return text[1 : len(text)-1 : len(text)-1], bytes.IndexByte(text, '\\') < 0
+		return text[1 : len(text)-1 : len(text)-1], !slices.Contains(text, '\\')
 	}
 	return text, digits(text, 0) == len(text)
 }
