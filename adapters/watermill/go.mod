@@ -6,8 +6,8 @@ require (
 	github.com/IBM/sarama v1.62.0
 	github.com/ThreeDotsLabs/watermill v1.5.3
 	github.com/ThreeDotsLabs/watermill-kafka/v3 v3.0.6
-	github.com/omnibus-kafka/omnibus v0.0.0-20261225231820-8b12626122f3
-	github.com/omnibus-kafka/omnibus/adapters/sarama v0.0.0-20261225231820-8b12626122f3
+	github.com/omnibus-kafka/omnibus v0.0.0-20261226231256-d5821dcb725e
+	github.com/omnibus-kafka/omnibus/adapters/sarama v0.0.0-20261226231256-d5821dcb725e
 )
 
 require (
