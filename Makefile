@@ -135,7 +135,7 @@ bench bench-quick:
 sim:
 	go run ./internal/sim/simulate -from $(FROM) -seeds $(SEEDS) -seconds $$(( $(SECONDS) / 2 ))
 	go test -timeout 0 -count=1 -v -run Schedules ./internal/sim/whole -args -from $(FROM) -seeds $(WHOLE) -seconds $$(( $(SECONDS) / 2 ))
-	[ $(WHOLE) = 0 ] || OMNIBUS_TEST_LIVES=$(FROM)-$$(( $(FROM) + $(WHOLE) - 1 )) go test -timeout 0 -count=1 -v -run ArrivesOnceOverItsLives .
+	[ $(WHOLE) = 0 ] || OMNIBUS_TEST_LIVES=$(FROM)-$$(( $(FROM) + $(WHOLE) - 1 )) go test -timeout 0 -count=1 -v -run ArrivesOnceOverItsLives ./internal/producertest
 	cd test && OMNIBUS_TEST_KILLS=$(KILLS) go test -timeout 0 -count=1 -v -run TheirSendersAreKilled .
 
 sim-mutants:

@@ -3,7 +3,7 @@
 // disturbs connections, and readers that do not depend on the code under test.
 //
 //	Start(t)             kfake, in this process          0.1 ms     faults by request; testing/synctest
-//	StartKafka(t, 3)     Apache Kafka 4.3.1, Java        about 5 s  real behavior; signals, proxies, disks
+//	StartKafka(t, 3)     Apache Kafka 4.4.0, Java        about 5 s  real behavior; signals, proxies, disks
 //
 // # Which of the two
 //

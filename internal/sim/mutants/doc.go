@@ -12,7 +12,7 @@
 // The simulation of the core cannot find bugs in the parts that it simulates itself. A mutant of such a part names the
 // tests that find it, in a line before the first replacement:
 //
-//	$ go test -run TestCloseWaitsForCallbacks .
+//	$ go test -run TestCloseWaitsForCallbacks ./internal/producertest
 //
 // Stage: none. The tests always check that the replaced texts exist: if a source has changed, the test fails, and its
 // mutant has to be adapted. `make sim-mutants` builds internal/sim/simulate with each mutant (go build -overlay). It

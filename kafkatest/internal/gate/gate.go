@@ -17,7 +17,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/omnibus-kafka/omnibus/kafkatest/internal/loopback"
+	"github.com/omnibus-kafka/omnibus/internal/loopback"
 )
 
 // frameBytesMax is the maximum size of a request, in bytes: Kafka's default

@@ -1,8 +1,8 @@
 // Package realkafka runs Apache Kafka brokers, one Java process each. In KRaft mode every node is broker and controller; old
 // versions run with a ZooKeeper. Maven provides the jars. The package does not depend on tests, and returns errors.
 //
-//	cache/kafka-4.3.1/*.jar      Installation, shared by all processes of the user
-//	cache/kafka-4.3.1-*.jsa      their classes, archived for a faster start
+//	cache/kafka-4.4.0/*.jar      Installation, shared by all processes of the user
+//	cache/kafka-4.4.0-*.jsa      their classes, archived for a faster start
 //	tmp/kafkatest-*/node-N/      server.properties, data/, server.log, output.txt
 //
 // Each node has three listeners: for clients (optionally behind a proxy), for the other brokers and this package (never behind
@@ -19,7 +19,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/kafkatest/internal/loopback"
+	"github.com/omnibus-kafka/omnibus/internal/loopback"
 	"github.com/omnibus-kafka/omnibus/kafkatest/internal/process"
 )
 

@@ -18,7 +18,7 @@ import (
 
 // Version is the version of Apache Kafka that is used unless Settings select another one. It is the newest whose command-line
 // tools are all on Maven Central.
-const Version = "4.3.1"
+const Version = "4.4.0"
 
 const (
 	javaMajorMin = 17               // required by Kafka 4's brokers

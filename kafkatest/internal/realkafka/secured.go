@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/omnibus-kafka/omnibus/kafkatest/internal/loopback"
+	"github.com/omnibus-kafka/omnibus/internal/loopback"
 )
 
 // Secured configures the secured listeners.

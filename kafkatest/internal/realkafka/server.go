@@ -17,7 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/omnibus-kafka/omnibus/kafkatest/internal/loopback"
+	"github.com/omnibus-kafka/omnibus/internal/loopback"
 	"github.com/omnibus-kafka/omnibus/kafkatest/internal/process"
 	"github.com/omnibus-kafka/omnibus/kafkatest/internal/tcpproxy"
 )

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/omnibus-kafka/omnibus/kafkatest/internal/loopback"
+	"github.com/omnibus-kafka/omnibus/internal/loopback"
 	"github.com/omnibus-kafka/omnibus/kafkatest/internal/process"
 )
 

@@ -1,0 +1,334 @@
+package producertest
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+)
+
+// livesVariable is the environment variable with the seeds for TestWhatAJournalStoredArrivesOnceOverItsLives, such as
+// 301-5000.
+const livesVariable = "OMNIBUS_TEST_LIVES"
+
+// livesSeeds returns the first and the last seed.
+func livesSeeds(t *testing.T) (first, last uint64) {
+	t.Helper()
+	text := os.Getenv(livesVariable)
+	switch {
+	case text == "" && testing.Short():
+		return 1, 40
+	case text == "":
+		return 1, 100
+	}
+	if n, err := fmt.Sscanf(text, "%d-%d", &first, &last); n != 2 || last < first {
+		t.Fatalf("%s is %q: want the first and the last seed, as in 301-5000 (%v)", livesVariable, text, err)
+	}
+	return first, last
+}
+
+// TestWhatAJournalStoredArrivesOnceOverItsLives runs the programs of testdata/lives, and random programs for many
+// seeds, in simulated time. If a program fails, the test searches for the smallest version that still fails.
+func TestWhatAJournalStoredArrivesOnceOverItsLives(t *testing.T) {
+	paths, err := filepath.Glob("testdata/lives/*.json")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("programs: %q, %v", paths, err)
+	}
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var p lives.Program
+		if err := json.Unmarshal(text, &p); err != nil {
+			t.Fatalf("%s: %v", path, err)
+		}
+		for range livesTurns {
+			for _, fault := range liveThrough(t, &p) {
+				t.Errorf("%s: %s", path, fault)
+			}
+		}
+	}
+	first, last := livesSeeds(t)
+	processes := 0
+	defer func() { t.Logf("%d processes", processes) }()
+	for seed := first; seed <= last; seed++ {
+		p := lives.Draw(seed)
+		processes += len(p.Lives)
+		faults := liveThrough(t, p)
+		if len(faults) == 0 {
+			continue
+		}
+		t.Errorf("seed %d:\n%s", seed, strings.Join(faults, "\n"))
+		small := lives.Shrink(p, livesShrinkTries, func(p *lives.Program) bool {
+			for range livesTurns {
+				if again := liveThrough(t, p); len(again) > 0 {
+					faults = again
+					return true
+				}
+			}
+			return false
+		})
+		t.Fatalf("this program fails too, and can stay in testdata/lives:\n%s\n%s", small, strings.Join(faults, "\n"))
+	}
+}
+
+const (
+	// livesTurns is how often a program is run that should fail. Several runs are needed, because the order of
+	// goroutines varies.
+	livesTurns = 5
+	// livesShrinkTries is the maximum number of smaller programs to try.
+	livesShrinkTries = 3000
+	// livesCloseMax is how long an interrupted process may take to close. It may wait some seconds for its disk.
+	livesCloseMax = 10 * time.Second
+)
+
+// liveThrough runs a program and returns the faults that it found.
+func liveThrough(t *testing.T, p *lives.Program) (faults []string) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		w := newLivesWorld(t, p)
+		defer w.cluster.Close()
+		for i := range p.Lives {
+			w.live(&p.Lives[i])
+		}
+		time.Sleep(time.Second) // until no request is in flight
+		faults = w.judge()
+	})
+	return faults
+}
+
+// lived is a record that was written by a process.
+type lived struct {
+	lives.Wrote
+	life     int
+	delivery omnibus.Delivery
+}
+
+// live runs a process until it ends, in the way that life describes.
+func (w *livesWorld) live(life *lives.Life) {
+	w.life++
+	lives.Befall(w, life.Before)
+	w.orderly = false
+	last := w.life == len(w.program.Lives)
+	w.makeTopics(last)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
+	defer cancel()
+	wire := &mortalWire{cluster: w.cluster}
+	die := func() {
+		wire.dead.Store(true)
+		cancel()
+	}
+	switch end := life.End; end.Kind {
+	case lives.Killed:
+		killed := time.AfterFunc(end.After, func() {
+			wire.dead.Store(true) // first, so that this is the cause of all later errors
+			w.disk.CutAfter(0, func() {})
+			die()
+		})
+		defer killed.Stop() // a new journal may not open on a full disk
+	case lives.KilledWriting:
+		w.disk.CutAfter(end.Writes, die)
+	}
+	lives.Befall(w, life.During)
+	defer w.disk.SetRoom(-1)
+	defer w.held.Store(nil)
+	defer w.DelayMetadata(0)
+	over := make(chan struct{})
+	defer close(over)
+	if w.missing > 0 { // otherwise, records for missing topics would wait for ever
+		time.AfterFunc(time.Second, cancel)
+	}
+	if last {
+		w.cluster.SetScript(nil)
+	}
+	if p := w.open(ctx, wire, life); p != nil {
+		w.write(ctx, p, life, over)
+		w.close(ctx, cancel, wire, p, life.End)
+	}
+	if last {
+		return
+	}
+	synctest.Wait() // for the goroutine that cuts the power
+	w.disk.CutAfter(0, func() {})
+	die()
+	if life.End.Power {
+		w.disk.PowerFailure()
+	} else {
+		w.disk.Kill()
+	}
+}
+
+// open starts a process. It returns nil if the process died during that.
+func (w *livesWorld) open(ctx context.Context, wire *mortalWire, life *lives.Life) *omnibus.Producer {
+	settings := map[string]string{"linger.ms": "1", "batch.size": "300", "buffer.memory": "4096", "metadata.max.age.ms": "50"}
+	maps.Copy(settings, life.Settings)
+	var text strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		fmt.Fprintf(&text, "%s=%s\n", name, settings[name])
+	}
+	config, _, err := omnibus.ParseProperties(strings.NewReader(text.String()))
+	if err != nil {
+		w.faultf("%v", err)
+		return nil
+	}
+	config.Brokers, config.Dial, config.Logger, config.Journal = w.cluster.Brokers(), wire.dial, w.log.logger(), &livesJournal{w, life}
+	config.OnFailure = w.failures.of(w.life)
+	if life.Watched > 0 {
+		config.Trace = slowTrace(rand.New(rand.NewPCG(w.program.Seed, uint64(w.life))), life.Watched)
+	}
+	p, err := omnibus.Open(ctx, config)
+	if err != nil && !wire.dead.Load() && (len(w.records) > 0 || !errors.Is(err, syscall.ENOSPC)) { // a new journal needs room
+		w.faultf("open: %v", err)
+	}
+	if p != nil && life.Watched > 0 {
+		go takeSnapshots(ctx, p, life.Watched)
+	}
+	return p
+}
+
+// takeSnapshots takes snapshots until ctx ends. The pauses grow, because a process that lives long mostly waits for timeouts.
+func takeSnapshots(ctx context.Context, p *omnibus.Producer, pauseMin time.Duration) {
+	for began := time.Now(); ctx.Err() == nil; {
+		p.Snapshot(ctx)
+		select {
+		case <-time.After(max(pauseMin, time.Since(began)/50)):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// slowTrace returns a Trace whose functions sometimes take a random time, which is less than most.
+func slowTrace(dice *rand.Rand, most time.Duration) *omnibus.Trace {
+	var mu sync.Mutex
+	pause := func() {
+		mu.Lock()
+		d := time.Duration(dice.Int64N(int64(most)))
+		if dice.IntN(4) > 0 {
+			d = 0
+		}
+		mu.Unlock()
+		time.Sleep(d)
+	}
+	return &omnibus.Trace{
+		BatchLeaves: func(omnibus.BatchLeave) { pause() }, BatchDone: func(omnibus.BatchOutcome) { pause() },
+		BatchRetried: func(omnibus.BatchOutcome) { pause() }, RequestDone: func(omnibus.RequestOutcome) { pause() },
+		BrokerConnected: func(int32, string) { pause() }, MetadataUpdated: func([]string) { pause() },
+	}
+}
+
+// write writes the records of a process, and waits for some of them to be stored. Callbacks that block return when over is
+// closed.
+func (w *livesWorld) write(ctx context.Context, p *omnibus.Producer, life *lives.Life, over <-chan struct{}) {
+	for _, r := range life.Records {
+		l := &lived{life: w.life, Wrote: lives.Wrote{Topic: w.program.Topics[r.Topic].Name, Key: r.Key, Partition: r.Partition - 1, Size: r.Size, InRun: r.InRun}}
+		number := uint64(len(w.records))
+		record := omnibus.Record{Topic: l.Topic, Tag: number, Value: binary.BigEndian.AppendUint64(nil, number)}
+		if n := w.cluster.Partitions(l.Topic); r.AddsPartition && n > 0 {
+			w.AddPartition(l.Topic)
+			l.Partition = int32(n)
+		}
+		if l.Partition >= 0 {
+			record.Partition = omnibus.At(l.Partition)
+		}
+		if r.Key != "" {
+			record.Key = []byte(r.Key)
+		}
+		switch r.Size {
+		case lives.Wide:
+			record.Value = append(record.Value, noise(lives.NarrowBytes)...)
+		case lives.TooLarge:
+			record.Value = append(record.Value, noise(lives.RecordBytesMax)...)
+		}
+		var d omnibus.Delivery
+		var err error
+		if r.Blocks {
+			err = p.EnqueueFunc(ctx, record, func(omnibus.Ack, error) {
+				select {
+				case <-over:
+				case <-time.After(2 * livesCloseMax):
+				}
+			})
+		} else {
+			d, err = p.Enqueue(ctx, record)
+		}
+		if errors.Is(err, omnibus.ErrRecordTooLarge) {
+			continue
+		}
+		if err != nil {
+			if ctx.Err() == nil {
+				w.faultf("enqueue: %v", err)
+			}
+			return
+		}
+		l.delivery = d
+		w.records = append(w.records, l)
+		if r.Stored && !r.Blocks && d.Stored(ctx) != nil {
+			return
+		}
+		time.Sleep(r.Pause)
+	}
+}
+
+// close ends a process, and stores the outcomes of its records.
+func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire, p *omnibus.Producer, end lives.End) {
+	switch end.Kind {
+	case lives.Killed:
+		<-ctx.Done()
+	case lives.KilledWriting:
+		time.AfterFunc(100*time.Millisecond, cancel)
+	case lives.Interrupted:
+		wire.dead.Store(end.Away)
+		time.AfterFunc(end.After, cancel)
+	}
+	began := time.Now()
+	err := p.Shutdown(ctx)
+	if took := time.Since(began); end.Kind == lives.Interrupted && took > livesCloseMax {
+		w.faultf("shutdown took %v, and had %v", took, end.After)
+	}
+	if err == nil && end.Orderly() && w.filled != w.life { // a full disk may not take the note that a failure was told
+		w.failures.closed = append(w.failures.closed, w.life)
+	}
+	if err != nil && ctx.Err() == nil && !errors.Is(err, syscall.ENOSPC) {
+		w.faultf("shutdown: %v", err)
+	}
+	w.orderly = end.Orderly() && !errors.Is(err, syscall.ENOSPC) // with a full disk, not all records may be stored
+	now, stop := context.WithCancel(context.Background())
+	stop()
+	for number, r := range w.records {
+		if r.delivery == (omnibus.Delivery{}) { // of an earlier process, or with a callback in its place
+			r.Stored = r.Stored || r.life == w.life && w.orderly
+			continue
+		}
+		if r.Stored = r.delivery.Stored(now) == nil; w.orderly && !r.Stored {
+			w.faultf("record %d was not stored when the process was closed", number)
+		}
+		if r.delivery.Done() {
+			ack, err := r.delivery.Wait(now)
+			r.Acked, r.Offset = err == nil, ack.Offset
+		}
+		r.delivery = omnibus.Delivery{}
+	}
+}
+
+// noise returns random bytes, which cannot be compressed.
+func noise(size int) []byte {
+	b := make([]byte, size)
+	rand.NewChaCha8([32]byte{}).Read(b)
+	return b
+}

@@ -1,0 +1,378 @@
+package producertest
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus"
+	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
+	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+	"github.com/omnibus-kafka/omnibus/internal/sim/model"
+)
+
+// livesWorld is a simulated cluster and disk, in simulated time, with a journal that one process after another opens.
+type livesWorld struct {
+	program       *lives.Program
+	cluster       *sim.Cluster
+	disk          *disk.Disk
+	log           logged
+	life          int      // the number of the current process, from 1
+	missing       int      // number of topics that do not exist yet
+	filled        int      // the last process whose disk was full
+	orderly       bool     // whether the last process closed its producer
+	records       []*lived // by number; the values start with the number
+	faults        []string
+	copies        livesCopies
+	held          atomic.Pointer[lives.Trouble] // see HoldRequests
+	metadataDelay atomic.Int64
+	failures      livesFailures
+}
+
+func newLivesWorld(t *testing.T, p *lives.Program) *livesWorld {
+	t.Helper()
+	dice := func(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(p.Seed, stream)) }
+	cluster, err := sim.Start(sim.Options{Nodes: 2, Rules: model.Options{Election: p.Seed%2 == 0}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &livesWorld{program: p, cluster: cluster, disk: disk.New(dice(1))}
+	var slowness sync.Mutex
+	slow := dice(2)
+	w.disk.SetSlow(func(path string) {
+		if filepath.Ext(path) != ".journal" || filepath.Base(filepath.Dir(path)) != "journal" {
+			return // the journal holds a mutex here, and then time does not advance in a bubble
+		}
+		slowness.Lock()
+		d := time.Duration(slow.IntN(3)) * time.Millisecond
+		slowness.Unlock()
+		time.Sleep(d)
+	})
+	cluster.SetScript(w.fates(dice(3)))
+	return w
+}
+
+// fates returns a script that delays requests, loses some of them or their answers, and rejects some.
+func (w *livesWorld) fates(dice *rand.Rand) sim.Script {
+	var mu sync.Mutex
+	return func(r sim.Request) sim.Fate {
+		mu.Lock()
+		defer mu.Unlock()
+		if r.API == sim.Metadata {
+			return sim.Fate{Delay: time.Duration(w.metadataDelay.Load())}
+		}
+		if r.API != sim.Produce {
+			return sim.Fate{}
+		}
+		fate := sim.Fate{Delay: time.Duration(dice.IntN(10)) * time.Millisecond}
+		if held := w.held.Load(); held != nil && dice.IntN(held.N) == 0 {
+			fate.Delay = time.Duration(dice.Int64N(int64(held.Lasts)))
+		}
+		switch dice.IntN(30) {
+		case 0, 1:
+			fate.Refusal = &sim.Refusal{Code: kerr.NotEnoughReplicas.Code}
+		case 2:
+			fate.End = sim.CutBefore
+		case 3:
+			fate.End = sim.CutAfter
+		case 4:
+			fate.End = sim.AnswerSwallowed
+		}
+		return fate
+	}
+}
+
+func (w *livesWorld) faultf(format string, args ...any) {
+	w.faults = append(w.faults, fmt.Sprintf(format, args...))
+}
+
+// livesJournal is the journal for one process, on the disk of the world.
+type livesJournal struct {
+	world *livesWorld
+	life  *lives.Life
+}
+
+func (j *livesJournal) Validate() error { return nil }
+
+func (j *livesJournal) Open() (stored.Queue, error) {
+	o := stored.Options{
+		SegmentBytes: 700, TailBytes: 1 << 18, Lives: true, Files: j.world.disk, Lock: j.world.disk.Lock, Again: j.world.copies.restored > 0,
+		SpillAfter: j.life.SpillAfter,
+	}
+	if j.life.TailBytes > 0 {
+		o.TailBytes = int64(j.life.TailBytes)
+	}
+	return stored.Open("journal", o)
+}
+
+// makeTopics creates the topics that should exist by now. For the last process these are all topics. It also schedules
+// the topics that appear while the process runs.
+func (w *livesWorld) makeTopics(last bool) {
+	w.missing = 0
+	for i, topic := range w.program.Topics {
+		switch {
+		case w.cluster.Partitions(topic.Name) > 0:
+		case topic.Late < w.life || last:
+			w.makeTopic(topic.Name)
+		default:
+			w.missing++
+			if topic.Late == w.life {
+				time.AfterFunc(time.Duration(7*i+int(w.program.Seed%50))*time.Millisecond, func() { w.makeTopic(topic.Name) })
+			}
+		}
+	}
+}
+
+func (w *livesWorld) makeTopic(name string) {
+	if w.cluster.Partitions(name) == 0 {
+		w.cluster.AddTopic(name, lives.Partitions, sim.TopicOptions{BatchBytesMax: lives.RecordBytesMax})
+	}
+}
+
+// AddPartition, like the next methods, implements lives.World.
+func (w *livesWorld) AddPartition(topic string) {
+	if n := w.cluster.Partitions(topic); n > 0 {
+		w.cluster.AddPartitions(topic, n+1)
+	}
+}
+
+func (w *livesWorld) StopBroker(number int, lasts time.Duration) {
+	w.cluster.StopNode(int32(number))
+	time.AfterFunc(lasts, func() {
+		w.cluster.Disconnect(int32(number)) // if two stops overlap, it runs already, and no request survives a restart
+		if err := w.cluster.StartNode(int32(number)); err != nil {
+			w.faultf("%v", err)
+		}
+	})
+}
+
+func (w *livesWorld) ForgetProducers() {
+	time.Sleep(25 * time.Hour)
+	w.cluster.Model(func(now time.Time, m *model.Cluster) { m.ExpireProducers(now) })
+}
+
+func (w *livesWorld) FillDisk(writes int, lasts time.Duration) {
+	w.filled = w.life
+	w.disk.FillAfter(writes)
+	time.AfterFunc(lasts, func() { w.disk.SetRoom(-1) })
+}
+
+func (w *livesWorld) HoldRequests(n int, most time.Duration) {
+	w.held.Store(&lives.Trouble{N: n, Lasts: most})
+}
+
+func (w *livesWorld) DelayMetadata(d time.Duration) { w.metadataDelay.Store(int64(d)) }
+
+func (w *livesWorld) Rest(d time.Duration) { time.Sleep(d) }
+
+// judge compares the log and the refused records with the records that the processes wrote.
+func (w *livesWorld) judge() []string {
+	w.copies.noteDoubt(w.log.String())
+	wrote := make([]lives.Wrote, len(w.records))
+	for number, r := range w.records {
+		wrote[number] = r.Wrote
+		wrote[number].Twice, wrote[number].Late = w.copies.twice[number], w.copies.late[number]
+	}
+	j := lives.NewJudge(wrote)
+	w.eachRecord(j.Read)
+	refused, err := w.kept(filepath.Join("journal", "refused"))
+	if err != nil {
+		w.faultf("the refused records: %v", err)
+	}
+	keyMoves := w.program.KeyMoves
+	if w.copies.restored > 0 {
+		keyMoves = nil
+	}
+	if w.copies.restored == 0 {
+		w.faults = append(w.faults, w.failures.repeated()...)
+	}
+	return append(w.faults, j.Finish(refused, keyMoves)...)
+}
+
+// livesFailures has the calls of Config.OnFailure in all processes.
+type livesFailures struct {
+	mu     sync.Mutex
+	calls  []livesFailure
+	closed []int // the processes that closed without an error
+}
+
+type livesFailure struct {
+	life   int
+	number uint64
+}
+
+// of returns Config.OnFailure for a process.
+func (f *livesFailures) of(life int) func(*omnibus.RecordError) {
+	return func(e *omnibus.RecordError) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.calls = append(f.calls, livesFailure{life, e.Tag})
+	}
+}
+
+// repeated returns a fault for each failure that was told again, unless a crash explains that.
+func (f *livesFailures) repeated() (faults []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	last := make(map[uint64]int)
+	for _, call := range f.calls {
+		if before := last[call.number]; before == call.life || slices.Contains(f.closed, before) {
+			faults = append(faults, fmt.Sprintf("the failure of record %d was told in process %d, and again in %d", call.number, before, call.life))
+		}
+		last[call.number] = max(last[call.number], call.life)
+	}
+	return faults
+}
+
+// eachRecord calls f for all records in the log, with their numbers.
+func (w *livesWorld) eachRecord(f func(topic string, partition int32, offset int64, number int)) {
+	for _, topic := range w.program.Topics {
+		for partition := range int32(w.cluster.Partitions(topic.Name)) {
+			for _, r := range w.cluster.Records(topic.Name, partition) {
+				f(topic.Name, partition, r.Offset, int(binary.BigEndian.Uint64(r.Value)))
+			}
+		}
+	}
+}
+
+// kept returns the numbers of the records in a directory of the disk.
+func (w *livesWorld) kept(dir string) (map[int]bool, error) {
+	log, err := stored.Open(dir, stored.Options{Files: w.disk})
+	if err != nil {
+		return nil, err
+	}
+	defer log.Close()
+	found := make(map[int]bool)
+	reader := log.Reader(0)
+	for {
+		r, _, ok, err := reader.TryNext()
+		if err != nil && !errors.Is(err, stored.ErrClosed) {
+			return nil, err
+		}
+		if !ok {
+			return found, nil
+		}
+		found[int(binary.BigEndian.Uint64(r.Value))] = true
+	}
+}
+
+// livesCopies has the effects that an older copy of the journal's directory may have: see exactly-once.md.
+type livesCopies struct {
+	restore  func()       // nil if there is no backup
+	before   int          // number of records when the backup was made
+	restored int          // how often a backup was restored
+	copy     map[int]bool // the records in the directory that was last restored
+	// pending has the records that were not in the log when the backup was made, if their process had no records in
+	// some partition. Both copies may send them.
+	pending map[int]bool
+	twice   map[int]bool // records that both copies may have sent
+	late    map[int]bool // records that only the other copy had, and whose last requests may still arrive
+}
+
+// Backup copies the directory, unless a process that spills has crashed and a partition has had no record since: then only
+// one of the copies may be used.
+func (w *livesWorld) Backup() {
+	if !w.program.Spills() || w.orderly && !w.fenced() {
+		w.copies.restore, w.copies.before, w.copies.pending = w.disk.Backup(), len(w.records), w.unsent()
+	}
+}
+
+// fenced reports whether the saved marks have a fence against the requests of a process that crashed.
+func (w *livesWorld) fenced() bool {
+	path, _ := filepath.Abs(filepath.Join("journal", "marks")) // as the journal names it
+	file, err := w.disk.Open(path, os.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	marks, _ := io.ReadAll(io.NewSectionReader(file, 0, math.MaxInt32))
+	return bytes.Contains(marks, []byte(`"fence"`))
+}
+
+func (w *livesWorld) Restore() {
+	c := &w.copies
+	if c.restore == nil {
+		return
+	}
+	c.restore()
+	c.restore = nil
+	c.restored++
+	w.forget()
+}
+
+// unsent returns the records that are not in the log, of processes that have no records in some partition of the topic.
+func (w *livesWorld) unsent() map[int]bool {
+	type begun struct {
+		topic string
+		life  int
+	}
+	there, partitions := make(map[int]bool), make(map[begun]map[int32]bool)
+	w.eachRecord(func(topic string, partition int32, _ int64, number int) {
+		there[number] = true
+		of := begun{topic, w.records[number].life}
+		if partitions[of] == nil {
+			partitions[of] = make(map[int32]bool)
+		}
+		partitions[of][partition] = true
+	})
+	pending := make(map[int]bool)
+	for number, r := range w.records {
+		if !there[number] && len(partitions[begun{r.Topic, r.life}]) < max(w.cluster.Partitions(r.Topic), 1) {
+			pending[number] = true
+		}
+	}
+	return pending
+}
+
+// forget marks the records that are neither in the directory nor in the log. They were lost with the other directory.
+func (w *livesWorld) forget() {
+	there := make(map[int]bool)
+	w.eachRecord(func(_ string, _ int32, _ int64, number int) { there[number] = true })
+	journal, err := w.kept("journal")
+	refused, refusedErr := w.kept(filepath.Join("journal", "refused"))
+	if err := errors.Join(err, refusedErr); err != nil {
+		w.faultf("the copy: %v", err)
+	}
+	for number, r := range w.records {
+		if !there[number] && !journal[number] && !refused[number] {
+			r.Stored = false
+		}
+	}
+	c := &w.copies
+	if c.late == nil {
+		c.twice, c.late = make(map[int]bool), make(map[int]bool)
+	}
+	for number := c.before; number < len(w.records); number++ {
+		c.late[number] = true
+	}
+	c.noteDoubt(w.log.String())
+	c.copy = journal
+	for number := range c.pending {
+		c.twice[number] = true
+	}
+}
+
+// noteDoubt checks whether the last copy was in doubt and sent all of its records.
+func (c *livesCopies) noteDoubt(log string) {
+	if strings.Contains(log, "records are sent again from the last saved position") {
+		for number := range c.copy {
+			c.twice[number] = true
+		}
+	}
+}

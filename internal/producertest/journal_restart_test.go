@@ -1,0 +1,411 @@
+package producertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus"
+	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/model"
+	"github.com/omnibus-kafka/omnibus/journal"
+)
+
+// copies is a test with copies of a journal's directory. written has the values of all records.
+type copies struct {
+	*rig
+	dir     string
+	spill   bool
+	written []string
+}
+
+func (c *copies) config(dir string) omnibus.Config {
+	return omnibus.Config{Journal: &journal.Journal{Dir: dir, Spill: c.spill}}
+}
+
+// write enqueues records with and without keys, whose values start with name.
+func (c *copies) write(p *omnibus.Producer, name string, count int) {
+	c.Helper()
+	for i := range count {
+		value := fmt.Sprint(name, i)
+		record := omnibus.Record{Topic: "t", Value: []byte(value)}
+		if i%2 == 0 {
+			record.Key = fmt.Append(nil, i%14)
+		}
+		if _, err := p.Enqueue(c.Context(), record); err != nil {
+			c.Fatal(err)
+		}
+		c.written = append(c.written, value)
+	}
+}
+
+// life runs a process that writes records and closes its producer.
+func (c *copies) life(dir, name string, count int) {
+	c.Helper()
+	p := c.open(c.config(dir))
+	c.write(p, name, count)
+	if err := p.Close(); err != nil {
+		c.Fatal(err)
+	}
+}
+
+// copy returns a copy of a directory in its current state.
+func (c *copies) copy(dir string) string {
+	c.Helper()
+	to := filepath.Join(c.TempDir(), "copy")
+	if err := os.CopyFS(to, os.DirFS(dir)); err != nil {
+		c.Fatal(err)
+	}
+	return to
+}
+
+// judge fails the test unless each record is in the topic once.
+func (c *copies) judge() {
+	c.Helper()
+	seen := make(map[string]int)
+	for partition := range int32(c.cluster.Partitions("t")) {
+		for _, r := range c.cluster.Records("t", partition) {
+			seen[string(r.Value)]++
+		}
+	}
+	lost, twice := 0, 0
+	for _, value := range c.written {
+		if seen[value] == 0 {
+			lost++
+		} else if seen[value] > 1 {
+			twice++
+		}
+	}
+	if lost+twice > 0 {
+		c.Errorf("of %d records %d are lost and %d there twice", len(c.written), lost, twice)
+	}
+}
+
+func eachKindOfJournal(t *testing.T, test func(c *copies)) {
+	for _, spill := range []bool{false, true} {
+		t.Run(fmt.Sprintf("spill %v", spill), func(t *testing.T) {
+			dir := t.TempDir()
+			inBubble(t, 3, omnibus.Config{}, func(r *rig) { test(&copies{rig: r, dir: dir, spill: spill}) })
+		})
+	}
+}
+
+func TestAJournalFromABackupSendsWhatIsNewToIt(t *testing.T) {
+	eachKindOfJournal(t, func(c *copies) {
+		c.life(c.dir, "first", 300)
+		backup := c.copy(c.dir)
+		c.life(c.dir, "later", 300)
+		c.life(backup, "restored", 200)
+		c.judge()
+	})
+}
+
+// The copy has records that the original sends after the copy was made, and lacks later ones.
+func TestAJournalThatWasCopiedWhileItWorkedSendsEachRecordOnce(t *testing.T) {
+	eachKindOfJournal(t, func(c *copies) {
+		c.life(c.dir, "first", 300)
+		p := c.open(c.config(c.dir))
+		c.write(p, "begun", 300)
+		time.Sleep(5 * time.Second)
+		c.cluster.StopNode(1)
+		c.write(p, "open", 300)
+		time.Sleep(5 * time.Second) // until they are on disk
+		backup := c.copy(c.dir)
+		if err := c.cluster.StartNode(1); err != nil {
+			c.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		c.write(p, "later", 100)
+		if err := p.Close(); err != nil {
+			c.Fatal(err)
+		}
+		c.life(backup, "restored", 200)
+		c.judge()
+	})
+}
+
+// A broker accepts the requests behind a refused record as soon as another record has taken that record's sequence.
+func TestWhatAnEarlierProcessSentBehindARefusedRecordIsNotWritten(t *testing.T) {
+	config := omnibus.Config{Journal: newSmallDisk(false), BatchBytes: 1}
+	inBubble(t, 1, config, func(r *rig) {
+		r.sendBehindRefused(3, sim.Fate{Delay: time.Minute, End: sim.AnswerSwallowed})
+		r.restartAndExpect(config, "first", "behind", "next")
+	})
+}
+
+// sendBehindRefused sends four records in a request each. The second is refused after a second, when all are in flight.
+func (r *rig) sendBehindRefused(request int, fate sim.Fate) {
+	refusal := refuse(kerr.InvalidTimestamp.Code)
+	refusal.Delay = time.Second
+	r.send(record("first"))
+	r.cluster.SetScript(func(q sim.Request) sim.Fate {
+		if q.API != sim.Produce {
+			return sim.Fate{}
+		}
+		return map[int]sim.Fate{2: refusal, request: fate}[q.Number]
+	})
+	for _, value := range []string{"refused", "behind", "next"} {
+		r.enqueue(record(value))
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// restartAndExpect replaces the producer before all records have an outcome, and checks the partition two minutes later.
+func (r *rig) restartAndExpect(config omnibus.Config, want ...string) {
+	r.Helper()
+	r.producer.Shutdown(r.within(3 * time.Second))
+	r.producer = r.open(config)
+	time.Sleep(2 * time.Minute)
+	r.holds(0, want...)
+}
+
+// This happens, for example, if a virtual machine is cloned.
+func TestTwoProcessesWithCopiesOfAJournalLoseNothing(t *testing.T) {
+	eachKindOfJournal(t, func(c *copies) {
+		c.life(c.dir, "first", 300)
+		original, clone := c.open(c.config(c.dir)), c.open(c.config(c.copy(c.dir)))
+		for i := range 20 {
+			c.write(original, fmt.Sprint("original", i, "-"), 30)
+			c.write(clone, fmt.Sprint("clone", i, "-"), 30)
+			time.Sleep(time.Duration(i%3) * time.Millisecond)
+		}
+		for _, p := range []*omnibus.Producer{original, clone} {
+			if err := p.Close(); err != nil {
+				c.Error(err)
+			}
+		}
+		c.judge()
+	})
+}
+
+func TestCopiesOfAJournalWhoseLastRecordsWereRefusedLoseNothing(t *testing.T) {
+	eachKindOfJournal(t, func(c *copies) {
+		c.life(c.dir, "first", 30)
+		c.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidTimestamp.Code)))
+		c.life(c.dir, "refused", 30)
+		c.cluster.SetScript(nil)
+		c.written = c.written[:30]
+		both := []*omnibus.Producer{c.open(c.config(c.copy(c.dir))), c.open(c.config(c.dir))}
+		time.Sleep(5 * time.Second)
+		for i, p := range both {
+			c.write(p, fmt.Sprint("copy", i, "-"), 30)
+			if err := p.Close(); err != nil {
+				c.Error(err)
+			}
+		}
+		c.judge()
+	})
+}
+
+// A leader that has forgotten the producer accepts any sequence.
+func TestWhatALeaderAcceptedBehindARefusedRecordIsNotSentAgain(t *testing.T) {
+	config := omnibus.Config{Journal: newSmallDisk(false), BatchBytes: 1}
+	inBubble(t, 1, config, func(r *rig) {
+		r.sendBehindRefused(4, sim.Fate{End: sim.AnswerSwallowed})
+		r.cluster.Model(func(now time.Time, m *model.Cluster) { m.ExpireProducers(now.Add(25 * time.Hour)) })
+		r.restartAndExpect(config, "first", "behind", "next")
+	})
+}
+
+// The process ends while one of three partitions is unavailable. The next process has a different partitioner.
+func TestAJournalIsSentOnceThoughItsPartitionerChanges(t *testing.T) {
+	for name, change := range map[string]func(*omnibus.Config){
+		"Partitioner": func(c *omnibus.Config) { c.Partitioner = omnibus.SaramaHash() },
+		"IgnoreKeys":  func(c *omnibus.Config) { c.IgnoreKeys = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			onNodes(t, 3, 3, omnibus.Config{}, func(r *rig) {
+				c := &copies{rig: r, dir: dir}
+				c.cluster.StopNode(2)
+				p := c.open(c.config(dir))
+				c.write(p, "first", 6000)
+				time.Sleep(10 * time.Second)
+				now, cancel := context.WithCancel(r.Context())
+				cancel()
+				p.Shutdown(now)
+				if err := c.cluster.StartNode(2); err != nil {
+					r.Fatal(err)
+				}
+				for i := range 3 { // the new partitioner, the old one, and the new one again
+					config := c.config(dir)
+					if i%2 == 0 {
+						change(&config)
+					}
+					p := c.open(config)
+					c.write(p, fmt.Sprint("later", i, "-"), 1500)
+					if err := p.Close(); err != nil {
+						r.Error(err)
+					}
+				}
+				c.judge()
+			})
+		})
+	}
+}
+
+// The topic is deleted and created again with fewer partitions, while records wait for it.
+func TestAJournalGoesOnWithATopicThatHasFewerPartitions(t *testing.T) {
+	eachKindOfJournal(t, func(c *copies) {
+		c.life(c.dir, "first", 3500)
+		c.written = nil // they are deleted with the topic
+		c.cluster.StopNode(1)
+		p := c.open(c.config(c.dir))
+		c.write(p, "left", 3500)
+		now, cancel := context.WithCancel(c.Context())
+		cancel()
+		p.Shutdown(now)
+		if err := c.cluster.StartNode(1); err != nil {
+			c.Fatal(err)
+		}
+		c.cluster.AddTopic("t", 2, sim.TopicOptions{})
+
+		config, log := c.config(c.dir), new(logged)
+		config.Logger = log.logger()
+		p = c.open(config)
+		time.Sleep(time.Minute)
+		now, cancel = context.WithCancel(c.Context())
+		cancel()
+		p.Shutdown(now)
+		if text := log.String(); !strings.Contains(text, "it has 2 partitions, where there were 3") || !strings.Contains(text, "option=journal.Journal.Again") {
+			c.Errorf("the log says %s", text)
+		}
+		config.Journal = &journal.Journal{Dir: c.dir, Spill: c.spill, Again: true}
+		p = c.open(config)
+		c.write(p, "new", 100)
+		if err := p.Close(); err != nil {
+			c.Error(err)
+		}
+		c.judge()
+	})
+}
+
+// The first process may have sent the record, so the second one must not call it refused.
+func TestAStoredRecordIsSentThoughTheRequestSizeIsLowerByNow(t *testing.T) {
+	config, large := omnibus.Config{Journal: newSmallDisk(false)}, strings.Repeat("large", 500)
+	inBubble(t, 1, config, func(r *rig) {
+		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+			if q.API == sim.Produce && q.Number == 1 {
+				fate.End = sim.RequestSwallowed
+			}
+			return fate
+		})
+		r.enqueue(record(large))
+		config.MaxRequestBytes = 1000
+		r.restartAndExpect(config, large)
+	})
+}
+
+// The second process has less memory than a record that the first process still has in flight, together with the next one.
+func TestAStoredRecordIsSentThoughTheBufferIsSmallerByNow(t *testing.T) {
+	config := journaledIn(t.TempDir())
+	large := strings.Repeat("large", 1000)
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+			if q.API == sim.Produce && q.Number == 2 {
+				fate.Delay = 2 * time.Second
+			}
+			return fate
+		})
+		wide := r.open(config)
+		if _, err := wide.Send(r.Context(), record("first")); err != nil {
+			r.Fatal(err)
+		}
+		for _, value := range []string{large, "behind"} {
+			if _, err := wide.Enqueue(r.Context(), record(value)); err != nil {
+				r.Fatal(err)
+			}
+		}
+		time.Sleep(time.Second)
+		now, cancel := context.WithCancel(r.Context())
+		cancel()
+		wide.Shutdown(now)
+
+		config.BufferBytes, config.BatchBytes = 4096, 1000
+		config.OnFailure = func(e *omnibus.RecordError) { r.Error(e) }
+		if err := r.open(config).Close(); err != nil {
+			r.Error(err)
+		}
+		time.Sleep(time.Minute) // until the late request has arrived
+		r.holds(0, "first", large, "behind")
+	})
+}
+
+// leakyJournal is a journal whose readers skip one record, to simulate a bug in the sender.
+type leakyJournal struct {
+	journal.Journal
+	passed uint64
+}
+
+func (j *leakyJournal) Open() (stored.Queue, error) {
+	queue, err := j.Journal.Open()
+	return &leakyQueue{queue, j.passed}, err
+}
+
+type leakyQueue struct {
+	stored.Queue
+	passed uint64
+}
+
+func (q *leakyQueue) ReadFrom(position uint64) stored.QueueReader {
+	return &leakyReader{q.Queue.ReadFrom(position), q.passed}
+}
+
+type leakyReader struct {
+	stored.QueueReader
+	passed uint64
+}
+
+func (r *leakyReader) TryNext() (*stored.Record, uint64, bool, error) {
+	record, position, ok, err := r.QueueReader.TryNext()
+	if ok && position == r.passed {
+		return r.QueueReader.TryNext()
+	}
+	return record, position, ok, err
+}
+
+func TestARecordThatIsPassedOverStaysInTheJournalAndIsNamed(t *testing.T) {
+	dir := t.TempDir()
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		r.cluster.StopNode(1)
+		p := r.open(journaledIn(dir))
+		for i := range 100 {
+			if _, err := p.Enqueue(r.Context(), record(fmt.Sprint(i))); err != nil {
+				r.Fatal(err)
+			}
+		}
+		now, cancel := context.WithCancel(r.Context())
+		cancel()
+		p.Shutdown(now)
+		if err := r.cluster.StartNode(1); err != nil {
+			r.Fatal(err)
+		}
+		for _, config := range []omnibus.Config{
+			{Journal: &leakyJournal{journal.Journal{Dir: dir}, 50}}, journaledIn(dir), journaledIn(dir),
+		} {
+			log := new(logged)
+			config.Logger = log.logger()
+			p := r.open(config)
+			if unsent, ok := errors.AsType[*omnibus.UnsentError](p.Close()); !ok || unsent.Kept != 1 {
+				r.Errorf("Close returned %v", unsent)
+			}
+			if missing := p.Stats().JournalMissing; missing != 1 {
+				r.Errorf("%d records are missing", missing)
+			}
+			if text := log.String(); !strings.Contains(text, "records=1") || !strings.Contains(text, "first=50") {
+				r.Errorf("the log says %q", text)
+			}
+		}
+		if records := r.cluster.Records("t", 0); len(records) != 99 {
+			r.Errorf("%d records were sent", len(records))
+		}
+	})
+}
