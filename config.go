@@ -266,9 +266,8 @@ type Config struct {
 	OnFailure func(*RecordError)
 	// Logger receives messages for operators, at a limited rate. They never contain keys, values or secrets. The
 	// handler runs on the producer's own goroutines, so it must not send through the same producer. A program that
-	// ships its log to Kafka needs a second producer for that. While the handler blocks, the producer stands still, and
-	// in rare cases so does a Send whose context has ended. Default slog.Default(); use slog.New(slog.DiscardHandler)
-	// for no log. Java: none.
+	// ships its log to Kafka needs a second producer for that. While the handler blocks, the producer stands still.
+	// Default slog.Default(); use slog.New(slog.DiscardHandler) for no log. Java: none.
 	Logger *slog.Logger
 	// Trace has callbacks for events of batches and requests. Default nil. Java: none.
 	Trace *Trace

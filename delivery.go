@@ -23,17 +23,11 @@ func (d Delivery) Wait(ctx context.Context) (Ack, error) {
 	if d.result == nil {
 		return Ack{}, &RecordError{Partition: -1, Err: ErrInvalidRecord, notWritten: true}
 	}
-	if d.result.Done(int(d.index)) {
-		return d.outcome()
-	}
-	d.result.Hurry()
-	return d.await(ctx)
-}
-
-// await is Wait for a record that does not linger.
-func (d Delivery) await(ctx context.Context) (Ack, error) {
-	if err := d.result.Wait(ctx, int(d.index)); err != nil {
-		return Ack{}, &PendingError{Delivery: d, Err: err, Trouble: d.result.Trouble()}
+	if !d.result.Done(int(d.index)) {
+		d.result.Hurry()
+		if err := d.result.Wait(ctx, int(d.index)); err != nil {
+			return Ack{}, &PendingError{Delivery: d, Err: err, Trouble: d.result.Trouble()}
+		}
 	}
 	return d.outcome()
 }

@@ -79,8 +79,8 @@
 //
 // A batch is sent when it is full, when its linger time is over, when a caller waits for one of its records, when
 // memory is short, or together with another batch for the same broker. While its partition has requests in flight, a
-// batch keeps growing, because it could not be sent any sooner. The send loop makes all of these decisions, one after
-// the other. It keeps the batches of a partition in a list whose order never changes.
+// batch keeps growing, because it could not be sent any sooner. A single goroutine, the send loop, makes all of these
+// decisions. It keeps the batches of a partition in a list whose order never changes.
 //
 // # Configuration
 //

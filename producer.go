@@ -27,9 +27,8 @@ type Producer struct {
 	log          *slog.Logger
 	failures     failureCounters
 	traces       traces
-	waiting      atomic.Int32 // calls of Send in progress
-	tracing      coroutine    // the send loop calls the functions of traces here
-	tellings     sync.Pool    // of *telling, one per batch whose callbacks run
+	tracing      coroutine // the send loop calls the functions of traces here
+	tellings     sync.Pool // of *telling, one per batch whose callbacks run
 	// callbacks outlives the pipelines of a journal, so that Flush finds the callbacks of all of them.
 	callbacks *callbacks.Dispatcher
 

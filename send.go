@@ -22,33 +22,12 @@ import (
 // accepted. If ctx ends before that, the error is a *RecordError and the record is not sent. If ctx ends later, the
 // error is a *PendingError and delivery continues. Any other error is a *RecordError.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) {
-	how := p.beginSend()
-	defer p.waiting.Add(-1)
+	how := accumulator.AppendOptions{Result: true, Waiter: true, Wait: p.settings.MaxBlock}
 	d, err := p.submit(ctx, &r, nil, &how)
 	if err != nil {
 		return Ack{}, err
 	}
-	return p.awaitSent(ctx, d, &how)
-}
-
-// beginSend counts a call of Send in p.waiting, and returns how to append its record. A lone caller does the work of the
-// send loop itself, unless a trace needs that loop. Several callers append as Enqueue does, which is cheaper for an open
-// batch, and end its lingering in Wait.
-func (p *Producer) beginSend() accumulator.AppendOptions {
-	alone := p.waiting.Add(1) == 1
-	return accumulator.AppendOptions{
-		Result: true, Waiter: alone || p.journal != nil, Wait: p.settings.MaxBlock,
-		Attended: alone && p.journal == nil && p.transactions == nil && len(p.traces.all()) == 0,
-	}
-}
-
-// awaitSent waits for the outcome of a record that was appended as beginSend said.
-func (p *Producer) awaitSent(ctx context.Context, d Delivery, how *accumulator.AppendOptions) (Ack, error) {
-	if !how.Attended {
-		return d.Wait(ctx)
-	}
-	p.pipeline.Sender.Attend(ctx, d.result.Queue.(*accumulator.Partition))
-	return d.await(ctx)
+	return d.Wait(ctx)
 }
 
 // Enqueue accepts a record and returns its Delivery, to wait on later or to ignore. It blocks while the buffer is full,
@@ -104,10 +83,6 @@ type Result struct {
 // the same topic do not wait.
 func (p *Producer) SendAll(ctx context.Context, records []Record) []Result {
 	results := make([]Result, len(records))
-	if len(records) == 1 {
-		results[0].Ack, results[0].Err = p.Send(ctx, records[0])
-		return results
-	}
 	deliveries := p.enqueueAll(ctx, records, results)
 	// Hurry all batches before the first wait. Wait alone would hurry the second batch only after the answer for the
 	// first.

@@ -93,13 +93,11 @@ func (t *TopicProducer[K, V]) TryEnqueueFunc(ctx context.Context, key K, value V
 
 // SendRecord is like Producer.Send, for a typed record.
 func (t *TopicProducer[K, V]) SendRecord(ctx context.Context, r TopicRecord[K, V]) (Ack, error) {
-	how := t.producer.beginSend()
-	defer t.producer.waiting.Add(-1)
-	d, err := t.submit(ctx, &r, nil, &how)
+	d, err := t.submit(ctx, &r, nil, &accumulator.AppendOptions{Result: true, Waiter: true, Wait: t.producer.settings.MaxBlock})
 	if err != nil {
 		return Ack{}, err
 	}
-	return t.producer.awaitSent(ctx, d, &how)
+	return d.Wait(ctx)
 }
 
 // EnqueueRecord is like Producer.Enqueue, for a typed record.

@@ -54,16 +54,14 @@ func (t *traces) replace(change func([]*Trace) []*Trace) {
 }
 
 // tell calls one function of each trace that has it. of returns this function of a trace, name is used in error
-// messages, and about creates the argument, only if a trace has the function. tell must be called in the sender's turn.
+// messages, and about creates the argument, only if a trace has the function. tell must be called on the send loop.
 func tell[T any](p *Producer, name string, of func(*Trace) func(T), about func() T) {
-	switch list := p.traces.all(); {
-	case p.journal == nil && p.pipeline.Sender.OnCaller(): // a goroutine that is locked to its thread cannot enter the coroutine
-		tellBy(p, aside, name, list, of, about)
-	case len(list) == 0:
+	list := p.traces.all()
+	if len(list) == 0 {
 		p.tracing.clear()
-	default:
-		tellBy(p, p.tracing.run, name, list, of, about)
+		return
 	}
+	tellBy(p, p.tracing.run, name, list, of, about)
 }
 
 // tellBy is like tell, but for any goroutine. by runs the calls to the traces' functions: it is aside or coroutine.run.

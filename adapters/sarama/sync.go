@@ -51,9 +51,9 @@ func (p *syncProducer) SendMessage(m *sarama.ProducerMessage) (partition int32, 
 }
 
 func (p *syncProducer) SendMessageContext(ctx context.Context, m *sarama.ProducerMessage) (partition int32, offset int64, err error) {
-	t, err := p.prepare(ctx, m)
+	d, err := p.submit(ctx, m)
 	if err == nil {
-		err = p.send(ctx, t, m)
+		err = p.wait(ctx, m, d)
 	}
 	if err != nil {
 		return -1, -1, err
@@ -68,10 +68,7 @@ func (p *syncProducer) SendMessages(messages []*sarama.ProducerMessage) error {
 func (p *syncProducer) SendMessagesContext(ctx context.Context, messages []*sarama.ProducerMessage) error {
 	deliveries, errs := make([]omnibus.Delivery, len(messages)), make([]error, len(messages))
 	for i, m := range messages {
-		var t *topic
-		if t, errs[i] = p.prepare(ctx, m); errs[i] == nil {
-			deliveries[i], errs[i] = p.submit(ctx, t, m)
-		}
+		deliveries[i], errs[i] = p.submit(ctx, m)
 	}
 	p.producer.Flush(ended()) // ends their lingering
 	var failed sarama.ProducerErrors
@@ -94,63 +91,27 @@ func (p *syncProducer) SendMessagesContext(ctx context.Context, messages []*sara
 	return nil
 }
 
-// prepare calls the interceptors, and returns the topic that the message has then.
-func (p *syncProducer) prepare(ctx context.Context, m *sarama.ProducerMessage) (*topic, error) {
+// submit returns when the message has been accepted.
+func (p *syncProducer) submit(ctx context.Context, m *sarama.ProducerMessage) (d omnibus.Delivery, err error) {
 	if ctx.Err() != nil {
-		return nil, notSubmitted(ctx)
+		return d, notSubmitted(ctx)
 	}
 	p.intercept(m)
-	return p.topic(m.Topic), nil
-}
-
-// send is submit and wait. If possible it calls Producer.Send, which saves a lone caller a third of the CPU time.
-func (p *syncProducer) send(ctx context.Context, t *topic, m *sarama.ProducerMessage) error {
-	if p.sender.txn != nil || !t.known.Load() {
-		d, err := p.submit(ctx, t, m)
-		if err != nil {
-			return err
+	err = p.enqueue(ctx, p.topic(m.Topic), m, func(ctx context.Context, way way, r omnibus.Record) error {
+		if !p.asks {
+			r.Opaque = nil // only the partitioner would read it
 		}
-		return p.wait(ctx, m, d)
-	}
-	r, err := p.record(m)
-	if err != nil {
-		return p.failed(err)
-	}
-	ack, err := p.producer.Send(ctx, p.unlabeled(r))
-	// Not errors.As: a PendingError wraps the cause of ctx, which may be another message's error.
-	if failure, ok := err.(*omnibus.RecordError); ok && failure.Where != "queue" && failure.Where != "in flight" {
-		t.known.Store(false)
-		return p.rejected(ctx, err)
-	}
-	return p.settled(ctx, m, ack, err)
-}
-
-// submit returns when the message has been accepted.
-func (p *syncProducer) submit(ctx context.Context, t *topic, m *sarama.ProducerMessage) (d omnibus.Delivery, err error) {
-	err = p.enqueue(ctx, t, m, func(ctx context.Context, way way, r omnibus.Record) (err error) {
-		d, err = way.Enqueue(ctx, p.unlabeled(r))
+		var err error
+		d, err = way.Enqueue(ctx, r)
 		return err
 	})
-	if err != nil {
-		return d, p.rejected(ctx, err)
+	switch {
+	case err == nil:
+		return d, nil
+	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
+		return d, notSubmitted(ctx)
 	}
-	return d, nil
-}
-
-// unlabeled returns the record without its message, unless the application's partitioner reads that.
-func (p *syncProducer) unlabeled(r omnibus.Record) omnibus.Record {
-	if !p.asks {
-		r.Opaque = nil
-	}
-	return r
-}
-
-// rejected returns the error of a message that was not accepted.
-func (p *syncProducer) rejected(ctx context.Context, err error) error {
-	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
-		return notSubmitted(ctx)
-	}
-	return p.failed(err)
+	return d, p.failed(err)
 }
 
 func notSubmitted(ctx context.Context) error {
@@ -160,11 +121,6 @@ func notSubmitted(ctx context.Context) error {
 // wait waits for the outcome of a message.
 func (p *syncProducer) wait(ctx context.Context, m *sarama.ProducerMessage, d omnibus.Delivery) error {
 	ack, err := d.Wait(ctx)
-	return p.settled(ctx, m, ack, err)
-}
-
-// settled stores the outcome of an accepted message, or returns its error.
-func (p *syncProducer) settled(ctx context.Context, m *sarama.ProducerMessage, ack omnibus.Ack, err error) error {
 	if _, pending := errors.AsType[*omnibus.PendingError](err); pending {
 		return ctx.Err()
 	}

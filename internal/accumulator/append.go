@@ -27,8 +27,6 @@ type AppendOptions struct {
 	Result bool
 	// Waiter makes the batch leave without lingering, because the caller waits for the outcome.
 	Waiter bool
-	// Attended means, with Waiter, that the send loop is not woken, because the caller calls the sender's Attend next.
-	Attended bool
 	// Transaction means that the caller sends in a transaction. While the producer has one open, it takes no other records.
 	Transaction bool
 	// Wait limits how long Append waits for room. 0 means that it does not wait.
@@ -193,12 +191,9 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 		p.endTurnLocked(how.Sticky)
 	}
 	p.limitLocked()
-	switch {
-	case how.Attended:
-		p.listLocked(newsWaiter)
-	case how.Waiter:
+	if how.Waiter {
 		p.raiseLocked(newsWaiter)
-	case begins || full:
+	} else if begins || full {
 		p.raiseLocked(newsAny)
 	}
 	return appended, shortage{}, nil

@@ -288,18 +288,14 @@ func (p *Partition) openLocked(b *recordbatch.Batch, now time.Duration) {
 // The partition is put on the list before saturated is read. If the leader is not saturated, the send loop is woken, since it may
 // have read the list already. If the leader is saturated, the loop reads the list again before it sleeps.
 func (p *Partition) raiseLocked(news uint32) {
-	if p.listLocked(news) && !p.leader.Load().saturated.Load() {
-		p.accumulator.Inbox.Wake()
-	}
-}
-
-// listLocked is raiseLocked without waking the send loop. It reports whether it put the partition on the list.
-func (p *Partition) listLocked(news uint32) bool {
 	if p.news.Or(news) != 0 {
-		return false
+		return
 	}
-	p.accumulator.Inbox.put(p)
-	return true
+	inbox := p.accumulator.Inbox
+	inbox.put(p)
+	if !p.leader.Load().saturated.Load() {
+		inbox.Wake()
+	}
 }
 
 // ErrRetired is returned by an Append to a partition whose topic was dropped. The caller looks up the topic again.

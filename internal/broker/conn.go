@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Conn is a connection to one broker. Its methods are safe for concurrent use. Only Do, Confirm and Attend wait for the broker.
+// Conn is a connection to one broker. Its methods are safe for concurrent use. Only Do and Confirm wait for the broker.
 type Conn struct {
 	// Fixed after Connect.
 	cfg       *Config
@@ -41,11 +41,10 @@ type Conn struct {
 	encoder ProduceEncoder
 	out     net.Buffers
 
-	// Used by Connect, then by the read loop, or by Attend while the loop rests.
+	// Used by Connect, then by the read loop.
 	frames   frameReader
 	response ProduceResponse
 	answered bool // a request was answered since Start
-	attended bool // Attend reads
 	hold     hold
 
 	mu connState
@@ -72,7 +71,6 @@ type connState struct {
 	sent, acked   int64              // bytes given to the socket, and bytes acknowledged at the last check
 	stopDialing   context.CancelFunc // stops dialAnew; nil if it is not running
 	renewal       renewal
-	rest          rest
 }
 
 func newConn(cfg *Config, address string, socket net.Conn) *Conn {
@@ -88,7 +86,6 @@ func newConn(cfg *Config, address string, socket net.Conn) *Conn {
 	c.frames = newFrameReader(incoming{c}, &c.counters.large)
 	c.mu.sendable = sync.NewCond(&c.mu)
 	c.mu.writeReturned = sync.NewCond(&c.mu)
-	c.mu.rest.wakeUp = sync.NewCond(&c.mu)
 	return c
 }
 
@@ -145,7 +142,7 @@ func (c *Conn) Produce(r *ProduceCall) (accepted bool) {
 			c.versions[produceKey].describe(produceKey))})
 		return false
 	}
-	r.QueuedAt, r.AnsweredAt, r.ReadByCaller = time.Now(), time.Time{}, false
+	r.QueuedAt, r.AnsweredAt = time.Now(), time.Time{}
 	if r.Deadline.IsZero() {
 		r.Deadline = r.QueuedAt.Add(c.cfg.requestTimeout())
 	}
@@ -184,7 +181,6 @@ func (c *Conn) closeLocked(err error) {
 	}
 	c.mu.closed, c.mu.cause = true, err
 	c.mu.sendable.Signal()
-	c.endRestLocked()
 	c.stopRenewalLocked()
 	if c.mu.stopDialing != nil {
 		c.mu.stopDialing()
@@ -193,7 +189,7 @@ func (c *Conn) closeLocked(err error) {
 
 func (c *Conn) enqueue(next call) bool {
 	c.mu.Lock()
-	if c.noticeEndLocked(); c.mu.closed {
+	if c.mu.closed {
 		c.mu.Unlock()
 		return false
 	}
@@ -209,11 +205,6 @@ func (c *Conn) enqueue(next call) bool {
 	c.armLocked(c.wakeAt(next.queuedAt, next.deadline))
 	direct := c.mu.drained && !c.mu.direct && !c.heldBackLocked() && c.fitsAtOnce(&next)
 	c.mu.drained = false
-	if direct && next.produce.Attended {
-		c.mu.calls.at(c.mu.calls.begun).attended = true
-	} else {
-		c.endRestLocked()
-	}
 	if !direct {
 		c.mu.sendable.Signal()
 		c.mu.Unlock()

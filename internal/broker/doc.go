@@ -32,7 +32,7 @@
 // request on an idle connection is written by its caller, while the loop sleeps (writeDirectly). There is no flush timer,
 // because requests collect by themselves while the socket is busy. Timeouts need no goroutine: the read deadline of the socket is
 // at or before the earliest deadline in the queue. When it wakes the read loop, the loop checks whether a request has really
-// timed out or whether the deadline only has to be moved. The caller of a tiny request may also read its response (attend.go).
+// timed out or whether the deadline only has to be moved.
 //
 // Rejected: matching responses through a map of ids, which tolerates what invariant 3 forbids; a goroutine for the timeout of
 // each request, which means many timers that mostly do not fire; and bufio for writing, which copies every batch again.

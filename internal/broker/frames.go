@@ -9,7 +9,7 @@ import (
 )
 
 // A frameReader reads the frames that a broker sends: a length, a correlation id and the response. Only one goroutine uses it at
-// a time, first that of Connect, then the read loop or a caller of Attend.
+// a time, first that of Connect, then the read loop.
 //
 //	| length | correlation id | answer …     | length | correlation id | answer …
 //	  Wait     Take: compared with due, then  Wait …
@@ -61,24 +61,6 @@ func (f *frameReader) Wait() error {
 	_, err := f.peek(lengthBytes)
 	return err
 }
-
-// WaitWhole blocks until all of the next frame has arrived, so that Take does not block. It returns false at once if the frame
-// is too large for that. It consumes nothing, even if it fails.
-func (f *frameReader) WaitWhole() (whole bool, err error) {
-	head, err := f.peek(lengthBytes)
-	if err != nil {
-		return false, err
-	}
-	size := binary.BigEndian.Uint32(head)
-	if size > bufferBytes-lengthBytes {
-		return false, nil
-	}
-	_, err = f.peek(lengthBytes + int(size))
-	return err == nil, err
-}
-
-// Begun reports whether bytes of the next frame have been read from the source.
-func (f *frameReader) Begun() bool { return f.source.Buffered() > 0 }
 
 // Take reads a frame and returns the data after its correlation id, if the frame is the expected response. If it is not, the
 // error is ErrProtocol, and the connection cannot be used any more.

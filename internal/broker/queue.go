@@ -13,7 +13,6 @@ type call struct {
 	expectsAnswer bool  // false for Produce with acks=0
 	touched       bool  // some of its bytes may have been sent
 	renewal       bool  // part of renewing the authentication; sent before all other calls
-	attended      bool  // Produce wrote it directly, and Attend follows
 	bytes         int64 // size on the wire; set when its write begins
 	end           int64 // position after its last byte among all bytes written to the connection
 	queuedAt      time.Time

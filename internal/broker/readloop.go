@@ -13,9 +13,7 @@ func (c *Conn) readLoop() {
 	var err error
 	defer func() { c.readingEnded(err) }() // also runs if the application's net.Conn ends the goroutine
 	for err == nil {
-		if err = c.readResponse(); err == nil {
-			err = c.restIfDue()
-		}
+		err = c.readResponse()
 	}
 }
 
@@ -84,7 +82,7 @@ func (c *Conn) settle(seq uint64, asked call, frame []byte) error {
 			return refusal
 		}
 	} else {
-		asked.produce.AnsweredAt, asked.produce.ReadByCaller = answeredAt, c.attended
+		asked.produce.AnsweredAt = answeredAt
 		c.handler.Done(asked.produce, &c.response, true, nil)
 	}
 	c.tellAcksNone()
@@ -122,10 +120,7 @@ func (c *Conn) takeWritten(seq uint64, now time.Time, silence time.Duration) err
 	c.mu.unheard.answered(seq)
 	c.mu.reread = false
 	c.mu.telling = true
-	answered := c.mu.calls.pop()
-	c.mu.rest.due = answered.attended && now.Sub(c.mu.rest.last) < briskMax
-	c.mu.rest.last = now
-	if !answered.renewal {
+	if answered := c.mu.calls.pop(); !answered.renewal {
 		c.mu.lastUsed = now.Add(silence)
 	}
 	c.mu.drained = c.mu.calls.empty()
@@ -139,7 +134,7 @@ func (c *Conn) takeWritten(seq uint64, now time.Time, silence time.Duration) err
 type incoming struct{ *Conn }
 
 // Read reads from the socket. If the read deadline has fired too early, it is set anew and Read continues. Before Start, the
-// deadline is the handshake's. Attend leaves every deadline to the read loop.
+// deadline is the handshake's.
 func (c incoming) Read(p []byte) (int, error) {
 	for {
 		n, err := c.socket.Read(p)
@@ -147,7 +142,7 @@ func (c incoming) Read(p []byte) (int, error) {
 		if n > 0 {
 			return n, nil // if there was an error too, the next read returns it again
 		}
-		if isTimeout(err) && c.loops.Load() > 0 && !c.attended {
+		if isTimeout(err) && c.loops.Load() > 0 {
 			if err = c.readTimedOut(); err == nil {
 				continue
 			}

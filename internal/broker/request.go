@@ -13,8 +13,6 @@ type ProduceCall struct {
 	// Unverified means that the partitions have been added to the transaction by the client. Then only versions below 12 are
 	// used, because from version 12 on leaders add the partitions themselves (KIP-890).
 	Unverified bool
-	// Attended means that the caller calls Attend next. The connection sets ReadByCaller if Attend calls Handler.Done.
-	Attended, ReadByCaller bool
 	// Tag is for the caller. The connection does not use it.
 	Tag any
 	// Deadline is when the connection is closed if this request is still unanswered. If it is zero, Produce sets it to
@@ -25,9 +23,9 @@ type ProduceCall struct {
 	QueuedAt, AnsweredAt time.Time
 }
 
-// Handler handles the events of a connection. Its methods are called on the connection's loops or by Attend, and a slow method
-// delays everything else on the connection. So they should pass the event on and return. They may call Produce and Close of the
-// same connection, but not Do.
+// Handler handles the events of a connection. Its methods are called on the connection's loops, and a slow method delays
+// everything else on the connection. So they should pass the event on and return. They may call Produce and Close of the same
+// connection, but not Do.
 type Handler interface {
 	// BeforeWrite is called right before the request is encoded: by the write loop, or for a tiny request by Produce. It is the
 	// place for work that should be done late and not on the sender's goroutine, such as computing CRCs. It is not called if the

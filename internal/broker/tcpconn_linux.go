@@ -18,8 +18,6 @@ type tcpConn struct {
 	*net.TCPConn
 	raw              syscall.RawConn
 	reading, writing attempt
-	probe            [1]byte          // for hasEnded
-	tryOnce          func(fd uintptr) // reading.try, for raw.Control
 }
 
 // attempt has the arguments and results of a system call.
@@ -41,7 +39,7 @@ func newTCPConn(tcp *net.TCPConn) (net.Conn, error) {
 		refused = syscall.SetNonblock(int(fd), true) // it is blocking if an application's Dial called (*os.File).Fd
 	})
 	c := &tcpConn{TCPConn: tcp, raw: raw}
-	c.reading.try, c.tryOnce = c.reading.read, func(fd uintptr) { c.reading.read(fd) }
+	c.reading.try = c.reading.read
 	return c, errors.Join(err, refused)
 }
 
@@ -66,18 +64,6 @@ func (c *tcpConn) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	return r.n, nil
-}
-
-// hasEnded reports without waiting whether an idle socket has ended, or has bytes that nothing asked for. It takes the place of a
-// Read.
-func hasEnded(socket net.Conn) bool {
-	c, ok := socket.(*tcpConn)
-	if !ok {
-		return false
-	}
-	r := &c.reading
-	r.p = c.probe[:]
-	return c.raw.Control(c.tryOnce) == nil && r.errno != syscall.EAGAIN
 }
 
 // failure returns the error of a system call as package net does.

@@ -5,5 +5,3 @@ package broker
 import "net"
 
 func newTCPConn(tcp *net.TCPConn) (net.Conn, error) { return tcp, nil }
-
-func hasEnded(net.Conn) bool { return false }

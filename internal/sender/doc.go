@@ -5,8 +5,7 @@
 //
 // Package core makes the decisions: which batch leaves when, what is retried, what a response means. This package does the work:
 // the loop (loop.go) turns everything that happens into events for the core, and effects.go carries out the core's decisions.
-// The core is called only in turns, one at a time, so it needs no lock of its own. While the loop sleeps, a caller that waits
-// for its record may take a turn (attend.go).
+// Only the loop's goroutine calls the core, so the core needs no lock.
 //
 //	accumulator --news----+                         +--> seal, number   (batch)
 //	metadata ----leaders--+     +---------------+   +--> compress       (workers)

@@ -45,7 +45,6 @@ func (s effects) Send(n *core.Node, r *core.Request) bool {
 	if r.Records() >= busyRecords {
 		s.clock.Busy()
 	}
-	r.Attended = s.attendance.claims(n, r)
 	s.stats.handedOver(n, 1)
 	if n.Conn.Produce(&r.ProduceCall) {
 		return true
@@ -215,7 +214,7 @@ func (s effects) Answered(r *core.Request, throttle time.Duration, err error) {
 	}
 }
 
-// link is the handler of a connection. Its methods run on the connection's loops, or in Attend, and pass events on to the send loop.
+// link is the handler of a connection. Its methods run on the connection's loops and pass events on to the send loop.
 type link struct {
 	sender *Sender
 	node   *core.Node
@@ -242,15 +241,10 @@ func (k *link) Done(p *broker.ProduceCall, resp *broker.ProduceResponse, written
 			r.Width = k.conn.Width()
 		}
 	}
-	done := func(now time.Duration) {
+	k.sender.post(func(now time.Duration) {
 		k.sender.core.Done(now, r, throttle, written, err)
 		k.sender.relieve(now, k.node)
-	}
-	if p.ReadByCaller && len(resp.Partitions) == 1 && resp.Partitions[0].Code == 0 {
-		k.sender.postToCaller(done)
-	} else {
-		k.sender.post(done)
-	}
+	})
 }
 
 // relieve makes more batches leave early when callers are still blocked for memory after all the earlier ones have left.

@@ -15,8 +15,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
-// Dependencies are the functions and objects that the loop calls. All functions are called in a turn of the send loop and must
-// not block, unless their comment says otherwise.
+// Dependencies are the functions and objects that the loop calls. All functions are called on the send loop and must not block,
+// unless their comment says otherwise.
 type Dependencies struct {
 	Accumulator *accumulator.Accumulator
 	Broker      *broker.Config
@@ -65,10 +65,7 @@ type Sender struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 
-	// turning is held by the loop unless it sleeps, or by a caller of Attend. It guards the core and the following fields.
-	turning    sync.Mutex
-	attendance attendance
-	alarm      *alarm
+	// Used by the loop alone.
 	now        time.Duration // when the current turn began
 	due        time.Duration // when the current turn was to begin at the latest; 0 for never
 	partitions []*accumulator.Partition
@@ -82,7 +79,6 @@ type Sender struct {
 	mu struct {
 		sync.Mutex
 		steps   []step
-		posted  bool // one of the steps is not for a caller of Attend
 		stopped bool
 	}
 	// helpers counts the goroutines that dial, fetch ids or ask brokers, and the open connections.
@@ -108,7 +104,6 @@ func Start(config core.Config, around Dependencies) *Sender {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.core = core.New(config, effects{s})
 	s.workers = &encoders{workersMax: config.Encoders, done: s.encodedBatch, foreign: around.Compressor}
-	s.alarm = newAlarm(s.inbox.Wake)
 	go s.run()
 	return s
 }
@@ -116,9 +111,8 @@ func Start(config core.Config, around Dependencies) *Sender {
 // run is the send loop.
 func (s *Sender) run() {
 	defer close(s.done)
-	defer s.alarm.timer.Stop()
-	s.turning.Lock()
-	defer s.turning.Unlock()
+	alarm := newAlarm(s.inbox.Wake)
+	defer alarm.timer.Stop()
 	for {
 		s.turn()
 		s.inbox.Park()
@@ -130,53 +124,33 @@ func (s *Sender) run() {
 		if stopped {
 			return
 		}
-		s.setAlarm()
-		s.turning.Unlock()
+		if s.due = s.core.Next(); s.due != 0 {
+			alarm.ringBy(s.due, s.clock.Now())
+		}
 		<-s.inbox.C()
-		s.turning.Lock()
 		s.inbox.Unpark()
 	}
-}
-
-// setAlarm makes the loop wake up when the core wants its next turn.
-func (s *Sender) setAlarm() {
-	if s.due = s.core.Next(); s.due != 0 {
-		s.alarm.ringBy(s.due, s.clock.Now())
-	}
-}
-
-// takeEvents takes the events and the news for a turn. It declines, and returns false, if the turn is a caller's but one of the
-// events is for the loop.
-func (s *Sender) takeEvents() bool {
-	s.partitions = s.inbox.Take(s.partitions)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.OnCaller() && (s.mu.posted || s.mu.stopped) {
-		return false
-	}
-	s.running, s.mu.steps, s.mu.posted = s.mu.steps, s.running[:0], false
-	return true
 }
 
 // turn handles everything that happened since the last turn and lets the core decide. Events are handled before news, because the
 // event that adds a partition is posted before its first record can be appended.
 func (s *Sender) turn() {
-	if !s.takeEvents() {
-		s.inbox.Wake()
-		return
-	}
+	s.partitions = s.inbox.Take(s.partitions)
+	s.mu.Lock()
+	s.running, s.mu.steps = s.mu.steps, s.running[:0]
+	s.mu.Unlock()
 	s.now = s.clock.Now()
 	now := s.now
 	if s.due != 0 && now-s.due > pauseLeast {
 		s.core.Paused(now)
 	}
-	s.due = now // setAlarm sets it again if the loop sleeps
+	s.due = now // run sets it again if the loop sleeps
 	for i, run := range s.running {
 		run(now)
 		s.running[i] = nil
 	}
 	s.takeNews(now)
-	if next := s.core.Next(); next != 0 && next <= now && !s.OnCaller() {
+	if next := s.core.Next(); next != 0 && next <= now {
 		s.core.Tick(now)
 	}
 	s.inquire()
@@ -219,7 +193,7 @@ func (s *Sender) catchUp(now time.Duration) {
 func (s *Sender) post(run step) {
 	s.mu.Lock()
 	if !s.mu.stopped { // otherwise nothing would ever run it
-		s.mu.steps, s.mu.posted = append(s.mu.steps, run), true
+		s.mu.steps = append(s.mu.steps, run)
 	}
 	s.mu.Unlock()
 	s.inbox.Wake()

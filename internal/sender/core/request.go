@@ -25,13 +25,13 @@ type Request struct {
 	filled   int           // number of batches when it was filled; Node.underway includes them until the request is dropped
 	encoding int           // number of batches that are still on a worker
 	// Held is the throughput of its connection in bytes per second if the line could carry more, otherwise 0.
-	// The connection's reader sets it.
+	// The connection's read loop sets it.
 	Held int
-	// Width is the throughput of the line in bytes per second as the system measured it, or 0. The reader sets it after a slow
+	// Width is the throughput of the line in bytes per second as the system measured it, or 0. The read loop sets it after a slow
 	// response.
 	Width   int
 	Batches []Sent
-	// answers has one element for each of Batches, in the same order. The connection's reader fills it before Done.
+	// answers has one element for each of Batches, in the same order. The connection's read loop fills it before Done.
 	answers []Answer
 	Nodes   []broker.NodeEndpoint // endpoints that the broker named in its response
 	wires   wireScratch
@@ -155,7 +155,7 @@ func (r *Request) LayOut(timeoutMillis int32) {
 	r.answers = append(r.answers[:0], make([]Answer, len(r.Batches))...)
 }
 
-// Note copies the response for each batch. The connection's reader calls it, because resp is valid only there.
+// Note copies the response for each batch. It runs on the connection's read loop, because resp is valid only there.
 func (r *Request) Note(resp *broker.ProduceResponse) {
 	next := 0
 	for i := range resp.Partitions {

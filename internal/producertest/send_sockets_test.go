@@ -1,7 +1,6 @@
 package producertest
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -20,8 +19,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-// A caller that is alone in Send does the work of the send loop and of the read loop. It reads only from real sockets, so these
-// tests use them, and real time.
+// These tests use real sockets, and so real time: the raw system calls and the direct write of small requests exist only there.
 
 // onSockets returns a cluster with the topic "t" and a producer for it.
 func onSockets(t *testing.T, nodes, partitions int, config omnibus.Config) (*kafkatest.Cluster, *omnibus.Producer) {
@@ -40,27 +38,7 @@ func onSockets(t *testing.T, nodes, partitions int, config omnibus.Config) (*kaf
 	return cluster, p
 }
 
-func TestALoneCallerReadsItsResponseItself(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only on Linux")
-	}
-	cluster, p := onSockets(t, 1, 1, omnibus.Config{})
-	var seen atomic.Bool
-	stacks := make([]byte, 1<<20)
-	cluster.Kfake().ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		if bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("broker.(*Conn).Attend(")) {
-			seen.Store(true)
-		}
-		return nil, nil, false
-	})
-	for i := 0; !seen.Load(); i++ {
-		if _, err := p.Send(t.Context(), record("a")); err != nil || i == 5000 {
-			t.Fatalf("the read loop has read %d responses; %v", i, err)
-		}
-	}
-}
-
-func TestALoneCallersRecordsAreWrittenOnceAndInOrder(t *testing.T) {
+func TestRecordsOfOneSynchronousCallerAreWrittenOnceAndInOrder(t *testing.T) {
 	for seed := range uint64(6) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		nodes, partitions := 1+random.IntN(3), 1+random.IntN(4)
@@ -131,7 +109,7 @@ func TestACallerThatIsLockedToItsThreadMaySendAndCloseWhileTracesComeAndGo(t *te
 	var p *omnibus.Producer
 	var stop func()
 	attachLate := omnibus.PartitionerFunc(func(r omnibus.Record, _ omnibus.Partitions) (int32, error) {
-		if r.Tag%3 == 1 { // after Send has found no trace
+		if r.Tag%3 == 1 { // while Send is in progress
 			stop = p.Watch(trace)
 		}
 		return 0, nil
