@@ -112,3 +112,9 @@ func TestStoredFormatRulesCanFail(t *testing.T) {
 		{name: "another's file", path: "cmd/omnibus/internal/send/x.go", code: `import "os"; var _, _ = os.Create("x")`},
 	})
 }
+
+// isPackage reports whether expr names the package that is imported from importPath.
+func isPackage(expr ast.Expr, imports map[string]string, importPath string) bool {
+	ident, ok := expr.(*ast.Ident)
+	return ok && imports[ident.Name] == importPath
+}

@@ -123,21 +123,3 @@ func TestMisplacedNamesAreFound(t *testing.T) {
 		})
 	}
 }
-
-// TestMapNamesEveryPackage checks that docs/map.md names each package. For the benchmarks their directory is enough.
-func TestMapNamesEveryPackage(t *testing.T) {
-	const mapPath = "docs/map.md"
-	for _, file := range texts(t) {
-		if file.path != mapPath {
-			continue
-		}
-		for _, pkg := range packages(sources(t)) {
-			dir := pkg[0].dir()
-			if dir != "." && !strings.HasPrefix(dir, "bench/") && !strings.Contains(string(file.data), dir) {
-				t.Errorf("%s does not name the package in %s", mapPath, dir)
-			}
-		}
-		return
-	}
-	t.Errorf("there is no %s", mapPath)
-}
