@@ -333,3 +333,6 @@ func (e *UnknownCommitError) Error() string {
 
 // Unwrap returns Err.
 func (e *UnknownCommitError) Unwrap() error { return e.Err }
+
+// errExited is the error that deferred functions report if a call to the producer does not return.
+var errExited = errors.New("the call that was to send the record did not return: the application's code in it panicked, or ended the goroutine (runtime.Goexit)")

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -231,4 +233,29 @@ acks             = all
 	ack, err := p.Send(context.Background(), omnibus.Record{Topic: "orders", Value: []byte("a book")})
 	fmt.Println(len(notes), "notes,", "offset", ack.Offset, err)
 	// Output: 0 notes, offset 0 <nil>
+}
+
+// Ping is suitable for a readiness probe. Its deadline should be shorter than the timeout of the probe.
+func ExampleProducer_Ping() {
+	brokers, stop := startCluster()
+	defer stop()
+	p, err := omnibus.Open(context.Background(), omnibus.Config{Brokers: brokers})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer p.Close()
+
+	health := func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
+		defer cancel()
+		if err := p.Ping(ctx); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable) // "the cluster last answered 42s ago: …"
+		}
+	}
+	http.HandleFunc("GET /readyz", health)
+
+	w := httptest.NewRecorder()
+	health(w, httptest.NewRequest("GET", "/readyz", nil))
+	fmt.Println(w.Code)
+	// Output: 200
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/feed"
+	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
@@ -272,7 +273,7 @@ func (j *journaled) shutdown(ctx context.Context) error {
 	j.outcomes.Unlock()
 	stop := context.AfterFunc(ctx, func() { j.kill(context.Cause(ctx)) })
 	j.feed.Wait()
-	aside(j.producer.tracing.clear)
+	goexit.Run(j.producer.tracing.Clear) // the caller may be locked to its thread
 	stop()
 	j.store()
 	j.keep()

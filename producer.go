@@ -11,9 +11,14 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
+	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
+
+// Version is the version of the library. Brokers see it as the client's software version (KIP-511).
+const Version = "0.1.0"
 
 // Producer sends records to the partitions of a Kafka cluster. It is made to be shared: all methods are safe for
 // concurrent use, and may also be called in callbacks.
@@ -27,8 +32,8 @@ type Producer struct {
 	log          *slog.Logger
 	failures     failureCounters
 	traces       traces
-	tracing      coroutine // the send loop calls the functions of traces here
-	tellings     sync.Pool // of *telling, one per batch whose callbacks run
+	tracing      goexit.Coroutine // the send loop calls the functions of traces here
+	tellings     sync.Pool        // of *telling, one per batch whose callbacks run
 	// callbacks outlives the pipelines of a journal, so that Flush finds the callbacks of all of them.
 	callbacks *callbacks.Dispatcher
 
@@ -48,7 +53,7 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Producer{config: config, settings: settings, log: limitedLogger(settings.Logger)}
+	p := &Producer{config: config, settings: settings, log: ratelog.New(settings.Logger)}
 	p.traces.attach(settings.Trace)
 	for _, note := range notes {
 		level := slog.LevelWarn
@@ -189,7 +194,7 @@ func (p *Producer) closePipeline(ctx context.Context) error {
 	p.endOpen(ctx)
 	lost, unsent, untold := p.pipeline.Close(ctx, ErrClosed)
 	p.callbacks.Close()
-	aside(p.tracing.clear)
+	goexit.Run(p.tracing.Clear) // the caller may be locked to its thread
 	switch {
 	case lost != (pipeline.Lost{}):
 		return &UnsentError{NotWritten: lost.NotWritten, Unknown: lost.Unknown, Err: unsent}

@@ -23,7 +23,7 @@ type source struct {
 // checkout clones the current commit of a repository. It returns an error if the release would not match its version.
 func checkout(ctx context.Context, repository, version, dir string) (*source, error) {
 	if want := "v" + omnibus.Version; version != want {
-		return nil, fmt.Errorf("the version is %q, and version.go says %s: want VERSION=%[2]s, or another version.go, committed", version, want)
+		return nil, fmt.Errorf("the version is %q, and producer.go says %s: want VERSION=%[2]s, or another Version in producer.go, committed", version, want)
 	}
 	git := command{dir: repository}
 	changed, err := git.run(ctx, "git", "status", "--porcelain", "--untracked-files=no")

@@ -1,10 +1,13 @@
-package omnibus
+// Package ratelog limits how often each message is logged.
+package ratelog
 
 import (
 	"context"
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/goexit"
 )
 
 // A message is logged at most logBurst times within logSpan. Further messages are dropped and counted, and the next one
@@ -14,10 +17,10 @@ const (
 	logSpan  = 10 * time.Second
 )
 
-// limitedLogger returns a logger for the handler of "to" that limits how often each message is logged, so that an
+// New returns a logger for the handler of "to" that limits how often each message is logged, so that an
 // unavailable broker does not fill the disk. It also recovers from panics of the handler, so that they do not crash the
 // producer.
-func limitedLogger(to *slog.Logger) *slog.Logger {
+func New(to *slog.Logger) *slog.Logger {
 	limits := new(logLimits)
 	limits.mu.spans = make(map[string]*logCount)
 	return slog.New(&limitedHandler{Handler: to.Handler(), limits: limits})
@@ -45,7 +48,7 @@ func (h *limitedHandler) Handle(ctx context.Context, r slog.Record) (err error) 
 
 // harmless calls f. It returns even if f panics or ends its goroutine.
 func harmless(f func()) {
-	aside(func() {
+	goexit.Run(func() {
 		defer func() { _ = recover() }()
 		f()
 	})
