@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 // row is a partition that has records, or had some recently. There may be thousands, so only the rows that are shown are
 // converted to a partitionState.
 type row struct {
-	at   topicPartition
+	at   broker.TopicPartition
 	now  *omnibus.PartitionSnapshot // nil if all its records have an outcome
 	lane *lane                      // nil if no batch left recently
 	held bool                       // see partitionState
@@ -45,7 +46,7 @@ func (w *watch) heldUp(p *omnibus.PartitionSnapshot) bool {
 }
 
 func (r *row) state() partitionState {
-	s := partitionState{Topic: r.at.topic, Partition: r.at.partition, Leader: -1, Held: r.held}
+	s := partitionState{Topic: r.at.Topic, Partition: r.at.Partition, Leader: -1, Held: r.held}
 	if p := r.now; p != nil {
 		s.Leader, s.Records, s.InFlight, s.Wait = p.Leader, p.Records, p.InFlight, p.Wait
 		s.Fill = float64(p.RecordsBytes) / float64(max(p.BatchBytes, 1))
@@ -82,7 +83,7 @@ func (w *watch) rows(snapshot omnibus.Snapshot) []row {
 	topics, idle := make(map[string][]row), len(w.tally.mu.lanes)
 	for i := range snapshot.Partitions {
 		p := &snapshot.Partitions[i]
-		r := row{at: topicPartition{p.Topic, p.Partition}, now: p, held: w.heldUp(p)}
+		r := row{at: broker.TopicPartition{Topic: p.Topic, Partition: p.Partition}, now: p, held: w.heldUp(p)}
 		if r.lane = w.tally.mu.lanes[r.at]; r.lane != nil {
 			r.lane.listed = snapshot.At
 			idle--
@@ -91,13 +92,13 @@ func (w *watch) rows(snapshot omnibus.Snapshot) []row {
 	}
 	for at, l := range w.tally.mu.lanes {
 		if idle > 0 && l.listed != snapshot.At {
-			topics[at.topic] = append(topics[at.topic], row{at: at, lane: l})
+			topics[at.Topic] = append(topics[at.Topic], row{at: at, lane: l})
 		}
 	}
 	var rows []row
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
 		list := topics[topic]
-		slices.SortFunc(list, func(a, b row) int { return cmp.Compare(a.at.partition, b.at.partition) })
+		slices.SortFunc(list, func(a, b row) int { return cmp.Compare(a.at.Partition, b.at.Partition) })
 		rows = append(rows, list...)
 	}
 	return rows
@@ -155,7 +156,7 @@ func (t *top) add(r *row, weight float64) {
 // inOrder returns the rows, sorted by name.
 func (t *top) inOrder() []*row {
 	slices.SortFunc(t.rows, func(a, b *row) int {
-		return cmp.Or(cmp.Compare(a.at.topic, b.at.topic), cmp.Compare(a.at.partition, b.at.partition))
+		return cmp.Or(cmp.Compare(a.at.Topic, b.at.Topic), cmp.Compare(a.at.Partition, b.at.Partition))
 	})
 	return t.rows
 }
@@ -168,7 +169,7 @@ func strip(rows []row) []group {
 		members := rows[i*len(rows)/count : (i+1)*len(rows)/count]
 		first, last := members[0].at, members[len(members)-1].at
 		g := group{
-			From: fmt.Sprintf("%s/%d", first.topic, first.partition), To: fmt.Sprintf("%s/%d", last.topic, last.partition), Size: len(members),
+			From: fmt.Sprintf("%s/%d", first.Topic, first.Partition), To: fmt.Sprintf("%s/%d", last.Topic, last.Partition), Size: len(members),
 		}
 		for j := range members {
 			g.Rate += members[j].rate()

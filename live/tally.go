@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 // smoothing is the time over which a partition's rates are averaged.
@@ -23,12 +24,6 @@ const departureKept = 10 * time.Minute
 // reasonNames are the reasons why batches are sent for the first time. The counters of a lane have the same order.
 var reasonNames = [...]string{"full", "linger", "waiter", "flush", "pressure", "company", "close"}
 
-// topicPartition identifies a partition.
-type topicPartition struct {
-	topic     string
-	partition int32
-}
-
 // tally is filled by a trace, on the producer's send loop, which it must not slow down. If many batches are sent, it counts
 // only some of them, and of finished batches it examines only the slowest and the failed ones.
 type tally struct {
@@ -39,11 +34,11 @@ type tally struct {
 
 	mu struct {
 		sync.Mutex
-		lanes    map[topicPartition]*lane
+		lanes    map[broker.TopicPartition]*lane
 		answered map[int32]time.Time // time of each broker's last answer
 		requests int                 // number of finished requests
 		latency  time.Duration       // latency of the last request
-		retried  map[topicPartition][]departure
+		retried  map[broker.TopicPartition][]departure
 		slowest  slowest
 		events   events
 		boarded  time.Duration // total time that the counted batches waited before they were sent, since the last reading
@@ -82,7 +77,7 @@ func newTally(linger time.Duration) *tally {
 	t := &tally{linger: linger}
 	t.every.Store(1)
 	t.slow.Store(-1)
-	t.mu.lanes, t.mu.answered, t.mu.retried = make(map[topicPartition]*lane), make(map[int32]time.Time), make(map[topicPartition][]departure)
+	t.mu.lanes, t.mu.answered, t.mu.retried = make(map[broker.TopicPartition]*lane), make(map[int32]time.Time), make(map[broker.TopicPartition][]departure)
 	return t
 }
 
@@ -115,7 +110,7 @@ func (t *tally) leaves(b omnibus.BatchLeave) {
 	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	at := topicPartition{b.Topic, b.Partition}
+	at := broker.TopicPartition{Topic: b.Topic, Partition: b.Partition}
 	l := t.mu.lanes[at]
 	if l == nil {
 		l = new(lane)
@@ -151,7 +146,7 @@ func (t *tally) retried(b omnibus.BatchOutcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mu.events.add(now, batchEvent("retried", b))
-	at, began := topicPartition{b.Topic, b.Partition}, now.Add(-b.Age)
+	at, began := broker.TopicPartition{Topic: b.Topic, Partition: b.Partition}, now.Add(-b.Age)
 	if _, known := t.departureOf(at, began); known {
 		return
 	}
@@ -163,7 +158,7 @@ func (t *tally) retried(b omnibus.BatchOutcome) {
 }
 
 // departureOf returns the first departure of a batch that was resent.
-func (t *tally) departureOf(at topicPartition, began time.Time) (departure, bool) {
+func (t *tally) departureOf(at broker.TopicPartition, began time.Time) (departure, bool) {
 	list := t.mu.retried[at]
 	i := slices.IndexFunc(list, func(d departure) bool { return d.began.Sub(began).Abs() < beginsWithin })
 	if i < 0 {
@@ -196,7 +191,7 @@ func (t *tally) done(b omnibus.BatchOutcome) {
 func (t *tally) slowBatch(now time.Time, b omnibus.BatchOutcome) slowBatch {
 	way := min(t.mu.latency, b.Age) // of the last attempt
 	boarded := b.Age - way
-	switch first, again := t.departureOf(topicPartition{b.Topic, b.Partition}, now.Add(-b.Age)); {
+	switch first, again := t.departureOf(broker.TopicPartition{Topic: b.Topic, Partition: b.Partition}, now.Add(-b.Age)); {
 	case again:
 		boarded = min(first.boarded, boarded)
 	case b.Attempts == 0:

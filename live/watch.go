@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 const (
@@ -25,8 +26,8 @@ type watch struct {
 	last  time.Time
 
 	history []second
-	filling float64                 // fraction of a batch's time before it is sent in which it fills, smoothed
-	shown   map[topicPartition]bool // the busiest partitions of the last reading
+	filling float64                        // fraction of a batch's time before it is sent in which it fills, smoothed
+	shown   map[broker.TopicPartition]bool // the busiest partitions of the last reading
 
 	blind    bool      // brokers do not acknowledge records
 	failures int64     // number of failed metadata requests at the last reading
@@ -41,7 +42,7 @@ type moment struct {
 
 func watchProducer(p *omnibus.Producer, linger time.Duration) *watch {
 	now := time.Now()
-	w := &watch{tally: newTally(linger), last: now, filling: 1, shown: make(map[topicPartition]bool)}
+	w := &watch{tally: newTally(linger), last: now, filling: 1, shown: make(map[broker.TopicPartition]bool)}
 	w.past = []moment{{now, p.Stats()}}
 	w.blind, w.failures = p.Config().Acks == omnibus.AcksNone, w.past[0].stats.MetadataFailures
 	w.stop = p.Watch(w.tally.trace())

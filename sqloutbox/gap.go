@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
@@ -28,7 +29,7 @@ func (g *gap) numbers() recovery.ProducerID {
 
 // findGaps reads the gaps that were saved with the marks.
 func (q *queue) findGaps(marks []byte) error {
-	q.mu.gaps = make(map[topicPartition]gap)
+	q.mu.gaps = make(map[broker.TopicPartition]gap)
 	if len(marks) == 0 {
 		return nil
 	}
@@ -37,7 +38,7 @@ func (q *queue) findGaps(marks []byte) error {
 		return fmt.Errorf("the marks of the outbox: %w", err)
 	}
 	for _, g := range before.Gaps {
-		q.mu.gaps[topicPartition{g.Topic, g.Partition}] = g
+		q.mu.gaps[broker.TopicPartition{Topic: g.Topic, Partition: g.Partition}] = g
 	}
 	return nil
 }
@@ -49,7 +50,7 @@ func (q *queue) Gap(topic string, partition int32) uint64 {
 	if len(q.mu.gaps) == 0 {
 		return 0
 	}
-	return q.mu.gaps[topicPartition{topic, partition}].Position
+	return q.mu.gaps[broker.TopicPartition{Topic: topic, Partition: partition}].Position
 }
 
 // noteGap notes that the row at a position is about to be removed from the partition to which it was handed over. It does
@@ -71,7 +72,7 @@ func (q *queue) noteGap(position uint64) {
 		}
 		if before, there := q.mu.gaps[in]; !there || position < before.Position {
 			numbers := q.mu.numbers[to]
-			q.mu.gaps[in], q.mu.unnoted = gap{in.topic, in.partition, position, numbers.ID, numbers.Epoch}, true
+			q.mu.gaps[in], q.mu.unnoted = gap{in.Topic, in.Partition, position, numbers.ID, numbers.Epoch}, true
 		}
 	}
 }

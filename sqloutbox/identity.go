@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 // identity distinguishes an outbox from an earlier table with the same name. Positions refer to ids, and a table that was
@@ -171,7 +173,7 @@ func (q *queue) giveUp(ctx context.Context, tx *sql.Tx, noted *lease) error {
 	if _, err := tx.ExecContext(ctx, q.lease.sql(`delete from {_order}`)); err != nil {
 		return err
 	}
-	q.mu.pages, q.mu.known, q.mu.gaps = nil, make(idSet), make(map[topicPartition]gap)
+	q.mu.pages, q.mu.known, q.mu.gaps = nil, make(idSet), make(map[broker.TopicPartition]gap)
 	return q.lease.ageRefused(ctx, tx)
 }
 

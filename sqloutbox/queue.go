@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
@@ -37,14 +38,14 @@ type queue struct {
 		marks   []byte
 		pages   []page
 		next    uint64
-		saved   uint64                        // next, as saved in the table
-		read    uint64                        // position up to which the first reader has read
-		known   idSet                         // the ids of all rows in pages
-		places  map[topicPartition]int32      // a number for each partition that got rows, from 1 on
-		from    []uint64                      // by these numbers: rows before the position are finished, as saved marks show
-		keeping map[uint64]bool               // refused rows that are still to be moved
-		numbers map[int32]recovery.ProducerID // by the same numbers
-		gaps    map[topicPartition]gap
+		saved   uint64                          // next, as saved in the table
+		read    uint64                          // position up to which the first reader has read
+		known   idSet                           // the ids of all rows in pages
+		places  map[broker.TopicPartition]int32 // a number for each partition that got rows, from 1 on
+		from    []uint64                        // by these numbers: rows before the position are finished, as saved marks show
+		keeping map[uint64]bool                 // refused rows that are still to be moved
+		numbers map[int32]recovery.ProducerID   // by the same numbers
+		gaps    map[broker.TopicPartition]gap
 		unnoted bool                       // the table may lack some of the gaps
 		spreads map[string][]resume.Spread // by topic: how its rows are spread, and from which position on
 		due     bool                       // there may be rows to remove
@@ -64,18 +65,12 @@ type page struct {
 // absent marks a row that the table no longer has. Its id may appear again if the sequence is set back.
 const absent = -1
 
-// topicPartition is a partition.
-type topicPartition struct {
-	topic     string
-	partition int32
-}
-
 func (p *page) end() uint64 { return p.first + uint64(len(p.rows)) }
 
 // open reads the state that an earlier relay saved.
 func (l *lease) open(ctx context.Context, again bool, log *slog.Logger) (*queue, error) {
 	q := &queue{ctx: ctx, lease: l, again: again, log: log} // identify replaces the lease by one for the current table
-	q.mu.known, q.mu.places, q.mu.from, q.mu.changed = make(idSet), make(map[topicPartition]int32), []uint64{0}, make(chan struct{})
+	q.mu.known, q.mu.places, q.mu.from, q.mu.changed = make(idSet), make(map[broker.TopicPartition]int32), []uint64{0}, make(chan struct{})
 	var marks []byte
 	if err := l.row(ctx, l.db, []any{&q.mu.saved, &marks}, `select next, marks from {_relay}`); err != nil {
 		return nil, err
@@ -273,21 +268,21 @@ func (q *queue) takeLocked(text []byte) error {
 	for name, topic := range marks.Topics {
 		q.mu.spreads[name] = append([]resume.Spread{{Partitions: topic.Partitions, Rule: topic.Rule}}, topic.Grown...)
 		for partition, m := range topic.Of {
-			n := q.placeLocked(topicPartition{name, partition})
+			n := q.placeLocked(broker.TopicPartition{Topic: name, Partition: partition})
 			q.mu.from[n], q.mu.numbers[n] = m.From, recovery.ProducerID{ID: m.ProducerID, Epoch: m.Epoch}
 			for _, position := range m.Refused {
 				q.mu.keeping[position] = true
 			}
 		}
 	}
-	maps.DeleteFunc(q.mu.gaps, func(in topicPartition, g gap) bool {
+	maps.DeleteFunc(q.mu.gaps, func(in broker.TopicPartition, g gap) bool {
 		n := q.placeLocked(in)
 		return g.numbers() != q.mu.numbers[n] || g.Position < q.mu.from[n]
 	})
 	return nil
 }
 
-func (q *queue) placeLocked(p topicPartition) int32 {
+func (q *queue) placeLocked(p broker.TopicPartition) int32 {
 	n := q.mu.places[p]
 	if n == 0 {
 		n = int32(len(q.mu.from))
@@ -303,7 +298,7 @@ func (q *queue) Handed(position uint64, topic string, partition int32) {
 	defer q.mu.Unlock()
 	if p := q.pageLocked(position); p != nil && position >= p.first {
 		if to := &p.to[position-p.first]; *to != absent {
-			*to = q.placeLocked(topicPartition{topic, partition})
+			*to = q.placeLocked(broker.TopicPartition{Topic: topic, Partition: partition})
 			q.mu.due = q.mu.due || position < q.mu.from[*to]
 		}
 	}

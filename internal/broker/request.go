@@ -2,6 +2,12 @@ package broker
 
 import "time"
 
+// TopicPartition identifies a partition.
+type TopicPartition struct {
+	Topic     string
+	Partition int32
+}
+
 // ProduceCall is a Produce request. From Produce to Handler.Done, it and everything that it refers to belong to the connection.
 // Before and after that, they belong to the caller, who may reuse the ProduceCall.
 type ProduceCall struct {

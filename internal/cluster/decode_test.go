@@ -182,7 +182,7 @@ func FuzzDecode(f *testing.F) {
 				alone, _ := (&Cluster{Topics: map[string]*Topic{}}).merge(a, false, nil)
 				wantLeaders(t, alone)
 				picture, _ = picture.merge(a, false, nil)
-				picture, _ = picture.apply(map[hintKey]Hint{{"t", 0}: {Topic: "t", Leader: 7, LeaderEpoch: 1 << 30,
+				picture, _ = picture.apply(map[broker.TopicPartition]Hint{{Topic: "t"}: {Topic: "t", Leader: 7, LeaderEpoch: 1 << 30,
 					Nodes: []Broker{NewBroker(7, string(body[:min(len(body), 300)]), int32(len(body)), "")}}})
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 // Hint is the new leader of a partition, as named in a Produce response (KIP-951). It saves the failing partition a Metadata
@@ -22,7 +24,7 @@ type Hint struct {
 
 // apply returns the picture with the hints applied. A hint counts only if its epoch is newer than the known one, its topic id is
 // the known one, and its leader's address is known. Others are ignored, because they are merely late.
-func (c *Cluster) apply(hints map[hintKey]Hint) (*Cluster, change) {
+func (c *Cluster) apply(hints map[broker.TopicPartition]Hint) (*Cluster, change) {
 	var ch change
 	brokers := c.Brokers
 	replaced := make(map[string]*Topic)
@@ -85,10 +87,4 @@ func (t *Topic) clone() *Topic {
 	c := *t
 	c.Partitions = slices.Clone(t.Partitions)
 	return &c
-}
-
-// hintKey identifies a partition. Only the newest hint about it is kept.
-type hintKey struct {
-	topic     string
-	partition int32
 }

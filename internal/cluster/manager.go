@@ -58,7 +58,7 @@ type Manager struct {
 		topics map[string]*interest
 		// pending are the topics to be requested as soon as their interest.retryAt allows.
 		pending map[string]demand
-		hints   map[hintKey]Hint
+		hints   map[broker.TopicPartition]Hint
 		// fullAt is when all topics are to be requested; zero means now.
 		fullAt time.Time
 		// fullTries is the number of responses to full requests, in a row, that changed nothing. fullRetryAt is when errors may
@@ -116,7 +116,7 @@ func NewManager(client *Client, config Config) *Manager {
 	m.cluster.Store(&Cluster{Brokers: map[int32]Broker{}, Topics: map[string]*Topic{}})
 	m.mu.topics = make(map[string]*interest)
 	m.mu.pending = make(map[string]demand)
-	m.mu.hints = make(map[hintKey]Hint)
+	m.mu.hints = make(map[broker.TopicPartition]Hint)
 	m.mu.news = make(chan struct{})
 	return m
 }

@@ -312,7 +312,7 @@ func (m *Manager) applyHints() {
 		return
 	}
 	hints := m.mu.hints
-	m.mu.hints = make(map[hintKey]Hint)
+	m.mu.hints = make(map[broker.TopicPartition]Hint)
 	m.mu.Unlock()
 	previous := m.cluster.Load()
 	next, ch := previous.apply(hints)

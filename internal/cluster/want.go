@@ -57,7 +57,7 @@ func (m *Manager) RefreshNow(reason string) {
 
 // Hint adds a broker's hint about a partition's new leader. It never blocks. The picture is updated soon after.
 func (m *Manager) Hint(h Hint) {
-	key := hintKey{h.Topic, h.Partition}
+	key := broker.TopicPartition{Topic: h.Topic, Partition: h.Partition}
 	m.mu.Lock()
 	if held, ok := m.mu.hints[key]; !ok || held.LeaderEpoch < h.LeaderEpoch {
 		m.mu.hints[key] = h

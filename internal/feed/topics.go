@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
@@ -136,7 +137,7 @@ func (r *reading) partition(t *topicState, topic string, number int32) *partitio
 		t.partitions[number] = p
 		r.progress.mu.Lock()
 		defer r.progress.mu.Unlock()
-		r.progress.mu.partitions[topicPartition{topic, number}] = p
+		r.progress.mu.partitions[broker.TopicPartition{Topic: topic, Partition: number}] = p
 	}
 	return p
 }
@@ -177,7 +178,7 @@ type progress struct {
 
 	mu struct {
 		sync.Mutex
-		partitions map[topicPartition]*partitionState
+		partitions map[broker.TopicPartition]*partitionState
 	}
 }
 
@@ -185,20 +186,15 @@ func newProgress(first uint64) *progress {
 	p := new(progress)
 	p.next.Store(first)
 	p.read.Store(first)
-	p.mu.partitions = make(map[topicPartition]*partitionState)
+	p.mu.partitions = make(map[broker.TopicPartition]*partitionState)
 	return p
-}
-
-type topicPartition struct {
-	topic     string
-	partition int32
 }
 
 // of returns a partition for which records were passed on, or nil.
 func (p *progress) of(topic string, partition int32) *partitionState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.mu.partitions[topicPartition{topic, partition}]
+	return p.mu.partitions[broker.TopicPartition{Topic: topic, Partition: partition}]
 }
 
 // open returns the number of records that were passed on and have no outcome.
@@ -217,7 +213,7 @@ func (p *progress) trouble(through *pipeline.Pipeline) error {
 	defer p.mu.Unlock()
 	for at, partition := range p.mu.partitions {
 		if partition.open.Load() > 0 {
-			if err := through.Failure(at.topic, at.partition); err != nil {
+			if err := through.Failure(at.Topic, at.Partition); err != nil {
 				return err
 			}
 		}
@@ -234,7 +230,7 @@ func (p *progress) begin(marks *resume.Marks) uint64 {
 	defer p.mu.Unlock()
 	begin := p.next.Load()
 	for at, partition := range p.mu.partitions {
-		if m := marks.Topics[at.topic].Of[at.partition]; partition.last.Load() >= m.From {
+		if m := marks.Topics[at.Topic].Of[at.Partition]; partition.last.Load() >= m.From {
 			begin = min(begin, m.From)
 		}
 	}

@@ -216,7 +216,7 @@ func (p *Pipeline) dependencies() sender.Dependencies {
 		Inquire: func(ctx context.Context, broker int32, questions []recovery.Question, tell func(int, recovery.Evidence)) {
 			recovery.Inquire(ctx, p.control, broker, questions, tell)
 		},
-		Join: func(ctx context.Context, partitions []sender.TopicPartition) error {
+		Join: func(ctx context.Context, partitions []broker.TopicPartition) error {
 			return p.Transactions.join(ctx, partitions)
 		},
 		Ledger: p.config.Ledger, Compressor: p.config.Compressor,

@@ -13,7 +13,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/sender"
 )
 
 // ErrFenced means that another producer uses the transactional id now, or that the coordinator has fenced this one.
@@ -137,7 +136,7 @@ func (t *Transactions) Begin(ctx context.Context) error {
 }
 
 // join adds partitions to the transaction. The sender calls it.
-func (t *Transactions) join(ctx context.Context, partitions []sender.TopicPartition) error {
+func (t *Transactions) join(ctx context.Context, partitions []broker.TopicPartition) error {
 	now := t.session.Load()
 	request := kmsg.NewPtrAddPartitionsToTxnRequest()
 	request.TransactionalID, request.ProducerID, request.ProducerEpoch = t.id, now.ID, now.Epoch

@@ -120,7 +120,7 @@ func awaitReplicas(ctx context.Context, asker Asker, leader int32, behind []*Que
 		}
 		behind = slices.DeleteFunc(behind, func(q *Question) bool {
 			end, _ := ends.of(q)
-			readable, known := high[topicPartition{q.Topic, q.Partition}]
+			readable, known := high[broker.TopicPartition{Topic: q.Topic, Partition: q.Partition}]
 			return known && readable >= end
 		})
 		if len(behind) == 0 || pause > replicasMax {
@@ -159,14 +159,8 @@ func (q *Question) wantsReading(e *Evidence) bool {
 	return e.Epoch < q.ID.Epoch || (e.Epoch == q.ID.Epoch && SequenceAfter(q.Acked, e.Last)) // it lacks acked batches
 }
 
-// topicPartition is the key of an answer about a partition.
-type topicPartition struct {
-	topic     string
-	partition int32
-}
-
 // descriptions are a leader's DescribeProducers answers by partition.
-type descriptions map[topicPartition]*kmsg.DescribeProducersResponseTopicPartition
+type descriptions map[broker.TopicPartition]*kmsg.DescribeProducersResponseTopicPartition
 
 // byTopic groups questions by topic.
 func byTopic(questions []*Question) (topics [][]*Question) {
@@ -200,7 +194,7 @@ func describe(ctx context.Context, asker Asker, leader int32, questions []*Quest
 	found := make(descriptions)
 	for _, t := range answer.Topics {
 		for j := range t.Partitions {
-			found[topicPartition{t.Topic, t.Partitions[j].Partition}] = &t.Partitions[j]
+			found[broker.TopicPartition{Topic: t.Topic, Partition: t.Partitions[j].Partition}] = &t.Partitions[j]
 		}
 	}
 	return found, nil
@@ -208,7 +202,7 @@ func describe(ctx context.Context, asker Asker, leader int32, questions []*Quest
 
 // evidence returns the evidence in the answer about one partition.
 func (d descriptions) evidence(q *Question) Evidence {
-	answer := d[topicPartition{q.Topic, q.Partition}]
+	answer := d[broker.TopicPartition{Topic: q.Topic, Partition: q.Partition}]
 	switch {
 	case answer == nil:
 		return Evidence{Err: errors.New("the DescribeProducers answer leaves the partition out")}
@@ -226,16 +220,16 @@ func (d descriptions) evidence(q *Question) Evidence {
 }
 
 // watermarks asks a leader for the high watermarks of some partitions. Partitions without an answer are left out.
-func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Question) (map[topicPartition]int64, error) {
+func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Question) (map[broker.TopicPartition]int64, error) {
 	answer, err := ask[*kmsg.ListOffsetsResponse](ctx, asker, leader, listOffsets(questions, timestampLatest))
 	if err != nil {
 		return nil, err
 	}
-	found := make(map[topicPartition]int64)
+	found := make(map[broker.TopicPartition]int64)
 	for _, t := range answer.Topics {
 		for j := range t.Partitions {
 			if p := &t.Partitions[j]; p.ErrorCode == 0 {
-				found[topicPartition{t.Topic, p.Partition}] = p.Offset
+				found[broker.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
 			}
 		}
 	}
@@ -260,7 +254,7 @@ func listOffsets(questions []*Question, timestampMillis int64) *kmsg.ListOffsets
 }
 
 // ends are a leader's answers about the ends of its epochs.
-type ends map[topicPartition]*kmsg.OffsetForLeaderEpochResponseTopicPartition
+type ends map[broker.TopicPartition]*kmsg.OffsetForLeaderEpochResponseTopicPartition
 
 // epochEnds asks a broker where its current epoch ends in some partitions (OffsetForLeaderEpoch, KIP-101). A broker that does
 // not lead a partition, or leads it in another epoch, answers with an error.
@@ -284,7 +278,7 @@ func epochEnds(ctx context.Context, asker Asker, leader int32, questions []*Ques
 	found := make(ends)
 	for _, t := range answer.Topics {
 		for j := range t.Partitions {
-			found[topicPartition{t.Topic, t.Partitions[j].Partition}] = &t.Partitions[j]
+			found[broker.TopicPartition{Topic: t.Topic, Partition: t.Partitions[j].Partition}] = &t.Partitions[j]
 		}
 	}
 	return found, nil
@@ -292,7 +286,7 @@ func epochEnds(ctx context.Context, asker Asker, leader int32, questions []*Ques
 
 // of returns the log end offset of a partition, or an error if it is not known.
 func (e ends) of(q *Question) (int64, error) {
-	p := e[topicPartition{q.Topic, q.Partition}]
+	p := e[broker.TopicPartition{Topic: q.Topic, Partition: q.Partition}]
 	switch {
 	case p == nil:
 		return 0, errors.New("the OffsetForLeaderEpoch answer leaves the partition out")

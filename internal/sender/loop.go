@@ -38,7 +38,7 @@ type Dependencies struct {
 	// It may block and has its own goroutine.
 	Inquire func(ctx context.Context, broker int32, questions []recovery.Question, tell func(i int, e recovery.Evidence))
 	// Join makes the coordinator add partitions to the open transaction. It may block and has its own goroutine.
-	Join func(ctx context.Context, partitions []TopicPartition) error
+	Join func(ctx context.Context, partitions []broker.TopicPartition) error
 	// Ledger links the sequences of partitions to positions in a source. It may be nil.
 	Ledger *resume.Ledger
 	// Lost is called when a partition no longer has records that were acknowledged.

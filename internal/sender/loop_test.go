@@ -251,7 +251,7 @@ func start(t *testing.T, config core.TopicConfig) *running {
 				tell(i, recovery.Evidence{Refused: true})
 			}
 		},
-		Join: func(context.Context, []TopicPartition) error { return nil },
+		Join: func(context.Context, []broker.TopicPartition) error { return nil },
 		Lost: func(topic string, partition int32, loss recovery.Loss) {
 			r.note("lost %s/%d %v", topic, partition, loss)
 		},

@@ -3,15 +3,10 @@ package sender
 import (
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
-
-// TopicPartition identifies a partition.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
-}
 
 // joining are the partitions that the coordinator has to add to the transaction. It gets one list after another, and no batch is
 // sent to any of these partitions before all have joined. With KIP-890, a leader that asks the coordinator about its partition in
@@ -56,9 +51,9 @@ func (s *Sender) join() {
 func (s *Sender) joinAlso(joined []*core.Partition) {
 	asked, transaction := s.joining.waiting, s.joining.transaction
 	s.joining.waiting = nil
-	named := make([]TopicPartition, len(asked))
+	named := make([]broker.TopicPartition, len(asked))
 	for i, p := range asked {
-		named[i] = TopicPartition{p.Topic.Name, p.Part.Number}
+		named[i] = broker.TopicPartition{Topic: p.Topic.Name, Partition: p.Part.Number}
 	}
 	s.helpers.Go(func() {
 		err := s.around.Join(s.ctx, named)

@@ -18,6 +18,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 // hurryAfter is the delay after an interrupt before the user is told how long the rest may take, and how to exit at once.
@@ -77,7 +78,7 @@ type job struct {
 func newJob(w *work, f *cli.Factory) *job {
 	j := &job{work: w, factory: f}
 	j.own.topics, j.own.retentions = make(map[string]bool), make(map[string]*retention)
-	j.tally.mu.partitions = make(map[topicPartition]*PartitionSummary)
+	j.tally.mu.partitions = make(map[broker.TopicPartition]*PartitionSummary)
 	return j
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 const (
@@ -30,7 +31,7 @@ type tally struct {
 	mu struct {
 		sync.Mutex
 		counts
-		partitions map[topicPartition]*PartitionSummary
+		partitions map[broker.TopicPartition]*PartitionSummary
 	}
 }
 
@@ -39,11 +40,6 @@ type counts struct{ acked, notWritten, unknown, timeouts uint64 }
 
 func (c counts) outcomes() uint64 { return c.acked + c.notWritten + c.unknown }
 
-type topicPartition struct {
-	topic     string
-	partition int32
-}
-
 // addBatch counts the records of a batch if it was acknowledged. It is the producer's Trace.BatchDone.
 func (t *tally) addBatch(b omnibus.BatchOutcome) {
 	if b.Err != nil {
@@ -51,7 +47,7 @@ func (t *tally) addBatch(b omnibus.BatchOutcome) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	key := topicPartition{b.Topic, b.Partition}
+	key := broker.TopicPartition{Topic: b.Topic, Partition: b.Partition}
 	p := t.mu.partitions[key]
 	if p == nil {
 		p = &PartitionSummary{Topic: b.Topic, Partition: b.Partition, FirstOffset: b.Offset, LastOffset: -1}
