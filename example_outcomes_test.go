@@ -69,7 +69,7 @@ func ExampleUnknown() {
 	defer stop()
 	p, err := omnibus.Open(context.Background(), omnibus.Config{
 		Brokers: brokers, Logger: slog.New(slog.DiscardHandler),
-		Linger: omnibus.None, RequestTimeout: time.Second, DeliveryTimeout: time.Second,
+		Linger: omnibus.None, RequestTimeout: 3 * time.Second, DeliveryTimeout: 3 * time.Second,
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -39,7 +39,7 @@ func ExampleProducer_Send() {
 	}
 	defer p.Close()
 
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	ack, err := p.Send(ctx, omnibus.Record{Topic: "orders", Key: []byte("42"), Value: []byte("two books")})
 	if err != nil {

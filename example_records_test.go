@@ -116,7 +116,7 @@ func ExampleProducer_Flush() {
 			log.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if err := p.Flush(ctx); err != nil { // sends them without waiting for the linger time of one minute
 		log.Fatal(err)

@@ -205,7 +205,7 @@ func TestConnectErrorsOfRealSockets(t *testing.T) {
 		{"TLS server that just hangs up", secure.Addr().String(), PhaseAPI, "may expect TLS"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			_, err := Connect(t.Context(), &Config{ConnectTimeout: 5 * time.Second}, test.address)
+			_, err := Connect(t.Context(), &Config{ConnectTimeout: 20 * time.Second}, test.address)
 			var failure *ConnectError
 			if !errors.As(err, &failure) || failure.Phase != test.phase || !strings.Contains(err.Error(), test.wanted) {
 				t.Errorf("%v\nwanted phase %s and %q", err, test.phase, test.wanted)

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/testcert"
@@ -73,27 +74,26 @@ func TestProduceOverTLS(t *testing.T) {
 
 // With a peer that does not read, closing TLS itself would block for 5 s.
 func TestCloseDoesNotWaitForAPeerThatHangs(t *testing.T) {
-	p := newPKI(t)
-	end := make(chan struct{})
-	defer close(end)
-	address := loopback(t, func(conn net.Conn) {
-		b := &scriptedBroker{t: t, conn: tls.Server(conn, p.serverConfig())}
-		b.handshake()
-		<-end
+	synctest.Test(t, func(t *testing.T) {
+		p := newPKI(t)
+		cfg := scripted(t, func(b *scriptedBroker) {
+			b.conn = tls.Server(b.conn, p.serverConfig())
+			b.handshake()
+			b.ignore()
+		})
+		client := p.clientConfig()
+		client.ServerName = "127.0.0.1"
+		cfg.TLS = always(client)
+		c, r := start(t, cfg)
+		mustProduce(t, c, request(-1, 16<<20))
+		synctest.Wait()
+		begun := time.Now()
+		c.Close(nil)
+		r.cause()
+		if took := time.Since(begun); took > 0 {
+			t.Errorf("it took %v", took)
+		}
 	})
-	c, err := Connect(t.Context(), &Config{TLS: always(p.clientConfig()), SendBufferBytes: 4 << 10}, address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := newRecorder()
-	c.Start(r)
-	mustProduce(t, c, request(-1, 16<<20))
-	begun := time.Now()
-	c.Close(nil)
-	r.cause()
-	if took := time.Since(begun); took > 2*time.Second {
-		t.Errorf("it took %v", took)
-	}
 }
 
 func TestTLSFailuresNameTheCauseAndTheFix(t *testing.T) {
@@ -198,15 +198,16 @@ func TestTLSToAPortWithoutIt(t *testing.T) {
 }
 
 func TestASilentTLSHandshakeEndsWithTheConnectTimeout(t *testing.T) {
-	end := make(chan struct{})
-	defer close(end)
-	cfg := &Config{TLS: always(&tls.Config{}), ConnectTimeout: 50 * time.Millisecond}
-	_, err := Connect(t.Context(), cfg, loopback(t, func(net.Conn) { <-end }))
-	failure, ok := errors.AsType[*ConnectError](err)
-	if !ok || failure.Phase != PhaseTLS || failure.Permanent() || !errors.Is(err, context.DeadlineExceeded) ||
-		!strings.Contains(err.Error(), "did not answer the TLS handshake") {
-		t.Errorf("%v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		cfg := scripted(t, (*scriptedBroker).ignore)
+		cfg.TLS, cfg.ConnectTimeout = always(&tls.Config{}), 50*time.Millisecond
+		_, err := Connect(t.Context(), cfg, "b1:9092")
+		failure, ok := errors.AsType[*ConnectError](err)
+		if !ok || failure.Phase != PhaseTLS || failure.Permanent() || !errors.Is(err, context.DeadlineExceeded) ||
+			!strings.Contains(err.Error(), "did not answer the TLS handshake") {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 func TestABrokersCertificateThatEndsSoonIsWarnedOf(t *testing.T) {

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -106,9 +105,8 @@ func apart(path string) bool {
 }
 
 // TestTagCountsAreNotObeyed has the response that kept kmsg busy for a minute: a count of four billion tagged fields without any
-// data.
+// data. If the count were obeyed for each version, the package would reach the timeout of go test.
 func TestTagCountsAreNotObeyed(t *testing.T) {
-	begun := time.Now()
 	eachVersion(t, func(t *testing.T, key, version int16) {
 		r := response(key, version)
 		if !r.IsFlexible() {
@@ -121,9 +119,6 @@ func TestTagCountsAreNotObeyed(t *testing.T) {
 			t.Errorf("%s v%d: %v", kmsg.NameForKey(key), version, err)
 		}
 	})
-	if took := time.Since(begun); took > 5*time.Second {
-		t.Errorf("%v", took)
-	}
 }
 
 func TestCountsAreHeldAgainstTheBytesThatRemain(t *testing.T) {

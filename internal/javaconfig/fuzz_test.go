@@ -2,23 +2,26 @@ package javaconfig
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 )
 
-// TestManyContinuedLinesTakeLinearTime reads a setting that continues over 200,000 lines. That would take minutes if each line
-// were appended to a copy.
-func TestManyContinuedLinesTakeLinearTime(t *testing.T) {
-	begun := time.Now()
-	lines, errs := Scan("a=" + strings.Repeat("0123456789\\\n", 200_000))
-	if len(lines) != 1 || len(errs) != 0 || len(lines[0].Value) != 2_000_000 {
+// TestManyContinuedLinesAreNotCopiedForEachLine reads a setting that continues over 20,000 lines. If each line were appended to a
+// copy, that would allocate 2 GB.
+func TestManyContinuedLinesAreNotCopiedForEachLine(t *testing.T) {
+	text := "a=" + strings.Repeat("0123456789\\\n", 20_000)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	lines, errs := Scan(text)
+	runtime.ReadMemStats(&after)
+	if len(lines) != 1 || len(errs) != 0 || len(lines[0].Value) != 200_000 {
 		t.Errorf("%d lines, %v", len(lines), errs)
 	}
-	if took := time.Since(begun); took > 10*time.Second {
-		t.Errorf("%v", took)
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 100*uint64(len(text)) {
+		t.Errorf("%d bytes allocated for a text of %d", allocated, len(text))
 	}
 }
 

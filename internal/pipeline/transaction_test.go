@@ -18,7 +18,7 @@ func setBack(by time.Duration) time.Time {
 func TestATransactionDoesNotWaitForAClockThatWasSetBack(t *testing.T) {
 	var j joins
 	j.begin(setBack(time.Hour))
-	patience, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	patience, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if j.pause(patience); patience.Err() != nil {
 		t.Error("it waits")

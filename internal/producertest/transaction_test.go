@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,7 +33,7 @@ func eachProtocol(t *testing.T, partitions int, test func(t *testing.T, c *kafka
 // transactor opens a producer with the transactional id.
 func transactor(t *testing.T, c *kafkatest.Cluster, id string) *omnibus.Producer {
 	t.Helper()
-	p, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: c.Brokers(), TransactionalID: id})
+	p, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: c.Brokers(), Dial: c.Dial, TransactionalID: id})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +44,7 @@ func transactor(t *testing.T, c *kafkatest.Cluster, id string) *omnibus.Producer
 // committed returns the values that a consumer with isolation.level=read_committed sees.
 func committed(t *testing.T, c *kafkatest.Cluster, topic string) (values []string) {
 	t.Helper()
-	for _, r := range slices.Concat(kafkatest.ReadTopic(t, c.Brokers(), topic, kgo.FetchIsolationLevel(kgo.ReadCommitted()))...) {
+	for _, r := range slices.Concat(kafkatest.ReadTopic(t, c.Brokers(), topic, kgo.Dialer(c.Dial), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...) {
 		if !r.Attrs.IsControl() {
 			values = append(values, string(r.Value))
 		}
@@ -206,11 +207,18 @@ func theNewerProducerOfAnIDFencesTheOlder(t *testing.T, c *kafkatest.Cluster) {
 	}
 }
 
+// onKfake runs a test in simulated time, against one broker with the topic "t".
+func onKfake(t *testing.T, test func(t *testing.T, c *kafkatest.Cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		test(t, kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Nodes(1), kafkatest.Topic("t", 1)))
+	})
+}
+
 // impatient returns a producer with short request timeouts.
 func impatient(t *testing.T, c *kafkatest.Cluster) *omnibus.Producer {
 	t.Helper()
 	p, err := omnibus.Open(t.Context(), omnibus.Config{
-		Brokers: c.Brokers(), TransactionalID: "one", RequestTimeout: 200 * time.Millisecond, DeliveryTimeout: time.Second,
+		Brokers: c.Brokers(), Dial: c.Dial, TransactionalID: "one", RequestTimeout: 200 * time.Millisecond, DeliveryTimeout: time.Second,
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
@@ -222,57 +230,59 @@ func impatient(t *testing.T, c *kafkatest.Cluster) *omnibus.Producer {
 
 func TestWhatWasAbortedIsNeverCommittedThoughTheCoordinatorDidNotHearOfIt(t *testing.T) {
 	for _, next := range []bool{false, true} {
-		c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-		p, ctx := impatient(t, c), t.Context()
-		tx, err := p.Begin(ctx)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := tx.Send(ctx, value("taken back")); err != nil {
-			t.Fatal(err)
-		}
-		swallowed := c.Swallow(kmsg.EndTxn, kafkatest.Always)
-		if err := tx.Abort(ctx); err == nil {
-			t.Error("nobody says that the coordinator was not told")
-		}
-		swallowed.Remove()
-		if next {
-			if err := p.Transact(ctx, enqueues(ctx, "next")); err != nil {
+		onKfake(t, func(t *testing.T, c *kafkatest.Cluster) {
+			p, ctx := impatient(t, c), t.Context()
+			tx, err := p.Begin(ctx)
+			if err != nil {
 				t.Fatal(err)
 			}
-		}
-		var aborted *omnibus.AbortedError
-		if err := tx.Commit(ctx); !errors.As(err, &aborted) {
-			t.Errorf("committed: %v", err)
-		}
-		if got := committed(t, c, "t"); slices.Contains(got, "taken back") {
-			t.Errorf("committed: %q", got)
-		}
+			if _, err := tx.Send(ctx, value("taken back")); err != nil {
+				t.Fatal(err)
+			}
+			swallowed := c.Swallow(kmsg.EndTxn, kafkatest.Always)
+			if err := tx.Abort(ctx); err == nil {
+				t.Error("nobody says that the coordinator was not told")
+			}
+			swallowed.Remove()
+			if next {
+				if err := p.Transact(ctx, enqueues(ctx, "next")); err != nil {
+					t.Fatal(err)
+				}
+			}
+			var aborted *omnibus.AbortedError
+			if err := tx.Commit(ctx); !errors.As(err, &aborted) {
+				t.Errorf("committed: %v", err)
+			}
+			if got := committed(t, c, "t"); slices.Contains(got, "taken back") {
+				t.Errorf("committed: %q", got)
+			}
+		})
 	}
 }
 
 func TestCloseEndsATransactionWhoseCommitIsInDoubt(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-	p := impatient(t, c)
-	tx, err := p.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := tx.Send(t.Context(), value("paid")); err != nil {
-		t.Fatal(err)
-	}
-	swallowed := c.Swallow(kmsg.EndTxn, kafkatest.Always)
-	var unknown *omnibus.UnknownCommitError
-	if err := tx.Commit(t.Context()); !errors.As(err, &unknown) {
-		t.Fatalf("%v, want an UnknownCommitError", err)
-	}
-	swallowed.Remove()
-	if err := p.Close(); err != nil {
-		t.Error(err)
-	}
-	if got := committed(t, c, "t"); !slices.Equal(got, []string{"paid"}) {
-		t.Errorf("committed: %q", got)
-	}
+	onKfake(t, func(t *testing.T, c *kafkatest.Cluster) {
+		p := impatient(t, c)
+		tx, err := p.Begin(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := tx.Send(t.Context(), value("paid")); err != nil {
+			t.Fatal(err)
+		}
+		swallowed := c.Swallow(kmsg.EndTxn, kafkatest.Always)
+		var unknown *omnibus.UnknownCommitError
+		if err := tx.Commit(t.Context()); !errors.As(err, &unknown) {
+			t.Fatalf("%v, want an UnknownCommitError", err)
+		}
+		swallowed.Remove()
+		if err := p.Close(); err != nil {
+			t.Error(err)
+		}
+		if got := committed(t, c, "t"); !slices.Equal(got, []string{"paid"}) {
+			t.Errorf("committed: %q", got)
+		}
+	})
 }
 
 // TestACommitThatMovedToAnotherCoordinatorIsInDoubt: a coordinator has stored the commit, and loses its partition
@@ -328,50 +338,53 @@ func TestOffsetsHaveTheirMetadata(t *testing.T) {
 }
 
 func TestShutdownWaitsForATransactionNoLongerThanItsContext(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-	p := transactor(t, c, "one") // with a request timeout of 30 s
-	tx, err := p.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := tx.Send(t.Context(), value("open")); err != nil {
-		t.Fatal(err)
-	}
-	c.Swallow(kmsg.EndTxn, kafkatest.Always)
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	began := time.Now()
-	p.Shutdown(ctx)
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took %v", took)
-	}
+	onKfake(t, func(t *testing.T, c *kafkatest.Cluster) {
+		p := transactor(t, c, "one") // with a request timeout of 30 s
+		tx, err := p.Begin(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := tx.Send(t.Context(), value("open")); err != nil {
+			t.Fatal(err)
+		}
+		c.Swallow(kmsg.EndTxn, kafkatest.Always)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		began := time.Now()
+		p.Shutdown(ctx)
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("it took %v", took)
+		}
+		time.Sleep(time.Second) // the abort ends after its backoff
+	})
 }
 
 func TestACommitInDoubtIsSettledBeforeTheNextTransaction(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-	p, ctx := impatient(t, c), t.Context()
-	swallowed := c.Swallow(kmsg.EndTxn, kafkatest.Always)
-	var unknown *omnibus.UnknownCommitError
-	if err := p.Transact(ctx, enqueues(ctx, "first")); !errors.As(err, &unknown) {
-		t.Fatalf("%v, want an UnknownCommitError", err)
-	}
-	swallowed.Remove()
-	second, err := p.Begin(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := second.Send(ctx, value("second")); err != nil {
-		t.Fatal(err)
-	}
-	if err := unknown.Tx.Commit(ctx); err != nil {
-		t.Errorf("the first: %v", err)
-	}
-	if err := second.Abort(ctx); err != nil {
-		t.Error(err)
-	}
-	if got := committed(t, c, "t"); !slices.Equal(got, []string{"first"}) {
-		t.Errorf("committed: %q", got)
-	}
+	onKfake(t, func(t *testing.T, c *kafkatest.Cluster) {
+		p, ctx := impatient(t, c), t.Context()
+		swallowed := c.Swallow(kmsg.EndTxn, kafkatest.Always)
+		var unknown *omnibus.UnknownCommitError
+		if err := p.Transact(ctx, enqueues(ctx, "first")); !errors.As(err, &unknown) {
+			t.Fatalf("%v, want an UnknownCommitError", err)
+		}
+		swallowed.Remove()
+		second, err := p.Begin(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := second.Send(ctx, value("second")); err != nil {
+			t.Fatal(err)
+		}
+		if err := unknown.Tx.Commit(ctx); err != nil {
+			t.Errorf("the first: %v", err)
+		}
+		if err := second.Abort(ctx); err != nil {
+			t.Error(err)
+		}
+		if got := committed(t, c, "t"); !slices.Equal(got, []string{"first"}) {
+			t.Errorf("committed: %q", got)
+		}
+	})
 }
 
 // If the application itself aborts a transaction, its records do not count as failures, and Config.OnFailure is not
@@ -473,24 +486,25 @@ func TestTransactTellsHowItsFunctionEndedTheTransaction(t *testing.T) {
 }
 
 func TestTransactSaysThatItsFunctionsCommitIsInDoubt(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-	p, ctx, late := impatient(t, c), t.Context(), errors.New("too late")
-	swallowed := c.Swallow(kmsg.EndTxn, kafkatest.Always)
-	err := p.Transact(ctx, func(tx *omnibus.Tx) error {
-		_ = errors.Join(enqueues(ctx, "a")(tx), tx.Commit(ctx))
-		return late
+	onKfake(t, func(t *testing.T, c *kafkatest.Cluster) {
+		p, ctx, late := impatient(t, c), t.Context(), errors.New("too late")
+		swallowed := c.Swallow(kmsg.EndTxn, kafkatest.Always)
+		err := p.Transact(ctx, func(tx *omnibus.Tx) error {
+			_ = errors.Join(enqueues(ctx, "a")(tx), tx.Commit(ctx))
+			return late
+		})
+		swallowed.Remove()
+		var unknown *omnibus.UnknownCommitError
+		if !errors.As(err, &unknown) || !errors.Is(err, late) {
+			t.Fatalf("%v, want an UnknownCommitError", err)
+		}
+		if err := unknown.Tx.Commit(ctx); err != nil {
+			t.Error(err)
+		}
+		if got := committed(t, c, "t"); !slices.Equal(got, []string{"a"}) {
+			t.Errorf("committed: %q", got)
+		}
 	})
-	swallowed.Remove()
-	var unknown *omnibus.UnknownCommitError
-	if !errors.As(err, &unknown) || !errors.Is(err, late) {
-		t.Fatalf("%v, want an UnknownCommitError", err)
-	}
-	if err := unknown.Tx.Commit(ctx); err != nil {
-		t.Error(err)
-	}
-	if got := committed(t, c, "t"); !slices.Equal(got, []string{"a"}) {
-		t.Errorf("committed: %q", got)
-	}
 }
 
 func TestTransactSaysOnceThatTheTransactionWasAborted(t *testing.T) {
