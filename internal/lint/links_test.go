@@ -55,18 +55,26 @@ func missing(doc text, there map[string]bool) []string {
 	return complaints
 }
 
+var (
+	typeArguments = regexp.MustCompile(`\w\[[\w.]+\]\(`)
+	linkTarget    = regexp.MustCompile(`\]\(([^)#: ]+)[^): ]*\)`)
+	goInFolder    = regexp.MustCompile(`go -C (\w+) (\w+) \./`)
+	pathWord      = regexp.MustCompile(`[\w./-]+`)
+	ourExtension  = regexp.MustCompile(`\w\.(go|md)$`)
+)
+
 // named returns the paths in a line of a document.
 func named(line string, there map[string]bool) []string {
 	var names []string
-	line = regexp.MustCompile(`\w\[[\w.]+\]\(`).ReplaceAllString(line, "(") // type arguments are not the text of a link
-	for _, link := range regexp.MustCompile(`\]\(([^)#: ]+)[^): ]*\)`).FindAllStringSubmatch(line, -1) {
+	line = typeArguments.ReplaceAllString(line, "(") // type arguments are not the text of a link
+	for _, link := range linkTarget.FindAllStringSubmatch(line, -1) {
 		names = append(names, link[1])
 	}
-	line = regexp.MustCompile(`go -C (\w+) (\w+) \./`).ReplaceAllString(line, "go $2 ./$1/") // apply -C to the path
-	for _, word := range regexp.MustCompile(`[\w./-]+`).FindAllString(line, -1) {
+	line = goInFolder.ReplaceAllString(line, "go $2 ./$1/") // apply -C to the path
+	for _, word := range pathWord.FindAllString(line, -1) {
 		word = strings.TrimRight(strings.TrimPrefix(word, "./"), "./-")
 		first, _, nested := strings.Cut(word, "/")
-		ours := regexp.MustCompile(`\w\.(go|md)$`).MatchString(word)
+		ours := ourExtension.MatchString(word)
 		if ours || nested && there[first] && !strings.Contains(first, ".") {
 			names = append(names, word)
 		}

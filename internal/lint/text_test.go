@@ -18,45 +18,36 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-// mark is a pattern that no file may contain.
+// mark is text that no file may contain: one of the words, between the patterns before and after.
 type mark struct {
-	pattern *regexp.Regexp
-	problem string
+	before, after string
+	words         []string
+	problem       string
 }
 
-// forbiddenMarks returns the patterns for unfinished work, and for names that exist only on the author's machine.
-func forbiddenMarks() []mark {
-	return []mark{
-		{regexp.MustCompile(`\b(` + strings.Join([]string{"TO" + "DO", "FIX" + "ME", "X" + "XX"}, "|") + `)\b`),
-			"an open end: do it, or file an issue"},
-		{regexp.MustCompile("(^|[\\s\"'`(=:,\\[])/(home|root|work|Users|mnt|opt|srv|usr/local)/"),
-			"an absolute path that other machines do not have"},
-		{regexp.MustCompile(`\b[A-Z]:\\+Users\b`),
-			"an absolute path that other machines do not have"},
-		{regexp.MustCompile(`\b(` + strings.Join(registryHosts(), "|") + `)\b`),
-			"the host of a package registry: builds take it from the environment"},
-	}
+// forbiddenMarks are those of unfinished work, and of names that exist only on the author's machine.
+var forbiddenMarks = []mark{
+	{`\b`, `\b`, []string{"TO" + "DO", "FIX" + "ME", "X" + "XX"}, "an open end: do it, or file an issue"},
+	{"(^|[\\s\"'`(=:,\\[])/", "", []string{"home/", "root/", "work/", "Users/", "mnt/", "opt/", "srv/", "usr/local/"},
+		"an absolute path that other machines do not have"},
+	{`\b[A-Z]:\\+`, `\b`, []string{"Users"}, "an absolute path that other machines do not have"},
+	{`\b`, `\b`, strings.Split(strings.ReplaceAll(registryHosts, " ", "."), ","),
+		"the host of a package registry: builds take it from the environment"},
 }
 
-// registryHosts returns patterns for the hosts of package and image registries.
-func registryHosts() []string {
-	hosts := []string{"proxy golang org", "sum golang org", "goproxy io", "goproxy cn", "repo maven apache org", "repo1 maven org",
-		"registry npmjs org", "pypi org", "files pythonhosted org", "docker io", "ghcr io", "quay io", "gcr io"}
-	for i, host := range hosts {
-		hosts[i] = strings.ReplaceAll(host, " ", `\.`)
-	}
-	return hosts
-}
+const registryHosts = "proxy golang org,sum golang org,goproxy io,goproxy cn,repo maven apache org,repo1 maven org," +
+	"registry npmjs org,pypi org,files pythonhosted org,docker io,ghcr io,quay io,gcr io"
 
 func marks(file text) []string {
 	var complaints []string
-	forbidden := forbiddenMarks()
-	number := 0
-	for line := range bytes.Lines(file.data) {
-		number++
-		for _, m := range forbidden {
-			if found := m.pattern.Find(line); found != nil {
-				complaints = append(complaints, fmt.Sprintf("%s:%d: %q: %s", file.path, number, found, m.problem))
+	for _, m := range forbiddenMarks {
+		for _, word := range m.words {
+			if !bytes.Contains(file.data, []byte(word)) { // a hundred times faster than the pattern
+				continue
+			}
+			for _, at := range regexp.MustCompile(m.before+regexp.QuoteMeta(word)+m.after).FindAllIndex(file.data, -1) {
+				line := 1 + bytes.Count(file.data[:at[1]], []byte("\n"))
+				complaints = append(complaints, fmt.Sprintf("%s:%d: %q: %s", file.path, line, file.data[at[0]:at[1]], m.problem))
 			}
 		}
 	}
