@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // Pooler is a PgBouncer for a test.
@@ -29,7 +31,7 @@ func (s *Server) StartPooler(mode string, connections int) *Pooler {
 		}
 		s.t.Skip(missing)
 	}
-	p := &Pooler{port: freePort(s.t)}
+	p := &Pooler{port: testutil.FreePort(s.t)}
 	config := filepath.Join(s.root, fmt.Sprint("pgbouncer-", p.port, ".ini"))
 	text := fmt.Sprintf(`[databases]
 * = host=127.0.0.1 port=%d user=test

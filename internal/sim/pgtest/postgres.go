@@ -6,7 +6,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -17,6 +16,8 @@ import (
 	"time"
 
 	_ "github.com/lib/pq" // the driver for database/sql
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // Server is a Postgres server for a test.
@@ -30,9 +31,18 @@ type Server struct {
 	said bytes.Buffer
 }
 
-// Start starts a server with settings (name=value). It stops when the test ends. If Postgres is not installed, the test
-// is skipped, or fails if the environment has CI=true.
+// Start starts a server with settings (name=value). It stops when the test ends. The test is skipped with -short. If Postgres
+// is not installed, the test is skipped, or fails if the environment has CI=true.
 func Start(t testing.TB, settings ...string) *Server {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("Postgres is not started with -short")
+	}
+	return StartEvenIfShort(t, settings...)
+}
+
+// StartEvenIfShort is like Start, for the few quick tests that also run with -short.
+func StartEvenIfShort(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	bin := programs()
 	if bin == "" {
@@ -47,7 +57,7 @@ func Start(t testing.TB, settings ...string) *Server {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(root) })
-	s := &Server{t: t, bin: bin, root: root, port: freePort(t)}
+	s := &Server{t: t, bin: bin, root: root, port: testutil.FreePort(t)}
 	for _, setting := range settings {
 		s.set = append(s.set, "-c", setting)
 	}
@@ -79,16 +89,6 @@ func programs() string {
 		return ""
 	}
 	return filepath.Dir(found[len(found)-1])
-}
-
-func freePort(t testing.TB) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func (s *Server) data() string { return filepath.Join(s.root, "data") }
@@ -154,7 +154,7 @@ func (s *Server) await(url string) error {
 		return err
 	}
 	defer db.Close()
-	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(s.t.Context(), testutil.Timeout)
 	defer cancel()
 	for {
 		err := db.PingContext(ctx)
