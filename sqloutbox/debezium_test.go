@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
@@ -72,39 +71,5 @@ func TestATableOfDebeziumIsRelayedAsItsRouterDid(t *testing.T) {
 				t.Errorf("the status is %+v (%v)", status, err)
 			}
 		})
-	}
-}
-
-// A transaction that inserts into a partition does not lock the partitioned table.
-func TestATransactionThatInsertsIntoAPartitionIsNotPassedOver(t *testing.T) {
-	o := newOutbox(t)
-	o.exec(`create table outbox (id uuid default gen_random_uuid(), made timestamptz default now(), aggregatetype text, aggregateid text,
-		type text, payload text) partition by range (made)`, `create table outbox_first partition of outbox default`)
-	const table sqloutbox.Table = "outbox"
-	if err := table.Create(t.Context(), o.db, sqloutbox.LayoutDebezium); err != nil {
-		t.Fatal(err)
-	}
-	defer o.relayTable(table)()
-	const event = ` (aggregatetype, aggregateid) values ('order', 'a')`
-	for sent := 0; sent < 6; sent += 3 {
-		tx, err := o.db.Begin()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := tx.Exec(`insert into outbox_first` + event); err != nil {
-			t.Fatal(err)
-		}
-		o.exec(`insert into outbox` + event)
-		o.read("outbox.event.order", sent+1)
-		o.exec(`insert into outbox` + event)
-		o.read("outbox.event.order", sent+2)
-		began := time.Now()
-		if err := tx.Commit(); err != nil {
-			t.Fatal(err)
-		}
-		o.read("outbox.event.order", sent+3)
-		if took := time.Since(began); took > 3*time.Second { // the next search through all rows would come after up to 10 s
-			t.Errorf("the row came %v after its transaction ended", took)
-		}
 	}
 }

@@ -56,6 +56,7 @@ func (c *freezing) Write(request []byte) (int, error) {
 
 // A process may be stopped during a transaction. The database then keeps its locks.
 func TestARelayThatFreezesWithinATransactionIsReplaced(t *testing.T) {
+	t.Parallel()
 	for name, value := range map[string]string{
 		"removes rows": `'1'`,
 		"refuses one":  `decode(repeat('00', 2000000), 'hex')`,

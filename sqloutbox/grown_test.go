@@ -3,8 +3,8 @@ package sqloutbox_test
 import (
 	"context"
 	"net"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,6 +12,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/embedded"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -56,19 +57,24 @@ func TestAKeyWaitsBehindItsRefusedRowThoughItMovesToAnotherPartition(t *testing.
 	}
 	until := make(chan struct{})
 	o.exec(`insert into omnibus_outbox (topic, key, value) values ('orders', '` + key + `', decode(repeat('00', 2000000), 'hex'))`)
-	defer o.run(&sqloutbox.Relay{HoldKeys: true, Config: omnibus.Config{
+	r := &sqloutbox.Relay{HoldKeys: true, Config: omnibus.Config{
 		MaxRequestBytes: 4 << 20,
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			return produceWaits{conn, until}, err
 		},
-	}})()
-	time.Sleep(1500 * time.Millisecond) // until the relay looks for new partitions
-	o.exec(`insert into omnibus_outbox (topic, key, value) values ('orders', 'other', 'x')`)
-	time.Sleep(time.Second)
+	}}
+	defer o.run(r)()
+	release := sync.OnceFunc(func() { close(until) })
+	defer release()
+	testutil.Eventually(t, "the relay uses the new partition", func() bool {
+		o.exec(`insert into omnibus_outbox (topic, key, value) values ('orders', 'other', 'x')`) // it looks only when it reads
+		return o.count(`omnibus_outbox_relay where marks like '%"grown"%'`) == 1
+	})
 	o.exec(`insert into omnibus_outbox (topic, key, value) values ('orders', '` + key + `', 'held')`)
-	time.Sleep(200 * time.Millisecond)
-	close(until)
+	rows := int64(o.count("omnibus_outbox"))
+	testutil.Eventually(t, "the relay has all rows", func() bool { return r.Stats().JournalRecords == rows })
+	release()
 	o.awaitEmpty()
 	if refused := o.count("omnibus_outbox_refused"); refused != 2 {
 		t.Errorf("%d rows are held, want 2", refused)

@@ -3,9 +3,9 @@ package sqloutbox_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -51,6 +51,7 @@ func TestTheKeyOfARefusedRowWaitsAlone(t *testing.T) {
 
 // If they were moved one by one, 10,000 rows would take more than a minute.
 func TestRowsBehindARefusedOneAreMovedTogether(t *testing.T) {
+	t.Parallel()
 	for name, partition := range map[string]string{"by their key": "null", "where they say": "0"} {
 		t.Run(name, func(t *testing.T) {
 			o := newOutbox(t)
@@ -64,15 +65,14 @@ func TestRowsBehindARefusedOneAreMovedTogether(t *testing.T) {
 			r := &sqloutbox.Relay{HoldKeys: true, Config: omnibus.Config{MaxRequestBytes: 4 << 20}}
 			defer o.run(r)()
 			o.awaitEmpty()
-			for deadline := time.Now().Add(10 * time.Second); r.Stats().JournalRecords != 0; time.Sleep(20 * time.Millisecond) {
-				if time.Now().After(deadline) {
-					t.Fatalf("the relay still counts %d rows", r.Stats().JournalRecords)
-				}
-			}
+			testutil.Eventually(t, "the relay counts no rows", func() bool { return r.Stats().JournalRecords == 0 })
 			o.exec(insert) // these are inserted after the relay knows that the key is held
 			o.awaitEmpty()
 			if refused := o.count("omnibus_outbox_refused"); refused != 1+2*rows {
 				t.Errorf("%d rows are held, want %d", refused, 1+2*rows)
+			}
+			if n := o.count(`(select distinct xmin::text from omnibus_outbox_refused) moves`); n > rows/100 {
+				t.Errorf("the rows were moved in %d transactions", n)
 			}
 		})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
@@ -18,6 +19,12 @@ import (
 // New rows get the ids of earlier rows while the relay has positions for these. The positions are kept because the first row
 // waits for its topic.
 func TestRowsWithTheIDsOfEarlierOnesAreSent(t *testing.T) {
+	t.Parallel()
+	reuseIDs(t, func(*testing.T, time.Duration) {})
+}
+
+// reuseIDs sets the ids back in several ways. It calls last with the time that rows take once the relay has noticed.
+func reuseIDs(t *testing.T, last func(*testing.T, time.Duration)) {
 	server := pgtest.Start(t)
 	create := sqloutbox.DefaultTable.Schema(sqloutbox.LayoutRecord)
 	for name, again := range map[string]string{
@@ -42,7 +49,7 @@ func TestRowsWithTheIDsOfEarlierOnesAreSent(t *testing.T) {
 				}
 				o.exec(`insert into omnibus_outbox (topic) values ('missing')`, insertOrders("earlier", 50))
 				end := start()
-				o.awaitOrders(topics, "earlier", 50, 20*time.Second)
+				o.awaitOrders(topics, "earlier", 50)
 				if relay == "stopped" {
 					end()
 				}
@@ -51,9 +58,11 @@ func TestRowsWithTheIDsOfEarlierOnesAreSent(t *testing.T) {
 					end = start()
 				}
 				defer end()
-				o.awaitOrders(topics, "later", 30, 20*time.Second)
+				o.awaitOrders(topics, "later", 30)
 				o.exec(insertOrders("last", 10))
-				o.awaitOrders(topics, "last", 10, 5*time.Second)
+				began := time.Now()
+				o.awaitOrders(topics, "last", 10)
+				last(t, time.Since(began))
 				if all := len(slices.Concat(topics.Records("orders")...)); all != 50+30+10 {
 					t.Errorf("the topic has %d records, want %d", all, 50+30+10)
 				}
@@ -94,23 +103,20 @@ func (o *outbox) exec(statements ...string) {
 }
 
 // awaitOrders waits until a topic has the given number of records with a value, and the outbox is empty.
-func (o *outbox) awaitOrders(topics *kafkatest.Cluster, value string, rows int, within time.Duration) {
+func (o *outbox) awaitOrders(topics *kafkatest.Cluster, value string, rows int) {
 	o.Helper()
-	for deadline := time.Now().Add(within); ; time.Sleep(20 * time.Millisecond) {
+	testutil.Eventually(o, fmt.Sprintf("%d rows %q are sent and deleted", rows, value), func() bool {
 		there := 0
 		for _, r := range slices.Concat(topics.Records("orders")...) {
 			if string(r.Value) == value {
 				there++
 			}
 		}
-		left := o.count(`omnibus_outbox where topic = 'orders'`)
-		if there == rows && left == 0 {
-			return
+		if there > rows {
+			o.Fatalf("the topic has %d records %q, want %d", there, value, rows)
 		}
-		if time.Now().After(deadline) {
-			o.Fatalf("the topic has %d records %q, want %d; %d rows are left", there, value, rows, left)
-		}
-	}
+		return there == rows && o.count(`omnibus_outbox where topic = 'orders'`) == 0
+	})
 }
 
 // Refused rows keep their ids from the outbox, where other rows get the same ids.
@@ -159,7 +165,7 @@ func TestAViewOfARenamedTableStopsTheRelay(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "drop the view") {
 			t.Errorf("got %v", err)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(testutil.Timeout):
 		t.Error("the relay goes on")
 	}
 }

@@ -1,39 +1,68 @@
 package sqloutbox
 
 import (
+	"context"
 	"database/sql"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // The lock of a killed relay ends with its session, so that others need not wait for silenceMax. That also works behind a
-// pooler that shares sessions one after another.
+// pooler that shares sessions one after another. Behind other poolers a relay has no lock, and resigns when it ends.
 func TestAKilledRelayIsReplacedAtOnce(t *testing.T) {
+	t.Parallel()
 	server := pgtest.Start(t)
-	for name, db := range map[string]*sql.DB{"direct": server.Open(), "session pooling": server.StartPooler("session", 10).Open(t)} {
+	for name, c := range map[string]struct {
+		db  *sql.DB
+		end func(*lease)
+	}{
+		"direct":              {server.Open(), (*lease).end},
+		"session pooling":     {server.StartPooler("session", 10).Open(t), (*lease).end},
+		"transaction pooling": {server.StartPooler("transaction", 10).Open(t), func(l *lease) { l.resign(t.Context()) }},
+	} {
 		t.Run(name, func(t *testing.T) {
-			defer db.Close()
+			defer c.db.Close()
 			table := Table("outbox_" + name[:3])
-			if err := table.Create(t.Context(), db, LayoutRecord); err != nil {
+			if err := table.Create(t.Context(), c.db, LayoutRecord); err != nil {
 				t.Fatal(err)
 			}
-			killed, err := table.acquire(t.Context(), t.Context(), db, func(string) {})
+			ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+			defer cancel()
+			first, err := table.acquire(ctx, t.Context(), c.db, func(string) {})
 			if err != nil {
 				t.Fatal(err)
 			}
-			began := time.Time{}
-			next, err := table.acquire(t.Context(), t.Context(), db, func(string) {
-				killed.end()
-				began = time.Now()
+			defer first.end()
+			var beating sync.WaitGroup
+			defer beating.Wait()
+			defer cancel()
+			beating.Go(func() { // so that silence cannot be the reason
+				for {
+					select {
+					case <-time.After(beatEvery):
+					case <-ctx.Done():
+						return
+					}
+					if _, err := first.exec(t.Context(), c.db, `update {_relay} set beat = beat + 1`); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+			stoodBy := false
+			next, err := table.acquire(ctx, t.Context(), c.db, func(string) {
+				c.end(first)
+				stoodBy = true
 			})
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer next.end()
-			if took := time.Since(began); took > silenceMax/2 {
-				t.Errorf("the next relay took over after %v", took)
+			if !stoodBy {
+				t.Error("the next relay took over while the first one was active")
 			}
 		})
 	}

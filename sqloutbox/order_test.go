@@ -4,15 +4,17 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
 // Each session that inserts rows reserves several ids, so a later row may have a smaller id.
 func TestASequenceWithACacheIsRefusedWithTheStatementThatMendsIt(t *testing.T) {
+	t.Parallel()
 	server := pgtest.Start(t)
 	for name, c := range map[string]struct {
 		layout  sqloutbox.Layout
@@ -38,19 +40,15 @@ func TestASequenceWithACacheIsRefusedWithTheStatementThatMendsIt(t *testing.T) {
 				t.Fatal(err)
 			}
 			o.exec(c.prepare)
-			r := &sqloutbox.Relay{DB: o.db, Config: omnibus.Config{Brokers: []string{"127.0.0.1:1"}}}
-			run := func(within time.Duration) error {
-				ctx, cancel := context.WithTimeout(t.Context(), within)
-				defer cancel()
-				return r.Run(ctx)
-			}
-			if err := run(20 * time.Second); err == nil || !strings.Contains(err.Error(), c.mend) {
+			r := &sqloutbox.Relay{DB: o.db, Config: omnibus.Config{Brokers: kafkatest.Start(t, kafkatest.Nodes(1)).Brokers()}}
+			ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+			defer cancel()
+			if err := r.Run(ctx); err == nil || !strings.Contains(err.Error(), c.mend) {
 				t.Errorf("got %v, want an error with %s", err, c.mend)
 			}
 			o.exec(c.mend)
-			if err := run(time.Second); err != nil {
-				t.Errorf("after that: %v", err)
-			}
+			defer o.run(r)()
+			testutil.Eventually(t, "the relay is active", func() bool { return r.Producer() != nil })
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/lib/pq"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -110,11 +112,7 @@ func TestEachStatementRunsInATransaction(t *testing.T) {
 	if _, err := sqloutbox.DefaultTable.Status(t.Context(), o.db); err != nil {
 		t.Fatal(err)
 	}
-	for rows := 1; rows > 0; time.Sleep(10 * time.Millisecond) {
-		if err := healthy.QueryRow(`select count(*) from omnibus_outbox`).Scan(&rows); err != nil {
-			t.Fatal(err)
-		}
-	}
+	(&outbox{T: t, db: healthy}).awaitEmpty()
 	end()
 	standby()
 	for _, statement := range seen.outside {
@@ -128,7 +126,7 @@ func TestAPoolerOfStatementsIsRefused(t *testing.T) {
 	o.create()
 	db := o.server.StartPooler("statement", 4).Open(t)
 	defer db.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	err := (&sqloutbox.Relay{DB: db, Config: omnibus.Config{Brokers: []string{o.broker.Addr()}}}).Run(ctx)
 	if err == nil || !strings.Contains(err.Error(), "pool_mode=transaction") {
@@ -146,13 +144,9 @@ func (o *outbox) generation() (n int) {
 }
 
 // awaitGeneration waits until n relays have become active.
-func (o *outbox) awaitGeneration(n int, within time.Duration) {
+func (o *outbox) awaitGeneration(n int) {
 	o.Helper()
-	for deadline := time.Now().Add(within); o.generation() != n; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			o.Fatalf("%d relays have begun after %v, want %d", o.generation(), within, n)
-		}
-	}
+	testutil.Eventually(o, fmt.Sprint(n, " relays have become active"), func() bool { return o.generation() == n })
 }
 
 // A relay behind a pooler has no lock. Another relay must not conclude that it is dead.
@@ -164,10 +158,10 @@ func TestARelayBehindAPoolerIsNotReplacedByOneBesideIt(t *testing.T) {
 	o.db = o.server.StartPooler("transaction", 3).Open(t)
 	defer o.db.Close()
 	end := o.relay()
-	o.awaitGeneration(1, 20*time.Second)
+	o.awaitGeneration(1)
 	o.db = direct
 	defer o.relay()()
-	for range 50 {
+	for range 50 { // for longer than a silent relay stays active
 		o.exec(`insert into omnibus_outbox (topic) values ('orders')`)
 		time.Sleep(100 * time.Millisecond)
 	}
@@ -175,8 +169,24 @@ func TestARelayBehindAPoolerIsNotReplacedByOneBesideIt(t *testing.T) {
 		t.Errorf("%d relays have begun to work, want 1", n)
 	}
 	end()
-	o.awaitGeneration(2, 2*time.Second)
+	o.awaitGeneration(2)
 	o.read("orders", 50)
+}
+
+// Without a lock, the next relay would otherwise wait until the heartbeat is old.
+func TestARelayBehindAPoolerResignsWhenItEnds(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	defer o.db.Close()
+	o.db = o.server.StartPooler("transaction", 3).Open(t)
+	end := o.relay()
+	o.exec(`insert into omnibus_outbox (topic) values ('orders')`)
+	o.awaitEmpty()
+	end()
+	if status, err := sqloutbox.DefaultTable.Status(t.Context(), o.db); err != nil || status.Working {
+		t.Errorf("the status is %+v (%v)", status, err)
+	}
 }
 
 // An application may change the search path of a session, which the pooler then gives to another client. The relay must still

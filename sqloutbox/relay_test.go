@@ -20,6 +20,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/embedded"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
@@ -34,7 +35,11 @@ type outbox struct {
 
 func newOutbox(t *testing.T) *outbox {
 	t.Helper()
-	server := pgtest.Start(t)
+	return newOutboxOn(t, pgtest.Start(t))
+}
+
+func newOutboxOn(t *testing.T, server *pgtest.Server) *outbox {
+	t.Helper()
 	o := &outbox{T: t, server: server, db: server.Open()}
 	t.Cleanup(func() { o.db.Close() })
 	broker, err := embedded.Open(embedded.Config{Dir: t.TempDir(), NoSync: true})
@@ -78,7 +83,7 @@ func (o *outbox) read(topic string, count int) []*kgo.Record {
 		o.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(o.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(o.Context(), testutil.Timeout)
 	defer cancel()
 	var records []*kgo.Record
 	for len(records) < count && ctx.Err() == nil {
@@ -112,16 +117,12 @@ func (o *outbox) count(table string) (rows int) {
 // awaitEmpty waits until the relay has removed all rows.
 func (o *outbox) awaitEmpty() {
 	o.Helper()
-	for deadline := time.Now().Add(20 * time.Second); o.count("omnibus_outbox") > 0; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			o.Fatalf("%d rows are left", o.count("omnibus_outbox"))
-		}
-	}
+	testutil.Eventually(o, "the outbox is empty", func() bool { return o.count("omnibus_outbox") == 0 })
 }
 
 func TestCommittedRowsArriveInTheirOrderAndAreDeleted(t *testing.T) {
 	t.Parallel()
-	o := newOutbox(t)
+	o := newOutboxOn(t, pgtest.StartEvenIfShort(t))
 	o.create()
 	end := o.relay()
 	defer end()
@@ -348,18 +349,13 @@ func TestStatusSaysWhyRowsWait(t *testing.T) {
 // awaitTrouble waits until Status.Trouble contains a text.
 func (o *outbox) awaitTrouble(text string) {
 	o.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	testutil.Eventually(o, "the status says "+text, func() bool {
 		s, err := sqloutbox.DefaultTable.Status(o.Context(), o.db)
 		if err != nil {
 			o.Fatal(err)
 		}
-		if strings.Contains(s.Trouble, text) {
-			return
-		}
-		if time.Now().After(deadline) {
-			o.Fatalf("the status is %+v, want %s", s, text)
-		}
-	}
+		return strings.Contains(s.Trouble, text)
+	})
 }
 
 func TestStatusSaysHowRowsOfATopicThatWasMadeAnewAreSent(t *testing.T) {
@@ -397,7 +393,7 @@ func TestADatabaseThatWillNeverAnswerIsAnErrorAtTheStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer db.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 		defer cancel()
 		if err := (&sqloutbox.Relay{DB: db, Config: omnibus.Config{Brokers: []string{"127.0.0.1:1"}}}).Run(ctx); err == nil {
 			t.Errorf("%s: the relay went on", name)

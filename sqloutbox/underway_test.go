@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -101,7 +102,7 @@ func (c *slowConn) deliver() {
 	<-c.network.deliver
 	c.kept.Lock()
 	defer c.kept.Unlock()
-	c.Conn.SetDeadline(time.Now().Add(5 * time.Second))
+	c.Conn.SetDeadline(time.Now().Add(testutil.Timeout))
 	if _, err := c.Conn.Write(c.kept.request); err == nil {
 		c.Conn.Read(make([]byte, 1<<10))
 	}
@@ -170,9 +171,7 @@ func TestWhatADeadRelaySentBehindARefusedRowIsNotWritten(t *testing.T) {
 			o.awaitEmpty()
 			o.exec(`insert into omnibus_outbox (topic, key, value, partition) values
 				('orders', 'held', decode(repeat('00', 4000), 'hex'), 0), ('orders', 'held', 'behind', 0), ('orders', 'other', 'next', 0)`)
-			for o.count("omnibus_outbox_refused") == 0 {
-				time.Sleep(time.Millisecond)
-			}
+			testutil.Eventually(t, "the row is refused", func() bool { return o.count("omnibus_outbox_refused") > 0 })
 			end()
 			defer o.run(&sqloutbox.Relay{HoldKeys: c.hold, Config: omnibus.Config{BatchBytes: 1}})()
 			o.awaitEmpty()

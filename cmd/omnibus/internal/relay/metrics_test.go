@@ -5,14 +5,15 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -22,7 +23,7 @@ func relaying(t *testing.T, url string) (metrics string) {
 	told, w := io.Pipe()
 	f := &cli.Factory{IO: &cli.IO{Out: io.Discard, Err: cli.Serialized(w)}, Getenv: func(string) string { return "" }}
 	o := &Options{
-		Database: Database{URL: url, Table: string(sqloutbox.DefaultTable)}, Connect: connect.Flags{Brokers: "127.0.0.1:1"},
+		Database: Database{URL: url, Table: string(sqloutbox.DefaultTable)}, Connect: connect.Flags{Brokers: testutil.FreeAddr(t)},
 		OnDoubt: onDoubtStop, OnRefused: onRefusedRow, Observe: observe.Flags{Metrics: ":0"},
 	}
 	ctx, end := context.WithCancel(t.Context())
@@ -46,7 +47,7 @@ func relaying(t *testing.T, url string) (metrics string) {
 // await requests the metrics until they have all wanted lines.
 func await(t *testing.T, metrics string, want ...string) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+	testutil.Eventually(t, "the metrics have "+strings.Join(want, ", "), func() bool {
 		response, err := http.Get(metrics)
 		if err != nil {
 			t.Fatal(err)
@@ -56,19 +57,8 @@ func await(t *testing.T, metrics string, want ...string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		missing := ""
-		for _, line := range want {
-			if !strings.Contains(string(body), "\n"+line) {
-				missing = line
-			}
-		}
-		if missing == "" {
-			return
-		}
-		if time.Since(began) > 20*time.Second {
-			t.Fatalf("no %s in\n%s", missing, body)
-		}
-	}
+		return !slices.ContainsFunc(want, func(line string) bool { return !strings.Contains(string(body), "\n"+line) })
+	})
 }
 
 func TestMetricsTellWhatWaitsInTheOutboxAndWhoWorks(t *testing.T) {

@@ -5,11 +5,11 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestABadAddressOfADatabaseIsToldWithoutItsPassword(t *testing.T) {
@@ -29,12 +29,12 @@ func TestABadAddressOfADatabaseIsToldWithoutItsPassword(t *testing.T) {
 
 func TestARelayWithoutItsTablesSaysSoAtOnce(t *testing.T) {
 	server := pgtest.Start(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	f := &cli.Factory{IO: &cli.IO{Out: io.Discard, Err: io.Discard}, Getenv: func(string) string { return "" }}
 	o := &Options{
 		Database: Database{URL: strings.TrimSuffix(server.URL(), "?sslmode=disable"), Table: "missing"}, // as for psql
-		Connect:  connect.Flags{Brokers: "127.0.0.1:1"}, OnDoubt: onDoubtStop,
+		Connect:  connect.Flags{Brokers: testutil.FreeAddr(t)}, OnDoubt: onDoubtStop,
 	}
 	if err := Run(ctx, f, o); cli.CodeOf(err) != cli.ExitUsage || !strings.Contains(err.Error(), "omnibus relay init") {
 		t.Errorf("got %v", err)
