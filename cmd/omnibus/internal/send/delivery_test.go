@@ -1,7 +1,6 @@
 package send_test
 
 import (
-	"net"
 	"strings"
 	"testing"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -130,14 +130,12 @@ func TestATopicThatMayNotBeCreatedIsToldFromOneThatMayNotBeWritten(t *testing.T)
 }
 
 func TestABrokerThatDoesNotAnswerIsNamedOnce(t *testing.T) {
-	t.Parallel()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	if testing.Short() {
+		t.Skip("the message comes after 5 s")
 	}
-	address := listener.Addr().String()
-	listener.Close()
-	r := execute(t.Context(), t, nil, strings.NewReader("a\n"), "produce", "t", "-b", address, "-X", "max.block.ms=6000")
+	t.Parallel()
+	address := testutil.FreeAddr(t)
+	r := execute(t.Context(), t, nil, strings.NewReader("a\n"), "produce", "t", "-b", address, "-X", "max.block.ms=9000")
 	if strings.Count(r.stderr, "still trying") != 1 || !strings.Contains(r.stderr, "no answer from "+address) || strings.Contains(r.stderr, "metadata request") ||
 		!strings.Contains(r.stderr, "this run wrote nothing") {
 		t.Errorf("standard error:\n%s", r.stderr)

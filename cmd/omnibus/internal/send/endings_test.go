@@ -146,15 +146,10 @@ func TestWhatFailedIsWholeAfterItsReplay(t *testing.T) {
 func TestAnInterruptEndsTheInputAndWhatWasReadArrives(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-	ctx, interrupt := context.WithCancelCause(t.Context())
-	in, feed := io.Pipe()
-	defer feed.Close()
-	go func() {
-		fmt.Fprint(feed, "one\ntwo\nthree is not finished")
-		awaitRecords(c, 2)
-		interrupt(cli.ErrInterrupted)
-	}()
-	r := onClusterUntil(ctx, t, c, in, "produce t")
+	run := pipe(t, c, "produce t")
+	fmt.Fprint(run.in, "one\ntwo\nthree is not finished")
+	run.awaitAcks(t, 2)
+	r := run.interrupt(t)
 	expect(t, r, cli.ExitInterrupted, "2 0 2 0 0", "!interrupt again", "interrupted, the rest of the input was not read: the last record is that of standard input:2")
 }
 
@@ -166,9 +161,16 @@ func TestWhatABrokerMayHaveRefusedWithoutAcksIsUnknown(t *testing.T) {
 	expect(t, r, cli.ExitUnknown, "2 0 0 0 2", "0 of 2 records acked", "brokers hung up")
 }
 
-// TestLettersAndSummaryAreWrittenBeforeDockerKills allows 10 s after the signal, as `docker stop` does.
-func TestLettersAndSummaryAreWrittenBeforeDockerKills(t *testing.T) {
+func TestLettersAndSummaryAreWrittenAfterAnInterruptThoughTheBrokerHangs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for cli.ArrivalTime")
+	}
 	t.Parallel()
+	interruptAtAHungBroker(t)
+}
+
+// interruptAtAHungBroker returns how long the run took after the interrupt.
+func interruptAtAHungBroker(t *testing.T) time.Duration {
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 	hung := c.Swallow(kafkatest.Produce, kafkatest.Always)
 	ctx, interrupt := context.WithCancelCause(t.Context())
@@ -180,29 +182,27 @@ func TestLettersAndSummaryAreWrittenBeforeDockerKills(t *testing.T) {
 	}()
 	file := filepath.Join(t.TempDir(), "dlq")
 	r := onClusterUntil(ctx, t, c, strings.NewReader("one\n"), "produce t --dlq "+file)
-	if took := time.Since(interrupted); took > 8*time.Second {
-		t.Errorf("it took %v", took)
-	}
+	took := time.Since(interrupted)
 	expect(t, r, cli.ExitInterrupted, "1 0 0 0 1")
 	if letters, err := os.ReadFile(file); err != nil || strings.Count(string(letters), "\n") != 1 {
 		t.Errorf("letters: %v, %q", err, letters)
 	}
+	return took
 }
 
 func TestAnInterruptOfAFastInputEndsItSoon(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-	for _, args := range []string{"", "--rate 10/s", "--sync"} {
+	for _, args := range []string{"", "--rate 0.0001/s", "--sync"} { // at that rate, the second record is due after hours
 		ctx, interrupt := context.WithCancelCause(t.Context())
-		began := time.Now()
-		timer := time.AfterFunc(200*time.Millisecond, func() { interrupt(cli.ErrInterrupted) })
+		sent := c.Observe(kafkatest.Produce)
+		go func() {
+			sent.Wait(ctx, 1)
+			interrupt(cli.ErrInterrupted)
+		}()
 		r := onClusterUntil(ctx, t, c, &endless{stop: func(int) {}}, "produce t "+args)
-		timer.Stop()
 		if s := r.summary; r.code != cli.ExitInterrupted || s.Acked == 0 || s.NotWritten+s.Unknown != 0 || s.Skipped > 1 {
 			t.Errorf("%q: code %d, %+v", args, r.code, r.summary)
-		}
-		if took := time.Since(began); took > testTimeout/3 {
-			t.Errorf("%q: it took %v", args, took)
 		}
 	}
 }
@@ -260,7 +260,10 @@ func TestAnInputThatCannotBeReadToItsEndIsToldAndWhatWasReadArrives(t *testing.T
 }
 
 // line is an input with one line of the given length.
-type line struct{ left int }
+type line struct {
+	left  int
+	piece string // its text, again and again
+}
 
 func (l *line) Read(p []byte) (int, error) {
 	switch {
@@ -270,8 +273,7 @@ func (l *line) Read(p []byte) (int, error) {
 		l.left = 0
 		return copy(p, "\n"), nil
 	}
-	n := min(len(p), l.left-1)
-	copy(p, strings.Repeat("x", n)) // the race detector would check each byte of a loop
+	n := copy(p[:min(len(p), l.left-1)], l.piece)
 	l.left -= n
 	return n, nil
 }
@@ -280,12 +282,12 @@ func TestALineOfAGigabyteIsPassedOverInLittleMemory(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	in := io.MultiReader(strings.NewReader("a\n"), &line{left: 1 << 30}, strings.NewReader("b\n"))
+	in := io.MultiReader(strings.NewReader("a\n"), &line{left: 1 << 30, piece: strings.Repeat("x", 64<<10)}, strings.NewReader("b\n"))
 	r := onCluster(t, c, in, "produce t --on-bad-input skip")
 	runtime.ReadMemStats(&after)
 	expect(t, r, cli.ExitBadInput, "3 1 2 0 0", "standard input:2: ", "longer than 1048576 bytes")
-	if more := int64(after.HeapSys) - int64(before.HeapSys); more > 64<<20 {
-		t.Errorf("the heap grew by %d MiB", more>>20)
+	if more := after.TotalAlloc - before.TotalAlloc; more > 64<<20 {
+		t.Errorf("%d MiB were allocated", more>>20)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -41,11 +42,7 @@ func (f *following) interrupt(t *testing.T) result {
 // awaitValues waits until the topic has count records.
 func awaitValues(t *testing.T, c *kafkatest.Cluster, topic string, count int) {
 	t.Helper()
-	for began := time.Now(); len(valuesOf(c, topic)) < count; time.Sleep(5 * time.Millisecond) {
-		if time.Since(began) > 20*time.Second {
-			t.Fatalf("the topic has %d records, want %d", len(valuesOf(c, topic)), count)
-		}
-	}
+	testutil.Eventually(t, fmt.Sprintf("%s has %d records", topic, count), func() bool { return len(valuesOf(c, topic)) >= count })
 }
 
 func TestFollowSendsWhatComesOverRotations(t *testing.T) {
@@ -141,7 +138,11 @@ func TestWhatARotatedLogHasLeftDoesNotWaitForTheNextOne(t *testing.T) {
 // TestEachLineOfARotatedLogArrivesOnceAndInOrder writes lines, rotates the log and ends the command at random times.
 func TestEachLineOfARotatedLogArrivesOnceAndInOrder(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	seeds := uint64(4)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			dice := rand.New(rand.NewPCG(seed, 1))

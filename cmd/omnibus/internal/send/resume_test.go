@@ -1,7 +1,6 @@
 package send_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -375,9 +373,7 @@ func TestALogThatHasMoreThanItsLeaderRemembersIsReadOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	appended(t, path, "rum\n")
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	r := onClusterUntil(ctx, t, c, nil, line)
+	r := onCluster(t, c, nil, line)
 	if got := valuesOf(c, "drinks"); r.code != 0 || !slices.Equal(got, []string{"coffee", "rum", "tea"}) {
 		t.Errorf("code %d, the topic has %q: %.1000s", r.code, got, r.stderr)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,10 +18,9 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
-
-const testTimeout = 30 * time.Second
 
 // row is a command line and its expected results.
 type row struct {
@@ -78,11 +78,11 @@ func (r *row) run(t *testing.T, cluster *kafkatest.Cluster, topic string) {
 	result := execute(t.Context(), t, env, strings.NewReader(r.in), r.words(replace)...)
 	r.check(t, &result, replace)
 	if r.code != cli.ExitUsage && topicUsed(&result) {
-		got := topicRecords(t, cluster, topic, r.partitions > 0)
-		for ended := time.Now(); r.eventually && len(got) < len(r.want) && time.Since(ended) < testTimeout; {
-			<-time.After(10 * time.Millisecond)
+		var got []string
+		testutil.Eventually(t, "the broker has the records", func() bool {
 			got = topicRecords(t, cluster, topic, r.partitions > 0)
-		}
+			return !r.eventually || len(got) >= len(r.want)
+		})
 		if !slices.Equal(got, r.want) {
 			t.Errorf("on the broker are %d records\n\t%s\nwant %d\n\t%s",
 				len(got), shortened(strings.Join(got, "\n\t")), len(r.want), shortened(strings.Join(r.want, "\n\t")))
@@ -176,11 +176,17 @@ type summary struct {
 }
 
 // execute runs a command line in the process. If it prints a summary, execute checks the summary's invariants.
-func execute(ctx context.Context, t *testing.T, env map[string]string, in interface{ Read([]byte) (int, error) }, args ...string) result {
+func execute(ctx context.Context, t *testing.T, env map[string]string, in io.Reader, args ...string) result {
+	t.Helper()
+	return executeEchoing(ctx, t, env, in, io.Discard, args...)
+}
+
+// executeEchoing is like execute, and copies standard output to echo as it is written.
+func executeEchoing(ctx context.Context, t *testing.T, env map[string]string, in io.Reader, echo io.Writer, args ...string) result {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	f := &cli.Factory{
-		IO:     &cli.IO{In: in, Out: &stdout, Err: cli.Serialized(&stderr)},
+		IO:     &cli.IO{In: in, Out: io.MultiWriter(&stdout, echo), Err: cli.Serialized(&stderr)},
 		Getenv: func(name string) string { return env[name] },
 	}
 	r := result{code: root.Execute(ctx, f, args)}

@@ -1,21 +1,23 @@
 package send_test
 
 import (
+	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // Kafka reports a collision of '.' and '_' only to a client that creates a topic, not to a producer. A producer's metadata
 // request tries to create the topic too, but does not get the reason.
 func TestATopicThatTheBrokersRefuseToCreateIsNotWaitedFor(t *testing.T) {
+	t.Parallel()
 	const words = "Topic 'shop_orders' collides with existing topics: shop.orders"
 	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("shop.orders", 1))
 	fake := cluster.Kfake()
@@ -31,13 +33,14 @@ func TestATopicThatTheBrokersRefuseToCreateIsNotWaitedFor(t *testing.T) {
 		response.Topics = append(response.Topics, answer)
 		return response, nil, true
 	})
-	began := time.Now()
-	r := clitest.Command{Stdin: "a\n"}.Run(t.Context(), t, "produce", "shop_orders", "-b", cluster.Brokers()[0])
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
+	defer cancel()
+	r := clitest.Command{Stdin: "a\n"}.Run(ctx, t, "produce", "shop_orders", "-b", cluster.Brokers()[0], "-X", "max.block.ms=3600000")
 	if r.Code != cli.ExitFatal || !strings.Contains(r.Err, words) || strings.Contains(r.Err, "auto.create") {
 		t.Errorf("produce: exit code %d, want %d and the brokers' reason alone: %s", r.Code, cli.ExitFatal, r.Err)
 	}
-	if took := time.Since(began); took > 30*time.Second { // max.block.ms is one minute
-		t.Errorf("it took %v", took)
+	if ctx.Err() != nil {
+		t.Error("it waited for max.block.ms")
 	}
 	r = clitest.Run(t, "doctor", "shop_orders", "-b", cluster.Brokers()[0])
 	if r.Code != cli.ExitFatal || !strings.Contains(r.Err, words) || !strings.Contains(r.Out, "choose another name") {
