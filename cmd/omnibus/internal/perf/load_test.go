@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -19,16 +20,16 @@ import (
 
 const topic = "bench"
 
-// start starts a cluster with one node and the topic.
-func startOne(t *testing.T) *kafkatest.Cluster {
+// startOne starts a cluster with one node and the topic.
+func startOne(t *testing.T, opts ...kafkatest.Option) *kafkatest.Cluster {
 	t.Helper()
-	return kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic(topic, 1))
+	return kafkatest.Start(t, append(opts, kafkatest.Nodes(1), kafkatest.Topic(topic, 1))...)
 }
 
 // run runs the plan against the cluster.
 func run(ctx context.Context, t *testing.T, c *kafkatest.Cluster, config omnibus.Config, plan perf.Plan) *perf.Outcome {
 	t.Helper()
-	config.Brokers = c.Brokers()
+	config.Brokers, config.Dial = c.Brokers(), c.Dial
 	producer, err := omnibus.Open(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)
@@ -66,30 +67,32 @@ func TestEveryRecordIsSentOnceByWhicheverGoroutine(t *testing.T) {
 // sending stops too. If latency is measured from the call, this shows as only one slow record among hundreds. That is
 // coordinated omission.
 func TestStalledBrokerShowsInEveryRecordMeantForThatTime(t *testing.T) {
-	const stall = 400 * time.Millisecond
-	measure := func(fromSend bool) *perf.Outcome {
-		c := startOne(t)
-		c.Delay(stall, kafkatest.Produce, 1)
-		return run(t.Context(), t, c, omnibus.Config{BufferBytes: 4 << 10, BatchBytes: 1 << 10, Linger: omnibus.None}, perf.Plan{
-			Records: 800, Rate: 1000, Payload: perf.Letters(1000), FromSend: fromSend,
-		})
-	}
-	open, closed := measure(false), measure(true)
-	if open.Acked != 800 || closed.Acked != 800 {
-		t.Fatalf("%d and %d records acked, want 800 each", open.Acked, closed.Acked)
-	}
-	at := func(o *perf.Outcome, percentile float64) time.Duration {
-		return time.Duration(o.Latency.ValueAtPercentile(percentile))
-	}
-	if p99 := at(open, 99); p99 < stall*9/10 {
-		t.Errorf("p99 is %v, want nearly the %v for which the broker stalled", p99, stall)
-	}
-	if p75 := at(open, 75); p75 < stall/4 {
-		t.Errorf("p75 is %v: the records meant for the time of the stall do not show it", p75)
-	}
-	if p75 := at(closed, 75); p75 > stall/4 {
-		t.Errorf("counted from the call p75 is %v: the load did not stop with the broker, so this test shows nothing", p75)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const stall = 400 * time.Millisecond
+		measure := func(fromSend bool) *perf.Outcome {
+			c := startOne(t, kafkatest.InMemory())
+			c.Delay(stall, kafkatest.Produce, 1)
+			return run(t.Context(), t, c, omnibus.Config{BufferBytes: 4 << 10, BatchBytes: 1 << 10, Linger: omnibus.None}, perf.Plan{
+				Records: 800, Rate: 1000, Payload: perf.Letters(1000), FromSend: fromSend,
+			})
+		}
+		open, closed := measure(false), measure(true)
+		if open.Acked != 800 || closed.Acked != 800 {
+			t.Fatalf("%d and %d records acked, want 800 each", open.Acked, closed.Acked)
+		}
+		at := func(o *perf.Outcome, percentile float64) time.Duration {
+			return time.Duration(o.Latency.ValueAtPercentile(percentile))
+		}
+		if p99 := at(open, 99); p99 < stall*9/10 {
+			t.Errorf("p99 is %v, want nearly the %v for which the broker stalled", p99, stall)
+		}
+		if p75 := at(open, 75); p75 < stall/4 {
+			t.Errorf("p75 is %v: the records meant for the time of the stall do not show it", p75)
+		}
+		if p75 := at(closed, 75); p75 > stall/4 {
+			t.Errorf("counted from the call p75 is %v: the load did not stop with the broker, so this test shows nothing", p75)
+		}
+	})
 }
 
 // stopwatch measures records without using the code under test.
@@ -110,25 +113,27 @@ func (s *stopwatch) After(state any, _ omnibus.Ack, _ error) {
 }
 
 func TestLatencyAgreesWithAnotherClock(t *testing.T) {
-	c := startOne(t)
-	c.Delay(100*time.Millisecond, kafkatest.Produce, kafkatest.Always)
-	watch := &stopwatch{}
-	outcome := run(t.Context(), t, c, omnibus.Config{Interceptors: []omnibus.Interceptor{watch}}, perf.Plan{
-		Records: 1000, Rate: 2000, Payload: perf.Letters(100),
-	})
-	watch.mu.Lock()
-	defer watch.mu.Unlock()
-	slices.Sort(watch.mu.took)
-	if len(watch.mu.took) != 1000 {
-		t.Fatalf("the other clock timed %d records, want 1000", len(watch.mu.took))
-	}
-	for _, percentile := range []int{50, 90, 99} {
-		want := watch.mu.took[percentile*len(watch.mu.took)/100]
-		got := time.Duration(outcome.Latency.ValueAtPercentile(float64(percentile)))
-		if off := math.Abs(float64(got-want)) / float64(want); off > 0.05 {
-			t.Errorf("p%d is %v, another clock says %v: %.1f %% off, want at most 5 %%", percentile, got, want, 100*off)
+	synctest.Test(t, func(t *testing.T) {
+		c := startOne(t, kafkatest.InMemory())
+		c.Delay(100*time.Millisecond, kafkatest.Produce, kafkatest.Always)
+		watch := &stopwatch{}
+		outcome := run(t.Context(), t, c, omnibus.Config{Interceptors: []omnibus.Interceptor{watch}}, perf.Plan{
+			Records: 1000, Rate: 2000, Payload: perf.Letters(100),
+		})
+		watch.mu.Lock()
+		defer watch.mu.Unlock()
+		slices.Sort(watch.mu.took)
+		if len(watch.mu.took) != 1000 {
+			t.Fatalf("the other clock timed %d records, want 1000", len(watch.mu.took))
 		}
-	}
+		for _, percentile := range []int{50, 90, 99} {
+			want := watch.mu.took[percentile*len(watch.mu.took)/100]
+			got := time.Duration(outcome.Latency.ValueAtPercentile(float64(percentile)))
+			if off := math.Abs(float64(got-want)) / float64(want); off > 0.05 {
+				t.Errorf("p%d is %v, another clock says %v: %.1f %% off, want at most 5 %%", percentile, got, want, 100*off)
+			}
+		}
+	})
 }
 
 func TestWarmupIsLeftOutOfTheSteadyState(t *testing.T) {

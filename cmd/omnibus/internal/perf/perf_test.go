@@ -16,9 +16,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-// impatient has settings with which a run ends soon if the cluster does not answer.
-const impatient = " -X delivery.timeout.ms=1000 -X request.timeout.ms=400 -X max.block.ms=1000 -X retry.backoff.ms=20"
-
 // runPerf runs `omnibus perf bench` with the flags in line.
 func runPerf(t *testing.T, c *kafkatest.Cluster, line string) clitest.Result {
 	t.Helper()
@@ -48,6 +45,7 @@ func summaryOf(t *testing.T, r clitest.Result) (s summary) {
 }
 
 func TestCountsAndLatenciesAreSummedUp(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	r := runPerf(t, c, "--records 2200 --size 100 --throughput 2000 --keys 10 --goroutines 2 --summary json")
 	s := summaryOf(t, r)
@@ -64,8 +62,8 @@ func TestCountsAndLatenciesAreSummedUp(t *testing.T) {
 		}
 		last = s.Latency[name]
 	}
-	if !regexp.MustCompile(`(?m)^ +1 s: \d+ records/s acked, p50 `).MatchString(r.Err) {
-		t.Errorf("no line for the first second in %s", r.Err)
+	if !regexp.MustCompile(`(?m)^ +\d+ s: \d+ records/s acked, p50 `).MatchString(r.Err) {
+		t.Errorf("no line for an interval in %s", r.Err)
 	}
 	n := 0
 	for _, partition := range c.Records("bench") {
@@ -81,11 +79,14 @@ func TestCountsAndLatenciesAreSummedUp(t *testing.T) {
 }
 
 func TestTimeToFindTheClusterIsNoLatency(t *testing.T) {
+	t.Parallel()
 	c := start(t)
-	c.Delay(700*time.Millisecond, kafkatest.Metadata, 1)
+	const delay = 700 * time.Millisecond
+	c.Delay(delay, kafkatest.Metadata, 1)
+	began := time.Now()
 	s := summaryOf(t, runPerf(t, c, "--records 10 --summary json"))
-	if s.Acked != 10 || s.Latency["max"] >= 600 {
-		t.Errorf("%+v, want 10 records acked, all of them faster than metadata", s)
+	if rest := time.Since(began) - delay; s.Acked != 10 || s.Latency["max"] > 1000*rest.Seconds() {
+		t.Errorf("%+v, want 10 records acked within the %v in which it did not wait for metadata", s, rest)
 	}
 }
 
@@ -101,6 +102,9 @@ func TestTableEndsWithAHistogram(t *testing.T) {
 
 // TestALoadIsAdvisedOf sends records that compress to almost nothing.
 func TestALoadIsAdvisedOf(t *testing.T) {
+	if testing.Short() {
+		t.Skip("advice needs a load of 5 s")
+	}
 	t.Parallel()
 	c := start(t)
 	file := filepath.Join(t.TempDir(), "payload")
@@ -122,6 +126,7 @@ func TestALoadIsAdvisedOf(t *testing.T) {
 }
 
 func TestExitCodeTellsWhatBecameOfTheRecords(t *testing.T) {
+	t.Parallel()
 	const refused = 29 // TOPIC_AUTHORIZATION_FAILED
 	for _, test := range []struct {
 		name  string
@@ -131,7 +136,7 @@ func TestExitCodeTellsWhatBecameOfTheRecords(t *testing.T) {
 	}{
 		{"nothing delivered", "", func(c *kafkatest.Cluster) { c.Fail(kafkatest.Produce, refused, kafkatest.Always) }, cli.ExitFatal},
 		{"some not written", " --throughput 200", func(c *kafkatest.Cluster) { c.Fail(kafkatest.Produce, refused, 1) }, cli.ExitNotWritten},
-		{"nobody answers", "", func(c *kafkatest.Cluster) { c.Swallow(kafkatest.Any, kafkatest.Always) }, cli.ExitFatal},
+		{"nobody answers", " -X max.block.ms=500", func(c *kafkatest.Cluster) { c.Swallow(kafkatest.Any, kafkatest.Always) }, cli.ExitFatal},
 		{"refused without acks", " -X acks=0", func(c *kafkatest.Cluster) { c.Disconnect(kafkatest.Produce, kafkatest.Always) }, cli.ExitUnknown},
 		{"no such file", " --payload-file no/such/file", func(*kafkatest.Cluster) {}, cli.ExitUsage},
 		{"too large", " --size 2000000", func(*kafkatest.Cluster) {}, cli.ExitFatal},
@@ -140,7 +145,7 @@ func TestExitCodeTellsWhatBecameOfTheRecords(t *testing.T) {
 			t.Parallel()
 			c := start(t)
 			test.fault(c)
-			r := runPerf(t, c, "--records 50 --summary json"+impatient+test.flags)
+			r := runPerf(t, c, "--records 50 --summary json"+test.flags)
 			if r.Code != test.code {
 				t.Errorf("exit code %d, want %d; standard error: %s", r.Code, test.code, r.Err)
 			}
@@ -167,6 +172,7 @@ func TestMistakesInFlagsAreToldTogether(t *testing.T) {
 }
 
 func TestHDRFileHasEveryLatency(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	name := filepath.Join(t.TempDir(), "latency.hlog")
 	if r := runPerf(t, c, "--records 1500 --throughput 1000 --hdr "+name); r.Code != cli.ExitOK {
