@@ -22,6 +22,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/doctor"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -53,7 +54,7 @@ func TestTheCauseIsNamed(t *testing.T) {
 	for _, test := range slices.Concat(brokenNetworks(), brokenProtocols(), brokenClusters(), brokenTopics(), brokenConfigurations()) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			findings, result := examine(t, append([]string{"--timeout", "1s"}, test.set(t)...)...)
+			findings, result := examine(t, test.set(t)...)
 			code := cli.ExitOK
 			if test.status == doctor.Fail {
 				code = cli.ExitFatal
@@ -85,17 +86,17 @@ func TestTheCauseIsNamed(t *testing.T) {
 func brokenNetworks() []broken {
 	return []broken{
 		{"a name that does not exist", func(*testing.T) []string {
-			return []string{"-b", "no-such-broker.invalid:9092"}
+			return []string{"-b", "no-such-broker.invalid:9092", "--timeout", "1s"}
 		}, "dns", doctor.Fail, "", ""},
 		{"nothing listens", func(t *testing.T) []string {
-			return []string{"-b", closedPort(t)}
+			return []string{"-b", testutil.FreeAddr(t)}
 		}, "tcp", doctor.Fail, "nothing listens there (connection refused)", "start the broker"},
 		{"the wrong port of a running broker", func(t *testing.T) []string {
 			kafkatest.Start(t, kafkatest.Nodes(1))
-			return []string{"-b", closedPort(t)}
+			return []string{"-b", testutil.FreeAddr(t)}
 		}, "tcp", doctor.Fail, "nothing listens there", "look up its port"},
 		{"one of two bootstrap addresses is dead", func(t *testing.T) []string {
-			return []string{"-b", closedPort(t) + "," + kafkatest.Start(t).Brokers()[0]}
+			return []string{"-b", testutil.FreeAddr(t) + "," + kafkatest.Start(t).Brokers()[0]}
 		}, "tcp", doctor.Warn, "nothing listens there", "start the broker"},
 		{"a stopped broker", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t, kafkatest.Nodes(1))
@@ -121,7 +122,7 @@ func brokenProtocols() []broken {
 			return []string{"-b", cluster.Brokers()[0]}
 		}, "api", doctor.Fail, "TLS", "security.protocol=SSL"},
 		{"a port that never answers", func(t *testing.T) []string {
-			return []string{"-b", listen(t, func(conn net.Conn) { io.Copy(io.Discard, conn) })}
+			return []string{"-b", listen(t, func(conn net.Conn) { io.Copy(io.Discard, conn) }), "--timeout", "1s"}
 		}, "api", doctor.Fail, "gives no answer within 1 s", "hangs or is starting"},
 		{"a port that hangs up", func(t *testing.T) []string {
 			return []string{"-b", listen(t, func(conn net.Conn) { conn.Read(make([]byte, 1000)) })}
@@ -155,8 +156,8 @@ func brokenClusters() []broken {
 		{"a broker that hangs after its greeting", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t, kafkatest.Nodes(1))
 			cluster.Swallow(kafkatest.Metadata, kafkatest.Always)
-			return []string{"-b", cluster.Brokers()[0]}
-		}, "cluster", doctor.Fail, "gave no answer to Metadata within 1 s", "log and load"},
+			return []string{"-b", cluster.Brokers()[0], "--timeout", "3s"}
+		}, "cluster", doctor.Fail, "gave no answer to Metadata within 3 s", "log and load"},
 		{"two clusters", func(t *testing.T) []string {
 			other := kafkatest.Start(t, kafkatest.Nodes(1))
 			rewriteMetadata(t, other, "", func(m *kmsg.MetadataResponse) { m.ClusterID = kmsg.StringPtr("another") })
@@ -170,16 +171,16 @@ func brokenClusters() []broken {
 		{"an advertised name that only the cluster knows", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t)
 			rewriteMetadata(t, cluster, "", func(m *kmsg.MetadataResponse) { m.Brokers[1].Host = "kafka-1.invalid" })
-			return []string{"-b", cluster.Brokers()[0]}
+			return []string{"-b", cluster.Brokers()[0], "--timeout", "3s"}
 		}, "advertised", doctor.Fail, "tells its clients this address", "set advertised.listeners of broker 1"},
 		{"an advertised port that cannot be reached", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t)
-			rewriteMetadata(t, cluster, "", func(m *kmsg.MetadataResponse) { m.Brokers[2].Port = portOf(t, closedPort(t)) })
+			rewriteMetadata(t, cluster, "", func(m *kmsg.MetadataResponse) { m.Brokers[2].Port = portOf(t, testutil.FreeAddr(t)) })
 			return []string{"-b", cluster.Brokers()[0]}
 		}, "advertised", doctor.Fail, "nothing listens there", "set advertised.listeners of broker 2"},
 		{"a cluster elsewhere that advertises each client's own machine", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t, kafkatest.Nodes(1))
-			rewriteMetadata(t, cluster, "", func(m *kmsg.MetadataResponse) { m.Brokers[0].Port = portOf(t, closedPort(t)) })
+			rewriteMetadata(t, cluster, "", func(m *kmsg.MetadataResponse) { m.Brokers[0].Port = portOf(t, testutil.FreeAddr(t)) })
 			return []string{"-b", byOwnName(t, cluster)}
 		}, "advertised", doctor.Fail, "each client's own machine, and from here: nothing listens there", "set advertised.listeners of broker 0"},
 		{"this machine by another name, and a cluster that advertises localhost", func(t *testing.T) []string {
@@ -189,7 +190,7 @@ func brokenClusters() []broken {
 			cluster := kafkatest.Start(t)
 			cluster.CreateTopic("orders", 1, map[string]string{"min.insync.replicas": "2"})
 			leader := cluster.Leader("orders", 0)
-			port := portOf(t, closedPort(t))
+			port := portOf(t, testutil.FreeAddr(t))
 			rewriteMetadata(t, cluster, "orders", func(m *kmsg.MetadataResponse) { m.Brokers[(leader+1)%3].Port = port })
 			return []string{"orders", "-b", cluster.Brokers()[leader]}
 		}, "advertised", doctor.Warn, "it leads no partition of topic orders now", "advertised.listeners"},
@@ -208,8 +209,8 @@ func brokenClusters() []broken {
 		{"producer ids are put off", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t)
 			cluster.Fail(kafkatest.InitProducerID, coordinatorLoading, kafkatest.Always)
-			return []string{"-b", cluster.Brokers()[0]}
-		}, "idempotence", doctor.Fail, "put it off for 1 s", "controller"},
+			return []string{"-b", cluster.Brokers()[0], "--timeout", "3s"}
+		}, "idempotence", doctor.Fail, "put it off for 3 s", "controller"},
 		{"producer ids are refused", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t)
 			cluster.Fail(kafkatest.InitProducerID, transactionsInvalid, kafkatest.Always)
@@ -335,17 +336,6 @@ func brokenConfigurations() []broken {
 			return []string{"-b", cluster.Brokers()[0]}
 		}, "timeouts", doctor.Warn, "close the connection first", "less than 60000"},
 	}
-}
-
-// closedPort returns an address without a listener.
-func closedPort(t *testing.T) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().String()
 }
 
 func portOf(t *testing.T, address string) int32 {

@@ -12,10 +12,10 @@ import (
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-// examine runs the command line with -o json.
+// examine runs the command line with -o json. No step times out, unless args has a --timeout.
 func examine(t *testing.T, args ...string) ([]doctor.Finding, clitest.Result) {
 	t.Helper()
-	result := clitest.Run(t, append([]string{"doctor", "-o", "json"}, args...)...)
+	result := clitest.Run(t, append([]string{"doctor", "-o", "json", "--timeout", "1m"}, args...)...)
 	var findings []doctor.Finding
 	for line := range strings.Lines(result.Out) {
 		var f doctor.Finding
@@ -98,7 +98,7 @@ func TestNothingIsWrittenAndNothingCreated(t *testing.T) {
 
 func TestTheTextHasALineForEachFindingAndItsFix(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Nodes(1))
-	result := clitest.Run(t, "doctor", "orders", "-b", cluster.Brokers()[0])
+	result := clitest.Run(t, "doctor", "orders", "-b", cluster.Brokers()[0], "--timeout", "1m")
 	for _, want := range []string{
 		"pass  tcp          " + cluster.Brokers()[0] + ": accepts connections",
 		"fail  topic        topic orders: it does not exist\n      fix:         create it: omnibus topic create orders",

@@ -13,6 +13,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/doctor"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // pickyBroker runs a broker that reports support for the newest version of every request. But it closes the connection at a
@@ -24,7 +25,7 @@ func pickyBroker(t *testing.T, known map[kmsg.Key]int16) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { listener.Close() })
-	behind := closedPort(t)
+	behind := testutil.FreeAddr(t)
 	broker, err := embedded.Open(embedded.Config{Listen: behind, Advertise: listener.Addr().String()})
 	if err != nil {
 		t.Fatal(err)
