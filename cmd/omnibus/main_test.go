@@ -11,16 +11,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // asCommandVariable is an environment variable with which the test binary runs as the command.
 const asCommandVariable = "OMNIBUS_TEST_AS_COMMAND"
-
-const testTimeout = 30 * time.Second
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asCommandVariable) != "" {
@@ -157,18 +156,18 @@ func TestAnInterruptIsAnsweredByTheSummaryAndExit130(t *testing.T) {
 // waitForTwoRecords waits until the topic "orders" has two records. The topic may not exist yet.
 func waitForTwoRecords(t *testing.T, addr string) {
 	t.Helper()
-	for began := time.Now(); time.Since(began) < testTimeout; {
+	testutil.Eventually(t, "two records have arrived", func() bool {
 		_, stdout, _ := execute(t, "", "consume", "orders", "-b", addr, "--from-beginning", "--exit-at-end")
-		if strings.Count(stdout, "\n") == 2 {
-			return
-		}
-	}
-	t.Fatal("two records did not arrive in time")
+		return strings.Count(stdout, "\n") == 2
+	})
 }
 
 func TestASecondInterruptEndsAtOnce(t *testing.T) {
-	cmd := command(t, "produce", "orders", "-b", "127.0.0.1:1")
-	cmd.Stdin = strings.NewReader("waits for metadata\n")
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1))
+	hung := cluster.Swallow(kafkatest.Produce, kafkatest.Always)
+	cmd := command(t, "produce", "orders", "-b", cluster.Brokers()[0])
+	cmd.Stdin = strings.NewReader("gets no answer\n")
 	stderr, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -176,30 +175,21 @@ func TestASecondInterruptEndsAtOnce(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		io.Copy(io.Discard, stderr)
-		cmd.Wait()
-	}()
-	ticker := time.NewTicker(50 * time.Millisecond)
-	defer ticker.Stop()
-	for ticks := 0; ; ticks++ {
-		select {
-		case <-ended:
-			if code := cmd.ProcessState.ExitCode(); ticks > 2 && code != cli.ExitInterrupted {
-				t.Errorf("exit code %d, want %d", code, cli.ExitInterrupted)
-			}
-			if took := time.Since(began); took > testTimeout/3 {
-				t.Errorf("it took %v", took)
-			}
-			return
-		case <-ticker.C:
-			if ticks > 10 { // the signal handlers are installed by now
-				cmd.Process.Signal(syscall.SIGINT)
-			}
+	testutil.Eventually(t, "the record is sent", func() bool { return hung.Hits() > 0 })
+	cmd.Process.Signal(syscall.SIGINT)
+	said := bufio.NewScanner(stderr)
+	for said.Scan() && !strings.Contains(said.Text(), "interrupt again") {
+		t.Log(said.Text())
+	}
+	cmd.Process.Signal(syscall.SIGINT)
+	for said.Scan() {
+		if strings.Contains(said.Text(), "records acked") {
+			t.Errorf("it went on to its summary: %s", said.Text())
 		}
+	}
+	cmd.Wait()
+	if code := cmd.ProcessState.ExitCode(); code != cli.ExitInterrupted {
+		t.Errorf("exit code %d, want %d", code, cli.ExitInterrupted)
 	}
 }
 

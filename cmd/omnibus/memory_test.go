@@ -1,3 +1,5 @@
+//go:build perf
+
 package main
 
 import (
@@ -23,12 +25,9 @@ const (
 	floodTime       = time.Second
 )
 
-// TestMemoryStaysBoundedWhateverTheInput reads endless inputs while no record gets an outcome, so that the buffer fills up.
+// TestPerfMemoryStaysBoundedWhateverTheInput reads endless inputs while no record gets an outcome, so that the buffer fills up.
 // It measures the memory of the whole process.
-func TestMemoryStaysBoundedWhateverTheInput(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds for each input")
-	}
+func TestPerfMemoryStaysBoundedWhateverTheInput(t *testing.T) {
 	if _, err := os.Stat("/proc/self/status"); err != nil {
 		t.Skip(err)
 	}

@@ -11,12 +11,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // window is a terminal window with a running command.
@@ -116,11 +116,14 @@ func (w *window) enter(text string) {
 
 func (w *window) await(what string, holds func() bool) {
 	w.t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(began) > testTimeout {
-			w.t.Fatalf("not in time: %s; the terminal shows\n%s", what, w.screen())
+	held := false
+	defer func() {
+		if !held {
+			w.t.Logf("the terminal shows\n%s", w.screen())
 		}
-	}
+	}()
+	testutil.Eventually(w.t, what, holds)
+	held = true
 }
 
 // code waits until the command ends, and returns its exit code.

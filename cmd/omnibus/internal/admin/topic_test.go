@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -223,16 +222,16 @@ func TestMistakesAreUsage(t *testing.T) {
 	}
 }
 
-func TestAClusterThatIsNotThereIsToldSoon(t *testing.T) {
+func TestAClusterThatIsNotThereIsTold(t *testing.T) {
+	t.Parallel()
 	cluster := kafkatest.Start(t, kafkatest.Nodes(1))
 	cluster.StopBroker(0)
-	began := time.Now()
 	got := run(t, cluster, "list")
 	if got.Code != cli.ExitFatal || !strings.Contains(got.Err, "connection refused") || !strings.Contains(got.Err, "omnibus doctor") {
 		t.Errorf("code %d: %s", got.Code, got.Err)
 	}
-	if took := time.Since(began); took > 15*time.Second {
-		t.Errorf("it took %v", took)
+	if strings.Contains(got.Err, "no answer within") || strings.Contains(got.Err, "deadline") {
+		t.Errorf("it waited until its time was up: %s", got.Err)
 	}
 }
 

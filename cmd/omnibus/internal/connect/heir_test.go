@@ -15,10 +15,8 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
-
-// testTimeout limits every wait in these tests.
-const testTimeout = 20 * time.Second
 
 // attach opens a broker for the directory and attaches count targets to it.
 func attach(t *testing.T, dir string, count int) (*embedded.Broker, []*Target, fmt.Stringer) {
@@ -53,7 +51,7 @@ func open(t *testing.T, target *Target) *omnibus.Producer {
 
 func send(t *testing.T, p *omnibus.Producer, value string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	if _, err := p.Send(ctx, omnibus.Record{Topic: "t", Value: []byte(value)}); err != nil {
 		t.Fatalf("send %q: %v", value, err)
@@ -72,7 +70,7 @@ func read(t *testing.T, target *Target, count int) string {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	var values []string
 	for len(values) < count && ctx.Err() == nil {

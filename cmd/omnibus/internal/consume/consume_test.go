@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,9 +16,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
-
-const testTimeout = 30 * time.Second
 
 // startTopic runs a broker whose topic "orders" holds the values "0" to count-1 in three partitions.
 func startTopic(t *testing.T, count int) *embedded.Broker {
@@ -41,7 +39,7 @@ func write(t *testing.T, broker *embedded.Broker, first, count int, options ...k
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	for i := range count {
 		record := &kgo.Record{Topic: "orders", Value: fmt.Append(nil, first+i)}
@@ -123,7 +121,7 @@ func TestExitAtEndBehindATransaction(t *testing.T) {
 	if err := client.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	var out bytes.Buffer
 	if code, message := runConsume(ctx, t, &out, "orders", "-b", broker.Addr(), "--from-beginning", "-e"); code != cli.ExitOK {
@@ -189,7 +187,7 @@ func TestWhoWaitsForNewRecordsIsTold(t *testing.T) {
 
 func TestWithoutFromBeginningItWaitsForNewRecords(t *testing.T) {
 	broker := startTopic(t, 5)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	out, in := io.Pipe()
 	ended := make(chan int)
@@ -218,9 +216,12 @@ func TestWithoutFromBeginningItWaitsForNewRecords(t *testing.T) {
 }
 
 func TestPartitionsThatAreAddedLaterAreReadFromTheirFirstRecord(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for growthInterval")
+	}
 	t.Parallel()
 	broker := startTopic(t, 5)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	watched, watch := watchCluster(ctx, &connect.Target{})
 	defer watch.stop()

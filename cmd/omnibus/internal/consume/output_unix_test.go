@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // This is like `omnibus consume orders --from-beginning | head -1` when no further record arrives.
@@ -23,7 +24,7 @@ func TestAnOutputThatIsClosedWhileNoRecordComesIsAnEnd(t *testing.T) {
 		out.Read(make([]byte, 10))
 		out.Close()
 	}()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	if code, message := runConsume(ctx, t, in, "orders", "-b", broker.Addr(), "--from-beginning"); code != cli.ExitOK {
 		t.Errorf("code %d: %s; want 0", code, message)

@@ -17,6 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestASilentClusterEndsTheReadingAndAnAnswerStartsTheWaitAnew(t *testing.T) {
@@ -40,8 +41,20 @@ func TestASilentClusterEndsTheReadingAndAnAnswerStartsTheWaitAnew(t *testing.T) 
 	}
 }
 
+func TestTheEndOfAnAttachedBrokerIsNotWaitedForLikeThatOfACluster(t *testing.T) {
+	ctx, w := watchCluster(t.Context(), &connect.Target{Attached: true})
+	defer w.stop()
+	refused, began := errors.New("connection refused"), time.Now()
+	w.failed(refused, began)
+	w.failed(refused, began.Add(clusterPatience/2))
+	if cause := context.Cause(ctx); !errors.Is(cause, refused) {
+		t.Errorf("cause %v, want that the broker has ended", cause)
+	}
+}
+
 // kgo alone would retry forever.
 func TestItEndsWhenTheProcessOfTheEmbeddedBrokerDoesAndNobodyCanRunIt(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	broker, err := embedded.Open(embedded.Config{Dir: dir, PartitionsDefault: 3})
 	if err != nil {
@@ -58,17 +71,16 @@ func TestItEndsWhenTheProcessOfTheEmbeddedBrokerDoesAndNobodyCanRunIt(t *testing
 		broker.Close()
 		io.Copy(io.Discard, out)
 	}()
-	began := time.Now()
 	code, message := runConsume(t.Context(), t, in, "orders", "--embedded", "--data", dir, "--from-beginning")
 	if code != cli.ExitFatal || !strings.Contains(message, "the process of the broker has ended") || !strings.Contains(message, "it is a file") {
 		t.Errorf("code %d: %s; want %d and why", code, message, cli.ExitFatal)
 	}
-	if took := time.Since(began); took > testTimeout {
-		t.Errorf("it took %v", took)
-	}
 }
 
 func TestATopicThatIsDeletedEndsTheReadingAndIsNamedAsThat(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes 8 s")
+	}
 	t.Parallel() // the client searches for the topic for some time
 	broker, err := embedded.Open(embedded.Config{PartitionsDefault: 3})
 	if err != nil {
@@ -97,6 +109,7 @@ func TestATopicThatIsDeletedEndsTheReadingAndIsNamedAsThat(t *testing.T) {
 }
 
 func TestItReadsOnWhenTheProcessOfTheEmbeddedBrokerEnds(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	broker, err := embedded.Open(embedded.Config{Dir: dir, PartitionsDefault: 3})
 	if err != nil {
@@ -104,7 +117,7 @@ func TestItReadsOnWhenTheProcessOfTheEmbeddedBrokerEnds(t *testing.T) {
 	}
 	defer broker.Close()
 	write(t, broker, 0, 1)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	out, in := io.Pipe()
 	ended := make(chan struct{})

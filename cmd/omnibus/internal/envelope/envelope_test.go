@@ -261,11 +261,15 @@ func TestNamesOfHeadersAreNotRememberedWithoutBound(t *testing.T) {
 }
 
 // The test would find a decoder that drops a field, and an encoder that writes it in another way.
-func TestRoundTripOf100000GeneratedRecords(t *testing.T) {
+func TestRoundTripOfGeneratedRecords(t *testing.T) {
+	count := 100_000
+	if testing.Short() {
+		count = 10_000
+	}
 	random := rand.New(rand.NewPCG(4, 4))
 	var d Decoder
 	var line []byte
-	for i := range 100_000 {
+	for i := range count {
 		want := generated(random)
 		line = Append(line[:0], &want)
 		if bytes.IndexByte(line, '\n') >= 0 {

@@ -96,8 +96,11 @@ func FuzzReader(f *testing.F) {
 }
 
 // produce sends the same records that consume has written.
-func TestEnvelopesOf100000RecordsBecomeTheSameRecords(t *testing.T) {
-	const count = 100_000
+func TestEnvelopesOfManyRecordsBecomeTheSameRecords(t *testing.T) {
+	count := 100_000
+	if testing.Short() {
+		count = 10_000
+	}
 	var file bytes.Buffer
 	var line []byte
 	made := rand.New(rand.NewPCG(1, 2))

@@ -12,9 +12,9 @@ import (
 	"net/http"
 	"os"
 	"regexp"
-	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,6 +22,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -38,7 +39,7 @@ func taken(t *testing.T) string {
 
 func get(t *testing.T, url string) (status int, body string) {
 	t.Helper()
-	client := &http.Client{Timeout: 10 * time.Second, Transport: new(http.Transport)}
+	client := &http.Client{Timeout: testutil.Timeout, Transport: new(http.Transport)}
 	defer client.CloseIdleConnections()
 	response, err := client.Get(url)
 	if err != nil {
@@ -156,12 +157,7 @@ func statusOf(t *testing.T, address, host string) int {
 }
 
 func TestOneAddressMayHaveTwoNames(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(listener.Addr().String())
-	listener.Close()
+	port := fmt.Sprint(testutil.FreePort(t))
 	var told bytes.Buffer
 	server, err := (&observe.Flags{Metrics: "localhost:" + port, Live: port}).Listen(&told)
 	if err != nil {
@@ -214,7 +210,9 @@ func TestTheEndWaitsForNobody(t *testing.T) {
 	}
 	_, live := places(told.String())
 	address := strings.Trim(strings.TrimPrefix(live, "http://"), "/")
-	for _, said := range []string{"", "GET /metrics HT", "GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n"} {
+	const request = "GET /metrics HTTP/1.1\r\nHost: a\r\n"
+	const endless = request + "Content-Length: 1\r\n\r\n" // no timeout ends the wait for its body
+	for _, said := range []string{"", "GET /metrics HT", request + "\r\n", endless} {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
 			t.Fatal(err)
@@ -224,11 +222,13 @@ func TestTheEndWaitsForNobody(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	began := time.Now()
-	server.Close()
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("it took %v", took)
-	}
+	get(t, live) // the server has accepted the connections before this one
+	var closed atomic.Bool
+	go func() {
+		server.Close()
+		closed.Store(true)
+	}()
+	testutil.Eventually(t, "Close has returned", closed.Load)
 	if conn, err := net.Dial("tcp", address); err == nil {
 		conn.Close()
 		t.Error("it still listens")
@@ -285,17 +285,14 @@ func TestCommandsServeTheirMetricsWhileTheyRun(t *testing.T) {
 			if name == "produce" {
 				io.WriteString(feed, "one\ntwo\n")
 			}
-			for began := time.Now(); ; time.Sleep(5 * time.Millisecond) {
-				if _, body := get(t, address); strings.Contains(body, e.want) {
-					break
-				} else if time.Since(began) > 20*time.Second {
-					t.Fatalf("no %s in\n%s", e.want, body)
-				}
-			}
+			testutil.Eventually(t, "the metrics have "+e.want, func() bool {
+				_, body := get(t, address)
+				return strings.Contains(body, e.want)
+			})
 			c.end(cli.ErrInterrupted)
 			select {
 			case <-c.code:
-			case <-time.After(20 * time.Second):
+			case <-time.After(testutil.Timeout):
 				t.Fatal("it did not end")
 			}
 			if conn, err := net.Dial("tcp", strings.Split(address, "/")[2]); err == nil {
@@ -340,9 +337,7 @@ func TestTopicsThatCallsWaitForAreBoundedOverAllScrapes(t *testing.T) {
 		for i := range calls {
 			waiting.Go(func() { _, _ = p.Enqueue(ctx, omnibus.Record{Topic: fmt.Sprintf("%d-%d", round, i)}) })
 		}
-		for p.Stats().MetadataWaiting < calls {
-			runtime.Gosched()
-		}
+		testutil.Eventually(t, "all calls wait", func() bool { return p.Stats().MetadataWaiting >= calls })
 		_, body := get(t, regexp.MustCompile(`http://\S+`).FindString(told.String()))
 		if others := strings.Contains(body, `topic="(other)"`); others != (round == 1) {
 			t.Errorf("scrape %d: others are told together: %v", round+1, others)

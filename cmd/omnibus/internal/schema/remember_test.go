@@ -6,11 +6,11 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/registry"
 )
 
@@ -56,15 +56,9 @@ func (w *world) follow(line, topic string, records int) (end func()) {
 
 func (w *world) await(topic string, records int) {
 	w.t.Helper()
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		found := strings.Count(w.read(topic), "\n")
-		if found >= records {
-			return
-		}
-		if time.Since(began) > 20*time.Second {
-			w.t.Fatalf("the topic has %d records, want %d", found, records)
-		}
-	}
+	testutil.Eventually(w.t, fmt.Sprintf("%s has %d records", topic, records), func() bool {
+		return strings.Count(w.read(topic), "\n") >= records
+	})
 }
 
 // lines returns lines of JSON. Every fifth line fits only the second version of the schema.

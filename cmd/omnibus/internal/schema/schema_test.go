@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,6 +24,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/embedded"
 	"github.com/omnibus-kafka/omnibus/embedded/registry"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // world is a folder with schemas, a broker and a registry.
@@ -380,7 +380,7 @@ func TestOtherClientsReadTheRecords(t *testing.T) {
 	if r := w.run("{\"id\":1,\"name\":\"Ann\"}\n", "produce users --value-schema {d}/user.avsc --register"); r.Code != cli.ExitOK {
 		t.Fatal(r.Err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(w.broker), kgo.ConsumeTopics("users"))
 	if err != nil {

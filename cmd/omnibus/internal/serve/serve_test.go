@@ -19,9 +19,8 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
-
-const testTimeout = 30 * time.Second
 
 // serving is a running command line.
 type serving struct {
@@ -70,7 +69,7 @@ func (s *serving) stop(t *testing.T) int {
 	select {
 	case err := <-s.ended:
 		return cli.CodeOf(err)
-	case <-time.After(testTimeout):
+	case <-time.After(testutil.Timeout):
 		t.Fatal("it did not end")
 		return -1
 	}
@@ -84,7 +83,7 @@ func TestItServesUntilItIsInterrupted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 		record := &kgo.Record{Topic: "orders", Value: fmt.Append(nil, round)}
 		if err := client.ProduceSync(ctx, record).FirstErr(); err != nil {
 			t.Error(err)
@@ -211,7 +210,7 @@ func TestAFailedDiskEndsIt(t *testing.T) {
 		if code := cli.CodeOf(err); code != cli.ExitFatal || !strings.Contains(err.Error(), "disk") {
 			t.Errorf("code %d, %v; want code %d and what became of the disk", code, err, cli.ExitFatal)
 		}
-	case <-time.After(testTimeout):
+	case <-time.After(testutil.Timeout):
 		t.Error("it still serves")
 	}
 }

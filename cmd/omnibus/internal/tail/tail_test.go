@@ -191,7 +191,11 @@ func (p *process) kill(before []Part, had []string) (parts []Part, texts []strin
 }
 
 func TestAllIsReadOnceOverRotationsAndKills(t *testing.T) {
-	for seed := range uint64(24) {
+	seeds := uint64(24)
+	if testing.Short() {
+		seeds = 6
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dice := rand.New(rand.NewPCG(seed, 1))
