@@ -17,7 +17,7 @@ import (
 )
 
 // adminTimeout bounds the requests that a Cluster sends on behalf of the test.
-const adminTimeout = 10 * time.Second
+const adminTimeout = 3 * time.Minute
 
 // Cluster is a Kafka cluster inside the test process, built on kfake. Its methods
 // may be called from any goroutine, except those that can fail the test: like

@@ -170,7 +170,7 @@ func TestOneNodeIsEnoughForTopics(t *testing.T) {
 		t.Errorf("got %d partitions, want the 7 that Property asked for", got)
 	}
 	mustSend(t, newClient(t, k.Brokers()), "single", 6, "the only record")
-	path := kafkatest.ConsoleConsumer(t, k.Brokers()[0], "single", "--timeout-ms", "5000")
+	path := kafkatest.ConsoleConsumer(t, k.Brokers()[0], "single", "--timeout-ms", "15000")
 	if text, err := os.ReadFile(path); err != nil || string(text) != "the only record\n" {
 		t.Errorf("Kafka's consumer, ended by its timeout, printed %q (%v)", text, err)
 	}

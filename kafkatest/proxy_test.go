@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -61,7 +62,7 @@ func receive(conn net.Conn, n int, within time.Duration) string {
 }
 
 const (
-	soon    = 5 * time.Second       // time limit for data that must arrive
+	soon    = testutil.Timeout      // time limit for data that must arrive
 	silence = 80 * time.Millisecond // waiting time for data that must not arrive
 )
 
@@ -92,8 +93,10 @@ func TestPausedDirectionsKeepTheirBytes(t *testing.T) {
 		if got := echo(t, conn, "word", silence); got != "" {
 			t.Errorf("paused %b: got %q", d, got)
 		}
-		if passed := p.BytesUp() > up; passed != (d == kafkatest.Down) {
-			t.Errorf("paused %b: bytes reached the server: %v", d, passed)
+		if d == kafkatest.Down {
+			testutil.Eventually(t, "the word has reached the server", func() bool { return p.BytesUp() > up })
+		} else if p.BytesUp() > up {
+			t.Errorf("paused %b: bytes reached the server", d)
 		}
 		p.Resume(d)
 		if got := receive(conn, 4, soon); got != "word" {
@@ -115,17 +118,18 @@ func TestAPausedProxyStopsReadingAtItsBound(t *testing.T) {
 
 func TestSwallowedResponsesAreLostForGood(t *testing.T) {
 	p := kafkatest.NewProxy(t, startEcho(t))
-	conn := dialProxy(t, p)
+	kept, lost := dialProxy(t, p), dialProxy(t, p)
 	p.SwallowResponses(true)
-	if got := echo(t, conn, "lost", silence); got != "" {
-		t.Errorf("got %q", got)
-	}
-	if p.BytesUp() != 4 || p.BytesDown() != 0 || p.Connections() != 1 {
-		t.Errorf("%d bytes up, %d down, %d connections: want 4, 0, 1", p.BytesUp(), p.BytesDown(), p.Connections())
+	lost.Write([]byte("lost"))
+	testutil.Eventually(t, "the word has passed and both connections are open", func() bool { return p.BytesUp() == 4 && p.Connections() == 2 })
+	lost.(*net.TCPConn).CloseWrite() // so that the end of the stream follows the response
+	lost.SetReadDeadline(time.Now().Add(soon))
+	if got, err := io.ReadAll(lost); len(got) > 0 || err != nil || p.BytesDown() != 0 {
+		t.Errorf("got %q (%v), and %d bytes are counted", got, err, p.BytesDown())
 	}
 	p.SwallowResponses(false)
-	if got := echo(t, conn, "kept", soon); got != "kept" {
-		t.Errorf("got %q, want the later word alone", got)
+	if got := echo(t, kept, "kept", soon); got != "kept" {
+		t.Errorf("got %q, want the later word", got)
 	}
 }
 

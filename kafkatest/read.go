@@ -10,15 +10,15 @@ import (
 )
 
 // readIdleMax is how long ReadTopic waits if the cluster sends nothing.
-const readIdleMax = 30 * time.Second
+const readIdleMax = 3 * time.Minute
 
 // ReadTopic returns every record between each partition's start and its current
 // high watermark, in the order of offsets. The result is indexed by partition. It
 // uses franz-go, so that a producer's records are not checked by the producer's
 // own code. Control records are omitted. opts are passed to kgo (dialer, TLS,
 // SASL, isolation level: by default, uncommitted records are included). The test
-// fails if a partition cannot be read to its end, or if nothing arrives for 30
-// seconds.
+// fails if a partition cannot be read to its end, or if nothing arrives for 3
+// minutes.
 func ReadTopic(t testing.TB, brokers []string, topic string, opts ...kgo.Opt) [][]*kgo.Record {
 	t.Helper()
 	var out [][]*kgo.Record

@@ -22,7 +22,7 @@ func (k *Kafka) wait(what string, fn func(context.Context) error) {
 }
 
 // WaitReady blocks until all nodes that are neither stopped nor paused answer and
-// know each other. The test fails after 90 seconds, or if one of them ends
+// know each other. The test fails after 3 minutes, or if one of them ends
 // unexpectedly.
 func (k *Kafka) WaitReady() {
 	k.t.Helper()
@@ -30,7 +30,7 @@ func (k *Kafka) WaitReady() {
 }
 
 // WaitInSync blocks until every running node reports each partition of the topic
-// with a leader and with all replicas in sync. The test fails after 90 seconds.
+// with a leader and with all replicas in sync. The test fails after 3 minutes.
 // All nodes with replicas must be running.
 func (k *Kafka) WaitInSync(topic string) {
 	k.t.Helper()

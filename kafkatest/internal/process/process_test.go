@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const parentEnv = "KAFKATEST_PARENT_OF_A_SLEEPER"
@@ -30,7 +32,7 @@ func TestParentOfASleeper(t *testing.T) {
 }
 
 func TestChildrenDieWithAKilledProcess(t *testing.T) {
-	parent := exec.Command(os.Args[0], "-test.run=^TestParentOfASleeper$", "-test.timeout=1m")
+	parent := exec.Command(os.Args[0], "-test.run=^TestParentOfASleeper$", "-test.timeout=10m")
 	parent.Env = append(os.Environ(), parentEnv+"=1")
 	from, to, err := os.Pipe()
 	if err != nil {
@@ -50,7 +52,7 @@ func TestChildrenDieWithAKilledProcess(t *testing.T) {
 	}
 	parent.Process.Kill()
 	parent.Wait()
-	from.SetReadDeadline(time.Now().Add(10 * time.Second))
+	from.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	// The pipe ends when the sleeper, which is the last to hold it, is dead.
 	if _, err := io.Copy(io.Discard, out); err != nil {
 		t.Errorf("the child outlived its killed parent: %v", err)

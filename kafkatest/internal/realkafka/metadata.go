@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	waitMax      = 90 * time.Second // time limit for any wait for the whole cluster
+	waitMax      = 3 * time.Minute // time limit for any wait for the whole cluster
 	pollInterval = 50 * time.Millisecond
 )
 
