@@ -12,14 +12,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// testTimeout bounds every wait in these tests.
-const testTimeout = 20 * time.Second
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+)
 
 func testContext(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -227,7 +226,7 @@ func TestNothingIsAcknowledgedOnceTheDiskFailed(t *testing.T) {
 	})
 	select {
 	case <-broker.Done():
-	case <-time.After(testTimeout):
+	case <-time.After(testutil.Timeout):
 		t.Fatal("the broker still serves after its disk failed")
 	}
 	client.Close() // otherwise it would resend the batch forever

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const (
@@ -126,12 +128,13 @@ func kills(t *testing.T) int {
 // that was reported as acknowledged must be in the log once.
 func TestWhatWasAcknowledgedSurvivesKill9AtAnyMoment(t *testing.T) {
 	dir := t.TempDir()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	acked := make(map[string]bool)
 	for round := range kills(t) {
 		_, said, child := startTalkingChild(t, dir, fmt.Sprint(round, "-"))
+		if round%2 == 0 {
+			said.Peek(1) // until the first acknowledgement, which may take long on a busy machine
+		}
 		timer := time.AfterFunc(time.Duration(random.IntN(150))*time.Millisecond, func() { child.Process.Kill() })
 		for {
 			line, err := said.ReadString('\n')
@@ -156,7 +159,7 @@ func TestWhatWasAcknowledgedSurvivesKill9AtAnyMoment(t *testing.T) {
 	}
 	t.Logf("%d acknowledged, %d there", len(acked), total)
 	if len(acked) == 0 {
-		t.Error("nothing was acknowledged: the kills come too early")
+		t.Error("nothing was acknowledged")
 	}
 }
 

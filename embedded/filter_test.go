@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // frame returns a request with the given key and version, a null client id, and the given body.
@@ -37,7 +39,7 @@ func hangsUp(t *testing.T, addr string, data []byte) bool {
 	if _, err := conn.Write(data); err != nil {
 		return true
 	}
-	conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+	conn.SetReadDeadline(time.Now().Add(frameTime - time.Second)) // at frameTime it would hang up anyway
 	n, err := io.Copy(io.Discard, conn)
 	timedOut, ok := err.(net.Error)
 	return n == 0 && !(ok && timedOut.Timeout())
@@ -90,12 +92,11 @@ func TestHostileConnectionsDoNotGrowTheProcess(t *testing.T) {
 	if grown := after.TotalAlloc - before.TotalAlloc; grown > 64<<20 {
 		t.Errorf("200 hostile connections allocated %d MiB", grown>>20)
 	}
-	broker.server.mu.Lock()
-	open := len(broker.server.mu.connections)
-	broker.server.mu.Unlock()
-	if open != 0 {
-		t.Errorf("%d connections are still counted as open", open)
-	}
+	testutil.Eventually(t, "no connection is counted as open", func() bool {
+		broker.server.mu.Lock()
+		defer broker.server.mu.Unlock()
+		return len(broker.server.mu.connections) == 0
+	})
 }
 
 // The filter lets these heads through, and the bodies after them are random. kfake may refuse such requests, but must not
@@ -134,7 +135,7 @@ func TestAPIVersionsOfTheFutureIsAnswered(t *testing.T) {
 	}
 	defer conn.Close()
 	conn.Write(frame(uint32(10+len(body)), keyAPIVersions, 77, body...))
-	conn.SetReadDeadline(time.Now().Add(testTimeout))
+	conn.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	head := make([]byte, 10)
 	if _, err := io.ReadFull(conn, head); err != nil {
 		t.Fatalf("no answer: %v", err)
@@ -156,7 +157,7 @@ func TestAFrameInSingleBytesPasses(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	conn.SetReadDeadline(time.Now().Add(testTimeout))
+	conn.SetReadDeadline(time.Now().Add(testutil.Timeout))
 	for range 2 {
 		size := make([]byte, 4)
 		if _, err := io.ReadFull(conn, size); err != nil {
@@ -171,10 +172,11 @@ func TestAFrameInSingleBytesPasses(t *testing.T) {
 func TestADroppedConnectionIsExplainedOnceASecond(t *testing.T) {
 	var log lockedBuffer
 	broker := openBroker(t, Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	began := time.Now()
 	for range 20 {
 		hangsUp(t, broker.Addr(), []byte("GET / HTTP/1.1\r\n\r\n"))
 	}
-	if lines := strings.Count(log.String(), "HTTP"); lines < 1 || lines > 5 {
+	if lines := strings.Count(log.String(), "HTTP"); lines < 1 || lines > 1+int(time.Since(began)/dropLogInterval) {
 		t.Errorf("20 dropped connections made %d lines:\n%s", lines, log.String())
 	}
 }

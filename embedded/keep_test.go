@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/embedded/internal/logdir"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // write sends records to a topic, one after another, and waits for each.
@@ -89,11 +90,7 @@ func TestRetentionRunsWhenTheBrokerStarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := openBroker(t, Config{Dir: dir, Retention: time.Minute})
-	for began := time.Now(); startOf(again, "orders") != 1; {
-		if time.Since(began) > testTimeout {
-			t.Fatal("the old record is still there")
-		}
-	}
+	testutil.Eventually(t, "the old record is removed", func() bool { return startOf(again, "orders") == 1 })
 }
 
 func TestADirectoryKeepsWhatItWasOpenedWith(t *testing.T) {
