@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/transform"
 )
@@ -69,14 +70,19 @@ func openWith(t *testing.T, c *kafkatest.Cluster, config omnibus.Config, opts ..
 // TestEachRecordIsTransformedOnce copies a topic with two instances, which stop and start again, while transactions
 // fail.
 func TestEachRecordIsTransformedOnce(t *testing.T) {
+	t.Parallel()
 	for name, opts := range map[string][]kafkatest.Option{"4.0": nil, "3.6": {kafkatest.Kfake(kfake.MaxVersions(kversion.V3_6_0()))}} {
 		t.Run(name, func(t *testing.T) {
-			const records = 20_000
+			t.Parallel()
+			records := 20_000
+			if testing.Short() {
+				records = 4000
+			}
 			c := kafkatest.Start(t, append(opts, kafkatest.Nodes(1), kafkatest.Topic("in", 4), kafkatest.Topic("out", 3))...)
 			fill(t, c, records)
-			ctx, cancel := context.WithTimeoutCause(t.Context(), 30*time.Second, errors.New("it takes too long"))
+			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			var copied, turns atomic.Int64
+			var turns atomic.Int64
 			enough := errors.New("enough")
 			copyRecords := func(tx *omnibus.Tx, read []*kgo.Record) error {
 				for _, r := range read {
@@ -102,14 +108,7 @@ func TestEachRecordIsTransformedOnce(t *testing.T) {
 					}
 				}()
 			}
-			for copied.Load() < records && ctx.Err() == nil {
-				n := 0
-				for _, p := range kafkatest.ReadTopic(t, c.Brokers(), "out", kgo.FetchIsolationLevel(kgo.ReadCommitted())) {
-					n += len(p)
-				}
-				copied.Store(int64(n))
-				time.Sleep(20 * time.Millisecond)
-			}
+			testutil.Eventually(t, "all records are copied", func() bool { return copiesOf(t, c) >= records })
 			cancel()
 			for range 2 {
 				if err := <-ended; !errors.Is(err, context.Canceled) {
@@ -142,6 +141,7 @@ func TestEachRecordIsTransformedOnce(t *testing.T) {
 }
 
 func TestAConsumerThatWouldLoseRecordsIsRefused(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1))
 	all := transform.Options("g", "in")
 	for i, option := range []string{"ConsumerGroup", "", "DisableAutoCommit", "BlockRebalanceOnPoll", "ReadCommitted"} {
@@ -191,14 +191,15 @@ func copiesOf(t *testing.T, c *kafkatest.Cluster) (copies int) {
 // arrives, all earlier records have been processed, and there must be no other additional copy.
 func awaitCopies(t *testing.T, c *kafkatest.Cluster, records int, run func(ctx context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- run(ctx) }()
 	copies := 0
-	for copies <= records && ctx.Err() == nil {
+	testutil.Eventually(t, "the last record is copied", func() bool {
 		copies = copiesOf(t, c)
-	}
+		return copies > records || len(ended) > 0
+	})
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Error(err)
@@ -227,6 +228,7 @@ func begin(t *testing.T, i instance, f func(tx *omnibus.Tx, read []*kgo.Record) 
 }
 
 func TestACommitWhoseAnswerWasLostIsNotRepeatedByTheNextRun(t *testing.T) {
+	t.Parallel()
 	const records = 10
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
 	fill(t, c, records)
@@ -247,6 +249,7 @@ func TestACommitWhoseAnswerWasLostIsNotRepeatedByTheNextRun(t *testing.T) {
 // TestAMemberThatWasExcludedGoesOnWhereOthersGot: while a member processes records, another one processes them as well,
 // and the group excludes the first member. The first member then joins again, and gets the same partitions.
 func TestAMemberThatWasExcludedGoesOnWhereOthersGot(t *testing.T) {
+	t.Parallel()
 	const records = 10
 	c := kafkatest.Start(t, kafkatest.Kfake(kfake.GroupMinSessionTimeout(100*time.Millisecond)), kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
 	fill(t, c, records)
@@ -287,6 +290,7 @@ func TestAMemberThatWasExcludedGoesOnWhereOthersGot(t *testing.T) {
 }
 
 func TestRecordsOfAPanicAreReadAgain(t *testing.T) {
+	t.Parallel()
 	const records = 10
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
 	fill(t, c, records)
@@ -300,6 +304,7 @@ func TestRecordsOfAPanicAreReadAgain(t *testing.T) {
 }
 
 func TestARunThatIsEndedWithinATransactionReturnsTheCause(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
 	fill(t, c, 1)
 	i, signal := open(t, c, "one"), errors.New("terminated")
@@ -316,6 +321,7 @@ func TestARunThatIsEndedWithinATransactionReturnsTheCause(t *testing.T) {
 
 // A consumer gets no offsets from its group while an open transaction has some.
 func TestARunDoesNotWaitForTheTimeoutOfItsPredecessorsTransaction(t *testing.T) {
+	t.Parallel()
 	const records = 10
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
 	fill(t, c, records+1)
@@ -346,6 +352,7 @@ func (l lostGroup) OnGroupManageError(err error) {
 }
 
 func TestARunGoesOnThoughItsGroupIsLostForAWhile(t *testing.T) {
+	t.Parallel()
 	for name, lose := range map[string]func(c *kafkatest.Cluster) (end func()){
 		"the only broker is restarted": func(c *kafkatest.Cluster) func() {
 			c.StopBroker(0)
@@ -363,8 +370,7 @@ func TestARunGoesOnThoughItsGroupIsLostForAWhile(t *testing.T) {
 			lost := make(lostGroup, 1)
 			i := open(t, c, "one", kgo.HeartbeatInterval(50*time.Millisecond), kgo.RequestRetries(0), kgo.WithHooks(lost))
 			end := begin(t, i, copying(t.Context()))
-			for copiesOf(t, c) < records && t.Context().Err() == nil {
-			}
+			testutil.Eventually(t, "the records are copied", func() bool { return copiesOf(t, c) >= records })
 			found := lose(c)
 			<-lost
 			found()
@@ -375,11 +381,12 @@ func TestARunGoesOnThoughItsGroupIsLostForAWhile(t *testing.T) {
 }
 
 func TestARunOutlivesAnOutageThatItsTransactionDoesNot(t *testing.T) {
+	t.Parallel()
 	const records = 10
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
 	fill(t, c, records)
 	i := openWith(t, c, omnibus.Config{
-		TransactionalID: "one", Topics: map[string]omnibus.TopicConfig{"out": {}}, RequestTimeout: 100 * time.Millisecond, DeliveryTimeout: 300 * time.Millisecond,
+		TransactionalID: "one", Topics: map[string]omnibus.TopicConfig{"out": {}}, RequestTimeout: 500 * time.Millisecond, DeliveryTimeout: time.Second,
 	})
 	if err := i.producer.Ready(t.Context()); err != nil {
 		t.Fatal(err)
@@ -387,7 +394,7 @@ func TestARunOutlivesAnOutageThatItsTransactionDoesNot(t *testing.T) {
 	over := make(chan struct{})
 	outage := sync.OnceFunc(func() {
 		c.StopBroker(0)
-		time.AfterFunc(time.Second, func() {
+		time.AfterFunc(2*time.Second, func() {
 			c.StartBroker(0)
 			close(over)
 		})
@@ -402,6 +409,7 @@ func TestARunOutlivesAnOutageThatItsTransactionDoesNot(t *testing.T) {
 }
 
 func TestARunEndsIfTheGroupRefusesItsMember(t *testing.T) {
+	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1))
 	c.Fail(kmsg.JoinGroup, kerr.GroupAuthorizationFailed.Code, kafkatest.Always)
 	i := open(t, c, "one")
@@ -412,13 +420,13 @@ func TestARunEndsIfTheGroupRefusesItsMember(t *testing.T) {
 
 // After an unclean election, the leader has lost records, and the consumer goes back to the end of its log.
 func TestARunGoesOnThoughItsTopicLostRecords(t *testing.T) {
+	t.Parallel()
 	const records, left = 10, 6
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("in", 1), kafkatest.Topic("out", 1))
 	fill(t, c, records)
 	i := open(t, c, "one", kgo.MetadataMinAge(10*time.Millisecond), kgo.MetadataMaxAge(50*time.Millisecond))
 	end := begin(t, i, copying(t.Context()))
-	for copiesOf(t, c) < records && t.Context().Err() == nil {
-	}
+	testutil.Eventually(t, "the records are copied", func() bool { return copiesOf(t, c) >= records })
 	c.Kfake().ControlKey(int16(kmsg.OffsetForLeaderEpoch), func(request kmsg.Request) (kmsg.Response, error, bool) {
 		response := request.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
 		partition := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()

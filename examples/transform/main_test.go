@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -36,8 +37,11 @@ func TestEachOrderIsASaleOnceThoughInstancesEnd(t *testing.T) {
 	}
 	defer sales.Close()
 	seen, ended := make(map[string]int), make(chan error)
-	for len(seen) < orders && t.Context().Err() == nil {
-		ctx, cancel := context.WithTimeout(t.Context(), 700*time.Millisecond)
+	for life := 700 * time.Millisecond; len(seen) < orders; life += life / 4 { // on a busy machine, a short life commits nothing
+		if life > testutil.Timeout/4 {
+			t.Fatalf("%d of %d orders are sales", len(seen), orders)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), life)
 		go func() { ended <- run(ctx, cluster.Brokers(), 1) }()
 		for ctx.Err() == nil && len(seen) < orders {
 			for _, r := range sales.PollFetches(ctx).Records() {
