@@ -184,6 +184,9 @@ func TestWhatCannotBeReadSaysWhy(t *testing.T) {
 
 // Java's own keytool is the reference for these formats.
 func TestStoresOfKeytool(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts Java four times")
+	}
 	tool, err := exec.LookPath("keytool")
 	if err != nil {
 		t.Skip("skipped, as this test needs keytool of Java")

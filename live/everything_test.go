@@ -50,6 +50,9 @@ func (r *rig) lookAt(counters bool) (stop func()) {
 	ended := make(chan struct{})
 	var all sync.WaitGroup
 	repeat := func(every time.Duration, look func()) {
+		if testing.Short() {
+			every *= 5
+		}
 		all.Go(func() {
 			for {
 				select {

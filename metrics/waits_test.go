@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/metrics"
 )
@@ -23,11 +24,7 @@ func block(t *testing.T, p *omnibus.Producer, topics ...string) (release func())
 			ended <- struct{}{}
 		}()
 	}
-	for deadline := time.Now().Add(4 * time.Second); p.Stats().MetadataWaiting < waiting; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%+v: want %d calls that wait", p.Stats().MetadataStats, waiting)
-		}
-	}
+	testutil.Eventually(t, "the calls wait", func() bool { return p.Stats().MetadataWaiting >= waiting })
 	return func() {
 		cancel()
 		for range topics {
@@ -40,13 +37,18 @@ func TestCallsThatWaitForATopicAreThereByTopic(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 	p := open(t, cluster, "")
 	send(t, p, 1)
+	began := time.Now()
 	release := block(t, p, "ghost", "ghost")
-	time.Sleep(50 * time.Millisecond) // until the brokers have answered that the topics do not exist
+	testutil.Eventually(t, "the brokers have answered that the topic does not exist", func() bool {
+		waits := p.Stats().TopicWaits
+		return len(waits) == 1 && waits[0].Wait == "topic"
+	})
+	least := p.Stats().TopicWaits[0].Age
 	found := gather(t, metrics.NewCollector(p))
 	if got := valueOf(t, found["omnibus_topic_waiting_callers"], "topic", "ghost", "reason", "topic"); got != 2 {
 		t.Errorf("%v calls wait, want 2", got)
 	}
-	if got := valueOf(t, found["omnibus_topic_wait_seconds"], "topic", "ghost"); got < .05 || got > 5 {
+	if got := valueOf(t, found["omnibus_topic_wait_seconds"], "topic", "ghost"); got <= 0 || got < least.Seconds() || got > time.Since(began).Seconds() {
 		t.Errorf("the first waits for %v s", got)
 	}
 	if got := valueOf(t, found["omnibus_metadata_waiting_callers"]); got != 2 {
