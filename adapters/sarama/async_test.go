@@ -99,9 +99,7 @@ func TestCloseReturnsTheErrorsThatNobodyRead(t *testing.T) {
 func TestEnoughMessagesLingerNoLonger(t *testing.T) {
 	for _, flush := range []struct{ messages, most, sent int }{{10, 0, 10}, {0, 10, 10}, {10, 50, 10}, {1, 0, 1}} {
 		synctest.Test(t, func(t *testing.T) {
-			c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Topic("orders", 3))
-			config := settings()
-			config.Net.Proxy.Enable, config.Net.Proxy.Dialer = true, dialer{c}
+			c, config := inMemory(t, kafkatest.Topic("orders", 3))
 			config.Producer.Flush.Frequency, config.Producer.Flush.Messages, config.Producer.Flush.MaxMessages = time.Hour, flush.messages, flush.most
 			p, began := newAsync(t, c.Brokers(), config), time.Now()
 			for range 2 {
@@ -119,6 +117,13 @@ func TestEnoughMessagesLingerNoLonger(t *testing.T) {
 	}
 }
 
+// inMemory starts a cluster for a test in simulated time, and returns the settings that connect to it.
+func inMemory(t *testing.T, options ...kafkatest.Option) (*kafkatest.Cluster, *sarama.Config) {
+	c, config := kafkatest.Start(t, append(options, kafkatest.InMemory())...), settings()
+	config.Net.Proxy.Enable, config.Net.Proxy.Dialer = true, dialer{c}
+	return c, config
+}
+
 // dialer connects to an in-memory cluster.
 type dialer struct{ *kafkatest.Cluster }
 
@@ -130,9 +135,7 @@ func (d dialer) DialContext(ctx context.Context, network, address string) (net.C
 
 func TestAMissingTopicHoldsUpNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Topic("orders", 1))
-		config := settings()
-		config.Net.Proxy.Enable, config.Net.Proxy.Dialer = true, dialer{c}
+		c, config := inMemory(t, kafkatest.Topic("orders", 1))
 		p := newAsync(t, c.Brokers(), config)
 		began := time.Now()
 		p.Input() <- text("missing", "a")

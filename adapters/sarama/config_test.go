@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -88,17 +89,18 @@ func TestEveryFieldIsAccountedFor(t *testing.T) {
 }
 
 func TestBrokersAreToldProducerTimeout(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Topic("orders", 1))
-	for _, timeout := range []time.Duration{200 * time.Millisecond, 5 * time.Second, 7 * time.Second, 10 * time.Second} {
-		config := settings()
-		config.Producer.Timeout = timeout
-		told := c.Observe(kafkatest.Produce, kafkatest.When(func(r kmsg.Request) bool {
-			return time.Duration(r.(*kmsg.ProduceRequest).TimeoutMillis)*time.Millisecond == timeout
-		}))
-		if _, _, err := newSync(t, c.Brokers(), config).SendMessage(text("orders", "v")); err != nil || told.Hits() != 1 {
-			t.Errorf("%v: %v, told %d times", timeout, err, told.Hits())
+	synctest.Test(t, func(t *testing.T) {
+		c, config := inMemory(t, kafkatest.Topic("orders", 1))
+		for _, timeout := range []time.Duration{200 * time.Millisecond, 5 * time.Second, 7 * time.Second, 10 * time.Second} {
+			config.Producer.Timeout = timeout
+			told := c.Observe(kafkatest.Produce, kafkatest.When(func(r kmsg.Request) bool {
+				return time.Duration(r.(*kmsg.ProduceRequest).TimeoutMillis)*time.Millisecond == timeout
+			}))
+			if _, _, err := newSync(t, c.Brokers(), config).SendMessage(text("orders", "v")); err != nil || told.Hits() != 1 {
+				t.Errorf("%v: %v, told %d times", timeout, err, told.Hits())
+			}
 		}
-	}
+	})
 }
 
 func TestSettingsMeanWhatTheyMeanToSarama(t *testing.T) {

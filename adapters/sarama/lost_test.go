@@ -3,6 +3,7 @@ package omnisarama
 import (
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -24,33 +25,34 @@ func TestLostAnswersDoubleAndReorderNothing(t *testing.T) {
 }
 
 func TestRefusedBatchesKeepTheirPlaceWhereTheLeaderAloneAcknowledges(t *testing.T) {
-	const messages = 20_000
-	c := kafkatest.Start(t, kafkatest.Topic("orders", 1))
-	config := settings()
-	config.Producer.RequiredAcks, config.Producer.Flush.Bytes = sarama.WaitForLocal, 1000 // makes many batches
-	p := newAsync(t, c.Brokers(), config)
-	c.Delay(time.Millisecond, kafkatest.Produce, kafkatest.Always) // so that more batches could be sent before the answer
-	go func() {
-		for i := range messages {
-			p.Input() <- text("orders", strconv.Itoa(i))
+	synctest.Test(t, func(t *testing.T) {
+		const messages = 20_000
+		c, config := inMemory(t, kafkatest.Topic("orders", 1))
+		config.Producer.RequiredAcks, config.Producer.Flush.Bytes = sarama.WaitForLocal, 1000 // makes many batches
+		p := newAsync(t, c.Brokers(), config)
+		c.Delay(time.Millisecond, kafkatest.Produce, kafkatest.Always) // so that more batches could be sent before the answer
+		refused := c.Fail(kafkatest.Produce, int16(sarama.ErrNotEnoughReplicas), 1)
+		go func() {
+			for i := range messages {
+				p.Input() <- text("orders", strconv.Itoa(i))
+			}
+		}()
+		for range messages {
+			if refused.Hits() == 1 {
+				refused = c.Fail(kafkatest.Produce, int16(sarama.ErrNotEnoughReplicas), 1)
+			}
+			select {
+			case <-p.Successes():
+			case err := <-p.Errors():
+				t.Fatal(err)
+			}
 		}
-	}()
-	refused := c.Fail(kafkatest.Produce, int16(sarama.ErrNotEnoughReplicas), 1)
-	for range messages {
-		if refused.Hits() == 1 {
-			refused = c.Fail(kafkatest.Produce, int16(sarama.ErrNotEnoughReplicas), 1)
+		for i, r := range c.Records("orders")[0] {
+			if string(r.Value) != strconv.Itoa(i) {
+				t.Fatalf("offset %d has message %s", i, r.Value)
+			}
 		}
-		select {
-		case <-p.Successes():
-		case err := <-p.Errors():
-			t.Fatal(err)
-		}
-	}
-	for i, r := range c.Records("orders")[0] {
-		if string(r.Value) != strconv.Itoa(i) {
-			t.Fatalf("offset %d has message %s", i, r.Value)
-		}
-	}
+	})
 }
 
 // lossy sends messages in order. It returns how many are in the topic more than once, and how many are after a later
@@ -65,12 +67,12 @@ func lossy(t *testing.T, open func([]string, *sarama.Config) (sarama.AsyncProduc
 		t.Fatal(err)
 	}
 	restarts := 0
+	lost := c.DisconnectAnswer(kafkatest.Produce, 1)
 	go func() {
 		for i := range messages {
 			p.Input() <- text("orders", strconv.Itoa(i))
 		}
 	}()
-	lost := c.DisconnectAnswer(kafkatest.Produce, 1)
 	for i := range messages {
 		if i%between == 0 && lost.Hits() == 1 {
 			restarted := c.Leader("orders", 0)

@@ -37,6 +37,7 @@ var adapted = [][2]string{
 	{`txCoordinator, _ := .*`, `txCoordinator := coordinator(t, config)`},
 	{`txCoordinator\.id`, `txCoordinator.ID()`},
 	{`validate(Producer|Consumer)Metrics\(t, \w+\)`, ``},
+	{`time\.After\(10 \* time\.Second\)`, `time.After(3 * time.Minute)`}, // deadlines, for busy machines
 }
 
 // TestSaramasOwnTestsPass runs the functional tests for producers and transactions from sarama's released module, on

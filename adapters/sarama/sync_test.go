@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -68,42 +69,43 @@ func TestEachOfManyMessagesHasItsOwnOutcome(t *testing.T) {
 }
 
 func TestErrorsAreThoseThatProgramsCompareWith(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Topic("orders", 1))
-	config := settings()
-	config.Producer.Retry.Max = 0
-	p := newSync(t, c.Brokers(), config)
-	c.Fail(kafkatest.Produce, int16(sarama.ErrTopicAuthorizationFailed), 1)
-	if _, _, err := p.SendMessage(text("orders", "v")); err != sarama.ErrTopicAuthorizationFailed {
-		t.Errorf("no right: %v", err)
-	}
-	c.Fail(kafkatest.Produce, int16(sarama.ErrNotEnoughReplicas), 1)
-	if partition, offset, err := p.SendMessage(text("orders", "v")); err != sarama.ErrNotEnoughReplicas || partition != -1 || offset != -1 {
-		t.Errorf("out of retries: %d/%d, %v", partition, offset, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, config := inMemory(t, kafkatest.Topic("orders", 1))
+		config.Producer.Retry.Max = 0
+		p := newSync(t, c.Brokers(), config)
+		c.Fail(kafkatest.Produce, int16(sarama.ErrTopicAuthorizationFailed), 1)
+		if _, _, err := p.SendMessage(text("orders", "v")); err != sarama.ErrTopicAuthorizationFailed {
+			t.Errorf("no right: %v", err)
+		}
+		c.Fail(kafkatest.Produce, int16(sarama.ErrNotEnoughReplicas), 1)
+		if partition, offset, err := p.SendMessage(text("orders", "v")); err != sarama.ErrNotEnoughReplicas || partition != -1 || offset != -1 {
+			t.Errorf("out of retries: %d/%d, %v", partition, offset, err)
+		}
 
-	within := p.(sarama.SyncProducerContext)
-	if _, _, err := within.SendMessageContext(ended(), text("orders", "v")); !errors.Is(err, sarama.ErrMessageNotSubmitted) || !errors.Is(err, context.Canceled) {
-		t.Errorf("ended before: %v", err)
-	}
-	ctx, end := context.WithCancel(t.Context())
-	swallowed := c.Swallow(kafkatest.Produce, 1)
-	go func() {
-		swallowed.Wait(t.Context(), 1)
-		end()
-	}()
-	if _, _, err := within.SendMessageContext(ctx, text("orders", "v")); err != context.Canceled {
-		t.Errorf("ended meanwhile: %v", err)
-	}
-	c.DisconnectAll(c.Leader("orders", 0))
+		within := p.(sarama.SyncProducerContext)
+		if _, _, err := within.SendMessageContext(ended(), text("orders", "v")); !errors.Is(err, sarama.ErrMessageNotSubmitted) || !errors.Is(err, context.Canceled) {
+			t.Errorf("ended before: %v", err)
+		}
+		ctx, end := context.WithCancel(t.Context())
+		swallowed := c.Swallow(kafkatest.Produce, 1)
+		go func() {
+			swallowed.Wait(t.Context(), 1)
+			end()
+		}()
+		if _, _, err := within.SendMessageContext(ctx, text("orders", "v")); err != context.Canceled {
+			t.Errorf("ended meanwhile: %v", err)
+		}
+		c.DisconnectAll(c.Leader("orders", 0))
 
-	p.Close()
-	if _, _, err := p.SendMessage(text("orders", "v")); err != sarama.ErrShuttingDown {
-		t.Errorf("closed: %v", err)
-	}
-	c.Close()
-	if _, err := NewSyncProducer(c.Brokers(), config); !errors.Is(err, sarama.ErrOutOfBrokers) {
-		t.Errorf("no broker: %v", err)
-	}
+		p.Close()
+		if _, _, err := p.SendMessage(text("orders", "v")); err != sarama.ErrShuttingDown {
+			t.Errorf("closed: %v", err)
+		}
+		c.Close()
+		if _, err := NewSyncProducer(c.Brokers(), config); !errors.Is(err, sarama.ErrOutOfBrokers) {
+			t.Errorf("no broker: %v", err)
+		}
+	})
 }
 
 func TestAClientTellsWhereTheClusterIs(t *testing.T) {
@@ -150,60 +152,65 @@ func TestInterceptorsChangeMessagesInTheirOrder(t *testing.T) {
 }
 
 func TestNoneOfManyMessagesWaitsForTheAnswerToAnother(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Nodes(2), kafkatest.Topic("orders", 2))
-	c.MoveLeader("orders", 0, 0)
-	c.MoveLeader("orders", 1, 1)
-	config := settings()
-	config.Producer.Flush.Frequency, config.Producer.Partitioner = time.Hour, sarama.NewManualPartitioner
-	p := newSync(t, c.Brokers(), config)
-	first, second := text("orders", "1"), text("orders", "2")
-	second.Partition = 1
-	silent, seen := c.Swallow(kafkatest.Produce, 1, kafkatest.OnPartition(0)), c.Observe(kafkatest.Produce, kafkatest.OnPartition(1))
-	sent := make(chan error)
-	go func() { sent <- p.SendMessages([]*sarama.ProducerMessage{first, second}) }()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // shorter than the timeout for the silent broker
-	defer cancel()
-	if err := seen.Wait(ctx, 1); err != nil {
-		t.Error(err)
-	}
-	silent.Wait(t.Context(), 1)
-	c.DisconnectAll(0)
-	if err := <-sent; err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, config := inMemory(t, kafkatest.Nodes(2), kafkatest.Topic("orders", 2))
+		c.MoveLeader("orders", 0, 0)
+		c.MoveLeader("orders", 1, 1)
+		config.Producer.Flush.Frequency, config.Producer.Partitioner = time.Hour, sarama.NewManualPartitioner
+		p := newSync(t, c.Brokers(), config)
+		first, second := text("orders", "1"), text("orders", "2")
+		second.Partition = 1
+		silent, seen := c.Swallow(kafkatest.Produce, 1, kafkatest.OnPartition(0)), c.Observe(kafkatest.Produce, kafkatest.OnPartition(1))
+		sent := make(chan error)
+		go func() { sent <- p.SendMessages([]*sarama.ProducerMessage{first, second}) }()
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // shorter than the timeout for the silent broker
+		defer cancel()
+		if err := seen.Wait(ctx, 1); err != nil {
+			t.Error(err)
+		}
+		silent.Wait(t.Context(), 1)
+		c.DisconnectAll(0)
+		if err := <-sent; err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestWithoutBrokersMessagesFailSoon(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1), kafkatest.Topic("other", 1))
-	p := newSync(t, c.Brokers(), settings())
-	if _, _, err := p.SendMessage(text("orders", "v")); err != nil {
-		t.Fatal(err)
-	}
-	c.StopBroker(0)
-	began := time.Now()
-	for _, topic := range []string{"orders", "other"} { // a known topic and an unknown one
-		if _, _, err := p.SendMessage(text(topic, "v")); !errors.Is(err, sarama.ErrOutOfBrokers) {
-			t.Errorf("%s: %v", topic, err)
+	synctest.Test(t, func(t *testing.T) {
+		c, config := inMemory(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1), kafkatest.Topic("other", 1))
+		p := newSync(t, c.Brokers(), config)
+		if _, _, err := p.SendMessage(text("orders", "v")); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if took := time.Since(began); took > 30*time.Second { // the longest wait for metadata is a minute
-		t.Errorf("it took %v", took)
-	}
+		c.StopBroker(0)
+		began := time.Now()
+		for _, topic := range []string{"orders", "other"} { // a known topic and an unknown one
+			if _, _, err := p.SendMessage(text(topic, "v")); !errors.Is(err, sarama.ErrOutOfBrokers) {
+				t.Errorf("%s: %v", topic, err)
+			}
+		}
+		if took := time.Since(began); took > 30*time.Second { // the longest wait for metadata is a minute
+			t.Errorf("it took %v", took)
+		}
+	})
 }
 
 func TestAnAcceptedMessageIsNotCalledUnsubmittedBecauseOfAnothersError(t *testing.T) {
-	c := kafkatest.Start(t, kafkatest.Topic("orders", 1))
-	p := newSync(t, c.Brokers(), settings()).(sarama.SyncProducerContext)
-	if _, _, err := p.SendMessage(text("orders", "v")); err != nil {
-		t.Fatal(err)
-	}
-	ctx, end := context.WithCancelCause(t.Context()) // like errgroup's
-	delayed := c.Delay(200*time.Millisecond, kafkatest.Produce, 1)
-	go func() {
-		delayed.Wait(t.Context(), 1)
-		end(&omnibus.RecordError{Where: "buffer", Err: omnibus.ErrBufferFull})
-	}()
-	if _, _, err := p.SendMessageContext(ctx, text("orders", "v")); errors.Is(err, sarama.ErrMessageNotSubmitted) {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, config := inMemory(t, kafkatest.Topic("orders", 1))
+		p := newSync(t, c.Brokers(), config).(sarama.SyncProducerContext)
+		if _, _, err := p.SendMessage(text("orders", "v")); err != nil {
+			t.Fatal(err)
+		}
+		ctx, end := context.WithCancelCause(t.Context()) // like errgroup's
+		delayed := c.Delay(200*time.Millisecond, kafkatest.Produce, 1)
+		go func() {
+			delayed.Wait(t.Context(), 1)
+			end(&omnibus.RecordError{Where: "buffer", Err: omnibus.ErrBufferFull})
+		}()
+		if _, _, err := p.SendMessageContext(ctx, text("orders", "v")); errors.Is(err, sarama.ErrMessageNotSubmitted) {
+			t.Error(err)
+		}
+	})
 }
