@@ -24,14 +24,7 @@ import (
 //	go test -run '^$' -bench BesideWatermill -benchtime 5000x -count 5
 func BenchmarkBesideWatermill(b *testing.B) {
 	const turns = 100
-	k := kafkatest.StartKafka(b, 1, kafkatest.FullSpeed())
-	k.CreateTopic("orders", 6, nil)
-	settings := kafka.DefaultSaramaSyncPublisherConfig()
-	settings.Producer.RequiredAcks = sarama.WaitForAll
-	publishers := both(b, k.Brokers(), settings)
-	for _, p := range publishers {
-		publish(b, p, 64, 300) // warms up the broker
-	}
+	publishers := onKafka(b)
 	for _, callers := range []int{1, 64} {
 		b.Run(fmt.Sprint("callers=", callers), func(b *testing.B) {
 			var used [2]time.Duration
@@ -51,17 +44,30 @@ func BenchmarkBesideWatermill(b *testing.B) {
 	}
 }
 
+// onKafka starts real Kafka and returns both publishers, with sarama.WaitForAll.
+func onKafka(t testing.TB) [2]message.Publisher {
+	k := kafkatest.StartKafka(t, 1, kafkatest.FullSpeed())
+	k.CreateTopic("orders", 6, nil)
+	settings := kafka.DefaultSaramaSyncPublisherConfig()
+	settings.Producer.RequiredAcks = sarama.WaitForAll
+	publishers := both(t, k.Brokers(), settings)
+	for _, p := range publishers {
+		publish(t, p, 64, 300) // warms up the broker
+	}
+	return publishers
+}
+
 // cpu returns the CPU time of this process. The broker runs in another process.
-func cpu(b *testing.B) time.Duration {
+func cpu(t testing.TB) time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		b.Fatal(err)
+		t.Fatal(err)
 	}
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // publish returns the latency of each message.
-func publish(b *testing.B, p message.Publisher, callers, each int) []time.Duration {
+func publish(t testing.TB, p message.Publisher, callers, each int) []time.Duration {
 	took := make([]time.Duration, callers*each)
 	var running sync.WaitGroup
 	for own := range slices.Chunk(took, each) {
@@ -70,7 +76,7 @@ func publish(b *testing.B, p message.Publisher, callers, each int) []time.Durati
 			for i := range own {
 				began := time.Now()
 				if err := p.Publish("orders", m); err != nil {
-					b.Error(err)
+					t.Error(err)
 					return
 				}
 				own[i] = time.Since(began)
