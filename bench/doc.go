@@ -1,6 +1,6 @@
 // Package bench has no code. It is the root of the module that measures the library against other producers, on which the
 // library itself must not depend. "make bench" builds the commands and writes docs/benchmarks.md. guard_test.go has the
-// limits that must always hold.
+// limits that "make perf" checks.
 //
 //	internal/workload   the workloads and their payloads
 //	internal/client     the clients: one file for each producer, all with the same settings

@@ -1,16 +1,18 @@
+//go:build perf
+
 package bench
 
 import (
 	"math"
-	"os/exec"
-	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/bench/internal/client"
 	"github.com/omnibus-kafka/omnibus/bench/internal/compare"
+	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
 	"github.com/omnibus-kafka/omnibus/bench/internal/measure"
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // How the guard measures. Other programs on the machine can only add CPU time, so more rounds bring the minimum closer to
@@ -44,12 +46,9 @@ func guards() []guard {
 	}
 }
 
-// TestOmnibusCostsLessThanHalfOfWhatFranzGoCosts compares the CPU time for each record, the minimum of interleaved runs, and
+// TestPerfOmnibusCostsLessThanHalfOfWhatFranzGoCosts compares the CPU time for each record, the minimum of interleaved runs, and
 // checks heap objects and memory. It builds the command, so that the measured program has no race detector and no coverage.
-func TestOmnibusCostsLessThanHalfOfWhatFranzGoCosts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
+func TestPerfOmnibusCostsLessThanHalfOfWhatFranzGoCosts(t *testing.T) {
 	plan := compare.Plan{Candidates: contest(t), Rounds: guardRounds, Records: guardRecords, Span: guardSpan}
 	var results []measure.Result
 	var summaries []compare.Summary
@@ -108,16 +107,45 @@ func tooDear(summaries []compare.Summary) (found []guard) {
 	return found
 }
 
-// contest returns the two clients, in a newly built bench command.
-func contest(t *testing.T) []compare.Candidate {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "bench")
-	if runtime.GOOS == "windows" {
-		program += ".exe"
+// TestPerfOneSynchronousCallerCostsLessThanWithFranzGo compares the CPU time for each record of one goroutine that waits for
+// each acknowledgement, on real Kafka. Both clients have their defaults, which include acks=all.
+func TestPerfOneSynchronousCallerCostsLessThanWithFranzGo(t *testing.T) {
+	const warmUp, rounds, records, ratioMax = 20_000, 20, 2000, 0.7
+	w, err := workload.Find("L")
+	if err != nil {
+		t.Fatal(err)
 	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-race=false", "-cover=false", "-o", program, "./cmd/bench")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	w.Defaults, w.Partitions = true, 1
+	k := kafkatest.StartKafka(t, 1, kafkatest.FullSpeed())
+	k.CreateTopic("orders", w.Partitions, nil)
+	target := client.Target{Brokers: k.Brokers(), Topics: []string{"orders"}, Load: w, Data: workload.NewData(w, 1)}
+	var drivers [2]drive.Driver
+	for i, name := range []string{"omnibus", "franz-go"} {
+		maker, err := client.Find(client.Makers(), name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if drivers[i], err = drive.InProcess(maker).Start(t.Context(), target); err != nil {
+			t.Fatal(err)
+		}
+		defer drivers[i].Close()
+		if _, err := drivers[i].Drive(t.Context(), warmUp); err != nil { // the broker's JIT compiler needs that many requests
+			t.Fatal(err)
+		}
 	}
-	return []compare.Candidate{{Name: "omnibus", Program: program}, {Name: "franz-go", Program: program}}
+	least := [2]time.Duration{math.MaxInt64, math.MaxInt64}
+	for range rounds {
+		for i, driver := range drivers {
+			figures, err := driver.Drive(t.Context(), records)
+			if err != nil {
+				t.Fatal(err)
+			}
+			least[i] = min(least[i], (figures.User+figures.System)/records)
+		}
+	}
+	ratio := float64(least[0]) / float64(least[1])
+	t.Logf("CPU time a record: omnibus %v, franz-go %v, ratio %.2f", least[0], least[1], ratio)
+	if ratio > ratioMax {
+		t.Errorf("one caller needs %.2f of franz-go's CPU time, wanted at most %.2f", ratio, ratioMax)
+	}
 }

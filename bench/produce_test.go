@@ -1,3 +1,5 @@
+//go:build perf
+
 package bench
 
 import (
@@ -8,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -46,17 +47,14 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestProduceFromAFileKeepsUpWithTheLibrary runs both in processes of their own, in turns, with the same broker, and
+// TestPerfProduceFromAFileKeepsUpWithTheLibrary runs both in processes of their own, in turns, with the same broker, and
 // compares the CPU time for each record. The library has the lines in memory when the measurement begins. For the command
 // the whole process is measured.
 //
 // Wall time would depend on the machine: the command has one more busy goroutine, so it loses more when other programs run. CPU
 // time also increases then, because the caches are shared. So the runs are short, so that some of them are hardly disturbed, and
 // a bad ratio fails the test only if it persists over many rounds. A command that really costs more does so in all of them.
-func TestProduceFromAFileKeepsUpWithTheLibrary(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute, and some minutes on a busy machine")
-	}
+func TestPerfProduceFromAFileKeepsUpWithTheLibrary(t *testing.T) {
 	broker, err := nullack.Listen(nullack.Config{Topics: []nullack.Topic{{Name: commandTopic, Partitions: 6}}})
 	if err != nil {
 		t.Fatal(err)
@@ -159,19 +157,4 @@ func writeLines(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return path
-}
-
-// buildCommand builds omnibus and returns its path.
-func buildCommand(t testing.TB) string {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "omnibus")
-	if runtime.GOOS == "windows" {
-		program += ".exe"
-	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", program, "./cmd/omnibus")
-	build.Dir = ".." // its go.mod has the command's dependencies
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", build, err, out)
-	}
-	return program
 }

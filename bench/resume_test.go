@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -61,4 +62,19 @@ func writeKeyed(b *testing.B, path string) {
 	if err := w.Flush(); err != nil {
 		b.Fatal(err)
 	}
+}
+
+// buildCommand builds omnibus and returns its path.
+func buildCommand(t testing.TB) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "omnibus")
+	if runtime.GOOS == "windows" {
+		program += ".exe"
+	}
+	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", program, "./cmd/omnibus")
+	build.Dir = ".." // its go.mod has the command's dependencies
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", build, err, out)
+	}
+	return program
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
 	"github.com/omnibus-kafka/omnibus/bench/internal/nullack"
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const (
@@ -86,23 +87,19 @@ func deliver(t *testing.T, contender drive.Contender, w workload.Workload, data 
 		t.Fatal(err)
 	}
 	defer driver.Close()
-	if _, err := driver.WarmUp(t.Context(), warmUp); err != nil {
-		t.Fatal(err)
+	// A client's default may be acks=0. Then the warm-up's records could arrive at any time, and be counted with the others.
+	if !w.Defaults {
+		if _, err := driver.WarmUp(t.Context(), warmUp); err != nil {
+			t.Fatal(err)
+		}
 	}
-	look := func() (nullack.Counts, error) { return broker.Counts(), nil }
-	before, err := nullack.Settled(look)
-	if err != nil {
-		t.Fatal(err)
-	}
+	before := broker.Counts()
 	figures, err := driver.Drive(t.Context(), records)
 	if err != nil {
 		t.Fatal(err)
 	}
-	after, err := nullack.Settled(look)
-	if err != nil {
-		t.Fatal(err)
-	}
-	counts := after.Less(before)
+	testutil.Eventually(t, "the broker has counted all records", func() bool { return broker.Counts().Less(before).Records >= records })
+	counts := broker.Counts().Less(before)
 	if counts.Records != records {
 		t.Errorf("the broker counted %d of %d records", counts.Records, records)
 	}

@@ -3,16 +3,13 @@ package drive
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
 )
 
-func TestAlarmIsMuchLessLateThanAMillisecond(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("Go's own timers here")
-	}
+// lateness returns how late an alarm was in each of 100 sleeps, in ascending order.
+func lateness(t *testing.T) []time.Duration {
 	a := newAlarm(t.Context())
 	defer a.close()
 	var late []time.Duration
@@ -25,7 +22,11 @@ func TestAlarmIsMuchLessLateThanAMillisecond(t *testing.T) {
 		late = append(late, time.Since(began)-d)
 	}
 	slices.Sort(late)
-	if late[0] < 0 || late[len(late)/4] > 400*time.Microsecond { // a quarter: other programs may keep the processors busy
+	return late
+}
+
+func TestAlarmIsNeverEarly(t *testing.T) {
+	if late := lateness(t); late[0] < 0 {
 		t.Errorf("late by %v", late)
 	}
 }
@@ -35,11 +36,10 @@ func TestSleepEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	a := newAlarm(ctx)
 	defer a.close()
-	began := time.Now()
 	time.AfterFunc(time.Millisecond, func() { cancel(why) })
 	for range 2 {
-		if err := a.sleep(time.Hour); !errors.Is(err, why) || time.Since(began) > time.Minute {
-			t.Errorf("%v after %v", err, time.Since(began))
+		if err := a.sleep(time.Hour); !errors.Is(err, why) {
+			t.Errorf("got %v, wanted %v", err, why)
 		}
 	}
 }

@@ -154,12 +154,18 @@ func TestAnotherProcessIsSeenAsItSeesItself(t *testing.T) {
 	if PeakRSS(pid) == 0 {
 		t.Skip("there is no /proc")
 	}
-	own, err := usageNow()
-	if err != nil {
-		t.Fatal(err)
+	own := func() time.Duration {
+		u, err := usageNow()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return u.user + u.system
 	}
+	before := own()
 	user, system, err := CPUTime(pid)
-	if err != nil || (user+system-own.user-own.system).Abs() > 100*time.Millisecond {
-		t.Errorf("%v and %v, %v; the process itself says %v and %v", user, system, err, own.user, own.system)
+	after := own()
+	const rounding = 2 * tick // each of the two times is in whole ticks
+	if err != nil || user+system < before-rounding || user+system > after+rounding {
+		t.Errorf("%v and %v, %v; the process itself says %v before and %v after", user, system, err, before, after)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus/bench/internal/floor"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -48,16 +49,14 @@ func open(t *testing.T, c *kafkatest.Cluster, change func(*floor.Config), topics
 // await waits for n outcomes.
 func (o *outcomes) await(t *testing.T, n int64) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); o.told.Load() < n; {
+	testutil.Eventually(t, fmt.Sprint(n, " outcomes are reported"), func() bool {
 		select {
 		case err := <-o.broken:
 			t.Fatal(err)
-		case <-time.After(time.Millisecond):
+		default:
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d of %d outcomes were told", o.told.Load(), n)
-		}
-	}
+		return o.told.Load() >= n
+	})
 	if o.told.Load() != n || o.failed.Load() != 0 {
 		t.Fatalf("%d outcomes, %d of them failures, wanted %d without a failure", o.told.Load(), o.failed.Load(), n)
 	}
@@ -65,6 +64,7 @@ func (o *outcomes) await(t *testing.T, n int64) {
 
 func TestEveryRecordArrivesOnceInOrder(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("one", 3), kafkatest.Topic("two", 2))
+	began := time.Now().Truncate(time.Millisecond)
 	p, o := open(t, c, nil, "one", "two")
 	const senders, each = 4, 5000
 	for topic := range 2 { // one topic at a time, because this broker answers for the topics of a request in any order
@@ -96,7 +96,7 @@ func TestEveryRecordArrivesOnceInOrder(t *testing.T) {
 				if last[string(r.Key)] >= string(r.Value) {
 					t.Fatalf("%s: %s comes after %s", topic, r.Value, last[string(r.Key)])
 				}
-				if age := time.Since(r.Timestamp); age < 0 || age > time.Minute {
+				if r.Timestamp.Before(began) || r.Timestamp.After(time.Now()) {
 					t.Fatalf("%s: the timestamp is %v", topic, r.Timestamp)
 				}
 				last[string(r.Key)] = string(r.Value)
@@ -160,7 +160,7 @@ func TestLostConnectionIsTold(t *testing.T) {
 	c.DisconnectAll(0)
 	select {
 	case <-o.broken:
-	case <-time.After(10 * time.Second):
+	case <-time.After(testutil.Timeout):
 		t.Error("nobody was told")
 	}
 }

@@ -7,19 +7,16 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestEachProcessorHasASpinnerBehindAllOthersUntilTheInputEnds(t *testing.T) {
 	in, end := io.Pipe()
-	ended := make(chan error)
+	defer end.Close()
+	ended := make(chan error, 1)
 	go func() { ended <- StayAwake(in) }()
-	for began := time.Now(); idlers(t) < runtime.NumCPU(); runtime.Gosched() {
-		if time.Since(began) > 10*time.Second {
-			t.Errorf("%d threads of the idle class, wanted %d", idlers(t), runtime.NumCPU())
-			break
-		}
-	}
+	testutil.Eventually(t, "each processor has a thread of the idle class", func() bool { return idlers(t) >= runtime.NumCPU() })
 	end.Close()
 	if err := <-ended; err != nil {
 		t.Error(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/bench/internal/nullack"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func listen(t *testing.T, nodes int) *nullack.Broker {
@@ -146,7 +147,7 @@ func TestEveryVersionOfProduceIsAnswered(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	conn.SetDeadline(time.Now().Add(testutil.Timeout))
 	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID("test"))
 
 	var described kmsg.MetadataResponse
@@ -218,7 +219,7 @@ func TestNonsenseEndsTheConnection(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		conn.SetDeadline(time.Now().Add(10 * time.Second))
+		conn.SetDeadline(time.Now().Add(testutil.Timeout))
 		io.WriteString(conn, sent)
 		if n, err := conn.Read(make([]byte, 1)); n != 0 || err == nil {
 			t.Errorf("%s: was answered", name)
