@@ -6,8 +6,8 @@
 //	internal/client     the clients: one file for each producer, all with the same settings
 //	internal/floor      the reference: about the least that a program can do for the same bytes
 //	internal/java       Kafka's own producer, in a process of its own
-//	rivals              sarama and kafka-go: a module and a command of their own
-//	rivals/librdkafka   librdkafka through confluent-kafka-go, with cgo: likewise
+//	rivals              sarama and kafka-go: a command of their own
+//	rivals/librdkafka   librdkafka through confluent-kafka-go, with cgo: a module and a command of its own
 //	internal/nullack    a broker that answers at once, in a process of its own
 //	internal/line       distance, width and loss between client and broker
 //	internal/cluster    real Kafka, which cmd/kafka runs

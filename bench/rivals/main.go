@@ -1,5 +1,5 @@
-// Command bench-rivals is the bench command with clients written in Go that the bench module should not depend on. "bench
-// compare", in the program beside it, runs it for these clients.
+// Command bench-rivals is the bench command with sarama and kafka-go, whose code should not be in the other clients'
+// processes. "bench compare", in the program beside it, runs it for these clients.
 package main
 
 import (
