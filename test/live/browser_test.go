@@ -12,6 +12,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // picturesVariable is the directory for screenshots of the tested pages.
@@ -41,7 +43,8 @@ func browser(t *testing.T, language string) *tab {
 		missing(t, "chromium is missing: install Debian's package chromium")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
-		chromedp.Flag("lang", language), chromedp.Flag("accept-lang", language), chromedp.WindowSize(1280, 900))
+		chromedp.Flag("lang", language), chromedp.Flag("accept-lang", language), chromedp.WindowSize(1280, 900),
+		chromedp.StartTimeout(testutil.Timeout), chromedp.WSURLReadTimeout(testutil.Timeout))
 	allocated, end := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(end)
 	ctx, cancel := chromedp.NewContext(allocated)
@@ -90,18 +93,28 @@ func (t *tab) value(expression string) float64 {
 func (t *tab) says(selector, pattern string) string {
 	t.Helper()
 	wanted, text := regexp.MustCompile(pattern), ""
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	defer func() {
+		if !wanted.MatchString(text) {
+			t.Logf("%s says %q", selector, text)
+		}
+	}()
+	testutil.Eventually(t.T, selector+" says "+pattern, func() bool {
 		var err error
 		text, err = chromedp.Run(t.ctx, chromedp.Evaluate[string]("document.querySelector("+strconv.Quote(selector)+")?.innerText ?? ''"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if wanted.MatchString(text) {
-			return text
-		}
-	}
-	t.Fatalf("%s says %q, and not %s", selector, text, pattern)
-	return ""
+		return wanted.MatchString(text)
+	})
+	return text
+}
+
+// firstPaint waits until the page is painted, and returns when that was, in milliseconds after the navigation.
+func (t *tab) firstPaint() float64 {
+	t.Helper()
+	const paint = "performance.getEntriesByName('first-contentful-paint')[0]?.startTime ?? -1"
+	testutil.Eventually(t.T, "the page is painted", func() bool { return t.value(paint) >= 0 })
+	return t.value(paint)
 }
 
 // emulate sets a media feature of the browser, such as a preference of its user.

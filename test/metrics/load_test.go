@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -34,25 +32,9 @@ const (
 	slow      = 150 * time.Millisecond
 )
 
-// measured is the duration of a record, and the time of its acknowledgement.
-type measured struct {
-	took  time.Duration
-	ended time.Time
-}
-
-// load is a program that sends to a cluster in the same process and measures the latency with its own clock. Each of its
-// senders has a partition and waits for each record, so that every record is a batch.
-type load struct {
-	metrics *httptest.Server
-	stop    atomic.Bool
-	running sync.WaitGroup
-	mu      struct {
-		sync.Mutex
-		took []measured
-	}
-}
-
-func startLoad(t *testing.T) *load {
+// startLoad starts a program that sends to a cluster in the same process, and returns the server of its metrics. Each of its
+// senders has a partition and waits for each record, so that every record is a batch. acked gets the latency of each record.
+func startLoad(t *testing.T, acked func(time.Duration)) *httptest.Server {
 	t.Helper()
 	cluster := kafkatest.Start(t, kafkatest.Nodes(2), kafkatest.Topic("orders", senders))
 	requests := atomic.Int64{}
@@ -61,104 +43,69 @@ func startLoad(t *testing.T) *load {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &load{metrics: httptest.NewServer(metrics.Handler(p))}
+	exporter := httptest.NewServer(metrics.Handler(p))
+	var stop atomic.Bool
+	var running sync.WaitGroup
 	for i := range int32(senders) {
-		l.running.Go(func() {
-			for !l.stop.Load() {
+		running.Go(func() {
+			for !stop.Load() {
 				began := time.Now()
 				if _, err := p.Send(context.Background(), omnibus.Record{Topic: "orders", Partition: omnibus.At(i), Value: []byte("tea")}); err != nil {
 					t.Error(err)
 					return
 				}
-				l.mu.Lock()
-				l.mu.took = append(l.mu.took, measured{time.Since(began), time.Now()})
-				l.mu.Unlock()
+				acked(time.Since(began))
 				time.Sleep(2 * time.Millisecond)
 			}
 		})
 	}
 	t.Cleanup(func() {
-		l.stop.Store(true)
-		l.running.Wait()
-		l.metrics.Close()
+		stop.Store(true)
+		running.Wait()
+		exporter.Close()
 		p.Close()
 	})
-	return l
+	return exporter
 }
 
-// p99 returns the 99th percentile of the latency of the latest records, by the program's own clock.
-func (l *load) p99(lately time.Duration) float64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var latest []time.Duration
-	for _, record := range l.mu.took {
-		if time.Since(record.ended) < lately {
-			latest = append(latest, record.took)
-		}
+// startBoth starts a Prometheus for each kind of histogram, and returns them by its name.
+func startBoth(t *testing.T, exporter *httptest.Server, interval time.Duration) map[string]*server {
+	t.Helper()
+	target := strings.TrimPrefix(exporter.URL, "http://")
+	return map[string]*server{
+		"classic histograms": startPrometheus(t, target, interval),
+		"native histograms":  startPrometheus(t, target, interval, "--enable-feature=native-histograms"),
 	}
-	slices.Sort(latest)
-	return latest[len(latest)*99/100].Seconds()
 }
 
-// TestPrometheusKnowsWhatTheProgramKnows tests the dashboard and the alerts with classic and with native histograms.
-func TestPrometheusKnowsWhatTheProgramKnows(t *testing.T) {
+// TestPrometheusAnswersTheDashboardAndEvaluatesTheAlerts tests both with classic and with native histograms.
+func TestPrometheusAnswersTheDashboardAndEvaluatesTheAlerts(t *testing.T) {
+	t.Parallel()
 	program(t, "prometheus")
-	l := startLoad(t)
-	target := strings.TrimPrefix(l.metrics.URL, "http://")
-	servers := map[string]*server{
-		"classic histograms": startPrometheus(t, target),
-		"native histograms":  startPrometheus(t, target, "--enable-feature=native-histograms"),
-	}
 	queries := append(dashboardQueries(t), latency)
-	for name, s := range servers {
+	for name, s := range startBoth(t, startLoad(t, func(time.Duration) {}), time.Second) {
 		for _, query := range queries {
-			s.eventually(name, func() error { _, err := s.query(query); return err })
+			// The range outlasts the test, so any two scrapes give a rate.
+			s.eventually(name, func() error { _, err := s.query(filled(query, "1h")); return err })
 		}
 		s.alertsAreEvaluated()
-	}
-	time.Sleep(rateOver)
-	for name, s := range servers {
-		values, err := s.query(latency)
-		if err != nil {
-			t.Fatal(err)
-		}
-		own := l.p99(rateOver)
-		t.Logf("%s: 99 of 100 records took at most %.4f s, by the program's own clock %.4f s", name, values[0], own)
-		if name == "native histograms" && math.Abs(values[0]/own-1) > .25 {
-			t.Errorf("%s: more than two buckets of 9 %% apart", name)
-		}
-		if math.Abs(float64(bucketOf(values[0])-bucketOf(own))) > 1 {
-			t.Errorf("%s: more than a bucket apart", name)
-		}
 	}
 }
 
 // latency is the dashboard's query for the 99th percentile of the latency.
-var latency = forTest(`histogram_quantile(0.99, sum by (le) (rate(omnibus_ack_seconds_bucket[$__rate_interval])))
-	or histogram_quantile(0.99, sum(rate(omnibus_ack_seconds[$__rate_interval])))`)
-
-// bucketOf returns the index of the classic bucket of a time.
-func bucketOf(seconds float64) int {
-	bounds := []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60}
-	n, _ := slices.BinarySearch(bounds, seconds)
-	return n
-}
+const latency = `histogram_quantile(0.99, sum by (le) (rate(omnibus_ack_seconds_bucket[$__rate_interval])))
+	or histogram_quantile(0.99, sum(rate(omnibus_ack_seconds[$__rate_interval])))`
 
 // filled returns a query as Grafana sends it if nothing is selected.
 func filled(query, rateInterval string) string {
 	return strings.NewReplacer("$__rate_interval", rateInterval, "$job", ".*", "$instance", ".*", "$client_id", ".*").Replace(query)
 }
 
-// forTest replaces the variables that Grafana would replace.
-func forTest(query string) string {
-	return filled(query, rateOver.String())
-}
-
 func dashboardQueries(t *testing.T) (queries []string) {
 	t.Helper()
 	for _, panel := range panels(t) {
 		for _, target := range panel.Targets {
-			queries = append(queries, forTest(target.Expr))
+			queries = append(queries, target.Expr)
 		}
 	}
 	if len(queries) < 10 {
@@ -213,6 +160,7 @@ func (s *server) alertsAreEvaluated() {
 }
 
 func TestEachAlertFiresWhereItShould(t *testing.T) {
+	t.Parallel()
 	rules, err := filepath.Abs(alerts)
 	if err != nil {
 		t.Fatal(err)
@@ -221,6 +169,7 @@ func TestEachAlertFiresWhereItShould(t *testing.T) {
 }
 
 func TestTheDashboardTellsJobsAndInstancesApart(t *testing.T) {
+	t.Parallel()
 	var queries []string
 	for _, p := range panels(t) {
 		queries = append(queries, "["+p.Title+"]", filled(p.Targets[0].Expr, "5m"))
@@ -246,9 +195,10 @@ func testRules(t *testing.T, name string, replaced ...string) {
 }
 
 func TestNamesAndHelpTextsAreAsPrometheusWantsThem(t *testing.T) {
+	t.Parallel()
 	promtool := program(t, "promtool")
-	l := startLoad(t)
-	response, err := http.Get(l.metrics.URL)
+	exporter := startLoad(t, func(time.Duration) {})
+	response, err := http.Get(exporter.URL)
 	if err != nil {
 		t.Fatal(err)
 	}

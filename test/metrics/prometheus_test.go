@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -14,15 +13,13 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const (
 	alerts    = "../../docs/monitoring/omnibus-alerts.yml"
 	dashboard = "../../docs/monitoring/omnibus-dashboard.json"
-	// scrapeEvery is the scrape interval of Prometheus, rateOver the range of its rates.
-	scrapeEvery = "200ms"
-	rateOver    = 3 * time.Second
-	patience    = 20 * time.Second
 )
 
 // program returns the path of a program of Prometheus. If it is missing, the test is skipped, or fails with CI=true.
@@ -45,8 +42,9 @@ type server struct {
 	url string
 }
 
-// startPrometheus starts a Prometheus that scrapes one target. flags are additional.
-func startPrometheus(t *testing.T, target string, flags ...string) *server {
+// startPrometheus starts a Prometheus that scrapes one target. The interval is also the timeout of a scrape. flags are
+// additional.
+func startPrometheus(t *testing.T, target string, interval time.Duration, flags ...string) *server {
 	t.Helper()
 	path, dir := program(t, "prometheus"), t.TempDir()
 	rules, err := filepath.Abs(alerts)
@@ -57,12 +55,12 @@ func startPrometheus(t *testing.T, target string, flags ...string) *server {
 global: {scrape_interval: %[1]s, scrape_timeout: %[1]s, evaluation_interval: %[1]s}
 rule_files: [%[2]q]
 scrape_configs: [{job_name: shop, static_configs: [{targets: [%[3]q]}]}]
-`, scrapeEvery, rules, target)
+`, interval, rules, target)
 	file := filepath.Join(dir, "prometheus.yml")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	address := freeAddress(t)
+	address := testutil.FreeAddr(t) // Prometheus does not report a port that it chooses
 	command := exec.CommandContext(t.Context(), path, append(flags, "--config.file="+file, "--storage.tsdb.path="+filepath.Join(dir, "data"),
 		"--web.listen-address="+address, "--log.level=warn")...)
 	var said bytes.Buffer
@@ -89,30 +87,19 @@ scrape_configs: [{job_name: shop, static_configs: [{targets: [%[3]q]}]}]
 	return s
 }
 
-// freeAddress returns an address on which nothing listens. The port must be chosen here, because Prometheus does not
-// report the port that it uses.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().String()
-}
-
-// eventually calls ask until it returns no error.
+// eventually calls ask until it returns no error. If the test fails, it logs the last error.
 func (s *server) eventually(what string, ask func() error) {
 	s.Helper()
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		err := ask()
-		if err == nil {
-			return
+	var err error
+	defer func() {
+		if err != nil {
+			s.Log(err)
 		}
-		if time.Since(began) > patience {
-			s.Fatalf("%s: not within %v: %v", what, patience, err)
-		}
-	}
+	}()
+	testutil.Eventually(s.T, what, func() bool {
+		err = ask()
+		return err == nil
+	})
 }
 
 // get decodes the data of a response.

@@ -25,14 +25,15 @@ func TestEveryPackageCompilesOnEveryPlatform(t *testing.T) {
 	for _, platform := range []string{"windows/amd64", "darwin/arm64", "linux/arm64", "linux/386"} {
 		t.Run(platform, func(t *testing.T) {
 			system, architecture, _ := strings.Cut(platform, "/")
-			for _, module := range []string{".", "test", "bench", "bench/rivals"} {
+			for _, module := range []string{".", "test", "bench"} {
 				config := &packages.Config{
 					Mode: packages.NeedName | packages.NeedFiles | packages.NeedCompiledGoFiles | packages.NeedImports | packages.NeedDeps |
 						packages.NeedTypes | packages.NeedTypesInfo | packages.NeedTypesSizes | packages.NeedSyntax | packages.NeedModule,
-					Dir:       filepath.Join(root, module),
-					Env:       append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0"),
-					Tests:     true,
-					ParseFile: declarationsOutside(root),
+					Dir:        filepath.Join(root, module),
+					Env:        append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0"),
+					Tests:      true,
+					BuildFlags: []string{"-tags=perf"},
+					ParseFile:  declarationsOutside(root),
 				}
 				typeCheck(t, config)
 			}

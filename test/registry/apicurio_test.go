@@ -3,12 +3,12 @@ package registry
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -16,8 +16,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/registry"
 )
 
@@ -179,12 +179,7 @@ func newServer(t *testing.T) *server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer free.Close()
-	s := &server{port: free.Addr().(*net.TCPAddr).Port, dir: dir, out: filepath.Join(dir, "out.txt")}
+	s := &server{port: testutil.FreePort(t), dir: dir, out: filepath.Join(dir, "out.txt")}
 	// The shell kills the server when its own input ends, that is, when this process ends for whatever reason.
 	s.run = exec.Command("sh", "-c", `"$@" </dev/null & server=$!; cat >/dev/null; kill -9 $server; wait $server`, "sh",
 		"java", "-XX:TieredStopAtLevel=1", "-Xmx256m", "-Dquarkus.http.host=127.0.0.1", fmt.Sprintf("-Dquarkus.http.port=%d", s.port),
@@ -211,16 +206,17 @@ func (s *server) start(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.run = again
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
-	for !s.answers(ctx) {
-		select {
-		case <-ctx.Done():
+	ready := false
+	defer func() {
+		if !ready {
 			said, _ := os.ReadFile(s.out)
-			t.Fatalf("Apicurio does not answer:\n%s", said)
-		case <-time.After(100 * time.Millisecond):
+			t.Logf("Apicurio's output:\n%s", said)
 		}
-	}
+	}()
+	testutil.Eventually(t, "Apicurio answers", func() bool { return s.answers(ctx) })
+	ready = true
 }
 
 // answers reports whether this process is ready. Its output must name the port, so that it cannot be another one.
@@ -256,7 +252,7 @@ func (s *server) stop() {
 
 func (s *server) client(t *testing.T, config registry.Config) *registry.Client {
 	t.Helper()
-	config.URLs = []string{s.url()}
+	config.URLs, config.Timeout = []string{s.url()}, cmp.Or(config.Timeout, testutil.Timeout)
 	c, err := registry.New(config)
 	if err != nil {
 		t.Fatal(err)

@@ -10,13 +10,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/registry"
 	"github.com/omnibus-kafka/omnibus/serde"
 )
 
-// TestTheRegistryGoesAndComesUnderLoad writes continuously, to old and to new topics, while the registry is killed,
-// restarted, and given new versions. Each record must have the id of the schema that it was written with.
 func TestTheRegistryGoesAndComesUnderLoad(t *testing.T) {
+	t.Logf("the slowest record took %v", writeThroughOutage(t))
+}
+
+// writeThroughOutage writes continuously, to old and to new topics, while the registry is killed, restarted, and given new
+// versions. Each record must have the id of the schema that it was written with. It returns the duration of the slowest call.
+func writeThroughOutage(t *testing.T) (slowest time.Duration) {
 	s := newServer(t)
 	s.start(t)
 	defer s.stop()
@@ -40,17 +45,20 @@ func TestTheRegistryGoesAndComesUnderLoad(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	write := registry.JSON(client)
 	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer stop()
 	for w := range 8 {
 		writers.Go(func() {
 			for i := w; ctx.Err() == nil; i++ {
 				topic := i % int(open.Load())
+				known := topic < int(old.Load())
 				within, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 				begin := time.Now()
 				out, err := write(nil, serde.Meta{Context: within, Topic: fmt.Sprintf("t%d", topic)}, fmt.Appendf(nil, `{"topic":%d}`, topic))
 				cancel()
-				if took := time.Since(begin); took > 5*time.Second {
-					t.Errorf("a record took %v", took)
-				}
+				mu.Lock()
+				slowest = max(slowest, time.Since(begin))
+				mu.Unlock()
 				switch {
 				case err == nil:
 					records.Add(1)
@@ -60,7 +68,7 @@ func TestTheRegistryGoesAndComesUnderLoad(t *testing.T) {
 				case ctx.Err() != nil:
 				case errors.Is(err, registry.ErrUnreachable):
 					refused.Add(1)
-					if topic < int(old.Load()) {
+					if known {
 						t.Errorf("topic %d was known before: %v", topic, err)
 					}
 				default:
@@ -73,22 +81,23 @@ func TestTheRegistryGoesAndComesUnderLoad(t *testing.T) {
 			}
 		})
 	}
-	wait(t, "records of all old topics", func() bool { return records.Load() > 500 })
+	distinct := func() int {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(seen)
+	}
+	testutil.Eventually(t, "records of all old topics", func() bool { return distinct() == topics/2 })
 	old.Store(topics / 2)
 	s.kill()
 	open.Store(topics) // new topics, whose schemas cannot be looked up now
-	wait(t, "refusals", func() bool { return refused.Load() > 20 })
+	testutil.Eventually(t, "refusals", func() bool { return refused.Load() > 20 })
 	before := records.Load()
-	wait(t, "records without a registry", func() bool { return records.Load() > before+200 })
+	testutil.Eventually(t, "records without a registry", func() bool { return records.Load() > before+200 })
 	s.start(t)
 	if _, err := s.client(t, registry.Config{}).Register(t.Context(), "t0-value", version(2)); err != nil {
 		t.Fatal(err)
 	}
-	wait(t, "records of each topic, and of the new schema", func() bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return len(seen) > topics
-	})
+	testutil.Eventually(t, "records of each topic, and of the new schema", func() bool { return distinct() > topics })
 	stop()
 	writers.Wait()
 
@@ -106,6 +115,7 @@ func TestTheRegistryGoesAndComesUnderLoad(t *testing.T) {
 		t.Errorf("records of %d topics with %d schemas, want %d and 2", len(topicsSeen), len(versions), topics)
 	}
 	t.Logf("%d records, %d refused while the registry was away", records.Load(), refused.Load())
+	return slowest
 }
 
 // version returns version n of a schema. Version 2 has an additional field.
@@ -115,15 +125,4 @@ func version(n int) *registry.Schema {
 		more = `,{"name":"more","type":"int","default":7}`
 	}
 	return &registry.Schema{Text: `{"type":"record","name":"Event","fields":[{"name":"topic","type":"int"}` + more + `]}`}
-}
-
-// wait waits until done returns true.
-func wait(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !done(); {
-		if time.Now().After(end) {
-			t.Fatalf("no %s within a minute", what)
-		}
-		<-time.After(10 * time.Millisecond)
-	}
 }

@@ -12,12 +12,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	_ "modernc.org/sqlite" // the driver for database/sql
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
@@ -39,11 +39,13 @@ func TestMain(m *testing.M) {
 }
 
 func open(path string) (*sql.DB, error) {
-	return sql.Open("sqlite", "file:"+path+"?_pragma=journal_mode(wal)&_pragma=busy_timeout(5000)&_txlock=immediate")
+	return sql.Open("sqlite", fmt.Sprintf("file:%s?_pragma=journal_mode(wal)&_pragma=busy_timeout(%d)&_txlock=immediate",
+		path, testutil.Timeout.Milliseconds()))
 }
 
 // TestCommittedRowsArriveOnceThoughTheRelayIsKilled writes the number of each transaction as an event for each key.
 func TestCommittedRowsArriveOnceThoughTheRelayIsKilled(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("it waits for killed relays to be given up")
 	}
@@ -64,7 +66,7 @@ func TestCommittedRowsArriveOnceThoughTheRelayIsKilled(t *testing.T) {
 	const kills, each, keys = 6, 40, 5
 	sent := 0
 	for range kills {
-		relay := exec.Command(os.Args[0])
+		relay := exec.CommandContext(t.Context(), os.Args[0])
 		relay.Env = append(os.Environ(), relayOf+"="+broker.Addr()+" "+path)
 		relay.Stderr = os.Stderr
 		if err := relay.Start(); err != nil {
@@ -103,6 +105,7 @@ func TestCommittedRowsArriveOnceThoughTheRelayIsKilled(t *testing.T) {
 // sequence was reset, as users do when they empty it. The positions of the earlier rows are still stored, because the
 // first one waits for its topic.
 func TestRowsWithTheIDsOfEarlierOnesAreSent(t *testing.T) {
+	t.Parallel()
 	for name, again := range map[string]string{
 		"made anew":      `drop table omnibus_outbox`,
 		"without its id": `delete from omnibus_outbox; delete from sqlite_sequence where name = 'omnibus_outbox'`,
@@ -165,8 +168,8 @@ func TestATableThatGivesIDsAgainIsRefused(t *testing.T) {
 	if err := sqloutbox.DefaultTable.Create(t.Context(), db, sqloutbox.LayoutRecord); err != nil {
 		t.Fatal(err)
 	}
-	r := &sqloutbox.Relay{DB: db, Config: omnibus.Config{Brokers: []string{"127.0.0.1:1"}}}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	r := &sqloutbox.Relay{DB: db, Config: omnibus.Config{Brokers: kafkatest.Start(t).Brokers()}}
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	if err := r.Run(ctx); err == nil || !strings.Contains(err.Error(), "autoincrement") {
 		t.Errorf("got %v", err)
@@ -174,6 +177,7 @@ func TestATableThatGivesIDsAgainIsRefused(t *testing.T) {
 }
 
 func TestTheKeyOfARefusedRowWaits(t *testing.T) {
+	t.Parallel()
 	db, err := open(filepath.Join(t.TempDir(), "shop.db"))
 	if err != nil {
 		t.Fatal(err)
@@ -247,16 +251,11 @@ func insert(t *testing.T, db *sql.DB, n, keys int) {
 // awaitRows waits until the outbox has at most the given number of rows.
 func awaitRows(t *testing.T, db *sql.DB, most int) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	testutil.Eventually(t, fmt.Sprintf("at most %d rows are left", most), func() bool {
 		left := 0
 		if err := db.QueryRowContext(t.Context(), `select count(*) from omnibus_outbox`).Scan(&left); err != nil {
 			t.Fatal(err)
 		}
-		if left <= most {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d rows are left", left)
-		}
-	}
+		return left <= most
+	})
 }

@@ -16,6 +16,7 @@ import (
 var update = flag.Bool("update", false, "add a sample of what this version leaves")
 
 func TestTheOutboxOfAnEarlierVersionIsSentOnce(t *testing.T) {
+	t.Parallel()
 	const (
 		records = 5000
 		first   = 1 << 40 // position of the first row

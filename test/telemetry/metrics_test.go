@@ -4,8 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/telemetry"
 )
@@ -123,22 +124,18 @@ func TestCallsThatWaitForATopicAreObservedWithTheReason(t *testing.T) {
 	p := open(t, c, omnibus.Config{})
 	telemetry.Observe(p, provider)
 	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error)
-	go func() {
-		_, err := p.Enqueue(ctx, omnibus.Record{Topic: "ghost"})
-		ended <- err
-	}()
-	for deadline := time.Now().Add(4 * time.Second); ; time.Sleep(time.Millisecond) {
+	var caller sync.WaitGroup
+	defer caller.Wait()
+	defer cancel()
+	caller.Go(func() {
+		for ctx.Err() == nil { // a call waits for a missing topic only for some seconds
+			_, _ = p.Enqueue(ctx, omnibus.Record{Topic: "ghost"})
+		}
+	})
+	testutil.Eventually(t, "one caller waits, with the reason topic", func() bool {
 		metric := collect(t, reader)["omnibus.metadata_waiting_callers"]
-		if metric.Data != nil && maps.Equal(values(t, metric, "omnibus.reason"), map[string]int64{"topic": 1}) {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%+v", metric)
-		}
-	}
-	cancel()
-	<-ended
+		return metric.Data != nil && maps.Equal(values(t, metric, "omnibus.reason"), map[string]int64{"topic": 1})
+	})
 }
 
 func TestStatsAreObserved(t *testing.T) {

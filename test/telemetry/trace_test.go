@@ -15,6 +15,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/telemetry"
 )
@@ -23,11 +24,11 @@ import (
 func service(t *testing.T, name string, c *collector) *sdk.TracerProvider {
 	t.Helper()
 	exporter, err := otlptracehttp.New(t.Context(), otlptracehttp.WithEndpoint(c.endpoint),
-		otlptracehttp.WithInsecure())
+		otlptracehttp.WithInsecure(), otlptracehttp.WithTimeout(testutil.Timeout))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return sdk.NewTracerProvider(sdk.WithBatcher(exporter),
+	return sdk.NewTracerProvider(sdk.WithBatcher(exporter, sdk.WithExportTimeout(testutil.Timeout)),
 		sdk.WithResource(resource.NewSchemaless(attribute.String("service.name", name))))
 }
 

@@ -174,6 +174,7 @@ func goOnWithLog(t *testing.T, program string) {
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
 			}
+			defer cmd.Process.Kill() // in case the test fails before the signal
 			Await(t, broker, fileLines+fileAdded)
 			cmd.Process.Signal(syscall.SIGTERM)
 			if err := cmd.Wait(); err != nil {

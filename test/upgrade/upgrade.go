@@ -7,7 +7,8 @@
 //
 //	go test ./upgrade -run Journal -update    kills a program of this version, and adds a sample of its files
 //
-// For a sample of another version, copy this directory to a worktree of its commit.
+// For a sample of another version, copy this directory to a worktree of its commit, with internal/testutil and
+// internal/loopback if that commit lacks them.
 //
 // Samples do not expire. The embedded broker forgets a producer one day after the last change of its files, and the tests
 // use new copies of them.
@@ -29,6 +30,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -96,10 +98,9 @@ func Add(t *testing.T, p *Program) {
 	t.Helper()
 	dir := t.TempDir()
 	folder := filepath.Join(dir, programDir)
-	reserved := kafkatest.NewProxy(t, "127.0.0.1:1") // reserves the port
-	reserved.Refuse(true)
-	network := kafkatest.NewProxy(t, reserved.Addr())
-	broker, err := embedded.Open(embedded.Config{Dir: filepath.Join(dir, brokerDir), Listen: reserved.Addr(), Advertise: network.Addr()})
+	listen := testutil.FreeAddr(t)
+	network := kafkatest.NewProxy(t, listen)
+	broker, err := embedded.Open(embedded.Config{Dir: filepath.Join(dir, brokerDir), Listen: listen, Advertise: network.Addr()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +121,7 @@ func Add(t *testing.T, p *Program) {
 	if p.Halfway != nil {
 		p.Halfway(folder)
 	}
-	pause(t, settled)
+	time.Sleep(settled)
 	sent := recordsOf(t, broker)
 	cmd.Process.Kill()
 	cmd.Wait()
@@ -132,22 +133,10 @@ func Add(t *testing.T, p *Program) {
 	}
 }
 
-// Await waits for up to 20 seconds until the broker has the number of records.
+// Await waits until the broker has the number of records.
 func Await(t *testing.T, broker *embedded.Broker, records int64) {
 	t.Helper()
-	for began := time.Now(); recordsOf(t, broker) < records; pause(t, roundTrip/10) {
-		if time.Since(began) > 20*time.Second {
-			t.Errorf("the broker has %d records, want %d", recordsOf(t, broker), records)
-			return
-		}
-	}
-}
-
-func pause(t *testing.T, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-t.Context().Done():
-	}
+	testutil.Eventually(t, fmt.Sprintf("the broker has %d records", records), func() bool { return recordsOf(t, broker) >= records })
 }
 
 func createTopics(t *testing.T, broker string, topics map[string]int32) {
