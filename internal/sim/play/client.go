@@ -3,6 +3,7 @@ package play
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
@@ -13,6 +14,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
 	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
+	"github.com/omnibus-kafka/omnibus/internal/sim/harness"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
@@ -36,16 +38,11 @@ func newClient(d draw.Dice, bufferBytes int64) client {
 
 // topic is a topic of the producer, with the outcomes of its records.
 type topic struct {
-	*draw.Topic
-	number  int
+	*harness.Topic
 	core    *core.Topic
 	acc     *accumulator.Topic
-	history *check.History
-	told    []told // by sequence
-	id      model.ID
-	parts   []*part
-	// recreated and truncated relax the promises that the judge checks.
-	recreated, truncated bool
+	history *check.History // of the only writer
+	told    []told         // by sequence
 }
 
 // told is the outcome that the producer reported for a record.
@@ -57,15 +54,6 @@ type told struct {
 	refusable bool
 }
 
-// part is the schedule's state of a partition.
-type part struct {
-	oneShots []oneShot           // for the next batches
-	refused  map[recordsOf]int16 // records that were refused because of their content, with the error code
-	archive  []*model.Batch      // the deleted batches at the start of the log
-	former   []*model.Batch      // batches of the deleted topics of the same name
-	lagUntil time.Duration
-}
-
 func (s *schedule) addTopic(t *draw.Topic) {
 	boarding := &accumulator.Settings{
 		BatchBytes: t.BatchBytes, BatchBytesMax: max(t.BatchBytes, s.setup.Client.RequestBytesMax-200), OneRecord: t.OneRecord,
@@ -73,33 +61,15 @@ func (s *schedule) addTopic(t *draw.Topic) {
 	}
 	sticky := partitioner.NewSticky(partitioner.StickyOptions{Seed: 1}, new(partitioner.View))
 	added := &topic{
-		Topic: t, number: len(s.client.topics), acc: accumulator.NewTopic(t.Name, boarding, sticky, s.client.leaderless),
+		Topic: s.AddTopic(t, 1), acc: accumulator.NewTopic(t.Name, boarding, sticky, s.client.leaderless),
 		core: &core.Topic{Name: t.Name, Config: core.TopicConfig{
 			Acks: t.Acks, Idempotent: t.Idempotent, Codec: t.Codec, Linger: t.Linger, DeliveryTimeout: s.setup.Client.DeliveryTimeout,
 		}},
-		history: check.NewHistory(t.Name, s.setup.Seed, 0, partitionsMax),
 	}
+	added.history = added.Histories[0]
 	added.history.InOrder()
 	s.client.topics = append(s.client.topics, added)
-	s.createTopic(added, t.Partitions)
 	s.follow(added, t.Partitions)
-}
-
-// partitionsMax is the limit up to which faults add partitions to a topic.
-const partitionsMax = 6
-
-// createTopic creates the topic at the brokers.
-func (s *schedule) createTopic(t *topic, partitions int) {
-	t.id = s.cluster.CreateTopic(s.Clock(), t.Name, partitions, model.TopicOptions{
-		MinInSync: s.setup.Cluster.MinInSync, BatchBytesMax: t.BytesMax, LogAppendTime: t.LogAppendTime,
-		Unclean: s.setup.Cluster.Unclean, Compacted: t.Compacted,
-	})
-	if s.setup.Cluster.Mute {
-		s.cluster.Deny(t.Name, model.Read, true)
-	}
-	for len(t.parts) < partitions {
-		t.parts = append(t.parts, new(part))
-	}
 }
 
 // follow grows the producer's topic to the given number of partitions.
@@ -202,7 +172,7 @@ func (s *schedule) produce(r *record) {
 	how := &accumulator.AppendOptions{Partition: p, Callback: t, Tag: uint64(sequence), Waiter: r.waiter}
 	_, err := s.client.acc.Append(context.Background(), t.acc, entry, how)
 	clear(value) // the caller may reuse its buffer after Append
-	s.Note(s.Now, "produce t%d/%d record %d, %d bytes", int64(t.number), int64(p.Number), int64(sequence), int64(len(value)))
+	s.Note(s.Now, "produce t%d/%d record %d, %d bytes", int64(t.Number), int64(p.Number), int64(sequence), int64(len(value)))
 	if err != nil {
 		s.refused(t, sequence, err)
 		return
@@ -223,7 +193,7 @@ func (s *schedule) refused(t *topic, sequence uint32, err error) {
 		s.news()
 		s.core.Pressure(s.Now)
 	case !errors.Is(err, core.ErrHalted):
-		s.broke("a record was refused: %v", err)
+		s.Broke("a record was refused: %v", err)
 	}
 }
 
@@ -249,4 +219,11 @@ func (s *schedule) flush() {
 	s.doing.flushes = append(s.doing.flushes, done)
 	s.news()
 	s.core.Flush(s.Now, done)
+}
+
+// acked is the Acked of harness.Hooks.
+func (s *schedule) acked(at model.TopicPartition) bool {
+	return slices.ContainsFunc(s.client.topics[s.Named(at.Topic).Number].told, func(r told) bool {
+		return r.partition == at.Partition && r.fate == check.Acked && r.offset >= 0
+	})
 }

@@ -7,7 +7,7 @@
 //
 //	workload ─▶ accumulator ─▶ core.Core ─▶ Effects ─▶ link: frames, in order ─▶ model.Cluster
 //	 (client.go)                  ▲                       (link.go, serve.go)         ▲
-//	                              ├── Done, Connected …  ◀───────┘                    ├─ faults.go
+//	                              ├── Done, Connected …  ◀───────┘                    ├─ package harness
 //	                              ├── Leaders, Brokers   ◀── metadata.go ─────────────┤
 //	                              └── Inquired           ◀── inquire.go ──────────────┘
 //

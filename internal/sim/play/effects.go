@@ -29,7 +29,7 @@ func (s effects) Encode(r *core.Request, what *core.Batch) {
 			err = failed
 		}
 		if err != nil {
-			s.broke("compression: %v", err)
+			s.Broke("compression: %v", err)
 		}
 		b.Seal()
 		s.core.Encoded(s.Now, r)
@@ -46,17 +46,17 @@ func (s effects) Resolve(l *core.Partition, ended *core.Batch, o recordbatch.Out
 			code = 2
 		}
 	}
-	s.Note(s.Now, "resolve t%d/%d epoch %d sequence %d count %d: offset %d, failure %d", int64(t.number), int64(l.Part.Number), int64(b.Epoch()),
+	s.Note(s.Now, "resolve t%d/%d epoch %d sequence %d count %d: offset %d, failure %d", int64(t.Number), int64(l.Part.Number), int64(b.Epoch()),
 		int64(b.Sequence()), int64(b.Count()), o.Offset, code)
 	if f := o.Failure; f != nil && s.setup.Client.Recorded && !(f.NotWritten && recovery.RecordAtFault(f.Err)) {
 		s.After(0, s.stop) // the next process has to settle the batch
 	}
 	if age := s.Now - b.Created; age > s.setup.Client.DeliveryTimeout+workMax {
-		s.broke("told after %v, the delivery timeout is %v", age, s.setup.Client.DeliveryTimeout)
+		s.Broke("told after %v, the delivery timeout is %v", age, s.setup.Client.DeliveryTimeout)
 	}
 	delete(s.doing.attempts, b)
 	if s.doing.compressing[b] {
-		s.broke("a batch was given back while a worker compresses it")
+		s.Broke("a batch was given back while a worker compresses it")
 	}
 	b.Resolve(0, b.Count(), o)
 	if !l.Part.Turns.Pass(b, o) {
@@ -82,14 +82,14 @@ func (s *schedule) tell(t *topic, partition int32, b *recordbatch.Batch, o recor
 			offset += int64(seat)
 		}
 		if int(sequence) >= len(t.told) || b.Callback(seat) != any(t) {
-			s.broke("an outcome for record %d of topic %s, which is not there", sequence, t.Name)
+			s.Broke("an outcome for record %d of topic %s, which is not there", sequence, t.Name)
 			continue
 		}
 		t.history.Tell(sequence, check.Outcome{Fate: fate, Partition: partition, Offset: offset})
 		told := &t.told[sequence]
 		told.fate, told.partition, told.offset = fate, partition, offset
-		if excused := told.refusable && (fate == check.NotWritten || !t.Idempotent); fate != check.Acked && !excused && s.innocent(t) {
-			s.broke("%s/%d: record %d failed for nothing (not written: %v): %v", t.Name, partition, sequence, fate == check.NotWritten, o.Failure.Err)
+		if excused := told.refusable && (fate == check.NotWritten || !t.Idempotent); fate != check.Acked && !excused && !s.doing.stopped && s.Innocent(t.Topic) {
+			s.Broke("%s/%d: record %d failed for nothing (not written: %v): %v", t.Name, partition, sequence, fate == check.NotWritten, o.Failure.Err)
 		}
 	}
 	s.client.acc.ReleaseBatch(b)
@@ -99,12 +99,12 @@ func (s *schedule) tell(t *topic, partition int32, b *recordbatch.Batch, o recor
 func (s *schedule) readable(b *recordbatch.Batch) {
 	records, _, err := b.Records()
 	if err != nil || len(records) != b.Count() {
-		s.broke("a failed batch of %d records has %d to read, error %v", b.Count(), len(records), err)
+		s.Broke("a failed batch of %d records has %d to read, error %v", b.Count(), len(records), err)
 		return
 	}
 	for seat := range records {
 		if v := records[seat].Value; len(v) < check.StampBytes || uint64(binary.BigEndian.Uint32(v[12:])) != b.Tag(seat) {
-			s.broke("a failed batch has another record in seat %d than record %d", seat, b.Tag(seat))
+			s.Broke("a failed batch has another record in seat %d than record %d", seat, b.Tag(seat))
 		}
 	}
 }
@@ -122,7 +122,7 @@ func (s effects) FetchID() {
 		if s.doing.stopped {
 			return
 		}
-		if s.Now < s.doing.noIDUntil {
+		if s.Now < s.NoIDUntil {
 			s.core.ProducerID(s.Now, recovery.ProducerID{}, errRefused)
 			return
 		}
@@ -147,14 +147,14 @@ func (s effects) Record(l *core.Partition, _ *core.Batch, id recovery.ProducerID
 }
 
 // Join implements core.Effects. These schedules have no transactions.
-func (s effects) Join(*core.Partition, uint64) { s.broke("a partition joined a transaction") }
+func (s effects) Join(*core.Partition, uint64) { s.Broke("a partition joined a transaction") }
 
 // Interrupt implements core.Effects. A schedule has only one process, so nothing can fence it.
-func (s effects) Interrupt(_ *core.Partition, why error) { s.broke("interrupted: %v", why) }
+func (s effects) Interrupt(_ *core.Partition, why error) { s.Broke("interrupted: %v", why) }
 
 func (s effects) Lost(l *core.Partition, loss recovery.Loss) {
 	t := s.topicOf(l)
-	s.Note(s.Now, "t%d/%d: lost %d to %d", int64(t.number), int64(l.Part.Number), loss.From, loss.To)
+	s.Note(s.Now, "t%d/%d: lost %d to %d", int64(t.Number), int64(l.Part.Number), loss.From, loss.To)
 	s.result.Alarms++
 	if s.isLost(t, l.Part.Number, loss) {
 		return
@@ -162,13 +162,13 @@ func (s effects) Lost(l *core.Partition, loss recovery.Loss) {
 	if s.setup.Cluster.Unclean { // batches that were missing when the broker was asked may be back
 		return
 	}
-	s.broke("%s/%d: false alarm: %+v", t.Name, l.Part.Number, loss)
+	s.Broke("%s/%d: false alarm: %+v", t.Name, l.Part.Number, loss)
 }
 
 // isLost reports whether an acknowledged record with an offset in the range of loss is missing in at least one broker's copy.
 func (s *schedule) isLost(t *topic, partition int32, loss recovery.Loss) bool {
 	for _, p := range s.peers {
-		log := s.cluster.Log(model.TopicPartition{Topic: t.Name, Partition: partition}, p.id)
+		log := s.cluster.Log(model.TopicPartition{Topic: t.Name, Partition: partition}, p.ID)
 		for sequence := range t.told {
 			r := &t.told[sequence]
 			if r.fate == check.Acked && r.partition == partition && r.offset >= loss.From && r.offset <= loss.To &&
@@ -183,9 +183,9 @@ func (s *schedule) isLost(t *topic, partition int32, loss recovery.Loss) bool {
 func (s effects) Departed(l *core.Partition, b *core.Batch, why recordbatch.Reason) {
 	s.rests(l, b)
 	if at := s.linkOf(l.Leader()); at != nil && !at.closed && at.silentUntil > s.Now {
-		s.broke("a batch leaves for broker %d, which reads nothing for another %v", at.peer.id, at.silentUntil-s.Now)
+		s.Broke("a batch leaves for broker %d, which reads nothing for another %v", at.peer.ID, at.silentUntil-s.Now)
 	}
-	s.Note(s.Now, "depart t%d/%d epoch %d sequence %d count %d, reason %d, attempt %d", int64(s.topicOf(l).number), int64(l.Part.Number),
+	s.Note(s.Now, "depart t%d/%d epoch %d sequence %d count %d, reason %d, attempt %d", int64(s.topicOf(l).Number), int64(l.Part.Number),
 		int64(b.Epoch()), int64(b.Sequence()), int64(b.Count()), int64(why), int64(b.Attempts+1))
 }
 
@@ -208,7 +208,7 @@ func (s *schedule) rests(l *core.Partition, b *core.Batch) {
 		s.doing.attempts[b.Batch] = a
 	}
 	if s.Now-a.began < a.pauses {
-		s.broke("%s/%d: a batch leaves for the %dth time after %v", l.Topic.Name, l.Part.Number, a.count+1, s.Now-a.began)
+		s.Broke("%s/%d: a batch leaves for the %dth time after %v", l.Topic.Name, l.Part.Number, a.count+1, s.Now-a.began)
 	}
 	if a.count++; a.count > sparedMax {
 		a.pauses += pauses().After(a.count-sparedMax, 0)
@@ -217,9 +217,9 @@ func (s *schedule) rests(l *core.Partition, b *core.Batch) {
 
 func (s effects) Retried(l *core.Partition, b *core.Batch, err error) {
 	if s.setup.QuotasOnly {
-		s.broke("a batch is sent again, though nothing happened but quotas: %v", err)
+		s.Broke("a batch is sent again, though nothing happened but quotas: %v", err)
 	}
-	s.Note(s.Now, "retry t%d/%d epoch %d sequence %d", int64(s.topicOf(l).number), int64(l.Part.Number), int64(b.Epoch()), int64(b.Sequence()))
+	s.Note(s.Now, "retry t%d/%d epoch %d sequence %d", int64(s.topicOf(l).Number), int64(l.Part.Number), int64(b.Epoch()), int64(b.Sequence()))
 }
 
 func (s effects) Answered(*core.Request, time.Duration, error) {}

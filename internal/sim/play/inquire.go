@@ -81,7 +81,7 @@ func (s *schedule) askLeader(p *peer, asked []question) {
 	c := &conversation{peer: p}
 	resume, stop := iter.Pull(func(yield func(kmsg.Request) bool) {
 		c.yield = yield
-		recovery.Inquire(context.Background(), c, p.id, questions, func(i int, e recovery.Evidence) {
+		recovery.Inquire(context.Background(), c, p.ID, questions, func(i int, e recovery.Evidence) {
 			s.After(0, func() { s.inquired(&asked[i], e) })
 		})
 	})
@@ -93,14 +93,14 @@ func (s *schedule) askLeader(p *peer, asked []question) {
 func (s *schedule) converse(c *conversation, resume func() (kmsg.Request, bool)) {
 	request, more := resume()
 	if !more {
-		s.After(0, func() { s.asked.busy[c.peer.id] = false })
+		s.After(0, func() { s.asked.busy[c.peer.ID] = false })
 		return
 	}
-	s.After(c.peer.dice.Within(s.quick(s.setup.Cluster.AskMax)), func() {
-		wait := c.peer.dice.Within(s.quick(s.setup.Cluster.AskMax))
+	s.After(c.peer.Dice.Within(s.Quick(s.setup.Cluster.AskMax)), func() {
+		wait := c.peer.Dice.Within(s.Quick(s.setup.Cluster.AskMax))
 		if c.answer, c.failure = nil, errLost; s.answers(c.peer) {
-			c.answer, c.failure = ask.Broker(s.cluster, s.Clock(), c.peer.id, request)
-		} else if s.cluster.Up(c.peer.id) {
+			c.answer, c.failure = ask.Broker(s.cluster, s.Clock(), c.peer.ID, request)
+		} else if s.cluster.Up(c.peer.ID) {
 			wait = s.setup.Client.RequestTimeout
 		}
 		s.After(wait, func() { s.converse(c, resume) })
@@ -119,7 +119,7 @@ func (s *schedule) inquired(q *question, e recovery.Evidence) {
 		}
 		return 0
 	}
-	s.Note(s.Now, "inquired t%d/%d: error %d, refused %d, remembered %d, epoch %d, last %d, read %d, own %d", int64(s.topicOf(q.lane).number),
+	s.Note(s.Now, "inquired t%d/%d: error %d, refused %d, remembered %d, epoch %d, last %d, read %d, own %d", int64(s.topicOf(q.lane).Number),
 		int64(q.lane.Part.Number), flag(e.Err != nil), flag(e.Refused), flag(e.Remembered), int64(e.Epoch), int64(e.Last), flag(e.Read), int64(len(e.Own)))
 	s.core.Inquired(s.Now, q.lane, q.round, e)
 }

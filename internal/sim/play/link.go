@@ -7,27 +7,18 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
+	"github.com/omnibus-kafka/omnibus/internal/sim/harness"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
-// peer is a broker in the producer's network.
+// peer is a broker with the producer's connections to it.
 type peer struct {
-	id      int32
-	address string
-	conns   []*link // connections to it, until the core has been told that they ended
-	moves   int     // number of addresses so far
-	dials   uint64
-	dice    draw.Dice
-	boots   int // number of processes so far; a connection belongs to one of them
-
-	// The times at which its faults end.
-	frozen, blackhole, swallow, delayed, refusing, deaf time.Duration
-	delay                                               time.Duration
+	*harness.Broker
+	conns []*link // until the core has been told that they ended
+	dials uint64
 }
 
-func newPeer(id int32, d draw.Dice) *peer {
-	return &peer{id: id, dice: d, address: fmt.Sprintf("b%d:9092", id)}
-}
+func (p *peer) address() string { return fmt.Sprintf("b%d:%d", p.ID, 9092+p.Moves) }
 
 // link is a connection with both of its ends.
 type link struct {
@@ -69,10 +60,8 @@ type frame struct {
 
 // Delays of the network.
 const (
-	writeMax   = 2 * time.Millisecond
-	connectMax = 15 * time.Millisecond
-	mendedMax  = 5 * time.Millisecond
-	noticeMax  = 20 * time.Millisecond // until the core is told that a connection ended
+	writeMax  = 2 * time.Millisecond
+	noticeMax = 20 * time.Millisecond // until the core is told that a connection ended
 )
 
 func (s effects) Connect(n *core.Node) {
@@ -81,20 +70,20 @@ func (s effects) Connect(n *core.Node) {
 	}
 	p := s.peers[n.ID-1]
 	if s.linkOf(n) != nil {
-		s.broke("a connection of broker %d is opened twice", p.id)
+		s.Broke("a connection of broker %d is opened twice", p.ID)
 	}
-	address, wait := n.Address, p.dice.Within(connectMax)
-	if max(p.frozen, p.blackhole) > s.Now {
+	address, wait := n.Address, p.Dice.Within(harness.ConnectMax)
+	if max(p.Frozen, p.Blackhole) > s.Now {
 		wait = s.setup.Client.RequestTimeout
 	}
 	s.After(wait, func() {
-		s.Note(s.Now, "connect %d", int64(p.id))
-		if s.doing.stopped || !s.takes(p) || p.address != address {
+		s.Note(s.Now, "connect %d", int64(p.ID))
+		if s.doing.stopped || !s.takes(p) || p.address() != address {
 			s.core.ConnectFailed(s.Now, n)
 			s.refresh()
 			return
 		}
-		l := &link{peer: p, node: n, boot: p.boots, dice: draw.NewDice(s.setup.Seed, draw.ForLinks*uint64(p.id)+p.dials)}
+		l := &link{peer: p, node: n, boot: p.Boots, dice: draw.NewDice(s.setup.Seed, draw.ForLinks*uint64(p.ID)+p.dials)}
 		p.dials++
 		p.conns = append(p.conns, l)
 		if n.Address != address {
@@ -114,17 +103,9 @@ func (s *schedule) linkOf(n *core.Node) *link {
 	return nil
 }
 
-// quick returns the longest time for a step that usually takes up to usual. It is short once all faults are over.
-func (s *schedule) quick(usual time.Duration) time.Duration {
-	if s.doing.mended {
-		return min(usual, mendedMax)
-	}
-	return usual
-}
-
 // takes reports whether a broker accepts connections.
 func (s *schedule) takes(p *peer) bool {
-	return s.cluster.Up(p.id) && max(p.frozen, p.blackhole, p.refusing) <= s.Now
+	return s.cluster.Up(p.ID) && max(p.Frozen, p.Blackhole, p.Refusing) <= s.Now
 }
 
 func (s effects) Disconnect(n *core.Node, _ error) {
@@ -142,7 +123,7 @@ func (s effects) Send(n *core.Node, r *core.Request) bool {
 	f := &frame{link: l, request: r, acks: r.Wire.Acks, byID: r.TopicIDs}
 	f.deadline = max(s.Now, l.silentUntil) + s.setup.Client.RequestTimeout
 	if l.frames = append(l.frames, f); len(l.frames) > s.setup.Client.InFlightMax {
-		s.broke("%d requests in flight", len(l.frames))
+		s.Broke("%d requests in flight", len(l.frames))
 	}
 	l.writeFree = max(l.writeFree, s.Now) + l.dice.Within(writeMax)
 	s.After(l.writeFree-s.Now, func() { s.write(f) })
@@ -159,7 +140,7 @@ func (s *schedule) overdue(f *frame) {
 	case s.Now < f.deadline:
 		s.After(f.deadline-s.Now, func() { s.overdue(f) })
 	default:
-		s.Note(s.Now, "request timeout at %d", int64(l.peer.id))
+		s.Note(s.Now, "request timeout at %d", int64(l.peer.ID))
 		s.hangUp(l, false)
 	}
 }
@@ -175,10 +156,10 @@ func (s *schedule) write(f *frame) {
 	}
 	s.take(f)
 	f.written, l.unheard = true, f.acks == 0
-	if f.lost = l.cut || l.peer.blackhole > s.Now; f.lost {
+	if f.lost = l.cut || l.peer.Blackhole > s.Now; f.lost {
 		l.cut = true
 	}
-	l.arriveFree = max(l.arriveFree, s.Now) + l.dice.Within(s.quick(s.setup.Cluster.TravelMax))
+	l.arriveFree = max(l.arriveFree, s.Now) + l.dice.Within(s.Quick(s.setup.Cluster.TravelMax))
 	s.After(l.arriveFree-s.Now, func() { s.arrive(f) })
 	if f.acks == 0 {
 		s.After(0, func() {
@@ -192,7 +173,7 @@ func (s *schedule) write(f *frame) {
 // arrive is the step in which a request arrives at the broker's socket.
 func (s *schedule) arrive(f *frame) {
 	l := f.link
-	if f.lost || l.cut || l.boot != l.peer.boots {
+	if f.lost || l.cut || l.boot != l.peer.Boots {
 		return
 	}
 	l.arrived = append(l.arrived, f)
@@ -205,17 +186,17 @@ func (s *schedule) arrive(f *frame) {
 // serve lets the broker read the next request of the connection, unless it is serving one or does not read at the moment.
 func (s *schedule) serve(l *link) {
 	for l.serving == nil && len(l.arrived) > 0 {
-		if wait := max(l.held, l.peer.frozen); wait > s.Now {
+		if wait := max(l.held, l.peer.Frozen); wait > s.Now {
 			s.After(wait-s.Now, func() { s.serve(l) })
 			return
 		}
 		f := l.arrived[0]
 		l.arrived = l.arrived[1:]
-		if !s.cluster.Up(l.peer.id) {
+		if !s.cluster.Up(l.peer.ID) {
 			continue
 		}
 		l.serving, f.served = f, true
-		l.held = max(l.held, s.Now+l.dice.Within(s.quick(s.setup.Cluster.ServeMax)))
+		l.held = max(l.held, s.Now+l.dice.Within(s.Quick(s.setup.Cluster.ServeMax)))
 		s.handle(f)
 		s.poll()
 	}
@@ -235,7 +216,7 @@ func (s *schedule) poll() {
 	}
 	s.links = slices.DeleteFunc(s.links, func(l *link) bool { return l.serving == nil && len(l.arrived) == 0 })
 	if len(s.links) > 0 {
-		s.copySoon()
+		s.CopySoon()
 	}
 }
 
@@ -249,20 +230,20 @@ func (s *schedule) answer(f *frame) {
 		return
 	case f.acks == 0:
 		if failed { // the only way to report an error with acks=0
-			s.After(l.dice.Within(s.quick(s.setup.Cluster.TravelMax)), func() { s.hangUp(l, false) })
+			s.After(l.dice.Within(s.Quick(s.setup.Cluster.TravelMax)), func() { s.hangUp(l, false) })
 		}
 		return
-	case l.swallowed || l.peer.swallow > s.Now:
+	case l.swallowed || l.peer.Swallow > s.Now:
 		l.swallowed = true
 		return
 	}
-	wait := l.dice.Within(s.quick(s.setup.Cluster.TravelMax))
-	if l.peer.delayed > s.Now {
-		wait += l.peer.delay
+	wait := l.dice.Within(s.Quick(s.setup.Cluster.TravelMax))
+	if l.peer.Delayed > s.Now {
+		wait += l.peer.Delay
 	}
 	l.answerFree = max(l.answerFree, s.Now+wait)
 	s.After(l.answerFree-s.Now, func() {
-		if l.closed || l.cut || l.peer.blackhole > s.Now {
+		if l.closed || l.cut || l.peer.Blackhole > s.Now {
 			l.cut = l.cut || !l.closed
 			return
 		}
@@ -274,7 +255,7 @@ func (s *schedule) answer(f *frame) {
 // throttled is the step in which a response arrives. millis is its throttle time.
 func (s *schedule) throttled(f *frame, millis int32) {
 	s.drop(f)
-	s.Note(s.Now, "answer from %d", int64(f.link.peer.id))
+	s.Note(s.Now, "answer from %d", int64(f.link.peer.ID))
 	l, silence := f.link, time.Duration(millis)*time.Millisecond
 	l.silentUntil = max(l.silentUntil, s.Now+silence)
 	for _, other := range l.frames {
@@ -306,7 +287,7 @@ func (s *schedule) hangUp(l *link, peaceful bool) {
 	}
 	l.closed = true
 	peaceful = peaceful || len(l.frames) == 0 && !l.unheard
-	s.Note(s.Now, "connection with %d ends", int64(l.peer.id))
+	s.Note(s.Now, "connection with %d ends", int64(l.peer.ID))
 	s.leaveBehind(l)
 	wait := time.Duration(0)
 	if l.dice.Chance(30) {
@@ -341,7 +322,7 @@ func (s *schedule) leaveBehind(l *link) {
 	kept := 0
 	if s.setup.Cluster.Late && !l.cut {
 		kept = l.dice.IntN(len(unread) + 1)
-		l.held = s.Now + l.dice.Within(lateMax)
+		l.held = s.Now + l.dice.Within(harness.LateMax)
 	}
 	s.result.Late += kept
 	for _, f := range unread[kept:] {
@@ -351,8 +332,8 @@ func (s *schedule) leaveBehind(l *link) {
 }
 
 // crash closes a broker's connections at its end.
-func (s *schedule) crash(p *peer) {
-	p.boots++
+func (s *schedule) crash(broker int32) {
+	p := s.peers[broker-1]
 	for _, l := range s.links {
 		if l.peer == p {
 			l.arrived, l.serving, l.cut = nil, nil, true
@@ -360,6 +341,16 @@ func (s *schedule) crash(p *peer) {
 	}
 	for _, l := range p.conns {
 		l.cut = true
-		s.After(l.dice.Within(s.quick(s.setup.Cluster.TravelMax)), func() { s.hangUp(l, false) })
+		s.After(l.dice.Within(s.Quick(s.setup.Cluster.TravelMax)), func() { s.hangUp(l, false) })
 	}
+}
+
+// reset closes one of a broker's connections, and reports whether there was one.
+func (s *schedule) reset(broker int32) bool {
+	open := slices.DeleteFunc(slices.Clone(s.peers[broker-1].conns), func(l *link) bool { return l.closed })
+	if len(open) == 0 {
+		return false
+	}
+	s.hangUp(open[s.Dice.IntN(len(open))], false)
+	return true
 }

@@ -50,9 +50,9 @@ func (s *schedule) ask() {
 	brokers := s.brokers()
 	states := make([]model.TopicState, len(s.client.topics))
 	for i, t := range s.client.topics {
-		states[i] = s.cluster.TopicNamed(s.Clock(), p.id, t.Name)
+		states[i] = s.cluster.TopicNamed(s.Clock(), p.ID, t.Name)
 	}
-	s.Note(s.Now, "metadata from %d", int64(p.id))
+	s.Note(s.Now, "metadata from %d", int64(p.ID))
 	s.After(s.picture.dice.Within(10*time.Millisecond), func() {
 		s.picture.asking = false
 		s.core.Brokers(s.Now, brokers)
@@ -64,7 +64,7 @@ func (s *schedule) ask() {
 
 // answers reports whether a broker answers requests other than Produce.
 func (s *schedule) answers(p *peer) bool {
-	return s.cluster.Up(p.id) && max(p.frozen, p.blackhole, p.deaf) <= s.Now
+	return s.cluster.Up(p.ID) && max(p.Frozen, p.Blackhole, p.Deaf) <= s.Now
 }
 
 // brokers returns the brokers that are alive.
@@ -72,7 +72,7 @@ func (s *schedule) brokers() (brokers []core.Broker) {
 	ids := append(make([]int32, 0, len(s.peers)+1), bufferpool.Callbacks)
 	for _, id := range s.cluster.Brokers() {
 		ids = append(ids, id)
-		brokers = append(brokers, core.Broker{ID: id, Address: s.peers[id-1].address, Account: s.client.pool.Account(id)})
+		brokers = append(brokers, core.Broker{ID: id, Address: s.peers[id-1].address(), Account: s.client.pool.Account(id)})
 	}
 	s.client.pool.SetAccounts(ids)
 	return brokers
@@ -80,10 +80,10 @@ func (s *schedule) brokers() (brokers []core.Broker) {
 
 // merge merges a broker's metadata of a topic into the picture and tells the core. Older epochs of the same topic id are ignored.
 func (s *schedule) merge(t *topic, state *model.TopicState) {
-	for len(s.picture.topics) <= t.number {
+	for len(s.picture.topics) <= t.Number {
 		s.picture.topics = append(s.picture.topics, topicPicture{})
 	}
-	known := &s.picture.topics[t.number]
+	known := &s.picture.topics[t.Number]
 	if state.Code != 0 {
 		return
 	}
@@ -104,7 +104,7 @@ func (s *schedule) merge(t *topic, state *model.TopicState) {
 
 // hinted handles a leader hint in a response.
 func (s *schedule) hinted(t *topic, partition int32, id [16]byte, told leadership) {
-	known := &s.picture.topics[t.number]
+	known := &s.picture.topics[t.Number]
 	if s.idOf(known) == id && int(partition) < len(known.leaders) && told.epoch > known.leaders[partition].epoch {
 		known.leaders[partition] = told
 		s.lead(t)
@@ -121,7 +121,7 @@ func (s *schedule) idOf(known *topicPicture) [16]byte {
 
 // lead tells the core the leaders of a topic's partitions.
 func (s *schedule) lead(t *topic) {
-	known := &s.picture.topics[t.number]
+	known := &s.picture.topics[t.Number]
 	if len(known.leaders) > len(t.acc.Partitions()) {
 		s.follow(t, len(known.leaders))
 	}
@@ -130,7 +130,7 @@ func (s *schedule) lead(t *topic) {
 		leader := core.Leader{Partition: partition, Leader: -1, Epoch: -1, TopicID: s.idOf(known)}
 		if i < len(known.leaders) {
 			leader.Leader, leader.Epoch = known.leaders[i].leader, known.leaders[i].epoch
-			s.Note(s.Now, "t%d/%d is led by %d, epoch %d", int64(t.number), int64(i), int64(leader.Leader), int64(leader.Epoch))
+			s.Note(s.Now, "t%d/%d is led by %d, epoch %d", int64(t.Number), int64(i), int64(leader.Leader), int64(leader.Epoch))
 		} else {
 			leader.Gone = leader.TopicID != [16]byte{}
 		}

@@ -15,36 +15,29 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
 	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
+	"github.com/omnibus-kafka/omnibus/internal/sim/harness"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
-	"github.com/omnibus-kafka/omnibus/internal/sim/timeline"
 )
 
 // Result is the result of a schedule.
 type Result struct {
+	harness.Result
 	// Trace is a checksum of all events. The same seed and plan give the same one.
 	Trace uint64
-	// Faults is how many faults of the plan took place. The others hit something that was already down.
-	Faults int
 	// Steps is the number of events, Requests the number of Produce requests that a broker read.
 	Steps, Requests int
-	// Records is the number of produced records. The next four count them by outcome.
-	Records, Acked, NotWritten, Unknown, Refused int
 	// Inquiries is how many questions about partitions were answered, Misnumbered how many batches were answered with
 	// error 45, 47 or 59, Late how many requests were read after their connection had ended.
 	Inquiries, Misnumbered, Late int
-	// Lost is how many acknowledged records are missing in the log where that is allowed, Alarms how often the core
-	// reported data loss.
-	Lost, Alarms int
-	// Violations are the broken promises, nil for none.
-	Violations []string
+	// Alarms is how often the core reported data loss.
+	Alarms int
 }
 
-// Times of a schedule. A record without an outcome at settledMax will never have one.
-const (
-	settledMax = draw.FaultsEnd + 30*time.Second
-	lateMax    = 2 * time.Second
-	workMax    = 10 * time.Millisecond // to compress a batch
-)
+// workMax is the longest time to compress a batch.
+const workMax = 10 * time.Millisecond
+
+// startMillis is the time at which every schedule begins.
+const startMillis = 1_700_000_000_000
 
 // pauses is the backoff between attempts.
 func pauses() broker.Backoff {
@@ -53,9 +46,6 @@ func pauses() broker.Backoff {
 
 // eventsMax limits the steps of a schedule. A schedule that exceeds it means that the core does not come to rest.
 const eventsMax = 200_000
-
-// violationsMax is how many broken promises are reported.
-const violationsMax = 10
 
 // Player plays schedules one after another, and reuses the compressors, which are expensive to create. It is not safe for
 // concurrent use.
@@ -80,11 +70,9 @@ func (p *Player) compressor(codec recordbatch.Codec) (*recordbatch.Compressor, e
 
 // schedule is one run.
 type schedule struct {
-	timeline.Timeline
-	timeline.Trace
+	*harness.Schedule
 	setup  *draw.Setup
 	player *Player
-	dice   draw.Dice
 	result Result
 
 	core    *core.Core
@@ -102,12 +90,8 @@ type doings struct {
 	compressing map[*recordbatch.Batch]bool
 	attempts    map[*recordbatch.Batch]*attempts
 	flushes     []chan struct{}
-	copying     bool // a fetch of the followers is scheduled
 	closed      bool // no more records are produced
 	stopped     bool // the producer gave up the open batches
-	mended      bool
-	noIDUntil   time.Duration
-	excused     bool // a fault happened that may make any record fail
 }
 
 // refusal is the error that the core's outcomes have for an error code of a broker.
@@ -131,15 +115,13 @@ func (p *Player) Play(setup *draw.Setup, plan fault.Plan, text io.Writer) (resul
 	s := p.newSchedule(setup, text)
 	defer func() {
 		if v := recover(); v != nil {
-			s.broke("panic: %v\n%s", v, debug.Stack())
+			s.Broke("panic: %v\n%s", v, debug.Stack())
 		}
 		s.asked.end()
 		result = s.result
 		result.Trace = s.Sum
 	}()
-	for i := range plan {
-		s.After(plan[i].Time(), func() { s.fault(&plan[i]) })
-	}
+	s.Inject(plan)
 	s.plan()
 	s.play()
 	s.judge()
@@ -148,7 +130,7 @@ func (p *Player) Play(setup *draw.Setup, plan fault.Plan, text io.Writer) (resul
 
 func (p *Player) newSchedule(setup *draw.Setup, text io.Writer) *schedule {
 	s := &schedule{
-		setup: setup, player: p, dice: draw.NewDice(setup.Seed, draw.ForWorld), Trace: timeline.Trace{Text: text},
+		setup: setup, player: p,
 		picture: picture{dice: draw.NewDice(setup.Seed, draw.ForMetadata)},
 		doing:   doings{compressing: make(map[*recordbatch.Batch]bool), attempts: make(map[*recordbatch.Batch]*attempts)},
 		asked:   inquiries{waiting: make([][]question, setup.Cluster.Nodes+1), busy: make([]bool, setup.Cluster.Nodes+1)},
@@ -165,8 +147,12 @@ func (p *Player) newSchedule(setup *draw.Setup, text io.Writer) *schedule {
 		Nodes: setup.Cluster.Nodes, Stepwise: setup.Cluster.Stepwise, Election: true,
 		ReplicaLagMax: setup.Cluster.LagMax, UnknownProducerID: setup.Cluster.Old,
 	})
-	for id := range setup.Cluster.Nodes {
-		s.peers = append(s.peers, newPeer(int32(id+1), draw.NewDice(setup.Seed, draw.ForPeers+uint64(id))))
+	s.Schedule = harness.New(setup, s.cluster, time.UnixMilli(startMillis), &s.result.Result, text, harness.Hooks{
+		Reset: s.reset, Crash: s.crash, WriteForeign: s.writeForeign, Acked: s.acked,
+		Grown: func() { s.After(s.Dice.Within(100*time.Millisecond), s.refresh) },
+	})
+	for _, b := range s.Brokers {
+		s.peers = append(s.peers, &peer{Broker: b})
 	}
 	s.client = newClient(draw.NewDice(setup.Seed, draw.ForClient), c.BufferBytes)
 	for i := range setup.Topics {
@@ -183,20 +169,11 @@ func refuse(_ string, code int16, message string) error {
 	return &refusal{code, message}
 }
 
-// broke records a broken promise.
-func (s *schedule) broke(format string, args ...any) {
-	if len(s.result.Violations) < violationsMax {
-		at := fmt.Sprintf("at %.3f ms: ", s.Now.Seconds()*1000)
-		s.result.Violations = append(s.result.Violations, at+fmt.Sprintf(format, args...))
-	}
-	s.Note(s.Now, "BROKEN")
-}
-
 // plan schedules the initial events that are not faults.
 func (s *schedule) plan() {
 	s.refresh()
 	s.load()
-	s.After(draw.FaultsEnd, s.mend)
+	s.After(draw.FaultsEnd, s.Mend)
 	if at := s.setup.Cluster.IDsFrom; at > 0 {
 		s.After(at, s.refresh)
 	}
@@ -217,14 +194,14 @@ func (s *schedule) play() {
 		if run == nil {
 			return
 		}
-		if s.Now > settledMax {
+		if s.Now > harness.SettledMax {
 			return // judge finds the records without an outcome; an expired timer may be left
 		}
 		run()
 		s.poll()
 		s.inquire()
 		if s.result.Steps++; s.result.Steps > eventsMax {
-			s.broke("the core does not come to rest")
+			s.Broke("the core does not come to rest")
 		}
 	}
 }
@@ -237,7 +214,7 @@ func (s *schedule) next() (run func()) {
 		wake = max(at, s.Now)
 	}
 	if at := s.cluster.Next(); !at.IsZero() {
-		elapse = max(at.Sub(timeline.Epoch()), s.Now)
+		elapse = max(at.Sub(s.Start), s.Now)
 	}
 	if at, ok := s.Timeline.Next(); ok {
 		event = at
@@ -275,17 +252,11 @@ func (s *schedule) stop() {
 
 // Add adds the counts of another result.
 func (r *Result) Add(other *Result) {
-	r.Faults += other.Faults
+	r.Result.Add(&other.Result)
 	r.Steps += other.Steps
 	r.Requests += other.Requests
-	r.Records += other.Records
-	r.Acked += other.Acked
-	r.NotWritten += other.NotWritten
-	r.Unknown += other.Unknown
-	r.Refused += other.Refused
 	r.Inquiries += other.Inquiries
 	r.Misnumbered += other.Misnumbered
 	r.Late += other.Late
-	r.Lost += other.Lost
 	r.Alarms += other.Alarms
 }

@@ -7,59 +7,25 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
-	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
+	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
+	"github.com/omnibus-kafka/omnibus/internal/sim/harness"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
 // sentPart is a batch of a request.
 type sentPart struct {
-	topic     *topic
+	topic     *harness.Topic
 	partition int32
 	id        model.ID
 	batch     *model.Batch
 	heads     []model.Head
-	shot      *oneShot
-}
-
-// content is the Payload of the model's batches: the records.
-type content struct{ records []stored }
-
-// stored is a record.
-type stored struct{ key, value []byte }
-
-// oneShot is a fault that hits the next batch of a partition.
-type oneShot struct {
-	kind fault.Kind
-	code int16
-}
-
-// recordsOf identifies the records of a batch.
-type recordsOf struct {
-	first uint32
-	count int
-}
-
-func (p *sentPart) content() recordsOf {
-	records := p.batch.Payload.(*content).records
-	return recordsOf{sequenceOf(&records[0]), len(records)}
-}
-
-// refuse remembers the records of a batch that was refused because of their content, so that the partition refuses them
-// every time.
-func (p *part) refuse(sent *sentPart) {
-	if sent.shot.kind == fault.Error && draw.Lasting(sent.shot.code) {
-		if p.refused == nil {
-			p.refused = make(map[recordsOf]int16)
-		}
-		p.refused[sent.content()] = sent.shot.code
-	}
+	shot      *harness.OneShot
 }
 
 // take decodes the batches of a request from their bytes at this moment.
@@ -68,26 +34,17 @@ func (s *schedule) take(f *frame) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		for j := range t.Partitions {
-			part := sentPart{topic: s.named(t.Name), partition: t.Partitions[j].Index, id: t.ID}
+			part := sentPart{topic: s.Named(t.Name), partition: t.Partitions[j].Index, id: t.ID}
 			if err := part.read(&t.Partitions[j]); err != nil {
-				s.broke("%s/%d: what is written cannot be read: %v", t.Name, part.partition, err)
+				s.Broke("%s/%d: what is written cannot be read: %v", t.Name, part.partition, err)
 				return
 			}
 			b := part.batch
-			s.Note(s.Now, "write to %d: t%d/%d epoch %d sequence %d count %d", int64(f.link.peer.id), int64(part.topic.number), int64(part.partition),
+			s.Note(s.Now, "write to %d: t%d/%d epoch %d sequence %d count %d", int64(f.link.peer.ID), int64(part.topic.Number), int64(part.partition),
 				int64(b.ProducerEpoch), int64(b.Sequence), int64(b.Count))
 			f.parts = append(f.parts, part)
 		}
 	}
-}
-
-func (s *schedule) named(name string) *topic {
-	for _, t := range s.client.topics {
-		if t.Name == name {
-			return t
-		}
-	}
-	return nil
 }
 
 const (
@@ -111,7 +68,7 @@ func (p *sentPart) read(sent *broker.ProducePartition) error {
 			return err
 		}
 	}
-	c := &content{}
+	c := &sim.Batch{}
 	for n := range b.NumRecords {
 		size, used := binary.Varint(body)
 		if used <= 0 || size < 0 || int(size)+used > len(body) {
@@ -121,7 +78,7 @@ func (p *sentPart) read(sent *broker.ProducePartition) error {
 		if err := r.ReadFrom(body[:used+int(size)]); err != nil || r.OffsetDelta != n {
 			return fmt.Errorf("record %d of %d has offset delta %d, error %v", n, b.NumRecords, r.OffsetDelta, err)
 		}
-		c.records = append(c.records, stored{r.Key, r.Value})
+		c.Records = append(c.Records, sim.Record{Key: r.Key, Value: r.Value})
 		if p.topic.Compacted || p.topic.EarlyOf100 > 0 {
 			p.heads = append(p.heads, model.Head{Timestamp: b.FirstTimestamp + r.TimestampDelta64, Keyless: r.Key == nil})
 		}
@@ -144,19 +101,18 @@ func (s *schedule) handle(f *frame) {
 	}
 	for i := range f.parts {
 		p := &f.parts[i]
-		part := p.topic.parts[p.partition]
-		if code := part.refused[p.content()]; code != 0 {
-			p.shot = &oneShot{fault.Error, code}
-		} else if shots := part.oneShots; len(shots) > 0 {
-			p.shot, part.oneShots = &shots[0], shots[1:]
-			part.refuse(p)
+		part, records := p.topic.Parts[p.partition], p.batch.Payload.(*sim.Batch)
+		if code := part.Rejection(records); code != 0 {
+			p.shot = &harness.OneShot{Kind: fault.Error, Code: code}
+		} else {
+			p.shot = part.TakeFault(records)
 		}
-		if p.shot == nil || p.shot.kind != fault.Error {
+		if p.shot == nil || p.shot.Kind != fault.Error {
 			r.Sent = append(r.Sent, model.Sent{Topic: p.topic.Name, TopicID: p.id, Partition: p.partition, Batch: p.batch, Heads: p.heads})
 		}
 	}
 	s.result.Requests++
-	f.answer = s.cluster.Produce(s.Clock(), f.link.peer.id, r)
+	f.answer = s.cluster.Produce(s.Clock(), f.link.peer.ID, r)
 }
 
 // response builds a broker's response, and reports whether it contains an error.
@@ -169,21 +125,21 @@ func (s *schedule) response(f *frame) (resp *broker.ProduceResponse, failed bool
 		if !f.byID {
 			told.TopicID, told.Topic = [16]byte{}, []byte(p.topic.Name)
 		}
-		if p.shot == nil || p.shot.kind != fault.Error {
+		if p.shot == nil || p.shot.Kind != fault.Error {
 			fill(&told, &f.answer.Parts[next])
 			next++
 		}
 		if p.shot != nil {
-			told.Code, told.BaseOffset = p.shot.code, -1
+			told.Code, told.BaseOffset = p.shot.Code, -1
 		}
-		s.Note(s.Now, "broker %d: t%d/%d epoch %d sequence %d: code %d, offset %d", int64(f.link.peer.id), int64(p.topic.number), int64(p.partition),
+		s.Note(s.Now, "broker %d: t%d/%d epoch %d sequence %d: code %d, offset %d", int64(f.link.peer.ID), int64(p.topic.Number), int64(p.partition),
 			int64(p.batch.ProducerEpoch), int64(p.batch.Sequence), int64(told.Code), told.BaseOffset)
 		switch told.Code {
 		case kerr.OutOfOrderSequenceNumber.Code, kerr.InvalidProducerEpoch.Code, kerr.UnknownProducerID.Code:
 			s.result.Misnumbered++
 		}
 		failed = failed || told.Code != 0
-		if p.shot == nil || p.shot.kind != fault.Omit {
+		if p.shot == nil || p.shot.Kind != fault.Omit {
 			resp.Partitions = append(resp.Partitions, told)
 		}
 	}
@@ -196,5 +152,14 @@ func fill(told *broker.ProduceResult, p *model.ProducedPart) {
 	told.LeaderID, told.LeaderEpoch, told.Message = p.Leader, p.LeaderEpoch, p.Message
 	for _, culprit := range p.Records {
 		told.Errors = append(told.Errors, broker.RecordError{Index: culprit.Index, Message: culprit.Message})
+	}
+}
+
+// writeForeign appends a batch of another producer, if the partition has a leader.
+func (s *schedule) writeForeign(at model.TopicPartition, records int) {
+	if leader := s.cluster.Leader(at); leader > 0 {
+		foreign := &model.Batch{ProducerID: -1, ProducerEpoch: -1, Sequence: -1, Count: int32(records), MaxTimestamp: s.Clock().UnixMilli(), Bytes: 100}
+		s.cluster.Produce(s.Clock(), leader, &model.ProduceRequest{Acks: 1, Sent: []model.Sent{{Topic: at.Topic, Partition: at.Partition, Batch: foreign}}})
+		s.CopySoon()
 	}
 }

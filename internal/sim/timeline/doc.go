@@ -1,6 +1,6 @@
 // Package timeline is a simulated clock with events, ordered by time, and a trace of what happened.
 //
-// Stage: none. Packages play and whole run on it.
+// Stage: none. Packages play and whole run on it, through package harness.
 //
 // Invariants:
 //

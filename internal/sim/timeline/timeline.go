@@ -9,6 +9,8 @@ import (
 
 // Timeline is a simulated clock and its events. The zero value is ready to use.
 type Timeline struct {
+	// Start is the time at which the clock begins.
+	Start time.Time
 	// Now is the time since the start.
 	Now   time.Duration
 	queue eventQueue
@@ -22,11 +24,8 @@ type event struct {
 	run   func()
 }
 
-// Epoch returns the start time of all timelines.
-func Epoch() time.Time { return time.UnixMilli(1_700_000_000_000) }
-
 // Clock returns the current time as a time.Time.
-func (t *Timeline) Clock() time.Time { return Epoch().Add(t.Now) }
+func (t *Timeline) Clock() time.Time { return t.Start.Add(t.Now) }
 
 // After schedules a call of run. If wait is 0 or less the call is due at once, but it never happens before After has returned.
 func (t *Timeline) After(wait time.Duration, run func()) {

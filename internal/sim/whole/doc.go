@@ -5,7 +5,7 @@
 //
 //	writers (load.go) ─▶ omnibus.Producer ─▶ socket ─▶ link.go ─▶ sim.Begin: kmsg ─▶ model.Cluster
 //	     │ callbacks           ▲ dial                │ chunks, one at a time ▲              ▲
-//	     ▼                     └── network.go ───────┘                       └─ faults.go, topic.go
+//	     ▼                     └── network.go ───────┘                       └─ package harness, topic.go
 //	check.History ──▶ judge.go ◀── logs
 //
 // Stage: none. It runs in a bubble of testing/synctest, so its command is its test:

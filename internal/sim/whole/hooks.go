@@ -57,12 +57,12 @@ func (h *hooks) mayPanic(number uint64) {
 func (s *schedule) judgeHooks(stats *omnibus.Stats) {
 	h := &s.application.hooks
 	if n := h.open.Load(); n != 0 {
-		s.broke("%s: Before passed %d more records than After saw", check.Leak, n)
+		s.Broke("%s: Before passed %d more records than After saw", check.Leak, n)
 	}
 	if n := h.mistaken.Load(); n > 0 {
-		s.broke("After got the outcome of another record %d times", n)
+		s.Broke("After got the outcome of another record %d times", n)
 	}
 	if n := h.panics.Load(); stats.Panics != n {
-		s.broke("Stats has %d panics, and the application had %d", stats.Panics, n)
+		s.Broke("Stats has %d panics, and the application had %d", stats.Panics, n)
 	}
 }

@@ -12,21 +12,16 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
+	"github.com/omnibus-kafka/omnibus/internal/sim/harness"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 	"github.com/omnibus-kafka/omnibus/internal/sim/socket"
 )
 
-// peer is a broker in the producer's network.
+// peer is a broker with its address.
 type peer struct {
-	id      int32
+	*harness.Broker
 	address string
-	dice    draw.Dice
 	dials   int
-	boots   int // number of processes so far; a connection belongs to one of them
-
-	// The times at which its faults end.
-	frozen, blackhole, swallow, delayed, refusing, deaf time.Duration
-	delay                                               time.Duration
 }
 
 // link is the network's and the broker's side of a connection.
@@ -73,7 +68,7 @@ func (s *schedule) travel(l *link, piece int) time.Duration {
 	if piece > 0 {
 		return l.dice.Within(pieceMax)
 	}
-	return l.dice.Within(s.quick(s.setup.Cluster.TravelMax))
+	return l.dice.Within(s.Quick(s.setup.Cluster.TravelMax))
 }
 
 // carryUp sends written bytes to the broker.
@@ -86,7 +81,7 @@ func (s *schedule) carryUp(l *link, written []byte) {
 }
 
 // gone reports whether nothing can reach the broker's end of a connection.
-func (l *link) gone() bool { return l.dead || l.cut || l.boot != l.peer.boots }
+func (l *link) gone() bool { return l.dead || l.cut || l.boot != l.peer.Boots }
 
 // arrive is the step in which a chunk arrives at the broker's socket.
 func (s *schedule) arrive(l *link, chunk []byte) {
@@ -97,7 +92,7 @@ func (s *schedule) arrive(l *link, chunk []byte) {
 		}
 		l.spare--
 	}
-	if l.peer.blackhole > s.Now {
+	if l.peer.Blackhole > s.Now {
 		l.cut = true
 	}
 	if l.gone() {
@@ -136,24 +131,24 @@ func (l *link) arrivedFrame() []byte {
 // serve lets the broker read the next request of the connection, unless it is serving one or does not read at the moment.
 func (s *schedule) serve(l *link) {
 	frame := l.arrivedFrame()
-	if l.serving != nil || frame == nil || l.gone() || !s.up(l.peer) {
+	if l.serving != nil || frame == nil || l.gone() || !s.model.Up(l.peer.ID) {
 		return
 	}
-	if wait := max(l.held, l.peer.frozen); wait > s.Now {
+	if wait := max(l.held, l.peer.Frozen); wait > s.Now {
 		s.After(wait-s.Now, func() { s.serve(l) })
 		return
 	}
 	l.arrived = l.arrived[4+len(frame):]
-	x, err := s.cluster.Begin(l.peer.id, frame, s.decide)
+	x, err := s.cluster.Begin(l.peer.ID, frame, s.decide)
 	if err != nil {
-		s.broke("broker %d cannot read a request: %v", l.peer.id, err)
+		s.Broke("broker %d cannot read a request: %v", l.peer.ID, err)
 		l.dead = true
 		return
 	}
 	s.note(l, &x.Request)
 	l.serving, l.omitted, s.omitted = x, s.omitted, nil
-	l.held = max(l.held, s.Now+l.dice.Within(s.quick(s.setup.Cluster.ServeMax)))
-	s.copySoon()
+	l.held = max(l.held, s.Now+l.dice.Within(s.Quick(s.setup.Cluster.ServeMax)))
+	s.CopySoon()
 }
 
 // note adds a request to the trace, and checks that its batches arrived undamaged.
@@ -169,7 +164,7 @@ func (s *schedule) note(l *link, r *sim.Request) {
 		s.Note(s.Now, "    batch for t%d/%d epoch %d sequence %d count %d", s.numberOf(b.Topic), int64(b.Partition), int64(b.Batch.ProducerEpoch),
 			int64(b.Batch.Sequence), int64(len(b.Batch.Records)))
 		if b.Err != nil {
-			s.broke("%s/%d: what arrived cannot be read: %v", b.Topic, b.Partition, b.Err)
+			s.Broke("%s/%d: what arrived cannot be read: %v", b.Topic, b.Partition, b.Err)
 		}
 	}
 }
@@ -206,15 +201,15 @@ func (s *schedule) answer(l *link, x *sim.Exchange) {
 		}
 		return
 	}
-	deaf := l.peer.deaf > s.Now && x.Request.API != sim.Produce
-	if l.swallowed = l.swallowed || deaf || l.peer.swallow > s.Now; l.swallowed {
+	deaf := l.peer.Deaf > s.Now && x.Request.API != sim.Produce
+	if l.swallowed = l.swallowed || deaf || l.peer.Swallow > s.Now; l.swallowed {
 		return
 	}
 	s.tamper(l, response)
 	s.noteAnswer(response)
 	wait := time.Duration(0)
-	if l.peer.delayed > s.Now {
-		wait = l.peer.delay
+	if l.peer.Delayed > s.Now {
+		wait = l.peer.Delay
 	}
 	for i, chunk := range s.pieces(l, x.Frame(response)) {
 		l.downFree = max(l.downFree, s.Now+wait) + s.travel(l, i)
@@ -237,7 +232,7 @@ func (s *schedule) noteAnswer(response kmsg.Response) {
 
 // deliver is the step in which a chunk arrives at the producer's end.
 func (s *schedule) deliver(l *link, chunk []byte) {
-	if l.peer.blackhole > s.Now {
+	if l.peer.Blackhole > s.Now {
 		l.cut = true
 	}
 	if !l.left && !l.cut {
@@ -248,7 +243,7 @@ func (s *schedule) deliver(l *link, chunk []byte) {
 // hangUp closes a connection at the broker's end, or on the way. The producer notices a little later.
 func (s *schedule) hangUp(l *link, err error) {
 	l.dead, l.arrived, l.serving = true, nil, nil
-	l.downFree = max(l.downFree, s.Now) + l.dice.Within(s.quick(s.setup.Cluster.TravelMax))
+	l.downFree = max(l.downFree, s.Now) + l.dice.Within(s.Quick(s.setup.Cluster.TravelMax))
 	s.After(l.downFree-s.Now, func() { l.socket.HangUp(err) })
 }
 
@@ -264,17 +259,33 @@ func (s *schedule) leave(l *link) {
 		s.result.Late++
 	}
 	l.spare = l.dice.IntN(l.under + 1)
-	l.held = s.Now + l.dice.Within(lateMax)
+	l.held = s.Now + l.dice.Within(harness.LateMax)
 }
 
 // crash closes a broker's connections at its end.
-func (s *schedule) crash(p *peer) {
-	p.boots++
+func (s *schedule) crash(broker int32) {
 	for _, l := range s.links {
-		if l.peer == p && !l.left {
+		if l.peer.ID == broker && !l.left {
 			s.hangUp(l, syscall.ECONNRESET)
 		}
 	}
+}
+
+// reset cuts a broker's connections and reports whether there were any. The broker may not notice, and may still read
+// what was written to them.
+func (s *schedule) reset(broker int32) (any bool) {
+	for _, l := range s.links {
+		if l.peer.ID != broker || l.left || l.dead {
+			continue
+		}
+		any = true
+		if l.swallowed = s.setup.Cluster.Late && l.dice.Chance(60); l.swallowed {
+			l.socket.HangUp(syscall.ECONNRESET)
+		} else {
+			s.hangUp(l, syscall.ECONNRESET)
+		}
+	}
+	return any
 }
 
 // tamper changes a response to what the brokers of this schedule would send.
@@ -284,7 +295,7 @@ func (s *schedule) tamper(l *link, response kmsg.Response) {
 		if r.ErrorCode == 0 && s.setup.Client.EpochsLeft >= 0 {
 			r.ProducerEpoch = 32767 - s.setup.Client.EpochsLeft
 		}
-		if s.doing.noIDUntil > s.Now {
+		if s.NoIDUntil > s.Now {
 			r.ErrorCode, r.ProducerID, r.ProducerEpoch = kerr.CoordinatorNotAvailable.Code, -1, -1
 		}
 	case *kmsg.MetadataResponse:

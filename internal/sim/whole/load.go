@@ -13,6 +13,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
 	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
+	"github.com/omnibus-kafka/omnibus/internal/sim/harness"
 )
 
 // writer is a goroutine of the application. Once it runs, only that goroutine uses the fields.
@@ -138,8 +139,8 @@ func (s *schedule) writeOn() (until time.Duration) {
 		for at, n := onFrom, int32(0); at < onUntil; at, n = at+onEvery, n+1 {
 			s.After(at, func() { s.writers[0].jobs <- &burst{topic: i, partition: n, count: 1} })
 		}
-		s.After(onArrives, func() { t.arriveFrom = t.histories[0].Count() })
-		s.After(onUntil, func() { t.arriveTo = t.histories[0].Count() }) // later ones may be cut off when the connection closes
+		s.After(onArrives, func() { t.arriveFrom = t.Histories[0].Count() })
+		s.After(onUntil, func() { t.arriveTo = t.Histories[0].Count() }) // later ones may be cut off when the connection closes
 		until = onUntil + time.Second
 	}
 	return until
@@ -153,7 +154,7 @@ func (s *schedule) addWriter(number int) {
 	}
 	w.strict = w.dice.Chance(60)
 	for _, t := range s.topics {
-		h := t.histories[number]
+		h := t.Histories[number]
 		if w.strict {
 			h.InOrder()
 		}
@@ -219,7 +220,7 @@ func (w *writer) write(b *burst) {
 	}
 	for i := range b.count {
 		w.hand(ctx, b, i)
-		w.returned[b.topic].Store(uint32(w.topics[b.topic].histories[w.number].Count()))
+		w.returned[b.topic].Store(uint32(w.topics[b.topic].Histories[w.number].Count()))
 	}
 }
 
@@ -231,7 +232,7 @@ func (w *writer) record(b *burst, value []byte) (r omnibus.Record, h *check.Hist
 	if b.keyed {
 		r.Key = []byte{'k', byte('0' + w.dice.IntN(8))}
 	} else {
-		asked = b.partition % t.count.Load()
+		asked = b.partition % t.Count.Load()
 		r.Partition = omnibus.At(asked)
 		if w.dice.Chance(t.KeylessOf100) {
 			r.Key = nil
@@ -244,7 +245,7 @@ func (w *writer) record(b *burst, value []byte) (r omnibus.Record, h *check.Hist
 	if early {
 		r.Timestamp = time.Now().Add(earlyBy)
 	}
-	h = t.histories[w.number]
+	h = t.Histories[w.number]
 	sequence = h.Add(asked)
 	if r.Key == nil || early || recordbatch.BatchHeaderLen+recordBytes+len(value) > t.BytesMax {
 		t.refusable.Store(written{h, sequence}, true)
@@ -311,14 +312,14 @@ func (w *writer) sendAll(ctx context.Context, b *burst) {
 	}
 	t := w.topics[b.topic]
 	for i, result := range w.producer.SendAll(ctx, records) {
-		w.sent(t.histories[w.number], &ticket{topic: t, sequence: first + uint32(i)}, result.Ack, result.Err)
+		w.sent(t.Histories[w.number], &ticket{topic: t, sequence: first + uint32(i)}, result.Ack, result.Err)
 	}
 }
 
 // wait waits for the outcome of a record.
 func (w *writer) wait(ctx context.Context, one *ticket) {
 	ack, err := one.delivery.Wait(ctx)
-	one.topic.tell(one.topic.histories[w.number], ack, err)
+	one.topic.tell(one.topic.Histories[w.number], ack, err)
 }
 
 // tell records an outcome.
@@ -346,7 +347,7 @@ func (t *topic) tell(h *check.History, ack omnibus.Ack, err error) {
 
 // flush calls Flush, which must return, and only after the callbacks of all earlier records have run.
 func (s *schedule) flush() {
-	ctx, cancel := context.WithTimeout(context.Background(), settledMax)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.SettledMax)
 	defer cancel()
 	untold := s.untold()
 	if err := s.producer.Flush(ctx); err != nil {
@@ -365,7 +366,7 @@ func (s *schedule) untold() func() int {
 	for _, w := range s.writers {
 		for i, t := range s.topics {
 			if w.strict {
-				before[t.histories[w.number]] = w.returned[i].Load()
+				before[t.Histories[w.number]] = w.returned[i].Load()
 			}
 		}
 	}

@@ -7,9 +7,8 @@ import (
 	"syscall"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
-	"github.com/omnibus-kafka/omnibus/internal/sim/model"
+	"github.com/omnibus-kafka/omnibus/internal/sim/harness"
 	"github.com/omnibus-kafka/omnibus/internal/sim/socket"
-	"time"
 )
 
 // network is the state that the producer's goroutines share with the schedule.
@@ -117,48 +116,28 @@ func (s *schedule) forget() {
 	s.links = kept
 }
 
-// connectMax is the longest time for opening a connection.
-const connectMax = 15 * time.Millisecond
-
 // dialed schedules the end of a dialing.
 func (s *schedule) dialed(p *peer, d *dialing) {
 	p.dials++
 	number := p.dials
-	if max(p.frozen, p.blackhole) > s.Now {
+	if max(p.Frozen, p.Blackhole) > s.Now {
 		return // until the producer gives up
 	}
-	s.After(p.dice.Within(s.quick(connectMax)), func() {
-		s.Note(s.Now, "dial %d number %d", int64(p.id), int64(number))
-		if max(p.frozen, p.blackhole) > s.Now {
+	s.After(p.Dice.Within(s.Quick(harness.ConnectMax)), func() {
+		s.Note(s.Now, "dial %d number %d", int64(p.ID), int64(number))
+		if max(p.Frozen, p.Blackhole) > s.Now {
 			return
 		}
-		if !s.up(p) || p.refusing > s.Now {
+		if !s.model.Up(p.ID) || p.Refusing > s.Now {
 			d.end(nil, &net.OpError{Op: "dial", Net: "whole", Err: syscall.ECONNREFUSED})
 			return
 		}
 		l := &link{
-			peer: p, number: number, boot: p.boots, socket: socket.New(p.address, s.setup.Whole.WindowBytes, s.network.rouse),
-			dice: draw.NewDice(s.setup.Seed, draw.ForLinks*uint64(p.id)+uint64(number)),
+			peer: p, number: number, boot: p.Boots, socket: socket.New(p.address, s.setup.Whole.WindowBytes, s.network.rouse),
+			dice: draw.NewDice(s.setup.Seed, draw.ForLinks*uint64(p.ID)+uint64(number)),
 		}
 		s.result.Connections++
 		s.links = append(s.links, l)
 		d.end(l.socket, nil)
 	})
 }
-
-// up reports whether a broker's process runs.
-func (s *schedule) up(p *peer) (up bool) {
-	s.model(func(_ time.Time, m *model.Cluster) { up = m.Up(p.id) })
-	return up
-}
-
-// quick returns the longest time for a step that usually takes up to usual. It is short once all faults are over.
-func (s *schedule) quick(usual time.Duration) time.Duration {
-	if s.doing.mended {
-		return min(usual, mendedMax)
-	}
-	return usual
-}
-
-// mendedMax is the longest time for a step once all faults are over.
-const mendedMax = 5 * time.Millisecond
