@@ -2,7 +2,6 @@ package mutants
 
 import (
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -95,49 +95,93 @@ func TestEveryMutantFitsTheSources(t *testing.T) {
 		if err == nil {
 			_, err = apply(m.edits)
 		}
+		if err == nil && m.command != nil {
+			err = findTests(m.command)
+		}
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
+// findTests returns an error unless each alternative of a command's -run matches a test of its package.
+func findTests(command []string) error {
+	run := slices.Index(command, "-run")
+	if run < 0 || run+2 >= len(command) {
+		return fmt.Errorf("%q: want -run, a pattern and a package", command)
+	}
+	paths, err := filepath.Glob(filepath.Join(root, command[run+2], "*_test.go"))
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		for line := range strings.Lines(string(text)) {
+			if name, _, _ := strings.Cut(line, "("); strings.HasPrefix(name, "func Test") {
+				names = append(names, name)
+			}
+		}
+	}
+	for pattern := range strings.SplitSeq(command[run+1], "|") {
+		if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, pattern) }) {
+			return fmt.Errorf("no test of %s has %s in its name", command[run+2], pattern)
+		}
+	}
+	return nil
+}
+
 func TestTheSimulationCatchesEveryMutant(t *testing.T) {
 	if *schedules == 0 {
 		t.Skip("builds a program for each mutant: make sim-mutants")
 	}
+	// controls has a run of each command without a mutant. If that fails, a failure with a mutant proves nothing.
+	controls := make(map[string]func() (string, error))
 	for name, path := range all(t) {
+		m, err := read(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		plain := m.arguments()
+		if i := slices.Index(plain, "-args"); i >= 0 {
+			plain = plain[:i] // all the seeds that a mutant may need would take minutes
+		}
+		key := strings.Join(plain, " ")
+		if controls[key] == nil {
+			controls[key] = sync.OnceValues(func() (string, error) { return goCommand(t, plain) })
+		}
+		control := controls[key]
 		t.Run(name, func(t *testing.T) {
-			m, err := read(path)
-			if err != nil {
-				t.Fatal(err)
+			t.Parallel()
+			if out, err := control(); err != nil || strings.Contains(out, "no tests to run") {
+				t.Fatalf("go %s does not pass without the mutant: %v\n%s", key, err, out)
 			}
-			hunt := simulate
-			if m.command != nil {
-				hunt = m.test
+			out, err := goCommand(t, slices.Insert(m.arguments(), 1, "-overlay", overlay(t, m.edits)))
+			if err == nil {
+				t.Fatalf("not caught:\n%s", out)
 			}
-			out, err := hunt(t, overlay(t, m.edits))
-			exit := (*exec.ExitError)(nil)
-			switch {
-			case err == nil:
-				t.Errorf("not caught:\n%s", out)
-			case !errors.As(err, &exit) || exit.ExitCode() != 1 || strings.Contains(out, "[build failed]"):
-				t.Errorf("%v\n%s", err, out)
-			default:
-				t.Log(verdict(out))
+			found := verdict(out)
+			if found == "" {
+				t.Fatalf("%v, but no test or schedule failed:\n%s", err, out)
 			}
+			t.Log(found)
 		})
 	}
 }
 
-// verdict returns the part of the output with the number of schedules and the first violation, or with the first failed test.
+// verdict returns the part of the output with the first violation, failed test or panic. It returns "" if there is none,
+// as after a failed build.
 func verdict(out string) string {
 	lines := strings.Split(out, "\n")
 	for i, line := range lines {
-		if strings.HasPrefix(line, "seed ") || strings.HasPrefix(line, "--- FAIL") {
-			return strings.Join(lines[i:min(i+2, len(lines))], "\n")
+		if strings.HasPrefix(line, "seed ") || strings.HasPrefix(line, "--- FAIL") || strings.HasPrefix(line, "panic: ") {
+			return strings.Join(lines[i:min(i+3, len(lines))], "\n")
 		}
 	}
-	return out
+	return ""
 }
 
 // overlay writes the changed sources, and returns the file for the -overlay flag of the go command.
@@ -170,22 +214,21 @@ func overlay(t *testing.T, edits []edit) (list string) {
 	return list
 }
 
-// simulate builds the simulation with an overlay, and runs it.
-func simulate(t *testing.T, list string) (out string, err error) {
-	program := filepath.Join(t.TempDir(), "simulate")
-	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", list, "-o", program, "./internal/sim/simulate")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+// arguments returns the arguments of the go command that finds the mutant. It stops at the first failure, without shrinking.
+// Both go run and go test link without debug information.
+func (m *mutant) arguments() []string {
+	if m.command == nil {
+		return []string{"run", "./internal/sim/simulate", "-seeds", fmt.Sprint(*schedules), "-failures", "1", "-quiet"}
 	}
-	found, err := exec.CommandContext(t.Context(), program, "-seeds", fmt.Sprint(*schedules), "-quiet").CombinedOutput()
-	return string(found), err
+	// Without a package pattern, -gcflags applies to the tested package alone, which takes longest to compile.
+	return slices.Concat([]string{"test", "-vet=off", "-failfast", "-gcflags=-N -l -dwarf=false"}, m.command[2:])
 }
 
-// test runs the tests that the mutant names, with an overlay.
-func (m *mutant) test(t *testing.T, list string) (out string, err error) {
-	run := exec.CommandContext(t.Context(), "go", slices.Concat([]string{"test", "-overlay", list}, m.command[2:])...)
+// goCommand runs the go command with the default seeds, which are known to find each mutant.
+func goCommand(t *testing.T, arguments []string) (out string, err error) {
+	run := exec.CommandContext(t.Context(), "go", arguments...)
 	run.Dir = root
-	found, err := run.CombinedOutput()
-	return string(found), err
+	run.Env = append(os.Environ(), "OMNIBUS_TEST_SEED=", "OMNIBUS_TEST_LIVES=", "OMNIBUS_TEST_TRANSACTIONS=")
+	text, err := run.CombinedOutput()
+	return string(text), err
 }

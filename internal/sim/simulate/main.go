@@ -29,12 +29,12 @@ import (
 
 // options are the command line options.
 type options struct {
-	seed, from, seeds uint64
-	seconds           float64
-	plan              string
-	twice, quiet      bool
-	shrink            bool
-	parallel          int
+	seed, from, seeds  uint64
+	seconds            float64
+	plan               string
+	twice, quiet       bool
+	shrink             bool
+	parallel, failures int
 }
 
 // gcPercent makes garbage collections rare: a schedule leaves much garbage, and almost no live memory.
@@ -50,6 +50,7 @@ func main() {
 	flag.Float64Var(&o.seconds, "seconds", 0, "stop after so many seconds; 0 for no bound")
 	flag.BoolVar(&o.twice, "twice", false, "play each seed twice, and compare the traces")
 	flag.BoolVar(&o.quiet, "quiet", false, "on a violation print its first line alone")
+	flag.IntVar(&o.failures, "failures", 20, "how many seeds may fail before the run is given up")
 	flag.IntVar(&o.parallel, "parallel", runtime.GOMAXPROCS(0), "how many schedules are played at once")
 	flag.Parse()
 	debug.SetGCPercent(gcPercent)
@@ -123,9 +124,6 @@ type run struct {
 	}
 }
 
-// failuresMax is how many failed seeds end the run.
-const failuresMax = 20
-
 // many runs seeds on all processors.
 func many(o *options, out io.Writer) (ok bool, err error) {
 	r := &run{options: o}
@@ -186,7 +184,7 @@ func (r *run) count(seed uint64, result *play.Result, differs bool) (enough bool
 	if len(result.Violations) > 0 {
 		r.mu.failed = append(r.mu.failed, seed)
 	}
-	return len(r.mu.failed) >= failuresMax
+	return len(r.mu.failed) >= r.failures
 }
 
 // shrinkMax is how many schedules Shrink may run.
