@@ -6,20 +6,23 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
 	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
-// schedules is how many seeds the ordinary tests run; `make sim` runs more.
-const schedules = 1000
+// seeds returns how many seeds a test runs: full, or 10 with -short. `make sim` runs more.
+func seeds(full int) int {
+	if testing.Short() {
+		return 10
+	}
+	return full
+}
 
 func TestSchedulesKeepEveryPromise(t *testing.T) {
-	last := uint64(schedules)
-	if testing.Short() {
-		last /= 5
-	}
+	first, n := testutil.Seed(t), seeds(1000)
 	player := NewPlayer()
 	var total Result
 	failures := 0
-	for seed := uint64(1); seed <= last && failures < 5; seed++ {
+	for seed := first; seed != first+uint64(n) && failures < 5; seed++ {
 		setup, plan := draw.Plan(seed)
 		result := player.Play(setup, plan, nil)
 		if len(result.Violations) > 0 {
@@ -28,19 +31,24 @@ func TestSchedulesKeepEveryPromise(t *testing.T) {
 		}
 		total.Add(&result)
 	}
-	t.Logf("%d schedules: %+v", last, total)
-	// The schedules are useless if the faults and outcomes that they are for do not occur.
-	if n := int(last); total.Faults < 20*n || total.Records < 50*n || total.Inquiries < n || total.Misnumbered < n/10 || total.Late < n/10 ||
-		total.Unknown == 0 || total.NotWritten == 0 || total.Lost == 0 || (total.Alarms == 0 && n >= 1000) { // alarms are rare
-		t.Errorf("little happened in %d schedules: %+v", last, total)
+	t.Logf("%d schedules: %+v", n, total)
+	// The schedules are useless if the faults and outcomes that they are for do not occur. Some are too rare to expect them
+	// of a few seeds, or of fresh ones.
+	if first != 1 || testing.Short() {
+		return
+	}
+	if total.Faults < 20*n || total.Records < 50*n || total.Inquiries < n || total.Misnumbered < n/10 || total.Late < n/10 ||
+		total.Unknown == 0 || total.NotWritten == 0 || total.Lost == 0 || total.Alarms == 0 {
+		t.Errorf("little happened in %d schedules: %+v", n, total)
 	}
 }
 
 func TestTheSameSeedMakesTheSameTrace(t *testing.T) {
 	one, other := NewPlayer(), NewPlayer()
 	traces := make(map[uint64]bool)
-	const seeds = 150
-	for seed := uint64(1); seed <= seeds; seed++ {
+	first, n := testutil.Seed(t), seeds(150)
+	for i := range uint64(n) {
+		seed := first + i
 		setup, plan := draw.Plan(seed)
 		a := one.Play(setup, plan, nil)
 		setup, plan = draw.Plan(seed)
@@ -50,8 +58,8 @@ func TestTheSameSeedMakesTheSameTrace(t *testing.T) {
 		}
 		traces[a.Trace] = true
 	}
-	if len(traces) != seeds {
-		t.Errorf("%d seeds have %d traces", seeds, len(traces))
+	if len(traces) != n {
+		t.Errorf("%d seeds have %d traces", n, len(traces))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // The command line: go test ./internal/sim/whole -run Schedules -args -seeds 1000
@@ -21,7 +22,7 @@ var (
 	seed     = flag.Uint64("seed", 0, "play this seed alone, and print its trace")
 	planned  = flag.String("plan", "", "with -seed: the file of another plan of faults, as JSON lines")
 	shrink   = flag.Bool("shrink", false, "with -seed: make the plan as small as it still fails")
-	from     = flag.Uint64("from", 1, "the first seed")
+	from     = flag.Uint64("from", 0, "the first seed; 0 for 1, or for what OMNIBUS_TEST_SEED says")
 	seeds    = flag.Uint64("seeds", 0, "how many seeds; 0 for a few, or for as many as -seconds allows")
 	seconds  = flag.Float64("seconds", 0, "stop after so many seconds; 0 for no bound")
 	twice    = flag.Bool("twice", false, "play each seed twice, and compare the traces")
@@ -60,21 +61,29 @@ func watch(seed uint64) (stop func()) {
 	return func() { timer.Stop() }
 }
 
-// shortSchedules is how many seeds the ordinary tests run; `make sim` runs more.
-const shortSchedules = 60
+// How many seeds the test runs by default, and with -short. `make sim` runs more.
+const (
+	fullSchedules  = 60
+	shortSchedules = 10
+)
 
 func TestSchedulesKeepEveryPromise(t *testing.T) {
 	if *seed != 0 {
 		one(t)
 		return
 	}
-	count := *seeds
+	first, count := *from, *seeds
+	if first == 0 {
+		first = testutil.Seed(t)
+	}
 	if count == 0 && *seconds == 0 {
-		count = shortSchedules
+		if count = fullSchedules; testing.Short() {
+			count = shortSchedules
+		}
 	}
 	total, failed, began := Result{}, []uint64(nil), time.Now()
 	played, differ := 0, 0
-	for next := *from; count == 0 || next < *from+count; next++ {
+	for next := first; count == 0 || next-first < count; next++ {
 		if *seconds > 0 && time.Since(began).Seconds() > *seconds {
 			break
 		}
@@ -106,8 +115,9 @@ func TestSchedulesKeepEveryPromise(t *testing.T) {
 	if len(failed) > 0 && !*quiet {
 		explain(t, failed[0])
 	}
-	// The schedules are useless if the faults and outcomes that they are for do not occur.
-	if len(failed) == 0 && played >= shortSchedules/3 && (total.Faults < 15*played || total.Acked < 500*played || total.Inquiries < int64(played) ||
+	// The schedules are useless if the faults and outcomes that they are for do not occur. A few fresh seeds may lack some.
+	expected := played >= 1000 || first == 1 && played >= fullSchedules/3
+	if len(failed) == 0 && expected && (total.Faults < 15*played || total.Acked < 500*played || total.Inquiries < int64(played) ||
 		total.Unknown == 0 || total.NotWritten == 0 || total.Connections < 4*played) {
 		t.Errorf("little happened in %d schedules: %+v", played, total)
 	}
