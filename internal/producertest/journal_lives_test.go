@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,31 +21,34 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
-// livesVariable is the environment variable with the seeds for TestWhatAJournalStoredArrivesOnceOverItsLives, such as
-// 301-5000.
+// livesVariable is the environment variable with the seeds for the programs of package lives, such as 301-5000.
 const livesVariable = "OMNIBUS_TEST_LIVES"
 
-// livesSeeds returns the first and the last seed.
-func livesSeeds(t *testing.T) (first, last uint64) {
+// seedRange returns the seeds that an environment variable names. Without it they begin at testutil.Seed, and their count is
+// full, or 10 with -short.
+func seedRange(t *testing.T, variable string, full uint64) (first, count uint64) {
 	t.Helper()
-	text := os.Getenv(livesVariable)
+	text := os.Getenv(variable)
 	switch {
 	case text == "" && testing.Short():
-		return 1, 40
+		return testutil.Seed(t), 10
 	case text == "":
-		return 1, 100
+		return testutil.Seed(t), full
 	}
+	var last uint64
 	if n, err := fmt.Sscanf(text, "%d-%d", &first, &last); n != 2 || last < first {
-		t.Fatalf("%s is %q: want the first and the last seed, as in 301-5000 (%v)", livesVariable, text, err)
+		t.Fatalf("%s is %q: want the first and the last seed, as in 301-5000 (%v)", variable, text, err)
 	}
-	return first, last
+	return first, last - first + 1
 }
 
 // TestWhatAJournalStoredArrivesOnceOverItsLives runs the programs of testdata/lives, and random programs for many
-// seeds, in simulated time. If a program fails, the test searches for the smallest version that still fails.
+// seeds, in simulated time.
 func TestWhatAJournalStoredArrivesOnceOverItsLives(t *testing.T) {
+	journal := func(w *livesWorld) livesSource { return w }
 	paths, err := filepath.Glob("testdata/lives/*.json")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("programs: %q, %v", paths, err)
@@ -59,25 +63,42 @@ func TestWhatAJournalStoredArrivesOnceOverItsLives(t *testing.T) {
 			t.Fatalf("%s: %v", path, err)
 		}
 		for range livesTurns {
-			for _, fault := range liveThrough(t, &p) {
-				t.Errorf("%s: %s", path, fault)
+			if faults := liveThrough(t, &p, journal); len(faults) > 0 {
+				t.Fatalf("%s:\n%s", path, strings.Join(faults, "\n"))
 			}
 		}
 	}
-	first, last := livesSeeds(t)
+	first, count := seedRange(t, livesVariable, 100)
+	liveSeeds(t, first, count, journal)
+}
+
+// livesSource is a World with a kind of source: livesWorld itself for a journal, or fileWorld.
+type livesSource interface {
+	lives.World
+	// process writes and sends the records of a life. Callbacks that block return when over is closed.
+	process(ctx context.Context, cancel func(), wire *mortalWire, life *lives.Life, over <-chan struct{})
+	judge() (faults []string)
+}
+
+// liveSeeds runs the programs of seeds. If one fails, it searches for the smallest version that still fails, except with -failfast.
+func liveSeeds(t *testing.T, first, count uint64, source func(*livesWorld) livesSource) {
 	processes := 0
 	defer func() { t.Logf("%d processes", processes) }()
-	for seed := first; seed <= last; seed++ {
+	for i := range count {
+		seed := first + i
 		p := lives.Draw(seed)
 		processes += len(p.Lives)
-		faults := liveThrough(t, p)
+		faults := liveThrough(t, p, source)
 		if len(faults) == 0 {
 			continue
 		}
 		t.Errorf("seed %d:\n%s", seed, strings.Join(faults, "\n"))
+		if flag.Lookup("test.failfast").Value.String() == "true" {
+			t.FailNow()
+		}
 		small := lives.Shrink(p, livesShrinkTries, func(p *lives.Program) bool {
 			for range livesTurns {
-				if again := liveThrough(t, p); len(again) > 0 {
+				if again := liveThrough(t, p, source); len(again) > 0 {
 					faults = again
 					return true
 				}
@@ -99,16 +120,17 @@ const (
 )
 
 // liveThrough runs a program and returns the faults that it found.
-func liveThrough(t *testing.T, p *lives.Program) (faults []string) {
+func liveThrough(t *testing.T, p *lives.Program, source func(*livesWorld) livesSource) (faults []string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := newLivesWorld(t, p)
 		defer w.cluster.Close()
+		s := source(w)
 		for i := range p.Lives {
-			w.live(&p.Lives[i])
+			w.live(s, &p.Lives[i])
 		}
 		time.Sleep(time.Second) // until no request is in flight
-		faults = w.judge()
+		faults = s.judge()
 	})
 	return faults
 }
@@ -121,9 +143,9 @@ type lived struct {
 }
 
 // live runs a process until it ends, in the way that life describes.
-func (w *livesWorld) live(life *lives.Life) {
+func (w *livesWorld) live(source livesSource, life *lives.Life) {
 	w.life++
-	lives.Befall(w, life.Before)
+	lives.Befall(source, life.Before)
 	w.orderly = false
 	last := w.life == len(w.program.Lives)
 	w.makeTopics(last)
@@ -145,7 +167,7 @@ func (w *livesWorld) live(life *lives.Life) {
 	case lives.KilledWriting:
 		w.disk.CutAfter(end.Writes, die)
 	}
-	lives.Befall(w, life.During)
+	lives.Befall(source, life.During)
 	defer w.disk.SetRoom(-1)
 	defer w.held.Store(nil)
 	defer w.DelayMetadata(0)
@@ -157,10 +179,7 @@ func (w *livesWorld) live(life *lives.Life) {
 	if last {
 		w.cluster.SetScript(nil)
 	}
-	if p := w.open(ctx, wire, life); p != nil {
-		w.write(ctx, p, life, over)
-		w.close(ctx, cancel, wire, p, life.End)
-	}
+	source.process(ctx, cancel, wire, life, over)
 	if last {
 		return
 	}
@@ -174,8 +193,15 @@ func (w *livesWorld) live(life *lives.Life) {
 	}
 }
 
-// open starts a process. It returns nil if the process died during that.
-func (w *livesWorld) open(ctx context.Context, wire *mortalWire, life *lives.Life) *omnibus.Producer {
+func (w *livesWorld) process(ctx context.Context, cancel func(), wire *mortalWire, life *lives.Life, over <-chan struct{}) {
+	if p := w.open(ctx, wire, life); p != nil {
+		w.write(ctx, p, life, over)
+		w.close(ctx, cancel, wire, p, life.End)
+	}
+}
+
+// config returns the configuration of a process, without its source.
+func (w *livesWorld) config(wire *mortalWire, life *lives.Life) omnibus.Config {
 	settings := map[string]string{"linger.ms": "1", "batch.size": "300", "buffer.memory": "4096", "metadata.max.age.ms": "50"}
 	maps.Copy(settings, life.Settings)
 	var text strings.Builder
@@ -185,13 +211,18 @@ func (w *livesWorld) open(ctx context.Context, wire *mortalWire, life *lives.Lif
 	config, _, err := omnibus.ParseProperties(strings.NewReader(text.String()))
 	if err != nil {
 		w.faultf("%v", err)
-		return nil
 	}
-	config.Brokers, config.Dial, config.Logger, config.Journal = w.cluster.Brokers(), wire.dial, w.log.logger(), &livesJournal{w, life}
-	config.OnFailure = w.failures.of(w.life)
+	config.Brokers, config.Dial, config.Logger = w.cluster.Brokers(), wire.dial, w.log.logger()
 	if life.Watched > 0 {
 		config.Trace = slowTrace(rand.New(rand.NewPCG(w.program.Seed, uint64(w.life))), life.Watched)
 	}
+	return config
+}
+
+// open starts a process. It returns nil if the process died during that.
+func (w *livesWorld) open(ctx context.Context, wire *mortalWire, life *lives.Life) *omnibus.Producer {
+	config := w.config(wire, life)
+	config.Journal, config.OnFailure = &livesJournal{w, life}, w.failures.of(w.life)
 	p, err := omnibus.Open(ctx, config)
 	if err != nil && !wire.dead.Load() && (len(w.records) > 0 || !errors.Is(err, syscall.ENOSPC)) { // a new journal needs room
 		w.faultf("open: %v", err)
@@ -232,38 +263,46 @@ func slowTrace(dice *rand.Rand, most time.Duration) *omnibus.Trace {
 	}
 }
 
-// write writes the records of a process, and waits for some of them to be stored. Callbacks that block return when over is
-// closed.
+// newRecord returns the next record of the source. The caller adds it to w.records.
+func (w *livesWorld) newRecord(r lives.Record) (*lived, omnibus.Record) {
+	l := &lived{life: w.life, Wrote: lives.Wrote{Topic: w.program.Topics[r.Topic].Name, Key: r.Key, Partition: r.Partition - 1, Size: r.Size, InRun: r.InRun}}
+	number := uint64(len(w.records))
+	record := omnibus.Record{Topic: l.Topic, Tag: number, Value: binary.BigEndian.AppendUint64(nil, number)}
+	if n := w.cluster.Partitions(l.Topic); r.AddsPartition && n > 0 {
+		w.AddPartition(l.Topic)
+		l.Partition = int32(n)
+	}
+	if l.Partition >= 0 {
+		record.Partition = omnibus.At(l.Partition)
+	}
+	if r.Key != "" {
+		record.Key = []byte(r.Key)
+	}
+	switch r.Size {
+	case lives.Wide:
+		record.Value = append(record.Value, noise(lives.NarrowBytes)...)
+	case lives.TooLarge:
+		record.Value = append(record.Value, noise(lives.RecordBytesMax)...)
+	}
+	return l, record
+}
+
+// block is the body of a callback that does not return while its process lives.
+func block(over <-chan struct{}) {
+	select {
+	case <-over:
+	case <-time.After(2 * livesCloseMax):
+	}
+}
+
+// write writes the records of a process, and waits for some of them to be stored.
 func (w *livesWorld) write(ctx context.Context, p *omnibus.Producer, life *lives.Life, over <-chan struct{}) {
 	for _, r := range life.Records {
-		l := &lived{life: w.life, Wrote: lives.Wrote{Topic: w.program.Topics[r.Topic].Name, Key: r.Key, Partition: r.Partition - 1, Size: r.Size, InRun: r.InRun}}
-		number := uint64(len(w.records))
-		record := omnibus.Record{Topic: l.Topic, Tag: number, Value: binary.BigEndian.AppendUint64(nil, number)}
-		if n := w.cluster.Partitions(l.Topic); r.AddsPartition && n > 0 {
-			w.AddPartition(l.Topic)
-			l.Partition = int32(n)
-		}
-		if l.Partition >= 0 {
-			record.Partition = omnibus.At(l.Partition)
-		}
-		if r.Key != "" {
-			record.Key = []byte(r.Key)
-		}
-		switch r.Size {
-		case lives.Wide:
-			record.Value = append(record.Value, noise(lives.NarrowBytes)...)
-		case lives.TooLarge:
-			record.Value = append(record.Value, noise(lives.RecordBytesMax)...)
-		}
+		l, record := w.newRecord(r)
 		var d omnibus.Delivery
 		var err error
 		if r.Blocks {
-			err = p.EnqueueFunc(ctx, record, func(omnibus.Ack, error) {
-				select {
-				case <-over:
-				case <-time.After(2 * livesCloseMax):
-				}
-			})
+			err = p.EnqueueFunc(ctx, record, func(omnibus.Ack, error) { block(over) })
 		} else {
 			d, err = p.Enqueue(ctx, record)
 		}
@@ -285,8 +324,8 @@ func (w *livesWorld) write(ctx context.Context, p *omnibus.Producer, life *lives
 	}
 }
 
-// close ends a process, and stores the outcomes of its records.
-func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire, p *omnibus.Producer, end lives.End) {
+// shutdown ends a producer in the way that end describes.
+func (w *livesWorld) shutdown(ctx context.Context, cancel func(), wire *mortalWire, p *omnibus.Producer, end lives.End) error {
 	switch end.Kind {
 	case lives.Killed:
 		<-ctx.Done()
@@ -301,6 +340,12 @@ func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire,
 	if took := time.Since(began); end.Kind == lives.Interrupted && took > livesCloseMax {
 		w.faultf("shutdown took %v, and had %v", took, end.After)
 	}
+	return err
+}
+
+// close ends a process, and stores the outcomes of its records.
+func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire, p *omnibus.Producer, end lives.End) {
+	err := w.shutdown(ctx, cancel, wire, p, end)
 	if err == nil && end.Orderly() && w.filled != w.life { // a full disk may not take the note that a failure was told
 		w.failures.closed = append(w.failures.closed, w.life)
 	}

@@ -2,12 +2,14 @@ package producertest
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -296,13 +298,18 @@ func (w *livesWorld) Backup() {
 // fenced reports whether the saved marks have a fence against the requests of a process that crashed.
 func (w *livesWorld) fenced() bool {
 	path, _ := filepath.Abs(filepath.Join("journal", "marks")) // as the journal names it
+	return bytes.Contains(w.readFile(path), []byte(`"fence"`))
+}
+
+// readFile returns the content of a file of the disk, nil if there is no such file.
+func (w *livesWorld) readFile(path string) []byte {
 	file, err := w.disk.Open(path, os.O_RDONLY)
 	if err != nil {
-		return false
+		return nil
 	}
 	defer file.Close()
-	marks, _ := io.ReadAll(io.NewSectionReader(file, 0, math.MaxInt32))
-	return bytes.Contains(marks, []byte(`"fence"`))
+	text, _ := io.ReadAll(io.NewSectionReader(file, 0, math.MaxInt32))
+	return text
 }
 
 func (w *livesWorld) Restore() {
@@ -375,4 +382,43 @@ func (c *livesCopies) noteDoubt(log string) {
 			c.twice[number] = true
 		}
 	}
+}
+
+// mortalWire connects a process to the cluster until the process is dead. Data that was written before still arrives.
+type mortalWire struct {
+	cluster *sim.Cluster
+	dead    atomic.Bool
+}
+
+func (w *mortalWire) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if w.dead.Load() {
+		return nil, net.ErrClosed
+	}
+	conn, err := w.cluster.Dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return &mortalConn{conn, w}, nil
+}
+
+type mortalConn struct {
+	net.Conn
+	wire *mortalWire
+}
+
+func (c *mortalConn) Write(p []byte) (int, error) {
+	if c.wire.dead.Load() {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Write(p)
+}
+
+// Close keeps the connection open for a moment, so that the broker can read the data that was written.
+func (c *mortalConn) Close() error {
+	if c.wire.dead.Load() {
+		c.Conn.SetReadDeadline(time.Now())
+		time.AfterFunc(500*time.Millisecond, func() { c.Conn.Close() })
+		return nil
+	}
+	return c.Conn.Close()
 }

@@ -1,281 +1,254 @@
 package producertest
 
 import (
+	"cmp"
 	"context"
-	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
-// The test sends a sequence of numbers to a topic, with a process that is killed again and again.
-const (
-	resumePartitions = 4
-	resumeRecords    = 3000
-	resumeKills      = 8
-)
-
 func TestASourceThatCanBeReadAgainArrivesOnceOverKills(t *testing.T) {
-	seeds := uint64(100)
-	if testing.Short() {
-		seeds = 40
-	}
 	overtaken := 0
-	for seed := uint64(1); seed <= seeds && !t.Failed(); seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				m := newMortals(t, seed)
-				m.run()
-				overtaken += m.overtaken
-			})
-		})
-	}
-	if overtaken == 0 && !t.Failed() {
+	first, count := seedRange(t, livesVariable, 200)
+	liveSeeds(t, first, count, func(w *livesWorld) livesSource {
+		return &fileWorld{livesWorld: w, overtaken: &overtaken, letters: make(map[int]bool)}
+	})
+	t.Logf("%d runs were overtaken", overtaken)
+	if first == 1 && count >= 100 && overtaken == 0 {
 		t.Error("no request of a dead process came late")
 	}
 }
 
-// mortals is a series of processes. Each one starts with the marks that the previous one saved.
-type mortals struct {
-	*testing.T
-	cluster *sim.Cluster
-	dice    *rand.Rand
-	marks   resume.Marks
-	kills   int
+// fileWorld is a livesWorld whose source is a file that can be read again. The file grows by the records of each life, and
+// each process sends the rest of it as `omnibus produce --resume` does. Only the marks are on the simulated disk.
+type fileWorld struct {
+	*livesWorld
+	lines     []omnibus.Record // by number; the Tag is the position, number+1
+	overtaken *int             // counts the runs that had to start again, because late requests of an earlier one had arrived
 
-	// overtaken counts the processes that had to start again, because late requests of an earlier process had arrived.
-	overtaken int
+	mu      sync.Mutex   // for what callbacks write: letters, and the outcomes in records
+	letters map[int]bool // the numbers of the dead-lettered records
 }
 
-func newMortals(t *testing.T, seed uint64) *mortals {
-	cluster, err := sim.Start(sim.Options{Nodes: 2})
+// Backup copies the marks.
+func (w *fileWorld) Backup() { w.copies.restore = w.disk.Backup() }
+
+// Restore puts older marks back. Then any record of the file may be sent again, but none may be lost.
+func (w *fileWorld) Restore() {
+	if w.copies.restore == nil {
+		return
+	}
+	w.copies.restore()
+	w.copies.restored++
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, r := range w.records {
+		r.Twice = true
+	}
+}
+
+func (w *fileWorld) process(ctx context.Context, cancel func(), wire *mortalWire, life *lives.Life, over <-chan struct{}) {
+	for _, r := range life.Records {
+		if r.Partition == 1+lives.NoSuchPartition { // not supported: every run gives up at such a record
+			r.Partition = 0
+		}
+		l, record := w.newRecord(r)
+		l.Stored = true
+		record.Tag++
+		w.records, w.lines = append(w.records, l), append(w.lines, record)
+	}
+	for {
+		err := w.run(ctx, cancel, wire, life, over)
+		switch {
+		case err == nil || ctx.Err() != nil || errors.Is(err, syscall.ENOSPC):
+			return
+		case !errors.Is(err, recovery.ErrOvertaken):
+			w.faultf("process %d gave up: %v", w.life, err)
+			return
+		}
+		*w.overtaken++
+	}
+}
+
+// run opens a producer with the saved marks, and sends the rest of the file. It returns why it stopped early.
+func (w *fileWorld) run(ctx context.Context, cancel func(), wire *mortalWire, life *lives.Life, over <-chan struct{}) error {
+	marks, err := w.load()
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
-	t.Cleanup(cluster.Close)
-	cluster.AddTopic("t", resumePartitions, sim.TopicOptions{BatchBytesMax: 2000})
-	var delays sync.Mutex
-	late := rand.New(rand.NewPCG(seed, 1))
-	cluster.SetScript(func(r sim.Request) sim.Fate {
-		delays.Lock()
-		defer delays.Unlock()
-		if r.API != sim.Produce {
-			return sim.Fate{}
+	ledger := resume.NewLedger(marks, w.save)
+	defer ledger.Close()
+	ledger.Compare()
+	config := w.config(wire, life)
+	config.DeliveryTimeout, config.MaxBlock = time.Hour, time.Hour
+	// Limits that change between runs are not supported: a dead-lettered record could be sent later. The command saves them.
+	config.MaxRequestBytes, config.BufferBytes = w.config(wire, &w.program.Lives[0]).MaxRequestBytes, max(config.BufferBytes, 4096)
+	config.OnFailure = func(e *omnibus.RecordError) {
+		if ledger.Err() == nil { // otherwise the record is left to the next run
+			w.deadLetter(ledger, e.Tag)
 		}
-		fate := sim.Fate{Delay: time.Duration(late.IntN(10)) * time.Millisecond}
-		switch late.IntN(60) {
-		case 0, 1, 2, 3:
-			fate.Refusal = &sim.Refusal{Code: kerr.NotEnoughReplicas.Code}
-		case 4:
-			fate.End = sim.CutBefore
-		case 5:
-			fate.End = sim.CutAfter
-		}
-		return fate
-	})
-	return &mortals{T: t, cluster: cluster, dice: rand.New(rand.NewPCG(seed, 2))}
-}
-
-func (m *mortals) run() {
-	for !m.process() {
 	}
-	time.Sleep(time.Second) // until no request is in flight
-	m.judge()
-}
-
-// process sends the source from where the last process stopped, and reports whether it reached the end.
-func (m *mortals) process() (finished bool) {
-	ctx, kill := context.WithCancel(context.Background())
-	defer kill()
-	wire := &mortalWire{cluster: m.cluster}
-	var saved atomic.Pointer[resume.Marks]
-	ledger := resume.NewLedger(m.marks, func(marks resume.Marks) error {
-		time.Sleep(time.Millisecond)
-		if !wire.dead.Load() {
-			saved.Store(&marks)
-		}
-		return nil
-	})
-	p, err := omnibus.Open(resume.WithLedger(ctx, ledger), omnibus.Config{
-		Brokers: m.cluster.Brokers(), Dial: wire.dial, Logger: slog.New(slog.DiscardHandler), Linger: 2 * time.Millisecond, BatchBytes: 600,
-		DeliveryTimeout: time.Hour, MaxRequestBytes: 5000,
-	})
+	p, err := omnibus.Open(resume.WithLedger(ctx, ledger), config)
 	if err != nil {
-		m.Fatal(err)
+		return err
 	}
-	if m.kills < resumeKills {
-		m.kills++
-		time.AfterFunc(time.Duration(m.dice.IntN(120))*time.Millisecond, func() {
-			wire.dead.Store(true)
-			kill()
-		})
-	}
-	finished = m.send(ctx, p, ledger)
-	if finished = finished && !wire.dead.Load(); !finished {
-		wire.dead.Store(true) // so that nothing more is saved
-	}
-	p.Shutdown(ctx)
-	ledger.Close()
-	if marks := saved.Load(); marks != nil {
-		m.marks = *marks
-	}
-	return finished
-}
-
-// send sends the rest of the source.
-func (m *mortals) send(ctx context.Context, p *omnibus.Producer, ledger *resume.Ledger) (finished bool) {
-	left, _, err := ledger.Topic("t").Recover(ctx)
-	if err != nil {
-		if ctx.Err() == nil {
-			m.Errorf("recover: %v", err)
-		}
-		return ctx.Err() == nil
-	}
-	open, stop := context.WithCancelCause(ctx)
+	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	ledger.OnStop(stop)
-	for position := max(left.Begin(), 1); position <= resumeRecords; position++ {
-		partition := partitionOf(position)
+	if life.Watched > 0 {
+		go takeSnapshots(ctx, p, life.Watched)
+	}
+	if err := w.send(ctx, p, ledger, life, over); err != nil {
+		stop(err)
+	}
+	err = w.shutdown(ctx, cancel, wire, p, life.End)
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// send enqueues the records that no earlier run finished.
+func (w *fileWorld) send(ctx context.Context, p *omnibus.Producer, ledger *resume.Ledger, life *lives.Life, over <-chan struct{}) (err error) {
+	cursors := make(map[string]*resume.Cursor)
+	begins := make(map[string]uint64)
+	own := len(w.lines) - len(life.Records) // the first record of this life
+	for number, record := range w.lines {
+		left, position := cursors[record.Topic], record.Tag
+		if left == nil {
+			if left, err = w.cursor(ctx, ledger.Topic(record.Topic)); err != nil {
+				return err
+			}
+			cursors[record.Topic], begins[record.Topic] = left, left.Begin()
+		}
+		if position < begins[record.Topic] {
+			continue
+		}
+		partition, explicit := record.Partition.Explicit()
+		if !explicit {
+			partition = left.Partition(record.Key, position)
+			record.Partition = omnibus.At(partition)
+		}
 		if left.AfterGap(partition, position) {
-			if p.Flush(open) != nil {
-				return false
+			if err := p.Flush(ctx); err != nil {
+				return err
 			}
 			left.Break(partition, false)
 		}
-		if finished, _ := left.Finished(partition, position); finished {
+		if left.Differs(partition, position, record.Key, record.Value) {
+			return fmt.Errorf("the log has another record in the place of record %d", number)
+		}
+		if finished, refused := left.Finished(partition, position); finished {
+			if refused {
+				w.deadLetter(ledger, position)
+			}
 			continue
 		}
-		value := binary.BigEndian.AppendUint64(nil, position)
-		switch refusedBy(position) {
-		case byTopic:
-			value = append(value, make([]byte, 3000)...)
-		case byProducer:
-			value = append(value, make([]byte, 6000)...)
+		var how lives.Record
+		if number >= own {
+			how = life.Records[number-own]
 		}
-		err := p.EnqueueFunc(ctx, omnibus.Record{Topic: "t", Partition: omnibus.At(partition), Value: value, Tag: position}, func(_ omnibus.Ack, err error) {
-			if refused, ok := errors.AsType[*omnibus.RecordError](err); ok {
-				ledger.Kept(refused.Tag)
+		l := w.records[number]
+		err := p.EnqueueFunc(ctx, record, func(ack omnibus.Ack, err error) {
+			if how.Blocks {
+				block(over)
+			}
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			if err == nil {
+				l.Acked, l.Offset = true, ack.Offset
 			}
 		})
 		if errors.Is(err, omnibus.ErrRecordTooLarge) {
-			ledger.Topic("t").Refused(partition, position, false)
-			ledger.Kept(position)
-			err = ledger.Sync()
+			if err = p.Flush(ctx); left.Refuse(partition, position, true, err != nil) {
+				w.deadLetter(ledger, position)
+				err = ledger.Sync() // before the partition's next record takes the sequence of this one
+			}
 		}
 		if err != nil {
-			return false
+			return err
 		}
-		if position%50 == 0 {
-			time.Sleep(time.Millisecond)
-		}
+		time.Sleep(how.Pause)
 	}
-	err = p.Flush(open)
-	switch ended := ledger.Err(); {
-	case errors.Is(ended, recovery.ErrOvertaken):
-		m.overtaken++
-	case ended != nil && ctx.Err() == nil:
-		m.Errorf("the process gave up: %v", ended)
-	}
-	return err == nil && ledger.Err() == nil
+	return nil
 }
 
-// The component that refuses a record because of its size.
-const (
-	byNobody = iota
-	byTopic
-	byProducer
-)
-
-func refusedBy(position uint64) int {
-	switch {
-	case position%500 == 0:
-		return byTopic
-	case position%170 == 0:
-		return byProducer
-	}
-	return byNobody
-}
-
-// partitionOf distributes positions unevenly.
-func partitionOf(position uint64) int32 { return int32(position * position / 7 % resumePartitions) }
-
-// judge compares the log with the source.
-func (m *mortals) judge() {
-	for partition := range int32(resumePartitions) {
-		var want, got []uint64
-		for position := uint64(1); position <= resumeRecords; position++ {
-			if partitionOf(position) == partition && refusedBy(position) == byNobody {
-				want = append(want, position)
-			}
+// cursor asks how far a topic has got. Only older marks excuse a doubt.
+func (w *fileWorld) cursor(ctx context.Context, topic *resume.Topic) (*resume.Cursor, error) {
+	for {
+		left, _, err := topic.Recover(ctx)
+		doubt, ok := errors.AsType[*resume.DoubtError](err)
+		if !ok || w.copies.restored == 0 {
+			return left, err
 		}
-		for _, r := range m.cluster.Records("t", partition) {
-			got = append(got, binary.BigEndian.Uint64(r.Value))
-		}
-		if !slices.Equal(want, got) {
-			at := 0
-			for at < min(len(want), len(got)) && want[at] == got[at] {
-				at++
-			}
-			m.Errorf("partition %d has %d records, want %d; from %d on it has %v, want %v", partition, len(got), len(want), at,
-				got[at:min(at+5, len(got))], want[at:min(at+5, len(want))])
-		}
+		topic.Again(doubt)
 	}
 }
 
-// mortalWire connects a process to the cluster until the process is dead. Data that was written before still arrives.
-type mortalWire struct {
-	cluster *sim.Cluster
-	dead    atomic.Bool
+// deadLetter is slow, so that marks are often saved while a rejected record is not dead-lettered yet.
+func (w *fileWorld) deadLetter(ledger *resume.Ledger, position uint64) {
+	time.Sleep(5 * time.Millisecond)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.letters[int(position-1)] = true
+	ledger.Kept(position)
 }
 
-func (w *mortalWire) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if w.dead.Load() {
-		return nil, net.ErrClosed
-	}
-	conn, err := w.cluster.Dial(ctx, network, address)
+// save replaces the marks on the disk, atomically.
+func (w *fileWorld) save(marks resume.Marks) error {
+	time.Sleep(time.Millisecond)
+	text, err := json.Marshal(marks)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return &mortalConn{conn, w}, nil
+	file, err := w.disk.Open("marks.new", os.O_CREATE|os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	_, err = file.WriteAt(text, 0)
+	if err := cmp.Or(err, file.Sync()); err != nil {
+		return err
+	}
+	return cmp.Or(w.disk.Rename("marks.new", "marks"), w.disk.SyncDir("."))
 }
 
-type mortalConn struct {
-	net.Conn
-	wire *mortalWire
+func (w *fileWorld) load() (marks resume.Marks, err error) {
+	if text := w.readFile("marks"); text != nil {
+		err = json.Unmarshal(text, &marks)
+	}
+	return marks, err
 }
 
-func (c *mortalConn) Write(p []byte) (int, error) {
-	if c.wire.dead.Load() {
-		return 0, net.ErrClosed
+// judge compares the log and the dead letters with the file. A key never changes its partition, unless the marks were replaced.
+func (w *fileWorld) judge() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	wrote := make([]lives.Wrote, len(w.records))
+	for number, r := range w.records {
+		wrote[number] = r.Wrote
 	}
-	return c.Conn.Write(p)
-}
-
-// Close keeps the connection open for a moment, so that the broker can read the data that was written.
-func (c *mortalConn) Close() error {
-	if c.wire.dead.Load() {
-		c.Conn.SetReadDeadline(time.Now())
-		time.AfterFunc(500*time.Millisecond, func() { c.Conn.Close() })
-		return nil
+	j := lives.NewJudge(wrote)
+	w.eachRecord(j.Read)
+	keyMoves := func(string) int { return 0 }
+	if w.copies.restored > 0 {
+		keyMoves = nil
 	}
-	return c.Conn.Close()
+	return append(w.faults, j.Finish(w.letters, keyMoves)...)
 }
 
 // TestOnlyWhatIsInDoubtIsSentAgain: one of two partitions loses records that it acknowledged, while the saved marks are

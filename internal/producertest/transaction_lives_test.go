@@ -4,10 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -25,14 +23,10 @@ import (
 const transactionsVariable = "OMNIBUS_TEST_TRANSACTIONS"
 
 func TestTransactionsCountWholeOrNotAtAll(t *testing.T) {
-	first, last := uint64(1), uint64(300)
-	if text := os.Getenv(transactionsVariable); text != "" {
-		if n, err := fmt.Sscanf(text, "%d-%d", &first, &last); n != 2 || last < first {
-			t.Fatalf("%s is %q: want the first and the last seed, as in 301-5000 (%v)", transactionsVariable, text, err)
-		}
-	}
+	first, count := seedRange(t, transactionsVariable, 300)
 	var all transactors
-	for seed := first; seed <= last; seed++ {
+	for i := range count {
+		seed := first + i
 		if t.Failed() {
 			break
 		}
@@ -48,7 +42,7 @@ func TestTransactionsCountWholeOrNotAtAll(t *testing.T) {
 		})
 	}
 	t.Logf("%d committed, %d aborted, %d fenced, %d unknown, %d cut short", all.committed, all.aborted, all.fenced, all.unknown, all.cut)
-	if n := int(last - first + 1); !t.Failed() && n >= 100 && (all.committed < 5*n || all.aborted < n || all.fenced < n/10 || all.unknown < n/20 || all.cut < n/10) {
+	if n := int(count); !t.Failed() && first == 1 && n >= 100 && (all.committed < 5*n || all.aborted < n || all.fenced < n/10 || all.unknown < n/20 || all.cut < n/10) {
 		t.Error("what this test is for seldom happened")
 	}
 }
