@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -95,8 +97,8 @@ func TestEveryMutantFitsTheSources(t *testing.T) {
 		if err == nil {
 			_, err = apply(m.edits)
 		}
-		if err == nil && m.command != nil {
-			err = findTests(m.command)
+		if err == nil {
+			_, err = namedTests(m.command)
 		}
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -104,35 +106,44 @@ func TestEveryMutantFitsTheSources(t *testing.T) {
 	}
 }
 
-// findTests returns an error unless each alternative of a command's -run matches a test of its package.
-func findTests(command []string) error {
+// namedTests returns the test files of a command's package, by path, with only the tests that -run names. The others are
+// renamed to _, for which the compiler generates no code. It returns an error if an alternative of -run names no test.
+func namedTests(command []string) (map[string]string, error) {
+	sources := make(map[string]string)
+	if command == nil {
+		return sources, nil
+	}
 	run := slices.Index(command, "-run")
 	if run < 0 || run+2 >= len(command) {
-		return fmt.Errorf("%q: want -run, a pattern and a package", command)
+		return nil, fmt.Errorf("%q: want -run, a pattern and a package", command)
 	}
-	paths, err := filepath.Glob(filepath.Join(root, command[run+2], "*_test.go"))
+	patterns, dir := strings.Split(command[run+1], "|"), command[run+2]
+	paths, err := filepath.Glob(filepath.Join(root, dir, "*_test.go"))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var names []string
+	missing := slices.Clone(patterns)
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		for line := range strings.Lines(string(text)) {
-			if name, _, _ := strings.Cut(line, "("); strings.HasPrefix(name, "func Test") {
-				names = append(names, name)
+		sources[filepath.Join(dir, filepath.Base(path))] = testFunction.ReplaceAllStringFunc(string(text), func(head string) string {
+			matches := func(pattern string) bool { return strings.Contains(head, pattern) }
+			if !slices.ContainsFunc(patterns, matches) {
+				return "\nfunc _(t *testing.T)"
 			}
-		}
+			missing = slices.DeleteFunc(missing, matches)
+			return head
+		})
 	}
-	for pattern := range strings.SplitSeq(command[run+1], "|") {
-		if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, pattern) }) {
-			return fmt.Errorf("no test of %s has %s in its name", command[run+2], pattern)
-		}
+	if len(missing) > 0 {
+		return nil, fmt.Errorf("no test of %s has %q in its name", dir, missing)
 	}
-	return nil
+	return sources, nil
 }
+
+var testFunction = regexp.MustCompile(`\nfunc Test\w+\(t \*testing\.T\)`)
 
 func TestTheSimulationCatchesEveryMutant(t *testing.T) {
 	if *schedules == 0 {
@@ -151,7 +162,8 @@ func TestTheSimulationCatchesEveryMutant(t *testing.T) {
 		}
 		key := strings.Join(plain, " ")
 		if controls[key] == nil {
-			controls[key] = sync.OnceValues(func() (string, error) { return goCommand(t, plain) })
+			list := overlay(t, &mutant{command: m.command})
+			controls[key] = sync.OnceValues(func() (string, error) { return goCommand(t, list, plain) })
 		}
 		control := controls[key]
 		t.Run(name, func(t *testing.T) {
@@ -159,7 +171,7 @@ func TestTheSimulationCatchesEveryMutant(t *testing.T) {
 			if out, err := control(); err != nil || strings.Contains(out, "no tests to run") {
 				t.Fatalf("go %s does not pass without the mutant: %v\n%s", key, err, out)
 			}
-			out, err := goCommand(t, slices.Insert(m.arguments(), 1, "-overlay", overlay(t, m.edits)))
+			out, err := goCommand(t, overlay(t, &m), m.arguments())
 			if err == nil {
 				t.Fatalf("not caught:\n%s", out)
 			}
@@ -177,19 +189,26 @@ func TestTheSimulationCatchesEveryMutant(t *testing.T) {
 func verdict(out string) string {
 	lines := strings.Split(out, "\n")
 	for i, line := range lines {
-		if strings.HasPrefix(line, "seed ") || strings.HasPrefix(line, "--- FAIL") || strings.HasPrefix(line, "panic: ") {
+		if failure.MatchString(line) {
 			return strings.Join(lines[i:min(i+3, len(lines))], "\n")
 		}
 	}
 	return ""
 }
 
+var failure = regexp.MustCompile(`^(seed |--- FAIL|panic: |fatal error: )`)
+
 // overlay writes the changed sources, and returns the file for the -overlay flag of the go command.
-func overlay(t *testing.T, edits []edit) (list string) {
-	sources, err := apply(edits)
+func overlay(t *testing.T, m *mutant) (list string) {
+	sources, err := apply(m.edits)
 	if err != nil {
 		t.Fatal(err)
 	}
+	tests, err := namedTests(m.command)
+	if err != nil {
+		t.Fatal(err)
+	}
+	maps.Copy(sources, tests)
 	dir := t.TempDir()
 	laid := struct{ Replace map[string]string }{make(map[string]string)}
 	for file, text := range sources {
@@ -220,13 +239,12 @@ func (m *mutant) arguments() []string {
 	if m.command == nil {
 		return []string{"run", "./internal/sim/simulate", "-seeds", fmt.Sprint(*schedules), "-failures", "1", "-quiet"}
 	}
-	// Without a package pattern, -gcflags applies to the tested package alone, which takes longest to compile.
-	return slices.Concat([]string{"test", "-vet=off", "-failfast", "-gcflags=-N -l -dwarf=false"}, m.command[2:])
+	return slices.Concat([]string{"test", "-vet=off", "-failfast"}, m.command[2:])
 }
 
-// goCommand runs the go command with the default seeds, which are known to find each mutant.
-func goCommand(t *testing.T, arguments []string) (out string, err error) {
-	run := exec.CommandContext(t.Context(), "go", arguments...)
+// goCommand runs the go command with an overlay, and with the default seeds, which are known to find each mutant.
+func goCommand(t *testing.T, overlay string, arguments []string) (out string, err error) {
+	run := exec.CommandContext(t.Context(), "go", slices.Concat(arguments[:1], []string{"-overlay", overlay}, arguments[1:])...)
 	run.Dir = root
 	run.Env = append(os.Environ(), "OMNIBUS_TEST_SEED=", "OMNIBUS_TEST_LIVES=", "OMNIBUS_TEST_TRANSACTIONS=")
 	text, err := run.CombinedOutput()
