@@ -102,7 +102,7 @@ func (w *fileWorld) run(ctx context.Context, cancel func(), wire *mortalWire, li
 	config.MaxRequestBytes, config.BufferBytes = w.config(wire, &w.program.Lives[0]).MaxRequestBytes, max(config.BufferBytes, 4096)
 	config.OnFailure = func(e *omnibus.RecordError) {
 		if ledger.Err() == nil { // otherwise the record is left to the next run
-			w.deadLetter(ledger, e.Tag)
+			w.deadLetter(wire, ledger, e.Tag)
 		}
 	}
 	p, err := omnibus.Open(resume.WithLedger(ctx, ledger), config)
@@ -115,7 +115,7 @@ func (w *fileWorld) run(ctx context.Context, cancel func(), wire *mortalWire, li
 	if life.Watched > 0 {
 		go takeSnapshots(ctx, p, life.Watched)
 	}
-	if err := w.send(ctx, p, ledger, life, over); err != nil {
+	if err := w.send(ctx, wire, p, ledger, life, over); err != nil {
 		stop(err)
 	}
 	err = w.shutdown(ctx, cancel, wire, p, life.End)
@@ -123,7 +123,7 @@ func (w *fileWorld) run(ctx context.Context, cancel func(), wire *mortalWire, li
 }
 
 // send enqueues the records that no earlier run finished.
-func (w *fileWorld) send(ctx context.Context, p *omnibus.Producer, ledger *resume.Ledger, life *lives.Life, over <-chan struct{}) (err error) {
+func (w *fileWorld) send(ctx context.Context, wire *mortalWire, p *omnibus.Producer, ledger *resume.Ledger, life *lives.Life, over <-chan struct{}) (err error) {
 	cursors := make(map[string]*resume.Cursor)
 	begins := make(map[string]uint64)
 	own := len(w.lines) - len(life.Records) // the first record of this life
@@ -154,7 +154,7 @@ func (w *fileWorld) send(ctx context.Context, p *omnibus.Producer, ledger *resum
 		}
 		if finished, refused := left.Finished(partition, position); finished {
 			if refused {
-				w.deadLetter(ledger, position)
+				w.deadLetter(wire, ledger, position)
 			}
 			continue
 		}
@@ -175,7 +175,7 @@ func (w *fileWorld) send(ctx context.Context, p *omnibus.Producer, ledger *resum
 		})
 		if errors.Is(err, omnibus.ErrRecordTooLarge) {
 			if err = p.Flush(ctx); left.Refuse(partition, position, true, err != nil) {
-				w.deadLetter(ledger, position)
+				w.deadLetter(wire, ledger, position)
 				err = ledger.Sync() // before the partition's next record takes the sequence of this one
 			}
 		}
@@ -199,9 +199,11 @@ func (w *fileWorld) cursor(ctx context.Context, topic *resume.Topic) (*resume.Cu
 	}
 }
 
-// deadLetter is slow, so that marks are often saved while a rejected record is not dead-lettered yet.
-func (w *fileWorld) deadLetter(ledger *resume.Ledger, position uint64) {
-	time.Sleep(5 * time.Millisecond)
+// deadLetter takes a while, so that a process often dies between the rejection of a record and its dead letter.
+func (w *fileWorld) deadLetter(wire *mortalWire, ledger *resume.Ledger, position uint64) {
+	if time.Sleep(5 * time.Millisecond); wire.dead.Load() {
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.letters[int(position-1)] = true
