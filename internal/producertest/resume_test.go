@@ -26,7 +26,7 @@ import (
 
 func TestASourceThatCanBeReadAgainArrivesOnceOverKills(t *testing.T) {
 	overtaken := 0
-	first, count := seedRange(t, livesVariable, 200)
+	first, count := seedRange(t, livesVariable, 300)
 	liveSeeds(t, first, count, func(w *livesWorld) livesSource {
 		return &fileWorld{livesWorld: w, overtaken: &overtaken, letters: make(map[int]bool)}
 	})
@@ -45,6 +45,14 @@ type fileWorld struct {
 
 	mu      sync.Mutex   // for what callbacks write: letters, and the outcomes in records
 	letters map[int]bool // the numbers of the dead-lettered records
+}
+
+// ForgetProducers acts only before the last process, because the death of the process that follows it is not supported: its
+// marks count as recent before it has passed the records that it found in the log, and the next process sends these again.
+func (w *fileWorld) ForgetProducers() {
+	if w.life == len(w.program.Lives) {
+		w.livesWorld.ForgetProducers()
+	}
 }
 
 // Backup copies the marks.
