@@ -2,14 +2,16 @@ package mutants
 
 import (
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -95,57 +97,118 @@ func TestEveryMutantFitsTheSources(t *testing.T) {
 		if err == nil {
 			_, err = apply(m.edits)
 		}
+		if err == nil {
+			_, err = namedTests(m.command)
+		}
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
 
+// namedTests returns the test files of a command's package, by path, with only the tests that -run names. The others are
+// renamed to _, for which the compiler generates no code. It returns an error if an alternative of -run names no test.
+func namedTests(command []string) (map[string]string, error) {
+	sources := make(map[string]string)
+	if command == nil {
+		return sources, nil
+	}
+	run := slices.Index(command, "-run")
+	if run < 0 || run+2 >= len(command) {
+		return nil, fmt.Errorf("%q: want -run, a pattern and a package", command)
+	}
+	patterns, dir := strings.Split(command[run+1], "|"), command[run+2]
+	paths, err := filepath.Glob(filepath.Join(root, dir, "*_test.go"))
+	if err != nil {
+		return nil, err
+	}
+	missing := slices.Clone(patterns)
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		sources[filepath.Join(dir, filepath.Base(path))] = testFunction.ReplaceAllStringFunc(string(text), func(head string) string {
+			matches := func(pattern string) bool { return strings.Contains(head, pattern) }
+			if !slices.ContainsFunc(patterns, matches) {
+				return "\nfunc _(t *testing.T)"
+			}
+			missing = slices.DeleteFunc(missing, matches)
+			return head
+		})
+	}
+	if len(missing) > 0 {
+		return nil, fmt.Errorf("no test of %s has %q in its name", dir, missing)
+	}
+	return sources, nil
+}
+
+var testFunction = regexp.MustCompile(`\nfunc Test\w+\(t \*testing\.T\)`)
+
 func TestTheSimulationCatchesEveryMutant(t *testing.T) {
 	if *schedules == 0 {
 		t.Skip("builds a program for each mutant: make sim-mutants")
 	}
+	// controls has a run of each command without a mutant. If that fails, a failure with a mutant proves nothing.
+	controls := make(map[string]func() (string, error))
 	for name, path := range all(t) {
+		m, err := read(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		plain := m.arguments()
+		if i := slices.Index(plain, "-args"); i >= 0 {
+			plain = plain[:i] // all the seeds that a mutant may need would take minutes
+		}
+		key := strings.Join(plain, " ")
+		if controls[key] == nil {
+			list := overlay(t, &mutant{command: m.command})
+			controls[key] = sync.OnceValues(func() (string, error) { return goCommand(t, list, plain) })
+		}
+		control := controls[key]
 		t.Run(name, func(t *testing.T) {
-			m, err := read(path)
-			if err != nil {
-				t.Fatal(err)
+			t.Parallel()
+			if out, err := control(); err != nil || strings.Contains(out, "no tests to run") {
+				t.Fatalf("go %s does not pass without the mutant: %v\n%s", key, err, out)
 			}
-			hunt := simulate
-			if m.command != nil {
-				hunt = m.test
+			out, err := goCommand(t, overlay(t, &m), m.arguments())
+			if err == nil {
+				t.Fatalf("not caught:\n%s", out)
 			}
-			out, err := hunt(t, overlay(t, m.edits))
-			exit := (*exec.ExitError)(nil)
-			switch {
-			case err == nil:
-				t.Errorf("not caught:\n%s", out)
-			case !errors.As(err, &exit) || exit.ExitCode() != 1 || strings.Contains(out, "[build failed]"):
-				t.Errorf("%v\n%s", err, out)
-			default:
-				t.Log(verdict(out))
+			found := verdict(out)
+			if found == "" {
+				t.Fatalf("%v, but no test or schedule failed:\n%s", err, out)
 			}
+			t.Log(found)
 		})
 	}
 }
 
-// verdict returns the part of the output with the number of schedules and the first violation, or with the first failed test.
+// verdict returns the part of the output with the first violation, failed test or panic. It returns "" if there is none,
+// as after a failed build.
 func verdict(out string) string {
 	lines := strings.Split(out, "\n")
 	for i, line := range lines {
-		if strings.HasPrefix(line, "seed ") || strings.HasPrefix(line, "--- FAIL") {
-			return strings.Join(lines[i:min(i+2, len(lines))], "\n")
+		if failure.MatchString(line) {
+			return strings.Join(lines[i:min(i+3, len(lines))], "\n")
 		}
 	}
-	return out
+	return ""
 }
 
+var failure = regexp.MustCompile(`^(seed |--- FAIL|panic: |fatal error: )`)
+
 // overlay writes the changed sources, and returns the file for the -overlay flag of the go command.
-func overlay(t *testing.T, edits []edit) (list string) {
-	sources, err := apply(edits)
+func overlay(t *testing.T, m *mutant) (list string) {
+	sources, err := apply(m.edits)
 	if err != nil {
 		t.Fatal(err)
 	}
+	tests, err := namedTests(m.command)
+	if err != nil {
+		t.Fatal(err)
+	}
+	maps.Copy(sources, tests)
 	dir := t.TempDir()
 	laid := struct{ Replace map[string]string }{make(map[string]string)}
 	for file, text := range sources {
@@ -170,22 +233,20 @@ func overlay(t *testing.T, edits []edit) (list string) {
 	return list
 }
 
-// simulate builds the simulation with an overlay, and runs it.
-func simulate(t *testing.T, list string) (out string, err error) {
-	program := filepath.Join(t.TempDir(), "simulate")
-	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", list, "-o", program, "./internal/sim/simulate")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+// arguments returns the arguments of the go command that finds the mutant. It stops at the first failure, without shrinking.
+// Both go run and go test link without debug information.
+func (m *mutant) arguments() []string {
+	if m.command == nil {
+		return []string{"run", "./internal/sim/simulate", "-seeds", fmt.Sprint(*schedules), "-failures", "1", "-quiet"}
 	}
-	found, err := exec.CommandContext(t.Context(), program, "-seeds", fmt.Sprint(*schedules), "-quiet").CombinedOutput()
-	return string(found), err
+	return slices.Concat([]string{"test", "-vet=off", "-failfast"}, m.command[2:])
 }
 
-// test runs the tests that the mutant names, with an overlay.
-func (m *mutant) test(t *testing.T, list string) (out string, err error) {
-	run := exec.CommandContext(t.Context(), "go", slices.Concat([]string{"test", "-overlay", list}, m.command[2:])...)
+// goCommand runs the go command with an overlay, and with the default seeds, which are known to find each mutant.
+func goCommand(t *testing.T, overlay string, arguments []string) (out string, err error) {
+	run := exec.CommandContext(t.Context(), "go", slices.Concat(arguments[:1], []string{"-overlay", overlay}, arguments[1:])...)
 	run.Dir = root
-	found, err := run.CombinedOutput()
-	return string(found), err
+	run.Env = append(os.Environ(), "OMNIBUS_TEST_SEED=", "OMNIBUS_TEST_LIVES=", "OMNIBUS_TEST_TRANSACTIONS=")
+	text, err := run.CombinedOutput()
+	return string(text), err
 }
