@@ -47,14 +47,6 @@ type fileWorld struct {
 	letters map[int]bool // the numbers of the dead-lettered records
 }
 
-// ForgetProducers acts only before the last process, because the death of the process that follows it is not supported: its
-// marks count as recent before it has passed the records that it found in the log, and the next process sends these again.
-func (w *fileWorld) ForgetProducers() {
-	if w.life == len(w.program.Lives) {
-		w.livesWorld.ForgetProducers()
-	}
-}
-
 // Backup copies the marks.
 func (w *fileWorld) Backup() { w.copies.restore = w.disk.Backup() }
 
@@ -439,4 +431,46 @@ func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The second process saves its marks after it has read the log, and dies before it has passed the records that it found.
+func TestMarksStayOldUntilTheSkippedRecordsArePassed(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		lines := []string{"a", "b", "c"}
+		run := func(marks resume.Marks, lines []string) (first resume.Marks) {
+			ledger := resume.NewLedger(marks, func(m resume.Marks) error {
+				if first.Topics == nil {
+					first = m
+				}
+				return nil
+			})
+			p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial})
+			if err != nil {
+				r.Fatal(err)
+			}
+			left, _, err := ledger.Topic("t").Recover(r.Context())
+			if err != nil {
+				r.Fatal(err)
+			}
+			for i, line := range lines {
+				if finished, _ := left.Finished(0, uint64(i+1)); !finished {
+					rec := record(line)
+					rec.Tag = uint64(i + 1)
+					if _, err := p.Send(r.Context(), rec); err != nil {
+						r.Fatal(err)
+					}
+				}
+			}
+			ledger.Sync()
+			p.Close()
+			ledger.Close()
+			return first
+		}
+		marks := run(resume.Marks{}, lines)
+		time.Sleep(25 * time.Hour)
+		r.cluster.Model(func(now time.Time, m *model.Cluster) { m.ExpireProducers(now) })
+		marks = run(marks, nil)
+		run(marks, lines)
+		r.holds(0, lines...)
+	})
 }

@@ -34,7 +34,6 @@ type Ledger struct {
 		sync.Mutex
 		topics  map[string]*Topic
 		changed bool
-		reached bool                // a topic's leaders have answered how far they are
 		waiting []func()            // called after the next save
 		keeping map[uint64]struct{} // positions of refused records that are not kept elsewhere yet
 		err     error               // why recording ended
@@ -121,17 +120,28 @@ func (l *Ledger) Marks() Marks {
 func (l *Ledger) copyLocked() Marks {
 	marks := Marks{Topics: make(map[string]TopicMarks, len(l.mu.topics)), At: time.Now(), OwnTimestamps: l.ownTimestamps}
 	switch {
-	case errors.Is(l.mu.err, recovery.ErrOvertaken) && !l.ownTimestamps: // leaders remembered less than their logs have: the logs must be read
+	case l.ownTimestamps: // the next process reads the logs whatever the age of the marks
+	case errors.Is(l.mu.err, recovery.ErrOvertaken): // leaders remembered less than their logs have: the logs must be read
 		if marks.At = marks.At.Add(-2 * forgetful); !l.began.IsZero() && l.began.Before(marks.At) {
 			marks.At = l.began
 		}
-	case !l.mu.reached && !l.began.IsZero(): // the records that the earlier process sent are as old as before
+	case l.behindLocked() && !l.began.IsZero(): // the records that the earlier process sent are as old as before
 		marks.At = l.began
 	}
 	for name, t := range l.mu.topics {
 		marks.Topics[name] = t.copyLocked()
 	}
 	return marks
+}
+
+// behindLocked reports whether a log may have records of an earlier process that the marks do not cover yet.
+func (l *Ledger) behindLocked() bool {
+	for _, t := range l.mu.topics {
+		if len(t.behind) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (l *Ledger) wakeUp() {

@@ -9,27 +9,35 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
-// TestMarksStayOldUntilTheLeadersWereAsked simulates a process that saves marks and dies before it reaches the cluster.
-func TestMarksStayOldUntilTheLeadersWereAsked(t *testing.T) {
+// A process may save marks and die at any step. The next one reads the log only if the marks are old.
+func TestMarksStayOldUntilTheyCoverTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		before := time.Now()
 		time.Sleep(30 * 24 * time.Hour)
 		var saved Marks
-		l := NewLedger(Marks{At: before}, func(m Marks) error { saved = m; return nil })
+		orders := TopicMarks{Partitions: 2, Of: map[int32]Mark{0: {From: 1}, 1: {From: 1}}}
+		l := NewLedger(Marks{At: before, Topics: map[string]TopicMarks{"orders": orders}}, func(m Marks) error { saved = m; return nil })
 		defer l.Close()
-		l.Attach(func(context.Context, string, *TopicInquiry) (map[int32]Progress, error) { return nil, nil })
+		l.Attach(func(context.Context, string, *TopicInquiry) (map[int32]Progress, error) {
+			return map[int32]Progress{0: {Next: 2, Skip: 2}}, nil
+		})
 
-		sync := func(want time.Time) {
+		sync := func(step string, want time.Time) {
 			t.Helper()
 			if err := l.Sync(); err != nil || !saved.At.Equal(want) {
-				t.Errorf("saved as of %v (%v), want %v", saved.At, err, want)
+				t.Errorf("%s: saved as of %v (%v), want %v", step, saved.At, err, want)
 			}
 		}
-		sync(before)
-		if _, _, err := l.Topic("orders").Recover(t.Context()); err != nil {
+		sync("before the leaders were asked", before)
+		cursor, _, err := l.Topic("orders").Recover(t.Context())
+		if err != nil {
 			t.Fatal(err)
 		}
-		sync(time.Now())
+		sync("after they were asked", before)
+		cursor.Finished(0, 1)
+		sync("after one of two records", before)
+		cursor.Finished(0, 2)
+		sync("after both", time.Now())
 	})
 }
 

@@ -48,7 +48,8 @@ const (
 // Marks is the state from which the next process continues.
 type Marks struct {
 	Topics map[string]TopicMarks `json:"topics"`
-	// At is when the marks were taken.
+	// At is when the marks were taken. Without OwnTimestamps it is never later than the sending of a record after a mark, so it
+	// stays that of an earlier process until the marks cover all records of that process.
 	At time.Time `json:"saved_at"`
 	// Done is the position before which all records of all topics are finished, or 0 if that is not known.
 	Done uint64 `json:"done,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
@@ -126,7 +127,8 @@ func (t *Topic) Recover(ctx context.Context) (left *Cursor, partitions int32, er
 		return nil, 0, err
 	}
 	l.mu.Lock()
-	t.marks.ID, t.marks.Partitions, l.mu.reached = r.ID, r.Partitions, true
+	t.marks.ID, t.marks.Partitions = r.ID, r.Partitions
+	maps.DeleteFunc(t.behind, func(partition int32, _ bool) bool { return progress[partition].Skip == 0 })
 	err = t.applyRuleLocked()
 	r.TopicMarks = t.copyLocked()
 	l.mu.Unlock()

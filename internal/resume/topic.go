@@ -14,6 +14,8 @@ type Topic struct {
 	marks  TopicMarks
 	// refused has the positions of refused records by partition, including partitions without a mark.
 	refused map[int32][]uint64
+	// behind has the partitions whose logs may have records of an earlier process after the mark.
+	behind map[int32]bool
 }
 
 func (l *Ledger) newTopic(name string, marks TopicMarks) *Topic {
@@ -21,9 +23,9 @@ func (l *Ledger) newTopic(name string, marks TopicMarks) *Topic {
 	if marks.Of == nil {
 		marks.Of = make(map[int32]Mark)
 	}
-	t := &Topic{ledger: l, name: name, marks: marks, refused: make(map[int32][]uint64)}
+	t := &Topic{ledger: l, name: name, marks: marks, refused: make(map[int32][]uint64), behind: make(map[int32]bool)}
 	for partition, m := range marks.Of {
-		t.refused[partition] = slices.Concat(m.Refused, m.Kept)
+		t.refused[partition], t.behind[partition] = slices.Concat(m.Refused, m.Kept), true
 		for _, at := range m.Refused {
 			l.mu.keeping[at] = struct{}{}
 		}
@@ -98,6 +100,7 @@ func (t *Topic) moveLocked(partition int32, m Mark, position uint64) {
 		m.Gap = 0
 	}
 	t.marks.Of[partition] = m
+	delete(t.behind, partition)
 	t.ledger.mu.changed = true
 	if refused := t.refused[partition]; len(refused) > 0 {
 		t.refused[partition] = slices.DeleteFunc(refused, func(at uint64) bool {
