@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -18,7 +17,6 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/advice"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // advised is a load for which the test predicts the effect of another setting, and then tries that setting.
@@ -100,6 +98,7 @@ func (l advised) vaguely() advised {
 // TestAdviceComesTrue sends each load with the whole producer to simulated brokers. Simulated time passes at once and has
 // no noise.
 func TestAdviceComesTrue(t *testing.T) {
+	t.Parallel()
 	for _, l := range advisedLoads() {
 		if testing.Short() && !l.quick {
 			continue
@@ -159,49 +158,6 @@ func (p *processor) wait(now time.Duration, random *rand.Rand) time.Duration {
 		p.until = p.has + time.Duration(random.ExpFloat64()*float64(6*time.Millisecond))
 	}
 	return max(p.has-now, 0)
-}
-
-// TestAdviceComesTrueOnBrokers tries some loads on brokers inside the process. With OMNIBUS_ADVICE=real it tries all of
-// them on three nodes of Kafka, which needs an otherwise idle machine.
-func TestAdviceComesTrueOnBrokers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes 20 seconds")
-	}
-	real := os.Getenv("OMNIBUS_ADVICE") == "real"
-	var brokers []string
-	var create func(string, int)
-	if real {
-		kafkatest.RequireKafka(t)
-		k := kafkatest.StartKafka(t, 3, kafkatest.FullSpeed(), kafkatest.Property("default.replication.factor", "1"),
-			kafkatest.Property("min.insync.replicas", "1")) // so that two cores are enough
-		brokers, create = k.Brokers(), func(name string, partitions int) { k.CreateTopic(name, partitions, nil) }
-		warm := advisedLoads()[0] // so that the JVM compiles the brokers' code before the measurement
-		warm.name = "warm"
-		create(warm.name, warm.partitions)
-		for range 5 {
-			_ = warm.run(t, omnibus.Config{Brokers: brokers}, func(*advice.Observer) {})
-		}
-	} else {
-		c := kafkatest.Start(t)
-		brokers, create = c.Brokers(), func(name string, partitions int) { c.CreateTopic(name, partitions, nil) }
-	}
-	for _, l := range advisedLoads() {
-		if !real && !l.quick {
-			continue
-		}
-		t.Run(l.name, func(t *testing.T) {
-			create(l.name, l.partitions)
-			l.config.Brokers = brokers
-			var err error
-			for range 3 { // other programs may disturb an attempt
-				if err = l.try(t); err == nil {
-					return
-				}
-				t.Log(err)
-			}
-			t.Error(err)
-		})
-	}
 }
 
 // try makes a prediction, changes the setting and compares.

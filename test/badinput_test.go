@@ -4,20 +4,24 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // patience is how long a call may wait in these tests.
@@ -49,20 +53,30 @@ func names(t *testing.T, err error, want ...string) {
 	}
 }
 
-// took checks the duration of a call.
-func took(t *testing.T, passed, least, most time.Duration) {
+// waitedFor checks that a call did not return early.
+func waitedFor(t *testing.T, passed, least time.Duration) {
 	t.Helper()
-	if passed < least || passed > most {
-		t.Errorf("it took %v, want %v to %v", passed.Round(time.Millisecond), least, most)
+	if passed < least {
+		t.Errorf("it took %v, want at least %v", passed.Round(time.Millisecond), least)
 	}
 }
 
-// closedPort returns an address at which nothing listens.
-func closedPort(t *testing.T) string {
+// atOnce checks that a call returned because of its error, and not because a time limit ended.
+func atOnce(t *testing.T, err error) {
 	t.Helper()
-	proxy := kafkatest.NewProxy(t, "127.0.0.1:1") // reserves the port
-	proxy.Refuse(true)
-	return proxy.Addr()
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, omnibus.ErrDeliveryTimeout) || strings.Contains(fmt.Sprint(err), "max.block.ms ran out") {
+		t.Errorf("the call waited for a time limit: %v", err)
+	}
+}
+
+// awaitCause waits until the producer has found out why it cannot accept records for the topic. After that, a call with a
+// short time limit knows the cause even on a slow machine.
+func awaitCause(t *testing.T, p *omnibus.Producer, topic string, want ...string) {
+	t.Helper()
+	testutil.Eventually(t, fmt.Sprintf("an error says %q", want), func() bool {
+		_, err := p.Send(bounded(t, 200*time.Millisecond), omnibus.Record{Topic: topic})
+		return !slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(fmt.Sprint(err), text) })
+	})
 }
 
 // silentPort returns the address of a server that accepts connections and data, and never answers.
@@ -112,14 +126,14 @@ func sendAtOnce(n int, send func(i int) sent) []sent {
 // TestAnAddressThatIsNoBrokersIsExplained sends to all usual kinds of wrong addresses. The error of Send must name the
 // cause, even if the context or max.block.ms ends long before the connect timeout.
 func TestAnAddressThatIsNoBrokersIsExplained(t *testing.T) {
-	noLeaks(t)
+	t.Parallel()
 	cases := []struct {
 		name    string
 		address string
 		want    []string
 	}{
-		{"wrong port", closedPort(t), []string{"tcp: ", "connection refused", "nothing listens there", "check that the broker runs"}},
-		{"unknown host", "no-such-host.invalid:9092", []string{"dns: "}},
+		{"wrong port", testutil.FreeAddr(t), []string{"tcp: ", "connection refused", "nothing listens there", "check that the broker runs"}},
+		{"unknown host", "no-such-host..invalid:9092", []string{"dns: "}}, // the empty label fails without a name server
 		{"web server", webServer(t, nil), []string{"api: ", "the port answers in HTTP; this is a web server's address"}},
 		{"TLS", webServer(t, new(tls.Config)), []string{"closed it at the first request", "may expect TLS"}},
 		{"silent", silentPort(t), []string{"api: ", "the port took the connection but did not answer within ", "may want TLS"}},
@@ -132,6 +146,9 @@ func TestAnAddressThatIsNoBrokersIsExplained(t *testing.T) {
 				c.MaxBlock = patience
 			}
 		})
+	}
+	for i, p := range producers {
+		awaitCause(t, p, "orders", cases[i/2].want...)
 	}
 	results := sendAtOnce(len(producers), func(i int) sent {
 		began := time.Now()
@@ -150,7 +167,7 @@ func TestAnAddressThatIsNoBrokersIsExplained(t *testing.T) {
 		c, ending := cases[i/2], [...]string{"context deadline exceeded", "max.block.ms ran out"}[i%2]
 		t.Run(c.name+", "+ending, func(t *testing.T) {
 			refusedWith(t, got.err, append(c.want, `"orders"`, c.address, "("+ending+")")...)
-			took(t, got.took, patience, patience+2*time.Second)
+			waitedFor(t, got.took, patience)
 			if is := errors.Is(got.err, context.DeadlineExceeded); is != (i%2 == 0) {
 				t.Errorf("the error is the context's: %v", is)
 			}
@@ -209,35 +226,32 @@ func reasonsToWait() []waits {
 	}
 }
 
-// sendInVain sends a record for each of the reasons, with a context that ends after wait, and closes the producers.
+// sendInVain sends a record for each of the reasons in simulated time, with a context that ends after wait.
 func sendInVain(t *testing.T, reasons []waits, wait time.Duration, configure func(*omnibus.Config)) []sent {
 	t.Helper()
-	producers := make([]*omnibus.Producer, len(reasons))
+	results := make([]sent, len(reasons))
 	for i, w := range reasons {
-		c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
-		config := omnibus.Config{Brokers: c.Brokers(), Logger: slog.New(slog.DiscardHandler), CloseTimeout: omnibus.None}
-		configure(&config)
-		w.fault(c, &config)
-		p, err := omnibus.Open(t.Context(), config)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer p.Close()
-		producers[i] = p
+		synctest.Test(t, func(t *testing.T) {
+			c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+			config := omnibus.Config{Brokers: c.Brokers(), Dial: c.Dial, Logger: quiet(), CloseTimeout: omnibus.None}
+			configure(&config)
+			w.fault(c, &config)
+			p, err := omnibus.Open(t.Context(), config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer p.Close()
+			began := time.Now()
+			_, err = p.Send(bounded(t, wait), omnibus.Record{Topic: "t"})
+			results[i] = sent{err: err, took: time.Since(began)}
+		})
 	}
-	return sendAtOnce(len(producers), func(i int) sent {
-		ctx, cancel := context.WithTimeout(t.Context(), wait)
-		defer cancel()
-		began := time.Now()
-		_, err := producers[i].Send(ctx, omnibus.Record{Topic: "t"})
-		return sent{err: err, took: time.Since(began)}
-	})
+	return results
 }
 
 // TestARecordThatWaitsTellsWhy checks records that were accepted. The end of the context is not their outcome, but the
 // error must contain the known reason of the delay.
 func TestARecordThatWaitsTellsWhy(t *testing.T) {
-	noLeaks(t)
 	reasons := reasonsToWait()
 	for i, got := range sendInVain(t, reasons, patience, func(*omnibus.Config) {}) {
 		t.Run(reasons[i].name, func(t *testing.T) {
@@ -252,7 +266,6 @@ func TestARecordThatWaitsTellsWhy(t *testing.T) {
 
 // TestADeliveryTimeoutTellsWhy checks the same for callers that wait for the outcome.
 func TestADeliveryTimeoutTellsWhy(t *testing.T) {
-	noLeaks(t)
 	reasons := reasonsToWait()
 	results := sendInVain(t, reasons, time.Minute, func(c *omnibus.Config) {
 		c.RequestTimeout, c.DeliveryTimeout, c.Linger = 2*time.Second, patience, omnibus.None
@@ -262,7 +275,9 @@ func TestADeliveryTimeoutTellsWhy(t *testing.T) {
 			if !errors.Is(got.err, omnibus.ErrDeliveryTimeout) {
 				t.Fatalf("%v, want ErrDeliveryTimeout", got.err)
 			}
-			took(t, got.took, patience, patience+2*time.Second)
+			if got.took < patience || got.took > patience+time.Second {
+				t.Errorf("it took %v of simulated time, want %v", got.took, patience)
+			}
 			names(t, got.err, append(reasons[i].final, "delivery.timeout.ms", `topic "t" partition 0`)...)
 		})
 	}
@@ -272,25 +287,27 @@ func TestADeliveryTimeoutTellsWhy(t *testing.T) {
 func eachCluster(t *testing.T, test func(t *testing.T, brokers []string, create func(topic string, partitions int, configs map[string]string))) {
 	t.Helper()
 	t.Run("kfake", func(t *testing.T) {
-		noLeaks(t)
+		t.Parallel()
 		c := kafkatest.Start(t)
 		test(t, c.Brokers(), c.CreateTopic)
 	})
 	t.Run("Kafka", func(t *testing.T) {
+		t.Parallel()
 		k := realKafka(t)
-		noLeaks(t)
 		test(t, k.Brokers(), k.CreateTopic)
 	})
 }
 
 func TestAnUnknownTopicIsNamedWithWhatToDo(t *testing.T) {
+	t.Parallel()
 	eachCluster(t, func(t *testing.T, brokers []string, _ func(string, int, map[string]string)) {
 		want := []string{`"no-such-topic"`, "UNKNOWN_TOPIC_OR_PARTITION", "auto.create.topics.enable", "kafka-topics.sh --create --topic no-such-topic"}
 		p := openOn(t, brokers, func(c *omnibus.Config) { c.MaxBlock = patience })
+		awaitCause(t, p, "no-such-topic", want...)
 		began := time.Now()
 		_, err := p.Send(t.Context(), omnibus.Record{Topic: "no-such-topic"})
 		refusedWith(t, err, append(want, "max.block.ms")...)
-		took(t, time.Since(began), patience, patience+2*time.Second)
+		waitedFor(t, time.Since(began), patience)
 		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			t.Error("errors.Is does not find Kafka's error")
 		}
@@ -300,7 +317,6 @@ func TestAnUnknownTopicIsNamedWithWhatToDo(t *testing.T) {
 }
 
 func TestARecordAboveMaxRequestSizeIsRefusedAtOnce(t *testing.T) {
-	noLeaks(t)
 	c := kafkatest.Start(t, kafkatest.Topic("t", 1))
 	p := openOn(t, c.Brokers())
 	err := p.EnqueueFunc(t.Context(), omnibus.Record{Topic: "t", Value: make([]byte, 2*megabyte)}, nil)
@@ -312,13 +328,14 @@ func TestARecordAboveMaxRequestSizeIsRefusedAtOnce(t *testing.T) {
 
 // TestARecordTheBrokerFindsTooLargeIsRefusedAlone sends a record that is too large in a batch with others.
 func TestARecordTheBrokerFindsTooLargeIsRefusedAlone(t *testing.T) {
+	t.Parallel()
 	eachCluster(t, func(t *testing.T, brokers []string, create func(string, int, map[string]string)) {
 		create("small", 1, map[string]string{"max.message.bytes": "10000"})
 		p := openOn(t, brokers, func(c *omnibus.Config) { c.Linger = time.Second })
 		records := []omnibus.Record{
 			{Topic: "small", Value: make([]byte, 100)}, {Topic: "small", Value: make([]byte, 20_000)}, {Topic: "small", Value: make([]byte, 200)},
 		}
-		results := p.SendAll(bounded(t, time.Minute), records)
+		results := p.SendAll(patient(t), records)
 		refusedWith(t, results[1].Err, `topic "small" partition 0`, "record is too large", "MESSAGE_TOO_LARGE", "max.message.bytes", "Config.MaxRequestBytes", "20")
 		if !errors.Is(results[1].Err, omnibus.ErrRecordTooLarge) || !errors.Is(results[1].Err, kerr.MessageTooLarge) {
 			t.Error("the error is not ErrRecordTooLarge and Kafka's MESSAGE_TOO_LARGE")
@@ -334,17 +351,19 @@ func TestARecordTheBrokerFindsTooLargeIsRefusedAlone(t *testing.T) {
 }
 
 func TestAPartitionOutOfRangeIsNamedWithTheRange(t *testing.T) {
+	t.Parallel()
 	eachCluster(t, func(t *testing.T, brokers []string, create func(string, int, map[string]string)) {
 		create("six", 6, nil)
 		p := openOn(t, brokers)
-		began := time.Now()
+		sendAll(t, p, []omnibus.Record{{Topic: "six"}}) // so that the wait for more partitions begins with metadata
 		_, err := p.Send(t.Context(), omnibus.Record{Topic: "six", Partition: omnibus.At(6)})
 		refusedWith(t, err, "invalid record", `partition 6 of topic "six" does not exist`, "it has 6 (0 to 5)", "name one of these, or add partitions")
-		took(t, time.Since(began), 0, patience+2*time.Second)
-		began = time.Now()
+		if strings.Contains(err.Error(), "within 1m") {
+			t.Error("the call waited for max.block.ms")
+		}
 		_, err = p.Send(t.Context(), omnibus.Record{Topic: "six", Partition: omnibus.At(-1)})
 		refusedWith(t, err, "invalid record", "partition -1 is negative", "leave Record.Partition zero")
-		took(t, time.Since(began), 0, time.Second)
+		atOnce(t, err)
 		for _, refused := range []omnibus.Partition{omnibus.At(6), omnibus.At(-1)} {
 			if _, err := p.TryEnqueue(t.Context(), omnibus.Record{Topic: "six", Partition: refused}); !errors.Is(err, omnibus.ErrInvalidRecord) {
 				t.Errorf("TryEnqueue: %v, want ErrInvalidRecord", err)
@@ -354,13 +373,11 @@ func TestAPartitionOutOfRangeIsNamedWithTheRange(t *testing.T) {
 }
 
 func TestAnInvalidTopicNameIsRefusedAtOnce(t *testing.T) {
-	noLeaks(t)
 	p := openOn(t, []string{silentPort(t)})
 	for _, name := range []string{"", ".", "..", "two words", "größe", "a/b", "a\nb", strings.Repeat("x", 250), strings.Repeat("y", 100_000)} {
-		began := time.Now()
 		_, err := p.Send(t.Context(), omnibus.Record{Topic: name})
 		refusedWith(t, err, "invalid record", "is no topic's name", "1 to 249 of a-z, A-Z, 0-9")
-		took(t, time.Since(began), 0, time.Second)
+		atOnce(t, err)
 		if !errors.Is(err, omnibus.ErrInvalidRecord) {
 			t.Errorf("%v is not ErrInvalidRecord", err)
 		}
@@ -374,7 +391,6 @@ func TestAnInvalidTopicNameIsRefusedAtOnce(t *testing.T) {
 }
 
 func TestATimestampBefore1970IsRefused(t *testing.T) {
-	noLeaks(t)
 	c := kafkatest.Start(t, kafkatest.Topic("t", 1))
 	p := openOn(t, c.Brokers())
 	_, err := p.Send(t.Context(), omnibus.Record{Topic: "t", Timestamp: time.UnixMilli(-1)})
@@ -382,17 +398,16 @@ func TestATimestampBefore1970IsRefused(t *testing.T) {
 }
 
 func TestAnUnauthorizedTopicIsNamedWithWhatToGrant(t *testing.T) {
-	noLeaks(t)
 	c := kafkatest.Start(t, kafkatest.Topic("unseen", 1), kafkatest.Topic("read-only", 1))
 	c.Fail(kafkatest.Metadata, kerr.TopicAuthorizationFailed.Code, kafkatest.Always, kafkatest.OnTopic("unseen"))
 	c.Fail(kafkatest.Produce, kerr.TopicAuthorizationFailed.Code, kafkatest.Always, kafkatest.OnTopic("read-only"))
 	p := openOn(t, c.Brokers())
-	began := time.Now()
 	_, err := p.Send(t.Context(), omnibus.Record{Topic: "unseen"})
 	refusedWith(t, err, `"unseen"`, "TOPIC_AUTHORIZATION_FAILED", `User:ANONYMOUS lacks Write on topic "unseen"`, "--allow-principal User:ANONYMOUS --operation Write --topic unseen", "--operation Create")
+	atOnce(t, err)
 	_, err = p.Send(t.Context(), omnibus.Record{Topic: "read-only"})
 	refusedWith(t, err, `"read-only" partition 0`, "TOPIC_AUTHORIZATION_FAILED", `User:ANONYMOUS lacks Write`, "--operation Write --topic read-only")
-	took(t, time.Since(began), 0, patience)
+	atOnce(t, err)
 	if !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		t.Error("errors.Is does not find Kafka's error")
 	}

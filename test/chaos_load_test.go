@@ -12,11 +12,9 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
-
-// outcomesMax is how long the outcomes of all records may take. Every fault ends long before the delivery timeout.
-const outcomesMax = 150 * time.Second
 
 // chaosLoad is two producers that write to three topics, each with several goroutines:
 //
@@ -59,6 +57,7 @@ func startChaosLoad(t *testing.T, k *kafkatest.Kafka, o *chaosOptions) *chaosLoa
 	}
 	for _, config := range o.producers() {
 		config.Brokers, config.Logger = k.Brokers(), failureLog(t)
+		config.MaxBlock, config.DeliveryTimeout = testutil.Timeout, testutil.Timeout
 		p, err := omnibus.Open(t.Context(), config)
 		if err != nil {
 			t.Fatal(err)
@@ -113,12 +112,12 @@ func (c *chaosLoad) end(t *testing.T, topic string) (histories []*check.History)
 	for _, l := range s.loads {
 		close(l.calm)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), outcomesMax)
+	ctx, cancel := context.WithTimeout(context.Background(), testutil.Timeout)
 	defer cancel()
 	for _, l := range s.loads {
 		l.running.Wait()
 		if err := l.producer.Flush(ctx); errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("%s: not all outcomes were told within %v", topic, outcomesMax)
+			t.Errorf("%s: not all outcomes were told within %v", topic, testutil.Timeout)
 		}
 		histories = append(histories, l.histories()...)
 	}

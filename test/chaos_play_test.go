@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -81,13 +82,9 @@ func (p *chaosPlayer) inSync(t *testing.T) {
 	for _, topic := range []string{topicSteady, topicGrown, topicMortal} {
 		p.k.WaitInSync(topic)
 	}
-	eventually(t, 2*time.Minute, "the replicas of the other topics are in sync", func() bool {
+	testutil.Eventually(t, "the replicas of the other topics are in sync", func() bool {
 		metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), p.client)
-		if err != nil || slices.ContainsFunc(metadata.Topics, lacksReplicas) {
-			pause(100 * time.Millisecond)
-			return false
-		}
-		return true
+		return err == nil && !slices.ContainsFunc(metadata.Topics, lacksReplicas)
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -20,13 +19,14 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
 	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // chaosOptions are the variables that `make chaos` sets. Their names begin with OMNIBUS_CHAOS_.
 type chaosOptions struct {
 	lasts   time.Duration // MINUTES; without it the plan is short
-	seed    uint64        // SEED; random without it
+	seed    uint64        // SEED; without it that of testutil.Seed
 	rate    int           // RATE, in records per second
 	plan    string        // PLAN, the file of a plan to use instead of the seed's
 	acks    omnibus.Acks  // ACKS, "all" or "1"
@@ -53,7 +53,7 @@ func readChaosOptions(t *testing.T) *chaosOptions {
 	o := &chaosOptions{plan: os.Getenv("OMNIBUS_CHAOS_PLAN")}
 	minutes := chaosVariable(t, "MINUTES", func(s string) (float64, error) { return strconv.ParseFloat(s, 64) }, 0)
 	o.lasts = time.Duration(minutes * float64(time.Minute))
-	o.seed = chaosVariable(t, "SEED", func(s string) (uint64, error) { return strconv.ParseUint(s, 10, 64) }, rand.Uint64())
+	o.seed = chaosVariable(t, "SEED", func(s string) (uint64, error) { return strconv.ParseUint(s, 10, 64) }, testutil.Seed(t))
 	o.rate = chaosVariable(t, "RATE", strconv.Atoi, 3000)
 	o.sources = strings.Split(cmp.Or(os.Getenv("OMNIBUS_CHAOS_SOURCES"), sourceKinds), ",")
 	o.acks = chaosVariable(t, "ACKS", func(s string) (a omnibus.Acks, err error) { return a, a.UnmarshalText([]byte(s)) }, omnibus.AcksAll)
@@ -103,7 +103,6 @@ func (o *chaosOptions) makePlan(t *testing.T) fault.Plan {
 // reported offset. With weaker settings the checker must find the violations that these allow, and no others.
 func TestChaos(t *testing.T) {
 	kafkatest.RequireKafka(t)
-	noLeaks(t)
 	o, out := readChaosOptions(t), t.Output()
 	plan := o.makePlan(t)
 	fmt.Fprintf(out, "seed %d, acks=%v, idempotence=%v, %d records a second; the plan:\n%v", o.seed, o.acks, !o.plain, o.rate, plan)

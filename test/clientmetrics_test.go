@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -25,6 +26,7 @@ type pushedPoint struct {
 
 // TestOperatorsSeeOmnibusBesideJava has a broker's reporter write down what a producer of omnibus and one of Java push.
 func TestOperatorsSeeOmnibusBesideJava(t *testing.T) {
+	t.Parallel()
 	kafkatest.RequireKafka(t)
 	file := filepath.Join(t.TempDir(), "pushed.tsv")
 	kafka := kafkatest.StartKafka(t, 1, kafkatest.Property("metric.reporters", "ClientMetrics"),
@@ -39,7 +41,7 @@ func TestOperatorsSeeOmnibusBesideJava(t *testing.T) {
 		records[i] = omnibus.Record{Topic: "measured", Value: []byte("v")}
 	}
 	sendAll(t, p, records)
-	until(t, "a push", func() bool { return len(pushed("ours")) > 0 })
+	testutil.Eventually(t, "a push", func() bool { return len(pushed("ours")) > 0 })
 	sendAll(t, p, records)
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
@@ -128,7 +130,7 @@ func subscribe(t *testing.T, address string) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	until(t, "the subscription", func() bool { // brokers take it over after the answer, and clients ask again after minutes
+	testutil.Eventually(t, "the subscription", func() bool { // brokers take it over after the answer, and clients ask again after minutes
 		response, err := kmsg.NewPtrGetTelemetrySubscriptionsRequest().RequestWith(t.Context(), client)
 		return err == nil && len(response.RequestedMetrics) > 0
 	})

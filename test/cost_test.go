@@ -1,3 +1,5 @@
+//go:build perf
+
 package test
 
 import (
@@ -19,12 +21,8 @@ type objectsReport struct {
 	CPU, Time                      time.Duration
 }
 
-// TestMillionRecordsCostHardlyAnyHeapObjects counts all allocations of a process that runs only the producer.
-func TestMillionRecordsCostHardlyAnyHeapObjects(t *testing.T) {
-	if testing.Short() {
-		t.Skip("sends a million records")
-	}
-	noLeaks(t)
+// TestPerfMillionRecordsCostHardlyAnyHeapObjects counts all allocations of a process that runs only the producer.
+func TestPerfMillionRecordsCostHardlyAnyHeapObjects(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Nodes(3), kafkatest.Topic("objects", 6))
 	child := startChild(t, "objects", cluster.Brokers())
 	for _, records := range []string{"unkeyed", "keyed"} {
@@ -43,11 +41,12 @@ func TestMillionRecordsCostHardlyAnyHeapObjects(t *testing.T) {
 }
 
 func objectsChild(brokers []string) (map[string]func() (any, error), error) {
-	p, err := omnibus.Open(context.Background(), omnibus.Config{Brokers: brokers, Logger: quiet()})
-	if err != nil {
-		return nil, err
-	}
 	run := func(keyed bool) (any, error) {
+		p, err := omnibus.Open(context.Background(), omnibus.Config{Brokers: brokers, Logger: quiet()})
+		if err != nil {
+			return nil, err
+		}
+		defer p.Close()
 		if _, err := sendMany(p, 100_000, keyed); err != nil {
 			return nil, err
 		}
@@ -90,9 +89,6 @@ func sendMany(p *omnibus.Producer, records int, keyed bool) (objectsReport, erro
 	if err := p.Flush(ctx); err != nil {
 		return report, err
 	}
-	for deadline := time.Now().Add(10 * time.Second); told.Load() < int64(records) && time.Now().Before(deadline); {
-		pause(time.Millisecond)
-	}
 	report.Time = time.Since(began)
 	cpuAfter, err := cpuTime()
 	runtime.ReadMemStats(&after)
@@ -117,12 +113,8 @@ type idleReport struct {
 	HeapFirstBytes  int64
 }
 
-// TestIdleProducerCostsNextToNothing sends one record to each of 10,000 partitions and then lets the producer idle.
-func TestIdleProducerCostsNextToNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("watches an idle producer for seconds")
-	}
-	noLeaks(t)
+// TestPerfIdleProducerCostsNextToNothing sends one record to each of 10,000 partitions and then lets the producer idle.
+func TestPerfIdleProducerCostsNextToNothing(t *testing.T) {
 	options := []kafkatest.Option{kafkatest.Nodes(3)}
 	for n := range idleTopics {
 		options = append(options, kafkatest.Topic(fmt.Sprintf("idle-%d", n), idlePartitions))

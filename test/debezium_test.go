@@ -1,3 +1,5 @@
+//go:build perf
+
 package test
 
 import (
@@ -19,10 +21,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-// debeziumVariable is the number of rows that TestRelayBesideDebezium sends. Without it the test is skipped. The figures
+// debeziumVariable is the number of rows that TestPerfRelayBesideDebezium sends. Without it the test is skipped. The figures
 // in docs/outbox.md come from this test.
 const debeziumVariable = "OMNIBUS_TEST_DEBEZIUM"
 
@@ -42,8 +45,8 @@ type compared struct {
 	admin  *kadm.Client
 }
 
-// TestRelayBesideDebezium measures both relays with the same Postgres, table and rows, and one node of Kafka.
-func TestRelayBesideDebezium(t *testing.T) {
+// TestPerfRelayBesideDebezium measures both relays with the same Postgres, table and rows, and one node of Kafka.
+func TestPerfRelayBesideDebezium(t *testing.T) {
 	text := os.Getenv(debeziumVariable)
 	if text == "" {
 		t.Skip(debeziumVariable + " is not set: it takes minutes, and downloads Debezium")
@@ -157,11 +160,7 @@ func (c *compared) count(topic string) (records int64) {
 
 func (c *compared) await(topic string, records int64) {
 	c.Helper()
-	for deadline := time.Now().Add(10 * time.Minute); c.count(topic) < records; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.Fatalf("%s has %d records, want %d", topic, c.count(topic), records)
-		}
-	}
+	testutil.Eventually(c, fmt.Sprintf("%s has %d records", topic, records), func() bool { return c.count(topic) >= records })
 }
 
 // latencies returns the times from the commit of an insert until the broker had the record, sorted.
@@ -224,35 +223,4 @@ func (c *compared) databaseCPU() (total time.Duration) {
 		total += cpuOf(c.T, process)
 	}
 	return total
-}
-
-// cpuOf returns the CPU time of a process so far, 0 if it has ended.
-func cpuOf(t *testing.T, process string) time.Duration {
-	t.Helper()
-	stat, err := os.ReadFile("/proc/" + process + "/stat")
-	if err != nil {
-		return 0
-	}
-	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-	ticks := 0
-	for _, field := range fields[11:15] { // of the process and of its ended children
-		n, err := strconv.Atoi(field)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * time.Second / 100
-}
-
-// peakOf returns the peak memory of a process.
-func peakOf(t *testing.T, process string) string {
-	t.Helper()
-	status, err := os.ReadFile("/proc/" + process + "/status")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
-	peak, _, _ = strings.Cut(peak, "\n")
-	return strings.TrimSpace(peak)
 }

@@ -5,21 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/embedded"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
-// documentTimeout is the timeout for all commands of a document.
-const documentTimeout = 3 * time.Minute
+// documentTimeout is the timeout for all commands of a document. Some of them compile programs.
+const documentTimeout = 3 * testutil.Timeout
 
 // TestDocumentedCommandsWork runs every command of the documents, like a reader who starts with a new clone.
 func TestDocumentedCommandsWork(t *testing.T) {
@@ -165,12 +164,7 @@ func (c *clone) addresses(t *testing.T, d document) *strings.Replacer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { broker.Close() })
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer free.Close()
-	names := []string{"localhost:9092", broker.Addr(), "127.0.0.1:9092", free.Addr().String()}
+	names := []string{"localhost:9092", broker.Addr(), "127.0.0.1:9092", testutil.FreeAddr(t)}
 	if strings.Contains(d.text(), databaseURL) {
 		names = append(names, databaseURL, "'"+pgtest.Start(t).URL()+"'")
 	}

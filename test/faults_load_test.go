@@ -15,6 +15,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // way is how a writer sends its records.
@@ -75,7 +76,7 @@ type load struct {
 // startLoad opens a producer and starts the writers. If the test fails, it shows the producer's log.
 func startLoad(t *testing.T, config omnibus.Config, topic string, writers ...*writer) *load {
 	t.Helper()
-	config.Logger = failureLog(t)
+	config.Logger, config.MaxBlock, config.DeliveryTimeout = failureLog(t), testutil.Timeout, testutil.Timeout
 	producer, err := omnibus.Open(context.Background(), config)
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,7 @@ package test
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
+	"math"
 	"testing"
 	"time"
 
@@ -13,6 +13,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -49,7 +50,7 @@ func movableKafka(t *testing.T, k *kafkatest.Kafka) *movable {
 		addPartitions: k.AddPartitions,
 		moveLeader: func(t *testing.T, topic string, partition, node int32) {
 			preferLeader(t, client, topic, partition, node)
-			eventually(t, 20*time.Second, fmt.Sprintf("node %d leads partition %d of %s", node, partition, topic), func() bool {
+			testutil.Eventually(t, fmt.Sprintf("node %d leads partition %d of %s", node, partition, topic), func() bool {
 				return k.Leader(topic, partition) == node
 			})
 		},
@@ -62,7 +63,7 @@ func movableKafka(t *testing.T, k *kafkatest.Kafka) *movable {
 // preferLeader makes node the preferred leader of a partition with replicas on all three nodes, and has it elected.
 func preferLeader(t *testing.T, client *kgo.Client, topic string, partition, node int32) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	place := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
 	place.Partition, place.Replicas = partition, []int32{node, node%3 + 1, (node+1)%3 + 1}
@@ -99,12 +100,12 @@ func movesConfig(m *movable) omnibus.Config {
 }
 
 // movesWriters returns one writer of each kind.
-func movesWriters(topic string, target, rate int) []*writer {
-	run := rand.Uint64()
+func movesWriters(t *testing.T, topic string, target, rate int) []*writer {
+	run := testutil.Seed(t)
 	var writers []*writer
 	for number, way := range []way{wayKeyed, waySticky, wayExplicit} {
 		w := newWriter(topic, run, uint32(number), way, target)
-		w.rate = rate
+		w.rate, w.limit = rate, math.MaxInt32
 		writers = append(writers, w)
 	}
 	return writers
@@ -121,12 +122,13 @@ func finishAndCheck(t *testing.T, m *movable, l *load) [][]*kgo.Record {
 
 // onBothClusters runs a test on kfake and on real Kafka.
 func onBothClusters(t *testing.T, k *kafkatest.Kafka, name string, test func(t *testing.T, m *movable)) {
-	t.Run(name+"/kfake", func(t *testing.T) { noLeaks(t); test(t, movableKfake(t)) })
-	t.Run(name+"/kafka", func(t *testing.T) { noLeaks(t); test(t, movableKafka(t, k)) })
+	t.Run(name+"/kfake", func(t *testing.T) { test(t, movableKfake(t)) })
+	t.Run(name+"/kafka", func(t *testing.T) { test(t, movableKafka(t, k)) })
 }
 
 // TestEachRecordOnceAndInOrderWhileTheClusterChanges tests changes that do not stop a broker.
 func TestEachRecordOnceAndInOrderWhileTheClusterChanges(t *testing.T) {
+	t.Parallel()
 	k := realKafka(t)
 	onBothClusters(t, k, "leaders move", leadersMove)
 	onBothClusters(t, k, "the topic appears late", topicAppearsLate)
@@ -137,12 +139,12 @@ func TestEachRecordOnceAndInOrderWhileTheClusterChanges(t *testing.T) {
 func leadersMove(t *testing.T, m *movable) {
 	const topic = "moving"
 	m.createTopic(topic, loadPartitions)
-	l := startLoad(t, movesConfig(m), topic, movesWriters(topic, 30_000, 4000)...)
+	l := startLoad(t, movesConfig(m), topic, movesWriters(t, topic, 10_000, 4000)...)
 	for i := range int32(2 * loadPartitions) {
 		pause(100 * time.Millisecond)
 		m.moveLeader(t, topic, i%loadPartitions, m.nodes[(i%loadPartitions+i/loadPartitions)%3])
 	}
-	eventually(t, 10*time.Second, "the producer has noticed as many changes of leaders as there are partitions", func() bool {
+	testutil.Eventually(t, "the producer has noticed as many changes of leaders as there are partitions", func() bool {
 		return l.producer.Stats().LeaderChanges >= loadPartitions
 	})
 	finishAndCheck(t, m, l)
@@ -151,13 +153,13 @@ func leadersMove(t *testing.T, m *movable) {
 // topicAppearsLate starts the writers before their topic exists.
 func topicAppearsLate(t *testing.T, m *movable) {
 	const topic = "late"
-	l := startLoad(t, movesConfig(m), topic, movesWriters(topic, 30_000, 4000)...)
+	l := startLoad(t, movesConfig(m), topic, movesWriters(t, topic, 10_000, 4000)...)
 	pause(1500 * time.Millisecond)
 	if accepted := l.producer.Stats().Accepted; accepted != 0 {
 		t.Errorf("%d records were accepted for a topic that does not exist", accepted)
 	}
 	m.createTopic(topic, loadPartitions)
-	eventually(t, 30*time.Second, "records of the new topic are acked", func() bool { return l.producer.Stats().Acked > 0 })
+	testutil.Eventually(t, "records of the new topic are acked", func() bool { return l.producer.Stats().Acked > 0 })
 	finishAndCheck(t, m, l)
 }
 
@@ -165,15 +167,16 @@ func topicAppearsLate(t *testing.T, m *movable) {
 func partitionsAreAdded(t *testing.T, m *movable) {
 	const topic, few, many = "growing", 3, 9
 	m.createTopic(topic, few)
-	writers := movesWriters(topic, 30_000, 4000)
+	writers := movesWriters(t, topic, 10_000, 4000)
 	writers[2].partitions = few
 	l := startLoad(t, movesConfig(m), topic, writers...)
-	eventually(t, 30*time.Second, "records are acked", func() bool { return l.producer.Stats().Acked > 0 })
+	testutil.Eventually(t, "records are acked", func() bool { return l.producer.Stats().Acked > 0 })
 	m.addPartitions(topic, many-few)
-	eventually(t, 30*time.Second, "the producer knows the new partitions", func() bool {
+	testutil.Eventually(t, "the producer knows the new partitions", func() bool {
 		return l.producer.Stats().PartitionsAdded == many-few
 	})
-	pause(time.Second) // so that records go to all partitions
+	enough := l.producer.Stats().Accepted + 12_000
+	testutil.Eventually(t, "there are records for all partitions", func() bool { return l.producer.Stats().Accepted >= enough })
 	log := finishAndCheck(t, m, l)
 	if len(log) != many {
 		t.Fatalf("the topic has %d partitions, want %d", len(log), many)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const followKeys = 500
@@ -96,7 +97,7 @@ func (l *followed) finish(t *testing.T) (records int) {
 // awaitLines waits until the topic has as many records as the log has lines, or has stopped growing.
 func (l *followed) awaitLines(f *sentFile) {
 	most := int64(0)
-	for since := time.Now(); most < int64(len(f.wrote)) && time.Since(since) < time.Minute; time.Sleep(10 * time.Millisecond) {
+	for since := time.Now(); most < int64(len(f.wrote)) && time.Since(since) < testutil.Timeout; time.Sleep(10 * time.Millisecond) {
 		records := int64(0)
 		for _, end := range logEnds(l.admin, f.topic) {
 			records += end

@@ -9,7 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // realm is the realm of the KDC.
@@ -35,7 +36,7 @@ func startKDC(t *testing.T) *kdc {
 		}
 	}
 	k.conf = k.path("krb5.conf")
-	port := freePort(t)
+	port := testutil.FreePort(t)
 	k.write("krb5.conf", fmt.Sprintf("[libdefaults]\n\tdefault_realm = %[1]s\n\tdns_lookup_kdc = false\n\tdns_lookup_realm = false\n"+
 		"\tudp_preference_limit = 1\n\trdns = false\n[realms]\n\t%[1]s = {\n\t\tkdc = 127.0.0.1:%[2]d\n\t}\n", realm, port))
 	k.write("kdc.conf", fmt.Sprintf("[kdcdefaults]\n\tkdc_listen = 127.0.0.1:%[2]d\n\tkdc_tcp_listen = 127.0.0.1:%[2]d\n[realms]\n\t%[1]s = {\n"+
@@ -57,7 +58,13 @@ func startKDC(t *testing.T) *kdc {
 			t.Logf("krb5kdc: %s", &said)
 		}
 	})
-	await(t, port)
+	testutil.Eventually(t, "the KDC accepts connections", func() bool {
+		conn, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		if err == nil {
+			conn.Close()
+		}
+		return err == nil
+	})
 	return k
 }
 
@@ -123,32 +130,4 @@ func (k *kdc) keytab(principal string) string {
 		k.t.Fatalf("kadmin.local wrote no keytab of %s", principal)
 	}
 	return file
-}
-
-// freePort returns a free port of the loopback interface.
-func freePort(t *testing.T) int {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().(*net.TCPAddr).Port
-}
-
-// await waits until the port accepts connections.
-func await(t *testing.T, port int) {
-	t.Helper()
-	until := time.Now().Add(10 * time.Second)
-	for {
-		conn, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err == nil {
-			conn.Close()
-			return
-		}
-		if time.Now().After(until) {
-			t.Fatal(err)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
 }

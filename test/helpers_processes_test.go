@@ -3,22 +3,10 @@
 package test
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"syscall"
-	"time"
 )
-
-// cpuTime returns the CPU time of this process so far. It uses getrusage, which counts in microseconds: /proc counts in
-// ticks of 10 ms, and an idle process takes less than one in several seconds.
-func cpuTime() (time.Duration, error) {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
-		return 0, fmt.Errorf("getrusage: %w", err)
-	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), nil
-}
 
 // inOwnGroup makes a command start in a process group of its own. The whole group is killed when its context ends.
 func inOwnGroup(cmd *exec.Cmd) {

@@ -2,10 +2,14 @@ package test
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // openOn returns a producer for the brokers. It is closed when the test ends, and must have no unsent records then.
@@ -26,11 +30,11 @@ func bounded(t testing.TB, d time.Duration) context.Context {
 	return ctx
 }
 
-// sendAll sends the records and returns their acks. All records must be acknowledged within a minute.
+// sendAll sends the records and returns their acks. All records must be acknowledged.
 func sendAll(t testing.TB, p *omnibus.Producer, records []omnibus.Record) []omnibus.Ack {
 	t.Helper()
 	acks := make([]omnibus.Ack, len(records))
-	for i, result := range p.SendAll(bounded(t, time.Minute), records) {
+	for i, result := range p.SendAll(patient(t), records) {
 		if result.Err != nil {
 			t.Fatalf("record %d: %v", i, result.Err)
 		}
@@ -39,16 +43,21 @@ func sendAll(t testing.TB, p *omnibus.Producer, records []omnibus.Record) []omni
 	return acks
 }
 
-// until checks the condition every few milliseconds, and fails the test if it is false for 20 seconds. It is for events
-// in another process that cannot be waited for otherwise.
-func until(t testing.TB, what string, condition func() bool) {
+// patient returns the context for a call that is expected to return.
+func patient(t testing.TB) context.Context {
 	t.Helper()
-	late := time.After(20 * time.Second)
-	for !condition() {
-		select {
-		case <-late:
-			t.Fatalf("not within 20s: %s", what)
-		case <-time.After(20 * time.Millisecond):
-		}
+	return bounded(t, testutil.Timeout)
+}
+
+// exactly returns the arguments with which Kafka's console consumer reads a number of records, however slowly they come.
+func exactly(records int) []string {
+	return []string{"--max-messages", fmt.Sprint(records), "--timeout-ms", fmt.Sprint(testutil.Timeout.Milliseconds())}
+}
+
+// awaitApplied returns when the brokers have applied all earlier changes of ACLs and quotas. A broker applies the metadata
+// log piece by piece, and shows the topics of a piece before it applies the rest. So this takes two new topics.
+func awaitApplied(k *kafkatest.Kafka) {
+	for range 2 {
+		k.CreateTopic(fmt.Sprint("applied-", rand.Uint64()), 1, nil)
 	}
 }

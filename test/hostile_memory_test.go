@@ -1,3 +1,5 @@
+//go:build perf
+
 package test
 
 import (
@@ -147,12 +149,12 @@ func (h *hostileListener) metadata(version int16) kmsg.Response {
 	return r
 }
 
-// TestHostileBrokersCannotMakeTheProcessGrow fills a producer's buffer, in a process of its own, while 64 hostile brokers send
+// TestPerfHostileBrokersCannotMakeTheProcessGrow fills a producer's buffer, in a process of its own, while 64 hostile brokers send
 // the largest responses that they can. The process may take the buffer and 64 MiB. In one case that is also Go's memory limit, as
 // the owner of a container would set it. This case shows that the live memory fits. Without the limit garbage is added.
-func TestHostileBrokersCannotMakeTheProcessGrow(t *testing.T) {
-	if testing.Short() || underRace() {
-		t.Skip("takes 20 seconds, and measures memory")
+func TestPerfHostileBrokersCannotMakeTheProcessGrow(t *testing.T) {
+	if underRace() {
+		t.Skip("the race detector takes more memory")
 	}
 	for _, limited := range []bool{true, false} {
 		t.Run(fmt.Sprintf("limited=%v", limited), func(t *testing.T) {
@@ -179,7 +181,7 @@ func TestHostileBrokersCannotMakeTheProcessGrow(t *testing.T) {
 	}
 }
 
-// hostileReport is the result of the child of TestHostileBrokersCannotMakeTheProcessGrow.
+// hostileReport is the result of the child of TestPerfHostileBrokersCannotMakeTheProcessGrow.
 type hostileReport struct{ PeakBytes, BufferBytes int64 }
 
 func hostileChild(brokers []string) (map[string]func() (any, error), error) {

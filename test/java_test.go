@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // The offsets of the fields in a v2 batch that depend on the producer, and of the number of records.
@@ -207,10 +209,9 @@ func checkNumbers(t *testing.T, batches []*wireBatch, idempotent bool) {
 // TestBatchesEqualJavasByteForByte compares uncompressed batches of the producer with those that Kafka's own builder
 // makes from the same records, with the same producer id, epoch and sequence.
 func TestBatchesEqualJavasByteForByte(t *testing.T) {
-	noLeaks(t)
+	t.Parallel()
 	kafkatest.RequireKafka(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	var all []*wireBatch
 	for _, idempotent := range []bool{true, false} {
 		for name, batches := range batchesToCompare(rand.New(rand.NewPCG(seed, 0))) {

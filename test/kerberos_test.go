@@ -45,7 +45,7 @@ func TestKerberosOnRealKafka(t *testing.T) {
 	t.Run("a right that is missing", func(t *testing.T) {
 		kafka.CreateTopic("forbidden", 1, nil)
 		p := openOn(t, brokers, func(c *omnibus.Config) { *c = configure(t, withKeytab) })
-		_, err := p.Send(bounded(t, 20*time.Second), omnibus.Record{Topic: "forbidden"})
+		_, err := p.Send(patient(t), omnibus.Record{Topic: "forbidden"})
 		refusedWith(t, err, `User:alice lacks Write on topic "forbidden"`, "--allow-principal User:alice")
 	})
 	logins := map[string]string{"keytab": withKeytab}
@@ -59,7 +59,7 @@ func TestKerberosOnRealKafka(t *testing.T) {
 			kafka.CreateTopic(topic, 3, nil)
 			kafka.Allow("User:alice", "Write", "topic", topic)
 			p := openOn(t, brokers, func(c *omnibus.Config) { *c = configure(t, login) })
-			ctx := bounded(t, time.Minute)
+			ctx := patient(t)
 			for n := range securedRecords {
 				if _, err := p.Enqueue(ctx, omnibus.Record{Topic: topic, Key: fmt.Append(nil, n%100), Value: fmt.Append(nil, n)}); err != nil {
 					t.Fatal(err)
@@ -122,10 +122,9 @@ func kerberosRefusals(t *testing.T, kdc *kdc, alice string, configure func(*test
 				t.Fatal(err)
 			}
 			p := openOn(t, config.Brokers, func(c *omnibus.Config) { *c = config })
-			began := time.Now()
-			_, err := p.Send(bounded(t, 20*time.Second), omnibus.Record{Topic: "java"})
+			_, err := p.Send(patient(t), omnibus.Record{Topic: "java"})
 			refusedWith(t, err, test.wanted...)
-			took(t, time.Since(began), 0, 5*time.Second)
+			atOnce(t, err)
 		})
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -17,6 +16,7 @@ import (
 
 // TestLargeRecordsOnRealKafka sends records of 20 MB, with the Java settings for such records and the default buffer of 32 MiB.
 func TestLargeRecordsOnRealKafka(t *testing.T) {
+	t.Parallel()
 	kafkatest.RequireKafka(t)
 	kafka := kafkatest.StartKafka(t, 1)
 	noise := make([]byte, 20_000_000) // cannot be compressed
@@ -32,7 +32,7 @@ func TestLargeRecordsOnRealKafka(t *testing.T) {
 		}
 		config.Brokers = kafka.Brokers()
 		p := open(t, config)
-		ctx := bounded(t, 2*time.Minute)
+		ctx := patient(t)
 		values := [][]byte{[]byte("before"), noise, bytes.Repeat([]byte("text "), 4_000_000), []byte("after")}
 		for _, value := range values {
 			if _, err := p.Enqueue(ctx, omnibus.Record{Topic: topic, Value: value}); err != nil {

@@ -8,10 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // createUnreplicated creates a topic whose partitions have one replica each, on the nodes 1, 2, 3, 1, 2, 3 …
@@ -34,7 +36,7 @@ func createUnreplicated(t *testing.T, k *kafkatest.Kafka, topic string, partitio
 		t.Fatal(err)
 	}
 	defer client.Close()
-	response, err := request.RequestWith(bounded(t, time.Minute), client)
+	response, err := request.RequestWith(patient(t), client)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +49,7 @@ func createUnreplicated(t *testing.T, k *kafkatest.Kafka, topic string, partitio
 // leadersOf returns the leaders of a topic according to the producer.
 func leadersOf(t *testing.T, p *omnibus.Producer, topic string) []int32 {
 	t.Helper()
-	infos, err := p.PartitionsFor(bounded(t, time.Minute), topic)
+	infos, err := p.PartitionsFor(patient(t), topic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +64,6 @@ func leadersOf(t *testing.T, p *omnibus.Producer, topic string) []int32 {
 // before, another one is opened later.
 func TestNothingGoesToAPartitionWithoutLeader(t *testing.T) {
 	k := realKafka(t)
-	noLeaks(t)
 	createUnreplicated(t, k, "leaderless", 6)
 	quick := func(c *omnibus.Config) { c.MetadataMaxAge = 500 * time.Millisecond }
 	for _, partitioner := range []omnibus.Partitioner{nil, omnibus.RoundRobin(), omnibus.KeyedRoundRobin()} {
@@ -74,7 +75,7 @@ func TestNothingGoesToAPartitionWithoutLeader(t *testing.T) {
 	early := openOn(t, k.Brokers(), quick)
 	checkUsed(t, early, "leaderless", []int32{0, 1, 2, 3, 4, 5})
 	k.Node(2).Stop()
-	until(t, "the producer knows that partitions 1 and 4 have no leader", func() bool {
+	testutil.Eventually(t, "the producer knows that partitions 1 and 4 have no leader", func() bool {
 		return slices.Equal(leadersOf(t, early, "leaderless"), []int32{1, -1, 3, 1, -1, 3})
 	})
 	checkUsed(t, early, "leaderless", []int32{0, 2, 3, 5})
@@ -85,30 +86,39 @@ func TestNothingGoesToAPartitionWithoutLeader(t *testing.T) {
 		}
 	}
 	late := openOn(t, k.Brokers(), quick)
-	late.PartitionsFor(bounded(t, time.Minute), "leaderless")
-	if _, err := late.Send(bounded(t, time.Second), omnibus.Record{Topic: "leaderless", Partition: omnibus.At(1)}); err == nil ||
-		!strings.Contains(err.Error(), "the partition has no leader: look at the brokers and at the topic's replicas") {
-		t.Errorf("sending to a partition without a leader: %v", err)
+	stuck, err := late.Enqueue(patient(t), omnibus.Record{Topic: "leaderless", Partition: omnibus.At(1)})
+	if err != nil {
+		t.Fatal(err)
 	}
+	awaitNoLeader(t, stuck)
+
 	// A record for such a partition waits until the leader is back.
 	waiting, err := early.Enqueue(t.Context(), omnibus.Record{Topic: "leaderless", Partition: omnibus.At(4), Value: []byte("waits")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = waiting.Wait(bounded(t, time.Second))
-	var pending *omnibus.PendingError
-	if !errors.As(err, &pending) || pending.Trouble == nil {
-		t.Errorf("waiting for the partition without a leader: %v, want a PendingError that says what is the matter", err)
-	}
-	t.Log(err)
+	awaitNoLeader(t, waiting)
 	k.Node(2).Start()
-	if ack, err := waiting.Wait(bounded(t, time.Minute)); err != nil || ack.Partition != 4 {
+	if ack, err := waiting.Wait(patient(t)); err != nil || ack.Partition != 4 {
 		t.Errorf("record for the partition without a leader: %+v, %v", ack, err)
 	}
-	until(t, "the producer uses all partitions again", func() bool {
+	testutil.Eventually(t, "the producer uses all partitions again", func() bool {
 		return !slices.Contains(leadersOf(t, early, "leaderless"), -1)
 	})
 	checkUsed(t, early, "leaderless", []int32{0, 1, 2, 3, 4, 5})
+}
+
+// awaitNoLeader waits until a record is pending because its partition has no leader.
+func awaitNoLeader(t *testing.T, d omnibus.Delivery) {
+	t.Helper()
+	testutil.Eventually(t, "a PendingError says that the partition has no leader", func() bool {
+		_, err := d.Wait(bounded(t, 100*time.Millisecond))
+		pending, ok := errors.AsType[*omnibus.PendingError](err)
+		if !ok {
+			t.Fatalf("%v, want a PendingError", err)
+		}
+		return pending.Trouble != nil && strings.Contains(err.Error(), "the partition has no leader: look at the brokers and at the topic's replicas")
+	})
 }
 
 // checkUsed sends records without a key and checks which partitions they go to.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -126,7 +126,7 @@ func (b *bystander) createLed(topic string, leaders ...int32) {
 	b.k.CreateTopic(topic, len(leaders), nil)
 	for partition, leader := range leaders {
 		preferLeader(b.t, b.client, topic, int32(partition), leader)
-		eventually(b.t, 20*time.Second, fmt.Sprintf("broker %d leads partition %d of %s", leader, partition, topic), func() bool {
+		testutil.Eventually(b.t, fmt.Sprintf("broker %d leads partition %d of %s", leader, partition, topic), func() bool {
 			return b.k.Leader(topic, int32(partition)) == leader
 		})
 	}

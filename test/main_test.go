@@ -8,10 +8,12 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
+	"github.com/omnibus-kafka/omnibus/internal/sim/check"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -25,9 +27,21 @@ func TestMain(m *testing.M) {
 			os.Exit(runMortal(c, task))
 		}
 	}
+	before := check.Hold()
 	code := shared.Run(m)
+	if code == 0 { // a failed test may have left its goroutines
+		if leaked := before.Leaked(outlivesTests); leaked != nil {
+			fmt.Fprintf(os.Stderr, "FAIL: %d goroutines outlive the tests:\n\n%s\n", len(leaked), strings.Join(leaked, "\n\n"))
+			code = 1
+		}
+	}
 	os.RemoveAll(built.dir)
 	os.Exit(code)
+}
+
+// outlivesTests reports whether an entry of [check.Held.Leaked] is a descriptor, or a goroutine that ends only with the process.
+func outlivesTests(what string) bool {
+	return strings.HasPrefix(what, "descriptor") || strings.Contains(what, "runtime.ensureSigM") || strings.Contains(what, "os/signal.loop")
 }
 
 // mortal is a task for a process of its own, which a test can kill.

@@ -1,8 +1,9 @@
+//go:build perf
+
 package test
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
@@ -45,15 +46,10 @@ type drainReport struct {
 	Complaints      []string
 	BufferUsedBytes int64
 	CloseError      string
-	Goroutines      string // left after Close
 }
 
-// TestMemoryStaysBoundedWhileAllBrokersAreGone checks the limit of buffer.memory for the whole process.
-func TestMemoryStaysBoundedWhileAllBrokersAreGone(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
-	noLeaks(t)
+// TestPerfMemoryStaysBoundedWhileAllBrokersAreGone checks the limit of buffer.memory for the whole process.
+func TestPerfMemoryStaysBoundedWhileAllBrokersAreGone(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Nodes(3), kafkatest.Topic(outageTopic, outagePartitions))
 	child := startChild(t, "outage", cluster.Brokers())
 	var baseline int64
@@ -90,58 +86,13 @@ func TestMemoryStaysBoundedWhileAllBrokersAreGone(t *testing.T) {
 	for _, what := range after.Complaints {
 		t.Error(what)
 	}
-	if after.BufferUsedBytes != 0 || after.CloseError != "" || after.Goroutines != "" {
-		t.Errorf("after the drain %d bytes of the pool are in use, Close returned %q, and these goroutines are left:\n%s",
-			after.BufferUsedBytes, after.CloseError, after.Goroutines)
+	if after.BufferUsedBytes != 0 || after.CloseError != "" {
+		t.Errorf("after the drain %d bytes of the pool are in use, and Close returned %q", after.BufferUsedBytes, after.CloseError)
 	}
 	expectInLog(t, cluster, outageTopic, after.Accepted)
 }
 
-// mib converts bytes to MiB.
-func mib(bytes int64) float64 { return float64(bytes) / (1 << 20) }
-
-// numbered returns a value with the given size that begins with the record's number. The number consists of the caller
-// and the index of the record.
-func numbered(caller, n, bytes int) (value []byte, record uint64) {
-	record = uint64(caller)<<32 | uint64(n)
-	value = make([]byte, bytes)
-	binary.BigEndian.PutUint64(value, record)
-	return value, record
-}
-
-// expectInLog fails the test unless each accepted record is in the topic exactly once, and no other record is there.
-// Within each partition the records of each caller must be in the order in which they were accepted.
-func expectInLog(t *testing.T, cluster *kafkatest.Cluster, topic string, accepted []uint64) {
-	t.Helper()
-	times := make(map[uint64]int)
-	for partition, records := range cluster.Records(topic) {
-		last := make(map[uint64]uint64) // the latest record of each caller
-		for _, r := range records {
-			record := binary.BigEndian.Uint64(r.Value)
-			times[record]++
-			if caller := record >> 32; record < last[caller] {
-				t.Errorf("partition %d: record %d of caller %d stands behind its record %d", partition, uint32(record), caller, uint32(last[caller]))
-			} else {
-				last[caller] = record
-			}
-		}
-	}
-	wrong := 0
-	for _, record := range accepted {
-		if times[record] != 1 && wrong < 20 {
-			t.Errorf("record %d of caller %d is in the log %d times", uint32(record), record>>32, times[record])
-			wrong++
-		}
-		delete(times, record)
-	}
-	for record := range times {
-		if wrong++; wrong < 20 {
-			t.Errorf("record %d of caller %d is in the log and was not accepted", uint32(record), record>>32)
-		}
-	}
-}
-
-// outage is the child process of TestMemoryStaysBoundedWhileAllBrokersAreGone.
+// outage is the child process of TestPerfMemoryStaysBoundedWhileAllBrokersAreGone.
 type outage struct {
 	producer *omnibus.Producer
 	outcomes *outcomes
@@ -315,77 +266,12 @@ func (o *outage) drain() (any, error) {
 	}
 	var report drainReport
 	report.Accepted = o.mu.accepted
-	for deadline := time.Now().Add(5 * time.Second); o.outcomes.count() < len(report.Accepted) && time.Now().Before(deadline); {
-		pause(time.Millisecond) // the callbacks run after the outcomes that Flush waits for
-	}
 	report.BufferUsedBytes = o.producer.Stats().BufferUsedBytes
 	if err := o.producer.Close(); err != nil {
 		report.CloseError = err.Error()
 	}
 	report.Complaints = o.outcomes.complaints(report.Accepted)
-	report.Goroutines = producerGoroutines()
 	peak, err := peakMemory()
 	report.PeakBytes = peak
 	return report, err
-}
-
-// producerGoroutines returns the stacks of the producer's running goroutines. It gives them some time to end.
-func producerGoroutines() string {
-	for deadline := time.Now().Add(5 * time.Second); ; pause(time.Millisecond) {
-		var left []string
-		for _, stack := range goroutines() {
-			if strings.Contains(stack, "omnibus-kafka/omnibus.") || strings.Contains(stack, "omnibus/internal/") {
-				left = append(left, stack)
-			}
-		}
-		if len(left) == 0 || time.Now().After(deadline) {
-			return strings.Join(left, "\n\n")
-		}
-	}
-}
-
-// TestPoolBytesAreAllReturned checks that no path of a record loses memory of the buffer.
-func TestPoolBytesAreAllReturned(t *testing.T) {
-	noLeaks(t)
-	cluster := kafkatest.Start(t, kafkatest.Nodes(2), kafkatest.Topic("acked", 4), kafkatest.Topic("refused", 4), kafkatest.Topic("packed", 4))
-	cluster.Fail(0, 29, 1<<30, kafkatest.OnTopic("refused")) // Produce, TOPIC_AUTHORIZATION_FAILED
-	p := open(t, omnibus.Config{
-		Brokers: cluster.Brokers(), BufferBytes: 256 << 10,
-		Topics: map[string]omnibus.TopicConfig{"packed": {Compression: new(omnibus.CompressionLZ4)}},
-	})
-	ctx := context.Background()
-	var told, callbacks atomic.Int64
-	var callers sync.WaitGroup
-	for caller := range 8 {
-		callers.Go(func() {
-			for n := range 300 {
-				topic := []string{"acked", "refused", "packed"}[n%3]
-				value, record := numbered(caller, n, 100+n*37%20000)
-				r := omnibus.Record{Topic: topic, Value: value, Tag: record}
-				switch n / 3 % 4 {
-				case 0:
-					p.Send(ctx, r)
-				case 1:
-					if p.EnqueueFunc(ctx, r, func(omnibus.Ack, error) { told.Add(1) }) == nil {
-						callbacks.Add(1)
-					}
-				case 2:
-					p.Enqueue(ctx, r)
-				case 3:
-					p.TryEnqueue(ctx, r)
-				}
-			}
-		})
-	}
-	within(t, 30*time.Second, "all calls return", callers.Wait)
-	within(t, 30*time.Second, "Flush returns", func() { p.Flush(ctx) })
-	eventually(t, 5*time.Second, "each callback ran", func() bool { return told.Load() == callbacks.Load() })
-	eventually(t, 5*time.Second, "BufferUsedBytes is 0", func() bool { return p.Stats().BufferUsedBytes == 0 })
-	s := p.Stats()
-	if s.Pending != 0 || s.Acked == 0 || s.NotWritten == 0 || s.Accepted != s.Acked+s.NotWritten+s.Unknown {
-		t.Errorf("accepted %d = acked %d + not written %d + unknown %d, pending %d", s.Accepted, s.Acked, s.NotWritten, s.Unknown, s.Pending)
-	}
-	if s.Blocks == 0 {
-		t.Error("no caller was ever blocked for memory: the test did not fill the pool")
-	}
 }

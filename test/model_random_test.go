@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/scenario"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -62,8 +63,7 @@ func randomScript(random *rand.Rand) string {
 
 // playRandomly runs a random script on real Kafka and on the simulated cluster.
 func playRandomly(t *testing.T, k *kafkatest.Kafka) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	script := randomScript(rand.New(rand.NewPCG(seed, 0)))
 	simulated, err := scenario.NewSimulated(1)
 	if err != nil {

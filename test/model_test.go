@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/scenario"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -30,6 +31,7 @@ func TestTheModelAnswersAsKafkaDid(t *testing.T) {
 	t.Parallel()
 	for folder, nodes := range map[string]int{"one": 1, "three": 3} {
 		t.Run(folder, func(t *testing.T) {
+			t.Parallel()
 			options := []kafkatest.KafkaOption{
 				kafkatest.Property("auto.create.topics.enable", "false"),
 				kafkatest.Property("auto.leader.rebalance.enable", "false"),
@@ -129,7 +131,7 @@ func (k *kafkaTarget) CreateTopic(name string, partitions int, settings map[stri
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, assignment)
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
-	request.TimeoutMillis = 10_000
+	request.TimeoutMillis = int32(testutil.Timeout.Milliseconds())
 	request.Topics = append(request.Topics, topic)
 	response, err := request.RequestWith(context.Background(), k.client)
 	if err != nil {
@@ -187,7 +189,7 @@ func (k *kafkaTarget) Deny(topic, right string) error {
 			return fmt.Errorf("deny %s of %s: %w", right, topic, err)
 		}
 	}
-	pause(time.Second) // so that the broker gets the new rules
+	awaitApplied(k.k)
 	return nil
 }
 
@@ -205,7 +207,7 @@ func (k *kafkaTarget) Quota(bytes int64) error {
 	if err != nil {
 		return err
 	}
-	pause(time.Second) // so that the broker gets the new quota
+	awaitApplied(k.k)
 	return kerr.ErrorForCode(response.Entries[0].ErrorCode)
 }
 
@@ -215,7 +217,7 @@ func (k *kafkaTarget) Trim(topic string, partition int32, before int64) error {
 	asked := kmsg.NewDeleteRecordsRequestTopic()
 	asked.Topic, asked.Partitions = topic, append(asked.Partitions, part)
 	request := kmsg.NewPtrDeleteRecordsRequest()
-	request.TimeoutMillis = 10_000
+	request.TimeoutMillis = int32(testutil.Timeout.Milliseconds())
 	request.Topics = append(request.Topics, asked)
 	response, err := request.RequestWith(context.Background(), k.client)
 	if err != nil {

@@ -15,9 +15,11 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // vector is a key with the partitions that Kafka's Java client chooses for it, by the number of partitions.
@@ -88,7 +90,6 @@ func keyedRecords(topic string, keys [][]byte) []omnibus.Record {
 }
 
 func TestKeysGoWhereJavasVectorsSay(t *testing.T) {
-	noLeaks(t)
 	c := kafkatest.Start(t)
 	p := openOn(t, c.Brokers())
 	vectors := javaVectors(t)
@@ -129,10 +130,9 @@ func randomKeys(random *rand.Rand, n int) [][]byte {
 
 // TestAMillionKeysGoWhereKafkasOwnCodeSays compares the producer's partitions with those of Kafka's own classes.
 func TestAMillionKeysGoWhereKafkasOwnCodeSays(t *testing.T) {
-	noLeaks(t)
+	t.Parallel()
 	kafkatest.RequireKafka(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	keys := randomKeys(rand.New(rand.NewPCG(seed, 0)), 1_000_000)
 	var asked bytes.Buffer
 	for _, key := range keys {
@@ -181,9 +181,7 @@ func theirPartition(t *testing.T, theirs sarama.Partitioner, key []byte, count i
 }
 
 func TestKeysGoWhereSaramaPutsThem(t *testing.T) {
-	noLeaks(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	keys := append(randomKeys(rand.New(rand.NewPCG(seed, 0)), 5000), []byte{})
 	for _, count := range []int32{1, 3, 6, 100} {
 		c := kafkatest.Start(t, kafkatest.Topic("t", int(count)))
@@ -210,9 +208,7 @@ func (c caller) Partition(_ string, _, _ []byte, p omnibus.Partitions) (int32, e
 
 // TestPartitionersAgreeWithSaramaWhenCalledByHand tests the use of our partitioners inside of others.
 func TestPartitionersAgreeWithSaramaWhenCalledByHand(t *testing.T) {
-	noLeaks(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	keys := randomKeys(rand.New(rand.NewPCG(seed, 0)), 200_000)
 	c := kafkatest.Start(t, kafkatest.Topic("t", 6))
 	for _, l := range libraries()[1:] {
@@ -239,7 +235,6 @@ func TestPartitionersAgreeWithSaramaWhenCalledByHand(t *testing.T) {
 // TestKeysGoWhereLibrdkafkasTestsSay compares with the hashes in librdkafka's own test of its partitioners. The
 // partitioners are selected by their names in librdkafka's configuration.
 func TestKeysGoWhereLibrdkafkasTestsSay(t *testing.T) {
-	noLeaks(t)
 	const count = 17 // as in librdkafka's test
 	keys := [][]byte{{}, []byte("23456"), []byte("this is another string with more length to it perhaps"), []byte("hejsan")}
 	const spread = math.MaxUint32 // any partition
@@ -270,7 +265,6 @@ const skewMax = 0.05
 
 // TestRecordsWithoutAKeySpreadEvenly counts the records in each partition, of ten million.
 func TestRecordsWithoutAKeySpreadEvenly(t *testing.T) {
-	noLeaks(t)
 	const partitions = 6
 	const records = 10_000_000
 	if testing.Short() {
@@ -278,8 +272,7 @@ func TestRecordsWithoutAKeySpreadEvenly(t *testing.T) {
 	}
 	for _, linger := range []time.Duration{omnibus.None, 5 * time.Millisecond} {
 		t.Run(fmt.Sprintf("linger %v", max(linger, 0)), func(t *testing.T) {
-			seed := rand.Uint64()
-			t.Logf("seed %d of the records' sizes", seed)
+			seed := testutil.Seed(t)
 			c := kafkatest.Start(t, kafkatest.Topic("t", partitions), kafkatest.Kfake(kfake.BlackholeProduce()))
 			checkSkew(t, countByPartition(t, c, linger, partitions, records, rand.New(rand.NewPCG(seed, 0))))
 		})

@@ -5,18 +5,19 @@ import (
 	"database/sql"
 	"strings"
 	"testing"
-	"time"
 
 	_ "github.com/jackc/pgx/v5/stdlib" // database/sql's driver
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
 // TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet runs a relay with each of pgx's modes for executing statements.
 func TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
+	t.Parallel()
 	server := pgtest.Start(t)
 	db, err := sql.Open("pgx", server.URL())
 	if err != nil {
@@ -35,7 +36,7 @@ func TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer pooled.Close()
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 			defer cancel()
 			ended := make(chan error, 1)
 			go func() {
@@ -48,16 +49,15 @@ func TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			for len(topics.Records("orders")[0]) < sent+rows {
-				select {
-				case err := <-ended:
-					// PgBouncer before 1.21 does not support the statements that pgx prepares.
-					if mode != "cache_statement" || err == nil || !strings.Contains(err.Error(), "set default_query_exec_mode=exec") {
-						t.Errorf("the relay ended: %v", err)
-					}
-					return
-				case <-time.After(10 * time.Millisecond):
+			testutil.Eventually(t, "the rows are sent, or the relay has ended", func() bool {
+				return len(ended) > 0 || len(topics.Records("orders")[0]) >= sent+rows
+			})
+			if len(topics.Records("orders")[0]) < sent+rows {
+				// PgBouncer before 1.21 does not support the statements that pgx prepares.
+				if err := <-ended; mode != "cache_statement" || err == nil || !strings.Contains(err.Error(), "set default_query_exec_mode=exec") {
+					t.Errorf("the relay ended: %v", err)
 				}
+				return
 			}
 			cancel()
 			if err := <-ended; err != nil {

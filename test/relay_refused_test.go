@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const (
@@ -83,11 +85,16 @@ func (m *mended) finish(t *testing.T) (records int) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		for refused := true; refused; {
+		for left := true; left; {
 			m.awaitEmpty(t)
-			if err := m.db.QueryRow(`select exists (select 1 from omnibus_outbox_refused)`).Scan(&refused); err != nil {
-				t.Fatal(err)
-			}
+			testutil.Eventually(t, "no refused event is left", func() bool {
+				refused := true
+				err := m.db.QueryRow(`select exists (select from omnibus_outbox_refused), exists (select from omnibus_outbox)`).Scan(&refused, &left)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return !refused
+			})
 		}
 		cmd.Process.Kill()
 		cmd.Wait()
@@ -97,6 +104,10 @@ func (m *mended) finish(t *testing.T) (records int) {
 
 // TestAKeyWaitsBehindItsRefusedEventThoughTheRelayIsKilled mends events continuously, so that no account waits for long.
 func TestAKeyWaitsBehindItsRefusedEventThoughTheRelayIsKilled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it writes to Postgres at full speed")
+	}
+	t.Parallel()
 	program := buildCommand(t)
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
 	m := &mended{relayed: newRelayed(t, program, []string{s.addr}, 0, 0, "--on-refused", "key")}

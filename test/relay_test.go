@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
@@ -190,18 +192,11 @@ func (r *relayed) finish(t *testing.T) (records int) {
 // awaitEmpty waits until the outbox is empty. It fails the test if the number of rows stops falling.
 func (r *relayed) awaitEmpty(t *testing.T) {
 	t.Helper()
-	least, since := math.MaxInt, time.Now()
-	for ; ; time.Sleep(20 * time.Millisecond) {
-		left := 0
-		err := r.db.QueryRow(`select count(*) from omnibus_outbox`).Scan(&left)
-		switch {
-		case err == nil && left == 0:
-			return
-		case err == nil && left < least:
-			least, since = left, time.Now()
-		case time.Since(since) > time.Minute:
-			t.Fatalf("%d rows are left (%v)", left, err)
-		}
+	for left := math.MaxInt; left > 0; {
+		before := left
+		testutil.Eventually(t, fmt.Sprintf("the outbox has fewer than %d rows", before), func() bool {
+			return r.db.QueryRow(`select count(*) from omnibus_outbox`).Scan(&left) == nil && left < before
+		})
 	}
 }
 
@@ -260,11 +255,17 @@ func (r *relayed) judge(t *testing.T) (total int) {
 	return total
 }
 
-// TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes freezes the active relays, one after another.
 func TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for relays to be given up")
 	}
+	t.Parallel()
+	freezeRelays(t, 2)
+}
+
+// freezeRelays freezes the active relays, one after another, and checks the topics. It returns the longest time until
+// records arrived again, and whether the last relay that woke became active again. Both depend on the machine's load.
+func freezeRelays(t *testing.T, times int) (longest time.Duration, tookBack bool) {
 	program := buildCommand(t)
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
 	r := newRelayed(t, program, []string{s.addr}, 0, relayPace)
@@ -288,12 +289,12 @@ func TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes(t *testing.T) {
 		relays = append(relays, cmd)
 	}
 	arrive := func() bool {
-		ctx, cancel := context.WithTimeout(t.Context(), recordsWaitMax)
+		ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 		defer cancel()
 		return awaitGrowth(ctx, admin, r.topics()...)
 	}
 	working := r.awaitOther(t, "")
-	for range 4 {
+	for range times {
 		if !arrive() {
 			t.Fatalf("process %s works, and nothing arrives", working)
 		}
@@ -303,36 +304,31 @@ func TestARelayThatFreezesIsReplacedAndDoesNoHarmWhenItWakes(t *testing.T) {
 		if !arrive() {
 			t.Fatalf("process %s took over, and nothing arrived", successor)
 		}
-		if took := time.Since(began); took > 7*time.Second {
-			t.Errorf("the next record came %v after the relay was frozen, want 5 s", took)
-		}
+		longest = max(longest, time.Since(began))
 		sendSignal(t, "CONT", working)
 		working = successor
 	}
 	time.Sleep(3 * time.Second) // for a frozen relay that tries to become active again
-	if now := r.awaitOther(t, ""); now != working {
-		t.Errorf("process %s took the work back from process %s", now, working)
-	}
+	tookBack = r.awaitOther(t, "") != working
 	for _, cmd := range relays {
 		cmd.Process.Kill()
 	}
 	t.Logf("%d records", r.finish(t))
+	return longest, tookBack
 }
 
 // awaitOther waits until another process than the given one is active, and returns it.
 func (r *relayed) awaitOther(t *testing.T, than string) (process string) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	testutil.Eventually(t, "another relay is active", func() bool {
 		status, err := sqloutbox.DefaultTable.Status(t.Context(), r.db)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, process, ok := strings.Cut(status.Relay, ", process "); ok && process != than {
-			return process
-		}
-	}
-	t.Fatal("nobody took over")
-	return ""
+		_, process, _ = strings.Cut(status.Relay, ", process ")
+		return process != "" && process != than
+	})
+	return process
 }
 
 func sendSignal(t *testing.T, name, process string) {
@@ -342,12 +338,25 @@ func sendSignal(t *testing.T, name, process string) {
 	}
 }
 
-// TestARelayTakesLittleWhateverWaits relays a million waiting rows, some of them large, during a long transaction.
-func TestARelayTakesLittleWhateverWaits(t *testing.T) {
+func TestARelaySendsWhatWaitsDuringALongTransaction(t *testing.T) {
 	if testing.Short() {
-		t.Skip("a million rows take a minute")
+		t.Skip("it relays 40 MB")
 	}
-	const rows, large = 1_000_000, 40
+	t.Parallel()
+	relayBacklog(t, 20_000)
+}
+
+// backlog is a relay that has sent a backlog and still runs.
+type backlog struct {
+	db      *sql.DB
+	process string
+	first   time.Duration // from the start of the relay until its first record
+	longest time.Duration // that 1,000 later rows took
+}
+
+// relayBacklog relays waiting rows, and some large ones, during a long transaction.
+func relayBacklog(t *testing.T, rows int) backlog {
+	const large = 40
 	program := buildCommand(t)
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
 	server := pgtest.Start(t)
@@ -379,30 +388,26 @@ func TestARelayTakesLittleWhateverWaits(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() {
+	t.Cleanup(func() {
 		cmd.Process.Kill()
 		cmd.Wait()
-	}()
+	})
 	admin := kadm.NewClient(s.client(t))
-	await := func(topic string, records int64, within time.Duration) {
+	await := func(topic string, records int) {
 		t.Helper()
-		for ; ; time.Sleep(20 * time.Millisecond) {
-			there := int64(0)
+		testutil.Eventually(t, fmt.Sprintf("%s has %d records", topic, records), func() bool {
+			there := 0
 			if ends, err := admin.ListEndOffsets(t.Context(), topic); err == nil {
-				ends.Each(func(end kadm.ListedOffset) { there += max(end.Offset, 0) })
+				ends.Each(func(end kadm.ListedOffset) { there += int(max(end.Offset, 0)) })
 			}
-			if there >= records {
-				return
-			}
-			if time.Since(began) > within {
-				t.Fatalf("%s has %d records after %v, want %d", topic, there, time.Since(began), records)
-			}
-		}
+			return there >= records
+		})
 	}
-	await("many", 1, 5*time.Second)
-	t.Logf("the first record came after %v", time.Since(began))
-	await("large", large, 3*time.Minute)
-	await("many", rows, 3*time.Minute)
+	await("many", 1)
+	first := time.Since(began)
+	t.Logf("the first record came after %v", first)
+	await("large", large)
+	await("many", rows)
 	t.Logf("all came after %v", time.Since(began))
 	lasts, longest := time.Duration(0), time.Duration(0)
 	if text := os.Getenv("OMNIBUS_TEST_LASTS"); text != "" { // how long the transaction stays open while others continue
@@ -413,27 +418,13 @@ func TestARelayTakesLittleWhateverWaits(t *testing.T) {
 	for n, end := 1, time.Now().Add(lasts); n == 1 || time.Now().Before(end); n++ {
 		began = time.Now()
 		insert(db, "late", 100, 1000)
-		await("late", int64(n)*1000, 20*time.Second)
+		await("late", n*1000)
 		longest = max(longest, time.Since(began))
 	}
 	t.Logf("while the transaction lasted, 1,000 more took %v at most", longest)
 	if err := business.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	await("first", 1, 20*time.Second)
-
-	process := strconv.Itoa(cmd.Process.Pid)
-	peak := peakOf(t, process)
-	t.Logf("memory %s at most, CPU %v", peak, cpuOf(t, process))
-	if kB, err := strconv.Atoi(strings.TrimSuffix(peak, " kB")); err != nil || kB > 64<<10 {
-		t.Errorf("the relay took %s, want 64 MiB at most", peak)
-	}
-	time.Sleep(time.Second) // Postgres updates its statistics with a delay
-	scanned := 0
-	if err := db.QueryRow(`select seq_tup_read from pg_stat_user_tables where relname = 'omnibus_outbox'`).Scan(&scanned); err != nil {
-		t.Fatal(err)
-	}
-	if scanned > rows/20 { // Postgres reads a table of a few pages without the index
-		t.Errorf("%d rows were read without the index", scanned)
-	}
+	await("first", 1)
+	return backlog{db, strconv.Itoa(cmd.Process.Pid), first, longest}
 }

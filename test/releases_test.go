@@ -23,6 +23,7 @@ func TestTheCommandWorksOnOldAndNewBrokers(t *testing.T) {
 	program := buildCommand(t)
 	for release, resumes := range map[string]bool{"2.1.1": false, "2.4.1": false, "2.8.2": true, "3.3.2": true, "3.9.1": true} {
 		t.Run(release, func(t *testing.T) {
+			t.Parallel()
 			r := &oldRelease{T: t, program: program, kafka: kafkatest.StartKafka(t, 1, kafkatest.Release(release)), dir: t.TempDir()}
 			r.use(resumes)
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -34,6 +35,7 @@ func startGuarded(t *testing.T) (*kafkatest.Kafka, *kafkatest.Security) {
 }
 
 func TestWhatASecuredClusterRefusesOnRealKafka(t *testing.T) {
+	t.Parallel()
 	kafka, security := startGuarded(t)
 	t.Run("rights", func(t *testing.T) { rightsAreNamedAndGranted(t, kafka, security) })
 	t.Run("an expired certificate", func(t *testing.T) {
@@ -56,11 +58,11 @@ func TestWhatASecuredClusterRefusesOnRealKafka(t *testing.T) {
 func attemptsSayWhy(t *testing.T, config omnibus.Config, wanted ...string) {
 	t.Helper()
 	attempts := counted(&config)
-	p := openOn(t, config.Brokers, func(c *omnibus.Config) { *c = config })
 	began := time.Now()
-	_, err := p.Send(bounded(t, 20*time.Second), omnibus.Record{Topic: "refused"})
+	p := openOn(t, config.Brokers, func(c *omnibus.Config) { *c = config })
+	_, err := p.Send(patient(t), omnibus.Record{Topic: "refused"})
 	refusedWith(t, err, wanted...)
-	took(t, time.Since(began), 0, 5*time.Second)
+	atOnce(t, err)
 	atMostOneAnInterval(t, attempts, time.Since(began))
 }
 
@@ -117,6 +119,7 @@ func rightsAreNamedAndGranted(t *testing.T, kafka *kafkatest.Kafka, security *ka
 	kafka.Allow("User:looker2", "Describe", "topic", "read-only-too")
 	kafka.Allow("User:founder", "Describe", "topic", "unborn")
 	kafka.Allow("User:founder", "Write", "topic", "unborn")
+	awaitApplied(kafka)
 	unsafe := func(c *omnibus.Config) { c.DisableIdempotence = true }
 	for _, r := range []right{
 		{"nothing", "User:nobody", as("nobody"), kafkatest.ListenerSASL, "unseen", nil, kerr.TopicAuthorizationFailed, []string{`User:nobody lacks Write on topic "unseen"`}},
@@ -133,30 +136,22 @@ func rightsAreNamedAndGranted(t *testing.T, kafka *kafkatest.Kafka, security *ka
 				r.configure(&config)
 			}
 			p := openOn(t, config.Brokers, func(c *omnibus.Config) { *c = config })
-			began := time.Now()
-			_, err := p.Send(bounded(t, 20*time.Second), omnibus.Record{Topic: r.topic, Value: []byte("0")})
+			_, err := p.Send(patient(t), omnibus.Record{Topic: r.topic, Value: []byte("0")})
 			refusedWith(t, err, append(r.wanted, "--allow-principal "+r.principal)...)
 			if !errors.Is(err, r.code) {
 				t.Errorf("want %v", r.code)
 			}
-			took(t, time.Since(began), 0, 5*time.Second)
+			atOnce(t, err)
 			for _, command := range commands(err.Error(), kafka.DirectBrokers()[0], r.topic) {
 				kafkatest.Java(t, "org.apache.kafka.tools.AclCommand", command...)
 			}
 			if r.name == "Create" {
 				kafka.Allow(r.principal, "Create", "topic", r.topic)
 			}
-			ctx := bounded(t, 20*time.Second)
-			for {
-				_, err = p.Send(ctx, omnibus.Record{Topic: r.topic, Value: []byte("0")})
-				if err == nil || ctx.Err() != nil {
-					break
-				}
-				<-time.After(100 * time.Millisecond) // until the broker gets the new ACL from its controller
-			}
-			if err != nil {
-				t.Fatalf("after the command: %v", err)
-			}
+			testutil.Eventually(t, "the command has granted the right", func() bool { // the broker gets it from its controller
+				_, err := p.Send(patient(t), omnibus.Record{Topic: r.topic, Value: []byte("0")})
+				return err == nil
+			})
 		})
 	}
 }
@@ -186,13 +181,14 @@ func aQuotaIsObeyed(t *testing.T, kafka *kafkatest.Kafka) {
 	const topic, client = "throttled", "throttled-client"
 	kafka.CreateTopic(topic, 3, nil)
 	kafka.LimitClient(client, quotaBytes)
+	awaitApplied(kafka)
 	var asked atomic.Int64
 	p := openOn(t, kafka.Brokers(), func(c *omnibus.Config) {
 		c.ClientID = client
 		c.Trace = &omnibus.Trace{RequestDone: func(r omnibus.RequestOutcome) { asked.Add(int64(r.Throttle)) }}
 	})
 	began := time.Now()
-	ctx := bounded(t, 2*time.Minute)
+	ctx := patient(t)
 	for n := range quotaRecords {
 		value := append(fmt.Append(nil, n), make([]byte, 1000)...)
 		if _, err := p.Enqueue(ctx, omnibus.Record{Topic: topic, Key: fmt.Append(nil, n%100), Value: value}); err != nil {

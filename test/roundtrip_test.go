@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 const (
@@ -96,7 +98,7 @@ func sendEverything(t *testing.T, brokers []string, topic string) []told {
 		}
 		alone := records[len(records)-1]
 		before = time.Now()
-		ack, err := p.Send(bounded(t, time.Minute), alone)
+		ack, err := p.Send(patient(t), alone)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -202,7 +204,7 @@ func checkConsole(t *testing.T, brokers []string, topic string, sent []told, log
 	if logAppendTime {
 		kind = "LogAppendTime"
 	}
-	args := []string{"--max-messages", fmt.Sprint(len(sent))}
+	args := exactly(len(sent))
 	for _, property := range []string{"print.timestamp=true", "print.partition=true", "print.offset=true",
 		"print.headers=true", "print.key=true", "null.literal=<null>"} {
 		args = append(args, "--formatter-property", property)
@@ -254,7 +256,7 @@ func logAppend() map[string]string {
 }
 
 func TestEveryRecordComesBackFromKfake(t *testing.T) {
-	noLeaks(t)
+	t.Parallel()
 	c := kafkatest.Start(t)
 	c.CreateTopic("every", roundTripPartitions, roundTripTopic())
 	every := sendEverything(t, c.Brokers(), "every")
@@ -265,9 +267,10 @@ func TestEveryRecordComesBackFromKfake(t *testing.T) {
 	})
 }
 
+// TestEveryRecordComesBackFromKafka runs with every change, so it has only one node: replicas would store the same bytes.
 func TestEveryRecordComesBackFromKafka(t *testing.T) {
-	k := realKafka(t)
-	noLeaks(t)
+	t.Parallel()
+	k := kafkatest.StartKafka(t, 1)
 	k.CreateTopic("every", roundTripPartitions, roundTripTopic())
 	k.CreateTopic("stamped", roundTripPartitions, logAppend())
 	every, stamped := sendEverything(t, k.Brokers(), "every"), sendEverything(t, k.Brokers(), "stamped")
@@ -300,7 +303,6 @@ func checkDisk(t *testing.T, k *kafkatest.Kafka, topic string) {
 }
 
 func TestAcksZeroTellsNoOffset(t *testing.T) {
-	noLeaks(t)
 	c := kafkatest.Start(t, kafkatest.Topic("t", 1))
 	p := openOn(t, c.Brokers(), func(c *omnibus.Config) { c.Acks = omnibus.AcksNone })
 	acks := sendAll(t, p, []omnibus.Record{{Topic: "t", Value: []byte("a"), Tag: 7}, {Topic: "t", Value: []byte("b"), Tag: 8}})
@@ -313,7 +315,7 @@ func TestAcksZeroTellsNoOffset(t *testing.T) {
 		t.Fatal(err)
 	}
 	// There is no notification when the broker has written the records.
-	until(t, "a and b are in the log", func() bool {
+	testutil.Eventually(t, "a and b are in the log", func() bool {
 		got := c.Records("t")[0]
 		return len(got) == 2 && string(got[0].Value) == "a" && string(got[1].Value) == "b"
 	})

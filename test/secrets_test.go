@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -99,7 +99,7 @@ func tells(text, secret string) bool {
 // output runs a command that may fail, and returns its complete output.
 func output(t *testing.T, command, stdin string, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, command, args...)
 	cmd.Stdin = strings.NewReader(stdin)
@@ -134,9 +134,7 @@ func stacksTellNothing(t *testing.T, kafka *kafkatest.Kafka, security *kafkatest
 		t.Fatal(err)
 	}
 	fmt.Fprintln(in, "a record")
-	for deadline := time.Now().Add(20 * time.Second); !strings.Contains(dump.String(), "acked") && time.Now().Before(deadline); {
-		<-time.After(50 * time.Millisecond)
-	}
+	testutil.Eventually(t, "the record is acknowledged", func() bool { return strings.Contains(dump.String(), "acked") })
 	if err := cmd.Process.Signal(syscall.SIGQUIT); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -60,17 +61,16 @@ func renewsUnderLoad(t *testing.T, kafka *kafkatest.Kafka, security *kafkatest.S
 		kafka.WaitReady()
 	}
 	defer kafka.SetPassword(kafkatest.User, kafkatest.Password)
+	before, end := disconnected.Load(), time.Now().Add(whole/2)
 	kafka.SetPassword(kafkatest.User, changed)
-	<-time.After(whole/2 - time.Second)
+	testutil.Eventually(t, "a renewal fails with the old password", func() bool { return disconnected.Load() > before })
+	pause(time.Second)
 	writePassword(changed)
-	<-time.After(time.Second)
+	pause(max(time.Second, time.Until(end)))
 	stop()
 	records := <-sent
-	if err := p.Flush(bounded(t, time.Minute)); err != nil {
+	if err := p.Flush(patient(t)); err != nil {
 		t.Fatal(err)
-	}
-	if disconnected.Load() == 0 {
-		t.Error("the changed password was not noticed: was nothing renewed?")
 	}
 	readsWhole(t, kafka, topic, records)
 }
@@ -134,16 +134,18 @@ func refusalsSayWhy(t *testing.T, kafka *kafkatest.Kafka, security *kafkatest.Se
 	kafka.CreateTopic("refused", 1, nil)
 	check := func(t *testing.T, config omnibus.Config, wanted []string, slow bool) {
 		t.Helper()
-		config.MaxBlock = time.Second
-		if !slow {
-			config.MaxBlock = 10 * time.Second
+		if slow {
+			config.MaxBlock = time.Second
 		}
 		attempts := counted(&config)
 		var log lockedText
 		config.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-		p := openOn(t, config.Brokers, func(c *omnibus.Config) { *c = config })
 		begun := time.Now()
-		_, err := p.Send(bounded(t, 20*time.Second), omnibus.Record{Topic: "refused", Value: []byte("x")})
+		p := openOn(t, config.Brokers, func(c *omnibus.Config) { *c = config })
+		if slow {
+			awaitCause(t, p, "refused", wanted...)
+		}
+		_, err := p.Send(patient(t), omnibus.Record{Topic: "refused", Value: []byte("x")})
 		if err == nil || !omnibus.NotWritten(err) {
 			t.Fatalf("%v, wanted one that is not written", err)
 		}
@@ -162,8 +164,8 @@ func refusalsSayWhy(t *testing.T, kafka *kafkatest.Kafka, security *kafkatest.Se
 				t.Errorf("%v\ndoes not say %q", err, words)
 			}
 		}
-		if took := time.Since(begun); !slow && took > 3*time.Second {
-			t.Errorf("it took %v to say so", took)
+		if !slow {
+			atOnce(t, err)
 		}
 		atMostOneAnInterval(t, attempts, time.Since(begun))
 		t.Log(err)

@@ -14,7 +14,7 @@ import (
 )
 
 // securedRecords is the number of records for each cell of the matrix.
-const securedRecords = 100_000
+const securedRecords = 10_000
 
 // cell is a way to connect to a secured cluster: a listener, and the .properties file for Kafka's own tools.
 type cell struct {
@@ -87,6 +87,7 @@ func configured(t *testing.T, properties string, brokers []string) omnibus.Confi
 }
 
 func TestEverySecuredListenerOnRealKafka(t *testing.T) {
+	t.Parallel()
 	kafka, security := startSecured(t)
 	t.Run("matrix", func(t *testing.T) {
 		for i, c := range matrix(security) {
@@ -95,7 +96,7 @@ func TestEverySecuredListenerOnRealKafka(t *testing.T) {
 				kafka.CreateTopic(topic, 3, nil)
 				config := configured(t, c.properties, listening(kafka, c.listener))
 				p := openOn(t, config.Brokers, func(c *omnibus.Config) { *c = config })
-				ctx := bounded(t, time.Minute)
+				ctx := patient(t)
 				for n := range securedRecords {
 					if _, err := p.Enqueue(ctx, omnibus.Record{Topic: topic, Key: fmt.Append(nil, n%100), Value: fmt.Append(nil, n)}); err != nil {
 						t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/embedded"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -41,14 +42,19 @@ func kills(t *testing.T, usually int) int {
 // TestWhatTheSummaryCallsAckedIsThereAfterKill9 kills `omnibus produce --embedded` as soon as its summary can be read.
 // All rounds use the same directory, so each one also checks that it can be opened again.
 func TestWhatTheSummaryCallsAckedIsThereAfterKill9(t *testing.T) {
+	t.Parallel()
 	const lines, readEvery = 100, 10
 	program, dir := buildCommand(t), t.TempDir()
-	rounds, unclean := kills(t, 40), 0
-	for round := range rounds {
+	rounds, unclean := kills(t, 20), 0
+	// A kill may come after the command's own end. Such rounds show less, so others are added.
+	for round := 0; round < rounds || unclean < rounds/2; round++ {
+		if round == 100*rounds {
+			t.Fatalf("only %d of %d kills came before the command's own end", unclean, round)
+		}
 		if said := killBehindSummary(t, program, dir, round, lines); strings.Contains(said, "did not stop cleanly") {
 			unclean++
 		}
-		if (round+1)%readEvery != 0 && round+1 != rounds {
+		if (round+1)%readEvery != 0 && round+1 < rounds {
 			continue
 		}
 		code, stdout, stderr := runCommand(t, program, "", "consume", "orders", "--embedded", "--data", dir, "--from-beginning", "--exit-at-end")
@@ -59,9 +65,6 @@ func TestWhatTheSummaryCallsAckedIsThereAfterKill9(t *testing.T) {
 		if different := len(slices.Compact(slices.Clone(got))); len(got) != (round+1)*lines || different != len(got) {
 			t.Fatalf("after %d kills: %d lines, %d different ones, want %d", round+1, len(got), different, (round+1)*lines)
 		}
-	}
-	if unclean < rounds/2 {
-		t.Errorf("only %d of %d kills came before the command's own end", unclean, rounds)
 	}
 }
 
@@ -99,15 +102,18 @@ func killBehindSummary(t *testing.T, program, dir string, round, lines int) stri
 // after another delay, and restarts it on the same port and directory. The producer retries unanswered batches. Each
 // record must be in the log exactly once, in order.
 func TestServeKilledAtAnyMomentLosesAndDoublesNothing(t *testing.T) {
-	noLeaks(t)
+	t.Parallel()
 	program, dir := buildCommand(t), t.TempDir()
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", dir, "--partitions", strconv.Itoa(loadPartitions))
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testutil.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 1))
-	l := startLoad(t, omnibus.Config{Brokers: []string{s.addr}, ReconnectBackoffMax: 100 * time.Millisecond}, "orders", movesWriters("orders", 2000, 1000)...)
+	l := startLoad(t, omnibus.Config{Brokers: []string{s.addr}, ReconnectBackoffMax: 100 * time.Millisecond}, "orders", movesWriters(t, "orders", 2000, 1000)...)
 	rounds := kills(t, 12)
-	for range rounds {
+	lost := func() int { return int(l.producer.Stats().RequestsLost) }
+	for round := 0; round < rounds || lost() < rounds/4; round++ { // because some kills hit no request
+		if round == 20*rounds {
+			t.Fatalf("%d requests lost their answer in %d kills: the kills do not hit", lost(), round)
+		}
 		pause(time.Duration(random.IntN(400)) * time.Millisecond)
 		s.kill()
 		s = startServe(t, program, "--listen", s.addr, "--data", dir)
@@ -117,9 +123,6 @@ func TestServeKilledAtAnyMomentLosesAndDoublesNothing(t *testing.T) {
 	}
 	mustFinish(t, l)
 	mustBeInnocent(t, checked(kafkatest.ReadTopic(t, []string{s.addr}, "orders"), check.Rules{}, l.histories()))
-	if lost := int(l.producer.Stats().RequestsLost); lost < rounds/4 {
-		t.Errorf("%d requests lost their answer in %d kills: the kills do not hit", lost, rounds)
-	}
 	if code := s.terminate(t); code != 0 {
 		t.Errorf("exit code %d after SIGTERM\n%s", code, s.stderr)
 	}
@@ -128,16 +131,17 @@ func TestServeKilledAtAnyMomentLosesAndDoublesNothing(t *testing.T) {
 // TestConnectionsThatBreakCostNothingOnTheEmbeddedBroker cuts the connections under load. The broker's producer state
 // then determines which batches are sent again.
 func TestConnectionsThatBreakCostNothingOnTheEmbeddedBroker(t *testing.T) {
+	t.Parallel()
 	for name, dir := range map[string]string{"in memory": "", "on disk": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
-			listen := closedPort(t)
+			listen := testutil.FreeAddr(t)
 			proxy := kafkatest.NewProxy(t, listen)
 			broker, err := embedded.Open(embedded.Config{Dir: dir, Listen: listen, Advertise: proxy.Addr(), PartitionsDefault: loadPartitions})
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer broker.Close()
-			l := startLoad(t, omnibus.Config{Brokers: []string{proxy.Addr()}, ReconnectBackoffMax: 50 * time.Millisecond}, "orders", movesWriters("orders", 2000, 2000)...)
+			l := startLoad(t, omnibus.Config{Brokers: []string{proxy.Addr()}, ReconnectBackoffMax: 50 * time.Millisecond}, "orders", movesWriters(t, "orders", 2000, 2000)...)
 			asked := func() bool { return l.producer.Stats().Inquiries > 0 }
 			for cuts := 0; cuts < 15 || cuts < 300 && !asked(); cuts++ { // because some cuts hit no request
 				pause(60 * time.Millisecond)

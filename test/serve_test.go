@@ -11,22 +11,19 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/twmb/franz-go/pkg/kgo"
-)
 
-// serveTimeout is the timeout for processes.
-const serveTimeout = 30 * time.Second
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
+)
 
 // served is a running `omnibus serve`.
 type served struct {
@@ -73,7 +70,7 @@ func (s *served) terminate(t *testing.T) int {
 	if err := s.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	timer := time.AfterFunc(serveTimeout, func() { s.cmd.Process.Kill() })
+	timer := time.AfterFunc(testutil.Timeout, func() { s.cmd.Process.Kill() })
 	defer timer.Stop()
 	s.cmd.Wait()
 	return s.cmd.ProcessState.ExitCode()
@@ -93,7 +90,7 @@ func (s *served) client(t *testing.T, options ...kgo.Opt) *kgo.Client {
 // runCommand runs the program and returns its exit code and output.
 func runCommand(t *testing.T, program, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), serveTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	var out, said bytes.Buffer
@@ -106,6 +103,7 @@ func runCommand(t *testing.T, program, stdin string, args ...string) (code int, 
 
 // TestKafkasOwnToolsWorkAgainstServe uses `omnibus serve` with Kafka's console and administration tools.
 func TestKafkasOwnToolsWorkAgainstServe(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts Java six times")
 	}
@@ -122,20 +120,20 @@ func TestKafkasOwnToolsWorkAgainstServe(t *testing.T) {
 	}
 	kafkatest.ConsoleProducer(t, s.addr, "orders", strings.NewReader(input.String()), "--reader-property", "parse.key=true")
 	read := func(args ...string) []string {
-		args = append(args, "--timeout-ms", "3000", "--formatter-property", "print.key=true")
+		args = append(args, "--formatter-property", "print.key=true")
 		data, err := os.ReadFile(kafkatest.ConsoleConsumer(t, s.addr, "orders", args...))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")
 	}
-	got := read("--max-messages", strconv.Itoa(lines), "--group", "readers")
+	got := read(append(exactly(lines), "--group", "readers")...)
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {
 		t.Errorf("Kafka's consumer read %d lines, want the %d that its producer wrote", len(got), lines)
 	}
-	if again := read("--group", "readers"); !slices.Equal(again, []string{""}) {
+	if again := read("--group", "readers", "--timeout-ms", "3000"); !slices.Equal(again, []string{""}) {
 		t.Errorf("the group read %d lines a second time, its offsets should have kept it from that", len(again))
 	}
 	if described := kafkatest.Java(t, "org.apache.kafka.tools.TopicCommand", "--bootstrap-server", s.addr, "--describe", "--topic", "orders"); !bytes.Contains(described, []byte("PartitionCount: 2")) {
@@ -148,8 +146,9 @@ func TestKafkasOwnToolsWorkAgainstServe(t *testing.T) {
 
 // TestFranzGoWorksAgainstServe writes records, reads them with a group of two members, and uses a transaction.
 func TestFranzGoWorksAgainstServe(t *testing.T) {
+	t.Parallel()
 	s := startServe(t, buildCommand(t), "--listen", "127.0.0.1:0", "--data", t.TempDir())
-	ctx, cancel := context.WithTimeout(t.Context(), serveTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	const records = 1000
 	writer := s.client(t)
@@ -214,6 +213,7 @@ func TestFranzGoWorksAgainstServe(t *testing.T) {
 
 // TestServeIsSharedThroughItsDirectory runs two processes with the same directory.
 func TestServeIsSharedThroughItsDirectory(t *testing.T) {
+	t.Parallel()
 	program, dir := buildCommand(t), t.TempDir()
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", dir)
 	holder := fmt.Sprint("process ", s.cmd.Process.Pid)
@@ -237,26 +237,6 @@ func TestServeIsSharedThroughItsDirectory(t *testing.T) {
 	if code != 0 || strings.Count(stdout, "\n") != 2 || strings.Contains(stderr, "did not stop cleanly") {
 		t.Errorf("consume after serve has ended: code %d, %q\n%s", code, stdout, stderr)
 	}
-}
-
-// rssBytes returns the resident set size of a process.
-func rssBytes(t *testing.T, pid int) int64 {
-	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(status)) {
-		if kilobytes, ok := strings.CutPrefix(line, "VmRSS:"); ok {
-			n, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(kilobytes), " kB"), 10, 64)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return n << 10
-		}
-	}
-	t.Fatalf("process %d has no VmRSS", pid)
-	return 0
 }
 
 // hostileFrame returns a request as an attacker, or a client of another protocol, may send it.
@@ -289,17 +269,15 @@ func hostilities(random *rand.ChaCha8) map[string]func() []byte {
 	}
 }
 
-// TestHostileBytesNeitherKillNorGrowServe measures the memory of the process. A broker that allocates as much as a length
-// field claims would need hundreds of GiB.
-func TestHostileBytesNeitherKillNorGrowServe(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("reads /proc")
-	}
-	const rounds, heldOpen, grownMax = 40, 100, 48 << 20
+func TestHostileBytesDoNotKillServe(t *testing.T) {
+	t.Parallel()
 	s := startServe(t, buildCommand(t), "--listen", "127.0.0.1:0", "--data", t.TempDir())
-	pingServe(t, s)
-	before := rssBytes(t, s.cmd.Process.Pid)
+	sendHostilities(t, s, 5, func(string) {})
+}
 
+// sendHostilities sends each of the hostilities several times, and calls after with its name. Then it ends the broker.
+func sendHostilities(t *testing.T, s *served, rounds int, after func(name string)) {
+	const heldOpen = 100
 	// These connections stay open meanwhile. They begin a request of 100 MiB, and stop within its header or after it.
 	for i := range heldOpen {
 		conn, err := net.Dial("tcp", s.addr)
@@ -320,10 +298,7 @@ func TestHostileBytesNeitherKillNorGrowServe(t *testing.T) {
 		for range rounds {
 			sendHostile(t, s.addr, bytes())
 		}
-		t.Logf("after %d times %s: %d MiB more", rounds, name, (rssBytes(t, s.cmd.Process.Pid)-before)>>20)
-	}
-	if grown := rssBytes(t, s.cmd.Process.Pid) - before; grown > grownMax {
-		t.Errorf("it grew by %d MiB, want at most %d", grown>>20, grownMax>>20)
+		after(name)
 	}
 	pingServe(t, s)
 	if code := s.terminate(t); code != 0 {
@@ -348,7 +323,7 @@ func sendHostile(t *testing.T, addr string, data []byte) {
 // pingServe writes a record to the broker.
 func pingServe(t *testing.T, s *served) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), serveTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 	defer cancel()
 	client := s.client(t)
 	defer client.Close()
@@ -360,6 +335,7 @@ func pingServe(t *testing.T, s *served) {
 // TestASplitPartitionGoesOnBesideOthersOnServe raises the epoch of one partition only: the parts of a batch that was too
 // large are sent in the next epoch, while other partitions stay in theirs.
 func TestASplitPartitionGoesOnBesideOthersOnServe(t *testing.T) {
+	t.Parallel()
 	s := startServe(t, buildCommand(t), "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--partitions", "2")
 	p := openOn(t, []string{s.addr}, func(c *omnibus.Config) {
 		c.BatchBytes, c.BatchBytesMax, c.MaxRequestBytes = 4*megabyte, 4*megabyte, 8*megabyte

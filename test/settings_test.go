@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -22,6 +23,7 @@ var settingsFile = filepath.Join("testdata", "topic-settings.txt")
 //
 //	go test -run TestSettingsAreAnsweredAsKafkaDoes . [-update]
 func TestSettingsAreAnsweredAsKafkaDoes(t *testing.T) {
+	t.Parallel()
 	t.Run("embedded", func(t *testing.T) {
 		broker, err := embedded.Open(embedded.Config{Dir: t.TempDir()})
 		if err != nil {
@@ -148,7 +150,7 @@ func (s *settingChange) create(validateOnly bool, settings [][2]*string) string 
 		topic.Configs = append(topic.Configs, config)
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
-	request.TimeoutMillis, request.ValidateOnly = 10_000, validateOnly
+	request.TimeoutMillis, request.ValidateOnly = int32(testutil.Timeout.Milliseconds()), validateOnly
 	request.Topics = append(request.Topics, topic)
 	response, err := request.RequestWith(s.t.Context(), s.client)
 	if err != nil {

@@ -12,57 +12,59 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-// TestNothingIsLostOrWrittenTwiceOnOneBroker runs the scenarios on a broker whose partitions have no other replica,
-// together with the Java producer and franz-go.
 func TestNothingIsLostOrWrittenTwiceOnOneBroker(t *testing.T) {
-	kafkatest.RequireKafka(t)
-	noLeaks(t)
+	t.Parallel()
+	scenariosOnOneBroker(t, noRivals)
+}
+
+func TestNothingIsLostOrWrittenTwiceOnThreeBrokers(t *testing.T) {
+	t.Parallel()
+	scenariosOnThreeBrokers(t, noRivals)
+}
+
+// scenariosOnOneBroker runs the scenarios on a broker whose partitions have no other replica.
+func scenariosOnOneBroker(t *testing.T, others rivals) {
 	k := kafkatest.StartKafka(t, 1, kafkatest.BehindProxies(),
 		kafkatest.Property("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		kafkatest.Property("allow.everyone.if.no.acl.found", "true"))
-	java := startJavas(t)
-	defer java.end()
 	t.Run("the first batch is refused while the second is on its way", func(t *testing.T) {
-		firstBatchRefused(t, k, java)
+		firstBatchRefused(t, k, others)
 	})
 	t.Run("answers are lost and the broker is killed", func(t *testing.T) {
-		lostOnOneBroker(t, k, java, "kill", (*kafkatest.Node).Kill)
+		lostOnOneBroker(t, k, others, "kill", (*kafkatest.Node).Kill)
 	})
 	t.Run("answers are lost and the broker is terminated", func(t *testing.T) {
-		lostOnOneBroker(t, k, java, "terminate", (*kafkatest.Node).Stop)
+		lostOnOneBroker(t, k, others, "terminate", (*kafkatest.Node).Stop)
 	})
 	t.Run("the disk loses what was acknowledged", func(t *testing.T) {
 		diskLosesRecords(t, k)
 	})
 }
 
-// TestNothingIsLostOrWrittenTwiceOnThreeBrokers runs the scenarios with three replicas, of which two must be in sync.
-func TestNothingIsLostOrWrittenTwiceOnThreeBrokers(t *testing.T) {
-	kafkatest.RequireKafka(t)
-	noLeaks(t)
+// scenariosOnThreeBrokers runs the scenarios with three replicas, of which two must be in sync.
+func scenariosOnThreeBrokers(t *testing.T, others rivals) {
 	k := kafkatest.StartKafka(t, 3, kafkatest.BehindProxies(), kafkatest.Property("auto.leader.rebalance.enable", "false"))
-	java := startJavas(t)
-	defer java.end()
 	t.Run("one partition takes another epoch while another is in doubt", func(t *testing.T) {
-		epochChangesBesideDoubt(t, k, java)
+		epochChangesBesideDoubt(t, k, others)
 	})
 	t.Run("answers are lost, the followers are restarted and the leader is killed", func(t *testing.T) {
-		lostOnThreeBrokers(t, k, java)
+		lostOnThreeBrokers(t, k, others)
 	})
 }
 
-// lostOnOneBroker has four entrants. One of them may write to its topic, but not read it.
-func lostOnOneBroker(t *testing.T, k *kafkatest.Kafka, java *javas, kind string, stop func(*kafkatest.Node)) {
+// lostOnOneBroker has two entrants of ours. One of them may write to its topic, but not read it.
+func lostOnOneBroker(t *testing.T, k *kafkatest.Kafka, others rivals, kind string, stop func(*kafkatest.Node)) {
 	s := &lostAnswersScenario{k: k, leader: 1, by: newBystander(t, k)}
 	reading, one := openOurs(t, k.Brokers())
 	writing, two := openOurs(t, k.Brokers())
 	two.name += ", write only"
-	s.entrants = []entrant{
-		{contender: one, ours: reading}, {contender: two, ours: writing},
-		{contender: java.open(t, kind, k.Brokers())}, {contender: openFranz(t, k.Brokers())},
+	s.entrants = []entrant{{contender: one, ours: reading}, {contender: two, ours: writing}}
+	for _, c := range others(t, kind, k.Brokers()) {
+		s.entrants = append(s.entrants, entrant{contender: c})
 	}
 	for i := range s.entrants {
 		e := &s.entrants[i]
@@ -93,21 +95,24 @@ func (b *bystander) forbidReading(topic string) (allow func()) {
 			b.t.Fatal(r.Err)
 		}
 	}
+	awaitApplied(b.k)
 	return func() {
 		b.t.Helper()
 		if _, err := admin.DeleteACLs(b.t.Context(), rules); err != nil {
 			b.t.Fatal(err)
 		}
+		awaitApplied(b.k)
 	}
 }
 
 // lostOnThreeBrokers drops the leader's responses. Its followers are restarted one after the other, and each is in sync
 // again before the next fault. So both know only one batch of each producer when one of them becomes the leader.
-func lostOnThreeBrokers(t *testing.T, k *kafkatest.Kafka, java *javas) {
+func lostOnThreeBrokers(t *testing.T, k *kafkatest.Kafka, others rivals) {
 	s := &lostAnswersScenario{k: k, leader: 1, by: newBystander(t, k)}
 	mine, one := openOurs(t, k.Brokers())
-	s.entrants = []entrant{
-		{contender: one, ours: mine}, {contender: java.open(t, "replicas", k.Brokers())}, {contender: openFranz(t, k.Brokers())},
+	s.entrants = []entrant{{contender: one, ours: mine}}
+	for _, c := range others(t, "replicas", k.Brokers()) {
+		s.entrants = append(s.entrants, entrant{contender: c})
 	}
 	for i := range s.entrants {
 		e := &s.entrants[i]
@@ -134,7 +139,7 @@ func lostOnThreeBrokers(t *testing.T, k *kafkatest.Kafka, java *javas) {
 
 // firstBatchRefused tests KAFKA-15591: on a partition without state of a producer, a broker accepts the second batch
 // although it refused the first one, which can never be written after that. So the first batch must be sent alone.
-func firstBatchRefused(t *testing.T, k *kafkatest.Kafka, java *javas) {
+func firstBatchRefused(t *testing.T, k *kafkatest.Kafka, others rivals) {
 	proxy, by := k.Proxy(1), newBystander(t, k)
 	target := proxy.Target()
 	gate, address := startFirstRefused(t, target)
@@ -144,8 +149,8 @@ func firstBatchRefused(t *testing.T, k *kafkatest.Kafka, java *javas) {
 		gate.cut()
 	}()
 	_, mine := openOurs(t, k.Brokers())
-	javas := java.open(t, "fresh", k.Brokers(), "request.timeout.ms=1500", "delivery.timeout.ms=2500") // it never recovers
-	for i, c := range []*contender{mine, javas, openFranz(t, k.Brokers())} {
+	theirs := others(t, "fresh", k.Brokers(), "request.timeout.ms=1500", "delivery.timeout.ms=2500") // Java never recovers
+	for i, c := range append([]*contender{mine}, theirs...) {
 		topic := fmt.Sprint("fresh-", i)
 		k.CreateTopic(topic, 1, nil)
 		want := []string{"r1", "r2", "r3"}
@@ -166,10 +171,10 @@ func firstBatchRefused(t *testing.T, k *kafkatest.Kafka, java *javas) {
 // epochChangesBesideDoubt tests librdkafka's issue 4953. Batches of partition 1 are in its log, but unanswered. Then
 // partition 0 refuses a record and continues in a new epoch, and partition 1 gets another leader. If the epoch belongs to
 // the producer instead of the partition, partition 1 accepts its batches again, in the new epoch.
-func epochChangesBesideDoubt(t *testing.T, k *kafkatest.Kafka, java *javas) {
+func epochChangesBesideDoubt(t *testing.T, k *kafkatest.Kafka, others rivals) {
 	by := newBystander(t, k)
 	mine, one := openOurs(t, k.Brokers())
-	contenders := []*contender{one, java.open(t, "epochs", k.Brokers()), openFranz(t, k.Brokers())}
+	contenders := append([]*contender{one}, others(t, "epochs", k.Brokers())...)
 	topic := func(i int) string { return fmt.Sprint("epochs-", i) }
 	for i, c := range contenders {
 		defer c.close()
@@ -192,7 +197,7 @@ func epochChangesBesideDoubt(t *testing.T, k *kafkatest.Kafka, java *javas) {
 		for _, value := range want[0][1:] {
 			c.send(line{topic: topic(i), partition: 0, value: value})
 			if i == 0 { // the other clients may wait for the partition in doubt
-				eventually(t, time.Minute, "partition 0 goes on", func() bool { return mine.Stats().Pending == 3 })
+				testutil.Eventually(t, "partition 0 goes on", func() bool { return mine.Stats().Pending == 3 })
 			}
 		}
 	}

@@ -13,9 +13,8 @@ import (
 // brokers. Besides this leader only partitions without a leader and callbacks may have a share of the guaranteed half.
 func TestBrokersThatLeadNothingOfOursHaveNoShareOfTheBuffer(t *testing.T) {
 	const nodes, bufferBytes = 20, 8 << 20
-	noLeaks(t)
 	cluster := kafkatest.Start(t, kafkatest.Nodes(nodes), kafkatest.Topic("lonely", 1))
-	p := open(t, omnibus.Config{Brokers: cluster.Brokers(), BufferBytes: bufferBytes, DeliveryTimeout: time.Minute, Linger: time.Millisecond})
+	p := open(t, omnibus.Config{Brokers: cluster.Brokers(), BufferBytes: bufferBytes, Linger: time.Millisecond})
 	value := make([]byte, 1<<10)
 	if _, err := p.Send(context.Background(), omnibus.Record{Topic: "lonely", Value: value}); err != nil {
 		t.Fatal(err)
@@ -40,7 +39,7 @@ func TestBrokersThatLeadNothingOfOursHaveNoShareOfTheBuffer(t *testing.T) {
 	for _, node := range all {
 		cluster.StartBroker(node)
 	}
-	within(t, 30*time.Second, "Flush", func() {
+	within(t, "Flush", func() {
 		if err := p.Flush(context.Background()); err != nil {
 			t.Error(err)
 		}

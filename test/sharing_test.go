@@ -5,12 +5,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/serde"
 )
@@ -25,10 +28,10 @@ const (
 // TestManyGoroutinesShareOneProducer makes 64 goroutines use all methods concurrently, while leaders move and a broker stops and
 // restarts. Then it checks that every accepted record is in the log. The test is also meant for the race detector.
 func TestManyGoroutinesShareOneProducer(t *testing.T) {
-	noLeaks(t)
-	duration := 10 * time.Second
+	t.Parallel()
+	duration := 3 * time.Second // each of the three brokers stops once
 	if testing.Short() {
-		duration = 2 * time.Second
+		duration = time.Second
 	}
 	cluster := kafkatest.Start(t, kafkatest.Nodes(3), kafkatest.Topic(sharingTopic, sharingPartitions))
 	p := open(t, omnibus.Config{Brokers: cluster.Brokers(), BufferBytes: 1 << 20, Compression: omnibus.CompressionLZ4})
@@ -45,15 +48,15 @@ func TestManyGoroutinesShareOneProducer(t *testing.T) {
 	faults := disturb(cluster, func() bool {
 		s := p.Stats()
 		reached := s.LeaderChanges > 0 && s.RequestsLost > 0 // a broker may stop while it has no request
-		return time.Since(began) > duration && (reached || time.Since(began) > duration+30*time.Second)
+		return time.Since(began) > duration && (reached || time.Since(began) > testutil.Timeout)
 	})
 	cancel()
-	within(t, 30*time.Second, "all goroutines end", callers.Wait)
-	within(t, 30*time.Second, "Flush returns", func() { p.Flush(context.Background()) })
+	within(t, "all goroutines end", callers.Wait)
+	within(t, "Flush returns", func() { p.Flush(context.Background()) })
 
 	var accepted []uint64
 	for _, s := range all {
-		eventually(t, 10*time.Second, "each record was told its outcome", func() bool { return s.outcomes.count() >= len(s.accepted) })
+		testutil.Eventually(t, "each record was told its outcome", func() bool { return s.outcomes.count() >= len(s.accepted) })
 		for _, what := range s.outcomes.complaints(s.accepted) {
 			t.Errorf("caller %d: %s", s.number, what)
 		}
@@ -67,7 +70,7 @@ func TestManyGoroutinesShareOneProducer(t *testing.T) {
 	if s.LeaderChanges == 0 || s.RequestsLost == 0 {
 		t.Errorf("%d leader changes and %d lost requests: the faults did not reach the producer", s.LeaderChanges, s.RequestsLost)
 	}
-	eventually(t, 5*time.Second, "BufferUsedBytes is 0", func() bool { return p.Stats().BufferUsedBytes == 0 })
+	testutil.Eventually(t, "BufferUsedBytes is 0", func() bool { return p.Stats().BufferUsedBytes == 0 })
 	expectInLog(t, cluster, sharingTopic, accepted)
 }
 
@@ -257,7 +260,6 @@ func (s *sharer) look(ctx context.Context) {
 // TestNewTopicsComeWhileOthersFlush makes goroutines use hundreds of new topics while others flush continuously. So the
 // send loop may get a topic and its first records at the same moment.
 func TestNewTopicsComeWhileOthersFlush(t *testing.T) {
-	noLeaks(t)
 	const topics = 400
 	options, preload := []kafkatest.Option{kafkatest.Nodes(1)}, make(map[string]omnibus.TopicConfig)
 	for n := range topics {
@@ -292,25 +294,33 @@ func TestNewTopicsComeWhileOthersFlush(t *testing.T) {
 			}
 		})
 	}
-	within(t, 20*time.Second, "all topics are used", callers.Wait)
-	eventually(t, 10*time.Second, "everything is acknowledged", func() bool { return acked.Load() == topics })
+	within(t, "all topics are used", callers.Wait)
+	testutil.Eventually(t, "everything is acknowledged", func() bool { return acked.Load() == topics })
 	cancel()
-	within(t, 5*time.Second, "Flush ends with its context", flushers.Wait)
+	within(t, "Flush ends with its context", flushers.Wait)
 }
 
 // TestNothingRunsOnAfterClose closes producers in all possible states.
 func TestNothingRunsOnAfterClose(t *testing.T) {
-	noLeaks(t)
 	cluster := kafkatest.Start(t, kafkatest.Nodes(2), kafkatest.Topic(sharingTopic, 2))
 	gone := kafkatest.NewProxy(t, cluster.Brokers()[0])
 	gone.Refuse(true)
 	silent := kafkatest.NewProxy(t, cluster.Brokers()[0])
 	silent.Pause(kafkatest.Up | kafkatest.Down)
+	waitForMetadata := func(p *omnibus.Producer) {
+		go p.Enqueue(context.Background(), omnibus.Record{Topic: sharingTopic})
+		testutil.Eventually(t, "a caller waits for metadata", func() bool {
+			return slices.ContainsFunc(producerGoroutines(), func(stack string) bool {
+				return strings.Contains(stack, "[select") && strings.Contains(stack, "(*Producer).Enqueue")
+			})
+		})
+	}
 	for _, state := range []struct {
 		name    string
 		brokers []string
 		prepare func(p *omnibus.Producer)
 		unsent  bool
+		stuck   bool // Shutdown may wait until its context ends
 	}{
 		{name: "never used", brokers: cluster.Brokers()},
 		{name: "ready", brokers: cluster.Brokers(), prepare: func(p *omnibus.Producer) { p.Ready(context.Background()) }},
@@ -320,12 +330,14 @@ func TestNothingRunsOnAfterClose(t *testing.T) {
 		{name: "records boarding", brokers: cluster.Brokers(), prepare: func(p *omnibus.Producer) {
 			p.Enqueue(context.Background(), omnibus.Record{Topic: sharingTopic})
 		}},
-		{name: "nobody listens", brokers: []string{gone.Addr()}, prepare: waitForMetadata},
-		{name: "nobody answers", brokers: []string{silent.Addr()}, prepare: waitForMetadata},
-		{name: "answers swallowed", brokers: cluster.Brokers(), unsent: true, prepare: func(p *omnibus.Producer) {
+		{name: "nobody listens", brokers: []string{gone.Addr()}, stuck: true, prepare: waitForMetadata},
+		{name: "nobody answers", brokers: []string{silent.Addr()}, stuck: true, prepare: waitForMetadata},
+		{name: "answers swallowed", brokers: cluster.Brokers(), unsent: true, stuck: true, prepare: func(p *omnibus.Producer) {
 			swallowed := cluster.Swallow(0, 1<<30) // Produce
 			p.Enqueue(context.Background(), omnibus.Record{Topic: sharingTopic})
-			p.Flush(shortly())
+			if err := swallowed.Wait(patient(t), 1); err != nil {
+				t.Error(err)
+			}
 			swallowed.Remove()
 		}},
 		{name: "callback runs", brokers: cluster.Brokers(), prepare: func(p *omnibus.Producer) {
@@ -345,35 +357,17 @@ func TestNothingRunsOnAfterClose(t *testing.T) {
 			if state.prepare != nil {
 				state.prepare(p)
 			}
-			within(t, 5*time.Second, "Shutdown returns", func() {
-				err := p.Shutdown(shortly())
+			ctx := patient(t)
+			if state.stuck {
+				ctx = bounded(t, 300*time.Millisecond)
+			}
+			within(t, "Shutdown returns", func() {
+				err := p.Shutdown(ctx)
 				if unsent := (*omnibus.UnsentError)(nil); errors.As(err, &unsent) != state.unsent {
 					t.Errorf("Shutdown: %v", err)
 				}
 			})
-			if left := producerGoroutines(); left != "" {
-				t.Errorf("these goroutines are left:\n%s", left)
-			}
+			testutil.Eventually(t, "no goroutine of the producer is left", func() bool { return len(producerGoroutines()) == 0 })
 		})
 	}
-}
-
-// waitForMetadata starts a caller that waits for metadata, which never arrive.
-func waitForMetadata(p *omnibus.Producer) {
-	var begun atomic.Bool
-	go func() {
-		begun.Store(true)
-		p.Enqueue(context.Background(), omnibus.Record{Topic: sharingTopic})
-	}()
-	for !begun.Load() {
-		pause(time.Millisecond)
-	}
-	pause(50 * time.Millisecond)
-}
-
-// shortly returns a context that ends soon.
-func shortly() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-	context.AfterFunc(ctx, cancel)
-	return ctx
 }

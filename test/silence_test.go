@@ -7,10 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // written returns how many records were appended to a partition.
@@ -21,7 +23,7 @@ func written(t *testing.T, k *kafkatest.Kafka, topic string) int64 {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ends, err := kadm.NewClient(client).ListEndOffsets(bounded(t, time.Minute), topic)
+	ends, err := kadm.NewClient(client).ListEndOffsets(patient(t), topic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,28 +37,30 @@ func written(t *testing.T, k *kafkatest.Kafka, topic string) int64 {
 // TestWhatBrokersSayBySilence tests the cases that a broker does not report with an error code: an exceeded quota, and a
 // refused request with acks=0.
 func TestWhatBrokersSayBySilence(t *testing.T) {
+	t.Parallel()
 	kafkatest.RequireKafka(t)
-	noLeaks(t)
 	k := kafkatest.StartKafka(t, 1, kafkatest.Property("quota.window.num", "2"))
 
 	t.Run("a quota makes no duplicates", func(t *testing.T) {
 		k.CreateTopic("slow", 1, nil)
 		k.LimitClient("slow", 5000)
-		const records = 30
+		awaitApplied(k)
+		const records = 3
 		p := openOn(t, k.Brokers(), func(c *omnibus.Config) {
 			c.ClientID, c.Acks = "slow", omnibus.AcksLeader
-			c.RequestTimeout, c.BatchBytes = time.Second, omnibus.None // one record in a request, above the quota
+			// Each request has one record, after which the broker is silent for 11 s: longer than the timeout.
+			c.RequestTimeout, c.BatchBytes = 8*time.Second, omnibus.None
 		})
 		for range records {
-			if _, err := p.Enqueue(t.Context(), omnibus.Record{Topic: "slow", Value: make([]byte, 4000)}); err != nil {
+			if _, err := p.Enqueue(t.Context(), omnibus.Record{Topic: "slow", Value: make([]byte, 60_000)}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := p.Flush(bounded(t, 2*time.Minute)); err != nil {
+		if err := p.Flush(patient(t)); err != nil {
 			t.Fatal(err)
 		}
 		s := p.Stats()
-		if n := written(t, k, "slow"); n != records || s.Acked != records || s.ConnectionsLost != 0 || s.Throttled < 5*time.Second {
+		if n := written(t, k, "slow"); n != records || s.Acked != records || s.ConnectionsLost != 0 || s.Throttled < 16*time.Second {
 			t.Errorf("%d of %d records are in the log; acked %d, connections lost %d, throttled for %v", n, records, s.Acked,
 				s.ConnectionsLost, s.Throttled)
 		}
@@ -73,8 +77,9 @@ func TestWhatBrokersSayBySilence(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		testutil.Eventually(t, "the broker closes the connection", func() bool { return p.Stats().ConnectionsLost > 0 })
 		p.Close()
-		if n := written(t, k, "small"); n != 0 || p.Stats().ConnectionsLost == 0 || !strings.Contains(log.String(), "acks=0") {
+		if n := written(t, k, "small"); n != 0 || !strings.Contains(log.String(), "acks=0") {
 			t.Errorf("%d records are in the log, and the producer's log says:\n%s", n, &log)
 		}
 	})

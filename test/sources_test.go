@@ -17,6 +17,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -32,6 +33,7 @@ type source interface {
 // TestRecordsAreInTheTopicOnceThoughTheirSendersAreKilled has a broker that never fails. TestChaos runs the same sources on
 // failing nodes of Kafka.
 func TestRecordsAreInTheTopicOnceThoughTheirSendersAreKilled(t *testing.T) {
+	t.Parallel()
 	program := buildCommand(t)
 	s := startServe(t, program, "--listen", "127.0.0.1:0", "--data", t.TempDir(), "--no-sync")
 	admin, brokers := kadm.NewClient(s.client(t)), []string{s.addr}
@@ -52,7 +54,7 @@ func TestRecordsAreInTheTopicOnceThoughTheirSendersAreKilled(t *testing.T) {
 func sendWithKills(t *testing.T, admin *kadm.Client, s source, recordBytesMax int) {
 	t.Helper()
 	createTopics(t, admin, recordBytesMax, s.topics()...)
-	w, want := newRealWorld(t, admin, s, rand.Uint64()), kills(t, 10)
+	w, want := newRealWorld(t, admin, s, testutil.Seed(t)), kills(t, 10)
 	w.play(func() bool { return w.kills >= want })
 	t.Logf("%v; %d records", w.processCounts, s.finish(t))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const (
@@ -191,7 +192,7 @@ func logEnds(admin *kadm.Client, topics ...string) map[string]int64 {
 func createTopics(t *testing.T, admin *kadm.Client, recordBytesMax int, topics ...string) {
 	t.Helper()
 	configs := map[string]*string{"max.message.bytes": new(strconv.Itoa(recordBytesMax))}
-	eventually(t, time.Minute, "the topics exist: "+strings.Join(topics, ", "), func() bool {
+	testutil.Eventually(t, "the topics exist: "+strings.Join(topics, ", "), func() bool {
 		created, err := admin.CreateTopics(t.Context(), lives.Partitions, -1, configs, topics...)
 		for _, topic := range created {
 			if !errors.Is(topic.Err, kerr.TopicAlreadyExists) {

@@ -37,7 +37,7 @@ const (
 // codec. Kafka's own consumer must read the same lines, and Kafka's own tool must find all batches on disk valid. Then it
 // sends the text with the line numbers as keys, and each partition must have its lines in order.
 func TestEveryLineOfGoArrivesUnchanged(t *testing.T) {
-	k := realKafka(t)
+	k := kafkatest.StartKafka(t, 1)
 	command := buildCommand(t)
 	text := goText(t)
 	want := linesOf(t, text.path)
@@ -158,7 +158,7 @@ func produceText(t *testing.T, command string, k *kafkatest.Kafka, lines int, to
 	t.Logf("%d lines in %.1f s, %d records sent again", summary.Acked, summary.Seconds, summary.Retries)
 }
 
-// judgeSegments checks the batches of one partition of each topic, on one replica's disk, with Kafka's own tool. The tool
+// judgeSegments checks the batches of one partition of each topic, on the broker's disk, with Kafka's own tool. The tool
 // takes longer than the rest of the test, so the other partitions are left to the consumer, which also checks the CRCs.
 func judgeSegments(t *testing.T, k *kafkatest.Kafka, codecs map[string]string) {
 	t.Helper()

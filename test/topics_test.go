@@ -2,23 +2,26 @@ package test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 // TestTopicsThatComeAndGo tests topics that are deleted, created again, and created automatically, on brokers that allow this.
 func TestTopicsThatComeAndGo(t *testing.T) {
+	t.Parallel()
 	kafkatest.RequireKafka(t)
 	k := kafkatest.StartKafka(t, 1, kafkatest.Property("auto.create.topics.enable", "true"), kafkatest.Property("num.partitions", "2"))
-	noLeaks(t)
-	t.Run("a deleted topic stays away", func(t *testing.T) { deletedTopicStaysAway(t, k) })
-	t.Run("asking creates nothing", func(t *testing.T) { askingCreatesNothing(t, k) })
+	t.Run("a deleted topic stays away", func(t *testing.T) { t.Parallel(); deletedTopicStaysAway(t, k) })
+	t.Run("asking creates nothing", func(t *testing.T) { t.Parallel(); askingCreatesNothing(t, k) })
 	for _, acks := range []omnibus.Acks{omnibus.AcksAll, omnibus.AcksLeader, omnibus.AcksNone} {
 		t.Run("made anew with fewer partitions, acks="+acks.String(), func(t *testing.T) { madeAnew(t, k, acks) })
 	}
@@ -32,7 +35,7 @@ func partitionsOf(t *testing.T, k *kafkatest.Kafka, topic string) int {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	topics, err := kadm.NewClient(client).ListTopics(bounded(t, time.Minute), topic)
+	topics, err := kadm.NewClient(client).ListTopics(patient(t), topic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +46,7 @@ func partitionsOf(t *testing.T, k *kafkatest.Kafka, topic string) int {
 // has forgotten the topic.
 func deletedTopicStaysAway(t *testing.T, k *kafkatest.Kafka) {
 	p := openOn(t, k.Brokers(), func(c *omnibus.Config) { c.MetadataMaxAge = 200 * time.Millisecond })
-	if _, err := p.Send(bounded(t, time.Minute), omnibus.Record{Topic: "deleted", Value: []byte("a")}); err != nil {
+	if _, err := p.Send(patient(t), omnibus.Record{Topic: "deleted", Value: []byte("a")}); err != nil {
 		t.Fatal(err)
 	}
 	k.DeleteTopic("deleted")
@@ -52,7 +55,7 @@ func deletedTopicStaysAway(t *testing.T, k *kafkatest.Kafka) {
 			t.Fatalf("after %v the topic is back", time.Since(began))
 		}
 	}
-	ack, err := p.Send(bounded(t, time.Minute), omnibus.Record{Topic: "deleted", Value: []byte("b")})
+	ack, err := p.Send(patient(t), omnibus.Record{Topic: "deleted", Value: []byte("b")})
 	if n := partitionsOf(t, k, "deleted"); err != nil || ack.Offset != 0 || n != 2 {
 		t.Errorf("a record of the deleted topic: %+v, %v; it has %d partitions", ack, err, n)
 	}
@@ -67,7 +70,8 @@ func askingCreatesNothing(t *testing.T, k *kafkatest.Kafka) {
 	strict := openOn(t, k.Brokers(), func(c *omnibus.Config) { c.DisableTopicCreation = true })
 	_, err := strict.Send(t.Context(), omnibus.Record{Topic: "typo"})
 	refusedWith(t, err, "Config.DisableTopicCreation")
-	took(t, time.Since(began), 10*time.Second, 20*time.Second)
+	waitedFor(t, time.Since(began), 10*time.Second)
+	atOnce(t, err)
 	if n := partitionsOf(t, k, "typo"); n != 0 {
 		t.Errorf("the topic was created, with %d partitions", n)
 	}
@@ -79,35 +83,38 @@ func madeAnew(t *testing.T, k *kafkatest.Kafka, acks omnibus.Acks) {
 	k.CreateTopic(topic, 3, nil)
 	p := openOn(t, k.Brokers(), func(c *omnibus.Config) { c.Acks = acks })
 	for n := range int32(3) {
-		if _, err := p.Send(bounded(t, time.Minute), omnibus.Record{Topic: topic, Partition: omnibus.At(n)}); err != nil {
+		if _, err := p.Send(patient(t), omnibus.Record{Topic: topic, Partition: omnibus.At(n)}); err != nil {
 			t.Fatal(err)
 		}
 	}
+	testutil.Eventually(t, "the broker has the records", func() bool { // with acks=0 they may still be on their way
+		return len(slices.Concat(kafkatest.ReadTopic(t, k.Brokers(), topic)...)) == 3
+	})
 	k.DeleteTopic(topic)
 	k.CreateTopic(topic, 1, nil)
-	began := time.Now()
 	var left []omnibus.Delivery
 	for n := range int32(3) {
-		d, err := p.Enqueue(bounded(t, time.Minute), omnibus.Record{Topic: topic, Partition: omnibus.At(n), Value: []byte("v")})
+		d, err := p.Enqueue(patient(t), omnibus.Record{Topic: topic, Partition: omnibus.At(n), Value: []byte("v")})
 		if err != nil {
 			t.Fatal(err)
 		}
 		left = append(left, d)
 	}
 	for n, d := range left {
-		_, err := d.Wait(bounded(t, time.Minute))
+		_, err := d.Wait(patient(t))
 		switch {
 		case acks == omnibus.AcksNone: // sent; there is no response
 		case n == 0 && err != nil:
 			t.Errorf("partition 0: %v", err)
 		case n > 0:
 			refusedWith(t, err, fmt.Sprintf("partition %d is gone", n), "made anew")
+			atOnce(t, err)
 		}
 	}
-	took(t, time.Since(began), 0, 5*time.Second)
-	time.Sleep(time.Second) // with acks=0 the broker reports errors by closing the connection
+	// With acks=0 the broker reports errors by closing the connection.
+	testutil.Eventually(t, "the producer knows the new topic", func() bool { return len(leadersOf(t, p, topic)) == 1 })
 	for range 20 {
-		if ack, err := p.Send(bounded(t, time.Minute), omnibus.Record{Topic: topic, Value: []byte("anywhere")}); err != nil || ack.Partition != 0 {
+		if ack, err := p.Send(patient(t), omnibus.Record{Topic: topic, Value: []byte("anywhere")}); err != nil || ack.Partition != 0 {
 			t.Errorf("a record without a key: %+v, %v", ack, err)
 		}
 	}

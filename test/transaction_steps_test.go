@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -51,6 +52,7 @@ func (d *dyingTask) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer p.Close()
 	return p.Transact(ctx, func(tx *omnibus.Tx) error {
 		for i, value := range d.values() {
 			r := omnibus.Record{Topic: d.Topic, Partition: omnibus.At(int32(i % stepPartitions)), Value: []byte(value)}
@@ -135,7 +137,7 @@ func (d *dyingTask) dies(t *testing.T) bool {
 		t.Fatal(err)
 	}
 	run := "-test.run=^TestDieWithinATransactionInAChildProcess$"
-	cmd := exec.CommandContext(t.Context(), self, run, "-test.timeout=20s")
+	cmd := exec.CommandContext(t.Context(), self, run, "-test.timeout="+testutil.Timeout.String())
 	cmd.Env = append(os.Environ(), dyingVariable+"="+string(encoded))
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil || cmd.ProcessState.ExitCode() > 0 { // it did not start, or it failed
@@ -147,6 +149,7 @@ func (d *dyingTask) dies(t *testing.T) bool {
 // TestATransactionIsCommittedWholeOrNotAtAllWhereverItsProcessDies kills processes before and after each kind of request
 // in a transaction.
 func TestATransactionIsCommittedWholeOrNotAtAllWhereverItsProcessDies(t *testing.T) {
+	t.Parallel()
 	withEachTransactionVersion(t, dieAtEachStep)
 }
 
@@ -187,7 +190,7 @@ func dieAtEachStep(t *testing.T, k *kafkatest.Kafka, admin *kadm.Client, version
 func groupOffset(t *testing.T, admin *kadm.Client, group, topic string) int64 {
 	t.Helper()
 	at := int64(-1)
-	until(t, "the coordinator of "+group+" tells its offsets", func() bool {
+	testutil.Eventually(t, "the coordinator of "+group+" tells its offsets", func() bool {
 		offsets, err := admin.FetchOffsets(t.Context(), group)
 		if offset, ok := offsets.Lookup(topic, 0); ok {
 			at = offset.At
@@ -223,7 +226,7 @@ func withEachTransactionVersion(t *testing.T, test func(*testing.T, *kafkatest.K
 			is := func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
 				return f.Name == "transaction.version" && f.MaxVersionLevel == version
 			}
-			until(t, "the node tells clients of the version", func() bool {
+			testutil.Eventually(t, "the node tells clients of the version", func() bool {
 				response, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), client)
 				return err == nil && slices.ContainsFunc(response.FinalizedFeatures, is)
 			})
@@ -235,7 +238,7 @@ func withEachTransactionVersion(t *testing.T, test func(*testing.T, *kafkatest.K
 // awaitEnd waits until the coordinator has ended the transaction, or is ending it.
 func awaitEnd(t *testing.T, admin *kadm.Client, id string) {
 	t.Helper()
-	until(t, id+" is not open any more", func() bool {
+	testutil.Eventually(t, id+" is not open any more", func() bool {
 		described, err := admin.DescribeTransactions(t.Context(), id)
 		return err == nil && described[id].Err == nil && described[id].State != "Ongoing"
 	})
@@ -250,8 +253,7 @@ func wantCommitted(t *testing.T, k *kafkatest.Kafka, topic string, partitions in
 		last, want = append(last, r), append(want, string(r.Value))
 	}
 	sendAll(t, open(t, omnibus.Config{Brokers: k.Brokers()}), last)
-	path := kafkatest.ConsoleConsumer(t, k.Brokers()[0], topic,
-		"--isolation-level", "read_committed", "--max-messages", fmt.Sprint(len(want)))
+	path := kafkatest.ConsoleConsumer(t, k.Brokers()[0], topic, append(exactly(len(want)), "--isolation-level", "read_committed")...)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -266,6 +268,7 @@ func wantCommitted(t *testing.T, k *kafkatest.Kafka, topic string, partitions in
 
 // TestATransactionThatLastsTooLongIsAborted makes the coordinator abort a transaction before the producer commits it.
 func TestATransactionThatLastsTooLongIsAborted(t *testing.T) {
+	t.Parallel()
 	withEachTransactionVersion(t, func(t *testing.T, k *kafkatest.Kafka, admin *kadm.Client, version int16) {
 		name := fmt.Sprint("late-", version)
 		k.CreateTopic(name, 1, nil)
@@ -285,6 +288,7 @@ func TestATransactionThatLastsTooLongIsAborted(t *testing.T) {
 // TestHangingTransactionsAreFoundAndEnded writes a batch to a partition that is not part of the transaction, as brokers
 // before KIP-890 allowed. No coordinator ends such a transaction.
 func TestHangingTransactionsAreFoundAndEnded(t *testing.T) {
+	t.Parallel()
 	k, client := transactionKafka(t, kafkatest.Property("transaction.partition.verification.enable", "false"))
 	program := buildCommand(t)
 	k.CreateTopic("held", 1, nil)
@@ -321,7 +325,7 @@ func hang(t *testing.T, client *kgo.Client, topic string) {
 	begin := kmsg.NewPtrInitProducerIDRequest()
 	begin.TransactionalID, begin.TransactionTimeoutMillis = &id, 60_000
 	var producer *kmsg.InitProducerIDResponse
-	until(t, "there is a producer id", func() (ok bool) {
+	testutil.Eventually(t, "there is a producer id", func() (ok bool) {
 		var err error
 		producer, err = begin.RequestWith(t.Context(), client)
 		return err == nil && producer.ErrorCode == 0

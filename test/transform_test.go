@@ -17,6 +17,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/transform"
 )
 
@@ -67,7 +68,7 @@ func newPipeline(t *testing.T, brokers []string, admin *kadm.Client, n int) *pip
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, time.Minute, "the brokers know the input topic", func() bool {
+	testutil.Eventually(t, "the brokers know the input topic", func() bool {
 		_, err := producer.PartitionsFor(t.Context(), p.Group)
 		return err == nil
 	})
@@ -195,14 +196,13 @@ func (c *transformer) finish(t *testing.T) (records int) {
 	p.abortOpen(t)
 	c.FetchBytes = 1 << 20
 	done := func() bool { return p.committed(t) >= len(p.wrote) }
-	eventually(t, 5*time.Minute, "the group has committed all of the input", func() bool {
+	testutil.Eventually(t, "the group has committed all of the input", func() bool {
 		c.live(t, lastLife(), func(cmd *exec.Cmd) { // it may be fenced, and is replaced after a while
 			if err := cmd.Start(); err != nil {
 				t.Fatal(err)
 			}
-			for began := time.Now(); !done() && time.Since(began) < time.Minute; {
-				pause(100 * time.Millisecond)
-			}
+			began := time.Now()
+			testutil.Eventually(t, "the process is done or due to be replaced", func() bool { return done() || time.Since(began) > time.Minute })
 			cmd.Process.Kill()
 			cmd.Wait()
 		})
