@@ -64,7 +64,8 @@ func waitedFor(t *testing.T, passed, least time.Duration) {
 // atOnce checks that a call returned because of its error, and not because a time limit ended.
 func atOnce(t *testing.T, err error) {
 	t.Helper()
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, omnibus.ErrDeliveryTimeout) || strings.Contains(fmt.Sprint(err), "max.block.ms ran out") {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, omnibus.ErrDeliveryTimeout) ||
+		strings.Contains(fmt.Sprint(err), "max.block.ms ran out") {
 		t.Errorf("the call waited for a time limit: %v", err)
 	}
 }

@@ -117,7 +117,8 @@ func awaitNoLeader(t *testing.T, d omnibus.Delivery) {
 		if !ok {
 			t.Fatalf("%v, want a PendingError", err)
 		}
-		return pending.Trouble != nil && strings.Contains(err.Error(), "the partition has no leader: look at the brokers and at the topic's replicas")
+		return pending.Trouble != nil &&
+			strings.Contains(err.Error(), "the partition has no leader: look at the brokers and at the topic's replicas")
 	})
 }
 

@@ -54,7 +54,8 @@ func TestARelayWithPgxWorksBehindAPoolerOrSaysWhatToSet(t *testing.T) {
 			})
 			if len(topics.Records("orders")[0]) < sent+rows {
 				// PgBouncer before 1.21 does not support the statements that pgx prepares.
-				if err := <-ended; mode != "cache_statement" || err == nil || !strings.Contains(err.Error(), "set default_query_exec_mode=exec") {
+				err := <-ended
+				if mode != "cache_statement" || err == nil || !strings.Contains(err.Error(), "set default_query_exec_mode=exec") {
 					t.Errorf("the relay ended: %v", err)
 				}
 				return

@@ -89,8 +89,8 @@ func (m *mended) finish(t *testing.T) (records int) {
 			m.awaitEmpty(t)
 			testutil.Eventually(t, "no refused event is left", func() bool {
 				refused := true
-				err := m.db.QueryRow(`select exists (select from omnibus_outbox_refused), exists (select from omnibus_outbox)`).Scan(&refused, &left)
-				if err != nil {
+				const query = `select exists (select from omnibus_outbox_refused), exists (select from omnibus_outbox)`
+				if err := m.db.QueryRow(query).Scan(&refused, &left); err != nil {
 					t.Fatal(err)
 				}
 				return !refused

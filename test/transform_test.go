@@ -202,7 +202,9 @@ func (c *transformer) finish(t *testing.T) (records int) {
 				t.Fatal(err)
 			}
 			began := time.Now()
-			testutil.Eventually(t, "the process is done or due to be replaced", func() bool { return done() || time.Since(began) > time.Minute })
+			testutil.Eventually(t, "the process is done or due to be replaced", func() bool {
+				return done() || time.Since(began) > time.Minute
+			})
 			cmd.Process.Kill()
 			cmd.Wait()
 		})

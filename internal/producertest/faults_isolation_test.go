@@ -19,6 +19,9 @@ func TestHungBrokerLeavesTheOthersTheirRate(t *testing.T) {
 	config := omnibus.Config{BufferBytes: 4 << 20, MaxBlock: time.Hour}
 	onNodes(t, 2, partitions, config, func(r *rig) {
 		value := make([]byte, 1<<10)
+		recordOf := func(partition int32) omnibus.Record {
+			return omnibus.Record{Topic: "t", Partition: omnibus.At(partition), Value: value}
+		}
 		var hangs atomic.Bool
 		r.cluster.SetScript(func(req sim.Request) (fate sim.Fate) {
 			if req.Node == hung+1 && hangs.Load() {
@@ -40,7 +43,7 @@ func TestHungBrokerLeavesTheOthersTheirRate(t *testing.T) {
 					var err error
 					for n := 0; n < each && err == nil; n++ {
 						time.Sleep(pause)
-						last, err = r.producer.Enqueue(r.Context(), omnibus.Record{Topic: "t", Partition: omnibus.At(partition), Value: value})
+						last, err = r.producer.Enqueue(r.Context(), recordOf(partition))
 					}
 					if err == nil {
 						_, err = last.Wait(r.Context())
@@ -62,7 +65,7 @@ func TestHungBrokerLeavesTheOthersTheirRate(t *testing.T) {
 		var blocked sync.WaitGroup
 		for partition := int32(hung); partition < partitions; partition += 2 {
 			blocked.Go(func() {
-				for r.producer.EnqueueFunc(ctx, omnibus.Record{Topic: "t", Partition: omnibus.At(partition), Value: value}, nil) == nil {
+				for r.producer.EnqueueFunc(ctx, recordOf(partition), nil) == nil {
 				}
 			})
 		}
@@ -115,7 +118,8 @@ func TestCallersWaitNoLongerThanAllowedWhileAllBrokersAreGone(t *testing.T) {
 						return
 					}
 					began = time.Now()
-					if _, err := r.producer.TryEnqueue(r.Context(), rec); time.Since(began) > 0 || err != nil && !errors.Is(err, omnibus.ErrBufferFull) {
+					_, err = r.producer.TryEnqueue(r.Context(), rec)
+					if time.Since(began) > 0 || err != nil && !errors.Is(err, omnibus.ErrBufferFull) {
 						r.Errorf("TryEnqueue after %v: %v", time.Since(began), err)
 					}
 				}
