@@ -1,7 +1,11 @@
-# make test    before you send a change: format, vet, the house rules, the quick tests of all modules and, where Java 17 and
-#              Maven are, every kind of record on real Kafka: about 5 minutes on 2 cores
-# make test-all   what CI runs beside it: staticcheck, everything with the race detector, and all that takes long, most of it on real Kafka
-# make check   another name of make test
+# make test       for every change: the quick tests of the library, the command and the adapters and, with Java 17 and Maven, every
+#                 kind of record on real Kafka
+# make ci         what .ci/run adds: the linters, the race detector, the core of the tests on real Kafka, the slices that the change
+#                 since BASE touches, and one more
+# make slice-NAME one of the slices in .ci/slices.mk
+# make test-all   make test, and make ci with all slices
+# make perf       the tests that measure time, CPU or memory, on a machine that does nothing else
+# make check      another name of make test
 # make fuzz    each fuzz test of all modules for FUZZTIME, two minutes if it is not set
 # make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about 35 minutes on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
@@ -17,44 +21,64 @@
 #              the processes of journals, files, followed logs, tables and `transform` are killed; SEED names the plan, PLAN a
 #              file of one, RATE the records a second, SOURCES the kinds to kill, as in SOURCES=table,table,log; with ACKS=1 or
 #              IDEMPOTENCE=false what these allow must be found
-# make release VERSION=v1.2.3   programs, packages and images of the commit that is checked out, into dist/: see docs/release.md
+# make release VERSION=v1.2.3   make test-all and make perf, then make dist
+# make dist VERSION=v1.2.3      programs, packages and images of the commit that is checked out, into dist/: see docs/release.md
 #
-# Each module is tested in its own folder. All of them are run, and the failed ones named at the end.
+# TESTFLAGS are added to go test, as in TESTFLAGS='-v -count=1'. docs/testing.md has the durations.
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 .DELETE_ON_ERROR:
+MAKEFLAGS += --no-print-directory
 
-modules := $(patsubst %/go.mod,$(CURDIR)/%,$(wildcard */go.mod */*/go.mod */*/*/go.mod))
-modules := $(CURDIR) $(modules)
+submodules := $(patsubst %/go.mod,%,$(wildcard */go.mod */*/go.mod */*/*/go.mod))
+modules := . $(submodules)
+adapters := $(filter adapters/%,$(modules))
 
-# Modules whose tests measure memory, CPU and time, which -race multiplies: they run without it, and their quick tests
-# once more with it. Their packages are run one at a time, since each has brokers that take a core; and always, since
-# they build the command and read documents, of which the cache of test results knows nothing.
-measuring := $(CURDIR)/bench $(CURDIR)/bench/rivals $(CURDIR)/bench/rivals/librdkafka $(CURDIR)/test
+# Many tests mostly wait, so at least four packages and four tests run at once.
+jobs := $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
+
+# The timeout only ends a test that hangs. Vet is a step of its own.
+gotest = go test -vet=off -p $(jobs) -parallel $(jobs) -timeout 45m $(TESTFLAGS)
+
+# The module test builds the command and reads documents, of which Go's cache of results knows nothing. Its packages run one at a
+# time, since each has brokers.
+systemtest = cd test && $(gotest) -count=1 -p 1
 
 # The race detector needs a C compiler. Where there is none, CI fails and everybody else goes without.
-compiler := $(shell command -v $$(go env CC) || true)
-race := $(if $(compiler)$(filter true,$(CI)),-race)
+race := $(if $(shell command -v $$(go env CC) || true)$(filter true,$(CI)),-race)
 
 # Go 1.26's detector crashes now and then where a test's fake clock runs timers (golang/go#78156); that of 1.27 does not.
 detector := $(if $(findstring go1.26,$(shell go env GOVERSION)),GOTOOLCHAIN=go1.27.3)
 
-# Tests that build programs do so with the usual Go, whose cache has the packages, and not with the detector's. Go caches
-# no results of tests that are run with -exec.
+# Tests that build programs do so with the usual Go, whose cache has the packages, and not with the detector's.
 usual := $(if $(detector),-exec "env \"GOROOT=$(shell go env GOROOT)\" GOTOOLCHAIN=local \"PATH=$(shell go env GOROOT)/bin:$$PATH\"")
+racetest = $(if $(race),$(detector) $(gotest) -race $(usual),echo "== without the race detector: no C compiler"; $(gotest))
 
 # A program built for the detector otherwise sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 
+# The packages of the root module that have goroutines, channels or locks.
+concurrent = $(addprefix ./,$(sort $(dir $(shell git grep -lE '"sync(/atomic)?"|^[[:space:]]*go [a-z]|chan ' -- '*.go' \
+  ':!*/testdata/*' $(addprefix ':!',$(submodules))))))
+
 # Runs a command only on processors that have nothing else to do.
 idle := $(if $(shell chrt --idle 0 true 2> /dev/null && echo yes),chrt --idle 0,nice -n 19)
 
-# Vet, staticcheck and the compiler trade memory for time. Tests keep the default, since some of them measure memory.
+# The linters and the compiler trade memory for time.
 roomy := GOGC=400
 
-# It has a go.mod of its own, so that the versions of its dependencies are not ours.
-staticcheck := $(roomy) go run honnef.co/go/tools/cmd/staticcheck@v0.8.2
+# They are run by version, so that their dependencies are not ours.
+staticcheck := $(roomy) go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags perf
+revive := $(roomy) go run github.com/mgechev/revive@v1.17.1 -config .ci/revive.toml -set_exit_status
+
+# $(call steps,targets) makes all targets, says how long each took, and fails if one of them did.
+steps = (failed=; for step in $(1); do began=$$SECONDS; $(MAKE) $$step || failed="$$failed $$step"; \
+  echo "== $$step: $$((SECONDS - began)) seconds"; done; $(verdict))
+
+# $(call each,folders,command) runs a command in all folders, and fails if it did in one of them.
+each = failed=; for dir in $(1); do (cd $$dir && $(2)) || failed="$$failed $$dir"; done; $(verdict)
+verdict = if [ -n "$$failed" ]; then echo "== failed:$$failed"; exit 1; fi
 
 FUZZTIME ?= 2m
 MINUTES ?= 5
@@ -64,60 +88,71 @@ SEEDS ?= $(if $(filter-out 0,$(SECONDS)),0,100000)
 SECONDS ?= 0
 WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 
-# $(call test,folder,flags,packages) tests a module, or some of its packages, says how long that took, and notes in $failed
-# whether it went wrong. Vet was there before.
-test = echo "== $(subst $(CURDIR),.,$(1)): go test $(2)"; began=$$SECONDS; \
-	(cd $(1) && $(if $(findstring -race,$(2)),$(detector)) go test -vet=off $(2) $(if $(findstring -race,$(2)),$(usual)) \
-	  $(or $(3),./...)) || failed="$$failed $(subst $(CURDIR),.,$(1))"; \
-	echo "== $(subst $(CURDIR),.,$(1)): $$((SECONDS - began)) seconds";
-verdict = if [ -n "$$failed" ]; then echo "== failed:$$failed"; exit 1; fi; echo "== all passed"
+.PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race kafka-core perf \
+  fuzz bench bench-quick sim sim-mutants chaos release dist
 
-.PHONY: test test-all check fuzz sim sim-mutants chaos format vet lint staticcheck race-packages collector bench bench-quick release
-
-# -v says why Kafka was not started, if it was not.
-test: format vet lint
-	@failed=; $(foreach dir,$(modules),$(call test,$(dir),-short $(if $(filter $(measuring),$(dir)),-count=1) -timeout 10m)) \
-	$(call test,$(CURDIR)/test,-v -run ComesBackFromKafka -count=1 -timeout 5m,.) \
-	$(verdict)
-
-# The module test mostly waits for brokers and timeouts. Meanwhile staticcheck and the compiler get the CPU time that it
-# leaves.
-test-all:
-	@$(if $(race),,echo "== without the race detector: no C compiler";) failed=; \
-	$(idle) $(MAKE) --no-print-directory -k collector staticcheck race-packages & meanwhile=$$!; \
-	$(call test,$(CURDIR)/test,-p 1 -count=1 -timeout 45m) \
-	wait $$meanwhile || failed="$$failed staticcheck-or-compiler"; \
-	$(foreach dir,$(filter-out $(CURDIR)/test,$(filter $(measuring),$(modules))),$(call test,$(dir),-p 1 -count=1 -timeout 45m)) \
-	$(foreach dir,$(filter-out $(measuring),$(modules)),$(call test,$(dir),$(race) -timeout 20m)) \
-	$(foreach dir,$(filter $(measuring),$(modules)),$(call test,$(dir),$(race) -short -count=1 -timeout 10m)) \
-	$(verdict)
-
-# Compiles all packages and their tests into Go's cache.
-race-packages:
-	@$(foreach dir,$(modules),(cd $(dir) && $(roomy) $(if $(race),$(detector)) go list $(race) -export -test -deps ./... > /dev/null);)
-
-# Compiles OpenTelemetry's collector, which a test in test/telemetry builds, into Go's cache.
-collector:
-	@cd test/telemetry/collector && $(roomy) go list -tags collector -export -deps . > /dev/null
+test:
+	@$(call steps,format quick quick-adapters quick-system round-trip)
+	@echo "== all passed"
 
 check: test
+
+include .ci/slices.mk
 
 format:
 	@bad=$$(gofmt -l .); if [ -n "$$bad" ]; then echo "not formatted (gofmt -w):"; echo "$$bad"; exit 1; fi
 
-vet:
-	@$(foreach dir,$(modules),(cd $(dir) && $(roomy) go vet ./...) || exit 1;)
+quick:
+	@$(gotest) -short ./...
 
-# With the flags of make test, whose run of it is then taken from the cache.
+quick-adapters:
+	@$(call each,$(adapters),$(gotest) -short ./...)
+
+quick-system:
+	@$(systemtest) -short .
+
+# -v says why Kafka was not started, if it was not.
+round-trip:
+	@$(systemtest) -v -run '$(round-trip.tests)' .
+
+# Tests on real Kafka mostly wait for brokers and timeouts. The linters and the compiler get the CPU time that they leave.
+ci:
+	@echo "== slices: $(SLICES)"; failed=; \
+	$(idle) $(MAKE) -k race-packages vet staticcheck $(if $(filter telemetry,$(SLICES)),collector) & meanwhile=$$!; \
+	$(call steps,kafka-core race $(addprefix slice-,$(SLICES))) || failed=" tests"; \
+	wait $$meanwhile || failed="$$failed linters"; $(verdict)
+	@echo "== all passed"
+
+test-all:
+	@export SLICES='$(slices)'; $(call steps,test ci)
+
+vet:
+	@$(roomy) go vet -tags perf ./...
+	@$(revive) -exclude test/telemetry/collector/... ./...
+
 lint:
-	go test -vet=off -short -timeout 10m ./internal/lint
+	$(gotest) ./internal/lint
 
 staticcheck:
-	@failed=; $(foreach dir,$(modules),(cd $(dir) && $(staticcheck) ./...) || failed="$$failed staticcheck:$(subst $(CURDIR),.,$(dir))";) $(verdict)
+	@$(staticcheck) ./...
+
+race-packages:
+	@$(if $(race),$(roomy) $(detector) go list -race -export -test -deps $(concurrent) > /dev/null)
+
+race:
+	@$(racetest) -short $(concurrent)
+
+kafka-core:
+	@$(systemtest) -run '$(kafka-core.tests)' .
+
+perf:
+	@$(call each,$(modules),packages=$$(go list -tags perf -f '{{.Dir}}' ./... | while read -r d; do \
+	  ! grep -qs '^func TestPerf' "$$d"/*_test.go || echo ".$${d#"$$PWD"}"; done); \
+	  [ -z "$$packages" ] || $(gotest) -tags perf -p 1 -parallel 1 -count=1 -v -run '^TestPerf' $$packages)
 
 # Without its limit, minimizing what is merely interesting takes most of the time.
 fuzz:
-	@failed=; for dir in $(modules); do cd $$dir; for package in $$(go list ./...); do \
+	@failed=; for dir in $(modules); do cd "$(CURDIR)/$$dir"; for package in $$(go list ./...); do \
 	  for name in $$(go test -list '^Fuzz' "$$package" | grep '^Fuzz' || true); do \
 	    echo "== $$package $$name"; \
 	    go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s "$$package" || failed="$$failed $$name"; \
@@ -127,7 +162,7 @@ fuzz:
 bench bench-quick:
 	@mkdir -p bin/bench
 	cd bench && go build -o ../bin/bench/bench ./cmd/bench && go build -o ../bin/bench/bench-kafka ./cmd/kafka
-	cd bench/rivals && go build -o ../../bin/bench/bench-rivals .
+	cd bench && go build -o ../bin/bench/bench-rivals ./rivals
 	@rm -f bin/bench/bench-librdkafka; cd bench/rivals/librdkafka && \
 	  go build -o ../../../bin/bench/bench-librdkafka . || echo "== without librdkafka: it cannot be linked here"
 	bin/bench/bench report $(if $(filter bench-quick,$@),--quick) --markdown docs/benchmarks.md --chart docs/bench.svg --json bin/bench/results.json
@@ -135,7 +170,7 @@ bench bench-quick:
 sim:
 	go run ./internal/sim/simulate -from $(FROM) -seeds $(SEEDS) -seconds $$(( $(SECONDS) / 2 ))
 	go test -timeout 0 -count=1 -v -run Schedules ./internal/sim/whole -args -from $(FROM) -seeds $(WHOLE) -seconds $$(( $(SECONDS) / 2 ))
-	[ $(WHOLE) = 0 ] || OMNIBUS_TEST_LIVES=$(FROM)-$$(( $(FROM) + $(WHOLE) - 1 )) go test -timeout 0 -count=1 -v -run ArrivesOnceOverItsLives ./internal/producertest
+	[ $(WHOLE) = 0 ] || OMNIBUS_TEST_LIVES=$(FROM)-$$(( $(FROM) + $(WHOLE) - 1 )) go test -timeout 0 -count=1 -v -run ArrivesOnceOver ./internal/producertest
 	cd test && OMNIBUS_TEST_KILLS=$(KILLS) go test -timeout 0 -count=1 -v -run TheirSendersAreKilled .
 
 sim-mutants:
@@ -148,4 +183,10 @@ chaos:
 	  go test -count=1 -v -timeout $$(awk 'BEGIN { print int(1.5 * $(MINUTES)) + 20 }')m -run '^TestChaos$$' .
 
 release:
+	@[ -n "$(VERSION)" ] || { echo "VERSION is missing, as in: make release VERSION=v1.2.3"; exit 1; }
+	$(MAKE) test-all
+	$(MAKE) perf
+	$(MAKE) dist
+
+dist:
 	go -C cmd/omnibus/release run . -version "$(VERSION)"

@@ -56,7 +56,7 @@ func (p *Proxy) Pause(d Direction) { p.core.Pause(tcpproxy.Direction(d)) }
 // Resume continues the data of a direction.
 func (p *Proxy) Resume(d Direction) { p.core.Resume(tcpproxy.Direction(d)) }
 
-// SwallowResponses(true) drops all data from the server, without closing
+// SwallowResponses with true drops all data from the server, without closing
 // connections. Dropped data is lost, so after SwallowResponses(false) only new
 // connections are usable.
 func (p *Proxy) SwallowResponses(on bool) { p.core.SwallowResponses(on) }
@@ -70,7 +70,7 @@ func (p *Proxy) Delay(d time.Duration) { p.core.Delay(d) }
 // transit is lost. New connections are accepted.
 func (p *Proxy) CutAll() { p.core.CutAll() }
 
-// Refuse(true) makes the kernel refuse new connections, as if no process
+// Refuse with true makes the kernel refuse new connections, as if no process
 // listened. Existing ones are not affected. Refuse(false) listens on the same
 // port again. In the unlikely case that another process has taken the port
 // meanwhile, the test fails.

@@ -5,6 +5,7 @@ import "github.com/twmb/franz-go/pkg/kerr"
 // Meaning is what an error code of a Produce response means for a batch.
 type Meaning uint8
 
+// The meanings of error codes.
 const (
 	MeansRefused    Meaning = iota // not in the log, and another attempt would fail the same way
 	MeansAccepted                  // in the log

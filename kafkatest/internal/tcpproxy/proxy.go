@@ -108,7 +108,7 @@ func (p *Proxy) setPausedLocked(d Direction) {
 	p.mu.changed = make(chan struct{})
 }
 
-// SwallowResponses(true) drops all data from the server, without closing connections.
+// SwallowResponses with true drops all data from the server, without closing connections.
 // Dropped data is lost, so after SwallowResponses(false) only new connections are usable.
 func (p *Proxy) SwallowResponses(on bool) {
 	p.mu.Lock()
@@ -138,7 +138,7 @@ func (p *Proxy) CutAll() {
 	}
 }
 
-// Refuse(true) makes the kernel refuse new connections. Existing ones are not affected.
+// Refuse with true makes the kernel refuse new connections. Existing ones are not affected.
 // Refuse(false) listens on the same port again. It fails if another process has taken the
 // port meanwhile.
 func (p *Proxy) Refuse(on bool) error {
