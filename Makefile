@@ -38,8 +38,11 @@ adapters := $(filter adapters/%,$(modules))
 # Many tests mostly wait, so at least four packages and four tests run at once.
 jobs := $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
 
+# The compiler, the linker and the linters trade memory for time.
+roomy := GOGC=400
+
 # The timeout only ends a test that hangs. Vet is a step of its own.
-gotest = go test -vet=off -p $(jobs) -parallel $(jobs) -timeout 45m $(TESTFLAGS)
+gotest = $(roomy) go test -vet=off -p $(jobs) -parallel $(jobs) -timeout 45m $(TESTFLAGS)
 
 # The module test builds the command and reads documents, of which Go's cache of results knows nothing. Its packages run one at a
 # time, since each has brokers.
@@ -65,10 +68,7 @@ concurrent = $(addprefix ./,$(sort $(dir $(shell git grep -lE '"sync(/atomic)?"|
 # Runs a command only on processors that have nothing else to do.
 idle := $(if $(shell chrt --idle 0 true 2> /dev/null && echo yes),chrt --idle 0,nice -n 19)
 
-# The linters and the compiler trade memory for time.
-roomy := GOGC=400
-
-# They are run by version, so that their dependencies are not ours.
+# The linters are run by version, so that their dependencies are not ours.
 staticcheck := $(roomy) go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags perf
 revive := $(roomy) go run github.com/mgechev/revive@v1.17.1 -config .ci/revive.toml -set_exit_status
 
@@ -148,7 +148,7 @@ kafka-core:
 perf:
 	@$(call each,$(modules),packages=$$(go list -tags perf -f '{{.Dir}}' ./... | while read -r d; do \
 	  ! grep -qs '^func TestPerf' "$$d"/*_test.go || echo ".$${d#"$$PWD"}"; done); \
-	  [ -z "$$packages" ] || $(gotest) -tags perf -p 1 -parallel 1 -count=1 -v -run '^TestPerf' $$packages)
+	  [ -z "$$packages" ] || go test -tags perf -p 1 -parallel 1 -timeout 45m -count=1 -v -run '^TestPerf' $$packages)
 
 # Without its limit, minimizing what is merely interesting takes most of the time.
 fuzz:
