@@ -1,7 +1,7 @@
 # make test       for every change: the quick tests of the library, the command and the adapters and, with Java 17 and Maven, every
 #                 kind of record on real Kafka
-# make ci         what .ci/run adds: the linters, the race detector, the core of the tests on real Kafka, the slices that the change
-#                 since BASE touches, and one more
+# make ci         what .ci/run adds: the linters, the race detector, all fixed seeds, the core of the tests on real Kafka, the slices
+#                 that the change since BASE touches, and one more
 # make slice-NAME one of the slices in .ci/slices.mk
 # make test-all   make test, and make ci with all slices
 # make perf       the tests that measure time, CPU or memory, on a machine that does nothing else
@@ -14,8 +14,8 @@
 # make sim     the sender's core against the model of the brokers: SEEDS schedules, from the seed FROM on, or as many as
 #              SECONDS allow; one of them, with its trace: go run ./internal/sim/simulate -seed 17. Then the whole
 #              producer, WHOLE schedules (a fiftieth) or half of SECONDS; one of them, with its trace:
-#              go test ./internal/sim/whole -run Schedules -v -args -seed 17. Then as many journals, each over the lives of its
-#              producers, and KILLS kills of real processes for each kind of source
+#              go test ./internal/sim/whole -run Schedules -v -args -seed 17. Then as many journals and files, each over the
+#              lives of its producers, and KILLS kills of real processes for each kind of source
 # make sim-mutants   that the simulation finds deliberate bugs, each within 1,000 schedules; or the tests that a bug names
 # make chaos MINUTES=30   three real brokers that are killed, frozen, restarted and cut off, while producers write from memory and
 #              the processes of journals, files, followed logs, tables and `transform` are killed; SEED names the plan, PLAN a
@@ -88,7 +88,7 @@ SEEDS ?= $(if $(filter-out 0,$(SECONDS)),0,100000)
 SECONDS ?= 0
 WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 
-.PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race kafka-core perf \
+.PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race seeds kafka-core perf \
   fuzz bench bench-quick sim sim-mutants chaos release dist
 
 test:
@@ -119,7 +119,7 @@ round-trip:
 ci:
 	@echo "== slices: $(SLICES)"; failed=; \
 	$(idle) $(MAKE) -k race-packages vet staticcheck $(if $(filter telemetry,$(SLICES)),collector) & meanwhile=$$!; \
-	$(call steps,kafka-core race $(addprefix slice-,$(SLICES))) || failed=" tests"; \
+	$(call steps,kafka-core seeds race $(addprefix slice-,$(SLICES))) || failed=" tests"; \
 	wait $$meanwhile || failed="$$failed linters"; $(verdict)
 	@echo "== all passed"
 
@@ -141,6 +141,10 @@ race-packages:
 
 race:
 	@$(racetest) -short $(concurrent)
+
+# make test has ten seeds of each.
+seeds:
+	@$(gotest) -run 'Schedules|ArrivesOnceOver|TransactionsCountWhole' ./internal/sim/play ./internal/sim/whole ./internal/producertest
 
 kafka-core:
 	@$(systemtest) -run '$(kafka-core.tests)' .
@@ -184,7 +188,7 @@ chaos:
 
 release:
 	@[ -n "$(VERSION)" ] || { echo "VERSION is missing, as in: make release VERSION=v1.2.3"; exit 1; }
-	$(MAKE) test-all
+	CI=true $(MAKE) test-all
 	$(MAKE) perf
 	$(MAKE) dist
 
