@@ -34,6 +34,7 @@ type sentFile struct {
 	wrote       []lives.Wrote // by line
 	keyless     bool          // a process ignored keys, and the file may have kept that rule
 	behind      bool          // the last process did not reach the end
+	history     []string      // of its processes, for a failure
 }
 
 func newResumed(t *testing.T, program string, brokers []string, kind string, n int) *resumed {
@@ -118,7 +119,12 @@ func (r *resumed) judge(t *testing.T, f *sentFile) (records int) {
 	if f.keyless {
 		keyMoves = nil
 	}
-	return judgeLives(t, r.brokers, []string{f.topic}, f.wrote, refused, keyMoves)
+	failedBefore := t.Failed()
+	records = judgeLives(t, r.brokers, []string{f.topic}, f.wrote, refused, keyMoves)
+	if t.Failed() && !failedBefore {
+		t.Logf("the processes of %s:\n%s", f.topic, strings.Join(f.history, "\n"))
+	}
+	return records
 }
 
 // Exit codes of the command.
@@ -140,9 +146,11 @@ func (r *resumed) send(t *testing.T, f *sentFile, run func(*exec.Cmd), flags []s
 	if code = cmd.ProcessState.ExitCode(); code == codeNothing && !strings.Contains(said.String(), "given up") {
 		code = codeNotWritten // only records that are too large were left
 	}
+	bookmark, _ := os.ReadFile(f.path + ".omnibus")
+	report := fmt.Sprintf("%v: exit code %d:\n%s\nthe bookmark: %s", cmd, code, said, bookmark)
+	f.history = append(f.history, report)
 	if !slices.Contains(allowed, code) {
-		bookmark, _ := os.ReadFile(f.path + ".omnibus")
-		t.Errorf("%v: exit code %d:\n%s\nthe bookmark: %s", cmd, code, said, bookmark)
+		t.Error(report)
 	}
 	return code
 }
