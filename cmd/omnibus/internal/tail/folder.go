@@ -55,10 +55,12 @@ var errNone = errors.New("there is no such file")
 
 // find finds the file that begins with the text read. It looks at the path, among the rotated files, and then among all
 // other files in the folder. Several files may begin with the same text, as tables do. Then it returns the oldest one that
-// changed after since. It never returns the file cut, which lost its text.
+// changed after since. It never returns the file cut, which lost its text. The error is errNone only if no rotated file was
+// renamed during the search, and otherwise errRotating.
 func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
 	newest, err := os.Stat(f.Path)
-	candidates := f.rotated()
+	rotated := f.rotated()
+	candidates := slices.Clone(rotated)
 	if err == nil {
 		candidates = append(candidates, found{name: f.Path, info: newest})
 	}
@@ -98,7 +100,19 @@ func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, erro
 		}
 		file.Close()
 	}
+	if !sameFiles(rotated, f.rotated()) {
+		return found{}, errRotating
+	}
 	return found{}, errNone
+}
+
+// born returns the file's creation time, or zero if its name has become that of another file.
+func (at *found) born() time.Time {
+	begun := born(at.name)
+	if now, err := os.Stat(at.name); err != nil || !os.SameFile(now, at.info) {
+		return time.Time{}
+	}
+	return begun
 }
 
 // begins reports whether the file begins with the text read.
@@ -230,7 +244,7 @@ func (f *Follower) beside(wanted func(name string) bool) []found {
 // listRounds is how often a folder is listed at most, until two listings agree.
 const listRounds = 10
 
-// errRotating means that rotated files were renamed during each listing of their folder.
+// errRotating means that rotated files were renamed during a search, or during each listing of their folder.
 var errRotating = errors.New("the rotated files keep changing their names")
 
 // list returns the files in a folder with a wanted name. It repeats the listing until no file was renamed in between. If the

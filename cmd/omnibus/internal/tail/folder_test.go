@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -93,6 +94,40 @@ func TestAfterALostFileTheOldestNewerOneIsRead(t *testing.T) {
 					t.Errorf("read %q", texts)
 				}
 			})
+		})
+	}
+}
+
+// A finished file that counts as gone is replaced by its modification time, which the next file may share.
+func TestAFileIsNotGoneWhileRotationsMoveIt(t *testing.T) {
+	for _, rotations := range []int{2 * rotationLooks, 1000} {
+		synctest.Test(t, func(t *testing.T) {
+			f, parts, _ := behind(t)
+			parts[0].Done = true
+			follower, calls, oldest := newFollower(Config{Path: f.path}), 0, 3
+			follower.readDir = func(name string) ([]os.DirEntry, error) {
+				// A search begins with two listings of the rotated files. They are renamed while it lists all files.
+				switch calls++; {
+				case calls > 6*rotations:
+				case calls%6 == 3:
+					for n := oldest; n > oldest-3; n-- {
+						f.must(os.Rename(fmt.Sprint(f.path, ".", n), fmt.Sprint(f.path, ".", n+1)))
+					}
+					oldest++
+					return nil, nil
+				case calls%6 == 4:
+					return nil, nil
+				}
+				return os.ReadDir(name)
+			}
+			switch err := follower.resume(parts); {
+			case rotations == 1000:
+				if !errors.Is(err, errRotating) {
+					t.Errorf("with endless rotations: %v", err)
+				}
+			case err != nil || follower.last == nil || follower.last.info == (lostFile{since: parts[0].Since}):
+				t.Errorf("the file was not found: %v", err)
+			}
 		})
 	}
 }

@@ -79,9 +79,9 @@ func (f *Follower) findTarget(target string, sum *Sum, since time.Time, cut os.F
 		if err != nil {
 			at, err = there.find(sum, since, cut)
 		}
-		if err == nil {
+		if err == nil || err == errRotating {
 			at.target = target
-			return at, nil
+			return at, err
 		}
 	}
 	return f.find(sum, since, cut)

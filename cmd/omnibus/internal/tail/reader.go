@@ -146,7 +146,7 @@ func (r *reader) left() bool {
 		}
 		return false
 	}
-	if r.plain && time.Since(r.quiet) < quietMin && !r.longLeft(next) {
+	if r.plain && (first || time.Since(r.quiet) < quietMin) && !r.longLeft(next) {
 		return false
 	}
 	if r.replacedBy(next) {

@@ -162,26 +162,29 @@ func Follow(config Config, parts []Part) (*Follower, error) {
 	if compressed(f.Path) {
 		return nil, fmt.Errorf("%s is compressed, so that nothing can be added: leave out --follow", f.Path)
 	}
+	if err := f.resume(parts); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// resume finds the parts, and the file to open first.
+func (f *Follower) resume(parts []Part) error {
 	var lost *Part
 	for i := range parts {
 		part := &parts[i]
-		at, err := f.findPart(part)
-		for looks := 1; err != nil && !errors.Is(err, fs.ErrPermission) && looks < rotationLooks; looks++ {
-			select {
-			case <-time.After(pollEvery / 2):
-			case <-f.closed:
-			}
-			at, err = f.findPart(part)
-		}
+		at, err := f.search(part)
 		switch {
+		case err == errRotating:
+			return fmt.Errorf("%s: %w: start again", f.Path, err)
 		case errors.Is(err, fs.ErrPermission) && !part.Done:
-			return nil, fmt.Errorf("%w: it may have lines that were not sent, so let this user read it", err)
+			return fmt.Errorf("%w: it may have lines that were not sent, so let this user read it", err)
 		case err != nil && (part.Done || part.Bytes == 0):
 			lost = part
 		case err != nil:
-			return nil, &GoneError{f.Path, part.Bytes, i, f.sealedSince(part)}
+			return &GoneError{f.Path, part.Bytes, i, f.sealedSince(part)}
 		case part.Done:
-			f.last = &identity{at.info, &part.Sum, cmp.Or(at.target, f.linkTarget()), born(at.name), new(archive)}
+			f.last = &identity{at.info, &part.Sum, cmp.Or(at.target, f.linkTarget()), at.born(), new(archive)}
 		default:
 			at.part = part
 			f.next = append(f.next, at)
@@ -189,9 +192,22 @@ func Follow(config Config, parts []Part) (*Follower, error) {
 	}
 	if len(f.next) > 0 || f.last != nil {
 		f.hold()
-		return f, nil
+		return nil
 	}
-	return f, f.begin(lost)
+	return f.begin(lost)
+}
+
+// search is findPart with several attempts. Those that a rotation has disturbed do not count, for as long as patience.
+func (f *Follower) search(part *Part) (found, error) {
+	for looks, began := 0, time.Now(); ; time.Sleep(pollEvery / 2) {
+		at, err := f.findPart(part)
+		if err != errRotating {
+			looks++
+		}
+		if err == nil || errors.Is(err, fs.ErrPermission) || looks == rotationLooks || err == errRotating && time.Since(began) >= patience {
+			return at, err
+		}
+	}
 }
 
 // hold opens the known files now, because it may be long until they are read. An open file can be read to its end even if

@@ -285,9 +285,11 @@ func (r *Reader) endSource() error {
 	r.first = r.seq + 1
 	r.ended++
 	r.mu.Lock()
-	if r.ended == len(r.names) && !r.config.Follow {
+	switch {
+	case r.config.Follow && err != nil: // the next run reads the rest of this file, so it is unknown where the next one begins
+	case r.ended == len(r.names) && !r.config.Follow:
 		r.mu.pass = r.seq
-	} else if r.ended == len(r.mu.first) {
+	case r.ended == len(r.mu.first):
 		r.mu.first = append(r.mu.first, r.seq+1)
 	}
 	r.mu.Unlock()
