@@ -46,13 +46,13 @@ func TestOperatorsSeeOmnibusBesideJava(t *testing.T) {
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
 	}
-	kafkatest.Java(t, "org.apache.kafka.tools.ProducerPerformance", "--topic", "measured", "--num-records", "50", "--record-size", "10",
-		"--throughput", "10", "--producer-props", "bootstrap.servers="+kafka.Brokers()[0], "client.id=java", "client.rack=r1")
+	testutil.Eventually(t, "a push of Java", func() bool { // on a busy machine its records may be sent before it has a subscription
+		kafkatest.Java(t, "org.apache.kafka.tools.ProducerPerformance", "--topic", "measured", "--num-records", "50", "--record-size", "10",
+			"--throughput", "10", "--producer-props", "bootstrap.servers="+kafka.Brokers()[0], "client.id=java", "client.rack=r1")
+		return len(pushed("java")) > 0
+	})
 
 	ours, theirs := pushed("ours"), pushed("java")
-	if len(theirs) == 0 {
-		t.Fatal("Java has pushed nothing")
-	}
 	if last := ours[len(ours)-1]; !last.last {
 		t.Errorf("no last push on closing: %+v", last)
 	}

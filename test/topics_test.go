@@ -82,13 +82,16 @@ func madeAnew(t *testing.T, k *kafkatest.Kafka, acks omnibus.Acks) {
 	topic := "anew-" + acks.String()
 	k.CreateTopic(topic, 3, nil)
 	p := openOn(t, k.Brokers(), func(c *omnibus.Config) { c.Acks = acks })
-	for n := range int32(3) {
-		if _, err := p.Send(patient(t), omnibus.Record{Topic: topic, Partition: omnibus.At(n)}); err != nil {
-			t.Fatal(err)
+	// The first producer retries until the broker leads the new partitions. With acks=0 a record before that would be lost.
+	for _, sender := range []*omnibus.Producer{openOn(t, k.Brokers(), func(*omnibus.Config) {}), p} {
+		for n := range int32(3) {
+			if _, err := sender.Send(patient(t), omnibus.Record{Topic: topic, Partition: omnibus.At(n)}); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 	testutil.Eventually(t, "the broker has the records", func() bool { // with acks=0 they may still be on their way
-		return len(slices.Concat(kafkatest.ReadTopic(t, k.Brokers(), topic)...)) == 3
+		return len(slices.Concat(kafkatest.ReadTopic(t, k.Brokers(), topic)...)) == 6
 	})
 	k.DeleteTopic(topic)
 	k.CreateTopic(topic, 1, nil)
