@@ -53,14 +53,22 @@ func latest(a, b time.Time) time.Time {
 
 var errNone = errors.New("there is no such file")
 
-// find finds the file that begins with the text read. It looks at the path, among the rotated files, and then among all
-// other files in the folder. Several files may begin with the same text, as tables do. Then it returns the oldest one that
-// changed after since. It never returns the file cut, which lost its text. The error is errNone only if no rotated file was
-// renamed during the search, and otherwise errRotating.
+// find finds the file that begins with the text read. It returns errRotating if a rotated file was renamed meanwhile: then the
+// right file may have been passed over, and taken for gone or for another one with the same text.
 func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
+	rotated, oldKind := f.rotated(), f.oldKind
+	at, err := f.findAmong(slices.Clone(rotated), sum, since, cut)
+	if f.oldKind == oldKind && !sameFiles(rotated, f.rotated()) { // otherwise findAmong has called find with more folders
+		return found{}, errRotating
+	}
+	return at, err
+}
+
+// findAmong looks at the path, among the rotated files, and then among all other files in the folder. Several files may begin
+// with the same text, as tables do. Then it returns the oldest one that changed after since. It never returns the file cut,
+// which lost its text.
+func (f *Follower) findAmong(candidates []found, sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
 	newest, err := os.Stat(f.Path)
-	rotated := f.rotated()
-	candidates := slices.Clone(rotated)
 	if err == nil {
 		candidates = append(candidates, found{name: f.Path, info: newest})
 	}
@@ -99,9 +107,6 @@ func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, erro
 			return found{}, err
 		}
 		file.Close()
-	}
-	if !sameFiles(rotated, f.rotated()) {
-		return found{}, errRotating
 	}
 	return found{}, errNone
 }

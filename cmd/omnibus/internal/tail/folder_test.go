@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -130,4 +131,23 @@ func TestAFileIsNotGoneWhileRotationsMoveIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnotherLogWithTheSameTextIsNotTakenForAFileThatMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, parts, texts := behind(t)
+		f.must(os.WriteFile(filepath.Join(filepath.Dir(f.path), "another.log"), []byte(texts[0]+"another line\n"), 0o600))
+		follower, calls := newFollower(Config{Path: f.path}), 0
+		follower.readDir = func(name string) ([]os.DirEntry, error) {
+			if calls++; calls == 3 { // after the rotated files were listed
+				f.shift(false)
+			}
+			return os.ReadDir(name)
+		}
+		f.must(follower.resume(parts))
+		defer follower.next[0].held.file.Close()
+		if name := follower.Next(); name != f.path+".4" {
+			t.Errorf("found %s, want app.log.4", name)
+		}
+	})
 }

@@ -171,7 +171,7 @@ func (r *reader) replacedBy(next found) bool {
 	if !r.plain || next.name != r.Path || r.target != r.linkTarget() || next.info.Size() < r.sum.Bytes || !next.begins(r.sum) {
 		return false
 	}
-	at, err := r.find(r.sum, r.info.ModTime(), nil)
+	at, err := search(func() (found, error) { return r.find(r.sum, r.info.ModTime(), nil) }, 1)
 	if err != nil || !os.SameFile(at.info, next.info) || r.goOnIn(at) != nil {
 		return false // the old file still exists
 	}
@@ -186,7 +186,8 @@ func (r *reader) goOnInCopy() bool {
 	if sum.Bytes < r.known.Bytes {
 		sum = &r.known
 	}
-	if at, err := r.findTarget(r.target, sum, r.info.ModTime(), r.info); err == nil && r.goOnIn(at) == nil {
+	at, err := search(func() (found, error) { return r.findTarget(r.target, sum, r.info.ModTime(), r.info) }, 1)
+	if err == nil && r.goOnIn(at) == nil {
 		return true
 	}
 	r.Tell(fmt.Sprintf("%s was cut off, and is read from its beginning again: what came to it behind byte %d before that may be missing",

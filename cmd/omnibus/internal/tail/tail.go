@@ -173,7 +173,7 @@ func (f *Follower) resume(parts []Part) error {
 	var lost *Part
 	for i := range parts {
 		part := &parts[i]
-		at, err := f.search(part)
+		at, err := search(func() (found, error) { return f.findPart(part) }, rotationLooks)
 		switch {
 		case err == errRotating:
 			return fmt.Errorf("%s: %w: start again", f.Path, err)
@@ -197,14 +197,15 @@ func (f *Follower) resume(parts []Part) error {
 	return f.begin(lost)
 }
 
-// search is findPart with several attempts. Those that a rotation has disturbed do not count, for as long as patience.
-func (f *Follower) search(part *Part) (found, error) {
-	for looks, began := 0, time.Now(); ; time.Sleep(pollEvery / 2) {
-		at, err := f.findPart(part)
+// search calls find until it succeeds, at most looks times. Calls that a rotation has disturbed do not count, for as long as
+// patience.
+func search(find func() (found, error), looks int) (found, error) {
+	for began := time.Now(); ; time.Sleep(pollEvery / 2) {
+		at, err := find()
 		if err != errRotating {
-			looks++
+			looks--
 		}
-		if err == nil || errors.Is(err, fs.ErrPermission) || looks == rotationLooks || err == errRotating && time.Since(began) >= patience {
+		if err == nil || errors.Is(err, fs.ErrPermission) || looks == 0 || err == errRotating && time.Since(began) >= patience {
 			return at, err
 		}
 	}
