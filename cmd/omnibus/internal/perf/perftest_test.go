@@ -20,9 +20,10 @@ const (
 		`\d+ ms 50th, \d+ ms 95th, \d+ ms 99th, \d+ ms 99\.9th\.\n`
 )
 
+// perfTest runs the command. It prints only the totals, however slow the machine is, unless line has a reporting interval.
 func perfTest(t *testing.T, c *kafkatest.Cluster, line string) clitest.Result {
 	t.Helper()
-	return clitest.Run(t, strings.Fields("perf-test --topic bench --bootstrap-server "+strings.Join(c.Brokers(), ",")+" "+line)...)
+	return clitest.Run(t, strings.Fields("perf-test --reporting-interval 3600000 --topic bench --bootstrap-server "+strings.Join(c.Brokers(), ",")+" "+line)...)
 }
 
 func TestPatternsFitTheLinesOfJavasTool(t *testing.T) {
