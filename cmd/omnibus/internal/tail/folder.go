@@ -53,22 +53,19 @@ func latest(a, b time.Time) time.Time {
 
 var errNone = errors.New("there is no such file")
 
-// find finds the file that begins with the text read. It returns errRotating if a rotated file was renamed meanwhile: then the
-// right file may have been passed over, and taken for gone or for another one with the same text.
+// find finds the file that begins with the text read. It looks at the path, among the rotated files, and then among all
+// other files in the folder. Several files may begin with the same text, as tables do. Then it returns the oldest one that
+// changed after since. It never returns the file cut, which lost its text.
+//
+// It returns errRotating if a rotation may have hidden the right file, which would then be taken for gone, or for another one
+// with the same text.
 func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
-	rotated, oldKind := f.rotated(), f.oldKind
-	at, err := f.findAmong(slices.Clone(rotated), sum, since, cut)
-	if f.oldKind == oldKind && !sameFiles(rotated, f.rotated()) { // otherwise findAmong has called find with more folders
+	f.unsure = nil
+	newest, err := os.Stat(f.Path)
+	candidates := f.rotated()
+	if f.unsure == errRotating {
 		return found{}, errRotating
 	}
-	return at, err
-}
-
-// findAmong looks at the path, among the rotated files, and then among all other files in the folder. Several files may begin
-// with the same text, as tables do. Then it returns the oldest one that changed after since. It never returns the file cut,
-// which lost its text.
-func (f *Follower) findAmong(candidates []found, sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
-	newest, err := os.Stat(f.Path)
 	if err == nil {
 		candidates = append(candidates, found{name: f.Path, info: newest})
 	}
@@ -94,12 +91,15 @@ func (f *Follower) findAmong(candidates []found, sum *Sum, since time.Time, cut 
 			}
 			return at, nil
 		}
+		if f.isOwn(at) && at.moved() {
+			return found{}, errRotating
+		}
 	}
 	if sum.Bytes > 0 && f.findOlddir(sum, func(at found) bool { return at.begins(sum) }) {
 		return f.find(sum, since, cut)
 	}
 	for _, at := range candidates { // it may be one that this user cannot read
-		if at.name != f.Path && !f.isRotated(filepath.Base(at.name)) {
+		if !f.isOwn(at) {
 			continue
 		}
 		file, err := os.Open(at.name)
@@ -111,13 +111,23 @@ func (f *Follower) findAmong(candidates []found, sum *Sum, since time.Time, cut 
 	return found{}, errNone
 }
 
-// born returns the file's creation time, or zero if its name has become that of another file.
+// isOwn reports whether a file is the log or one of its rotated files.
+func (f *Follower) isOwn(at found) bool {
+	return at.name == f.Path || f.isRotated(filepath.Base(at.name))
+}
+
+// moved reports whether the file was renamed or deleted since it was found.
+func (at *found) moved() bool {
+	now, err := os.Stat(at.name)
+	return err != nil || !os.SameFile(now, at.info)
+}
+
+// born returns the file's creation time, or zero if the file has moved.
 func (at *found) born() time.Time {
-	begun := born(at.name)
-	if now, err := os.Stat(at.name); err != nil || !os.SameFile(now, at.info) {
-		return time.Time{}
+	if begun := born(at.name); !at.moved() {
+		return begun
 	}
-	return begun
+	return time.Time{}
 }
 
 // begins reports whether the file begins with the text read.
@@ -204,8 +214,7 @@ func isFile(at found, info os.FileInfo, begun time.Time) bool {
 	if begun.IsZero() || begun.Equal(born(at.name)) {
 		return true
 	}
-	now, err := os.Stat(at.name)
-	return err != nil || !os.SameFile(now, at.info) // at was renamed meanwhile, and the creation time is that of the next file
+	return at.moved() // then the creation time is that of the next file
 }
 
 // index returns the index of a file in a list, or the index of its copy or compressed form. It returns -1 if there is none.

@@ -101,7 +101,7 @@ func TestAfterALostFileTheOldestNewerOneIsRead(t *testing.T) {
 
 // A finished file that counts as gone is replaced by its modification time, which the next file may share.
 func TestAFileIsNotGoneWhileRotationsMoveIt(t *testing.T) {
-	for _, rotations := range []int{2 * rotationLooks, 1000} {
+	for _, rotations := range []int{2 * rotationLooks, disturbedLooks} {
 		synctest.Test(t, func(t *testing.T) {
 			f, parts, _ := behind(t)
 			parts[0].Done = true
@@ -109,20 +109,20 @@ func TestAFileIsNotGoneWhileRotationsMoveIt(t *testing.T) {
 			follower.readDir = func(name string) ([]os.DirEntry, error) {
 				// A search begins with two listings of the rotated files. They are renamed while it lists all files.
 				switch calls++; {
-				case calls > 6*rotations:
-				case calls%6 == 3:
+				case calls > 4*rotations:
+				case calls%4 == 3:
 					for n := oldest; n > oldest-3; n-- {
 						f.must(os.Rename(fmt.Sprint(f.path, ".", n), fmt.Sprint(f.path, ".", n+1)))
 					}
 					oldest++
 					return nil, nil
-				case calls%6 == 4:
+				case calls%4 == 0:
 					return nil, nil
 				}
 				return os.ReadDir(name)
 			}
 			switch err := follower.resume(parts); {
-			case rotations == 1000:
+			case rotations == disturbedLooks:
 				if !errors.Is(err, errRotating) {
 					t.Errorf("with endless rotations: %v", err)
 				}
@@ -148,6 +148,35 @@ func TestAnotherLogWithTheSameTextIsNotTakenForAFileThatMoves(t *testing.T) {
 		defer follower.next[0].held.file.Close()
 		if name := follower.Next(); name != f.path+".4" {
 			t.Errorf("found %s, want app.log.4", name)
+		}
+	})
+}
+
+func TestTheCopyOfACutFileIsFoundThoughItMovesDuringTheSearch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		calls := 0
+		p.follower.readDir = func(name string) ([]os.DirEntry, error) {
+			switch calls++; calls { // two listings each for a link's target, the rotated files, and all files
+			case 5:
+				f.shift(false)
+				fallthrough
+			case 6:
+				return nil, nil
+			}
+			return os.ReadDir(name)
+		}
+		f.write(1)
+		f.copyAndCut()
+		f.write(1)
+		time.Sleep(time.Minute)
+		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() {
+			t.Errorf("read %q, want %q", texts, f.written.String())
 		}
 	})
 }

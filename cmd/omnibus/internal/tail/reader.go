@@ -71,10 +71,12 @@ func (r *reader) Read(p []byte) (int, error) {
 		case err == nil:
 			return n, nil
 		case err == errCut:
-			if !r.goOnInCopy() {
+			switch r.goOnInCopy() {
+			case nil:
+				continue
+			case io.EOF:
 				return 0, io.EOF
 			}
-			continue
 		case err == errUnsettled:
 		case !errors.Is(err, io.EOF):
 			r.Follower.Close()
@@ -167,11 +169,15 @@ func (r *reader) longLeft(next found) bool {
 }
 
 // replacedBy continues in a file that replaced this one and begins with the same text. Editors replace files in this way.
+// It also returns true if it cannot tell yet.
 func (r *reader) replacedBy(next found) bool {
 	if !r.plain || next.name != r.Path || r.target != r.linkTarget() || next.info.Size() < r.sum.Bytes || !next.begins(r.sum) {
 		return false
 	}
-	at, err := search(func() (found, error) { return r.find(r.sum, r.info.ModTime(), nil) }, 1)
+	at, err := r.find(r.sum, r.info.ModTime(), nil)
+	if err == errRotating {
+		return true
+	}
 	if err != nil || !os.SameFile(at.info, next.info) || r.goOnIn(at) != nil {
 		return false // the old file still exists
 	}
@@ -180,15 +186,18 @@ func (r *reader) replacedBy(next found) bool {
 }
 
 // goOnInCopy continues in the copy of a file that was cut. If it finds no copy, it reports that text may be missing.
-// Reading then starts at the beginning of the next copy, or of the file itself.
-func (r *reader) goOnInCopy() bool {
+// Reading then starts at the beginning of the next copy, or of the file itself, and it returns io.EOF. After errRotating it must
+// be called again.
+func (r *reader) goOnInCopy() error {
 	sum := r.sum
 	if sum.Bytes < r.known.Bytes {
 		sum = &r.known
 	}
-	at, err := search(func() (found, error) { return r.findTarget(r.target, sum, r.info.ModTime(), r.info) }, 1)
-	if err == nil && r.goOnIn(at) == nil {
-		return true
+	switch at, err := r.findTarget(r.target, sum, r.info.ModTime(), r.info); {
+	case err == nil && r.goOnIn(at) == nil:
+		return nil
+	case err == errRotating || err == nil && at.moved():
+		return errRotating
 	}
 	r.Tell(fmt.Sprintf("%s was cut off, and is read from its beginning again: what came to it behind byte %d before that may be missing",
 		r.Path, sum.Bytes))
@@ -197,7 +206,7 @@ func (r *reader) goOnInCopy() bool {
 	if len(later) > 0 { // the file was copied and cut again since
 		r.next = later[:1]
 	}
-	return false
+	return io.EOF
 }
 
 // goOnIn continues in another file that begins with the text read.

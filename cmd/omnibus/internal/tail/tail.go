@@ -45,7 +45,9 @@ const (
 	// rotationLooks is the number of attempts to find a file. One attempt is not enough during a rotation, which moves
 	// files one by one.
 	rotationLooks = 5
-	patience      = 5 * time.Second
+	// disturbedLooks is the number of further attempts for those that a rotation has disturbed.
+	disturbedLooks = 100
+	patience       = 5 * time.Second
 	// quietMin is how long a rotated file must not grow before the next file is read.
 	quietMin = 250 * time.Millisecond
 )
@@ -173,7 +175,7 @@ func (f *Follower) resume(parts []Part) error {
 	var lost *Part
 	for i := range parts {
 		part := &parts[i]
-		at, err := search(func() (found, error) { return f.findPart(part) }, rotationLooks)
+		at, err := f.search(part)
 		switch {
 		case err == errRotating:
 			return fmt.Errorf("%s: %w: start again", f.Path, err)
@@ -197,15 +199,16 @@ func (f *Follower) resume(parts []Part) error {
 	return f.begin(lost)
 }
 
-// search calls find until it succeeds, at most looks times. Calls that a rotation has disturbed do not count, for as long as
-// patience.
-func search(find func() (found, error), looks int) (found, error) {
-	for began := time.Now(); ; time.Sleep(pollEvery / 2) {
-		at, err := find()
-		if err != errRotating {
-			looks--
+// search is findPart with several attempts.
+func (f *Follower) search(part *Part) (found, error) {
+	for looks, disturbed := 0, 0; ; time.Sleep(pollEvery / 2) {
+		at, err := f.findPart(part)
+		if err == errRotating {
+			disturbed++
+		} else {
+			looks++
 		}
-		if err == nil || errors.Is(err, fs.ErrPermission) || looks == 0 || err == errRotating && time.Since(began) >= patience {
+		if err == nil || errors.Is(err, fs.ErrPermission) || looks == rotationLooks || disturbed == disturbedLooks {
 			return at, err
 		}
 	}
