@@ -61,9 +61,9 @@ racetest = $(if $(race),$(detector) $(gotest) -race $(usual),echo "== without th
 # A program built for the detector otherwise sleeps for a second before it exits.
 export GORACE ?= atexit_sleep_ms=0
 
-# The packages of the root module that have goroutines, channels or locks.
-concurrent = $(addprefix ./,$(sort $(dir $(shell git grep -lE '"sync(/atomic)?"|^[[:space:]]*go [a-z]|chan ' -- '*.go' \
-  ':!*/testdata/*' $(addprefix ':!',$(submodules))))))
+# The packages of the root module that have tests, and those of them with goroutines, channels or locks.
+packages = $(patsubst $(shell go list -m)%,.%,$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...))
+concurrent = $(shell for dir in $(packages); do ! grep -qE '"sync(/atomic)?"|^[[:space:]]*go [a-z]|chan ' $$dir/*.go || echo $$dir; done)
 
 # Runs a command only on processors that have nothing else to do.
 idle := $(if $(shell chrt --idle 0 true 2> /dev/null && echo yes),chrt --idle 0,nice -n 19)
@@ -72,8 +72,8 @@ idle := $(if $(shell chrt --idle 0 true 2> /dev/null && echo yes),chrt --idle 0,
 staticcheck := $(roomy) go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags perf
 revive := $(roomy) go run github.com/mgechev/revive@v1.17.1 -config .ci/revive.toml -set_exit_status
 
-# $(call steps,targets) makes all targets, says how long each took, and fails if one of them did.
-steps = (failed=; for step in $(1); do began=$$SECONDS; $(MAKE) $$step || failed="$$failed $$step"; \
+# $(call steps,targets,variables) makes all targets, says how long each took, and fails if one of them did.
+steps = (failed=; for step in $(1); do began=$$SECONDS; $(MAKE) $$step $(2) || failed="$$failed $$step"; \
   echo "== $$step: $$((SECONDS - began)) seconds"; done; $(verdict))
 
 # $(call each,folders,command) runs a command in all folders, and fails if it did in one of them.
@@ -100,7 +100,7 @@ check: test
 include .ci/slices.mk
 
 format:
-	@bad=$$(gofmt -l .); if [ -n "$$bad" ]; then echo "not formatted (gofmt -w):"; echo "$$bad"; exit 1; fi
+	@bad=$$(gofmt -l .) && if [ -n "$$bad" ]; then echo "not formatted (gofmt -w):"; echo "$$bad"; exit 1; fi
 
 quick:
 	@$(gotest) -short ./...
@@ -124,7 +124,7 @@ ci:
 	@echo "== all passed"
 
 test-all:
-	@export SLICES='$(slices)'; $(call steps,test ci)
+	@$(call steps,test ci,SLICES='$(slices)')
 
 vet:
 	@$(roomy) go vet -tags perf ./...
@@ -150,9 +150,9 @@ kafka-core:
 	@$(systemtest) -run '$(kafka-core.tests)' .
 
 perf:
-	@$(call each,$(modules),packages=$$(go list -tags perf -f '{{.Dir}}' ./... | while read -r d; do \
-	  ! grep -qs '^func TestPerf' "$$d"/*_test.go || echo ".$${d#"$$PWD"}"; done); \
-	  [ -z "$$packages" ] || go test -tags perf -p 1 -parallel 1 -timeout 45m -count=1 -v -run '^TestPerf' $$packages)
+	@$(call each,$(modules),all=$$(go list -tags perf -f '{{.Dir}}' ./...) && \
+	  packages=$$(while read -r d; do ! grep -qs '^func TestPerf' "$$d"/*_test.go || echo ".$${d#"$$PWD"}"; done <<< "$$all") && \
+	  { [ -z "$$packages" ] || go test -tags perf -p 1 -parallel 1 -timeout 45m -count=1 -v -run '^TestPerf' $(TESTFLAGS) $$packages; })
 
 # Without its limit, minimizing what is merely interesting takes most of the time.
 fuzz:
@@ -178,7 +178,7 @@ sim:
 	cd test && OMNIBUS_TEST_KILLS=$(KILLS) go test -timeout 0 -count=1 -v -run TheirSendersAreKilled .
 
 sim-mutants:
-	go test -timeout 30m -v -run Catches ./internal/sim/mutants -args -schedules=1000
+	go test -timeout 30m -v $(TESTFLAGS) -run Catches ./internal/sim/mutants -args -schedules=1000
 
 # The load may go on for 3 minutes after the last fault, until all outcomes are told; then all records are read.
 chaos:
@@ -187,7 +187,7 @@ chaos:
 	  go test -count=1 -v -timeout $$(awk 'BEGIN { print int(1.5 * $(MINUTES)) + 20 }')m -run '^TestChaos$$' .
 
 release:
-	@[ -n "$(VERSION)" ] || { echo "VERSION is missing, as in: make release VERSION=v1.2.3"; exit 1; }
+	@grep -qF 'const Version = "$(VERSION:v%=%)"' producer.go || { echo "VERSION is '$(VERSION)': want v and the Version of producer.go"; exit 1; }
 	CI=true $(MAKE) test-all
 	$(MAKE) perf
 	$(MAKE) dist

@@ -246,7 +246,7 @@ func ExampleProducer_Ping() {
 	defer p.Close()
 
 	health := func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
+		ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
 		defer cancel()
 		if err := p.Ping(ctx); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable) // "the cluster last answered 42s ago: …"

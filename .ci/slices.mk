@@ -1,15 +1,16 @@
 # The slices are the tests that do not fit into every run of CI. Each has the paths whose change makes it run, and a recipe.
 
 slices := sarama kafkago watermill old-brokers registries browser telemetry docs install modules relay kafka bench \
-  race-full race-modules fresh-seeds mutants
+  command library race-modules fresh-seeds mutants
 
 .PHONY: $(addprefix slice-,$(slices)) collector
 
 # The change is all since BASE. A fresh clone does not know what was pushed last, so by default it is the commits of the three
-# hours before HEAD, and what is not committed.
-BASE ?= $(or $(shell git rev-list -1 --before=$$(($$(git log -1 --format=%ct) - 3 * 3600)) HEAD),HEAD)
-changed = $(eval changed := $(shell git diff --name-only --no-renames $(BASE) -- && git ls-files --others --exclude-standard))$(changed)
-touched = $(strip $(foreach slice,$(slices),$(if $(filter $($(slice).paths),$(changed)),$(slice))))
+# hours before HEAD, and what is not committed. Without such a history the change is unknown, and all slices run.
+BASE ?= $(shell git rev-list -1 --first-parent --before=$$(($$(git log -1 --format=%ct 2> /dev/null) - 3 * 3600)) HEAD 2> /dev/null)
+base = $(or $(shell git rev-parse --quiet --verify '$(BASE)^{commit}'),$(error BASE is $(BASE): want a commit, such as origin/main))
+changed = $(eval changed := $(shell git diff --name-only --no-renames $(base) && git ls-files --others --exclude-standard))$(changed)
+touched = $(if $(BASE),$(strip $(foreach slice,$(slices),$(if $(filter $($(slice).paths),$(changed)),$(slice)))),$(slices))
 untouched = $(filter-out $(touched),$(slices))
 
 # The commit's hash chooses one of the others, so that a commit always gets the same steps.
@@ -52,7 +53,7 @@ slice-telemetry:
 collector:
 	@cd test/telemetry/collector && $(roomy) go list -tags collector -export -deps . > /dev/null
 
-install.paths := go.mod $(addsuffix /go.mod,$(adapters)) cmd/omnibus/release/% examples/libzstd/% test/install_% test/platforms/% \
+install.paths := go.mod go.sum $(addsuffix /go.mod,$(adapters)) cmd/omnibus/release/% examples/libzstd/% test/install_% test/platforms/% \
   %_windows.go %_other.go %_unix.go %_linux.go %_darwin.go
 slice-install:
 	@$(systemtest) -run '$(install.tests)' .
@@ -69,24 +70,29 @@ slice-relay:
 	@$(systemtest) -run '$(relay.tests)' .
 	@$(systemtest) ./sqlite
 
-relay.packages := ./sqloutbox/ ./cmd/omnibus/internal/relay/
+relay.packages := ./sqloutbox ./cmd/omnibus/internal/relay
 
 # All of the module test that no other step has. New tests and packages are here unless they are named above.
 kafka.paths := $(filter-out test/docs_% test/install_% test/relay_% test/releases_%,$(wildcard test/*.go)) test/testdata/% \
-  test/upgrade/% internal/resume/% internal/journal/% embedded/%
+  test/upgrade/% embedded/% journal% kerberos/% transform/% $(addprefix internal/,clientmetrics/% journal/% pipeline/% resume/%) \
+  $(addprefix cmd/omnibus/internal/,bookmark/% tail/%)
 slice-kafka:
-	@$(systemtest) -skip '$(subst $() ,|,$(foreach step,round-trip kafka-core old-brokers docs install relay,$($(step).tests)))' \
-	  $$(go list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite)(/|$$)')
+	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite)(/|$$)') && \
+	$(systemtest) -skip '$(subst $() ,|,$(foreach step,round-trip kafka-core old-brokers docs install relay,$($(step).tests)))' $$packages
 
 bench.paths := bench/%
 slice-bench:
 	@$(call each,$(filter bench%,$(submodules)),$(gotest) -count=1 -p 1 ./...)
 
-# The root module without -short: all seeds, and the tests that need Kafka, Postgres or keytool.
-race-full.paths := cmd/% embedded/% kafkatest/% keystore/% internal/sender/% internal/broker/%
-slice-race-full:
-	@$(racetest) $(filter-out $(relay.packages),$(concurrent))
-	@$(gotest) $$(go list ./... | grep -vxF "$$(go list $(concurrent))")
+# The root module without -short: all seeds, and the tests that need Kafka, Postgres or keytool. Packages with goroutines or locks
+# have the race detector.
+command.paths := cmd/%
+command.packages = $(filter ./cmd/%,$(packages))
+library.paths := embedded/% kafkatest/% keystore/% internal/broker/% internal/journal/% internal/sender/%
+library.packages = $(filter-out ./cmd/%,$(packages))
+slice-command slice-library: slice-%:
+	@$(racetest) $(filter-out $(relay.packages),$(filter $(concurrent),$($*.packages)))
+	@$(gotest) $(filter-out $(relay.packages) $(concurrent),$($*.packages))
 
 race-modules.paths := test/sharing_test.go test/leaks_test.go
 slice-race-modules:

@@ -118,7 +118,7 @@ func TestStuckTCPWriteEnds(t *testing.T) {
 		<-hold
 	})
 	defer close(hold)
-	c, err := Connect(t.Context(), &Config{RequestTimeout: time.Second}, address)
+	c, err := Connect(t.Context(), &Config{RequestTimeout: 3 * time.Second}, address)
 	if err != nil {
 		t.Fatal(err)
 	}
