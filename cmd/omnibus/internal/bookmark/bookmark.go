@@ -119,7 +119,9 @@ func (f *File) load() error {
 		f.rebind()
 	}
 	f.begun = sent
-	if err := f.compare(); err != nil {
+	if err := f.compare(); errors.Is(err, tail.ErrRotating) { // nothing is wrong with the bookmark
+		return err
+	} else if err != nil {
 		return fmt.Errorf("%w; %s", err, Advice(f.path))
 	}
 	if f.work.Follow == nil {

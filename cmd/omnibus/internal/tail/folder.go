@@ -57,15 +57,13 @@ var errNone = errors.New("there is no such file")
 // other files in the folder. Several files may begin with the same text, as tables do. Then it returns the oldest one that
 // changed after since. It never returns the file cut, which lost its text.
 //
-// It returns errRotating if a rotation may have hidden the right file, which would then be taken for gone, or for another one
+// It returns ErrRotating if a rotation may have hidden the right file, which would then be taken for gone, or for another one
 // with the same text.
 func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
 	f.unsure = nil
 	newest, err := os.Stat(f.Path)
 	candidates := f.rotated()
-	if f.unsure == errRotating {
-		return found{}, errRotating
-	}
+	incomplete := f.unsure == ErrRotating
 	if err == nil {
 		candidates = append(candidates, found{name: f.Path, info: newest})
 	}
@@ -85,15 +83,18 @@ func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, erro
 		if sealed(at.name) || cut != nil && os.SameFile(cut, at.info) || !compressed(at.name) && at.info.Size() < sum.Bytes {
 			continue
 		}
-		if at.begins(sum) {
+		if at.begins(sum) && (f.isOwn(at) || !incomplete) {
 			if cut == nil {
 				at = f.original(at, newest)
 			}
 			return at, nil
 		}
 		if f.isOwn(at) && at.moved() {
-			return found{}, errRotating
+			return found{}, ErrRotating
 		}
+	}
+	if incomplete {
+		return found{}, ErrRotating
 	}
 	if sum.Bytes > 0 && f.findOlddir(sum, func(at found) bool { return at.begins(sum) }) {
 		return f.find(sum, since, cut)
@@ -122,14 +123,6 @@ func (at *found) moved() bool {
 	return err != nil || !os.SameFile(now, at.info)
 }
 
-// born returns the file's creation time, or zero if the file has moved.
-func (at *found) born() time.Time {
-	if begun := born(at.name); !at.moved() {
-		return begun
-	}
-	return time.Time{}
-}
-
 // begins reports whether the file begins with the text read.
 func (at *found) begins(sum *Sum) (begins bool) {
 	at.read(func(text io.Reader) error {
@@ -149,6 +142,7 @@ func (at *found) read(f func(text io.Reader) error) error {
 	if info, err := file.Stat(); err == nil && at.info != nil && !os.SameFile(info, at.info) {
 		return errMoved
 	}
+	at.born = bornOpen(file)
 	return f(textOf(file, at.name))
 }
 
@@ -258,8 +252,8 @@ func (f *Follower) beside(wanted func(name string) bool) []found {
 // listRounds is how often a folder is listed at most, until two listings agree.
 const listRounds = 10
 
-// errRotating means that rotated files were renamed during a search, or during each listing of their folder.
-var errRotating = errors.New("the rotated files keep changing their names")
+// ErrRotating means that rotated files were renamed during a search, or during each listing of their folder.
+var ErrRotating = errors.New("the rotated files keep changing their names")
 
 // list returns the files in a folder with a wanted name. It repeats the listing until no file was renamed in between. If the
 // result may lack a rotated file, it sets f.unsure.
@@ -285,7 +279,7 @@ func (f *Follower) list(folder string, wanted func(name string) bool) (list []fo
 	}
 	foreign := func(at found) bool { return !f.isRotated(filepath.Base(at.name)) }
 	if !sameFiles(slices.DeleteFunc(before, foreign), slices.DeleteFunc(slices.Clone(list), foreign)) {
-		f.unsure = errRotating
+		f.unsure = ErrRotating
 	}
 	return list
 }

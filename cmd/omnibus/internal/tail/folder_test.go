@@ -123,7 +123,7 @@ func TestAFileIsNotGoneWhileRotationsMoveIt(t *testing.T) {
 			}
 			switch err := follower.resume(parts); {
 			case rotations == disturbedLooks:
-				if !errors.Is(err, errRotating) {
+				if !errors.Is(err, ErrRotating) {
 					t.Errorf("with endless rotations: %v", err)
 				}
 			case err != nil || follower.last == nil || follower.last.info == (lostFile{since: parts[0].Since}):
@@ -177,6 +177,20 @@ func TestTheCopyOfACutFileIsFoundThoughItMovesDuringTheSearch(t *testing.T) {
 		time.Sleep(time.Minute)
 		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() {
 			t.Errorf("read %q, want %q", texts, f.written.String())
+		}
+	})
+}
+
+// Without its creation time, a finished file would be taken for a new log that got its inode number.
+func TestAFoundFileKeepsItsCreationTimeWhenItMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, parts, _ := behind(t)
+		want := born(f.path + ".3")
+		at, err := newFollower(Config{Path: f.path}).findPart(&parts[0])
+		f.must(err)
+		f.shift(false)
+		if !at.born.Equal(want) {
+			t.Errorf("created at %v, want %v", at.born, want)
 		}
 	})
 }

@@ -79,7 +79,7 @@ func (f *Follower) findTarget(target string, sum *Sum, since time.Time, cut os.F
 		if err != nil {
 			at, err = there.find(sum, since, cut)
 		}
-		if err == nil || err == errRotating {
+		if err == nil || err == ErrRotating {
 			at.target = target
 			return at, err
 		}

@@ -175,7 +175,7 @@ func (r *reader) replacedBy(next found) bool {
 		return false
 	}
 	at, err := r.find(r.sum, r.info.ModTime(), nil)
-	if err == errRotating {
+	if err == ErrRotating {
 		return true
 	}
 	if err != nil || !os.SameFile(at.info, next.info) || r.goOnIn(at) != nil {
@@ -186,7 +186,7 @@ func (r *reader) replacedBy(next found) bool {
 }
 
 // goOnInCopy continues in the copy of a file that was cut. If it finds no copy, it reports that text may be missing.
-// Reading then starts at the beginning of the next copy, or of the file itself, and it returns io.EOF. After errRotating it must
+// Reading then starts at the beginning of the next copy, or of the file itself, and it returns io.EOF. After ErrRotating it must
 // be called again.
 func (r *reader) goOnInCopy() error {
 	sum := r.sum
@@ -196,8 +196,8 @@ func (r *reader) goOnInCopy() error {
 	switch at, err := r.findTarget(r.target, sum, r.info.ModTime(), r.info); {
 	case err == nil && r.goOnIn(at) == nil:
 		return nil
-	case err == errRotating || err == nil && at.moved():
-		return errRotating
+	case err == ErrRotating || err == nil && at.moved():
+		return ErrRotating
 	}
 	r.Tell(fmt.Sprintf("%s was cut off, and is read from its beginning again: what came to it behind byte %d before that may be missing",
 		r.Path, sum.Bytes))

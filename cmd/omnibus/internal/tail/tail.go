@@ -143,10 +143,11 @@ type identity struct {
 type found struct {
 	name   string
 	info   os.FileInfo
-	part   *Part   // what an earlier process read of it, or nil
-	target string  // as in identity, if the path is now a link to another file
-	passed []found // skipped files before it
-	held   *reader // its open reader, or nil
+	born   time.Time // of the file itself once it was read, whatever has its name by now
+	part   *Part     // what an earlier process read of it, or nil
+	target string    // as in identity, if the path is now a link to another file
+	passed []found   // skipped files before it
+	held   *reader   // its open reader, or nil
 }
 
 func newFollower(config Config) *Follower {
@@ -177,7 +178,7 @@ func (f *Follower) resume(parts []Part) error {
 		part := &parts[i]
 		at, err := f.search(part)
 		switch {
-		case err == errRotating:
+		case err == ErrRotating:
 			return fmt.Errorf("%s: %w: start again", f.Path, err)
 		case errors.Is(err, fs.ErrPermission) && !part.Done:
 			return fmt.Errorf("%w: it may have lines that were not sent, so let this user read it", err)
@@ -186,7 +187,7 @@ func (f *Follower) resume(parts []Part) error {
 		case err != nil:
 			return &GoneError{f.Path, part.Bytes, i, f.sealedSince(part)}
 		case part.Done:
-			f.last = &identity{at.info, &part.Sum, cmp.Or(at.target, f.linkTarget()), at.born(), new(archive)}
+			f.last = &identity{at.info, &part.Sum, cmp.Or(at.target, f.linkTarget()), at.born, new(archive)}
 		default:
 			at.part = part
 			f.next = append(f.next, at)
@@ -203,7 +204,7 @@ func (f *Follower) resume(parts []Part) error {
 func (f *Follower) search(part *Part) (found, error) {
 	for looks, disturbed := 0, 0; ; time.Sleep(pollEvery / 2) {
 		at, err := f.findPart(part)
-		if err == errRotating {
+		if err == ErrRotating {
 			disturbed++
 		} else {
 			looks++
