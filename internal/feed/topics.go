@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -167,79 +166,4 @@ func (r *reading) followsAll(t *topicState, position uint64) bool {
 	}
 	t.settled = from
 	return true
-}
-
-// progress is how much of the queue a session has processed.
-type progress struct {
-	// All records before next have been passed on, and all records before read have been read. behind is the number of
-	// records that were read and wait for room.
-	next, read atomic.Uint64
-	behind     atomic.Int64
-
-	mu struct {
-		sync.Mutex
-		partitions map[broker.TopicPartition]*partitionState
-	}
-}
-
-func newProgress(first uint64) *progress {
-	p := new(progress)
-	p.next.Store(first)
-	p.read.Store(first)
-	p.mu.partitions = make(map[broker.TopicPartition]*partitionState)
-	return p
-}
-
-// of returns a partition for which records were passed on, or nil.
-func (p *progress) of(topic string, partition int32) *partitionState {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.mu.partitions[broker.TopicPartition{Topic: topic, Partition: partition}]
-}
-
-// open returns the number of records that were passed on and have no outcome.
-func (p *progress) open() (records int64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, partition := range p.mu.partitions {
-		records += partition.open.Load()
-	}
-	return records
-}
-
-// trouble returns the reason why a partition does not acknowledge records, or why no topic can be found, or nil.
-func (p *progress) trouble(through *pipeline.Pipeline) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for at, partition := range p.mu.partitions {
-		if partition.open.Load() > 0 {
-			if err := through.Failure(at.Topic, at.Partition); err != nil {
-				return err
-			}
-		}
-	}
-	if len(p.mu.partitions) == 0 {
-		return through.Unreachable()
-	}
-	return nil
-}
-
-// begin returns the position before which no record will be sent again once the marks are saved.
-func (p *progress) begin(marks *resume.Marks) uint64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	begin := p.next.Load()
-	for at, partition := range p.mu.partitions {
-		if m := marks.Topics[at.Topic].Of[at.Partition]; partition.last.Load() >= m.From {
-			begin = min(begin, m.From)
-		}
-	}
-	for _, topic := range marks.Topics {
-		for _, m := range topic.Of {
-			for _, position := range m.Refused { // they must be stored with the refused records first
-				begin = min(begin, position)
-			}
-		}
-	}
-	return begin
 }
