@@ -79,27 +79,6 @@ func (p *Pipeline) resume(ctx context.Context, topic string, marks *resume.Topic
 	return progress, nil
 }
 
-// checkAnswers returns an error if the topic's leaders would not answer inquiries, because of their version or this client's
-// rights. The next process will need these answers, so this is checked before any record is sent.
-func (p *Pipeline) checkAnswers(ctx context.Context, known *cluster.Topic) (err error) {
-	for partition, at := range known.Partitions {
-		if at.Leader < 0 {
-			continue
-		}
-		question := recovery.Question{
-			Topic: known.Name, TopicID: known.ID, Partition: int32(partition), LeaderEpoch: at.LeaderEpoch,
-			ID: recovery.ProducerID{ID: -1, Epoch: -1}, Acked: -1, AckedOffset: -1, AckedBy: -1,
-		}
-		recovery.Inquire(ctx, p.control, at.Leader, []recovery.Question{question}, func(_ int, e recovery.Evidence) {
-			if e.Refused {
-				_, err = new(resume.Mark).Progress(&e)
-			}
-		})
-		return err
-	}
-	return nil
-}
-
 // askLeaders asks each leader about the partitions that are not in done, and calls tell with the answers. It returns the first
 // error of tell.
 func (p *Pipeline) askLeaders(ctx context.Context, known *cluster.Topic, marks *resume.TopicInquiry,
@@ -122,7 +101,7 @@ func (p *Pipeline) askLeaders(ctx context.Context, known *cluster.Topic, marks *
 	}
 	for leader, questions := range byLeader {
 		var again []recovery.Question
-		recovery.Inquire(ctx, p.control, leader, questions, func(i int, e recovery.Evidence) {
+		p.inquire(ctx, leader, questions, func(i int, e recovery.Evidence) {
 			if err != nil || e.Err != nil {
 				return
 			}
@@ -137,7 +116,7 @@ func (p *Pipeline) askLeaders(ctx context.Context, known *cluster.Topic, marks *
 			err = tell(q.Partition, &e)
 		})
 		if len(again) > 0 && err == nil {
-			recovery.Inquire(ctx, p.control, leader, again, func(i int, e recovery.Evidence) {
+			p.inquire(ctx, leader, again, func(i int, e recovery.Evidence) {
 				if err == nil && e.Err == nil {
 					err = tell(again[i].Partition, &e)
 				}

@@ -52,6 +52,9 @@ func Inquire(ctx context.Context, asker Asker, leader int32, questions []Questio
 				r := reading{ctx: ctx, asker: asker, leader: leader, question: q, evidence: e}
 				r.run()
 			}
+			if found[i].Refused {
+				found[i].Cause.Topic = q.Topic
+			}
 			tell(first+i, found[i])
 		}
 	}
@@ -62,12 +65,9 @@ func remembered(ctx context.Context, asker Asker, leader int32, questions []*Que
 	found := make([]Evidence, len(questions))
 	entries, err := describe(ctx, asker, leader, questions)
 	for i := range found {
-		switch {
-		case errors.Is(err, broker.ErrUnsupported):
-			found[i] = Evidence{Refused: true}
-		case err != nil:
-			found[i] = Evidence{Err: err}
-		default:
+		if err != nil {
+			found[i] = withoutAnswer(err)
+		} else {
 			found[i] = entries.evidence(questions[i])
 		}
 	}
@@ -141,7 +141,7 @@ const replicasMax = 100 * time.Millisecond
 // withoutAnswer returns the evidence for a question that failed.
 func withoutAnswer(err error) Evidence {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, broker.ErrUnsupported) {
-		return Evidence{Refused: true}
+		return Evidence{Refused: true, Cause: &InquiryError{Err: err}}
 	}
 	return Evidence{Err: err}
 }
@@ -206,10 +206,8 @@ func (d descriptions) evidence(q *Question) Evidence {
 	switch {
 	case answer == nil:
 		return Evidence{Err: errors.New("the DescribeProducers answer leaves the partition out")}
-	case answer.ErrorCode == kerr.TopicAuthorizationFailed.Code:
-		return Evidence{Refused: true}
 	case answer.ErrorCode != 0:
-		return Evidence{Err: fmt.Errorf("DescribeProducers: %w", kerr.ErrorForCode(answer.ErrorCode))}
+		return withoutAnswer(fmt.Errorf("DescribeProducers: %w", kerr.ErrorForCode(answer.ErrorCode)))
 	}
 	for _, p := range answer.ActiveProducers {
 		if p.ProducerID == q.ID.ID && p.LastSequence >= 0 {

@@ -422,7 +422,7 @@ func TestWhoMayNotAskIsToldSo(t *testing.T) {
 	for _, api := range []int16{61, 1} {
 		l := newLeader(t)
 		l.refuses[api] = kerr.TopicAuthorizationFailed.Code
-		if e := l.ask(nil); !reflect.DeepEqual(e, Evidence{Refused: true}) {
+		if e := l.ask(nil); !e.Refused || e.Err != nil || !errors.Is(e.Cause, kerr.TopicAuthorizationFailed) {
 			t.Errorf("API %d refused: %+v", api, e)
 		}
 	}
@@ -483,7 +483,7 @@ func TestABrokerThatDoesNotKnowTheQuestionRefusesIt(t *testing.T) {
 		return nil, fmt.Errorf("%w: too old", broker.ErrUnsupported)
 	})
 	Inquire(t.Context(), refuses, 7, make([]Question, 1), func(_ int, e Evidence) {
-		if !reflect.DeepEqual(e, Evidence{Refused: true}) {
+		if !e.Refused || e.Err != nil || !errors.Is(e.Cause, broker.ErrUnsupported) {
 			t.Errorf("%+v", e)
 		}
 	})

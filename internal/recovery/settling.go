@@ -39,8 +39,9 @@ type Question struct {
 type Evidence struct {
 	// Err is set if nothing was found out. The question should be asked again.
 	Err error
-	// Refused is set if this client may not ask, or the broker does not support the request.
+	// Refused is set if this client may not ask, or the broker does not support the request. Cause then says which.
 	Refused bool
+	Cause   *InquiryError
 	// Remembered is set if the leader has an entry for the producer id. Then Epoch and Last are its epoch and last sequence.
 	Remembered bool
 	Epoch      int16

@@ -41,8 +41,6 @@ type Progress struct {
 }
 
 var (
-	errMute = errors.New("this client may not ask what the log has: it needs Read on the topic (kafka-acls.sh --operation Read), " +
-		"and brokers from Kafka 2.8 on")
 	errOldMark = errors.New("the log has records that were sent after the saved position was: that is a copy of an older one")
 	errForgot  = errors.New("the records that were sent last were deleted from the log, and its leader does not remember them")
 )
@@ -69,7 +67,7 @@ func (m *Mark) Progress(e *recovery.Evidence) (Progress, error) {
 	ahead := (next - m.Next) & recovery.MaxSequence
 	switch {
 	case e.Refused:
-		return Progress{}, errMute
+		return Progress{}, e.Cause
 	case e.Loss != nil:
 		return Progress{Doubt: &LostError{e.Loss.From}}, nil
 	case e.HasLater(m.Epoch):

@@ -22,10 +22,12 @@ func TestResumeSendsNothingWhereNobodyCouldGoOn(t *testing.T) {
 	unreadable.Fail(kafkatest.DescribeProducers, kerr.TopicAuthorizationFailed.Code, kafkatest.Always)
 	path := filepath.Join(t.TempDir(), "in.txt")
 	appended(t, path, "tea\n")
-	for name, c := range map[string]*kafkatest.Cluster{"Kafka 2.7": old, "no right to read": unreadable} {
+	for name, c := range map[string]*kafkatest.Cluster{
+		"does not know DescribeProducers": old, "--add --allow-principal User:ANONYMOUS --operation Read --topic drinks": unreadable,
+	} {
 		for _, flags := range []string{" --resume", " --resume --follow"} {
 			r := onCluster(t, c, nil, "produce drinks "+path+flags)
-			if r.code != cli.ExitFatal || !strings.Contains(r.stderr, "it needs Read on the topic") || len(valuesOf(c, "drinks")) > 0 {
+			if r.code != cli.ExitFatal || !strings.Contains(r.stderr, name) || len(valuesOf(c, "drinks")) > 0 {
 				t.Errorf("%s:%s: code %d, the topic has %q: %s", name, flags, r.code, valuesOf(c, "drinks"), r.stderr)
 			}
 		}

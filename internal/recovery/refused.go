@@ -1,0 +1,28 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+)
+
+// InquiryError explains why a leader cannot be asked what its log has. Exactly once does not work then.
+type InquiryError struct {
+	Topic string
+	// Client is named in the command that grants the missing right. The zero value is an unknown client.
+	Client broker.Principal
+	// Err wraps broker.ErrUnsupported if the broker lacks a request. Otherwise the client lacks Read on the topic.
+	Err error
+}
+
+// Error returns the missing right with the command that grants it, or the missing request.
+func (e *InquiryError) Error() string {
+	if errors.Is(e.Err, broker.ErrUnsupported) {
+		return fmt.Sprintf("exactly once needs the requests DescribeProducers and OffsetForLeaderEpoch, which Kafka has from 2.8 on: %v", e.Err)
+	}
+	return "exactly once must read what the topic has, and " + e.Client.Lacks(broker.TopicRight(broker.OperationRead, e.Topic))
+}
+
+// Unwrap returns Err.
+func (e *InquiryError) Unwrap() error { return e.Err }
