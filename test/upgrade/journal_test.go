@@ -59,10 +59,14 @@ func fillJournal(broker, dir string) error {
 		return err
 	}
 	for i := range journalRecords {
-		if i == journalGrown {
-			if err := growAudit(ctx, p, broker); err != nil {
-				return err
-			}
+		switch i {
+		case journalGrown - 1:
+			err = growAudit(ctx, p, broker)
+		case journalGrown: // an idle producer notices the new partitions with its next record, and uses them for those after it
+			err = p.Flush(ctx)
+		}
+		if err != nil {
+			return err
 		}
 		if _, err := p.Enqueue(ctx, Record(i)); err != nil {
 			return err
