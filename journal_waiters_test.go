@@ -67,3 +67,26 @@ func TestARefusalOfAnOldRecordIsDoneOnlyOnceItIsStored(t *testing.T) {
 	o.stored(7)
 	expect("after it was stored", false, true)
 }
+
+func TestWaiters_TakeNoMemoryForRecordsThatHavePassed(t *testing.T) {
+	const records, every = 1_000_000, 1000
+	var w waiters
+	for position := uint64(1); position <= records; position++ {
+		if w.add(position, waiter{labels: recordbatch.Labels{Tag: position}}); position%every != 0 {
+			w.remove(position)
+		}
+	}
+	if len(w.chunks) > 2*sparseChunks {
+		t.Errorf("%d chunks for %d open records", len(w.chunks), records/every)
+	}
+	want := uint64(every)
+	for position, open := range w.all() {
+		if position != want || open.labels.Tag != want || w.at(want-1) != nil || w.remove(position).labels.Tag != want || w.at(want) != nil {
+			t.Fatalf("record %d is open, want %d", position, want)
+		}
+		want += every
+	}
+	if w.add(2*records, waiter{}); want != records+every || len(w.stragglers) > 0 {
+		t.Errorf("the open records end before %d, and %d are left", want, len(w.stragglers))
+	}
+}
