@@ -120,8 +120,12 @@ func (f *Feed) Settle(part *accumulator.Partition, b *recordbatch.Batch, o recor
 	if o.Failure != nil && !Final(o.Failure) {
 		return false
 	}
+	p := f.sent.Load().of(part.Topic.Name, part.Number)
+	if o.Failure == nil {
+		p.acked.Store(max(p.acked.Load(), b.Tag(b.Count()-1))) // before the records cease to be open
+	}
 	if f.holder == nil || o.Failure == nil { // else this session ends, and no record may be sent as if the refused one had never existed
-		f.sent.Load().of(part.Topic.Name, part.Number).open.Add(-int64(b.Count()))
+		p.open.Add(-int64(b.Count()))
 	}
 	if o.Failure == nil {
 		f.Queue.Tally().Settle(b.Count(), b.Tag)

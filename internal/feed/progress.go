@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -70,7 +71,7 @@ func (p *progress) begin(marks *resume.Marks) uint64 {
 	defer p.mu.Unlock()
 	begin := p.next.Load()
 	for at, partition := range p.mu.partitions {
-		if m := marks.Topics[at.Topic].Of[at.Partition]; partition.last.Load() >= m.From {
+		if m := marks.Topics[at.Topic].Of[at.Partition]; partition.needs(&m) {
 			begin = min(begin, m.From)
 		}
 	}
@@ -82,4 +83,11 @@ func (p *progress) begin(marks *resume.Marks) uint64 {
 		}
 	}
 	return begin
+}
+
+// needs reports whether records were passed on that a mark does not count as finished. A rejected record does not move the mark, so
+// the mark stays before it if it is the partition's last one.
+func (p *partitionState) needs(m *resume.Mark) bool {
+	last := p.last.Load()
+	return last >= m.From && (p.open.Load() > 0 || p.acked.Load() >= m.From || !slices.Contains(m.Kept, last))
 }

@@ -40,6 +40,7 @@ type partitionState struct {
 	gap  uint64 // the last refused record after which new sequence numbers were started
 	// missed is when a record first needed this partition although the topic did not have it.
 	missed time.Time
+	acked  atomic.Uint64 // position of the last record that is known to be in the log
 }
 
 // grow distributes new records over partitions that were added to their topics. Records that are already in the queue
