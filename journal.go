@@ -17,6 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Journal stores records until Kafka has them. Package journal stores them on disk, package sqloutbox in a database
@@ -65,6 +66,8 @@ func (p *Producer) openJournal(ctx context.Context) error {
 	p.journal, j.acked = j, j.tellAcked
 	if j.log, _ = queue.(*journal.Log); j.log != nil {
 		j.log.OnTrouble(j.tellDisk)
+		j.createMarks()
+		j.warnOfVanished()
 	}
 	var end context.CancelFunc
 	j.noWait, end = context.WithCancel(context.Background())
@@ -79,7 +82,33 @@ func (p *Producer) openJournal(ctx context.Context) error {
 		j.kill(err)
 		return errors.Join(err, queue.Close())
 	}
+	if j.log != nil {
+		go j.feed.Compact(j.log)
+	}
 	return nil
+}
+
+// createMarks saves the first marks of a journal before it has a record. So a journal with records and without marks has lost them.
+func (j *journaled) createMarks() {
+	if j.log.Marks() != nil {
+		return
+	}
+	if records := j.log.Count(0); records > 0 {
+		j.producer.log.Warn("the journal has records, but its file marks is missing: all of them are sent, "+
+			"and those that were sent before will be in their topics twice", "dir", j.log.Dir(), "records", records)
+	}
+	marks := resume.Marks{At: time.Now(), Done: j.log.Oldest()}
+	if text, err := marks.Encode(); err == nil {
+		j.log.Save(text, marks.Done) // if the disk is full, the feed saves marks before it sends
+	}
+}
+
+// warnOfVanished logs that the journal is not as its last process left it.
+func (j *journaled) warnOfVanished() {
+	if j.log.NewlyVanished() {
+		j.producer.log.Warn("the journal lacks records that its marks do not count as sent: the file marks is an older copy, "+
+			"or a segment was deleted; if these records were not sent, they are lost", "dir", j.log.Dir())
+	}
 }
 
 // tellDisk logs that the disk no longer accepts records, or that it does again.

@@ -65,6 +65,7 @@ func (l *Log) refusalLocked(size int64) error {
 	case l.mu.closing:
 		return ErrClosed
 	case l.options.BytesMax > 0 && l.mu.bytes+size > l.options.BytesMax:
+		l.mu.full = true
 		if len(l.mu.segments) == 1 && !l.mu.crowded { // the only segment cannot be removed while it is being written
 			l.mu.crowded = true
 			l.wakeWriter()

@@ -38,6 +38,9 @@
 //
 // With Options.SpillAfter readers get records before they are written, and most records never are: see spill.go.
 //
-// Rejected: one file that is used as a ring buffer. Segments can be removed in any order, so one partition that cannot be sent
-// does not hold the space of all.
+// A record that waits holds only its own bytes: see compact.go. vanished.go finds records that are gone although the marks
+// need them.
+//
+// Rejected: one file that is used as a ring buffer, in which one partition that cannot be sent holds the space of all; appending
+// waiting records anew, because the marks count the records of a partition in the order of their positions.
 package journal

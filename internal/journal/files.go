@@ -18,9 +18,7 @@ func (l *Log) Count(from uint64) int64 {
 	defer l.mu.Unlock()
 	count := l.mu.next - max(l.mu.synced+1, from)
 	for _, s := range l.mu.segments {
-		if s.last >= from {
-			count += s.last + 1 - max(s.first, from)
-		}
+		count += s.count(from)
 	}
 	return int64(count)
 }
@@ -36,13 +34,17 @@ func (l *Log) Segments() []Segment {
 	return all
 }
 
-// Remove removes the segment that begins at a position. Segments can be removed in any order, except the last one. The file
-// replaces the spare file: overwriting a file takes a fraction of the time that it takes to extend one.
+// Remove removes the segment that begins at a position. Segments can be removed in any order, except the last one.
 func (l *Log) Remove(first uint64) error {
 	s, err := l.removable(first)
 	if err != nil {
 		return err
 	}
+	return l.remove(s)
+}
+
+// remove removes a segment, unless it was removed or replaced meanwhile.
+func (l *Log) remove(s *segment) error {
 	s.use.Lock()
 	defer s.use.Unlock()
 	if s.removed {
@@ -50,15 +52,23 @@ func (l *Log) Remove(first uint64) error {
 	}
 	l.files.Lock()
 	defer l.files.Unlock()
+	return advise(l.recycle(s))
+}
+
+// recycle makes a segment's file the spare file: overwriting a file takes a fraction of the time that it takes to extend one.
+// The caller holds the files lock and the segment's.
+func (l *Log) recycle(s *segment) error {
 	l.reserved.Store(false)
 	if err := l.options.Files.Rename(s.path, l.sparePath()); err != nil {
-		return advise(err)
+		return err
 	}
-	s.removed = true
-	l.forget(s)
+	if !s.removed {
+		s.removed = true
+		l.forget(s)
+	}
 	if err := l.options.Files.SyncDir(l.dir); err != nil {
 		l.returning = true
-		return advise(err)
+		return err
 	}
 	wake(l.retry)
 	return nil

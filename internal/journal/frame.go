@@ -9,10 +9,12 @@ import (
 
 // formatVersion is the version that this package writes. It reads files whose oldest reader is not newer than that.
 const (
-	formatVersion = 2
+	formatVersion = 3
 	oldestReader  = 1
 	// livesVersion is the oldest reader of segments after which records may be missing.
 	livesVersion = 2
+	// compactedVersion is the oldest reader of compacted segments.
+	compactedVersion = 3
 )
 
 const (
@@ -29,6 +31,9 @@ const (
 	recordsFrame = 1
 	// syncedFrame has no body. It records the synced position after the last group, when the log was closed.
 	syncedFrame = 2
+	// compactedFrame is the first frame of a compacted segment, whose frames may have gaps between them. Its body is
+	// segment.serial.
+	compactedFrame = 3
 )
 
 // maySkip is the flag of frames that a reader skips if it does not know their type.
@@ -71,10 +76,13 @@ func checkPreface(b []byte, magic string) error {
 
 // segmentHeader returns the header of the segment whose first record has the given position.
 func segmentHeader(first uint64) []byte {
-	reader := uint32(oldestReader)
 	if Life(first) > 0 {
-		reader = livesVersion
+		return segmentHeaderFor(first, livesVersion)
 	}
+	return segmentHeaderFor(first, oldestReader)
+}
+
+func segmentHeaderFor(first uint64, reader uint32) []byte {
 	b := appendPreface(make([]byte, 0, segmentHeaderBytes), segmentMagic, reader)
 	b = binary.LittleEndian.AppendUint64(b, first)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
@@ -171,7 +179,7 @@ func checkFrame(b []byte, seed uint32) (int64, error) {
 		return 0, nil
 	case crc32.Update(seed, castagnoli, b[4:h.size()]) != binary.LittleEndian.Uint32(b):
 		return 0, errInvalid
-	case h.kind > syncedFrame && h.flags&maySkip == 0:
+	case h.kind > compactedFrame && h.flags&maySkip == 0:
 		return 0, &newerError{fmt.Sprintf("frames of type %d", h.kind)}
 	}
 	return h.size(), nil

@@ -402,12 +402,12 @@ func TestASegmentThatIsRemovedWhileItIsReadIsNotDamaged(t *testing.T) {
 func TestAnotherFormatIsRefusedByVersion(t *testing.T) {
 	newer := func(b []byte) []byte {
 		binary.LittleEndian.PutUint32(b[8:], 7)
-		binary.LittleEndian.PutUint32(b[12:], 3)
+		binary.LittleEndian.PutUint32(b[12:], 4)
 		return b
 	}
 	dir, paths := stored(t)
 	rewrite(t, paths[1], newer)
-	want := paths[1] + " was written by a newer omnibus (format 7, this one reads 2)"
+	want := paths[1] + " was written by a newer omnibus (format 7, this one reads 3)"
 	if _, err := Open(dir, Options{}); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v", err)
 	}

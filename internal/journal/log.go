@@ -10,19 +10,24 @@ import (
 
 // Log is an open journal. Its methods may be called from several goroutines.
 type Log struct {
-	dir     string
-	options Options
-	unlock  func() error
-	orderly bool // see Orderly
-	tally   Tally
-	wake    chan struct{} // wakes the writer
-	ended   chan struct{} // closed when the writer has ended
-	retry   chan struct{} // wakes the writer after a failure
-	files   sync.Mutex    // held while files are made, replaced and removed
+	dir      string
+	options  Options
+	unlock   func() error
+	orderly  bool   // see Orderly
+	holes    []hole // see Vanished
+	newHoles bool   // see NewlyVanished
+	tally    Tally
+	wake     chan struct{} // wakes the writer
+	ended    chan struct{} // closed when the writer has ended
+	retry    chan struct{} // wakes the writer after a failure
+	files    sync.Mutex    // held while files are made, replaced and removed
 
 	writing   chan struct{} // holds an element while records are written, from the check of the reserve on
 	reserved  atomic.Bool   // the spare file holds the reserve
 	returning bool          // after a power failure the spare file may be a segment again: do not overwrite it; under files
+
+	compacting chan struct{} // holds an element while segments are compacted
+	compactor  compactor
 
 	crowd chan struct{} // see Crowd
 
@@ -37,13 +42,16 @@ type Log struct {
 		marked   uint64 // the same, according to saved marks
 		proven   uint64 // all records before here have an outcome
 		claimed  uint64 // all records before here should have an outcome
-		unsynced int64  // bytes that are not synced
-		bytes    int64  // size of all segments, with the records still to be written
+		serial   uint64 // see inventory
+		done     uint64
+		unsynced int64 // bytes that are not synced
+		bytes    int64 // size of all segments, with the records still to be written
 		tail     tail
 		frames   []frame    // frames for the writer
 		segments []*segment // by position; the last one is being written
 		begun    bool       // this process has a segment; without one, the next process would use its positions again
-		crowded  bool       // the log is full with only one segment, so another one must be begun
+		crowded  bool       // the log is full, and another segment must be begun so that the newest one can be removed
+		full     bool       // an append has found the log full since Compact last looked
 		marks    []byte
 		unmarked error // why the last marks could not be saved
 		changed  event
@@ -78,6 +86,9 @@ func (l *Log) OpenWithin(name string) (*Log, error) {
 	}
 	return within, err
 }
+
+// Dir returns the absolute path of the folder.
+func (l *Log) Dir() string { return l.dir }
 
 // fail ends all storing with err, and returns the error that ended it first.
 func (l *Log) fail(err error) error {
@@ -120,6 +131,8 @@ func (l *Log) Close() error {
 
 // finish releases the folder after the writer has ended.
 func (l *Log) finish() error {
+	l.compacting <- struct{}{}
+	defer func() { <-l.compacting }()
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.mu.Lock()

@@ -28,7 +28,7 @@ func open(dir string, o Options) (*writer, error) {
 	l := &Log{
 		dir: dir, options: o, unlock: unlock,
 		wake: make(chan struct{}, 1), retry: make(chan struct{}, 1), crowd: make(chan struct{}, 1), ended: make(chan struct{}),
-		writing: make(chan struct{}, 1),
+		writing: make(chan struct{}, 1), compacting: make(chan struct{}, 1),
 	}
 	l.mu.tail.bytesMax = o.TailBytes
 	w := &writer{log: l}
@@ -53,27 +53,36 @@ func (w *writer) load() error {
 		return err
 	}
 	l.mu.marks = marks
+	var last *surveyed
+	var covered []string
 	for i := range found {
 		s := &found[i]
+		if last != nil && last.covers(s.segment) {
+			covered = append(covered, s.path)
+			continue
+		}
 		if err := s.survey(l.options.Files); err != nil {
 			return s.explain(err)
 		}
-		l.mu.segments = append(l.mu.segments, s.segment)
+		last, l.mu.segments = s, append(l.mu.segments, s.segment)
 		l.mu.bytes += s.bytes
 	}
-	if err := l.options.Files.SyncDir(l.dir); err != nil { // a process that died may have left this undone
+	if err := l.tidy(covered); err != nil {
 		return advise(err)
 	}
+	inventory := inventoryOf(marks)
+	l.compare(&inventory)
 	next := uint64(1)
-	l.orderly = len(found) == 0 || found[len(found)-1].closed
-	if len(found) > 0 {
-		last := &found[len(found)-1]
+	l.orderly = last == nil || last.closed
+	if last != nil {
+		next = last.last + 1
+	}
+	if last != nil && !last.compacted {
 		if err := w.resume(last); err != nil {
 			return advise(err)
 		}
-		next = last.last + 1
 	}
-	begin := l.options.begin(next)
+	begin := l.options.begin(max(next, inventory.End, inventory.Done)) // the marks count positions of a deleted segment as finished
 	l.mu.next, l.mu.synced, l.mu.marked = begin, begin-1, begin
 	if w.file == nil || w.full() || begin > next {
 		err := w.begin(begin)
@@ -83,6 +92,23 @@ func (w *writer) load() error {
 		}
 	}
 	return nil
+}
+
+// tidy completes what a process that died has left undone. covered are the files that a compacted segment has replaced.
+func (l *Log) tidy(covered []string) error {
+	if err := l.options.Files.SyncDir(l.dir); err != nil {
+		return err
+	}
+	l.options.Files.Remove(filepath.Join(l.dir, compactedName)) // it seldom exists, and only takes room
+	for _, path := range covered {
+		if err := l.options.Files.Remove(path); err != nil {
+			return err
+		}
+	}
+	if len(covered) == 0 {
+		return nil
+	}
+	return l.options.Files.SyncDir(l.dir)
 }
 
 // resume prepares the last segment for writing. It truncates the unfinished end, and writes the last group again: the previous

@@ -75,19 +75,23 @@ func (l *Log) Oldest() uint64 { return l.Segments()[0].First }
 func (l *Log) ReadFrom(position uint64) QueueReader { return l.Reader(position) }
 
 // Save saves the marks. Then it removes the segments that end before a position, if the Tally has an outcome for each of their
-// records (settled). The newest segment stays. The feed calls Save with the position before which all topics are finished.
+// records (settled). The newest segment stays. The feed calls Save with the position before which all topics are finished;
+// Compact frees the space after it. Only one goroutine at a time may call Save.
 func (l *Log) Save(marks []byte, before uint64) error {
-	if err := l.SaveMarks(marks); err != nil {
+	inventory, segments := l.takeInventory(before)
+	if err := l.SaveMarks(inventory.addTo(marks)); err != nil {
 		return err
 	}
+	l.mu.Lock()
+	l.mu.serial, l.mu.done = inventory.Serial, inventory.Done
+	l.mu.Unlock()
 	l.Marked(before)
 	before = l.settled(before)
-	segments := l.Segments()
 	for _, s := range segments[:len(segments)-1] {
-		if s.Last >= before {
+		if s.last >= before {
 			break
 		}
-		if err := l.Remove(s.First); err != nil {
+		if err := l.remove(s); err != nil {
 			return err
 		}
 	}

@@ -113,7 +113,16 @@ func (r *Reader) locate() (s *segment, end int64, err error) {
 		return nil, 0, nil
 	}
 	i := sort.Search(len(l.mu.segments), func(i int) bool { return l.mu.segments[i].last >= r.next })
-	if i < len(l.mu.segments) {
+	for ; i < len(l.mu.segments) && l.mu.segments[i].compacted; i++ {
+		s = l.mu.segments[i]
+		if next, ok := s.next(r.next); ok {
+			r.next = next
+			r.releaseLocked() // memory still has the records that were dropped
+			return r.openLocked(s), s.bytes, nil
+		}
+		r.next = s.last + 1
+	}
+	if s = nil; i < len(l.mu.segments) {
 		s = l.mu.segments[i]
 		r.next = max(r.next, s.first)
 	} else if blocks := l.mu.tail.blocks; len(blocks) > 0 { // the records in between were released
@@ -132,11 +141,16 @@ func (r *Reader) locate() (s *segment, end int64, err error) {
 		r.takeLocked(0)
 		return nil, 0, nil
 	}
+	return r.openLocked(s), s.bytes, nil
+}
+
+// openLocked prepares the reading of a segment, and returns it.
+func (r *Reader) openLocked(s *segment) *segment {
 	if r.on != s {
 		r.on = s
 		r.disk = stretches{seed: seedOf(s.first), offset: s.offsetOf(r.next), buf: r.disk.buf}
 	}
-	return s, s.bytes, nil
+	return s
 }
 
 // readyLocked returns how many bytes of a block readers may read.

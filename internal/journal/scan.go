@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 )
 
 // Contents is the content of a log's folder.
@@ -15,14 +16,17 @@ type Contents struct {
 	// Damage has an error for each part that could not be read.
 	Damage []error
 
-	files FileSystem
-	found []surveyed
+	files   FileSystem
+	dir     string
+	found   []surveyed
+	removed []uint64 // first positions of the segments that were not there any more
+	next    uint64   // the records before this position were visited
 }
 
 // Inspect reads the folder of a log that may be damaged, or that another process writes. It changes nothing. It returns an
 // error if there is no log.
 func Inspect(dir string) (*Contents, error) {
-	c := &Contents{files: systemFiles{}}
+	c := &Contents{files: systemFiles{}, dir: dir}
 	var err error
 	if c.found, err = list(c.files, dir); err != nil {
 		return nil, err
@@ -39,10 +43,35 @@ func Inspect(dir string) (*Contents, error) {
 // Read calls visit for each readable record, in order, and fills Segments and Damage. It may be called once. The record is
 // valid until visit returns. An error of visit ends Read, which returns it.
 func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
-	for i := range c.found {
-		if err := c.read(&c.found[i], visit); err != nil {
+	var last *segment
+	for len(c.found) > 0 {
+		s := &c.found[0]
+		if c.found = c.found[1:]; last != nil && last.covers(s.segment) {
+			continue
+		}
+		err := c.read(s, visit)
+		if last = s.segment; errors.Is(err, errRemoved) {
+			last, err = nil, c.listAgain(s.first)
+		}
+		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// listAgain continues after the segment that begins at a position was removed. An earlier one may have its records now.
+func (c *Contents) listAgain(removed uint64) (err error) {
+	if c.found, err = list(c.files, c.dir); err != nil {
+		return err
+	}
+	c.removed = append(c.removed, removed) // a link without a target stays in the list
+	c.found = slices.DeleteFunc(c.found, func(s surveyed) bool { return slices.Contains(c.removed, s.first) })
+	for len(c.found) > 1 && c.found[1].first <= c.next {
+		c.found = c.found[1:]
+	}
+	if len(c.found) > 0 {
+		c.Segments = slices.DeleteFunc(c.Segments, func(s Segment) bool { return s.First >= c.found[0].first })
 	}
 	return nil
 }
@@ -62,6 +91,10 @@ func (c *Contents) read(s *surveyed, visit func(uint64, *Record) error) error {
 			if records.record(&record); records.bad {
 				return errInvalid
 			}
+			if position < c.next {
+				continue
+			}
+			c.next = position + 1
 			if err := visit(position, &record); err != nil {
 				return visitError{err}
 			}
@@ -70,7 +103,7 @@ func (c *Contents) read(s *surveyed, visit func(uint64, *Record) error) error {
 	}
 	err := s.open(c.files)
 	if errors.Is(err, fs.ErrNotExist) { // removed since the folder was read
-		return nil
+		return errRemoved
 	}
 	if err == nil {
 		defer s.file.Close()
@@ -82,7 +115,7 @@ func (c *Contents) read(s *surveyed, visit func(uint64, *Record) error) error {
 	damage, damaged := errors.AsType[*DamageError](err)
 	for damaged {
 		if s.gone(c.files) {
-			return nil
+			return errRemoved
 		}
 		c.Damage = append(c.Damage, damage)
 		if !s.skip(damage) {

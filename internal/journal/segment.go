@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"path/filepath"
 	"slices"
 	"sort"
@@ -29,6 +30,13 @@ type segment struct {
 	bytes int64  // size of the synced part
 	index []indexEntry
 
+	// A compacted segment covers the positions from first to last, but has records only in runs. It never changes.
+	compacted bool
+	runs      []span
+	records   uint64 // number of positions in runs
+	serial    uint64 // see inventory.Serial
+	watch     watch
+
 	use     sync.RWMutex // held while the file is read, because some systems cannot remove an open file
 	removed bool
 }
@@ -47,8 +55,62 @@ func newSegment(dir string, first uint64) *segment {
 // add notes a frame after the last one.
 func (s *segment) add(first uint64, count uint32, bytes int64) {
 	s.note(indexEntry{first, s.bytes})
-	s.last += uint64(count)
+	s.last = first + uint64(count) - 1
 	s.bytes += bytes
+	if s.compacted && count > 0 {
+		s.runs, s.records = extend(s.runs, span{first, s.last}), s.records+uint64(count)
+	}
+}
+
+// covers reports whether s has replaced a later segment.
+func (s *segment) covers(later *segment) bool { return s.compacted && later.first <= s.last }
+
+// span is a range of positions. It includes both ends.
+type span struct{ first, last uint64 }
+
+// extend appends a span to earlier ones, or joins it with the last one.
+func extend(runs []span, next span) []span {
+	if n := len(runs); n > 0 && runs[n-1].last+1 == next.first {
+		runs[n-1].last = next.last
+		return runs
+	}
+	return append(runs, next)
+}
+
+// held returns the positions of the segment's records, from a position on.
+func (s *segment) held(from uint64) iter.Seq[span] {
+	return func(yield func(span) bool) {
+		if !s.compacted {
+			if first := max(s.first, from); first <= s.last {
+				yield(span{first, s.last})
+			}
+			return
+		}
+		for _, run := range s.runs[sort.Search(len(s.runs), func(i int) bool { return s.runs[i].last >= from }):] {
+			if !yield(span{max(run.first, from), run.last}) {
+				return
+			}
+		}
+	}
+}
+
+// next returns the position of the segment's first record from a position on.
+func (s *segment) next(from uint64) (position uint64, ok bool) {
+	for run := range s.held(from) {
+		return run.first, true
+	}
+	return 0, false
+}
+
+// count returns the number of the segment's records from a position on.
+func (s *segment) count(from uint64) (count uint64) {
+	if s.compacted && from <= s.first {
+		return s.records
+	}
+	for run := range s.held(from) {
+		count += run.last + 1 - run.first
+	}
+	return count
 }
 
 // note adds an entry to the index, unless there is one near it.

@@ -128,5 +128,8 @@ func (l *Log) orderlyEnd() bool {
 func (l *Log) Has(position uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return position > l.mu.synced && position < l.mu.next || slices.ContainsFunc(l.mu.segments, func(s *segment) bool { return s.first <= position && position <= s.last })
+	for held := range l.heldLocked(position) {
+		return held.first == position
+	}
+	return false
 }

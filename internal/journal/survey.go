@@ -54,6 +54,9 @@ func (s *surveyed) survey(fs FileSystem) error {
 	if err := s.readHeader(); err != nil {
 		return err
 	}
+	if s.compacted { // only its frames tell which records it has
+		return s.read()
+	}
 	if ended, err := s.readEnd(); ended || err != nil {
 		return err
 	}
@@ -121,6 +124,9 @@ func (s *surveyed) readHeader() error {
 	if errors.Is(err, errHeader) {
 		return &DamageError{Path: s.path, First: s.first, Last: s.last, behind: segmentHeaderBytes}
 	}
+	if err == nil && binary.LittleEndian.Uint32(b[12:]) == compactedVersion {
+		s.compacted, s.newest = true, false
+	}
 	return err
 }
 
@@ -129,7 +135,7 @@ func (s *surveyed) read() error {
 	for again := false; ; again = true {
 		before := s.bytes
 		err := s.scan()
-		if err == nil && !s.newest && (s.group == 0 || s.told < s.last) {
+		if err == nil && !s.newest && (s.group == 0 || s.told < s.last || s.compacted && s.bytes < compactedBytesMin) {
 			return &DamageError{Path: s.path, Offset: s.bytes, First: s.last + 1, Last: endless}
 		}
 		if !errors.Is(err, errInvalid) {
@@ -156,7 +162,10 @@ func (s *surveyed) scan() error {
 		for len(b) > 0 {
 			h := decodeFrameHeader(b)
 			_, body, rest := cutFrame(b)
-			if h.first != s.last+1 {
+			if h.kind == compactedFrame && len(body) >= 8 {
+				s.compacted, s.newest, s.serial = true, false, binary.LittleEndian.Uint64(body)
+			}
+			if h.first <= s.last || h.first > s.last+1 && !s.compacted {
 				return errInvalid
 			}
 			if s.visit != nil {
@@ -201,7 +210,7 @@ func (s *surveyed) find(synced uint64) (h frameHeader, offset int64, err error) 
 			return h, 0, err
 		}
 		for i := 0; i+frameHeaderBytes <= n; i++ {
-			if first := binary.LittleEndian.Uint64(b[i+16:]); first <= s.last || first-s.last > uint64(s.size) {
+			if first := binary.LittleEndian.Uint64(b[i+16:]); first <= s.last || !s.compacted && first-s.last > uint64(s.size) {
 				continue // this check alone rules out most offsets
 			}
 			h := decodeFrameHeader(b[i:])

@@ -1,7 +1,9 @@
 package journal
 
 import (
+	"iter"
 	"maps"
+	"math/bits"
 	"sync"
 )
 
@@ -25,9 +27,12 @@ func (t *Tally) Settle(count int, at func(i int) uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range count {
-		position := at(i)
-		t.chunkLocked(position)[position%chunkPositions/64] |= 1 << (position % 64)
+		t.noteLocked(at(i))
 	}
+}
+
+func (t *Tally) noteLocked(position uint64) {
+	t.chunkLocked(position)[position%chunkPositions/64] |= 1 << (position % 64)
 }
 
 func (t *Tally) chunkLocked(position uint64) *tallyChunk {
@@ -49,6 +54,10 @@ func (t *Tally) chunkLocked(position uint64) *tallyChunk {
 func (t *Tally) Has(position uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	return t.hasLocked(position)
+}
+
+func (t *Tally) hasLocked(position uint64) bool {
 	chunk := t.chunks[position/chunkPositions]
 	return chunk != nil && chunk[position%chunkPositions/64]&(1<<(position%64)) != 0
 }
@@ -83,6 +92,46 @@ func (t *Tally) Forget(before uint64) {
 	}
 }
 
+// count returns the number of noted outcomes in a span.
+func (t *Tally) count(in span) (count uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.wordsLocked(in, func(word *uint64, mask uint64) { count += uint64(bits.OnesCount64(*word & mask)) })
+	return count
+}
+
+// retain forgets the outcomes in a span, except those in runs.
+func (t *Tally) retain(in span, runs []span) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var noted []uint64
+	for _, run := range runs {
+		for position := run.first; position <= run.last; position++ {
+			if t.hasLocked(position) {
+				noted = append(noted, position)
+			}
+		}
+	}
+	t.wordsLocked(in, func(word *uint64, mask uint64) { *word &^= mask })
+	maps.DeleteFunc(t.chunks, func(_ uint64, chunk *tallyChunk) bool { return *chunk == tallyChunk{} })
+	t.last = nil
+	for _, position := range noted {
+		t.noteLocked(position)
+	}
+}
+
+// wordsLocked calls visit for each word of the chunks that has positions of a span, with the bits of these positions.
+func (t *Tally) wordsLocked(in span, visit func(word *uint64, mask uint64)) {
+	for at, chunk := range t.chunks {
+		end := min(in.last+1, (at+1)*chunkPositions)
+		for position := max(in.first, at*chunkPositions); position < end; {
+			n := min(64-position%64, end-position)
+			visit(&chunk[position%chunkPositions/64], ^uint64(0)>>(64-n)<<(position%64))
+			position += n
+		}
+	}
+}
+
 // Tally returns the log's tally.
 func (l *Log) Tally() *Tally { return &l.tally }
 
@@ -95,13 +144,13 @@ func (l *Log) settled(before uint64) uint64 {
 		return before
 	}
 	l.mu.claimed = max(l.mu.claimed, before)
-	for _, held := range l.spansLocked() {
-		if held.last >= l.mu.proven && held.first < before {
-			end := min(held.last+1, before)
-			l.mu.proven = l.tally.Through(max(held.first, l.mu.proven), end)
-			if l.mu.proven < end {
-				return l.mu.proven
-			}
+	for held := range l.heldLocked(l.mu.proven) {
+		if held.first >= before {
+			break
+		}
+		end := min(held.last+1, before)
+		if l.mu.proven = l.tally.Through(held.first, end); l.mu.proven < end {
+			return l.mu.proven
 		}
 	}
 	l.mu.proven = before
@@ -109,16 +158,32 @@ func (l *Log) settled(before uint64) uint64 {
 	return before
 }
 
-// span is a range of positions with records. It includes both ends.
-type span struct{ first, last uint64 }
-
-// spansLocked returns the spans of the log's records, on the disk and then in memory.
-func (l *Log) spansLocked() []span {
-	var all []span
-	for _, s := range l.mu.segments {
-		all = append(all, span{s.first, min(s.last, l.mu.synced)})
+// heldLocked returns the positions of the log's records from a position on, on the disk and then in memory.
+func (l *Log) heldLocked(from uint64) iter.Seq[span] {
+	return func(yield func(span) bool) {
+		for _, s := range l.mu.segments {
+			for run := range s.held(from) {
+				if !yield(run) {
+					return
+				}
+			}
+		}
+		if first := max(l.mu.synced+1, from); first < l.mu.next {
+			yield(span{first, l.mu.next - 1})
+		}
 	}
-	return append(all, span{l.mu.synced + 1, l.mu.next - 1})
+}
+
+// OldestWaiting returns the position of the first record without an outcome.
+func (l *Log) OldestWaiting() (position uint64, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for held := range l.heldLocked(l.mu.proven) {
+		if position := l.tally.Through(held.first, held.last+1); position <= held.last {
+			return position, true
+		}
+	}
+	return 0, false
 }
 
 // MissingMax bounds the number of positions that Missing returns.
@@ -134,9 +199,12 @@ func (l *Log) Missing() (positions []uint64) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, held := range l.spansLocked() {
+	for held := range l.heldLocked(l.mu.proven) {
+		if held.first >= l.mu.claimed {
+			break
+		}
 		end := min(held.last+1, l.mu.claimed)
-		for at := max(held.first, l.mu.proven); at < end && len(positions) < MissingMax; at++ {
+		for at := held.first; at < end && len(positions) < MissingMax; at++ {
 			if at = l.tally.Through(at, end); at < end {
 				positions = append(positions, at)
 			}

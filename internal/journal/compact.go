@@ -1,0 +1,230 @@
+package journal
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+)
+
+// A record that waits must not hold the space of the finished records around it and after it. So a segment that Save cannot
+// remove is compacted: replaced by one that has only its unfinished records, under their positions. Small compacted segments are
+// joined with the next one. A compacted segment covers all positions of those that it replaces, even if it has no record left, so
+// that a missing file can be noticed (see inventory).
+
+const (
+	// compactAfter is how long the oldest segment must have stayed before any is compacted. Usually Save removes it sooner,
+	// which needs no reading.
+	compactAfter = 2 * time.Second
+	// stalledAfter is how long a segment must have got no outcome to count as stalled.
+	stalledAfter = time.Second
+	// examinePauseMax limits the pause after a segment was read in vain.
+	examinePauseMax = 16 * time.Second
+)
+
+// Finished reports whether saved marks count the record at a position as finished.
+type Finished func(position uint64, r *Record) bool
+
+// compactor is the state of Compact. Who holds Log.compacting owns it, and the field watch of the segments.
+type compactor struct {
+	oldest uint64    // first position of the oldest segment
+	since  time.Time // when that was first seen with a later segment
+}
+
+// watch is what Compact has seen of a segment.
+type watch struct {
+	settled  uint64 // number of records in the Tally, unchanged from since on
+	since    time.Time
+	finished uint64 // number of records that could have been dropped when it was last read
+	pause    time.Duration
+	again    time.Time
+}
+
+// Compact drops records that are in the Tally and that the saved marks count as finished, from segments that other records keep
+// Save from removing. It is called about once a second, and calls saved only if it has to read a segment. It reports whether it
+// made room.
+func (l *Log) Compact(saved func(marks []byte) (Finished, error)) (freed bool, err error) {
+	l.compacting <- struct{}{}
+	defer func() { <-l.compacting }()
+	var finished Finished
+	for _, s := range l.due() {
+		if finished == nil {
+			if finished, err = saved(l.Marks()); err != nil {
+				return false, err
+			}
+		}
+		proven := l.proven()
+		done, failure := l.compact(s, false, func(position uint64, r *Record) bool {
+			return (position < proven || l.tally.Has(position)) && finished(position, r)
+		})
+		if freed, err = freed || done, cmp.Or(err, failure); !done {
+			s.watch.pause = min(max(2*s.watch.pause, stalledAfter/2), examinePauseMax)
+			s.watch.again = time.Now().Add(s.watch.pause)
+		}
+	}
+	if errors.Is(err, ErrClosed) {
+		return freed, nil
+	}
+	return freed, err
+}
+
+// Drop drops the records of earlier processes for which drop returns true, whatever their outcome. The saved marks must not need
+// them.
+func (l *Log) Drop(drop Finished) error {
+	l.compacting <- struct{}{}
+	defer func() { <-l.compacting }()
+	l.mu.Lock()
+	segments, begun := slices.Clone(l.mu.segments), l.mu.begun
+	l.mu.Unlock()
+	if !begun {
+		return errors.New("journal: no new segment could be begun: free some space on its disk")
+	}
+	for _, s := range segments[:len(segments)-1] {
+		if _, err := l.compact(s, true, drop); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Log) proven() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.proven
+}
+
+// due returns the segments that are worth reading. If only the newest one has room to gain, it has the writer begin another.
+func (l *Log) due() (due []*segment) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now, c, segments := time.Now(), &l.compactor, l.mu.segments
+	if len(segments) == 1 || segments[0].first != c.oldest {
+		c.oldest, c.since = segments[0].first, now
+	}
+	if l.mu.closing || now.Sub(c.since) < compactAfter {
+		return nil
+	}
+	overtaken := l.settledInLocked(segments[len(segments)-1]) > 0
+	if overtaken && (l.mu.full || NoRoom(l.mu.trouble)) {
+		l.mu.crowded = true
+		l.wakeWriter()
+	}
+	l.mu.full = false
+	for _, s := range slices.Backward(segments[:len(segments)-1]) {
+		w, settled := &s.watch, l.settledInLocked(s)
+		if settled != w.settled {
+			w.settled, w.since = settled, now
+		}
+		// A segment whose records are being sent would be rewritten again and again.
+		resting := settled == s.count(0) || overtaken && !s.compacted || now.Sub(w.since) >= stalledAfter
+		if empty := s.last < s.first && !s.compacted; (empty || resting && settled > w.finished) && !now.Before(w.again) {
+			due = append(due, s)
+		}
+		overtaken = overtaken || settled > 0
+	}
+	slices.Reverse(due)
+	return due
+}
+
+// settledInLocked returns the number of a segment's records that have an outcome.
+func (l *Log) settledInLocked(s *segment) uint64 {
+	return s.count(0) - s.count(l.mu.proven) + l.tally.count(span{max(s.first, l.mu.proven), s.last})
+}
+
+// compact replaces a segment by one without the records to drop. Unless always is set, it does so only if that frees a quarter of
+// the segment.
+func (l *Log) compact(s *segment, always bool, drop Finished) (done bool, err error) {
+	r := l.Reader(0)
+	defer r.Seek(0) // releases its block
+	rest, dropped, err := r.remainder(s, drop)
+	if err != nil {
+		return false, err
+	}
+	if always && dropped == 0 || !always && len(rest.runs) > 0 && rest.bytes > s.bytes-s.bytes/4 {
+		s.watch.finished = dropped
+		return false, nil
+	}
+	parts := l.joined(rest)
+	err = l.replace(r, parts)
+	if NoRoom(err) {
+		l.writing <- struct{}{} // otherwise a record could take the room that the reserve frees
+		defer func() { <-l.writing }()
+		l.removeSpare()
+		err = l.replace(r, parts)
+	}
+	if errors.Is(err, errRemoved) {
+		return false, nil
+	}
+	return err == nil, advise(err)
+}
+
+// remainder is what stays of a segment.
+type remainder struct {
+	of    *segment
+	runs  []span
+	bytes int64 // with the headers of frames
+}
+
+// remainder reads a segment, and returns its records that are not to be dropped and the number of the others.
+func (r *Reader) remainder(s *segment, drop Finished) (rest remainder, dropped uint64, err error) {
+	rest.of = s
+	var encoded []byte
+	err = r.each(slices.Collect(s.held(0)), func(position uint64, record *Record) error {
+		if drop(position, record) {
+			dropped++
+			return nil
+		}
+		runs := len(rest.runs)
+		rest.runs, encoded = extend(rest.runs, span{position, position}), appendRecord(encoded[:0], record)
+		rest.bytes += int64(len(encoded) + (len(rest.runs)-runs)*frameHeaderBytes)
+		return nil
+	})
+	if errors.Is(err, errRemoved) {
+		err = nil // replace finds that too
+	}
+	return rest, dropped, err
+}
+
+// errRemoved means that Save removed a segment while it was being compacted.
+var errRemoved = errors.New("the segment was removed")
+
+// each calls visit for the records in runs, which are stored and in order.
+func (r *Reader) each(runs []span, visit func(uint64, *Record) error) error {
+	if len(runs) > 0 {
+		r.Seek(runs[0].first)
+	}
+	for _, run := range runs {
+		for want := run.first; want <= run.last; {
+			record, position, ok, err := r.TryNext()
+			switch {
+			case err != nil:
+				return err
+			case !ok || position > want:
+				return errRemoved
+			case position == want:
+				if err := visit(position, record); err != nil {
+					return err
+				}
+				want++
+			}
+		}
+	}
+	return nil
+}
+
+// joined returns a remainder, preceded by the compacted segments before it that are not much larger. So the number of files
+// grows with the logarithm of the waiting bytes, and so does the number of times that a record is copied.
+func (l *Log) joined(rest remainder) []remainder {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	parts, bytes, most := []remainder{rest}, rest.bytes, l.options.SegmentBytes
+	for i := slices.Index(l.mu.segments, rest.of) - 1; i >= 0; i-- {
+		s := l.mu.segments[i]
+		if small := max(most/64, 2*compactedBytesMin); !s.compacted || s.bytes > small && (s.bytes > 2*bytes || s.bytes+bytes > most) {
+			break
+		}
+		parts, bytes = append(parts, remainder{of: s, runs: s.runs}), bytes+s.bytes
+	}
+	slices.Reverse(parts)
+	return parts
+}
