@@ -323,6 +323,11 @@ func (r *Reader) Half() uint64 {
 	return r.last
 }
 
+// Appended reports whether the record with this tag was completed after the follower first reached the end of the log. It is
+// never true for a record that was complete when the follower was created, nor without a follower. Once it is true, it is
+// true for all later records. It may be false for the first records that were appended. Only the caller of Next may call it.
+func (r *Reader) Appended(tag uint64) bool { return r.lines.Appended(tag) }
+
 // Count returns the number of records and pieces of bad input that Next has returned.
 func (r *Reader) Count() uint64 { return r.count }
 

@@ -31,15 +31,19 @@ type source struct {
 	content text.ContentConfig
 	done    *atomic.Int64 // bytes read from all sources, before decompression
 	seen    func(p []byte)
+	follow  *tail.Follower // or nil
 
-	file io.ReadCloser // nil unless open
-	text *text.Content // of file
+	appended bool // the last Read returned only text that came after the follower had caught up
+
+	file    io.ReadCloser // nil unless open
+	counted *counted      // of file
+	text    *text.Content // of counted
 }
 
 // newSource checks that the file can be read. It returns the source and its size, or -1 if the size is unknown.
 func newSource(name string, stdin io.Reader, config text.ContentConfig, follow *tail.Follower) (*source, int64, error) {
 	if follow != nil {
-		return &source{name: name, open: follow.Open, content: config}, -1, nil
+		return &source{name: name, open: follow.Open, content: config, follow: follow}, -1, nil
 	}
 	if name == stdinName {
 		open := func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil }
@@ -69,16 +73,24 @@ func newSource(name string, stdin io.Reader, config text.ContentConfig, follow *
 
 // Read reads the source's text. It opens the source if necessary.
 func (s *source) Read(p []byte) (int, error) {
-	if s.file == nil {
+	begins := s.file == nil
+	if begins {
 		file, err := s.open()
 		if err != nil {
 			return 0, err
 		}
 		s.file = file
-		s.text = text.NewContent(&counted{from: file, done: s.done, seen: s.seen}, s.content)
+		s.counted = &counted{from: file, done: s.done, seen: s.seen, follow: s.follow}
+		s.text = text.NewContent(s.counted, s.content)
 	}
-	return s.text.Read(p)
+	n, err := s.text.Read(p)
+	// Content holds back the beginning of a file until it knows its kind, so its first Read may return old and new lines.
+	s.appended = s.follow != nil && s.follow.CaughtUp() && !(begins && s.counted.old)
+	return n, err
 }
+
+// Appended implements the optional method of a text.Source.
+func (s *source) Appended() bool { return s.appended }
 
 // Odd implements the optional method of a text.Source.
 func (s *source) Odd() bool { return s.text != nil && s.text.Odd() }
@@ -99,12 +111,16 @@ type counted struct {
 	from io.Reader
 	done *atomic.Int64
 	seen func(p []byte) // or nil
+
+	follow *tail.Follower // or nil
+	old    bool           // some bytes were read before the follower had caught up
 }
 
 // Read reads from the file.
 func (c *counted) Read(p []byte) (int, error) {
 	n, err := c.from.Read(p)
 	c.done.Add(int64(n))
+	c.old = c.old || n > 0 && c.follow != nil && !c.follow.CaughtUp()
 	if c.seen != nil && (n > 0 || errors.Is(err, io.EOF)) {
 		c.seen(p[:n])
 	}

@@ -131,6 +131,7 @@ func (r *reader) left() bool {
 	next, ok := r.successor(r.identity)
 	if !ok {
 		r.quiet = time.Time{}
+		r.noSuccessor()
 		return false
 	}
 	first := r.quiet.IsZero()

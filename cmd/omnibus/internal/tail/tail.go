@@ -123,6 +123,7 @@ type Follower struct {
 	unsure                  error                                    // why the last search may have missed a file
 	readDir                 func(name string) ([]os.DirEntry, error) // os.ReadDir, except in tests
 	toldNULs                bool
+	caughtUp                bool
 
 	closed chan struct{}
 	close  sync.Once
@@ -322,6 +323,8 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 		if len(f.next) == 0 {
 			if next, ok := f.successor(*f.last); ok {
 				f.next = []found{next}
+			} else {
+				f.noSuccessor()
 			}
 		}
 		if len(f.next) > 0 && !f.isPacking() {
@@ -387,13 +390,14 @@ func (f *Follower) wait() bool {
 
 // trouble is an error that may be temporary.
 type trouble struct {
+	err   error
 	since time.Time // zero for none
 	told  bool
 }
 
 // note reports an error once, when it has lasted for patience. It also reports the end of a reported error.
 func (f *Follower) note(t *trouble, err error) {
-	switch {
+	switch t.err = err; {
 	case err == nil:
 		if t.told {
 			f.Tell(fmt.Sprintf("%s can be read again", f.Path))

@@ -19,7 +19,8 @@ type Source struct {
 	Name string
 	// Reader is read to its end, and then closed if it is an io.Closer. If the sources are repeated, it is read again after
 	// that and must start from the beginning. If it has a method Odd() bool, that method is called after each Read. It
-	// reports whether the Read found something that Reader.Odd should report.
+	// reports whether the Read found something that Reader.Odd should report. A method Appended() bool is called in the
+	// same way, for Reader.Appended.
 	Reader io.Reader
 }
 
@@ -89,17 +90,18 @@ type Reader struct {
 	pump   *pump
 
 	// These fields are owned by the caller of Next.
-	chunk   chunk
-	at      int    // index of the first byte of chunk that was not returned
-	begun   bool   // an unfinished line has begun
-	tooLong bool   // the unfinished line is too long
-	carry   []byte // the unfinished line; if it is too long, only its end, which may be the beginning of a delimiter
-	seq     uint64
-	first   uint64   // Seq of this source's first line
-	ended   int      // number of finished sources
-	half    uint64   // Seq of the last line without a delimiter
-	text    lineEnds // state for Config.CR
-	odd     bool     // a source reported something odd since the last call of Calm
+	chunk    chunk
+	at       int    // index of the first byte of chunk that was not returned
+	begun    bool   // an unfinished line has begun
+	tooLong  bool   // the unfinished line is too long
+	carry    []byte // the unfinished line; if it is too long, only its end, which may be the beginning of a delimiter
+	seq      uint64
+	first    uint64   // Seq of this source's first line
+	ended    int      // number of finished sources
+	half     uint64   // Seq of the last line without a delimiter
+	text     lineEnds // state for Config.CR
+	odd      bool     // a source reported something odd since the last call of Calm
+	appended uint64   // Seq of the first line that ends in appended text; 0 before there is such text
 
 	mu struct {
 		sync.Mutex
@@ -315,6 +317,9 @@ func (r *Reader) refill(ctx context.Context) error {
 		}
 		r.chunk, r.at, r.odd = next, 0, r.odd || next.odd
 		r.text.newline, r.text.cr = -1, -1
+		if next.appended && r.appended == 0 {
+			r.appended = r.seq + 1
+		}
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -350,6 +355,9 @@ func (r *Reader) Ahead() []byte { return r.chunk.bytes[r.at:] }
 // Odd reports whether a source found something odd in this line or in a later one. AtHand yields no lines while Odd returns
 // true.
 func (r *Reader) Odd() bool { return r.odd }
+
+// Appended reports whether line seq ends in text that its source reported as appended, or follows such a line.
+func (r *Reader) Appended(seq uint64) bool { return r.appended > 0 && seq >= r.appended }
 
 // Calm resets Odd.
 func (r *Reader) Calm() { r.odd = false }

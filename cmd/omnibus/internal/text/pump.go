@@ -16,12 +16,13 @@ const (
 
 // chunk is a piece of one source.
 type chunk struct {
-	bytes  []byte // has a capacity of chunkBytes; empty only if end is set
-	source int
-	end    bool  // the source has ended
-	err    error // the error that ended the source, if any
-	odd    bool  // the source found something odd in this chunk
-	broken any   // the panic of a source, to be raised again in the reading goroutine
+	bytes    []byte // has a capacity of chunkBytes; empty only if end is set
+	source   int
+	end      bool  // the source has ended
+	err      error // the error that ended the source, if any
+	odd      bool  // the source found something odd in this chunk
+	appended bool  // the chunk has only text that was appended while the source was being read
+	broken   any   // the panic of a source, to be raised again in the reading goroutine
 }
 
 // pump reads ahead in its own goroutine.
@@ -93,6 +94,9 @@ func (p *pump) read(i int, buffer []byte) (c chunk) {
 	c = chunk{bytes: buffer[:n], source: i}
 	if source, ok := reader.(interface{ Odd() bool }); ok {
 		c.odd = source.Odd()
+	}
+	if source, ok := reader.(interface{ Appended() bool }); ok {
+		c.appended = source.Appended()
 	}
 	if err == nil {
 		return c
