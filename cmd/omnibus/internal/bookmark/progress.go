@@ -72,7 +72,7 @@ func (f *File) noteRead(file int, p []byte) (begins bool) {
 	}
 	in := &f.mu.read[len(f.mu.read)-1]
 	if in.Bytes == 0 {
-		in.Since, in.Led, begins = f.follower.Since(), f.follower.Led(), len(f.mu.read) > 1
+		in.Hints, begins = f.follower.Hints(), len(f.mu.read) > 1
 	}
 	in.Sum = f.follower.Sum() // it also covers skipped NULs
 	return begins

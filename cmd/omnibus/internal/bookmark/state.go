@@ -76,7 +76,7 @@ func (f *File) write() error {
 		if in := &f.state.Inputs[i]; read.Bytes >= in.Bytes {
 			in.Sum, in.End = read.Sum, max(in.End, read.End)
 			if !read.Since.IsZero() {
-				in.Since, in.Led = read.Since, read.Led
+				in.Hints = read.Hints
 			}
 		}
 	}

@@ -6,8 +6,17 @@ import (
 	"sync"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
+
+// following returns the settings for following the file.
+func (j *job) following(ctx context.Context, tell func(string)) *bookmark.Following {
+	return &bookmark.Following{
+		Again: j.again(), NULs: j.Input.NULs(), Olddir: j.Olddir, Tell: tell,
+		Interrupted: func() error { return context.Cause(ctx) },
+	}
+}
 
 // lookEvery is how often look checks which file the followed path names.
 const lookEvery = time.Second

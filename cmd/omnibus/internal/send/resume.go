@@ -116,7 +116,7 @@ func (j *job) openBookmark(ctx context.Context) (*bookmark.File, error) {
 	work := bookmark.Work{Topic: j.Topic, Files: j.Files, Options: j.shape, Delimiter: j.Input.Delimiter, OwnTimestamps: stamped || j.Input.Format != "lines"}
 	tell := func(text string) { fmt.Fprintf(j.factory.IO.Err, "omnibus: %s\n", text) }
 	if j.Follow {
-		work.Follow = &bookmark.Following{Again: j.again(), NULs: j.Input.NULs(), Olddir: j.Olddir, Tell: tell}
+		work.Follow = j.following(ctx, tell)
 	}
 	mark, err := bookmark.Open(ctx, j.Resume, work)
 	if !j.Follow || !errors.Is(err, fs.ErrNotExist) { // ErrNotExist also means that no rotated file has unsent lines

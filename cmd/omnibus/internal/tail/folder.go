@@ -32,9 +32,8 @@ func (f *Follower) identify(at found) (part Part, err error) {
 	if err != nil {
 		return part, err
 	}
-	part.Since = info.ModTime()
+	part.Hints = f.hints(&identity{info: info, target: cmp.Or(at.target, f.linkTarget()), born: bornOpen(file)})
 	part.Sum, _, err = headOf(textOf(file, at.name))
-	part.Led = f.relative(cmp.Or(at.target, f.linkTarget()))
 	if part.Bytes == 0 { // an empty file is identified by a time after the last change of all other files
 		for _, at := range f.rotated() {
 			part.Since = latest(part.Since, at.info.ModTime())
@@ -53,19 +52,21 @@ func latest(a, b time.Time) time.Time {
 
 var errNone = errors.New("there is no such file")
 
-// find finds the file that begins with the text read. It looks at the path, among the rotated files, and then among all
-// other files in the folder. Several files may begin with the same text, as tables do. Then it returns the oldest one that
-// changed after since. It never returns the file cut, which lost its text.
+// find finds the file that begins with the text read. It looks at the path, among the rotated files, and then among the
+// other files in the folder that may hold it. Several files may begin with the same text, as tables do. Then it returns the
+// one with the part's inode, or else the oldest one that changed after part.Since. It never returns the file cut, which lost its text.
 //
 // It returns ErrRotating if a rotation may have hidden the right file, which would then be taken for gone, or for another one
 // with the same text.
-func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
+func (f *Follower) find(part *Part, cut os.FileInfo) (found, error) {
+	sum, since := &part.Sum, part.Since
 	f.unsure = nil
 	newest, err := os.Stat(f.Path)
 	candidates := f.rotated()
 	incomplete := f.unsure == ErrRotating
+	log := found{name: f.Path, info: newest}
 	if err == nil {
-		candidates = append(candidates, found{name: f.Path, info: newest})
+		candidates = append(candidates, log)
 	}
 	changed := slices.DeleteFunc(slices.Clone(candidates), func(at found) bool {
 		return since.IsZero() || at.info.Size() == 0 || at.info.ModTime().Before(since)
@@ -73,7 +74,12 @@ func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, erro
 	slices.Reverse(candidates)
 	switch {
 	case sum.Bytes > 0:
-		candidates = slices.Concat(changed, candidates, f.beside(func(string) bool { return true }))
+		others := slices.DeleteFunc(f.beside(func(string) bool { return true }), func(at found) bool { return !f.isOwn(at) && !f.mayHold(at, log, part) })
+		candidates = slices.Concat(changed, candidates, others)
+		renamed := func(at found) bool { return !part.Born.IsZero() && part.is(at) && !os.SameFile(at.info, newest) }
+		if i := slices.IndexFunc(candidates, renamed); i > 0 {
+			candidates = slices.Insert(candidates, 0, candidates[i])
+		}
 	case err == nil:
 		candidates = append(changed, candidates[0])
 	default:
@@ -87,17 +93,21 @@ func (f *Follower) find(sum *Sum, since time.Time, cut os.FileInfo) (found, erro
 			if cut == nil {
 				at = f.original(at, newest)
 			}
+			at.guessed = f.isGuess(at, part, candidates)
 			return at, nil
 		}
-		if f.isOwn(at) && at.moved() {
+		if (f.isOwn(at) || part.is(at)) && at.moved() {
 			return found{}, ErrRotating
 		}
 	}
 	if incomplete {
 		return found{}, ErrRotating
 	}
-	if sum.Bytes > 0 && f.findOlddir(sum, func(at found) bool { return at.begins(sum) }) {
-		return f.find(sum, since, cut)
+	if sum.Bytes > 0 && f.findOlddir(func(at found) bool { return at.begins(sum) }) {
+		return f.find(part, cut)
+	}
+	if f.unsure == ErrRotating {
+		return found{}, ErrRotating
 	}
 	for _, at := range candidates { // it may be one that this user cannot read
 		if !f.isOwn(at) {
@@ -193,8 +203,13 @@ func (f *Follower) following(of identity) []found {
 	if f.isBeingCopied(of) {
 		return nil
 	}
-	if f.findOlddir(of.sum, func(at found) bool { return isFile(at, of.info, of.born) || at.isCopy(of) }) {
-		return f.following(of)
+	if f.sought != of.sum {
+		if f.findOlddir(func(at found) bool { return isFile(at, of.info, of.born) || at.isCopy(of) }) {
+			return f.following(of)
+		}
+		if f.unsure == nil {
+			f.sought = of.sum
+		}
 	}
 	return slices.DeleteFunc(list, func(at found) bool { return !at.info.ModTime().After(of.info.ModTime()) })
 }

@@ -63,7 +63,7 @@ func (f *Follower) absolute(name string) string {
 
 // findPart finds the file that an earlier process read, whatever its name is now.
 func (f *Follower) findPart(part *Part) (found, error) {
-	at, err := f.findTarget(f.absolute(part.Led), &part.Sum, part.Since, nil)
+	at, err := f.findTarget(f.absolute(part.Led), part, nil)
 	if err == nil && part.Led == "" && at.name != f.Path && f.isLink() && !f.isRotated(filepath.Base(at.name)) {
 		at.target = uncompressed(at.name) // the bookmark is from an older version, without Led
 	}
@@ -72,19 +72,19 @@ func (f *Follower) findPart(part *Part) (found, error) {
 
 // findTarget finds a file that was read through the link when its target was this one. It looks at that target first, and
 // then calls find.
-func (f *Follower) findTarget(target string, sum *Sum, since time.Time, cut os.FileInfo) (found, error) {
+func (f *Follower) findTarget(target string, part *Part, cut os.FileInfo) (found, error) {
 	if target != "" && target != f.linkTarget() {
 		there := newFollower(Config{Path: target, Olddir: f.Olddir})
-		at, err := there.findUnmoved(sum)
+		at, err := there.findUnmoved(&part.Sum)
 		if err != nil {
-			at, err = there.find(sum, since, cut)
+			at, err = there.find(part, cut)
 		}
 		if err == nil || err == ErrRotating {
 			at.target = target
 			return at, err
 		}
 	}
-	return f.find(sum, since, cut)
+	return f.find(part, cut)
 }
 
 // findUnmoved finds the file at the path, which may have been compressed. It fails if an older file has the same name with

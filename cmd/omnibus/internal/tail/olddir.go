@@ -37,20 +37,26 @@ func (f *Follower) folders() map[string][]string {
 	return kinds
 }
 
-// findOlddir finds the folders with rotated files by searching for a file that was read. It searches only once for each
-// file.
-func (f *Follower) findOlddir(read *Sum, is func(found) bool) bool {
-	if f.Olddir != "" || f.oldKind != "" || f.sought == read {
+// findOlddir finds the folders with rotated files by searching for a file that was read. If a rotation may have hidden that
+// file, it sets f.unsure to ErrRotating. Errors of other folders are ignored.
+func (f *Follower) findOlddir(is func(found) bool) bool {
+	if f.Olddir != "" || f.oldKind != "" {
 		return false
 	}
-	f.sought = read
+	unsure := f.unsure
 	for kind, folders := range f.folders() {
 		for _, folder := range folders {
-			if slices.ContainsFunc(f.rotatedIn(folder), is) {
-				f.oldKind = kind
+			f.unsure = nil
+			list := f.rotatedIn(folder)
+			if slices.ContainsFunc(list, is) {
+				f.oldKind, f.unsure = kind, unsure
 				return true
+			}
+			if f.unsure == ErrRotating || slices.ContainsFunc(list, func(at found) bool { return at.moved() }) {
+				unsure = ErrRotating
 			}
 		}
 	}
+	f.unsure = unsure
 	return false
 }

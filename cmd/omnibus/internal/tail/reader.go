@@ -175,7 +175,7 @@ func (r *reader) replacedBy(next found) bool {
 	if !r.plain || next.name != r.Path || r.target != r.linkTarget() || next.info.Size() < r.sum.Bytes || !next.begins(r.sum) {
 		return false
 	}
-	at, err := r.find(r.sum, r.info.ModTime(), nil)
+	at, err := r.find(&Part{Sum: *r.sum, Hints: Hints{Since: r.info.ModTime()}}, nil)
 	if err == ErrRotating {
 		return true
 	}
@@ -194,8 +194,10 @@ func (r *reader) goOnInCopy() error {
 	if sum.Bytes < r.known.Bytes {
 		sum = &r.known
 	}
-	switch at, err := r.findTarget(r.target, sum, r.info.ModTime(), r.info); {
+	part := &Part{Sum: *sum, Hints: r.hints(&r.identity)}
+	switch at, err := r.findTarget(r.target, part, r.info); {
 	case err == nil && r.goOnIn(at) == nil:
+		r.tellGuess(at, part)
 		return nil
 	case err == ErrRotating || err == nil && at.moved():
 		return ErrRotating

@@ -15,7 +15,7 @@
 //     wrote are not text.
 //  3. Files are ordered by the number or time that a rotation adds to the name: app.log.2 before app.log.1, and
 //     app-2026-01-31.log before app-2026-02-01.log. If a logger counts in another way, the modification times show it.
-//     Files with other names are only used to find a renamed file.
+//     A file with another name is read only if it is the renamed log or may be its copy. A guess is reported.
 //  4. Targets that a link had while no process followed it are found by their dates, between those of the last file and the
 //     present target. They are read if their dates agree with their modification times. Otherwise they are reported to the
 //     user.
@@ -64,19 +64,29 @@ type Config struct {
 	Olddir string
 	// Tell is called with messages for the user.
 	Tell func(string)
+	// Interrupted, if not nil, is called while Follow or FollowWithout waits. If it returns an error, they return it.
+	Interrupted func() error
 }
 
 // Part is a file that an earlier process read, at least in part. Package bookmark stores it as JSON.
 type Part struct {
 	Sum
-	// Since is the file's modification time at the last read, or zero. Files with an earlier time cannot be this file.
-	Since time.Time `json:"since,omitzero"`
+	Hints
 	// End is the position at which the process continued with the next file. It is 0 if it had not done so.
 	End int64 `json:"end"`
 	// Done reports whether the file is finished. It is then needed only to find the next one.
 	Done bool `json:"-"`
+}
+
+// Hints help to find a file again.
+type Hints struct {
+	// Since is the file's modification time at the first read, or zero. Files with an earlier time cannot be this file.
+	Since time.Time `json:"since,omitzero"`
 	// Led is the file to which the path was a link, relative to the path's folder. It is empty if the path was not a link.
 	Led string `json:"led,omitempty"`
+	// Inode and Born are the file's inode number and creation time. They are zero if unknown.
+	Inode uint64    `json:"inode,omitempty"`
+	Born  time.Time `json:"born,omitzero"`
 }
 
 // GoneError is returned for a file that disappeared before it was read to its end.
@@ -88,6 +98,8 @@ type GoneError struct {
 	// Sealed is a file in the same folder that may be the missing one, but has an unsupported compression. It is empty if
 	// there is none.
 	Sealed string
+	// Alike is a file in the same folder that begins with the same text, but may be another log. It is empty if there is none.
+	Alike string
 }
 
 // Error returns a message with the file and the position.
@@ -95,6 +107,10 @@ func (e *GoneError) Error() string {
 	if e.Sealed != "" {
 		return fmt.Sprintf("what %s had is in none of the files beside it that omnibus can read: what came behind its byte %d may be in %s: "+
 			"decompress that, and start again", e.Path, e.From, e.Sealed)
+	}
+	if e.Alike != "" {
+		return fmt.Sprintf("the file that was read as %s is gone, and its lines after byte %d may be missing: %s begins with the same text, "+
+			"but may be another log: if it is that file, rename it so that its name begins with %q, and start again", e.Path, e.From, e.Alike, filepath.Base(e.Path)+".")
 	}
 	return fmt.Sprintf("what %s had is in none of the files beside it any more: what came behind its byte %d may be missing", e.Path, e.From)
 }
@@ -108,7 +124,7 @@ type Follower struct {
 	Config
 	resolved string // the path without symbolic links, when it last existed
 	oldKind  string // kind of the subfolders with rotated files; empty for none
-	sought   *Sum   // the file for which findOlddir last searched
+	sought   *Sum   // the file for which following last searched in other folders
 
 	next []found   // files to open, in this order
 	last *identity // the file opened last
@@ -142,19 +158,23 @@ type identity struct {
 
 // found is a file that a search found.
 type found struct {
-	name   string
-	info   os.FileInfo
-	born   time.Time // of the file itself once it was read, whatever has its name by now
-	part   *Part     // what an earlier process read of it, or nil
-	target string    // as in identity, if the path is now a link to another file
-	passed []found   // skipped files before it
-	held   *reader   // its open reader, or nil
+	name    string
+	info    os.FileInfo
+	born    time.Time // of the file itself once it was read, whatever has its name by now
+	part    *Part     // what an earlier process read of it, or nil
+	target  string    // as in identity, if the path is now a link to another file
+	passed  []found   // skipped files before it
+	held    *reader   // its open reader, or nil
+	guessed bool      // it may be another file with the same text
 }
 
 func newFollower(config Config) *Follower {
 	config.Path = filepath.Clean(config.Path)
 	if len(config.Delimiter) == 0 {
 		config.Delimiter = []byte{'\n'}
+	}
+	if config.Interrupted == nil {
+		config.Interrupted = func() error { return nil }
 	}
 	return &Follower{Config: config, readDir: os.ReadDir, closed: make(chan struct{})}
 }
@@ -178,7 +198,10 @@ func (f *Follower) resume(parts []Part) error {
 	for i := range parts {
 		part := &parts[i]
 		at, err := f.search(part)
+		f.tellGuess(at, part)
 		switch {
+		case err != nil && f.Interrupted() != nil:
+			return f.Interrupted()
 		case err == ErrRotating:
 			return fmt.Errorf("%s: %w: start again", f.Path, err)
 		case errors.Is(err, fs.ErrPermission) && !part.Done:
@@ -186,7 +209,7 @@ func (f *Follower) resume(parts []Part) error {
 		case err != nil && (part.Done || part.Bytes == 0):
 			lost = part
 		case err != nil:
-			return &GoneError{f.Path, part.Bytes, i, f.sealedSince(part)}
+			return &GoneError{f.Path, part.Bytes, i, f.sealedSince(part), f.alike(part)}
 		case part.Done:
 			f.last = &identity{at.info, &part.Sum, cmp.Or(at.target, f.linkTarget()), at.born, new(archive)}
 		default:
@@ -210,7 +233,7 @@ func (f *Follower) search(part *Part) (found, error) {
 		} else {
 			looks++
 		}
-		if err == nil || errors.Is(err, fs.ErrPermission) || looks == rotationLooks || disturbed == disturbedLooks {
+		if err == nil || errors.Is(err, fs.ErrPermission) || looks == rotationLooks || disturbed == disturbedLooks || f.Interrupted() != nil {
 			return at, err
 		}
 	}
@@ -243,6 +266,9 @@ func (f *Follower) begin(lost *Part) error {
 	f.last = &identity{lostFile{since: lost.Since}, &lost.Sum, f.absolute(lost.Led), time.Time{}, new(archive)}
 	next, ok := f.successor(*f.last)
 	for since := time.Now(); f.unsure != nil; next, ok = f.successor(*f.last) {
+		if err := f.Interrupted(); err != nil {
+			return err
+		}
 		if f.unsure != errPacking && time.Since(since) >= patience || !f.wait() {
 			return fmt.Errorf("the file that follows in %s is not known: %w", filepath.Dir(f.Path), f.unsure)
 		}
@@ -265,14 +291,15 @@ func (l lostFile) ModTime() time.Time { return l.since }
 // Next returns the name of the file that will be opened first.
 func (f *Follower) Next() string { return f.next[0].name }
 
-// Since returns Part.Since of the file that was opened last. Only the reading goroutine may call Since, Sum and Led.
-func (f *Follower) Since() time.Time { return f.last.info.ModTime() }
+// Hints returns Part.Hints of the file that was opened last. Only the reading goroutine may call Hints and Sum.
+func (f *Follower) Hints() Hints { return f.hints(f.last) }
+
+func (f *Follower) hints(of *identity) Hints {
+	return Hints{Since: of.info.ModTime(), Led: f.relative(of.target), Inode: inode(of.info), Born: of.born}
+}
 
 // Sum returns Part.Sum of the file that was opened last.
 func (f *Follower) Sum() Sum { return *f.last.sum }
-
-// Led returns Part.Led of the file that was opened last.
-func (f *Follower) Led() string { return f.relative(f.last.target) }
 
 // Await waits until a file exists at the path. The folder must exist.
 func Await(ctx context.Context, path string, tell func(string)) error {

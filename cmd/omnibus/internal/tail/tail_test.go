@@ -155,7 +155,7 @@ func (p *process) run() {
 			p.mu.Lock()
 			last := &p.parts[len(p.parts)-1]
 			if last.Bytes == 0 {
-				last.Since, last.Led = p.follower.Since(), p.follower.Led()
+				last.Hints = p.follower.Hints()
 			}
 			last.Sum = p.follower.Sum()
 			p.texts[len(p.texts)-1] += string(buffer[:n])
