@@ -32,7 +32,7 @@ func (f *Follower) identify(at found) (part Part, err error) {
 	if err != nil {
 		return part, err
 	}
-	part.Hints = f.hints(&identity{info: info, target: cmp.Or(at.target, f.linkTarget()), born: bornOpen(file)})
+	part.Hints = f.hints(&identity{info: info, target: cmp.Or(at.target, f.linkTarget()), born: bornOpen(file), since: info.ModTime()})
 	part.Sum, _, err = headOf(textOf(file, at.name))
 	if part.Bytes == 0 { // an empty file is identified by a time after the last change of all other files
 		for _, at := range f.rotated() {

@@ -124,9 +124,7 @@ func (s *sights) passed(next found) (unread []sight) {
 // tellPassed reports the files that should have been read before next: files that cannot be read here, and deleted files.
 func (f *Follower) tellPassed(next found) {
 	for _, at := range next.passed {
-		f.lose(Loss{File: at.name, Bytes: max(xzSize(at.name), 0), Why: "compressed in a way that is not read here"},
-			fmt.Sprintf("%s has lines that are not sent, since omnibus does not read what it is compressed with: decompress it, and send it in a "+
-				"run of its own, without --follow and --resume", at.name))
+		f.tellSealed(at)
 	}
 	unread := f.passed(next)
 	if len(unread) == 0 {
@@ -143,6 +141,12 @@ func (f *Follower) tellPassed(next found) {
 				"sent; what was read before ends with byte %d of the log before it", seen.name, seen.first.Format(time.RFC3339),
 				seen.last.Format(time.RFC3339), size, f.read()))
 	}
+}
+
+func (f *Follower) tellSealed(at found) {
+	f.lose(Loss{File: at.name, Bytes: max(xzSize(at.name), 0), Why: "compressed in a way that is not read here"},
+		fmt.Sprintf("%s has lines that are not sent, since omnibus does not read what it is compressed with: decompress it, and send it in a "+
+			"run of its own, without --follow and --resume", at.name))
 }
 
 // read returns the number of bytes read of the last file.

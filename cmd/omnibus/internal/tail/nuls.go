@@ -32,7 +32,8 @@ const (
 var (
 	// errCut is returned if the file no longer has the text that was read.
 	errCut = errors.New("the file was cut off")
-	// errUnsettled is returned for NULs before text that a program may still overwrite.
+	// errUnsettled is returned for NULs before text that a program may still overwrite, and while a rotation may hide a
+	// copy of the file.
 	errUnsettled = errors.New("the text is being written")
 )
 
@@ -112,6 +113,9 @@ func (r *reader) readOn() error {
 	if !r.whole() {
 		return errCut
 	}
+	if err := r.checkCopies(countNULs(free[:n]) < n); err != nil {
+		return err
+	}
 	b.rest, b.at = b.room[:had+n], b.at+int64(n)
 	if n == 0 {
 		return err
@@ -180,7 +184,9 @@ func (r *reader) passNULs() error {
 			}
 		}
 		if err := r.readOn(); err != nil {
-			b.blank = [2]os.FileInfo{b.blank[1], info}
+			if errors.Is(err, io.EOF) {
+				b.blank = [2]os.FileInfo{b.blank[1], info}
+			}
 			return err
 		}
 	}
@@ -188,8 +194,10 @@ func (r *reader) passNULs() error {
 		return errUnsettled
 	}
 	if !b.begun {
-		if run+1 == len(b.rest) && run+1 < bufferBytes && r.readOn() == errCut {
-			return errCut
+		if run+1 == len(b.rest) && run+1 < bufferBytes {
+			if err := r.readOn(); err == errCut || err == errUnsettled {
+				return err
+			}
 		}
 		run = b.begin(run, gone, r.NULs)
 	}

@@ -58,6 +58,9 @@ func (f *Follower) withoutOthers(folder []found) []found {
 // counter matches a number after a date. A number with two digits is part of the date.
 var counter = regexp.MustCompile(`[0-9].*[-._][0-9]$`)
 
+// dateMin is the smallest number in a name that is a date, and not a counter.
+const dateMin = 100_000
+
 // datedOrders is the number of orders that also apply to names without a counter.
 const datedOrders = 4
 
@@ -76,15 +79,15 @@ var orders = []func(numbers []int, down bool) []int{
 // lastDown is the order of log4j2 with fileIndex="min". The oldest file of each date has the highest number.
 func lastDown(numbers []int) []int {
 	last := len(numbers) - 1
-	if last < 1 || numbers[last] >= 100_000 {
+	if last < 1 || numbers[last] >= dateMin {
 		return numbers
 	}
 	return append(slices.Clone(numbers[:last]), -numbers[last])
 }
 
-// countDown is the order in which app.log.2 is older than app.log.1. A number of 100,000 or more is a date.
+// countDown is the order in which app.log.2 is older than app.log.1.
 func countDown(numbers []int, down bool) []int {
-	if down && len(numbers) == 1 && numbers[0] < 100_000 {
+	if down && len(numbers) == 1 && numbers[0] < dateMin {
 		return []int{-numbers[0]}
 	}
 	return numbers

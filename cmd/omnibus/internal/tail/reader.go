@@ -32,6 +32,8 @@ type reader struct {
 	cut   bool   // the file must be read again from its beginning
 	kept  []byte // the last text read
 	quiet time.Time
+
+	search copySearch
 }
 
 // open opens a file at its beginning.
@@ -55,10 +57,17 @@ func (f *Follower) open(at found) (*reader, error) {
 			return nil, errMoved
 		}
 	}
-	r := &reader{Follower: f, identity: identity{info, new(Sum), target, bornOpen(file), new(archive)}, file: file, plain: !compressed(at.name)}
+	r := &reader{Follower: f, identity: identity{info: info, sum: new(Sum), target: target, born: bornOpen(file), since: info.ModTime(), archive: new(archive)}, file: file, plain: !compressed(at.name)}
+	r.search = copySearch{active: at.name == f.Path, after: r.since}
 	r.unpacked = textOf(file, at.name)
 	if at.part != nil {
 		r.known, r.end = at.part.Sum, at.part.End
+	}
+	if at.part != nil && !at.part.Since.IsZero() {
+		r.search.after = at.part.Since
+		if at.part.Bytes > 0 {
+			r.since = at.part.Since
+		}
 	}
 	return r, nil
 }
@@ -144,6 +153,7 @@ func (r *reader) left() bool {
 		}
 		if other, err := r.Follower.open(next); err == nil {
 			r.tellPassed(next)
+			r.search.reported = append(r.search.reported, next.passed...)
 			r.become(other)
 			r.quiet = time.Time{}
 		}
@@ -190,10 +200,15 @@ func (r *reader) replacedBy(next found) bool {
 // Reading then starts at the beginning of the next copy, or of the file itself, and it returns io.EOF. After ErrRotating it must
 // be called again.
 func (r *reader) goOnInCopy() error {
-	sum := r.sum
-	if sum.Bytes < r.known.Bytes {
-		sum = &r.known
+	if at := r.search.copy; at != nil {
+		r.search.copy = nil
+		err := r.goOnIn(*at)
+		if r.note(&r.shut, err); err != nil {
+			return ErrRotating
+		}
+		return nil
 	}
+	sum := r.longestSum()
 	part := &Part{Sum: *sum, Hints: r.hints(&r.identity)}
 	switch at, err := r.findTarget(r.target, part, r.info); {
 	case err == nil && r.goOnIn(at) == nil:
@@ -210,6 +225,14 @@ func (r *reader) goOnInCopy() error {
 		r.next = later[:1]
 	}
 	return io.EOF
+}
+
+// longestSum returns the text that this process or an earlier one has read.
+func (r *reader) longestSum() *Sum {
+	if r.sum.Bytes < r.known.Bytes {
+		return &r.known
+	}
+	return r.sum
 }
 
 // goOnIn continues in another file that begins with the text read.
@@ -233,6 +256,10 @@ func (r *reader) goOnIn(at found) error {
 func (r *reader) become(other *reader) {
 	r.file.Close()
 	r.file, r.info, r.target, r.born, r.plain, r.unpacked = other.file, other.info, other.target, other.born, other.plain, other.unpacked
+	r.search.active, r.search.checked = other.search.active, nil
+	if r.longestSum().Bytes == 0 {
+		r.since = other.since
+	}
 	r.rewind()
 }
 

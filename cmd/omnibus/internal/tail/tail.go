@@ -80,7 +80,7 @@ type Part struct {
 
 // Hints help to find a file again.
 type Hints struct {
-	// Since is the file's modification time at the first read, or zero. Files with an earlier time cannot be this file.
+	// Since is the file's modification time when it was first opened, or zero. Files with an earlier time cannot be this file.
 	Since time.Time `json:"since,omitzero"`
 	// Led is the file to which the path was a link, relative to the path's folder. It is empty if the path was not a link.
 	Led string `json:"led,omitempty"`
@@ -152,6 +152,7 @@ type identity struct {
 	sum    *Sum
 	target string // the link's target when the path named this file
 	born   time.Time
+	since  time.Time // as in Hints
 
 	archive *archive // the file's copy or compressed form, once known
 }
@@ -211,7 +212,7 @@ func (f *Follower) resume(parts []Part) error {
 		case err != nil:
 			return &GoneError{f.Path, part.Bytes, i, f.sealedSince(part), f.alike(part)}
 		case part.Done:
-			f.last = &identity{at.info, &part.Sum, cmp.Or(at.target, f.linkTarget()), at.born, new(archive)}
+			f.last = &identity{info: at.info, sum: &part.Sum, target: cmp.Or(at.target, f.linkTarget()), born: at.born, since: part.Since, archive: new(archive)}
 		default:
 			at.part = part
 			f.next = append(f.next, at)
@@ -263,7 +264,7 @@ func (f *Follower) begin(lost *Part) error {
 	if lost == nil {
 		return nil
 	}
-	f.last = &identity{lostFile{since: lost.Since}, &lost.Sum, f.absolute(lost.Led), time.Time{}, new(archive)}
+	f.last = &identity{info: lostFile{since: lost.Since}, sum: &lost.Sum, target: f.absolute(lost.Led), since: lost.Since, archive: new(archive)}
 	next, ok := f.successor(*f.last)
 	for since := time.Now(); f.unsure != nil; next, ok = f.successor(*f.last) {
 		if err := f.Interrupted(); err != nil {
@@ -295,7 +296,7 @@ func (f *Follower) Next() string { return f.next[0].name }
 func (f *Follower) Hints() Hints { return f.hints(f.last) }
 
 func (f *Follower) hints(of *identity) Hints {
-	return Hints{Since: of.info.ModTime(), Led: f.relative(of.target), Inode: inode(of.info), Born: of.born}
+	return Hints{Since: of.since, Led: f.relative(of.target), Inode: inode(of.info), Born: of.born}
 }
 
 // Sum returns Part.Sum of the file that was opened last.
@@ -361,6 +362,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 			}
 			if err == nil {
 				f.tellPassed(f.next[0])
+				r.search.before, r.search.reported = f.last, f.next[0].passed
 				f.next, f.last = f.next[1:], &r.identity
 				f.watched = watched{}
 				f.note(&f.shut, nil)
