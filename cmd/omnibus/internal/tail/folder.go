@@ -33,6 +33,7 @@ func (f *Follower) identify(at found) (part Part, err error) {
 		return part, err
 	}
 	part.Hints = f.hints(&identity{info: info, target: cmp.Or(at.target, f.linkTarget()), born: bornOpen(file), since: info.ModTime()})
+	part.Order = f.orderOf(info, f.last)
 	part.Sum, _, err = headOf(textOf(file, at.name))
 	if part.Bytes == 0 { // an empty file is identified by a time after the last change of all other files
 		for _, at := range f.rotated() {
@@ -64,6 +65,9 @@ func (f *Follower) find(part *Part, cut os.FileInfo) (found, error) {
 	newest, err := os.Stat(f.Path)
 	candidates := f.rotated()
 	incomplete := f.unsure == ErrRotating
+	if sum.Bytes <= headBytes { // several files may begin with the text, so their order matters
+		candidates, _ = f.arrange(candidates, "", part.identity())
+	}
 	log := found{name: f.Path, info: newest}
 	if err == nil {
 		candidates = append(candidates, log)
@@ -193,12 +197,22 @@ func (f *Follower) successor(of identity) (found, bool) {
 // following returns the rotated files that followed another file.
 func (f *Follower) following(of identity) []found {
 	list := f.rotated()
-	if i := index(list, of); i >= 0 {
-		_, behind := f.added(filepath.Base(list[i].name))
-		return slices.DeleteFunc(list[i+1:], func(at found) bool { // app-2.log does not follow app.log.1
+	own := nameAt(list, index(list, of))
+	if own != "" {
+		_, behind := f.added(filepath.Base(own))
+		list = slices.DeleteFunc(list, func(at found) bool { // app-2.log does not follow app.log.1
 			_, other := f.added(filepath.Base(at.name))
 			return other != behind
 		})
+	}
+	list, guessed := f.arrange(list, own, &of)
+	if slices.ContainsFunc(list, func(at found) bool { return f.heads[at.name].failed && at.moved() }) {
+		f.unsure = ErrRotating
+	} else if f.unsure == nil {
+		f.tellOrder(own, guessed)
+	}
+	if own != "" {
+		return list[indexOfName(list, own)+1:]
 	}
 	if f.isBeingCopied(of) {
 		return nil

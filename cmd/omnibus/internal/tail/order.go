@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"iter"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -102,38 +103,49 @@ func yearFirst(numbers []int, month, day int) []int {
 }
 
 // sort returns the rotated files, the oldest first.
-func (f *Follower) sort(list []found) (sorted []found) {
-	type counted struct {
-		found
-		numbers, key []int
-		down         bool
-	}
-	files := make([]counted, len(list))
-	for i, at := range list {
-		text, behind := f.added(filepath.Base(at.name))
-		files[i] = counted{found: at, numbers: numbersIn(text), down: behind && text[0] == '.'}
-	}
-	usual := orders
-	if !slices.ContainsFunc(list, func(at found) bool { text, _ := f.added(filepath.Base(at.name)); return counter.MatchString(text) }) {
-		usual = orders[:datedOrders]
-	}
+func (f *Follower) sort(list []found) (best []found) {
 	least := len(list) + 1
-	for _, order := range usual {
-		for i := range files {
-			files[i].key = order(files[i].numbers, files[i].down)
-		}
-		slices.SortStableFunc(files, func(a, b counted) int { return slices.Compare(a.key, b.key) })
-		for i := range files {
-			list[i] = files[i].found
-		}
-		if n := contradictions(list); n < least {
-			sorted, least = slices.Clone(list), n
+	for sorted := range f.orderings(list) {
+		if n := contradictions(sorted); n < least {
+			best, least = sorted, n
 		}
 		if least == 0 {
 			break
 		}
 	}
-	return sorted
+	return best
+}
+
+// orderings yields the files in each order that their names allow.
+func (f *Follower) orderings(list []found) iter.Seq[[]found] {
+	type counted struct {
+		found
+		numbers, key []int
+		down         bool
+	}
+	return func(yield func([]found) bool) {
+		files, usual := make([]counted, len(list)), orders[:datedOrders]
+		for i, at := range list {
+			text, behind := f.added(filepath.Base(at.name))
+			files[i] = counted{found: at, numbers: numbersIn(text), down: behind && text[0] == '.'}
+			if counter.MatchString(text) {
+				usual = orders
+			}
+		}
+		for _, order := range usual {
+			for i := range files {
+				files[i].key = order(files[i].numbers, files[i].down)
+			}
+			slices.SortStableFunc(files, func(a, b counted) int { return slices.Compare(a.key, b.key) })
+			sorted := make([]found, len(files))
+			for i := range files {
+				sorted[i] = files[i].found
+			}
+			if !yield(sorted) {
+				return
+			}
+		}
+	}
 }
 
 // contradictions returns the number of files that are certainly older than the file before them.

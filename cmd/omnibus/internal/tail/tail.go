@@ -14,7 +14,8 @@
 //  2. Text that cannot be read is reported with its file and position. No text is skipped silently. NULs that no program
 //     wrote are not text.
 //  3. Files are ordered by the number or time that a rotation adds to the name: app.log.2 before app.log.1, and
-//     app-2026-01-31.log before app-2026-02-01.log. If a logger counts in another way, the modification times show it.
+//     app-2026-01-31.log before app-2026-02-01.log. If a logger counts in another way, the modification times show it,
+//     unless the checksums of the older files contradict them. A guess that leaves out a file is reported.
 //     A file with another name is read only if it is the renamed log or may be its copy. A guess is reported.
 //  4. Targets that a link had while no process followed it are found by their dates, between those of the last file and the
 //     present target. They are read if their dates agree with their modification times. Otherwise they are reported to the
@@ -87,6 +88,7 @@ type Hints struct {
 	// Inode and Born are the file's inode number and creation time. They are zero if unknown.
 	Inode uint64    `json:"inode,omitempty"`
 	Born  time.Time `json:"born,omitzero"`
+	Order
 }
 
 // GoneError is returned for a file that disappeared before it was read to its end.
@@ -130,10 +132,12 @@ type Follower struct {
 	last *identity // the file opened last
 	late *late     // the file before it
 
-	watched watched
-	sights  sights
-	packing packing
-	told    string // the two targets in the last message of tellDoubt or tellBack
+	watched   watched
+	sights    sights
+	packing   packing
+	told      string          // the two targets in the last message of tellDoubt or tellBack
+	heads     map[string]head // of rotated files, by name
+	toldOrder []found
 
 	missing, shut, unlisted trouble                                  // no file at the path; the file cannot be opened; its folder cannot be listed
 	unsure                  error                                    // why the last search may have missed a file
@@ -153,6 +157,7 @@ type identity struct {
 	target string // the link's target when the path named this file
 	born   time.Time
 	since  time.Time // as in Hints
+	order  Order
 
 	archive *archive // the file's copy or compressed form, once known
 }
@@ -212,7 +217,7 @@ func (f *Follower) resume(parts []Part) error {
 		case err != nil:
 			return &GoneError{f.Path, part.Bytes, i, f.sealedSince(part), f.alike(part)}
 		case part.Done:
-			f.last = &identity{info: at.info, sum: &part.Sum, target: cmp.Or(at.target, f.linkTarget()), born: at.born, since: part.Since, archive: new(archive)}
+			f.last = &identity{info: at.info, sum: &part.Sum, target: cmp.Or(at.target, f.linkTarget()), born: at.born, since: part.Since, order: part.Order, archive: new(archive)}
 		default:
 			at.part = part
 			f.next = append(f.next, at)
@@ -264,7 +269,7 @@ func (f *Follower) begin(lost *Part) error {
 	if lost == nil {
 		return nil
 	}
-	f.last = &identity{info: lostFile{since: lost.Since}, sum: &lost.Sum, target: f.absolute(lost.Led), since: lost.Since, archive: new(archive)}
+	f.last = &identity{info: lostFile{since: lost.Since}, sum: &lost.Sum, target: f.absolute(lost.Led), since: lost.Since, order: lost.Order, archive: new(archive)}
 	next, ok := f.successor(*f.last)
 	for since := time.Now(); f.unsure != nil; next, ok = f.successor(*f.last) {
 		if err := f.Interrupted(); err != nil {
@@ -296,7 +301,7 @@ func (f *Follower) Next() string { return f.next[0].name }
 func (f *Follower) Hints() Hints { return f.hints(f.last) }
 
 func (f *Follower) hints(of *identity) Hints {
-	return Hints{Since: of.since, Led: f.relative(of.target), Inode: inode(of.info), Born: of.born}
+	return Hints{Since: of.since, Led: f.relative(of.target), Inode: inode(of.info), Born: of.born, Order: of.order}
 }
 
 // Sum returns Part.Sum of the file that was opened last.
@@ -362,6 +367,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 			}
 			if err == nil {
 				f.tellPassed(f.next[0])
+				r.order = f.orderAtOpen(f.next[0], r.info)
 				r.search.before, r.search.reported = f.last, f.next[0].passed
 				f.next, f.last = f.next[1:], &r.identity
 				f.watched = watched{}

@@ -71,15 +71,21 @@ func (f *folder) shift(compress bool) {
 			os.Rename(fmt.Sprintf("%s.%d%s", f.path, n, ending), fmt.Sprintf("%s.%d%s", f.path, n+1, ending))
 		}
 	}
-	if older := f.path + ".2"; compress {
-		if text, err := os.ReadFile(older); err == nil {
-			var packed bytes.Buffer
-			w := gzip.NewWriter(&packed)
-			w.Write(text)
-			f.must(w.Close())
-			f.must(os.WriteFile(older+".gz", packed.Bytes(), 0o600))
-			f.must(os.Remove(older))
-		}
+	if compress {
+		f.gzip(f.path + ".2")
+	}
+}
+
+// gzip compresses a file if it exists.
+func (f *folder) gzip(name string) {
+	f.Helper()
+	if text, err := os.ReadFile(name); err == nil {
+		var packed bytes.Buffer
+		w := gzip.NewWriter(&packed)
+		w.Write(text)
+		f.must(w.Close())
+		f.must(os.WriteFile(name+".gz", packed.Bytes(), 0o600))
+		f.must(os.Remove(name))
 	}
 }
 
