@@ -14,8 +14,9 @@ import (
 type Following struct {
 	// Tell is called with messages for the user.
 	Tell func(string)
-	// Interrupted, NULs and Olddir are the same as in tail.Config.
+	// Interrupted, ExitAtEnd, NULs and Olddir are the same as in tail.Config.
 	Interrupted func() error
+	ExitAtEnd   bool
 	NULs        bool
 	Olddir      string
 	// Again continues with the file at the path if the previous one is missing.
@@ -72,7 +73,10 @@ func (f *File) follow() error {
 
 func (f *File) followed() tail.Config {
 	how := f.work.Follow
-	return tail.Config{Path: f.work.Files[0], Delimiter: f.work.Delimiter, NULs: how.NULs, Olddir: how.Olddir, Tell: how.Tell, Interrupted: how.Interrupted}
+	return tail.Config{
+		Path: f.work.Files[0], Delimiter: f.work.Delimiter,
+		NULs: how.NULs, Olddir: how.Olddir, ExitAtEnd: how.ExitAtEnd, Tell: how.Tell, Interrupted: how.Interrupted,
+	}
 }
 
 // sent returns a text with the number of lines of a missing file that were certainly sent. It returns "" if that is

@@ -115,7 +115,7 @@ type Reader struct {
 	typed  *typed                     // nil unless an input is a terminal
 	keyed  bool                       // --key was given and has found a key in each record so far
 	coded  *coded                     // nil unless keys or values have a schema
-	over   bool                       // the schema registry failed, so the reading has ended
+	over   bool                       // the schema registry failed, or the follower has ended
 	notes  notes
 	follow *tail.Follower // or nil
 	done   atomic.Int64
@@ -225,6 +225,9 @@ func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 	for !r.over {
 		piece, err := r.cutter.Next(ctx)
+		if r.over = r.follow != nil && errors.Is(err, tail.ErrEnd); r.over {
+			break
+		}
 		if r.lines.Odd() {
 			r.noteOdd(piece)
 		}

@@ -10,10 +10,13 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
+// endless reports whether a signal is the normal end of the input.
+func (w *work) endless() bool { return w.Follow && !w.ExitAtEnd }
+
 // following returns the settings for following the file.
 func (j *job) following(ctx context.Context, tell func(string)) *bookmark.Following {
 	return &bookmark.Following{
-		Again: j.again(), NULs: j.Input.NULs(), Olddir: j.Olddir, Tell: tell,
+		Again: j.again(), NULs: j.Input.NULs(), Olddir: j.Olddir, ExitAtEnd: j.ExitAtEnd, Tell: tell,
 		Interrupted: func() error { return context.Cause(ctx) },
 	}
 }

@@ -71,6 +71,7 @@ Settings come from flags, -X, the environment (OMNIBUS_LINGER_MS=20 is linger.ms
 	flags.StringVar(&w.Resume, "resume", "", "go on where the last run ended, over kill -9 and exactly once; `FILE`, by default one beside the first input, keeps how far that was")
 	flags.Lookup("resume").NoOptDefVal = besideInput
 	flags.BoolVar(&w.Follow, "follow", false, "with --resume: go on with the file as it grows, also when it is rotated, until a signal ends it")
+	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that are there, also in rotated files, and exit")
 	flags.StringVar(&w.Olddir, "olddir", "", "with --follow: the `folder` to which the file is moved when it is rotated, if that is not its own or one within it")
 	flags.StringVar(&w.OnDoubt, "on-doubt", onDoubtStop,
 		"where nobody can tell what a partition has, such as after records were lost, --resume is to stop, or to send again from the saved position")
@@ -117,6 +118,7 @@ func (w *work) take(args []string, given func(flag string) bool) error {
 		m.Addf("--on-doubt is for --resume, which knows what was sent: add that")
 	}
 	m.If(w.Olddir != "" && !w.Follow, "--olddir is for --follow, which reads rotated files: add that")
+	m.If(w.ExitAtEnd && !w.Follow, "--exit-at-end is for --follow, which otherwise waits for more lines: add that")
 	if w.Schema.Value != "" {
 		w.Input.TakeSchema()
 	}

@@ -119,7 +119,7 @@ func (j *job) openBookmark(ctx context.Context) (*bookmark.File, error) {
 		work.Follow = j.following(ctx, tell)
 	}
 	mark, err := bookmark.Open(ctx, j.Resume, work)
-	if !j.Follow || !errors.Is(err, fs.ErrNotExist) { // ErrNotExist also means that no rotated file has unsent lines
+	if !j.endless() || !errors.Is(err, fs.ErrNotExist) { // ErrNotExist also means that no rotated file has unsent lines
 		return mark, err
 	}
 	if err := tail.Await(ctx, j.Files[0], tell); err != nil {

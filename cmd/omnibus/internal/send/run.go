@@ -56,6 +56,8 @@ type work struct {
 	Resume string
 	// Follow is --follow: continue with the file as it grows, and after its rotations.
 	Follow bool
+	// ExitAtEnd is --exit-at-end: with Follow, end when the complete lines that exist are sent.
+	ExitAtEnd bool
 	// Olddir is --olddir: another folder to which rotations move that file.
 	Olddir string
 	// OnDoubt is --on-doubt: what to do if it is unknown how much of the files a partition has.
@@ -77,7 +79,7 @@ func (w *work) send(ctx context.Context, f *cli.Factory) error {
 	for {
 		err := w.run(ctx, f)
 		if errors.Is(err, cli.ErrInterrupted) { // before there was anything for a summary
-			return cli.Exit(cli.When(!w.Follow, cli.ExitInterrupted)) // a signal is the normal end of a followed input
+			return cli.Exit(cli.When(!w.endless(), cli.ExitInterrupted)) // a signal is the normal end of a followed input
 		}
 		if !w.goesOn(err) {
 			return err

@@ -120,7 +120,7 @@ func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 	}
 	s.Notes = j.source.Notes()
 	s.setTime(took)
-	if j.Follow && s.trouble.interrupted {
+	if j.endless() && s.trouble.interrupted {
 		s.trouble.interrupted, s.trouble.followed = false, true
 	}
 	s.Complete = !s.trouble.followed && !s.trouble.interrupted && !s.trouble.fatal && !s.trouble.stopped && !s.trouble.unread

@@ -52,7 +52,7 @@ func (w *watch) run(ctx context.Context) {
 	ticker := time.NewTicker(watchInterval)
 	defer ticker.Stop()
 	var due <-chan time.Time
-	if interval := w.job.Flags.interval(w.job.factory.IO, w.job.source.Typed(), w.job.Follow); interval > 0 {
+	if interval := w.job.Flags.interval(w.job.factory.IO, w.job.source.Typed(), w.job.endless()); interval > 0 {
 		progress := time.NewTicker(interval)
 		defer progress.Stop()
 		due = progress.C

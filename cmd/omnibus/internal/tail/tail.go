@@ -63,6 +63,9 @@ type Config struct {
 	NULs bool
 	// Olddir is the folder to which a rotation moves the file. Empty means the file's own folder, or one within it.
 	Olddir string
+	// ExitAtEnd ends the following with ErrEnd where it would wait for more text, and with the error where it would wait
+	// until a file can be read.
+	ExitAtEnd bool
 	// Tell is called with messages for the user.
 	Tell func(string)
 	// Interrupted, if not nil, is called while Follow or FollowWithout waits. If it returns an error, they return it.
@@ -440,7 +443,12 @@ func (f *Follower) note(t *trouble, err error) {
 		*t = trouble{}
 	case t.since.IsZero():
 		t.since = time.Now()
-	case !t.told && time.Since(t.since) >= patience:
+	case t.told || time.Since(t.since) < patience:
+	case f.ExitAtEnd:
+		if t != &f.missing || !errors.Is(err, fs.ErrNotExist) { // rotated files can be read without the log
+			f.Fail(err)
+		}
+	default:
 		t.told = true
 		f.Tell(fmt.Sprintf("%v: waiting until it can be read", err))
 	}

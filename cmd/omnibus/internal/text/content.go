@@ -128,8 +128,11 @@ func (r *Content) head(p []byte) []byte {
 		if err != nil {
 			r.from = ended{err}
 		}
-		if n += more; err != nil || n == len(p) || r.decided(p[:n]) {
+		switch n += more; {
+		case errors.Is(err, io.EOF) || n == len(p) || r.decided(p[:n]):
 			return p[:n]
+		case err != nil: // the rest of the input may show another kind
+			return p[:0]
 		}
 	}
 }
