@@ -2,6 +2,8 @@ package input
 
 import (
 	"context"
+	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode/utf16"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
@@ -107,6 +110,73 @@ func TestAppended_OnlyRecordsCompletedAfterTheStart(t *testing.T) {
 				}
 				if want := strings.Split(c.want, " "); !slices.Equal(got, want) {
 					t.Errorf("%d records that end in %q, want %d that end in %q", len(got), got[max(0, len(got)-5):], len(want), want[max(0, len(want)-5):])
+				}
+			})
+		})
+	}
+}
+
+func utf16LE(text string) string {
+	var encoded []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		encoded = binary.LittleEndian.AppendUint16(encoded, unit)
+	}
+	return string(encoded)
+}
+
+// TestPreamble_OutlivesRotationAndRestart reads the last file once after the others, and then twice in a process of its own.
+func TestPreamble_OutlivesRotationAndRestart(t *testing.T) {
+	const objects = "--format csv --value-json"
+	for name, c := range map[string]struct {
+		flags string
+		files []string
+		want  []string // parts of the last file's values; a NUL stands for the end
+		noted bool
+	}{
+		"no names":             {objects, []string{"id;item\n1;tea\n", "2;a,b\n3;c,d\n"}, []string{`{"id":"2","item":"a,b"}`, `{"id":"3","item":"c,d"}`}, true},
+		"no names twice":       {objects, []string{"id,item\n", "1,tea\n", "2,mug\n"}, []string{`{"id":"2","item":"mug"}`}, true},
+		"a row of two lines":   {objects, []string{"id,item\n", "2,\"a\nb\"\n"}, []string{`{"id":"2","item":"a\nb"}`}, true},
+		"the same names":       {objects, []string{"id,item\n1,tea\n", "id,item\n2,mug\n"}, []string{`{"id":"2","item":"mug"}`}, false},
+		"another column":       {objects, []string{"id,item\n1,tea\n", "id;n;item\n2;1;mug\n"}, []string{`{"id":"2","n":"1","item":"mug"}`}, false},
+		"names or data":        {objects, []string{"id,item\n1,tea\n", "id,thing\n"}, []string{"app.log:1: the first row after a rotation may be"}, true},
+		"a name as a value":    {objects, []string{"level,error\n", "error,full\n"}, []string{`{"level":"error","error":"full"}`}, true},
+		"only the separator":   {"--format csv", []string{"1;tea\n", "a,b;c\n"}, []string{"c"}, false},
+		"what consume wrote":   {"--format csv", []string{"partition,offset,key,value\n0,0,1,tea\n", "0,1,2,mug\n"}, []string{"mug"}, true},
+		"UTF-16":               {"", []string{"\xff\xfe" + utf16LE("服务\r\n"), utf16LE("一上海\r\n仓库\r\n")}, []string{"一上海\x00", "仓库\x00"}, false},
+		"only a mark at first": {"", []string{"\xff\xfe", utf16LE("上海\n")}, []string{"上海\x00"}, false},
+		"UTF-8 after UTF-16":   {"", []string{"\xff\xfe" + utf16LE("a\n"), "now it is plain text\n"}, []string{"now it is plain text\x00"}, false},
+		"UTF-8 with a mark":    {"", []string{"\xef\xbb\xbfa\r\n", "b\r\n"}, []string{"b\x00"}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				log := newFollowedLog(t)
+				log.write("")
+				s := Sources{Files: []string{log.path}, Follow: log.follower()}
+				r := open(t, s, strings.Fields(c.flags)...)
+				var got []string
+				for i, text := range c.files {
+					if i > 0 {
+						log.rename(i)
+					}
+					log.write(text)
+					got = untilIdle(t, r)
+				}
+				for run := range 3 {
+					if run > 0 {
+						saved, err := json.Marshal(r.Preambles())
+						log.must(err)
+						first := r.First()
+						s = Sources{Files: s.Files, Follow: log.follower(), First: first[len(first)-1:]}
+						log.must(json.Unmarshal(saved, &s.Preambles))
+						r = open(t, s, strings.Fields(c.flags)...)
+						got = untilIdle(t, r)
+					}
+					if !slices.EqualFunc(got, c.want, func(got, want string) bool { return strings.Contains(got+"\x00", want) }) {
+						t.Errorf("run %d: got %q, want %q", run, got, c.want)
+					}
+					if notes := r.Notes(); (len(notes) > 0) != (c.noted && run == 0) {
+						t.Errorf("run %d: notes %v", run, notes)
+					}
 				}
 			})
 		})

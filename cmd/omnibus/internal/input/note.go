@@ -14,14 +14,15 @@ import (
 
 // These are the classes of notes. Like the classes of letters, they are part of the command's interface.
 const (
-	noteNotUTF8  = "not_utf8"
-	noteReplaced = "replaced"
-	noteReturns  = "carriage_returns"
-	noteNoKey    = "no_key"
-	noteJSON     = "multiline_json"
-	noteNumbers  = "row_numbers"
-	noteArray    = "json_array"
-	noteTable    = "table_as_lines"
+	noteNotUTF8   = "not_utf8"
+	noteReplaced  = "replaced"
+	noteReturns   = "carriage_returns"
+	noteNoKey     = "no_key"
+	noteJSON      = "multiline_json"
+	noteNumbers   = "row_numbers"
+	noteArray     = "json_array"
+	noteTable     = "table_as_lines"
+	noteNamesKept = "names_kept"
 )
 
 // Note is a warning about input that became records nevertheless.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
@@ -33,6 +34,8 @@ type Sources struct {
 	// First is [Reader.First] of an earlier reading of the same files. With it, Origin also knows the tags of that reading.
 	// Nil means none.
 	First []uint64
+	// Preambles is [Reader.Preambles] of an earlier reading of the followed log.
+	Preambles []Preamble
 	// RecordBytesMax is the maximum size of a record (max.request.size). A longer line is bad input and is never held in
 	// memory. Lines of envelope, csv and tsv may be longer, because these formats need more bytes for the same record.
 	RecordBytesMax int
@@ -104,22 +107,23 @@ type parser interface {
 // Reader returns records from the input. Only one goroutine may call Next and Count; Origin and Progress are safe for
 // concurrent use.
 type Reader struct {
-	lines  *text.Reader
-	cutter cutter
-	parser parser
-	whole  bool                       // each source is one record
-	strip  bool                       // a carriage return at the end of a piece is removed
-	texts  bool                       // pieces are lines of any text
-	plain  bool                       // each piece is a value, or a key and a value, as it stands; split or template has the other fields
-	split  func(*omnibus.Record) bool // for AtHand
-	typed  *typed                     // nil unless an input is a terminal
-	keyed  bool                       // --key was given and has found a key in each record so far
-	coded  *coded                     // nil unless keys or values have a schema
-	over   bool                       // the schema registry failed, or the follower has ended
-	notes  notes
-	follow *tail.Follower // or nil
-	done   atomic.Int64
-	total  int64 // bytes to read; -1 if unknown
+	lines     *text.Reader
+	cutter    cutter
+	parser    parser
+	whole     bool                       // each source is one record
+	strip     bool                       // a carriage return at the end of a piece is removed
+	texts     bool                       // pieces are lines of any text
+	plain     bool                       // each piece is a value, or a key and a value, as it stands; split or template has the other fields
+	split     func(*omnibus.Record) bool // for AtHand
+	typed     *typed                     // nil unless an input is a terminal
+	keyed     bool                       // --key was given and has found a key in each record so far
+	coded     *coded                     // nil unless keys or values have a schema
+	over      bool                       // the schema registry failed, or the follower has ended
+	notes     notes
+	follow    *tail.Follower // or nil
+	preambles preambles
+	done      atomic.Int64
+	total     int64 // bytes to read; -1 if unknown
 
 	// owned by the caller of Next
 	from     uint64         // records with lower tags are skipped
@@ -144,7 +148,12 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		follow:   s.Follow,
 		template: omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},
 	}
-	sources, err := r.open(s, o)
+	first := uint64(1)
+	if len(s.First) > 0 {
+		first = s.First[0]
+	}
+	preamble := r.preambles.begin(s.Preambles, first)
+	sources, err := r.open(s, o, preamble.Form)
 	if err != nil {
 		return nil, err
 	}
@@ -165,6 +174,9 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	config := text.Config{
 		LineBytesMax: pieceBytesMax, Delimiter: o.Delimiter, CR: o.returnsEndLines(), Whole: r.whole, Repeat: s.Repeat, First: s.First, Follow: s.Follow != nil,
 	}
+	if s.Follow != nil {
+		config.Form = r.learnForm
+	}
 	r.lines = text.NewReader(sources, config)
 	if r.typed != nil {
 		r.typed.delimiter = o.Delimiter
@@ -172,14 +184,18 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	r.cutter = r.lines
 	if tables, ok := r.parser.(*tables); ok {
 		tables.tell = r.noteNumbers
-		tables.read(r.lines, config.LineBytesMax)
+		var follow *table.Following
+		if s.Follow != nil {
+			follow = &table.Following{Preamble: preamble.Table, IsNames: tables.isExport, Learned: r.learnTable}
+		}
+		tables.read(r.lines, config.LineBytesMax, follow)
 		r.cutter, r.named = tables, true
 	}
 	return r, nil
 }
 
-// open checks every source.
-func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
+// open checks every source. form is that of the file before a followed one.
+func (r *Reader) open(s Sources, o *Options, form text.Form) ([]text.Source, error) {
 	names := s.Files
 	if len(names) == 0 {
 		names = []string{stdinName}
@@ -195,7 +211,7 @@ func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 		case size < 0 && s.Repeat > 1:
 			errs = append(errs, fmt.Errorf("%s cannot be read %d times: name files", source.name, s.Repeat))
 		}
-		source.done = &r.done
+		source.done, source.content.Earlier = &r.done, form
 		if s.Seen != nil {
 			source.seen = func(p []byte) { s.Seen(i, p) }
 		}

@@ -83,7 +83,13 @@ func (s *source) Read(p []byte) (int, error) {
 		s.counted = &counted{from: file, done: s.done, seen: s.seen, follow: s.follow}
 		s.text = text.NewContent(s.counted, s.content)
 	}
+	if begins && s.follow != nil {
+		s.follow.KeepNULs(s.content.Earlier.HasNULs())
+	}
 	n, err := s.text.Read(p)
+	if begins && s.follow != nil {
+		s.content.Earlier = s.text.Form()
+	}
 	// Content holds back the beginning of a file until it knows its kind, so its first Read may return old and new lines.
 	s.appended = s.follow != nil && s.follow.CaughtUp() && !(begins && s.counted.old)
 	return n, err
@@ -91,6 +97,9 @@ func (s *source) Read(p []byte) (int, error) {
 
 // Appended implements the optional method of a text.Source.
 func (s *source) Appended() bool { return s.appended }
+
+// Form implements the optional method of a text.Source.
+func (s *source) Form() text.Form { return s.content.Earlier }
 
 // Odd implements the optional method of a text.Source.
 func (s *source) Odd() bool { return s.text != nil && s.text.Odd() }

@@ -47,16 +47,19 @@ func newTables(o *Options, nulls nulls, tabs bool) *tables {
 }
 
 // read sets the lines from which rows are read.
-func (t *tables) read(lines *text.Reader, bytesMax int) {
+func (t *tables) read(lines *text.Reader, bytesMax int, follow *table.Following) {
 	t.rows = table.NewReader(lines, table.ReaderConfig{
 		Tabs: t.tabs, Separator: t.options.fieldSeparator(), Header: t.options.namesColumns(), BytesMax: bytesMax,
-		TrimCR: t.options.CRLF == "strip",
+		TrimCR: t.options.CRLF == "strip", Follow: follow,
 		Fits: func(first []table.Field) bool {
 			_, err := t.options.choose(first)
 			return err == nil || t.options.export(first) != nil
 		},
 	})
 }
+
+// isExport reports whether a first row is that of a table written by consume.
+func (t *tables) isExport(first []table.Field) bool { return t.options.export(first) != nil }
 
 // Next reads the next row and returns its line.
 func (t *tables) Next(ctx context.Context) (piece text.Line, err error) {

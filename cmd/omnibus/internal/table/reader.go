@@ -28,6 +28,8 @@ type ReaderConfig struct {
 	BytesMax int
 	// Fits reports whether a first row may have these fields. It helps to detect the separator. Nil accepts every row.
 	Fits func(first []Field) bool
+	// Follow is nil if each source is a table of its own.
+	Follow *Following
 }
 
 // Field is one field of a row.
@@ -59,8 +61,9 @@ type source interface {
 
 // Reader returns the rows. Only one goroutine may use it.
 type Reader struct {
-	source source
-	config ReaderConfig
+	source  source
+	config  ReaderConfig
+	earlier *Preamble // holds for the next source; nil without ReaderConfig.Follow
 
 	// These fields are for the current source.
 	begun   uint64 // Seq of its first line minus 1; ^0 before the first source
@@ -73,7 +76,7 @@ type Reader struct {
 	row    Row
 	joined []byte // a row with several lines
 	text   []byte // text of fields in this row that contain escaped quotes
-	ahead  *read  // the first line of the next source, if it was read while looking for a closing quote
+	ahead  *read  // the first line of a source, if it was read while looking for a closing quote or for names
 }
 
 // read is a result of the source.
@@ -84,7 +87,11 @@ type read struct {
 
 // NewReader returns a Reader for lines.
 func NewReader(lines *text.Reader, config ReaderConfig) *Reader {
-	return &Reader{source: lines, config: config, begun: ^uint64(0)}
+	r := &Reader{source: lines, config: config, begun: ^uint64(0)}
+	if config.Follow != nil {
+		r.earlier = config.Follow.Preamble
+	}
+	return r
 }
 
 // Names returns the column names of this source, without blanks around them. It returns nil without ReaderConfig.Header. The
@@ -107,11 +114,18 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 		if base := line.Seq - line.Number; base != r.begun {
 			r.begin(base)
 		}
+		untrimmed := line.Bytes
 		if r.config.TrimCR {
 			line.Bytes = bytes.TrimSuffix(line.Bytes, []byte{'\r'})
 		}
 		if err == nil && (blank(line.Bytes) || r.first && r.namesSeparator(line.Bytes)) {
 			continue
+		}
+		if r.first && r.earlier != nil {
+			next := read{*line, err}
+			if next.Bytes = untrimmed; r.inherit(next) {
+				return &r.row, nil
+			}
 		}
 		r.row.Fields, r.row.Header = r.row.Fields[:0], false
 		if err = r.read(ctx, err); err == nil && r.config.Header && len(r.row.Fields) > 1 && r.row.Empty() {
@@ -145,6 +159,9 @@ func (r *Reader) read(ctx context.Context, err error) error {
 	}
 	if err == nil {
 		r.width = len(r.row.Fields)
+	}
+	if first && err == nil && r.config.Follow != nil && !r.row.Empty() {
+		r.learn(false)
 	}
 	if first && r.config.Header {
 		r.row.Header, r.names = true, NamesOf(r.row.Fields)

@@ -57,6 +57,10 @@ type buffer struct {
 	blank [2]os.FileInfo // the file's state the last two times that it had no more text
 }
 
+// KeepNULs sets whether the text of the file that was opened last has NULs, as Config.NULs does for all files. It must be
+// called before the first Read.
+func (f *Follower) KeepNULs(keep bool) { f.keepNULs = keep }
+
 // written reads the text that programs wrote to the file. It returns io.EOF if there is no more for now.
 func (r *reader) written(p []byte) (int, error) {
 	if r.buffer == nil {
@@ -199,7 +203,7 @@ func (r *reader) passNULs() error {
 				return err
 			}
 		}
-		run = b.begin(run, gone, r.NULs)
+		run = b.begin(run, gone, r.NULs || r.keepNULs)
 	}
 	all := gone + int64(run)
 	switch {

@@ -146,6 +146,7 @@ type Follower struct {
 	unsure                  error                                    // why the last search may have missed a file
 	readDir                 func(name string) ([]os.DirEntry, error) // os.ReadDir, except in tests
 	toldNULs                bool
+	keepNULs                bool
 	caughtUp                bool
 
 	closed chan struct{}

@@ -20,6 +20,8 @@ type ContentConfig struct {
 	Binary bool
 	// Encoding is the encoding of text without a byte order mark. Nil means UTF-8.
 	Encoding encoding.Encoding
+	// Earlier is the form of the text that this input continues, as after a rotation. It holds unless the input shows another.
+	Earlier Form
 	// Delimiter ends a record. Empty means a newline.
 	Delimiter []byte
 	// Newlines converts CRLF to newlines in text with a byte order mark or a known encoding.
@@ -42,6 +44,7 @@ type Content struct {
 	begun  bool
 	finish []func() // release the decompressors
 
+	form     Form
 	replaced bool // characters unknown to the encoding are replaced by U+FFFD
 	check    validator
 	odd      bool
@@ -49,7 +52,7 @@ type Content struct {
 
 // NewContent returns the Content of from.
 func NewContent(from io.Reader, config ContentConfig) *Content {
-	return &Content{config: config, from: from}
+	return &Content{config: config, from: from, form: config.Earlier}
 }
 
 // Check returns a *RefusedError if from is not text. It reads the beginning of from.
@@ -88,6 +91,9 @@ func (r *Content) Read(p []byte) (n int, err error) {
 // Odd reports whether the last Read found invalid characters: bytes that are not UTF-8, or that the encoding does not have.
 // Such a character may have begun in the Read before.
 func (r *Content) Odd() bool { return r.odd }
+
+// Form returns the form of the text. It is known after the first Read.
+func (r *Content) Form() Form { return r.form }
 
 // Close releases the decompressors. It does not close the underlying reader.
 func (r *Content) Close() {
@@ -151,6 +157,8 @@ func (r *Content) decided(head []byte) bool {
 		return true
 	case r.config.Binary:
 		return !open
+	case r.config.Earlier.HasNULs() && bytes.IndexByte(head, 0) < 0:
+		return isUTF8Lines(head)
 	case len(r.config.Delimiter) > 0 && bytes.Contains(head, r.config.Delimiter):
 		return true
 	}
@@ -159,15 +167,17 @@ func (r *Content) decided(head []byte) bool {
 
 // text returns the number of text bytes in p, where head was read. It returns 0 if the text must be decoded.
 func (r *Content) text(head []byte) int {
-	form, mark := formOf(head, r.config.Delimiter)
-	if form == nil && mark == 0 {
-		form = r.config.Encoding
+	form, mark := formOf(head, r.config.Delimiter, r.config.Earlier)
+	r.form = form
+	encoded := form.encoding()
+	if form == "" {
+		encoded = r.config.Encoding
 	}
 	switch {
-	case form != nil:
+	case encoded != nil:
 		r.replaced = true
-		r.from = transform.NewReader(r.joined(head[mark:]), form.NewDecoder())
-	case mark > 0 && r.config.Newlines:
+		r.from = transform.NewReader(r.joined(head[mark:]), encoded.NewDecoder())
+	case form == markedUTF8 && r.config.Newlines:
 		r.from = r.joined(head[mark:])
 	default:
 		if r.config.Returns != nil && bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(bytes.TrimSuffix(head, []byte{'\r'}), '\r') >= 0 {

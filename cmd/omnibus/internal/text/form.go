@@ -10,36 +10,69 @@ import (
 	"golang.org/x/text/encoding/unicode/utf32"
 )
 
-// marks are the byte order marks. A longer mark comes before a mark that it begins with.
-var marks = []struct {
-	mark string
-	form encoding.Encoding // nil for UTF-8
+// Form is an encoding that the first bytes of a text show. It is "" if they show none.
+type Form string
+
+const (
+	markedUTF8 Form = "utf-8"
+	utf16LE    Form = "utf-16le"
+	utf16BE    Form = "utf-16be"
+)
+
+// forms has the byte order marks. A longer mark comes before a mark that it begins with.
+var forms = []struct {
+	form     Form
+	mark     string
+	encoding encoding.Encoding // nil for UTF-8
 }{
-	{"\xef\xbb\xbf", nil},
-	{"\xff\xfe\x00\x00", utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)},
-	{"\x00\x00\xfe\xff", utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
-	{"\xff\xfe", unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)},
-	{"\xfe\xff", unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)},
+	{markedUTF8, "\xef\xbb\xbf", nil},
+	{"utf-32le", "\xff\xfe\x00\x00", utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)},
+	{"utf-32be", "\x00\x00\xfe\xff", utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
+	{utf16LE, "\xff\xfe", unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)},
+	{utf16BE, "\xfe\xff", unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)},
 }
 
-// formOf returns the encoding that the first bytes of a text show, or nil for UTF-8. It also returns the length of the byte
-// order mark.
-func formOf(head, delimiter []byte) (form encoding.Encoding, mark int) {
-	for _, known := range marks {
-		if bytes.HasPrefix(head, []byte(known.mark)) && (known.form == nil || !likeMarked(head)) {
+// encoding returns the form's encoding, or nil for UTF-8.
+func (f Form) encoding() encoding.Encoding {
+	for _, known := range forms {
+		if known.form == f {
+			return known.encoding
+		}
+	}
+	return nil
+}
+
+// HasNULs reports whether NULs are part of the form's characters.
+func (f Form) HasNULs() bool { return f.encoding() != nil }
+
+// formOf returns the form of a text with these first bytes, and the length of its byte order mark. earlier is the form of
+// the text that it continues.
+func formOf(head, delimiter []byte, earlier Form) (form Form, mark int) {
+	for _, known := range forms {
+		if bytes.HasPrefix(head, []byte(known.mark)) && (known.encoding == nil || known.form == earlier || !likeMarked(head)) {
 			return known.form, len(known.mark)
 		}
 	}
-	if bytes.IndexByte(delimiter, 0) >= 0 {
-		return nil, 0
+	switch {
+	case earlier.HasNULs() && isUTF8Lines(head):
+		return "", 0
+	case earlier.HasNULs() || bytes.IndexByte(delimiter, 0) >= 0:
+		return earlier, 0
+	case isUTF16(head, binary.LittleEndian):
+		return utf16LE, 0
+	case isUTF16(head, binary.BigEndian):
+		return utf16BE, 0
 	}
-	if isUTF16(head, binary.LittleEndian) {
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), 0
-	}
-	if isUTF16(head, binary.BigEndian) {
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), 0
-	}
-	return nil, 0
+	return earlier, 0
+}
+
+// utf8LinesMin is the length from which UTF-16 text without NULs is hardly ever valid UTF-8.
+const utf8LinesMin = 16
+
+// isUTF8Lines reports whether a text begins with lines that cannot be UTF-16, because each of its lines has a NUL.
+func isUTF8Lines(head []byte) bool {
+	lines := head[:bytes.LastIndexByte(head, '\n')+1]
+	return len(lines) >= utf8LinesMin && bytes.IndexByte(head, 0) < 0 && utf8.Valid(lines)
 }
 
 // likeMarked reports whether head is a line of bytes that begins like UTF-16 only by chance. Its end is then not the end of

@@ -19,8 +19,8 @@ type Source struct {
 	Name string
 	// Reader is read to its end, and then closed if it is an io.Closer. If the sources are repeated, it is read again after
 	// that and must start from the beginning. If it has a method Odd() bool, that method is called after each Read. It
-	// reports whether the Read found something that Reader.Odd should report. A method Appended() bool is called in the
-	// same way, for Reader.Appended.
+	// reports whether the Read found something that Reader.Odd should report. The methods Appended() bool and
+	// Form() Form are called in the same way, for Reader.Appended and Config.Form.
 	Reader io.Reader
 }
 
@@ -41,6 +41,8 @@ type Config struct {
 	Follow bool
 	// First is [Reader.First] of an earlier reading. Nil means none.
 	First []uint64
+	// Form, if not nil, is called by Next with the form of each source that is read, and the Seq of its first line.
+	Form func(first uint64, form Form)
 }
 
 // Line is one line without its newline. Bytes is valid until the next call of Next, and never nil.
@@ -317,6 +319,9 @@ func (r *Reader) refill(ctx context.Context) error {
 		}
 		r.chunk, r.at, r.odd = next, 0, r.odd || next.odd
 		r.text.newline, r.text.cr = -1, -1
+		if r.config.Form != nil && r.seq < r.first && next.err == nil {
+			r.config.Form(r.first, next.form)
+		}
 		if next.appended && r.appended == 0 {
 			r.appended = r.seq + 1
 		}

@@ -22,6 +22,7 @@ type chunk struct {
 	err      error // the error that ended the source, if any
 	odd      bool  // the source found something odd in this chunk
 	appended bool  // the chunk has only text that was appended while the source was being read
+	form     Form  // of the source
 	broken   any   // the panic of a source, to be raised again in the reading goroutine
 }
 
@@ -97,6 +98,9 @@ func (p *pump) read(i int, buffer []byte) (c chunk) {
 	}
 	if source, ok := reader.(interface{ Appended() bool }); ok {
 		c.appended = source.Appended()
+	}
+	if source, ok := reader.(interface{ Form() Form }); ok {
+		c.form = source.Form()
 	}
 	if err == nil {
 		return c

@@ -1,0 +1,89 @@
+package input
+
+import (
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
+)
+
+// Preamble is what the beginning of a followed file has shown. It holds for the files after it until one shows otherwise.
+// Package bookmark stores it as JSON.
+type Preamble struct {
+	// From is the tag of the file's first line.
+	From uint64 `json:"from"`
+	// Form is the encoding that a byte order mark or the text has shown.
+	Form text.Form `json:"encoding,omitempty"`
+	// Table is nil unless the file is a table.
+	Table *table.Preamble `json:"table,omitempty"`
+}
+
+// preambles has the preambles of a followed log where they change, ordered by From.
+type preambles struct {
+	mu struct {
+		sync.Mutex
+		list []Preamble
+	}
+}
+
+// begin returns the preamble that holds at a tag, and keeps it and the later ones of a saved list.
+func (p *preambles) begin(saved []Preamble, tag uint64) Preamble {
+	n := upTo(saved, tag)
+	p.mu.list = slices.Clone(saved[max(0, n-1):])
+	if n == 0 {
+		return Preamble{}
+	}
+	return saved[n-1]
+}
+
+// upTo returns the number of preambles that begin at a tag or before it.
+func upTo(list []Preamble, tag uint64) (n int) {
+	for n < len(list) && list[n].From <= tag {
+		n++
+	}
+	return n
+}
+
+// update changes the preamble of the file that begins at a tag.
+func (p *preambles) update(from uint64, change func(*Preamble)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var before Preamble
+	n := upTo(p.mu.list, from)
+	if n > 0 {
+		before = p.mu.list[n-1]
+	}
+	now := before
+	switch change(&now); {
+	case reflect.DeepEqual(now, before):
+	case n > 0 && before.From == from:
+		p.mu.list[n-1] = now
+	default:
+		now.From = from
+		p.mu.list = slices.Insert(p.mu.list, n, now)
+	}
+}
+
+// Preambles returns Sources.Preambles for a later reading of the same log. It is safe for concurrent use.
+func (r *Reader) Preambles() []Preamble {
+	r.preambles.mu.Lock()
+	defer r.preambles.mu.Unlock()
+	return slices.Clone(r.preambles.mu.list)
+}
+
+func (r *Reader) learnForm(first uint64, form text.Form) {
+	r.preambles.update(first, func(p *Preamble) { p.Form = form })
+}
+
+func (r *Reader) learnTable(first uint64, learned *table.Preamble) {
+	inherited := false
+	r.preambles.update(first, func(p *Preamble) {
+		inherited = learned.Inherited && p.Table != nil && !p.Table.Inherited
+		p.Table = learned
+	})
+	if inherited {
+		r.notes.add(noteNamesKept, r.Origin(first), "the file has no column names after its rotation, at %s: those of the file before it are used")
+	}
+}

@@ -1,0 +1,114 @@
+package table
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+)
+
+// Preamble is what the beginning of a followed table has shown. It also holds after a rotation, because a program whose log is
+// truncated does not write the names again. Package bookmark stores it as JSON.
+type Preamble struct {
+	// Separator, Spaced, Quotes and Literal are the dialect.
+	Separator byte `json:"separator"`
+	Spaced    bool `json:"spaced,omitempty"`
+	Quotes    bool `json:"quotes,omitempty"`
+	Literal   bool `json:"literal,omitempty"`
+	// Names has the fields of the row of names. It is nil for a table without one.
+	Names [][]byte `json:"names,omitempty"`
+	// Inherited reports whether that row was in an earlier file.
+	Inherited bool `json:"inherited,omitempty"`
+}
+
+// Following makes the sources the files of one rotated table.
+type Following struct {
+	// Preamble holds for the first source. Nil means that none is known.
+	Preamble *Preamble
+	// IsNames reports whether a first row has names although ReaderConfig.Header is not set.
+	IsNames func(first []Field) bool
+	// Learned is called with the Preamble of each source, and the Seq of its first line.
+	Learned func(first uint64, p *Preamble)
+}
+
+func (p *Preamble) dialect() dialect {
+	return dialect{known: true, separator: p.Separator, spaced: p.Spaced, quotes: p.Quotes, literal: p.Literal}
+}
+
+// learn keeps what the first row of a source has shown.
+func (r *Reader) learn(inherited bool) {
+	d, follow := r.dialect, r.config.Follow
+	p := &Preamble{Separator: d.separator, Spaced: d.spaced, Quotes: d.quotes, Literal: d.literal, Inherited: inherited}
+	if r.config.Header || follow.IsNames(r.row.Fields) {
+		for _, field := range r.row.Fields {
+			p.Names = append(p.Names, bytes.Clone(field.Text))
+		}
+	}
+	r.earlier = p
+	follow.Learned(r.begun+1, p)
+}
+
+// inherit applies the preamble of the earlier source to the first row of the next one, which begins with line. If that row
+// has no names, inherit makes the earlier names the current row, keeps line for the next one, and returns true.
+func (r *Reader) inherit(line read) bool {
+	p := r.earlier
+	if p.Names == nil {
+		r.dialect = p.dialect()
+		return false
+	}
+	names := make([]Field, len(p.Names))
+	for i, name := range p.Names {
+		names[i].Text = append([]byte{}, name...)
+	}
+	if line.err == nil {
+		old, first := NamesOf(names), r.firstRow(p.dialect())
+		switch {
+		case slices.Equal(first, old):
+			r.dialect = p.dialect()
+			return false
+		case first.hasMostOf(old) || slices.ContainsFunc(separators[:], func(s byte) bool { return r.firstRow(dialect{separator: s}).hasMostOf(old) }):
+			return false // the program has changed its columns
+		case first.sharesColumn(old):
+			line.err = cli.BadInput("the first row after a rotation may be data or new column names: it has some of the earlier names, "+old.String(),
+				"if it has names, follow the file with a new bookmark; if it is data, go on with --on-bad-input dlq")
+		}
+	}
+	r.ahead, r.first, r.dialect, r.width = &line, false, p.dialect(), len(names)
+	r.row.Bytes, r.row.Fields, r.row.Header = nil, names, r.config.Header
+	if r.config.Header {
+		r.names = NamesOf(names)
+	}
+	r.learn(true)
+	return true
+}
+
+// firstRow returns the fields of the current row as names, or nil if it cannot be read in this dialect.
+func (r *Reader) firstRow(d dialect) (names Names) {
+	r.eachSampled(d, func(_ int, fields []Field) bool {
+		names = NamesOf(fields)
+		return false
+	})
+	return names
+}
+
+// hasMostOf reports whether more than half of the other names are among these.
+func (c Names) hasMostOf(others Names) bool {
+	n := 0
+	for _, other := range others {
+		if other != "" && slices.ContainsFunc(c, func(name string) bool { return strings.EqualFold(name, other) }) {
+			n++
+		}
+	}
+	return 2*n > len(others)
+}
+
+// sharesColumn reports whether some column has the same name in both.
+func (c Names) sharesColumn(others Names) bool {
+	for i, name := range c[:min(len(c), len(others))] {
+		if name != "" && strings.EqualFold(name, others[i]) {
+			return true
+		}
+	}
+	return false
+}
