@@ -62,9 +62,10 @@ type File struct {
 
 	mu struct { // mu is not held while the file is written, so that reading the input continues
 		sync.Mutex
-		read  []input // by this process
-		first func() []uint64
-		sent  func(marks map[int32]resume.Mark) uint64
+		read      []input // by this process
+		first     func() []uint64
+		preambles func() preambles
+		sent      func(marks map[int32]resume.Mark) uint64
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	records "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
@@ -142,6 +143,18 @@ func (in *input) goOn(delimiter []byte) error {
 
 // Follower returns the follower that opens the files.
 func (f *File) Follower() *tail.Follower { return f.follower }
+
+type preambles = []records.Preamble
+
+// Preambles returns the saved preambles. It may only be called before the input is read.
+func (f *File) Preambles() []records.Preamble { return f.state.Preambles }
+
+// PreamblesBy sets the function that returns the preambles. It is called at each save.
+func (f *File) PreamblesBy(get func() []records.Preamble) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.mu.preambles = get
+}
 
 // SentBy sets a function that is called when marks are saved. It returns the position before which everything was sent.
 func (f *File) SentBy(sent func(marks map[int32]resume.Mark) uint64) {

@@ -46,6 +46,8 @@ type state struct {
 	Followed bool `json:"followed,omitempty"`
 	// Sent is the position up to which all records of a followed file are in the topic or were refused. It is 0 if unknown.
 	Sent uint64 `json:"sent,omitempty"`
+	// Preambles has what the beginnings of followed files have shown.
+	Preambles preambles `json:"preambles,omitempty"`
 }
 
 func (f *File) writeOrFail() {
@@ -79,6 +81,9 @@ func (f *File) write() error {
 				in.Hints = read.Hints
 			}
 		}
+	}
+	if f.mu.preambles != nil {
+		f.state.Preambles = f.mu.preambles()
 	}
 	if f.mu.first != nil {
 		for i, first := range f.mu.first() {

@@ -39,6 +39,7 @@ func (f *File) rebind() {
 	}
 	s.Topic, s.Options, s.Marks = f.work.Topic, f.work.Options, make(map[int32]resume.Mark)
 	s.TopicID, s.Partitions, s.Rule, s.Schemas, s.Sent = resume.TopicID{}, 0, "", nil, 0
+	s.Preambles = nil
 	for i := range s.Inputs {
 		s.Inputs[i].First, s.Inputs[i].Next = 0, 0
 	}

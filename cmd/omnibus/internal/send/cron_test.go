@@ -95,3 +95,33 @@ func TestExitAtEnd_ExitCodes(t *testing.T) {
 		appended(t, path, "and cup\"\n")
 	}
 }
+
+func TestFollow_KeepsColumnNamesOverRotationsAndRuns(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1))
+	path := filepath.Join(t.TempDir(), "orders.csv")
+	line := "produce orders " + path + " --format csv --value-json --resume --follow --exit-at-end"
+	var want []string
+	run := func(id, flags string) {
+		t.Helper()
+		appended(t, path, id+";tea\n")
+		want = append(want, `{"id":"`+id+`","item":"tea"}`)
+		if r := follow(t, c, line+flags).wait(); r.code != 0 || !slices.Equal(valuesOf(c, "orders"), want) {
+			t.Fatalf("the topic has %q, want %q; code %d: %s", valuesOf(c, "orders"), want, r.code, r.stderr)
+		}
+	}
+	appended(t, path, "id;item\n")
+	run("1", "")
+	if err := os.Rename(path, path+".1"); err != nil {
+		t.Fatal(err)
+	}
+	run("2", "")
+	if err := os.Remove(path + ".1"); err != nil {
+		t.Fatal(err)
+	}
+	run("3", "")
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	run("4", " --on-doubt again")
+}

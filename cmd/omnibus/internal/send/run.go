@@ -150,6 +150,7 @@ func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error)
 			return err
 		}
 		sources.Seen, sources.First, sources.Follow = j.resumption.Read, j.resumption.First(), j.resumption.Follower()
+		sources.Preambles = j.resumption.Preambles()
 	}
 	sources.RecordBytesMax = int(admin.Number(*config, "max.request.size"))
 	if j.source, err = j.Input.Open(sources); err != nil {
@@ -157,6 +158,7 @@ func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error)
 	}
 	if j.resumption != nil {
 		j.resumption.Number(j.source.First)
+		j.resumption.PreamblesBy(j.source.Preambles)
 	}
 	if j.Flags.DLQ == "" {
 		return nil
