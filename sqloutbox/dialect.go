@@ -19,10 +19,11 @@ type dialect struct {
 	list     string // the brackets around a list of numbers
 	phrases  []string
 	identity identity
+	checksum func(hasView bool) string // the expression for {checksum}
 }
 
 func postgres() *dialect {
-	return &dialect{name: "Postgres", locks: true, list: "{}", identity: postgresIdentity(), phrases: []string{
+	return &dialect{name: "Postgres", locks: true, list: "{}", identity: postgresIdentity(), checksum: postgresChecksum, phrases: []string{
 		"{id}", "bigint generated always as identity primary key",
 		"{bytes}", "bytea",
 		"{json}", "json", // not jsonb, which does not keep the order of headers
@@ -41,7 +42,7 @@ func postgres() *dialect {
 }
 
 func sqlite() *dialect {
-	return &dialect{name: "SQLite", list: "[]", identity: sqliteIdentity(), phrases: []string{
+	return &dialect{name: "SQLite", list: "[]", identity: sqliteIdentity(), checksum: sqliteChecksum, phrases: []string{
 		"{id}", "integer primary key autoincrement",
 		"{bytes}", "blob",
 		"{json}", "text",
@@ -86,7 +87,7 @@ func dialectOf(ctx context.Context, db *sql.DB) (*dialect, error) {
 
 // array returns the text form of numbers, which every driver can send.
 func (d *dialect) array(numbers []int64) string {
-	b := []byte{d.list[0]}
+	b := append(make([]byte, 0, 2+16*len(numbers)), d.list[0])
 	for i, n := range numbers {
 		if i > 0 {
 			b = append(b, ',')
@@ -125,7 +126,7 @@ func (t Table) in(d *dialect, hasView bool, noted string) *tables {
 	names := append([]string{
 		"{table}", t.quoted(""), "{rows}", t.quoted(rows), "{_rows}", t.quoted("_rows"), "{_relay}", t.quoted("_relay"),
 		"{_order}", t.quoted("_order"), "{_refused}", t.quoted("_refused"), "{has_view}", fmt.Sprint(hasView),
-		"{_ids}", t.quoted("_ids"), "{ids}", literal(t.quoted("_ids")),
+		"{_ids}", t.quoted("_ids"), "{ids}", literal(t.quoted("_ids")), "{checksum}", d.checksum(hasView),
 	}, d.phrases...)
 	names = append(names, d.identity.of(t, noted)...)
 	return &tables{Table: t, dialect: d, hasView: hasView, noted: noted, names: strings.NewReplacer(names...)}

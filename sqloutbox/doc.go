@@ -11,7 +11,7 @@
 // there on the outbox works like a journal on the disk: package resume asks the leaders how far an earlier relay got.
 //
 //	outbox          rows, as transactions commit them    [3] [5] [4] [9] …
-//	outbox_order    the row at each position             1: {3,5}  3: {4}  4: {9}
+//	outbox_order    the row at each position, checksums  1: {3,5}  3: {4}  4: {9}
 //	outbox_relay    the active relay; the marks of package resume
 //	outbox_refused  rows that Kafka refused for good, and the reason
 //
@@ -22,11 +22,13 @@
 //     earlier relay still sends have the same sequences as those of its successor. So a relay that was frozen does no harm.
 //  3. A row is removed only when saved marks show that it is finished, and its position is not removed before the row.
 //  4. A position belongs to one row. If the id of that row is used again, in the same table or in another one with the same
-//     name, it belongs to another row, without a position (identity).
+//     name, it belongs to another row, without a position (identity). A row is read and removed only while it has the checksum
+//     that was saved with its position. Otherwise it gets a new position (revoke).
 //  5. If a row was handed over and then refused, the rows after it get sequences of a new epoch, whichever relay sends them
 //     (gap).
 //  6. A statement for Postgres runs in a transaction that leaves nothing in its session except the active relay's lock, because
 //     a pooler may give each transaction another session.
+//  7. A statement that succeeds and changes fewer rows than it should is an error (effect).
 //
 // Rows with the same key are sent in the order of their ids. That order is right if a transaction inserts the event after it
 // has locked or written the business row. A transaction may commit small ids late, so a search for new rows does not skip ids

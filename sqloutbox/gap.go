@@ -1,11 +1,6 @@
 package sqloutbox
 
 import (
-	"encoding/json"
-	"fmt"
-	"maps"
-	"slices"
-
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
@@ -27,22 +22,6 @@ func (g *gap) numbers() recovery.ProducerID {
 	return recovery.ProducerID{ID: g.ProducerID, Epoch: g.Epoch}
 }
 
-// findGaps reads the gaps that were saved with the marks.
-func (q *queue) findGaps(marks []byte) error {
-	q.mu.gaps = make(map[broker.TopicPartition]gap)
-	if len(marks) == 0 {
-		return nil
-	}
-	var before notes
-	if err := json.Unmarshal(marks, &before); err != nil {
-		return fmt.Errorf("the marks of the outbox: %w", err)
-	}
-	for _, g := range before.Gaps {
-		q.mu.gaps[broker.TopicPartition{Topic: g.Topic, Partition: g.Partition}] = g
-	}
-	return nil
-}
-
 // Gap implements journal.Refuser.
 func (q *queue) Gap(topic string, partition int32) uint64 {
 	q.mu.Lock()
@@ -58,12 +37,12 @@ func (q *queue) Gap(topic string, partition int32) uint64 {
 func (q *queue) noteGap(position uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	p := q.pageLocked(position)
-	if p == nil || position < p.first {
+	p, i := q.findLocked(position)
+	if p == nil {
 		return
 	}
-	to := p.to[position-p.first]
-	if to <= 0 || position < q.mu.from[to] || q.mu.keeping[position] {
+	to := p.to[i]
+	if to == 0 || position < q.mu.from[to] || q.mu.keeping[position] {
 		return
 	}
 	for in, number := range q.mu.places {
@@ -77,19 +56,16 @@ func (q *queue) noteGap(position uint64) {
 	}
 }
 
-// takeGaps returns the gaps to save, and whether the table already has them. If saving them fails, the caller must call
-// keepGaps.
-func (q *queue) takeGaps() (gaps []gap, noted bool) {
+// gapsUnnoted reports whether the table may lack some of the gaps.
+func (q *queue) gapsUnnoted() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	noted, q.mu.unnoted = !q.mu.unnoted, false
-	return q.gapsLocked(), noted
+	return q.mu.unnoted
 }
 
+// keepGaps must be called if a transaction with writeMarks has failed.
 func (q *queue) keepGaps() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.mu.unnoted = true
 }
-
-func (q *queue) gapsLocked() []gap { return slices.Collect(maps.Values(q.mu.gaps)) }

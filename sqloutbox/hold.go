@@ -81,16 +81,16 @@ func (q *queue) heldLocked(ctx context.Context) (map[topicKey]int64, error) {
 // Held implements journal.Holder. Kafka does not have the record at position, and so no later record of its partition. The
 // record may still be under way if the refused one belongs to another partition.
 func (h holding) Held(position uint64, r *journal.Record) (reason string, err error) {
-	id, ok := h.row(position)
+	row, ok := h.row(position)
 	at := topicKey{r.Topic, string(r.Key)}
-	if first, held := (*h.held.first.Load())[at]; !ok || r.Key == nil || !held || id <= first {
+	if first, held := (*h.held.first.Load())[at]; !ok || r.Key == nil || !held || row.id <= first {
 		return "", nil
 	}
 	h.held.Lock()
 	defer h.held.Unlock()
 	keys, err := h.heldLocked(h.ctx)
 	first, held := keys[at]
-	if err != nil || !held || id <= first {
+	if err != nil || !held || row.id <= first {
 		return "", err
 	}
 	h.noteGap(position)
@@ -120,48 +120,30 @@ func (q *queue) holdBehindLocked(position uint64, key topicKey, partition int32)
 			break
 		}
 		position = rows[len(rows)-1].position
-		ids, at := make([]int64, 0, len(rows)), make(map[int64]positioned, len(rows))
-		for _, r := range rows {
-			if r.position < end {
-				ids, at[r.id] = append(ids, r.id), r
-			}
-		}
-		if err := q.makeRoom(q.ctx, ids); err != nil {
+		rows = slices.DeleteFunc(rows, func(r positioned) bool { return r.position >= end })
+		if err := q.makeRoom(q.ctx, rows); err != nil {
 			return err
 		}
 		first := q.lease.dialect.array([]int64{(*q.held.first.Load())[key]})
-		moved, err := q.setAside(q.ctx, q.lease.db, holdRows, ids, first, partition)
-		if err != nil {
+		if _, err := q.setAside(q.ctx, q.lease.db, holdRows, rows, first, partition); err != nil {
 			return err
 		}
-		gone := make([]positioned, len(moved))
-		for i, id := range moved {
-			gone[i] = at[id]
-		}
-		q.noteAbsent(gone)
 	}
 	return nil
 }
 
 // holdNewLocked moves those rows without positions that follow a refused row with the same key. It returns the others.
-func (q *queue) holdNewLocked(ctx context.Context, ids []int64) ([]int64, error) {
+func (q *queue) holdNewLocked(ctx context.Context, rows []positioned) ([]positioned, error) {
 	keys, err := q.heldLocked(ctx)
 	if err != nil || len(keys) == 0 {
-		return ids, err
+		return rows, err
 	}
-	if err := q.makeRoom(ctx, ids); err != nil {
-		return ids, err
+	if err := q.makeRoom(ctx, rows); err != nil {
+		return nil, err
 	}
 	first := q.lease.dialect.array(slices.Collect(maps.Values(*q.held.first.Load())))
-	moved, err := q.setAside(ctx, q.lease.only(), holdRows, ids, first, anyPartition)
-	if err != nil || len(moved) == 0 {
-		return ids, err
-	}
-	slices.Sort(moved)
-	return slices.DeleteFunc(ids, func(id int64) bool {
-		_, found := slices.BinarySearch(moved, id)
-		return found
-	}), nil
+	moved, err := q.setAside(ctx, q.lease.only(), holdRows, rows, first, anyPartition)
+	return without(rows, moved), err
 }
 
 // holdKeyLocked makes a row hold back its key. It must be called before the row is moved, because Held first reads the map

@@ -3,7 +3,6 @@ package sqloutbox
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -86,29 +85,6 @@ var (
 		"and make it with omnibus relay init")
 )
 
-// notes are the fields that the relay adds to the marks of package resume, because tables of all versions have room there.
-type notes struct {
-	Outbox string `json:"outbox"` // the identity of the table that the positions belong to
-	Gaps   []gap  `json:"gaps,omitempty"`
-}
-
-// annotate adds the notes to marks.
-func (t *tables) annotate(marks []byte, gaps []gap) (string, error) {
-	all := make(map[string]any)
-	if len(marks) > 0 {
-		raw := make(map[string]json.RawMessage)
-		if err := json.Unmarshal(marks, &raw); err != nil {
-			return "", err
-		}
-		for name, value := range raw {
-			all[name] = value
-		}
-	}
-	all["outbox"], all["gaps"] = t.noted, gaps
-	text, err := json.Marshal(all)
-	return string(text), err
-}
-
 // of returns the lease for the rows of the outbox with a given identity.
 func (l *lease) of(noted string) *lease {
 	same := *l
@@ -117,15 +93,9 @@ func (l *lease) of(noted string) *lease {
 }
 
 // identify checks whether the positions belong to the current table. If they do not, it drops them.
-func (q *queue) identify(ctx context.Context) error {
-	var before notes
-	if len(q.mu.marks) > 0 {
-		if err := json.Unmarshal(q.mu.marks, &before); err != nil {
-			return fmt.Errorf("the marks of the outbox: %w", err)
-		}
-	}
-	noted, same := q.lease.of(before.Outbox), false
-	if before.Outbox != "" {
+func (q *queue) identify(ctx context.Context, before string) error {
+	noted, same := q.lease.of(before), false
+	if before != "" {
 		if err := noted.row(ctx, q.lease.db, []any{&same}, `select {same}`); err != nil {
 			return err
 		}
@@ -140,9 +110,8 @@ func (q *queue) identify(ctx context.Context) error {
 	}
 	defer tx.Rollback()
 	// This statement comes first, so that no other relay takes over meanwhile.
-	query := q.lease.sql(`update {_relay} set next = $1 where generation = $2`)
-	err = changed(tx.ExecContext(ctx, query, int64(q.mu.next), q.lease.generation))
-	if err == nil && before.Outbox != "" {
+	err = q.lease.lockState(ctx, tx)
+	if err == nil && before != "" {
 		err = q.giveUp(ctx, tx, noted)
 	}
 	if err == nil {
@@ -157,7 +126,8 @@ func (q *queue) identify(ctx context.Context) error {
 
 // giveUp drops the positions of the saved outbox's rows.
 func (q *queue) giveUp(ctx context.Context, tx *sql.Tx, noted *lease) error {
-	q.log.Warn("the outbox was made anew, or its ids begin again: all rows that it has are sent")
+	q.log.Warn("the outbox was recreated or restored from a dump, or its ids begin again: all rows that it has are sent, " +
+		"also those that were sent before")
 	if renamed := q.lease.dialect.identity.renamed; renamed != "" {
 		name, shown := "", false
 		err := tx.QueryRowContext(ctx, noted.sql(renamed)).Scan(&name, &shown)
@@ -170,7 +140,12 @@ func (q *queue) giveUp(ctx context.Context, tx *sql.Tx, noted *lease) error {
 			return err
 		}
 	}
-	if _, err := tx.ExecContext(ctx, q.lease.sql(`delete from {_order}`)); err != nil {
+	var pages []int64
+	for _, p := range q.mu.pages {
+		pages = append(pages, int64(p.first))
+		q.mu.vanished.add(p.first, p.end(), len(p.rows))
+	}
+	if err := q.lease.deletePages(ctx, tx, pages); err != nil {
 		return err
 	}
 	q.mu.pages, q.mu.known, q.mu.gaps = nil, make(idSet), make(map[broker.TopicPartition]gap)
@@ -196,10 +171,6 @@ func (q *queue) note(ctx context.Context, tx *sql.Tx) error {
 		return err
 	}
 	q.lease = q.lease.of(now)
-	marks, err := q.lease.annotate(q.mu.marks, q.gapsLocked())
-	if err != nil {
-		return err
-	}
-	_, err = tx.ExecContext(ctx, q.lease.sql(`update {_relay} set marks = $1`), marks)
+	_, err := q.writeMarks(ctx, tx, q.mu.marks)
 	return err
 }

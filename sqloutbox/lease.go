@@ -40,11 +40,13 @@ type lease struct {
 	locked     bool      // the session has the lock
 	at         home      // the session at the time when it got the lock
 	settle     string    // the first statement of each transaction
+	swept      bool      // the earlier relay was of format 1, and has resigned
 	reads      bool      // transactions are read-only, and can run on a standby server
 }
 
 // state is the state of the active relay, as in the table.
 type state struct {
+	version    int
 	hasView    bool
 	generation int64
 	beat       int64 // number of heartbeats; negative while the active relay has no lock
@@ -145,17 +147,16 @@ func (l *lease) relock(ctx context.Context) error {
 	if err := l.lock(ctx); err != nil || !l.locked {
 		return err
 	}
-	return changed(l.exec(ctx, l.session, `update {_relay} set beat = 0 where generation = $1`, l.generation))
+	return l.updateAlone(ctx, l.session, `update {_relay} set beat = 0 where generation = $1`, l.generation)
 }
 
 func (l *lease) state(ctx context.Context) (s state, err error) {
-	version := 0
-	err = l.row(ctx, l.only(), []any{&version, &s.hasView, &s.generation, &s.beat, &s.relay, &s.resigned},
+	err = l.row(ctx, l.only(), []any{&s.version, &s.hasView, &s.generation, &s.beat, &s.relay, &s.resigned},
 		`select version, has_view, generation, beat, relay, beat_at = {never} from {_relay}`)
-	if err == nil && version > formatVersion {
-		err = fmt.Errorf("%s belongs to a newer relay (version %d, this one knows %d): use that one", l.Table, version, formatVersion)
+	if err == nil && s.version > formatVersion {
+		err = fmt.Errorf("%s belongs to a newer relay (version %d, this one knows %d): use that one", l.Table, s.version, formatVersion)
 	}
-	return s, err
+	return s, l.explainNoState(ctx, l.only(), err)
 }
 
 // take begins a generation, unless another relay did so since the state was read.
@@ -166,8 +167,25 @@ func (l *lease) take(ctx context.Context, seen state) error {
 	if !l.locked {
 		beat = unlocked
 	}
-	return changed(l.exec(ctx, l.db, `update {_relay} set generation = generation + 1, beat = $1, beat_at = {now}, trouble = '', relay = $2
-		where generation = $3 and beat = $4`, beat, fmt.Sprintf("%s, process %d", host, os.Getpid()), seen.generation, seen.beat))
+	l.swept = seen.version == 1 && seen.resigned
+	n, err := l.exec(ctx, l.db, `update {_relay} set generation = generation + 1, beat = $1, beat_at = {now}, trouble = '', relay = $2,
+		version = $3 where generation = $4 and beat = $5`,
+		beat, fmt.Sprintf("%s, process %d", host, os.Getpid()), formatVersion, seen.generation, seen.beat)
+	if err != nil {
+		return err
+	}
+	switch now, err := l.state(ctx); {
+	case err != nil:
+		return err
+	case now == seen:
+		if _, err := l.policyWarning(ctx, l.db); err != nil {
+			return err
+		}
+		return l.noEffect("update", "_relay")
+	case n == 0:
+		return errTakenOver
+	}
+	return nil
 }
 
 // only returns the connection for the goroutine that remembers which rows exist. Its session ends if the server crashes, after
@@ -185,22 +203,11 @@ func (l *lease) lost(err error) bool {
 	return l.session != nil && !errors.As(err, &answer)
 }
 
-// changed returns errTakenOver for a statement that found no row of this generation.
-func changed(result sql.Result, err error) error {
-	if err != nil {
-		return err
-	}
-	rows, err := result.RowsAffected()
-	if err == nil && rows == 0 {
-		return errTakenOver
-	}
-	return err
-}
-
 // keep updates the heartbeat every second, with the rate of sent rows and the current trouble. It returns errTakenOver, the
 // context's cause, or an error if the database did not answer for silenceMax, after which other relays take over.
 func (l *lease) keep(ctx, statements context.Context, report func() (sent int64, trouble string)) error {
-	const query = `update {_relay} set beat = beat + 1, beat_at = {now}, rate = $1, trouble = $2 where generation = $3`
+	const query = `update {_relay} set beat = beat + 1, beat_at = {now}, rate = $1, trouble = $2
+		where generation = $3 and beat_at <> {never}` // a late heartbeat must not undo resign
 	heard := time.Now()
 	before, _ := report()
 	for {
@@ -212,22 +219,24 @@ func (l *lease) keep(ctx, statements context.Context, report func() (sent int64,
 		sent, trouble := report()
 		rate := max(0, sent-before) * int64(time.Second) / int64(max(time.Since(heard), beatEvery))
 		bounded, cancel := context.WithTimeout(statements, silenceMax)
-		err := changed(l.exec(bounded, l.db, query, rate, trouble, l.generation))
+		err := l.updateAlone(bounded, l.db, query, rate, trouble, l.generation)
 		cancel()
 		switch {
 		case err == nil:
 			heard, before = time.Now(), sent
-		case errors.Is(err, errTakenOver), errors.Is(err, errRestarted), time.Since(heard) > silenceMax:
+		case errors.Is(err, errTakenOver), errors.Is(err, errRestarted), wrong(err), time.Since(heard) > silenceMax:
 			return err
 		}
 	}
 }
 
-// resign notes that this relay is no longer active, so that others need not wait for silenceMax.
-func (l *lease) resign(ctx context.Context) {
+// resign notes that this relay is no longer active, so that others need not wait for silenceMax. If it ends with an
+// error, that replaces the trouble in the status.
+func (l *lease) resign(ctx context.Context, trouble string) {
 	last := *l
 	last.at.server = 0 // the server may have been restarted
-	last.exec(ctx, l.db, `update {_relay} set beat_at = {never} where generation = $1`, l.generation)
+	last.exec(ctx, l.db, `update {_relay} set beat_at = {never}, trouble = coalesce(nullif($1, ''), trouble) where generation = $2`,
+		trouble, l.generation)
 }
 
 // end closes the database session and thereby releases the lock, so that another relay can take over at once.

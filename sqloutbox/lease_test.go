@@ -22,7 +22,7 @@ func TestAKilledRelayIsReplacedAtOnce(t *testing.T) {
 	}{
 		"direct":              {server.Open(), (*lease).end},
 		"session pooling":     {server.StartPooler("session", 10).Open(t), (*lease).end},
-		"transaction pooling": {server.StartPooler("transaction", 10).Open(t), func(l *lease) { l.resign(t.Context()) }},
+		"transaction pooling": {server.StartPooler("transaction", 10).Open(t), func(l *lease) { l.resign(t.Context(), "") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer c.db.Close()

@@ -1,10 +1,12 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"time"
 )
@@ -40,6 +42,8 @@ type planner struct {
 	writers     map[string]*writer // by transaction
 	whole       time.Time          // when the next search begins at the first id again
 	wholeTook   time.Duration      // how long the last such search took
+	found       []positioned       // memory for the result of visible
+	auditAt     time.Time          // when the next audit is due
 }
 
 // writer is a transaction that may have rows that are not visible yet.
@@ -57,6 +61,8 @@ const (
 	// were inserted. If such searches take long, the pause is wholeShare times as long.
 	wholeEvery = 10 * time.Second
 	wholeShare = 200
+	// auditShare is like wholeShare, for audits.
+	auditShare = 50
 )
 
 // plan gives positions to rows until ctx ends or another relay takes over.
@@ -64,16 +70,25 @@ func (q *queue) plan(ctx context.Context) error {
 	p := &planner{queue: q, seen: noID, begin: noID, writers: make(map[string]*writer)}
 	pause, failures := lookPauseMin, 0
 	for {
+		if err := q.fatal.Load(); err != nil {
+			return *err
+		}
 		err := p.lease.relock(q.ctx)
 		if err == nil {
 			err = p.sweep(q.ctx)
+		}
+		if err == nil {
+			err = p.audit(q.ctx)
+		}
+		if err == nil {
+			err = p.release(q.ctx)
 		}
 		began, found := time.Now(), 0
 		if err == nil && p.room() {
 			found, err = p.look(q.ctx)
 		}
 		switch {
-		case errors.Is(err, errTakenOver), errors.Is(err, errReplaced):
+		case errors.Is(err, errTakenOver), errors.Is(err, errReplaced), wrong(err):
 			return err
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -104,21 +119,35 @@ func (q *queue) plan(ctx context.Context) error {
 	}
 }
 
+// audit checks now and then what no statement would notice: changes of the policies, and of rows that wait.
+func (p *planner) audit(ctx context.Context) error {
+	began := time.Now()
+	if began.Before(p.auditAt) {
+		return nil
+	}
+	if err := p.watchPolicies(ctx, p.lease.only()); err != nil {
+		return err
+	}
+	err := p.checkWaiting(ctx)
+	p.auditAt = began.Add(max(wholeEvery, auditShare*time.Since(began)))
+	return err
+}
+
 // look gives positions to new rows, and returns their number.
 func (p *planner) look(ctx context.Context) (found int, err error) {
 	began := time.Now()
 	from := p.from(began)
-	ids, all, err := p.visible(ctx, from)
+	rows, all, err := p.visible(ctx, from)
 	if err != nil {
 		return 0, err
 	}
 	if from == noID {
 		p.whole = began.Add(p.wholePause(time.Since(began)))
 	}
-	fresh, upTo := p.fresh(ids, from)
+	fresh, upTo := p.fresh(rows, from)
 	switch {
-	case from == noID && len(fresh) > 0 && fresh[len(fresh)-1] < p.seen: // the ids were set back, and more will follow
-		upTo = fresh[len(fresh)-1]
+	case from == noID && len(fresh) > 0 && fresh[len(fresh)-1].id < p.seen: // the ids were set back, and more will follow
+		upTo = fresh[len(fresh)-1].id
 	case all && len(fresh) < pageMax:
 		upTo = max(upTo, p.seen)
 	}
@@ -132,8 +161,10 @@ func (p *planner) look(ctx context.Context) (found int, err error) {
 		return p.look(ctx)
 	}
 	if len(fresh) > 0 {
-		if err := p.add(ctx, fresh); err != nil {
-			return 0, err
+		first := fresh[0].id
+		if added, err := p.add(ctx, fresh); err != nil || !added {
+			p.begin = min(p.begin, first-1)
+			return len(fresh), err
 		}
 	}
 	p.note(writing, upTo)
@@ -212,37 +243,47 @@ func (q *queue) openLocked() (rows int) {
 	return rows
 }
 
-// visible returns the ids of rows after from, in order. They include pageMax new ones, if there are that many. all is set if
-// there are no others.
-func (p *planner) visible(ctx context.Context, from int64) (ids []int64, all bool, err error) {
+// visible returns the rows after from, in order. They include pageMax new ones, if there are that many. all is set if there are
+// no others. Only rows that are likely to be new have checksums.
+func (p *planner) visible(ctx context.Context, from int64) (rows []positioned, all bool, err error) {
 	p.mu.Lock()
 	most := p.mu.known.above(from) + pageMax
 	p.mu.Unlock()
+	newAbove := p.seen
+	if newAbove == noID {
+		newAbove = math.MaxInt64
+	}
 	var id sql.NullInt64
+	var sum checksum
+	rows = p.found[:0]
 	err = p.lease.rows(ctx, p.lease.only(), func() error {
 		if !id.Valid {
 			return errReplaced
 		}
-		ids = append(ids, id.Int64)
+		rows = append(rows, positioned{id: id.Int64, sum: sum})
 		return nil
-	}, []any{&id}, `select null as id where not {same} union all
-		select id from (select id from {rows} where id > $1 order by id limit $2) visible`, from, most)
-	return ids, len(ids) < most, err
+	}, []any{&id, &sum}, `select null, null where not {same} union all select * from (
+		select id, case when id > $1 then {checksum} end from {rows} where id > $2 order by id limit $3) visible`, newAbove, from, most)
+	if cap(rows) <= unreadMax {
+		p.found = rows
+	}
+	return rows, len(rows) < most, err
 }
 
-// fresh returns the ids without a position, at most pageMax, and the id up to which all rows have a position once these do.
-func (p *planner) fresh(ids []int64, from int64) (fresh []int64, upTo int64) {
+// fresh returns the rows without a position, at most pageMax, and the id up to which all rows have a position once these do. It
+// overwrites rows.
+func (p *planner) fresh(rows []positioned, from int64) (fresh []positioned, upTo int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	upTo = from
-	for _, id := range ids {
-		if !p.mu.known.has(id) {
+	fresh, upTo = rows[:0], from
+	for _, r := range rows {
+		if !p.mu.known.has(r.id) {
 			if len(fresh) == pageMax {
 				break
 			}
-			fresh = append(fresh, id)
+			fresh = append(fresh, r)
 		}
-		upTo = id
+		upTo = r.id
 	}
 	return fresh, upTo
 }
@@ -261,26 +302,48 @@ func (p *planner) writing(ctx context.Context) (transactions map[string]bool, er
 	return transactions, err
 }
 
-// add saves the positions of rows, and then makes them available to the producer.
-func (p *planner) add(ctx context.Context, rows []int64) error {
+// add saves the positions of rows, and then makes them available to the producer. It adds none if revoked rows come first.
+func (p *planner) add(ctx context.Context, rows []positioned) (added bool, err error) {
+	missing := func(r positioned) bool { return r.sum == 0 }
+	if slices.ContainsFunc(rows, missing) {
+		if rows, err = p.lease.current(ctx, p.lease.only(), rows); err != nil {
+			return false, err
+		}
+		rows = slices.DeleteFunc(rows, missing)
+	}
 	if p.held != nil {
 		p.held.Lock()
 		defer p.held.Unlock()
-		var err error
-		if rows, err = p.holdNewLocked(ctx, rows); err != nil || len(rows) == 0 {
-			return err
+		if rows, err = p.holdNewLocked(ctx, rows); err != nil {
+			return false, err
 		}
 	}
-	first := p.Next()
-	err := changed(p.lease.exec(ctx, p.lease.only(), `insert into {_order} (first, rows)
-		select cast($1 as bigint), cast($2 as {numbers}) from {_relay} where generation = $3 {locked}`,
-		int64(first), p.lease.dialect.array(rows), p.lease.generation))
+	if len(rows) == 0 {
+		return true, nil
+	}
+	p.saving.Lock()
+	defer p.saving.Unlock()
+	p.mu.Lock()
+	next, revoked := newPage(p.mu.next, rows), len(p.mu.revoked) > 0
+	p.mu.Unlock()
+	if revoked {
+		return false, nil
+	}
+	err = p.lease.run(ctx, p.lease.only(), func(on statements) error {
+		n, err := p.lease.affected(ctx, on, `insert into {_order} (first, rows)
+			select cast($1 as bigint), cast($2 as {numbers}) from {_relay} where generation = $3 {locked}`,
+			int64(next.first), p.lease.dialect.array(next.numbers(nil)), p.lease.generation)
+		if err != nil || n > 0 {
+			return err
+		}
+		return cmp.Or(p.lease.checkActive(ctx, on), p.lease.noEffect("insert", "_order"))
+	})
 	if err != nil {
-		return err
+		return false, err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.next += uint64(len(rows))
-	p.addLocked(page{first: first, rows: rows})
-	return nil
+	p.mu.next = next.end()
+	p.addLocked(next)
+	return true, nil
 }

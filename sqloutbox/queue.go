@@ -27,11 +27,15 @@ type queue struct {
 	again bool
 	log   *slog.Logger
 
-	leaving leaving               // used by the planner only
-	held    *held                 // nil unless refused rows hold back their keys
-	trouble atomic.Pointer[error] // why rows get no positions
-	saving  sync.Mutex            // held while the marks in the table change
-	tally   journal.Tally
+	timeline string                 // of Postgres, or ""
+	held     *held                  // nil unless refused rows hold back their keys
+	trouble  atomic.Pointer[error]  // why rows get no positions
+	fatal    atomic.Pointer[error]  // see endIfWrong
+	warning  atomic.Pointer[string] // about row level security
+	readers  atomic.Int64           // how many there have been
+	// saving is held while the relay's tables change, until mu has the same changes. It is locked after held, and before mu.
+	saving sync.Mutex
+	tally  journal.Tally
 
 	mu struct {
 		sync.Mutex
@@ -40,7 +44,7 @@ type queue struct {
 		next    uint64
 		saved   uint64                          // next, as saved in the table
 		read    uint64                          // position up to which the first reader has read
-		known   idSet                           // the ids of all rows in pages
+		known   idSet                           // the ids of all rows in pages, and in revoked
 		places  map[broker.TopicPartition]int32 // a number for each partition that got rows, from 1 on
 		from    []uint64                        // by these numbers: rows before the position are finished, as saved marks show
 		keeping map[uint64]bool                 // refused rows that are still to be moved
@@ -52,33 +56,37 @@ type queue struct {
 		missing []uint64                   // positions of rows that cannot be removed because they have no outcome
 		changed chan struct{}              // closed when rows are added
 		err     error
+
+		revoked  []positioned    // rows that lost their positions, until the planner releases them
+		rekeyed  bool            // some of them have another topic or key now
+		edited   map[uint64]bool // the first positions of pages that must be saved before rows are sent
+		vanished spans
+
+		unsent uint64           // earlier relays handed over no row from this position on
+		handed uint64           // the last position that this relay handed over
+		lent   map[int64]uint64 // by reader: the row that it has returned, which may be about to be handed over
+		closed bool
 	}
 }
-
-// page has the rows of consecutive positions, in the order of their ids.
-type page struct {
-	first uint64
-	rows  []int64
-	to    []int32 // the number of each row's partition; 0 if it is not known, or absent
-}
-
-// absent marks a row that the table no longer has. Its id may appear again if the sequence is set back.
-const absent = -1
-
-func (p *page) end() uint64 { return p.first + uint64(len(p.rows)) }
 
 // open reads the state that an earlier relay saved.
 func (l *lease) open(ctx context.Context, again bool, log *slog.Logger) (*queue, error) {
 	q := &queue{ctx: ctx, lease: l, again: again, log: log} // identify replaces the lease by one for the current table
 	q.mu.known, q.mu.places, q.mu.from, q.mu.changed = make(idSet), make(map[broker.TopicPartition]int32), []uint64{0}, make(chan struct{})
+	q.mu.edited, q.mu.lent = make(map[uint64]bool), make(map[int64]uint64)
+	if err := q.watchPolicies(ctx, l.db); err != nil {
+		return nil, err
+	}
 	var marks []byte
 	if err := l.row(ctx, l.db, []any{&q.mu.saved, &marks}, `select next, marks from {_relay}`); err != nil {
 		return nil, err
 	}
 	q.mu.next = q.mu.saved
-	if err := q.findGaps(marks); err != nil {
+	before, err := q.readNotes(marks)
+	if err != nil {
 		return nil, err
 	}
+	q.checkTimeline(ctx, before.Timeline)
 	if err := q.takeLocked(marks); err != nil {
 		return nil, err
 	}
@@ -88,7 +96,13 @@ func (l *lease) open(ctx context.Context, again bool, log *slog.Logger) (*queue,
 	// After a restore or a failover, the database may lack rows that an earlier relay sent. So new rows must not get the
 	// positions of those rows.
 	q.mu.next = journal.NextLife(q.mu.next)
-	if err := q.identify(ctx); err != nil {
+	if q.mu.unsent = q.mu.next; before.Closed != 0 && before.Closed+1 == l.generation {
+		q.mu.unsent = before.Unsent
+	}
+	if err := q.identify(ctx, before.Outbox); err != nil {
+		return nil, err
+	}
+	if err := q.upgrade(ctx); err != nil {
 		return nil, err
 	}
 	if q.mu.read = q.mu.next; len(q.mu.pages) > 0 {
@@ -101,11 +115,14 @@ func (q *queue) readPages(ctx context.Context) error {
 	var first uint64
 	var text string
 	return q.lease.rows(ctx, q.lease.db, func() error {
-		ids, err := q.lease.dialect.parseArray(text)
+		numbers, err := q.lease.dialect.parseArray(text)
 		if err != nil {
 			return err
 		}
-		p := page{first: first, rows: ids}
+		p, err := parsePage(first, numbers)
+		if err != nil {
+			return err
+		}
 		q.addLocked(p)
 		q.mu.next = max(q.mu.next, p.end())
 		return nil
@@ -114,12 +131,9 @@ func (q *queue) readPages(ctx context.Context) error {
 
 // addLocked adds a page after all others.
 func (q *queue) addLocked(p page) {
-	p.to = make([]int32, len(p.rows))
 	q.mu.pages = append(q.mu.pages, p)
 	for i, id := range p.rows {
-		if id == noID {
-			p.to[i] = absent
-		} else {
+		if p.to[i] != absent {
 			q.mu.known.add(id)
 		}
 	}
@@ -168,7 +182,7 @@ func (q *queue) WaitReadable(ctx context.Context, position uint64) error {
 }
 
 func (q *queue) ReadFrom(position uint64) journal.QueueReader {
-	return &reader{queue: q, next: position}
+	return &reader{queue: q, number: q.readers.Add(1), next: position}
 }
 
 func (q *queue) Count(from uint64) int64 {
@@ -187,33 +201,37 @@ func (q *queue) countLocked(from uint64) (rows int64) {
 }
 
 func (q *queue) Has(position uint64) bool {
-	id, ok := q.row(position)
+	saved, ok := q.row(position)
 	if !ok {
 		return false
 	}
-	there := false
-	err := q.lease.row(q.ctx, q.lease.db, []any{&there}, `select exists (select 1 from {rows} where id = $1 and {same})`, id)
-	return there || err != nil // if the query fails, the row is not given up
+	now, err := q.lease.current(q.ctx, q.lease.db, []positioned{saved})
+	return err != nil || now[0] == saved && saved.sum != 0 || q.revoke(q.ctx, q.lease.db, now) != nil // after an error the row is not given up
 }
 
-// row returns the id of the row at a position, unless it is absent.
-func (q *queue) row(position uint64) (id int64, ok bool) {
+// row returns the row at a position, unless it is absent.
+func (q *queue) row(position uint64) (r positioned, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	p := q.pageLocked(position)
-	if p == nil || position < p.first || p.to[position-p.first] == absent {
-		return 0, false
+	p, i := q.findLocked(position)
+	if p == nil {
+		return r, false
 	}
-	return p.rows[position-p.first], true
+	return p.row(i), true
 }
 
-// pageLocked returns the first page that ends after a position, or nil.
-func (q *queue) pageLocked(position uint64) *page {
-	i := sort.Search(len(q.mu.pages), func(i int) bool { return q.mu.pages[i].end() > position })
-	if i == len(q.mu.pages) {
-		return nil
+// findLocked returns the page and the index of a position, or nil if it is absent.
+func (q *queue) findLocked(position uint64) (p *page, i int) {
+	pages := q.pagesLocked(position)
+	if len(pages) == 0 || position < pages[0].first || pages[0].to[position-pages[0].first] == absent {
+		return nil, 0
 	}
-	return &q.mu.pages[i]
+	return &pages[0], int(position - pages[0].first)
+}
+
+// pagesLocked returns the pages that end after a position.
+func (q *queue) pagesLocked(position uint64) []page {
+	return q.mu.pages[sort.Search(len(q.mu.pages), func(i int) bool { return q.mu.pages[i].end() > position }):]
 }
 
 func (q *queue) Marks() []byte {
@@ -233,28 +251,55 @@ func (q *queue) Missing() []uint64 {
 }
 
 // Save saves marks. It leaves the removal of rows to sweep.
-func (q *queue) Save(text []byte, _ uint64) (err error) {
+func (q *queue) Save(text []byte, _ uint64) error {
 	q.saving.Lock()
 	defer q.saving.Unlock()
-	gaps, _ := q.takeGaps()
-	defer func() {
-		if err != nil {
-			q.keepGaps()
-		}
-	}()
-	marks, err := q.lease.annotate(text, gaps)
-	if err != nil {
-		return err
+	return q.saveLocked(q.ctx, q.lease.db, text)
+}
+
+// flush saves the edited pages, if there are any.
+func (q *queue) flush(ctx context.Context, on connection) error {
+	q.saving.Lock()
+	defer q.saving.Unlock()
+	return q.flushLocked(ctx, on)
+}
+
+// flushLocked is flush while q.saving is held.
+func (q *queue) flushLocked(ctx context.Context, on connection) error {
+	q.mu.Lock()
+	edited, marks := len(q.mu.edited) > 0, q.mu.marks
+	q.mu.Unlock()
+	if !edited {
+		return nil
 	}
-	next := q.Next()
-	const statement = `update {_relay} set marks = $1, next = $2 where generation = $3`
-	if err := changed(q.lease.exec(q.ctx, q.lease.db, statement, marks, int64(next), q.lease.generation)); err != nil {
+	return q.saveLocked(ctx, on, marks)
+}
+
+// saveLocked saves marks and the edited pages, while q.saving is held.
+func (q *queue) saveLocked(ctx context.Context, on connection, marks []byte) error {
+	var pages []pageUpdate
+	q.mu.Lock()
+	for first := range q.mu.edited {
+		pages = append(pages, pageUpdate{first, q.pagesLocked(first)[0].numbers(nil)})
+	}
+	q.mu.Unlock()
+	next := uint64(0)
+	err := q.lease.atomically(ctx, on, func(tx statements) (err error) {
+		if next, err = q.writeMarks(ctx, tx, marks); err != nil {
+			return err
+		}
+		return q.lease.updatePages(ctx, tx, pages)
+	})
+	if err != nil {
+		q.keepGaps()
+		q.endIfWrong(err)
 		return err
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.mu.saved = next
-	return q.takeLocked(text)
+	clear(q.mu.edited)
+	return q.takeLocked(marks)
 }
 
 // takeLocked takes over marks that were saved in the table.
@@ -296,11 +341,10 @@ func (q *queue) placeLocked(p broker.TopicPartition) int32 {
 func (q *queue) Handed(position uint64, topic string, partition int32) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if p := q.pageLocked(position); p != nil && position >= p.first {
-		if to := &p.to[position-p.first]; *to != absent {
-			*to = q.placeLocked(broker.TopicPartition{Topic: topic, Partition: partition})
-			q.mu.due = q.mu.due || position < q.mu.from[*to]
-		}
+	q.mu.handed = max(q.mu.handed, position)
+	if p, i := q.findLocked(position); p != nil {
+		p.to[i] = q.placeLocked(broker.TopicPartition{Topic: topic, Partition: partition})
+		q.mu.due = q.mu.due || position < q.mu.from[p.to[i]]
 	}
 }
 
@@ -332,26 +376,34 @@ func (q *queue) Close() (err error) {
 	for err == nil && q.sweepDue() {
 		err = q.sweep(q.ctx)
 	}
-	return err
-}
-
-// positioned is a row with its position.
-type positioned struct {
-	position uint64
-	id       int64
+	if err != nil {
+		return err
+	}
+	q.mu.Lock()
+	q.mu.closed = true
+	q.mu.Unlock()
+	return q.Save(q.Marks(), 0)
 }
 
 // behind returns rows from a position on that may exist, at most the given number.
-func (q *queue) behind(position uint64, most int) (rows []positioned) {
+func (q *queue) behind(position uint64, most int) []positioned {
+	return q.collect(position, math.MaxUint64, most, func(to int32) bool { return to != absent })
+}
+
+// collect returns rows in [from, end) that are selected by their page.to, at most the given number.
+func (q *queue) collect(from, end uint64, most int, selected func(to int32) bool) (rows []positioned) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	i := sort.Search(len(q.mu.pages), func(i int) bool { return q.mu.pages[i].end() > position })
-	for _, p := range q.mu.pages[i:] {
-		for k, id := range p.rows {
-			if at := p.first + uint64(k); at >= position && p.to[k] != absent {
-				if rows = append(rows, positioned{at, id}); len(rows) == most {
-					return rows
+	for _, p := range q.pagesLocked(from) {
+		for i := int(max(from, p.first) - p.first); i < len(p.to); i++ {
+			if len(rows) == most || p.first+uint64(i) >= end {
+				return rows
+			}
+			if selected(p.to[i]) {
+				if len(rows) == cap(rows) {
+					rows = slices.Grow(rows, min(most-len(rows), max(len(rows), len(p.to)-i)))
 				}
+				rows = append(rows, p.row(i))
 			}
 		}
 	}
@@ -364,21 +416,15 @@ func (q *queue) readUpTo(position uint64) {
 	q.mu.read = max(q.mu.read, position)
 }
 
-// noteAbsent notes rows that the table no longer has.
-func (q *queue) noteAbsent(rows []positioned) {
+// noteAbsent notes rows that a relay has moved to the refused ones.
+func (q *queue) noteAbsent(rows ...positioned) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, r := range rows {
-		if p := q.pageLocked(r.position); p != nil && r.position >= p.first {
-			q.removeLocked(p, int(r.position-p.first))
+		if p, i := q.findLocked(r.position); p != nil {
+			p.to[i] = absent
+			q.mu.known.remove(r.id)
 			q.mu.due = true // the page may have no other rows
 		}
-	}
-}
-
-func (q *queue) removeLocked(p *page, i int) {
-	if p.to[i] != absent {
-		p.to[i] = absent
-		q.mu.known.remove(p.rows[i])
 	}
 }

@@ -18,11 +18,12 @@ const (
 
 // reader reads rows by their positions. It implements journal.QueueReader.
 type reader struct {
-	queue *queue
-	next  uint64
-	ready []row
-	last  row // returned by the last TryNext
-	fit   int // number of rows of the last statement's size that fit into readBytesMax
+	queue  *queue
+	number int64 // unique in the queue
+	next   uint64
+	ready  []row
+	last   row // returned by the last TryNext
+	fit    int // number of rows of the last statement's size that fit into readBytesMax
 }
 
 // row is a record with its position.
@@ -32,11 +33,30 @@ type row struct {
 }
 
 // Seek implements journal.QueueReader, like TryNext.
-func (r *reader) Seek(position uint64) { r.next, r.ready, r.fit = position, nil, 0 }
+func (r *reader) Seek(position uint64) {
+	r.next, r.ready, r.fit = position, nil, 0
+	r.lend(0)
+}
+
+// lend notes the position of the row that the reader returns next, 0 for none. It reports whether the position still has its row,
+// and whether pages must be saved first.
+func (r *reader) lend(position uint64) (there, edited bool) {
+	q := r.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p, _ := q.findLocked(position)
+	if p == nil {
+		delete(q.mu.lent, r.number)
+		return false, false
+	}
+	q.mu.lent[r.number] = position
+	return true, len(q.mu.edited) > 0
+}
 
 func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, err error) {
 	for {
 		for len(r.ready) == 0 {
+			r.lend(0)
 			places := r.queue.behind(r.next, min(max(r.fit, readMin), readMax))
 			if len(places) == 0 {
 				return nil, 0, false, nil
@@ -45,25 +65,30 @@ func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, er
 				return nil, 0, false, fmt.Errorf("read the outbox: %w", err)
 			}
 		}
-		r.last, r.ready[0] = r.ready[0], row{} // the row's memory can be freed after the next call
-		r.ready = r.ready[1:]
-		if r.queue.held != nil {
-			if _, there := r.queue.row(r.last.position); !there { // the row was moved since it was read
-				continue
+		there, edited := r.lend(r.ready[0].position) // the row may have been moved or revoked since it was read
+		if edited {
+			if err := r.queue.flush(r.queue.ctx, r.queue.lease.db); err != nil {
+				return nil, 0, false, fmt.Errorf("save the positions of the outbox: %w", err)
 			}
 		}
-		return &r.last.record, r.last.position, true, nil
+		r.last, r.ready[0] = r.ready[0], row{} // the row's memory can be freed after the next call
+		if r.ready = r.ready[1:]; there {
+			return &r.last.record, r.last.position, true, nil
+		}
 	}
 }
 
-// read reads the rows with the next positions, in order. Rows that no longer exist were refused, or were finished before this
-// relay took over.
+// read reads the rows with the next positions, in order. It revokes the positions of rows that are missing or different.
 func (r *reader) read(places []positioned) error {
-	ids := make([]int64, len(places))
-	for i, p := range places {
-		ids[i] = p.id
-	}
 	n, at, bytes, others := 0, 0, 0, 0
+	var sum checksum
+	var different []positioned
+	missing := func(rows []positioned) {
+		for _, p := range rows {
+			different = append(different, positioned{p.position, p.id, 0})
+		}
+	}
+	r.ready = make([]row, 0, len(places))
 	var headers []byte
 	next, record := row{}, journal.Record{}
 	broken := make(map[uint64]error)
@@ -71,27 +96,33 @@ func (r *reader) read(places []positioned) error {
 		if others >= readBytesMax { // the statement limits only values: the next one reads this row again
 			return nil
 		}
-		r.queue.noteAbsent(places[at : n-1])
+		missing(places[at : n-1])
 		next.position, next.record = places[n-1].position, record
 		bytes, others = bytes+len(record.Value), others+len(record.Key)+len(headers)
 		at = n
-		if err := complete(&next.record, headers); err != nil {
+		if p := places[n-1]; sum != p.sum {
+			different = append(different, positioned{p.position, p.id, sum})
+		} else if err := complete(&next.record, headers); err != nil {
 			broken[next.position] = err
 		} else {
 			r.ready = append(r.ready, next)
 		}
 		return nil
-	}, []any{&n, &record.Topic, &record.Key, &record.Value, &headers, &record.Partition, &record.Timestamp}, `
-		select n, topic, key, value, headers, coalesce(partition, -1), {created} from (
+	}, []any{&n, &sum, &record.Topic, &record.Key, &record.Value, &headers, &record.Partition, &record.Timestamp}, `
+		select n, {checksum}, topic, key, value, headers, coalesce(partition, -1), {created} from (
 			select wanted.n, t.*, sum({size}) over (order by n) - {size} as before from {wanted} join {rows} t using (id) where {same}
-		) chunk where before < $2 order by n`, r.queue.lease.dialect.array(ids), readBytesMax)
+		) chunk where before < $2 order by n`, r.queue.lease.ids(places), readBytesMax)
 	if err != nil {
 		r.ready = nil
 		return err
 	}
 	if max(bytes, others) < readBytesMax { // no row was left out
-		r.queue.noteAbsent(places[at:])
+		missing(places[at:])
 		at = len(places)
+	}
+	if err := r.queue.revoke(r.queue.ctx, r.queue.lease.db, different); err != nil {
+		r.ready = nil
+		return err
 	}
 	r.next, r.fit = places[at-1].position+1, readBytesMax/((bytes+others)/at+1)
 	r.queue.readUpTo(r.next)

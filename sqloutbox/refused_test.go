@@ -124,7 +124,7 @@ func work(t *testing.T, db *sql.DB) *queue {
 	if _, err := (&planner{queue: q, seen: noID, begin: noID}).look(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	l.resign(t.Context())
+	l.resign(t.Context(), "")
 	return q
 }
 

@@ -31,6 +31,8 @@ type Relay struct {
 
 	producer atomic.Pointer[omnibus.Producer]
 	working  atomic.Bool
+	// generation is that of the last lease. A later one is not higher only if the database has gone back.
+	generation atomic.Int64
 }
 
 const (
@@ -84,7 +86,10 @@ func (r *Relay) Run(ctx context.Context) error {
 // wrong reports whether the configuration or the outbox must be changed first.
 func wrong(err error) bool {
 	_, config := errors.AsType[*omnibus.ConfigError](err)
-	return config || slices.ContainsFunc([]error{errCachedIDs, errOneConnection, errStaleView, errReusedIDs, errStatementPooling, errNamedStatements}, func(wrong error) bool {
+	return config || slices.ContainsFunc([]error{
+		errCachedIDs, errOneConnection, errStaleView, errReusedIDs, errStatementPooling, errNamedStatements, errNoEffect, errHidden,
+		errVolatileView,
+	}, func(wrong error) bool {
 		return errors.Is(err, wrong)
 	})
 }
@@ -134,7 +139,10 @@ func (r *Relay) trouble(q *queue) string {
 	if err := q.trouble.Load(); err != nil {
 		return (*err).Error()
 	}
-	return r.Stats().JournalTrouble
+	if s := r.Stats(); s.JournalTrouble != "" && s.JournalRecords > 0 { // the rows that it was about may have been updated or deleted
+		return s.JournalTrouble
+	}
+	return *q.warning.Load()
 }
 
 // outlast returns a context for statements, which ends statementsMax after ctx, because the last marks must still be saved.
@@ -147,7 +155,7 @@ func outlast(ctx context.Context) (statements context.Context, end context.Cance
 
 // work waits until this relay may become active, and then relays rows until ctx ends, another relay takes over, or an error
 // occurs.
-func (r *Relay) work(ctx context.Context, table Table, log *slog.Logger) error {
+func (r *Relay) work(ctx context.Context, table Table, log *slog.Logger) (err error) {
 	working, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	statements, end := outlast(working)
@@ -157,6 +165,17 @@ func (r *Relay) work(ctx context.Context, table Table, log *slog.Logger) error {
 		return err
 	}
 	defer l.end()
+	defer func() {
+		stop(nil) // limits the time for resign
+		trouble := ""
+		if err != nil && ctx.Err() == nil {
+			trouble = err.Error()
+		}
+		l.resign(statements, trouble)
+	}()
+	if before := r.generation.Swap(l.generation); l.generation <= before {
+		log.Warn("the database is older than it was: "+sentAgain, "generation", l.generation, "before", before)
+	}
 	var opened atomic.Pointer[queue]
 	go func() {
 		stop(l.keep(working, statements, func() (int64, string) { return r.Stats().Acked, r.trouble(opened.Load()) }))
@@ -190,6 +209,5 @@ func (r *Relay) work(ctx context.Context, table Table, log *slog.Logger) error {
 		cancel()
 	}
 	p.Shutdown(last) // records without an outcome are left to the next relay
-	l.resign(statements)
 	return err
 }

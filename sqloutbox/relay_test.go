@@ -196,7 +196,9 @@ func TestTablesOfEachFormatGoOn(t *testing.T) {
 			if _, err := o.db.Exec(string(text)); err != nil {
 				t.Fatal(err)
 			}
-			defer o.relay()() // to another cluster: it is not known what the sample's cluster had after the marks
+			log := new(logged)
+			// It sends to another cluster, so it is not known what the sample's cluster had after the marks.
+			defer o.run(&sqloutbox.Relay{Again: true, Config: omnibus.Config{Logger: log.logger()}})()
 			for i, r := range o.read("orders", 8) {
 				if len(r.Headers) != 1 || string(r.Headers[0].Value) != "counted" {
 					t.Errorf("record %d has headers %v", i, r.Headers)
@@ -205,6 +207,9 @@ func TestTablesOfEachFormatGoOn(t *testing.T) {
 			o.awaitEmpty()
 			if refused := o.count("omnibus_outbox_refused"); refused != 1 {
 				t.Errorf("%d rows were refused, want 1", refused)
+			}
+			if log.has("rows were updated") {
+				t.Error("the rows do not have the checksums of the sample")
 			}
 		})
 	}

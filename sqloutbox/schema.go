@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// formatVersion is the version of the relay's tables. A relay refuses newer ones.
-const formatVersion = 1
+// formatVersion is the version of the relay's tables. A relay refuses newer ones, and upgrades older ones. Version 2 added
+// the checksums to the pages.
+const formatVersion = 2
 
 // Layout selects the columns of an outbox table.
 type Layout string

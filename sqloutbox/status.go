@@ -14,7 +14,8 @@ type Status struct {
 	Working bool   `json:"working"`
 	// Rate is the number of rows per second that Kafka acknowledged recently.
 	Rate int64 `json:"rate"`
-	// Trouble is the latest error of the relay that makes rows wait, or "".
+	// Trouble is the latest error of the relay that makes rows wait or has ended it, or a warning that row level security hides
+	// rows from the relay or from this status, or "".
 	Trouble string `json:"trouble"`
 	// Rows is the number of rows that wait, or were sent and will soon be removed. Refused is the number of rows that Kafka
 	// refused for good.
@@ -45,7 +46,7 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 		`select has_view, relay, relay <> '' and {heard}, rate, trouble, (select count(*) from {table}), (select count(*) from {_refused})
 		from {_relay}`)
 	if err != nil {
-		return s, err
+		return s, l.explainNoState(ctx, db, err)
 	}
 	if !s.Working {
 		s.Rate = 0
@@ -53,6 +54,11 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 	var oldest Row
 	created := sql.NullInt64{}
 	l.tables = t.in(d, hasView, "")
+	if s.Trouble == "" {
+		if s.Trouble, err = l.hiddenFromStatus(ctx); err != nil {
+			return s, err
+		}
+	}
 	err = l.row(ctx, db, []any{&oldest.ID, &oldest.Topic, &created},
 		`select id, topic, case when created_at is not null then {created} end from {rows} order by id limit 1`)
 	if errors.Is(err, sql.ErrNoRows) {
@@ -63,4 +69,16 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 	}
 	s.Oldest = &oldest
 	return s, err
+}
+
+// hiddenFromStatus returns a warning if row level security may hide rows from the role that reads the status.
+func (l *lease) hiddenFromStatus(ctx context.Context) (warning string, err error) {
+	err = l.run(ctx, l.db, func(on statements) error {
+		warning, err = l.checkPoliciesFor(ctx, on, "select")
+		return err
+	})
+	if errors.Is(err, errHidden) {
+		return err.Error(), nil
+	}
+	return warning, err
 }

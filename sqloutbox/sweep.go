@@ -2,7 +2,6 @@ package sqloutbox
 
 import (
 	"context"
-	"database/sql"
 	"math/bits"
 	"slices"
 
@@ -12,64 +11,112 @@ import (
 // sweepMax is the number of rows that one transaction removes. It is more than a search finds, so that removal keeps up.
 const sweepMax = 2 * pageMax
 
-// leaving has the next rows to remove, the first positions of pages without other rows, and the remainders of other pages.
+// leaving has the next rows to remove, the first positions of pages without other rows, and what remains of other pages.
 type leaving struct {
-	rows, pages []int64
-	left        []remainder
+	rows  []positioned
+	pages []int64
+	left  []pageUpdate
 }
 
-// remainder is a page without the ids of removed rows. If such an id appears again, it belongs to another row.
-type remainder struct {
-	first uint64
-	rows  []int64
-}
-
-func (l *leaving) none() bool { return len(l.rows)+len(l.pages) == 0 }
-
-// sweep removes some of the finished rows, and their positions. After an error, new rows must not be searched for until sweep
-// has returned nil: the rows that it still has to remove are no longer known.
+// sweep removes some of the finished rows, and their positions. A row that was updated since it was read stays, and gets a new
+// position.
 func (q *queue) sweep(ctx context.Context) error {
-	if q.leaving.none() {
-		q.leaving = q.finished()
-	}
-	if q.leaving.none() {
+	if !q.sweepDue() {
 		return nil
 	}
-	tx, err := q.lease.begin(ctx, q.lease.only())
+	q.saving.Lock()
+	defer q.saving.Unlock()
+	if err := q.flushLocked(ctx, q.lease.only()); err != nil {
+		return err
+	}
+	done := q.finished()
+	if len(done.rows)+len(done.pages) == 0 {
+		return nil
+	}
+	var updated []positioned
+	err := q.lease.atomically(ctx, q.lease.only(), func(tx statements) (err error) {
+		// This comes first: this relay may not know which rows its successor still has.
+		if err := q.lease.lockState(ctx, tx); err != nil {
+			return err
+		}
+		if updated, err = q.lease.deleteRows(ctx, tx, done.rows); err != nil {
+			return err
+		}
+		if err := q.lease.updatePages(ctx, tx, done.left); err != nil {
+			return err
+		}
+		return q.lease.deletePages(ctx, tx, done.pages)
+	})
 	if err != nil {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.mu.due = true
 		return err
 	}
-	defer tx.Rollback()
-	if err := q.remove(ctx, tx, &q.leaving); err != nil {
-		return err
-	}
-	if err := tx.Commit(); err != nil {
-		return err
-	}
-	q.leaving = leaving{}
+	q.forget(done, updated)
+	q.logUpdated(updated)
 	return nil
 }
 
-func (q *queue) remove(ctx context.Context, tx *sql.Tx, l *leaving) error {
-	array := q.lease.dialect.array
-	// This statement comes first, so that no other relay takes over meanwhile: this relay may not know which rows that one
-	// still has.
-	query := q.lease.sql(`update {_relay} set generation = generation where generation = $1`)
-	if err := changed(tx.ExecContext(ctx, query, q.lease.generation)); err != nil {
-		return err
+// deleteRows deletes those rows that still have their checksums. It returns the others that the table has, with their current
+// checksums.
+func (l *lease) deleteRows(ctx context.Context, tx statements, rows []positioned) (updated []positioned, err error) {
+	if len(rows) == 0 {
+		return nil, nil
 	}
-	_, err := tx.ExecContext(ctx, q.lease.sql(`delete from {rows} where id {listed} and {same}`), array(l.rows))
+	deleted, err := l.deleteUnchanged(ctx, tx, rows)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, left := range l.left {
-		query := q.lease.sql(`update {_order} set rows = $1 where first = $2`)
-		if _, err := tx.ExecContext(ctx, query, array(left.rows), int64(left.first)); err != nil {
-			return err
+	if deleted < len(rows) {
+		if _, err := l.checkPolicies(ctx, tx); err != nil {
+			return nil, err
+		}
+	} else if reliable, err := l.countsDeleted(ctx, tx); err != nil || reliable {
+		return nil, err
+	}
+	left, err := l.checksums(ctx, tx, rows)
+	if err != nil || len(left) == 0 {
+		return nil, err
+	}
+	for _, r := range rows {
+		switch sum := left[r.id]; sum {
+		case 0:
+		case r.sum:
+			return nil, l.noEffect("delete", "")
+		default:
+			updated = append(updated, positioned{r.position, r.id, sum})
 		}
 	}
-	_, err = tx.ExecContext(ctx, q.lease.sql(`delete from {_order} where first {listed}`), array(l.pages))
-	return err
+	return updated, nil
+}
+
+// countsDeleted reports whether the outbox has no trigger or rule that could count a row as deleted although it stays.
+func (l *lease) countsDeleted(ctx context.Context, tx statements) (reliable bool, err error) {
+	if !l.dialect.locks || l.hasView {
+		return false, nil
+	}
+	err = tx.QueryRowContext(ctx, l.sql(`select not relhasrules and not relhassubclass and not exists (
+		select from pg_trigger where tgrelid = c.oid and tgtype & 8 <> 0) from pg_class c where oid = {regclass}`)).Scan(&reliable) // 8: on delete
+	return reliable, err
+}
+
+func (l *lease) deleteUnchanged(ctx context.Context, tx statements, rows []positioned) (deleted int, err error) {
+	if !l.dialect.locks { // no other transaction writes until this one ends
+		now, err := l.checksums(ctx, tx, rows)
+		if err != nil {
+			return 0, err
+		}
+		rows = slices.DeleteFunc(slices.Clone(rows), func(r positioned) bool { return now[r.id] != r.sum })
+		return l.affected(ctx, tx, `delete from {rows} where id {listed}`, l.ids(rows))
+	}
+	sums := make([]int64, len(rows))
+	for i, r := range rows {
+		sums[i] = int64(r.sum)
+	}
+	// "is true" keeps Postgres from joining by the checksums, for which it would read all rows.
+	return l.affected(ctx, tx, `delete from {rows} using unnest($1::bigint[], $2::bigint[]) wanted (wanted_id, wanted_sum)
+		where id {listed} and id = wanted_id and ({checksum} = wanted_sum) is true and {same}`, l.ids(rows), l.dialect.array(sums))
 }
 
 // sweepDue reports whether there may be rows to remove.
@@ -79,38 +126,28 @@ func (q *queue) sweepDue() bool {
 	return q.mu.due
 }
 
-// finished removes the finished rows from the pages, and pages without other rows from the queue. It returns both.
+// finished returns the finished rows, and the pages without other rows.
 func (q *queue) finished() (done leaving) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.mu.due {
-		return done
-	}
 	missing := q.mu.missing
 	q.mu.due, q.mu.missing = false, nil
-	q.mu.pages = slices.DeleteFunc(slices.Clone(q.mu.pages), func(p page) bool { // readers may still use the old slice
-		before := len(done.rows)
-		empty := q.takeFinishedLocked(&p, &done)
-		if empty && p.end() <= q.mu.saved { // otherwise the next relay would use its positions again
+	for i := range q.mu.pages {
+		p, before := &q.mu.pages[i], len(done.rows)
+		if empty := q.addFinishedLocked(p, &done); empty && p.end() <= q.mu.saved { // otherwise the next relay would use its positions again
 			done.pages = append(done.pages, int64(p.first))
-			return true
+		} else if len(done.rows) > before {
+			done.left = append(done.left, pageUpdate{p.first, p.numbers(done.rows[before:])})
 		}
-		if len(done.rows) > before {
-			done.left = append(done.left, p.remainder())
-		}
-		return false
-	})
+	}
 	if len(q.mu.missing) > len(missing) {
 		q.mu.due = true // their outcomes may be noted at this moment
-	}
-	if len(q.mu.pages) > 0 {
-		q.tally.Forget(q.mu.pages[0].first)
 	}
 	return done
 }
 
-// takeFinishedLocked removes the finished rows from a page, and reports whether no others are left.
-func (q *queue) takeFinishedLocked(p *page, done *leaving) (empty bool) {
+// addFinishedLocked adds the finished rows of a page to done, and reports whether it has no others.
+func (q *queue) addFinishedLocked(p *page, done *leaving) (empty bool) {
 	empty = true
 	for i, to := range p.to {
 		position := p.first + uint64(i)
@@ -126,21 +163,38 @@ func (q *queue) takeFinishedLocked(p *page, done *leaving) (empty bool) {
 			q.mu.due = true
 			return false
 		default:
-			done.rows = append(done.rows, p.rows[i])
-			q.removeLocked(p, i)
+			if len(done.rows) == cap(done.rows) {
+				done.rows = slices.Grow(done.rows, max(len(done.rows), len(p.to)-i))
+			}
+			done.rows = append(done.rows, p.row(i))
 		}
 	}
 	return empty
 }
 
-func (p *page) remainder() remainder {
-	left := remainder{p.first, slices.Clone(p.rows)}
-	for i, to := range p.to {
-		if to == absent {
-			left.rows[i] = noID
+// forget removes from memory what sweep has removed from the tables. The ids of updated rows are left to the planner.
+func (q *queue) forget(done leaving, updated []positioned) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	n := 0
+	for _, r := range done.rows {
+		for q.mu.pages[n].end() <= r.position {
+			n++
 		}
+		q.mu.pages[n].to[r.position-q.mu.pages[n].first] = absent
+		q.mu.known.remove(r.id)
 	}
-	return left
+	for _, r := range updated {
+		q.mu.known.add(r.id)
+	}
+	q.mu.revoked = append(q.mu.revoked, updated...)
+	q.mu.pages = slices.DeleteFunc(q.mu.pages, func(p page) bool {
+		_, gone := slices.BinarySearch(done.pages, int64(p.first))
+		return gone
+	})
+	if len(q.mu.pages) > 0 {
+		q.tally.Forget(q.mu.pages[0].first)
+	}
 }
 
 // idSet is a set of ids, most of which are consecutive.

@@ -104,10 +104,13 @@ func (t Table) quoted(ending string) string {
 	parts := strings.Split(string(t), ".")
 	parts[len(parts)-1] += ending
 	for i, part := range parts {
-		parts[i] = `"` + strings.ReplaceAll(part, `"`, `""`) + `"`
+		parts[i] = quote(part)
 	}
 	return strings.Join(parts, ".")
 }
+
+// quote returns a quoted identifier.
+func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 // encodeHeaders encodes headers as a JSON object, in their order. A name may appear twice. A value is a string, null, or
 // {"base64":"…"} if it is not valid text.

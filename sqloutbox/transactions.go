@@ -81,6 +81,48 @@ func (l *lease) run(ctx context.Context, on connection, f func(statements) error
 	if !l.dialect.locks {
 		return f(on)
 	}
+	return l.atomically(ctx, on, f)
+}
+
+// exec runs one statement.
+func (l *lease) exec(ctx context.Context, on connection, statement string, args ...any) (rows int, err error) {
+	err = l.run(ctx, on, func(on statements) error {
+		rows, err = l.affected(ctx, on, statement, args...)
+		return err
+	})
+	return rows, err
+}
+
+// row runs one query, and scans its row.
+func (l *lease) row(ctx context.Context, on connection, to []any, query string, args ...any) error {
+	return l.run(ctx, on, func(on statements) error { return on.QueryRowContext(ctx, l.sql(query), args...).Scan(to...) })
+}
+
+// rows is query in a transaction of its own.
+func (l *lease) rows(ctx context.Context, on connection, each func() error, to []any, query string, args ...any) error {
+	return l.run(ctx, on, func(on statements) error { return l.query(ctx, on, each, to, query, args...) })
+}
+
+// query runs one query. For each row it scans the columns into the same variables, and then calls each.
+func (l *lease) query(ctx context.Context, on statements, each func() error, to []any, query string, args ...any) error {
+	rows, err := on.QueryContext(ctx, l.sql(query), args...)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		if err := rows.Scan(to...); err != nil {
+			return err
+		}
+		if err := each(); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+// atomically runs statements in one transaction, also in SQLite.
+func (l *lease) atomically(ctx context.Context, on connection, f func(tx statements) error) error {
 	tx, err := l.begin(ctx, on)
 	if err != nil {
 		return err
@@ -90,38 +132,4 @@ func (l *lease) run(ctx context.Context, on connection, f func(statements) error
 		return err
 	}
 	return tx.Commit()
-}
-
-// exec runs one statement.
-func (l *lease) exec(ctx context.Context, on connection, statement string, args ...any) (result sql.Result, err error) {
-	err = l.run(ctx, on, func(on statements) error {
-		result, err = on.ExecContext(ctx, l.sql(statement), args...)
-		return err
-	})
-	return result, err
-}
-
-// row runs one query, and scans its row.
-func (l *lease) row(ctx context.Context, on connection, to []any, query string, args ...any) error {
-	return l.run(ctx, on, func(on statements) error { return on.QueryRowContext(ctx, l.sql(query), args...).Scan(to...) })
-}
-
-// rows runs one query. For each row it scans the columns into the same variables, and then calls each.
-func (l *lease) rows(ctx context.Context, on connection, each func() error, to []any, query string, args ...any) error {
-	return l.run(ctx, on, func(on statements) error {
-		rows, err := on.QueryContext(ctx, l.sql(query), args...)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		for rows.Next() {
-			if err := rows.Scan(to...); err != nil {
-				return err
-			}
-			if err := each(); err != nil {
-				return err
-			}
-		}
-		return rows.Err()
-	})
 }

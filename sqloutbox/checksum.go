@@ -1,0 +1,87 @@
+package sqloutbox
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"hash/crc32"
+)
+
+// checksum identifies the contents of a row. Its upper half covers the topic and the key, its lower half the other columns. Of
+// a view it does not cover value, headers and time, which may be different each time they are read. It is 0 for no row.
+//
+// Checksums are saved with the positions. If their definition changed, all rows would count as updated.
+type checksum int64
+
+// key returns the part that is equal for rows with the same topic and key.
+func (c checksum) key() int32 { return int32(c >> 32) }
+
+// postgresChecksum returns the expression for a checksum. These hash functions are stable, because partitioning depends on them.
+// The one for arrays takes columns of any type, and null.
+func postgresChecksum(hasView bool) string {
+	const key = `hashtextextended(coalesce(topic::text, '') collate "C", 1) # hash_array_extended(array[key], 2)`
+	rest := `hashint8extended(coalesce(partition, -1), 3)`
+	if !hasView {
+		rest += ` # hash_array_extended(array[value], 4) # hashtextextended(coalesce(headers::text, '') collate "C", 5)
+			# hash_array_extended(array[created_at], 6)`
+	}
+	return `(((` + key + `) & -4294967296) | ((` + rest + `) & 4294967295) | 1)`
+}
+
+// sqliteChecksum returns the expression for the two halves of a row, with a space between them. SQLite has no hash function,
+// so Scan computes the checksum.
+func sqliteChecksum(bool) string {
+	return `cast(hex(quote(topic) || quote(key)) || ' ' || quote(partition) || ' ' || quote(created_at) || quote(headers) ||
+		typeof(value) || coalesce(value, '') as blob)`
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Scan implements sql.Scanner for the phrase {checksum}.
+func (c *checksum) Scan(column any) error {
+	switch column := column.(type) {
+	case nil:
+		*c = 0
+	case int64:
+		*c = checksum(column)
+	case []byte:
+		key, rest, _ := bytes.Cut(column, []byte(" "))
+		*c = checksum(crc32.Checksum(key, castagnoli))<<32 | checksum(crc32.Checksum(rest, castagnoli)) | 1
+	default:
+		return fmt.Errorf("the driver returned a checksum of type %T: want int64 or []byte", column)
+	}
+	return nil
+}
+
+// checksums returns the current checksums of those rows that the table has, by id.
+func (l *lease) checksums(ctx context.Context, on statements, rows []positioned) (map[int64]checksum, error) {
+	sums := make(map[int64]checksum)
+	var id int64
+	var sum checksum
+	err := l.query(ctx, on, func() error {
+		sums[id] = sum
+		return nil
+	}, []any{&id, &sum}, `select id, {checksum} from {rows} where id {listed} and {same}`, l.ids(rows))
+	return sums, err
+}
+
+// current returns rows with the checksums that they have now.
+func (l *lease) current(ctx context.Context, on connection, rows []positioned) (now []positioned, err error) {
+	err = l.run(ctx, on, func(on statements) error {
+		sums, err := l.checksums(ctx, on, rows)
+		for _, r := range rows {
+			now = append(now, positioned{r.position, r.id, sums[r.id]})
+		}
+		return err
+	})
+	return now, err
+}
+
+// ids returns the ids of rows as an argument for {listed}.
+func (l *lease) ids(rows []positioned) string {
+	ids := make([]int64, len(rows))
+	for i, r := range rows {
+		ids[i] = r.id
+	}
+	return l.dialect.array(ids)
+}
