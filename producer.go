@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -94,6 +96,9 @@ func (p *Producer) sending() *pipeline.Pipeline {
 // Ready waits until the cluster has answered and the metadata of every topic in Config.Topics is known, or until ctx
 // ends. The error then explains what is missing. Ready has no timeout of its own, so ctx should have a deadline.
 // Calling it is optional: it is for services that want to detect problems at start.
+//
+// With Config.Journal, Ready also fails if no record could be sent: if the brokers lack a request that exactly once
+// needs, or this client may not read a topic in Config.Topics.
 func (p *Producer) Ready(ctx context.Context) error {
 	line := p.sending()
 	if line.Closing() {
@@ -106,6 +111,12 @@ func (p *Producer) Ready(ctx context.Context) error {
 		if _, err := line.Metadata.Wait(ctx, topic, -1); err != nil {
 			return closedOr(line, err)
 		}
+	}
+	if p.journal == nil {
+		return nil
+	}
+	if err := line.CheckResumable(ctx, slices.Sorted(maps.Keys(p.settings.Topics))); err != nil {
+		return closedOr(line, err)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -26,3 +27,15 @@ func (e *InquiryError) Error() string {
 
 // Unwrap returns Err.
 func (e *InquiryError) Unwrap() error { return e.Err }
+
+// CheckRequests returns an *InquiryError if a broker lacks a request of Inquire. It asks about no partition, so it needs no right.
+func CheckRequests(ctx context.Context, asker Asker, brokerID int32) error {
+	_, err := describe(ctx, asker, brokerID, nil)
+	if err == nil {
+		_, err = epochEnds(ctx, asker, brokerID, nil)
+	}
+	if errors.Is(err, broker.ErrUnsupported) {
+		return &InquiryError{Err: err}
+	}
+	return err
+}

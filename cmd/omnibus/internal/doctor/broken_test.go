@@ -270,6 +270,12 @@ func brokenTopics() []broken {
 		{"a topic that this client may not write to", rewritten(map[string]string{"min.insync.replicas": "2"}, func(topic *kmsg.MetadataResponseTopic) {
 			topic.AuthorizedOperations = operationDescribeOnly
 		}), "rights", doctor.Fail, "not write to it", "grant Write"},
+		{"a topic that this client may not read", rewritten(map[string]string{"min.insync.replicas": "2"}, func(topic *kmsg.MetadataResponseTopic) {
+			topic.AuthorizedOperations = operationDescribeOnly | 1<<kmsg.ACLOperationWrite
+		}), "rights", doctor.Note, "exactly once will not work (a journal, produce --resume and relay", "--add --allow-principal User:ANONYMOUS --operation Read --topic orders"},
+		{"brokers without DescribeProducers", func(t *testing.T) []string {
+			return []string{"-b", kafkatest.Start(t, kafkatest.Kfake(kfake.MaxVersions(kversion.V2_7_0()))).Brokers()[0]}
+		}, "exactly-once", doctor.Note, "does not support DescribeProducers: exactly once will not work", "Kafka from 2.8 on"},
 		{"settings that this client may not read", func(t *testing.T) []string {
 			cluster := kafkatest.Start(t, kafkatest.Topic("orders", 3))
 			cluster.Fail(kmsg.DescribeConfigs, topicNotAuthorized, kafkatest.Always)

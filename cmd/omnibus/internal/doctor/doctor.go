@@ -13,6 +13,7 @@
 //	sizes         limits that should fit each other                   sizes.go
 //	timeouts      timeouts that should fit each other                 timeouts.go
 //	idempotence   a producer id                                       idempotence.go
+//	exactly-once  the requests that a restart needs                   exactlyonce.go
 //	transactions  coordinator, its log, rights                        transactions.go
 //
 // Rules:
@@ -65,7 +66,7 @@ func NewCmdDoctor(f *cli.Factory) *cobra.Command {
 		Long: `Go a producer's way step by step, with its configuration and from this machine, and say of each step whether it passes,
 is worth a warning, or fails, with the cause and what to do: names, ports, certificates, the login, the protocol, the
 addresses that brokers advertise, the topic, its replicas, this client's rights, limits of size and time, the producer id that
-idempotence needs, and what transactions do (with transactional.id).
+idempotence needs, whether exactly once can work, and what transactions do (with transactional.id).
 
 Nothing is written and no topic is created.
 

@@ -48,7 +48,7 @@ func TestAHealthyClusterPasses(t *testing.T) {
 	}
 	for check, count := range map[string]int{
 		"settings": 1, "tcp": 3, "api": 3, "cluster": 1, "advertised": 3, "topic": 1, "rights": 1, "leaders": 1, "in-sync": 1,
-		"sizes": 1, "timeouts": 1, "idempotence": 1,
+		"sizes": 1, "timeouts": 1, "idempotence": 1, "exactly-once": 1,
 	} {
 		if seen[check] != count {
 			t.Errorf("check %s was told %d times, want %d", check, seen[check], count)

@@ -79,6 +79,7 @@ func (e *examination) groups() []func(context.Context) []Finding {
 		e.examineSizes,
 		e.examineTimeouts,
 		e.examineIdempotence,
+		e.examineExactlyOnce,
 		e.examineTransactions,
 	}
 }

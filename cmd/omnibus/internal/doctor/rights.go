@@ -31,8 +31,8 @@ func (e *examination) examineRights(subject string) []Finding {
 	return []Finding{
 		pass("rights", subject, "%s may write it", e.who()),
 		fault{
-			e.who() + " may not read it: where an answer is lost, the log cannot be asked whether it has the records",
-			"have its operator grant Read, if doubt shall be settled: " + e.client.Grant(broker.TopicRight(broker.OperationRead, e.topic)),
+			e.who() + " may not read it: " + noExactlyOnce + ", and after a lost response the log cannot be asked whether it has the records",
+			"have its operator grant Read: " + e.client.Grant(broker.TopicRight(broker.OperationRead, e.topic)),
 		}.notes("rights", subject),
 	}
 }
