@@ -6,6 +6,8 @@
 // make records of the input, and a checksum of the text read. Using marks for another text would lose records or send them
 // twice.
 //
+// Progress belongs to a file, which is recognized by its text. So the list of files may change between runs: see plan.go.
+//
 // For a file that is followed over its rotations (package tail), the bookmark lists each file that may have to be read
 // again.
 //
@@ -15,13 +17,10 @@ package bookmark
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -29,6 +28,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
@@ -66,6 +66,7 @@ type File struct {
 		first     func() []uint64
 		preambles func() preambles
 		sent      func(marks map[int32]resume.Mark) uint64
+		unended   []string // see Unended
 	}
 }
 
@@ -74,6 +75,11 @@ const lockPatience = 2 * time.Second
 
 // Open opens the bookmark at path, or creates it. Its errors explain why the work cannot continue from there.
 func Open(ctx context.Context, path string, work Work) (*File, error) {
+	if len(work.Files) > 0 && exists(filepath.Dir(work.Files[0])) { // the folder of a followed file is its writer's to create
+		if err := makeFolder(filepath.Dir(path)); err != nil {
+			return nil, fmt.Errorf("create the bookmark's folder: %w: name another place with --resume=FILE", err)
+		}
+	}
 	f := &File{path: path, work: work, lock: flock.New(path + ".lock")}
 	patience, cancel := context.WithTimeout(ctx, lockPatience)
 	defer cancel()
@@ -92,42 +98,80 @@ func Open(ctx context.Context, path string, work Work) (*File, error) {
 	return f, nil
 }
 
+// makeFolder creates a folder and its parents durably.
+func makeFolder(path string) error {
+	parent := filepath.Dir(path)
+	if exists(path) || parent == path {
+		return nil
+	}
+	if err := makeFolder(parent); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	return journal.SyncDir(parent)
+}
+
 func (f *File) load() error {
 	for _, name := range f.work.Files { // a pattern such as e/* includes them
 		if strings.HasSuffix(name, Ending) || strings.HasSuffix(name, lockEnding) {
 			return fmt.Errorf("%s is a bookmark: leave it out, or keep it elsewhere with --resume=FILE", name)
 		}
 	}
-	text, err := os.ReadFile(f.path)
-	if errors.Is(err, os.ErrNotExist) {
-		return f.begin()
-	}
-	if err != nil {
-		return err
-	}
 	s := &f.state
-	if err := json.Unmarshal(text, s); err != nil || s.Format != format {
-		return fmt.Errorf("%s is no bookmark of omnibus: name another file with --resume=FILE", f.path)
+	if err := s.read(f.path); errors.Is(err, os.ErrNotExist) {
+		return f.begin()
+	} else if err != nil {
+		return err
 	}
-	if s.OldestReader > formatVersion {
-		return fmt.Errorf("%s was written by a newer omnibus (version %d, this one reads %d): use that one", f.path, s.Version, formatVersion)
-	}
-	sent := slices.ContainsFunc(slices.Collect(maps.Values(s.Marks)), func(m resume.Mark) bool { return m.Begun() })
-	if !sent && !(s.Followed && f.work.Follow != nil) {
+	f.checkLetters()
+	switch f.begun = s.sent(); {
+	case f.begun:
+	case s.Followed && f.work.Follow != nil:
+		f.rebind()
+	case s.Lettered && f.work.Follow == nil && f.goOn() == nil: // a letter is progress too, but not for other work
+		return nil
+	default:
 		return f.begin()
 	}
-	if !sent {
-		f.rebind()
+	return f.goOn()
+}
+
+// goOn continues the work that was begun, or returns why it cannot.
+func (f *File) goOn() error {
+	err := f.compare()
+	switch {
+	case err != nil:
+	case f.work.Follow == nil:
+		return f.plan()
+	default:
+		if err := f.narrow(); err != nil {
+			return err
+		}
+		err = f.follow()
 	}
-	f.begun = sent
-	if err := f.compare(); errors.Is(err, tail.ErrRotating) { // nothing is wrong with the bookmark
+	if err == nil || errors.Is(err, tail.ErrRotating) { // nothing is wrong with the bookmark
 		return err
-	} else if err != nil {
-		return fmt.Errorf("%w; %s", err, Advice(f.path))
 	}
-	if f.work.Follow == nil {
-		f.mu.read = make([]input, len(s.Inputs))
+	return fmt.Errorf("%w; %s", err, Advice(f.path))
+}
+
+// narrow prepares a bookmark that was not followed so far: the file must be its only input.
+func (f *File) narrow() error {
+	s := &f.state
+	if s.Followed {
+		return nil
 	}
+	if len(s.Inputs) != 1 || len(s.Earlier) > 0 || s.Start > s.Inputs[0].First {
+		if err := f.plan(); err != nil {
+			return err
+		}
+	}
+	if len(s.Inputs) > 1 {
+		return fmt.Errorf("the last run with %s did not finish: run it again without --follow first", f.path)
+	}
+	s.Inputs[0].Complete, s.Inputs[0].Lines = false, 0
 	return nil
 }
 
@@ -135,22 +179,17 @@ func (f *File) load() error {
 func (f *File) begin() error {
 	f.state = state{
 		Format: format, Version: formatVersion, OldestReader: 1, Topic: f.work.Topic, Options: f.work.Options, Marks: make(map[int32]resume.Mark),
+		LettersFrom: f.work.lettersBytes(),
 	}
-	for _, name := range f.work.Files {
-		info, err := os.Stat(name)
-		if err != nil {
-			return err
-		}
-		if !info.Mode().IsRegular() {
-			return fmt.Errorf("%s cannot be read again after a restart: --resume needs files", name)
-		}
-		f.state.Inputs = append(f.state.Inputs, input{Name: name})
+	if f.completes = false; f.work.Follow == nil {
+		return f.plan()
 	}
-	f.mu.read = make([]input, len(f.state.Inputs))
-	if f.work.Follow != nil {
-		if err := f.follow(); err != nil {
-			return err
-		}
+	if _, err := statRegular(f.work.Files[0]); err != nil {
+		return err
+	}
+	f.state.Inputs = []input{{Name: f.work.Files[0]}}
+	if err := f.follow(); err != nil {
+		return err
 	}
 	return f.write()
 }
@@ -162,9 +201,4 @@ func (f *File) Close() error {
 	defer f.writing.Unlock()
 	f.closed = true
 	return f.lock.Unlock()
-}
-
-// PathOf returns the default path of the bookmark for these files.
-func PathOf(files []string) string {
-	return strings.TrimSuffix(files[0], string(filepath.Separator)) + Ending
 }

@@ -2,6 +2,8 @@ package bookmark
 
 import (
 	"encoding/json"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -16,14 +18,41 @@ import (
 func readAll(t *testing.T, f *File, files ...string) {
 	t.Helper()
 	for i, name := range files {
-		text, err := os.ReadFile(name)
-		if err != nil {
+		if f.follower != nil {
+			text, err := os.ReadFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			f.Read(i, text)
+			f.Read(i, nil)
+		} else if err := readFile(f, i); err != nil && !errors.Is(err, errClosed) {
 			t.Fatal(err)
 		}
-		half := len(text) / 2
-		f.Read(i, text[:half])
-		f.Read(i, text[half:])
-		f.Read(i, nil)
+	}
+}
+
+func readFile(f *File, file int) error {
+	from, _, err := f.OpenFile(file)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	_, err = io.Copy(io.Discard, from)
+	return err
+}
+
+func TestOpenFile_FailsIfTheFileWasReplaced(t *testing.T) {
+	long := strings.Repeat("a\n", headBytes)
+	for _, now := range []string{"b\n" + long, long[:len(long)-2] + "b\n", long[:len(long)-2]} {
+		work := Work{Topic: "t", Files: []string{inputOf(t, long)}}
+		f := open(t, work)
+		readAll(t, f, work.Files...)
+		if err := os.WriteFile(work.Files[0], []byte(now), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := readFile(f, 0); !errors.Is(err, errReplaced) {
+			t.Errorf("%d bytes: got %v, want %v", len(now), err, errReplaced)
+		}
 	}
 }
 
@@ -86,21 +115,23 @@ func TestAnInputThatIsAnotherIsRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		begun, now string
 		change     func(*Work)
+		header     string // --header of the first run
 		want       string
 	}{
 		"the same":               {begun: "a\nb\n", now: "a\nb\n"},
 		"grown by lines":         {begun: "a\nb\n", now: "a\nb\nc\n"},
-		"grown in its last line": {begun: "a\nb", now: "a\nbc\n", want: "within its last record"},
+		"grown in its last line": {begun: "a\nb", now: "a\nbc\n"},
 		"its last line ended":    {begun: "a\nb", now: "a\nb\nc\n"},
 		"changed":                {begun: "a\nb\n", now: "a\nc\n", want: "has changed"},
-		"shorter":                {begun: "a\nb\n", now: "a\n", want: "another size"},
+		"shorter":                {begun: "a\nb\n", now: "a\n", want: "has changed"},
 		"another topic":          {begun: "a\n", now: "a\n", change: func(w *Work) { w.Topic = "u" }, want: "to topic t, not u"},
 		"another key":            {begun: "a\n", now: "a\n", change: func(w *Work) { w.Options = map[string]string{"--key": ".name"} }, want: `--key was ".id"`},
 		"no key":                 {begun: "a\n", now: "a\n", change: func(w *Work) { w.Options = nil }, want: `--key was ".id"`},
-		"another file":           {begun: "a\n", now: "a\n", change: func(w *Work) { w.Files = append(w.Files, w.Files[0]) }, want: "1 files"},
+		"now in a header":        {begun: "a\n", now: "a\n", header: "[at=now]"},
+		"another header":         {begun: "a\n", now: "a\n", header: "[at=.now]", want: "--header was"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			work := Work{Topic: "t", Files: []string{inputOf(t, c.begun)}, Options: map[string]string{"--key": ".id"}}
+			work := Work{Topic: "t", Files: []string{inputOf(t, c.begun)}, Options: map[string]string{"--key": ".id", "--header": c.header}}
 			f := open(t, work)
 			readAll(t, f, work.Files...)
 			if err := f.Save(marks); err != nil {
@@ -110,7 +141,7 @@ func TestAnInputThatIsAnotherIsRefused(t *testing.T) {
 			if err := os.WriteFile(work.Files[0], []byte(c.now), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if c.change != nil {
+			if delete(work.Options, "--header"); c.change != nil {
 				c.change(&work)
 			}
 			again, err := Open(t.Context(), PathOf(work.Files), work)
@@ -135,7 +166,7 @@ func TestWhatCannotBeReadAgainIsRefused(t *testing.T) {
 
 // TestBookmarksOfEachVersionOpen opens the bookmarks that released versions wrote.
 func TestBookmarksOfEachVersionOpen(t *testing.T) {
-	for _, version := range []string{"format-1.json", "format-2.json"} {
+	for _, version := range []string{"format-1.json", "format-2.json", "format-3.json"} {
 		t.Run(version, func(t *testing.T) { opens(t, version) })
 	}
 }
@@ -151,6 +182,7 @@ func opens(t *testing.T, version string) {
 		t.Fatal(err)
 	}
 	work := Work{Topic: "t", Files: []string{file}, Options: map[string]string{"--key": ".id"}}
+	t.Chdir(filepath.Dir(file)) // the samples have relative names
 	if version == "format-2.json" {
 		work.Follow = &Following{Tell: func(text string) { t.Error(text) }}
 	}
@@ -159,7 +191,7 @@ func opens(t *testing.T, version string) {
 		t.Errorf("got %+v, want %+v", got, marks)
 	}
 	f.Close()
-	for change, want := range map[string]string{`"oldest_reader":3`: "newer omnibus", `"format":"else"`: "no bookmark"} {
+	for change, want := range map[string]string{`"oldest_reader":4`: "newer omnibus", `"format":"else"`: "no bookmark"} {
 		key, _, _ := strings.Cut(change, ":")
 		var all map[string]json.RawMessage
 		if err := json.Unmarshal(text, &all); err != nil {

@@ -130,7 +130,7 @@ func (f *File) goOnWithout(gone *tail.GoneError) (err error) {
 
 // goOn returns nil if a file that was sent to its end can be continued there.
 func (in *input) goOn(delimiter []byte) error {
-	if err := in.check(in.Name, true, delimiter); err != nil {
+	if err := in.check(in.Name, delimiter); err != nil {
 		return err
 	}
 	file, err := os.Open(in.Name)

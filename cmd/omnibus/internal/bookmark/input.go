@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
@@ -20,11 +21,35 @@ type input struct {
 	// Next is set when nothing of a followed file must be read again. It is then the position of the next file's first
 	// line.
 	Next uint64 `json:"next,omitempty"`
+
+	// Skip is the number of lines at the beginning that were finished before this input got its positions.
+	Skip uint64 `json:"skip,omitempty"`
+	// Continues is set while Skip is unknown, because the previous input of this name was not counted yet. Rereads means that
+	// the last line of that input was incomplete, and is not skipped.
+	Continues bool `json:"continues,omitempty"`
+	Rereads   bool `json:"rereads,omitempty"`
+	// Lines is the number of lines up to End, or 0 if unknown. Complete is set when all of them are finished.
+	Lines    uint64 `json:"lines,omitempty"`
+	Complete bool   `json:"complete,omitempty"`
+	// Modified is the file's modification time when it was last listed.
+	Modified time.Time `json:"modified,omitzero"`
+	// Gone is set if Name is no longer the name of this file.
+	Gone bool `json:"gone,omitempty"`
+
+	unpacked bool // the file was compressed after it was read
+	// finishedOnce is set if a version before 3 finished a run. That does not prove the last input complete: the flag stayed
+	// while text that was added later was read.
+	finishedOnce bool
 }
 
-// check returns an error if the file no longer begins with the text read. The last file may have grown after the end of a
-// record.
-func (in *input) check(name string, last bool, delimiter []byte) error {
+// ended reports whether the input has a fixed length.
+func (in *input) ended() bool { return in.End > 0 || in.Complete }
+
+// short reports whether another file may begin with the same text by chance.
+func (in *input) short() bool { return in.Bytes < headBytes }
+
+// check returns an error if the file no longer begins with the text read. It may have grown after the end of a record.
+func (in *input) check(name string, delimiter []byte) error {
 	file, err := os.Open(name)
 	if err != nil {
 		return err
@@ -35,7 +60,7 @@ func (in *input) check(name string, last bool, delimiter []byte) error {
 		return err
 	}
 	size := info.Size()
-	if size < in.Bytes || !last && in.End > 0 && size != in.End {
+	if size < in.Bytes {
 		return fmt.Errorf("%s has another size than when this began", name)
 	}
 	var sum tail.Sum
@@ -60,12 +85,21 @@ func (in *input) checkGrowth(name string, file io.ReaderAt, delimiter []byte) er
 	near := func(from, to int64) []byte {
 		text := make([]byte, to-max(from, 0))
 		n, _ := file.ReadAt(text, max(from, 0))
-		return bytes.ReplaceAll(text[:n], []byte{0}, nil) // UTF-16 has NULs in each delimiter
+		return text[:n]
 	}
-	width := 2 * int64(len(delimiter)+1)
-	before, behind := near(in.End-width, in.End), near(in.End, in.End+width)
-	if bytes.HasSuffix(before, delimiter) || bytes.HasPrefix(bytes.TrimPrefix(behind, []byte{'\r'}), delimiter) {
+	if width := window(delimiter); endsRecord(near(in.End-width, in.End), near(in.End, in.End+width), delimiter) {
 		return nil
 	}
 	return fmt.Errorf("%s has %w", name, errHalf)
+}
+
+// window returns how many bytes endsRecord needs on each side.
+func window(delimiter []byte) int64 { return 2 * int64(len(delimiter)+1) }
+
+// endsRecord reports whether a record ends between two texts.
+func endsRecord(before, after, delimiter []byte) bool {
+	if !bytes.Contains(delimiter, []byte{0}) { // UTF-16 has NULs in each delimiter
+		before, after = bytes.ReplaceAll(before, []byte{0}, nil), bytes.ReplaceAll(after, []byte{0}, nil)
+	}
+	return bytes.HasSuffix(before, delimiter) || bytes.HasPrefix(bytes.TrimPrefix(after, []byte{'\r'}), delimiter)
 }

@@ -1,19 +1,15 @@
 package bookmark
 
 import (
-	"os"
+	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Finished reports whether nothing is left to send.
 func (f *File) Finished() bool {
-	if !f.state.Finished || f.state.Followed {
-		return false
-	}
-	last := len(f.state.Inputs) - 1
-	info, err := os.Stat(f.work.Files[last])
-	return err == nil && info.Size() <= f.state.Inputs[last].Bytes
+	s := &f.state
+	return s.Finished && !s.Followed && !slices.ContainsFunc(s.Inputs, func(in input) bool { return !in.Complete })
 }
 
 // Complete reports whether the last run sent all of its input, and all outcomes were known.
@@ -50,26 +46,22 @@ func (f *File) Number(first func() []uint64) {
 	f.mu.first = first
 }
 
-// Read records the text read from a file. file is the index of the file, and an empty p means its end. The end is saved
+// Read records the text read from a followed file. An empty p means its end. The end is saved
 // before Read returns, because the last record may be sent then even if its delimiter is missing.
-func (f *File) Read(file int, p []byte) {
+func (f *File) Read(_ int, p []byte) {
 	if len(p) == 0 {
-		f.ended(file)
+		f.ended()
 		return
 	}
-	if f.noteRead(file, p) { // a file must be identified before it is sent: it may be cut off or deleted
+	if f.noteRead(p) { // a file must be identified before it is sent: it may be cut off or deleted
 		f.writeOrFail()
 	}
 }
 
 // noteRead records the text read. It reports whether this is the beginning of a file that followed another one.
-func (f *File) noteRead(file int, p []byte) (begins bool) {
+func (f *File) noteRead(p []byte) (begins bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.follower == nil {
-		f.mu.read[file].Add(p)
-		return false
-	}
 	in := &f.mu.read[len(f.mu.read)-1]
 	if in.Bytes == 0 {
 		in.Hints, begins = f.follower.Hints(), len(f.mu.read) > 1
@@ -78,12 +70,10 @@ func (f *File) noteRead(file int, p []byte) (begins bool) {
 	return begins
 }
 
-func (f *File) ended(file int) {
+func (f *File) ended() {
 	f.mu.Lock()
-	if f.follower != nil {
-		file = len(f.mu.read) - 1
-		f.mu.read = append(f.mu.read, input{})
-	}
+	file := len(f.mu.read) - 1
+	f.mu.read = append(f.mu.read, input{})
 	f.mu.read[file].End = f.mu.read[file].Bytes
 	f.mu.Unlock()
 	f.writeOrFail() // the position of the next file must be saved before it is sent
@@ -111,6 +101,13 @@ func (f *File) Save(marks resume.Marks) error {
 func (f *File) End(finished bool, half uint64) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	f.state.Finished, f.state.Settled, f.state.Half = finished, true, half
+	s := &f.state
+	s.Finished, s.Settled, s.Half = finished, true, half
+	if f.checkLetters(); finished && !s.Followed {
+		for i := range s.Inputs {
+			s.Inputs[i].Complete = true
+		}
+		f.forgetLetters()
+	}
 	return f.write()
 }

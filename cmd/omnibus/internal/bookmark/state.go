@@ -15,8 +15,8 @@ import (
 const (
 	format = "omnibus bookmark"
 	// formatVersion is the version that this program writes. It can read files whose oldest_reader is not higher. Version 2
-	// added followed files.
-	formatVersion = 2
+	// added followed files, and version 3 lists of files that change.
+	formatVersion = 3
 )
 
 // state is the content of the file.
@@ -31,6 +31,16 @@ type state struct {
 	Options      map[string]string     `json:"options"`
 	Inputs       []input               `json:"inputs"`
 	Marks        map[int32]resume.Mark `json:"marks"`
+	// Earlier has the inputs that are complete and have no positions any more. Start is the lowest position that a new input may
+	// get.
+	Earlier []input `json:"earlier,omitempty"`
+	Start   uint64  `json:"start,omitempty"`
+	// LettersFrom is the offset in the dead-letter file before which no letter is about a line that may be read again. Lettered is
+	// set once a letter was written.
+	LettersFrom int64 `json:"letters_from,omitempty"`
+	Lettered    bool  `json:"lettered,omitempty"`
+	// Kept has the values that File.Keep returned last.
+	Kept map[string]string `json:"kept,omitempty"`
 	// Schemas are the schemas that keys and values were written with, by position.
 	Schemas map[string][]schemaFrom `json:"schemas,omitempty"`
 	SavedAt time.Time               `json:"saved_at"`
@@ -48,6 +58,31 @@ type state struct {
 	Sent uint64 `json:"sent,omitempty"`
 	// Preambles has what the beginnings of followed files have shown.
 	Preambles preambles `json:"preambles,omitempty"`
+}
+
+// read reads the state from a file.
+func (s *state) read(path string) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, s); err != nil || s.Format != format {
+		return fmt.Errorf("%s is no bookmark of omnibus: name another file with --resume=FILE", path)
+	}
+	if s.OldestReader > formatVersion {
+		return fmt.Errorf("%s was written by a newer omnibus (version %d, this one reads %d): use that one", path, s.Version, formatVersion)
+	}
+	return nil
+}
+
+// sent reports whether a record may have been sent.
+func (s *state) sent() bool {
+	for _, m := range s.Marks {
+		if m.Begun() {
+			return true
+		}
+	}
+	return false
 }
 
 func (f *File) writeOrFail() {

@@ -1,9 +1,9 @@
 package bookmark
 
 import (
-	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/resume"
@@ -19,6 +19,14 @@ type Work struct {
 	Delimiter []byte
 	// Follow, if not nil, follows the only file over its rotations.
 	Follow *Following
+	// Whole reports whether each file is one record, and AsIs whether compressed files stay compressed.
+	Whole, AsIs bool
+	// Letters is the path of the dead-letter file, or empty.
+	Letters string
+	// Again continues although a file has changed or is missing, so that lines may be sent twice.
+	Again bool
+	// Tell is called with warnings for the user.
+	Tell func(string)
 	// OwnTimestamps reports whether records have other timestamps than the time of sending.
 	OwnTimestamps bool
 }
@@ -45,7 +53,7 @@ func (f *File) rebind() {
 	}
 }
 
-// compare returns an error if the work differs from the work that was begun.
+// compare returns an error if the topic or the options differ from those that the work was begun with.
 func (f *File) compare() error {
 	s := &f.state
 	if s.Topic != f.work.Topic {
@@ -54,34 +62,21 @@ func (f *File) compare() error {
 	if s.Followed && f.work.Follow == nil {
 		return fmt.Errorf("%s was followed over its rotations: go on with --follow", s.Inputs[0].Name)
 	}
-	if !s.Followed && len(s.Inputs) != len(f.work.Files) {
-		return fmt.Errorf("there were %d files when this began, and there are %d", len(s.Inputs), len(f.work.Files))
-	}
 	for _, name := range slices.Sorted(maps.Keys(union(s.Options, f.work.Options))) {
 		before, now := s.Options[name], f.work.Options[name]
 		switch {
 		case before == now || name == partitionerClass || name == RequestSize && !s.Settled:
-		case name == RequestSize:
+		case name == RequestSize, name == "--header" && callsNow.MatchString(before):
 			s.Options[name] = now
 		default:
 			return fmt.Errorf("%s was %q when this began, and is %q", name, before, now)
 		}
 	}
-	if f.work.Follow != nil {
-		return f.follow()
-	}
-	for i := range s.Inputs {
-		err := s.Inputs[i].check(f.work.Files[i], i == len(s.Inputs)-1, f.work.delimiter())
-		if errors.Is(err, errHalf) && s.Settled {
-			f.sendWhole()
-			err = nil
-		}
-		if err != nil {
-			return err
-		}
-	}
 	return nil
 }
+
+// callsNow matches an expression that earlier versions accepted with --resume. It must be changed to continue.
+var callsNow = regexp.MustCompile(`[^.\w$]now\b`)
 
 func union(a, b map[string]string) map[string]string {
 	all := make(map[string]string)

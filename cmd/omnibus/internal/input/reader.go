@@ -36,9 +36,19 @@ type Sources struct {
 	First []uint64
 	// Preambles is [Reader.Preambles] of an earlier reading of the followed log.
 	Preambles []Preamble
+	// Earlier, if not nil, opens the files unless they are followed, and knows which of their lines Next skips. Files may be empty
+	// then.
+	Earlier Earlier
 	// RecordBytesMax is the maximum size of a record (max.request.size). A longer line is bad input and is never held in
 	// memory. Lines of envelope, csv and tsv may be longer, because these formats need more bytes for the same record.
 	RecordBytesMax int
+}
+
+// Earlier knows how earlier runs read the files.
+type Earlier interface {
+	text.Earlier
+	// OpenFile opens the file with this index in Sources.Files. unpacked reports whether the reader decompresses it.
+	OpenFile(file int) (_ io.ReadCloser, unpacked bool, err error)
 }
 
 // Origin is the place of a record in the input.
@@ -173,6 +183,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	}
 	config := text.Config{
 		LineBytesMax: pieceBytesMax, Delimiter: o.Delimiter, CR: o.returnsEndLines(), Whole: r.whole, Repeat: s.Repeat, First: s.First, Follow: s.Follow != nil,
+		Earlier: s.Earlier,
 	}
 	if s.Follow != nil {
 		config.Form = r.learnForm
@@ -197,7 +208,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 // open checks every source. form is that of the file before a followed one.
 func (r *Reader) open(s Sources, o *Options, form text.Form) ([]text.Source, error) {
 	names := s.Files
-	if len(names) == 0 {
+	if len(names) == 0 && s.Earlier == nil {
 		names = []string{stdinName}
 	}
 	var list []text.Source
@@ -214,6 +225,9 @@ func (r *Reader) open(s Sources, o *Options, form text.Form) ([]text.Source, err
 		source.done, source.content.Earlier = &r.done, form
 		if s.Seen != nil {
 			source.seen = func(p []byte) { s.Seen(i, p) }
+		}
+		if s.Earlier != nil && s.Follow == nil {
+			source.openBy(s.Earlier, i)
 		}
 		if r.typed == nil {
 			r.typed = newTyped(name, s.Stdin)
@@ -248,7 +262,7 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 			r.noteOdd(piece)
 		}
 		r.last = max(r.last, piece.Seq)
-		if passed := piece.Seq > 0 && piece.Seq < r.from; passed && !r.named {
+		if passed := piece.Seq > 0 && (piece.Seq < r.from || r.lines.Skipped(piece.Seq)) && !unreadable(err); passed && !r.named {
 			continue
 		} else if passed {
 			r.parser.fill(ctx, &r.record, piece) // reads the column names
@@ -286,6 +300,12 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 		return &r.record, nil
 	}
 	return nil, io.EOF
+}
+
+// unreadable reports whether err has ended a source early.
+func unreadable(err error) bool {
+	_, ok := errors.AsType[*text.ReadError](err)
+	return ok
 }
 
 // SkipTo makes Next skip all records before a tag.

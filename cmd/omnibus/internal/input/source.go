@@ -71,6 +71,17 @@ func newSource(name string, stdin io.Reader, config text.ContentConfig, follow *
 	return s, info.Size(), file.Close()
 }
 
+// openBy makes earlier open the source, which is the file with this index.
+func (s *source) openBy(earlier Earlier, file int) {
+	s.open = func() (io.ReadCloser, error) {
+		from, unpacked, err := earlier.OpenFile(file)
+		if unpacked {
+			s.content.Name = "" // its ending no longer applies
+		}
+		return from, err
+	}
+}
+
 // Read reads the source's text. It opens the source if necessary.
 func (s *source) Read(p []byte) (int, error) {
 	begins := s.file == nil

@@ -3,6 +3,7 @@ package schema
 import (
 	"context"
 	"encoding/binary"
+	"encoding/json"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
@@ -10,24 +11,72 @@ import (
 	"github.com/omnibus-kafka/omnibus/serde"
 )
 
-// Memory stores, over several runs, which schemas the records of an input have. After a run was killed, the next one finds
-// out by counting which records are in the log. So the same lines must become records again, with the same keys.
+// Memory stores, over several runs, which schemas the records of an input have. After a run was killed, the next one compares
+// its records with those in the log. So the same lines must become the same bytes again.
 type Memory interface {
 	// SchemaAt returns the id of the schema that the key or value of the record with this tag must have, or 0 for any
 	// schema.
 	SchemaAt(key bool, tag uint64) int
 	// NoteSchema saves the schema of keys or values from this record on. Its error ends the reading.
 	NoteSchema(key bool, tag uint64, id int) error
+	// Keep returns the value that a setting has in this run: an earlier run's while its records may be compared, else this one.
+	Keep(name, value string) (kept string, err error)
 }
 
 // Remember makes the encoders use the schemas in memory, and save new ones there.
-func Remember(to *input.Options, memory Memory) {
+func Remember(to *input.Options, memory Memory) error {
 	for _, one := range []input.Encoder{to.KeyEncoder, to.ValueEncoder} {
 		if e, ok := one.(*encoder); ok {
+			if err := e.keepSettings(memory, to); err != nil {
+				return err
+			}
 			e.remembers = &remembering{Memory: memory, free: e.make(), framed: e.make(registry.IDInFrame())}
 			e.serialize = e.remembers.free
 		}
 	}
+	return nil
+}
+
+// settings are what affects the bytes of a key or value besides the id of its schema.
+type settings struct {
+	InHeader bool  `json:"in_header,omitempty"`
+	OnlyText bool  `json:"only_text,omitempty"`
+	Forms    forms `json:"forms,omitempty"`
+}
+
+// keepSettings makes the encoder use the settings in memory.
+func (e *encoder) keepSettings(memory Memory, to *input.Options) error {
+	side, now := "key", settings{InHeader: e.inHeader, OnlyText: e.onlyText}
+	if !e.meta.IsKey {
+		side = "value"
+		if to.Columns.BySchema {
+			now.Forms = e.forms
+		}
+	}
+	text, err := json.Marshal(now)
+	if err != nil {
+		return err
+	}
+	kept, err := memory.Keep("--"+side+"-schema", string(text))
+	if err != nil {
+		return err
+	}
+	var s settings
+	if err := json.Unmarshal([]byte(kept), &s); err != nil {
+		return err
+	}
+	if s.InHeader != e.inHeader {
+		to.Warn(side + ".schema.id.serializer stays as in the last run, which did not end in order; the new one applies from the next run on")
+		place, serializer := registry.IDInFrame(), e.make
+		if s.InHeader {
+			place = registry.IDInHeader()
+		}
+		e.make = func(more ...registry.Option) serde.Serializer[[]byte] {
+			return serializer(append([]registry.Option{place}, more...)...)
+		}
+	}
+	e.inHeader, e.onlyText, e.forms = s.InHeader, s.OnlyText, s.Forms
+	return nil
 }
 
 // remembering is the state of an encoder with a Memory.

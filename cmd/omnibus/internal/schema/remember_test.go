@@ -1,16 +1,21 @@
 package schema_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/embedded"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/registry"
 )
 
@@ -137,5 +142,71 @@ func TestAKeysSchemaThatChangedIsTold(t *testing.T) {
 		if r.Code != step.code || !strings.Contains(r.Err, step.told) {
 			t.Errorf("%s: exit code %d, want %d and %q\n%s", step.schema, r.Code, step.code, step.told, r.Err)
 		}
+	}
+}
+
+// The next run compares its records with the log, so maps must have the same order each time.
+func TestEncode_MakesTheSameBytesOfMaps(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	const entries = `{"f":1,"b":2,"e":3,"a":4,"d":5,"c":6}`
+	for i, test := range []struct{ file, schema, line string }{
+		{"m.avsc", `{"type":"record","name":"M","fields":[{"name":"m","type":["null",{"type":"map","values":"int"}]},
+			{"name":"d","type":{"type":"map","values":"int"},"default":` + entries + `}]}`, `{"m":` + entries + `}`},
+		{"m.proto", `syntax = "proto3"; import "google/protobuf/any.proto"; import "google/protobuf/struct.proto";
+			message M { map<string, int32> m = 1; google.protobuf.Struct s = 2; google.protobuf.Any a = 3; int32 x = 4; oneof o { int32 y = 5; } }`,
+			`{"y":1,"x":2,"m":` + entries + `,"s":` + entries + `,"a":{"@type":"type.googleapis.com/M","x":1,"m":` + entries + `}}`},
+		{"m.json", `{"type":"object"}`, entries},
+	} {
+		topic := fmt.Sprint("maps", i)
+		for range 2 {
+			r := w.run(strings.Repeat(test.line+"\n", 20), "produce "+topic+" --register --value-schema "+w.file(test.file, test.schema))
+			if r.Code != cli.ExitOK {
+				t.Fatalf("%s: exit code %d\n%s", test.file, r.Code, r.Err)
+			}
+		}
+		records := kafkatest.ReadTopic(t, []string{w.broker}, topic)[0]
+		if records = slices.CompactFunc(records, func(a, b *kgo.Record) bool { return bytes.Equal(a.Value, b.Value) }); len(records) != 1 {
+			t.Errorf("%s: the same line became %q and %q", test.file, records[0].Value, records[1].Value)
+		}
+	}
+}
+
+// After a kill, rows must become the same bytes although the schema has a new field for the key's column, and its id is to go
+// into a header.
+func TestRemember_KeepsColumnsAndPlaceOfIDAfterAKill(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).resumable()
+	const field = `{"name":"line","type":"int"}`
+	w.register("rows-value", field)
+	text := "id,line\n"
+	send := func(more string) string {
+		t.Helper()
+		text += "a,1\n"
+		w.file("in.csv", text)
+		r := w.run("", "produce rows {d}/in.csv --resume --format csv --key-column id --value-schema latest -p 0"+more)
+		if r.Code != cli.ExitOK {
+			t.Fatalf("exit code %d\n%s", r.Code, r.Err)
+		}
+		return r.Err
+	}
+	send("")
+	saved, err := os.ReadFile(w.dir + "/in.csv.omnibus")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.file("in.csv.omnibus", strings.Replace(string(saved), `,"settled":true`, "", 1))
+	w.register("rows-value", field+`,{"name":"id","type":"string","default":""}`)
+	const inHeader = " -X value.schema.id.serializer=HeaderSchemaIdSerializer"
+	if said := send(inHeader); !strings.Contains(said, "value.schema.id.serializer stays") {
+		t.Errorf("no warning: %s", said)
+	}
+	send(inHeader)
+	var got []string
+	for _, r := range kafkatest.ReadTopic(t, []string{w.broker}, "rows")[0] {
+		got = append(got, fmt.Sprintf("%x %d", r.Value, len(r.Headers)))
+	}
+	if want := []string{"000000000102 0", "00000000020200 0", "020261 1"}; !slices.Equal(got, want) {
+		t.Errorf("values and numbers of headers: got %q, want %q", got, want)
 	}
 }

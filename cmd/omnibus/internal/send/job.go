@@ -206,6 +206,10 @@ func (j *job) noRecord(ctx context.Context, err error) bool {
 		return false
 	}
 	j.own.bad, j.own.unread = true, true
+	if j.resumption != nil { // the next file's positions depend on the rest of this one
+		j.errors.always("stopped here: fix the file and run the command again, or leave it out and add --on-doubt again")
+		return false
+	}
 	return j.pastBadInput()
 }
 

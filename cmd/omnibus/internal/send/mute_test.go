@@ -36,3 +36,17 @@ func TestResumeSendsNothingWhereNobodyCouldGoOn(t *testing.T) {
 		}
 	}
 }
+
+func TestResume_DoesNotAdviseDeletingTheBookmarkWithoutRead(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("drinks", 1))
+	path := filepath.Join(t.TempDir(), "in.txt")
+	appended(t, path, "tea\n")
+	line := "produce drinks " + path + " --resume"
+	expect(t, onCluster(t, c, nil, line), 0, "1 0 1 0 0")
+	c.Fail(kafkatest.DescribeProducers, kerr.TopicAuthorizationFailed.Code, kafkatest.Always)
+	appended(t, path, "gin\n")
+	if r := onCluster(t, c, nil, line); r.code != cli.ExitFatal || !strings.Contains(r.stderr, "--operation Read") || strings.Contains(r.stderr, "delete") {
+		t.Errorf("code %d: %s", r.code, r.stderr)
+	}
+}

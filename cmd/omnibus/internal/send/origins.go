@@ -10,9 +10,9 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
 
-// letterOrigins returns the positions of the records in a dead-letter file. It returns none if path is empty or the file does not
-// exist. It ignores a line that a crash left incomplete.
-func letterOrigins(path string) (map[input.Origin]bool, error) {
+// letterOrigins returns the positions of the records in a dead-letter file, from an offset on. It returns none if path is empty
+// or the file does not exist. It ignores a line that a crash left incomplete.
+func letterOrigins(path string, from int64) (map[input.Origin]bool, error) {
 	if path == "" {
 		return nil, nil
 	}
@@ -25,6 +25,9 @@ func letterOrigins(path string) (map[input.Origin]bool, error) {
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
+		return nil, err
+	}
+	if _, err := file.Seek(from, io.SeekStart); err != nil {
 		return nil, err
 	}
 	found := make(map[input.Origin]bool)

@@ -147,7 +147,7 @@ func (w *work) checkResume(repeatGiven bool) error {
 	case w.OnDoubt != onDoubtStop && w.OnDoubt != onDoubtAgain:
 		return fmt.Errorf("--on-doubt is %q, want %s or %s", w.OnDoubt, onDoubtStop, onDoubtAgain)
 	}
-	return nil
+	return w.Input.CheckRepeatable()
 }
 
 // checkFiles returns an error with the correct spelling if the word after --resume was meant as its file. With --follow it
@@ -206,7 +206,9 @@ func (w *work) produce(ctx context.Context, f *cli.Factory) (err error) {
 		return cli.Usage(err)
 	}
 	if w.Resume == besideInput {
-		w.Resume = bookmark.PathOf(w.Files)
+		if w.Resume, err = bookmark.Locate(w.bookmarkWork(f)); err != nil {
+			return cli.Usage(err)
+		}
 	}
 	w.Schema.Prepare(f, &w.Connect, &w.Input)
 	return w.send(ctx, f)

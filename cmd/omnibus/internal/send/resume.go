@@ -15,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
@@ -104,17 +105,16 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 	if j.Follow {
 		ctx, r.endLooks = context.WithCancel(ctx)
 		go j.look(ctx)
-	} else if mark.Begun() { // older letters are about another input or another topic
-		r.letters, err = letterOrigins(j.Flags.DLQ)
+	} else {
+		r.letters, err = letterOrigins(j.Flags.DLQ, mark.LettersFrom())
 	}
 	return err
 }
 
 // openBookmark opens the bookmark. It waits for a followed file that does not exist yet.
 func (j *job) openBookmark(ctx context.Context) (*bookmark.File, error) {
-	_, stamped := j.shape["--timestamp"]
-	work := bookmark.Work{Topic: j.Topic, Files: j.Files, Options: j.shape, Delimiter: j.Input.Delimiter, OwnTimestamps: stamped || j.Input.Format != "lines"}
-	tell := func(text string) { fmt.Fprintf(j.factory.IO.Err, "omnibus: %s\n", text) }
+	work := j.bookmarkWork(j.factory)
+	tell := work.Tell
 	if j.Follow {
 		work.Follow = j.following(ctx, tell)
 	}
@@ -178,6 +178,8 @@ func (j *job) goOn(ctx context.Context) error {
 		return cli.Exit(cli.ExitInterrupted)
 	case err != nil && !j.resumption.Begun():
 		return cli.Fatal(fmt.Errorf("--resume: %w; nothing was sent; a file can also be sent without --resume", err))
+	case errors.As(err, new(*recovery.InquiryError)): // the bookmark is right, and deleting it would not help
+		return cli.Fatal(fmt.Errorf("--resume: %w; the same command then continues where the last run ended", err))
 	case err != nil:
 		return cli.Fatal(fmt.Errorf("--resume: %w; %s", err, bookmark.Advice(j.Resume)))
 	}

@@ -368,7 +368,7 @@ func TestALogThatHasMoreThanItsLeaderRemembersIsReadOnce(t *testing.T) {
 	if early == string(text) {
 		t.Fatalf("the bookmark is %s", text)
 	}
-	early = strings.Replace(early, `,"settled":true`, "", 1)
+	early = strings.NewReplacer(`,"settled":true`, "", `,"complete":true`, "").Replace(early)
 	if err := os.WriteFile(path+".omnibus", []byte(early), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -149,8 +149,14 @@ func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error)
 		if err := j.openResumption(ctx, config); err != nil {
 			return err
 		}
-		sources.Seen, sources.First, sources.Follow = j.resumption.Read, j.resumption.First(), j.resumption.Follower()
 		sources.Preambles = j.resumption.Preambles()
+		if err := j.keepHeaders(); err != nil {
+			return err
+		}
+		sources.Files, sources.First, sources.Earlier = j.resumption.Files(), j.resumption.First(), j.resumption.File
+		if j.Follow {
+			sources.Seen, sources.Follow = j.resumption.Read, j.resumption.Follower()
+		}
 	}
 	sources.RecordBytesMax = int(admin.Number(*config, "max.request.size"))
 	if j.source, err = j.Input.Open(sources); err != nil {
@@ -211,7 +217,9 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	}
 	opening := ctx
 	if j.resumption != nil {
-		schema.Remember(&j.Input, j.resumption)
+		if err := schema.Remember(&j.Input, j.resumption); err != nil {
+			return cli.Fatal(err)
+		}
 		opening = resume.WithLedger(ctx, j.resumption.ledger)
 	}
 	if j.producer, err = omnibus.Open(opening, j.config); err != nil {
@@ -240,6 +248,7 @@ func (j *job) report(summary *Summary) error {
 	}
 	j.errors.close()
 	j.tellAges()
+	j.warnUnended()
 	return summary.report(j.factory.IO, &j.Flags)
 }
 

@@ -33,6 +33,12 @@ func compression(head []byte) (form string, open bool) {
 	return "", open
 }
 
+// Compressed reports whether an input with these first bytes is compressed.
+func Compressed(head []byte) bool {
+	form, _ := compression(head)
+	return form != ""
+}
+
 // decompressed returns the decompressed input. head has its first bytes. It returns nil if the input is not compressed, or
 // must stay compressed.
 func (r *Content) decompressed(head []byte) (io.Reader, error) {

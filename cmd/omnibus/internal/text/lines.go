@@ -39,10 +39,20 @@ type Config struct {
 	Repeat uint64
 	// Follow reports whether the only source has a new file each time that it is read again. It is read again without end.
 	Follow bool
-	// First is [Reader.First] of an earlier reading. Nil means none.
+	// First is [Reader.First] of an earlier reading. Nil means none. It may leave gaps between the sources.
 	First []uint64
 	// Form, if not nil, is called by Next with the form of each source that is read, and the Seq of its first line.
 	Form func(first uint64, form Form)
+	// Earlier, if not nil, knows the lines that earlier readings have finished.
+	Earlier Earlier
+}
+
+// Earlier knows which lines of the sources need not be read again. Next calls its methods with the index of a source.
+type Earlier interface {
+	// Skip returns the number of such lines at the beginning of the source, for [Reader.Skipped].
+	Skip(source int) uint64
+	// Counted gets the number of lines of a source that was read to its end.
+	Counted(source int, lines uint64)
 }
 
 // Line is one line without its newline. Bytes is valid until the next call of Next, and never nil.
@@ -105,6 +115,9 @@ type Reader struct {
 	odd      bool     // a source reported something odd since the last call of Calm
 	appended uint64   // Seq of the first line that ends in appended text; 0 before there is such text
 
+	skipTo     uint64 // Seq of this source's last line that Config.Earlier skips
+	skippedAll bool   // it skipped all of the source before this one
+
 	mu struct {
 		sync.Mutex
 		first []uint64 // Seq of each source's first line, including those of an earlier reading
@@ -128,7 +141,23 @@ func NewReader(sources []Source, config Config) *Reader {
 		r.names = append(r.names, source.Name)
 	}
 	r.mu.first = slices.Clone(config.First)
+	r.askSkip()
 	return r
+}
+
+// askSkip is called at the beginning of a source.
+func (r *Reader) askSkip() {
+	if r.config.Earlier != nil {
+		r.skipTo = r.seq + r.config.Earlier.Skip(r.ended)
+	}
+}
+
+// Skipped reports whether Config.Earlier skips all lines of a source from seq to the last one that Next returned.
+func (r *Reader) Skipped(seq uint64) bool {
+	if seq < r.first {
+		return r.skippedAll
+	}
+	return r.seq <= r.skipTo
 }
 
 // Next returns the next line, or io.EOF after the last. A *TooLongError counts as a line, and reading may continue. After a
@@ -286,17 +315,23 @@ func (r *Reader) keep(piece []byte) {
 func (r *Reader) endSource() error {
 	err, source := r.chunk.err, r.chunk.source
 	r.chunk.end, r.begun, r.tooLong, r.carry = false, false, false, r.carry[:0]
-	r.first = r.seq + 1
+	if r.skippedAll = r.seq <= r.skipTo; r.config.Earlier != nil && err == nil {
+		r.config.Earlier.Counted(r.ended, r.seq+1-r.first)
+	}
 	r.ended++
 	r.mu.Lock()
 	switch {
-	case r.config.Follow && err != nil: // the next run reads the rest of this file, so it is unknown where the next one begins
+	case (r.config.Follow || r.config.Earlier != nil) && err != nil: // the next run reads the rest of this file, so it is unknown where the next one begins
 	case r.ended == len(r.names) && !r.config.Follow:
 		r.mu.pass = r.seq
 	case r.ended == len(r.mu.first):
 		r.mu.first = append(r.mu.first, r.seq+1)
+	case r.ended < len(r.mu.first) && !r.config.Follow:
+		r.seq = max(r.seq, r.mu.first[r.ended]-1)
 	}
 	r.mu.Unlock()
+	r.first = r.seq + 1
+	r.askSkip()
 	if err == nil {
 		return nil
 	}
@@ -336,12 +371,15 @@ func (r *Reader) refill(ctx context.Context) error {
 func (r *Reader) Position(seq uint64) (name string, line uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.mu.pass > 0 {
+	if r.mu.pass > 0 && r.config.Repeat > 1 {
 		seq = (seq-1)%r.mu.pass + 1
 	}
 	source := sort.Search(len(r.mu.first), func(i int) bool { return r.mu.first[i] > seq }) - 1
-	if source < 0 || len(r.names) == 0 {
+	switch {
+	case len(r.names) == 0 || source < 0 && r.config.Follow:
 		return "input", seq
+	case source < 0: // the line is of a source that is not read again
+		return r.names[0], 1
 	}
 	return r.names[min(source, len(r.names)-1)], seq - r.mu.first[source] + 1
 }

@@ -1,0 +1,164 @@
+package bookmark
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
+)
+
+// Files returns the names of the files that this run reads, in the order of their positions. They may be fewer than the work has,
+// or none. Methods with a file's index refer to this list.
+func (f *File) Files() (names []string) {
+	if f.work.Follow != nil {
+		return f.work.Files
+	}
+	for _, in := range f.state.Inputs {
+		names = append(names, in.Name)
+	}
+	return names
+}
+
+// Skip returns the number of lines at the beginning of a file that earlier runs or earlier inputs have finished.
+func (f *File) Skip(file int) uint64 {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if file += f.shift; file < 0 || file >= len(f.state.Inputs) {
+		return 0
+	}
+	in := &f.state.Inputs[file]
+	if in.Complete {
+		return in.Lines
+	}
+	return in.Skip
+}
+
+// Counted records the number of lines of a file that was read to its end.
+func (f *File) Counted(file int, lines uint64) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if f.state.Followed {
+		return
+	}
+	inputs := f.state.Inputs
+	inputs[file].Lines = lines
+	for i := file + 1; i < len(inputs); i++ {
+		if next := &inputs[i]; next.Continues && next.Name == inputs[file].Name {
+			next.Skip, next.Continues, next.Rereads = lines-min(lines, lineIf(next.Rereads)), false, false
+			return
+		}
+	}
+}
+
+// OpenFile opens a file that is not followed. unpacked reports whether the reader decompresses it.
+func (f *File) OpenFile(file int) (_ io.ReadCloser, unpacked bool, err error) {
+	f.writing.Lock()
+	in := f.state.Inputs[file]
+	f.writing.Unlock()
+	from, err := (&view{name: in.Name, unpacked: in.unpacked}).open()
+	if err != nil {
+		return nil, false, err
+	}
+	return &inputReader{ReadCloser: from, bookmark: f, file: file, known: in}, in.unpacked, nil
+}
+
+// inputReader reads an input, and records what was read. It fails if the file is no longer the one that plan saw, because
+// positions would then skip lines of another text.
+type inputReader struct {
+	io.ReadCloser
+	bookmark *File
+	file     int
+	known    input
+	read     tail.Sum
+	last     []byte // the end of the text read
+	packed   bool
+}
+
+var errReplaced = errors.New("it was replaced or changed after this run began: run the command again")
+
+// Read reads up to the end of the input, or of the file if the input has no end yet.
+func (r *inputReader) Read(p []byte) (int, error) {
+	known := &r.known
+	if known.ended() && r.read.Bytes == known.Bytes {
+		return 0, io.EOF
+	}
+	if known.ended() {
+		p = p[:min(int64(len(p)), known.Bytes-r.read.Bytes)]
+	}
+	n, err := r.ReadCloser.Read(p)
+	r.packed = r.packed || r.read.Bytes == 0 && text.Compressed(p[:n])
+	if !r.add(p[:n]) || errors.Is(err, io.EOF) && r.read.Bytes < known.Bytes {
+		return 0, errReplaced
+	}
+	if known.ended() || n == 0 && !errors.Is(err, io.EOF) {
+		return n, err
+	}
+	width := int(window(r.bookmark.work.delimiter()))
+	r.last = append(r.last, p[max(n-width, 0):n]...)
+	r.last = r.last[max(len(r.last)-width, 0):]
+	if saving := r.bookmark.advance(r.file, r.read, errors.Is(err, io.EOF)); saving != nil {
+		return 0, fmt.Errorf("the bookmark cannot be written: %w", saving)
+	}
+	if errors.Is(err, io.EOF) {
+		r.checkEnd()
+	}
+	return n, err
+}
+
+// add adds text to the checksum, and reports whether that still agrees with what is known.
+func (r *inputReader) add(p []byte) bool {
+	known := r.known.Sum
+	part := min(int64(len(p)), max(known.Bytes-r.read.Bytes, 0))
+	r.read.Add(p[:part])
+	if part > 0 && (r.read.Bytes == known.Bytes && r.read.CRC != known.CRC ||
+		r.read.Bytes >= headBytes && known.Head != 0 && r.read.Head != known.Head) {
+		return false
+	}
+	r.read.Add(p[part:])
+	return true
+}
+
+// advance records the text read from a file. Its end is saved at once: the last record may be sent then even if its delimiter is
+// missing, and so may the next file.
+func (f *File) advance(file int, read tail.Sum, end bool) error {
+	f.mu.Lock()
+	if f.mu.read[file].Sum = read; end {
+		f.mu.read[file].End = read.Bytes
+	}
+	f.mu.Unlock()
+	if !end {
+		return nil
+	}
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	return f.write()
+}
+
+// justWritten is the age up to which a file may have a writer that has not finished its last line.
+const justWritten = time.Minute
+
+// checkEnd notes a file whose last line may be incomplete.
+func (r *inputReader) checkEnd() {
+	f := r.bookmark
+	if f.work.Whole || r.packed || r.known.unpacked || len(r.last) == 0 || endsRecord(r.last, nil, f.work.delimiter()) ||
+		len(f.work.Delimiter) == 0 && bytes.HasSuffix(r.last, []byte{'\r'}) {
+		return
+	}
+	if info, err := os.Stat(r.known.Name); err == nil && time.Since(info.ModTime()) < justWritten {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.mu.unended = append(f.mu.unended, r.known.Name)
+	}
+}
+
+// Unended returns the files that this run read up to a last line without a delimiter, shortly after they were written.
+func (f *File) Unended() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.mu.unended
+}
