@@ -1,7 +1,9 @@
 package upgrade
 
 import (
+	"cmp"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -64,6 +66,8 @@ func appendTo(t *testing.T, dir, name, text string) {
 	}
 }
 
+var released = flag.String("released", "", "with -update: the `path` of an earlier version of the command, from which samples are made")
+
 func buildCommand(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "omnibus")
@@ -92,6 +96,7 @@ func TestFilesThatAnEarlierVersionBeganAreSentOnce(t *testing.T) {
 	program := buildCommand(t)
 	goOnWithFile(t, program)
 	goOnWithLog(t, program)
+	goOnWithList(t, program)
 	t.Run("after a start with another partitioner", func(t *testing.T) { goOnAfterWrongRule(t, program) })
 }
 
@@ -128,7 +133,7 @@ func goOnWithFile(t *testing.T, program string) {
 			Command: func(dir, broker string) *exec.Cmd {
 				large := ":" + strings.Repeat("large", 25_000) + "\n"
 				appendTo(t, dir, "lines.txt", lines(0, fileLarge)+large+lines(fileLarge+1, fileLines))
-				return produceSlowly(program, broker, "lines.txt", "-X", "buffer.memory=100000")
+				return produceSlowly(cmp.Or(*released, program), broker, "lines.txt", "-X", "buffer.memory=100000")
 			},
 		})
 	}
@@ -137,11 +142,48 @@ func goOnWithFile(t *testing.T, program string) {
 			dir, broker := Open(t, sample)
 			appendTo(t, dir, "lines.txt", lines(fileLines, fileLines+fileAdded))
 			cmd := produce(program, broker.Addr(), "lines.txt")
+			want := 0
+			if letters, _ := os.ReadFile(filepath.Join(dir, "failed.ndjson")); len(letters) == 0 { // killed before it rejected the large line
+				cmd.Args, want = append(cmd.Args, "-X", "buffer.memory=100000"), 4
+			}
+			cmd.Dir = dir
+			if said, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != want {
+				t.Errorf("%v, want exit code %d:\n%s", err, want, said)
+			}
+			topicsWithout(fileLarge).Compare(t, broker)
+		})
+	}
+}
+
+// goOnWithList tests several files, of which one is empty. Before the command continues, the first one is deleted, and a new one
+// takes its place in the list.
+func goOnWithList(t *testing.T, program string) {
+	t.Helper()
+	if *update {
+		Add(t, &Program{
+			Kind: "list", Records: fileLines, Topics: map[string]int32{"orders": 3},
+			Command: func(dir, broker string) *exec.Cmd {
+				appendTo(t, dir, "a.txt", lines(0, 1000))
+				appendTo(t, dir, "b.txt", "")
+				appendTo(t, dir, "c.txt", lines(1000, fileRotated))
+				appendTo(t, dir, "d.txt", lines(fileRotated, fileLines))
+				return produceSlowly(cmp.Or(*released, program), broker, "a.txt", "b.txt", "c.txt", "d.txt")
+			},
+		})
+	}
+	for _, sample := range Samples(t, "list") {
+		t.Run(filepath.Base(sample), func(t *testing.T) {
+			dir, broker := Open(t, sample)
+			if err := os.Remove(filepath.Join(dir, "a.txt")); err != nil {
+				t.Fatal(err)
+			}
+			appendTo(t, dir, "b.txt", lines(fileLines, fileLines+fileAdded))
+			cmd := produce(program, broker.Addr(), "b.txt", "d.txt", "c.txt")
 			cmd.Dir = dir
 			if said, err := cmd.CombinedOutput(); err != nil {
 				t.Errorf("%v:\n%s", err, said)
 			}
-			topicsWithout(fileLarge).Compare(t, broker)
+			topicsWithout(-1).Compare(t, broker)
 		})
 	}
 }
@@ -154,7 +196,7 @@ func goOnWithLog(t *testing.T, program string) {
 			Kind: "follow", Records: fileLines, Topics: map[string]int32{"orders": 3},
 			Command: func(dir, broker string) *exec.Cmd {
 				appendTo(t, dir, "app.log", lines(0, fileRotated))
-				return produceSlowly(program, broker, "app.log", "--follow")
+				return produceSlowly(cmp.Or(*released, program), broker, "app.log", "--follow")
 			},
 			Halfway: func(dir string) {
 				if err := os.Rename(filepath.Join(dir, "app.log"), filepath.Join(dir, "app.log.1")); err != nil {

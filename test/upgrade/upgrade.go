@@ -8,7 +8,7 @@
 //	go test ./upgrade -run Journal -update    kills a program of this version, and adds a sample of its files
 //
 // For a sample of another version, copy this directory to a worktree of its commit, with internal/testutil and
-// internal/loopback if that commit lacks them.
+// internal/loopback if that commit lacks them. For the command, build that version and name it with -released.
 //
 // Samples do not expire. The embedded broker forgets a producer one day after the last change of its files, and the tests
 // use new copies of them.
