@@ -39,7 +39,7 @@ type Columns struct {
 	Key int
 }
 
-// Form is the type that a cell gets in a JSON object.
+// Form is the type that a cell gets in a JSON object. Bookmarks store these numbers.
 type Form int
 
 // These are the forms of cells.
