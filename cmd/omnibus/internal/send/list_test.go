@@ -269,6 +269,16 @@ func TestResume_SendsAListThatChangedAfterAKillOnce(t *testing.T) {
 			l.add("d.log", 3)
 			l.send("*.log", 0)
 		},
+		"a file in the middle goes": func(l *logs) {
+			l.add("a.log", 3)
+			l.add("b.log", 3)
+			l.add("c.log", 3)
+			l.send("*.log", 0)
+			l.killed("a.log.omnibus")
+			l.remove("b.log")
+			l.add("c.log", 3)
+			l.send("*.log", 0)
+		},
 		"half a line grows": func(l *logs) {
 			l.write("a.log", "tea\ncof", "tea", "cof")
 			l.send("a.log", 0, "has just been written")
