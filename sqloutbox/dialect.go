@@ -126,7 +126,8 @@ func (t Table) in(d *dialect, hasView bool, noted string) *tables {
 	names := append([]string{
 		"{table}", t.quoted(""), "{rows}", t.quoted(rows), "{_rows}", t.quoted("_rows"), "{_relay}", t.quoted("_relay"),
 		"{_order}", t.quoted("_order"), "{_refused}", t.quoted("_refused"), "{has_view}", fmt.Sprint(hasView),
-		"{_ids}", t.quoted("_ids"), "{ids}", literal(t.quoted("_ids")), "{checksum}", d.checksum(hasView),
+		"{_ids}", t.quoted("_ids"), "{ids}", literal(t.quoted("_ids")), "{_text}", t.quoted("_text"),
+		"{checksum}", d.checksum(hasView),
 	}, d.phrases...)
 	names = append(names, d.identity.of(t, noted)...)
 	return &tables{Table: t, dialect: d, hasView: hasView, noted: noted, names: strings.NewReplacer(names...)}

@@ -31,8 +31,36 @@ const recordTable = `create table if not exists {table} (
   value      {bytes},
   headers    {json},
   partition  integer,
-  created_at {time} not null default ({now})
+  created_at {time} not null default ({now}){text columns}
 );
+`
+
+// textColumns take a key and a value as text, because Postgres reads backslashes in a string for bytea as escapes. They have the
+// type text, to which every driver's strings and JSON types can be assigned. The check fails if the trigger did not run.
+const textColumns = `,
+  key_text   text,
+  value_text text,
+  constraint omnibus_text_or_bytes check (key_text is null and value_text is null)`
+
+// textTrigger moves the textColumns to key and value, unless the table was created without them.
+const textTrigger = `do $do$ begin
+  if not exists (select from pg_constraint where conrelid = {regclass} and conname = 'omnibus_text_or_bytes')
+    or exists (select from pg_trigger where tgrelid = {regclass} and tgname = 'omnibus_text') then
+    return;
+  end if;
+  create or replace function {_text}() returns trigger language plpgsql as $function$ begin
+    if tg_op = 'INSERT' and (num_nonnulls(new.key, new.key_text) = 2 or num_nonnulls(new.value, new.value_text) = 2) then
+      raise 'a row of % has both key and key_text, or both value and value_text: set one of each', tg_table_name;
+    end if;
+    new.key := coalesce(convert_to(new.key_text, 'UTF8'), new.key);
+    new.value := coalesce(convert_to(new.value_text, 'UTF8'), new.value);
+    new.key_text := null;
+    new.value_text := null;
+    return new;
+  end $function$;
+  create trigger omnibus_text before insert or update on {table} for each row
+    when (new.key_text is not null or new.value_text is not null) execute function {_text}();
+end $do$;
 `
 
 // debeziumTable is the outbox of LayoutDebezium. Ids and payloads may have any type, so the view checks it. A partitioned table
@@ -109,9 +137,14 @@ create table if not exists {_refused} (
 func (t Table) Schema(l Layout) string { return t.schema(postgres(), l) }
 
 func (t Table) schema(d *dialect, l Layout) string {
-	table := recordTable
-	if l == LayoutDebezium {
+	var table string
+	switch {
+	case l == LayoutDebezium:
 		table = debeziumTable
+	case d.name == postgres().name:
+		table = strings.Replace(recordTable, "{text columns}", textColumns, 1) + textTrigger
+	default: // SQLite stores text in any column as it is
+		table = strings.Replace(recordTable, "{text columns}", "", 1)
 	}
 	return t.in(d, l == LayoutDebezium, "").sql(table + relayTables)
 }
