@@ -17,11 +17,11 @@ func newCmdStatus(f *cli.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status DATABASE",
 		Short: "Show who relays, and how many rows wait",
-		Long: `Show who relays a table, how many rows wait and since when, and how many were refused.
+		Long: `Show who relays a table, how many rows wait, since when and why, and how many were refused.
 
 ` + databaseHelp + `
 
-Exit codes: 0 a relay works, 1 wrong usage, 3 none works, or the database cannot be asked.`,
+Exit codes: 0 a relay works, even if rows wait, 1 wrong usage, 3 none works, or the database cannot be asked.`,
 		Example: `  omnibus relay status postgres://localhost/shop -o json`,
 		Args:    cobra.ExactArgs(1),
 		PreRunE: func(*cobra.Command, []string) error { return output.Check() },
@@ -68,8 +68,12 @@ func (d *Database) text(s *sqloutbox.Status) string {
 			waiting += fmt.Sprintf(", %s old", cli.Duration(time.Since(*s.Oldest.CreatedAt)))
 		}
 	}
-	if s.Oldest != nil && s.Trouble != "" {
+	switch {
+	case s.Trouble == "":
+	case s.Oldest != nil:
 		waiting += ", because of: " + s.Trouble
+	default: // rows may be hidden, or the last relay has failed
+		waiting += ", but: " + s.Trouble
 	}
 	return fmt.Sprintf("%s: %s; %s; %s refused", d.Table, who, waiting, counted(s.Refused, "was", "were"))
 }

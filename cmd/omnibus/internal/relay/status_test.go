@@ -17,3 +17,11 @@ func TestStatusCountsInSingularAndPlural(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusHasTheTroubleEvenIfItSeesNoRows(t *testing.T) {
+	s := &sqloutbox.Status{Trouble: "rows are hidden"}
+	const want = "outbox: no relay has worked yet; no rows wait, but: rows are hidden; 0 were refused"
+	if got := (&Database{Table: "outbox"}).text(s); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
