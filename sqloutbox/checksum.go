@@ -17,14 +17,16 @@ type checksum int64
 func (c checksum) key() int32 { return int32(c >> 32) }
 
 // postgresChecksum returns the expression for a checksum. These hash functions are stable, because partitioning depends on them.
-// The one for arrays takes columns of any type, and null.
+// The one for arrays takes bytea, text and null alike.
 func postgresChecksum(hasView bool) string {
-	const key = `hashtextextended(coalesce(topic::text, '') collate "C", 1) # hash_array_extended(array[key], 2)`
-	rest := `hashint8extended(coalesce(partition, -1), 3)`
-	if !hasView {
+	key, rest := `key`, `hashint8extended(coalesce(partition, -1)::bigint, 3)`
+	if hasView {
+		key = `record_send(row(key))` // a view may return json, which has no hash function
+	} else {
 		rest += ` # hash_array_extended(array[value], 4) # hashtextextended(coalesce(headers::text, '') collate "C", 5)
 			# hash_array_extended(array[created_at], 6)`
 	}
+	key = `hashtextextended(coalesce(topic::text, '') collate "C", 1) # hash_array_extended(array[` + key + `], 2)`
 	return `(((` + key + `) & -4294967296) | ((` + rest + `) & 4294967295) | 1)`
 }
 

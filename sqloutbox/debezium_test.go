@@ -73,3 +73,17 @@ func TestATableOfDebeziumIsRelayedAsItsRouterDid(t *testing.T) {
 		})
 	}
 }
+
+func TestAViewMayReturnOtherTypes(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `drop view omnibus_outbox_rows;
+		create view omnibus_outbox_rows as select omnibus_id as id, aggregatetype as topic, to_json(aggregateid) as key, type as value,
+			null::jsonb as headers, 0::numeric as partition, null::timestamp as created_at from omnibus_outbox;
+		insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', '17', 'Paid')`)
+	defer o.relay()()
+	if r := o.read("orders", 1)[0]; string(r.Key) != `"17"` || string(r.Value) != "Paid" {
+		t.Errorf("the key is %s, and the value %s", r.Key, r.Value)
+	}
+	o.awaitEmpty()
+}
