@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/lib/pq"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -349,6 +350,17 @@ func TestStatusSaysWhyRowsWait(t *testing.T) {
 	o.broker.Close()
 	o.exec(`insert into omnibus_outbox (topic) values ('orders')`)
 	o.awaitTrouble(o.broker.Addr())
+}
+
+func TestStatusSaysThatTheRelayMayNotReadTheTopic(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	topics := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	topics.Fail(kafkatest.DescribeProducers, kerr.TopicAuthorizationFailed.Code, kafkatest.Always)
+	o.exec(`insert into omnibus_outbox (topic) values ('orders')`)
+	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}})()
+	o.awaitTrouble("Read")
 }
 
 // awaitTrouble waits until Status.Trouble contains a text.
