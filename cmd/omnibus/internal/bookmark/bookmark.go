@@ -51,6 +51,7 @@ type File struct {
 	begun bool // an earlier run sent some of the input
 
 	completes bool
+	badLine   uint64 // see PassBadLine
 
 	writing sync.Mutex
 	state   state

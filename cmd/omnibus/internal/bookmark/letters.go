@@ -33,3 +33,20 @@ func (f *File) forgetLetters() {
 
 // LettersFrom returns the offset in the dead-letter file from which on letters are about lines that this run may read again.
 func (f *File) LettersFrom() int64 { return f.state.LettersFrom }
+
+// PassBadLine records a line of a followed file that became no record. If the run reaches End, later runs begin after it.
+func (f *File) PassBadLine(position uint64) { f.badLine = position }
+
+// skipBadLines applies PassBadLine. All records before that line have outcomes.
+func (f *File) skipBadLines() {
+	if f.badLine == 0 {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i, first := range f.mu.first() {
+		if i += f.shift; i >= 0 && i < len(f.state.Inputs) && first <= f.badLine {
+			f.state.Inputs[i].Skip = max(f.state.Inputs[i].Skip, f.badLine+1-first)
+		}
+	}
+}

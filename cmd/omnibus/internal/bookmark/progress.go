@@ -103,6 +103,7 @@ func (f *File) End(finished bool, half uint64) error {
 	defer f.writing.Unlock()
 	s := &f.state
 	s.Finished, s.Settled, s.Half = finished, true, half
+	f.skipBadLines()
 	if f.checkLetters(); finished && !s.Followed {
 		for i := range s.Inputs {
 			s.Inputs[i].Complete = true

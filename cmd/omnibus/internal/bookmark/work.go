@@ -42,14 +42,15 @@ func (w *Work) delimiter() []byte {
 // may have been rotated since.
 func (f *File) rebind() {
 	s := &f.state
-	if s.Topic == f.work.Topic && maps.Equal(s.Options, f.work.Options) {
+	if s.Topic == f.work.Topic && maps.Equal(s.Options, f.work.Options) || s.Lettered && f.compare() == nil {
 		return
 	}
 	s.Topic, s.Options, s.Marks = f.work.Topic, f.work.Options, make(map[int32]resume.Mark)
 	s.TopicID, s.Partitions, s.Rule, s.Schemas, s.Sent = resume.TopicID{}, 0, "", nil, 0
-	s.Preambles = nil
+	s.Preambles, s.Lettered = nil, false
+	s.LettersFrom = f.work.lettersBytes()
 	for i := range s.Inputs {
-		s.Inputs[i].First, s.Inputs[i].Next = 0, 0
+		s.Inputs[i].First, s.Inputs[i].Next, s.Inputs[i].Skip = 0, 0, 0
 	}
 }
 

@@ -49,6 +49,14 @@ func (j *job) keepHeaders() error {
 	return nil
 }
 
+// passBadLine records that a bad line of a followed file was kept or skipped. No mark passes it until a later line is sent, so
+// each run would report it again. A line among those that are compared with the log is left to the marks.
+func (j *job) passBadLine(position uint64) {
+	if r := j.resumption; j.Follow && !j.own.stopped && r.left.Over(position) {
+		r.PassBadLine(position)
+	}
+}
+
 // warnUnended warns of last lines that may have been read while they were being written. It does so also with --quiet, because
 // half a line in the topic cannot be taken back.
 func (j *job) warnUnended() {

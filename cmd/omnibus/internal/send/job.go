@@ -188,6 +188,7 @@ func (j *job) noRecord(ctx context.Context, err error) bool {
 		return true
 	}
 	if bad, ok := errors.AsType[*input.BadInputError](err); ok {
+		defer j.passBadLine(bad.Tag)
 		return j.badInput(&envelope.Failure{
 			Record: omnibus.Record{Topic: j.Topic, Value: bad.Raw}, Raw: true,
 			File: bad.Origin.File, Line: bad.Origin.Line, Error: bad.What, Class: classBadInput,

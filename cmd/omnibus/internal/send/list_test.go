@@ -339,6 +339,31 @@ func TestResume_CountsLettersAsProgress(t *testing.T) {
 			l.send(flags+" -X max.request.size=4000", cli.ExitBadInput, "max.request.size stays 2000")
 			expectCount(l, 1)
 		},
+		"rejected lines at the end of a followed log": func(l *logs) {
+			const follows = "app.log -K : --on-bad-input dlq --dlq {d}/letters --follow --exit-at-end"
+			l.write("app.log", "bad\n")
+			l.send(follows, cli.ExitBadInput)
+			l.send(follows, 0)
+			l.write("app.log", "1:tea\nworse\n", "tea")
+			l.rename("app.log", "app.log.1")
+			l.write("app.log", "worst\n")
+			l.send(follows, cli.ExitBadInput)
+			l.send(follows, 0)
+			l.write("app.log", "2:gin\n", "gin")
+			l.send(follows, 0)
+			expectCount(l, 3)
+		},
+		"a corrected flag for a followed log": func(l *logs) {
+			l.write("app.log", "1;tea\n", "tea")
+			l.send(flags+" --follow --exit-at-end", cli.ExitBadInput)
+			l.send(flags+" --follow --exit-at-end -K ;", 0)
+		},
+		"a larger size after a followed log was killed": func(l *logs) {
+			l.write("app.log", "1:"+strings.Repeat("x", 3000)+"\n")
+			l.send(flags+" --follow --exit-at-end -X max.request.size=2000", cli.ExitBadInput)
+			l.killed("app.log.omnibus")
+			l.send(flags+" --follow --exit-at-end -X max.request.size=4000", 0, "max.request.size stays 2000")
+		},
 		"a corrected flag": func(l *logs) {
 			l.write("app.log", "1;tea\n", "tea")
 			l.send(flags, cli.ExitBadInput)
