@@ -151,7 +151,7 @@ func (f *Feed) settled(position uint64) {
 // Left returns the number of records that Kafka does not have, as far as the current session knows.
 func (f *Feed) Left() int64 {
 	p := f.sent.Load()
-	return f.Queue.Count(p.read.Load()) + p.behind.Load() + p.open() + int64(len(f.Missing()))
+	return f.Queue.Count(p.read.Load()) + p.behind.Load() + p.open() + f.ledger.Load().Unconfirmed() + int64(len(f.Missing()))
 }
 
 // Err returns the error that stops the sending of all records or of a topic, or nil.

@@ -13,6 +13,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // hand passes a record to the pipeline, unless an earlier session has dealt with it. taken is false if there was no
@@ -21,23 +22,21 @@ func (r *reading) hand(
 	ctx context.Context, t *topicState, p *partitionState, partition int32, stored *journal.Record, position uint64,
 	wait time.Duration,
 ) (taken bool, err error) {
-	if !r.renewBefore(t, p, partition, stored.Topic, position) {
-		return false, nil
-	}
 	if r.tracker != nil {
 		r.tracker.Handed(position, stored.Topic, partition)
 	}
 	if _, lost := slices.BinarySearch(r.lost, position); lost {
 		return true, nil
 	}
-	finished, refused := t.left.Finished(partition, position)
-	switch {
-	case refused:
+	switch r.decide(t, p, partition, stored, position) {
+	case resume.Keep:
 		return true, r.Owner.Refuse(stored, partition, position, InQueue, errRefusedBefore)
-	case finished:
+	case resume.Skip:
 		r.settled(position)
 		r.Owner.Found(stored, partition, position)
 		return true, nil
+	case resume.Renew, resume.Stop:
+		return false, nil
 	}
 	if r.holder != nil {
 		if !r.followsAll(t, position) {
@@ -67,7 +66,7 @@ func (r *reading) hand(
 		return false, context.Cause(ctx)
 	case where == "partitioner" && route == nil: // the record has not waited for its partition yet
 		return false, nil
-	case r.outgrowsBuffer(err):
+	case r.outgrowsBuffer(err, position):
 		return false, errSmallBuffer
 	case tooLarge(err), errors.Is(err, pipeline.ErrInvalidRecord):
 		return r.refuse(t, p, partition, stored, position, where, err)
@@ -81,15 +80,20 @@ func (r *reading) hand(
 func (r *reading) put(
 	ctx context.Context, partition int32, stored *journal.Record, position uint64, wait time.Duration,
 ) (where string, err error) {
+	var entry recordbatch.Entry
+	entry.Record.Key, entry.Record.Value = stored.Key, stored.Value
+	entry.Record.Headers, entry.Record.HeaderCount = r.encodeHeaders(stored), int32(len(stored.Headers))
+	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.Owner.Callback(position)}
+	return r.pipeline.Put(ctx, stored.Topic, partition, time.UnixMilli(stored.Timestamp), &entry, &how)
+}
+
+// encodeHeaders returns the headers of a record as a batch has them. They are valid until the next call.
+func (r *reading) encodeHeaders(stored *journal.Record) []byte {
 	r.headers = r.headers[:0]
 	for _, h := range stored.Headers {
 		r.headers = recordbatch.AppendHeader(r.headers, h.Key, h.Value)
 	}
-	var entry recordbatch.Entry
-	entry.Record.Key, entry.Record.Value = stored.Key, stored.Value
-	entry.Record.Headers, entry.Record.HeaderCount = r.headers, int32(len(stored.Headers))
-	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.Owner.Callback(position)}
-	return r.pipeline.Put(ctx, stored.Topic, partition, time.UnixMilli(stored.Timestamp), &entry, &how)
+	return r.headers
 }
 
 func tooLarge(err error) bool {
@@ -100,11 +104,11 @@ func tooLarge(err error) bool {
 // errSmallBuffer ends a session, so that the next one has a larger buffer.
 var errSmallBuffer = errors.New("a stored record is larger than buffer.memory, which is raised for this process")
 
-// outgrowsBuffer reports whether a journal's record needs a larger buffer, and notes the size. An earlier process accepted the
-// record, and its request may still arrive. To refuse the record would be untrue then, and would duplicate the records behind it.
-func (r *reading) outgrowsBuffer(err error) bool {
+// outgrowsBuffer reports whether a record of an earlier process needs a larger buffer, and notes the size. That process may have
+// a request with it in flight. To refuse the record would be untrue then, and would duplicate the records behind it.
+func (r *reading) outgrowsBuffer(err error, position uint64) bool {
 	large, is := errors.AsType[*bufferpool.TooLargeError](err)
-	if !is || r.disk == nil || large.Wanted+recordbatch.BatchHeaderLen <= r.bufferBytesMin {
+	if !is || position >= r.begun || large.Wanted+recordbatch.BatchHeaderLen <= r.bufferBytesMin {
 		return false
 	}
 	r.bufferBytesMin = 2 * (large.Wanted + recordbatch.BatchHeaderLen) // so that growing records end few sessions
@@ -115,7 +119,7 @@ func (r *reading) outgrowsBuffer(err error) bool {
 func (r *reading) refuse(
 	t *topicState, p *partitionState, number int32, stored *journal.Record, position uint64, where string, why error,
 ) (taken bool, err error) {
-	if !t.left.Refuse(number, position, tooLarge(why), p.open.Load() > 0) {
+	if !t.left.Reject(number, position, tooLarge(why), p.open.Load() > 0) {
 		return false, nil
 	}
 	if err := r.Owner.Refuse(stored, number, position, where, why); err != nil {
@@ -123,33 +127,6 @@ func (r *reading) refuse(
 	}
 	// This must be saved before the next record of the partition gets the sequence number of this one.
 	return true, r.ledger.Sync()
-}
-
-// renewBefore starts new sequence numbers for the partition if the next number may already be in use: by an earlier
-// process, or by requests in flight with records after a refused one. It returns false if this has to wait for open
-// records.
-func (r *reading) renewBefore(t *topicState, p *partitionState, partition int32, topic string, position uint64) bool {
-	life, gap := max(journal.Life(position), p.life), p.gap
-	if r.refuser != nil {
-		if at := r.refuser.Gap(topic, partition); at != 0 && at < position {
-			gap = at
-		}
-	}
-	if life == p.life && gap == p.gap && !t.left.AfterGap(partition, position) {
-		return true
-	}
-	// Each process has its own producer id, so that the records of two processes with copies of the same journal are
-	// not mistaken for each other. Only the next epoch fences a held record, which may still be in flight.
-	own := life != p.life && (gap == p.gap || r.holder == nil)
-	if p.open.Load() > 0 {
-		return false
-	}
-	p.life, p.gap = life, gap
-	if missing := t.left.Break(partition, own); missing > 0 && own {
-		r.Logger.Warn("the topic has records that the journal does not have: the journal is an older copy, and goes on behind them",
-			"topic", topic, "partition", partition, "records", missing)
-	}
-	return true
 }
 
 // errRefusedBefore is the error of a record that was refused in an earlier process, which may not have reported it.

@@ -18,6 +18,7 @@ type session struct {
 	pipeline *pipeline.Pipeline
 	ledger   *resume.Ledger
 	progress *progress
+	newFrom  uint64        // the first position that no earlier session can have read
 	ending   chan struct{} // closed when no more records are sent
 }
 
@@ -73,7 +74,7 @@ func (f *Feed) open(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &session{Feed: f, progress: newProgress(f.Queue.Oldest()), ending: make(chan struct{})}
+	s := &session{Feed: f, progress: newProgress(f.Queue.Oldest()), newFrom: f.Queue.Next(), ending: make(chan struct{})}
 	s.ledger = resume.NewLedger(marks, s.save)
 	s.ledger.Place(f.Rule, f.begun)
 	if !f.whole {
@@ -104,10 +105,16 @@ func (s *session) run(ctx context.Context) error {
 	if err == nil {
 		err = s.pipeline.Callbacks.Flush(sending, s.pipeline.Sender.Flush)
 	}
+	if err == nil {
+		err = s.ledger.Confirm(sending)
+	}
 	if err != nil {
 		stop(err)
 	}
 	s.pipeline.Close(sending, s.Closed) // immediately, if sending has ended
+	if s.progress.open() == 0 {
+		s.ledger.Finish()
+	}
 	s.end()
 	stopped := s.ledger.Err()
 	if stopped == nil || err == nil && journal.NoRoom(stopped) { // all was sent; the next process will detect that

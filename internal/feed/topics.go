@@ -3,7 +3,6 @@ package feed
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -36,8 +35,11 @@ type partitionState struct {
 	// last is the position of the last record that was passed on, and open the number of records without an outcome.
 	last atomic.Uint64
 	open atomic.Int64
-	life uint64 // of the process that wrote the latest record, see journal.Life
-	gap  uint64 // the last refused record after which new sequence numbers were started
+	// life is that of the latest record, and markLife that of the mark when the session began: see journal.Life.
+	life, markLife uint64
+	gap            uint64 // the last gap that the cursor was told of
+	// stopped is set while the partition's next record is in doubt.
+	stopped bool
 	// missed is when a record first needed this partition although the topic did not have it.
 	missed time.Time
 	acked  atomic.Uint64 // position of the last record that is known to be in the log
@@ -85,8 +87,12 @@ func (r *reading) topic(ctx context.Context, name string) *topicState {
 // find determines which records of a topic were already sent, and retries until it succeeds.
 func (r *reading) find(ctx context.Context, name string, t *topicState) {
 	for failures := 1; ; failures++ {
-		var err error
-		if t.left, _, err = t.resumed.Recover(ctx); err == nil {
+		cursor, err := t.resumed.Recover(ctx)
+		if err == nil {
+			if queue, ok := r.Queue.(interface{ Vanished(from, to uint64) int }); ok {
+				cursor.Vanished = queue.Vanished
+			}
+			t.left = cursor
 			r.trouble.Store(nil)
 			close(t.found)
 			return
@@ -94,22 +100,11 @@ func (r *reading) find(ctx context.Context, name string, t *topicState) {
 		if ctx.Err() != nil {
 			return
 		}
-		log := r.Logger.With("topic", name, "err", err)
-		if doubt, ok := errors.AsType[*resume.DoubtError](err); ok {
-			option := "journal.Journal.Again"
-			if other, ok := r.Queue.(interface{ AgainOption() string }); ok {
-				option = other.AgainOption()
-			}
-			log = log.With("partitions", doubt.Numbers(), "option", option)
-			if r.Queue.Again() {
-				log.Warn("records are sent again from the last saved position, and some may be there twice")
-				t.resumed.Again(doubt)
-				continue
-			}
-			err = fmt.Errorf("%w; %s sends its records again, and some may then be there twice", err, option)
+		if doubt, ok := errors.AsType[*resume.DoubtError](err); ok && r.sendsAgain(name, err) {
+			t.resumed.Again(doubt)
+			continue
 		}
-		r.trouble.Store(&err)
-		log.Warn("records wait for their topic")
+		r.noteWaiting(name, err, true)
 		select {
 		case <-time.After(restartPause(failures)):
 		case <-ctx.Done():
@@ -133,7 +128,8 @@ func (r *reading) awaited(p *partitionState, route *pipeline.Route, topic string
 func (r *reading) partition(t *topicState, topic string, number int32) *partitionState {
 	p := t.partitions[number]
 	if p == nil {
-		p = &partitionState{life: journal.Life(t.left.From(number))}
+		life := journal.Life(t.left.From(number))
+		p = &partitionState{life: life, markLife: life}
 		t.partitions[number] = p
 		r.progress.mu.Lock()
 		defer r.progress.mu.Unlock()

@@ -135,7 +135,7 @@ func Open(ctx context.Context, config Config) *Pipeline {
 	}
 	p.Sender = sender.Start(p.config.Sender, p.dependencies())
 	if config.Ledger != nil {
-		config.Ledger.Attach(p.resume)
+		config.Ledger.Attach(resumer{p})
 	}
 	if config.PushMetrics {
 		p.metrics = p.newReporter(ctx)

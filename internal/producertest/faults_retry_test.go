@@ -234,7 +234,7 @@ func TestAResumedSourceGoesOnBehindRefusedRecordsAndALostRequest(t *testing.T) {
 					r.Fatal(err)
 				}
 				defer p.Close()
-				if _, _, err := ledger.Topic("t").Recover(r.Context()); err != nil {
+				if _, err := ledger.Topic("t").Recover(r.Context()); err != nil {
 					r.Fatal(err)
 				}
 				var want []string

@@ -130,7 +130,9 @@ func liveThrough(t *testing.T, p *lives.Program, source func(*livesWorld) livesS
 			w.live(s, &p.Lives[i])
 		}
 		time.Sleep(time.Second) // until no request is in flight
-		faults = s.judge()
+		if faults = s.judge(); len(faults) > 0 && testing.Verbose() {
+			t.Log(w.log.String())
+		}
 	})
 	return faults
 }
@@ -180,6 +182,7 @@ func (w *livesWorld) live(source livesSource, life *lives.Life) {
 		w.cluster.SetScript(nil)
 	}
 	source.process(ctx, cancel, wire, life, over)
+	defer w.afterProcess()
 	if last {
 		return
 	}
@@ -194,6 +197,7 @@ func (w *livesWorld) live(source livesSource, life *lives.Life) {
 }
 
 func (w *livesWorld) process(ctx context.Context, cancel func(), wire *mortalWire, life *lives.Life, over <-chan struct{}) {
+	w.settled = false
 	if p := w.open(ctx, wire, life); p != nil {
 		w.write(ctx, p, life, over)
 		w.close(ctx, cancel, wire, p, life.End)
@@ -352,6 +356,7 @@ func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire,
 	if err != nil && ctx.Err() == nil && !errors.Is(err, syscall.ENOSPC) {
 		w.faultf("shutdown: %v", err)
 	}
+	w.settled = err == nil && end.Orderly() && w.filled != w.life
 	w.orderly = end.Orderly() && !errors.Is(err, syscall.ENOSPC) // with a full disk, not all records may be stored
 	now, stop := context.WithCancel(context.Background())
 	stop()

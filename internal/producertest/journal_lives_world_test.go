@@ -1,7 +1,6 @@
 package producertest
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -13,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -45,6 +43,11 @@ type livesWorld struct {
 	held          atomic.Pointer[lives.Trouble] // see HoldRequests
 	metadataDelay atomic.Int64
 	failures      livesFailures
+	// settled is set if the last process sent all of its records and ended in order. mayDoubt is set once something has happened
+	// that can make a process unable to prove what a topic has.
+	settled, mayDoubt bool
+	doubts            int                                   // how often a journal has sent records again
+	removed           map[model.TopicPartition][]sim.Record // by RemoveLogs
 }
 
 func newLivesWorld(t *testing.T, p *lives.Program) *livesWorld {
@@ -114,7 +117,7 @@ func (j *livesJournal) Validate() error { return nil }
 
 func (j *livesJournal) Open() (stored.Queue, error) {
 	o := stored.Options{
-		SegmentBytes: 700, TailBytes: 1 << 18, Lives: true, Files: j.world.disk, Lock: j.world.disk.Lock, Again: j.world.copies.restored > 0,
+		SegmentBytes: 700, TailBytes: 1 << 18, Lives: true, Files: j.world.disk, Lock: j.world.disk.Lock, Again: j.world.mayDoubt,
 		SpillAfter: j.life.SpillAfter,
 	}
 	if j.life.TailBytes > 0 {
@@ -185,11 +188,9 @@ func (w *livesWorld) Rest(d time.Duration) { time.Sleep(d) }
 
 // judge compares the log and the refused records with the records that the processes wrote.
 func (w *livesWorld) judge() []string {
-	w.copies.noteDoubt(w.log.String())
 	wrote := make([]lives.Wrote, len(w.records))
 	for number, r := range w.records {
 		wrote[number] = r.Wrote
-		wrote[number].Twice, wrote[number].Late = w.copies.twice[number], w.copies.late[number]
 	}
 	j := lives.NewJudge(wrote)
 	w.eachRecord(j.Read)
@@ -246,7 +247,7 @@ func (f *livesFailures) repeated() (faults []string) {
 func (w *livesWorld) eachRecord(f func(topic string, partition int32, offset int64, number int)) {
 	for _, topic := range w.program.Topics {
 		for partition := range int32(w.cluster.Partitions(topic.Name)) {
-			for _, r := range w.cluster.Records(topic.Name, partition) {
+			for _, r := range w.history(model.TopicPartition{Topic: topic.Name, Partition: partition}) {
 				f(topic.Name, partition, r.Offset, int(binary.BigEndian.Uint64(r.Value)))
 			}
 		}
@@ -274,33 +275,6 @@ func (w *livesWorld) kept(dir string) (map[int]bool, error) {
 	}
 }
 
-// livesCopies has the effects that an older copy of the journal's directory may have: see exactly-once.md.
-type livesCopies struct {
-	restore  func()       // nil if there is no backup
-	before   int          // number of records when the backup was made
-	restored int          // how often a backup was restored
-	copy     map[int]bool // the records in the directory that was last restored
-	// pending has the records that were not in the log when the backup was made, if their process had no records in
-	// some partition. Both copies may send them.
-	pending map[int]bool
-	twice   map[int]bool // records that both copies may have sent
-	late    map[int]bool // records that only the other copy had, and whose last requests may still arrive
-}
-
-// Backup copies the directory, unless a process that spills has crashed and a partition has had no record since: then only
-// one of the copies may be used.
-func (w *livesWorld) Backup() {
-	if !w.program.Spills() || w.orderly && !w.fenced() {
-		w.copies.restore, w.copies.before, w.copies.pending = w.disk.Backup(), len(w.records), w.unsent()
-	}
-}
-
-// fenced reports whether the saved marks have a fence against the requests of a process that crashed.
-func (w *livesWorld) fenced() bool {
-	path, _ := filepath.Abs(filepath.Join("journal", "marks")) // as the journal names it
-	return bytes.Contains(w.readFile(path), []byte(`"fence"`))
-}
-
 // readFile returns the content of a file of the disk, nil if there is no such file.
 func (w *livesWorld) readFile(path string) []byte {
 	file, err := w.disk.Open(path, os.O_RDONLY)
@@ -310,78 +284,6 @@ func (w *livesWorld) readFile(path string) []byte {
 	defer file.Close()
 	text, _ := io.ReadAll(io.NewSectionReader(file, 0, math.MaxInt32))
 	return text
-}
-
-func (w *livesWorld) Restore() {
-	c := &w.copies
-	if c.restore == nil {
-		return
-	}
-	c.restore()
-	c.restore = nil
-	c.restored++
-	w.forget()
-}
-
-// unsent returns the records that are not in the log, of processes that have no records in some partition of the topic.
-func (w *livesWorld) unsent() map[int]bool {
-	type begun struct {
-		topic string
-		life  int
-	}
-	there, partitions := make(map[int]bool), make(map[begun]map[int32]bool)
-	w.eachRecord(func(topic string, partition int32, _ int64, number int) {
-		there[number] = true
-		of := begun{topic, w.records[number].life}
-		if partitions[of] == nil {
-			partitions[of] = make(map[int32]bool)
-		}
-		partitions[of][partition] = true
-	})
-	pending := make(map[int]bool)
-	for number, r := range w.records {
-		if !there[number] && len(partitions[begun{r.Topic, r.life}]) < max(w.cluster.Partitions(r.Topic), 1) {
-			pending[number] = true
-		}
-	}
-	return pending
-}
-
-// forget marks the records that are neither in the directory nor in the log. They were lost with the other directory.
-func (w *livesWorld) forget() {
-	there := make(map[int]bool)
-	w.eachRecord(func(_ string, _ int32, _ int64, number int) { there[number] = true })
-	journal, err := w.kept("journal")
-	refused, refusedErr := w.kept(filepath.Join("journal", "refused"))
-	if err := errors.Join(err, refusedErr); err != nil {
-		w.faultf("the copy: %v", err)
-	}
-	for number, r := range w.records {
-		if !there[number] && !journal[number] && !refused[number] {
-			r.Stored = false
-		}
-	}
-	c := &w.copies
-	if c.late == nil {
-		c.twice, c.late = make(map[int]bool), make(map[int]bool)
-	}
-	for number := c.before; number < len(w.records); number++ {
-		c.late[number] = true
-	}
-	c.noteDoubt(w.log.String())
-	c.copy = journal
-	for number := range c.pending {
-		c.twice[number] = true
-	}
-}
-
-// noteDoubt checks whether the last copy was in doubt and sent all of its records.
-func (c *livesCopies) noteDoubt(log string) {
-	if strings.Contains(log, "records are sent again from the last saved position") {
-		for number := range c.copy {
-			c.twice[number] = true
-		}
-	}
 }
 
 // mortalWire connects a process to the cluster until the process is dead. Data that was written before still arrives.

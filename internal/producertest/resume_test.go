@@ -1,256 +1,32 @@
 package producertest
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/recovery"
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
-	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
-func TestASourceThatCanBeReadAgainArrivesOnceOverKills(t *testing.T) {
-	overtaken := 0
-	first, count := seedRange(t, livesVariable, 300)
-	liveSeeds(t, first, count, func(w *livesWorld) livesSource {
-		return &fileWorld{livesWorld: w, overtaken: &overtaken, letters: make(map[int]bool)}
-	})
-	t.Logf("%d runs were overtaken", overtaken)
-	if first == 1 && count >= 100 && overtaken == 0 {
-		t.Error("no request of a dead process came late")
-	}
-}
-
-// fileWorld is a livesWorld whose source is a file that can be read again. The file grows by the records of each life, and
-// each process sends the rest of it as `omnibus produce --resume` does. Only the marks are on the simulated disk.
-type fileWorld struct {
-	*livesWorld
-	lines     []omnibus.Record // by number; the Tag is the position, number+1
-	overtaken *int             // counts the runs that had to start again, because late requests of an earlier one had arrived
-
-	mu      sync.Mutex   // for what callbacks write: letters, and the outcomes in records
-	letters map[int]bool // the numbers of the dead-lettered records
-}
-
-// Backup copies the marks.
-func (w *fileWorld) Backup() { w.copies.restore = w.disk.Backup() }
-
-// Restore puts older marks back. Then any record of the file may be sent again, but none may be lost.
-func (w *fileWorld) Restore() {
-	if w.copies.restore == nil {
-		return
-	}
-	w.copies.restore()
-	w.copies.restored++
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, r := range w.records {
-		r.Twice = true
-	}
-}
-
-func (w *fileWorld) process(ctx context.Context, cancel func(), wire *mortalWire, life *lives.Life, over <-chan struct{}) {
-	for _, r := range life.Records {
-		if r.Partition == 1+lives.NoSuchPartition { // not supported: every run gives up at such a record
-			r.Partition = 0
-		}
-		l, record := w.newRecord(r)
-		l.Stored = true
-		record.Tag++
-		w.records, w.lines = append(w.records, l), append(w.lines, record)
-	}
+// advance returns what to do with a record without a key, after the renewal that it may need. No record may be open.
+func advance(left *resume.Cursor, partition int32, position uint64, value string) resume.Action {
+	record := resume.Record{Position: position, Value: []byte(value)}
 	for {
-		err := w.run(ctx, cancel, wire, life, over)
-		switch {
-		case err == nil || ctx.Err() != nil || errors.Is(err, syscall.ENOSPC):
-			return
-		case !errors.Is(err, recovery.ErrOvertaken):
-			w.faultf("process %d gave up: %v", w.life, err)
-			return
+		action, _ := left.Advance(partition, &record)
+		if action != resume.Renew {
+			return action
 		}
-		*w.overtaken++
+		left.Renew(partition, &record)
 	}
-}
-
-// run opens a producer with the saved marks, and sends the rest of the file. It returns why it stopped early.
-func (w *fileWorld) run(ctx context.Context, cancel func(), wire *mortalWire, life *lives.Life, over <-chan struct{}) error {
-	marks, err := w.load()
-	if err != nil {
-		return err
-	}
-	ledger := resume.NewLedger(marks, w.save)
-	defer ledger.Close()
-	ledger.Compare()
-	config := w.config(wire, life)
-	config.DeliveryTimeout, config.MaxBlock = time.Hour, time.Hour
-	// Limits that change between runs are not supported: a dead-lettered record could be sent later. The command saves them.
-	config.MaxRequestBytes, config.BufferBytes = w.config(wire, &w.program.Lives[0]).MaxRequestBytes, max(config.BufferBytes, 4096)
-	config.OnFailure = func(e *omnibus.RecordError) {
-		if ledger.Err() == nil { // otherwise the record is left to the next run
-			w.deadLetter(wire, ledger, e.Tag)
-		}
-	}
-	p, err := omnibus.Open(resume.WithLedger(ctx, ledger), config)
-	if err != nil {
-		return err
-	}
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	ledger.OnStop(stop)
-	if life.Watched > 0 {
-		go takeSnapshots(ctx, p, life.Watched)
-	}
-	if err := w.send(ctx, wire, p, ledger, life, over); err != nil {
-		stop(err)
-	}
-	err = w.shutdown(ctx, cancel, wire, p, life.End)
-	return cmp.Or(context.Cause(ctx), err)
-}
-
-// send enqueues the records that no earlier run finished.
-func (w *fileWorld) send(ctx context.Context, wire *mortalWire, p *omnibus.Producer, ledger *resume.Ledger, life *lives.Life, over <-chan struct{}) (err error) {
-	cursors := make(map[string]*resume.Cursor)
-	begins := make(map[string]uint64)
-	own := len(w.lines) - len(life.Records) // the first record of this life
-	for number, record := range w.lines {
-		left, position := cursors[record.Topic], record.Tag
-		if left == nil {
-			if left, err = w.cursor(ctx, ledger.Topic(record.Topic)); err != nil {
-				return err
-			}
-			cursors[record.Topic], begins[record.Topic] = left, left.Begin()
-		}
-		if position < begins[record.Topic] {
-			continue
-		}
-		partition, explicit := record.Partition.Explicit()
-		if !explicit {
-			partition = left.Partition(record.Key, position)
-			record.Partition = omnibus.At(partition)
-		}
-		if left.AfterGap(partition, position) {
-			if err := p.Flush(ctx); err != nil {
-				return err
-			}
-			left.Break(partition, false)
-		}
-		if left.Differs(partition, position, record.Key, record.Value) {
-			return fmt.Errorf("the log has another record in the place of record %d", number)
-		}
-		if finished, refused := left.Finished(partition, position); finished {
-			if refused {
-				w.deadLetter(wire, ledger, position)
-			}
-			continue
-		}
-		var how lives.Record
-		if number >= own {
-			how = life.Records[number-own]
-		}
-		l := w.records[number]
-		err := p.EnqueueFunc(ctx, record, func(ack omnibus.Ack, err error) {
-			if how.Blocks {
-				block(over)
-			}
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			if err == nil {
-				l.Acked, l.Offset = true, ack.Offset
-			}
-		})
-		if errors.Is(err, omnibus.ErrRecordTooLarge) {
-			if err = p.Flush(ctx); left.Refuse(partition, position, true, err != nil) {
-				w.deadLetter(wire, ledger, position)
-				err = ledger.Sync() // before the partition's next record takes the sequence of this one
-			}
-		}
-		if err != nil {
-			return err
-		}
-		time.Sleep(how.Pause)
-	}
-	return nil
-}
-
-// cursor asks how far a topic has got. Only older marks excuse a doubt.
-func (w *fileWorld) cursor(ctx context.Context, topic *resume.Topic) (*resume.Cursor, error) {
-	for {
-		left, _, err := topic.Recover(ctx)
-		doubt, ok := errors.AsType[*resume.DoubtError](err)
-		if !ok || w.copies.restored == 0 {
-			return left, err
-		}
-		topic.Again(doubt)
-	}
-}
-
-// deadLetter takes a while, so that a process often dies between the rejection of a record and its dead letter.
-func (w *fileWorld) deadLetter(wire *mortalWire, ledger *resume.Ledger, position uint64) {
-	if time.Sleep(5 * time.Millisecond); wire.dead.Load() {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.letters[int(position-1)] = true
-	ledger.Kept(position)
-}
-
-// save replaces the marks on the disk, atomically.
-func (w *fileWorld) save(marks resume.Marks) error {
-	time.Sleep(time.Millisecond)
-	text, err := json.Marshal(marks)
-	if err != nil {
-		return err
-	}
-	file, err := w.disk.Open("marks.new", os.O_CREATE|os.O_TRUNC)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	_, err = file.WriteAt(text, 0)
-	if err := cmp.Or(err, file.Sync()); err != nil {
-		return err
-	}
-	return cmp.Or(w.disk.Rename("marks.new", "marks"), w.disk.SyncDir("."))
-}
-
-func (w *fileWorld) load() (marks resume.Marks, err error) {
-	if text := w.readFile("marks"); text != nil {
-		err = json.Unmarshal(text, &marks)
-	}
-	return marks, err
-}
-
-// judge compares the log and the dead letters with the file. A key never changes its partition, unless the marks were replaced.
-func (w *fileWorld) judge() []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	wrote := make([]lives.Wrote, len(w.records))
-	for number, r := range w.records {
-		wrote[number] = r.Wrote
-	}
-	j := lives.NewJudge(wrote)
-	w.eachRecord(j.Read)
-	keyMoves := func(string) int { return 0 }
-	if w.copies.restored > 0 {
-		keyMoves = nil
-	}
-	return append(w.faults, j.Finish(w.letters, keyMoves)...)
 }
 
 // TestOnlyWhatIsInDoubtIsSentAgain: one of two partitions loses records that it acknowledged, while the saved marks are
@@ -271,23 +47,24 @@ func TestOnlyWhatIsInDoubtIsSentAgain(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			left, _, err := ledger.Topic("t").Recover(t.Context())
+			left, err := ledger.Topic("t").Recover(t.Context())
 			if errors.As(err, &doubt) {
 				ledger.Topic("t").Again(doubt)
-				left, _, err = ledger.Topic("t").Recover(t.Context())
+				left, err = ledger.Topic("t").Recover(t.Context())
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
 			for position := uint64(1); position <= last; position++ {
 				partition := int32(position % 2)
-				if finished, _ := left.Finished(partition, position); !finished {
+				if advance(left, partition, position, string([]byte{byte(position)})) == resume.Send {
 					r := omnibus.Record{Topic: "t", Partition: omnibus.At(partition), Value: []byte{byte(position)}, Tag: position}
 					if _, err := p.Send(t.Context(), r); err != nil {
 						t.Fatal(err)
 					}
 				}
 			}
+			ledger.Confirm(t.Context())
 			p.Close()
 			if ledger.Close(); keep {
 				marks = saved
@@ -342,20 +119,20 @@ func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
 			if err != nil {
 				r.Fatal(err)
 			}
-			left, _, err := ledger.Topic("t").Recover(r.Context())
+			left, err := ledger.Topic("t").Recover(r.Context())
 			if err != nil {
 				r.Fatal(err)
 			}
 			for i, line := range lines {
 				position := uint64(i + 1)
-				if finished, _ := left.Finished(0, position); finished {
+				if advance(left, 0, position, line) != resume.Send {
 					continue
 				}
 				rec := record(line)
 				rec.Tag = position
 				_, err := p.Enqueue(r.Context(), rec)
 				if errors.Is(err, omnibus.ErrRecordTooLarge) {
-					if err = p.Flush(r.Context()); err == nil && !left.Refuse(0, position, true, false) {
+					if err = p.Flush(r.Context()); err == nil && !left.Reject(0, position, true, false) {
 						r.Error("the refusal was not noted")
 					}
 					ledger.Kept(position)
@@ -385,12 +162,11 @@ func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 			var old resume.Marks
 			begin := func(marks resume.Marks) (*resume.Ledger, *omnibus.Producer, *resume.Cursor) {
 				ledger := resume.NewLedger(marks, func(resume.Marks) error { return nil })
-				ledger.Compare()
 				p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec})
 				if err != nil {
 					r.Fatal(err)
 				}
-				left, _, err := ledger.Topic("t").Recover(r.Context())
+				left, err := ledger.Topic("t").Recover(r.Context())
 				if err != nil {
 					r.Fatal(err)
 				}
@@ -416,17 +192,13 @@ func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 			ledger, p, left := begin(old)
 			defer ledger.Close()
 			defer p.Close()
-			for i := range 20 {
-				value := fmt.Sprint("line ", i)
-				other := i == 15
-				if other {
-					value = "another line"
+			for i := range 16 {
+				value, want := fmt.Sprint("line ", i), resume.Skip
+				if i == 15 {
+					value, want = "another line", resume.Stop
 				}
-				if differs := left.Differs(0, uint64(i+1), nil, []byte(value)); differs != other {
-					r.Errorf("line %d differs: %v", i, differs)
-				}
-				if finished, _ := left.Finished(0, uint64(i+1)); !finished {
-					r.Errorf("line %d counts as new", i)
+				if got := advance(left, 0, uint64(i+1), value); got != want {
+					r.Errorf("line %d: action %d, want %d", i, got, want)
 				}
 			}
 		})
@@ -448,12 +220,12 @@ func TestMarksStayOldUntilTheSkippedRecordsArePassed(t *testing.T) {
 			if err != nil {
 				r.Fatal(err)
 			}
-			left, _, err := ledger.Topic("t").Recover(r.Context())
+			left, err := ledger.Topic("t").Recover(r.Context())
 			if err != nil {
 				r.Fatal(err)
 			}
 			for i, line := range lines {
-				if finished, _ := left.Finished(0, uint64(i+1)); !finished {
+				if advance(left, 0, uint64(i+1), line) == resume.Send {
 					rec := record(line)
 					rec.Tag = uint64(i + 1)
 					if _, err := p.Send(r.Context(), rec); err != nil {

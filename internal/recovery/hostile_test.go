@@ -32,10 +32,8 @@ func TestABoundedNumberOfOwnBatchesIsKept(t *testing.T) {
 // TestABatchWithoutACountOfRecordsHasNoContents reads batches that end within their header.
 func TestABatchWithoutACountOfRecordsHasNoContents(t *testing.T) {
 	for size := headerLen; size < headerLen+4; size++ {
-		c := new(Contents)
-		c.note(make([]byte, size))
-		if len(c.sums) != 0 {
-			t.Errorf("a batch of %d bytes has %d records", size, len(c.sums))
+		if sums := addChecksums(nil, 0, 10, make([]byte, size)); len(sums) != 0 {
+			t.Errorf("a batch of %d bytes has %d records", size, len(sums))
 		}
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -88,55 +86,16 @@ func confirm(ctx context.Context, asker Asker, leader int32, questions []*Questi
 		return
 	}
 	ends, err := epochEnds(ctx, asker, leader, unsure)
-	var behind []*Question // questions whose leader may have more than its replicas
 	for i, q := range unsure {
 		wrong := err
 		if wrong == nil {
-			_, wrong = ends.of(q)
+			at[i].End, wrong = ends.of(q)
 		}
 		if wrong != nil {
 			*at[i] = withoutAnswer(wrong)
-		} else if e := at[i]; q.Replicated && e.Remembered && (e.Epoch != q.ID.Epoch || SequenceAfter(e.Last, q.Acked)) {
-			behind = append(behind, q)
-		}
-	}
-	if behind = awaitReplicas(ctx, asker, leader, behind, ends); len(behind) == 0 {
-		return
-	}
-	for i, q := range unsure {
-		if slices.Contains(behind, q) {
-			*at[i] = Evidence{Err: errNotReplicated}
 		}
 	}
 }
-
-// awaitReplicas waits a moment for replicas to reach the end that their leader's log had. It returns the partitions whose
-// replicas still lack records.
-func awaitReplicas(ctx context.Context, asker Asker, leader int32, behind []*Question, ends ends) []*Question {
-	for pause := 5 * time.Millisecond; len(behind) > 0; pause *= 2 {
-		high, err := watermarks(ctx, asker, leader, behind)
-		if err != nil {
-			break
-		}
-		behind = slices.DeleteFunc(behind, func(q *Question) bool {
-			end, _ := ends.of(q)
-			readable, known := high[broker.TopicPartition{Topic: q.Topic, Partition: q.Partition}]
-			return known && readable >= end
-		})
-		if len(behind) == 0 || pause > replicasMax {
-			break
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return behind
-		}
-	}
-	return behind
-}
-
-// replicasMax bounds the pauses of awaitReplicas.
-const replicasMax = 100 * time.Millisecond
 
 // withoutAnswer returns the evidence for a question that failed.
 func withoutAnswer(err error) Evidence {
@@ -211,27 +170,10 @@ func (d descriptions) evidence(q *Question) Evidence {
 	}
 	for _, p := range answer.ActiveProducers {
 		if p.ProducerID == q.ID.ID && p.LastSequence >= 0 {
-			return Evidence{Remembered: true, Epoch: int16(p.ProducerEpoch), Last: p.LastSequence}
+			return Evidence{Remembered: true, Epoch: int16(p.ProducerEpoch), Last: p.LastSequence, LastMillis: p.LastTimestamp}
 		}
 	}
 	return Evidence{}
-}
-
-// watermarks asks a leader for the high watermarks of some partitions. Partitions without an answer are left out.
-func watermarks(ctx context.Context, asker Asker, leader int32, questions []*Question) (map[broker.TopicPartition]int64, error) {
-	answer, err := ask[*kmsg.ListOffsetsResponse](ctx, asker, leader, listOffsets(questions, timestampLatest))
-	if err != nil {
-		return nil, err
-	}
-	found := make(map[broker.TopicPartition]int64)
-	for _, t := range answer.Topics {
-		for j := range t.Partitions {
-			if p := &t.Partitions[j]; p.ErrorCode == 0 {
-				found[broker.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
-			}
-		}
-	}
-	return found, nil
 }
 
 // listOffsets makes the request for the offset at a timestamp in the partitions of the questions.

@@ -219,6 +219,7 @@ func (l *leader) ask(change func(*Question)) (e Evidence) {
 	if told != 1 {
 		l.t.Fatalf("told %d times", told)
 	}
+	e.End = 0 // it is the same in most tests
 	return e
 }
 
@@ -235,7 +236,7 @@ func TestALeaderThatRemembersIsBelievedWithoutReadingTheLog(t *testing.T) {
 	l.remember(others, 0, 14)
 	l.remember(us, 3, 24)
 	e := l.ask(nil)
-	if want := (Evidence{Remembered: true, Epoch: 3, Last: 24}); !reflect.DeepEqual(e, want) || l.answers[1] != 0 {
+	if want := (Evidence{Remembered: true, Epoch: 3, Last: 24, LastMillis: -1}); !reflect.DeepEqual(e, want) || l.answers[1] != 0 {
 		t.Errorf("%+v, want %+v; %d fetches", e, want, l.answers[1])
 	}
 }

@@ -73,6 +73,8 @@ type Numbering struct {
 	// there is none. LastAckedBy is the producer id that wrote it: after Renew it differs from the current one.
 	LastAckedOffset, LastAckedBy int64
 	lastAckedAt                  time.Duration
+	// Floor is an end that the log had before this producer sent anything, or 0.
+	Floor int64
 	// Recorded is set if the id and epoch were saved for the next process.
 	Recorded bool
 	// ended is set if the epoch's sequences are used up. leaves is set if the next batches are sent under this process's own

@@ -28,7 +28,7 @@ const (
 // errNotReplicated means that the leader's log extends beyond the high watermark, where it cannot be read.
 var errNotReplicated = errors.New("the end of the log has not reached its replicas yet")
 
-// reading reads a partition's log back, headers only. Every request has the leader epoch, so that the end of an old log is
+// reading reads a partition's log back. Every request has the leader epoch, so that the end of an old log is
 // never taken for the current one, neither from a deposed leader nor by a client that does not know the new leader yet.
 type reading struct {
 	ctx      context.Context
@@ -47,11 +47,14 @@ type reading struct {
 // run reads the log at the last acked offset, and every batch that can be one of the open ones, and fills in the evidence.
 func (r *reading) run() {
 	end, err := r.logEnd()
-	if err == nil {
+	if r.evidence.End = end; err == nil {
 		err = r.begin(end)
 	}
 	for err == nil {
-		if err = r.fetch(); r.next >= r.readable {
+		if err = r.fetch(); err == nil && r.hasChecksums() {
+			return
+		}
+		if r.next >= r.readable {
 			break
 		}
 	}
@@ -63,6 +66,11 @@ func (r *reading) run() {
 	default:
 		r.evidence.Read = true
 	}
+}
+
+// hasChecksums reports whether the last record was read whose checksum is wanted.
+func (r *reading) hasChecksums() bool {
+	return r.question.Checksums > 0 && len(r.evidence.Checksums) == r.question.Checksums
 }
 
 // begin decides where to start reading, and notes a loss if the log ends before the last acked offset.
@@ -114,8 +122,8 @@ func (r *reading) rewind() error {
 // none of them was deleted.
 func (r *reading) begins(start int64) {
 	q := r.question
-	if start >= r.since && start > q.AckedOffset+1 && (q.Aged || q.AckedOffset >= 0) {
-		r.evidence.Removed = true
+	if start >= r.since && start > max(q.AckedOffset+1, q.Floor) && (q.Aged || q.AckedOffset >= 0) {
+		r.evidence.Removed, r.evidence.RemovedLast = true, true
 	}
 }
 
@@ -232,7 +240,7 @@ func (r *reading) scan(data []byte) {
 		if size < headerLen || records < 1 || base < 0 {
 			return
 		}
-		if r.question.Contents != nil && size > len(data) {
+		if r.question.Checksums > 0 && size > len(data) {
 			return // the next fetch reads it whole
 		}
 		if end := base + records; end > r.next {
@@ -255,9 +263,10 @@ func (r *reading) note(data []byte, base, records int64) {
 		e.Loss = &Loss{From: base, To: q.AckedOffset}
 	}
 	if writer == q.ID.ID {
-		if q.Contents != nil && int16(binary.BigEndian.Uint16(data[51:])) == q.ID.Epoch {
-			q.Contents.note(data[:12+int(binary.BigEndian.Uint32(data[8:]))])
+		if q.Checksums > 0 && int16(binary.BigEndian.Uint16(data[51:])) == q.ID.Epoch {
+			e.Checksums = addChecksums(e.Checksums, AddSequence(q.Acked, 1), q.Checksums, data[:12+int(binary.BigEndian.Uint32(data[8:]))])
 		}
+		e.RemovedLast = false
 		if len(e.Own) == ownMax {
 			e.Own = append(e.Own[:0], e.Own[ownMax/2:]...)
 		}

@@ -20,16 +20,16 @@ type Question struct {
 	Acked       int32
 	AckedOffset int64
 	AckedBy     int64
+	// Floor is an end that the log had before the open batches were sent, or 0. What was removed before it was none of them.
+	Floor int64
 	// SinceMillis is no later than the largest timestamp in each open batch, nor than the time at which the first of them was
 	// sent. Older batches in the log are none of the open ones, and are not read.
 	SinceMillis int64
 	// Locate asks for the log to be read back, whatever the leader remembers.
 	Locate bool
-	// Replicated makes the answer wait until the in-sync replicas have all that the leader remembers after Acked. It is needed
-	// if the batches are not sent again, because then no ack confirms that.
-	Replicated bool
-	// Contents, if not nil, gets the checksums of the producer's records of the epoch that are read back.
-	Contents *Contents
+	// Checksums is the number of records after Acked whose checksums are wanted if the log is read back. Reading ends with the
+	// last of them.
+	Checksums int
 	// Aged is set if the oldest open batch has records so old that brokers forget a producer by their timestamps. Its leader
 	// may forget the producer before the batch is sent again, so the log is always read back.
 	Aged bool
@@ -42,10 +42,14 @@ type Evidence struct {
 	// Refused is set if this client may not ask, or the broker does not support the request. Cause then says which.
 	Refused bool
 	Cause   *InquiryError
-	// Remembered is set if the leader has an entry for the producer id. Then Epoch and Last are its epoch and last sequence.
+	// Remembered is set if the leader has an entry for the producer id. Then Epoch and Last are its epoch and last sequence, and
+	// LastMillis is the timestamp of its last batch.
 	Remembered bool
 	Epoch      int16
 	Last       int32
+	LastMillis int64
+	// End is the log end offset.
+	End int64
 	// Read is set if the log was read to its end. Then Own lists the producer's batches in it, of any epoch, oldest first, at
 	// least those from SinceMillis on.
 	Read bool
@@ -53,6 +57,10 @@ type Evidence struct {
 	// Removed is set if the log begins after AckedOffset, and has nothing older than SinceMillis: batches of this producer may
 	// have been deleted. If nothing was acked, it is set for Aged batches only.
 	Removed bool
+	// RemovedLast is set if such a gap is after all batches in Own.
+	RemovedLast bool
+	// Checksums are those of the records after Question.Acked that were read, by sequence. A missing record has 0.
+	Checksums []uint64
 	// Loss is set if the log lacks acked records.
 	Loss *Loss
 }

@@ -1,31 +1,36 @@
-// Package resume lets the next process continue where the log ends, if the source of the records can be read again, such as a
-// file or a journal. A [Ledger] keeps the [Marks] of a running producer; a [Cursor] skips the records that the log already has.
+// Package resume lets the next process continue where the log ends, if the source of the records can be read again: a file, a
+// journal or a table. A [Ledger] keeps the [Marks] of a running producer; a [Cursor] says what to do with each record.
 //
 // Brokers count the records of a producer in each partition: a batch has the sequence of its first record, and the leader accepts
-// only the batch that follows. So if the records of a partition are always numbered in the order of the source, the leader's last
-// sequence says how much of the source the log has, and no batch needs to be written down before it is sent:
+// only the batch that follows. The records of a partition are numbered in the order of the source, and a Mark ties a sequence to
+// a position. So no batch needs to be written down before it is sent:
 //
 //	source     [ 1 2 3 4 5 6 7 8 9 … ]        positions, which rise
 //	partition 0  0   1     2   3              sequences; a Mark says "sequence 1 is the first record at or after position 2"
 //	partition 1    0   1 2   3   4
 //
-// After a restart the leader of each partition is asked for its last sequence. The records up to there are skipped, and the
-// next record gets the next sequence. A request of the dead process may still arrive. Then the leader accepts either that
-// request or the new one, whichever is first, and refuses the other; both hold the same records. If the old request had other
-// batch boundaries, the leader's sequence is then ahead of this process's, which must begin again ([ErrOvertaken]).
+// A restart reads the records that each log has after its mark (restart.go, progress.go), and compares them with the source's
+// (decide.go). The first record that the log lacks gets the next sequence of the inherited producer id, because a request of the
+// dead process may still arrive. Then the leader accepts either that request or the new one, whichever is first. If the old
+// request had other batch boundaries, the leader is ahead of this process, which must begin again ([recovery.ErrOvertaken]).
 //
-// Three rules hold there:
+// Invariants:
 //
-//  1. A Mark is durable before the first record of its epoch is sent. An epoch begins with each partition and after a
-//     refused record, and seldom otherwise. Between epochs a Mark only saves work, and is written now and then.
-//  2. A record without a certain outcome stays open. The first one ends the run ([Ledger.Stop]), and the next run finds out
-//     what became of it.
-//  3. The source yields the same records in the same order, and each record goes to the same partition. The caller ensures that.
+//  1. A record after the mark is skipped only if the log has a record with its checksum in its place. What cannot be compared is
+//     a doubt. For the records before the mark, the source ensures that they are the ones that were sent.
+//  2. An acknowledgement under a producer id that another process may hold is no evidence: the batch is read back before it moves
+//     the mark (confirm.go). Records that no earlier process can have sent go under the process's own id.
+//  3. A mark passes only records that are in the log, or were rejected and are noted in it. The first record without a certain
+//     outcome ends the run ([Ledger.Stop]), and the next run finds out what became of it.
+//  4. A Mark is durable before the first record of its epoch is sent. An epoch begins with each producer id and after a rejected
+//     record. Between epochs a Mark only saves work, and is written now and then.
+//  5. Doubt needs a reason: a record that may have been sent, or a log that has lost acknowledged records. After a clean end no
+//     record may have been sent (Mark.Closed).
 //
-// If a log lost, forgot or never had some records, no sequence says how far it got. Then [Topic.Recover] returns a
-// [DoubtError], and its caller either stops or continues at the marks ([Topic.Again]), so that some records may be there twice.
-// Skipping those records was rejected: the last mark says where the doubt begins, and nothing says where it ends.
+// At a [DoubtError] the caller either stops or has the records sent again, so that some may be there twice. Skipping them was
+// rejected: the mark says where the doubt begins, and nothing says where it ends.
 //
 // Rejected: writing each batch down before it is sent. That needs a disk sync for each group of batches, where this design needs
-// none, and batch boundaries that survive the process.
+// none, and batch boundaries that survive the process. Also rejected: a witness in Kafka, such as a group's offsets, that would
+// expose every old copy of the marks. It needs another right, is forgotten after seven days, and shows as lag in alerts.
 package resume

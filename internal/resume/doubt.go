@@ -10,7 +10,7 @@ import (
 )
 
 // DoubtError lists the partitions of a topic for which it is not known what their logs have after the marks. [Topic.Again]
-// makes the next run continue all the same.
+// or [Cursor.Again] continues all the same.
 type DoubtError struct {
 	Topic string
 	// ID is the id of the topic whose leaders were asked.
@@ -66,29 +66,16 @@ func (e *DoubtError) Unwrap() []error {
 	return errs
 }
 
-// Doubt returns a *[DoubtError] if it is not known how far some of the partitions have got, otherwise nil.
-func (r *TopicInquiry) Doubt(topic string, progress map[int32]Progress) error {
-	doubt := &DoubtError{Topic: topic, ID: r.ID}
-	for _, partition := range slices.Sorted(maps.Keys(progress)) {
-		if err := progress[partition].Doubt; err != nil {
-			doubt.Partitions = append(doubt.Partitions, Doubt{partition, r.Of[partition].From, err})
-		}
-	}
-	if len(doubt.Partitions) == 0 {
-		return nil
-	}
-	return doubt
-}
-
-// Fewer returns the error for a topic that was recreated with fewer partitions than its records are spread over.
-func (r *TopicInquiry) Fewer(topic string, id TopicID, partitions int32) error {
-	err := fmt.Errorf("%v; and it has %d partitions, where there were %d", recovery.ErrRecreated, partitions, r.spreadMax())
-	if r.Done == 0 {
+// fewer returns the error for a topic that was recreated with fewer partitions than its records are spread over. done is
+// Marks.Done.
+func (m *TopicMarks) fewer(topic string, id TopicID, partitions int32, done uint64) error {
+	err := fmt.Errorf("%v; and it has %d partitions, where there were %d", recovery.ErrRecreated, partitions, m.spreadMax())
+	if done == 0 {
 		return err
 	}
 	doubt := &DoubtError{Topic: topic, ID: id, Fewer: partitions}
-	for _, partition := range slices.Sorted(maps.Keys(r.Of)) {
-		doubt.Partitions = append(doubt.Partitions, Doubt{partition, r.Done, err})
+	for _, partition := range slices.Sorted(maps.Keys(m.Of)) {
+		doubt.Partitions = append(doubt.Partitions, Doubt{partition, done, err})
 	}
 	return doubt
 }
@@ -111,6 +98,7 @@ func (t *Topic) Again(doubt *DoubtError) {
 	}
 	for _, d := range doubt.Partitions {
 		t.marks.Of[d.Partition] = Mark{ProducerID: doubted, From: d.From, Offset: -1}
+		delete(t.inherited, d.Partition)
 	}
 	t.marks.ID = doubt.ID
 	t.ledger.mu.changed = true

@@ -38,12 +38,15 @@ type Ledger struct {
 		keeping map[uint64]struct{} // positions of refused records that are not kept elsewhere yet
 		err     error               // why recording ended
 		onStop  []func(error)
+		// unconfirmed is the number of acknowledged records that wait to be read back. confirmed is closed when none is left.
+		unconfirmed int64
+		confirmed   chan struct{}
 	}
-	recover       ResumeFunc
+	cluster       Cluster
 	rule          partitioner.Stored
 	ruleFrom      uint64
 	endsAtRefusal bool
-	compare       bool
+	stopsAt       func(rejection error) bool
 	began         time.Time // when the marks of the earlier process were saved
 	ownTimestamps bool
 	done          uint64 // see Marks.Done
@@ -51,6 +54,11 @@ type Ledger struct {
 	wake          chan struct{}
 	ended         chan struct{}
 	closing       chan struct{}
+
+	// life ends with the recording. It bounds the goroutines in confirming.
+	life       context.Context
+	endLife    context.CancelFunc
+	confirming sync.WaitGroup
 
 	closeOnce sync.Once
 }
@@ -61,6 +69,7 @@ func NewLedger(marks Marks, save func(Marks) error) *Ledger {
 		save: save, began: marks.At, ownTimestamps: marks.OwnTimestamps, done: marks.Done, stopped: make(chan struct{}), wake: make(chan struct{}, 1),
 		ended: make(chan struct{}), closing: make(chan struct{}),
 	}
+	l.life, l.endLife = context.WithCancel(context.Background())
 	l.mu.topics, l.mu.keeping = make(map[string]*Topic), make(map[uint64]struct{})
 	for name, marks := range marks.Topics {
 		l.mu.topics[name] = l.newTopic(name, marks)
@@ -137,7 +146,7 @@ func (l *Ledger) copyLocked() Marks {
 // behindLocked reports whether a log may have records of an earlier process that the marks do not cover yet.
 func (l *Ledger) behindLocked() bool {
 	for _, t := range l.mu.topics {
-		if len(t.behind) > 0 {
+		if len(t.behind)+len(t.unconfirmed) > 0 {
 			return true
 		}
 	}
@@ -183,7 +192,7 @@ func (l *Ledger) Fence(before uint64) {
 	defer l.mu.Unlock()
 	for _, t := range l.mu.topics {
 		for partition, m := range t.marks.Of {
-			if m.Numbered() && m.From < before {
+			if m.Numbered() && !m.Closed && m.From < before {
 				m.Fence = fenceWanted
 				t.marks.Of[partition] = m
 			}
@@ -205,9 +214,35 @@ func (l *Ledger) Kept(position uint64) {
 // producer opens.
 func (l *Ledger) EndAtRefusal() { l.endsAtRefusal = true }
 
-// Compare makes Recover compare the records that the log has after a mark with those of the source: see
-// [Cursor.Differs]. It is called before the first Recover.
-func (l *Ledger) Compare() { l.compare = true }
+// StopAt makes recording end with a *[RejectedError] if a leader rejects a record and stops returns true for the reason. The
+// record stays unfinished, so that the next run sends it again. StopAt is called before the producer opens. stops must not block.
+func (l *Ledger) StopAt(stops func(rejection error) bool) { l.stopsAt = stops }
+
+// RejectedError is why recording ended at a record: see [Ledger.StopAt].
+type RejectedError struct {
+	Position uint64
+	Err      error
+}
+
+// Error returns the broker's reason.
+func (e *RejectedError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the broker's reason.
+func (e *RejectedError) Unwrap() error { return e.Err }
+
+// Finish notes that every record that was handed over has its outcome, and that no other will follow. The next process then
+// knows that nothing was in flight, whatever the logs and their leaders have lost by then.
+func (l *Ledger) Finish() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, t := range l.mu.topics {
+		for partition := range t.marks.Of {
+			if t.begun[partition] {
+				t.closeLocked(partition)
+			}
+		}
+	}
+}
 
 // Stop ends recording. Records that have no outcome yet are left to the next run.
 func (l *Ledger) Stop(err error) {
@@ -223,6 +258,7 @@ func (l *Ledger) stopLocked(err error) {
 	l.mu.err = err
 	l.mu.changed = l.mu.changed || errors.Is(err, recovery.ErrOvertaken) // see copyLocked
 	close(l.stopped)
+	l.endLife()
 	for _, tell := range l.mu.onStop {
 		tell(err)
 	}
@@ -248,7 +284,11 @@ func (l *Ledger) Err() error {
 
 // Close saves the last marks. The producer must be closed by then. Further calls do nothing.
 func (l *Ledger) Close() {
-	l.closeOnce.Do(func() { close(l.closing) })
+	l.closeOnce.Do(func() {
+		l.endLife()
+		l.confirming.Wait()
+		close(l.closing)
+	})
 	<-l.ended
 }
 

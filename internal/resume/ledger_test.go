@@ -1,7 +1,6 @@
 package resume
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,12 +14,10 @@ func TestMarksStayOldUntilTheyCoverTheLog(t *testing.T) {
 		before := time.Now()
 		time.Sleep(30 * 24 * time.Hour)
 		var saved Marks
-		orders := TopicMarks{Partitions: 2, Of: map[int32]Mark{0: {From: 1}, 1: {From: 1}}}
+		orders := TopicMarks{Partitions: 2, Of: map[int32]Mark{0: {From: 1}}}
 		l := NewLedger(Marks{At: before, Topics: map[string]TopicMarks{"orders": orders}}, func(m Marks) error { saved = m; return nil })
 		defer l.Close()
-		l.Attach(func(context.Context, string, *TopicInquiry) (map[int32]Progress, error) {
-			return map[int32]Progress{0: {Next: 2, Skip: 2}}, nil
-		})
+		l.Attach(&fakeCluster{log: []string{"a", "b"}})
 
 		sync := func(step string, want time.Time) {
 			t.Helper()
@@ -29,14 +26,14 @@ func TestMarksStayOldUntilTheyCoverTheLog(t *testing.T) {
 			}
 		}
 		sync("before the leaders were asked", before)
-		cursor, _, err := l.Topic("orders").Recover(t.Context())
+		cursor, err := l.Topic("orders").Recover(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		sync("after they were asked", before)
-		cursor.Finished(0, 1)
+		cursor.Advance(0, line(1, "a"))
 		sync("after one of two records", before)
-		cursor.Finished(0, 2)
+		cursor.Advance(0, line(2, "b"))
 		sync("after both", time.Now())
 	})
 }

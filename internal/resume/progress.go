@@ -1,48 +1,38 @@
 package resume
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
-// ResumeFunc asks the leaders of a topic how far each partition with a mark has got, and makes the producer continue with the
-// sequences that follow. If there are no marks, it fills in the topic's id and number of partitions.
-type ResumeFunc func(ctx context.Context, topic string, marks *TopicInquiry) (map[int32]Progress, error)
-
-// TopicInquiry is the input of a [ResumeFunc].
-type TopicInquiry struct {
-	TopicMarks
-	// At is when the marks were taken.
-	At time.Time
-	// OwnTimestamps and Done are those of [Marks].
-	OwnTimestamps bool
-	Done          uint64
-	// Compare asks for checksums of the records that the logs have after the marks.
-	Compare  bool
-	contents map[int32]*recovery.Contents
-	// Renew is set by the ResumeFunc. It gives the next records of a partition new sequences, so that brokers do not mistake
-	// records of an earlier process for them: see [recovery.Numbering.End].
-	Renew func(partition int32, own bool)
+// progress is what a partition's log has after a mark.
+type progress struct {
+	// next is the sequence that the partition's leader accepts next.
+	next int32
+	end  int64 // of the log
+	// logged has the checksums of the records after the mark, 0 for one that was removed.
+	logged []uint64
+	// unseen is why the log may have had further records, or nil.
+	unseen error
+	// doubt is set if the log lacks records before the mark.
+	doubt error
 }
 
-// Progress is how far a partition has got.
-type Progress struct {
-	// Next is the sequence that the partition's leader accepts next.
-	Next int32
-	// Skip is the number of the partition's records at or after Mark.From that the log has, without the refused ones.
-	Skip int64
-	// Doubt is the reason if that is not known, otherwise nil.
-	Doubt error
-}
-
+// Reasons for doubt.
 var (
-	errOldMark = errors.New("the log has records that were sent after the saved position was: that is a copy of an older one")
-	errForgot  = errors.New("the records that were sent last were deleted from the log, and its leader does not remember them")
+	// ErrDiffers means that the log has another record in the place of the source's.
+	ErrDiffers = errors.New("the log has other records than the source there: the source was changed, or restored from an older copy, " +
+		"or another copy of it has sent records")
+
+	errOldMark   = errors.New("the log has records that were sent after the saved position was: that is a copy of an older one")
+	errForgot    = errors.New("the records that were sent last were deleted from the log, and its leader does not remember them")
+	errRemoved   = errors.New("the records that were sent last were deleted from the log, so they cannot be compared with the source")
+	errAmbiguous = errors.New("records are missing from the source, and the log has several that equal the next one")
 )
 
 // LostError means that a log lacks records that were acknowledged.
@@ -53,85 +43,96 @@ func (e *LostError) Error() string {
 	return fmt.Sprintf("acknowledged records are lost from offset %d on: the log was cut off, by an unclean election or a lost disk", e.From)
 }
 
-// Begun reports whether a record of the partition was sent.
-func (m *Mark) Begun() bool { return m.ProducerID != unsent }
-
-// Numbered reports whether the partition's leader knows the sequences in the mark.
-func (m *Mark) Numbered() bool { return m.ProducerID >= 0 }
-
-// Progress returns how far the partition has got, from the evidence of its leader and its log. It returns an error if the
-// client may not ask for that.
-func (m *Mark) Progress(e *recovery.Evidence) (Progress, error) {
-	last, _ := e.LastOf(m.Epoch)
-	next := recovery.AddSequence(last, 1)
-	ahead := (next - m.Next) & recovery.MaxSequence
+// progress interprets the evidence of the partition's leader and log.
+func (m *Mark) progress(e *recovery.Evidence) progress {
+	p := progress{next: m.Next, end: e.End}
+	count := m.ahead(e)
 	switch {
-	case e.Refused:
-		return Progress{}, e.Cause
 	case e.Loss != nil:
-		return Progress{Doubt: &LostError{e.Loss.From}}, nil
+		p.doubt = &LostError{e.Loss.From}
+	case count < 0:
+		p.doubt = &LostError{m.Offset + int64(count) + 1}
+	case m.Closed:
 	case e.HasLater(m.Epoch):
-		return Progress{Doubt: errOldMark}, nil
-	case last < 0 && e.Removed:
-		return Progress{Doubt: errForgot}, nil
-	case last < 0 && !e.Remembered: // the log has the acknowledged records, and none after them
-		return Progress{Next: m.Next}, nil
-	case ahead > recovery.MaxSequence/2:
-		return Progress{Doubt: &LostError{m.Offset - int64(recovery.MaxSequence-ahead)}}, nil
+		p.unseen = errOldMark
+	default:
+		p.next = recovery.AddSequence(m.Next, int32(count))
+		p.logged = make([]uint64, min(count, recovery.ChecksumsMax))
+		copy(p.logged, e.Checksums)
+		if count > len(p.logged) {
+			p.unseen = errOldMark
+		} else if !e.Remembered && e.RemovedLast {
+			p.unseen = errForgot
+		}
 	}
-	return Progress{Next: next, Skip: int64(ahead)}, nil
+	return p
 }
 
-// forgetful is the age from which on a leader may have forgotten a producer.
-const forgetful = time.Hour
-
-// Old reports whether leaders may have forgotten the producer, either since the marks were taken or because its records have
-// old timestamps.
-func (m *TopicInquiry) Old() bool { return m.OwnTimestamps || time.Since(m.At) > forgetful }
-
-// Since returns a timestamp in milliseconds that is older than all records sent after the marks were taken.
-func (m *TopicInquiry) Since(skew time.Duration) int64 {
-	if m.OwnTimestamps {
+// ahead returns the number of sequences by which the leader is known to be ahead of the mark. It is negative if the leader lacks
+// sequences that it acknowledged.
+func (m *Mark) ahead(e *recovery.Evidence) int {
+	last, _ := e.LastOf(m.Epoch)
+	count := int((recovery.AddSequence(last, 1) - m.Next) & recovery.MaxSequence)
+	switch {
+	case e.HasLater(m.Epoch):
 		return 0
+	case count <= recovery.MaxSequence/2:
+		return count
+	case e.Remembered:
+		return count - recovery.MaxSequence - 1
 	}
-	return m.At.Add(-skew).UnixMilli()
+	return 0 // the leader has forgotten the producer, and the last acknowledged records were removed
 }
 
-// Contents returns the Contents to fill in when the partition's log is read back after its mark. It returns nil if the contents
-// are not to be compared.
-func (m *TopicInquiry) Contents(partition int32) *recovery.Contents {
-	if !m.Compare {
-		return nil
+const (
+	// forgetful is the age from which on a leader may have forgotten a producer.
+	forgetful = time.Hour
+	// skewMax is the assumed limit for how far the clocks of brokers are behind this machine's clock.
+	skewMax = time.Hour
+	// recent is how long before the producer's last batch the search for its records after a mark begins at first.
+	recent = time.Minute
+)
+
+// question returns the first question about the partition. since is older than all records that were sent after the mark.
+func (m *Mark) question(partition int32, since time.Time) recovery.Question {
+	q := recovery.Question{
+		Partition: partition, ID: recovery.ProducerID{ID: m.ProducerID, Epoch: m.Epoch}, Acked: m.Next - 1,
+		AckedOffset: m.Offset, AckedBy: m.OffsetBy, Floor: m.Floor,
+		SinceMillis: max(since.UnixMilli(), 0), Checksums: recovery.ChecksumsMax,
 	}
-	if m.contents == nil {
-		m.contents = make(map[int32]*recovery.Contents)
+	if m.Closed { // only the last acknowledged record matters
+		q.SinceMillis, q.Checksums = math.MaxInt64, 0
 	}
-	m.contents[partition] = recovery.NewContents(m.Of[partition].Next)
-	return m.contents[partition]
+	return q
 }
 
-// Attach sets the function by which Recover asks the leaders.
-func (l *Ledger) Attach(r ResumeFunc) { l.recover = r }
-
-// Recover finds out how far an earlier process got, and over how many partitions records are spread. It is called before the
-// topic's first record is handed over. After a *[DoubtError] it may be called again.
-func (t *Topic) Recover(ctx context.Context) (left *Cursor, partitions int32, err error) {
-	l := t.ledger
-	l.mu.Lock()
-	r := TopicInquiry{TopicMarks: t.copyLocked(), At: l.began, OwnTimestamps: l.ownTimestamps, Done: l.done, Compare: l.compare}
-	l.mu.Unlock()
-	progress, err := l.recover(ctx, t.name, &r)
-	if err != nil {
-		return nil, 0, err
+// followUp changes a question whose evidence is not enough, and reports whether it did. Otherwise the evidence is ready for
+// progress. old is set if the leader may have forgotten the producer.
+func (m *Mark) followUp(q *recovery.Question, e *recovery.Evidence, old bool) bool {
+	count := min(m.ahead(e), recovery.ChecksumsMax)
+	switch {
+	case m.Closed || e.Loss != nil:
+		return false
+	case !e.Remembered:
+		// Without an acknowledged offset, only their age says whether the first records may have been removed.
+		aged := m.BegunAt != 0 && time.Since(time.UnixMilli(m.BegunAt)) > forgetful
+		if q.Aged == aged && (e.Read || len(e.Checksums) == recovery.ChecksumsMax || !old && !q.Locate) {
+			return false
+		}
+		q.Checksums, q.Aged = recovery.ChecksumsMax, aged
+	case count <= 0:
+		return false
+	case !q.Locate:
+		// Other producers may have written for days since the last acknowledged record.
+		q.SinceMillis, q.Checksums = max(e.LastMillis-recent.Milliseconds(), 0), count
+	case q.SinceMillis > 0 && (len(e.Checksums) < min(count, q.Checksums) || slices.Contains(e.Checksums, 0)):
+		q.SinceMillis = 0
+	default:
+		if count > q.Checksums { // records have arrived since the first question, as they may at any later time
+			e.Last = recovery.AddSequence(q.Acked, int32(q.Checksums))
+		}
+		return false
 	}
-	l.mu.Lock()
-	t.marks.ID, t.marks.Partitions = r.ID, r.Partitions
-	maps.DeleteFunc(t.behind, func(partition int32, _ bool) bool { return progress[partition].Skip == 0 })
-	err = t.applyRuleLocked()
-	r.TopicMarks = t.copyLocked()
-	l.mu.Unlock()
-	if err != nil {
-		return nil, 0, err
-	}
-	return t.newCursor(&r, progress), r.Partitions, nil
+	q.Locate = true
+	return true
 }

@@ -58,6 +58,7 @@ func (t *Topic) spreadAnewLocked(doubt *DoubtError) {
 	}
 	t.marks = TopicMarks{ID: doubt.ID, Partitions: doubt.Fewer, Rule: t.ledger.rule.String(), Of: make(map[int32]Mark)}
 	t.refused = make(map[int32][]uint64)
+	clear(t.inherited)
 	for partition := range doubt.Fewer {
 		t.marks.Of[partition] = Mark{ProducerID: doubted, From: t.ledger.done, Offset: -1}
 		t.refused[partition] = slices.Clone(refused)
@@ -73,9 +74,6 @@ func (m *TopicMarks) spreadMax() int32 {
 	}
 	return most
 }
-
-// Misses reports whether records are spread over more partitions than the topic has.
-func (m *TopicMarks) Misses(partitions int32) bool { return m.spreadMax() > partitions }
 
 // spreadOver returns the number of partitions that the newest records are spread over.
 func (m *TopicMarks) spreadOver() int32 {

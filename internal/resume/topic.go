@@ -5,17 +5,29 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
 
-// Topic holds the marks of one topic. The sender calls Begin, Acked and Refused in the order of events.
+// Topic holds the marks of one topic. The sender calls Begin, Acked and Rejected in the order of events.
 type Topic struct {
 	ledger *Ledger // its lock guards the other fields
 	name   string
 	marks  TopicMarks
 	// refused has the positions of refused records by partition, including partitions without a mark.
 	refused map[int32][]uint64
+	// ends has the ends that the logs had at Recover.
+	ends map[int32]int64
 	// behind has the partitions whose logs may have records of an earlier process after the mark.
 	behind map[int32]bool
+	// inherited has the producer id of each mark that an earlier process left, until the partition takes another id. begun has
+	// the partitions that this process has sent to under its own id.
+	inherited map[int32]int64
+	begun     map[int32]bool
+	// unconfirmed has the partitions with acknowledgements that do not count yet. reading is set while they are read back.
+	unconfirmed map[int32]*unconfirmed
+	reading     bool
 }
 
 func (l *Ledger) newTopic(name string, marks TopicMarks) *Topic {
@@ -23,9 +35,15 @@ func (l *Ledger) newTopic(name string, marks TopicMarks) *Topic {
 	if marks.Of == nil {
 		marks.Of = make(map[int32]Mark)
 	}
-	t := &Topic{ledger: l, name: name, marks: marks, refused: make(map[int32][]uint64), behind: make(map[int32]bool)}
+	t := &Topic{
+		ledger: l, name: name, marks: marks, refused: make(map[int32][]uint64), behind: make(map[int32]bool),
+		ends: make(map[int32]int64), inherited: make(map[int32]int64), begun: make(map[int32]bool), unconfirmed: make(map[int32]*unconfirmed),
+	}
 	for partition, m := range marks.Of {
 		t.refused[partition], t.behind[partition] = slices.Concat(m.Refused, m.Kept), true
+		if m.Numbered() {
+			t.inherited[partition] = m.ProducerID
+		}
 		for _, at := range m.Refused {
 			l.mu.keeping[at] = struct{}{}
 		}
@@ -62,8 +80,8 @@ func (t *Topic) copyLocked() TopicMarks {
 	return marks
 }
 
-// First notes the position of a partition's first record, before the record is handed over.
-func (t *Topic) First(partition int32, position uint64) {
+// first notes the position of a partition's first record, before the record is handed over.
+func (t *Topic) first(partition int32, position uint64) {
 	t.ledger.mu.Lock()
 	defer t.ledger.mu.Unlock()
 	if _, known := t.marks.Of[partition]; !known {
@@ -80,18 +98,45 @@ func (t *Topic) Begin(partition int32, producerID int64, epoch int16, position u
 	if l.mu.err != nil {
 		return
 	}
-	t.beginLocked(partition, producerID, epoch, position)
-	l.mu.waiting = append(l.mu.waiting, done)
-	l.wakeUp()
+	begin := func() {
+		t.beginLocked(partition, producerID, epoch, position)
+		if id, ok := t.inherited[partition]; !ok || id != producerID {
+			delete(t.inherited, partition)
+			t.begun[partition] = true
+		}
+		l.mu.waiting = append(l.mu.waiting, done)
+		l.wakeUp()
+	}
+	if u := t.unconfirmed[partition]; u != nil { // the new mark would pass their records
+		u.then = begin
+		return
+	}
+	begin()
 }
 
 func (t *Topic) beginLocked(partition int32, producerID int64, epoch int16, position uint64) {
 	m := t.marks.Of[partition]
-	m.ProducerID, m.Epoch, m.Next, m.Gap = producerID, epoch, 0, 0
+	m.ProducerID, m.Epoch, m.Next, m.Gap, m.Closed = producerID, epoch, 0, 0, false
+	if m.Floor = t.ends[partition]; m.Offset < 0 && m.BegunAt == 0 {
+		m.BegunAt = time.Now().UnixMilli()
+	}
 	if m.Fence != noFence {
 		m.Fence = fenceBegun
 	}
 	t.moveLocked(partition, m, position)
+	delete(t.behind, partition)
+}
+
+// closeLocked sets Mark.Closed, unless an acknowledgement has not moved the mark.
+func (t *Topic) closeLocked(partition int32) {
+	m := t.marks.Of[partition]
+	if t.ledger.mu.err != nil || t.unconfirmed[partition] != nil || !m.Numbered() || m.Closed {
+		return
+	}
+	m.Closed, m.Fence = true, noFence
+	t.marks.Of[partition] = m
+	delete(t.behind, partition)
+	t.ledger.mu.changed = true
 }
 
 // moveLocked sets a partition's mark, at a later position.
@@ -100,7 +145,6 @@ func (t *Topic) moveLocked(partition int32, m Mark, position uint64) {
 		m.Gap = 0
 	}
 	t.marks.Of[partition] = m
-	delete(t.behind, partition)
 	t.ledger.mu.changed = true
 	if refused := t.refused[partition]; len(refused) > 0 {
 		t.refused[partition] = slices.DeleteFunc(refused, func(at uint64) bool {
@@ -110,48 +154,87 @@ func (t *Topic) moveLocked(partition int32, m Mark, position uint64) {
 	}
 }
 
-// passed notes that the log has the partition's records up to a position, which is more than the marks of the earlier process
-// say.
-func (t *Topic) passed(partition int32, next int32, position uint64) {
+// found notes that the log has more records than the mark of an earlier process says. next is the sequence of the first record at
+// or after from, and last is set if the log has no further records.
+func (t *Topic) found(partition int32, next int32, from uint64, last bool) {
 	t.ledger.mu.Lock()
 	defer t.ledger.mu.Unlock()
 	m := t.marks.Of[partition]
 	m.Next = next
-	t.moveLocked(partition, m, position+1)
+	t.moveLocked(partition, m, from)
+	if last {
+		delete(t.behind, partition)
+	}
 }
 
-// Acked notes that a batch is in the log. next is the sequence after its last record, position the position of that record, and
-// offset its offset or -1.
-func (t *Topic) Acked(partition int32, epoch int16, next int32, position uint64, offset int64) {
+// Ack is a batch that a broker has acknowledged.
+type Ack struct {
+	Epoch    int16
+	Sequence int32 // of the first record
+	Count    int32
+	Offset   int64  // of the first record, or -1
+	Position uint64 // of the last record
+	// Checksums are those of the records if the acknowledgement may be for another process's batch, otherwise nil.
+	Checksums []uint64
+}
+
+// Inherited reports whether the partition's records are sent under the producer id of an earlier process, which a copy of the
+// source may use too.
+func (t *Topic) Inherited(partition int32) bool {
 	t.ledger.mu.Lock()
 	defer t.ledger.mu.Unlock()
+	_, inherited := t.inherited[partition]
+	return inherited
+}
+
+// Acked moves the partition's mark past a batch. If the batch has checksums, that happens only after it was read back.
+func (t *Topic) Acked(partition int32, ack Ack) {
+	t.ledger.mu.Lock()
+	defer t.ledger.mu.Unlock()
+	switch m := t.marks.Of[partition]; {
+	case t.ledger.mu.err != nil || m.Epoch != ack.Epoch || ack.Position < m.From:
+	case ack.Checksums != nil || t.unconfirmed[partition] != nil:
+		t.confirmLocked(partition, ack)
+	default:
+		t.ackedLocked(partition, ack)
+	}
+}
+
+func (t *Topic) ackedLocked(partition int32, ack Ack) {
 	m := t.marks.Of[partition]
-	if t.ledger.mu.err != nil || m.Epoch != epoch || position < m.From {
+	if ack.Position < m.From {
 		return
 	}
-	if m.Next = next; m.Fence == fenceBegun {
+	if m.Next = recovery.AddSequence(ack.Sequence, ack.Count); m.Fence == fenceBegun {
 		m.Fence = noFence
 	}
-	if offset >= 0 {
-		m.Offset, m.OffsetBy = offset, m.ProducerID
+	if ack.Offset >= 0 {
+		m.Offset, m.OffsetBy, m.Floor, m.BegunAt = ack.Offset+int64(ack.Count)-1, m.ProducerID, 0, 0
 	}
-	t.moveLocked(partition, m, position+1)
+	t.moveLocked(partition, m, ack.Position+1)
+	delete(t.behind, partition)
 }
 
-// Refused notes that a record was refused for good, either by the producer before it was accepted or, if sent is set, by the
-// broker. Until Kept is called with its position, the next run must keep the record elsewhere.
-func (t *Topic) Refused(partition int32, position uint64, sent bool) {
-	t.ledger.mu.Lock()
-	defer t.ledger.mu.Unlock()
-	if !t.refuseLocked(partition, position) || !sent {
-		return
+// Rejected notes that a broker rejected the records of a batch for good. Until Kept is called with their positions, the next run
+// must keep them elsewhere.
+func (t *Topic) Rejected(partition int32, positions []uint64, why error) {
+	l := t.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.stopsAt != nil && l.stopsAt(why) {
+		l.stopLocked(&RejectedError{positions[0], why})
+	}
+	for _, position := range positions {
+		if !t.refuseLocked(partition, position) {
+			return
+		}
 	}
 	if m, known := t.marks.Of[partition]; known && m.Numbered() {
-		m.Gap = min(cmp.Or(m.Gap, position), position)
+		m.Gap = min(cmp.Or(m.Gap, positions[0]), positions[0])
 		t.marks.Of[partition] = m
 	}
-	if t.ledger.endsAtRefusal {
-		t.ledger.stopLocked(ErrRefused)
+	if l.endsAtRefusal {
+		l.stopLocked(ErrRefused)
 	}
 }
 
@@ -166,20 +249,21 @@ func (t *Topic) refuseLocked(partition int32, position uint64) (noted bool) {
 	return true
 }
 
-// Unsendable is Refused for a record that this process cannot send, although an earlier process may have a request with it
-// under way. All records before it have an outcome. The next epoch is noted at once: the record may reach the log before the
-// next one is sent, and another process would mistake it for that one.
-func (t *Topic) Unsendable(partition int32, position uint64) {
-	t.ledger.mu.Lock()
-	defer t.ledger.mu.Unlock()
-	if !t.refuseLocked(partition, position) {
-		return
-	}
-	switch m := t.marks.Of[partition]; {
-	case !m.Numbered():
-	case m.Epoch == math.MaxInt16:
+// fenceLocked makes the partition begin a new epoch before it leaves the inherited producer id.
+func (t *Topic) fenceLocked(partition int32) {
+	m := t.marks.Of[partition]
+	m.Fence = fenceWanted
+	t.marks.Of[partition] = m
+	t.ledger.mu.changed = true
+}
+
+// skipEpochLocked begins the next epoch after a record that this process cannot send, although an earlier process may have a
+// request with it in flight. That is noted at once: the record may reach the log before the next one is sent.
+func (t *Topic) skipEpochLocked(partition int32, position uint64) {
+	t.fenceLocked(partition)
+	if m := t.marks.Of[partition]; m.Epoch == math.MaxInt16 {
 		t.beginLocked(partition, doubted, 0, position+1)
-	default:
+	} else {
 		t.beginLocked(partition, m.ProducerID, m.Epoch+1, position+1)
 	}
 }

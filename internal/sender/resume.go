@@ -5,6 +5,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
@@ -34,17 +35,28 @@ func (s effects) note(p *core.Partition, b *core.Batch, o recordbatch.Outcome) {
 	topic, partition := s.around.Ledger.Topic(p.Topic.Name), p.Part.Number
 	switch {
 	case o.Failure == nil:
-		count, offset := int32(b.Count()), o.Offset
-		if offset >= 0 {
-			offset += int64(count) - 1
+		ack := resume.Ack{Epoch: b.Epoch(), Sequence: b.Sequence(), Count: int32(b.Count()), Position: b.Tag(b.Count() - 1), Offset: o.Offset}
+		if !b.Appended || topic.Inherited(partition) {
+			ack.Checksums = checksums(b.Batch)
 		}
-		next := recovery.AddSequence(b.Sequence(), count)
-		topic.Acked(partition, b.Epoch(), next, b.Tag(b.Count()-1), offset)
+		topic.Acked(partition, ack)
 	case o.Failure.NotWritten && recovery.RecordAtFault(o.Failure.Err):
-		for i := range b.Count() {
-			topic.Refused(partition, b.Tag(i), true)
+		positions := make([]uint64, b.Count())
+		for i := range positions {
+			positions[i] = b.Tag(i)
 		}
+		topic.Rejected(partition, positions, o.Failure.Err)
 	default:
 		s.around.Ledger.Stop(o.Failure.Err)
 	}
+}
+
+// checksums returns the checksum of each record of a batch. If the batch cannot be read they are 0, which matches no record.
+func checksums(b *recordbatch.Batch) []uint64 {
+	sums := make([]uint64, b.Count())
+	records, _, _ := b.Records()
+	for i := range records {
+		sums[i] = recovery.ChecksumOf(&records[i].RecordView)
+	}
+	return sums
 }

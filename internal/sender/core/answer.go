@@ -116,6 +116,7 @@ func (c *Core) acked(sent Sent, a *Answer) {
 	p, b := sent.Partition, sent.Batch
 	p.Topic.fitsBytes = max(p.Topic.fitsBytes, b.Bytes())
 	o := recordbatch.Outcome{Offset: max(a.Offset, -1), LogAppendTime: p.Topic.times.LogAppendTime(a, b.unresolved)}
+	b.Appended = c.Config.Recorded && !b.unresolved && a.Offset >= 0 && !p.clock.duplicate(a.LogAppendTime, b.sent, c.now)
 	c.offRequest(sent)
 	if p.proves(b) {
 		c.confirmed(p, b, o)

@@ -17,6 +17,11 @@ type Batch struct {
 	refused  int32 // attempts without a request, because the broker could not be reached
 	pauses   int32 // number of pauses before attempts
 
+	sent time.Duration // when the last attempt began
+	// Appended is set, with Config.Recorded, if the response shows that the broker appended the batch and did not take it for a
+	// duplicate.
+	Appended bool
+
 	numbered   bool    // the batch has a sequence
 	unresolved bool    // the log may have the batch, because the response of an attempt was lost
 	inherited  bool    // unresolved was taken over from the batch that this one was split from

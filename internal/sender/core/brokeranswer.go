@@ -2,6 +2,7 @@ package core
 
 import (
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -47,4 +48,23 @@ func (t *Times) LogAppendTime(a *Answer, repeated bool) int64 {
 		return -1
 	}
 	return a.LogAppendTime
+}
+
+// appendClock recognizes that a broker took a new batch for a duplicate, as it does if another process has sent the same
+// sequences. Kafka then responds with the stored batch's timestamp, where a topic without LogAppendTime otherwise gets none,
+// and a topic with it gets a time after the batch was sent.
+type appendClock struct {
+	set    bool
+	millis int64         // the timestamp in the previous response, or -1
+	at     time.Duration // when that response arrived
+}
+
+// duplicate reports whether a response may be that to a duplicate. The log cannot have the batch from an earlier attempt.
+func (c *appendClock) duplicate(millis int64, sent, now time.Duration) bool {
+	if c.set && c.millis < 0 {
+		return millis >= 0
+	}
+	early := millis >= 0 && (!c.set || millis+1 < c.millis+(sent-c.at).Milliseconds())
+	*c = appendClock{true, millis, now}
+	return early
 }

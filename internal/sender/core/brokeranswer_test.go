@@ -2,6 +2,7 @@ package core
 
 import (
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -36,6 +37,25 @@ func TestWhatJavaTriesAgainIsTriedAgain(t *testing.T) {
 		known := kerr.TypedErrorForCode(code)
 		if known != nil && known.Code == code && known.Retriable && MeaningOf(code) == MeansRefused {
 			t.Errorf("%v is final", known)
+		}
+	}
+}
+
+func TestTheTimeInAResponseShowsADuplicate(t *testing.T) {
+	type response struct {
+		millis    int64
+		duplicate bool
+	}
+	for name, responses := range map[string][]response{ // a second apart
+		"CreateTime":    {{-1, false}, {-1, false}, {5000, true}, {9000, true}, {-1, false}},
+		"LogAppendTime": {{5000, true}, {6000, false}, {7000, false}, {7500, true}, {9000, false}},
+	} {
+		var clock appendClock
+		for i, r := range responses {
+			sent := time.Duration(i) * time.Second
+			if got := clock.duplicate(r.millis, sent, sent+time.Millisecond); got != r.duplicate {
+				t.Errorf("%s, response %d: duplicate is %v", name, i, got)
+			}
 		}
 	}
 }

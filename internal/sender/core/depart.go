@@ -100,7 +100,7 @@ func (c *Core) leave(r *Request, p *Partition, b *Batch, why recordbatch.Reason)
 	b.State = Departing
 	b.misfit = false
 	b.Attempts++
-	b.Broker = r.Node.ID
+	b.Broker, b.sent = r.Node.ID, c.now
 	b.Retain()
 	p.InFlight++
 	if p.Topic.Config.Codec != recordbatch.Uncompressed && !b.Encoded() {

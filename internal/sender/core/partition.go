@@ -60,6 +60,8 @@ type Partition struct {
 	id         [16]byte // of the topic that num belongs to
 	epoch      int32    // of the leader
 
+	clock appendClock
+
 	// Unheard is used by the loop: when the leader began not to answer inquiries.
 	Unheard Trouble
 }

@@ -106,7 +106,7 @@ func (p *Partition) numbered() (open recovery.Open, sinceMillis int64) {
 func (p *Partition) question(sinceMillis int64, locate bool) recovery.Question {
 	q := recovery.Question{
 		Topic: p.Topic.Name, TopicID: p.Topic.ID, Partition: p.Part.Number, LeaderEpoch: p.epoch, ID: p.num.ID,
-		Acked: p.num.LastAcked, AckedOffset: p.num.LastAckedOffset, AckedBy: p.num.LastAckedBy, SinceMillis: sinceMillis, Locate: locate,
+		Acked: p.num.LastAcked, AckedOffset: p.num.LastAckedOffset, AckedBy: p.num.LastAckedBy, Floor: p.num.Floor, SinceMillis: sinceMillis, Locate: locate,
 		Aged: len(p.batches) > 0 && p.batches[0].Aged,
 	}
 	if p.unresolved.proven != nil {

@@ -42,6 +42,7 @@ type letterFile struct {
 		gathered   []byte // complete lines that are not written yet
 		pending    uint64 // the number of these lines
 		letters    uint64 // letters passed to Write so far
+		synced     uint64 // letters that are on the disk
 		lost       uint64 // letters that are not in the file
 		failed     error  // the first write that failed
 		told       bool   // failed was returned by some method
@@ -112,6 +113,22 @@ func (f *letterFile) Flush() error {
 	defer f.mu.Unlock()
 	f.writeLocked()
 	return f.failureLocked()
+}
+
+// Sync waits until all letters are on the disk. It returns the error of the first failed write at each call.
+func (f *letterFile) Sync() error {
+	if f == nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.writeLocked(); f.mu.failed == nil && !f.mu.closed && f.mu.synced < f.mu.letters {
+		f.mu.synced, f.mu.failed = f.mu.letters, journal.IgnoreUnsupported(f.file.Sync())
+	}
+	if f.mu.failed != nil {
+		return fmt.Errorf("--dlq: %w", f.mu.failed)
+	}
+	return nil
 }
 
 // writeLocked writes the gathered letters. After a partial write, the complete lines count as written.

@@ -71,33 +71,30 @@ func (j *job) settleDoubt(err *resume.DoubtError) error {
 	return nil
 }
 
-// errDiffers is the cause of a doubt that the user can settle.
-var errDiffers = errors.New("the log has other records than the input there: the input or its bookmark is an older copy, or the input was changed")
-
-// guessedRule precedes errDiffers if a likelier cause is that this run puts lines in other partitions than the earlier run.
+// guessedRule precedes resume.ErrDiffers if a likelier cause is that this run puts lines in other partitions than the earlier run.
 const guessedRule = "the bookmark is from an older omnibus, which did not save partitioner.ignore.keys: " +
 	"start once more with the partitioner settings of the earlier run; if they are unchanged, "
 
-// differs handles a partition whose log has another record at this position than the input. The input from there on is not
-// in the log, unless the input was changed. With --on-doubt again it is sent, otherwise the run ends.
-func (j *job) differs(partition int32, position uint64) {
-	at := j.source.Origin(position)
-	doubt := []Doubt{{Partition: partition, File: at.File, Line: at.Line, Error: errDiffers.Error()}}
-	if !j.again() {
-		text := textOf(doubt)
-		if j.resumption.guessed {
-			text = guessedRule + text
-			if j.own.last != 0 {
-				text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or there twice", j.source.Origin(j.resumption.left.Begin()))
-			}
-		}
-		j.resumption.differed = true
-		j.resumption.ledger.Stop(fmt.Errorf("%s; --on-doubt again sends these records", text))
+// inDoubt handles a line of which it is not known whether its partition has it. With --on-doubt again the partition's lines are
+// sent from there on, otherwise the run ends.
+func (j *job) inDoubt(partition int32, err error) {
+	r := j.resumption
+	doubt, _ := errors.AsType[*resume.DoubtError](err)
+	doubts := doubtsOf(doubt, j.source.Origin)
+	if j.again() {
+		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s: sending these records\n", textOf(doubts))
+		j.doubts = append(j.doubts, doubts...)
+		r.left.Again(partition)
 		return
 	}
-	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s: sending these records\n", textOf(doubt))
-	j.doubts = append(j.doubts, doubt...)
-	j.resumption.left.Break(partition, true)
+	text := textOf(doubts)
+	if r.guessed && errors.Is(err, resume.ErrDiffers) {
+		text = guessedRule + text
+		if j.own.last != 0 {
+			text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or there twice", j.source.Origin(r.left.Begin()))
+		}
+	}
+	r.ledger.Stop(fmt.Errorf("%s; --on-doubt again sends these records, and some may then be there twice", text))
 }
 
 // again reports whether records in doubt are sent again: --on-doubt again.

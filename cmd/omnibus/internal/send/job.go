@@ -133,6 +133,9 @@ func (j *job) sendAtHand(ctx context.Context) bool {
 			record.Topic = j.Topic
 		}
 		if resumes && !j.unfinished(ctx, record, given) {
+			if j.stop.Load() {
+				return false
+			}
 			continue
 		}
 		err := j.producer.EnqueueFunc(ctx, *record, nil)
@@ -163,6 +166,9 @@ func (j *job) next(ctx context.Context) bool {
 	}
 	if !record.Timestamp.IsZero() {
 		j.checkAge(ctx, record)
+		if j.resumption != nil && !j.resumption.stamped.Load() {
+			j.resumption.stamped.Store(true)
+		}
 	}
 	if j.resumption != nil && !j.unfinished(ctx, record, record.Partition) {
 		return true
@@ -363,7 +369,14 @@ func (j *job) keep(letter *envelope.Failure) {
 	if j.resumption != nil && j.resumption.letters[input.Origin{File: letter.File, Line: letter.Line}] {
 		return // an earlier run wrote it
 	}
-	if err := j.letters.Write(letter); err != nil {
+	err := j.letters.Write(letter)
+	if j.resumption != nil { // the bookmark may pass the line at any time
+		if err = cmp.Or(err, j.letters.Flush()); err != nil {
+			j.resumption.ledger.Stop(err)
+			return
+		}
+	}
+	if err != nil {
 		j.errors.always(err.Error())
 	}
 }
@@ -388,7 +401,7 @@ func (j *job) finish(ctx context.Context) {
 	if j.resumption != nil && j.endWithLedger(ctx, accepted) {
 		return
 	}
-	if err := j.producer.Flush(ctx); err == nil && j.tally.await(ctx, accepted) {
+	if err := j.flush(ctx); err == nil && j.tally.await(ctx, accepted) {
 		j.producer.Close()
 		return
 	}
@@ -399,7 +412,7 @@ func (j *job) finish(ctx context.Context) {
 	defer hurry.Stop()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.ArrivalTime)
 	defer cancel()
-	if err := j.producer.Flush(ctx); err != nil {
+	if err := j.flush(ctx); err != nil {
 		cancel() // the time is up: fail the remaining records now
 	}
 	j.shutDown(ctx, accepted)

@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"strconv"
+	"sync/atomic"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
@@ -29,8 +32,15 @@ type resumption struct {
 	rule, kept partitioner.Stored
 	// guessed is set while kept is a guess: the bookmark has no rule, and not all of the log's records were compared yet.
 	guessed bool
-	// differed is set if the run stops because the log has another record than the input.
-	differed bool
+	// inFlight is the number of bytes of each partition that an earlier run may still have in flight, and sent the number that this
+	// run has sent under that run's producer id.
+	inFlight int64
+	sent     map[int32]int64
+	// appended is set from the first line on that did not exist when the run began.
+	appended bool
+	// stamped is set if records have had timestamps of their own.
+	stamped atomic.Bool
+	headers []byte // memory for the encoded headers of one record
 	// requestSize is the configured max.request.size if the run must keep an earlier value, else 0.
 	requestSize int
 	// finished reports whether nothing was left to send when the run began. It is saved here because input read later would
@@ -82,13 +92,15 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 		return err
 	}
 	r := &resumption{
-		File: mark, ledger: resume.NewLedger(mark.Marks(), mark.Save), finished: mark.Finished(), complete: mark.Complete(),
-		rule: partitioner.Stored{Scheme: hash, IgnoreKeys: config.IgnoreKeys},
+		File: mark, ledger: resume.NewLedger(mark.Marks(), j.save), finished: mark.Finished(), complete: mark.Complete(),
+		rule: partitioner.Stored{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64),
 	}
+	r.ledger.StopAt(j.stopsAt)
 	j.resumption = r
 	if kept, err := strconv.Atoi(mark.Option(bookmark.RequestSize)); err == nil && kept != requestSize {
 		config.MaxRequestBytes, r.requestSize = kept, requestSize
 	}
+	r.inFlight = inFlightBatches * max(admin.Number(*config, bookmark.RequestSize), 1<<20)
 	bufferBytes := admin.Number(*config, "buffer.memory")
 	if needed, err := mark.Buffer(bufferBytes, admin.Number(*config, bookmark.RequestSize)); err != nil {
 		return err
@@ -99,9 +111,6 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 		return err
 	}
 	r.ledger.Place(r.kept, 0)
-	if !j.Schema.Given() { // a serializer may make other bytes in each run
-		r.ledger.Compare()
-	}
 	if j.Follow {
 		ctx, r.endLooks = context.WithCancel(ctx)
 		go j.look(ctx)
@@ -109,6 +118,28 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 		r.letters, err = letterOrigins(j.Flags.DLQ, mark.LettersFrom())
 	}
 	return err
+}
+
+// inFlightBatches is twice the number of batches that a partition can have in flight.
+const inFlightBatches = 10
+
+// save saves marks, after the dead letters of the lines that they pass.
+func (j *job) save(marks resume.Marks) error {
+	if err := j.letters.Sync(); err != nil {
+		return err
+	}
+	return j.resumption.Save(marks)
+}
+
+// stopsAt reports whether the run ends at a line that a broker rejects, so that the next run sends it again. A line is passed
+// only if it is kept or the user has chosen to skip it, and only if it is at fault itself.
+func (j *job) stopsAt(rejection error) bool {
+	return j.Flags.DLQ == "" && j.Flags.OnBadInput != onBadSkip || j.resumption.ownClock(rejection)
+}
+
+// ownClock reports whether a rejection is about a timestamp that was taken from this machine's clock.
+func (r *resumption) ownClock(rejection error) bool {
+	return errors.Is(rejection, kerr.InvalidTimestamp) && !r.stamped.Load()
 }
 
 // openBookmark opens the bookmark. It waits for a followed file that does not exist yet.
@@ -151,11 +182,17 @@ func (j *job) endResumption(s *Summary) error {
 		j.missing = append(j.missing, r.Follower().Losses()...)
 	}
 	s.Missing, s.Doubts = j.missing, j.doubts
+	unsaved := j.letters.Sync() != nil
+	if s.Unknown == 0 && !unsaved {
+		if r.ledger.Finish(); s.Complete && r.ledger.Unconfirmed() == 0 {
+			r.left.AllNew()
+		}
+	}
 	r.ledger.Close()
 	switch err := r.ledger.Err(); {
 	case j.goesOn(err):
 		return err
-	case err != nil, s.Unknown > 0:
+	case err != nil, s.Unknown > 0, unsaved, r.ledger.Unconfirmed() > 0:
 		return nil // the summary reports it
 	}
 	return r.End(s.Complete, j.source.Half())
@@ -205,7 +242,7 @@ func (j *job) goOn(ctx context.Context) error {
 func (j *job) findPosition(ctx context.Context, patience time.Duration) error {
 	for {
 		bounded, cancel := context.WithTimeout(ctx, patience)
-		left, _, err := j.resumption.ledger.Topic(j.Topic).Recover(bounded)
+		left, err := j.resumption.ledger.Topic(j.Topic).Recover(bounded)
 		away := bounded.Err() != nil && ctx.Err() == nil
 		cancel()
 		doubt, inDoubt := errors.AsType[*resume.DoubtError](err)
@@ -244,83 +281,34 @@ func (j *job) endWithLedger(ctx context.Context, accepted uint64) bool {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	j.resumption.ledger.OnStop(stop)
-	if j.producer.Flush(ctx) == nil || !j.resumption.stopped() {
+	if j.flush(ctx); !j.resumption.stopped() {
 		return false
 	}
 	if err := j.resumption.ledger.Err(); !j.goesOn(err) {
-		j.errors.always(fmt.Sprintf("stopped: %v; what has no outcome is left to the next run of the same command", err))
+		j.own.fatal = true
+		j.errors.always(fmt.Sprintf("stopped: %s; what has no outcome is left to the next run of the same command", j.stopText(err)))
 	}
 	j.shutDown(ctx, accepted)
 	return true
 }
 
-// noteRefusal notes in the ledger that the producer did not accept a record. The caller must call the returned function
-// after it has written the record's letter.
-func (j *job) noteRefusal(ctx context.Context, r *omnibus.Record, tooLarge bool) (kept func()) {
-	partition, _ := r.Partition.Explicit()
-	position := r.Tag
-	open := tooLarge && j.producer.Flush(ctx) != nil
-	if !j.resumption.left.Refuse(partition, position, tooLarge, open) {
-		return func() {} // the run ends, and the next one reads the record again
+// stopText returns why the ledger has stopped, and what to do about a rejected line.
+func (j *job) stopText(err error) string {
+	rejected, ok := errors.AsType[*resume.RejectedError](err)
+	if !ok {
+		return err.Error()
 	}
-	return func() {
-		j.letterKept(position)
-		j.resumption.ledger.Sync() // before the partition's next record takes the sequence number of this one
+	remedy := "fix the cause, or go on after such lines with --dlq FILE or --on-bad-input skip"
+	if j.resumption.ownClock(err) {
+		remedy = fmt.Sprintf("the timestamp is from this machine's clock, which shows %s: compare it with the brokers' clocks", time.Now().Format(time.RFC3339))
 	}
+	return fmt.Sprintf("%s was rejected: %s; %s", j.source.Origin(rejected.Position), j.errors.words.Of(err.Error()), remedy)
 }
 
-// letterKept notes in the ledger that a refused record was written to the dead-letter file, or reported.
-func (j *job) letterKept(position uint64) {
-	j.letters.Flush()
-	j.resumption.ledger.Kept(position)
-}
-
-// unfinished reports whether the record is left to send. If so, it sets the partition, which is the same in every run.
-// given is the partition that the input or a flag gives.
-func (j *job) unfinished(ctx context.Context, record *omnibus.Record, given omnibus.Partition) bool {
-	r := j.resumption
-	partition, explicit := given.Explicit()
-	if !explicit {
-		partition = r.left.Partition(record.Key, record.Tag)
+// flush waits until all records have outcomes that count.
+func (j *job) flush(ctx context.Context) error {
+	if err := j.producer.Flush(ctx); err != nil || j.resumption == nil {
+		return err
 	}
-	if r.handed != nil || !r.left.Passed(partition) {
-		if record.Partition = given; j.finished(ctx, partition, record) { // a letter has the given partition
-			j.own.passed++
-			return false
-		}
-	}
-	record.Partition = omnibus.At(partition)
-	return true
-}
-
-// finished reports whether an earlier run finished the record. If that run may have ended before it wrote the record's
-// letter, finished writes it now.
-func (j *job) finished(ctx context.Context, partition int32, record *omnibus.Record) bool {
-	r := j.resumption
-	if r.handed != nil {
-		r.handed.note(partition, record.Tag)
-	}
-	if r.left.AfterGap(partition, record.Tag) {
-		if j.producer.Flush(ctx) != nil { // the run ends, and the next one reads the record again
-			j.own.unread = true
-			return true
-		}
-		r.left.Break(partition, false)
-	}
-	if r.left.Differs(partition, record.Tag, record.Key, record.Value) {
-		j.differs(partition, record.Tag)
-	}
-	if r.differed { // later lines may match the log, and must not move the mark past the difference
-		return true
-	}
-	finished, refused := r.left.Finished(partition, record.Tag)
-	if r.guessed && r.left.Over(record.Tag+1) {
-		r.guessed = false
-		r.ConfirmRule(r.kept.String())
-	}
-	if refused {
-		j.keep(j.letter(record, "refused in an earlier run", classOther))
-		j.letterKept(record.Tag)
-	}
-	return finished
+	return j.resumption.ledger.Confirm(ctx)
 }

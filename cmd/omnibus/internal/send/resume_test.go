@@ -27,6 +27,9 @@ func appended(t *testing.T, path, lines string) {
 	}
 }
 
+// asIfKilled returns the text of a bookmark without what only a clean end writes.
+var asIfKilled = strings.NewReplacer(`,"settled":true`, "", `,"complete":true`, "", `,"closed":true`, "").Replace
+
 // valuesOf returns the sorted values of a topic.
 func valuesOf(c *kafkatest.Cluster, topic string) (values []string) {
 	for _, r := range slices.Concat(c.Records(topic)...) {
@@ -276,15 +279,14 @@ func TestNoLineTakesTheSequenceOfOneThatTheTopicRefused(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1))
 	c.CreateTopic("drinks", 1, map[string]string{"max.message.bytes": "1500"})
 	path := filepath.Join(t.TempDir(), "in.txt")
-	line := "produce drinks " + path + " --resume"
+	line := "produce drinks " + path + " --resume --on-bad-input skip"
 	appended(t, path, "tea\n"+strings.Repeat("x", 2000)+"\n")
 	expect(t, onCluster(t, c, nil, line), 2, "2 0 1 1 0")
 	text, err := os.ReadFile(path + ".omnibus")
 	if err != nil {
 		t.Fatal(err)
 	}
-	killed := strings.Replace(string(text), `,"settled":true`, "", 1)
-	if err := os.WriteFile(path+".omnibus", []byte(killed), 0o600); err != nil {
+	if err := os.WriteFile(path+".omnibus", []byte(asIfKilled(string(text))), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	appended(t, path, "coffee\n")
@@ -368,7 +370,7 @@ func TestALogThatHasMoreThanItsLeaderRemembersIsReadOnce(t *testing.T) {
 	if early == string(text) {
 		t.Fatalf("the bookmark is %s", text)
 	}
-	early = strings.NewReplacer(`,"settled":true`, "", `,"complete":true`, "").Replace(early)
+	early = asIfKilled(early)
 	if err := os.WriteFile(path+".omnibus", []byte(early), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,88 @@
+package feed
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/resume"
+)
+
+// decide asks the topic's cursor what to do with a record, and renews the sequences or settles a doubt if it can. With
+// resume.Renew and resume.Stop the record has to wait.
+func (r *reading) decide(t *topicState, p *partitionState, partition int32, stored *journal.Record, position uint64) resume.Action {
+	if r.refuser != nil {
+		if gap := r.refuser.Gap(stored.Topic, partition); gap != 0 && gap != p.gap && gap < position {
+			p.gap = gap
+			t.left.Gap(partition, gap, r.holder != nil)
+		}
+	}
+	// An epoch has the records of one life. So no record of a later life than the mark's was sent, even if the queue has lost the
+	// last records of the mark's life.
+	life := journal.Life(position)
+	if life > p.life {
+		p.life = life
+		t.left.Gap(partition, position-1, false)
+	}
+	record := resume.Record{Position: position, Key: stored.Key, Value: stored.Value, New: position >= r.newFrom || life > p.markLife}
+	if t.left.Compares(partition) {
+		record.Headers = r.encodeHeaders(stored)
+	}
+	for {
+		action, err := t.left.Advance(partition, &record)
+		switch {
+		case action == resume.Renew && p.open.Load() == 0:
+			extra, done := t.left.Renew(partition, &record)
+			if !done {
+				return action
+			}
+			if extra > 0 {
+				r.Logger.Warn("the topic has records that the source lacks: it is an older copy, or they were deleted from it; "+
+					"records that were sent after the copy was made may be there twice", "topic", stored.Topic, "partition", partition, "records", extra)
+			}
+		case action == resume.Stop && r.sendsAgain(stored.Topic, err):
+			t.left.Again(partition)
+		case action == resume.Stop:
+			r.noteWaiting(stored.Topic, err, !p.stopped)
+			p.stopped = true
+			return action
+		default:
+			if p.stopped { // the record in doubt was deleted
+				p.stopped = false
+				r.trouble.Store(nil)
+			}
+			return action
+		}
+	}
+}
+
+// sendsAgain reports whether err is a doubt whose records are to be sent again, and logs that.
+func (f *Feed) sendsAgain(topic string, err error) bool {
+	doubt, ok := errors.AsType[*resume.DoubtError](err)
+	if !ok || !f.Queue.Again() {
+		return false
+	}
+	f.Logger.Warn("records are sent again from the last saved position, and some may be there twice",
+		"topic", topic, "err", err, "partitions", doubt.Numbers(), "option", f.againOption())
+	return true
+}
+
+// noteWaiting notes why records of a topic wait.
+func (f *Feed) noteWaiting(topic string, err error, log bool) {
+	args := []any{"topic", topic, "err", err}
+	if doubt, ok := errors.AsType[*resume.DoubtError](err); ok {
+		args = append(args, "partitions", doubt.Numbers(), "option", f.againOption())
+		err = fmt.Errorf("%w; %s sends its records again, and some may then be there twice", err, f.againOption())
+	}
+	f.trouble.Store(&err)
+	if log {
+		f.Logger.Warn("records wait for their topic", args...)
+	}
+}
+
+func (f *Feed) againOption() string {
+	if other, ok := f.Queue.(interface{ AgainOption() string }); ok {
+		return other.AgainOption()
+	}
+	return "journal.Journal.Again"
+}

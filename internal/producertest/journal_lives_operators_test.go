@@ -1,0 +1,128 @@
+package producertest
+
+import (
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/model"
+)
+
+// livesCopies has the copies of a source.
+type livesCopies struct {
+	restore  func()   // nil if there is no backup
+	before   int      // number of records when the backup was made
+	restored int      // how often older state was restored
+	marks    [][]byte // of a journal, after each of its processes
+}
+
+// Backup copies the journal's directory.
+func (w *livesWorld) Backup() { w.copies.restore, w.copies.before = w.disk.Backup(), len(w.records) }
+
+// Restore replaces the directory by its copy. Records that only the newer one had are lost with it, and their last requests may
+// arrive at any time.
+func (w *livesWorld) Restore() {
+	c := &w.copies
+	if c.restore == nil {
+		return
+	}
+	c.restore()
+	c.restore, c.marks = nil, nil
+	there := make(map[int]bool)
+	w.eachRecord(func(_ string, _ int32, _ int64, number int) { there[number] = true })
+	journal, err := w.kept("journal")
+	refused, refusedErr := w.kept(filepath.Join("journal", "refused"))
+	if err := errors.Join(err, refusedErr); err != nil {
+		w.faultf("the copy: %v", err)
+	}
+	for number, r := range w.records {
+		r.Stored = r.Stored && (there[number] || journal[number] || refused[number])
+		r.Late = r.Late || number >= c.before
+		r.Twice = r.Twice || journal[number]
+	}
+	c.restored++
+	w.mayDoubt = true
+}
+
+// marksPath returns the path of the journal's marks, as the journal names it.
+func marksPath() string {
+	path, _ := filepath.Abs(filepath.Join("journal", "marks"))
+	return path
+}
+
+// Edit gives the journal the marks of an earlier moment, as a copy does that is made file by file.
+func (w *livesWorld) Edit(seed uint64) {
+	if len(w.copies.marks) == 0 {
+		return
+	}
+	older := w.copies.marks[seed%uint64(len(w.copies.marks))]
+	file, err := w.disk.Open(marksPath(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
+	if err == nil {
+		_, err = file.WriteAt(older, 0)
+		err = errors.Join(err, file.Sync(), file.Close())
+	}
+	if err != nil {
+		w.faultf("older marks: %v", err)
+	}
+	w.copies.restored++
+	w.mayDoubt = true
+	w.mayRepeat()
+}
+
+// afterProcess notes what a journal's process has left.
+func (w *livesWorld) afterProcess() {
+	if marks := w.readFile(marksPath()); marks != nil {
+		w.copies.marks = append(w.copies.marks, marks)
+	}
+	if doubts := strings.Count(w.log.String(), "records are sent again from the last saved position"); doubts > w.doubts {
+		w.doubts = doubts
+		w.mayRepeat()
+	}
+}
+
+// Clone does nothing: the journal has one disk. See TestTwoProcessesWithCopiesOfAJournalLoseNothing.
+func (w *livesWorld) Clone(time.Duration, int) {}
+
+// mayRepeat allows duplicates of all records so far.
+func (w *livesWorld) mayRepeat() {
+	for _, r := range w.records {
+		r.Twice = true
+	}
+}
+
+// RemoveLogs excuses a doubt only if the last process left records without an outcome.
+func (w *livesWorld) RemoveLogs() {
+	time.Sleep(time.Second) // until no request is in flight
+	w.mayDoubt = w.mayDoubt || !w.settled
+	removed := make(map[model.TopicPartition][]sim.Record)
+	for _, topic := range w.program.Topics {
+		for partition := range int32(w.cluster.Partitions(topic.Name)) {
+			at := model.TopicPartition{Topic: topic.Name, Partition: partition}
+			removed[at] = w.history(at)
+			w.cluster.WriteForeign(topic.Name, partition, 3, nil)
+		}
+	}
+	time.Sleep(time.Second) // until the replicas have them
+	w.cluster.Model(func(now time.Time, m *model.Cluster) {
+		for at := range removed {
+			m.DeleteRecords(now, at, math.MaxInt64)
+		}
+	})
+	w.removed = removed
+}
+
+// history returns the records that the processes have ever written to a partition.
+func (w *livesWorld) history(at model.TopicPartition) []sim.Record {
+	all := slices.Clone(w.removed[at])
+	for _, r := range w.cluster.Records(at.Topic, at.Partition) {
+		if len(r.Value) > 0 && (len(all) == 0 || r.Offset > all[len(all)-1].Offset) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
