@@ -24,7 +24,7 @@ func cronRecipe(t *testing.T, root string) (line, path string) {
 	if job == nil {
 		t.Fatal("the manual has no cron job")
 	}
-	line = strings.NewReplacer("/var/spool", root, "/var/lib/omnibus", root, " --brokers kafka:9092", "").Replace(string(job[1]))
+	line = strings.NewReplacer("/var/spool", root, "/var/lib", root, " --brokers kafka:9092", "").Replace(string(job[1]))
 	return line, strings.Fields(line)[2]
 }
 

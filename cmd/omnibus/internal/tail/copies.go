@@ -1,8 +1,11 @@
 package tail
 
 import (
+	"fmt"
 	"io"
 	"os"
+	"slices"
+	"time"
 )
 
 // logrotate can copy a log in place of renaming it:
@@ -19,6 +22,37 @@ const copyEnding = ".tmp"
 func (f *Follower) isBeingCopied(of identity) bool {
 	info, err := os.Stat(f.Path + copyEnding)
 	return err == nil && isFile(found{name: f.Path + copyEnding, info: info}, of.info, of.born)
+}
+
+// hasTemporary reports whether a log that followed a file has the temporary name.
+func (f *Follower) hasTemporary(of identity) bool {
+	info, err := os.Stat(f.Path + copyEnding)
+	return err == nil && info.Size() > 0 && !info.ModTime().Before(of.since) && !f.isBeingCopied(of)
+}
+
+// copyPatience is how long a log may have the temporary name while no rotated file changes. logrotate runs its scripts
+// before it copies.
+const copyPatience = time.Minute
+
+// awaitsCopy reports whether the copy of the log with the temporary name may still come or grow. Until it is complete, files
+// lacks that log. files has the rotated files and the file at the path.
+func (f *Follower) awaitsCopy(files []found) bool {
+	name := f.Path + copyEnding
+	info, err := os.Stat(name)
+	if err != nil { // it was removed after the listing
+		return true
+	}
+	if containsFile(f.abandoned, found{info: info}) {
+		return false
+	}
+	files = slices.DeleteFunc(slices.Clone(files), func(at found) bool { return at.name == f.Path })
+	if f.copying.unchangedFor(append(files, found{info: info})) < copyPatience {
+		return true
+	}
+	f.abandoned = append(f.abandoned, found{info: info})
+	f.Tell(fmt.Sprintf("%s has the name that logrotate's renamecopy gives a log, but no copy of it is being made: it is not sent; "+
+		"if it has lines of the log, send it in a run of its own, without --follow and --resume", name))
+	return false
 }
 
 // has reports whether the file begins with the text that was read of another file. A short text, such as the column names

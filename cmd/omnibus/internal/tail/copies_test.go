@@ -105,3 +105,21 @@ func TestACopyOfALogThatGrewIsNoLoss(t *testing.T) {
 		}
 	})
 }
+
+func TestSuccessor_ReportsATemporaryFileThatIsNeverCopied(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		f.must(os.WriteFile(f.path+copyEnding, []byte("other\n"), 0o600))
+		f.rename()
+		f.reopen()
+		f.write(1)
+		time.Sleep(2 * copyPatience)
+		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() || len(p.told) != 1 {
+			t.Errorf("read %q, want %q; told %q", texts, f.written.String(), p.told)
+		}
+	})
+}

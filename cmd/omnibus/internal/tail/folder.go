@@ -55,40 +55,23 @@ var errNone = errors.New("there is no such file")
 
 // find finds the file that begins with the text read. It looks at the path, among the rotated files, and then among the
 // other files in the folder that may hold it. Several files may begin with the same text, as tables do. Then it returns the
-// one with the part's inode, or else the oldest one that changed after part.Since. It never returns the file cut, which lost its text.
+// oldest one that changed after part.Since. It never returns the file cut, which lost its text.
 //
 // It returns ErrRotating if a rotation may have hidden the right file, which would then be taken for gone, or for another one
 // with the same text.
 func (f *Follower) find(part *Part, cut os.FileInfo) (found, error) {
-	sum, since := &part.Sum, part.Since
+	sum := &part.Sum
 	f.unsure = nil
-	newest, err := os.Stat(f.Path)
-	candidates := f.rotated()
-	incomplete := f.unsure == ErrRotating
-	if sum.Bytes <= headBytes { // several files may begin with the text, so their order matters
-		candidates, _ = f.arrange(candidates, "", part.identity())
-	}
-	log := found{name: f.Path, info: newest}
-	if err == nil {
-		candidates = append(candidates, log)
-	}
-	changed := slices.DeleteFunc(slices.Clone(candidates), func(at found) bool {
-		return since.IsZero() || at.info.Size() == 0 || at.info.ModTime().Before(since)
-	})
-	slices.Reverse(candidates)
-	switch {
-	case sum.Bytes > 0:
-		others := slices.DeleteFunc(f.beside(func(string) bool { return true }), func(at found) bool { return !f.isOwn(at) && !f.mayHold(at, log, part) })
-		candidates = slices.Concat(changed, candidates, others)
-		renamed := func(at found) bool { return !part.Born.IsZero() && part.is(at) && !os.SameFile(at.info, newest) }
-		if i := slices.IndexFunc(candidates, renamed); i > 0 {
-			candidates = slices.Insert(candidates, 0, candidates[i])
+	newest, _ := os.Stat(f.Path)
+	rotated := f.rotated()
+	if sum.Bytes <= headBytes { // several files may begin with the text
+		if f.guessOlddir(rotated, sum, part.Since) {
+			rotated = f.rotated()
 		}
-	case err == nil:
-		candidates = append(changed, candidates[0])
-	default:
-		candidates = changed
+		rotated, _ = f.arrange(rotated, "", part.identity())
 	}
+	incomplete := f.unsure == ErrRotating
+	candidates := f.candidates(part, rotated, found{name: f.Path, info: newest})
 	for _, at := range candidates {
 		if sealed(at.name) || cut != nil && os.SameFile(cut, at.info) || !compressed(at.name) && at.info.Size() < sum.Bytes {
 			continue
@@ -126,6 +109,40 @@ func (f *Follower) find(part *Part, cut os.FileInfo) (found, error) {
 	return found{}, errNone
 }
 
+// candidates returns the files that may be the part's, the most likely first. log is the file at the path, if it has an info.
+func (f *Follower) candidates(part *Part, own []found, log found) []found {
+	others := slices.DeleteFunc(f.beside(func(string) bool { return true }), func(at found) bool { return f.isOwn(at) || !f.mayHold(at, log, part) })
+	if log.info != nil {
+		own = append(own, log)
+	}
+	renamed := slices.IndexFunc(others, func(at found) bool {
+		return part.is(at) && !os.SameFile(at.info, log.info) && (!part.Born.IsZero() || at.name == f.Path+copyEnding) // inode numbers are reused
+	})
+	exists := renamed >= 0 || slices.ContainsFunc(own, part.is)
+	changed := slices.DeleteFunc(slices.Clone(own), func(at found) bool {
+		return part.Since.IsZero() || at.info.Size() == 0 || at.info.ModTime().Before(part.Since) ||
+			at.info.ModTime().Equal(part.Since) && exists && !part.is(at) // the file before it, ended in the same tick of the clock
+	})
+	if part.Untimed && part.Bytes <= headBytes {
+		heads := f.headsOf(changed)
+		changed = slices.DeleteFunc(changed, func(at found) bool { return at.name != f.Path && slices.Contains(part.Older, heads[at.name].crc) })
+	}
+	if renamed >= 0 {
+		before := 0
+		for before < len(changed) && changed[before].name != f.Path && changed[before].info.ModTime().Before(others[renamed].info.ModTime()) {
+			before++
+		}
+		changed = slices.Insert(changed, before, others[renamed])
+	}
+	switch slices.Reverse(own); {
+	case part.Bytes > 0:
+		return slices.Concat(changed, own, others)
+	case log.info != nil:
+		return append(changed, log)
+	}
+	return changed
+}
+
 // isOwn reports whether a file is the log or one of its rotated files.
 func (f *Follower) isOwn(at found) bool {
 	return at.name == f.Path || f.isRotated(filepath.Base(at.name))
@@ -134,7 +151,13 @@ func (f *Follower) isOwn(at found) bool {
 // moved reports whether the file was renamed or deleted since it was found.
 func (at *found) moved() bool {
 	now, err := os.Stat(at.name)
-	return err != nil || !os.SameFile(now, at.info)
+	return err != nil || !at.isStill(now, func() time.Time { return born(at.name) })
+}
+
+// isStill reports whether a file is the one that was found. Its inode number may have been reused: then it was created after
+// the last change of that one.
+func (at *found) isStill(now os.FileInfo, born func() time.Time) bool {
+	return os.SameFile(now, at.info) && (unchanged(now, at.info) || !born().After(at.info.ModTime()))
 }
 
 // begins reports whether the file begins with the text read.
@@ -153,15 +176,15 @@ func (at *found) read(f func(text io.Reader) error) error {
 		return err
 	}
 	defer file.Close()
-	if info, err := file.Stat(); err == nil && at.info != nil && !os.SameFile(info, at.info) {
+	at.born = bornOpen(file)
+	if info, err := file.Stat(); err == nil && at.info != nil && !at.isStill(info, func() time.Time { return at.born }) {
 		return errMoved
 	}
-	at.born = bornOpen(file)
 	return f(textOf(file, at.name))
 }
 
-// errPacking means that the next file is still being compressed.
-var errPacking = errors.New("a rotated file is being compressed")
+// errPacking means that the next file is still being compressed or copied.
+var errPacking = errors.New("a rotated file is being compressed or copied")
 
 // successor finds the file that followed another one. A successor must not be empty. If there may be one that cannot be
 // told yet, it sets f.unsure.
@@ -174,11 +197,16 @@ func (f *Follower) successor(of identity) (found, bool) {
 	if same {
 		return found{}, false
 	}
+	copying := f.hasTemporary(of)
 	list := f.following(of) // after os.Stat: a file renamed in between is in at least one of the results
 	if err == nil {
 		list = slices.Concat(f.missed(of, newest, list), list, []found{{name: f.Path, info: newest}})
 	}
 	if f.note(&f.unlisted, f.unsure); f.unsure != nil {
+		return found{}, false
+	}
+	if (copying || f.hasTemporary(of)) && f.awaitsCopy(list) {
+		f.unsure = errPacking
 		return found{}, false
 	}
 	list = slices.DeleteFunc(list, func(at found) bool { return at.info.Size() == 0 })
@@ -196,6 +224,9 @@ func (f *Follower) successor(of identity) (found, bool) {
 
 // following returns the rotated files that followed another file.
 func (f *Follower) following(of identity) []found {
+	if f.isBeingCopied(of) { // before the listing, which may have an incomplete copy
+		return nil
+	}
 	list := f.rotated()
 	own := nameAt(list, index(list, of))
 	if own != "" {
@@ -213,9 +244,6 @@ func (f *Follower) following(of identity) []found {
 	}
 	if own != "" {
 		return list[indexOfName(list, own)+1:]
-	}
-	if f.isBeingCopied(of) {
-		return nil
 	}
 	if f.sought != of.sum {
 		if f.findOlddir(func(at found) bool { return isFile(at, of.info, of.born) || at.isCopy(of) }) {
@@ -302,7 +330,9 @@ func (f *Follower) list(folder string, wanted func(name string) bool) (list []fo
 				list = append(list, found{name: filepath.Join(folder, entry.Name()), info: info})
 			}
 		}
-		if round > 0 && sameFiles(before, list) {
+		if round > 0 && slices.EqualFunc(before, list, func(a, b found) bool {
+			return a.name == b.name && a.isStill(b.info, func() time.Time { return born(b.name) })
+		}) {
 			return list
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
 // Rotated files may be in a folder within the log's folder, such as old/app.log.1 with logrotate's olddir, or
@@ -35,6 +36,23 @@ func (f *Follower) folders() map[string][]string {
 		}
 	}
 	return kinds
+}
+
+// guessOlddir finds the folders with rotated files for a file of which too little was read to recognize it: they have a
+// rotated file that changed since, and is neither another log's nor a backup. rotated has the rotated files beside the log.
+func (f *Follower) guessOlddir(rotated []found, read *Sum, since time.Time) bool {
+	changed := func(at found) bool { return at.info.Size() > 0 && at.info.ModTime().After(since) }
+	if since.IsZero() || slices.ContainsFunc(rotated, changed) {
+		return false
+	}
+	return f.findOlddir(func(at found) bool {
+		if _, err := os.Lstat(filepath.Join(filepath.Dir(at.name), filepath.Base(f.resolved))); err == nil || !changed(at) {
+			return false
+		}
+		head, err := at.head()
+		original := func(other found) bool { return other.begins(&head) }
+		return err == nil && at.begins(read) && !original(found{name: f.Path}) && !slices.ContainsFunc(rotated, original)
+	})
 }
 
 // findOlddir finds the folders with rotated files by searching for a file that was read. If a rotation may have hidden that

@@ -78,3 +78,26 @@ func TestLogsThatAreRotatedToAnotherFolderAreRead(t *testing.T) {
 		})
 	}
 }
+
+func TestGuessOlddir_IgnoresBackupsAndOtherLogs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.must(os.WriteFile(f.path+".1", []byte("old\n"), 0o600))
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second + pollEvery/2)
+		f.write(1)
+		for name, text := range map[string]string{
+			"backup/app.log.1": "old\n", "backup/app.log-20260101": f.written.String(), "other/app.log": "", "other/app.log.1": "other\n",
+		} {
+			name = filepath.Join(filepath.Dir(f.path), name)
+			f.must(os.MkdirAll(filepath.Dir(name), 0o700))
+			f.must(os.WriteFile(name, []byte(text), 0o600))
+			f.must(os.Chtimes(name, time.Time{}, time.Now().AddDate(100, 0, 0)))
+		}
+		time.Sleep(time.Second)
+		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() || p.follower.oldKind != "" {
+			t.Errorf("read %q, with rotated files in %q", texts, p.follower.oldKind)
+		}
+	})
+}

@@ -1,7 +1,6 @@
 package tail
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -60,8 +59,6 @@ func (f *Follower) orderAtOpen(at found, file os.FileInfo) Order {
 	switch part := at.part; {
 	case part == nil:
 		return f.orderOf(file, f.last)
-	case part.Bytes == 0:
-		return f.orderOf(file, part.identity())
 	case part.Older == nil && at.name == f.Path:
 		return f.orderOf(file, nil)
 	default:
@@ -74,7 +71,7 @@ func (p *Part) identity() *identity {
 	return &identity{sum: &p.Sum, since: p.Since, order: p.Order}
 }
 
-// orderOf returns the Order for a file. known is the file before it, or the file itself while it was empty, or nil.
+// orderOf returns the Order for a file. known is the file before it, or nil.
 func (f *Follower) orderOf(file os.FileInfo, known *identity) Order {
 	list := f.rotated()
 	if folders := byFolder(list); len(folders) < len(list) && !slices.ContainsFunc(folders, f.isAmbiguous) {
@@ -82,11 +79,7 @@ func (f *Follower) orderOf(file os.FileInfo, known *identity) Order {
 	}
 	older, untimed := []uint32{}, false
 	if known != nil {
-		own := ""
-		if known.info != nil {
-			own = nameAt(list, index(list, *known))
-		}
-		arranged, _ := f.arrange(list, own, known)
+		arranged, _ := f.arrange(list, nameAt(list, index(list, *known)), known)
 		list, untimed = arranged, known.order.Untimed || !sameFiles(arranged, list)
 		older = append(older, known.sum.Head) // it may be being compressed
 	}
@@ -139,12 +132,7 @@ func (f *Follower) arrange(list []found, own string, of *identity) (arranged, gu
 			continue
 		}
 		ages := f.ages(folder, own, of)
-		best := folder
-		for sorted := range f.orderings(folder) {
-			if of.order.Older != nil && cmp.Or(misplaced(sorted, ages)-misplaced(best, ages), contradictions(sorted)-contradictions(best)) < 0 {
-				best = sorted
-			}
-		}
+		best := f.bestOrder(folder, ages, of.order)
 		arranged = append(arranged, best...)
 		for _, at := range best[:max(0, indexOfName(best, own))] {
 			if ages[at.name] == ageNewer && f.mayFollow(folder, at.name, own) || indexOfName(folder, at.name) > indexOfName(folder, own) && ages[at.name] != ageOlder {
@@ -153,6 +141,39 @@ func (f *Follower) arrange(list []found, own string, of *identity) (arranged, gu
 		}
 	}
 	return arranged, guessed
+}
+
+// bestOrder returns the files of a folder in the order that agrees best with their ages, and then with their modification
+// times. Without both, that is the most common order.
+func (f *Follower) bestOrder(list []found, ages map[string]age, known Order) (best []found) {
+	var least []int
+	for sorted := range f.orderings(list) {
+		wrong := []int{0, 0}
+		if known.Older != nil {
+			wrong[0] = misplaced(sorted, ages)
+		}
+		if !known.Untimed {
+			wrong[1] = contradictions(sorted)
+		}
+		if best == nil || slices.Compare(wrong, least) < 0 {
+			best, least = sorted, wrong
+		}
+	}
+	return best
+}
+
+// checkTimes returns the parts, with Untimed set if the folder was copied without modification times since they were read: the
+// folder is newer than they are, and so are all rotated files.
+func (f *Follower) checkTimes(parts ...Part) []Part {
+	f.resolve()
+	parts, created := slices.Clone(parts), born(filepath.Dir(f.resolved))
+	for i, part := range parts {
+		if !part.Untimed && !part.Since.IsZero() && created.After(latest(part.Since, part.Born)) {
+			list := f.rotated()
+			parts[i].Untimed = len(list) > 0 && !slices.ContainsFunc(list, func(at found) bool { return at.info.ModTime().Before(created) })
+		}
+	}
+	return parts
 }
 
 func indexOfName(list []found, name string) int {

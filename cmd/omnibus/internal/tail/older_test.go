@@ -15,6 +15,10 @@ import (
 func (f *folder) copyFolder(reversed bool) {
 	f.Helper()
 	to := f.TempDir()
+	for last := born(to); !last.IsZero() && !born(to).After(last); { // the file system's clock has steps
+		f.must(os.Remove(to))
+		f.must(os.Mkdir(to, 0o700))
+	}
 	f.must(os.CopyFS(to, os.DirFS(filepath.Dir(f.path))))
 	entries, err := os.ReadDir(to)
 	f.must(err)
@@ -94,13 +98,13 @@ func copiedBehind(t *testing.T, up bool, lines, older, rotations int) (*folder, 
 
 func TestResume_ReportsFilesThatAGuessedOrderLeavesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, parts := copiedBehind(t, false, 1000, 2, 2)
+		f, parts := copiedBehind(t, true, 1000, 2, 2)
 		parts[0].Older = nil // as an earlier version saved it
 		p, err := start(f, parts)
 		f.must(err)
 		time.Sleep(time.Minute)
 		p.kill(nil, nil)
-		if len(p.told) != 1 || !strings.HasSuffix(p.told[0], f.path+".1.gz") {
+		if len(p.told) != 1 || !strings.HasSuffix(p.told[0], f.path+".4.gz") {
 			t.Errorf("told %q", p.told)
 		}
 	})

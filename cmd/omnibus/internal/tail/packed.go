@@ -88,7 +88,7 @@ const (
 	packedAfter = time.Second
 )
 
-// packing holds the compressed files that may be incomplete.
+// packing holds the files that may be incomplete.
 type packing struct {
 	files []found
 	since time.Time // since when they are unchanged
@@ -101,10 +101,15 @@ func (p *packing) goesOn(files []found) bool {
 	young := slices.DeleteFunc(slices.Clone(files), func(at found) bool {
 		return !compressed(at.name) || time.Since(at.info.ModTime()) > packingMax
 	})
-	if !slices.EqualFunc(p.files, young, func(a, b found) bool { return unchanged(a.info, b.info) }) {
-		*p = packing{young, time.Now()}
+	return p.unchangedFor(young) < packedAfter && len(young) > 0
+}
+
+// unchangedFor returns how long each call has had the same files in the same state.
+func (p *packing) unchangedFor(files []found) time.Duration {
+	if !slices.EqualFunc(p.files, files, func(a, b found) bool { return unchanged(a.info, b.info) }) {
+		*p = packing{files, time.Now()}
 	}
-	return len(young) > 0 && time.Since(p.since) < packedAfter
+	return time.Since(p.since)
 }
 
 func unchanged(a, b os.FileInfo) bool {

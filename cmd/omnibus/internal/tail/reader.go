@@ -43,7 +43,7 @@ func (f *Follower) open(at found) (*reader, error) {
 		return nil, err
 	}
 	info, err := file.Stat()
-	if err == nil && !os.SameFile(info, at.info) {
+	if err == nil && !at.isStill(info, func() time.Time { return bornOpen(file) }) {
 		err = errMoved
 	}
 	if err != nil {
@@ -58,13 +58,13 @@ func (f *Follower) open(at found) (*reader, error) {
 		}
 	}
 	r := &reader{Follower: f, identity: identity{info: info, sum: new(Sum), target: target, born: bornOpen(file), since: info.ModTime(), archive: new(archive)}, file: file, plain: !compressed(at.name)}
-	r.search = copySearch{active: at.name == f.Path, after: r.since}
+	r.search = copySearch{active: at.name == f.Path, known: &identity{since: r.since}}
 	r.unpacked = textOf(file, at.name)
 	if at.part != nil {
 		r.known, r.end = at.part.Sum, at.part.End
 	}
 	if at.part != nil && !at.part.Since.IsZero() {
-		r.search.after = at.part.Since
+		r.search.known = at.part.identity()
 		if at.part.Bytes > 0 {
 			r.since = at.part.Since
 		}

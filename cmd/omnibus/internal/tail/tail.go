@@ -137,6 +137,8 @@ type Follower struct {
 
 	watched   watched
 	sights    sights
+	copying   packing // while a log has the temporary name of renamecopy
+	abandoned []found // files with that name that were not copied
 	packing   packing
 	told      string          // the two targets in the last message of tellDoubt or tellBack
 	heads     map[string]head // of rotated files, by name
@@ -196,7 +198,7 @@ func Follow(config Config, parts []Part) (*Follower, error) {
 	if compressed(f.Path) {
 		return nil, fmt.Errorf("%s is compressed, so that nothing can be added: leave out --follow", f.Path)
 	}
-	if err := f.resume(parts); err != nil {
+	if err := f.resume(f.checkTimes(parts...)); err != nil {
 		return nil, err
 	}
 	return f, nil
@@ -260,7 +262,7 @@ func (f *Follower) hold() {
 // FollowWithout continues after a GoneError. It starts with the file that followed the missing one.
 func FollowWithout(config Config, gone Part) (*Follower, error) {
 	f := newFollower(config)
-	return f, f.begin(&gone)
+	return f, f.begin(&f.checkTimes(gone)[0])
 }
 
 // begin starts with the file at the path, or with a rotated file that followed the lost part.

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 )
 
 // A truncation shows in the text that was read: the file no longer has it. That fails if nothing was read yet, or only a
@@ -16,7 +15,7 @@ import (
 type copySearch struct {
 	active bool      // the file was opened at the path
 	before *identity // the file that was read before it, or nil
-	after  time.Time // without such a file: copies changed after this time
+	known  *identity // without such a file: what is known of this one
 
 	checked  os.FileInfo // the file at the last search
 	reported []found     // files before it that cannot be read
@@ -62,7 +61,8 @@ func (r *reader) rotatedSince(own os.FileInfo) (list []found) {
 	if before := r.search.before; before != nil {
 		list = r.following(*before)
 	} else {
-		list = r.rotatedAfter(r.search.after)
+		r.guessOlddir(r.rotated(), r.longestSum(), r.search.known.since)
+		list = r.rotatedAfter(r.search.known)
 	}
 	if i := slices.IndexFunc(list, func(at found) bool { return os.SameFile(at.info, own) }); i >= 0 {
 		list = list[:i]
@@ -72,13 +72,19 @@ func (r *reader) rotatedSince(own os.FileInfo) (list []found) {
 	return slices.DeleteFunc(list, func(at found) bool { return at.info.Size() == 0 })
 }
 
-// rotatedAfter returns the rotated files that changed after a time. It leaves out names such as app-2.log, because nothing
+// rotatedAfter returns the rotated files that changed after a file was first opened. It leaves out names such as app-2.log, because nothing
 // shows yet that they are not the logs of other processes.
-func (f *Follower) rotatedAfter(after time.Time) []found {
-	return slices.DeleteFunc(f.rotated(), func(at found) bool {
+func (f *Follower) rotatedAfter(of *identity) []found {
+	list := f.rotated()
+	if of.order.Untimed {
+		list, _ = f.arrange(list, "", of)
+		heads := f.headsOf(list)
+		list = slices.DeleteFunc(list, func(at found) bool { return slices.Contains(of.order.Older, heads[at.name].crc) })
+	}
+	return slices.DeleteFunc(list, func(at found) bool {
 		text, behind := f.added(filepath.Base(at.name))
 		numbers := numbersIn(text)
-		return !at.info.ModTime().After(after) || !behind && text[0] != '.' && len(numbers) == 1 && numbers[0] < dateMin
+		return !at.info.ModTime().After(of.since) || !behind && text[0] != '.' && len(numbers) == 1 && numbers[0] < dateMin
 	})
 }
 
