@@ -116,6 +116,19 @@ func TestAppended_OnlyRecordsCompletedAfterTheStart(t *testing.T) {
 	}
 }
 
+func TestNext_NotesALineThatARotationTore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newFollowedLog(t)
+		log.write("a\nb")
+		r := open(t, Sources{Files: []string{log.path}, Follow: log.follower()})
+		log.rename(1)
+		log.write("c\n")
+		if got, notes := untilIdle(t, r), r.Notes(); len(got) != 3 || len(notes) != 1 || notes[0].Class != noteTorn || notes[0].Line != 2 {
+			t.Errorf("got %q, notes %v", got, notes)
+		}
+	})
+}
+
 func utf16LE(text string) string {
 	var encoded []byte
 	for _, unit := range utf16.Encode([]rune(text)) {

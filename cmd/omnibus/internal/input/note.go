@@ -23,6 +23,7 @@ const (
 	noteArray     = "json_array"
 	noteTable     = "table_as_lines"
 	noteNamesKept = "names_kept"
+	noteTorn      = "torn_line"
 )
 
 // Note is a warning about input that became records nevertheless.
@@ -124,6 +125,12 @@ func kindOf(name string) string {
 // noteNumbers adds a note about a table whose first column is left out.
 func (r *Reader) noteNumbers(seq uint64) {
 	r.notes.add(noteNumbers, r.Origin(seq), "the first column has no name and numbers the rows, as at %s, and was left out: a name in the first row keeps it")
+}
+
+// noteTorn adds a note about a rotated file's last line, which has no delimiter.
+func (r *Reader) noteTorn(seq uint64) {
+	r.notes.add(noteTorn, r.Origin(seq), "the line at %s had no end when the file was rotated, and was sent as it is: its rest may begin the next file; "+
+		"have the program write whole lines, or rotate by renaming")
 }
 
 // noteNoKey adds a note about a record in which --key found nothing. Without it, a misspelled field name would silently

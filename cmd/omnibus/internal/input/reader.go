@@ -293,6 +293,9 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 		if piece.Number == 1 && r.texts {
 			r.noteFirstLine(piece)
 		}
+		if r.follow != nil && r.lines.Half() {
+			r.noteTorn(piece.Seq)
+		}
 		if r.keyed && r.record.Key == nil {
 			r.noteNoKey(piece.Seq)
 		}
