@@ -50,6 +50,7 @@ func (r *reading) decide(t *topicState, p *partitionState, partition int32, stor
 			if p.stopped { // the record in doubt was deleted
 				p.stopped = false
 				r.trouble.Store(nil)
+				r.progress.setTopicErr(stored.Topic, nil)
 			}
 			return action
 		}
@@ -75,6 +76,7 @@ func (f *Feed) noteWaiting(topic string, err error, log bool) {
 		err = fmt.Errorf("%w; %s sends its records again, and some may then be there twice", err, f.againOption())
 	}
 	f.trouble.Store(&err)
+	f.sent.Load().setTopicErr(topic, err)
 	if log {
 		f.Logger.Warn("records wait for their topic", args...)
 	}

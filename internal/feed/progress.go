@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,7 @@ type progress struct {
 	mu struct {
 		sync.Mutex
 		partitions map[broker.TopicPartition]*partitionState
+		topics     map[string]error // why the records of a topic are not passed on
 	}
 }
 
@@ -28,6 +30,7 @@ func newProgress(first uint64) *progress {
 	p.next.Store(first)
 	p.read.Store(first)
 	p.mu.partitions = make(map[broker.TopicPartition]*partitionState)
+	p.mu.topics = make(map[string]error)
 	return p
 }
 
@@ -63,6 +66,42 @@ func (p *progress) trouble(through *pipeline.Pipeline) error {
 		return through.Unreachable()
 	}
 	return nil
+}
+
+// setTopicErr notes why the records of a topic are not passed on, or nil if they are.
+func (p *progress) setTopicErr(topic string, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.topics[topic] = err; err == nil {
+		delete(p.mu.topics, topic)
+	}
+}
+
+// WhyWaits returns the reason why records of a topic are not acknowledged, or nil if none is known.
+func (f *Feed) WhyWaits(topic string) error {
+	through := f.Pipeline()
+	if err := cmp.Or(f.Queue.Err(), f.sent.Load().troubleOf(through, topic)); err != nil {
+		return err
+	}
+	for _, wait := range through.Metadata.Waits() {
+		if wait.Topic == topic {
+			return wait.Err
+		}
+	}
+	return through.Unreachable()
+}
+
+// troubleOf is like trouble, for one topic.
+func (p *progress) troubleOf(through *pipeline.Pipeline, topic string) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	err := p.mu.topics[topic]
+	for at, partition := range p.mu.partitions {
+		if err == nil && at.Topic == topic && partition.open.Load() > 0 {
+			err = through.Failure(topic, at.Partition)
+		}
+	}
+	return err
 }
 
 // begin returns the position before which no record will be sent again once the marks are saved.

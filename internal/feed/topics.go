@@ -94,6 +94,7 @@ func (r *reading) find(ctx context.Context, name string, t *topicState) {
 			}
 			t.left = cursor
 			r.trouble.Store(nil)
+			r.progress.setTopicErr(name, nil)
 			close(t.found)
 			return
 		}
