@@ -18,7 +18,8 @@ var (
 	// ErrClosed means that the producer was closed before or during the call.
 	ErrClosed = errors.New("producer is closed: open a new one to send more")
 	// ErrBufferFull means that buffer.memory, or the share of it for one broker, is used up, and that nothing was freed
-	// within max.block.ms (or immediately, for TryEnqueue). The text names the broker.
+	// within max.block.ms (or immediately, for TryEnqueue). The text names the broker. With Config.Journal it means
+	// that the journal is full or its disk is behind, and the text says why.
 	ErrBufferFull = errors.New("buffer.memory is full: brokers take records more slowly than they are enqueued; slow down, raise Config.BufferBytes or look for a broker that is away")
 	// ErrMetadataPending means that TryEnqueue was called for a topic whose metadata is not known yet. The request for
 	// it has been started; try again soon.
@@ -58,7 +59,7 @@ var (
 	// ErrRebalanced means that the consumer group was rebalanced before the transaction could commit its offsets.
 	ErrRebalanced = pipeline.ErrRebalanced
 	// ErrKept is the error of a record that Kafka did not have when the producer was closed. The record stays in the
-	// journal (Config.Journal), and the next producer that opens the journal sends it.
+	// journal (Config.Journal), and the next producer that opens the journal sends it. Do not send it again.
 	ErrKept = errors.New("the record is kept in the journal: the next start sends it")
 	// ErrNoJournal is the error of Delivery.Stored without Config.Journal.
 	ErrNoJournal = errors.New("the producer has no journal: set Config.Journal to have records stored before they are sent")
@@ -131,7 +132,8 @@ type RecordError struct {
 	Waited time.Duration
 	// Where is the stage at which the record failed. For accepted records it is "queue" or "in flight". For rejected
 	// records it is "interceptor", "key serializer", "value serializer", "metadata", "partitioner", "timestamp check",
-	// "size check" or "buffer"; or "closed" if the producer was closed, or "context" if the context had ended.
+	// "size check" or "buffer"; or "closed" if the producer was closed, or "context" if the context had ended. It is
+	// "journal" if Config.Journal did not accept the record, or still has it.
 	Where string
 	// Err is the cause: one of the package's errors, a *BrokerError, or the error of a connection or a context.
 	Err error
@@ -149,9 +151,12 @@ func (e *RecordError) Error() string {
 	if e.Partition >= 0 {
 		fmt.Fprintf(&s, " partition %d", e.Partition)
 	}
-	if e.notWritten {
+	switch {
+	case e.notWritten:
 		s.WriteString(" was not written")
-	} else {
+	case errors.Is(e.Err, ErrKept):
+		s.WriteString(" will be sent later")
+	default:
 		s.WriteString(" may or may not have been written")
 	}
 	if e.Where != "" {
@@ -195,7 +200,8 @@ func NotWritten(err error) bool {
 }
 
 // Unknown reports whether the outcome of a record is unknown: the record was accepted and sent, and the broker may have
-// it, but there was no proof in time. It is false for a PendingError, which is not an outcome.
+// it, but there was no proof in time. It is false for a PendingError, which is not an outcome. It is also true
+// for ErrKept, so check for that first: such a record must not be sent again.
 func Unknown(err error) bool {
 	var record *RecordError
 	return errors.As(err, &record) && !record.notWritten

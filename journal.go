@@ -1,10 +1,12 @@
 package omnibus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 	"weak"
 
@@ -38,8 +40,9 @@ type journaled struct {
 	feed     feed.Feed
 
 	outcomes outcomes
-	acked    func(Ack, error) // the callback in batches, for all records with a callback of their own
-	unsent   *callbacks.Queue // for records that the current pipeline does not send; the feed's goroutine owns the field
+	oldest   atomic.Pointer[oldestRecord] // see oldestWaiting
+	acked    func(Ack, error)             // the callback in batches, for all records with a callback of their own
+	unsent   *callbacks.Queue             // for records that the current pipeline does not send; the feed's goroutine owns the field
 	refused  struct {
 		sync.Mutex
 		log    *journal.Log // opened with the first refused record
@@ -77,7 +80,7 @@ func (p *Producer) openJournal(ctx context.Context) error {
 	if s, ok := p.settings.Partitioner.(scheme); ok {
 		rule.Scheme = s.hash
 	}
-	err = j.feed.Start(j.life, feed.Config{Queue: queue, Rule: rule, Owner: j, Closing: j.closing, Closed: ErrClosed, Logger: p.log})
+	err = j.feed.Start(j.life, feed.Config{Queue: queue, Rule: rule, Owner: j, Closing: j.closing, Closed: errLeftInJournal, Logger: p.log})
 	if err != nil {
 		j.kill(err)
 		return errors.Join(err, queue.Close())
@@ -147,7 +150,7 @@ func (j *journaled) enqueue(
 				case <-j.closing:
 					return ErrClosed
 				case <-ctx.Done():
-					return fmt.Errorf("%w: %w", context.Cause(ctx), full)
+					return j.fullError(context.Cause(ctx), full)
 				}
 			})
 		case errors.Is(err, errDiskBehind):
@@ -164,6 +167,9 @@ func (j *journaled) enqueue(
 		}
 	}
 }
+
+// errLeftInJournal is the error of the batches of a pipeline that is closed, usually to be replaced. Logs and traces show it.
+var errLeftInJournal = &specific{"sending was interrupted; the records stay stored, and are sent when it continues", []error{ErrClosed}}
 
 // errOthersWrite means that callers cannot add records to this queue.
 var errOthersWrite = errors.New("this producer sends what others write to a table, and takes no records")
@@ -238,7 +244,7 @@ func (j *journaled) wait(
 	ctx context.Context, how *accumulator.AppendOptions, something func(context.Context) error,
 ) error {
 	began := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, max(how.Wait, 0), ErrBufferFull)
+	ctx, cancel := context.WithTimeoutCause(ctx, max(how.Wait, 0), errNoJournalRoom)
 	defer cancel()
 	err := something(ctx)
 	if how.Wait != atOnce {
@@ -364,6 +370,9 @@ func (j *journaled) stats() JournalStats {
 	s := JournalStats{JournalMissing: int64(len(j.feed.Missing())), JournalRecords: j.feed.Left()}
 	if err := j.feed.Waits(); err != nil && s.JournalRecords > 0 {
 		s.JournalTrouble = err.Error()
+	}
+	if rejected := j.outcomes.overflowCount(); rejected > 0 {
+		s.JournalRecords, s.JournalTrouble = s.JournalRecords+rejected, cmp.Or(s.JournalTrouble, j.refusedFull().Error())
 	}
 	if j.log != nil {
 		for _, segment := range j.log.Segments() {

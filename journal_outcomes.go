@@ -22,6 +22,8 @@ type outcomes struct {
 	refused map[uint64]bool
 	// unstored has the refusals that could not be stored yet. Their callbacks are called after they have been stored.
 	unstored map[uint64]*RecordError
+	// overflow has the rejected records that were reported and stay in the journal, because its folder refused is full.
+	overflow map[uint64]bool
 	flushes  []*flush
 	closed   bool // set by keep
 	// topics has the topics of records with callbacks, and numbers the index of each topic. A waiter only has the
@@ -127,6 +129,29 @@ func (o *outcomes) stored(position uint64) {
 	if _, claimed := o.refused[position]; claimed {
 		o.refused[position] = true
 	}
+}
+
+// addOverflow notes that a rejected record stays in the journal.
+func (o *outcomes) addOverflow(position uint64) {
+	o.Lock()
+	defer o.Unlock()
+	if o.overflow == nil {
+		o.overflow = make(map[uint64]bool)
+	}
+	o.overflow[position] = true
+}
+
+// overflowed reports whether addOverflow was called for a record.
+func (o *outcomes) overflowed(position uint64) bool {
+	o.Lock()
+	defer o.Unlock()
+	return o.overflow[position]
+}
+
+func (o *outcomes) overflowCount() int64 {
+	o.Lock()
+	defer o.Unlock()
+	return int64(len(o.overflow))
 }
 
 // settleLocked sets the outcome of a record's Delivery, unless it has one. submitted means that the caller submits the

@@ -3,6 +3,7 @@ package omnibus
 import (
 	"bytes"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
@@ -106,7 +107,7 @@ func (j *journaled) claim(position uint64) bool {
 		return true
 	}
 	claimed, told := j.outcomes.claim(position)
-	if told {
+	if told && !j.outcomes.overflowed(position) {
 		j.feed.KeptBefore(position)
 	}
 	return claimed
@@ -166,23 +167,24 @@ func (t single) Run() { t() }
 // Records implements callbacks.Job.
 func (single) Records() int { return 1 }
 
-// refusedDir is the directory within a journal's directory for records that Kafka refused permanently. It is a journal
-// as well.
-const refusedDir = "refused"
-
-// reasonHeader is the header with the reason why a record was refused.
-const reasonHeader = "omnibus.error"
-
 // keepRefused stores a record with the refused records. It also prepares the failure for the application: it sets the
-// record's own labels.
+// record's own labels. If the refused records have no room, the record stays in the journal and the marks list it as rejected, so
+// that the next process stores it. To stop here would stop all topics.
 func (j *journaled) keepRefused(r *Record, failure *RecordError) error {
 	labels := j.labelsOf(r.Tag) // before the journal may remove the record
-	if err := j.storeRefused(r, failure); err != nil {
+	err := j.storeRefused(r, failure)
+	_, full := errors.AsType[*journal.FullError](err)
+	if full {
+		j.outcomes.addOverflow(r.Tag)
+		j.producer.log.Error("a rejected record cannot be set aside", "topic", r.Topic, "err", j.refusedFull())
+	} else if err != nil {
 		return err
 	}
 	failure.relabel(labels)
 	j.outcomes.stored(r.Tag) // first, so that a session which finds it unset gets the next call
-	j.feed.Kept(r.Tag)
+	if !full {
+		j.feed.Kept(r.Tag)
+	}
 	return nil
 }
 
@@ -198,8 +200,7 @@ func (j *journaled) storeRefused(r *Record, failure *RecordError) error {
 	for _, h := range r.Headers {
 		record.Headers = append(record.Headers, journal.Header(h))
 	}
-	record.Headers = append(record.Headers, journal.Header{Key: reasonHeader, Value: []byte(failure.Err.Error())})
-	position, err := log.AppendContext(j.life, &record)
+	position, err := log.AppendContext(j.life, record.WithReason(failure.Err.Error()))
 	if err != nil {
 		return err
 	}
@@ -214,7 +215,7 @@ func (j *journaled) openRefused() (log *journal.Log, err error) {
 		return nil, ErrClosed
 	}
 	if j.refused.log == nil {
-		j.refused.log, err = j.log.OpenWithin(refusedDir)
+		j.refused.log, err = j.log.OpenWithin(journal.RefusedDir)
 	}
 	return j.refused.log, err
 }

@@ -22,7 +22,8 @@ type Journal struct {
 	// process at a time can use it.
 	Dir string
 	// BytesMax limits the disk space for records. When it is used up, Enqueue waits for room, as it does for memory
-	// without a journal. Default 1073741824 (1 GiB).
+	// without a journal. A waiting record keeps little more than its own bytes. Rejected records, in the directory
+	// refused, may take as much again; further ones stay in the journal. Default 1073741824 (1 GiB).
 	BytesMax int64
 	// Spill sends records from memory. They are written to disk only while Kafka is unavailable or too slow, and when
 	// the producer is closed before all were sent. An outage then loses no records, but a crash may lose those that are

@@ -70,7 +70,7 @@ func (l *Log) refusalLocked(size int64) error {
 			l.mu.crowded = true
 			l.wakeWriter()
 		}
-		return &FullError{Bytes: l.mu.bytes, BytesMax: l.options.BytesMax}
+		return &FullError{Bytes: l.mu.bytes, BytesMax: l.options.BytesMax, Needed: size}
 	}
 	return nil
 }

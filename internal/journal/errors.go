@@ -16,6 +16,8 @@ var ErrInUse = errors.New("in use by another process")
 type FullError struct {
 	// Bytes is the size of the log, and BytesMax its limit.
 	Bytes, BytesMax int64
+	// Needed is the space that the record needs at most.
+	Needed int64
 }
 
 // Error returns a text with both sizes and how to make room.

@@ -58,6 +58,7 @@ type Log struct {
 		appended event
 		closing  bool // nothing more can be appended
 		closed   bool
+		passing  bool  // see KeepOrderly
 		trouble  error // the disk's last error; the writer tries again
 		// onTrouble is called with the error when the disk stops accepting writes, and with nil when it accepts them again.
 		onTrouble func(error)
@@ -77,9 +78,9 @@ func Open(dir string, o Options) (*Log, error) {
 	return w.log, nil
 }
 
-// OpenWithin opens another log in a folder inside this log's folder. This log's lock covers both.
+// OpenWithin opens another log in a folder inside this log's folder. This log's lock covers both. Each has BytesMax for itself.
 func (l *Log) OpenWithin(name string) (*Log, error) {
-	dir, o := filepath.Join(l.dir, name), Options{TailBytes: l.options.TailBytes, Files: l.options.Files, around: l}
+	dir, o := filepath.Join(l.dir, name), Options{BytesMax: l.options.BytesMax, TailBytes: l.options.TailBytes, Files: l.options.Files, around: l}
 	within, err := Open(dir, o)
 	if NoRoom(err) && l.spendReserve() {
 		within, err = Open(dir, o)

@@ -33,6 +33,14 @@ func (o *Options) spills() bool { return o.SpillAfter > 0 }
 // Orderly reports whether the previous process closed the log, so that the log has all records that the process kept.
 func (l *Log) Orderly() bool { return l.orderly }
 
+// KeepOrderly makes the next process get the same result from Orderly. It is for a process that sends nothing, and so does not deal
+// with the requests of one that crashed.
+func (l *Log) KeepOrderly() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.passing = true
+}
+
 // SpillAfter returns Options.SpillAfter.
 func (l *Log) SpillAfter() time.Duration { return l.options.SpillAfter }
 
@@ -121,6 +129,9 @@ func (l *Log) dropLocked(before uint64) (gone int) {
 func (l *Log) orderlyEnd() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.mu.passing {
+		return l.orderly
+	}
 	return !l.options.spills() || l.mu.released <= l.mu.marked
 }
 

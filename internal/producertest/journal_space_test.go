@@ -1,17 +1,22 @@
 package producertest
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 	"github.com/omnibus-kafka/omnibus/journal"
 )
 
@@ -145,6 +150,122 @@ func TestJournal_WarnsIfItsMarksAreMissing(t *testing.T) {
 		}
 		if !warns(func(*omnibus.Producer) {}) {
 			r.Error("no warning")
+		}
+	})
+}
+
+// fillWith enqueues records until one is not accepted, and returns its error.
+func (r *rig) fillWith(rec omnibus.Record) error {
+	for {
+		if _, err := r.producer.Enqueue(r.Context(), rec); err != nil {
+			return err
+		}
+	}
+}
+
+func TestJournal_ThatIsFullNamesItsOldestRecordAndWhyItWaits(t *testing.T) {
+	for name, test := range map[string]struct {
+		topic string
+		size  int
+		words []string
+	}{
+		"a missing topic":    {"missing", 1000, []string{`number 2 for topic "missing"`, "does not exist", "omnibus journal refuse"}},
+		"an outage":          {"t", 1000, []string{`number 2 for topic "t"`, "waits: ", "connection refused"}},
+		"too large a record": {"t", smallJournalBytes, []string{"the record needs 200"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, 1, omnibus.Config{Journal: limitedDisk(false), DisableTopicCreation: true}, func(r *rig) {
+				if r.send(record("sent")); test.topic == "t" {
+					r.cluster.StopNode(1)
+				}
+				for range 5 { // the reason is known at all times
+					err := r.fillWith(omnibus.Record{Topic: test.topic, Value: make([]byte, test.size)})
+					r.failed(err, true, append(test.words, "BytesMax", "200000")...)
+					if !errors.Is(err, omnibus.ErrBufferFull) || strings.Contains(err.Error(), "buffer.memory") {
+						r.Error(err)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestJournal_KeepsRejectedRecordsAndGoesOnWhenRefusedIsFull(t *testing.T) {
+	for _, spill := range []bool{false, true} {
+		t.Run(fmt.Sprint("spill ", spill), func(t *testing.T) {
+			dir, failures := t.TempDir(), new(refusals)
+			config := omnibus.Config{Journal: &journal.Journal{Dir: dir, BytesMax: smallJournalBytes, Spill: spill}, OnFailure: failures.note}
+			inBubble(t, 1, config, func(r *rig) {
+				r.cluster.AddTopic("narrow", 1, sim.TopicOptions{BatchBytesMax: 2000})
+				const rejected = 50
+				for range rejected {
+					if _, err := r.producer.Send(r.Context(), tooLargeForNarrow()); !omnibus.NotWritten(err) {
+						r.Fatal(err)
+					}
+				}
+				r.cluster.SetScript(once(refuse(kerr.TopicAuthorizationFailed.Code))) // another session finds the rejected records
+				want := r.passThrough(3, func(int) {})
+				r.flush()
+				r.holds(0, want...)
+				staying := r.producer.Stats().JournalRecords
+				if trouble := r.producer.Stats().JournalTrouble; staying < 5 || !strings.Contains(trouble, "omnibus journal empty-refused") {
+					r.Errorf("%d records stay: %s", staying, trouble)
+				}
+				if err := r.producer.Close(); err != nil || len(failures.all()) != rejected {
+					r.Errorf("%d failures; %v", len(failures.all()), err)
+				}
+				if first := r.emptyRefused(dir); first+staying != rejected {
+					r.Errorf("refused has %d records and the journal %d, want %d", first, staying, rejected)
+				}
+				if err := r.open(config).Close(); err != nil {
+					r.Error(err)
+				}
+				if second := r.emptyRefused(dir); second != staying {
+					r.Errorf("the next start has moved %d records, want %d", second, staying)
+				}
+			})
+		})
+	}
+}
+
+// once returns a script that gives the next Produce request a fate.
+func once(fate sim.Fate) sim.Script {
+	var done atomic.Bool
+	return func(req sim.Request) sim.Fate {
+		if req.API != sim.Produce || done.Swap(true) {
+			return sim.Fate{}
+		}
+		return fate
+	}
+}
+
+// emptyRefused deletes the refused records of a journal, and returns their number.
+func (r *rig) emptyRefused(dir string) int64 {
+	dir = filepath.Join(dir, stored.RefusedDir)
+	refused, err := stored.Open(dir, stored.Options{})
+	if err != nil {
+		r.Fatal(err)
+	}
+	if err := errors.Join(refused.Close(), os.RemoveAll(dir)); err != nil {
+		r.Fatal(err)
+	}
+	return refused.Count(0)
+}
+
+func TestJournal_DoesNotLogThatTheProducerIsClosedWhenATopicIsRecreated(t *testing.T) {
+	var log logged
+	inBubble(t, 1, omnibus.Config{Journal: journal.Dir(t.TempDir()), Logger: log.logger()}, func(r *rig) {
+		r.send(record("gone with the topic"))
+		r.cluster.Model(func(now time.Time, m *model.Cluster) { m.DeleteTopic(now, "t") })
+		r.cluster.AddTopic("t", 1, sim.TopicOptions{})
+		d := r.enqueue(record("waits"))
+		time.Sleep(time.Minute)
+		if text := log.String(); strings.Contains(text, "producer is closed") || !strings.Contains(text, "Again") {
+			r.Error(text)
+		}
+		r.producer.Close()
+		if _, err := d.Wait(r.Context()); !errors.Is(err, omnibus.ErrKept) || !strings.Contains(err.Error(), `"t" will be sent later`) {
+			r.Error(err)
 		}
 	})
 }
