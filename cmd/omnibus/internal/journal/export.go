@@ -23,9 +23,9 @@ func newCmdExport(f *cli.Factory) *cobra.Command {
 		Long: `Print the records of a journal that wait for Kafka, a JSON line each, as dead-letter files have them: omnibus replay
 sends them.
 
-A producer notes once a second how far it has got. So once it has begun to send, each record is marked as in doubt: omnibus
-replay sends them only with --in-doubt, and some may then stand in their topics twice. What Kafka refused for good is in a
-journal of its own, in DIR/refused; those records have the reason as their error.
+A producer saves once a second how far each partition has got. So the waiting records of a partition to which it has sent are
+marked as in doubt: omnibus replay sends them only with --in-doubt, and some may then be in their topics twice. Rejected
+records are in a journal of their own, in DIR/refused; they have the reason as their error.
 
 Nothing is changed, and the producer may be running. Of a damaged journal everything is printed that can be read.
 
@@ -49,15 +49,17 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 	out := bufio.NewWriterSize(f.IO.Out, 64<<10)
 	letter := envelope.Failure{File: dir}
 	marks, _ := resume.ParseMarks(contents.Marks) // if the marks are invalid, no record counts as sent
+	states := newStates(&marks, contents.Marks == nil)
 	var line []byte
 	sent := uint64(0)
 	err = read(ctx, contents, func(position uint64, r *journal.Record) error {
-		if !all && over(&marks, position) {
+		state, _ := states.of(position, r)
+		if !all && state == resume.Finished {
 			sent++
 			return nil
 		}
 		letter.Line = position
-		fill(&letter, r, contents.Marks != nil)
+		fill(&letter, r, state)
 		line = append(envelope.AppendFailure(line[:0], &letter), '\n')
 		_, err := out.Write(line)
 		return err
@@ -68,35 +70,29 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 	return flushed(out, err)
 }
 
-// reasonHeader is the last header of a refused record. Its value is the reason.
-const reasonHeader = "omnibus.error"
-
-// fill converts a record of the journal to a letter. begun reports whether a producer has begun to send the journal.
-func fill(letter *envelope.Failure, r *journal.Record, begun bool) {
+// fill converts a record of the journal to a letter.
+func fill(letter *envelope.Failure, r *journal.Record, state resume.State) {
 	record := &letter.Record
 	record.Topic, record.Key, record.Value, record.Timestamp = r.Topic, r.Key, r.Value, time.UnixMilli(r.Timestamp)
 	record.Partition = omnibus.Partition{}
 	if r.Partition >= 0 {
 		record.Partition = omnibus.At(r.Partition)
 	}
-	letter.Error, letter.Class, letter.InDoubt = "it was in a journal, and not sent yet", "closed", false
-	if begun {
-		letter.Error, letter.Class, letter.InDoubt = "it was in a journal, and may have been sent", "in_doubt", true
-	}
-	reason, headers := refusal(r)
-	if reason != "" {
+	reason, headers := r.Reason()
+	switch {
+	case reason == movedInDoubt:
+		letter.Error, letter.Class, letter.InDoubt = reason, "in_doubt", true
+	case reason != "":
 		letter.Error, letter.Class, letter.InDoubt = reason, "other", false
+	case state == resume.Unsent:
+		letter.Error, letter.Class, letter.InDoubt = "it was in a journal, and not sent yet", "closed", false
+	case state == resume.Rejected:
+		letter.Error, letter.Class, letter.InDoubt = "it was in a journal, and was rejected", "other", false
+	default:
+		letter.Error, letter.Class, letter.InDoubt = "it was in a journal, and may have been sent", "in_doubt", true
 	}
 	record.Headers = record.Headers[:0]
 	for _, h := range headers {
 		record.Headers = append(record.Headers, omnibus.Header(h))
 	}
-}
-
-// refusal returns the reason why Kafka refused a record, or "", and the record's original headers.
-func refusal(r *journal.Record) (reason string, headers []journal.Header) {
-	if last := len(r.Headers) - 1; last >= 0 && r.Headers[last].Key == reasonHeader {
-		return string(r.Headers[last].Value), r.Headers[:last]
-	}
-	return "", r.Headers
 }

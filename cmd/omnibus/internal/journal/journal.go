@@ -1,8 +1,8 @@
-// Package journal implements the command `omnibus journal`. It shows the contents of a producer's journal, or exports them
-// as a dead-letter file.
+// Package journal implements the command `omnibus journal`. It shows the contents of a producer's journal, exports them as a
+// dead-letter file, moves waiting records to the refused ones, and deletes those.
 //
-// It only reads, even while the producer is running. It continues after damaged parts. Readable records go to standard
-// output, and errors go to standard error with exit code 4.
+// show and export only read, even while the producer is running. They continue after damaged parts. Readable records go to
+// standard output, and errors go to standard error with exit code 4. The other subcommands take the journal's lock.
 package journal
 
 import (
@@ -22,7 +22,8 @@ const exitHelp = "Exit codes: 0 done, 1 wrong usage, 3 not done, 4 some of the j
 
 // NewCmdJournal returns the command with its subcommands.
 func NewCmdJournal(f *cli.Factory) *cobra.Command {
-	return cli.Group("journal", "Look into a producer's journal, and get the records out", newCmdShow(f), newCmdExport(f))
+	return cli.Group("journal", "Look into a producer's journal, and get the records out",
+		newCmdShow(f), newCmdExport(f), newCmdRefuse(f), newCmdEmptyRefused(f))
 }
 
 // read calls visit for each record of the journal. The error carries the exit code.
@@ -39,9 +40,31 @@ func read(ctx context.Context, contents *journal.Contents, visit func(uint64, *j
 	return cli.Failure(ctx, err)
 }
 
-// over reports whether a record was sent or refused for good, according to its producer's marks.
-func over(marks *resume.Marks, position uint64) bool {
-	return position < marks.Done && !slices.Contains(marks.Missing, position)
+// states tells what a producer's marks say about each record.
+type states struct {
+	marks *resume.Marks
+	saved *resume.Saved
+	// unknown is set if the marks do not tell what was sent.
+	unknown bool
+}
+
+// newStates returns the states according to marks. They are unknown if the marks are missing or not a producer's.
+func newStates(marks *resume.Marks, missing bool) *states {
+	return &states{marks: marks, saved: resume.NewSaved(marks), unknown: missing || marks.Done == 0}
+}
+
+// of returns the state of a record, and its partition or -1.
+func (s *states) of(position uint64, r *journal.Record) (state resume.State, partition int32) {
+	state, partition = s.saved.State(r.Topic, r.Partition, r.Key, position)
+	switch _, skipped := slices.BinarySearch(s.marks.Missing, position); {
+	case skipped:
+		return resume.MaybeSent, partition
+	case position < s.marks.Done && state != resume.Rejected:
+		return resume.Finished, partition
+	case s.unknown && state == resume.Unsent:
+		return resume.MaybeSent, partition
+	}
+	return state, partition
 }
 
 // flushed flushes the output. It returns err, or the error of writing the output. A closed output is not an error.

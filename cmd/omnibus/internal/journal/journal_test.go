@@ -60,7 +60,8 @@ func TestShowTellsWhatIsInAJournalThatIsInUse(t *testing.T) {
 	}
 	got = clitest.Run(t, "journal", "show", dir, "-o", "json")
 	for _, want := range []string{
-		`"topics":[{"topic":"clicks","records":1,"bytes":2},{"topic":"orders","records":2,"bytes":4}]`, `"marks":{"sent":1}`,
+		`"topics":[{"topic":"clicks","records":1,"bytes":2,"waiting":null},{"topic":"orders","records":2,"bytes":4,"waiting":null}]`,
+		`"marks":{"sent":1}`,
 	} {
 		if !strings.Contains(got.Out, want) {
 			t.Errorf("%s is missing in %s", want, got.Out)
@@ -152,6 +153,7 @@ func TestWhatWasSentIsNotExported(t *testing.T) {
 	}
 }
 
+// Without marks, any record may have been sent, unless it has a reason for its rejection.
 func TestOnlyWhatMayHaveBeenSentIsInDoubt(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "refused")
 	log, err := journal.Open(dir, journal.Options{})
@@ -169,7 +171,7 @@ func TestOnlyWhatMayHaveBeenSentIsInDoubt(t *testing.T) {
 	}
 	got := clitest.Run(t, "journal", "export", dir)
 	lines := strings.Split(got.Out, "\n")
-	if got.Code != cli.ExitOK || len(lines) != 3 || !strings.Contains(lines[0], `"in_doubt":false`) ||
+	if got.Code != cli.ExitOK || len(lines) != 3 || !strings.Contains(lines[0], `"in_doubt":true`) ||
 		!strings.Contains(lines[1], `"headers":[{"key":"h","value":null}],"topic":"b"`) ||
 		!strings.Contains(lines[1], `"error":"too large","class":"other","attempts":0,"in_doubt":false`) {
 		t.Errorf("%+v", got)

@@ -25,7 +25,7 @@ func newCmdShow(f *cli.Factory) *cobra.Command {
 		Use:   "show DIR",
 		Short: "Show what is in a journal",
 		Long: `Show what is in a journal: its files, how many records there are for each topic and how large they are, how
-old the oldest one is, and how many were sent.
+old the oldest one is, and how many were sent and how many wait, for each partition.
 
 Records stay for a while after they were sent. A producer notes once a second how far it has got: what it sent since then
 counts as waiting. Nothing is changed, and the producer may be running.
@@ -72,6 +72,34 @@ type topic struct {
 	Topic   string `json:"topic"`
 	Records uint64 `json:"records"`
 	Bytes   uint64 `json:"bytes"`
+	// Waiting is null if the marks do not show it. Partitions are those with waiting records.
+	Waiting    *uint64     `json:"waiting"`
+	Partitions []partition `json:"partitions,omitempty"`
+
+	waiting map[int32]*partition
+}
+
+type partition struct {
+	Partition int32  `json:"partition"` // -1 for records whose partition is not chosen yet
+	Waiting   uint64 `json:"waiting"`
+	First     uint64 `json:"first"` // position of the oldest waiting record
+}
+
+// wait counts a waiting record.
+func (t *topic) wait(number int32, position uint64) {
+	if t.waiting[number] == nil {
+		t.waiting[number] = &partition{Partition: number, First: position}
+	}
+	t.waiting[number].Waiting++
+}
+
+// sum fills Waiting and Partitions.
+func (t *topic) sum() {
+	t.Waiting = new(uint64)
+	for _, number := range slices.Sorted(maps.Keys(t.waiting)) {
+		t.Partitions = append(t.Partitions, *t.waiting[number])
+		*t.Waiting += t.waiting[number].Waiting
+	}
 }
 
 // show prints the journal's summary.
@@ -84,11 +112,15 @@ func show(ctx context.Context, f *cli.Factory, dir string, output cli.Output) er
 	topics := make(map[string]*topic)
 	marks, marksErr := resume.ParseMarks(contents.Marks)
 	known := marksErr == nil && len(contents.Damage) == 0 && (marks.Done > 0 || contents.Marks == nil)
+	states := newStates(&marks, contents.Marks == nil)
 	var sent uint64
 	err = read(ctx, contents, func(position uint64, r *journal.Record) error {
 		s.add(topics, r)
-		if reason, _ := refusal(r); reason != "" || over(&marks, position) {
+		state, number := states.of(position, r)
+		if reason, _ := r.Reason(); reason != "" || state == resume.Finished {
 			sent++
+		} else {
+			topics[r.Topic].wait(number, position)
 		}
 		return nil
 	})
@@ -97,6 +129,9 @@ func show(ctx context.Context, f *cli.Factory, dir string, output cli.Output) er
 	}
 	if known {
 		s.Sent, s.Waiting, s.noted = new(sent), new(s.Records-sent), marks.At
+		for _, t := range topics {
+			t.sum()
+		}
 	}
 	s.Topics = slices.SortedFunc(maps.Values(topics), func(a, b *topic) int { return cmp.Compare(a.Topic, b.Topic) })
 	for _, file := range contents.Segments {
@@ -118,7 +153,7 @@ func show(ctx context.Context, f *cli.Factory, dir string, output cli.Output) er
 func (s *summary) add(topics map[string]*topic, r *journal.Record) {
 	t := topics[r.Topic]
 	if t == nil {
-		t = &topic{Topic: r.Topic}
+		t = &topic{Topic: r.Topic, waiting: make(map[int32]*partition)}
 		topics[r.Topic] = t
 	}
 	bytes := uint64(len(r.Key) + len(r.Value))
@@ -155,10 +190,27 @@ func (s *summary) print(out io.Writer) {
 	fmt.Fprintln(out, s.progress())
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	if len(s.Topics) > 0 {
-		fmt.Fprintln(table, "  TOPIC\tRECORDS\tBYTES")
+		fmt.Fprintln(table, "  TOPIC\tRECORDS\tBYTES\tWAITING")
 	}
 	for _, t := range s.Topics {
-		fmt.Fprintf(table, "  %s\t%s\t%s\n", t.Topic, cli.Count(t.Records), cli.Count(t.Bytes))
+		waiting := "unknown"
+		if t.Waiting != nil {
+			waiting = cli.Count(*t.Waiting)
+		}
+		fmt.Fprintf(table, "  %s\t%s\t%s\t%s\n", t.Topic, cli.Count(t.Records), cli.Count(t.Bytes), waiting)
+	}
+	table.Flush()
+	if s.Waiting != nil && *s.Waiting > 0 {
+		fmt.Fprintln(table, "  TOPIC\tPARTITION\tWAITING\tFROM POSITION")
+	}
+	for _, t := range s.Topics {
+		for _, p := range t.Partitions {
+			number := "not chosen"
+			if p.Partition >= 0 {
+				number = fmt.Sprint(p.Partition)
+			}
+			fmt.Fprintf(table, "  %s\t%s\t%s\t%d\n", t.Topic, number, cli.Count(p.Waiting), p.First)
+		}
 	}
 	table.Flush()
 	fmt.Fprintln(table, "  FILE\tPOSITIONS\tBYTES")
