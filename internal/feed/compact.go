@@ -7,17 +7,24 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
-// compactEvery is the longest pause between two compactions. Records also get their outcomes while no mark changes: those that an
-// earlier process has finished.
-const compactEvery = time.Second
+// compactPause is how long Compact waits for a save of the marks, before it looks without one. Records also get their outcomes while
+// no mark changes: those that an earlier process has finished. It is longer than the interval of saves, because old marks leave
+// more records to copy.
+const compactPause = 1500 * time.Millisecond
 
 // Compact frees the space of a journal's finished records that lie between and after waiting ones, until the feed has ended. It
 // does so after each save of the marks, on its own goroutine, because new sequences wait for these saves.
 func (f *Feed) Compact(log *journal.Log) {
-	ticker := time.NewTicker(compactEvery)
-	defer ticker.Stop()
+	var view savedMarks
+	parse := func(text []byte) (journal.Saved, error) {
+		marks, err := resume.ParseMarks(text)
+		view.marks, view.saved = marks, resume.NewSaved(&marks)
+		view.follow(f.sent.Load(), log) // the segments were chosen by outcomes that may be those of a later session
+		return &view, err
+	}
 	for {
-		freed, err := log.Compact(finishedIn)
+		view.follow(f.sent.Load(), log)
+		freed, err := log.Compact(parse)
 		if err != nil {
 			f.Logger.Warn("the journal cannot free the space of records that were sent, and tries again", "err", err)
 		}
@@ -26,19 +33,36 @@ func (f *Feed) Compact(log *journal.Log) {
 		}
 		select {
 		case <-f.Room():
-		case <-ticker.C:
+		case <-time.After(compactPause):
 		case <-f.ended:
 			return
 		}
 	}
 }
 
-// finishedIn returns the records that saved marks count as finished.
-func finishedIn(text []byte) (journal.Finished, error) {
-	marks, err := resume.ParseMarks(text)
-	saved := resume.NewSaved(&marks)
-	return func(position uint64, r *journal.Record) bool {
-		state, _ := saved.State(r.Topic, r.Partition, r.Key, position)
-		return state == resume.Finished
-	}, err
+// savedMarks implements journal.Saved.
+type savedMarks struct {
+	marks resume.Marks
+	saved *resume.Saved
+	// The records from position from on have got their outcomes only in the session of progress.
+	progress *progress
+	from     uint64
+}
+
+// follow notes the progress of the current session.
+func (s *savedMarks) follow(current *progress, log *journal.Log) {
+	if s.progress != current {
+		s.progress, s.from = current, log.Next()
+	}
+}
+
+// Finished implements journal.Saved.
+func (s *savedMarks) Finished(position uint64, r *journal.Record) bool {
+	state, _ := s.saved.State(r.Topic, r.Partition, r.Key, position)
+	return state == resume.Finished
+}
+
+// AllFinished implements journal.Saved. It spares reading the segments that pass a waiting record, a sixth of their CPU time.
+func (s *savedMarks) AllFinished(first, last uint64) bool {
+	return first >= s.from && s.progress.finished(&s.marks, first, last)
 }

@@ -124,9 +124,26 @@ func (p *progress) begin(marks *resume.Marks) uint64 {
 	return begin
 }
 
+// finished reports whether the marks count all records as finished that were passed on, at the positions from first to last.
+func (p *progress) finished(marks *resume.Marks, first, last uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for at, partition := range p.mu.partitions {
+		m := marks.Topics[at.Topic].Of[at.Partition]
+		if m.From <= last && partition.newest() >= first && partition.needs(&m) ||
+			slices.ContainsFunc(m.Refused, func(position uint64) bool { return first <= position && position <= last }) {
+			return false
+		}
+	}
+	return true
+}
+
+// newest returns the position of the last record that was passed on. Its acknowledgement may come before last is set.
+func (p *partitionState) newest() uint64 { return max(p.last.Load(), p.acked.Load()) }
+
 // needs reports whether records were passed on that a mark does not count as finished. A rejected record does not move the mark, so
 // the mark stays before it if it is the partition's last one.
 func (p *partitionState) needs(m *resume.Mark) bool {
-	last := p.last.Load()
+	last := p.newest()
 	return last >= m.From && (p.open.Load() > 0 || p.acked.Load() >= m.From || !slices.Contains(m.Kept, last))
 }

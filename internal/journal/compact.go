@@ -22,8 +22,14 @@ const (
 	examinePauseMax = 16 * time.Second
 )
 
-// Finished reports whether saved marks count the record at a position as finished.
-type Finished func(position uint64, r *Record) bool
+// Saved is what saved marks say about records.
+type Saved interface {
+	// Finished reports whether the marks count the record at a position as finished.
+	Finished(position uint64, r *Record) bool
+	// AllFinished reports whether they count all records from first to last as finished, each of which has an outcome. It
+	// may return false if that is not known without the records.
+	AllFinished(first, last uint64) bool
+}
 
 // compactor is the state of Compact. Who holds Log.compacting owns it, and the field watch of the segments.
 type compactor struct {
@@ -41,25 +47,36 @@ type watch struct {
 }
 
 // Compact drops records that are in the Tally and that the saved marks count as finished, from segments that other records keep
-// Save from removing. It is called about once a second, and calls saved only if it has to read a segment. It reports whether it
+// Save from removing. It is called about once a second, and calls parse only if there may be such records. It reports whether it
 // made room.
-func (l *Log) Compact(saved func(marks []byte) (Finished, error)) (freed bool, err error) {
+func (l *Log) Compact(parse func(marks []byte) (Saved, error)) (freed bool, err error) {
 	l.compacting <- struct{}{}
 	defer func() { <-l.compacting }()
-	var finished Finished
-	for _, s := range l.due() {
-		if finished == nil {
-			if finished, err = saved(l.Marks()); err != nil {
-				return false, err
-			}
+	due, proven := l.due()
+	if len(due) == 0 {
+		return false, nil
+	}
+	saved, err := parse(l.Marks())
+	if err != nil {
+		return false, err
+	}
+	drop := func(position uint64, r *Record) bool {
+		return (position < proven || l.tally.Has(position)) && saved.Finished(position, r)
+	}
+	for _, c := range due {
+		var done bool
+		var failure error
+		switch s := c.segment; {
+		case c.settled && !s.compacted && (s.last < s.first || saved.AllFinished(s.first, s.last)):
+			done, failure = l.keep(l.Reader(0), remainder{of: s})
+		case c.resting:
+			done, failure = l.compact(s, false, drop)
+		default:
+			continue
 		}
-		proven := l.proven()
-		done, failure := l.compact(s, false, func(position uint64, r *Record) bool {
-			return (position < proven || l.tally.Has(position)) && finished(position, r)
-		})
 		if freed, err = freed || done, cmp.Or(err, failure); !done {
-			s.watch.pause = min(max(2*s.watch.pause, stalledAfter/2), examinePauseMax)
-			s.watch.again = time.Now().Add(s.watch.pause)
+			c.watch.pause = min(max(2*c.watch.pause, stalledAfter/2), examinePauseMax)
+			c.watch.again = time.Now().Add(c.watch.pause)
 		}
 	}
 	if errors.Is(err, ErrClosed) {
@@ -70,7 +87,7 @@ func (l *Log) Compact(saved func(marks []byte) (Finished, error)) (freed bool, e
 
 // Drop drops the records of earlier processes for which drop returns true, whatever their outcome. The saved marks must not need
 // them.
-func (l *Log) Drop(drop Finished) error {
+func (l *Log) Drop(drop func(position uint64, r *Record) bool) error {
 	l.compacting <- struct{}{}
 	defer func() { <-l.compacting }()
 	l.mu.Lock()
@@ -87,14 +104,21 @@ func (l *Log) Drop(drop Finished) error {
 	return nil
 }
 
-func (l *Log) proven() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.proven
+// candidate is a segment that may have records to drop.
+type candidate struct {
+	*segment
+	settled bool // all of its records have an outcome
+	// resting is set if it is worth reading. A segment whose records are being sent would be rewritten again and again.
+	resting bool
 }
 
-// due returns the segments that are worth reading. If only the newest one has room to gain, it has the writer begin another.
-func (l *Log) due() (due []*segment) {
+// fewOf is the share of a segment's records, as a divisor, below which those without an outcome are taken to wait for long if later
+// records have one.
+const fewOf = 32
+
+// due returns the candidates, and the position before which the Tally need not be asked. If the log is full and the newest segment
+// has room to gain, it has the writer begin another.
+func (l *Log) due() (due []candidate, proven uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now, c, segments := time.Now(), &l.compactor, l.mu.segments
@@ -102,7 +126,7 @@ func (l *Log) due() (due []*segment) {
 		c.oldest, c.since = segments[0].first, now
 	}
 	if l.mu.closing || now.Sub(c.since) < compactAfter {
-		return nil
+		return nil, 0
 	}
 	overtaken := l.settledInLocked(segments[len(segments)-1]) > 0
 	if overtaken && (l.mu.full || NoRoom(l.mu.trouble)) {
@@ -115,15 +139,16 @@ func (l *Log) due() (due []*segment) {
 		if settled != w.settled {
 			w.settled, w.since = settled, now
 		}
-		// A segment whose records are being sent would be rewritten again and again.
-		resting := settled == s.count(0) || overtaken && !s.compacted || now.Sub(w.since) >= stalledAfter
-		if empty := s.last < s.first && !s.compacted; (empty || resting && settled > w.finished) && !now.Before(w.again) {
-			due = append(due, s)
+		records := s.count(0)
+		few := settled < records && (records-settled)*fewOf <= records
+		c := candidate{s, settled == records, overtaken && few && !s.compacted || now.Sub(w.since) >= stalledAfter}
+		if (settled > w.finished && (c.settled || c.resting) || records == 0 && !s.compacted) && !now.Before(w.again) {
+			due = append(due, c)
 		}
 		overtaken = overtaken || settled > 0
 	}
 	slices.Reverse(due)
-	return due
+	return due, l.mu.proven
 }
 
 // settledInLocked returns the number of a segment's records that have an outcome.
@@ -133,7 +158,7 @@ func (l *Log) settledInLocked(s *segment) uint64 {
 
 // compact replaces a segment by one without the records to drop. Unless always is set, it does so only if that frees a quarter of
 // the segment.
-func (l *Log) compact(s *segment, always bool, drop Finished) (done bool, err error) {
+func (l *Log) compact(s *segment, always bool, drop func(uint64, *Record) bool) (done bool, err error) {
 	r := l.Reader(0)
 	defer r.Seek(0) // releases its block
 	rest, dropped, err := r.remainder(s, drop)
@@ -144,6 +169,11 @@ func (l *Log) compact(s *segment, always bool, drop Finished) (done bool, err er
 		s.watch.finished = dropped
 		return false, nil
 	}
+	return l.keep(r, rest)
+}
+
+// keep replaces a segment by its remainder. It reads only compacted segments before it if the remainder is empty.
+func (l *Log) keep(r *Reader, rest remainder) (done bool, err error) {
 	parts := l.joined(rest)
 	err = l.replace(r, parts)
 	if NoRoom(err) {
@@ -166,7 +196,7 @@ type remainder struct {
 }
 
 // remainder reads a segment, and returns its records that are not to be dropped and the number of the others.
-func (r *Reader) remainder(s *segment, drop Finished) (rest remainder, dropped uint64, err error) {
+func (r *Reader) remainder(s *segment, drop func(uint64, *Record) bool) (rest remainder, dropped uint64, err error) {
 	rest.of = s
 	var encoded []byte
 	err = r.each(slices.Collect(s.held(0)), func(position uint64, record *Record) error {

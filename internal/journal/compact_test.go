@@ -18,8 +18,14 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
 )
 
-// allFinished are marks that count every record as finished, so that the Tally decides.
-func allFinished([]byte) (Finished, error) { return func(uint64, *Record) bool { return true }, nil }
+// except are marks that count all records as finished, except one.
+type except uint64
+
+func (e except) Finished(position uint64, _ *Record) bool { return position != uint64(e) }
+func (e except) AllFinished(first, last uint64) bool      { return uint64(e) < first || uint64(e) > last }
+
+// allFinished returns marks with which the Tally decides.
+func allFinished([]byte) (Saved, error) { return except(0), nil }
 
 // pass stores records whose value is their position, and notes an outcome for those that do not wait.
 func pass(t *testing.T, l *Log, records int, waits func(position uint64) bool) (waiting []uint64) {
@@ -37,7 +43,7 @@ func pass(t *testing.T, l *Log, records int, waits func(position uint64) bool) (
 }
 
 // compactAll saves marks and compacts for long enough.
-func compactAll(t *testing.T, l *Log, before uint64, saved func([]byte) (Finished, error)) {
+func compactAll(t *testing.T, l *Log, before uint64, saved func([]byte) (Saved, error)) {
 	t.Helper()
 	if err := l.Save([]byte(`{"sent":1}`), before); err != nil {
 		t.Fatal(err)
@@ -113,9 +119,7 @@ func TestCompact_DropsOnlyWhatBothMarksAndTallyHave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := mustOpen(t, "journal", simulated(1))
 		pass(t, l, 200, func(position uint64) bool { return position == 5 })
-		compactAll(t, l, 1, func([]byte) (Finished, error) {
-			return func(position uint64, _ *Record) bool { return position != 70 }, nil
-		})
+		compactAll(t, l, 1, func([]byte) (Saved, error) { return except(70), nil })
 		if got := positionsIn(t, l); got[0] != 5 || got[1] != 70 || got[2] < 150 {
 			t.Errorf("the log has %d", got)
 		}
