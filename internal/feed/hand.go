@@ -32,6 +32,9 @@ func (r *reading) hand(
 	case resume.Keep:
 		return true, r.Owner.Refuse(stored, partition, position, InQueue, errRefusedBefore)
 	case resume.Skip:
+		if position < t.left.From(partition) { // it may just have moved the mark, which is not saved yet
+			p.acked.Store(max(p.acked.Load(), position))
+		}
 		r.settled(position)
 		r.Owner.Found(stored, partition, position)
 		return true, nil
