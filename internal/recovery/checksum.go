@@ -10,6 +10,8 @@ import (
 const (
 	// ChecksumsMax bounds Question.Checksums. It is more than a producer sends to a partition between two checkpoints.
 	ChecksumsMax = 1 << 24
+	// HeaderBits are the bits of a Checksum that depend on the record's headers.
+	HeaderBits = 1<<32 - 1
 	// contentBytesMax bounds the decompressed size of a batch. No producer makes larger ones.
 	contentBytesMax = 1 << 30
 )
@@ -19,7 +21,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // Checksum returns the checksum of a record, which is never 0. headers are encoded by recordbatch.AppendHeader. The timestamp is
 // left out, because a file's lines get a new one in each run and brokers may replace it.
 func Checksum(key, value, headers []byte) uint64 {
-	sum := uint64(crc32.Checksum(value, castagnoli))<<32 | uint64(crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, headers))
+	ofKey := crc32.Checksum(key, castagnoli)
+	sum := uint64(crc32.Update(ofKey+uint32(len(key)), castagnoli, value))<<32 | uint64(crc32.Update(ofKey, castagnoli, headers))
 	if value == nil {
 		sum = ^sum
 	}

@@ -11,6 +11,8 @@ type Record struct {
 	Position   uint64
 	Key, Value []byte
 	Headers    []byte // encoded by recordbatch.AppendHeader
+	// AnyHeaders is set if an earlier process gave the record other headers.
+	AnyHeaders bool
 	// New is set if no earlier process can have sent this record or a later one of its partition.
 	New bool
 }
@@ -77,7 +79,7 @@ func (c *partitionCursor) advance(r *Record, vanished int) (Action, error) {
 		return Renew, nil
 	}
 	if len(c.logged) > 0 {
-		at, err := find(c.logged, recovery.Checksum(r.Key, r.Value, r.Headers), vanished)
+		at, err := find(c.logged, r, vanished)
 		if err != nil {
 			return Stop, err
 		}
@@ -96,11 +98,15 @@ func (c *partitionCursor) advance(r *Record, vanished int) (Action, error) {
 
 // find returns the index of a record among the log's, or their number if it comes after all of them. The record can be preceded
 // by as many of them as have vanished from the source.
-func find(logged []uint64, checksum uint64, vanished int) (int, error) {
+func find(logged []uint64, r *Record, vanished int) (int, error) {
+	checksum := recovery.Checksum(r.Key, r.Value, r.Headers)
+	equal := func(sum uint64) bool {
+		return sum == checksum || r.AnyHeaders && sum != 0 && (sum^checksum)&^recovery.HeaderBits == 0
+	}
 	places := logged[:min(vanished, len(logged)-1)+1]
-	at := slices.Index(places, checksum)
+	at := slices.IndexFunc(places, equal)
 	switch {
-	case at >= 0 && slices.Contains(places[at+1:], checksum):
+	case at >= 0 && slices.ContainsFunc(places[at+1:], equal):
 		return 0, errAmbiguous
 	case at >= 0:
 		return at, nil

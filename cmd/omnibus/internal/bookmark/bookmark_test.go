@@ -127,7 +127,6 @@ func TestAnInputThatIsAnotherIsRefused(t *testing.T) {
 		"another topic":          {begun: "a\n", now: "a\n", change: func(w *Work) { w.Topic = "u" }, want: "to topic t, not u"},
 		"another key":            {begun: "a\n", now: "a\n", change: func(w *Work) { w.Options = map[string]string{"--key": ".name"} }, want: `--key was ".id"`},
 		"no key":                 {begun: "a\n", now: "a\n", change: func(w *Work) { w.Options = nil }, want: `--key was ".id"`},
-		"now in a header":        {begun: "a\n", now: "a\n", header: "[at=now]"},
 		"another header":         {begun: "a\n", now: "a\n", header: "[at=.now]", want: "--header was"},
 	} {
 		t.Run(name, func(t *testing.T) {

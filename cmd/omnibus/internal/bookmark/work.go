@@ -3,7 +3,6 @@ package bookmark
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/resume"
@@ -67,7 +66,7 @@ func (f *File) compare() error {
 		before, now := s.Options[name], f.work.Options[name]
 		switch {
 		case before == now || name == partitionerClass || name == RequestSize && !s.Settled:
-		case name == RequestSize, name == "--header" && callsNow.MatchString(before):
+		case name == RequestSize:
 			s.Options[name] = now
 		default:
 			return fmt.Errorf("%s was %q when this began, and is %q", name, before, now)
@@ -75,9 +74,6 @@ func (f *File) compare() error {
 	}
 	return nil
 }
-
-// callsNow matches an expression that earlier versions accepted with --resume. It must be changed to continue.
-var callsNow = regexp.MustCompile(`[^.\w$]now\b`)
 
 func union(a, b map[string]string) map[string]string {
 	all := make(map[string]string)

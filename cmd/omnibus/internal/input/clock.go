@@ -1,24 +1,29 @@
 package input
 
 import (
+	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/itchyny/gojq"
-
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
-// CheckRepeatable returns an error if a line would get another key or other headers each time that it is read.
+// CheckRepeatable returns an error if a line would get another key, and so another partition, each time that it is read.
 func (o *Options) CheckRepeatable() error {
-	const text = "%s is %q, and now is another time in each run, so that --resume could not recognize the records that were sent: %s"
-	var m cli.Mistakes
-	m.If(usesClock(o.KeyPath), text, "--key", o.KeyPath, "make the key from the line alone")
-	for _, header := range o.HeaderPaths {
-		name, expression, _ := strings.Cut(header, "=")
-		m.If(usesClock(expression), text, "--header "+name, expression, "leave it out; each record's timestamp is the time of sending")
+	if usesClock(o.KeyPath) {
+		return fmt.Errorf("--key is %q, and now is another time in each run, so that --resume could not recognize the records that were sent: "+
+			"make the key from the line alone", o.KeyPath)
 	}
-	return m.Err()
+	return nil
+}
+
+// HeadersVary reports whether a line gets other headers each time that it is read.
+func (o *Options) HeadersVary() bool {
+	return slices.ContainsFunc(o.HeaderPaths, func(header string) bool {
+		_, expression, _ := strings.Cut(header, "=")
+		return usesClock(expression)
+	})
 }
 
 // usesClock reports whether a jq expression calls now, which is the only function whose result changes between runs.

@@ -405,12 +405,11 @@ func TestResume_KeepsFixedHeadersAfterAKill(t *testing.T) {
 	}})
 }
 
-func TestResume_RejectsNowInKeysAndHeaders(t *testing.T) {
+func TestResume_RejectsNowInKeys(t *testing.T) {
 	t.Parallel()
 	runLogs(t, map[string]func(l *logs){"now": func(l *logs) {
 		l.write("a.log", `{"now":1}`+"\n", `{"now":1}`)
 		l.send("a.log --key now|todate", cli.ExitUsage, "--key", "another time in each run")
-		l.send(`a.log --header at="\(now)"`, cli.ExitUsage, "--header at", "another time in each run")
 		l.send(`a.log --key .now --header at="now" --timestamp now*1000|floor`, 0)
 	}})
 }

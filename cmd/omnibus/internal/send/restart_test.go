@@ -118,3 +118,21 @@ func TestRemovedRecordsAreADoubtOnlyAfterAKill(t *testing.T) {
 	}
 	expect(t, onCluster(t, c, nil, line+" --on-doubt again"), 0, "1 0 1 0 0")
 }
+
+func TestLinesAreRecognizedAlthoughAHeaderHasTheTime(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("drinks", 1))
+	path := filepath.Join(t.TempDir(), "in.ndjson")
+	line := "produce drinks " + path + " --resume --header at=now"
+	appended(t, path, "{\"id\":1}\n")
+	expect(t, onCluster(t, c, nil, line), 0, "1 0 1 0 0")
+	text, err := os.ReadFile(path + ".omnibus")
+	if err != nil {
+		t.Fatal(err)
+	}
+	early := strings.Replace(asIfKilled(string(text)), `"next":1,"from":2`, `"next":0,"from":1`, 1)
+	if err := os.WriteFile(path+".omnibus", []byte(early), 0o600); err != nil || !strings.Contains(early, `"next":0`) {
+		t.Fatalf("%s: %v", early, err)
+	}
+	expect(t, onCluster(t, c, nil, line), 0, "0 0 0 0 0")
+}

@@ -40,7 +40,9 @@ type resumption struct {
 	appended bool
 	// stamped is set if records have had timestamps of their own.
 	stamped atomic.Bool
-	headers []byte // memory for the encoded headers of one record
+	// headersVary is set if a line gets other headers in each run.
+	headersVary bool
+	headers     []byte // memory for the encoded headers of one record
 	// requestSize is the configured max.request.size if the run must keep an earlier value, else 0.
 	requestSize int
 	// finished reports whether nothing was left to send when the run began. It is saved here because input read later would
@@ -93,7 +95,7 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 	}
 	r := &resumption{
 		File: mark, ledger: resume.NewLedger(mark.Marks(), j.save), finished: mark.Finished(), complete: mark.Complete(),
-		rule: partitioner.Stored{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64),
+		rule: partitioner.Stored{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64), headersVary: j.Input.HeadersVary(),
 	}
 	r.ledger.StopAt(j.stopsAt)
 	j.resumption = r

@@ -49,7 +49,7 @@ func (j *job) finished(ctx context.Context, partition int32, record *omnibus.Rec
 		for _, h := range record.Headers {
 			r.headers = recordbatch.AppendHeader(r.headers, h.Key, h.Value)
 		}
-		line.Headers = r.headers
+		line.Headers, line.AnyHeaders = r.headers, r.headersVary
 	}
 	for !r.stopped() {
 		action, err := r.left.Advance(partition, &line)
