@@ -57,7 +57,8 @@ func (f *Follower) open(at found) (*reader, error) {
 			return nil, errMoved
 		}
 	}
-	r := &reader{Follower: f, identity: identity{info: info, sum: new(Sum), target: target, born: bornOpen(file), since: info.ModTime(), archive: new(archive)}, file: file, plain: !compressed(at.name)}
+	r := &reader{Follower: f, file: file, plain: !compressed(at.name)}
+	r.identity = identity{info: info, sum: new(Sum), target: target, born: bornOpen(file), since: info.ModTime(), archive: new(archive)}
 	r.search = copySearch{active: at.name == f.Path, known: &identity{since: r.since}}
 	r.unpacked = textOf(file, at.name)
 	if at.part != nil {

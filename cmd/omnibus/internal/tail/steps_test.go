@@ -186,6 +186,9 @@ func TestFollow_InterruptedAtEachStepOfARotation(t *testing.T) {
 			t.Run(fmt.Sprint(kind, "/", seed), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s := &stepper{folder: newFolder(t), dice: rand.New(rand.NewPCG(seed, 3)), kind: kind, header: []string{"", "id\n"}[seed%2]}
+					if born(s.path).IsZero() {
+						t.Skip("without creation times, reused inode numbers and copied folders are not recognized")
+					}
 					s.must(os.MkdirAll(filepath.Dir(s.name(1)), 0o700))
 					s.live(rand.New(rand.NewPCG(seed, 5)))
 				})

@@ -3,6 +3,7 @@
 //	renamed            app.log → app.log.1     read to its end, then the new app.log
 //	copied and cut     app.log ⇒ app.log.1     the copy is read to its end, then app.log from its beginning
 //	copied             app.log ⇒ app.log.1     the copy is recognized by its text, and not read
+//	renamed and copied app.log.tmp ⇒ app.log.1 the next file waits until the copy is complete
 //	moved              app.log → old/app.log.1 found in folders within that of the log, or in Config.Olddir
 //	while not running  … app.log.2.gz          found by the checksum of the text read; then all files after it, in order
 //	a link             app.log → app-22.log    all targets that it had since, in the order of their dates
@@ -15,8 +16,8 @@
 //     wrote are not text.
 //  3. Files are ordered by the number or time that a rotation adds to the name: app.log.2 before app.log.1, and
 //     app-2026-01-31.log before app-2026-02-01.log. If a logger counts in another way, the modification times show it,
-//     unless the checksums of the older files contradict them. A guess that leaves out a file is reported.
-//     A file with another name is read only if it is the renamed log or may be its copy. A guess is reported.
+//     unless the checksums of the older files contradict them. A file with another name is read only if it is the renamed
+//     log or may be its copy. A guess that may leave out text is reported.
 //  4. Targets that a link had while no process followed it are found by their dates, between those of the last file and the
 //     present target. They are read if their dates agree with their modification times. Otherwise they are reported to the
 //     user.
@@ -223,7 +224,8 @@ func (f *Follower) resume(parts []Part) error {
 		case err != nil:
 			return &GoneError{f.Path, part.Bytes, i, f.sealedSince(part), f.alike(part)}
 		case part.Done:
-			f.last = &identity{info: at.info, sum: &part.Sum, target: cmp.Or(at.target, f.linkTarget()), born: at.born, since: part.Since, order: part.Order, archive: new(archive)}
+			f.last = part.identity()
+			f.last.info, f.last.target, f.last.born = at.info, cmp.Or(at.target, f.linkTarget()), at.born
 		default:
 			at.part = part
 			f.next = append(f.next, at)
@@ -275,7 +277,8 @@ func (f *Follower) begin(lost *Part) error {
 	if lost == nil {
 		return nil
 	}
-	f.last = &identity{info: lostFile{since: lost.Since}, sum: &lost.Sum, target: f.absolute(lost.Led), since: lost.Since, order: lost.Order, archive: new(archive)}
+	f.last = lost.identity()
+	f.last.info, f.last.target = lostFile{since: lost.Since}, f.absolute(lost.Led)
 	next, ok := f.successor(*f.last)
 	for since := time.Now(); f.unsure != nil; next, ok = f.successor(*f.last) {
 		if err := f.Interrupted(); err != nil {
