@@ -110,12 +110,12 @@ func (l *lease) move(ctx context.Context, tx statements, query string, rows []po
 		return nil, err
 	}
 	if len(rows) > 1 || len(copied) == 0 {
-		skipped := false
-		check := l.sql(`select exists (select 1 from (` + query + `) selected where id not in (select id from {_refused} where id {listed}))`)
+		skipped := 0
+		check := l.sql(`select count(*) from (` + query + `) selected where id not in (select id from {_refused} where id {listed})`)
 		if err := tx.QueryRowContext(ctx, check, args...).Scan(&skipped); err != nil {
 			return nil, err
 		}
-		if skipped {
+		if skipped > 0 {
 			return nil, l.noEffect("insert", "_refused")
 		}
 	}

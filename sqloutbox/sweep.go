@@ -114,9 +114,9 @@ func (l *lease) deleteUnchanged(ctx context.Context, tx statements, rows []posit
 	for i, r := range rows {
 		sums[i] = int64(r.sum)
 	}
-	// "is true" keeps Postgres from joining by the checksums, for which it would read all rows.
-	return l.affected(ctx, tx, `delete from {rows} using unnest($1::bigint[], $2::bigint[]) wanted (wanted_id, wanted_sum)
-		where id {listed} and id = wanted_id and ({checksum} = wanted_sum) is true and {same}`, l.ids(rows), l.dialect.array(sums))
+	// "is true" keeps Postgres from planning a join, which takes quadratic time if its statistics say that the table is empty.
+	return l.affected(ctx, tx, `delete from {rows} where id {listed} and {same}
+		and ((id, {checksum}) in (select * from unnest($1::bigint[], $2::bigint[]))) is true`, l.ids(rows), l.dialect.array(sums))
 }
 
 // sweepDue reports whether there may be rows to remove.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // tenRows returns an outbox with ten rows of different keys.
@@ -93,6 +94,32 @@ func TestARowThatComesBackUnchangedDoesNotGetItsPositionBack(t *testing.T) {
 	execute(t, db, `update omnibus_outbox set partition = 0 where id = 1`)
 	if keys := readKeys(t, work(t, db)); slices.Index(keys, "1") != 9 {
 		t.Errorf("the keys are %v, want 1 as the last of 10", keys)
+	}
+}
+
+func TestARowIsNotDeletedIfItsUpdateCommitsWhileTheDeleteWaits(t *testing.T) {
+	t.Parallel()
+	db := tenRows(t)
+	q := work(t, db)
+	finish(t, q, 10)
+	tx, err := db.Begin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tx.Rollback()
+	if _, err := tx.Exec(`update omnibus_outbox set value = 'new' where id = 4`); err != nil {
+		t.Fatal(err)
+	}
+	swept := make(chan error, 1)
+	go func() { swept <- q.sweep(t.Context()) }()
+	testutil.Eventually(t, "the delete waits", func() (waits bool) {
+		return db.QueryRow(`select exists (select from pg_locks where not granted)`).Scan(&waits) == nil && waits
+	})
+	if err := errors.Join(tx.Commit(), <-swept); err != nil {
+		t.Fatal(err)
+	}
+	if keys := readKeys(t, work(t, db)); !slices.Equal(keys, []string{"4"}) {
+		t.Errorf("the keys %v are left, want 4", keys)
 	}
 }
 
