@@ -114,6 +114,18 @@ func TestRowsWhoseTopicIsCorrectedAreSent(t *testing.T) {
 	}
 }
 
+func TestAMissingTopicIsNoTroubleOnceNoRowWaitsForIt(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	r := &sqloutbox.Relay{Config: omnibus.Config{Brokers: kafkatest.Start(t).Brokers()}}
+	o.exec(insertNumbers("ordres", 1, 1))
+	defer o.run(r)()
+	o.awaitTrouble("ordres")
+	o.exec(`delete from omnibus_outbox`)
+	testutil.Eventually(t, "the trouble has ended", func() bool { return r.Stats().JournalTrouble == "" })
+}
+
 // No reader returns to the row, because the rows before it still wait.
 func TestOneCorrectedRowAmongManyThatWaitIsSent(t *testing.T) {
 	t.Parallel()

@@ -164,6 +164,7 @@ func (r *reading) readOn(ctx context.Context) (moved bool, err error) {
 func (r *reading) fallBehind(p *partitionState, position uint64) {
 	p.next = position
 	r.behind[p] = true
+	p.caughtUp.Store(false)
 	r.passed++
 }
 
@@ -220,6 +221,7 @@ func (r *reading) caughtUp() {
 	for p := range r.behind {
 		if !p.waits {
 			delete(r.behind, p)
+			p.caughtUp.Store(true)
 		}
 	}
 	if len(r.behind) == 0 {

@@ -43,6 +43,8 @@ type partitionState struct {
 	// missed is when a record first needed this partition although the topic did not have it.
 	missed time.Time
 	acked  atomic.Uint64 // position of the last record that is known to be in the log
+	// caughtUp is set when no record is left behind. If the topic is not ready then, its records were removed from the queue.
+	caughtUp atomic.Bool
 }
 
 // grow distributes new records over partitions that were added to their topics. Records that are already in the queue
@@ -86,6 +88,7 @@ func (r *reading) topic(ctx context.Context, name string) *topicState {
 
 // find determines which records of a topic were already sent, and retries until it succeeds.
 func (r *reading) find(ctx context.Context, name string, t *topicState) {
+	noted := false
 	for failures := 1; ; failures++ {
 		cursor, err := t.resumed.Recover(ctx)
 		if err == nil {
@@ -105,7 +108,14 @@ func (r *reading) find(ctx context.Context, name string, t *topicState) {
 			t.resumed.Again(doubt)
 			continue
 		}
-		r.noteWaiting(name, err, true)
+		if !t.all.caughtUp.Load() {
+			noted = true
+			r.noteWaiting(name, err, true)
+		} else if noted {
+			noted = false
+			r.trouble.Store(nil)
+			r.progress.setTopicErr(name, nil)
+		}
 		select {
 		case <-time.After(restartPause(failures)):
 		case <-ctx.Done():
