@@ -21,6 +21,8 @@
 #              the processes of journals, files, followed logs, tables and `transform` are killed; SEED names the plan, PLAN a
 #              file of one, RATE the records a second, SOURCES the kinds to kill, as in SOURCES=table,table,log; with ACKS=1 or
 #              IDEMPOTENCE=false what these allow must be found
+# make operators RUNS=200   journals, files, followed logs and outboxes, RUNS seeds of each from FROM on, while an operator copies,
+#              restores and edits them; on three real brokers, or with NODES=0 on omnibus serve
 # make release VERSION=v1.2.3   make test-all and make perf, then make dist
 # make dist VERSION=v1.2.3      programs, packages and images of the commit that is checked out, into dist/: see docs/release.md
 #
@@ -83,13 +85,15 @@ verdict = if [ -n "$$failed" ]; then echo "== failed:$$failed"; exit 1; fi
 FUZZTIME ?= 2m
 MINUTES ?= 5
 KILLS ?= 20
+RUNS ?= 20
+NODES ?= 3
 FROM ?= 1
 SEEDS ?= $(if $(filter-out 0,$(SECONDS)),0,100000)
 SECONDS ?= 0
 WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 
 .PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race seeds kafka-core perf \
-  fuzz bench bench-quick sim sim-mutants chaos release dist
+  fuzz bench bench-quick sim sim-mutants chaos operators release dist
 
 test:
 	@$(call steps,format quick quick-adapters quick-system round-trip)
@@ -185,6 +189,10 @@ chaos:
 	cd test && OMNIBUS_CHAOS_MINUTES=$(MINUTES) OMNIBUS_CHAOS_SEED=$(SEED) OMNIBUS_CHAOS_PLAN=$(abspath $(PLAN)) OMNIBUS_CHAOS_RATE=$(RATE) \
 	  OMNIBUS_CHAOS_ACKS=$(ACKS) OMNIBUS_CHAOS_IDEMPOTENCE=$(IDEMPOTENCE) OMNIBUS_CHAOS_SOURCES=$(SOURCES) \
 	  go test -count=1 -v -timeout $$(awk 'BEGIN { print int(1.5 * $(MINUTES)) + 20 }')m -run '^TestChaos$$' .
+
+operators:
+	cd test && OMNIBUS_TEST_OPERATORS=$(FROM)-$$(( $(FROM) + $(RUNS) - 1 )) OMNIBUS_TEST_NODES=$(NODES) \
+	  go test -timeout 0 -count=1 -parallel $(jobs) -v $(TESTFLAGS) ./operators
 
 release:
 	@grep -qF 'const Version = "$(VERSION:v%=%)"' producer.go || { echo "VERSION is '$(VERSION)': want v and the Version of producer.go"; exit 1; }
