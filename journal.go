@@ -193,6 +193,7 @@ func (j *journaled) fill(to *journal.Record, r *Record) (where string, err error
 	}
 	if to.Timestamp = time.Now().UnixMilli(); !r.Timestamp.IsZero() {
 		to.Timestamp = pipeline.Millis(r.Timestamp)
+		j.feed.TimestampGiven()
 	}
 	if to.Timestamp < 0 {
 		return "timestamp check", pipeline.InvalidTimestamp(r.Timestamp)

@@ -52,7 +52,7 @@ func (j *journaled) tellAcked(ack Ack, err error) {
 // permanently, it is stored with the refused records and reported. Other records are left to the next pipeline.
 func (j *journaled) failed(from *pipeline.Pipeline, failure *RecordError) {
 	position := failure.Tag
-	if !feed.Final(&recordbatch.Failure{Err: failure.Err, NotWritten: failure.notWritten}) || !j.claim(position) {
+	if !j.feed.Final(&recordbatch.Failure{Err: failure.Err, NotWritten: failure.notWritten}) || !j.claim(position) {
 		return
 	}
 	record, _ := failure.Record()
@@ -189,7 +189,7 @@ func (j *journaled) keepRefused(r *Record, failure *RecordError) error {
 }
 
 func (j *journaled) storeRefused(r *Record, failure *RecordError) error {
-	if queue, ok := j.queue.(journal.Refuser); ok {
+	if queue, ok := j.queue.(journal.Table); ok {
 		return queue.Refuse(r.Tag, failure.Err.Error())
 	}
 	log, err := j.openRefused()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
-	"github.com/omnibus-kafka/omnibus/internal/feed"
 	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
@@ -217,7 +216,7 @@ func (p *Producer) watch() sender.Watch {
 	return sender.Watch{
 		Leaves: p.batchLeaves, Done: p.batchDone, Retried: p.batchRetried, Answered: p.requestDone,
 		Connected: p.brokerConnected, Disconnected: p.brokerDisconnected,
-		Final: func(f *recordbatch.Failure) bool { return p.journal == nil || feed.Final(f) },
+		Final: func(f *recordbatch.Failure) bool { return p.journal == nil || p.journal.feed.Final(f) },
 	}
 }
 

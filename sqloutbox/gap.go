@@ -22,7 +22,7 @@ func (g *gap) numbers() recovery.ProducerID {
 	return recovery.ProducerID{ID: g.ProducerID, Epoch: g.Epoch}
 }
 
-// Gap implements journal.Refuser.
+// Gap implements journal.Table.
 func (q *queue) Gap(topic string, partition int32) uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()

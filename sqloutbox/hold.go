@@ -14,15 +14,14 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
-// holding is a queue in which a refused row holds back later rows with the same key. It implements journal.Holder.
+// If queue.held is set, a refused row holds back later rows with the same key.
 //
 // Rows that have no position yet are moved to the refused ones together. Of the rows with a position, Kafka may have some
-// although the outcome is not known yet. So the journal calls Held for the first row that Kafka does not have, and later rows
-// of the same partition are moved with it.
-type holding struct{ *queue }
+// although the outcome is not known yet. So Held is called for the first row that Kafka does not have, and later rows of the
+// same partition are moved with it.
 
-// Open implements omnibus.Journal.
-func (h holding) Open() (journal.Queue, error) { return h, nil }
+// Holds implements journal.Table.
+func (q *queue) Holds() bool { return q.held != nil }
 
 // held has the keys with refused rows.
 type held struct {
@@ -78,24 +77,24 @@ func (q *queue) heldLocked(ctx context.Context) (map[topicKey]int64, error) {
 	return *q.held.first.Load(), nil
 }
 
-// Held implements journal.Holder. Kafka does not have the record at position, and so no later record of its partition. The
+// Held implements journal.Table. Kafka does not have the record at position, and so no later record of its partition. The
 // record may still be under way if the refused one belongs to another partition.
-func (h holding) Held(position uint64, r *journal.Record) (reason string, err error) {
-	row, ok := h.row(position)
+func (q *queue) Held(position uint64, r *journal.Record) (reason string, err error) {
+	row, ok := q.row(position)
 	at := topicKey{r.Topic, string(r.Key)}
-	if first, held := (*h.held.first.Load())[at]; !ok || r.Key == nil || !held || row.id <= first {
+	if first, held := (*q.held.first.Load())[at]; !ok || r.Key == nil || !held || row.id <= first {
 		return "", nil
 	}
-	h.held.Lock()
-	defer h.held.Unlock()
-	keys, err := h.heldLocked(h.ctx)
+	q.held.Lock()
+	defer q.held.Unlock()
+	keys, err := q.heldLocked(q.ctx)
 	first, held := keys[at]
 	if err != nil || !held || row.id <= first {
 		return "", err
 	}
-	h.noteGap(position)
-	if r.Partition >= 0 || len(r.Key) > 0 && !h.scattered(r.Topic, position) {
-		err = h.holdBehindLocked(position, at, r.Partition)
+	q.noteGap(position)
+	if r.Partition >= 0 || len(r.Key) > 0 && !q.scattered(r.Topic, position) {
+		err = q.holdBehindLocked(position, at, r.Partition)
 	}
 	return fmt.Sprint(heldReason, first, " of its key, which was refused"), err
 }

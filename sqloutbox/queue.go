@@ -337,7 +337,7 @@ func (q *queue) placeLocked(p broker.TopicPartition) int32 {
 	return n
 }
 
-// Handed implements journal.Tracker.
+// Handed implements journal.Table.
 func (q *queue) Handed(position uint64, topic string, partition int32) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

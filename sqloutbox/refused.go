@@ -26,7 +26,7 @@ const (
 	anyPartition = -2
 )
 
-// Refuse implements journal.Refuser.
+// Refuse implements journal.Table.
 func (q *queue) Refuse(position uint64, reason string) error {
 	if q.held != nil {
 		q.held.Lock()

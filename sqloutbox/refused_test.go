@@ -152,7 +152,7 @@ func TestWhereHeldRowsAreMissingIsNotedWhenTheyAreMoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	q.Handed(refused+1, "orders", 1)
-	reason, err := holding{q}.Held(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1})
+	reason, err := q.Held(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1})
 	if err != nil || reason == "" {
 		t.Fatalf("the second row is not held: %v", err)
 	}
@@ -184,7 +184,7 @@ func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) 
 			if err := errors.Join(q.Save(text, 0), q.Refuse(refused, "too large")); err != nil {
 				t.Fatal(err)
 			}
-			reason, err := holding{q}.Held(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: -1})
+			reason, err := q.Held(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: -1})
 			if err != nil || reason == "" {
 				t.Fatalf("the second row is not held: %v", err)
 			}
@@ -223,7 +223,7 @@ func TestAHeldRowLeavesNoGapBehindWhichRecordsHaveNumbers(t *testing.T) {
 		t.Fatal(err)
 	}
 	q.Handed(refused+1, "orders", 1)
-	if _, err := (holding{q}).Held(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1}); err != nil {
+	if _, err := q.Held(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if gap := q.Gap("orders", 1); gap != refused+1 {

@@ -191,7 +191,6 @@ func (r *Relay) work(ctx context.Context, table Table, log *slog.Logger) (err er
 		if err := q.hold(r.Config.IgnoreKeys); err != nil {
 			return err
 		}
-		config.Journal = holding{q}
 	}
 	p, err := omnibus.Open(working, config)
 	if err != nil {

@@ -11,10 +11,10 @@ import (
 // decide asks the topic's cursor what to do with a record, and renews the sequences or settles a doubt if it can. With
 // resume.Renew and resume.Stop the record has to wait.
 func (r *reading) decide(t *topicState, p *partitionState, partition int32, stored *journal.Record, position uint64) resume.Action {
-	if r.refuser != nil {
-		if gap := r.refuser.Gap(stored.Topic, partition); gap != 0 && gap != p.gap && gap < position {
+	if r.table != nil {
+		if gap := r.table.Gap(stored.Topic, partition); gap != 0 && gap != p.gap && gap < position {
 			p.gap = gap
-			t.left.Gap(partition, gap, r.holder != nil)
+			t.left.Gap(partition, gap, r.holds)
 		}
 	}
 	// An epoch has the records of one life. So no record of a later life than the mark's was sent, even if the queue has lost the
@@ -64,7 +64,7 @@ func (f *Feed) sendsAgain(topic string, err error) bool {
 		return false
 	}
 	f.Logger.Warn("records are sent again from the last saved position, and some may be there twice",
-		"topic", topic, "err", err, "partitions", doubt.Numbers(), "option", f.againOption())
+		"topic", topic, "err", err, "partitions", doubt.Numbers(), "option", f.Queue.AgainOption())
 	return true
 }
 
@@ -72,19 +72,12 @@ func (f *Feed) sendsAgain(topic string, err error) bool {
 func (f *Feed) noteWaiting(topic string, err error, log bool) {
 	args := []any{"topic", topic, "err", err}
 	if doubt, ok := errors.AsType[*resume.DoubtError](err); ok {
-		args = append(args, "partitions", doubt.Numbers(), "option", f.againOption())
-		err = fmt.Errorf("%w; %s sends its records again, and some may then be there twice", err, f.againOption())
+		args = append(args, "partitions", doubt.Numbers(), "option", f.Queue.AgainOption())
+		err = fmt.Errorf("%w; %s sends its records again, and some may then be there twice", err, f.Queue.AgainOption())
 	}
 	f.trouble.Store(&err)
 	f.sent.Load().setTopicErr(topic, err)
 	if log {
 		f.Logger.Warn("records wait for their topic", args...)
 	}
-}
-
-func (f *Feed) againOption() string {
-	if other, ok := f.Queue.(interface{ AgainOption() string }); ok {
-		return other.AgainOption()
-	}
-	return "journal.Journal.Again"
 }

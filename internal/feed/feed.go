@@ -51,11 +51,11 @@ const InQueue = "journal"
 type Feed struct {
 	Config
 	life context.Context // see Start
-	// These are the queue if it has their type, else nil.
-	disk    *journal.Log
-	tracker journal.Tracker
-	holder  journal.Holder
-	refuser journal.Refuser
+	// The queue is either a disk or a table; the other one is nil. holds is table.Holds.
+	disk  *journal.Log
+	table journal.Table
+	holds bool
+	clock clock
 
 	begun uint64   // the position of the first record of this process
 	whole bool     // whether the queue has every record that the previous process may have sent
@@ -84,13 +84,13 @@ type Feed struct {
 func (f *Feed) Start(ctx context.Context, c Config) error {
 	f.Config, f.life, f.begun, f.ended = c, ctx, c.Queue.Next(), make(chan struct{})
 	f.disk, _ = c.Queue.(*journal.Log)
-	f.tracker, _ = c.Queue.(journal.Tracker)
-	f.holder, _ = c.Queue.(journal.Holder)
-	f.refuser, _ = c.Queue.(journal.Refuser)
+	f.table, _ = c.Queue.(journal.Table)
+	f.holds = f.table != nil && f.table.Holds()
 	before, err := f.marks()
 	if err != nil {
 		return err
 	}
+	f.clock.given.Store(f.table != nil || before.GivenTimestamps)
 	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
 	f.whole = !before.Volatile || f.disk == nil || f.disk.Orderly()
 	f.sent.Store(newProgress(c.Queue.Oldest())) // the first ledger may save its marks before its session is the current one
@@ -112,19 +112,21 @@ func (f *Feed) Wait() { <-f.ended }
 func (f *Feed) Pipeline() *pipeline.Pipeline { return f.line.Load() }
 
 // Final reports whether a failure is the final outcome of its records. Otherwise the next session sends them again.
-func Final(f *recordbatch.Failure) bool { return f.NotWritten && recovery.RecordAtFault(f.Err) }
+func (f *Feed) Final(failure *recordbatch.Failure) bool {
+	return failure.NotWritten && recovery.RecordAtFault(failure.Err) && !f.clock.atFault(failure.Err)
+}
 
 // Settle notes the outcome of a batch, whose tags are positions, and reports whether it is final. It must be called on the send
 // loop, which ends before the next session begins.
 func (f *Feed) Settle(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) (final bool) {
-	if o.Failure != nil && !Final(o.Failure) {
+	if o.Failure != nil && !f.Final(o.Failure) {
 		return false
 	}
 	p := f.sent.Load().of(part.Topic.Name, part.Number)
 	if o.Failure == nil {
 		p.acked.Store(max(p.acked.Load(), b.Tag(b.Count()-1))) // before the records cease to be open
 	}
-	if f.holder == nil || o.Failure == nil { // else this session ends, and no record may be sent as if the refused one had never existed
+	if !f.holds || o.Failure == nil { // else this session ends, and no record may be sent as if the refused one had never existed
 		p.open.Add(-int64(b.Count()))
 	}
 	if o.Failure == nil {

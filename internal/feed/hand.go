@@ -22,8 +22,8 @@ func (r *reading) hand(
 	ctx context.Context, t *topicState, p *partitionState, partition int32, stored *journal.Record, position uint64,
 	wait time.Duration,
 ) (taken bool, err error) {
-	if r.tracker != nil {
-		r.tracker.Handed(position, stored.Topic, partition)
+	if r.table != nil {
+		r.table.Handed(position, stored.Topic, partition)
 	}
 	if _, lost := slices.BinarySearch(r.lost, position); lost {
 		return true, nil
@@ -41,11 +41,11 @@ func (r *reading) hand(
 	case resume.Renew, resume.Stop:
 		return false, nil
 	}
-	if r.holder != nil {
+	if r.holds {
 		if !r.followsAll(t, position) {
 			return false, nil
 		}
-		reason, err := r.holder.Held(position, stored)
+		reason, err := r.table.Held(position, stored)
 		if err != nil {
 			return false, err
 		}
@@ -87,7 +87,7 @@ func (r *reading) put(
 	entry.Record.Key, entry.Record.Value = stored.Key, stored.Value
 	entry.Record.Headers, entry.Record.HeaderCount = r.encodeHeaders(stored), int32(len(stored.Headers))
 	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.Owner.Callback(position)}
-	return r.pipeline.Put(ctx, stored.Topic, partition, time.UnixMilli(stored.Timestamp), &entry, &how)
+	return r.pipeline.Put(ctx, stored.Topic, partition, r.clock.timestamp(stored.Timestamp, position), &entry, &how)
 }
 
 // encodeHeaders returns the headers of a record as a batch has them. They are valid until the next call.

@@ -40,7 +40,7 @@ func (f *Feed) forgetLost(marks *resume.Marks) {
 // save stores the marks durably, and removes the records that are no longer needed. atEnd means that the feed has ended.
 func (f *Feed) save(marks resume.Marks, atEnd bool) error {
 	begin := f.release(&marks)
-	marks.Done, marks.Volatile = begin, f.Spills()
+	marks.Done, marks.Volatile, marks.GivenTimestamps = begin, f.Spills(), f.disk != nil && f.clock.given.Load()
 	f.lookForMissing(&marks, atEnd)
 	text, err := marks.Encode()
 	if err != nil {

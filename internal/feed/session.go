@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
@@ -37,6 +38,10 @@ func (f *Feed) run(ctx context.Context, s *session) {
 		}
 		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, resume.ErrRefused) {
 			failures = 0
+		} else if f.clock.atFault(err) {
+			f.clock.staleBefore = f.Queue.Next()
+			f.trouble.Store(new(fmt.Errorf("%s: %w", wrongClock, err)))
+			f.Logger.Error(wrongClock, "err", err)
 		} else {
 			f.Logger.Warn("records are sent again from the last that Kafka has", "err", err)
 		}
@@ -86,7 +91,8 @@ func (f *Feed) open(ctx context.Context) (*session, error) {
 			return nil, err
 		}
 	}
-	if f.holder != nil {
+	s.ledger.StopAt(f.clock.atFault)
+	if f.holds {
 		s.ledger.EndAtRefusal()
 	}
 	f.sent.Store(s.progress)

@@ -19,7 +19,7 @@ type topicState struct {
 	ready   bool
 	left    *resume.Cursor
 	// settled is the latest result of left.SpreadFrom before which all records are known to have an outcome. It is used
-	// with a journal.Holder.
+	// with a journal.Table.
 	settled uint64
 
 	all        partitionState // behind while the topic is not ready, and until it has caught up
@@ -92,9 +92,7 @@ func (r *reading) find(ctx context.Context, name string, t *topicState) {
 	for failures := 1; ; failures++ {
 		cursor, err := t.resumed.Recover(ctx)
 		if err == nil {
-			if queue, ok := r.Queue.(interface{ Vanished(from, to uint64) int }); ok {
-				cursor.Vanished = queue.Vanished
-			}
+			cursor.Vanished = r.Queue.Vanished
 			t.left = cursor
 			r.trouble.Store(nil)
 			r.progress.setTopicErr(name, nil)

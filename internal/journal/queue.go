@@ -29,8 +29,12 @@ type Queue interface {
 	// Missing returns the positions of records that lack an outcome although the marks count them as finished, at most
 	// MissingMax. Unless there is a fault, such records exist only for a moment.
 	Missing() []uint64
-	// Again reports whether records in doubt are sent again.
+	// Vanished returns an upper bound for the number of records in [from, to) that the queue has lost although the marks do not
+	// count them as finished.
+	Vanished(from, to uint64) int
+	// Again reports whether records in doubt are sent again. AgainOption returns the name of the option for that.
 	Again() bool
+	AgainOption() string
 	// Err returns why nothing more can be read or saved, or nil.
 	Err() error
 	Close() error
@@ -45,28 +49,26 @@ type QueueReader interface {
 	Seek(position uint64)
 }
 
-// Tracker is a queue that removes records one by one.
-type Tracker interface {
+// Table is a queue that other programs write to. It removes records one by one, and stores the refused ones itself.
+type Table interface {
+	Queue
 	// Handed notes the partition to which the record at a position is sent, or was sent. The record is finished when the
 	// partition's mark is after it.
 	Handed(position uint64, topic string, partition int32)
-}
-
-// Refuser is a queue that stores refused records itself.
-type Refuser interface {
 	// Refuse removes the record at a position from the queue, and stores it with the reason.
 	Refuse(position uint64, reason string) error
 	// Gap returns the position of a partition's first refused record after which no record has a sequence yet, or 0. The next
 	// process must not give the refused record's sequence to another record: older requests, which may still be under way,
 	// would follow that one.
 	Gap(topic string, partition int32) uint64
-}
-
-// Holder is a queue in which a refused record holds back later records with the same key.
-type Holder interface {
-	// Held returns the reason if the record at a position must not be sent, otherwise "".
+	// Holds reports whether a refused record holds back later records with the same key. Only then is Held called, which
+	// returns the reason if the record at a position must not be sent, otherwise "".
+	Holds() bool
 	Held(position uint64, r *Record) (reason string, err error)
 }
+
+// AgainOption implements [Queue].
+func (l *Log) AgainOption() string { return "journal.Journal.Again" }
 
 // Oldest implements [Queue].
 func (l *Log) Oldest() uint64 { return l.Segments()[0].First }

@@ -104,7 +104,7 @@ func TestARefusedRecordOfAJournalHasItsOwnTag(t *testing.T) {
 		failures := new(refusals)
 		config := omnibus.Config{Journal: &journal.Journal{Dir: t.TempDir(), Spill: spill}, OnFailure: failures.note}
 		inBubble(t, 1, config, func(r *rig) {
-			r.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidTimestamp.Code)))
+			r.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidRecord.Code)))
 			callback := func(ack omnibus.Ack, err error) {
 				e := r.failed(err, true)
 				if rec, ok := e.Record(); !ok || rec.Tag != e.Tag || ack.Tag != e.Tag {
@@ -137,7 +137,7 @@ func TestARecordThatALaterProcessSendsKeepsItsTag(t *testing.T) {
 		r.cluster.StopNode(1)
 		r.enqueue(tagged(0, 42))
 		_ = r.producer.Shutdown(r.within(time.Second))
-		r.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidTimestamp.Code)))
+		r.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidRecord.Code)))
 		r.cluster.StartNode(1)
 		later := r.open(config)
 		time.Sleep(time.Minute)
@@ -174,7 +174,7 @@ func (r *rig) behindABlockedCallback(then func(d omnibus.Delivery)) {
 // refuseSecond rejects the record that behindABlockedCallback enqueues last.
 func refuseSecond(req sim.Request) sim.Fate {
 	if req.API == sim.Produce && string(req.Batches[0].Batch.Records[0].Value) == "2" {
-		return refuse(kerr.InvalidTimestamp.Code)
+		return refuse(kerr.InvalidRecord.Code)
 	}
 	return sim.Fate{}
 }
@@ -207,7 +207,7 @@ func TestARefusalThatIsToldWhileTheProducerClosesIsTheDeliverys(t *testing.T) {
 		r.cluster.SetScript(refuseSecond)
 		r.behindABlockedCallback(func(delivery omnibus.Delivery) {
 			_, want := delivery.Wait(r.Context())
-			r.failed(want, true, "INVALID_TIMESTAMP")
+			r.failed(want, true, "INVALID_RECORD")
 			_ = r.producer.Shutdown(r.within(time.Second))
 			time.Sleep(10 * time.Second)
 			all := after.all()
@@ -224,7 +224,7 @@ func TestFlushWaitsForARefusalThatCannotBeStoredYet(t *testing.T) {
 		Journal: onDisk{d}, Interceptors: []omnibus.Interceptor{afterFunc(after.note)}, OnFailure: failures.note,
 	}
 	inBubble(t, 1, config, func(r *rig) {
-		r.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidTimestamp.Code)))
+		r.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidRecord.Code)))
 		d.word.Store(new("refused"))
 		time.AfterFunc(time.Minute, func() { d.word.Store(nil) })
 		delivery := r.enqueue(tagged(0, 42))
@@ -264,7 +264,7 @@ func TestARefusalIsToldOnceThoughOtherSendersFollow(t *testing.T) {
 					r.Error(err)
 				}
 			}
-			r.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidTimestamp.Code)))
+			r.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidRecord.Code)))
 			if earlier {
 				p = r.open(config)
 			} else {
@@ -361,7 +361,7 @@ func TestARecordThatWasToldAsRefusedIsNotSentByALaterStart(t *testing.T) {
 					c := &copies{rig: r, dir: dir, spill: spill}
 					r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
 						if q.API == sim.Produce {
-							return refuse(kerr.InvalidTimestamp.Code)
+							return refuse(kerr.InvalidRecord.Code)
 						}
 						return fate
 					})

@@ -143,7 +143,7 @@ func TestWhatAnEarlierProcessSentBehindARefusedRecordIsNotWritten(t *testing.T) 
 
 // sendBehindRefused sends four records in a request each. The second is refused after a second, when all are in flight.
 func (r *rig) sendBehindRefused(request int, fate sim.Fate) {
-	refusal := refuse(kerr.InvalidTimestamp.Code)
+	refusal := refuse(kerr.InvalidRecord.Code)
 	refusal.Delay = time.Second
 	r.send(record("first"))
 	r.cluster.SetScript(func(q sim.Request) sim.Fate {
@@ -189,7 +189,7 @@ func TestTwoProcessesWithCopiesOfAJournalLoseNothing(t *testing.T) {
 func TestCopiesOfAJournalWhoseLastRecordsWereRefusedLoseNothing(t *testing.T) {
 	eachKindOfJournal(t, func(c *copies) {
 		c.life(c.dir, "first", 30)
-		c.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidTimestamp.Code)))
+		c.cluster.SetScript(sim.Always(sim.Produce, refuse(kerr.InvalidRecord.Code)))
 		c.life(c.dir, "refused", 30)
 		c.cluster.SetScript(nil)
 		c.written = c.written[:30]
@@ -406,6 +406,33 @@ func TestARecordThatIsPassedOverStaysInTheJournalAndIsNamed(t *testing.T) {
 		}
 		if records := r.cluster.Records("t", 0); len(records) != 99 {
 			r.Errorf("%d records were sent", len(records))
+		}
+	})
+}
+
+func TestAJournalKeepsRecordsWhileBrokersRejectItsClock(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		fixed := time.Now().Add(time.Minute)
+		r.cluster.SetScript(func(q sim.Request) (fate sim.Fate) {
+			if q.API == sim.Produce && time.Now().Before(fixed) {
+				fate.Refusal = &sim.Refusal{Code: kerr.InvalidTimestamp.Code}
+			}
+			return fate
+		})
+		p := r.open(omnibus.Config{Journal: journal.Dir(r.TempDir())})
+		defer p.Close()
+		if _, err := p.Send(r.Context(), record("a")); err != nil {
+			r.Fatal(err)
+		}
+		r.holds(0, "a")
+		if at := r.cluster.Records("t", 0)[0].Timestamp; at.Before(fixed.Add(-time.Second)) {
+			r.Errorf("the record has the time %v, which was rejected", at)
+		}
+
+		own := record("b")
+		own.Timestamp = time.Now().Add(tomorrow)
+		if _, err := p.Send(r.Context(), own); !errors.Is(err, kerr.InvalidTimestamp) {
+			r.Errorf("a record with its own timestamp: %v", err)
 		}
 	})
 }

@@ -69,6 +69,8 @@ type Marks struct {
 	Missing []uint64 `json:"missing,omitempty"`
 	// Volatile is set if, after a crash of the process, the source may lack records that were sent.
 	Volatile bool `json:"volatile,omitempty"`
+	// GivenTimestamps is set once an application has given a journal's record a timestamp.
+	GivenTimestamps bool `json:"given_timestamps,omitempty"`
 	// OwnTimestamps is set if records may have timestamps other than the time at which they were sent.
 	OwnTimestamps bool `json:"-"`
 }
