@@ -10,15 +10,15 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
-// openPipeline opens a pipeline that reports to p. ledger is nil unless the source of the records can be resumed.
-func (p *Producer) openPipeline(ctx context.Context, ledger *resume.Ledger, bufferBytes int64) *pipeline.Pipeline {
+// openPipeline opens a pipeline that reports to p. checkpointer is nil unless the source of the records can be resumed.
+func (p *Producer) openPipeline(ctx context.Context, checkpointer *checkpoint.Checkpointer, bufferBytes int64) *pipeline.Pipeline {
 	s := p.settings
 	spread := pipeline.Spread{Uniform: s.DisableAdaptive, AvailabilityMax: s.AvailabilityTimeout}
 	if s.RackAware {
@@ -36,7 +36,7 @@ func (p *Producer) openPipeline(ctx context.Context, ledger *resume.Ledger, buff
 		},
 		Sender: s.sender(), TransactionTimeout: s.TransactionTimeout, Spread: spread, Topic: s.pipelineTopic,
 		Tell: p.tell, Lost: p.dataLost, Updated: p.metadataUpdated, Watch: p.watch(), Logger: p.log,
-		PushMetrics: !s.DisableMetricsPush, Rack: s.Rack, Ledger: ledger, Compressor: s.compressor,
+		PushMetrics: !s.DisableMetricsPush, Rack: s.Rack, Checkpointer: checkpointer, Compressor: s.compressor,
 	})
 	for topic := range s.Topics {
 		line.Metadata.Want(topic)

@@ -13,13 +13,13 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
-	"github.com/omnibus-kafka/omnibus/internal/feed"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Journal stores records until Kafka has them. Package journal stores them on disk, package sqloutbox in a database
@@ -31,18 +31,18 @@ type Journal interface {
 	Open() (journal.Queue, error)
 }
 
-// journaled is the part of a producer with Config.Journal. Callers append records to the journal, the feed sends them,
+// journaled is the part of a producer with Config.Journal. Callers append records to the journal, the forwarder sends them,
 // and their outcomes come back by position (journal_report.go).
 type journaled struct {
-	producer *Producer
-	queue    journal.Queue
-	log      *journal.Log // the queue if it is a *journal.Log, to which callers append; else nil
-	feed     feed.Feed
+	producer  *Producer
+	queue     journal.Queue
+	log       *journal.Log // the queue if it is a *journal.Log, to which callers append; else nil
+	forwarder forwarder.Forwarder
 
 	outcomes outcomes
 	oldest   atomic.Pointer[oldestRecord] // see oldestWaiting
 	acked    func(Ack, error)             // the callback in batches, for all records with a callback of their own
-	unsent   *callbacks.Queue             // for records that the current pipeline does not send; the feed's goroutine owns the field
+	unsent   *callbacks.Queue             // for records that the current pipeline does not send; the forwarder's goroutine owns the field
 	refused  struct {
 		sync.Mutex
 		log    *journal.Log // opened with the first refused record
@@ -80,13 +80,13 @@ func (p *Producer) openJournal(ctx context.Context) error {
 	if s, ok := p.settings.Partitioner.(scheme); ok {
 		rule.Scheme = s.hash
 	}
-	err = j.feed.Start(j.life, feed.Config{Queue: queue, Rule: rule, Owner: j, Closing: j.closing, Closed: errLeftInJournal, Logger: p.log})
+	err = j.forwarder.Start(j.life, forwarder.Config{Queue: queue, Rule: rule, Owner: j, Closing: j.closing, Closed: errLeftInJournal, Logger: p.log})
 	if err != nil {
 		j.kill(err)
 		return errors.Join(err, queue.Close())
 	}
 	if j.log != nil {
-		go j.feed.Compact(j.log)
+		go j.forwarder.Compact(j.log)
 	}
 	return nil
 }
@@ -100,9 +100,9 @@ func (j *journaled) createMarks() {
 		j.producer.log.Warn("the journal has records, but its file marks is missing: all of them are sent, "+
 			"and those that were sent before will be in their topics twice", "dir", j.log.Dir(), "records", records)
 	}
-	marks := resume.Marks{At: time.Now(), Done: j.log.Oldest()}
+	marks := checkpoint.Checkpoint{At: time.Now(), Done: j.log.Oldest()}
 	if text, err := marks.Encode(); err == nil {
-		j.log.Save(text, marks.Done) // if the disk is full, the feed saves marks before it sends
+		j.log.Save(text, marks.Done) // if the disk is full, the forwarder saves marks before it sends
 	}
 }
 
@@ -135,7 +135,7 @@ func (j *journaled) enqueue(
 		return Delivery{}, j.producer.refused(r, how, where, err)
 	}
 	for {
-		room := j.feed.Room() // before the append, so that room made in the meantime ends the wait
+		room := j.forwarder.Room() // before the append, so that room made in the meantime ends the wait
 		d, err := j.append(&record, r.labels(), callback, how.Result)
 		if err == nil {
 			return d, nil
@@ -193,7 +193,7 @@ func (j *journaled) fill(to *journal.Record, r *Record) (where string, err error
 	}
 	if to.Timestamp = time.Now().UnixMilli(); !r.Timestamp.IsZero() {
 		to.Timestamp = pipeline.Millis(r.Timestamp)
-		j.feed.TimestampGiven()
+		j.forwarder.TimestampGiven()
 	}
 	if to.Timestamp < 0 {
 		return "timestamp check", pipeline.InvalidTimestamp(r.Timestamp)
@@ -265,7 +265,7 @@ type storedRecord struct {
 func (r *storedRecord) Hurry() {}
 
 // Trouble implements recordbatch.Queue.
-func (r *storedRecord) Trouble() error { return r.journal.feed.Err() }
+func (r *storedRecord) Trouble() error { return r.journal.forwarder.Err() }
 
 // Stored waits until the record is on disk, where it survives a crash of the process and a power failure, or until
 // Kafka has it. It requires Config.Journal, with which the record will be sent, if necessary after a restart. Without a
@@ -278,7 +278,7 @@ func (d Delivery) Stored(ctx context.Context) error {
 	if !ok {
 		return ErrNoJournal
 	}
-	if r.journal.feed.Spills() {
+	if r.journal.forwarder.Spills() {
 		return d.storedOrSent(ctx, r)
 	}
 	return r.journal.log.WaitSynced(ctx, r.position)
@@ -308,7 +308,7 @@ func (j *journaled) shutdown(ctx context.Context) error {
 	close(j.closing)
 	j.outcomes.Unlock()
 	stop := context.AfterFunc(ctx, func() { j.kill(context.Cause(ctx)) })
-	j.feed.Wait()
+	j.forwarder.Wait()
 	goexit.Run(j.producer.tracing.Clear) // the caller may be locked to its thread
 	stop()
 	j.store()
@@ -316,8 +316,8 @@ func (j *journaled) shutdown(ctx context.Context) error {
 	untold := j.producer.callbacks.Drain(ctx)
 	j.producer.callbacks.Close()
 	j.kill(ErrClosed) // a callback worker may be waiting for the disk
-	missing := j.feed.SaveMissing()
-	kept := j.feed.Left()
+	missing := j.forwarder.SaveMissing()
+	kept := j.forwarder.Pending()
 	if err := errors.Join(missing, j.closeRefused(), j.queue.Close()); err != nil { // the queue last: its lock covers both
 		return fmt.Errorf("Config.Journal: %w", err)
 	}
@@ -368,8 +368,8 @@ func (j *journaled) remains(position uint64) error {
 }
 
 func (j *journaled) stats() JournalStats {
-	s := JournalStats{JournalMissing: int64(len(j.feed.Missing())), JournalRecords: j.feed.Left()}
-	if err := j.feed.Waits(); err != nil && s.JournalRecords > 0 {
+	s := JournalStats{JournalMissing: int64(len(j.forwarder.Missing())), JournalRecords: j.forwarder.Pending()}
+	if err := j.forwarder.BlockedErr(); err != nil && s.JournalRecords > 0 {
 		s.JournalTrouble = err.Error()
 	}
 	if rejected := j.outcomes.overflowCount(); rejected > 0 {

@@ -28,7 +28,7 @@ func (j *journaled) fullError(cause error, full *journal.FullError) error {
 		text += fmt.Sprintf("its oldest record, number %d for topic %q, was rejected, and %v", oldest.position, oldest.topic, j.refusedFull())
 	default:
 		text += fmt.Sprintf("its oldest record, number %d for topic %q, ", oldest.position, oldest.topic)
-		if why := j.feed.WhyWaits(oldest.topic); why != nil {
+		if why := j.forwarder.WhyWaits(oldest.topic); why != nil {
 			text += fmt.Sprintf("waits: %v; fix that, or stop the program and set the topic's records aside: omnibus journal refuse %s %s",
 				why, j.log.Dir(), oldest.topic)
 		} else {

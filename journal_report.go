@@ -7,20 +7,20 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
-	"github.com/omnibus-kafka/omnibus/internal/feed"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
-// OpenPipeline implements feed.Owner.
-func (j *journaled) OpenPipeline(ctx context.Context, ledger *resume.Ledger, bufferBytesMin int64) *pipeline.Pipeline {
+// OpenPipeline implements forwarder.Owner.
+func (j *journaled) OpenPipeline(ctx context.Context, checkpointer *checkpoint.Checkpointer, bufferBytesMin int64) *pipeline.Pipeline {
 	j.unsent = new(callbacks.Queue)
-	return j.producer.openPipeline(ctx, ledger, max(j.producer.settings.BufferBytes, bufferBytesMin))
+	return j.producer.openPipeline(ctx, checkpointer, max(j.producer.settings.BufferBytes, bufferBytesMin))
 }
 
-// Callback implements feed.Owner.
+// Callback implements forwarder.Owner.
 func (j *journaled) Callback(position uint64) any {
 	if j.outcomes.peek(position).callback == nil {
 		return nil
@@ -28,7 +28,7 @@ func (j *journaled) Callback(position uint64) any {
 	return j.acked
 }
 
-// Found implements feed.Owner. The offset of such a record is not known.
+// Found implements forwarder.Owner. The offset of such a record is not known.
 func (j *journaled) Found(r *journal.Record, partition int32, position uint64) {
 	if j.outcomes.settle(position, partition, recordbatch.Outcome{Offset: -1, LogAppendTime: -1}) {
 		ack := Ack{Topic: r.Topic, Partition: partition, Offset: -1, Timestamp: time.UnixMilli(r.Timestamp), Tag: position}
@@ -52,12 +52,12 @@ func (j *journaled) tellAcked(ack Ack, err error) {
 // permanently, it is stored with the refused records and reported. Other records are left to the next pipeline.
 func (j *journaled) failed(from *pipeline.Pipeline, failure *RecordError) {
 	position := failure.Tag
-	if !j.feed.Final(&recordbatch.Failure{Err: failure.Err, NotWritten: failure.notWritten}) || !j.claim(position) {
+	if !j.forwarder.Final(&recordbatch.Failure{Err: failure.Err, NotWritten: failure.notWritten}) || !j.claim(position) {
 		return
 	}
 	record, _ := failure.Record()
 	if err := j.keepRefused(&record, failure); err != nil {
-		from.Ledger().Stop(err)
+		from.Checkpointer().Stop(err)
 		if j.outcomes.miss(position, failure) {
 			j.tellKept(position)
 		}
@@ -66,13 +66,13 @@ func (j *journaled) failed(from *pipeline.Pipeline, failure *RecordError) {
 	j.tellRefused(position, failure)
 }
 
-// Refuse implements feed.Owner. It is like failed, but for a record that is not in a batch.
+// Refuse implements forwarder.Owner. It is like failed, but for a record that is not in a batch.
 func (j *journaled) Refuse(r *journal.Record, partition int32, position uint64, where string, why error) error {
 	failure := &RecordError{Topic: r.Topic, Partition: partition, Where: where, Err: j.producer.explain(why), notWritten: true}
 	if where == "partitioner" { // the topic does not have the partition
 		failure.Partition = -1
 	}
-	if where != feed.InQueue {
+	if where != forwarder.InQueue {
 		j.producer.failures.count(failure)
 	}
 	if j.outcomes.fail(position, failure) || !j.claim(position) {
@@ -108,7 +108,7 @@ func (j *journaled) claim(position uint64) bool {
 	}
 	claimed, told := j.outcomes.claim(position)
 	if told && !j.outcomes.overflowed(position) {
-		j.feed.KeptBefore(position)
+		j.forwarder.MarkDeadLetteredBefore(position)
 	}
 	return claimed
 }
@@ -183,7 +183,7 @@ func (j *journaled) keepRefused(r *Record, failure *RecordError) error {
 	failure.relabel(labels)
 	j.outcomes.stored(r.Tag) // first, so that a session which finds it unset gets the next call
 	if !full {
-		j.feed.Kept(r.Tag)
+		j.forwarder.MarkDeadLettered(r.Tag)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (p *Producer) tell(from *pipeline.Pipeline, part *accumulator.Partition, b 
 		p.transactions.failed(failed(part.Topic.Name, part.Number, b.Labels(0), o.Failure))
 	}
 	b.Resolve(0, b.Count(), o)
-	if j := p.journal; j != nil && j.feed.Settle(part, b, o) {
+	if j := p.journal; j != nil && j.forwarder.Settle(part, b, o) {
 		j.outcomes.Lock() // until the callbacks are submitted: a Flush that finds no open record must find them
 		defer j.outcomes.Unlock()
 		j.outcomes.settleBatchLocked(part.Number, b, o)

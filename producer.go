@@ -13,10 +13,10 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Version is the version of the library. Brokers see it as the client's software version (KIP-511).
@@ -78,7 +78,7 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 	if settings.TransactionalID != "" {
 		p.transactions = new(transactions)
 	}
-	p.pipeline = p.openPipeline(ctx, resume.LedgerFrom(ctx), p.settings.BufferBytes)
+	p.pipeline = p.openPipeline(ctx, checkpoint.CheckpointerFrom(ctx), p.settings.BufferBytes)
 	return p, nil
 }
 
@@ -90,7 +90,7 @@ func (p *Producer) sending() *pipeline.Pipeline {
 	if p.journal == nil {
 		return p.pipeline
 	}
-	return p.journal.feed.Pipeline()
+	return p.journal.forwarder.Pipeline()
 }
 
 // Ready waits until the cluster has answered and the metadata of every topic in Config.Topics is known, or until ctx

@@ -216,7 +216,7 @@ func (p *Producer) watch() sender.Watch {
 	return sender.Watch{
 		Leaves: p.batchLeaves, Done: p.batchDone, Retried: p.batchRetried, Answered: p.requestDone,
 		Connected: p.brokerConnected, Disconnected: p.brokerDisconnected,
-		Final: func(f *recordbatch.Failure) bool { return p.journal == nil || p.journal.feed.Final(f) },
+		Final: func(f *recordbatch.Failure) bool { return p.journal == nil || p.journal.forwarder.Final(f) },
 	}
 }
 

@@ -64,7 +64,7 @@ modules.paths := $(addsuffix /%,$(submodules))
 slice-modules:
 	@$(call each,$(submodules),$(roomy) go vet -tags perf ./... && $(staticcheck) ./...)
 
-relay.paths := sqloutbox/% cmd/omnibus/internal/relay/% internal/feed/% test/relay_% test/sqlite/%
+relay.paths := sqloutbox/% cmd/omnibus/internal/relay/% internal/forwarder/% test/relay_% test/sqlite/%
 slice-relay:
 	@$(racetest) $(relay.packages)
 	@$(systemtest) -run '$(relay.tests)' .
@@ -99,7 +99,7 @@ slice-race-modules:
 	@$(call each,test $(filter bench%,$(submodules)),$(racetest) -count=1 -short ./...)
 
 # A failure prints its seed. Turn it into a regression test.
-fresh-seeds.paths := internal/sim/% internal/sender/core/% internal/recovery/% internal/resume/% internal/feed/%
+fresh-seeds.paths := internal/sim/% internal/sender/core/% internal/recovery/% internal/checkpoint/% internal/forwarder/%
 slice-fresh-seeds:
 	@OMNIBUS_TEST_SEED=fresh $(gotest) -count=1 ./internal/sim/play ./internal/sim/whole ./internal/producertest ./embedded
 	@export OMNIBUS_TEST_SEED=fresh; $(systemtest) -run 'TheModelAnswers|KeysGoWhere|ServeKilled|^TestChaos$$' .

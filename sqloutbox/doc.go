@@ -8,11 +8,11 @@
 // relay or the database is killed, or Kafka is not reachable, no event is lost or written twice.
 //
 // How it works: before the relay sends rows, it saves the order in which it sends them. That gives each row a position. From
-// there on the outbox works like a journal on the disk: package resume asks the leaders how far an earlier relay got.
+// there on the outbox works like a journal on the disk: package checkpoint asks the leaders how far an earlier relay got.
 //
 //	outbox          rows, as transactions commit them    [3] [5] [4] [9] …
 //	outbox_order    the row at each position, checksums  1: {3,5}  3: {4}  4: {9}
-//	outbox_relay    the active relay; the marks of package resume
+//	outbox_relay    the active relay; the marks of package checkpoint
 //	outbox_refused  rows that Kafka refused for good, and the reason
 //
 // Invariants:

@@ -11,7 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
-// notes are the fields that the relay adds to the marks of package resume, because tables of all versions have room there.
+// notes are the fields that the relay adds to the marks of package checkpoint, because tables of all versions have room there.
 type notes struct {
 	Outbox   string `json:"outbox"` // the identity of the table that the positions belong to
 	Gaps     []gap  `json:"gaps"`

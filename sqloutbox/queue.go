@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // openMax is the number of rows that may have a position at the same time. It bounds the memory for them.
@@ -50,11 +50,11 @@ type queue struct {
 		keeping map[uint64]bool                 // refused rows that are still to be moved
 		numbers map[int32]recovery.ProducerID   // by the same numbers
 		gaps    map[broker.TopicPartition]gap
-		unnoted bool                       // the table may lack some of the gaps
-		spreads map[string][]resume.Spread // by topic: how its rows are spread, and from which position on
-		due     bool                       // there may be rows to remove
-		missing []uint64                   // positions of rows that cannot be removed because they have no outcome
-		changed chan struct{}              // closed when rows are added
+		unnoted bool                                     // the table may lack some of the gaps
+		spreads map[string][]checkpoint.PartitionMapping // by topic: how its rows are spread, and from which position on
+		due     bool                                     // there may be rows to remove
+		missing []uint64                                 // positions of rows that cannot be removed because they have no outcome
+		changed chan struct{}                            // closed when rows are added
 		err     error
 
 		revoked  []positioned    // rows that lost their positions, until the planner releases them
@@ -304,14 +304,14 @@ func (q *queue) saveLocked(ctx context.Context, on connection, marks []byte) err
 
 // takeLocked takes over marks that were saved in the table.
 func (q *queue) takeLocked(text []byte) error {
-	marks, err := resume.ParseMarks(text)
+	marks, err := checkpoint.Parse(text)
 	if err != nil {
 		return fmt.Errorf("the marks of the outbox: %w", err)
 	}
 	q.mu.marks, q.mu.keeping, q.mu.due = text, make(map[uint64]bool), true
-	q.mu.spreads, q.mu.numbers = make(map[string][]resume.Spread), make(map[int32]recovery.ProducerID)
+	q.mu.spreads, q.mu.numbers = make(map[string][]checkpoint.PartitionMapping), make(map[int32]recovery.ProducerID)
 	for name, topic := range marks.Topics {
-		q.mu.spreads[name] = append([]resume.Spread{{Partitions: topic.Partitions, Rule: topic.Rule}}, topic.Grown...)
+		q.mu.spreads[name] = append([]checkpoint.PartitionMapping{{Partitions: topic.Partitions, Rule: topic.Rule}}, topic.Grown...)
 		for partition, m := range topic.Of {
 			n := q.placeLocked(broker.TopicPartition{Topic: name, Partition: partition})
 			q.mu.from[n], q.mu.numbers[n] = m.From, recovery.ProducerID{ID: m.ProducerID, Epoch: m.Epoch}
@@ -349,7 +349,7 @@ func (q *queue) Handed(position uint64, topic string, partition int32) {
 }
 
 // spread returns how the topic's row at a position gets its partition, and the next position at which that changes.
-func (q *queue) spread(topic string, position uint64) (of resume.Spread, end uint64) {
+func (q *queue) spread(topic string, position uint64) (of checkpoint.PartitionMapping, end uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, s := range q.mu.spreads[topic] {

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 )
 
@@ -143,7 +143,7 @@ func TestWhereHeldRowsAreMissingIsNotedWhenTheyAreMoved(t *testing.T) {
 	}
 	q := work(t, db)
 	refused := q.Oldest()
-	marks := resume.Marks{Topics: map[string]resume.TopicMarks{"orders": {Of: map[int32]resume.Mark{1: {ProducerID: 7, From: refused}}}}}
+	marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {Of: map[int32]checkpoint.PartitionCheckpoint{1: {ProducerID: 7, From: refused}}}}}
 	text, err := marks.Encode()
 	if err != nil {
 		t.Fatal(err)
@@ -175,7 +175,7 @@ func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) 
 				t.Fatal(err)
 			}
 			q := work(t, db)
-			marks := resume.Marks{Topics: map[string]resume.TopicMarks{"orders": {Partitions: 2, Rule: rule.String()}}}
+			marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {Partitions: 2, Rule: rule.String()}}}
 			text, err := marks.Encode()
 			if err != nil {
 				t.Fatal(err)
@@ -215,7 +215,7 @@ func TestAHeldRowLeavesNoGapBehindWhichRecordsHaveNumbers(t *testing.T) {
 	q := work(t, db)
 	refused := q.Oldest()
 	save := func(from uint64) error {
-		marks := resume.Marks{Topics: map[string]resume.TopicMarks{"orders": {Of: map[int32]resume.Mark{1: {ProducerID: 7, Epoch: 1, From: from}}}}}
+		marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {Of: map[int32]checkpoint.PartitionCheckpoint{1: {ProducerID: 7, Epoch: 1, From: from}}}}}
 		text, err := marks.Encode()
 		return errors.Join(err, q.Save(text, 0))
 	}

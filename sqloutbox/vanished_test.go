@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
@@ -52,7 +52,7 @@ func finish(t *testing.T, q *queue, rows int) {
 		q.Handed(first+i, "orders", 0)
 	}
 	q.Tally().Settle(rows, func(i int) uint64 { return first + uint64(i) })
-	marks := resume.Marks{Topics: map[string]resume.TopicMarks{"orders": {Of: map[int32]resume.Mark{0: {From: first + uint64(rows)}}}}}
+	marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {Of: map[int32]checkpoint.PartitionCheckpoint{0: {From: first + uint64(rows)}}}}}
 	text, err := marks.Encode()
 	if err := errors.Join(err, q.Save(text, 0)); err != nil {
 		t.Fatal(err)

@@ -31,7 +31,7 @@ var layers = []layer{
 	{
 		reason:     "the stages that decide and encode know nothing of metadata requests or storage",
 		packages:   []string{"internal/partitioner", "internal/bufferpool", "internal/recordbatch", "internal/accumulator", "internal/sender/core"},
-		mustNotUse: []string{"internal/cluster", "internal/journal", "internal/resume"},
+		mustNotUse: []string{"internal/cluster", "internal/journal", "internal/checkpoint"},
 	},
 	{
 		reason:   "a judge shares no code with what it judges",

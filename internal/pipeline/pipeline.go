@@ -11,11 +11,11 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/clientmetrics"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sender"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
@@ -49,8 +49,8 @@ type Config struct {
 	Tell func(from *Pipeline, p *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome)
 	// Compressor is sender.Dependencies.Compressor.
 	Compressor func(recordbatch.Codec, recordbatch.Level) *recordbatch.Compressor
-	// Ledger is nil unless the source of the records can be resumed.
-	Ledger *resume.Ledger
+	// Checkpointer is nil unless the source of the records can be resumed.
+	Checkpointer *checkpoint.Checkpointer
 	// Lost is called on the send loop when a partition no longer has acknowledged records.
 	Lost func(topic string, partition int32, loss recovery.Loss)
 	// Updated is called on the metadata manager's goroutine after metadata has changed.
@@ -115,7 +115,7 @@ type Pipeline struct {
 // numbers are derived from it, and config.Sender.Seed is ignored.
 func Open(ctx context.Context, config Config) *Pipeline {
 	p := &Pipeline{config: config, Callbacks: config.Callbacks, Network: new(broker.Counters), chance: broker.RandomFrom(ctx)}
-	if config.Ledger != nil {
+	if config.Checkpointer != nil {
 		p.config.Sender.Recorded = true
 		p.config.RequestBytesMax = config.Sender.RequestBytesMax // an earlier process may have sent larger records
 	}
@@ -134,8 +134,8 @@ func Open(ctx context.Context, config Config) *Pipeline {
 		p.Transactions = p.newTransactions(id, config.TransactionTimeout)
 	}
 	p.Sender = sender.Start(p.config.Sender, p.dependencies())
-	if config.Ledger != nil {
-		config.Ledger.Attach(resumer{p})
+	if config.Checkpointer != nil {
+		config.Checkpointer.Attach(resumer{p})
 	}
 	if config.PushMetrics {
 		p.metrics = p.newReporter(ctx)
@@ -219,7 +219,7 @@ func (p *Pipeline) dependencies() sender.Dependencies {
 		Join: func(ctx context.Context, partitions []broker.TopicPartition) error {
 			return p.Transactions.join(ctx, partitions)
 		},
-		Ledger: p.config.Ledger, Compressor: p.config.Compressor,
+		Checkpointer: p.config.Checkpointer, Compressor: p.config.Compressor,
 		Lost: p.config.Lost,
 		Tell: func(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
 			p.config.Tell(p, part, b, o)
@@ -258,8 +258,8 @@ func (p *Pipeline) trim(ctx context.Context) {
 	}
 }
 
-// Ledger returns Config.Ledger.
-func (p *Pipeline) Ledger() *resume.Ledger { return p.config.Ledger }
+// Checkpointer returns Config.Checkpointer.
+func (p *Pipeline) Checkpointer() *checkpoint.Checkpointer { return p.config.Checkpointer }
 
 // PoolStats returns the statistics of the buffer pool.
 func (p *Pipeline) PoolStats() bufferpool.Stats { return p.pool.Stats() }

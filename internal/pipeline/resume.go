@@ -7,21 +7,21 @@ import (
 	"sync"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // inquirersMax is the number of goroutines that ask one leader at a time. Reading a log back takes a few round trips.
 const inquirersMax = 8
 
-// resumer implements resume.Cluster.
+// resumer implements checkpoint.Cluster.
 type resumer struct{ *Pipeline }
 
-func (p resumer) Topic(ctx context.Context, name string) (resume.TopicID, int32, error) {
+func (p resumer) Topic(ctx context.Context, name string) (checkpoint.TopicID, int32, error) {
 	known, err := p.Metadata.Wait(ctx, name, -1)
 	if err != nil {
-		return resume.TopicID{}, 0, err
+		return checkpoint.TopicID{}, 0, err
 	}
 	return known.ID, int32(len(known.Partitions)), nil
 }
@@ -34,15 +34,15 @@ func (p resumer) CheckSupport(ctx context.Context, topic string) error {
 	return p.checkAnswers(ctx, known)
 }
 
-func (p resumer) Resume(topic string, id resume.TopicID, numbers map[int32]*recovery.Numbering) {
+func (p resumer) Resume(topic string, id checkpoint.TopicID, numbers map[int32]*recovery.Numbering) {
 	p.Sender.Resume(id, topic, numbers)
 }
 
-func (p resumer) Renew(topic string, id resume.TopicID, partition int32, own bool) {
+func (p resumer) Renew(topic string, id checkpoint.TopicID, partition int32, own bool) {
 	p.Sender.Renew(id, topic, partition, own)
 }
 
-func (p resumer) Inquire(ctx context.Context, topic string, id resume.TopicID, questions []recovery.Question) ([]recovery.Evidence, error) {
+func (p resumer) Inquire(ctx context.Context, topic string, id checkpoint.TopicID, questions []recovery.Question) ([]recovery.Evidence, error) {
 	evidence := make([]recovery.Evidence, len(questions))
 	open := make([]int, len(questions))
 	for i := range open {
@@ -53,7 +53,7 @@ func (p resumer) Inquire(ctx context.Context, topic string, id resume.TopicID, q
 		switch {
 		case err != nil:
 			return nil, err
-		case known.ID != id && id != resume.TopicID{}:
+		case known.ID != id && id != checkpoint.TopicID{}:
 			return nil, recovery.ErrRecreated
 		}
 		if open = p.askLeaders(ctx, known, questions, open, evidence); len(open) == 0 {

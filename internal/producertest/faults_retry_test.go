@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
@@ -225,16 +225,16 @@ func TestAResumedSourceGoesOnBehindRefusedRecordsAndALostRequest(t *testing.T) {
 					}
 					return sim.Fate{Delay: time.Millisecond}
 				})
-				ledger := resume.NewLedger(resume.Marks{}, func(resume.Marks) error { return nil })
-				defer ledger.Close()
-				p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), omnibus.Config{
+				checkpointer := checkpoint.NewCheckpointer(checkpoint.Checkpoint{}, func(checkpoint.Checkpoint) error { return nil })
+				defer checkpointer.Close()
+				p, err := omnibus.Open(checkpoint.WithCheckpointer(r.Context(), checkpointer), omnibus.Config{
 					Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, RequestTimeout: time.Second, Logger: slog.New(slog.DiscardHandler),
 				})
 				if err != nil {
 					r.Fatal(err)
 				}
 				defer p.Close()
-				if _, err := ledger.Topic("t").Recover(r.Context()); err != nil {
+				if _, err := checkpointer.Topic("t").Recover(r.Context()); err != nil {
 					r.Fatal(err)
 				}
 				var want []string
@@ -252,8 +252,8 @@ func TestAResumedSourceGoesOnBehindRefusedRecordsAndALostRequest(t *testing.T) {
 						time.Sleep(50 * time.Millisecond) // until the batch has been sent
 					}
 				}
-				if err := p.Flush(r.within(time.Minute)); err != nil || ledger.Err() != nil {
-					r.Errorf("Flush: %v; the run ended with %v", err, ledger.Err())
+				if err := p.Flush(r.within(time.Minute)); err != nil || checkpointer.Err() != nil {
+					r.Errorf("Flush: %v; the run ended with %v", err, checkpointer.Err())
 				}
 				r.holds(0, want...)
 				if n := len(r.cluster.Requests(sim.Produce)); n > 12 {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
 )
 
@@ -53,8 +53,8 @@ type simFile struct {
 	lines   []omnibus.Record // the Tag is the position, the record's number plus 1
 	deleted []uint64         // sorted positions
 	read    int              // how many lines a process has reached
-	load    func() (resume.Marks, error)
-	save    func(resume.Marks) error
+	load    func() (checkpoint.Checkpoint, error)
+	save    func(checkpoint.Checkpoint) error
 }
 
 // Backup copies the marks.
@@ -112,8 +112,8 @@ func (w *fileWorld) Clone(after time.Duration, records int) {
 		w.mu.Lock()
 		original := w.original
 		clone := &simFile{world: w, lines: slices.Clone(original.lines[:original.read]), deleted: original.deleted}
-		clone.load = func() (resume.Marks, error) { return marks, nil }
-		clone.save = func(m resume.Marks) error { marks = m; return nil }
+		clone.load = func() (checkpoint.Checkpoint, error) { return marks, nil }
+		clone.save = func(m checkpoint.Checkpoint) error { marks = m; return nil }
 		w.cloned, w.mayDoubt = true, true
 		w.mayRepeat()
 		for i := range records {
@@ -176,36 +176,36 @@ func (f *simFile) run(ctx context.Context, cancel func(), wire *mortalWire, life
 	if err != nil {
 		return err
 	}
-	ledger := resume.NewLedger(marks, f.save)
-	defer ledger.Close()
+	checkpointer := checkpoint.NewCheckpointer(marks, f.save)
+	defer checkpointer.Close()
 	config := w.config(wire, life)
 	config.DeliveryTimeout, config.MaxBlock = time.Hour, time.Hour
 	// Limits that change between runs are not supported: a dead-lettered record could be sent later. The command saves them.
 	config.MaxRequestBytes, config.BufferBytes = w.config(wire, &w.program.Lives[0]).MaxRequestBytes, max(config.BufferBytes, 4096)
 	config.OnFailure = func(e *omnibus.RecordError) {
-		if ledger.Err() == nil { // otherwise the record is left to the next run
-			w.deadLetter(wire, ledger, e.Tag)
+		if checkpointer.Err() == nil { // otherwise the record is left to the next run
+			w.deadLetter(wire, checkpointer, e.Tag)
 		}
 	}
-	p, err := omnibus.Open(resume.WithLedger(ctx, ledger), config)
+	p, err := omnibus.Open(checkpoint.WithCheckpointer(ctx, checkpointer), config)
 	if err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	ledger.OnStop(stop)
+	checkpointer.OnStop(stop)
 	if life.Watched > 0 {
 		go takeSnapshots(ctx, p, life.Watched)
 	}
-	r := &fileRun{simFile: f, producer: p, ledger: ledger, wire: wire, cursors: make(map[string]*resume.Cursor)}
+	r := &fileRun{simFile: f, producer: p, checkpointer: checkpointer, wire: wire, cursors: make(map[string]*checkpoint.Cursor)}
 	if err := r.send(ctx, life, over); err != nil {
 		stop(err)
 	} else if life.End.Kind == lives.Closed && r.drain(ctx) == nil {
 		for _, left := range r.cursors {
 			left.AllNew()
 		}
-		ledger.Finish()
-		ledger.Sync()
+		checkpointer.Finish()
+		checkpointer.Sync()
 	}
 	err = w.shutdown(ctx, cancel, wire, p, life.End)
 	return cmp.Or(context.Cause(ctx), err)
@@ -214,17 +214,17 @@ func (f *simFile) run(ctx context.Context, cancel func(), wire *mortalWire, life
 // fileRun is one producer of a file.
 type fileRun struct {
 	*simFile
-	producer *omnibus.Producer
-	ledger   *resume.Ledger
-	wire     *mortalWire
-	cursors  map[string]*resume.Cursor
+	producer     *omnibus.Producer
+	checkpointer *checkpoint.Checkpointer
+	wire         *mortalWire
+	cursors      map[string]*checkpoint.Cursor
 }
 
 func (r *fileRun) drain(ctx context.Context) error {
 	if err := r.producer.Flush(ctx); err != nil {
 		return err
 	}
-	return r.ledger.Confirm(ctx)
+	return r.checkpointer.Confirm(ctx)
 }
 
 // send enqueues the records that no earlier run finished.
@@ -235,7 +235,7 @@ func (r *fileRun) send(ctx context.Context, life *lives.Life, over <-chan struct
 		w.mu.Lock()
 		l, position := w.records[record.Tag-1], record.Tag
 		// As in a followed file, a line may be known to be new. Only some lives know that.
-		line := resume.Record{Position: position, Key: record.Key, Value: record.Value, New: i >= max(own, r.read) && len(life.Records)%2 == 1}
+		line := checkpoint.Record{Position: position, Key: record.Key, Value: record.Value, New: i >= max(own, r.read) && len(life.Records)%2 == 1}
 		r.read = max(r.read, i+1)
 		w.mu.Unlock()
 		left, err := r.cursor(ctx, record.Topic)
@@ -268,8 +268,8 @@ func (r *fileRun) send(ctx context.Context, life *lives.Life, over <-chan struct
 		})
 		if errors.Is(err, omnibus.ErrRecordTooLarge) {
 			if err = r.drain(ctx); err == nil && left.Reject(partition, position, true, false) {
-				w.deadLetter(r.wire, r.ledger, position)
-				err = r.ledger.Sync() // before the partition's next record takes the sequence of this one
+				w.deadLetter(r.wire, r.checkpointer, position)
+				err = r.checkpointer.Sync() // before the partition's next record takes the sequence of this one
 			}
 		}
 		if err != nil {
@@ -281,35 +281,35 @@ func (r *fileRun) send(ctx context.Context, life *lives.Life, over <-chan struct
 }
 
 // decide reports whether a line is to be sent.
-func (r *fileRun) decide(ctx context.Context, left *resume.Cursor, partition int32, line *resume.Record) (send bool, err error) {
+func (r *fileRun) decide(ctx context.Context, left *checkpoint.Cursor, partition int32, line *checkpoint.Record) (send bool, err error) {
 	for {
 		switch action, doubt := left.Advance(partition, line); action {
-		case resume.Keep:
-			r.world.deadLetter(r.wire, r.ledger, line.Position)
+		case checkpoint.Keep:
+			r.world.deadLetter(r.wire, r.checkpointer, line.Position)
 			return false, nil
-		case resume.Renew:
+		case checkpoint.Renew:
 			if err := r.drain(ctx); err != nil {
 				return false, err
 			}
 			left.Renew(partition, line)
-		case resume.Stop:
+		case checkpoint.Stop:
 			if !r.world.sendsAgain() {
 				return false, doubt
 			}
 			left.Again(partition)
 		default:
-			return action == resume.Send, nil
+			return action == checkpoint.Send, nil
 		}
 	}
 }
 
 // cursor asks how far a topic has got, once.
-func (r *fileRun) cursor(ctx context.Context, name string) (*resume.Cursor, error) {
+func (r *fileRun) cursor(ctx context.Context, name string) (*checkpoint.Cursor, error) {
 	for r.cursors[name] == nil {
-		left, err := r.ledger.Topic(name).Recover(ctx)
-		switch doubt, ok := errors.AsType[*resume.DoubtError](err); {
+		left, err := r.checkpointer.Topic(name).Recover(ctx)
+		switch doubt, ok := errors.AsType[*checkpoint.DoubtError](err); {
 		case ok && r.world.sendsAgain():
-			r.ledger.Topic(name).Again(doubt)
+			r.checkpointer.Topic(name).ResendFromCheckpoint(doubt)
 		case err != nil:
 			return nil, err
 		default:
@@ -334,18 +334,18 @@ func (w *fileWorld) sendsAgain() bool {
 }
 
 // deadLetter takes a while, so that a process often dies between the rejection of a record and its dead letter.
-func (w *fileWorld) deadLetter(wire *mortalWire, ledger *resume.Ledger, position uint64) {
+func (w *fileWorld) deadLetter(wire *mortalWire, checkpointer *checkpoint.Checkpointer, position uint64) {
 	if time.Sleep(5 * time.Millisecond); wire.dead.Load() {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.letters[int(position-1)] = true
-	ledger.Kept(position)
+	checkpointer.MarkDeadLettered(position)
 }
 
 // save replaces the marks on the disk, atomically.
-func (w *fileWorld) save(marks resume.Marks) error {
+func (w *fileWorld) save(marks checkpoint.Checkpoint) error {
 	time.Sleep(time.Millisecond)
 	text, err := json.Marshal(marks)
 	if err != nil {
@@ -363,7 +363,7 @@ func (w *fileWorld) save(marks resume.Marks) error {
 	return cmp.Or(w.disk.Rename("marks.new", "marks"), w.disk.SyncDir("."))
 }
 
-func (w *fileWorld) load() (marks resume.Marks, err error) {
+func (w *fileWorld) load() (marks checkpoint.Checkpoint, err error) {
 	if text := w.readFile("marks"); text != nil {
 		err = json.Unmarshal(text, &marks)
 	}

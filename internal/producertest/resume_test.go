@@ -12,17 +12,17 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
 // advance returns what to do with a record without a key, after the renewal that it may need. No record may be open.
-func advance(left *resume.Cursor, partition int32, position uint64, value string) resume.Action {
-	record := resume.Record{Position: position, Value: []byte(value)}
+func advance(left *checkpoint.Cursor, partition int32, position uint64, value string) checkpoint.Action {
+	record := checkpoint.Record{Position: position, Value: []byte(value)}
 	for {
 		action, _ := left.Advance(partition, &record)
-		if action != resume.Renew {
+		if action != checkpoint.Renew {
 			return action
 		}
 		left.Renew(partition, &record)
@@ -39,34 +39,34 @@ func TestOnlyWhatIsInDoubtIsSentAgain(t *testing.T) {
 		}
 		t.Cleanup(cluster.Close)
 		cluster.AddTopic("t", 2, sim.TopicOptions{})
-		var marks resume.Marks
-		process := func(last uint64, keep bool) (doubt *resume.DoubtError) {
+		var marks checkpoint.Checkpoint
+		process := func(last uint64, keep bool) (doubt *checkpoint.DoubtError) {
 			saved := marks
-			ledger := resume.NewLedger(marks, func(m resume.Marks) error { saved = m; return nil })
-			p, err := omnibus.Open(resume.WithLedger(t.Context(), ledger), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)})
+			checkpointer := checkpoint.NewCheckpointer(marks, func(m checkpoint.Checkpoint) error { saved = m; return nil })
+			p, err := omnibus.Open(checkpoint.WithCheckpointer(t.Context(), checkpointer), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)})
 			if err != nil {
 				t.Fatal(err)
 			}
-			left, err := ledger.Topic("t").Recover(t.Context())
+			left, err := checkpointer.Topic("t").Recover(t.Context())
 			if errors.As(err, &doubt) {
-				ledger.Topic("t").Again(doubt)
-				left, err = ledger.Topic("t").Recover(t.Context())
+				checkpointer.Topic("t").ResendFromCheckpoint(doubt)
+				left, err = checkpointer.Topic("t").Recover(t.Context())
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
 			for position := uint64(1); position <= last; position++ {
 				partition := int32(position % 2)
-				if advance(left, partition, position, string([]byte{byte(position)})) == resume.Send {
+				if advance(left, partition, position, string([]byte{byte(position)})) == checkpoint.Send {
 					r := omnibus.Record{Topic: "t", Partition: omnibus.At(partition), Value: []byte{byte(position)}, Tag: position}
 					if _, err := p.Send(t.Context(), r); err != nil {
 						t.Fatal(err)
 					}
 				}
 			}
-			ledger.Confirm(t.Context())
+			checkpointer.Confirm(t.Context())
 			p.Close()
-			if ledger.Close(); keep {
+			if checkpointer.Close(); keep {
 				marks = saved
 			}
 			return doubt
@@ -110,22 +110,22 @@ func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
 			}
 			return fate
 		})
-		var marks resume.Marks
+		var marks checkpoint.Checkpoint
 		run := func(buffer int64, lines []string) {
 			saved := marks
-			ledger := resume.NewLedger(marks, func(m resume.Marks) error { saved = m; return nil })
+			checkpointer := checkpoint.NewCheckpointer(marks, func(m checkpoint.Checkpoint) error { saved = m; return nil })
 			config := omnibus.Config{BufferBytes: buffer, MaxInFlight: 1, BatchBytes: 1, DeliveryTimeout: time.Hour, Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial}
-			p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), config)
+			p, err := omnibus.Open(checkpoint.WithCheckpointer(r.Context(), checkpointer), config)
 			if err != nil {
 				r.Fatal(err)
 			}
-			left, err := ledger.Topic("t").Recover(r.Context())
+			left, err := checkpointer.Topic("t").Recover(r.Context())
 			if err != nil {
 				r.Fatal(err)
 			}
 			for i, line := range lines {
 				position := uint64(i + 1)
-				if advance(left, 0, position, line) != resume.Send {
+				if advance(left, 0, position, line) != checkpoint.Send {
 					continue
 				}
 				rec := record(line)
@@ -135,7 +135,7 @@ func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
 					if err = p.Flush(r.Context()); err == nil && !left.Reject(0, position, true, false) {
 						r.Error("the refusal was not noted")
 					}
-					ledger.Kept(position)
+					checkpointer.MarkDeadLettered(position)
 					time.Sleep(2 * time.Minute)
 				}
 				if err != nil {
@@ -146,7 +146,7 @@ func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
 			now, cancel := context.WithCancel(r.Context())
 			cancel()
 			p.Shutdown(now)
-			ledger.Close()
+			checkpointer.Close()
 			marks = saved
 		}
 		run(32<<20, lines[:2])
@@ -159,24 +159,24 @@ func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
 func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 	for _, codec := range []omnibus.Compression{omnibus.CompressionNone, omnibus.CompressionZstd} {
 		inBubble(t, 1, omnibus.Config{}, func(r *rig) {
-			var old resume.Marks
-			begin := func(marks resume.Marks) (*resume.Ledger, *omnibus.Producer, *resume.Cursor) {
-				ledger := resume.NewLedger(marks, func(resume.Marks) error { return nil })
-				p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec})
+			var old checkpoint.Checkpoint
+			begin := func(marks checkpoint.Checkpoint) (*checkpoint.Checkpointer, *omnibus.Producer, *checkpoint.Cursor) {
+				checkpointer := checkpoint.NewCheckpointer(marks, func(checkpoint.Checkpoint) error { return nil })
+				p, err := omnibus.Open(checkpoint.WithCheckpointer(r.Context(), checkpointer), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec})
 				if err != nil {
 					r.Fatal(err)
 				}
-				left, err := ledger.Topic("t").Recover(r.Context())
+				left, err := checkpointer.Topic("t").Recover(r.Context())
 				if err != nil {
 					r.Fatal(err)
 				}
-				return ledger, p, left
+				return checkpointer, p, left
 			}
-			ledger, p, _ := begin(resume.Marks{})
+			checkpointer, p, _ := begin(checkpoint.Checkpoint{})
 			for i := range 20 {
 				if i == 10 {
 					time.Sleep(5 * time.Second)
-					old = ledger.Marks()
+					old = checkpointer.Checkpoint()
 				}
 				rec := record(fmt.Sprint("line ", i))
 				rec.Tag = uint64(i + 1)
@@ -187,15 +187,15 @@ func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 			now, cancel := context.WithCancel(r.Context())
 			cancel()
 			p.Shutdown(now)
-			ledger.Close()
+			checkpointer.Close()
 
-			ledger, p, left := begin(old)
-			defer ledger.Close()
+			checkpointer, p, left := begin(old)
+			defer checkpointer.Close()
 			defer p.Close()
 			for i := range 16 {
-				value, want := fmt.Sprint("line ", i), resume.Skip
+				value, want := fmt.Sprint("line ", i), checkpoint.Skip
 				if i == 15 {
-					value, want = "another line", resume.Stop
+					value, want = "another line", checkpoint.Stop
 				}
 				if got := advance(left, 0, uint64(i+1), value); got != want {
 					r.Errorf("line %d: action %d, want %d", i, got, want)
@@ -209,23 +209,23 @@ func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 func TestMarksStayOldUntilTheSkippedRecordsArePassed(t *testing.T) {
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
 		lines := []string{"a", "b", "c"}
-		run := func(marks resume.Marks, lines []string) (first resume.Marks) {
-			ledger := resume.NewLedger(marks, func(m resume.Marks) error {
+		run := func(marks checkpoint.Checkpoint, lines []string) (first checkpoint.Checkpoint) {
+			checkpointer := checkpoint.NewCheckpointer(marks, func(m checkpoint.Checkpoint) error {
 				if first.Topics == nil {
 					first = m
 				}
 				return nil
 			})
-			p, err := omnibus.Open(resume.WithLedger(r.Context(), ledger), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial})
+			p, err := omnibus.Open(checkpoint.WithCheckpointer(r.Context(), checkpointer), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial})
 			if err != nil {
 				r.Fatal(err)
 			}
-			left, err := ledger.Topic("t").Recover(r.Context())
+			left, err := checkpointer.Topic("t").Recover(r.Context())
 			if err != nil {
 				r.Fatal(err)
 			}
 			for i, line := range lines {
-				if advance(left, 0, uint64(i+1), line) == resume.Send {
+				if advance(left, 0, uint64(i+1), line) == checkpoint.Send {
 					rec := record(line)
 					rec.Tag = uint64(i + 1)
 					if _, err := p.Send(r.Context(), rec); err != nil {
@@ -233,12 +233,12 @@ func TestMarksStayOldUntilTheSkippedRecordsArePassed(t *testing.T) {
 					}
 				}
 			}
-			ledger.Sync()
+			checkpointer.Sync()
 			p.Close()
-			ledger.Close()
+			checkpointer.Close()
 			return first
 		}
-		marks := run(resume.Marks{}, lines)
+		marks := run(checkpoint.Checkpoint{}, lines)
 		time.Sleep(25 * time.Hour)
 		r.cluster.Model(func(now time.Time, m *model.Cluster) { m.ExpireProducers(now) })
 		marks = run(marks, nil)

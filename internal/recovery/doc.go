@@ -1,6 +1,6 @@
 // Package recovery finds out which of a producer's batches a partition's leader has: after an answer was lost, or after the broker
 // refused a sequence as out of order. The sender asks the leader ([Inquire], over a control connection), [Question.Judge] says
-// what the answer proves, and [Case.Learn] returns what the sender does next. Package resume asks the same after a restart.
+// what the answer proves, and [Case.Learn] returns what the sender does next. Package checkpoint asks the same after a restart.
 //
 // # Why a producer must ask
 //

@@ -9,9 +9,9 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
@@ -39,8 +39,8 @@ type Dependencies struct {
 	Inquire func(ctx context.Context, broker int32, questions []recovery.Question, tell func(i int, e recovery.Evidence))
 	// Join makes the coordinator add partitions to the open transaction. It may block and has its own goroutine.
 	Join func(ctx context.Context, partitions []broker.TopicPartition) error
-	// Ledger links the sequences of partitions to positions in a source. It may be nil.
-	Ledger *resume.Ledger
+	// Checkpointer links the sequences of partitions to positions in a source. It may be nil.
+	Checkpointer *checkpoint.Checkpointer
 	// Lost is called when a partition no longer has records that were acknowledged.
 	Lost func(topic string, partition int32, loss recovery.Loss)
 	// Tell is called with the outcome of a batch's records before the batch is released. It wakes waiters and queues the

@@ -3,9 +3,9 @@ package sender
 import (
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
@@ -20,22 +20,22 @@ func (s *Sender) Renew(topicID [16]byte, topic string, partition int32, own bool
 }
 
 func (s effects) Record(p *core.Partition, b *core.Batch, id recovery.ProducerID) {
-	s.around.Ledger.Topic(p.Topic.Name).Begin(p.Part.Number, id.ID, id.Epoch, b.Tag(0), func() {
+	s.around.Checkpointer.Topic(p.Topic.Name).Begin(p.Part.Number, id.ID, id.Epoch, b.Tag(0), func() {
 		s.post(func(now time.Duration) { s.core.Recorded(now, p, id) })
 	})
 }
 
-func (s effects) Interrupt(_ *core.Partition, why error) { s.around.Ledger.Stop(why) }
+func (s effects) Interrupt(_ *core.Partition, why error) { s.around.Checkpointer.Stop(why) }
 
-// note records a batch's outcome in the ledger. The batch must not have been released yet.
+// note records a batch's outcome in the checkpointer. The batch must not have been released yet.
 func (s effects) note(p *core.Partition, b *core.Batch, o recordbatch.Outcome) {
-	if s.around.Ledger == nil {
+	if s.around.Checkpointer == nil {
 		return
 	}
-	topic, partition := s.around.Ledger.Topic(p.Topic.Name), p.Part.Number
+	topic, partition := s.around.Checkpointer.Topic(p.Topic.Name), p.Part.Number
 	switch {
 	case o.Failure == nil:
-		ack := resume.Ack{Epoch: b.Epoch(), Sequence: b.Sequence(), Count: int32(b.Count()), Position: b.Tag(b.Count() - 1), Offset: o.Offset}
+		ack := checkpoint.Ack{Epoch: b.Epoch(), Sequence: b.Sequence(), Count: int32(b.Count()), Position: b.Tag(b.Count() - 1), Offset: o.Offset}
 		if !b.Appended || topic.Inherited(partition) {
 			ack.Checksums = checksums(b.Batch)
 		}
@@ -47,7 +47,7 @@ func (s effects) note(p *core.Partition, b *core.Batch, o recordbatch.Outcome) {
 		}
 		topic.Rejected(partition, positions, o.Failure.Err)
 	default:
-		s.around.Ledger.Stop(o.Failure.Err)
+		s.around.Checkpointer.Stop(o.Failure.Err)
 	}
 }
 

@@ -30,7 +30,7 @@ type Config struct {
 	HaltOnFailure        bool
 	// TransactionalID, if set, means that records are sent only within transactions; see transaction.go.
 	TransactionalID string
-	// Recorded means that each epoch of a partition is written to the ledger before its first batch is sent.
+	// Recorded means that each epoch of a partition is written to the checkpoint before its first batch is sent.
 	Recorded bool
 	// Encoders is the maximum number of batches that are compressed at a time.
 	Encoders int
@@ -262,7 +262,7 @@ func (c *Core) Renew(topicID [16]byte, topic string, partition int32, own bool) 
 	}
 }
 
-// record writes the partition's epoch to the ledger if that is required and not done yet. It reports whether the epoch's first
+// record writes the partition's epoch to the checkpoint if that is required and not done yet. It reports whether the epoch's first
 // batch must wait for it.
 func (c *Core) record(p *Partition, b *Batch) (waits bool) {
 	if !c.Config.Recorded || !p.Topic.Config.Idempotent || p.num.Recorded {
@@ -273,7 +273,7 @@ func (c *Core) record(p *Partition, b *Batch) (waits bool) {
 	return true
 }
 
-// Recorded handles the event that an epoch of the partition was written to the ledger.
+// Recorded handles the event that an epoch of the partition was written to the checkpoint.
 func (c *Core) Recorded(now time.Duration, p *Partition, id recovery.ProducerID) {
 	c.now = now
 	p.recording = false

@@ -28,10 +28,10 @@ type Effects interface {
 	Hint(r *Request, sent Sent, a *Answer)
 	// Inquire asks the partition's leader which batches of the partition it has. Inquired follows, with the same round.
 	Inquire(n *Node, p *Partition, round uint64, q recovery.Question)
-	// Record writes to the ledger that an epoch of the partition begins with the batch. Recorded follows, unless the producer
+	// Record writes to the checkpoint that an epoch of the partition begins with the batch. Recorded follows, unless the producer
 	// must end.
 	Record(p *Partition, b *Batch, id recovery.ProducerID)
-	// Interrupt reports that the sequences in the ledger are no longer valid. The producer must end, and another one must go on.
+	// Interrupt reports that the sequences in the checkpoint are no longer valid. The producer must end, and another one must go on.
 	Interrupt(p *Partition, why error)
 	// Join makes the coordinator add the partition to the transaction with the given number. Joined follows.
 	Join(p *Partition, transaction uint64)

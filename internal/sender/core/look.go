@@ -17,7 +17,7 @@ const (
 	WaitNone       Wait = iota // no batch waits to leave
 	WaitHalted                 // a record failed for good, under Config.HaltOnFailure
 	WaitLeader                 // for a leader
-	WaitProducerID             // for a producer id, a transaction, or its epoch being written to the ledger
+	WaitProducerID             // for a producer id, a transaction, or its epoch being written to the checkpoint
 	WaitRecovery               // for the leader's answer about batches whose response was lost
 	WaitRetry                  // for the next attempt
 	WaitLinger                 // for more records

@@ -38,7 +38,7 @@ type Partition struct {
 	gone   bool
 	// awaitsID is set when the partition's epochs are used up and a new producer id was requested.
 	awaitsID bool
-	// recording is set while the partition's epoch is being written to the ledger. Nothing leaves until that is done.
+	// recording is set while the partition's epoch is being written to the checkpoint. Nothing leaves until that is done.
 	recording bool
 	// joined is the last transaction that the partition was part of. joining is set while the coordinator is being asked to add
 	// it.

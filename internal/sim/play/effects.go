@@ -135,7 +135,7 @@ func (s effects) FetchID() {
 	})
 }
 
-// recordMax is the longest simulated delay for saving a partition's new epoch in the ledger.
+// recordMax is the longest simulated delay for saving a partition's new epoch in the checkpoint.
 const recordMax = 3 * time.Millisecond
 
 func (s effects) Record(l *core.Partition, _ *core.Batch, id recovery.ProducerID) {

@@ -28,8 +28,8 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // Ending is added to the name of an input to get the name of its bookmark.
@@ -66,7 +66,7 @@ type File struct {
 		read      []input // by this process
 		first     func() []uint64
 		preambles func() preambles
-		sent      func(marks map[int32]resume.Mark) uint64
+		sent      func(marks map[int32]checkpoint.PartitionCheckpoint) uint64
 		unended   []string // see Unended
 	}
 }
@@ -179,7 +179,7 @@ func (f *File) narrow() error {
 // begin creates the state of new work.
 func (f *File) begin() error {
 	f.state = state{
-		Format: format, Version: formatVersion, OldestReader: 1, Topic: f.work.Topic, Options: f.work.Options, Marks: make(map[int32]resume.Mark),
+		Format: format, Version: formatVersion, OldestReader: 1, Topic: f.work.Topic, Options: f.work.Options, Marks: make(map[int32]checkpoint.PartitionCheckpoint),
 		LettersFrom: f.work.lettersBytes(),
 	}
 	if f.completes = false; f.work.Follow == nil {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // readAll simulates a run that reads the files to their ends.
@@ -76,13 +76,13 @@ func open(t *testing.T, work Work) *File {
 	return f
 }
 
-var marks = marksOf(resume.TopicMarks{
+var marks = marksOf(checkpoint.TopicCheckpoint{
 	ID: [16]byte{1, 2, 3}, Partitions: 2,
-	Of: map[int32]resume.Mark{1: {ProducerID: 7, Epoch: 2, Next: 5, From: 9, Refused: []uint64{11}, Offset: 40, OffsetBy: 7}},
+	Of: map[int32]checkpoint.PartitionCheckpoint{1: {ProducerID: 7, Epoch: 2, Next: 5, From: 9, Refused: []uint64{11}, Offset: 40, OffsetBy: 7}},
 })
 
-func marksOf(topic resume.TopicMarks) resume.Marks {
-	return resume.Marks{Topics: map[string]resume.TopicMarks{"t": topic}, At: time.UnixMilli(1_750_000_000_000).UTC()}
+func marksOf(topic checkpoint.TopicCheckpoint) checkpoint.Checkpoint {
+	return checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"t": topic}, At: time.UnixMilli(1_750_000_000_000).UTC()}
 }
 
 func TestWhatWasSavedIsThereAfterARestart(t *testing.T) {
@@ -214,7 +214,7 @@ func TestWorkOfWhichNothingWasSentMayBeAnother(t *testing.T) {
 	work := Work{Topic: "t", Files: []string{inputOf(t, "a\n")}}
 	f := open(t, work)
 	readAll(t, f, work.Files...)
-	if err := f.Save(marksOf(resume.TopicMarks{Of: map[int32]resume.Mark{0: {ProducerID: -1, From: 1}}})); err != nil {
+	if err := f.Save(marksOf(checkpoint.TopicCheckpoint{Of: map[int32]checkpoint.PartitionCheckpoint{0: {ProducerID: -1, From: 1}}})); err != nil {
 		t.Fatal(err)
 	}
 	f.Close()

@@ -7,7 +7,7 @@ import (
 
 	records "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // Following describes how a file is followed over its rotations. The bookmark lists the files that the path named. The list
@@ -117,7 +117,7 @@ func (f *File) goOnWithout(gone *tail.GoneError) (err error) {
 	for _, m := range s.Marks {
 		last = max(last, m.From)
 	}
-	topic := resume.TopicMarks{Of: s.Marks}
+	topic := checkpoint.TopicCheckpoint{Of: s.Marks}
 	topic.BeginAt(last + gap)
 	sent := f.sent(gone.Part)
 	s.Inputs, f.shift, s.Sent = []input{{Name: f.work.Files[0], First: last + gap}}, 0, 0
@@ -157,7 +157,7 @@ func (f *File) PreamblesBy(get func() []records.Preamble) {
 }
 
 // SentBy sets a function that is called when marks are saved. It returns the position before which everything was sent.
-func (f *File) SentBy(sent func(marks map[int32]resume.Mark) uint64) {
+func (f *File) SentBy(sent func(marks map[int32]checkpoint.PartitionCheckpoint) uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mu.sent = sent

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // followed returns work on a followed log. Messages for the user are added to told.
@@ -37,8 +37,8 @@ func readOne(t *testing.T, f *File, size int) {
 	}
 }
 
-func sentUpTo(position uint64) resume.Marks {
-	return marksOf(resume.TopicMarks{Of: map[int32]resume.Mark{0: {ProducerID: 7, From: position}}})
+func sentUpTo(position uint64) checkpoint.Checkpoint {
+	return marksOf(checkpoint.TopicCheckpoint{Of: map[int32]checkpoint.PartitionCheckpoint{0: {ProducerID: 7, From: position}}})
 }
 
 func TestAFileThatWasSentIsLeftOutWhenTheNextOneHasBegun(t *testing.T) {
@@ -46,7 +46,7 @@ func TestAFileThatWasSentIsLeftOutWhenTheNextOneHasBegun(t *testing.T) {
 	f := open(t, work)
 	first, unsent := []uint64{1}, uint64(1)
 	f.Number(func() []uint64 { return first })
-	f.SentBy(func(map[int32]resume.Mark) uint64 { return unsent })
+	f.SentBy(func(map[int32]checkpoint.PartitionCheckpoint) uint64 { return unsent })
 	if err := os.Rename(work.Files[0], work.Files[0]+".1"); err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestOfAFileThatIsGoneTheLastSentLineIsTold(t *testing.T) {
 	work, _ := followed(t, "a\nb\nc\n")
 	f := open(t, work)
 	f.Number(func() []uint64 { return []uint64{1} })
-	f.SentBy(func(map[int32]resume.Mark) uint64 { return 2 })
+	f.SentBy(func(map[int32]checkpoint.PartitionCheckpoint) uint64 { return 2 })
 	readOne(t, f, 6)
 	if err := f.Save(sentUpTo(2)); err != nil {
 		t.Fatal(err)
@@ -253,7 +253,7 @@ func TestWhatALinkLedToSinceFollowsAlsoIfTheLastFileIsGone(t *testing.T) {
 func TestALogOfWhichNothingWasSentMayGoElsewhere(t *testing.T) {
 	work, _ := followed(t, "")
 	f := open(t, work)
-	if err := f.Save(marksOf(resume.TopicMarks{Of: map[int32]resume.Mark{0: {ProducerID: -1, From: 1}}})); err != nil {
+	if err := f.Save(marksOf(checkpoint.TopicCheckpoint{Of: map[int32]checkpoint.PartitionCheckpoint{0: {ProducerID: -1, From: 1}}})); err != nil {
 		t.Fatal(err)
 	}
 	f.Close()

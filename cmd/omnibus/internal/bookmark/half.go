@@ -3,7 +3,7 @@ package bookmark
 import (
 	"errors"
 
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // errHalf is returned if the last record of a file was read before it was complete.
@@ -16,7 +16,7 @@ func (f *File) sendWhole() {
 		if s.Half == 0 || m.From <= s.Half {
 			continue
 		}
-		sent := resume.TopicMarks{Of: map[int32]resume.Mark{partition: m}}
+		sent := checkpoint.TopicCheckpoint{Of: map[int32]checkpoint.PartitionCheckpoint{partition: m}}
 		sent.BeginAt(s.Half)
 		s.Marks[partition] = sent.Of[partition]
 		f.completes = true

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // This file adapts the inputs of a bookmark to the files that the command line lists now. The rules:
@@ -339,7 +339,7 @@ func (s *state) finishedBefore() uint64 {
 // forgetSequences makes each partition continue at its mark, whatever the log has after that.
 func (s *state) forgetSequences() {
 	for partition, m := range s.Marks {
-		topic := resume.TopicMarks{Of: map[int32]resume.Mark{partition: m}}
+		topic := checkpoint.TopicCheckpoint{Of: map[int32]checkpoint.PartitionCheckpoint{partition: m}}
 		topic.BeginAt(m.From)
 		again := topic.Of[partition]
 		again.Refused, again.Kept = m.Refused, m.Kept

@@ -3,7 +3,7 @@ package bookmark
 import (
 	"slices"
 
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // Finished reports whether nothing is left to send.
@@ -19,10 +19,10 @@ func (f *File) Complete() bool { return f.state.Settled && f.state.Finished }
 func (f *File) Begun() bool { return f.begun }
 
 // Marks returns the saved marks.
-func (f *File) Marks() resume.Marks {
+func (f *File) Marks() checkpoint.Checkpoint {
 	s := &f.state
-	topic := resume.TopicMarks{ID: s.TopicID, Partitions: s.Partitions, Rule: s.Rule, Of: s.Marks}
-	return resume.Marks{Topics: map[string]resume.TopicMarks{s.Topic: topic}, At: s.SavedAt, OwnTimestamps: f.work.OwnTimestamps}
+	topic := checkpoint.TopicCheckpoint{ID: s.TopicID, Partitions: s.Partitions, Rule: s.Rule, Of: s.Marks}
+	return checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{s.Topic: topic}, At: s.SavedAt, OwnTimestamps: f.work.OwnTimestamps}
 }
 
 // First returns the position of each input's first line, as far as known.
@@ -79,8 +79,8 @@ func (f *File) ended() {
 	f.writeOrFail() // the position of the next file must be saved before it is sent
 }
 
-// Save saves the marks. It is the save function for resume.NewLedger.
-func (f *File) Save(marks resume.Marks) error {
+// Save saves the marks. It is the save function for checkpoint.NewCheckpointer.
+func (f *File) Save(marks checkpoint.Checkpoint) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	s := &f.state

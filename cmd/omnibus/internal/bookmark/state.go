@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 const (
@@ -21,16 +21,16 @@ const (
 
 // state is the content of the file.
 type state struct {
-	Format       string                `json:"format"`
-	Version      int                   `json:"version"`
-	OldestReader int                   `json:"oldest_reader"`
-	Topic        string                `json:"topic"`
-	TopicID      resume.TopicID        `json:"topic_id"`
-	Partitions   int32                 `json:"partitions"`
-	Rule         string                `json:"rule,omitempty"`
-	Options      map[string]string     `json:"options"`
-	Inputs       []input               `json:"inputs"`
-	Marks        map[int32]resume.Mark `json:"marks"`
+	Format       string                                   `json:"format"`
+	Version      int                                      `json:"version"`
+	OldestReader int                                      `json:"oldest_reader"`
+	Topic        string                                   `json:"topic"`
+	TopicID      checkpoint.TopicID                       `json:"topic_id"`
+	Partitions   int32                                    `json:"partitions"`
+	Rule         string                                   `json:"rule,omitempty"`
+	Options      map[string]string                        `json:"options"`
+	Inputs       []input                                  `json:"inputs"`
+	Marks        map[int32]checkpoint.PartitionCheckpoint `json:"marks"`
 	// Earlier has the inputs that are complete and have no positions any more. Start is the lowest position that a new input may
 	// get.
 	Earlier []input `json:"earlier,omitempty"`

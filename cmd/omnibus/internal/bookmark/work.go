@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // Work describes the work that a bookmark is for.
@@ -44,8 +44,8 @@ func (f *File) rebind() {
 	if s.Topic == f.work.Topic && maps.Equal(s.Options, f.work.Options) || s.Lettered && f.compare() == nil {
 		return
 	}
-	s.Topic, s.Options, s.Marks = f.work.Topic, f.work.Options, make(map[int32]resume.Mark)
-	s.TopicID, s.Partitions, s.Rule, s.Schemas, s.Sent = resume.TopicID{}, 0, "", nil, 0
+	s.Topic, s.Options, s.Marks = f.work.Topic, f.work.Options, make(map[int32]checkpoint.PartitionCheckpoint)
+	s.TopicID, s.Partitions, s.Rule, s.Schemas, s.Sent = checkpoint.TopicID{}, 0, "", nil, 0
 	s.Preambles, s.Lettered = nil, false
 	s.LettersFrom = f.work.lettersBytes()
 	for i := range s.Inputs {

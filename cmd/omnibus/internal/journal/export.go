@@ -11,8 +11,8 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 func newCmdExport(f *cli.Factory) *cobra.Command {
@@ -48,13 +48,13 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 	}
 	out := bufio.NewWriterSize(f.IO.Out, 64<<10)
 	letter := envelope.Failure{File: dir}
-	marks, _ := resume.ParseMarks(contents.Marks) // if the marks are invalid, no record counts as sent
+	marks, _ := checkpoint.Parse(contents.Marks) // if the marks are invalid, no record counts as sent
 	states := newStates(&marks, contents.Marks == nil)
 	var line []byte
 	sent := uint64(0)
 	err = read(ctx, contents, func(position uint64, r *journal.Record) error {
 		state, _ := states.of(position, r)
-		if !all && state == resume.Finished {
+		if !all && state == checkpoint.Finished {
 			sent++
 			return nil
 		}
@@ -71,7 +71,7 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 }
 
 // fill converts a record of the journal to a letter.
-func fill(letter *envelope.Failure, r *journal.Record, state resume.State) {
+func fill(letter *envelope.Failure, r *journal.Record, state checkpoint.State) {
 	record := &letter.Record
 	record.Topic, record.Key, record.Value, record.Timestamp = r.Topic, r.Key, r.Value, time.UnixMilli(r.Timestamp)
 	record.Partition = omnibus.Partition{}
@@ -84,9 +84,9 @@ func fill(letter *envelope.Failure, r *journal.Record, state resume.State) {
 		letter.Error, letter.Class, letter.InDoubt = reason, "in_doubt", true
 	case reason != "":
 		letter.Error, letter.Class, letter.InDoubt = reason, "other", false
-	case state == resume.Unsent:
+	case state == checkpoint.Unsent:
 		letter.Error, letter.Class, letter.InDoubt = "it was in a journal, and not sent yet", "closed", false
-	case state == resume.Rejected:
+	case state == checkpoint.Rejected:
 		letter.Error, letter.Class, letter.InDoubt = "it was in a journal, and was rejected", "other", false
 	default:
 		letter.Error, letter.Class, letter.InDoubt = "it was in a journal, and may have been sent", "in_doubt", true

@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 const exitHelp = "Exit codes: 0 done, 1 wrong usage, 3 not done, 4 some of the journal cannot be read, 130 interrupted."
@@ -42,27 +42,27 @@ func read(ctx context.Context, contents *journal.Contents, visit func(uint64, *j
 
 // states tells what a producer's marks say about each record.
 type states struct {
-	marks *resume.Marks
-	saved *resume.Saved
+	marks *checkpoint.Checkpoint
+	saved *checkpoint.Saved
 	// unknown is set if the marks do not tell what was sent.
 	unknown bool
 }
 
 // newStates returns the states according to marks. They are unknown if the marks are missing or not a producer's.
-func newStates(marks *resume.Marks, missing bool) *states {
-	return &states{marks: marks, saved: resume.NewSaved(marks), unknown: missing || marks.Done == 0}
+func newStates(marks *checkpoint.Checkpoint, missing bool) *states {
+	return &states{marks: marks, saved: checkpoint.NewSaved(marks), unknown: missing || marks.Done == 0}
 }
 
 // of returns the state of a record, and its partition or -1.
-func (s *states) of(position uint64, r *journal.Record) (state resume.State, partition int32) {
+func (s *states) of(position uint64, r *journal.Record) (state checkpoint.State, partition int32) {
 	state, partition = s.saved.State(r.Topic, r.Partition, r.Key, position)
 	switch _, skipped := slices.BinarySearch(s.marks.Missing, position); {
 	case skipped:
-		return resume.MaybeSent, partition
-	case position < s.marks.Done && state != resume.Rejected:
-		return resume.Finished, partition
-	case s.unknown && state == resume.Unsent:
-		return resume.MaybeSent, partition
+		return checkpoint.MaybeSent, partition
+	case position < s.marks.Done && state != checkpoint.Rejected:
+		return checkpoint.Finished, partition
+	case s.unknown && state == checkpoint.Unsent:
+		return checkpoint.MaybeSent, partition
 	}
 	return state, partition
 }

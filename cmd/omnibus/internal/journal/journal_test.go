@@ -10,8 +10,8 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	journaldir "github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -73,13 +73,13 @@ func TestShowTellsWhatWasSentFromWhatWaits(t *testing.T) {
 	dir, log := begun(t)
 	for _, test := range []struct {
 		name       string
-		marks      resume.Marks
+		marks      checkpoint.Checkpoint
 		text, json string
 	}{
-		{"some", resume.Marks{Done: 3}, "2 sent, 1 waiting or sent in the last ", `"sent":2,"waiting":1,`},
-		{"all", resume.Marks{Done: 4}, "3 sent, 0 waiting\n", `"sent":3,"waiting":0,`},
-		{"one was passed over", resume.Marks{Done: 4, Missing: []uint64{2}}, "2 sent, 1 waiting", `"sent":2,"waiting":1,`},
-		{"marks of another kind", resume.Marks{}, "is not known", `"sent":null,"waiting":null,`},
+		{"some", checkpoint.Checkpoint{Done: 3}, "2 sent, 1 waiting or sent in the last ", `"sent":2,"waiting":1,`},
+		{"all", checkpoint.Checkpoint{Done: 4}, "3 sent, 0 waiting\n", `"sent":3,"waiting":0,`},
+		{"one was passed over", checkpoint.Checkpoint{Done: 4, Missing: []uint64{2}}, "2 sent, 1 waiting", `"sent":2,"waiting":1,`},
+		{"marks of another kind", checkpoint.Checkpoint{}, "is not known", `"sent":null,"waiting":null,`},
 	} {
 		test.marks.At = time.Now()
 		text, err := test.marks.Encode()
@@ -138,7 +138,7 @@ func TestWhatIsExportedCanBeReplayed(t *testing.T) {
 // Replaying sent records would write them to their topics twice.
 func TestWhatWasSentIsNotExported(t *testing.T) {
 	dir, log := begun(t)
-	text, err := resume.Marks{Done: 3}.Encode()
+	text, err := checkpoint.Checkpoint{Done: 3}.Encode()
 	if err == nil {
 		err = log.SaveMarks(text)
 	}

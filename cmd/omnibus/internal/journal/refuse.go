@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	journaldir "github.com/omnibus-kafka/omnibus/journal"
 )
 
@@ -104,7 +104,7 @@ func change(ctx context.Context, dir string, do func(*journal.Log) error) error 
 // refuse moves the waiting records of a topic to the refused records. A crash after any step loses nothing, and sends nothing
 // twice.
 func refuse(ctx context.Context, log *journal.Log, topic string) (moved, inDoubt uint64, err error) {
-	marks, err := resume.ParseMarks(log.Marks())
+	marks, err := checkpoint.Parse(log.Marks())
 	if err != nil {
 		return 0, 0, fmt.Errorf("the journal's marks: %w", err)
 	}
@@ -142,11 +142,11 @@ func copyWaiting(ctx context.Context, log *journal.Log, states *states, topic st
 			return copied, inDoubt, err
 		}
 		state, _ := states.of(position, r)
-		if r.Topic != topic || state == resume.Finished {
+		if r.Topic != topic || state == checkpoint.Finished {
 			continue
 		}
 		reason := movedUnsent
-		if copied++; state == resume.MaybeSent {
+		if copied++; state == checkpoint.MaybeSent {
 			reason = movedInDoubt
 			inDoubt++
 		}
@@ -156,7 +156,7 @@ func copyWaiting(ctx context.Context, log *journal.Log, states *states, topic st
 	}
 }
 
-func save(log *journal.Log, marks *resume.Marks) error {
+func save(log *journal.Log, marks *checkpoint.Checkpoint) error {
 	text, err := marks.Encode()
 	if err != nil {
 		return err

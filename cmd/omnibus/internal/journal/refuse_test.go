@@ -15,8 +15,8 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 	journaldir "github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -93,8 +93,8 @@ func TestRefuse_MovesOnlyTheWaitingRecordsOfItsTopic(t *testing.T) {
 
 func TestRefuse_MarksWhatMayBeInTheTopicAndForgetsItsSequences(t *testing.T) {
 	dir, log := begun(t) // record 1 is for partition 2 of orders, record 3 for partition 0
-	orders := resume.TopicMarks{Partitions: 3, Rule: "keyless", Of: map[int32]resume.Mark{2: {From: 2}, 0: {From: 3}}}
-	text, err := resume.Marks{Done: 2, Topics: map[string]resume.TopicMarks{"orders": orders}}.Encode()
+	orders := checkpoint.TopicCheckpoint{Partitions: 3, Rule: "keyless", Of: map[int32]checkpoint.PartitionCheckpoint{2: {From: 2}, 0: {From: 3}}}
+	text, err := checkpoint.Checkpoint{Done: 2, Topics: map[string]checkpoint.TopicCheckpoint{"orders": orders}}.Encode()
 	if err := errors.Join(err, log.SaveMarks(text), log.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 func newCmdShow(f *cli.Factory) *cobra.Command {
@@ -110,14 +110,14 @@ func show(ctx context.Context, f *cli.Factory, dir string, output cli.Output) er
 	}
 	s := &summary{}
 	topics := make(map[string]*topic)
-	marks, marksErr := resume.ParseMarks(contents.Marks)
+	marks, marksErr := checkpoint.Parse(contents.Marks)
 	known := marksErr == nil && len(contents.Damage) == 0 && (marks.Done > 0 || contents.Marks == nil)
 	states := newStates(&marks, contents.Marks == nil)
 	var sent uint64
 	err = read(ctx, contents, func(position uint64, r *journal.Record) error {
 		s.add(topics, r)
 		state, number := states.of(position, r)
-		if reason, _ := r.Reason(); reason != "" || state == resume.Finished {
+		if reason, _ := r.Reason(); reason != "" || state == checkpoint.Finished {
 			sent++
 		} else {
 			topics[r.Topic].wait(number, position)

@@ -52,7 +52,7 @@ func (j *job) keepHeaders() error {
 // passBadLine records that a bad line of a followed file was kept or skipped. No mark passes it until a later line is sent, so
 // each run would report it again. A line among those that are compared with the log is left to the marks.
 func (j *job) passBadLine(position uint64) {
-	if r := j.resumption; j.Follow && !j.own.stopped && r.left.Over(position) {
+	if r := j.resumption; j.Follow && !j.own.stopped && r.left.CaughtUp(position) {
 		r.PassBadLine(position)
 	}
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // doubtsShown is the maximum number of partitions listed for each cause.
@@ -27,7 +27,7 @@ type Doubt struct {
 }
 
 // doubtsOf converts the partitions of err to their positions in the input.
-func doubtsOf(err *resume.DoubtError, origin func(tag uint64) input.Origin) (list []Doubt) {
+func doubtsOf(err *checkpoint.DoubtError, origin func(tag uint64) input.Origin) (list []Doubt) {
 	for _, d := range err.Partitions {
 		at := origin(d.From)
 		list = append(list, Doubt{d.Partition, at.File, at.Line, d.Err.Error()})
@@ -60,18 +60,18 @@ const notSentAgain = "records before these lines are not sent again, though the 
 
 // settleDoubt lets the partitions in doubt continue at their saved positions if --on-doubt again was given. Otherwise it
 // returns an error.
-func (j *job) settleDoubt(err *resume.DoubtError) error {
+func (j *job) settleDoubt(err *checkpoint.DoubtError) error {
 	doubts := doubtsOf(err, j.source.Origin)
 	if !j.again() {
 		return fmt.Errorf("%s; --on-doubt again sends them from there on, and some records may then be there twice; %s", textOf(doubts), notSentAgain)
 	}
 	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s; sending them from there on; %s\n", textOf(doubts), notSentAgain)
 	j.doubts = append(j.doubts, doubts...)
-	j.resumption.ledger.Topic(j.Topic).Again(err)
+	j.resumption.checkpointer.Topic(j.Topic).ResendFromCheckpoint(err)
 	return nil
 }
 
-// guessedRule precedes resume.ErrDiffers if a likelier cause is that this run puts lines in other partitions than the earlier run.
+// guessedRule precedes checkpoint.ErrDiffers if a likelier cause is that this run puts lines in other partitions than the earlier run.
 const guessedRule = "the bookmark is from an older omnibus, which did not save partitioner.ignore.keys: " +
 	"start once more with the partitioner settings of the earlier run; if they are unchanged, "
 
@@ -79,7 +79,7 @@ const guessedRule = "the bookmark is from an older omnibus, which did not save p
 // sent from there on, otherwise the run ends.
 func (j *job) inDoubt(partition int32, err error) {
 	r := j.resumption
-	doubt, _ := errors.AsType[*resume.DoubtError](err)
+	doubt, _ := errors.AsType[*checkpoint.DoubtError](err)
 	doubts := doubtsOf(doubt, j.source.Origin)
 	if j.again() {
 		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s: sending these records\n", textOf(doubts))
@@ -88,13 +88,13 @@ func (j *job) inDoubt(partition int32, err error) {
 		return
 	}
 	text := textOf(doubts)
-	if r.guessed && errors.Is(err, resume.ErrDiffers) {
+	if r.guessed && errors.Is(err, checkpoint.ErrDiffers) {
 		text = guessedRule + text
 		if j.own.last != 0 {
 			text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or there twice", j.source.Origin(r.left.Begin()))
 		}
 	}
-	r.ledger.Stop(fmt.Errorf("%s; --on-doubt again sends these records, and some may then be there twice", text))
+	r.checkpointer.Stop(fmt.Errorf("%s; --on-doubt again sends these records, and some may then be there twice", text))
 }
 
 // again reports whether records in doubt are sent again: --on-doubt again.

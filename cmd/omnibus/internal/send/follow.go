@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // endless reports whether a signal is the normal end of the input.
@@ -55,7 +55,7 @@ func (h *handed) note(partition int32, position uint64) {
 
 // sent returns the position before which all records are finished, by the given marks. Records that this run has not reached
 // yet do not count as finished, although an earlier run may have read them.
-func (h *handed) sent(marks map[int32]resume.Mark) uint64 {
+func (h *handed) sent(marks map[int32]checkpoint.PartitionCheckpoint) uint64 {
 	h.Lock()
 	defer h.Unlock()
 	reached, open := uint64(0), uint64(math.MaxUint64)

@@ -91,7 +91,7 @@ func (j *job) run(ctx context.Context) *Summary {
 	var reading context.Context
 	reading, j.giveUp = context.WithCancelCause(ctx)
 	if j.resumption != nil {
-		j.resumption.ledger.OnStop(j.giveUp)
+		j.resumption.checkpointer.OnStop(j.giveUp)
 	}
 	watch := j.startWatch(reading, began)
 	j.read(reading)
@@ -372,7 +372,7 @@ func (j *job) keep(letter *envelope.Failure) {
 	err := j.letters.Write(letter)
 	if j.resumption != nil { // the bookmark may pass the line at any time
 		if err = cmp.Or(err, j.letters.Flush()); err != nil {
-			j.resumption.ledger.Stop(err)
+			j.resumption.checkpointer.Stop(err)
 			return
 		}
 	}
@@ -398,7 +398,7 @@ func (j *job) awaitOutcome(ctx context.Context) bool {
 // finish waits for all outcomes and closes the producer. After a signal it waits only for a limited time.
 func (j *job) finish(ctx context.Context) {
 	accepted := j.count() - j.own.skipped
-	if j.resumption != nil && j.endWithLedger(ctx, accepted) {
+	if j.resumption != nil && j.endWithCheckpointer(ctx, accepted) {
 		return
 	}
 	if err := j.flush(ctx); err == nil && j.tally.await(ctx, accepted) {

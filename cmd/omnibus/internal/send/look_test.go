@@ -11,7 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted opens only the bookmark, and replaces the log three times.
@@ -61,7 +61,7 @@ func TestLogsThatComeAndGoBeforeTheClusterAnswersAreNoted(t *testing.T) {
 // A bookmark lists the files that an earlier run read. It may be saved before this run has read them again, and must keep them.
 func TestLinesThatARunHasNotReachedDoNotCountAsSent(t *testing.T) {
 	h := &handed{last: make(map[int32]uint64)}
-	marks := map[int32]resume.Mark{0: {From: 5}, 1: {From: 20}}
+	marks := map[int32]checkpoint.PartitionCheckpoint{0: {From: 5}, 1: {From: 20}}
 	for _, c := range []struct {
 		partition      int32
 		position, want uint64

@@ -17,16 +17,16 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
-// resumption is the state of a run with --resume: the open bookmark, and the ledger that saves its marks there.
+// resumption is the state of a run with --resume: the open bookmark, and the checkpointer that saves its marks there.
 type resumption struct {
 	*bookmark.File
-	ledger *resume.Ledger
-	left   *resume.Cursor // set after the log was read
+	checkpointer *checkpoint.Checkpointer
+	left         *checkpoint.Cursor // set after the log was read
 	// rule is the partitioning rule of the configuration. kept is the rule that the run uses: the one with which the input
 	// was begun.
 	rule, kept partitioner.Stored
@@ -61,7 +61,7 @@ type resumption struct {
 // SchemaAt returns the id of the schema that the key or value of a record must have, or 0 for any schema. Lines that an
 // earlier run may have sent need the same schema again, so that they become the same records in the same partitions.
 func (r *resumption) SchemaAt(key bool, tag uint64) int {
-	if !key && r.left.Over(tag) {
+	if !key && r.left.CaughtUp(tag) {
 		return 0
 	}
 	return r.File.SchemaAt(key, tag)
@@ -94,10 +94,10 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 		return err
 	}
 	r := &resumption{
-		File: mark, ledger: resume.NewLedger(mark.Marks(), j.save), finished: mark.Finished(), complete: mark.Complete(),
+		File: mark, checkpointer: checkpoint.NewCheckpointer(mark.Marks(), j.save), finished: mark.Finished(), complete: mark.Complete(),
 		rule: partitioner.Stored{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64), headersVary: j.Input.HeadersVary(),
 	}
-	r.ledger.StopAt(j.stopsAt)
+	r.checkpointer.StopAt(j.stopsAt)
 	j.resumption = r
 	if kept, err := strconv.Atoi(mark.Option(bookmark.RequestSize)); err == nil && kept != requestSize {
 		config.MaxRequestBytes, r.requestSize = kept, requestSize
@@ -112,7 +112,7 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 	if err := r.keepRule(); err != nil {
 		return err
 	}
-	r.ledger.Place(r.kept, 0)
+	r.checkpointer.SetPartitioner(r.kept, 0)
 	if j.Follow {
 		ctx, r.endLooks = context.WithCancel(ctx)
 		go j.look(ctx)
@@ -126,7 +126,7 @@ func (j *job) openResumption(ctx context.Context, config *omnibus.Config) error 
 const inFlightBatches = 10
 
 // save saves marks, after the dead letters of the lines that they pass.
-func (j *job) save(marks resume.Marks) error {
+func (j *job) save(marks checkpoint.Checkpoint) error {
 	if err := j.letters.Sync(); err != nil {
 		return err
 	}
@@ -173,8 +173,8 @@ func (r *resumption) keepRule() (err error) {
 	return nil
 }
 
-// stopped reports whether the ledger has stopped, so that unfinished records are left to the next run.
-func (r *resumption) stopped() bool { return r.ledger.Err() != nil }
+// stopped reports whether the checkpointer has stopped, so that unfinished records are left to the next run.
+func (r *resumption) stopped() bool { return r.checkpointer.Err() != nil }
 
 // endResumption saves the position that the run reached, and completes the summary. It returns an error if another run must
 // follow at once.
@@ -186,15 +186,15 @@ func (j *job) endResumption(s *Summary) error {
 	s.Missing, s.Doubts = j.missing, j.doubts
 	unsaved := j.letters.Sync() != nil
 	if s.Unknown == 0 && !unsaved {
-		if r.ledger.Finish(); s.Complete && r.ledger.Unconfirmed() == 0 {
+		if r.checkpointer.Finish(); s.Complete && r.checkpointer.Unconfirmed() == 0 {
 			r.left.AllNew()
 		}
 	}
-	r.ledger.Close()
-	switch err := r.ledger.Err(); {
+	r.checkpointer.Close()
+	switch err := r.checkpointer.Err(); {
 	case j.goesOn(err):
 		return err
-	case err != nil, s.Unknown > 0, unsaved, r.ledger.Unconfirmed() > 0:
+	case err != nil, s.Unknown > 0, unsaved, r.checkpointer.Unconfirmed() > 0:
 		return nil // the summary reports it
 	}
 	return r.End(s.Complete, j.source.Half())
@@ -205,7 +205,7 @@ func (r *resumption) close() {
 	if r.endLooks != nil {
 		r.endLooks()
 	}
-	r.ledger.Close()
+	r.checkpointer.Close()
 	r.Close()
 }
 
@@ -244,10 +244,10 @@ func (j *job) goOn(ctx context.Context) error {
 func (j *job) findPosition(ctx context.Context, patience time.Duration) error {
 	for {
 		bounded, cancel := context.WithTimeout(ctx, patience)
-		left, err := j.resumption.ledger.Topic(j.Topic).Recover(bounded)
+		left, err := j.resumption.checkpointer.Topic(j.Topic).Recover(bounded)
 		away := bounded.Err() != nil && ctx.Err() == nil
 		cancel()
-		doubt, inDoubt := errors.AsType[*resume.DoubtError](err)
+		doubt, inDoubt := errors.AsType[*checkpoint.DoubtError](err)
 		switch {
 		case err == nil:
 			j.leaveOut(left)
@@ -265,7 +265,7 @@ func (j *job) findPosition(ctx context.Context, patience time.Duration) error {
 }
 
 // leaveOut prepares unfinished, and skips the input that no partition needs.
-func (j *job) leaveOut(left *resume.Cursor) {
+func (j *job) leaveOut(left *checkpoint.Cursor) {
 	r := j.resumption
 	if r.left = left; r.complete {
 		left.AllNew()
@@ -277,16 +277,16 @@ func (j *job) leaveOut(left *resume.Cursor) {
 	}
 }
 
-// endWithLedger waits for all outcomes, as finish does. If the ledger stops before that, it closes the producer at once and
+// endWithCheckpointer waits for all outcomes, as finish does. If the checkpointer stops before that, it closes the producer at once and
 // returns true.
-func (j *job) endWithLedger(ctx context.Context, accepted uint64) bool {
+func (j *job) endWithCheckpointer(ctx context.Context, accepted uint64) bool {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	j.resumption.ledger.OnStop(stop)
+	j.resumption.checkpointer.OnStop(stop)
 	if j.flush(ctx); !j.resumption.stopped() {
 		return false
 	}
-	if err := j.resumption.ledger.Err(); !j.goesOn(err) {
+	if err := j.resumption.checkpointer.Err(); !j.goesOn(err) {
 		j.own.fatal = true
 		j.errors.always(fmt.Sprintf("stopped: %s; what has no outcome is left to the next run of the same command", j.stopText(err)))
 	}
@@ -294,9 +294,9 @@ func (j *job) endWithLedger(ctx context.Context, accepted uint64) bool {
 	return true
 }
 
-// stopText returns why the ledger has stopped, and what to do about a rejected line.
+// stopText returns why the checkpointer has stopped, and what to do about a rejected line.
 func (j *job) stopText(err error) string {
-	rejected, ok := errors.AsType[*resume.RejectedError](err)
+	rejected, ok := errors.AsType[*checkpoint.RejectedError](err)
 	if !ok {
 		return err.Error()
 	}
@@ -312,5 +312,5 @@ func (j *job) flush(ctx context.Context) error {
 	if err := j.producer.Flush(ctx); err != nil || j.resumption == nil {
 		return err
 	}
-	return j.resumption.ledger.Confirm(ctx)
+	return j.resumption.checkpointer.Confirm(ctx)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
 // leaveAfter is how long after an interrupt the process exits in any case, for example when nobody reads its standard
@@ -220,7 +220,7 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 		if err := schema.Remember(&j.Input, j.resumption); err != nil {
 			return cli.Fatal(err)
 		}
-		opening = resume.WithLedger(ctx, j.resumption.ledger)
+		opening = checkpoint.WithCheckpointer(ctx, j.resumption.checkpointer)
 	}
 	if j.producer, err = omnibus.Open(opening, j.config); err != nil {
 		return cli.Usage(err)

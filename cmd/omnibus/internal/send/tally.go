@@ -133,7 +133,7 @@ func (j *job) failed(err *omnibus.RecordError) {
 		j.keep(letter)
 	}
 	if j.resumption != nil {
-		j.resumption.ledger.Kept(err.Tag)
+		j.resumption.checkpointer.MarkDeadLettered(err.Tag)
 	}
 }
 

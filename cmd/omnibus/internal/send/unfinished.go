@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
-	"github.com/omnibus-kafka/omnibus/internal/resume"
 )
 
 // recordBytesMin is the size of a record without key, value and headers.
@@ -43,7 +43,7 @@ func (j *job) finished(ctx context.Context, partition int32, record *omnibus.Rec
 		r.appended = true
 		r.left.AllNew()
 	}
-	line := resume.Record{Position: record.Tag, Key: record.Key, Value: record.Value, New: r.appended || r.sent[partition] > r.inFlight}
+	line := checkpoint.Record{Position: record.Tag, Key: record.Key, Value: record.Value, New: r.appended || r.sent[partition] > r.inFlight}
 	if r.left.Compares(partition) {
 		r.headers = r.headers[:0]
 		for _, h := range record.Headers {
@@ -53,23 +53,23 @@ func (j *job) finished(ctx context.Context, partition int32, record *omnibus.Rec
 	}
 	for !r.stopped() {
 		action, err := r.left.Advance(partition, &line)
-		if r.guessed && r.left.Over(record.Tag+1) {
+		if r.guessed && r.left.CaughtUp(record.Tag+1) {
 			r.guessed = false
 			r.ConfirmRule(r.kept.String())
 		}
 		switch action {
-		case resume.Send:
+		case checkpoint.Send:
 			r.sent[partition] += int64(recordBytesMin + len(record.Key) + len(record.Value))
 			return false
-		case resume.Skip:
+		case checkpoint.Skip:
 			return true
-		case resume.Keep:
+		case checkpoint.Keep:
 			j.keep(j.letter(record, "refused in an earlier run", classOther))
-			r.ledger.Kept(record.Tag)
+			r.checkpointer.MarkDeadLettered(record.Tag)
 			return true
-		case resume.Stop:
+		case checkpoint.Stop:
 			j.inDoubt(partition, err)
-		case resume.Renew:
+		case checkpoint.Renew:
 			if !j.drain(ctx) {
 				return true
 			}
@@ -91,7 +91,7 @@ func (j *job) drain(ctx context.Context) bool {
 	return true
 }
 
-// noteRefusal notes in the ledger that the producer did not accept a record. The caller must call the returned function
+// noteRefusal notes in the checkpointer that the producer did not accept a record. The caller must call the returned function
 // after it has written the record's letter.
 func (j *job) noteRefusal(ctx context.Context, r *omnibus.Record, tooLarge bool) (kept func()) {
 	partition, _ := r.Partition.Explicit()
@@ -100,7 +100,7 @@ func (j *job) noteRefusal(ctx context.Context, r *omnibus.Record, tooLarge bool)
 		return func() {}
 	}
 	return func() {
-		j.resumption.ledger.Kept(position)
-		j.resumption.ledger.Sync() // before the partition's next record takes the sequence number of this one
+		j.resumption.checkpointer.MarkDeadLettered(position)
+		j.resumption.checkpointer.Sync() // before the partition's next record takes the sequence number of this one
 	}
 }

@@ -1,0 +1,142 @@
+package checkpoint
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Producer ids of checkpoints without sequences.
+const (
+	unsent  = -1 // the partition has records, and none was sent
+	doubted = -2 // which records after the checkpoint were sent is not known; they are to be sent again
+)
+
+// PartitionCheckpoint ties the sequences of a partition to positions of the source.
+type PartitionCheckpoint struct {
+	ProducerID int64 `json:"producer_id"` // negative if no sequences are valid
+	Epoch      int16 `json:"epoch"`
+	// Next is the sequence of the partition's first record at or after From. All records before From are finished.
+	Next int32  `json:"next"`
+	From uint64 `json:"from"`
+	// Refused are the positions of records that were refused for good and may not have been kept elsewhere yet.
+	Refused []uint64 `json:"refused,omitempty"`
+	// Kept are the positions, from From on, of refused records that were kept elsewhere and reported.
+	Kept []uint64 `json:"kept,omitempty"`
+	// Gap is the position of the epoch's first record that a broker refused, or 0. Its sequence must stay unused. Otherwise a
+	// broker would accept requests that are still under way, with the records after it.
+	Gap uint64 `json:"gap,omitempty"`
+	// Offset is the offset of the last acknowledged record, -1 if there is none. OffsetBy is the producer id that wrote it.
+	Offset   int64 `json:"offset"`
+	OffsetBy int64 `json:"offset_by"`
+	// Floor is an end that the log had before the epoch began, or 0. It is kept until the epoch has an Offset.
+	Floor int64 `json:"floor,omitempty"`
+	// BegunAt is when the first record was about to be sent, in milliseconds since 1970. It is kept while there is no Offset.
+	BegunAt int64 `json:"begun_at,omitempty"`
+	// Fence is set if requests may be under way with records that the source lacks.
+	Fence fence `json:"fence,omitempty"`
+	// Closed is set if no record from From on was sent under this producer id, or will be.
+	Closed bool `json:"closed,omitempty"`
+}
+
+// Begun reports whether a record of the partition was sent.
+func (m *PartitionCheckpoint) Begun() bool { return m.ProducerID != unsent }
+
+// Numbered reports whether the partition's leader knows the sequences in the checkpoint.
+func (m *PartitionCheckpoint) Numbered() bool { return m.ProducerID >= 0 }
+
+// fence is the state of a partition's change to a new epoch. Once the leader has a record of the new epoch, it refuses requests
+// of an earlier process.
+type fence int
+
+const (
+	noFence     fence = iota
+	fenceWanted       // the next epoch is to keep requests out
+	fenceBegun        // the current epoch keeps them out, once the leader has a record of it
+)
+
+// Checkpoint is the state from which the next process continues.
+type Checkpoint struct {
+	Topics map[string]TopicCheckpoint `json:"topics"`
+	// At is when the checkpoints were taken. Without OwnTimestamps it is never later than the sending of a record after a checkpoint, so it
+	// stays that of an earlier process until the checkpoints cover all records of that process.
+	At time.Time `json:"saved_at"`
+	// Done is the position before which all records of all topics are finished, or 0 if that is not known.
+	Done uint64 `json:"done,omitempty"`
+	// Missing are the positions of records that the sender skipped because of a fault. These records must be kept.
+	Missing []uint64 `json:"missing,omitempty"`
+	// Volatile is set if, after a crash of the process, the source may lack records that were sent.
+	Volatile bool `json:"volatile,omitempty"`
+	// GivenTimestamps is set once an application has given a journal's record a timestamp.
+	GivenTimestamps bool `json:"given_timestamps,omitempty"`
+	// OwnTimestamps is set if records may have timestamps other than the time at which they were sent.
+	OwnTimestamps bool `json:"-"`
+}
+
+// TopicCheckpoint are the checkpoints of a topic.
+type TopicCheckpoint struct {
+	ID TopicID `json:"topic_id"`
+	// Partitions and Rule describe how the first records are spread over partitions, even if the topic and the configuration
+	// have changed since. Grown describes how records from later positions on are spread.
+	Partitions int32              `json:"partitions"`
+	Rule       string             `json:"rule,omitempty"`
+	Grown      []PartitionMapping `json:"grown,omitempty"`
+	// Of has the checkpoint of each partition that was written to.
+	Of map[int32]PartitionCheckpoint `json:"marks"`
+}
+
+// PartitionMapping is the number of partitions that records from a position on are spread over, and the rule for it.
+type PartitionMapping struct {
+	From       uint64 `json:"from"`
+	Partitions int32  `json:"partitions"`
+	// Rule is the name of a partitioner.Stored. Checkpoint of version 1 may lack it: then the configured rule applies.
+	Rule string `json:"rule,omitempty"`
+}
+
+// TopicID is Kafka's topic id, zero on brokers without topic ids. Its text form is hexadecimal.
+type TopicID [16]byte
+
+// MarshalText implements encoding.TextMarshaler.
+func (id TopicID) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, id[:]), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (id *TopicID) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		*id = TopicID{}
+		return nil
+	}
+	if len(text) != hex.EncodedLen(len(id)) {
+		return errors.New("a topic's id has 32 digits")
+	}
+	_, err := hex.Decode(id[:], text)
+	return err
+}
+
+// formatVersion is the version that Encode writes.
+const formatVersion = 1
+
+// versioned is the JSON form of Checkpoint.
+type versioned struct {
+	Version int `json:"version"`
+	Checkpoint
+}
+
+// Encode returns the checkpoints as JSON, for a source that stores nothing else.
+func (m Checkpoint) Encode() ([]byte, error) { return json.Marshal(versioned{formatVersion, m}) }
+
+// Parse reads the output of Encode. An empty text has no checkpoints.
+func Parse(text []byte) (Checkpoint, error) {
+	var v versioned
+	if len(text) == 0 {
+		return v.Checkpoint, nil
+	}
+	switch err := json.Unmarshal(text, &v); {
+	case err != nil:
+		return v.Checkpoint, err
+	case v.Version > formatVersion:
+		return v.Checkpoint, fmt.Errorf("a newer omnibus wrote them (version %d, this one reads %d): use that one", v.Version, formatVersion)
+	}
+	return v.Checkpoint, nil
+}

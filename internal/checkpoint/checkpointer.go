@@ -1,0 +1,307 @@
+package checkpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/partitioner"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
+)
+
+// saveEvery is how often checkpoints are saved if no caller waits for them. The first saves come sooner, starting with an interval of
+// saveFirst, so that a process that always dies early still makes progress.
+const (
+	saveFirst = 50 * time.Millisecond
+	saveEvery = time.Second
+)
+
+var (
+	// ErrRefused means that the leader refused a record. The partition's next records are not sent before the caller has
+	// decided what to do about it: see [Checkpointer.EndAtRefusal].
+	ErrRefused = errors.New("a record was refused")
+
+	errEnded = errors.New("the ledger was closed")
+)
+
+// Checkpointer keeps the checkpoints of a running producer.
+type Checkpointer struct {
+	save func(Checkpoint) error
+
+	mu struct {
+		sync.Mutex
+		topics  map[string]*Topic
+		changed bool
+		waiting []func()            // called after the next save
+		keeping map[uint64]struct{} // positions of refused records that are not kept elsewhere yet
+		err     error               // why recording ended
+		onStop  []func(error)
+		// unconfirmed is the number of acknowledged records that wait to be read back. confirmed is closed when none is left.
+		unconfirmed int64
+		confirmed   chan struct{}
+	}
+	cluster       Cluster
+	rule          partitioner.Stored
+	ruleFrom      uint64
+	endsAtRefusal bool
+	stopsAt       func(rejection error) bool
+	began         time.Time // when the checkpoints of the earlier process were saved
+	ownTimestamps bool
+	done          uint64 // see Checkpoint.Done
+	stopped       chan struct{}
+	wake          chan struct{}
+	ended         chan struct{}
+	closing       chan struct{}
+
+	// life ends with the recording. It bounds the goroutines in confirming.
+	life       context.Context
+	endLife    context.CancelFunc
+	confirming sync.WaitGroup
+
+	closeOnce sync.Once
+}
+
+// NewCheckpointer continues the given checkpoints. save makes checkpoints durable; only one goroutine at a time calls it.
+func NewCheckpointer(checkpoint Checkpoint, save func(Checkpoint) error) *Checkpointer {
+	l := &Checkpointer{
+		save: save, began: checkpoint.At, ownTimestamps: checkpoint.OwnTimestamps, done: checkpoint.Done, stopped: make(chan struct{}), wake: make(chan struct{}, 1),
+		ended: make(chan struct{}), closing: make(chan struct{}),
+	}
+	l.life, l.endLife = context.WithCancel(context.Background())
+	l.mu.topics, l.mu.keeping = make(map[string]*Topic), make(map[uint64]struct{})
+	for name, checkpoint := range checkpoint.Topics {
+		l.mu.topics[name] = l.newTopic(name, checkpoint)
+	}
+	go l.run()
+	return l
+}
+
+// run saves the checkpoints whenever a caller waits for that, and otherwise at intervals.
+func (l *Checkpointer) run() {
+	defer close(l.ended)
+	pause := saveFirst
+	ticker := time.NewTicker(pause)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-l.wake:
+		case <-ticker.C:
+			if pause < saveEvery {
+				pause = min(2*pause, saveEvery)
+				ticker.Reset(pause)
+			}
+		case <-l.closing:
+			l.saveNow()
+			return
+		}
+		l.saveNow()
+	}
+}
+
+// saveNow saves changed checkpoints, then calls the waiting functions.
+func (l *Checkpointer) saveNow() {
+	l.mu.Lock()
+	if !l.mu.changed {
+		l.mu.Unlock()
+		return
+	}
+	checkpoint, waiting := l.copyLocked(), l.mu.waiting
+	l.mu.changed, l.mu.waiting = false, nil
+	l.mu.Unlock()
+	if err := l.save(checkpoint); err != nil {
+		l.Stop(fmt.Errorf("the position in the input could not be saved: %w", err))
+		return
+	}
+	for _, done := range waiting {
+		done()
+	}
+}
+
+// Checkpoint returns the current checkpoints.
+func (l *Checkpointer) Checkpoint() Checkpoint {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.copyLocked()
+}
+
+func (l *Checkpointer) copyLocked() Checkpoint {
+	checkpoint := Checkpoint{Topics: make(map[string]TopicCheckpoint, len(l.mu.topics)), At: time.Now(), OwnTimestamps: l.ownTimestamps}
+	switch {
+	case l.ownTimestamps: // the next process reads the logs whatever the age of the checkpoints
+	case errors.Is(l.mu.err, recovery.ErrOvertaken): // leaders remembered less than their logs have: the logs must be read
+		if checkpoint.At = checkpoint.At.Add(-2 * forgetful); !l.began.IsZero() && l.began.Before(checkpoint.At) {
+			checkpoint.At = l.began
+		}
+	case l.behindLocked() && !l.began.IsZero(): // the records that the earlier process sent are as old as before
+		checkpoint.At = l.began
+	}
+	for name, t := range l.mu.topics {
+		checkpoint.Topics[name] = t.copyLocked()
+	}
+	return checkpoint
+}
+
+// behindLocked reports whether a log may have records of an earlier process that the checkpoints do not cover yet.
+func (l *Checkpointer) behindLocked() bool {
+	for _, t := range l.mu.topics {
+		if len(t.behind)+len(t.unconfirmed) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (l *Checkpointer) wakeUp() {
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Sync blocks until the current checkpoints are durable, or until recording ends.
+func (l *Checkpointer) Sync() error {
+	done := make(chan struct{})
+	l.mu.Lock()
+	l.mu.changed = true
+	l.mu.waiting = append(l.mu.waiting, func() { close(done) })
+	l.wakeUp()
+	l.mu.Unlock()
+	select {
+	case <-done:
+		return nil
+	case <-l.stopped:
+		return l.Err()
+	case <-l.ended:
+		return errEnded
+	}
+}
+
+// SaveSoon has the checkpoints saved at the next interval, even if they have not changed.
+func (l *Checkpointer) SaveSoon() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.changed = true
+}
+
+// Fence notes that the earlier process may have sent records that the source lacks. The source has no record of that process
+// from position before on. Fence is called before the first Recover.
+func (l *Checkpointer) Fence(before uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, t := range l.mu.topics {
+		for partition, m := range t.checkpoint.Of {
+			if m.Numbered() && !m.Closed && m.From < before {
+				m.Fence = fenceWanted
+				t.checkpoint.Of[partition] = m
+			}
+		}
+	}
+	l.mu.changed = true
+}
+
+// MarkDeadLettered notes that a refused record needs no further handling.
+func (l *Checkpointer) MarkDeadLettered(position uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.mu.keeping, position)
+	l.mu.changed = true
+}
+
+// EndAtRefusal makes recording end with [ErrRefused] when a leader refuses a record for good. The partition's next records are
+// not written then: they would need new sequences, and a checkpoint for these must be saved first. EndAtRefusal is called before the
+// producer opens.
+func (l *Checkpointer) EndAtRefusal() { l.endsAtRefusal = true }
+
+// StopAt makes recording end with a *[RejectedError] if a leader rejects a record and stops returns true for the reason. The
+// record stays unfinished, so that the next run sends it again. StopAt is called before the producer opens. stops must not block.
+func (l *Checkpointer) StopAt(stops func(rejection error) bool) { l.stopsAt = stops }
+
+// RejectedError is why recording ended at a record: see [Checkpointer.StopAt].
+type RejectedError struct {
+	Position uint64
+	Err      error
+}
+
+// Error returns the broker's reason.
+func (e *RejectedError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the broker's reason.
+func (e *RejectedError) Unwrap() error { return e.Err }
+
+// Finish notes that every record that was handed over has its outcome, and that no other will follow. The next process then
+// knows that nothing was in flight, whatever the logs and their leaders have lost by then.
+func (l *Checkpointer) Finish() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, t := range l.mu.topics {
+		for partition := range t.checkpoint.Of {
+			if t.begun[partition] {
+				t.closeLocked(partition)
+			}
+		}
+	}
+}
+
+// Stop ends recording. Records that have no outcome yet are left to the next run.
+func (l *Checkpointer) Stop(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stopLocked(err)
+}
+
+func (l *Checkpointer) stopLocked(err error) {
+	if l.mu.err != nil {
+		return
+	}
+	l.mu.err = err
+	l.mu.changed = l.mu.changed || errors.Is(err, recovery.ErrOvertaken) // see copyLocked
+	close(l.stopped)
+	l.endLife()
+	for _, tell := range l.mu.onStop {
+		tell(err)
+	}
+}
+
+// OnStop registers a function that is called when recording ends, or at once if it has ended. The function must not block.
+func (l *Checkpointer) OnStop(tell func(error)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.err != nil {
+		tell(l.mu.err)
+		return
+	}
+	l.mu.onStop = append(l.mu.onStop, tell)
+}
+
+// Err returns why recording ended, or nil.
+func (l *Checkpointer) Err() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.err
+}
+
+// Close saves the last checkpoints. The producer must be closed by then. Further calls do nothing.
+func (l *Checkpointer) Close() {
+	l.closeOnce.Do(func() {
+		l.endLife()
+		l.confirming.Wait()
+		close(l.closing)
+	})
+	<-l.ended
+}
+
+// checkpointerKey is the context key of WithCheckpointer.
+type checkpointerKey struct{}
+
+// WithCheckpointer returns a context that gives the checkpointer to the producer opened with it.
+func WithCheckpointer(ctx context.Context, l *Checkpointer) context.Context {
+	return context.WithValue(ctx, checkpointerKey{}, l)
+}
+
+// CheckpointerFrom returns the checkpointer that WithCheckpointer added, or nil.
+func CheckpointerFrom(ctx context.Context) *Checkpointer {
+	l, _ := ctx.Value(checkpointerKey{}).(*Checkpointer)
+	return l
+}

@@ -1,0 +1,199 @@
+package checkpoint
+
+import (
+	"iter"
+	"maps"
+	"slices"
+)
+
+// Cursor determines the partition of each record of the source, and what to do with the record. It is used in the order of each
+// partition. The decisions are those of partitionCursor; the Cursor applies them to the checkpoints and to the producer.
+type Cursor struct {
+	// Vanished, if set, returns how many records in [from, to) the source may have lost without having finished them.
+	Vanished func(from, to uint64) int
+
+	topic    *Topic
+	id       TopicID
+	mappings []mapping                  // by position
+	first    []partitionCursor          // partitions, from 0
+	others   map[int32]*partitionCursor // partitions that the topic got later, or does not have
+	behind   int                        // number of partitions with records to compare
+	last     uint64                     // the last position at which a partition begins
+}
+
+func (t *Topic) newCursor(checkpoint TopicCheckpoint, found map[int32]progress) *Cursor {
+	c := &Cursor{
+		topic: t, id: checkpoint.ID, mappings: mappings(&checkpoint),
+		first: make([]partitionCursor, checkpoint.Partitions), others: make(map[int32]*partitionCursor),
+	}
+	for partition, m := range checkpoint.Of {
+		*c.of(partition) = newPartitionCursor(m, found[partition])
+		if c.last = max(c.last, m.From); c.Compares(partition) {
+			c.behind++
+		}
+	}
+	return c
+}
+
+func (c *Cursor) of(partition int32) *partitionCursor {
+	if partition >= 0 && int(partition) < len(c.first) {
+		return &c.first[partition]
+	}
+	p := c.others[partition]
+	if p == nil {
+		p = new(partitionCursor)
+		c.others[partition] = p
+	}
+	return p
+}
+
+// known returns the partitions that have a checkpoint, in order.
+func (c *Cursor) known() iter.Seq2[int32, *partitionCursor] {
+	return func(yield func(int32, *partitionCursor) bool) {
+		for partition := range c.first {
+			if p := &c.first[partition]; p.known && !yield(int32(partition), p) {
+				return
+			}
+		}
+		for _, partition := range slices.Sorted(maps.Keys(c.others)) {
+			if p := c.others[partition]; p.known && !yield(partition, p) {
+				return
+			}
+		}
+	}
+}
+
+// Begin returns the position of the first record that may not be finished.
+func (c *Cursor) Begin() (begin uint64) {
+	for _, p := range c.known() {
+		for _, position := range append(slices.Clone(p.rejected), p.from) {
+			if begin == 0 || position < begin {
+				begin = position
+			}
+		}
+	}
+	return begin
+}
+
+// From returns the position from which on records of a partition may be unfinished, or 0 if there are none before.
+func (c *Cursor) From(partition int32) uint64 { return c.of(partition).from }
+
+// CaughtUp reports whether an earlier run sent no record from a position on, in any partition.
+func (c *Cursor) CaughtUp(position uint64) bool { return c.behind == 0 && position >= c.last }
+
+// Compares reports whether Advance may need the contents of the partition's next record.
+func (c *Cursor) Compares(partition int32) bool { return len(c.of(partition).logged) > 0 }
+
+// Idle reports whether Advance would return Send for this record and all later ones of its partition. It saves a long input the
+// cost of asking.
+func (c *Cursor) Idle(partition int32, position uint64) bool {
+	return uint(partition) < uint(len(c.first)) && c.first[partition].idle(position)
+}
+
+// Advance returns what to do with the partition's next record. With Stop it returns a *[DoubtError]. Unless the action is Skip or
+// Keep, it may be asked about the same record again.
+func (c *Cursor) Advance(partition int32, r *Record) (Action, error) {
+	p := c.of(partition)
+	if !p.known {
+		p.known, p.from = true, r.Position
+		c.topic.first(partition, r.Position)
+	}
+	vanished, logged := 0, len(p.logged)
+	if logged > 0 && c.Vanished != nil && r.Position > p.from {
+		vanished = c.Vanished(p.from, r.Position)
+	}
+	action, why := p.advance(r, vanished)
+	if len(p.logged) < logged {
+		c.topic.found(partition, p.next, p.from, p.logged == nil && p.unseen == nil)
+		if p.logged == nil {
+			c.behind--
+		}
+	}
+	if action == Stop {
+		return Stop, &DoubtError{Topic: c.topic.name, ID: c.id, Partitions: []Doubt{{partition, r.Position, why}}}
+	}
+	return action, nil
+}
+
+// Renew gives the partition's records from r on new sequences, as Advance has demanded. No record of the partition may be open.
+// done is false while acknowledged records are read back: then Renew must be called again. extra is the number of records that
+// the log has and the source should have, which shows that the source is an older copy.
+func (c *Cursor) Renew(partition int32, r *Record) (extra int, done bool) {
+	p, t := c.of(partition), c.topic
+	t.checkpointer.mu.Lock()
+	fence, unconfirmed := t.checkpoint.Of[partition].Fence, t.unconfirmed[partition] != nil
+	t.checkpointer.mu.Unlock()
+	switch {
+	case unconfirmed:
+		return 0, false
+	case r.New && p.inherited && (fence == noFence || p.unseen == errOldMark): // a later epoch is a fence too
+		return c.leave(partition, r.Position), true
+	}
+	c.renew(partition, r.Position, false) // only the next epoch makes the broker reject requests that are still in flight
+	return 0, true
+}
+
+// leave moves a partition to this process's own producer id.
+func (c *Cursor) leave(partition int32, position uint64) (unmatched int) {
+	c.of(partition).inherited = false
+	return c.renew(partition, position, true)
+}
+
+func (c *Cursor) renew(partition int32, position uint64, own bool) (unmatched int) {
+	if unmatched = c.of(partition).renewed(position); unmatched > 0 {
+		c.behind--
+	}
+	c.topic.checkpointer.cluster.Renew(c.topic.name, c.id, partition, own)
+	return unmatched
+}
+
+// Again sends a partition's records from the one at which Advance returned Stop, although the log may have some of them.
+func (c *Cursor) Again(partition int32) { c.leave(partition, 0) }
+
+// AllNew notes that no earlier process can have sent any of the records that follow. No record may be open or unconfirmed. It is
+// quicker than to Renew each partition when its first new record comes.
+func (c *Cursor) AllNew() {
+	t := c.topic
+	for partition, p := range c.known() {
+		t.checkpointer.mu.Lock()
+		leaves := p.inherited && t.checkpoint.Of[partition].Fence == noFence
+		if leaves {
+			t.closeLocked(partition)
+		}
+		t.checkpointer.mu.Unlock()
+		if leaves {
+			c.leave(partition, 0)
+		}
+	}
+}
+
+// Gap makes the records after a position begin new sequences, because the source may have dropped a record there that had a
+// sequence: see PartitionCheckpoint.Gap. inFlight is set if the log may still accept that record itself.
+func (c *Cursor) Gap(partition int32, position uint64, inFlight bool) {
+	p, t := c.of(partition), c.topic
+	if p.gap = position; inFlight && p.inherited {
+		t.checkpointer.mu.Lock()
+		defer t.checkpointer.mu.Unlock()
+		t.fenceLocked(partition)
+	}
+}
+
+// Reject notes that this process does not send the record at a position. If the record is too large here, an earlier process
+// with a higher limit may still have it in flight. Then no other record of the partition may be open or unconfirmed: until that
+// is so, Reject returns false and must be called again.
+func (c *Cursor) Reject(partition int32, position uint64, tooLarge, othersOpen bool) (done bool) {
+	t, inFlight := c.topic, tooLarge && c.of(partition).inherited
+	t.checkpointer.mu.Lock()
+	if inFlight && (othersOpen || t.unconfirmed[partition] != nil) {
+		t.checkpointer.mu.Unlock()
+		return false
+	}
+	if t.refuseLocked(partition, position) && inFlight {
+		t.skipEpochLocked(partition, position)
+	}
+	t.checkpointer.mu.Unlock()
+	if inFlight {
+		c.renew(partition, position, false)
+	}
+	return true
+}

@@ -1,0 +1,68 @@
+package forwarder
+
+import (
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+)
+
+// compactPause is how long Compact waits for a save of the checkpoints, before it looks without one. Records also get their outcomes while
+// no checkpoint changes: those that an earlier process has finished. It is longer than the interval of saves, because old checkpoints leave
+// more records to copy.
+const compactPause = 1500 * time.Millisecond
+
+// Compact frees the space of a journal's finished records that lie between and after waiting ones, until the forwarder has ended. It
+// does so after each save of the checkpoints, on its own goroutine, because new sequences wait for these saves.
+func (f *Forwarder) Compact(log *journal.Log) {
+	var view savedCheckpoint
+	parse := func(text []byte) (journal.Saved, error) {
+		cp, err := checkpoint.Parse(text)
+		view.cp, view.saved = cp, checkpoint.NewSaved(&cp)
+		view.follow(f.sent.Load(), log) // the segments were chosen by outcomes that may be those of a later session
+		return &view, err
+	}
+	for {
+		view.follow(f.sent.Load(), log)
+		freed, err := log.Compact(parse)
+		if err != nil {
+			f.Logger.Warn("the journal cannot free the space of records that were sent, and tries again", "err", err)
+		}
+		if freed {
+			f.room.make()
+		}
+		select {
+		case <-f.Room():
+		case <-time.After(compactPause):
+		case <-f.ended:
+			return
+		}
+	}
+}
+
+// savedCheckpoint implements journal.Saved.
+type savedCheckpoint struct {
+	cp    checkpoint.Checkpoint
+	saved *checkpoint.Saved
+	// The records from position from on have got their outcomes only in the session of progress.
+	progress *progress
+	from     uint64
+}
+
+// follow notes the progress of the current session.
+func (s *savedCheckpoint) follow(current *progress, log *journal.Log) {
+	if s.progress != current {
+		s.progress, s.from = current, log.Next()
+	}
+}
+
+// Finished implements journal.Saved.
+func (s *savedCheckpoint) Finished(position uint64, r *journal.Record) bool {
+	state, _ := s.saved.State(r.Topic, r.Partition, r.Key, position)
+	return state == checkpoint.Finished
+}
+
+// AllFinished implements journal.Saved. It spares reading the segments that pass a waiting record, a sixth of their CPU time.
+func (s *savedCheckpoint) AllFinished(first, last uint64) bool {
+	return first >= s.from && s.progress.finished(&s.cp, first, last)
+}

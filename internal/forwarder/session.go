@@ -1,0 +1,139 @@
+package forwarder
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/recovery"
+)
+
+// session sends the records of the queue through one pipeline, until an outcome stays unknown or the queue is closed.
+type session struct {
+	*Forwarder
+	pipeline     *pipeline.Pipeline
+	checkpointer *checkpoint.Checkpointer
+	progress     *progress
+	newFrom      uint64        // the first position that no earlier session can have read
+	ending       chan struct{} // closed when no more records are sent
+}
+
+// run sends records until the queue is closed and all of them have been sent, or until ctx ends.
+func (f *Forwarder) run(ctx context.Context, s *session) {
+	defer close(f.ended)
+	for failures := 1; ; failures++ {
+		err := s.run(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		f.trouble.Store(new(err)) // a copy, because err is reused
+		if _, damaged := errors.AsType[*journal.DamageError](err); damaged {
+			f.Logger.Error("stored records cannot be sent any more", "err", err)
+			return
+		}
+		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, checkpoint.ErrRefused) {
+			failures = 0
+		} else if f.clock.atFault(err) {
+			f.clock.staleBefore = f.Queue.Next()
+			f.trouble.Store(new(fmt.Errorf("%s: %w", wrongClock, err)))
+			f.Logger.Error(wrongClock, "err", err)
+		} else {
+			f.Logger.Warn("records are sent again from the last that Kafka has", "err", err)
+		}
+		if s = f.nextSession(ctx, failures); s == nil {
+			return
+		}
+	}
+}
+
+// nextSession starts the next session after a pause, and retries until it succeeds. It returns nil if ctx ends first.
+func (f *Forwarder) nextSession(ctx context.Context, failures int) *session {
+	for ; ; failures++ {
+		select {
+		case <-time.After(restartPause(failures)):
+		case <-ctx.Done():
+			return nil
+		}
+		s, err := f.open(ctx)
+		if err == nil {
+			return s
+		}
+		f.trouble.Store(&err)
+		f.Logger.Warn("the journal's records wait for another producer", "err", err)
+	}
+}
+
+// restartPause returns the pause before the next session starts.
+func restartPause(failures int) time.Duration {
+	return broker.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}.After(failures, .5)
+}
+
+// open starts a session that continues where the previous one ended.
+func (f *Forwarder) open(ctx context.Context) (*session, error) {
+	cp, err := f.load()
+	if err != nil {
+		return nil, err
+	}
+	s := &session{Forwarder: f, progress: newProgress(f.Queue.Oldest()), newFrom: f.Queue.Next(), ending: make(chan struct{})}
+	s.checkpointer = checkpoint.NewCheckpointer(cp, s.save)
+	s.checkpointer.SetPartitioner(f.Rule, f.begun)
+	if !f.whole {
+		s.checkpointer.Fence(f.begun)
+	}
+	if f.Spills() && f.checkpointer.Load() != nil { // the last changes of the previous checkpointer may not have been saved
+		if err := s.checkpointer.Sync(); err != nil {
+			s.end()
+			return nil, err
+		}
+	}
+	s.checkpointer.StopAt(f.clock.atFault)
+	if f.holds {
+		s.checkpointer.EndAtRefusal()
+	}
+	f.sent.Store(s.progress)
+	f.checkpointer.Store(s.checkpointer)
+	s.pipeline = f.Owner.OpenPipeline(ctx, s.checkpointer, f.bufferBytesMin)
+	f.pipeline.Store(s.pipeline)
+	return s, nil
+}
+
+// run sends the records of the queue. If it returns an error, another session must take over.
+func (s *session) run(ctx context.Context) error {
+	sending, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	s.checkpointer.OnStop(stop)
+	err := newQueueReader(s).run(sending)
+	if err == nil {
+		err = s.pipeline.Callbacks.Flush(sending, s.pipeline.Sender.Flush)
+	}
+	if err == nil {
+		err = s.checkpointer.Confirm(sending)
+	}
+	if err != nil {
+		stop(err)
+	}
+	s.pipeline.Close(sending, s.Closed) // immediately, if sending has ended
+	if s.progress.open() == 0 {
+		s.checkpointer.Finish()
+	}
+	s.end()
+	stopped := s.checkpointer.Err()
+	if stopped == nil || err == nil && journal.NoRoom(stopped) { // all was sent; the next process will detect that
+		return err
+	}
+	return stopped
+}
+
+// end saves the checkpoints for the last time.
+func (s *session) end() {
+	close(s.ending)
+	if s.Spills() {
+		s.checkpointer.Sync() // even without changes: the saved checkpoints must cover all records that were released
+	}
+	s.checkpointer.Close()
+}
