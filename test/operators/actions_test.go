@@ -35,6 +35,7 @@ const (
 
 var actions = []action{
 	{"restore a backup", all, always, (*run).restore},
+	{"restore a slow copy", all, during, (*run).copySlowly},
 	{"move to another machine", all, between, (*run).move},
 	{"run a copy beside the original", all, always, (*run).runTwoCopies},
 	{"remove the end of the topic", all, between, (*run).removeEnd},
@@ -152,8 +153,24 @@ func (r *run) restore() {
 	if r.oneIn(3) {
 		r.removeEnd()
 	}
+	r.putBack(pick(r, r.backups[len(r.backups)-1], pick(r, r.backups...)), pick(r, state, state, data, both, both))
+}
+
+// copySlowly continues with a copy whose parts are of different times, because much was sent while it was made.
+func (r *run) copySlowly() {
+	r.writeSome()
+	r.catchUp()
+	r.pause()
+	first := r.copySite()
+	r.flood()
+	r.write(r.topic, 50, 0)
+	r.end(syscall.SIGKILL)
+	r.putBack(first, pick(r, state, state, data))
+}
+
+func (r *run) putBack(backup *site, what part) {
 	r.readDeadLetters()
-	backup, what, how := pick(r, r.backups[len(r.backups)-1], pick(r, r.backups...)), pick(r, state, state, data, both, both), r.drawManner()
+	how := r.drawManner()
 	r.step("restore the %v of %s, %+v", what, backup.name, how)
 	r.source.copy(backup, r.site, what, how)
 	if what&data != 0 {
@@ -177,6 +194,9 @@ func (r *run) runTwoCopies() {
 		r.writeSome()
 		r.catchUp()
 		r.pause()
+	}
+	if !r.real { // only Kafka's responses tell a copy of a running original that its batch was a duplicate
+		r.end(syscall.SIGTERM)
 	}
 	sites, count := []*site{r.site, r.copySite()}, pick(r, 1, 20, 100)
 	r.rewound("copied")
