@@ -74,7 +74,7 @@ relay.packages := ./sqloutbox ./cmd/omnibus/internal/relay
 
 # All of the module test that no other step has. New tests and packages are here unless they are named above.
 kafka.paths := $(filter-out test/docs_% test/install_% test/relay_% test/releases_%,$(wildcard test/*.go)) test/testdata/% \
-  test/upgrade/% test/operators/% embedded/% journal% kerberos/% transform/% $(addprefix internal/,clientmetrics/% journal/% pipeline/% resume/%) \
+  test/upgrade/% test/operators/% embedded/% journal% kerberos/% transform/% $(addprefix internal/,clientmetrics/% journal/% pipeline/% checkpoint/%) \
   $(addprefix cmd/omnibus/internal/,bookmark/% tail/%)
 slice-kafka:
 	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite)(/|$$)') && \
