@@ -117,9 +117,7 @@ func TestServeKilledAtAnyMomentLosesAndDoublesNothing(t *testing.T) {
 		pause(time.Duration(random.IntN(400)) * time.Millisecond)
 		s.kill()
 		s = startServe(t, program, "--listen", s.addr, "--data", dir)
-		if !strings.Contains(s.stderr.String(), "did not stop cleanly") {
-			t.Errorf("no warning of the unclean stop:\n%s", s.stderr)
-		}
+		testutil.Eventually(t, "a warning of the unclean stop", func() bool { return strings.Contains(s.stderr.String(), "did not stop cleanly") })
 	}
 	mustFinish(t, l)
 	mustBeInnocent(t, checked(kafkatest.ReadTopic(t, []string{s.addr}, "orders"), check.Rules{}, l.histories()))
