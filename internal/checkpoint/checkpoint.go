@@ -31,10 +31,8 @@ type PartitionCheckpoint struct {
 	// Offset is the offset of the last acknowledged record, -1 if there is none. OffsetBy is the producer id that wrote it.
 	Offset   int64 `json:"offset"`
 	OffsetBy int64 `json:"offset_by"`
-	// Floor is an end that the log had before the epoch began, or 0. It is kept until the epoch has an Offset.
-	Floor int64 `json:"floor,omitempty"`
-	// BegunAt is when the first record was about to be sent, in milliseconds since 1970. It is kept while there is no Offset.
-	BegunAt int64 `json:"begun_at,omitempty"`
+	// Floor is an end that the log had before the epoch began, if that is known. It is kept until the epoch has an Offset.
+	Floor *int64 `json:"floor,omitempty"`
 	// Fence is set if requests may be under way with records that the source lacks.
 	Fence fence `json:"fence,omitempty"`
 	// Closed is set if no record from From on was sent under this producer id, or will be.

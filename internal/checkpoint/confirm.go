@@ -13,8 +13,8 @@ import (
 // same producer id, an acknowledgement therefore proves nothing. Batches under an inherited id are read back, and only then move
 // their checkpoints. So are those that may have been taken for duplicates: a copy of a running process inherits that process's id.
 
-// errUnconfirmed ends the recording. The next run compares the log with the source, and reports what differs.
-var errUnconfirmed = fmt.Errorf("%w, and the log does not show records that a broker acknowledged", recovery.ErrOvertaken)
+// ErrUnconfirmed ends the recording. The next run compares the log with the source, and reports what differs.
+var ErrUnconfirmed = fmt.Errorf("%w, and the log does not show records that a broker acknowledged", recovery.ErrOvertaken)
 
 // unconfirmed has the acknowledged batches of a partition that have not moved its checkpoint, oldest first.
 type unconfirmed struct {
@@ -100,7 +100,7 @@ func (t *Topic) compareLocked(q *recovery.Question, e *recovery.Evidence) error 
 				return nil
 			}
 			if !confirms(e.Checksums[min(from, len(e.Checksums)):], ack.Checksums, inherited) {
-				return fmt.Errorf("partition %d of topic %s: %w", q.Partition, t.name, errUnconfirmed)
+				return fmt.Errorf("partition %d of topic %s: %w", q.Partition, t.name, ErrUnconfirmed)
 			}
 		}
 		t.ackedLocked(q.Partition, ack)

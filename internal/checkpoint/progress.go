@@ -97,8 +97,11 @@ const (
 func (m *PartitionCheckpoint) question(partition int32, since time.Time) recovery.Question {
 	q := recovery.Question{
 		Partition: partition, ID: recovery.ProducerID{ID: m.ProducerID, Epoch: m.Epoch}, Acked: m.Next - 1,
-		AckedOffset: m.Offset, AckedBy: m.OffsetBy, Floor: m.Floor,
+		AckedOffset: m.Offset, AckedBy: m.OffsetBy,
 		SinceMillis: max(since.UnixMilli(), 0), Checksums: recovery.ChecksumsMax,
+	}
+	if m.Floor != nil {
+		q.Floor = *m.Floor
 	}
 	if m.Closed { // only the last acknowledged record matters
 		q.SinceMillis, q.Checksums = math.MaxInt64, 0
@@ -114,12 +117,12 @@ func (m *PartitionCheckpoint) followUp(q *recovery.Question, e *recovery.Evidenc
 	case m.Closed || e.Loss != nil:
 		return false
 	case !e.Remembered:
-		// Without an acknowledged offset, only their age says whether the first records may have been removed.
-		aged := m.BegunAt != 0 && time.Since(time.UnixMilli(m.BegunAt)) > forgetful
-		if q.Aged == aged && (e.Read || len(e.Checksums) == recovery.ChecksumsMax || !old && !q.Locate) {
+		// Without an acknowledged offset, only the floor shows whether the first records may have been removed.
+		floored := m.Offset < 0 && m.Floor != nil
+		if q.Aged == floored && (e.Read || len(e.Checksums) == recovery.ChecksumsMax || !old && !q.Locate) {
 			return false
 		}
-		q.Checksums, q.Aged = recovery.ChecksumsMax, aged
+		q.Checksums, q.Aged = recovery.ChecksumsMax, floored
 	case count <= 0:
 		return false
 	case !q.Locate:

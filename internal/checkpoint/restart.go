@@ -16,6 +16,8 @@ type Cluster interface {
 	Topic(ctx context.Context, name string) (id TopicID, partitions int32, err error)
 	// CheckSupport returns an error if the topic's leaders would not answer Inquire.
 	CheckSupport(ctx context.Context, topic string) error
+	// Ends returns the end offsets of those partitions whose leaders respond at once.
+	Ends(ctx context.Context, topic string, partitions []int32) map[int32]int64
 	// Inquire returns the leaders' evidence for each question. It fills in the topic and the leader epochs.
 	Inquire(ctx context.Context, topic string, id TopicID, questions []recovery.Question) ([]recovery.Evidence, error)
 	// Resume sets the producer ids and sequences with which partitions continue.
@@ -81,6 +83,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 	if len(doubt.Partitions) > 0 {
 		return nil, doubt
 	}
+	ends := t.findEnds(ctx, partitions, found)
 	l.cluster.Resume(t.name, id, numbers)
 
 	l.mu.Lock()
@@ -88,9 +91,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 	if t.checkpoint.ID = id; t.checkpoint.Partitions == 0 {
 		t.checkpoint.Partitions = partitions
 	}
-	for partition, p := range found {
-		t.ends[partition] = p.end
-	}
+	t.ends = ends
 	maps.DeleteFunc(t.behind, func(partition int32, _ bool) bool {
 		return len(found[partition].logged) == 0 && found[partition].unseen == nil
 	})
@@ -98,6 +99,23 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 		return nil, err
 	}
 	return t.newCursor(t.copyLocked(), found), nil
+}
+
+// findEnds returns the end of each partition's log, as far as it is known.
+func (t *Topic) findEnds(ctx context.Context, partitions int32, found map[int32]progress) map[int32]*int64 {
+	ends := make(map[int32]*int64)
+	var others []int32
+	for partition := range partitions {
+		if p, ok := found[partition]; ok {
+			ends[partition] = &p.end
+		} else {
+			others = append(others, partition)
+		}
+	}
+	for partition, end := range t.checkpointer.cluster.Ends(ctx, t.name, others) {
+		ends[partition] = &end
+	}
+	return ends
 }
 
 // deposedMax is how long a broker may take to learn that it no longer leads a partition. After a pause it still names itself as

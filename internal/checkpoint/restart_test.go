@@ -19,6 +19,7 @@ type fakeCluster struct {
 
 func (*fakeCluster) Topic(context.Context, string) (TopicID, int32, error) { return TopicID{}, 1, nil }
 func (*fakeCluster) CheckSupport(context.Context, string) error            { return nil }
+func (*fakeCluster) Ends(context.Context, string, []int32) map[int32]int64 { return nil }
 func (*fakeCluster) Resume(string, TopicID, map[int32]*recovery.Numbering) {}
 func (*fakeCluster) Renew(string, TopicID, int32, bool)                    {}
 

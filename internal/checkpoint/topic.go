@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
 )
@@ -18,7 +17,7 @@ type Topic struct {
 	// refused has the positions of refused records by partition, including partitions without a checkpoint.
 	refused map[int32][]uint64
 	// ends has the ends that the logs had at Recover.
-	ends map[int32]int64
+	ends map[int32]*int64
 	// behind has the partitions whose logs may have records of an earlier process after the checkpoint.
 	behind map[int32]bool
 	// inherited has the producer id of each checkpoint that an earlier process left, until the partition takes another id. begun has
@@ -37,7 +36,7 @@ func (l *Checkpointer) newTopic(name string, checkpoint TopicCheckpoint) *Topic 
 	}
 	t := &Topic{
 		checkpointer: l, name: name, checkpoint: checkpoint, refused: make(map[int32][]uint64), behind: make(map[int32]bool),
-		ends: make(map[int32]int64), inherited: make(map[int32]int64), begun: make(map[int32]bool), unconfirmed: make(map[int32]*unconfirmed),
+		inherited: make(map[int32]int64), begun: make(map[int32]bool), unconfirmed: make(map[int32]*unconfirmed),
 	}
 	for partition, m := range checkpoint.Of {
 		t.refused[partition], t.behind[partition] = slices.Concat(m.Refused, m.Kept), true
@@ -117,9 +116,7 @@ func (t *Topic) Begin(partition int32, producerID int64, epoch int16, position u
 func (t *Topic) beginLocked(partition int32, producerID int64, epoch int16, position uint64) {
 	m := t.checkpoint.Of[partition]
 	m.ProducerID, m.Epoch, m.Next, m.Gap, m.Closed = producerID, epoch, 0, 0, false
-	if m.Floor = t.ends[partition]; m.Offset < 0 && m.BegunAt == 0 {
-		m.BegunAt = time.Now().UnixMilli()
-	}
+	m.Floor = t.ends[partition]
 	if m.Fence != noFence {
 		m.Fence = fenceBegun
 	}
@@ -209,7 +206,7 @@ func (t *Topic) ackedLocked(partition int32, ack Ack) {
 		m.Fence = noFence
 	}
 	if ack.Offset >= 0 {
-		m.Offset, m.OffsetBy, m.Floor, m.BegunAt = ack.Offset+int64(ack.Count)-1, m.ProducerID, 0, 0
+		m.Offset, m.OffsetBy, m.Floor = ack.Offset+int64(ack.Count)-1, m.ProducerID, nil
 	}
 	t.moveLocked(partition, m, ack.Position+1)
 	delete(t.behind, partition)

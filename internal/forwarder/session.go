@@ -36,7 +36,7 @@ func (f *Forwarder) run(ctx context.Context, s *session) {
 			f.Logger.Error("stored records cannot be sent any more", "err", err)
 			return
 		}
-		if errors.Is(err, recovery.ErrOvertaken) || errors.Is(err, checkpoint.ErrRefused) {
+		if errors.Is(err, recovery.ErrOvertaken) && !errors.Is(err, checkpoint.ErrUnconfirmed) || errors.Is(err, checkpoint.ErrRefused) {
 			failures = 0
 		} else if f.clock.atFault(err) {
 			f.clock.staleBefore = f.Queue.Next()

@@ -34,6 +34,31 @@ func (p resumer) CheckSupport(ctx context.Context, topic string) error {
 	return p.checkAnswers(ctx, known)
 }
 
+// endsMax bounds Ends, so that one leader that does not respond delays the topic only briefly.
+const endsMax = time.Second
+
+func (p resumer) Ends(ctx context.Context, topic string, partitions []int32) map[int32]int64 {
+	ctx, cancel := context.WithTimeout(ctx, endsMax)
+	defer cancel()
+	known, err := p.Metadata.Wait(ctx, topic, -1)
+	if err != nil {
+		return nil
+	}
+	questions, open := make([]recovery.Question, len(partitions)), make([]int, len(partitions))
+	for i, partition := range partitions {
+		open[i], questions[i] = i, recovery.Question{Partition: partition, ID: recovery.ProducerID{ID: -1, Epoch: -1}, Acked: -1, AckedOffset: -1, AckedBy: -1}
+	}
+	evidence := make([]recovery.Evidence, len(partitions))
+	open = p.askLeaders(ctx, known, questions, open, evidence)
+	ends := make(map[int32]int64)
+	for i, partition := range partitions {
+		if _, silent := slices.BinarySearch(open, i); !silent && !evidence[i].Refused {
+			ends[partition] = evidence[i].End
+		}
+	}
+	return ends
+}
+
 func (p resumer) Resume(topic string, id checkpoint.TopicID, numbers map[int32]*recovery.Numbering) {
 	p.Sender.Resume(id, topic, numbers)
 }

@@ -39,12 +39,10 @@ func TestASourceThatCanBeReadAgainArrivesOnceOverKills(t *testing.T) {
 type fileWorld struct {
 	*livesWorld
 	original *simFile
-	clones   sync.WaitGroup
 
 	mu        sync.Mutex   // for what callbacks and clones write: the following fields, records, faults and doubts
 	letters   map[int]bool // the numbers of the dead-lettered records
 	overtaken *int         // counts the runs that had to start again, because requests of another one had arrived
-	cloned    bool
 }
 
 // simFile is a file with its marks: the original, or a clone.

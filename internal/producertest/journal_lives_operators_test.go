@@ -1,15 +1,20 @@
 package producertest
 
 import (
+	"context"
 	"errors"
 	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
+	"github.com/omnibus-kafka/omnibus/internal/sim/lives"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
@@ -85,8 +90,62 @@ func (w *livesWorld) afterProcess() {
 	}
 }
 
-// Clone does nothing: the journal has one disk. See TestTwoProcessesWithCopiesOfAJournalLoseNothing.
-func (w *livesWorld) Clone(time.Duration, int) {}
+// Clone runs a process with a copy of the disk, and lets it add records.
+func (w *livesWorld) Clone(after time.Duration, count int) {
+	if w.missing > 0 { // the clone would wait for a topic that a later life creates
+		return
+	}
+	life := w.program.Lives[w.life-1]
+	config := w.config(&mortalWire{cluster: w.cluster}, &life)
+	var own []*lived
+	var records []omnibus.Record
+	for i := range count {
+		l, record := w.newRecord(lives.Record{Topic: i % len(w.program.Topics)})
+		l.Writer, l.life = 1, 0
+		w.records, own, records = append(w.records, l), append(own, l), append(records, record)
+	}
+	w.copies.restored++
+	w.cloned, w.mayDoubt = true, true
+	copied := disk.New(rand.New(rand.NewPCG(w.program.Seed, 4)))
+	if after == 0 {
+		w.disk.CopyTo(copied)
+	}
+	w.clones.Go(func() {
+		if after > 0 {
+			time.Sleep(after)
+			w.disk.CopyTo(copied)
+		}
+		config.Journal = &livesJournal{copied, &life, true}
+		ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
+		defer cancel()
+		p, err := omnibus.Open(ctx, config)
+		if err != nil {
+			w.cloneErr = err
+			return
+		}
+		for i := 0; i < len(records) && err == nil; i++ {
+			_, err = p.Enqueue(ctx, records[i])
+			time.Sleep(time.Millisecond)
+		}
+		w.cloneErr = errors.Join(err, p.Shutdown(ctx))
+	})
+	w.cloneRecords = own
+}
+
+// awaitClone waits for the clone of the current process, if there is one.
+func (w *livesWorld) awaitClone() {
+	if w.clones.Wait(); w.cloneRecords == nil {
+		return
+	}
+	if w.cloneErr != nil {
+		w.faultf("the clone: %v", w.cloneErr)
+	}
+	for _, l := range w.cloneRecords {
+		l.Stored = true
+	}
+	w.cloneRecords = nil
+	w.mayRepeat()
+}
 
 // mayRepeat allows duplicates of all records so far.
 func (w *livesWorld) mayRepeat() {
@@ -99,7 +158,7 @@ func (w *livesWorld) mayRepeat() {
 func (w *livesWorld) RemoveLogs() {
 	time.Sleep(time.Second) // until no request is in flight
 	w.mayDoubt = w.mayDoubt || !w.settled
-	removed := make(map[model.TopicPartition][]sim.Record)
+	removed := make(map[model.TopicPartition][]*sim.Batch)
 	for _, topic := range w.program.Topics {
 		for partition := range int32(w.cluster.Partitions(topic.Name)) {
 			at := model.TopicPartition{Topic: topic.Name, Partition: partition}
@@ -116,12 +175,12 @@ func (w *livesWorld) RemoveLogs() {
 	w.removed = removed
 }
 
-// history returns the records that the processes have ever written to a partition.
-func (w *livesWorld) history(at model.TopicPartition) []sim.Record {
+// history returns the batches that were ever in a partition.
+func (w *livesWorld) history(at model.TopicPartition) []*sim.Batch {
 	all := slices.Clone(w.removed[at])
-	for _, r := range w.cluster.Records(at.Topic, at.Partition) {
-		if len(r.Value) > 0 && (len(all) == 0 || r.Offset > all[len(all)-1].Offset) {
-			all = append(all, r)
+	for _, b := range w.cluster.Log(at.Topic, at.Partition) {
+		if len(b.Records[0].Value) > 0 && !slices.Contains(w.removed[at], b) { // those of the other producer are empty
+			all = append(all, b)
 		}
 	}
 	return all

@@ -202,6 +202,7 @@ func (w *livesWorld) process(ctx context.Context, cancel func(), wire *mortalWir
 		w.write(ctx, p, life, over)
 		w.close(ctx, cancel, wire, p, life.End)
 	}
+	w.awaitClone()
 }
 
 // config returns the configuration of a process, without its source.
@@ -226,7 +227,7 @@ func (w *livesWorld) config(wire *mortalWire, life *lives.Life) omnibus.Config {
 // open starts a process. It returns nil if the process died during that.
 func (w *livesWorld) open(ctx context.Context, wire *mortalWire, life *lives.Life) *omnibus.Producer {
 	config := w.config(wire, life)
-	config.Journal, config.OnFailure = &livesJournal{w, life}, w.failures.of(w.life)
+	config.Journal, config.OnFailure = &livesJournal{w.disk, life, w.mayDoubt}, w.failures.of(w.life)
 	p, err := omnibus.Open(ctx, config)
 	if err != nil && !wire.dead.Load() && (len(w.records) > 0 || !errors.Is(err, syscall.ENOSPC)) { // a new journal needs room
 		w.faultf("open: %v", err)
@@ -370,7 +371,7 @@ func (w *livesWorld) close(ctx context.Context, cancel func(), wire *mortalWire,
 		}
 		if r.delivery.Done() {
 			ack, err := r.delivery.Wait(now)
-			r.Acked, r.Offset = err == nil, ack.Offset
+			r.Acked, r.Offset = err == nil && !w.cloned, ack.Offset // a clone's batch may have been acknowledged in its place
 		}
 		r.delivery = omnibus.Delivery{}
 	}

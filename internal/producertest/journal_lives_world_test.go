@@ -43,11 +43,15 @@ type livesWorld struct {
 	held          atomic.Pointer[lives.Trouble] // see HoldRequests
 	metadataDelay atomic.Int64
 	failures      livesFailures
+	clones        sync.WaitGroup
+	cloned        bool
+	cloneRecords  []*lived // of a journal's clone, while it runs
+	cloneErr      error
 	// settled is set if the last process sent all of its records and ended in order. mayDoubt is set once something has happened
 	// that can make a process unable to prove what a topic has.
 	settled, mayDoubt bool
 	doubts            int                                   // how often a journal has sent records again
-	removed           map[model.TopicPartition][]sim.Record // by RemoveLogs
+	removed           map[model.TopicPartition][]*sim.Batch // by RemoveLogs
 }
 
 func newLivesWorld(t *testing.T, p *lives.Program) *livesWorld {
@@ -109,15 +113,16 @@ func (w *livesWorld) faultf(format string, args ...any) {
 
 // livesJournal is the journal for one process, on the disk of the world.
 type livesJournal struct {
-	world *livesWorld
+	disk  *disk.Disk
 	life  *lives.Life
+	again bool
 }
 
 func (j *livesJournal) Validate() error { return nil }
 
 func (j *livesJournal) Open() (stored.Queue, error) {
 	o := stored.Options{
-		SegmentBytes: 700, TailBytes: 1 << 18, Lives: true, Files: j.world.disk, Lock: j.world.disk.Lock, Again: j.world.mayDoubt,
+		SegmentBytes: 700, TailBytes: 1 << 18, Lives: true, Files: j.disk, Lock: j.disk.Lock, Again: j.again,
 		SpillAfter: j.life.SpillAfter,
 	}
 	if j.life.TailBytes > 0 {
@@ -247,8 +252,10 @@ func (f *livesFailures) repeated() (faults []string) {
 func (w *livesWorld) eachRecord(f func(topic string, partition int32, offset int64, number int)) {
 	for _, topic := range w.program.Topics {
 		for partition := range int32(w.cluster.Partitions(topic.Name)) {
-			for _, r := range w.history(model.TopicPartition{Topic: topic.Name, Partition: partition}) {
-				f(topic.Name, partition, r.Offset, int(binary.BigEndian.Uint64(r.Value)))
+			for _, b := range w.history(model.TopicPartition{Topic: topic.Name, Partition: partition}) {
+				for _, r := range b.Records {
+					f(topic.Name, partition, r.Offset, int(binary.BigEndian.Uint64(r.Value)))
+				}
 			}
 		}
 	}

@@ -102,7 +102,7 @@ func (r *reading) search() error {
 		r.since, r.from = high, high
 		return err
 	}
-	r.from = max(r.since-1, 0) // brokers answer with a record that exists: compaction may have removed open batches just before it
+	r.from = max(r.since-1, min(r.question.Floor, high), 0) // brokers answer with a record that exists: compaction may have removed open batches just before it
 	return err
 }
 

@@ -20,7 +20,7 @@ type Question struct {
 	Acked       int32
 	AckedOffset int64
 	AckedBy     int64
-	// Floor is an end that the log had before the open batches were sent, or 0. What was removed before it was none of them.
+	// Floor is an end that the log had before the open batches were sent, or 0. None of them is before it.
 	Floor int64
 	// SinceMillis is no later than the largest timestamp in each open batch, nor than the time at which the first of them was
 	// sent. Older batches in the log are none of the open ones, and are not read.

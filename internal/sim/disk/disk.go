@@ -292,6 +292,15 @@ func (m *Disk) Backup() (restore func()) {
 	}
 }
 
+// CopyTo gives another disk the files that this one has now.
+func (m *Disk) CopyTo(other *Disk) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for path, node := range m.files {
+		other.files[path] = &inode{cached: slices.Clone(node.cached), durable: slices.Clone(node.cached)}
+	}
+}
+
 // PowerFailure simulates a power failure. Synced data stays, and any part of the rest may.
 func (m *Disk) PowerFailure() {
 	m.mu.Lock()
