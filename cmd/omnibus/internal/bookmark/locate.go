@@ -121,7 +121,19 @@ func (w *Work) claimOf(path string, files []*listed) (*claim, error) {
 		}
 	}
 	if len(c.files) == 0 {
+		w.warnOfUnfinished(c)
 		return nil, nil
 	}
 	return c, nil
+}
+
+// warnOfUnfinished reports a bookmark of other files if one of them is gone and was not sent to its end. No run opens it again.
+func (w *Work) warnOfUnfinished(c *claim) {
+	for _, in := range c.state.Inputs {
+		if !c.state.Followed && !c.state.Finished && !in.Complete && !exists(in.Name) {
+			w.Tell(fmt.Sprintf("%s was not sent to its end, and is missing: name it again, under any name, or delete %s to give up its rest",
+				in.Name, c.path))
+			return
+		}
+	}
 }

@@ -63,6 +63,7 @@ type job struct {
 		topics     map[string]bool       // topics that records named
 		retentions map[string]*retention // of topics with old records
 		passed     uint64                // records that an earlier run finished
+		found      uint64                // those of them that only the topic shows
 		last       uint64                // tag of the last accepted record
 		bytes      uint64
 		skipped    uint64

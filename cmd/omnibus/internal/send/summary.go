@@ -64,6 +64,7 @@ type trouble struct {
 	followed                                      bool   // the input was followed until a signal arrived
 	leftOut                                       uint64 // skipped because they are in doubt and must not be sent again
 	letters, lost                                 uint64 // written to the dead-letter file; lost if writing failed
+	found                                         uint64 // not sent, because the topic has them after the bookmark
 	takenBack                                     uint64 // by an aborted transaction
 	transactions                                  bool   // --transaction was given
 	resumes                                       bool   // the next run continues where this one ended
@@ -95,7 +96,7 @@ func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 		Partitions: j.tally.partitions(), Cluster: j.cluster, Topic: j.Topic, sentOnly: j.tally.sentOnly, lost: stats.ConnectionsLost,
 		trouble: trouble{
 			interrupted: cli.Interrupted(ctx) || j.own.hungUp, badInput: j.own.bad, stopped: j.own.stopped, unread: j.own.unread, fatal: j.own.fatal || stats.Panics > 0,
-			leftOut: j.own.leftOut, resumes: j.resumption != nil,
+			leftOut: j.own.leftOut, found: j.own.found, resumes: j.resumption != nil,
 		},
 	}
 	for i := range s.Partitions {
@@ -198,6 +199,9 @@ func (t *trouble) text(sent bool) string {
 	var b strings.Builder
 	if t.leftOut > 0 {
 		fmt.Fprintf(&b, "; %s skipped because they may have been written already (--in-doubt sends them, too)", cli.Count(t.leftOut))
+	}
+	if t.found > 0 {
+		fmt.Fprintf(&b, "; %s more not sent because the topic already has equal records in their place", cli.Count(t.found))
 	}
 	if t.letters > 0 {
 		fmt.Fprintf(&b, "; %s kept in the dead-letter file", cli.Count(t.letters-t.lost))

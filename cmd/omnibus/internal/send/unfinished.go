@@ -52,6 +52,7 @@ func (j *job) finished(ctx context.Context, partition int32, record *omnibus.Rec
 		line.Headers, line.AnyHeaders = r.headers, r.headersVary
 	}
 	for !r.stopped() {
+		from := r.left.From(partition)
 		action, err := r.left.Advance(partition, &line)
 		if r.guessed && r.left.CaughtUp(record.Tag+1) {
 			r.guessed = false
@@ -62,6 +63,9 @@ func (j *job) finished(ctx context.Context, partition int32, record *omnibus.Rec
 			r.sent[partition] += int64(recordBytesMin + len(record.Key) + len(record.Value))
 			return false
 		case checkpoint.Skip:
+			if r.left.From(partition) > from {
+				j.own.found++
+			}
 			return true
 		case checkpoint.Keep:
 			j.keep(j.letter(record, "refused in an earlier run", classOther))

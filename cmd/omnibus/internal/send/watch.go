@@ -109,7 +109,7 @@ func (w *watch) lookForTopic(ctx context.Context) {
 // stopReading stops the reading. If the run was given up, it prints the cause.
 func (w *watch) stopReading(ctx context.Context) {
 	w.job.stop.Store(true)
-	if gaveUp(ctx) {
+	if r := w.job.resumption; gaveUp(ctx) && (r == nil || !r.stopped()) { // a stop is printed when the run ends
 		w.job.errors.always("given up: " + context.Cause(ctx).Error())
 	}
 }
