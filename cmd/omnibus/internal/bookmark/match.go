@@ -55,9 +55,14 @@ func (w *Work) match(s *state, files []*listed) (*matching, error) {
 		}
 	}
 	slices.SortStableFunc(others, func(a, b *input) int { return cmp.Compare(b.Bytes, a.Bytes) }) // longer text is better evidence
-	for _, in := range others {
-		if err := w.search(found, in, files); err != nil {
-			return nil, err
+	for _, is := range []func(*input, *match) bool{w.moved, inCopiedFolder} {
+		for _, in := range others {
+			if found.of[in] != nil {
+				continue
+			}
+			if err := w.search(found, in, files, is); err != nil {
+				return nil, err
+			}
 		}
 	}
 	for _, in := range s.known() {
@@ -68,8 +73,8 @@ func (w *Work) match(s *state, files []*listed) (*matching, error) {
 	return found, nil
 }
 
-// search looks for the file of an input under another name.
-func (w *Work) search(found *matching, in *input, files []*listed) error {
+// search looks for the file of an input under another name. is decides about each file that begins with its text.
+func (w *Work) search(found *matching, in *input, files []*listed, is func(*input, *match) bool) error {
 	for _, file := range files {
 		other := found.latest[file]
 		if other != nil && (other.Name != in.Name || other.Gone != in.Gone) {
@@ -80,7 +85,7 @@ func (w *Work) search(found *matching, in *input, files []*listed) error {
 		case err != nil:
 			return err
 		case m == nil:
-		case other != nil || w.moved(in, m):
+		case other != nil || is(in, m):
 			found.of[in], found.latest[file] = m, in
 			return nil
 		case found.like[file] == nil:
@@ -103,4 +108,11 @@ func (w *Work) moved(in *input, m *match) bool {
 	existed := !file.info.ModTime().After(in.Modified) || !born.IsZero() && !born.After(in.Modified)
 	m.byText = !existed && !m.view.unpacked
 	return existed || !in.short() || m.view.unpacked && strings.HasPrefix(filepath.Base(file.name), filepath.Base(in.Name))
+}
+
+// inCopiedFolder reports whether a file that begins with the text of an input has its name in another folder. It is asked only
+// if the input's own file is not listed.
+func inCopiedFolder(in *input, m *match) bool {
+	m.byText = true
+	return !in.Gone && filepath.Base(m.file.name) == filepath.Base(in.Name)
 }

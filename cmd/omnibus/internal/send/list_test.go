@@ -196,6 +196,22 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.send("*.log", cli.ExitUsage, "b.log begins with", "leave it out")
 			l.send("a.log", 0)
 		},
+		"a copied folder": func(l *logs) {
+			l.must(os.Mkdir(l.path("old"), 0o700))
+			l.add("old/a.log", 3)
+			l.add("old/b.log", 1000)
+			l.must(os.Chtimes(l.path("old/a.log"), time.Time{}, time.Now().Add(-time.Hour)))
+			l.send("old/*.log", 0)
+			l.must(os.CopyFS(l.path("new"), os.DirFS(l.path("old"))))
+			l.send("old/b.log new/b.log --resume={d}/old/a.log.omnibus", cli.ExitUsage, "if it is a copy")
+			l.add("new/a.log", 3)
+			l.send("new/*.log", 0, "continues that file")
+			l.must(os.CopyFS(l.path("last"), os.DirFS(l.path("new"))))
+			l.must(os.RemoveAll(l.path("new")))
+			l.add("last/b.log", 3)
+			l.send("last/*.log", 0, "continues that file")
+			l.send("last/*.log", 0)
+		},
 		"a changed file": func(l *logs) {
 			l.add("a.log", 3)
 			l.add("b.log", 3)
