@@ -48,7 +48,8 @@ func (f *Follower) isGuess(at found, part *Part, candidates []found) bool {
 }
 
 func (f *Follower) tellGuess(at found, part *Part) {
-	if at.guessed {
+	f.tellRefilled(at)
+	if at.guessed && !at.doubted {
 		f.Tell(fmt.Sprintf("%s begins with the %d bytes that were read of %s, and is taken for the same log, although it is another file: "+
 			"if it is not, the lines of that log after byte %[2]d are missing", at.name, part.Bytes, f.Path))
 	}

@@ -86,16 +86,10 @@ func (f *Follower) original(copied found, newest os.FileInfo) found {
 	if err != nil || !at.begins(&head) { // a cheap check before reading the whole copy
 		return copied
 	}
-	var all Sum
-	err = copied.read(func(text io.Reader) error {
-		return scan(text, func(p []byte, nuls int64) (more bool) {
-			all.Add(p)
-			all.addNULs(nuls)
-			return true
-		})
-	})
-	if err != nil || !at.begins(&all) {
-		return copied
+	verdict := f.compareWithPath(copied)
+	if verdict == logContinued {
+		return at
 	}
-	return at
+	copied.doubted = verdict == logInDoubt
+	return copied
 }

@@ -77,7 +77,7 @@ func (f *Follower) find(part *Part, cut os.FileInfo) (found, error) {
 			continue
 		}
 		if at.begins(sum) && (f.isOwn(at) || !incomplete) {
-			if cut == nil {
+			if cut == nil && part.End == 0 { // the log does not continue a file that has ended
 				at = f.original(at, newest)
 			}
 			at.guessed = f.isGuess(at, part, candidates)

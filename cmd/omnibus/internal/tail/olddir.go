@@ -51,7 +51,10 @@ func (f *Follower) guessOlddir(rotated []found, read *Sum, since time.Time) bool
 		}
 		head, err := at.head()
 		original := func(other found) bool { return other.begins(&head) }
-		return err == nil && at.begins(read) && !original(found{name: f.Path}) && !slices.ContainsFunc(rotated, original)
+		if err != nil || !compressed(at.name) && at.info.Size() < read.Bytes || !at.begins(read) || slices.ContainsFunc(rotated, original) {
+			return false
+		}
+		return !original(found{name: f.Path}) || slices.Contains([]verdict{logTruncated, logInDoubt}, f.compareWithPath(at))
 	})
 }
 

@@ -34,6 +34,7 @@ type reader struct {
 	quiet time.Time
 
 	search copySearch
+	inCopy bool // the file is the copy of a log that counts as truncated
 }
 
 // open opens a file at its beginning.
@@ -57,7 +58,7 @@ func (f *Follower) open(at found) (*reader, error) {
 			return nil, errMoved
 		}
 	}
-	r := &reader{Follower: f, file: file, plain: !compressed(at.name)}
+	r := &reader{Follower: f, file: file, plain: !compressed(at.name), inCopy: at.doubted}
 	r.identity = identity{info: info, sum: new(Sum), target: target, born: bornOpen(file), since: info.ModTime(), archive: new(archive)}
 	r.search = copySearch{active: at.name == f.Path, known: &identity{since: r.since}}
 	r.unpacked = textOf(file, at.name)
@@ -183,13 +184,14 @@ func (r *reader) longLeft(next found) bool {
 // replacedBy continues in a file that replaced this one and begins with the same text. Editors replace files in this way.
 // It also returns true if it cannot tell yet.
 func (r *reader) replacedBy(next found) bool {
-	if !r.plain || next.name != r.Path || r.target != r.linkTarget() || next.info.Size() < r.sum.Bytes || !next.begins(r.sum) {
+	if !r.plain || r.inCopy || next.name != r.Path || r.target != r.linkTarget() || next.info.Size() < r.sum.Bytes || !next.begins(r.sum) {
 		return false
 	}
 	at, err := r.find(&Part{Sum: *r.sum, Hints: Hints{Since: r.info.ModTime()}}, nil)
 	if err == ErrRotating {
 		return true
 	}
+	r.tellRefilled(at)
 	if err != nil || !os.SameFile(at.info, next.info) || r.goOnIn(at) != nil {
 		return false // the old file still exists
 	}
@@ -207,12 +209,15 @@ func (r *reader) goOnInCopy() error {
 		if r.note(&r.shut, err); err != nil {
 			return ErrRotating
 		}
+		r.inCopy = at.doubted
+		r.tellRefilled(*at)
 		return nil
 	}
 	sum := r.longestSum()
 	part := &Part{Sum: *sum, Hints: r.hints(&r.identity)}
 	switch at, err := r.findTarget(r.target, part, r.info); {
 	case err == nil && r.goOnIn(at) == nil:
+		r.inCopy = true
 		r.tellGuess(at, part)
 		return nil
 	case err == ErrRotating || err == nil && at.moved():

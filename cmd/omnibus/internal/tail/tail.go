@@ -179,6 +179,7 @@ type found struct {
 	passed  []found   // skipped files before it
 	held    *reader   // its open reader, or nil
 	guessed bool      // it may be another file with the same text
+	doubted bool      // it is a copy of the log, and whether that was truncated is in doubt
 }
 
 func newFollower(config Config) *Follower {

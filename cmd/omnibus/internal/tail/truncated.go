@@ -5,11 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
-// A truncation shows in the text that was read: the file no longer has it. That fails if nothing was read yet, or only a
-// beginning that the program writes again. Then only the copy shows it. This file looks for such copies until headBytes are
-// read.
+// A truncation shows in the text that was read: the file no longer has it. That fails if nothing was read yet, or only
+// text that the program writes again. Then only the copy shows it. This file looks for such copies.
 
 // copySearch is the state of the search for copies of the file at the path.
 type copySearch struct {
@@ -20,21 +20,43 @@ type copySearch struct {
 	checked  os.FileInfo // the file at the last search
 	reported []found     // files before it that cannot be read
 	copy     *found      // where reading must continue
+
+	read       time.Time // when the file was last read
+	paused     bool      // there was a pause between two reads since the last search
+	repetitive *bool     // the file begins with repeating lines; nil until headBytes are read
+	cleared    []found   // files that need not be compared again
+	settling   packing   // the copy that is about to be chosen
+}
+
+// searchDue reports whether to search for copies. A listing at each read is too slow for a long log. So that is searched only
+// if it could have got the same text again: during a pause, or because its lines repeat.
+func (r *reader) searchDue() bool {
+	s := &r.search
+	s.paused, s.read = s.paused || time.Since(s.read) >= directMax, time.Now()
+	if r.longestSum().Bytes <= headBytes {
+		return true
+	}
+	if s.repetitive == nil {
+		s.repetitive = new(repeats(io.NewSectionReader(r.file, 0, bufferBytes), headBytes, r.Delimiter))
+	}
+	return s.paused || *s.repetitive
 }
 
 // checkCopies returns errCut if the file was copied and truncated after the text that was returned. It must be called after
 // each read of the file, before that text is used. text reports whether the read found any.
 func (r *reader) checkCopies(text bool) error {
 	s, sum := &r.search, r.longestSum()
-	if !s.active || r.end > 0 || sum.Bytes > headBytes {
+	if !s.active || r.end > 0 || !r.searchDue() {
 		return nil
 	}
 	info, err := r.file.Stat()
-	if err != nil || !text && s.checked != nil && unchanged(s.checked, info) {
+	long := sum.Bytes > headBytes
+	if err != nil || (long || !text) && s.checked != nil && unchanged(s.checked, info) {
+		s.paused = false
 		return nil
 	}
 	r.unsure = nil
-	copies := r.rotatedSince(info)
+	copies := slices.DeleteFunc(r.rotatedSince(info), func(at found) bool { return containsFile(s.cleared, at) })
 	if r.note(&r.unlisted, r.unsure); r.unsure != nil || len(copies) > 0 && r.packing.goesOn(copies) {
 		return errUnsettled
 	}
@@ -45,15 +67,38 @@ func (r *reader) checkCopies(text bool) error {
 				s.reported = append(s.reported, at)
 				r.tellSealed(at)
 			}
-		case at.begins(sum) && !r.continues(at):
-			s.copy = &at
-			return errCut
+		case at.begins(sum):
+			if err := r.checkCopy(at, info); err != nil {
+				return err
+			}
 		case at.moved():
 			return errUnsettled
+		case long:
+			s.cleared = append(s.cleared, at)
 		}
 	}
-	s.checked = info
+	s.checked, s.paused, s.read = info, false, time.Now()
 	return nil
+}
+
+// checkCopy returns errCut if reading must continue in a copy that begins with the text read.
+func (r *reader) checkCopy(at found, own os.FileInfo) error {
+	s := &r.search
+	if r.beginsLike(at) {
+		verdict := r.compareCopy(at, r.file)
+		if verdict == logContinued {
+			if r.longestSum().Bytes > headBytes && own.ModTime().After(at.info.ModTime()) { // the log has grown since
+				s.cleared = append(s.cleared, at)
+			}
+			return nil
+		}
+		if s.settling.unchangedFor([]found{at}) < packedAfter { // the rotation may be under way
+			return errUnsettled
+		}
+		at.doubted = verdict == logInDoubt
+	}
+	s.copy = &at
+	return errCut
 }
 
 // rotatedSince returns the rotated files that are not empty, and lie between the file that was read before and this one.
@@ -88,8 +133,8 @@ func (f *Follower) rotatedAfter(of *identity) []found {
 	})
 }
 
-// continues reports whether the file still begins as its copy does, so that it was not truncated.
-func (r *reader) continues(copied found) bool {
+// beginsLike reports whether the file has the first text of its copy.
+func (r *reader) beginsLike(copied found) bool {
 	head, err := copied.head()
 	if err != nil {
 		return false
