@@ -35,6 +35,12 @@ type stepper struct {
 
 func (s *stepper) has(word string) bool { return slices.Contains(strings.Fields(s.kind), word) }
 
+func (s *stepper) note(event string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.history = append(s.history, event)
+}
+
 // touch gives a file a later time than all others, which the file system's clock is too coarse for.
 func (s *stepper) touch(name string) {
 	s.clock = latest(s.clock.Add(time.Microsecond), time.Now())
@@ -142,7 +148,7 @@ func (s *stepper) step(count int) {
 
 // run starts a process. With a seed, rotations also take steps while it lists a folder.
 func (s *stepper) run(parts []Part, seed uint64) *process {
-	s.history = append(s.history, "START")
+	s.note("START")
 	p := &process{ended: make(chan struct{})}
 	p.follower = newFollower(Config{Path: s.path, Tell: func(text string) { p.told = append(p.told, text) }})
 	dice := rand.New(rand.NewPCG(seed, 4))
@@ -163,7 +169,7 @@ func (s *stepper) run(parts []Part, seed uint64) *process {
 // copyFolder continues in a copy of the folder, whose files get new times in any order.
 func (s *stepper) copyFolder(dice *rand.Rand) {
 	s.step(len(s.steps))
-	s.history = append(s.history, "COPY")
+	s.note("COPY")
 	s.folder.copyFolder(false)
 	s.reopen()
 	names, err := filepath.Glob(s.path + "*")
@@ -207,11 +213,11 @@ func (s *stepper) live(dice *rand.Rand) {
 		p := s.run(parts, dice.Uint64N(1000))
 		for range dice.IntN(8) {
 			time.Sleep(time.Duration(dice.IntN(400))*time.Millisecond + time.Microsecond)
-			s.history = append(s.history, "pause")
+			s.note("pause")
 			s.step(dice.IntN(6))
 		}
 		parts, texts = p.kill(parts, texts)
-		s.history = append(s.history, "KILL")
+		s.note("KILL")
 		if keep := dice.IntN(len(parts)); keep > 0 {
 			done, parts, texts = append(done, texts[:keep]...), parts[keep:], texts[keep:]
 		}
