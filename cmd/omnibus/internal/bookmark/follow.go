@@ -76,7 +76,7 @@ func (f *File) followed() tail.Config {
 	how := f.work.Follow
 	return tail.Config{
 		Path: f.work.Files[0], Delimiter: f.work.Delimiter,
-		NULs: how.NULs, Olddir: how.Olddir, ExitAtEnd: how.ExitAtEnd, Tell: how.Tell, Interrupted: how.Interrupted,
+		Finished: f.state.Rotated, NULs: how.NULs, Olddir: how.Olddir, ExitAtEnd: how.ExitAtEnd, Tell: how.Tell, Interrupted: how.Interrupted,
 	}
 }
 

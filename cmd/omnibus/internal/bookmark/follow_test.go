@@ -330,3 +330,17 @@ func TestAFileThatFollowedIsKnownAsSoonAsItIsRead(t *testing.T) {
 		t.Errorf("got %v, want it to name the byte", err)
 	}
 }
+
+func TestTheEndsOfRotatedFilesAreSaved(t *testing.T) {
+	work, _ := followed(t, "a\nb\n")
+	f := open(t, work)
+	if err := errors.Join(os.Rename(work.Files[0], work.Files[0]+".1"), os.WriteFile(work.Files[0], []byte("c\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	readOne(t, f, 5)
+	readOne(t, f, 2)
+	f.Close()
+	if got := open(t, work).Follower().Finished(); len(got) != 1 || got[0].Bytes != 4 {
+		t.Errorf("after a restart the finished files are %+v, want one of 4 bytes", got)
+	}
+}

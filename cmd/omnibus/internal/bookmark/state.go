@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
@@ -56,6 +57,8 @@ type state struct {
 	Followed bool `json:"followed,omitempty"`
 	// Sent is the position up to which all records of a followed file are in the topic or were refused. It is 0 if unknown.
 	Sent uint64 `json:"sent,omitempty"`
+	// Rotated has the last followed files that were read to their ends, so that text added to them is reported.
+	Rotated []tail.Finished `json:"rotated,omitempty"`
 	// Preambles has what the beginnings of followed files have shown.
 	Preambles preambles `json:"preambles,omitempty"`
 }
@@ -128,6 +131,9 @@ func (f *File) write() error {
 		}
 	}
 	f.mu.Unlock()
+	if f.follower != nil {
+		f.state.Rotated = f.follower.Finished()
+	}
 	text, err := json.Marshal(&f.state)
 	if err != nil {
 		return err

@@ -20,6 +20,7 @@ func (f *Follower) noSuccessor() {
 		return
 	}
 	f.caughtUp = true
+	f.checkFinished()
 	if f.ExitAtEnd {
 		f.Fail(ErrEnd)
 	}

@@ -33,6 +33,7 @@ type sight struct {
 	whole bool      // head is complete
 	cut   bool      // the text is now in a copy, and the inode belongs to the next log
 	read  bool
+	pause bool // the look before the first one was long ago, so other files may have come between
 	first time.Time
 	last  time.Time
 }
@@ -60,6 +61,9 @@ func (f *Follower) lose(loss Loss, text string) {
 	f.Tell(text)
 }
 
+// lookPause is the time between two looks above which the path counts as not watched.
+const lookPause = 1500 * time.Millisecond
+
 // Look records which file the path names. It must be called every second, by another goroutine than the reading one.
 func (f *Follower) Look() { f.sights.look(f.Path) }
 
@@ -82,7 +86,7 @@ func (s *sights) look(path string) {
 		s.list[at].cut, same = true, false
 	}
 	if !same {
-		s.list = append(s.list, sight{name: targetOf(path), born: begun, first: now})
+		s.list = append(s.list, sight{name: targetOf(path), born: begun, first: now, pause: at < 0 || now.Sub(s.list[at].last) > lookPause})
 		at++
 	}
 	seen := &s.list[at]
@@ -100,25 +104,27 @@ func (s *sight) is(at found) bool {
 	return s.head.Bytes > 0 && at.begins(&s.head)
 }
 
-// passed records that next is being read. It returns the files before it that were not read.
-func (f *Follower) passed(next found) (unread []sight) {
+// passed records that next is being read. It returns the files before it that were not read, and whether the path was
+// watched all the time from the last file to next.
+func (f *Follower) passed(next found) (unread []sight, watched bool) {
 	if next.name == f.Path { // next may be newer than the last look, and would count as unread later
 		f.Look()
 	}
 	return f.sights.passed(next)
 }
 
-func (s *sights) passed(next found) (unread []sight) {
+func (s *sights) passed(next found) (unread []sight, watched bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := slices.IndexFunc(s.list, func(seen sight) bool { return seen.is(next) })
 	if i < 0 {
-		return nil
+		return nil, false
 	}
+	watched = s.list[0].read && !slices.ContainsFunc(s.list[1:i+1], func(seen sight) bool { return seen.pause })
 	unread = slices.DeleteFunc(slices.Clone(s.list[:i]), func(seen sight) bool { return seen.read || seen.info.Size() == 0 })
 	s.list = slices.Clone(s.list[i:])
 	s.list[0].read = true
-	return unread
+	return unread, watched
 }
 
 // tellPassed reports the files that should have been read before next: files that cannot be read here, and deleted files.
@@ -126,7 +132,10 @@ func (f *Follower) tellPassed(next found) {
 	for _, at := range next.passed {
 		f.tellSealed(at)
 	}
-	unread := f.passed(next)
+	unread, watched := f.passed(next)
+	if !watched {
+		f.tellGap(next)
+	}
 	if len(unread) == 0 {
 		return
 	}

@@ -68,7 +68,7 @@ func (f *Follower) orderAtOpen(at found, file os.FileInfo) Order {
 
 // identity returns what is known of the part's file without looking at it.
 func (p *Part) identity() *identity {
-	return &identity{sum: &p.Sum, since: p.Since, order: p.Order, archive: new(archive)}
+	return &identity{sum: &p.Sum, since: p.Since, order: p.Order, reread: p.End > 0, archive: new(archive)}
 }
 
 // orderOf returns the Order for a file. known is the file before it, or nil.

@@ -63,7 +63,7 @@ func (f *Follower) open(at found) (*reader, error) {
 	r.search = copySearch{active: at.name == f.Path, known: &identity{since: r.since}}
 	r.unpacked = textOf(file, at.name)
 	if at.part != nil {
-		r.known, r.end = at.part.Sum, at.part.End
+		r.known, r.end, r.reread = at.part.Sum, at.part.End, at.part.End > 0
 	}
 	if at.part != nil && !at.part.Since.IsZero() {
 		r.search.known = at.part.identity()

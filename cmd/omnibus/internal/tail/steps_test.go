@@ -234,6 +234,11 @@ func (s *stepper) live(dice *rand.Rand) {
 	_, texts = p.kill(parts, texts)
 	texts = append(done, texts...)
 	told = append(told, p.told...)
+	if !slices.Contains(s.history, "COPY") && slices.ContainsFunc(told, func(text string) bool {
+		return strings.Contains(text, "keep more files") || strings.Contains(text, "after the next file had begun")
+	}) {
+		s.Errorf("nothing is missing, but told %q\n%q", told, s.history)
+	}
 	if slices.Contains(s.history, "COPY") && hasAllLines(strings.Join(texts, "")+s.leftOut(told), s.written.String()) { // files may be read twice
 		return
 	}

@@ -67,6 +67,8 @@ type Config struct {
 	// ExitAtEnd ends the following with ErrEnd where it would wait for more text, and with the error where it would wait
 	// until a file can be read.
 	ExitAtEnd bool
+	// Finished is what Follower.Finished returned in an earlier process.
+	Finished []Finished
 	// Tell is called with messages for the user.
 	Tell func(string)
 	// Interrupted, if not nil, is called while Follow or FollowWithout waits. If it returns an error, they return it.
@@ -138,6 +140,7 @@ type Follower struct {
 
 	watched   watched
 	sights    sights
+	finished  finished
 	copying   packing // while a log has the temporary name of renamecopy
 	abandoned []found // files with that name that were not copied
 	packing   packing
@@ -149,6 +152,7 @@ type Follower struct {
 	unsure                  error                                    // why the last search may have missed a file
 	readDir                 func(name string) ([]os.DirEntry, error) // os.ReadDir, except in tests
 	toldNULs                bool
+	toldGone                bool // the caller has reported that the last file is missing
 	keepNULs                bool
 	caughtUp                bool
 
@@ -165,6 +169,7 @@ type identity struct {
 	born   time.Time
 	since  time.Time // as in Hints
 	order  Order
+	reread bool // an earlier process read it to its end
 
 	archive *archive // the file's copy or compressed form, once known
 }
@@ -190,7 +195,7 @@ func newFollower(config Config) *Follower {
 	if config.Interrupted == nil {
 		config.Interrupted = func() error { return nil }
 	}
-	return &Follower{Config: config, readDir: os.ReadDir, closed: make(chan struct{})}
+	return &Follower{Config: config, finished: finished{list: config.Finished}, readDir: os.ReadDir, closed: make(chan struct{})}
 }
 
 // Follow starts with the parts that an earlier process read, or with the file at the path. The error is a *GoneError, or
@@ -265,6 +270,7 @@ func (f *Follower) hold() {
 // FollowWithout continues after a GoneError. It starts with the file that followed the missing one.
 func FollowWithout(config Config, gone Part) (*Follower, error) {
 	f := newFollower(config)
+	f.toldGone = true
 	return f, f.begin(&f.checkTimes(gone)[0])
 }
 
@@ -376,7 +382,11 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				r, err = f.open(f.next[0])
 			}
 			if err == nil {
-				f.tellPassed(f.next[0])
+				if f.tellPassed(f.next[0]); f.isClosed() {
+					r.file.Close()
+					return nil, f.cause
+				}
+				f.finish()
 				r.order = f.orderAtOpen(f.next[0], r.info)
 				r.search.before, r.search.reported = f.last, f.next[0].passed
 				f.next, f.last = f.next[1:], &r.identity
@@ -478,9 +488,8 @@ func (l *late) check(f *Follower) {
 	info, err := l.file.Stat()
 	grown := err == nil && info.Size() > l.end && l.hasText()
 	if grown {
-		more := info.Size() - l.end
-		f.lose(Loss{l.file.Name(), l.end, more, "written after the next file had begun"},
-			fmt.Sprintf("%d bytes came to %s behind byte %d after the next file had begun: they are not sent", more, l.file.Name(), l.end))
+		f.tellLate(l.file.Name(), l.end, info.Size()-l.end)
+		f.lateReported(l.end, info.Size())
 	}
 	if grown || err != nil || time.Now().After(l.until) {
 		l.close()
