@@ -105,6 +105,9 @@ func (f *Follower) checkFinished() {
 		if file.Size = file.at.info.Size(); more > 0 {
 			file.Reported, file.ignored = from+more, true
 			f.tellLate(file.at.name, from, more)
+			if i == len(list)-1 { // the text came after late.check, which must not report it again
+				f.late.close()
+			}
 		}
 	}
 	f.finished.set(list)

@@ -71,3 +71,21 @@ func TestADeletedLogIsASignOnlyAfterAPause(t *testing.T) {
 		})
 	}
 }
+
+func TestAPathWithoutAFileCountsAsWatched(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		f.must(os.Remove(f.path))
+		time.Sleep(3 * time.Second)
+		f.reopen()
+		f.write(2)
+		time.Sleep(2 * patience)
+		if p.kill(nil, nil); len(p.told) > 0 {
+			t.Errorf("told %q", p.told)
+		}
+	})
+}

@@ -43,6 +43,9 @@ type sights struct {
 	mu   sync.Mutex
 	list []sight
 
+	looked time.Time // also if the path named no file
+	paused bool      // there was a pause since a file was last seen
+
 	losses []Loss
 }
 
@@ -68,6 +71,9 @@ const lookPause = 1500 * time.Millisecond
 func (f *Follower) Look() { f.sights.look(f.Path) }
 
 func (s *sights) look(path string) {
+	s.mu.Lock()
+	s.paused, s.looked = s.paused || time.Since(s.looked) > lookPause, time.Now()
+	s.mu.Unlock()
 	file, err := os.Open(path)
 	if err != nil {
 		return // the reader reports the error
@@ -86,11 +92,11 @@ func (s *sights) look(path string) {
 		s.list[at].cut, same = true, false
 	}
 	if !same {
-		s.list = append(s.list, sight{name: targetOf(path), born: begun, first: now, pause: at < 0 || now.Sub(s.list[at].last) > lookPause})
+		s.list = append(s.list, sight{name: targetOf(path), born: begun, first: now, pause: s.paused})
 		at++
 	}
 	seen := &s.list[at]
-	seen.info, seen.last = info, now
+	seen.info, seen.last, s.paused = info, now, false
 	if !seen.whole {
 		seen.head, seen.whole, _ = headOf(file)
 	}
