@@ -364,6 +364,7 @@ func (w *fileWorld) save(marks checkpoint.Checkpoint) error {
 func (w *fileWorld) load() (marks checkpoint.Checkpoint, err error) {
 	if text := w.readFile("marks"); text != nil {
 		err = json.Unmarshal(text, &marks)
+		w.disk.SyncDir(".") // as the command does: the last process may have died before that
 	}
 	return marks, err
 }

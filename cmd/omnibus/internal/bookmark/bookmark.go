@@ -126,6 +126,10 @@ func (f *File) load() error {
 	} else if err != nil {
 		return err
 	}
+	// A run that was killed while it replaced the file may have left that undone. A power failure would then bring the older one back.
+	if err := journal.SyncDir(filepath.Dir(f.path)); err != nil {
+		return err
+	}
 	f.checkLetters()
 	switch f.begun = s.sent(); {
 	case f.begun:
