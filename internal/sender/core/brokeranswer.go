@@ -57,14 +57,21 @@ type appendClock struct {
 	set    bool
 	millis int64         // the timestamp in the previous response, or -1
 	at     time.Duration // when that response arrived
+	// suspects counts down after a timestamp that may be a duplicate's: the next ones cannot be judged by it.
+	suspects int
 }
+
+// batchesRemembered is the number of a producer's batches that a broker recognizes.
+const batchesRemembered = 5
 
 // duplicate reports whether a response may be that to a duplicate. The log cannot have the batch from an earlier attempt.
 func (c *appendClock) duplicate(millis int64, sent, now time.Duration) bool {
 	if c.set && c.millis < 0 {
 		return millis >= 0
 	}
-	early := millis >= 0 && (!c.set || millis+1 < c.millis+(sent-c.at).Milliseconds())
-	*c = appendClock{true, millis, now}
-	return early
+	if !c.set || millis+1 < c.millis+(sent-c.at).Milliseconds() {
+		c.suspects = 1 + batchesRemembered
+	}
+	c.set, c.millis, c.at, c.suspects = true, millis, now, max(c.suspects-1, 0)
+	return millis >= 0 && c.suspects > 0
 }

@@ -47,8 +47,9 @@ func TestTheTimeInAResponseShowsADuplicate(t *testing.T) {
 		duplicate bool
 	}
 	for name, responses := range map[string][]response{ // a second apart
-		"CreateTime":    {{-1, false}, {-1, false}, {5000, true}, {9000, true}, {-1, false}},
-		"LogAppendTime": {{5000, true}, {6000, false}, {7000, false}, {7500, true}, {9000, false}},
+		"CreateTime":                   {{-1, false}, {-1, false}, {5000, true}, {9000, true}, {-1, false}},
+		"CreateTime, duplicates first": {{5000, true}, {6000, true}, {-1, false}, {9000, true}},
+		"LogAppendTime":                {{1000, true}, {2000, true}, {3000, true}, {4000, true}, {5000, true}, {6000, false}, {7000, false}, {7500, true}, {9000, true}},
 	} {
 		var clock appendClock
 		for i, r := range responses {
