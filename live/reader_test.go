@@ -18,7 +18,7 @@ func TestNothingRunsWhileNobodyLooks(t *testing.T) {
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
 		r.enqueue(0, 10)
 		time.Sleep(time.Second)
-		before := runtime.NumGoroutine()
+		before := goroutinesInBubbles()
 		get[state](r, "state")
 		get[any](r, "advice")
 		reader, adviser := r.handler.state.observer.(*reader), r.handler.advice.observer.(*adviser)
@@ -50,7 +50,7 @@ func TestNothingRunsWhileNobodyLooks(t *testing.T) {
 		if requests() != 1 {
 			t.Error("the trace is still attached")
 		}
-		if after := runtime.NumGoroutine(); after > before {
+		if after := goroutinesInBubbles(); after > before {
 			t.Errorf("%d goroutines, %d before anybody looked", after, before)
 		}
 	})
@@ -182,4 +182,11 @@ func TestAdviceWaitsForObservations(t *testing.T) {
 			t.Errorf("what was found out a moment ago took %v", time.Since(began))
 		}
 	})
+}
+
+// goroutinesInBubbles leaves out the runtime's and other tests' goroutines, which come and go in real time.
+func goroutinesInBubbles() int {
+	synctest.Wait()
+	stacks := make([]byte, 1<<20)
+	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("synctest bubble"))
 }
