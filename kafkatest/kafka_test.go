@@ -36,7 +36,7 @@ func TestKafkaRoundTripByKafkasOwnTools(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	path := kafkatest.ConsoleConsumer(t, k.DirectBrokers()[0], "roundtrip", "--max-messages", "1000",
+	path := kafkatest.ConsoleConsumer(t, k.DirectBrokers()[0], "roundtrip", "--max-messages", "1000", "--timeout-ms", "180000",
 		"--formatter-property", "print.key=true", "--formatter-property", "print.partition=true", "--formatter-property", "print.offset=true")
 	text, err := os.ReadFile(path)
 	if err != nil {
