@@ -87,8 +87,9 @@ type Config struct {
 	// -1 is a level, not None. Java: compression.zstd.level.
 	ZstdLevel int
 	// NewCompressor lets a program replace the implementation of a codec, for example by a C library. Each compression
-	// worker calls it when it first needs a codec and level, possibly concurrently. The level is 0 for snappy and for LZ4's
-	// fast compressor. If it returns nil, the built-in implementation is used. Default nil. Java: none.
+	// worker calls it when it first needs a codec and level, possibly concurrently. Compressors are dropped after 10 to
+	// 20 idle seconds. The level is 0 for snappy and for LZ4's fast compressor.
+	// If it returns nil, the built-in implementation is used. Default nil. Java: none.
 	NewCompressor func(codec Compression, level int) Compressor
 
 	// BatchBytes is the size of a full batch, before compression. A full batch is sent without lingering if its
@@ -105,7 +106,8 @@ type Config struct {
 	// records ends the lingering at once. Longer lingering makes fewer and larger batches at low rates. Range 0 and
 	// more. Default 5ms; None for no lingering. Java: linger.ms.
 	Linger time.Duration
-	// BufferBytes is the memory for records that are not yet acknowledged, in bytes, both compressed and uncompressed.
+	// BufferBytes is the memory for records that are not yet acknowledged, in bytes, both compressed and uncompressed,
+	// and for their callbacks and labels. Compressors may take half as much again.
 	// When it is used up, Enqueue blocks for up to MaxBlock. It limits how many records accumulate during an outage,
 	// and how many are lost if the program crashes. Range BatchBytes and more. Default 33554432 (32 MiB), or an eighth
 	// of the container's memory limit if that is less, but always enough for two of the largest records.

@@ -3,9 +3,11 @@ package omnibus
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
@@ -83,10 +85,31 @@ func (s *settings) sender() core.Config {
 		HaltOnFailure:        s.HaltOnFailure && s.TransactionalID == "", // an abort discards later records as well
 		TransactionalID:      s.TransactionalID,
 		BackpressureBatches:  core.BackpressureBatches,
-		Encoders:             runtime.GOMAXPROCS(0),
+		Encoders:             min(runtime.GOMAXPROCS(0), s.encodersMax()),
 		Seed:                 rand.Uint64(),
 		Refusal:              s.refusal,
 	}
+}
+
+// encodersMax returns how many compression workers fit into half of the buffer's size, and at least 1. A worker keeps a compressor
+// for each codec and level, and room for its largest output.
+func (s *settings) encodersMax() int {
+	type compression struct {
+		codec recordbatch.Codec
+		level recordbatch.Level
+	}
+	used, batchBytes := make(map[compression]bool), 0
+	for _, t := range append(slices.Collect(maps.Values(s.topics)), s.anyTopic) {
+		if t.codec != CompressionNone {
+			used[compression{recordbatch.Codec(t.codec), t.compressLevel()}] = true
+			batchBytes = max(batchBytes, t.batchBytesMax)
+		}
+	}
+	workerBytes := int64(batchBytes) + 1
+	for c := range used {
+		workerBytes += int64(recordbatch.CompressorBytes(c.codec, c.level, batchBytes))
+	}
+	return int(min(max(s.BufferBytes/2/workerBytes, 1), math.MaxInt32))
 }
 
 // produceTimeout returns how long a broker waits for its replicas. It is shorter than the request timeout, so that the

@@ -56,6 +56,10 @@ type chain struct {
 	settled  bool // whether the record was accepted or rejected
 }
 
+// interceptorBytes is what a record is charged in the buffer for each interceptor that waits for its outcome: the chain, and a
+// small state.
+const interceptorBytes = 128
+
 // ran has the index of an interceptor whose Before has run, and the state that Before returned.
 type ran struct {
 	index int
@@ -182,6 +186,8 @@ func (p *Producer) enqueueIntercepted(
 	if err != nil {
 		err = p.refused(r, how, i.where, err)
 	} else {
+		i.chain.key, i.chain.value = nil, nil // the chain outlives the call, and the batch has its own copy
+		how.KeptBytes = int32(len(i.chain.ran)) * interceptorBytes
 		d, err = p.enqueue(ctx, r, i.chain.around(callback), how)
 	}
 	if i.chain.settled = true; err == nil {

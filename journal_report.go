@@ -167,6 +167,9 @@ func (t single) Run() { t() }
 // Records implements callbacks.Job.
 func (single) Records() int { return 1 }
 
+// Bytes implements callbacks.Job.
+func (single) Bytes() int { return 0 }
+
 // keepRefused stores a record with the refused records. It also prepares the failure for the application: it sets the
 // record's own labels. If the refused records have no room, the record stays in the journal and the marks list it as rejected, so
 // that the next process stores it. To stop here would stop all topics.

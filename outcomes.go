@@ -95,6 +95,9 @@ type telling struct {
 // Records implements callbacks.Job.
 func (t *telling) Records() int { return t.batch.Count() }
 
+// Bytes implements callbacks.Job.
+func (t *telling) Bytes() int { return t.batch.ManifestBytes() }
+
 // Run calls all callbacks. A callback that panics, or ends its goroutine, does not affect the others.
 func (t *telling) Run() {
 	defer t.end() // also when a callback ends the goroutine

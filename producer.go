@@ -68,7 +68,7 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 		p.log.Log(ctx, level, "configuration: "+note.String())
 	}
 	p.shutdown.done = make(chan struct{})
-	p.callbacks = callbacks.New(callbacks.Config{OnPanic: p.panicked})
+	p.callbacks = callbacks.New(callbacks.Config{PendingBytesMax: settings.BufferBytes / 2, OnPanic: p.panicked})
 	if settings.Journal != nil {
 		if err := p.openJournal(ctx); err != nil {
 			return nil, err

@@ -23,6 +23,8 @@ type AppendOptions struct {
 	Callback any
 	Tag      uint64
 	Opaque   any
+	// KeptBytes is memory that the caller keeps for the record until its callback has run. It is charged to the pool.
+	KeptBytes int32
 	// Result makes Append return the batch's Result.
 	Result bool
 	// Waiter makes the batch leave without lingering, because the caller waits for the outcome.
@@ -73,7 +75,7 @@ func (a *Accumulator) Append(ctx context.Context, t *Topic, e *recordbatch.Entry
 	if b := p.mu.open; b != nil && !how.Waiter && b.Takes(sizeMax, int(p.mu.fastBytes)) && how.goesTo(p) {
 		appended := Appended{Partition: p}
 		appended.Index, appended.Delta = b.Append(e, how.Callback, how.Tag)
-		if how.Opaque != nil || how.Result {
+		if how.Opaque != nil || how.Result || how.KeptBytes > 0 {
 			appended.Result = p.attachLocked(how)
 		}
 		if how.Sticky != nil && p.countTurnLocked(sizeMax, false) {
@@ -86,8 +88,9 @@ func (a *Accumulator) Append(ctx context.Context, t *Topic, e *recordbatch.Entry
 	return a.appendSlowly(ctx, t, e, how)
 }
 
-// attachLocked stores the Opaque of the record that was appended last, and returns the batch's Result if it is wanted.
+// attachLocked stores Opaque and KeptBytes of the record that was appended last, and returns the batch's Result if it is wanted.
 func (p *Partition) attachLocked(how *AppendOptions) *recordbatch.Result {
+	p.mu.open.Account(how.KeptBytes)
 	if how.Opaque != nil {
 		p.mu.open.Attach(how.Opaque)
 	}
@@ -107,7 +110,7 @@ type appending struct {
 	batch   *recordbatch.Batch // to be opened if the partition has no open batch
 	chain   *bufferpool.Slab
 	account *bufferpool.Account // the account that the chain was charged to
-	bytes   int                 // the size that the chain has room for
+	taken   shortage            // what the chain was taken for
 }
 
 // shortage is the memory that a failed attempt lacked.
@@ -165,6 +168,9 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 			return Appended{}, shortage{}, nil
 		}
 	}
+	if lack = w.chargeLocked(p); lack.bytes > 0 {
+		return Appended{}, lack, nil
+	}
 	lack = p.lackLocked(w.sizeMax)
 	if lack.bytes > 0 && !w.covers(lack, p) {
 		return Appended{}, lack, nil
@@ -199,6 +205,20 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 	return appended, shortage{}, nil
 }
 
+// chargeLocked gives the open batch the charge that is due for its manifest, or returns the charge as a shortage.
+func (w *appending) chargeLocked(p *Partition) shortage {
+	b := p.mu.open
+	if b == nil || b.Due() == 0 {
+		return shortage{}
+	}
+	if lack := (shortage{b.Due(), bufferpool.ChargeOnly}); !w.covers(lack, p) {
+		return lack
+	}
+	b.AddCharge(w.chain, w.taken.bytes)
+	w.chain = nil
+	return w.chargeLocked(p)
+}
+
 // countTurnLocked adds the bytes of a record without a key to the partition's turn, and reports whether the turn is over: when
 // the partition has got batch.size bytes and its batch is full, and at the latest after twice batch.size. If new metadata ends a
 // turn early, its bytes count towards the partition's next turn.
@@ -217,7 +237,8 @@ func (p *Partition) endTurnLocked(sticky *partitioner.Sticky) (moved bool) {
 
 // covers reports whether the memory taken in advance is enough and is charged to the right account.
 func (w *appending) covers(lack shortage, p *Partition) bool {
-	return w.chain != nil && w.bytes >= lack.bytes && (w.account == p.Account() || w.account == w.accumulator.reserve)
+	sameKind := (w.taken.hint == bufferpool.ChargeOnly) == (lack.hint == bufferpool.ChargeOnly)
+	return w.chain != nil && sameKind && w.taken.bytes >= lack.bytes && (w.account == p.Account() || w.account == w.accumulator.reserve)
 }
 
 // takeRoom takes the memory that the last attempt lacked from the pool, and returns what was taken before. It waits for up to
@@ -227,7 +248,7 @@ func (w *appending) takeRoom(ctx context.Context, p *Partition, lack shortage, h
 	if w.chain != nil {
 		a.pool.Put(w.chain)
 	}
-	w.bytes = lack.bytes
+	w.taken = lack
 	if w.batch == nil {
 		w.batch = a.takeBatch()
 	}

@@ -252,6 +252,7 @@ func TestNoAppendSucceedsOnceRefuseReturned(t *testing.T) {
 type held chan struct{}
 
 func (h held) Run()         { <-h }
+func (h held) Bytes() int   { return 0 }
 func (h held) Records() int { return 1 }
 
 // fallBehind makes as many callbacks of the partition wait as the helper allows, until the returned channel is closed.
@@ -459,6 +460,7 @@ func TestCallbackFindsRoomOfItsOwn(t *testing.T) {
 type job func()
 
 func (j job) Run()         { j() }
+func (j job) Bytes() int   { return 0 }
 func (j job) Records() int { return 1 }
 
 func TestAppendAllocatesNothingOnceWarm(t *testing.T) {

@@ -24,6 +24,9 @@ func (a *Account) over() int64 { return max(a.used-a.share, 0) }
 // charge returns the cost of a request: its size in whole slabs of class hint. If that exceeds the share, smaller slabs are used,
 // because a request that fits into the share is guaranteed.
 func (a *Account) charge(bytes int64, hint Class) int64 {
+	if hint == ChargeOnly {
+		hint = Class1K
+	}
 	for ; ; hint-- {
 		if charge := roundUp(bytes, hint); charge <= a.share || hint == Class1K {
 			return charge
@@ -102,6 +105,9 @@ func (p *Pool) giveLocked(a *Account, bytes int64, hint Class) (chain *Slab) {
 		return nil
 	}
 	p.chargeLocked(a, charge)
+	if hint == ChargeOnly {
+		return &Slab{account: a, charged: int32(charge)}
+	}
 	for c := Class1K; charge > 0; c++ {
 		for charge > 0 && (c == Class64K || charge%int64((c+1).Bytes()) != 0) {
 			chain = p.cutLocked(a, c, chain)

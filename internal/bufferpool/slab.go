@@ -19,6 +19,10 @@ const (
 	classes
 )
 
+// ChargeOnly is a hint that is not a size. It asks for one slab without memory, which only charges the account, in whole KiB. That
+// counts memory from Go's heap against the pool's limit.
+const ChargeOnly = classes
+
 // Bytes returns the capacity of a slab of class c.
 func (c Class) Bytes() int { return 1 << (10 + 2*c) }
 
@@ -41,6 +45,7 @@ type Slab struct {
 	account *Account // the account that was charged; nil while the slab is in the pool
 	arena   *arena
 	first   uint8 // index of its first KiB in the arena
+	charged int32 // bytes, if the slab has no arena: see ChargeOnly
 }
 
 // bits returns the bits of s in its arena.
@@ -153,6 +158,11 @@ func (p *Pool) putLocked(s *Slab) {
 	if s.account == nil {
 		// invariant: a batch hands out its slabs once (Batch.TakeSlabs), after the last reference was dropped.
 		panic(returnedTwice)
+	}
+	if s.arena == nil {
+		p.chargeLocked(s.account, -int64(s.charged))
+		s.account = nil
+		return
 	}
 	if p.hooks.Poison {
 		memory := s.Buf[:cap(s.Buf)]

@@ -11,6 +11,7 @@ const (
 	workersMax        = 256
 	heldMax           = 10 * time.Millisecond // a job that takes longer is counted in Stats.Held
 	defaultPendingMax = 1 << 16
+	backlogMin        = 1 << 10
 )
 
 // Job runs the callbacks of one batch.
@@ -20,6 +21,8 @@ type Job interface {
 	Run()
 	// Records returns the number of records in the batch. It is called once, by Submit.
 	Records() int
+	// Bytes returns the memory that the callbacks hold. It is called once, by Submit.
+	Bytes() int
 }
 
 // Queue is the queue of a partition's jobs. The zero value is an empty queue. A queue belongs to one Dispatcher and must not be
@@ -35,9 +38,9 @@ type Queue struct {
 
 // task is a submitted job.
 type task struct {
-	job     Job
-	records int64
-	next    *task
+	job            Job
+	records, bytes int32
+	next           *task
 }
 
 // Pending returns the number of records that have an outcome and whose callbacks have not run yet.
@@ -47,6 +50,8 @@ func (q *Queue) Pending() int { return int(q.pending.Load()) }
 type Config struct {
 	// QueuePendingMax is the number of records in a queue from which on Admit blocks. The default is 65,536.
 	QueuePendingMax int
+	// PendingBytesMax is the memory of all jobs from which on Admit blocks for queues of backlogMin records. 0 is no limit.
+	PendingBytesMax int64
 	// OnPanic, if set, is called with the value and the stack of a panic that a job let through. All panics are counted.
 	OnPanic func(value any, stack []byte)
 }
@@ -55,8 +60,9 @@ type Config struct {
 type Dispatcher struct {
 	config Config
 	panics atomic.Uint64
-	work   sync.Cond // wakes an idle worker
-	room   sync.Cond // wakes Admit when a queue has room again or d is closed
+	bytes  atomic.Int64 // of all jobs; written under mu
+	work   sync.Cond    // wakes an idle worker
+	room   sync.Cond    // wakes Admit when a queue has room again or d is closed
 
 	mu struct {
 		sync.Mutex
@@ -97,11 +103,12 @@ func New(config Config) *Dispatcher {
 
 // Submit adds j to the queue. It never blocks, and may be called after Close.
 func (d *Dispatcher) Submit(q *Queue, j Job) {
-	records := int64(j.Records())
+	records, bytes := int64(j.Records()), int32(j.Bytes())
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.pending += records
 	q.pending.Add(records)
+	d.bytes.Add(int64(bytes))
 	t := &q.own
 	if t.job != nil {
 		if t = d.mu.free; t == nil {
@@ -109,7 +116,7 @@ func (d *Dispatcher) Submit(q *Queue, j Job) {
 		}
 		d.mu.free = t.next
 	}
-	*t = task{job: j, records: records}
+	*t = task{job: j, records: int32(records), bytes: bytes}
 	if q.first != nil {
 		q.last.next, q.last = t, t
 		return
@@ -192,10 +199,11 @@ func (d *Dispatcher) finishLocked(w *worker) {
 	if q.first != nil {
 		d.lineUpLocked(q)
 	}
-	full := !d.hasRoom(q)
-	d.mu.pending -= t.records
-	q.pending.Add(-t.records)
-	if full && d.hasRoom(q) {
+	full, overBytes := !d.hasRoom(q), d.overBytes()
+	d.mu.pending -= int64(t.records)
+	q.pending.Add(-int64(t.records))
+	d.bytes.Add(-int64(t.bytes))
+	if full && d.hasRoom(q) || overBytes && !d.overBytes() {
 		d.room.Broadcast()
 	}
 	if len(d.mu.awaited) > 0 {

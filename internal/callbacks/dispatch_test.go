@@ -18,12 +18,14 @@ import (
 type jobFunc func()
 
 func (f jobFunc) Run()         { f() }
+func (f jobFunc) Bytes() int   { return 0 }
 func (f jobFunc) Records() int { return 1 }
 
 // emptyJob is a job that does nothing and does not allocate.
 type emptyJob struct{ records int }
 
 func (*emptyJob) Run()           {}
+func (j *emptyJob) Bytes() int   { return 0 }
 func (j *emptyJob) Records() int { return j.records }
 
 // workers returns the number of workers, including idle ones.

@@ -15,9 +15,16 @@ var (
 	ErrClosed = errors.New("dispatcher closed")
 )
 
-func (d *Dispatcher) hasRoom(q *Queue) bool { return q.Pending() < d.config.QueuePendingMax }
+func (d *Dispatcher) hasRoom(q *Queue) bool {
+	pending := q.Pending()
+	return pending < d.config.QueuePendingMax && (pending < backlogMin || !d.overBytes())
+}
 
-// Admit waits until fewer than Config.QueuePendingMax records of q wait for their callbacks. Usually that is so already, and
+func (d *Dispatcher) overBytes() bool {
+	return d.config.PendingBytesMax > 0 && d.bytes.Load() >= d.config.PendingBytesMax
+}
+
+// Admit waits until the records of q that wait for their callbacks are within the limits of Config. Usually that is so already, and
 // Admit costs an atomic load. It returns an error when ctx ends, after timeout, and when d is closed. Within a callback it always
 // succeeds at once, because otherwise it might wait for the end of this callback. It also succeeds while the running callback of
 // q is in Flush.

@@ -250,6 +250,7 @@ func (p *Pipeline) trim(ctx context.Context) {
 		case <-ticker.C:
 			p.pool.Trim()
 			p.Accumulator.Trim()
+			p.Sender.Trim()
 			p.Callbacks.Trim()
 			p.retireUnused()
 		case <-ctx.Done():

@@ -54,9 +54,9 @@ const prefetchMax = 256
 const farDelta = math.MinInt32
 
 // Takes reports whether an entry of at most sizeMax bytes fits into the current slabs and leaves the batch at no more than
-// limitBytes. The caller holds the partition's lock.
+// limitBytes, and whether no charge is due. The caller holds the partition's lock.
 func (b *Batch) Takes(sizeMax, limitBytes int) bool {
-	return b.building.recordsBytes+sizeMax <= min(limitBytes-BatchHeaderLen, b.building.chainBytes)
+	return b.building.recordsBytes+sizeMax <= min(limitBytes-BatchHeaderLen, b.building.chainBytes) && b.manifest.uncharged < unchargedMax
 }
 
 // Append writes the entry as the batch's next record. It returns the record's index and the difference between its timestamp and

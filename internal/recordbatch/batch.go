@@ -91,7 +91,7 @@ func (b *Batch) TakeSlabs() *bufferpool.Slab {
 		head = nil
 	}
 	b.body.head, b.body.tail = nil, nil
-	return head
+	return b.manifest.takeCharges(head)
 }
 
 // Count returns the number of records.

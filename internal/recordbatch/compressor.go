@@ -15,8 +15,26 @@ import (
 // zstdWindow is the distance in bytes within which zstd looks for matches.
 const zstdWindow = 256 << 10
 
-// Compressor compresses with one codec at one level. It reuses its memory: 0.3 MiB for lz4 (1.2 at explicit levels), 1 for gzip,
-// as much as the largest batch for snappy, 2 for zstd (5 at levels 6 to 9, 35 from 10 on). It is not safe for concurrent use.
+// CompressorBytes returns about how much memory a Compressor keeps after batches of up to batchBytes, without the Scratch.
+func CompressorBytes(codec Codec, level Level, batchBytes int) int {
+	switch n, explicit := level.Explicit(); {
+	case codec == Uncompressed:
+		return 0
+	case codec == Snappy:
+		return batchBytes
+	case codec == LZ4 && (!explicit || n == lz4LevelJavaDefault):
+		return 320 << 10
+	case codec != Zstd:
+		return 1280 << 10
+	case n >= 10:
+		return 36 << 20
+	case n >= 6:
+		return 5632 << 10
+	}
+	return 2 << 20
+}
+
+// Compressor compresses with one codec at one level. It reuses its memory: see CompressorBytes. It is not safe for concurrent use.
 type Compressor struct {
 	codec   Codec
 	encoder encoder

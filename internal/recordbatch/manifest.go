@@ -3,6 +3,8 @@ package recordbatch
 import (
 	"sort"
 	"unsafe"
+
+	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
 )
 
 // Run is a range of consecutive records with the same callback and the same timestamp.
@@ -20,8 +22,11 @@ type Run struct {
 // entry for it in each batch, stored in the batch itself, and one entry for the timestamp each millisecond. Storing a callback
 // and a timestamp for each record would take 32 bytes, and a tenth of the cost of a 100-byte record.
 type manifest struct {
-	callback     any   // of the last entry in callbacks
-	delta        int32 // of the last entry in times
+	callback any   // of the last entry in callbacks
+	delta    int32 // of the last entry in times
+	// uncharged is the estimated memory of the entries, in bytes, that the pool was not charged for yet; see charge.go.
+	uncharged    int32
+	chargedKiB   int32
 	hasCallbacks bool
 	callbacks    []run[any]
 	times        []run[int32] // timestamp deltas
@@ -30,8 +35,9 @@ type manifest struct {
 	inlineTimes     [inlineTimesMax]run[int32]
 
 	// tags has the records' tags by index, up to the last record with a tag. A Result refers to tags and extras.
-	tags   []uint64
-	extras *extras // nil in most batches
+	tags    []uint64
+	extras  *extras // nil in most batches
+	charges *bufferpool.Slab
 }
 
 // extras is the part of a manifest that few batches need.
@@ -56,7 +62,7 @@ type Labels struct {
 
 // inlineTimesMax is the number of entries in times that need no memory of their own. With thousands of partitions, a batch seldom
 // has more. This number makes a Batch 512 bytes large, so that it begins at the start of a cache line.
-const inlineTimesMax = 16
+const inlineTimesMax = 14
 
 // run is a value that all records have from index first on, up to the next run.
 type run[T any] struct {
@@ -91,15 +97,18 @@ func (m *manifest) note(index, delta int32, callback any) {
 	if len(m.callbacks) == 0 || !identical(&m.callback, &callback) {
 		m.callbacks = append(m.callbacks, run[any]{callback, index})
 		m.callback, m.hasCallbacks = callback, m.hasCallbacks || callback != nil
+		m.uncharged += callbackBytes
 	}
 	if len(m.times) == 0 || m.delta != delta {
 		m.times = append(m.times, run[int32]{delta, index})
 		m.delta = delta
+		m.uncharged += timeBytes
 	}
 }
 
 // mark stores the tag of the record at index, which is the last one in the batch.
 func (m *manifest) mark(index int32, tag uint64) {
+	m.uncharged += (index + 1 - int32(len(m.tags))) * tagBytes
 	for len(m.tags) < int(index) {
 		m.tags = append(m.tags, 0)
 	}
@@ -113,6 +122,7 @@ func (m *manifest) keepFar(index int32, timestamp int64) {
 		e.far = make(map[int32]int64)
 	}
 	e.far[index] = timestamp
+	m.uncharged += farTimeBytes
 }
 
 // extend returns the manifest's extras. The first call makes them.
@@ -126,6 +136,7 @@ func (m *manifest) extend() *extras {
 // Attach stores the opaque value of the record that was appended last.
 func (b *Batch) Attach(opaque any) {
 	e := b.manifest.extend()
+	b.manifest.uncharged += int32(b.Count()-len(e.opaques)) * opaqueBytes
 	for len(e.opaques) < b.Count()-1 {
 		e.opaques = append(e.opaques, nil)
 	}

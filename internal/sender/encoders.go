@@ -2,6 +2,7 @@ package sender
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
@@ -17,7 +18,7 @@ type encoding struct {
 }
 
 // encoders compress batches on worker goroutines, so that neither the send loop nor a connection waits for compression. A worker
-// ends when no batch is left. Its compressors are kept for the next worker.
+// ends when no batch is left. Its compressors are kept for the next worker, until trim finds them unused.
 type encoders struct {
 	workersMax int
 	done       func(r *core.Request, e encoding) // called on the worker
@@ -29,6 +30,7 @@ type encoders struct {
 		jobs    []encodeJob
 		running int
 		idle    []*encoder
+		unused  int // number of encoders at the front of idle that were not used since the last trim
 	}
 }
 
@@ -56,12 +58,22 @@ func (e *encoders) encode(r *core.Request, b *recordbatch.Batch, t core.TopicCon
 	e.mu.running++
 	var worker *encoder
 	if last := len(e.mu.idle) - 1; last >= 0 {
-		worker, e.mu.idle = e.mu.idle[last], e.mu.idle[:last]
+		worker = e.mu.idle[last]
+		e.mu.idle = slices.Delete(e.mu.idle, last, last+1)
+		e.mu.unused = min(e.mu.unused, last)
 	} else {
 		worker = &encoder{foreign: e.foreign, compressors: make(map[compression]*recordbatch.Compressor)}
 		worker.work = func() { e.work(worker) }
 	}
 	e.workers.Go(worker.work)
+}
+
+// trim frees the encoders that were not used since the last trim.
+func (e *encoders) trim() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.mu.idle = slices.Delete(e.mu.idle, 0, e.mu.unused)
+	e.mu.unused = len(e.mu.idle)
 }
 
 // work compresses batches until none is left. If the application's compressor panics or ends the goroutine, the batch is sent

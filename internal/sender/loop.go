@@ -298,5 +298,8 @@ func (s *Sender) Stop(err error) {
 	s.clock.Stop()
 }
 
+// Trim frees the compressors that were not used since the last Trim. It is called every few seconds.
+func (s *Sender) Trim() { s.workers.trim() }
+
 // Stats returns the sender's counters.
 func (s *Sender) Stats() *Stats { return s.stats }
