@@ -32,11 +32,23 @@ func (t *avroType) appendLogical(dst []byte, v any) ([]byte, error) {
 			return binary.AppendVarint(dst, n), nil
 		}
 	}
-	if n, ok := t.integer(v); ok && !(t.logical == "date" && isWrittenDate(n)) {
-		return binary.AppendVarint(dst, n), nil
+	n, ok := t.integer(v)
+	if !ok || t.logical == "date" && timestamp.IsCalendar(n) {
+		return nil, t.wantsTime(v)
 	}
-	return nil, t.wantsTime(v)
+	if _, unit, isTimestamp := strings.Cut(t.logical, "timestamp-"); isTimestamp {
+		if other := timestamp.OtherUnit(n, timestampUnits[unit]); other != "" {
+			return nil, &misfit{text: "want " + t.logical + ", got " + excerpt(v) + ", which is probably " + other +
+				": write the time as a text such as " + strconv.Quote(t.formatTime(int64(exampleTime/timestampUnits[unit])))}
+		}
+	}
+	return binary.AppendVarint(dst, n), nil
 }
+
+var timestampUnits = map[string]time.Duration{"millis": time.Millisecond, "micros": time.Microsecond, "nanos": time.Nanosecond}
+
+// exampleTime is a time since 1970 for errors.
+const exampleTime = 1_767_323_045 * time.Second
 
 func (t *avroType) wantsTime(got any) error {
 	example := int64(1e9)
@@ -50,16 +62,6 @@ func (t *avroType) wantsTime(got any) error {
 		}
 	}
 	return wants(want, got)
-}
-
-// isWrittenDate reports whether a number of days is in fact a date without hyphens: 20260102. As a number of days, that would
-// be in the year 57441.
-func isWrittenDate(n int64) bool {
-	if n < 1000_01_01 {
-		return false
-	}
-	_, err := time.Parse("20060102", strconv.FormatInt(n, 10))
-	return err == nil
 }
 
 // parseTime parses a time and converts it to the type's unit. It truncates finer parts, as Java does.

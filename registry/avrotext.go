@@ -22,7 +22,7 @@ func (s *Schema) ownAvro() (*avro.Schema, error) {
 	if !markTexts(root) {
 		return schema, nil
 	}
-	return root.Schema(refusing[time.Time](noTime), refusing[big.Rat](noNumber),
+	return root.Schema(avro.WithLaxNames(nil), refusing[time.Time](noTime), refusing[big.Rat](noNumber),
 		refusing[time.Time](noTime+noNumber), refusing[big.Rat](noTime+noNumber))
 }
 

@@ -97,21 +97,15 @@ func (t *avroType) tagged(v any) (branch int, value any, ok bool, err error) {
 // letters converts a string below a tag. Avro's own JSON has a character for each byte there, also for decimals and UUIDs.
 func (t *avroType) letters(s string) (any, error) {
 	raw, ok := latin(s)
-	switch {
-	case !ok || len(raw) == 0:
-	case t.logical == "decimal", t.logical == "big-decimal":
-		if _, isNumber := digits(s); isNumber && strings.Contains(s, ".") {
-			return nil, &misfit{text: "want " + t.String() + ", got " + excerpt(s) +
-				", which may be a number or Avro's letters for bytes: leave out the quotes of a number"}
-		}
-		if t.logical == "decimal" {
-			return json.Number(formatDecimal(raw, t.scale)), nil
-		}
-		if text, err := formatBigDecimal(raw); err == nil {
-			return json.Number(text), nil
-		}
-	case t.logical == "uuid" && t.kind == "fixed" && len(raw) == t.size:
-		return textOf(raw), nil
+	if !ok || !t.hasBytes() {
+		return s, nil
+	}
+	if _, isNumber := digits(s); isNumber && t.logical != "uuid" && strings.Contains(s, ".") {
+		return nil, &misfit{text: "want " + t.String() + ", got " + excerpt(s) +
+			", which may be a number or Avro's letters for bytes: leave out the quotes of a number"}
+	}
+	if v, ok := t.fromBytes(raw); ok {
+		return v, nil
 	}
 	return s, nil
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"reflect"
 	"unicode/utf8"
+
+	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
 // avroLayout finds the strings and dates in the output of the avro package, which writes those of Go values unchecked. The
@@ -83,7 +85,7 @@ func (l *avroLayout) texts(b []byte, at int, v *reflect.Value) (end int, err err
 		return at + l.size, nil
 	case avroDate:
 		days, at := avroLong(b, at)
-		if isWrittenDate(int64(days)) {
+		if timestamp.IsCalendar(int64(days)) {
 			err = l.typ.wantsTime(days)
 		}
 		return at, err

@@ -83,14 +83,8 @@ func (jsonText) encoder(s *Schema, _ []byte, o *options) (encoder[[]byte], []int
 func encoderOf(s *Schema, o *options) (encoder[[]byte], []int, error) {
 	switch s.kind() {
 	case TypeAvro:
-		tree, err := s.avroTree()
-		return func(dst, text []byte) ([]byte, error) {
-			v, err := parseJSON(text)
-			if err == nil {
-				dst, err = tree.append(dst, v)
-			}
-			return dst, inPackage(err)
-		}, nil, err
+		encode, err := s.avroEncoder(o)
+		return encode, nil, err
 	case TypeProtobuf:
 		return s.protoEncoder(o)
 	case TypeJSONSchema:

@@ -129,19 +129,6 @@ func (c *Client) Decode(m serde.Meta, data []byte) ([]byte, error) {
 	return out, nil
 }
 
-func (s *Schema) avroToJSON(data []byte) ([]byte, error) {
-	tree, err := s.avroTree()
-	if err != nil {
-		return nil, err
-	}
-	r := avroReader{rest: data}
-	out, _, err := r.json(make([]byte, 0, 4*len(data)), tree)
-	if err == nil && len(r.rest) > 0 {
-		err = fmt.Errorf("%d bytes are left over", len(r.rest))
-	}
-	return out, err
-}
-
 // written returns the schema that a record was written with.
 func (c *Client) written(m serde.Meta, data []byte) (*Schema, mark, error) {
 	k, err := markOf(m, data)

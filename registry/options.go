@@ -7,14 +7,15 @@ import "fmt"
 type Option func(*options)
 
 type options struct {
-	use     use
-	number  int     // the id or the version, depending on use
-	own     *Schema // used instead of a schema made from the Go type
-	subject SubjectStrategy
-	message string
-	header  bool
-	trust   bool // JSON is not validated
-	isKey   bool // the same value must give the same bytes, because they determine the partition
+	use      use
+	number   int     // the id or the version, depending on use
+	own      *Schema // used instead of a schema made from the Go type
+	subject  SubjectStrategy
+	message  string
+	header   bool
+	avroJSON bool
+	trust    bool // JSON is not validated
+	isKey    bool // the same value must give the same bytes, because they determine the partition
 }
 
 // use selects the schema that a serializer writes with.

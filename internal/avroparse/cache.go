@@ -9,16 +9,19 @@ type Cache struct {
 	defaults defaults
 }
 
-// Parse parses a schema, which may refer to types of schemas that were parsed before.
+// registryNames accepts the names that registries hold, such as Debezium's shop-db.public.orders, com.shop.Outer$ and 金额.
+var registryNames = avro.WithLaxNames(nil)
+
+// Parse parses a schema, which may refer to types of schemas that were parsed before. It accepts what registries accept.
 func (c *Cache) Parse(text string) (*avro.Schema, error) {
 	text = Plain(text)
 	if err := c.defaults.add(text); err != nil {
 		return nil, err
 	}
-	parsed, err := c.cache.Parse(text)
+	parsed, err := c.cache.Parse(text, registryNames)
 	if err != nil {
-		if unique := uniqueAliases(text); unique != text {
-			return c.cache.Parse(unique)
+		if repaired := repair(text); repaired != text {
+			return c.cache.Parse(repaired, registryNames)
 		}
 	}
 	return parsed, err

@@ -40,13 +40,15 @@ func Plain(text string) string {
 	return string(plain)
 }
 
-// uniqueAliases removes aliases of fields that are also the name or alias of another field. Java's parser accepts them, but the
-// avro package refuses the schema. Aliases are needed only to read with this schema, and readers use Go types here.
-func uniqueAliases(text string) string {
+// repair removes what Java's parser accepts and the avro package rejects.
+func repair(text string) string {
 	var schema any
 	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
-	if d.Decode(&schema) != nil || !dropAliases(schema) {
+	if d.Decode(&schema) != nil {
+		return text
+	}
+	if aliases, defaults := dropAliases(schema), dropInvalidDefaults(schema); !aliases && !defaults {
 		return text
 	}
 	made, err := json.Marshal(schema)
@@ -56,6 +58,8 @@ func uniqueAliases(text string) string {
 	return string(made)
 }
 
+// dropAliases removes aliases of fields that are also the name or alias of another field. Aliases are needed only to read with this
+// schema, and readers use Go types here.
 func dropAliases(schema any) (dropped bool) {
 	switch schema := schema.(type) {
 	case []any:

@@ -16,7 +16,7 @@ import (
 type UnitError struct {
 	// Unit is the unit that the number is in, such as "seconds".
 	Unit string
-	// ToMillis is the jq expression that converts it to milliseconds, such as "*1000".
+	// ToMillis is the jq expression that converts it to milliseconds, such as "*1000". It is empty for a calendar time.
 	ToMillis string
 }
 
@@ -25,12 +25,15 @@ func (e *UnitError) Error() string {
 	return fmt.Sprintf("it is in %s and should be in milliseconds since 1970", e.Unit)
 }
 
-// CheckMillis returns a *UnitError for a number that is a time from 1973 to 2286 in another unit. As milliseconds, it would be
-// in the first months of 1970, or after the year 5000.
+// calendarUnit is the unit of a time without separators.
+const calendarUnit = "the digits of a calendar, year first,"
+
+// CheckMillis returns a *UnitError for a number that is a calendar time without separators, or a time from 1973 to 2286 in another
+// unit. As milliseconds, that would be in the first months of 1970, or after the year 5000.
 func CheckMillis(n float64) error {
 	switch n = math.Abs(n); {
-	case n >= 1900_01_01 && n < 3000_01_01 && isDate(n):
-		return &UnitError{dateUnit, `|tostring|strptime("%Y%m%d")|mktime*1000`}
+	case n < 1e17 && n == math.Trunc(n) && IsCalendar(int64(n)):
+		return &UnitError{Unit: calendarUnit}
 	case n >= 1e8 && n < 1e10:
 		return &UnitError{"seconds", "*1000"}
 	case n >= 1e14 && n < 1e17:
@@ -41,12 +44,30 @@ func CheckMillis(n float64) error {
 	return nil
 }
 
-// dateUnit is the unit of a date without hyphens. As milliseconds, such a number would be on the first day of 1970.
-const dateUnit = "years, months and days"
+// IsCalendar reports whether a number is a calendar time without separators, such as 20260302 or 20260302061000.
+func IsCalendar(n int64) bool {
+	var digits [20]byte
+	_, ok := calendarDigits(string(strconv.AppendInt(digits[:0], n, 10)))
+	return ok
+}
 
-func isDate(n float64) bool {
-	_, err := time.Parse("20060102", strconv.FormatFloat(n, 'f', -1, 64))
-	return err == nil
+var unitNames = map[time.Duration]string{
+	time.Second: "seconds", time.Millisecond: "milliseconds", time.Microsecond: "microseconds", time.Nanosecond: "nanoseconds",
+}
+
+// OtherUnit returns what a count of units since 1970 probably is instead, or "" if there is no doubt. It is for times in data, which
+// unlike a record's timestamp may be far from the present: only a time from 2001 to 2099 in another unit is in doubt.
+func OtherUnit(n int64, unit time.Duration) string {
+	const from, to = 1e9, 4.1e9 // seconds
+	if IsCalendar(n) {
+		return "a calendar time without separators"
+	}
+	for other := time.Second; other > 0; other /= 1000 {
+		if seconds := n / int64(time.Second/other); other != unit && seconds >= from && seconds < to {
+			return "in " + unitNames[other]
+		}
+	}
+	return ""
 }
 
 // Layouts of times with and without a time zone, after normalization by plain. Each may have a fraction after the seconds.
@@ -71,10 +92,23 @@ func plain(text string) string {
 	return date + strings.Replace(rest, " ", "", 1)
 }
 
-// Read parses a time in the forms of databases, programs and spreadsheets, with the year first. If it has no time zone, UTC is
-// used.
+// Read parses a time in the forms of databases, programs, logs and spreadsheets, with the year first or the month's name. If it has
+// no time zone, UTC is used.
 func Read(text string) (at time.Time, zoned, ok bool) {
-	text = plain(text)
+	if strings.Trim(text, "0123456789") == "" {
+		at, ok = calendarDigits(text)
+		return at, false, ok
+	}
+	if at, zoned, ok = readISO(plain(text)); ok || len(text) > spelledBytesMax {
+		return at, zoned, ok
+	}
+	return readISO(respell(text))
+}
+
+// spelledBytesMax is more than the length of any time, so that long texts are not searched.
+const spelledBytesMax = 128
+
+func readISO(text string) (at time.Time, zoned, ok bool) {
 	clock := strings.IndexByte(text, ':')
 	zoned = clock >= 0 && strings.ContainsAny(text[clock:], "+-Z")
 	layouts := localLayouts

@@ -13,7 +13,7 @@ func TestATimeInAnotherUnitIsTold(t *testing.T) {
 		want string
 	}{
 		{at.Unix(), "seconds"}, {at.UnixMilli(), ""}, {at.UnixMicro(), "microseconds"}, {at.UnixNano(), "nanoseconds"},
-		{0, ""}, {2026_01_02, "years, months and days"}, {2026_13_02, ""}, {5000, ""}, {time.Date(1971, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli(), ""}, {time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli(), ""},
+		{0, ""}, {2026_01_02, calendarUnit}, {2026_13_02, ""}, {5000, ""}, {time.Date(1971, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli(), ""}, {time.Date(2999, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli(), ""},
 	} {
 		unit := ""
 		if wrong, ok := errors.AsType[*UnitError](CheckMillis(float64(test.n))); ok {
@@ -34,6 +34,42 @@ func TestTimesInWords(t *testing.T) {
 		at, err := Parse(text, nil)
 		if want < 0 != (err != nil) || err == nil && at.UnixMilli() != want {
 			t.Errorf("%s: %v, %v; want %d", text, at, err, want)
+		}
+	}
+}
+
+func TestMoment_ReadsUsualSpellings(t *testing.T) {
+	shanghai := time.FixedZone("", 8*3600)
+	const want = "2026-03-02T06:10:00+08:00"
+	for _, text := range []string{
+		"202603020610", "20260302061000", "20260302061000000", "20260302 061000", "20260302_0610", "20260302 06:10:00", "20260301T221000Z",
+		"20260302T061000+0800", "2026年3月2日 06:10:00", "2026年03月02日6时10分", "2026年3月2日 6時10分0秒", "2026년 3월 2일 6시 10분", "2026. 3. 2. 06:10",
+		"2026.03.02 06:10", "2026-3-2 6:10", "2026-03-02 06:10:00,000", "2026-03-02T06:10+08:00[Asia/Shanghai]", "2026-03-01T22:10Z[UTC]",
+		"2026-03-02 06:10:00 +0800 CST", "2026-03-02 06:10:00 +0800 +08 m=+0.0012", "Sun, 01 Mar 2026 22:10:00 GMT", "Mon, 2 Mar 2026 06:10:00 +0800",
+		"02/Mar/2026:06:10:00 +0800", "Sun Mar  1 22:10:00 UTC 2026", "Mon Mar 02 2026 06:10:00 GMT+0800 (China Standard Time)",
+		"March 2, 2026, 6:10 AM", "Mar 1, 2026 10:10:00 PM UTC", "02-MAR-2026 06:10", "2026-03-01t22:10:00z",
+	} {
+		if at, err := Moment(text, shanghai); err != nil || at.In(shanghai).Format(time.RFC3339Nano) != want {
+			t.Errorf("%s: %v, %v; want %s", text, at, err, want)
+		}
+	}
+	for _, text := range []string{
+		"02.03.2026 06:10", "03/02/2026", "Mon Mar 2 06:10:00 CST 2026", "2026-03-02 06:10:00 IST", "2026-03-02T06:10[Asia/Tokyo]", "2026年2月30日",
+		"20261302061000", "2 Foo 2026", "Mar 2, 2026 13:10 PM", "2026.03.021", "2026-03-02 06:10.5", "",
+	} {
+		if at, err := Moment(text, shanghai); err == nil {
+			t.Errorf("%q is read as %v", text, at)
+		}
+	}
+}
+
+func TestParse_NeverCountsCalendarDigits(t *testing.T) {
+	for _, text := range []string{"20251231", "2025123123", "202512312359", "19991231235959", "20251231235959999"} {
+		if at, err := Parse(text, nil); !errors.As(err, new(*Error)) {
+			t.Errorf("%s without a zone: %v, %v", text, at, err)
+		}
+		if at, err := Parse(text, time.UTC); err != nil || at.Format("20060102") != text[:8] {
+			t.Errorf("%s: %v, %v", text, at, err)
 		}
 	}
 }

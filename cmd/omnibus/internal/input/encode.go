@@ -2,6 +2,7 @@ package input
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,7 @@ func made(ctx context.Context, record *omnibus.Record, by Encoder, what string, 
 	}
 	content, headers, err := by.Encode(ctx, record.Tag, record.Headers, content, text)
 	if misfit, ok := errors.AsType[*MisfitError](err); ok {
-		return nil, cli.BadInput("the "+what+" "+misfit.Text, "correct it, or name another --"+what+"-schema")
+		return nil, cli.BadInput("the "+what+" "+misfit.Text, cmp.Or(misfit.Fix, "correct it, or name another --"+what+"-schema"))
 	}
 	if err == nil {
 		record.Headers = headers

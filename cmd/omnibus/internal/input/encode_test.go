@@ -17,7 +17,7 @@ type failing struct{ cause error }
 func (f failing) Encode(_ context.Context, _ uint64, headers []omnibus.Header, content []byte, _ bool) ([]byte, []omnibus.Header, error) {
 	switch string(content) {
 	case "0":
-		return nil, nil, &MisfitError{"does not fit"}
+		return nil, nil, &MisfitError{Text: "does not fit"}
 	case "2":
 		return nil, nil, f.cause
 	}

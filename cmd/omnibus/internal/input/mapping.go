@@ -204,6 +204,9 @@ func (e *expression) time(ctx context.Context, line jsonLine, zone *time.Locatio
 		return time.Time{}, err
 	}
 	fix := "want whole milliseconds since 1970, or a text such as 2026-11-22T19:00:00.5Z"
+	if digits, ok := whole(result); ok && timestamp.IsCalendar(digits) {
+		result = strconv.FormatInt(digits, 10)
+	}
 	if text, ok := result.(string); ok {
 		at, err := timestamp.Parse(text, zone)
 		if err == nil {

@@ -80,7 +80,11 @@ type Encoder interface {
 
 // MisfitError describes a mismatch with the schema. Its text continues a sentence that begins with "the value" or "the
 // key".
-type MisfitError struct{ Text string }
+type MisfitError struct {
+	Text string
+	// Fix is empty unless a specific one is known.
+	Fix string
+}
 
 // Error returns Text.
 func (e *MisfitError) Error() string { return e.Text }

@@ -40,6 +40,7 @@ type encoder struct {
 	unregistered bool          // the registry does not have the schema
 	remembers    *remembering  // nil unless later runs must write the same bytes
 	make         func(more ...registry.Option) serde.Serializer[[]byte]
+	decimals     decimalCheck
 	file         bool // the schema is from a file, which the user may have changed
 }
 
@@ -75,24 +76,23 @@ func newEncoder(ctx context.Context, client *source, wanted *named, meta serde.M
 	_, err := e.encode(ctx, nil, []byte("null"))
 	e.inHeader = e.headers.Len() > 0
 	if own != nil && register == dryRun && errors.Is(err, registry.ErrNotFound) {
-		err = e.pretend(own, wanted.message)
+		err = e.pretend(own, wanted)
 	}
 	if err != nil && !errors.Is(err, registry.ErrMismatch) {
 		return nil, wanted.explain(err)
 	}
 	found := schemaOf(ctx, client, wanted, own, meta)
 	e.forms, e.onlyText = formsOf(found, wanted.message), takesText(found)
+	if !wanted.avroJSON {
+		e.decimals = newDecimalCheck(found)
+	}
 	return e, wanted.check(found)
 }
 
 // pretend encodes as if the registry had the schema.
-func (e *encoder) pretend(own *registry.Schema, message string) error {
+func (e *encoder) pretend(own *registry.Schema, wanted *named) error {
 	own.ID = unknownID
-	var options []registry.Option
-	if message != "" {
-		options = append(options, registry.Message(message))
-	}
-	codec, err := registry.NewCodec(own, options...)
+	codec, err := registry.NewCodec(own, wanted.options(own, false)...)
 	if err != nil {
 		return err
 	}
@@ -148,13 +148,14 @@ func (e *encoder) Encode(
 	}
 	switch {
 	case err == nil:
+		e.decimals.compare(content)
 		return made, e.changed(headers), nil
 	case ctx.Err() != nil:
 		return nil, nil, context.Cause(ctx)
 	case !errors.Is(err, registry.ErrMismatch): // a registry error affects every record: skipping them all would lose them
 		return nil, nil, err
 	}
-	return nil, nil, &input.MisfitError{Text: strings.TrimPrefix(err.Error(), "registry: ")}
+	return nil, nil, &input.MisfitError{Text: strings.TrimPrefix(err.Error(), "registry: "), Fix: e.decimals.fix(content)}
 }
 
 func (e *encoder) encode(ctx context.Context, headers []omnibus.Header, content []byte) ([]byte, error) {

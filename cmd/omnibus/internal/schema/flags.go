@@ -19,6 +19,8 @@ import (
 type Flags struct {
 	// Value and Key are --value-schema and --key-schema. Empty means that the content is sent unchanged.
 	Value, Key string
+	// AvroJSON is --avro-json: the input is in Avro's own JSON encoding.
+	AvroJSON bool
 	// Register registers the schema of a file.
 	Register bool
 	// Registry is the address of the registry.
@@ -40,6 +42,7 @@ func (f *Flags) addShaping(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Value, "value-schema", "",
 		"make values of JSON, or of rows, by a `schema` of a registry: latest, id:7, order.avsc, order.json or order.proto#Message")
 	flags.StringVar(&f.Key, "key-schema", "", "the `schema` of the keys, likewise")
+	flags.BoolVar(&f.AvroJSON, "avro-json", false, "the input is Avro's own JSON, as avro-tools tojson writes it: decimals are a character for each byte")
 }
 
 // Validate reports mistakes that can be found in the flags alone.
@@ -51,6 +54,7 @@ func (f *Flags) Validate() error {
 		m.Add(err)
 		files = files || err != nil || wanted.file != ""
 	}
+	m.If(f.AvroJSON && !f.Given(), "--avro-json means nothing without --value-schema or --key-schema")
 	switch {
 	case f.Register && !files:
 		m.Addf("--register is for the schema of a file: name one with --value-schema or --key-schema")
@@ -149,6 +153,7 @@ func (f *Flags) open(ctx context.Context, factory *cli.Factory, cluster *connect
 		if err != nil {
 			return missing, cli.Usage(err)
 		}
+		wanted.avroJSON = f.AvroJSON
 		made, err := newEncoder(ctx, client, wanted, serde.Meta{Topic: topic, IsKey: of.key}, register)
 		switch {
 		case err == nil:
@@ -159,6 +164,7 @@ func (f *Flags) open(ctx context.Context, factory *cli.Factory, cluster *connect
 		default:
 			return missing, cli.Usage(err)
 		}
+		made.decimals.warn = to.Warn
 		if of.key {
 			missing.Key = made.unregistered
 		} else {

@@ -33,7 +33,8 @@ type named struct {
 	file string
 	kind registry.Type // type of the file's schema
 	// message is the name of a message in a Protobuf schema. Empty means the first one.
-	message string
+	message  string
+	avroJSON bool
 }
 
 // parse parses latest, id:7 or a file name. For Protobuf schemas, #Message may follow.
@@ -85,6 +86,9 @@ func (n *named) options(own *registry.Schema, register bool) []registry.Option {
 	}
 	if n.message != "" {
 		options = append(options, registry.Message(n.message))
+	}
+	if n.avroJSON {
+		options = append(options, registry.AvroJSON())
 	}
 	return options
 }

@@ -96,10 +96,10 @@ func TestWhatARowBecomes(t *testing.T) {
 		{Columns{Timestamp: "at"}, "at", "1763838000", "", "is in seconds: want milliseconds since 1970: in a spreadsheet, =A2*1000"},
 		{Columns{Timestamp: "at"}, "at", "1763838000000000", "", "is in microseconds"},
 		{Columns{Timestamp: "at"}, "at", "46348.79", "", "a number of days, as spreadsheets count them"},
-		{Columns{Timestamp: "at"}, "at", "20260102", "", `"20260102" is in years, months and days: show the column as 2026-11-22`},
+		{Columns{Timestamp: "at"}, "at", "20260102", "", `"20260102" has no time zone`},
 		{Columns{Timestamp: "at"}, "at", "soon", "", `"soon" is no time`},
 		{Columns{Timestamp: "at", TimeZone: "UTC"}, "at", "13/2/2026", "", "in another order than year, month and day"},
-		{Columns{Timestamp: "at", TimeZone: "UTC"}, "at", "02/Mar/2026", "", "in another order than year, month and day"},
+		{Columns{Timestamp: "at", TimeZone: "UTC"}, "at", "25.03.2026", "", "in another order than year, month and day"},
 		{Columns{Timestamp: "at"}, "at", "1969-12-31T23:59:59Z", "", "before 1970"},
 	} {
 		got, err := filled(t, &test.columns, test.names, test.row)

@@ -33,7 +33,7 @@ func whyNoTime(text string) error {
 	switch {
 	case notNumbers == nil && max(day, month) <= 12:
 		return cli.BadInput(what+" can be read as day and month, or month and day", show)
-	case strings.Count(text, "/") == 2, strings.Count(text, ".") == 2:
+	case notNumbers == nil && day <= 31:
 		return cli.BadInput(what+" is a time in another order than year, month and day", show)
 	case err != nil:
 		return cli.BadInput(what+" is no time", wantTime)
@@ -42,8 +42,8 @@ func whyNoTime(text string) error {
 	}
 	unit, ok := errors.AsType[*timestamp.UnitError](timestamp.CheckMillis(number))
 	switch {
-	case ok && strings.HasPrefix(unit.ToMillis, "|"): // not a spreadsheet formula
-		return cli.BadInput(what+" is in "+unit.Unit, show)
+	case ok && unit.ToMillis == "":
+		return cli.BadInput(what+" is a calendar time that was saved as a number", show)
 	case ok:
 		return cli.BadInput(what+" is in "+unit.Unit, "want milliseconds since 1970: in a spreadsheet, =A2"+unit.ToMillis)
 	}

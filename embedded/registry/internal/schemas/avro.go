@@ -38,7 +38,7 @@ func (s *avroSchema) Text() string { return s.text }
 
 // Identity returns the schema with its attributes in a fixed order and its names resolved. It includes docs and defaults.
 func (s *avroSchema) Identity() string {
-	ordered, err := s.parsed.Root().Schema()
+	ordered, err := s.parsed.Root().Schema(avro.WithLaxNames(nil))
 	if err != nil {
 		return s.text
 	}
