@@ -267,8 +267,8 @@ type Config struct {
 	// producer. Default nil: failures are only logged and counted. Java: none.
 	OnFailure func(*RecordError)
 	// Logger receives messages for operators, at a limited rate. They never contain keys, values or secrets. The
-	// handler runs on the producer's own goroutines, so it must not send through the same producer. A program that
-	// ships its log to Kafka needs a second producer for that. While the handler blocks, the producer stands still.
+	// handler gets one line at a time, on a goroutine of its own. If it blocks, sending continues after 100 ms; 256 lines
+	// wait for it, and later ones are dropped (Stats.LogLinesDropped).
 	// Default slog.Default(); use slog.New(slog.DiscardHandler) for no log. Java: none.
 	Logger *slog.Logger
 	// Trace has callbacks for events of batches and requests. Default nil. Java: none.
@@ -304,8 +304,8 @@ type Config struct {
 	// Krb5LoginModule, and sasl.kerberos.service.name as serviceName. Default nil: GSSAPI is an error. Java: none.
 	Kerberos func(options map[string]string) (sasl.Mechanism, error)
 	// Dial opens every connection, in place of a net.Dialer: for proxies, tunnels and tests. It gets the unresolved
-	// host name from the cluster's metadata, so DNSLookup has no effect. It must return when its context ends, because
-	// Close waits for it. Default nil. Java: none.
+	// host name from the cluster's metadata, so DNSLookup has no effect. It should return when its context ends; a
+	// second later the attempt is abandoned. Default nil. Java: none.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	java *javaconfig.Settings // ssl.*, sasl.* and security.protocol, as given to Set

@@ -15,7 +15,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
-	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
@@ -308,9 +307,19 @@ func (j *journaled) shutdown(ctx context.Context) error {
 	close(j.closing)
 	j.outcomes.Unlock()
 	stop := context.AfterFunc(ctx, func() { j.kill(context.Cause(ctx)) })
+	defer stop()
+	// Only the pipeline can be blocked by the application. Waiting for the disk is not given up.
+	if !pipeline.Await(ctx, j.forwarder.Wait) && !j.forwarder.Pipeline().Stopped() {
+		kept := j.forwarder.Pending()
+		go func() { _ = j.release(ctx) }()
+		return &UnsentError{Kept: kept, Err: fmt.Errorf("%w: %w", context.Cause(ctx), pipeline.ErrBlocked)}
+	}
+	return j.release(ctx)
+}
+
+// release reports the remaining records and closes the journal, once the forwarder has ended.
+func (j *journaled) release(ctx context.Context) error {
 	j.forwarder.Wait()
-	goexit.Run(j.producer.tracing.Clear) // the caller may be locked to its thread
-	stop()
 	j.store()
 	j.keep()
 	untold := j.producer.callbacks.Drain(ctx)

@@ -32,6 +32,7 @@ type Producer struct {
 	// transactions is nil without Config.TransactionalID.
 	transactions *transactions
 	log          *slog.Logger
+	logQueue     *ratelog.Queue
 	failures     failureCounters
 	traces       traces
 	tracing      goexit.Coroutine // the send loop calls the functions of traces here
@@ -55,7 +56,8 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Producer{config: config, settings: settings, log: ratelog.New(settings.Logger)}
+	p := &Producer{config: config, settings: settings}
+	p.log, p.logQueue = ratelog.New(settings.Logger)
 	p.traces.attach(settings.Trace)
 	for _, note := range notes {
 		level := slog.LevelWarn
@@ -174,6 +176,9 @@ func (p *Producer) Close() error {
 // that, but slower callbacks still run to completion. If only such callbacks are left, the error wraps the cause of
 // ctx. Further calls wait for the first one and return its error.
 //
+// If other code of the application blocks, such as a Trace or a Compressor, Shutdown returns half a second after the end
+// of ctx. The records without an outcome count as unknown then, and closing continues when that code returns.
+//
 // A callback may call Shutdown. That call does not wait for the callback itself, nor for other callbacks that wait in
 // Flush. With Config.Journal, it returns nil immediately, and the producer closes in the background.
 func (p *Producer) Shutdown(ctx context.Context) error {
@@ -199,20 +204,33 @@ func (p *Producer) Shutdown(ctx context.Context) error {
 
 // closePipeline does the work of the first call to Shutdown.
 func (p *Producer) closePipeline(ctx context.Context) error {
+	defer p.drainLog(ctx)
 	if p.journal != nil {
 		return p.journal.shutdown(ctx)
 	}
 	p.endOpen(ctx)
-	lost, unsent, untold := p.pipeline.Close(ctx, ErrClosed)
+	lost, unsent := p.pipeline.Shutdown(ctx, ErrClosed)
+	untold := p.callbacks.Drain(ctx)
 	p.callbacks.Close()
-	goexit.Run(p.tracing.Clear) // the caller may be locked to its thread
 	switch {
 	case lost != (pipeline.Lost{}):
 		return &UnsentError{NotWritten: lost.NotWritten, Unknown: lost.Unknown, Err: unsent}
+	case errors.Is(unsent, pipeline.ErrBlocked):
+		return fmt.Errorf("closed without losing a record: %w", unsent)
 	case untold != nil:
 		return fmt.Errorf("closed before every callback had run: %w", untold)
 	}
 	return nil
+}
+
+// logDrainMax limits how long closing waits for a log handler that is behind.
+const logDrainMax = time.Second
+
+// drainLog gives the log handler time for the last lines, because the program may exit next.
+func (p *Producer) drainLog(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, logDrainMax)
+	defer cancel()
+	p.logQueue.Drain(ctx)
 }
 
 // PartitionInfo is the metadata of one partition.

@@ -138,6 +138,8 @@ type CallbackStats struct {
 	// CallbacksPending counts records whose callback has not run yet, CallbacksHeld batches whose callbacks took longer
 	// than 10 ms together, Panics all panics in the application's code.
 	CallbacksPending, CallbacksHeld, Panics int64
+	// LogLinesDropped counts the lines that were not logged because the handler of Config.Logger blocked.
+	LogLinesDropped int64
 }
 
 // NetworkStats are the statistics of all connections, including those for metadata.
@@ -264,6 +266,7 @@ func (s *Stats) fromPool(pool bufferpool.Stats) {
 func (s *Stats) fromRest(p *Producer, line *pipeline.Pipeline) {
 	callbacks := line.Callbacks.Stats()
 	s.CallbacksPending, s.CallbacksHeld = int64(callbacks.PendingRecords), int64(callbacks.Held)
+	s.LogLinesDropped = p.logQueue.Dropped()
 	s.Refused, s.RefusalTrouble = p.failures.refused.Load(), p.refusalTrouble()
 	s.Panics = p.failures.panics.Load() + int64(callbacks.Panics)
 	s.BytesOut, s.BytesIn = line.Network.BytesOut.Load(), line.Network.BytesIn.Load()

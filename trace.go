@@ -19,7 +19,8 @@ import (
 
 // Trace is a set of functions that are called for events of batches and requests, similar to net/http/httptrace. Any of
 // them may be nil. None is called once per record. They run on the producer's own goroutines, so they must return
-// quickly and must not call the producer. A panic is logged and counted. A function that ends its goroutine, as
+// quickly and must not call the producer: while one blocks, nothing is sent and no record gets an outcome, although
+// Shutdown still obeys its context. A panic is logged and counted. A function that ends its goroutine, as
 // testing.T.FailNow does, does not affect the producer. But a function that calls runtime.LockOSThread must unlock the
 // thread before it returns, because Go ends the program otherwise.
 type Trace struct {
@@ -215,7 +216,7 @@ func tellOne[T any](p *Producer, name string, f func(T), told T) {
 func (p *Producer) watch() sender.Watch {
 	return sender.Watch{
 		Leaves: p.batchLeaves, Done: p.batchDone, Retried: p.batchRetried, Answered: p.requestDone,
-		Connected: p.brokerConnected, Disconnected: p.brokerDisconnected,
+		Connected: p.brokerConnected, Disconnected: p.brokerDisconnected, Ended: p.tracing.Clear,
 		Final: func(f *recordbatch.Failure) bool { return p.journal == nil || p.journal.forwarder.Final(f) },
 	}
 }

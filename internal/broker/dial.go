@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"net"
 	"slices"
@@ -46,6 +47,48 @@ func (d *Dialing) Connect(ctx context.Context, cfg *Config, address string) (*Co
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+	return d.detached(ctx, func() (*Conn, error) { return d.connect(ctx, cfg, address) })
+}
+
+// abandonAfter is how long an attempt to connect may outlast its context.
+const abandonAfter = time.Second
+
+// The errors of attempts that the application's code has kept from returning.
+var (
+	errConnectExited  = errors.New("the application's code that connects, such as Config.Dial, ended its goroutine (runtime.Goexit, as testing.T.FailNow does)")
+	errConnectBlocked = errors.New("the application's code that connects, such as Config.Dial or a SASL mechanism, did not return when its context ended")
+)
+
+// detached calls connect on another goroutine, because the application's dialer, TLS callbacks and SASL mechanism may end that
+// goroutine or ignore ctx. A connection that comes too late is closed.
+func (d *Dialing) detached(ctx context.Context, connect func() (*Conn, error)) (*Conn, error) {
+	conn, err, done := (*Conn)(nil), errConnectExited, make(chan struct{})
+	go func() {
+		defer close(done)
+		conn, err = connect()
+	}()
+	select {
+	case <-done:
+		return conn, err
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+		return conn, err
+	case <-time.After(abandonAfter):
+	}
+	go func() {
+		if <-done; conn != nil {
+			conn.Close(nil)
+		}
+	}()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return nil, &ConnectError{d.mu.address, d.mu.phase, errConnectBlocked}
+}
+
+// connect makes the attempts of one Connect.
+func (d *Dialing) connect(ctx context.Context, cfg *Config, address string) (*Conn, error) {
 	c, err := d.try(ctx, cfg, address, apiVersionsVersion)
 	if failure, ok := err.(*ConnectError); ok && failure.Phase == PhaseAPI && isDisconnect(failure) && ctx.Err() == nil {
 		// Kafka answers an unknown version of ApiVersions with the versions that it knows. Event Hubs and Tansu close the
@@ -65,7 +108,9 @@ func (d *Dialing) Connect(ctx context.Context, cfg *Config, address string) (*Co
 // reached records the phase that begins now. The empty phase means that the attempt has ended.
 func (d *Dialing) reached(phase Phase) {
 	d.mu.Lock()
-	d.mu.phase = phase
+	if d.mu.phase != "" { // otherwise the attempt was abandoned
+		d.mu.phase = phase
+	}
 	d.mu.Unlock()
 }
 
@@ -77,7 +122,11 @@ func (d *Dialing) Err() error {
 	if d.mu.phase == "" {
 		return nil
 	}
-	return &ConnectError{d.mu.address, d.mu.phase, errors.New(silentFor(d.mu.phase, time.Since(d.mu.since)))}
+	waited := time.Since(d.mu.since)
+	if waited < silenceMin {
+		return &ConnectError{d.mu.address, d.mu.phase, fmt.Errorf("still connecting after %v", waited.Round(time.Millisecond))}
+	}
+	return &ConnectError{d.mu.address, d.mu.phase, errors.New(silentFor(d.mu.phase, waited))}
 }
 
 // try opens a connection. apiVersions is the version of ApiVersions, the first request.

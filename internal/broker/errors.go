@@ -129,6 +129,9 @@ func dialError(address string, err error) *ConnectError {
 	return failure
 }
 
+// silenceMin is how long a healthy broker may need for a phase. A shorter wait says nothing about the cause.
+const silenceMin = 250 * time.Millisecond
+
 // silentFor returns the advice for a peer that has not responded in a phase for the given time.
 func silentFor(phase Phase, waited time.Duration) string {
 	waited = waited.Round(time.Millisecond)

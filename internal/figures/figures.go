@@ -81,6 +81,8 @@ func Counters() []Figure {
 			func(s *omnibus.Stats) int64 { return s.CallbacksHeld }},
 		{"panics", "{panic}", "Panics of the application's code.",
 			func(s *omnibus.Stats) int64 { return s.Panics }},
+		{"log_lines_dropped", "{line}", "Log lines that were dropped because the log handler blocked.",
+			func(s *omnibus.Stats) int64 { return s.LogLinesDropped }},
 		{"metadata_waits", "{call}", "Calls that ever waited for a topic's metadata.",
 			func(s *omnibus.Stats) int64 { return s.MetadataWaits }},
 		{"metadata_wait", "s", "Time that calls waited for a topic's metadata, all together.",

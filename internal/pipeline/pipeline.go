@@ -100,6 +100,7 @@ type Pipeline struct {
 	routes     sync.Map
 	firstRoute atomic.Pointer[Route]
 	closing    atomic.Bool
+	stopped    atomic.Bool
 	mu         struct {
 		sync.Mutex
 		brokers []core.Broker      // the cluster's brokers, as passed to the sender
@@ -165,23 +166,13 @@ func (p *Pipeline) openControl() {
 
 // connectControl opens a connection that carries no records.
 func (p *Pipeline) connectControl(ctx context.Context, address string, dialing *broker.Dialing) (cluster.Requester, error) {
-	conn, err := p.connect(ctx, address, dialing)
+	conn, err := dialing.Connect(ctx, &p.config.Network, address)
 	if err != nil {
 		return nil, err
 	}
 	p.running.Add(1)
 	conn.Start(controlConn{&p.running})
 	return conn, nil
-}
-
-// connect opens a connection on a separate goroutine. The application's code may end that goroutine, while the caller's must go
-// on because others wait for it.
-func (p *Pipeline) connect(ctx context.Context, address string, dialing *broker.Dialing) (conn *broker.Conn, err error) {
-	err = sender.ErrExited
-	var aside sync.WaitGroup
-	aside.Go(func() { conn, err = dialing.Connect(ctx, &p.config.Network, address) })
-	aside.Wait()
-	return conn, err
 }
 
 // controlConn is the handler of a control connection. It makes Close wait for the connection's loops.
@@ -277,45 +268,4 @@ func (p *Pipeline) Accepted() int64 {
 		return true
 	})
 	return records
-}
-
-// Closing reports whether Close was called.
-func (p *Pipeline) Closing() bool { return p.closing.Load() }
-
-// Lost has the numbers of records that Close gave up.
-type Lost struct{ NotWritten, Unknown int64 }
-
-// Close closes the pipeline; the package doc lists the steps. Records without an outcome when ctx ends fail with cause. unsent is
-// an error if ctx ended before all records had an outcome, untold if it ended before all callbacks had run.
-func (p *Pipeline) Close(ctx context.Context, cause error) (lost Lost, unsent, untold error) {
-	p.refuse(cause)
-	p.Sender.CloseSoon()
-	unsent = p.Sender.Flush(ctx)
-	p.Sender.Confirm(ctx)
-	counts := p.Sender.Stats()
-	lost = Lost{-counts.NotWritten.Load(), -counts.Unknown.Load()}
-	p.Sender.Stop(cause)
-	lost.NotWritten += counts.NotWritten.Load()
-	lost.Unknown += counts.Unknown.Load()
-	p.metrics.Close(ctx)
-	p.stop()
-	p.control.Close()
-	p.pool.Close()
-	p.running.Wait()
-	untold = p.Callbacks.Drain(ctx)
-	return lost, unsent, untold
-}
-
-// refuse makes every later record fail with cause. When it returns, no append is in progress that could still succeed.
-func (p *Pipeline) refuse(cause error) {
-	p.closing.Store(true)
-	p.mu.Lock()
-	p.mu.closed = cause
-	p.mu.Unlock()
-	p.routes.Range(func(_, r any) bool {
-		for _, partition := range r.(*Route).Topic.Partitions() {
-			partition.Refuse(cause)
-		}
-		return true
-	})
 }

@@ -134,36 +134,3 @@ func TestACallerThatIsLockedToItsThreadMaySendAndCloseWhileTracesComeAndGo(t *te
 	}
 	p.Close()
 }
-
-// stuckHandler is a log handler that blocks at warnings until it is released, like one whose pipe is full.
-type stuckHandler struct {
-	slog.Handler
-	stuck   func()
-	release chan struct{}
-}
-
-func (h stuckHandler) Enabled(_ context.Context, level slog.Level) bool {
-	return level >= slog.LevelWarn
-}
-
-func (h stuckHandler) Handle(context.Context, slog.Record) error {
-	h.stuck()
-	<-h.release
-	return nil
-}
-
-func TestALogHandlerThatBlocksDoesNotKeepSendBeyondItsContext(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	handler := stuckHandler{slog.DiscardHandler, cancel, make(chan struct{})}
-	defer close(handler.release)
-	cluster, p := onSockets(t, 1, 1, omnibus.Config{Logger: slog.New(handler)})
-	for range 50 {
-		if _, err := p.Send(ctx, record("a")); err != nil {
-			t.Fatal(err)
-		}
-	}
-	cluster.Fail(kmsg.Produce, kerr.TopicAuthorizationFailed.Code, 1)
-	if _, err := p.Send(ctx, record("b")); !errors.Is(err, context.Canceled) {
-		t.Errorf("Send returned %v", err)
-	}
-}

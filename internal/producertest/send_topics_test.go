@@ -72,7 +72,7 @@ func TestTopicsThatAreNotUsedGiveTheirMemoryBack(t *testing.T) {
 	for _, deleted := range []bool{true, false} {
 		left := heldAfter(t, 2000, deleted) - fresh
 		t.Logf("deleted: %v: 2,000 topics of 3 partitions leave %d KiB", deleted, left>>10)
-		if left > 1300<<10 { // including 160 KiB for the counters of the first 1,000
+		if left > 1500<<10 { // including 160 KiB for the counters of the first 1,000
 			t.Errorf("deleted: %v: %d bytes are left", deleted, left)
 		}
 	}

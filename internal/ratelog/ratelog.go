@@ -1,13 +1,13 @@
-// Package ratelog limits how often each message is logged.
+// Package ratelog stands between the producer and the application's log handler. It limits how often each message is logged, and
+// calls the handler on a goroutine of its own, so that a handler that blocks or panics does not affect the producer.
 package ratelog
 
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
-
-	"github.com/omnibus-kafka/omnibus/internal/goexit"
 )
 
 // A message is logged at most logBurst times within logSpan. Further messages are dropped and counted, and the next one
@@ -17,68 +17,65 @@ const (
 	logSpan  = 10 * time.Second
 )
 
-// New returns a logger for the handler of "to" that limits how often each message is logged, so that an
-// unavailable broker does not fill the disk. It also recovers from panics of the handler, so that they do not crash the
-// producer.
-func New(to *slog.Logger) *slog.Logger {
+// New returns a logger for the handler of "to", and the queue of its lines.
+func New(to *slog.Logger) (*slog.Logger, *Queue) {
 	limits := new(logLimits)
-	limits.mu.spans = make(map[string]*logCount)
-	return slog.New(&limitedHandler{Handler: to.Handler(), limits: limits})
+	limits.mu.spans = make(map[logKey]*logCount)
+	queue := newQueue(to.Handler())
+	return slog.New(&limitedHandler{limits: limits, queue: queue}), queue
 }
 
-// limitedHandler passes on the messages that the limits allow.
+// limitedHandler queues the messages that the limits allow. It calls no method of the application's handler itself, because any
+// of them may wait for the lock of a blocked Handle.
 type limitedHandler struct {
-	slog.Handler
 	limits *logLimits
+	queue  *Queue
+	with   []func(slog.Handler) slog.Handler // the calls of WithAttrs and WithGroup that led to this handler
 }
 
-// Handle passes on a record, unless its message was logged too often recently. A panic of the handler is ignored,
-// because there is no other place to report it. If the handler ends its goroutine, the producer's goroutine continues.
-func (h *limitedHandler) Handle(ctx context.Context, r slog.Record) (err error) {
-	pass, dropped := h.limits.take(r.Message, r.Time)
+// Enabled implements slog.Handler. The application's handler is asked when a line's turn has come.
+func (h *limitedHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return h.queue.wants(level)
+}
+
+// Handle queues a record, unless its message was logged too often recently.
+func (h *limitedHandler) Handle(ctx context.Context, r slog.Record) error {
+	pass, dropped := h.limits.take(logKey{r.Message, r.Level}, r.Time)
 	if !pass {
 		return nil
 	}
-	if dropped > 0 {
+	if r = r.Clone(); dropped > 0 {
 		r.AddAttrs(slog.Int("similar_dropped", dropped))
 	}
-	harmless(func() { err = h.Handler.Handle(ctx, r) })
-	return err
+	h.queue.add(&line{ctx: ctx, record: r, with: h.with})
+	return nil
 }
 
-// harmless calls f. It returns even if f panics or ends its goroutine.
-func harmless(f func()) {
-	goexit.Run(func() {
-		defer func() { _ = recover() }()
-		f()
-	})
-}
-
-// Enabled implements slog.Handler.
-func (h *limitedHandler) Enabled(ctx context.Context, level slog.Level) (enabled bool) {
-	harmless(func() { enabled = h.Handler.Enabled(ctx, level) })
-	return enabled
-}
-
-// WithAttrs implements slog.Handler. The new handler shares the limits, which depend only on the message.
+// WithAttrs implements slog.Handler. The new handler shares the limits.
 func (h *limitedHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	to := h.Handler
-	harmless(func() { to = h.Handler.WithAttrs(attrs) })
-	return &limitedHandler{to, h.limits}
+	return h.derive(func(to slog.Handler) slog.Handler { return to.WithAttrs(slices.Clone(attrs)) })
 }
 
 // WithGroup implements slog.Handler. The new handler shares the limits.
 func (h *limitedHandler) WithGroup(name string) slog.Handler {
-	to := h.Handler
-	harmless(func() { to = h.Handler.WithGroup(name) })
-	return &limitedHandler{to, h.limits}
+	return h.derive(func(to slog.Handler) slog.Handler { return to.WithGroup(name) })
+}
+
+func (h *limitedHandler) derive(step func(slog.Handler) slog.Handler) slog.Handler {
+	return &limitedHandler{h.limits, h.queue, append(slices.Clip(h.with), step)}
+}
+
+// logKey identifies a message. It has the level, so that debug lines do not use up the limit of warnings.
+type logKey struct {
+	message string
+	level   slog.Level
 }
 
 // logLimits counts how often each message was logged. All messages are the library's own, so there are few.
 type logLimits struct {
 	mu struct {
 		sync.Mutex
-		spans map[string]*logCount
+		spans map[logKey]*logCount
 	}
 }
 
@@ -90,7 +87,7 @@ type logCount struct {
 }
 
 // take reports whether the message may be logged now, and how often the same message was dropped before.
-func (l *logLimits) take(message string, at time.Time) (pass bool, dropped int) {
+func (l *logLimits) take(message logKey, at time.Time) (pass bool, dropped int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.mu.spans[message]

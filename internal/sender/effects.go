@@ -63,14 +63,10 @@ func (s effects) Connect(n *core.Node) {
 	go func() {
 		defer s.helpers.Done()
 		defer cancel()
-		conn, err := (*broker.Conn)(nil), ErrExited
-		defer func() { s.dialed(n, address, conn, err) }() // runs even if this goroutine is ended by runtime.Goexit
-		conn, err = n.Reach.Dialing.Connect(ctx, s.around.Broker, address)
+		conn, err := n.Reach.Dialing.Connect(ctx, s.around.Broker, address)
+		s.dialed(n, address, conn, err)
 	}()
 }
-
-// ErrExited is the error of a connection attempt whose goroutine was ended by the application's code.
-var ErrExited = errors.New("the application's code that connects, such as Config.Dial, ended its goroutine (runtime.Goexit, as testing.T.FailNow does)")
 
 // dialed reports the result of a connection attempt to the send loop.
 func (s *Sender) dialed(n *core.Node, address string, conn *broker.Conn, err error) {

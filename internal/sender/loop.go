@@ -111,6 +111,9 @@ func Start(config core.Config, around Dependencies) *Sender {
 // run is the send loop.
 func (s *Sender) run() {
 	defer close(s.done)
+	if ended := s.around.Watch.Ended; ended != nil {
+		defer ended()
+	}
 	alarm := newAlarm(s.inbox.Wake)
 	defer alarm.timer.Stop()
 	for {

@@ -16,6 +16,8 @@ type Watch struct {
 	Answered     func(r *core.Request, throttle time.Duration, err error)
 	Connected    func(broker int32, address string)
 	Disconnected func(broker int32, address string, err error)
+	// Ended is the last call of the send loop.
+	Ended func()
 	// Final reports whether a failure is the final outcome of its records. It is not if a journal sends them again. Stats count
 	// only final failures.
 	Final func(*recordbatch.Failure) bool

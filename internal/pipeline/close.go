@@ -1,0 +1,113 @@
+package pipeline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// stopGrace is how long stopping may take after its context has ended. It needs milliseconds, unless the application's code blocks.
+const stopGrace = 500 * time.Millisecond
+
+// ErrBlocked means that the pipeline had not stopped when Shutdown returned.
+var ErrBlocked = errors.New("the producer has not stopped yet; check whether a Trace, a Compressor or a connection of Config.Dial blocks")
+
+// Closing reports whether Close or Shutdown was called.
+func (p *Pipeline) Closing() bool { return p.closing.Load() }
+
+// Stopped reports whether all goroutines of the pipeline have ended.
+func (p *Pipeline) Stopped() bool { return p.stopped.Load() }
+
+// Lost has the numbers of records that closing gave up.
+type Lost struct{ NotWritten, Unknown int64 }
+
+// Close closes the pipeline; the package doc lists the steps. Records without an outcome when ctx ends fail with cause. When Close
+// returns, the pipeline has stopped, so another one may take its place.
+func (p *Pipeline) Close(ctx context.Context, cause error) {
+	p.stopAll(ctx, cause, func(error) {})
+	_ = p.Callbacks.Drain(ctx) // the dispatcher outlives the pipeline
+}
+
+// Shutdown is Close without the wait for callbacks, and returns stopGrace after the end of ctx at the latest. unsent is an error if
+// ctx ended before all records had an outcome, or before the pipeline had stopped. The latter matches ErrBlocked, and records that
+// have no outcome yet count as unknown.
+func (p *Pipeline) Shutdown(ctx context.Context, cause error) (lost Lost, unsent error) {
+	type flushed struct {
+		failed Lost
+		err    error
+	}
+	before := make(chan flushed, 1)
+	stopped := Await(ctx, func() { p.stopAll(ctx, cause, func(err error) { before <- flushed{p.failed(), err} }) })
+	lost = p.failed()
+	counts := p.Sender.Stats()
+	pending := p.Accepted() - lost.NotWritten - lost.Unknown - counts.Acked.Load() - counts.Aborted.Load()
+	f := flushed{failed: lost}
+	if len(before) > 0 {
+		f = <-before
+	}
+	lost = Lost{lost.NotWritten - f.failed.NotWritten, lost.Unknown - f.failed.Unknown}
+	if stopped {
+		return lost, f.err
+	}
+	p.stop()       // ends the waits for metadata
+	p.pool.Close() // and for memory
+	lost.Unknown += pending
+	return lost, fmt.Errorf("%w: %w", context.Cause(ctx), ErrBlocked)
+}
+
+// Await runs f on another goroutine and reports whether it has returned by stopGrace after the end of ctx.
+func Await(ctx context.Context, f func()) (returned bool) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		f()
+	}()
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+		return true
+	case <-time.After(stopGrace):
+		return false
+	}
+}
+
+// failed returns the numbers of all records that have failed so far.
+func (p *Pipeline) failed() Lost {
+	counts := p.Sender.Stats()
+	return Lost{counts.NotWritten.Load(), counts.Unknown.Load()}
+}
+
+// stopAll does the steps of closing that come before the callbacks. It calls flushed before it fails the remaining records.
+func (p *Pipeline) stopAll(ctx context.Context, cause error, flushed func(unsent error)) {
+	p.refuse(cause)
+	p.Sender.CloseSoon()
+	unsent := p.Sender.Flush(ctx)
+	p.Sender.Confirm(ctx)
+	flushed(unsent)
+	p.Sender.Stop(cause)
+	p.metrics.Close(ctx)
+	p.stop()
+	p.control.Close()
+	p.pool.Close()
+	p.running.Wait()
+	p.stopped.Store(true)
+}
+
+// refuse makes every later record fail with cause. When it returns, no append is in progress that could still succeed.
+func (p *Pipeline) refuse(cause error) {
+	p.closing.Store(true)
+	p.mu.Lock()
+	p.mu.closed = cause
+	p.mu.Unlock()
+	p.routes.Range(func(_, r any) bool {
+		for _, partition := range r.(*Route).Topic.Partitions() {
+			partition.Refuse(cause)
+		}
+		return true
+	})
+}
