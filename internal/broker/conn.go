@@ -30,9 +30,9 @@ type Conn struct {
 	counters *Counters
 	logger   *slog.Logger
 
-	ownCertificate bool          // this side has a certificate for TLS; set by the handshake
-	mechanism      string        // of SASL
-	lifetime       time.Duration // of the authentication, set by the handshake; 0 means unlimited
+	ownCertificate bool    // this side has a certificate for TLS; set by the handshake
+	mechanism      string  // of SASL
+	session        session // the first one, set by the handshake
 
 	handler Handler      // set by Start
 	loops   atomic.Int32 // number of loops that have not ended
@@ -104,9 +104,9 @@ func (c *Conn) Start(handler Handler) {
 	c.counters.Opened.Add(1)
 	c.logger.Debug("connection opened")
 	c.loops.Store(2)
+	c.beginSession(c.session)
 	c.startWriting()
 	c.startReading()
-	c.renewLater(c.lifetime)
 }
 
 // Way returns the round trip time to the broker when it was dialed, or 0 if it is not known.
@@ -189,7 +189,7 @@ func (c *Conn) closeLocked(err error) {
 
 func (c *Conn) enqueue(next call) bool {
 	c.mu.Lock()
-	if c.mu.closed {
+	if c.checkIdleLocked(next.queuedAt); c.mu.closed {
 		c.mu.Unlock()
 		return false
 	}
@@ -214,6 +214,15 @@ func (c *Conn) enqueue(next call) bool {
 	c.mu.Unlock()
 	c.writeDirectly(&next)
 	return true
+}
+
+// checkIdleLocked begins to close a connection that has been idle for Config.Idle. After a pause of the process a request may come
+// before the read loop's timer, and the broker or a load balancer may have dropped the connection meanwhile.
+func (c *Conn) checkIdleLocked(now time.Time) {
+	if c.cfg.Idle > 0 && c.mu.calls.empty() && !c.mu.lastUsed.IsZero() && elapsed(c.mu.lastUsed, now) > c.cfg.Idle {
+		c.closeLocked(ErrIdle)
+		c.armLocked(now) // the read loop closes the socket
+	}
 }
 
 // armLocked makes the read loop wake up at the given time or earlier. It only ever moves the socket's read deadline closer, so

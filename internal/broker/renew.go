@@ -18,14 +18,55 @@ const (
 	renewPauseMin = 1100 * time.Millisecond
 )
 
+// A request must reach the broker within the session. So none is written in the last tenth of it, but that margin is kept within
+// these limits, and is never more than half of the session.
+const (
+	sessionMarginMin = 100 * time.Millisecond
+	sessionMarginMax = 5 * time.Second
+)
+
+// session is the validity of an authentication. The zero value is unlimited.
+type session struct {
+	began    time.Time // when the last request of the exchange was sent, so no later than the broker's own count began
+	lifetime time.Duration
+}
+
+// left returns the rest of the lifetime.
+func (s session) left(now time.Time) time.Duration { return s.lifetime - elapsed(s.began, now) }
+
+// usable reports whether a request may be written now.
+func (s session) usable(now time.Time) bool {
+	return s.left(now) > min(max(s.lifetime/10, sessionMarginMin), sessionMarginMax, s.lifetime/2)
+}
+
+// elapsed returns the time between two readings by the clock that has advanced more. The monotonic clock, and with it all timers,
+// stands still while the machine is suspended.
+func elapsed(from, to time.Time) time.Duration {
+	return max(to.Sub(from), to.Round(0).Sub(from.Round(0)))
+}
+
+// login runs the exchange.
+func login(attempt *LoginAttempt, ask Roundtrip) (s session, err error) {
+	s.lifetime, err = attempt.Run(func(request kmsg.Request) (kmsg.Response, error) {
+		s.began = time.Now()
+		return ask(request)
+	})
+	return s, err
+}
+
 // renewal is the renewal of a connection's authentication (KIP-368), if that has a lifetime. It runs on a timer's goroutine, at
 // most one at a time, because the mechanism may fetch a token, which would block a loop.
 //
 // Requests in flight are not affected. While the exchange runs, later requests wait, because a broker closes the connection at
 // any other request during an exchange. Requests that were written before are answered before it, because responses come in
 // order.
+//
+// The timer comes too late after a pause of the process, with a slow mechanism, and for very short sessions. So the session is also
+// checked before each write. Brokers accept a renewal after the session's end, and close the connection at any other request.
 type renewal struct {
-	timer *time.Timer
+	session  session
+	timer    *time.Timer
+	earliest time.Time // of the next renewal
 	// live ends with the connection.
 	live context.Context
 	end  context.CancelFunc
@@ -33,16 +74,30 @@ type renewal struct {
 	running bool
 }
 
-// renewLater schedules the renewal of an authentication whose lifetime begins now.
-func (c *Conn) renewLater(lifetime time.Duration) {
-	if lifetime <= 0 {
-		return
+// beginSession lets requests pass, and schedules the session's renewal.
+func (c *Conn) beginSession(s session) {
+	c.mu.Lock()
+	c.mu.renewal.session, c.mu.renewal.running = s, false
+	c.mu.sendable.Signal()
+	c.mu.Unlock()
+	if s.lifetime > 0 {
+		c.renewIn(s.left(time.Now())-time.Duration((1-renewShare+renewJitter*rand.Float64())*float64(s.lifetime)), s)
 	}
-	ends := time.Now().Add(lifetime)
-	c.renewIn(time.Duration((renewShare-renewJitter*rand.Float64())*float64(lifetime)), ends)
 }
 
-func (c *Conn) renewIn(pause time.Duration, ends time.Time) {
+// checkSessionLocked holds requests back if the session is about to end, and makes the renewal start as soon as brokers allow.
+func (c *Conn) checkSessionLocked() {
+	r := &c.mu.renewal
+	if r.session.lifetime == 0 || r.running || r.session.usable(time.Now()) {
+		return
+	}
+	r.running = true
+	if r.timer != nil && r.timer.Stop() {
+		r.timer.Reset(time.Until(r.earliest))
+	}
+}
+
+func (c *Conn) renewIn(pause time.Duration, s session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.closed {
@@ -52,6 +107,7 @@ func (c *Conn) renewIn(pause time.Duration, ends time.Time) {
 		c.mu.renewal.live, c.mu.renewal.end = context.WithCancel(context.Background())
 	}
 	live := c.mu.renewal.live
+	c.mu.renewal.earliest = time.Now().Add(renewPauseMin)
 	c.mu.renewal.timer = time.AfterFunc(max(pause, renewPauseMin), func() {
 		returned := false
 		defer func() {
@@ -59,29 +115,28 @@ func (c *Conn) renewIn(pause time.Duration, ends time.Time) {
 				c.Close(&LostError{Address: c.address, Err: notRenewed(errExited)})
 			}
 		}()
-		c.renew(live, ends)
+		c.renew(live, s)
 		returned = true
 	})
 }
 
 // renew authenticates again. If the broker refuses, renew closes the connection, as the broker does.
-func (c *Conn) renew(live context.Context, ends time.Time) {
+func (c *Conn) renew(live context.Context, old session) {
 	ctx, cancel := context.WithTimeout(live, c.cfg.requestTimeout())
 	defer cancel()
 	attempt, err := BeginLogin(ctx, c.cfg.SASL, c.address)
 	if err != nil {
-		c.cannotRenew(ends, err)
+		c.cannotRenew(old, err)
 		return
 	}
-	c.holdBack(true)
-	lifetime, err := attempt.Run(func(request kmsg.Request) (kmsg.Response, error) { return c.do(live, request, true) })
+	c.holdBack()
+	next, err := login(attempt, func(request kmsg.Request) (kmsg.Response, error) { return c.do(live, request, true) })
 	if err != nil {
 		c.Close(&LostError{Address: c.address, Err: notRenewed(err)}) // requests stay held back: the broker accepts none now
 		return
 	}
-	c.holdBack(false)
-	c.logger.Debug("authentication renewed", "lifetime", lifetime)
-	c.renewLater(lifetime)
+	c.beginSession(next)
+	c.logger.Debug("authentication renewed", "lifetime", next.lifetime)
 }
 
 func notRenewed(err error) error { return fmt.Errorf("authentication was not renewed: %w", err) }
@@ -101,21 +156,20 @@ func (c *Conn) renewalRefused(answered *call) error {
 // cannotRenew handles a mechanism that failed to prepare, for instance because the provider of tokens is briefly unavailable. It
 // tries again after half of the remaining time. When too little is left, it closes the connection, because the broker would close
 // it at the next request.
-func (c *Conn) cannotRenew(ends time.Time, err error) {
-	left := time.Until(ends)
+func (c *Conn) cannotRenew(s session, err error) {
+	left := s.left(time.Now())
 	if left < renewPauseMin {
 		c.Close(&LostError{Address: c.address, Err: fmt.Errorf("authentication ended and could not be renewed: %w", err)})
 		return
 	}
 	c.logger.Warn("authentication cannot be renewed yet", "error", err, "ends_in", left)
-	c.renewIn(left/2, ends)
+	c.renewIn(left/2, s)
 }
 
-// holdBack makes the write loop send only the requests of the exchange, or all requests again.
-func (c *Conn) holdBack(running bool) {
+// holdBack makes the write loop send only the requests of the exchange, until beginSession.
+func (c *Conn) holdBack() {
 	c.mu.Lock()
-	c.mu.renewal.running = running
-	c.mu.sendable.Signal()
+	c.mu.renewal.running = true
 	c.mu.Unlock()
 }
 
@@ -130,5 +184,9 @@ func (c *Conn) stopRenewalLocked() {
 // heldBackLocked reports whether the write loop must wait: either there is no request, or the next one must wait for the renewal.
 func (c *Conn) heldBackLocked() bool {
 	calls := &c.mu.calls
-	return calls.begun == calls.tail || c.mu.renewal.running && !calls.at(calls.begun).renewal
+	if calls.begun == calls.tail {
+		return true
+	}
+	c.checkSessionLocked()
+	return c.mu.renewal.running && !calls.at(calls.begun).renewal
 }

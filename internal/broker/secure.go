@@ -40,7 +40,7 @@ func (c *Conn) authenticate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.lifetime, err = attempt.Run(c.askFresh)
+	c.session, err = login(attempt, c.askFresh)
 	return err
 }
 
@@ -77,13 +77,15 @@ func (c *Conn) handshakeFailed(phase Phase, waited time.Duration, err error) *Co
 	case isForeign && foreign.IsTLS():
 		failure.Phase = PhaseTLS
 	case errors.Is(err, context.Canceled):
+	case isTimeout(err) && waited < min(silenceMin, c.cfg.SetupTimeout(0)/2): // the caller's context was short
 	case isTimeout(err):
 		failure.Err = advise(err, silentFor(phase, waited))
 	case isDisconnect(err) && phase == PhaseSASL:
 		failure.Err = advise(err, "the broker closed the connection while it authenticated this client; its log says why")
 	case isDisconnect(err):
 		failure.Err = advise(err, "the port took the connection and closed it at the first request; it may expect TLS or "+
-			"SASL, belong to something other than Kafka, or the broker may be shutting down")
+			"SASL, belong to something other than Kafka, or the broker may be shutting down or at its limit of connections "+
+			"(max.connections.per.ip)")
 	}
 	return failure
 }
