@@ -125,11 +125,10 @@ func (c *Conn) askApiVersions(version int16) (*kmsg.ApiVersionsResponse, error) 
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.Version = version
 	if len(body) >= 2 && int16(binary.BigEndian.Uint16(body)) == kerr.UnsupportedVersion.Code {
-		response.Version = 0
-		if len(body) < 6 {
-			response.ErrorCode = kerr.UnsupportedVersion.Code // the broker left out the empty array
-			return response, nil
+		if response.Version = 0; decode(response, body) != nil { // the rest is only a hint, and some brokers get it wrong
+			response.ErrorCode, response.ApiKeys = kerr.UnsupportedVersion.Code, nil
 		}
+		return response, nil
 	}
 	if err := decode(response, body); err != nil {
 		return nil, protocolError("answer to ApiVersions v%d: %v", version, err)

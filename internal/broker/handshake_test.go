@@ -27,6 +27,7 @@ func TestHandshakeFallsBackWhenItsVersionIsUnknown(t *testing.T) {
 		{"told which versions are known", apiVersions(35, [3]int16{18, 0, 3}).AppendTo(nil), 3},
 		{"told nothing", apiVersions(35).AppendTo(nil), 0},
 		{"told the code alone", []byte{0, 35}, 0},
+		{"librdkafka's mock cluster", []byte{0, 35, 1, 0, 18, 0, 0, 0, 2, 0, 0, 0, 0}, 0},
 		{"told the refused version", apiVersions(35, [3]int16{18, 0, 9}).AppendTo(nil), 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {

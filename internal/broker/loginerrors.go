@@ -70,6 +70,9 @@ func (e *LoginError) words() string {
 }
 
 func (e *LoginError) advice() string {
+	if strings.Contains(e.Message, "Cannot change principals") { // SaslServerAuthenticator
+		return "a connection cannot change its principal; the next connection logs in with the new one"
+	}
 	switch e.Mechanism {
 	case "OAUTHBEARER":
 		return "check the token's issuer, audience and expiry against the broker's sasl.oauthbearer.expected.*"

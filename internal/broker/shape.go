@@ -29,7 +29,7 @@ import (
 //  3. The memory that decoding will allocate is added up. A response is refused if that exceeds the maximum for its kind. kmsg
 //     keeps the unknown tagged fields of each structure in a map, which takes hundreds of bytes for two bytes of data, and they
 //     are counted as such.
-//  4. A response ends where its description ends. Left-over bytes mean that both sides disagree about the format.
+//  4. Bytes after the end of the description are ignored, as in kmsg. librdkafka's mock cluster sends some.
 //  5. kmsg decodes every accepted response without an error (this is fuzzed). Some values that the schema forbids are accepted,
 //     as in kmsg: null for an array or for bytes. Brokers other than Apache Kafka send them.
 //  6. Every control request needs a description in the table (answers.go).
@@ -135,7 +135,7 @@ func CheckAnswer(key, version int16, body []byte) error {
 	if w.left < 0 {
 		return &CostError{LimitBytes: a.decodedBytesMax}
 	}
-	return w.End("answer")
+	return w.Err()
 }
 
 // answerBytesMax returns the maximum size in bytes, without the length of the frame, of a response to a request with this key. It

@@ -30,8 +30,8 @@ func TestWhatKmsgWritesIsAcceptedWholeAndNoOtherwise(t *testing.T) {
 			if err := CheckAnswer(key, version, body); err != nil {
 				t.Fatalf("%s v%d, seed %d: %v", kmsg.NameForKey(key), version, seed, err)
 			}
-			if CheckAnswer(key, version, append(body, 0)) == nil {
-				t.Errorf("%s v%d, seed %d: a byte too many was accepted", kmsg.NameForKey(key), version, seed)
+			if longer := append(body, 0); CheckAnswer(key, version, longer) != nil || r.ReadFrom(longer) != nil {
+				t.Errorf("%s v%d, seed %d: a byte too many was not ignored", kmsg.NameForKey(key), version, seed)
 			}
 			for n := range body {
 				if CheckAnswer(key, version, body[:n:n]) == nil {

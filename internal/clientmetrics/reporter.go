@@ -18,6 +18,9 @@ import (
 // closeMax bounds what the last push may add to the time that closing takes.
 const closeMax = time.Second
 
+// reconnectMin is the interval from which on the connection is closed between requests for a subscription.
+const reconnectMin = time.Minute
+
 // Conn is a connection to a broker, ready for requests.
 type Conn interface {
 	Do(ctx context.Context, request kmsg.Request) (kmsg.Response, error)
@@ -138,7 +141,9 @@ func (r *Reporter) subscribe(ctx context.Context) (pause time.Duration, again bo
 	s := subscriptionOf(answer, r.refused)
 	r.interval = s.interval
 	if s.empty() {
-		r.hangUp()
+		if s.interval >= reconnectMin {
+			r.hangUp()
+		}
 		return s.interval, true
 	}
 	r.subscription = s
@@ -199,7 +204,11 @@ func (r *Reporter) request(s *subscription, now *reading, terminating bool) *kms
 // judge says what an error code of a broker means for the next turn.
 func (r *Reporter) judge(code int16) (pause time.Duration, again bool) {
 	pause, again = after(code, r.interval)
-	r.config.Logger.Debug("a broker refuses client metrics", "error", kerr.ErrorForCode(code), "again", again, "again_in", pause)
+	if again {
+		r.config.Logger.Debug("a broker refuses client metrics", "error", kerr.ErrorForCode(code), "again_in", pause)
+	} else {
+		r.config.Logger.Warn("a broker rejected client metrics, and no more are pushed; records are not affected", "error", kerr.ErrorForCode(code))
+	}
 	return pause, again
 }
 

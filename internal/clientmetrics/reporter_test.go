@@ -166,7 +166,7 @@ func TestWhereNoMetricOfProducersIsWantedTheClusterIsAskedAgain(t *testing.T) {
 		subscribed(t, func(o *operators) {
 			o.subscription.RequestedMetrics = wanted
 			o.after(25 * time.Second)
-			if len(o.asked) != 3 || !slices.Equal(o.hungUp, o.asked) {
+			if len(o.asked) != 3 || len(o.hungUp) > 0 { // at this interval the connection is kept
 				t.Errorf("%q: asked at %v, hung up at %v", wanted, o.asked, o.hungUp)
 			}
 			o.subscription.RequestedMetrics = []string{"", "x"}

@@ -88,7 +88,7 @@ func (e *TopicError) waited() time.Duration {
 func (e *TopicError) advice() string {
 	switch e.Code {
 	case kerr.UnknownTopicOrPartition.Code:
-		return "; it does not exist, and " + e.missing() + ": create it, for example with kafka-topics.sh --create --topic " + e.Topic
+		return "; unless it was created seconds ago, it does not exist, and " + e.missing() + ": create it, for example with kafka-topics.sh --create --topic " + e.Topic
 	case kerr.LeaderNotAvailable.Code:
 		return "; it was just created or has lost its leaders: look at the brokers that hold it"
 	case kerr.InvalidTopicException.Code:

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -236,7 +237,7 @@ func (l *line) idlenessLocked() int {
 // troubleLocked returns the known reason why the line does not respond, or nil.
 func (l *line) troubleLocked() error {
 	if err := l.dialing.Err(); err != nil {
-		return err
+		return cmp.Or(l.err, err) // a failure says more than an attempt that is under way
 	}
 	if l.users > 0 {
 		return fmt.Errorf("connected, but no answer for %v; the broker may be overloaded or hang", time.Since(l.busySince).Round(time.Millisecond))

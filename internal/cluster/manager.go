@@ -68,6 +68,8 @@ type Manager struct {
 		// news is closed and replaced after each response and each failed request.
 		news    chan struct{}
 		lastErr error
+		// shutOut is set if lastErr is a rejected login that is not worth another attempt.
+		shutOut bool
 		ready   bool
 		stopped bool
 		stats   Stats
@@ -139,20 +141,21 @@ func (m *Manager) Stats() Stats {
 }
 
 // Ready waits for the first response of the cluster. Its error wraps ctx's, and says how the brokers failed or what is missing.
-// If the brokers refuse to authenticate this client, Ready returns at once.
+// If the brokers refuse to authenticate this client, Ready returns after the second attempt.
 func (m *Manager) Ready(ctx context.Context) error {
 	start := time.Now()
 	for {
 		m.mu.Lock()
 		ready, stopped, news, cause := m.mu.ready, m.mu.stopped, m.mu.news, m.mu.lastErr
+		shutOut := m.shutOutLocked()
 		m.mu.Unlock()
 		switch {
 		case ready:
 			return nil
 		case stopped:
 			return ErrClosed
-		case broker.LoginRefused(cause):
-			return cause
+		case shutOut != nil:
+			return shutOut
 		}
 		select {
 		case <-news:

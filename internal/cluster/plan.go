@@ -148,6 +148,8 @@ func (m *Manager) fail(r reply) {
 
 	m.mu.Lock()
 	m.mu.stats.Failures++
+	// Services also reject good credentials when their rate of logins is exceeded, so these get a second attempt.
+	m.mu.shutOut = broker.LoginRefused(r.err) && (broker.LoginRefused(m.mu.lastErr) || !errors.Is(r.err, kerr.SaslAuthenticationFailed))
 	m.mu.lastErr = r.err
 	if r.question.full {
 		m.mu.fullAt = time.Time{}

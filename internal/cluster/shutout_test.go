@@ -16,7 +16,7 @@ func wrongPassword() error {
 	return &broker.LoginError{Mechanism: "PLAIN", Code: kerr.SaslAuthenticationFailed.Code, Refused: true}
 }
 
-func TestWhoIsNotLetInLearnsItAtOnceAndAsksSeldom(t *testing.T) {
+func TestWhoIsNotLetInLearnsItSoonAndAsksSeldom(t *testing.T) {
 	run(t, func(t *testing.T, s *scripted) {
 		s.script(func() { s.mu.refusal = wrongPassword() })
 		for name, ask := range map[string]func(context.Context) error{
@@ -30,7 +30,7 @@ func TestWhoIsNotLetInLearnsItAtOnceAndAsksSeldom(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
-		if took := time.Since(s.start); took > 100*time.Millisecond {
+		if took := time.Since(s.start); took > shutOutPauseMin+100*time.Millisecond {
 			t.Errorf("it took %v", took)
 		}
 		s.pass(time.Minute)
@@ -76,4 +76,15 @@ func TestOneBrokersNoIsEnough(t *testing.T) {
 	if err := (&UnreachableError{Attempts: []Attempt{away, {Address: b2, Err: wrongPassword()}}}); !broker.LoginRefused(err) {
 		t.Error("not permanent")
 	}
+}
+
+func TestWait_SurvivesOneRejectedLogin(t *testing.T) {
+	run(t, func(t *testing.T, s *scripted) {
+		s.setTopic("t", 1, 0, 1)
+		s.script(func() { s.mu.refusal = wrongPassword() })
+		time.AfterFunc(shutOutPauseMin/2, func() { s.script(func() { s.mu.refusal = nil }) })
+		if s.mustWait("t"); time.Since(s.start) < shutOutPauseMin/2 {
+			t.Error("the first login was not rejected")
+		}
+	})
 }

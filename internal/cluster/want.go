@@ -194,7 +194,7 @@ func (m *Manager) Refusal(topic string) error {
 // shutOutLocked returns an error if no broker has ever responded because they refuse to authenticate this client. After the first
 // response it returns nil, because a later refusal may come from a password or a certificate that is being changed.
 func (m *Manager) shutOutLocked() error {
-	if m.mu.ready || !broker.LoginRefused(m.mu.lastErr) {
+	if m.mu.ready || !m.mu.shutOut {
 		return nil
 	}
 	return m.mu.lastErr
