@@ -46,6 +46,12 @@ func Release(version string) KafkaOption {
 // (-XX:TieredStopAtLevel=1 -XX:+UseSerialGC). Use it for measurements.
 func FullSpeed() KafkaOption { return func(s *realkafka.Settings) { s.FullSpeed = true } }
 
+// ExtraListener gives a cluster of one node another plaintext listener, which is bound to one
+// "host:port" and advertises another. It is for clients behind NAT or a simulated link.
+func ExtraListener(bound, advertised string) KafkaOption {
+	return func(s *realkafka.Settings) { s.Bound, s.Advertised = bound, advertised }
+}
+
 // BehindProxies adds a Proxy in front of each node and advertises its address, so
 // that all connections of clients go through it: see Kafka.Proxy. Replication between
 // brokers, and this package's own requests, do not.

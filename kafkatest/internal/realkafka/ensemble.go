@@ -37,6 +37,8 @@ type Settings struct {
 	FullSpeed  bool        // omit the flags for a fast start
 	Proxies    bool        // add a proxy in front of each node's listener for clients
 	Secured    *Secured    // additional listeners for clients, with TLS and SASL; nil for none
+	// Bound and Advertised are the addresses of an additional plaintext listener of the first node; "" for none.
+	Bound, Advertised string
 }
 
 // Ensemble is a running cluster. Only one goroutine at a time may call its methods, except those of its servers.

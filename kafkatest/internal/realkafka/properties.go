@@ -32,11 +32,15 @@ func (s *Server) properties() string {
 		set("controller.listener.names", "CONTROLLER")
 		controller = ",CONTROLLER://" + loopback.Addr(s.ports[2])
 	}
-	set("listeners", fmt.Sprintf("PLAINTEXT://%s,INTERNAL://%s", loopback.Addr(s.ports[0]), s.InternalAddr())+controller+s.securedListeners())
-	set("advertised.listeners", fmt.Sprintf("PLAINTEXT://%s,INTERNAL://%s", s.Addr(), s.InternalAddr())+s.securedListeners())
+	bound, advertised := "", ""
+	if e.settings.Bound != "" && s == e.servers[0] {
+		bound, advertised = ",EXTRA://"+e.settings.Bound, ",EXTRA://"+e.settings.Advertised
+	}
+	set("listeners", fmt.Sprintf("PLAINTEXT://%s,INTERNAL://%s", loopback.Addr(s.ports[0]), s.InternalAddr())+controller+bound+s.securedListeners())
+	set("advertised.listeners", fmt.Sprintf("PLAINTEXT://%s,INTERNAL://%s", s.Addr(), s.InternalAddr())+advertised+s.securedListeners())
 	set("inter.broker.listener.name", "INTERNAL")
 	set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT"+
-		",TLS:SSL,MTLS:SSL,SASL:SASL_PLAINTEXT,SASLTLS:SASL_SSL")
+		",EXTRA:PLAINTEXT,TLS:SSL,MTLS:SSL,SASL:SASL_PLAINTEXT,SASLTLS:SASL_SSL")
 	set("log.dirs", s.DataDir())
 	set("default.replication.factor", factor)
 	set("min.insync.replicas", minISR)
