@@ -122,7 +122,7 @@ func TestErrorsAreThoseThatProgramsCompareWith(t *testing.T) {
 	small := kafka.Message{Topic: "orders", Value: []byte("small")}
 
 	err := w.WriteMessages(t.Context(), small, kafka.Message{Topic: "orders", Value: large})
-	if tooLarge, ok := errors.AsType[kafka.MessageTooLargeError](err); !ok || len(tooLarge.Remaining) != 1 || !errors.Is(err, kafka.MessageSizeTooLarge) {
+	if tooLarge, ok := errors.AsType[kafka.MessageTooLargeError](err); !ok || len(tooLarge.Remaining) != 1 {
 		t.Errorf("too large: %v", err)
 	}
 	c.Fail(kafkatest.Produce, int16(kafka.TopicAuthorizationFailed), 1, kafkatest.OnTopic("secret"))

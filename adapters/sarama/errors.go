@@ -9,6 +9,17 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 )
 
+// errNotSubmitted matches sarama.ErrMessageNotSubmitted.
+const errNotSubmitted = byText("kafka: message was not submitted to the producer")
+
+// byText matches the error with the same text. It stands for errors that older versions of sarama do not have.
+type byText string
+
+func (e byText) Error() string { return string(e) }
+
+// Is is for errors.Is.
+func (e byText) Is(target error) bool { return target.Error() == string(e) }
+
 // translated converts an error to sarama's, because programs compare errors with ==. If sarama has no corresponding
 // error, the result is an *omnibus.RecordError.
 func translated(err error) error {

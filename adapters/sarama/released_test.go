@@ -18,6 +18,9 @@ import (
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
+// releasedSarama is the version whose tests run.
+const releasedSarama = "github.com/IBM/sarama@v1.62.0"
+
 // notApplicable has the functions of sarama's tests that are left out, with the reasons.
 var notApplicable = map[string]string{
 	"TestFuncIdempotentBufferedSequence": "puts messages into sarama's own retry buffer, which the adapter has not",
@@ -45,7 +48,7 @@ var adapted = [][2]string{
 func TestSaramasOwnTestsPass(t *testing.T) {
 	kafkatest.RequireKafka(t)
 	var released struct{ Dir string }
-	if err := json.Unmarshal(run(t, ".", "go", "mod", "download", "-json", "github.com/IBM/sarama@"+version(t)), &released); err != nil {
+	if err := json.Unmarshal(run(t, ".", "go", "mod", "download", "-json", releasedSarama), &released); err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
@@ -65,7 +68,8 @@ func TestSaramasOwnTestsPass(t *testing.T) {
 		t.Fatal(err)
 	}
 	const omnibus = "github.com/omnibus-kafka/omnibus"
-	run(t, dir, "go", "mod", "edit", "-module", "released", "-replace", omnibus+"="+filepath.Join(adapter, "..", ".."), "-replace", omnibus+"/adapters/sarama="+adapter)
+	run(t, dir, "go", "mod", "edit", "-module", "released", "-require", releasedSarama,
+		"-replace", omnibus+"="+filepath.Join(adapter, "..", ".."), "-replace", omnibus+"/adapters/sarama="+adapter)
 	run(t, dir, "go", "mod", "tidy")
 
 	test := exec.Command("go", "test", "-count=1", "-timeout=20m", "-v", ".")
@@ -76,11 +80,6 @@ func TestSaramasOwnTestsPass(t *testing.T) {
 	if err != nil || len(passed) == 0 {
 		t.Errorf("%v\n%s", err, output)
 	}
-}
-
-// version returns the version of sarama that the adapter is built with.
-func version(t *testing.T) string {
-	return strings.TrimSpace(string(run(t, ".", "go", "list", "-m", "-f", "{{.Version}}", "github.com/IBM/sarama")))
 }
 
 func run(t *testing.T, dir, name string, args ...string) []byte {

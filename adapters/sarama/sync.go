@@ -11,7 +11,8 @@ import (
 )
 
 // NewSyncProducer is like sarama.NewSyncProducer. If a field of config is not supported, the error is a
-// sarama.ConfigurationError that names the field. The result also implements sarama.SyncProducerContext.
+// sarama.ConfigurationError that names the field. The result also implements sarama.SyncProducerContext, which sarama has
+// since 1.62.
 func NewSyncProducer(addrs []string, config *sarama.Config) (sarama.SyncProducer, error) {
 	if config == nil {
 		config = sarama.NewConfig()
@@ -43,8 +44,6 @@ type syncProducer struct {
 	*sender
 	transactional
 }
-
-var _ sarama.SyncProducerContext = (*syncProducer)(nil)
 
 func (p *syncProducer) SendMessage(m *sarama.ProducerMessage) (partition int32, offset int64, err error) {
 	return p.SendMessageContext(context.Background(), m)
@@ -115,7 +114,7 @@ func (p *syncProducer) submit(ctx context.Context, m *sarama.ProducerMessage) (d
 }
 
 func notSubmitted(ctx context.Context) error {
-	return fmt.Errorf("%w: %w", sarama.ErrMessageNotSubmitted, ctx.Err())
+	return fmt.Errorf("%w: %w", errNotSubmitted, ctx.Err())
 }
 
 // wait waits for the outcome of a message.

@@ -82,8 +82,8 @@ func TestErrorsAreThoseThatProgramsCompareWith(t *testing.T) {
 			t.Errorf("out of retries: %d/%d, %v", partition, offset, err)
 		}
 
-		within := p.(sarama.SyncProducerContext)
-		if _, _, err := within.SendMessageContext(ended(), text("orders", "v")); !errors.Is(err, sarama.ErrMessageNotSubmitted) || !errors.Is(err, context.Canceled) {
+		within := p.(*syncProducer)
+		if _, _, err := within.SendMessageContext(ended(), text("orders", "v")); !errors.Is(err, errNotSubmitted) || !errors.Is(err, context.Canceled) {
 			t.Errorf("ended before: %v", err)
 		}
 		ctx, end := context.WithCancel(t.Context())
@@ -199,7 +199,7 @@ func TestWithoutBrokersMessagesFailSoon(t *testing.T) {
 func TestAnAcceptedMessageIsNotCalledUnsubmittedBecauseOfAnothersError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, config := inMemory(t, kafkatest.Topic("orders", 1))
-		p := newSync(t, c.Brokers(), config).(sarama.SyncProducerContext)
+		p := newSync(t, c.Brokers(), config).(*syncProducer)
 		if _, _, err := p.SendMessage(text("orders", "v")); err != nil {
 			t.Fatal(err)
 		}
@@ -209,7 +209,7 @@ func TestAnAcceptedMessageIsNotCalledUnsubmittedBecauseOfAnothersError(t *testin
 			delayed.Wait(t.Context(), 1)
 			end(&omnibus.RecordError{Where: "buffer", Err: omnibus.ErrBufferFull})
 		}()
-		if _, _, err := p.SendMessageContext(ctx, text("orders", "v")); errors.Is(err, sarama.ErrMessageNotSubmitted) {
+		if _, _, err := p.SendMessageContext(ctx, text("orders", "v")); errors.Is(err, errNotSubmitted) {
 			t.Error(err)
 		}
 	})

@@ -3,6 +3,7 @@ package released
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	omnisarama "github.com/omnibus-kafka/omnibus/adapters/sarama"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -103,4 +105,19 @@ func coordinator(t testing.TB, config *sarama.Config) *sarama.Broker {
 		t.Fatal(err)
 	}
 	return broker
+}
+
+func TestTheErrorOfAnEndedContextIsSaramas(t *testing.T) {
+	config := NewConfig()
+	config.Producer.Return.Successes = true
+	p, err := omnisarama.NewSyncProducer(kafkatest.Start(t).Brokers(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, _, err := p.(SyncProducerContext).SendMessageContext(ctx, &ProducerMessage{Topic: "t"}); !errors.Is(err, ErrMessageNotSubmitted) {
+		t.Error(err)
+	}
 }
