@@ -142,7 +142,7 @@ func (w *Work) compare(in *input, file *listed) (*match, error) {
 		if m.grown && (w.Whole || packed || in.Complete && in.Lines == 0) {
 			continue
 		}
-		m.half = m.grown && !endsRecord(before, after, w.delimiter())
+		m.half = m.grown && !w.Unlined && !endsRecord(before, after, w.delimiter())
 		return m, nil
 	}
 	return nil, nil

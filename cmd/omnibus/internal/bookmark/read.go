@@ -145,7 +145,7 @@ const justWritten = time.Minute
 // checkEnd notes a file whose last line may be incomplete.
 func (r *inputReader) checkEnd() {
 	f := r.bookmark
-	if f.work.Whole || r.packed || r.known.unpacked || len(r.last) == 0 || endsRecord(r.last, nil, f.work.delimiter()) ||
+	if f.work.Whole || f.work.Unlined || r.packed || r.known.unpacked || len(r.last) == 0 || endsRecord(r.last, nil, f.work.delimiter()) ||
 		len(f.work.Delimiter) == 0 && bytes.HasSuffix(r.last, []byte{'\r'}) {
 		return
 	}

@@ -20,6 +20,8 @@ type Work struct {
 	Follow *Following
 	// Whole reports whether each file is one record, and AsIs whether compressed files stay compressed.
 	Whole, AsIs bool
+	// Unlined reports whether the format says where records end. A record is then never sent before it is complete.
+	Unlined bool
 	// Letters is the path of the dead-letter file, or empty.
 	Letters string
 	// Again continues although a file has changed or is missing, so that lines may be sent twice.
