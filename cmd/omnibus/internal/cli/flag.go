@@ -10,7 +10,7 @@ import (
 type TextFlag struct {
 	// To receives the text. It stays nil if the flag is not given.
 	To *[]byte
-	// Escapes enables the escapes \n, \r, \t, \0, \xNN and \\, because few shells offer another way to write these
+	// Escapes enables the escapes \n, \r, \t, \0, \xNN, \NNN and \\, because few shells offer another way to write these
 	// characters.
 	Escapes bool
 }
@@ -59,6 +59,9 @@ func unescape(text string) ([]byte, error) {
 func ParseEscape(text string) (b byte, used int, ok bool) {
 	if text == "" {
 		return 0, 0, false
+	}
+	if code, err := strconv.ParseUint(text[:min(len(text), 3)], 8, 8); err == nil && len(text) >= 3 { // as in Hive's \001
+		return byte(code), 3, true
 	}
 	if at := strings.IndexByte(`nrt0\`, text[0]); at >= 0 {
 		return "\n\r\t\x00\\"[at], 1, true

@@ -82,7 +82,7 @@ func (d *Decoder) whole(text []byte, value func() error) error {
 	}
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		what := fmt.Sprintf("the line is no JSON: %v at byte %d", syntax.Err, syntax.ByteOffset+1)
-		return cli.BadInput(what, `write one JSON object a line, and bytes that are not UTF-8 as "value64"`)
+		return cli.BadInput(what, `write one JSON object a line, as jq -c does, and bytes that are not UTF-8 as "value64"`)
 	}
 	return err
 }
@@ -121,15 +121,34 @@ func (d *Decoder) end() error {
 // recordField decodes the value of one field of an envelope.
 func (d *Decoder) recordField(name []byte, seen *fields) (err error) {
 	field := fieldOf(name)
+	if field < 0 {
+		if own, ok := otherNames[string(name)]; ok && own == "" {
+			return unexpected(d.json.SkipValue())
+		} else if ok {
+			field = fieldOf([]byte(own))
+		}
+	}
 	switch {
 	case field < 0:
 		return cli.BadInput(fmt.Sprintf("the envelope has the unknown field %q", shown(name)), "want "+fieldNames)
-	case (field >= firstOfLetters || name[0] == 'r') && !d.dead:
+	case name[0] == 'r' && !d.dead:
+		return cli.BadInput(fmt.Sprintf("the envelope has the field %q of a dead-letter file", name), RawFix("FILE", "TOPIC"))
+	case field >= firstOfLetters && !d.dead:
 		return cli.BadInput(fmt.Sprintf("the envelope has the field %q of a dead-letter file", name), "send that file again with omnibus replay")
 	}
 	if err := seen.add(field, name); err != nil {
 		return err
 	}
+	return d.fieldValue(field, name)
+}
+
+// RawFix returns how to send the bad lines of a dead-letter file again.
+func RawFix(file, topic string) string {
+	return fmt.Sprintf(`correct its "raw", then run jq -r '.raw // empty' %s | omnibus produce %s with the flags of the first run`, file, topic)
+}
+
+// fieldValue decodes the value of a known field.
+func (d *Decoder) fieldValue(field int, name []byte) (err error) {
 	f, r := &d.result, &d.result.Record
 	var n int64
 	var given bool // false for null
@@ -144,7 +163,9 @@ func (d *Decoder) recordField(name []byte, seen *fields) (err error) {
 			r.Partition = omnibus.At(int32(n))
 		}
 	case "timestamp":
-		if n, given, err = d.integer(name, 0, math.MaxInt64); given {
+		if d.json.PeekKind() == '"' {
+			r.Timestamp, err = d.timeText(name)
+		} else if n, given, err = d.integer(name, 0, math.MaxInt64); given {
 			r.Timestamp = time.UnixMilli(n)
 		}
 	case "headers":
@@ -181,11 +202,14 @@ func (d *Decoder) recordField(name []byte, seen *fields) (err error) {
 // headerList decodes the array of headers. null means no headers.
 func (d *Decoder) headerList() ([]omnibus.Header, error) {
 	kind := d.json.PeekKind()
-	if kind != '[' && kind != 'n' {
+	if kind != '[' && kind != '{' && kind != 'n' {
 		return nil, d.unlike(`"headers"`, kind, `an array such as [{"key":"k","value":"v"}]`)
 	}
 	if _, err := d.json.ReadToken(); err != nil || kind == 'n' {
 		return nil, err
+	}
+	if kind == '{' || d.json.PeekKind() == '"' {
+		return d.headerPairs()
 	}
 	for {
 		kind := d.json.PeekKind()

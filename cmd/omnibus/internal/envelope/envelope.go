@@ -19,8 +19,8 @@
 //     range, half of a surrogate pair.
 //
 // jsontext, Go's coming JSON package, parses the syntax. encoding/json was rejected because it silently accepts "KEY" for
-// key, uses the last of two fields with the same name, and replaces invalid UTF-8. Objects as headers, as written by other
-// tools, were rejected because of rule 4.
+// key, uses the last of two fields with the same name, and replaces invalid UTF-8. The output of kcat -J and kafkactl is read
+// too, but never written.
 package envelope
 
 import (

@@ -18,7 +18,7 @@ func TestHeadersAloneAreReadAsTheyWereWritten(t *testing.T) {
 			t.Errorf("%s became %q, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"", "{}", `[{"key":"a","value":"1"}] more`, `[{"key":"a"}]`, `[{"key":"a","value":"1"}`} {
+	for _, text := range []string{"", "true", `[{"key":"a","value":"1"}] more`, `[{"key":"a"}]`, `[{"key":"a","value":"1"}`} {
 		if got, err := d.DecodeHeaders([]byte(text)); err == nil {
 			t.Errorf("%q became %q, want an error", text, got)
 		}

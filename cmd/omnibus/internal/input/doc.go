@@ -4,6 +4,8 @@
 //	files ─ text.Content ─ text.Reader ─┬─ lines     key SEPARATOR value, or a value
 //	                                    ├─ envelope  a JSON object a line, or a dead letter
 //	                                    ├─ csv, tsv  a row: columns are key, value, headers, timestamp
+//	                                    ├─ json      a value of any layout: text.Values makes it a line
+//	                                    ├─ avro      a value of a container file: package avrofile makes it a line
 //	                                    └─ raw       a whole file
 //	                                        └─ record: -k -H -p --key --header --timestamp
 //

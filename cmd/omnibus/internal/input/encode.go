@@ -11,6 +11,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // coded encodes keys and values by their schemas. Null stays null.
@@ -27,7 +28,7 @@ func newCoded(o *Options) *coded {
 	if o.KeyEncoder == nil && o.ValueEncoder == nil && o.KeySerializer == "" && o.ValueSerializer == "" {
 		return nil
 	}
-	return &coded{o.KeyEncoder, o.ValueEncoder, o.format() != formats[0], o.KeySerializer, o.ValueSerializer, o.Warn}
+	return &coded{o.KeyEncoder, o.ValueEncoder, o.format().takes&expressionFlags == 0, o.KeySerializer, o.ValueSerializer, o.Warn}
 }
 
 // encode replaces the key and value by their encoded bytes.
@@ -42,14 +43,14 @@ func (c *coded) encode(ctx context.Context, record *omnibus.Record) (err error) 
 }
 
 // made returns the encoded bytes of a key or value. The record's headers may name the schema.
-func made(ctx context.Context, record *omnibus.Record, by Encoder, what string, content []byte, text bool) ([]byte, error) {
+func made(ctx context.Context, record *omnibus.Record, by Encoder, what string, content []byte, bare bool) ([]byte, error) {
 	if by == nil || content == nil {
 		return content, nil
 	}
 	if !utf8.Valid(content) {
-		return nil, cli.BadInput("the "+what+" is not UTF-8, as JSON must be", nameEncoding)
+		return nil, cli.BadInput("the "+what+" is not UTF-8, as JSON must be", text.NameEncoding)
 	}
-	content, headers, err := by.Encode(ctx, record.Tag, record.Headers, content, text)
+	content, headers, err := by.Encode(ctx, record.Tag, record.Headers, content, bare)
 	if misfit, ok := errors.AsType[*MisfitError](err); ok {
 		return nil, cli.BadInput("the "+what+" "+misfit.Text, cmp.Or(misfit.Fix, "correct it, or name another --"+what+"-schema"))
 	}

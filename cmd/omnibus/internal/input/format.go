@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/avrofile"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -27,6 +29,10 @@ type format struct {
 	takes flagGroups
 	// whole makes each file one piece, whatever it contains.
 	whole bool
+	// binary accepts input that is not text.
+	binary bool
+	// values, if not nil, converts an input to a line for each of its values. Pieces then have their number instead of a line's.
+	values func(io.Reader) io.Reader
 	// keyed reports whether each record in the input has its own key.
 	keyed bool
 	// returns reports whether a carriage return may end a line, instead of being data. Nil means never.
@@ -41,7 +47,8 @@ type format struct {
 type flagGroups uint
 
 const (
-	expressionFlags flagGroups = 1 << iota // for lines that are JSON or begin with a key
+	expressionFlags flagGroups = 1 << iota // for pieces that are JSON
+	separatorFlags                         // for lines that begin with a key
 	endingFlags                            // for the end of a record
 	nullFlags
 	columnFlags
@@ -56,7 +63,7 @@ const framingBytesMax = 64 << 10
 var formats = []*format{
 	{
 		name:   "lines",
-		takes:  expressionFlags | endingFlags | nullFlags | encodingFlags,
+		takes:  expressionFlags | separatorFlags | endingFlags | nullFlags | encodingFlags,
 		parser: newTexts,
 	},
 	{
@@ -86,7 +93,17 @@ var formats = []*format{
 	},
 	{
 		name: "raw", hint: "each file a record",
-		whole:  true,
+		whole: true, binary: true,
+		parser: newTexts,
+	},
+	{
+		name: "json", hint: "values of any layout, or an array of them",
+		takes: expressionFlags | encodingFlags, values: text.Values,
+		parser: func(o *Options, nulls nulls) (parser, error) { return textsOf(o, nulls, true) },
+	},
+	{
+		name: "avro", hint: "a container file, as JSON",
+		takes: expressionFlags, binary: true, values: func(from io.Reader) io.Reader { return avrofile.NewReader(from) },
 		parser: newTexts,
 	},
 }
@@ -137,6 +154,9 @@ func (o *Options) format() *format {
 	return formats[at]
 }
 
+// Unlined reports whether records end where the format says, and not with the lines of a file.
+func (o *Options) Unlined() bool { return o.format() != nil && o.format().values != nil }
+
 // nulls defines which keys and values are null.
 type nulls struct {
 	marker []byte // nil for none
@@ -162,8 +182,11 @@ type texts struct {
 	json      bool     // each line is JSON
 }
 
-func newTexts(o *Options, nulls nulls) (parser, error) {
-	mapping, err := newMapping(o)
+func newTexts(o *Options, nulls nulls) (parser, error) { return textsOf(o, nulls, false) }
+
+// textsOf returns the parser. checks makes a piece that is not JSON bad input, even if no flag reads it.
+func textsOf(o *Options, nulls nulls, checks bool) (parser, error) {
+	mapping, err := newMapping(o, checks)
 	return &texts{separator: o.KeySeparator, nulls: nulls, mapping: mapping, json: o.jsonLines() || mapping != nil}, err
 }
 
@@ -197,8 +220,10 @@ func (t *texts) splitter(r *Reader) func(*omnibus.Record) bool {
 
 func (t *texts) fill(ctx context.Context, record *omnibus.Record, piece text.Line) error {
 	value := piece.Bytes
-	if t.json && blank(value) {
-		return errNoRecord
+	if t.json {
+		if value = bytes.TrimPrefix(value, byteOrderMark); blank(value) {
+			return errNoRecord
+		}
 	}
 	if t.separator != nil {
 		at := bytes.Index(value, t.separator)
@@ -216,6 +241,9 @@ func (t *texts) fill(ctx context.Context, record *omnibus.Record, piece text.Lin
 	}
 	return t.mapping.apply(ctx, record, value)
 }
+
+// byteOrderMark begins a line where files were concatenated. It is not a part of JSON.
+var byteOrderMark = []byte("\ufeff")
 
 // blank reports whether a line has only JSON whitespace.
 func blank(line []byte) bool { return len(bytes.TrimLeft(line, " \t\r\n")) == 0 }
@@ -242,12 +270,12 @@ func newEnvelopes(o *Options, _ nulls) (parser, error) {
 }
 
 func (e *envelopes) fill(_ context.Context, record *omnibus.Record, piece text.Line) error {
-	if blank(piece.Bytes) {
+	if piece.Bytes = bytes.TrimPrefix(piece.Bytes, byteOrderMark); blank(piece.Bytes) {
 		return errNoRecord
 	}
 	read, err := e.decoder.Decode(piece.Bytes)
 	if wrong, ok := errors.AsType[*cli.InputError](err); ok && !utf8.Valid(piece.Bytes) {
-		wrong.Fix += "; " + nameEncoding
+		wrong.Fix += "; " + text.NameEncoding
 	}
 	if err != nil {
 		return err

@@ -173,9 +173,9 @@ func TestWhatBecomesOfTheInput(t *testing.T) {
 		{"-p and -H with envelopes", "--format envelope -p 1 -H a=1", `{"value":"v","partition":3,"headers":[{"key":"h","value":"x"}]}` + "\n" + v("w"), []string{
 			`{"key":null,"value":"v","partition":1,"headers":[{"key":"h","value":"x"},{"key":"a","value":"1"}]}`,
 			`{"key":null,"value":"w","partition":1,"headers":[{"key":"a","value":"1"}]}`}},
-		{"bad envelopes", "--format envelope", "\ufeff" + v("a") + "\n\n{\n" + `{"key":"k"}` + "\n" + `{"value":1,"ts":2}` + "\n" + v("b"), []string{v("a"),
+		{"bad envelopes", "--format envelope", "\ufeff" + v("a") + "\n\n{\n" + `{"key":"k"}` + "\n" + `{"value":1,"at":2}` + "\n" + v("b"), []string{v("a"),
 			"standard input:3: the line is no JSON", `standard input:4: the envelope has no "value"`,
-			`standard input:5: the envelope has the unknown field "ts"`, v("b")}},
+			`standard input:5: the envelope has the unknown field "at"`, v("b")}},
 
 		// csv.
 		{"csv: key and value", "--format csv", "k,v\n\"a,\"\"b\",\"x\ny\"\r\n,\n", []string{kv("k", "v"), kv(`a,\"b`, `x\ny`), kv("", "")}},
@@ -188,7 +188,7 @@ func TestWhatBecomesOfTheInput(t *testing.T) {
 		{"csv: only values with -k", "--format csv -k x", "a\nb,c\n", []string{kv("x", "a"), "standard input:2: the row has 2 fields, the first one 1"}},
 		{"csv: columns by number", "--format csv --key-column 3 --value-column 1", "a,b,c\n", []string{kv("c", "a")}},
 		{"csv: a column that is not there", "--format csv --value-column 3", "a,b\na,b,c\n", []string{"standard input:1: the row has 2 fields and no column 3", v("c")}},
-		{"csv: null", "--format csv --null-marker \\N -Z", "\\N,\\N\n,\"\"\n", []string{`{"key":null,"value":null}`, `{"key":null,"value":null}`}},
+		{"csv: null", "--format csv --null-marker \\N -Z", "\\N,\\N\n,\"\"\n", []string{`{"key":null,"value":null}`, `{"key":null,"value":""}`}},
 		{"csv: quotes", "--format csv", "\"a\"b,c\na\"b,c\nab\",c\n\"k\",\"\"\"v\"\"\"\n\"k\",\"\"\n", []string{"standard input:1: something stands between a closing quote and the separator",
 			kv(`a\"b`, "c"), kv(`ab\"`, "c"), kv("k", `\"v\"`), kv("k", "")}},
 		{"csv: a quote that is never closed", "--format csv", "k,v\nk,\"v\nk,w\n", []string{kv("k", "v"), "standard input:2: a quote is opened and never closed"}},
@@ -255,7 +255,7 @@ func compare(t *testing.T, name string, got, want []string) {
 
 func TestWrongOptionsSayWhatIsWanted(t *testing.T) {
 	for args, want := range map[string]string{
-		"--format xml":           `--format is "xml", want lines, envelope, csv, tsv or raw`,
+		"--format xml":           `--format is "xml", want lines, envelope, csv, tsv, raw, json or avro`,
 		"--crlf drop":            `--crlf is "drop", want keep or strip`,
 		"-D ␀":                   "--delimiter is empty",
 		"-K ␀":                   "--key-separator is empty",

@@ -11,10 +11,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
-
-// nameEncoding is the fix for JSON that is not UTF-8.
-const nameEncoding = "if it is text of Windows, read it with --encoding windows-1252"
 
 // parse parses a line of JSON as jq does: numbers keep their digits, and the last of several fields with one name counts.
 // It does not use encoding/json, which silently replaces invalid UTF-8.
@@ -31,13 +29,16 @@ func parse(line []byte) (any, error) {
 	case err != nil:
 		return nil, unlikeJSON(line, err)
 	}
-	return nil, cli.BadInput("something follows the line's JSON", "write one JSON value a line, as jq -c does")
+	return nil, cli.BadInput("something follows the line's JSON", "write one JSON value a line, or add --format json")
 }
 
 func unlikeJSON(line []byte, err error) error {
-	fix := "write one JSON value a line, as jq -c does, or leave out what reads it: --key, --header and --timestamp"
-	if !utf8.Valid(line) {
-		fix = nameEncoding
+	fix := "correct it, or send it unread: as lines, without --key, --header and --timestamp"
+	switch {
+	case !utf8.Valid(line):
+		fix = text.NameEncoding
+	case onlyBeginsJSON(bytes.TrimSpace(line)):
+		fix = "if values have several lines, add --format json; else " + fix
 	}
 	if errors.Is(err, io.EOF) {
 		return cli.BadInput("the line is empty and should be JSON", fix)

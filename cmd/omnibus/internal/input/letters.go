@@ -1,6 +1,7 @@
 package input
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -29,7 +30,7 @@ type LeftOutError struct {
 // Error returns the reason why the letter is left out.
 func (e *LeftOutError) Error() string {
 	if e.Letter.Raw {
-		return fmt.Sprintf(`%s: it never was a record (%s): mend the text of its "raw" and send that with omnibus produce`, e.Origin, e.Letter.Error)
+		return fmt.Sprintf("%s: it never was a record (%s): %s", e.Origin, e.Letter.Error, envelope.RawFix(e.Origin.File, cmp.Or(e.Letter.Record.Topic, "TOPIC")))
 	}
 	return "left out: it may have been written already"
 }

@@ -44,9 +44,9 @@ type expression struct {
 	slots      []int      // indexes of paths in mapping.paths
 }
 
-// newMapping compiles the expressions. It returns nil if there are none.
-func newMapping(o *Options) (*mapping, error) {
-	if o.KeyPath == "" && o.TimestampPath == "" && len(o.HeaderPaths) == 0 {
+// newMapping compiles the expressions. It returns nil if there are none, unless the mapping is needed to check lines as JSON.
+func newMapping(o *Options, checks bool) (*mapping, error) {
+	if o.KeyPath == "" && o.TimestampPath == "" && len(o.HeaderPaths) == 0 && !checks {
 		return nil, nil
 	}
 	zone, err := o.Columns.Zone()
@@ -83,9 +83,14 @@ func compile(flag, text string) (*expression, error) {
 	var code *gojq.Code
 	query, err := gojq.Parse(text)
 	if err == nil {
-		if code, err = gojq.Compile(query); err != nil && flag == "--key" {
-			err = fmt.Errorf("%w; --fixed-key gives every record the same key", err)
-		}
+		code, err = gojq.Compile(query)
+	}
+	switch {
+	case err == nil:
+	case bracketed(text) != "":
+		err = fmt.Errorf("%w; for a field with that name, write '%s'", err, bracketed(text))
+	case flag == "--key" && query != nil:
+		err = fmt.Errorf("%w; --fixed-key gives every record the same key", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is %q, want a jq expression such as .user.id: %w", flag, text, err)
@@ -96,10 +101,13 @@ func compile(flag, text string) (*expression, error) {
 // apply sets the record's key, headers and timestamp from the value.
 func (m *mapping) apply(ctx context.Context, record *omnibus.Record, value []byte) error {
 	line, err := m.read(value)
-	if err != nil {
-		return err
+	switch {
+	case err == nil:
+		return m.set(ctx, record, line)
+	case m.applyAround(ctx, record, value):
+		return nil
 	}
-	return m.set(ctx, record, line)
+	return err
 }
 
 // search is apply for a mapping that has only paths. It returns false if the record needs jq or is bad input.
@@ -107,7 +115,7 @@ func (m *mapping) search(record *omnibus.Record) (ok bool) {
 	if !m.paths.locate(record.Value) {
 		return false
 	}
-	if len(m.headerPaths) == 0 { // a string or a number at the key's first path is the key
+	if len(m.headerPaths) == 0 && m.key != nil { // a string or a number at the key's first path is the key
 		at := m.paths.spans[m.key.slots[0]]
 		if record.Key, ok = asWritten(record.Value[at.begin:at.end:at.end]); ok {
 			return true

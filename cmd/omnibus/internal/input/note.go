@@ -3,7 +3,6 @@ package input
 import (
 	"bytes"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -14,16 +13,24 @@ import (
 
 // These are the classes of notes. Like the classes of letters, they are part of the command's interface.
 const (
-	noteNotUTF8   = "not_utf8"
-	noteReplaced  = "replaced"
-	noteReturns   = "carriage_returns"
-	noteNoKey     = "no_key"
-	noteJSON      = "multiline_json"
-	noteNumbers   = "row_numbers"
-	noteArray     = "json_array"
-	noteTable     = "table_as_lines"
-	noteNamesKept = "names_kept"
-	noteTorn      = "torn_line"
+	noteNotUTF8    = "not_utf8"
+	noteReplaced   = "replaced"
+	noteReturns    = "carriage_returns"
+	noteNoKey      = "no_key"
+	noteJSON       = "multiline_json"
+	noteNumbers    = "row_numbers"
+	noteArray      = "json_array"
+	noteTable      = "table_as_lines"
+	noteNamesKept  = "names_kept"
+	noteTorn       = "torn_line"
+	noteEncoding   = "other_encoding"
+	noteXML        = "multiline_xml"
+	noteKeyCut     = "key_cut"
+	noteLetters    = "letters_as_lines"
+	noteCentury    = "timestamp_century"
+	noteOneColumn  = "one_column"
+	noteFixedKey   = "fixed_key"
+	noteQuotedNull = "quoted_null"
 )
 
 // Note is a warning about input that became records nevertheless.
@@ -67,10 +74,13 @@ func (r *Reader) Notes() []Note {
 func (r *Reader) contentOf(o *Options, name string) text.ContentConfig {
 	encoding, _ := text.EncodingOf(o.Encoding)
 	config := text.ContentConfig{
-		AsIs: o.NoDecompress, Binary: o.format().whole || strings.EqualFold(o.Encoding, text.BinaryName),
+		AsIs: o.NoDecompress, Binary: o.format().binary || strings.EqualFold(o.Encoding, text.BinaryName),
 		Encoding: encoding, Delimiter: o.Delimiter,
+		Doubt: func(advice string) {
+			r.notes.add(noteEncoding, Origin{File: name}, "%s does not look like "+noVerbs(o.Encoding+", and may be sent garbled: "+advice))
+		},
 	}
-	if o.format().returns == nil && o.CRLF == "" && o.Delimiter == nil {
+	if o.format().returns == nil && o.format().values == nil && o.CRLF == "" && o.Delimiter == nil {
 		config.Newlines = true
 	}
 	if config.Newlines && !o.returnsEndLines() {
@@ -85,8 +95,7 @@ func (o *Options) NULs() bool {
 	if encoding == nil {
 		return strings.EqualFold(o.Encoding, text.BinaryName)
 	}
-	newline, _ := encoding.NewEncoder().Bytes([]byte{'\n'})
-	return bytes.IndexByte(newline, 0) >= 0
+	return text.HasNULs(encoding)
 }
 
 // noteReturns adds a note about carriage returns that are kept at the end of lines.
@@ -98,33 +107,9 @@ func (r *Reader) noteReturns(name, end string) {
 	r.notes.add(noteReturns, Origin{File: name}, "lines of %s end in CRLF, and the carriage returns were kept: --crlf strip removes them")
 }
 
-// noteFirstLine adds a note if a line of this source is probably not meant as a record: the source is JSON as people and
-// browsers save it, or has the name of a table.
-func (r *Reader) noteFirstLine(piece text.Line) {
-	origin, first := r.Origin(piece.Seq), bytes.TrimSpace(piece.Bytes)
-	kind := kindOf(origin.File)
-	switch {
-	case len(first) == 1 && (first[0] == '{' || first[0] == '['):
-		r.notes.add(noteJSON, origin, "JSON over several lines begins at %s, and each line became a record: jq -c . makes one line of a value, "+
-			"jq -c '.[]' one of each in an array, and --format raw sends the file whole")
-	case !r.unasked:
-	case kind == "json" && bytes.HasPrefix(first, []byte("[{")):
-		r.notes.add(noteArray, origin, "the array at %s became one record: jq -c '.[]' makes a line of each element, and --format lines says that one record is meant")
-	case kind == "csv" || kind == "tsv":
-		r.notes.add(noteTable, Origin{File: origin.File}, "each line of %s became a record, the first one too: --format "+kind+
-			" reads a table, and --format lines says that lines are meant")
-	}
-}
-
-// kindOf returns the extension of a file's name in lower case, without that of a compression.
-func kindOf(name string) string {
-	name = strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), ".gz"), ".zst")
-	return strings.TrimPrefix(filepath.Ext(name), ".")
-}
-
-// noteNumbers adds a note about a table whose first column is left out.
-func (r *Reader) noteNumbers(seq uint64) {
-	r.notes.add(noteNumbers, r.Origin(seq), "the first column has no name and numbers the rows, as at %s, and was left out: a name in the first row keeps it")
+// noteAt adds a note about the line with a Seq.
+func (r *Reader) noteAt(class string, seq uint64, format string) {
+	r.notes.add(class, r.Origin(seq), format)
 }
 
 // noteTorn adds a note about a rotated file's last line, which has no delimiter.
@@ -151,8 +136,8 @@ func (r *Reader) noteOdd(piece text.Line) {
 		origin := r.Origin(piece.Seq)
 		origin.Line += uint64(bytes.Count(piece.Bytes[:at], []byte{'\n'}))
 		if size == 1 {
-			r.notes.add(noteNotUTF8, origin, "bytes that are not UTF-8 were kept as they are, the first at %s: if they are text of Windows, "+
-				"--encoding windows-1252 reads it, and --encoding binary says that they are none")
+			r.notes.add(noteNotUTF8, origin, "bytes that are not UTF-8 were kept as they are, the first at %s: "+
+				noVerbs(r.adviseEncoding(piece))+"; --encoding binary says that they are not text")
 		} else {
 			r.notes.add(noteReplaced, origin, "characters that the encoding does not have were replaced by U+FFFD, the first at %s: name another --encoding")
 		}

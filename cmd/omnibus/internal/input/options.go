@@ -8,6 +8,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // Options describe the input and the records made from it. The zero value is for plain lines.
@@ -49,6 +50,10 @@ type Options struct {
 	Columns table.Columns
 	// FieldSeparator separates the fields of csv and tsv. Nil means that it is detected.
 	FieldSeparator []byte
+	// Quotes, Escapes and SkipLines are those of table.ReaderConfig.
+	Quotes    string
+	Escapes   bool
+	SkipLines uint64
 	// PadRows adds empty fields at the end of csv and tsv rows that are too short.
 	PadRows bool
 	// Encoding is the encoding of text without a byte order mark, such as "windows-1252". Empty means UTF-8. With "binary"
@@ -101,7 +106,7 @@ func (o *Options) AddTo(flags *pflag.FlagSet) {
 	flags.StringVar(&o.Format, "format", formats[0].name, "what the input is: "+formatsHelp())
 	flags.VarP(&cli.TextFlag{To: &o.Delimiter, Escapes: true}, "delimiter", "D", "what ends a record of "+ended+` (default \n; also \t, \0, \x1e, several characters)`)
 	flags.StringVar(&o.CRLF, "crlf", "", "carriage returns at the end of lines: keep (they are data; the default, except for tsv) or strip")
-	flags.StringVar(&o.Encoding, "encoding", "", "the `encoding` of text that is not UTF-8 or UTF-16, such as windows-1252, cp850 or shift_jis; "+
+	flags.StringVar(&o.Encoding, "encoding", "", "the `encoding` of text that is not UTF-8 or UTF-16, such as "+text.Usual+"; "+
 		"binary for bytes that are no text")
 	flags.BoolVar(&o.NoDecompress, "no-decompress", false, "keep inputs that are gzip or zstd as they are")
 	flags.VarP(&cli.TextFlag{To: &o.KeySeparator, Escapes: true}, "key-separator", "K", `what stands between a line's key and its value, such as : or \t; a line without it is bad input`)
@@ -115,10 +120,13 @@ func (o *Options) AddTo(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&o.HeaderPaths, "header", nil, "a jq expression that makes a header, `name=expression` such as src=.origin (repeatable)")
 	flags.StringVar(&o.TimestampPath, "timestamp", "", "a jq `expression` that makes the timestamp: milliseconds since 1970, or a text as in RFC 3339")
 	flags.BoolVar(&o.CSVHeader, "csv-header", false, "the first row of each "+tables+" file names the columns")
-	flags.StringVar(&o.KeyColumn, "key-column", "", "the `column` of "+tables+" that is the key: a number from 1, or a name with --csv-header")
+	flags.StringVar(&o.KeyColumn, "key-column", "", "the `column` of "+tables+" that is the key: a number from 1, or a name in the first row")
 	flags.StringVar(&o.ValueColumn, "value-column", "", "the `column` of "+tables+" that is the value")
 	o.Columns.AddTo(flags)
-	flags.Var(&cli.TextFlag{To: &o.FieldSeparator, Escapes: true}, "field-separator", "what stands between the fields of "+tables+` (default: what the first rows have: , ; \t or |)`)
+	flags.Var(&cli.TextFlag{To: &o.FieldSeparator, Escapes: true}, "field-separator", "what stands between the fields of "+tables+` (default: what the first rows have: , ; \t or |; may be several characters)`)
+	flags.StringVar(&o.Quotes, "quotes", "", "the `way` to write a quote within quotes: double (\"\"; the default of csv), backslash (\\\", as Spark does), or none if quotes are data")
+	flags.BoolVar(&o.Escapes, "escapes", false, `read \N as null, and \t, \n, \\ and \" as Postgres' COPY, MySQL's OUTFILE and Hive write them`)
+	flags.Uint64Var(&o.SkipLines, "skip-lines", 0, "the `number` of lines above the table in each file, such as a title")
 	flags.BoolVar(&o.PadRows, "pad-rows", false, "take the fields that a row of "+tables+" lacks at its end for empty ones, as where Excel left them out")
 	cli.Section(flags, "format", "Input")
 	cli.Section(flags, "key-separator", "What a record has")

@@ -19,7 +19,7 @@ func FuzzPathsAreWhatJqFinds(f *testing.F) {
 	expressions := []string{`.c`, `.a.b`, `.a["b"] // .c`, `.["a b"] // .a // .d`, `.d`, `.t`}
 	var mappings []*mapping
 	for _, key := range expressions {
-		m, err := newMapping(&Options{KeyPath: key, TimestampPath: ".t", HeaderPaths: []string{"h=.a.b", "i=.c // .d"}})
+		m, err := newMapping(&Options{KeyPath: key, TimestampPath: ".t", HeaderPaths: []string{"h=.a.b", "i=.c // .d"}}, false)
 		if err != nil || m.paths == nil {
 			f.Fatalf("%s: %v, %v", key, m, err)
 		}
@@ -40,7 +40,7 @@ func FuzzPathsAreWhatJqFinds(f *testing.F) {
 
 func TestWhatIsMoreThanPathsIsLeftToJq(t *testing.T) {
 	for _, text := range []string{`.a|tostring`, `.a[0]`, `.a[]`, `.a[1:2]`, `"x"`, `.a + .b`, `.`, `.a?`, `."a\(1)"`, `def f: .a; f`, `.a // "x"`, `.a as $x | $x`} {
-		m, err := newMapping(&Options{KeyPath: text})
+		m, err := newMapping(&Options{KeyPath: text}, false)
 		if err != nil || m.paths != nil {
 			t.Errorf("%s: %v, %v", text, m, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -57,12 +58,17 @@ type Origin struct {
 	File string
 	// Line is the record's first line in the file, from 1. It is 0 if the record is the whole file.
 	Line uint64
+	// ofValues reports whether Line counts the file's values instead.
+	ofValues bool
 }
 
 // String returns "file:line", as compilers print it.
 func (o Origin) String() string {
-	if o.Line == 0 {
+	switch {
+	case o.Line == 0:
 		return o.File
+	case o.ofValues:
+		return fmt.Sprintf("%s, value %d", o.File, o.Line)
 	}
 	return fmt.Sprintf("%s:%d", o.File, o.Line)
 }
@@ -121,6 +127,9 @@ type Reader struct {
 	cutter    cutter
 	parser    parser
 	whole     bool                       // each source is one record
+	ofValues  bool                       // lines are the values of a format, not those of a file
+	separated bool                       // lines begin with a key
+	stamps    bool                       // a flag gives timestamps, and all were in this century so far
 	strip     bool                       // a carriage return at the end of a piece is removed
 	texts     bool                       // pieces are lines of any text
 	plain     bool                       // each piece is a value, or a key and a value, as it stands; split or template has the other fields
@@ -142,7 +151,12 @@ type Reader struct {
 	template omnibus.Record // fields that all records share
 	record   omnibus.Record // the last record; a field, because a variable would be allocated for each record
 	count    uint64
-	unasked  bool // no flag says that the input is lines
+	unasked  bool     // no flag says that the input is lines
+	opening  bool     // the source's lines were all blank so far
+	advice   struct { // the result of adviseEncoding
+		source uint64
+		text   string
+	}
 }
 
 // Open checks the options and every file, and begins to read. All files are checked first, so that a misspelled name is
@@ -152,11 +166,14 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{
-		whole:    o.format().whole,
-		strip:    o.CRLF == "strip",
-		keyed:    o.KeyPath != "",
-		follow:   s.Follow,
-		template: omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},
+		whole:     o.format().whole,
+		ofValues:  o.Unlined(),
+		separated: o.KeySeparator != nil,
+		stamps:    o.TimestampPath != "" || o.Columns.Timestamp != "",
+		strip:     o.CRLF == "strip",
+		keyed:     o.KeyPath != "",
+		follow:    s.Follow,
+		template:  omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},
 	}
 	first := uint64(1)
 	if len(s.First) > 0 {
@@ -172,7 +189,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		return nil, err
 	}
 	if text, ok := r.parser.(*texts); ok {
-		r.texts = !r.whole
+		r.texts = !r.whole && !r.ofValues
 		r.unasked = !o.FormatGiven && o.KeySeparator == nil && o.Delimiter == nil
 		r.split = text.splitter(r)
 		r.plain = text.plain() && !r.strip && r.typed == nil && r.coded == nil
@@ -194,7 +211,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	}
 	r.cutter = r.lines
 	if tables, ok := r.parser.(*tables); ok {
-		tables.tell = r.noteNumbers
+		tables.note = r.noteAt
 		var follow *table.Following
 		if s.Follow != nil {
 			follow = &table.Following{Preamble: preamble.Table, IsNames: tables.isExport, Learned: r.learnTable}
@@ -222,7 +239,7 @@ func (r *Reader) open(s Sources, o *Options, form text.Form) ([]text.Source, err
 		case size < 0 && s.Repeat > 1:
 			errs = append(errs, fmt.Errorf("%s cannot be read %d times: name files", source.name, s.Repeat))
 		}
-		source.done, source.content.Earlier = &r.done, form
+		source.done, source.content.Earlier, source.values = &r.done, form, o.format().values
 		if s.Seen != nil {
 			source.seen = func(p []byte) { s.Seen(i, p) }
 		}
@@ -290,19 +307,29 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 		if err != nil {
 			return nil, r.bad(piece, err)
 		}
-		if piece.Number == 1 && r.texts {
-			r.noteFirstLine(piece)
-		}
-		if r.follow != nil && r.lines.Half() {
-			r.noteTorn(piece.Seq)
-		}
-		if r.keyed && r.record.Key == nil {
-			r.noteNoKey(piece.Seq)
-		}
+		r.noteRecord(piece)
 		r.count++
 		return &r.record, nil
 	}
 	return nil, io.EOF
+}
+
+// noteRecord adds the notes about the record that was made of a piece.
+func (r *Reader) noteRecord(piece text.Line) {
+	if r.texts && (piece.Number == 1 || r.opening) {
+		if r.opening = blank(piece.Bytes); !r.opening {
+			r.noteFirstLine(piece)
+		}
+	}
+	if r.follow != nil && r.lines.Half() {
+		r.noteTorn(piece.Seq)
+	}
+	if r.keyed && r.record.Key == nil {
+		r.noteNoKey(piece.Seq)
+	}
+	if r.stamps {
+		r.noteCentury(piece.Seq, r.record.Timestamp)
+	}
 }
 
 // unreadable reports whether err has ended a source early.
@@ -321,7 +348,7 @@ func (r *Reader) Plain() bool { return r.plain }
 // AtHand yields the records that were already read, as Next would return them. Only plain readers have such records. The
 // caller must call Next for the records that follow. Count includes the yielded records only after AtHand has returned.
 func (r *Reader) AtHand(yield func(*omnibus.Record) bool) {
-	if !r.plain || r.from > 0 {
+	if !r.plain || r.from > 0 || r.opening {
 		return
 	}
 	before := r.lines.Count()
@@ -347,7 +374,11 @@ func (r *Reader) bad(piece text.Line, err error) error {
 	}
 	if wrong, ok := errors.AsType[*cli.InputError](err); ok {
 		r.count++
-		return &BadInputError{Origin: r.Origin(piece.Seq), Tag: piece.Seq, What: wrong.What, Fix: wrong.Fix, Raw: piece.Bytes}
+		fix := wrong.Fix
+		if before, ok := strings.CutSuffix(fix, text.NameEncoding); ok {
+			fix = before + r.adviseEncoding(piece)
+		}
+		return &BadInputError{Origin: r.Origin(piece.Seq), Tag: piece.Seq, What: wrong.What, Fix: fix, Raw: piece.Bytes}
 	}
 	if left, ok := errors.AsType[*LeftOutError](err); ok {
 		r.count++
@@ -380,7 +411,7 @@ func (r *Reader) Origin(tag uint64) Origin {
 	if r.whole {
 		line = 0
 	}
-	return Origin{File: file, Line: line}
+	return Origin{File: file, Line: line, ofValues: r.ofValues}
 }
 
 // First returns the tag of the first line of each file read so far. It is safe for concurrent use.

@@ -29,7 +29,8 @@ type source struct {
 	name    string // as the user gave it
 	open    func() (io.ReadCloser, error)
 	content text.ContentConfig
-	done    *atomic.Int64 // bytes read from all sources, before decompression
+	values  func(io.Reader) io.Reader // or nil; from the format
+	done    *atomic.Int64             // bytes read from all sources, before decompression
 	seen    func(p []byte)
 	follow  *tail.Follower // or nil
 
@@ -38,6 +39,7 @@ type source struct {
 	file    io.ReadCloser // nil unless open
 	counted *counted      // of file
 	text    *text.Content // of counted
+	lines   io.Reader     // text, or its values
 }
 
 // newSource checks that the file can be read. It returns the source and its size, or -1 if the size is unknown.
@@ -93,11 +95,14 @@ func (s *source) Read(p []byte) (int, error) {
 		s.file = file
 		s.counted = &counted{from: file, done: s.done, seen: s.seen, follow: s.follow}
 		s.text = text.NewContent(s.counted, s.content)
+		if s.lines = s.text; s.values != nil {
+			s.lines = s.values(s.text)
+		}
 	}
 	if begins && s.follow != nil {
 		s.follow.KeepNULs(s.content.Earlier.HasNULs())
 	}
-	n, err := s.text.Read(p)
+	n, err := s.lines.Read(p)
 	if begins && s.follow != nil {
 		s.content.Earlier = s.text.Form()
 	}
@@ -121,6 +126,9 @@ func (s *source) Close() error {
 		return nil
 	}
 	s.text.Close()
+	if decoder, ok := s.lines.(io.Closer); ok {
+		decoder.Close()
+	}
 	file := s.file
 	s.file, s.text = nil, nil
 	return file.Close()

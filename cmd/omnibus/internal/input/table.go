@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -19,7 +20,7 @@ type tables struct {
 	columns table.Columns
 	rows    *table.Reader
 	row     *table.Row // the last row
-	tell    func(seq uint64)
+	note    func(class string, seq uint64, format string)
 
 	// These fields are for the current source.
 	base   uint64         // Seq before the source's first line
@@ -27,7 +28,8 @@ type tables struct {
 	chosen columns        // columns of key and value
 	wrong  error          // why no row of the source can be a record
 	others *table.Binding // the further columns
-	told   bool           // tell was called about the numbered rows
+	told   bool           // the numbered rows were noted
+	bare   bool           // some cell had no quotes
 	export *table.Export  // reads whole records from a table written by consume; nil for other tables
 	marked *table.Export  // reads keys and values from such a table if options choose the columns; nil for other tables
 }
@@ -38,7 +40,7 @@ type columns struct{ key, value int }
 func newTables(o *Options, nulls nulls, tabs bool) *tables {
 	t := &tables{options: o, tabs: tabs, nulls: nulls, columns: o.Columns, base: ^uint64(0)}
 	if nulls.any() {
-		t.columns.IsNull = func(cell []byte) bool { return nulls.of(cell) == nil }
+		t.columns.IsNull = t.isNull
 	}
 	if o.Columns.BySchema && o.ValueEncoder != nil {
 		t.columns.FormOf = o.ValueEncoder.FormOf
@@ -46,11 +48,33 @@ func newTables(o *Options, nulls nulls, tabs bool) *tables {
 	return t
 }
 
+// isNull reports whether a cell is null. Databases put quotes around a text that would look like null, so such a cell is null only
+// if all cells so far had quotes.
+func (t *tables) isNull(cell table.Field) bool {
+	if t.nulls.of(cell.Text) != nil || cell.Quoted && t.bare {
+		return false
+	}
+	if cell.Quoted {
+		t.note(noteQuotedNull, t.row.Seq, "a cell in quotes was taken for null at %s, because all cells before it have quotes: "+
+			"if null is written without them, give the table a first row of names without quotes")
+	}
+	return true
+}
+
+// content returns a cell as a key or value.
+func (t *tables) content(column int) []byte {
+	if cell := t.row.Fields[column]; !t.nulls.any() || !t.isNull(cell) {
+		return cell.Text
+	}
+	return nil
+}
+
 // read sets the lines from which rows are read.
 func (t *tables) read(lines *text.Reader, bytesMax int, follow *table.Following) {
 	t.rows = table.NewReader(lines, table.ReaderConfig{
-		Tabs: t.tabs, Separator: t.options.fieldSeparator(), Header: t.options.namesColumns(), BytesMax: bytesMax,
-		TrimCR: t.options.CRLF == "strip", Follow: follow,
+		Tabs: t.tabs, Separator: string(t.options.FieldSeparator), Header: t.options.namesColumns(), BytesMax: bytesMax,
+		TrimCR: t.options.CRLF == "strip", Follow: follow, Note: t.note,
+		Quotes: t.options.Quotes, Escapes: t.options.Escapes, SkipLines: t.options.SkipLines, EmptyRows: t.nulls.empty, NullMarker: t.nulls.marker,
 		Fits: func(first []table.Field) bool {
 			_, err := t.options.choose(first)
 			return err == nil || t.options.export(first) != nil
@@ -70,7 +94,10 @@ func (t *tables) Next(ctx context.Context) (piece text.Line, err error) {
 // fill makes a record from the row that Next read last.
 func (t *tables) fill(_ context.Context, record *omnibus.Record, piece text.Line) error {
 	if base := piece.Seq - piece.Number; base != t.base {
-		t.base, t.width, t.wrong, t.told = base, 0, nil, false
+		t.base, t.width, t.wrong, t.told, t.bare = base, 0, nil, false, false
+	}
+	if !t.bare {
+		t.bare = slices.ContainsFunc(t.row.Fields, func(cell table.Field) bool { return !cell.Quoted })
 	}
 	if t.wrong != nil {
 		return t.wrong
@@ -86,7 +113,7 @@ func (t *tables) fill(_ context.Context, record *omnibus.Record, piece text.Line
 	if err := t.row.Fit(t.width); err != nil {
 		return err
 	}
-	if (t.export != nil || t.options.namesColumns()) && t.row.Empty() {
+	if (t.export != nil || t.options.namesColumns()) && t.row.Empty() && len(t.row.Bytes) > 0 {
 		return errNoRecord
 	}
 	if t.export != nil {
@@ -119,6 +146,7 @@ func (t *tables) begin() error {
 	}
 	t.chosen, t.width = chosen, len(first)
 	if t.row.Header {
+		t.noteNames()
 		return errNoRecord
 	}
 	return nil
@@ -151,14 +179,14 @@ func (t *tables) fillColumns(record *omnibus.Record) error {
 		}
 	}
 	if t.chosen.key >= 0 {
-		record.Key = t.nulls.of(t.row.Fields[t.chosen.key].Text)
+		record.Key = t.content(t.chosen.key)
 	}
 	if t.chosen.value >= 0 {
-		record.Value = t.nulls.of(t.row.Fields[t.chosen.value].Text)
+		record.Value = t.content(t.chosen.value)
 	}
 	if !t.told && t.others.Numbered(t.row.Fields) {
 		t.told = true
-		t.tell(t.row.Seq)
+		t.note(noteNumbers, t.row.Seq, "the first column has no name and numbers the rows, as at %s, and was left out: a name in the first row keeps it")
 	}
 	return t.others.Fill(record, t.row.Fields)
 }
@@ -184,7 +212,7 @@ func (o *Options) choose(first []table.Field) (columns, error) {
 }
 
 func (o *Options) chooseByNumber(n int, c columns) (columns, error) {
-	const choose = "choose columns with --value-column and --key-column"
+	const choose = "choose columns with --value-column and --key-column, or add --value-json to send each row as an object with the first row's names"
 	switch {
 	case c.value >= 0 && max(c.key, c.value) >= n:
 		return c, cli.BadInput(fmt.Sprintf("the row has %d fields and no column %d", n, max(c.key, c.value)+1), choose)
@@ -259,7 +287,7 @@ func (o *Options) defaultKey(names table.Names) (int, error) {
 	}
 	at, err := names.Find("key")
 	if err != nil || left > 2 || o.Key != nil {
-		return -1, cli.BadInput("there are columns that would not be sent: "+names.String(), "choose with --value-column and --key-column")
+		return -1, cli.BadInput("there are columns that would not be sent: "+names.String(), "choose with --value-column and --key-column, or send them all with --value-json")
 	}
 	return at, nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
@@ -29,18 +30,23 @@ func names(options []option) []string {
 	return names
 }
 
-// Validate reports all mistakes in the options, with the names of the flags. Its error is a usage error.
+// Validate sets the options that follow from others, and reports all mistakes, with the names of the flags. Its error is a usage error.
 func (o *Options) Validate() error {
 	if o.format() == nil {
 		return fmt.Errorf("--format is %q, want %s", o.Format, anyOf(Formats()))
+	}
+	if _, err := strconv.Atoi(o.KeyColumn); o.KeyColumn != "" && o.ValueColumn == "" && !o.Columns.Object() && (err != nil || o.CSVHeader) {
+		o.Columns.JSON = o.format().takes&columnFlags != 0 // the table has names, and the whole row is the value
 	}
 	var m cli.Mistakes
 	m.If(o.CRLF != "" && o.CRLF != "keep" && o.CRLF != "strip", "--crlf is %q, want keep or strip", o.CRLF)
 	m.If(o.Delimiter != nil && len(o.Delimiter) == 0, "--delimiter is empty, want the text that ends a record: leave the flag out for a newline")
 	m.If(o.KeySeparator != nil && len(o.KeySeparator) == 0,
 		"--key-separator is empty, want the text between key and value: leave the flag out for records without a key")
-	m.If(o.FieldSeparator != nil && (len(o.FieldSeparator) != 1 || bytes.IndexByte([]byte("\"\r\n"), o.FieldSeparator[0]) >= 0),
-		"--field-separator is %q, want one character such as ; or \\t", o.FieldSeparator)
+	m.If(o.FieldSeparator != nil && (len(o.FieldSeparator) == 0 || bytes.ContainsAny(o.FieldSeparator, "\"\r\n")),
+		"--field-separator is %q, want a text such as ; or \\t, without quotes and ends of lines", o.FieldSeparator)
+	m.If(!slices.Contains([]string{"", table.QuotesDouble, table.QuotesBackslash, table.QuotesNone}, o.Quotes),
+		"--quotes is %q, want double, backslash or none", o.Quotes)
 	if keys := names(o.keys()); len(keys) > 1 {
 		m.Addf("%s exclude each other: a record has one key", strings.Join(keys, " and "))
 	}
@@ -56,7 +62,7 @@ func (o *Options) Validate() error {
 	m.If(o.Columns.Object() && o.ValueColumn != "", "--value-column and a value that is a JSON object exclude each other")
 	m.If(o.Columns.TimeZone != "" && o.Columns.Timestamp == "" && o.TimestampPath == "" && !o.Columns.BySchema,
 		"--time-zone means nothing without --timestamp-column or --timestamp, or a table with --value-schema")
-	_, err = newMapping(o)
+	_, err = newMapping(o, false)
 	m.Add(err)
 	return m.Err()
 }
@@ -73,12 +79,16 @@ func (o *Options) returnsEndLines() bool {
 // jsonLines reports whether each line is JSON. Blank lines are skipped then.
 func (o *Options) jsonLines() bool { return o.ValueEncoder != nil && o.Format != "raw" }
 
-// fieldSeparator returns the separator of csv and tsv, or 0 to detect it.
-func (o *Options) fieldSeparator() byte {
-	if len(o.FieldSeparator) == 0 {
-		return 0
+// CheckFollow returns an error if a file that grows and is rotated cannot be read with these options.
+func (o *Options) CheckFollow() error {
+	switch {
+	case o.Unlined():
+		return fmt.Errorf("--follow needs records that are lines, because a rotation can cut a value of --format %s: "+
+			"write a JSON value a line, or use --resume alone", o.Format)
+	case o.SkipLines > 0:
+		return errors.New("--follow and --skip-lines exclude each other: after a rotation the first lines may be data; use --resume alone")
 	}
-	return o.FieldSeparator[0]
+	return nil
 }
 
 // keys returns the options that define a key.
@@ -108,13 +118,13 @@ func (o *Options) misplaced() []error {
 			errs = append(errs, fmt.Errorf("%s means nothing with --format %s, only with %s", name, o.format().name, strings.Join(fitting, ", ")))
 		}
 	}
-	only(expressionFlags,
-		option{"--key-separator", o.KeySeparator != nil}, option{"--key", o.KeyPath != ""},
-		option{"--header", len(o.HeaderPaths) > 0}, option{"--timestamp", o.TimestampPath != ""})
+	only(separatorFlags, option{"--key-separator", o.KeySeparator != nil})
+	only(expressionFlags, option{"--key", o.KeyPath != ""}, option{"--header", len(o.HeaderPaths) > 0}, option{"--timestamp", o.TimestampPath != ""})
 	only(endingFlags, option{"--delimiter", o.Delimiter != nil}, option{"--crlf strip", o.CRLF == "strip"})
 	only(nullFlags, option{"--null-marker", o.NullMarker != nil}, option{"--empty-null", o.EmptyNull})
 	only(columnFlags,
 		option{"--csv-header", o.CSVHeader}, option{"--field-separator", o.FieldSeparator != nil}, option{"--pad-rows", o.PadRows},
+		option{"--quotes", o.Quotes != ""}, option{"--escapes", o.Escapes}, option{"--skip-lines", o.SkipLines > 0},
 		option{"--key-column", o.KeyColumn != ""}, option{"--value-column", o.ValueColumn != ""})
 	only(encodingFlags, option{"--encoding", o.Encoding != ""})
 	for _, name := range o.Columns.Given() {
@@ -128,7 +138,7 @@ func (o *Options) misplaced() []error {
 // or that there is no such column.
 func (o *Options) columns() (key, value int, err error) {
 	if o.ValueColumn == "" && o.KeyColumn != "" && !o.Columns.Object() {
-		return 0, 0, fmt.Errorf("--key-column is %q without --value-column: name both", o.KeyColumn)
+		return 0, 0, fmt.Errorf("--key-column is %q without --value-column: name both, or add --value-json if the first row names the columns", o.KeyColumn)
 	}
 	number := func(flag, text string) int {
 		n, notNumber := strconv.Atoi(text)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/avrofile"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 	"github.com/omnibus-kafka/omnibus/internal/avroparse"
 	"github.com/omnibus-kafka/omnibus/registry"
@@ -57,14 +58,14 @@ func parse(flag, text string) (*named, error) {
 	}
 	n.file = rest
 	switch strings.ToLower(filepath.Ext(rest)) {
-	case ".avsc":
+	case ".avsc", ".avro":
 		n.kind = registry.TypeAvro
 	case ".json":
 		n.kind = registry.TypeJSONSchema
 	case ".proto":
 		n.kind = registry.TypeProtobuf
 	default:
-		return nil, fmt.Errorf("%s is %q, want latest, id:7, or a file: .avsc for Avro, .json for JSON Schema, .proto for Protobuf", flag, text)
+		return nil, fmt.Errorf("%s is %q, want latest, id:7, or a file: .avsc or .avro for Avro, .json for JSON Schema, .proto for Protobuf", flag, text)
 	}
 	if hasMessage && n.kind != registry.TypeProtobuf {
 		return nil, fmt.Errorf("%s is %q: only a .proto file has messages", flag, text)
@@ -113,6 +114,8 @@ func readFile(path string) (string, error) {
 		return "", fmt.Errorf("there is no file %s", path)
 	case err != nil:
 		return "", err
+	case strings.EqualFold(filepath.Ext(path), ".avro"):
+		return containerSchema(path)
 	case info.Size() > schemaBytesMax:
 		return "", fmt.Errorf("%s is longer than %d bytes: is this the right file?", path, schemaBytesMax)
 	}
@@ -136,6 +139,22 @@ func readFile(path string) (string, error) {
 		return text, nil
 	}
 	return text, checkJSON(path, text)
+}
+
+// containerSchema returns the schema in an Avro container file.
+func containerSchema(path string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	container := avrofile.NewReader(file)
+	defer container.Close()
+	text, err := container.Schema()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
 }
 
 const avroName = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_."

@@ -14,7 +14,7 @@ func (w *work) bookmarkWork(f *cli.Factory) bookmark.Work {
 	_, stamped := w.shape["--timestamp"]
 	work := bookmark.Work{
 		Topic: w.Topic, Files: w.Files, Options: w.shape, Delimiter: w.Input.Delimiter, OwnTimestamps: stamped || w.Input.Format != "lines",
-		Whole: w.Input.Format == "raw", AsIs: w.Input.NoDecompress, Letters: w.Flags.DLQ, Again: w.again(),
+		Whole: w.Input.Format == "raw", Unlined: w.Input.Unlined(), AsIs: w.Input.NoDecompress, Letters: w.Flags.DLQ, Again: w.again(),
 		Tell: func(text string) { fmt.Fprintf(f.IO.Err, "omnibus: %s\n", text) },
 	}
 	if w.Follow {

@@ -64,7 +64,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		noted(file("pandas.csv", ",sku\n0,A-1\n1,A-2\n", "--format csv --value-json", `-="{\"sku\":\"A-1\"}"`, `-="{\"sku\":\"A-2\"}"`),
 			"the first column has no name and numbers the rows"),
 		noted(file("excel-ansi.csv", "sku,city\r\nA-1,K\xf6ln\r\nA-2,Lyon\r\n", "--format csv --csv-header --key-column city --value-column sku", `"K\xf6ln"="A-1"`, `"Lyon"="A-2"`),
-			"excel-ansi.csv:2: if they are text of Windows, --encoding windows-1252"),
+			"excel-ansi.csv:2: --encoding windows-1252 reads \"Köln\""),
 		file("excel-ansi-named.csv", "sku,city\r\nA-1,K\xf6ln\r\n", "--encoding windows-1252 --format csv --csv-header --key-column city --value-column sku", `"Köln"="A-1"`),
 		file("powershell.txt", utf16le("alice:tea\r\nbob:coffee\r\n"), "-K :", `"alice"="tea"`, `"bob"="coffee"`),
 		file("notepad.txt", "\ufeffalice:tea\nbob:coffee\n", "-K :", `"alice"="tea"`, `"bob"="coffee"`),

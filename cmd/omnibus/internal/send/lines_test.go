@@ -27,9 +27,9 @@ func TestWhatLinesBecome(t *testing.T) {
 		{name: "lines is the default", line: "--format lines", in: `{"value":"x"}` + "\n", want: []string{`-="{\"value\":\"x\"}"`}},
 
 		{name: "JSON over several lines", in: "{\n  \"id\": 1\n}\n", want: []string{`-="{"`, `-="  \"id\": 1"`, `-="}"`},
-			stderr: []string{"JSON over several lines begins at standard input:1", "jq -c"}},
+			stderr: []string{"JSON over several lines begins at standard input:1", "--format json"}},
 		{name: "an array on one line", line: "{d}/a.json", file: map[string]string{"a.json": "[{},{}]"}, want: []string{`-="[{},{}]"`},
-			stderr: []string{"a.json:1 became one record", "jq -c '.[]'"}},
+			stderr: []string{"a.json:1 became one record", "--format json"}},
 		{name: "arrays in JSON lines", line: "{d}/a.ndjson", file: map[string]string{"a.ndjson": "[{}]"}, want: []string{`-="[{}]"`}, stderr: []string{"!jq"}},
 		{name: "a table without its format", line: "{d}/A.CSV", file: map[string]string{"A.CSV": "a,b\n"}, want: []string{`-="a,b"`},
 			stderr: []string{"A.CSV became a record, the first one too: --format csv"}},

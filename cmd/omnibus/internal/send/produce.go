@@ -32,7 +32,8 @@ The newline that ends a line belongs to no record. An empty line is a record wit
 
 What a file is, is seen from its first bytes: UTF-8 or UTF-16, gzip or zstd, or no text at all, such as a workbook, which is
 refused. Of text that begins with a byte order mark, as Windows saves it, neither the mark nor the carriage returns that end lines
-are kept. Older text of Windows needs --encoding. With --format raw any file is one record, byte for byte.
+are kept. Other encodings, such as gb18030, shift_jis, euc-kr and windows-1251, need --encoding.
+--format json reads JSON over several lines, and arrays. With --format raw any file is one record, byte for byte.
 
 With --value-schema, lines of JSON and rows become records in Avro, Protobuf or JSON Schema, as clients of a schema registry read them.
 
@@ -142,6 +143,8 @@ func (w *work) checkResume(repeatGiven bool) error {
 		return errors.New("--follow follows one file: start a command for each")
 	case w.Follow && w.Input.Format == "raw":
 		return errors.New("--follow sends lines as they come, and --format raw whole files: leave out one of them")
+	case w.Follow && w.Input.CheckFollow() != nil:
+		return w.Input.CheckFollow()
 	case repeatGiven:
 		return errors.New("--resume and --repeat exclude each other")
 	case w.OnDoubt != onDoubtStop && w.OnDoubt != onDoubtAgain:

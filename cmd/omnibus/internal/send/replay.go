@@ -22,8 +22,8 @@ func NewCmdReplay(f *cli.Factory) *cobra.Command {
 		Long: `Send the records of a dead-letter file again, each to its topic with its key, value, headers and timestamp.
 
 A record that may have been written already (in_doubt) is sent only with --in-doubt, since it may then stand in the topic
-twice; without, the exit code is 5. A line that never was a record is bad input: mend the text of its "raw" and send that with
-omnibus produce. The others are sent all the same, unless --on-bad-input is fail.
+twice; without, the exit code is 5. A line that never was a record is bad input: correct its "raw", and pipe the output of
+jq -r '.raw // empty' FILE into omnibus produce. The others are sent all the same, unless --on-bad-input is fail.
 
 The file is not changed. With --dlq OTHER, the other file has all that still did not get through, in doubt or not; but if the summary
 says that the input was not read to its end, what was not read is in the old file alone.

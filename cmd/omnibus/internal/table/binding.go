@@ -24,7 +24,7 @@ func (r *Binding) Fill(record *omnibus.Record, row []Field) (err error) {
 			return err
 		}
 	}
-	if index := r.timestamp.index; index >= 0 && len(row[index].Text) > 0 && !r.isNull(row[index].Text) {
+	if index := r.timestamp.index; index >= 0 && len(row[index].Text) > 0 && !r.isNull(row[index]) {
 		if record.Timestamp, err = parseTime(string(row[index].Text), r.zone); err != nil {
 			return r.timestamp.wrong(err)
 		}
@@ -38,7 +38,7 @@ func (r *Binding) Fill(record *omnibus.Record, row []Field) (err error) {
 		switch {
 		case len(cell) == 0 && r.columns.OmitEmpty:
 			continue
-		case r.isNull(cell):
+		case r.isNull(row[header.index]):
 			cell = nil
 		}
 		r.list = append(r.list, omnibus.Header{Key: header.name, Value: cell})
@@ -71,7 +71,9 @@ func (r *Binding) value(row []Field) ([]byte, error) {
 			object = append(object, ',')
 		}
 		object = append(object, field.field...)
-		if field.form == Text && row[field.index].simple && !r.isNull(cell) {
+		if r.isNull(row[field.index]) {
+			object = append(object, "null"...)
+		} else if field.form == Text && row[field.index].simple {
 			object = append(append(append(object, '"'), cell...), '"')
 		} else if object, err = r.cell(object, field, cell); err != nil {
 			return nil, err
@@ -112,7 +114,7 @@ func appendShort(object, text []byte) []byte {
 // cell appends a cell as JSON. An empty cell is null, except in a text column.
 func (r *Binding) cell(object []byte, field *column, cell []byte) ([]byte, error) {
 	switch {
-	case r.isNull(cell), field.form != Text && len(cell) == 0:
+	case field.form != Text && len(cell) == 0:
 		return append(object, "null"...), nil
 	case field.form == Number:
 		object, err := r.numbers.append(object, cell)
@@ -160,8 +162,8 @@ func isBoolean(cell []byte) bool {
 	return bytes.EqualFold(cell, []byte("true")) || bytes.EqualFold(cell, []byte("false"))
 }
 
-func (r *Binding) isNull(cell []byte) bool {
-	return cell == nil || r.columns.IsNull != nil && r.columns.IsNull(cell)
+func (r *Binding) isNull(cell Field) bool {
+	return cell.Text == nil || r.columns.IsNull != nil && r.columns.IsNull(cell)
 }
 
 // Numbered reports whether the row has a row number in an unnamed first column, which the object omits.

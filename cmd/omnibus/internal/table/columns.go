@@ -9,6 +9,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // Columns defines the use of a table's columns besides the key. A column is given by its name in the first row or by its
@@ -28,7 +29,7 @@ type Columns struct {
 	// TimeZone is the time zone for times without one. Empty means that it was not given.
 	TimeZone string
 	// IsNull reports whether a cell means null. If IsNull is nil, no cell does.
-	IsNull func(cell []byte) bool
+	IsNull func(cell Field) bool
 	// OmitEmpty omits empty cells from the object and from the headers.
 	OmitEmpty bool
 	// BySchema makes the value an object as described by a schema. FormOf returns the form of the schema's field with a
@@ -102,8 +103,8 @@ type column struct {
 
 // Bind finds the columns in the first row. If names is nil, columns can only be given by number. separator is the separator
 // of the cells.
-func (c *Columns) Bind(names Names, count int, separator byte) (*Binding, error) {
-	r := &Binding{columns: c, numbers: numbers{c.DecimalSign, separator == ',', c.FormOf != nil}, timestamp: column{index: -1}}
+func (c *Columns) Bind(names Names, count int, separator string) (*Binding, error) {
+	r := &Binding{columns: c, numbers: numbers{c.DecimalSign, separator == ",", c.FormOf != nil}, timestamp: column{index: -1}}
 	var err error
 	if r.zone, err = c.Zone(); err != nil {
 		return nil, err
@@ -221,5 +222,5 @@ func (r *Binding) uses(index int) bool {
 }
 
 func notUTF8(what string) error {
-	return cli.BadInput(what+" is not UTF-8, as JSON must be", "say what it is, such as --encoding windows-1252")
+	return cli.BadInput(what+" is not UTF-8, as JSON must be", text.NameEncoding)
 }

@@ -27,7 +27,7 @@ func filled(t *testing.T, c *Columns, names, cells string) (string, error) {
 func filledFrom(t *testing.T, c *Columns, names, cells string, separator byte) (string, error) {
 	t.Helper()
 	first := fields(names, "|")
-	bound, err := c.Bind(NamesOf(first), len(first), separator)
+	bound, err := c.Bind(NamesOf(first), len(first), string(separator))
 	if err != nil {
 		return "", err
 	}
@@ -46,8 +46,8 @@ func filledFrom(t *testing.T, c *Columns, names, cells string, separator byte) (
 }
 
 func TestWhatARowBecomes(t *testing.T) {
-	isNull := func(cell []byte) bool { return string(cell) == "NULL" }
-	emptyIsNull := func(cell []byte) bool { return len(cell) == 0 }
+	isNull := func(cell Field) bool { return string(cell.Text) == "NULL" }
+	emptyIsNull := func(cell Field) bool { return len(cell.Text) == 0 }
 	for _, test := range []struct {
 		columns     Columns
 		names, row  string

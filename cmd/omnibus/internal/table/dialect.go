@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,14 +13,26 @@ import (
 // dialect describes how a source is written.
 type dialect struct {
 	known     bool
-	separator byte
+	separator string
 	spaced    bool // blanks follow each separator and are not part of the fields
 	quotes    bool // for tsv: a quote at the beginning of a field has the same meaning as in csv
-	literal   bool // for tsv: quotes are data, because they are in indexes where no spreadsheet writes them
+	literal   bool // quotes are data
+}
+
+// dialectOf returns a dialect of which only the separator and the configuration are known.
+func (r *Reader) dialectOf(separator string) dialect {
+	c := &r.config
+	literal := c.Quotes == QuotesNone || c.Quotes == "" && c.Tabs && c.Escapes
+	return dialect{separator: separator, literal: literal, quotes: c.Quotes != "" && !literal}
 }
 
 // separators are the separators that can be detected.
-var separators = [...]byte{',', ';', '\t', '|'}
+var separators = []byte(usualSeparators)
+
+const usualSeparators = ",;\t|"
+
+// rareSeparators are detected only in names without a usual one: those of Hive and of ASCII, and the full-width ones.
+var rareSeparators = []string{"\x01", "\x1f", "，", "；"}
 
 // namesSeparator reports whether a line is Excel's "sep=;". It uses that separator unless the configuration has one.
 func (r *Reader) namesSeparator(line []byte) bool {
@@ -27,43 +40,50 @@ func (r *Reader) namesSeparator(line []byte) bool {
 	if len(line) != 5 || !bytes.EqualFold(line[:4], []byte("sep=")) {
 		return false
 	}
-	if r.dialect.separator == 0 {
-		r.dialect.separator = line[4]
+	if r.dialect.separator == "" {
+		r.dialect.separator = string(line[4:])
 	}
 	return true
 }
 
 // recognize detects the dialect of the source. The current line is the beginning of its first row.
-func (r *Reader) recognize() (err error) {
-	if r.dialect.separator == 0 {
-		if r.config.Header && r.drawn() {
-			return cli.BadInput("this table is drawn for the screen, with a rule below its names", "export it as csv, as with psql --csv")
-		}
-		if r.dialect.separator, err = r.findSeparator(); err != nil {
+func (r *Reader) recognize(ctx context.Context) (err error) {
+	if r.config.Header {
+		if err := r.checkNames(); err != nil {
 			return err
 		}
 	}
-	if r.config.Header && r.titled() {
-		return cli.BadInput("this is no row of names: those behind it have more fields, and it has one", "take away what stands above the names")
+	if r.dialect.separator == "" {
+		if r.dialect.separator, err = r.findSeparator(ctx); err != nil {
+			return err
+		}
+	}
+	if r.config.Header {
+		if err := r.checkTitle(ctx); err != nil {
+			return err
+		}
+		err = r.recognizeBlanks(ctx)
 	}
 	r.dialect.known = true
-	r.dialect.spaced = r.config.Header && (r.eachSampled(r.dialect, spaced) || r.spacedQuotes())
-	if r.config.Tabs {
-		r.recognizeQuotes()
-	}
-	return nil
+	return err
 }
 
-// drawn reports whether the names have bars between them and a rule below them, as psql prints them.
-func (r *Reader) drawn() bool {
-	second, _, _ := bytes.Cut(r.aheadOfText(), []byte{'\n'})
-	return bytes.IndexByte(r.row.Bytes, '|') >= 0 && bytes.Contains(second, []byte("-+-")) && len(bytes.Trim(second, "-+\r")) == 0
+// recognizeBlanks detects blanks after the separators, in the names and the row below them.
+func (r *Reader) recognizeBlanks(ctx context.Context) (err error) {
+	r.sampleLines = 0
+	if r.dialect.spaced = r.spacedQuotes(); r.dialect.spaced || !r.eachSampled(r.dialect, spaced) {
+		return nil
+	}
+	r.sampleLines = 1
+	err = r.awaitLines(ctx, 1)
+	r.dialect.spaced = r.eachSampled(r.dialect, spaced)
+	return err
 }
 
 // spacedQuotes reports whether there are blanks between separators and the quotes around names. Such blanks are not part of
 // the names.
 func (r *Reader) spacedQuotes() bool {
-	if !bytes.Contains(r.row.Bytes, []byte{r.dialect.separator, ' ', '"'}) {
+	if !bytes.Contains(r.row.Bytes, []byte(r.dialect.separator+` "`)) {
 		return false
 	}
 	d := r.dialect
@@ -71,17 +91,48 @@ func (r *Reader) spacedQuotes() bool {
 	return r.eachSampled(d, func(int, []Field) bool { return true })
 }
 
-// recognizeQuotes detects the meaning of quotes in tsv. Spreadsheets write quotes only around fields with tabs, commas,
-// newlines or quotes. Programs that write csv with tabs also put quotes around other fields. JSON has backslashes before
-// the quotes within a text.
-func (r *Reader) recognizeQuotes() {
+// recognizeQuotes decides the meaning of quotes in tsv, at the first row in which a field begins with one.
+func (r *Reader) recognizeQuotes(ctx context.Context, first bool) error {
+	d, line := &r.dialect, r.row.Bytes
+	if !r.config.Tabs || d.quotes || d.literal || !r.beginsFieldWithQuote(line) {
+		return nil
+	}
+	r.sampleLines = 0
+	if !first || !r.config.Header || !r.eachSampled(*d, r.allInQuotes) {
+		if err := r.await(ctx, 0); err != nil {
+			return err
+		}
+	}
+	d.quotes = first && r.eachSampled(*d, r.allInQuotes) || r.quotesEnclose()
+	d.literal = !d.quotes
+	if !first {
+		r.learnQuotes()
+	}
+	return nil
+}
+
+func (r *Reader) beginsFieldWithQuote(line []byte) bool {
+	for field := range bytes.SplitSeq(line, []byte(r.dialect.separator)) {
+		if r.dialect.spaced {
+			field = bytes.TrimLeft(field, " ")
+		}
+		if len(field) > 0 && field[0] == '"' {
+			return true
+		}
+	}
+	return false
+}
+
+// quotesEnclose reports whether the quotes in a sample of tsv enclose fields. Spreadsheets write quotes only around fields with
+// tabs, commas, newlines or quotes. Programs that write csv with tabs also put quotes around other fields. JSON has backslashes
+// before the quotes within a text.
+func (r *Reader) quotesEnclose() bool {
 	needed, needless, broken := false, false, false
-	r.dialect.quotes = r.eachSampled(r.dialect, r.allInQuotes)
 	r.eachSampled(r.dialect, func(_ int, fields []Field) bool {
 		for _, field := range fields {
 			switch text := field.Text; {
 			case field.Quoted:
-				needed = needed || bytes.ContainsAny(text, "\"\r\n") || bytes.IndexByte(text, r.dialect.separator) >= 0
+				needed = needed || bytes.ContainsAny(text, "\"\r\n") || bytes.Contains(text, []byte(r.dialect.separator))
 			case !bytes.HasPrefix(text, []byte{'"'}):
 			case len(text) > 1 && bytes.IndexByte(text[1:], '"') == len(text)-2:
 				needless = true
@@ -91,39 +142,11 @@ func (r *Reader) recognizeQuotes() {
 		}
 		return true
 	})
-	r.dialect.quotes = r.dialect.quotes || needed && needless && !broken
-	r.dialect.literal = !r.dialect.quotes && (needless || broken)
-}
-
-// titled reports whether the first row is a title or a note above a table. Such a row has one field, but nearly all rows
-// after it have the same larger number of fields. If it begins with "# ", one such row is enough. A separator before a
-// blank is taken for punctuation.
-func (r *Reader) titled() bool {
-	if bytes.ContainsAny(r.row.Bytes, ",;\t|") {
-		return false
+	enclose := !broken && (needed || !needless)
+	if !enclose && (needless || needed) {
+		r.note(noteQuotes, "quotes around fields were kept, the first at %s: --quotes double removes them, and --quotes none says that they are data")
 	}
-	for _, separator := range separators {
-		if r.config.Separator != 0 && separator != r.config.Separator {
-			continue
-		}
-		rows, widths := 0, make(map[int]int)
-		r.eachSampled(dialect{separator: separator}, func(row int, fields []Field) bool {
-			if row == 0 {
-				return len(fields) == 1
-			}
-			rows++
-			if len(fields) > 1 && !bytes.HasPrefix(fields[1].Text, []byte{' '}) {
-				widths[len(fields)]++
-			}
-			return true
-		})
-		for _, same := range widths {
-			if rows > 1 && same*4 >= rows*3 || bytes.HasPrefix(r.row.Bytes, []byte("# ")) {
-				return true
-			}
-		}
-	}
-	return false
+	return enclose
 }
 
 // spaced reports whether a blank follows each separator. In data rows, the blank may be missing before a quote.
@@ -163,34 +186,51 @@ type fit struct {
 	names     map[byte]bool // the same for a first row of names with only one field
 }
 
-// findSeparator detects the separator in the first rows. It returns the usual one unless another one fits better.
-func (r *Reader) findSeparator() (byte, error) {
-	usual := byte(',')
+// findSeparator detects the separator. It returns the usual one unless another one fits better. It waits for further rows only if
+// the first one leaves a doubt.
+func (r *Reader) findSeparator(ctx context.Context) (string, error) {
+	line, usual := r.row.Bytes, byte(',')
 	if r.config.Tabs {
 		usual = '\t'
 	}
-	if !bytes.ContainsAny(r.row.Bytes, ",;\t|") {
-		return usual, nil
-	}
-	best := r.measure(usual)
-	for _, separator := range separators {
-		if separator == usual || bytes.IndexByte(r.row.Bytes, separator) < 0 {
-			continue
+	if r.config.Header && !bytes.ContainsAny(line, usualSeparators) {
+		for _, rare := range rareSeparators {
+			if r.firstWidth(r.dialectOf(rare)) > 1 {
+				return rare, nil
+			}
 		}
+	}
+	others := slices.DeleteFunc(slices.Clone(separators), func(s byte) bool { return s == usual || bytes.IndexByte(line, s) < 0 })
+	r.sampleLines = 0
+	if complete := bytes.Count(line, []byte{'"'})%2 == 0; complete || len(others) == 0 {
+		if found, err := r.chooseSeparator(usual, others); err == nil {
+			return found, nil
+		}
+	}
+	if err := r.await(ctx, 0); err != nil {
+		return "", err
+	}
+	return r.chooseSeparator(usual, others)
+}
+
+// chooseSeparator returns the separator that fits the sample best.
+func (r *Reader) chooseSeparator(usual byte, others []byte) (string, error) {
+	best := r.measure(usual)
+	for _, separator := range others {
 		other := r.measure(separator)
-		switch preferred := best.against(&other, usual); {
+		switch preferred := best.against(&other, usual, r.sampleLines > 0); {
 		case preferred == nil:
-			return 0, cli.BadInput(fmt.Sprintf("the fields may be separated by %q or by %q: the first rows fit both", best.separator, separator),
+			return "", cli.BadInput(fmt.Sprintf("the fields may be separated by %q or by %q: the first rows fit both", best.separator, separator),
 				"name the separator with --field-separator")
 		case preferred == &other:
 			best = other
 		}
 	}
-	return best.separator, nil
+	return string(best.separator), nil
 }
 
-// against returns the better one of two separators, or nil if that cannot be known.
-func (f *fit) against(other *fit, usual byte) *fit {
+// against returns the better one of two separators, or nil if that cannot be known. Weak signs count only in the whole sample.
+func (f *fit) against(other *fit, usual byte, whole bool) *fit {
 	either := func(first bool) *fit {
 		if first {
 			return f
@@ -208,13 +248,17 @@ func (f *fit) against(other *fit, usual byte) *fit {
 		return either(f.wanted)
 	case f.torn:
 		return other
-	case f.width == 1: // a text such as "tea; milk" is not a row
-		return either(!f.stray[other.separator])
+	case f.width == 1 && f.stray[other.separator]:
+		return other
+	case f.width == 1 && !whole:
+		return nil
+	case f.width == 1: // a text such as "tea; milk" is not a row, unless it is names and the other rows agree
+		return either(f.names == nil || !other.wanted)
 	case f.separator == '\t' && usual == '\t': // nobody types a tab within a field
 		return f
 	case f.stray[other.separator] != other.stray[f.separator]:
 		return either(!f.stray[other.separator])
-	case f.separator == usual && (f.width > other.width || f.rows == 1):
+	case whole && f.separator == usual && (f.width > other.width || f.rows == 1):
 		return f
 	}
 	return nil
@@ -224,7 +268,7 @@ func (f *fit) against(other *fit, usual byte) *fit {
 func (r *Reader) measure(separator byte) fit {
 	f := fit{separator: separator, stray: make(map[byte]bool)}
 	same := 0
-	readable := r.eachSampled(dialect{separator: separator}, func(row int, fields []Field) bool {
+	readable := r.eachSampled(r.dialectOf(string(separator)), func(row int, fields []Field) bool {
 		if f.rows++; row == 0 {
 			f.width = len(fields)
 			f.wanted = r.config.Fits == nil && f.width > 1 || r.config.Fits != nil && r.config.Fits(fields)
@@ -238,7 +282,7 @@ func (r *Reader) measure(separator byte) fit {
 		if row == 0 && f.width == 1 && r.config.Header {
 			f.names = maps.Clone(f.stray)
 		}
-		f.torn = f.torn || tears(fields)
+		f.torn = f.torn || (row == 0 || !r.config.Header) && tears(fields) // names have shown that it is not JSON
 		return true
 	})
 	f.wanted = f.wanted && readable && same*4 >= f.rows*3

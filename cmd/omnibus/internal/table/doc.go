@@ -9,9 +9,9 @@
 // Rules, each with its test:
 //
 //  1. A row is never silently cut in the wrong place. Text that fits no rule is a *cli.InputError for its row.
-//  2. A row is returned as soon as it is complete. The separator is detected in the first row and in the text that was read
-//     together with it, without waiting for more.
-//  3. Memory is limited by BytesMax and by the buffer of text.Reader.
+//  2. The same bytes give the same rows, however they arrive. Separator and quotes are decided once, at their first sign. A
+//     row is returned as soon as it is complete, unless that sign leaves a doubt: then the 100 lines after it decide.
+//  3. Memory is limited by BytesMax, by ColumnsMax and by the buffer of text.Reader.
 //  4. A row costs no allocation.
 //
 // # Tables of records

@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -16,6 +17,8 @@ type Preamble struct {
 	Spaced    bool `json:"spaced,omitempty"`
 	Quotes    bool `json:"quotes,omitempty"`
 	Literal   bool `json:"literal,omitempty"`
+	// LongSeparator replaces Separator if that has several bytes.
+	LongSeparator []byte `json:"long_separator,omitempty"`
 	// Names has the fields of the row of names. It is nil for a table without one.
 	Names [][]byte `json:"names,omitempty"`
 	// Inherited reports whether that row was in an earlier file.
@@ -33,13 +36,17 @@ type Following struct {
 }
 
 func (p *Preamble) dialect() dialect {
-	return dialect{known: true, separator: p.Separator, spaced: p.Spaced, quotes: p.Quotes, literal: p.Literal}
+	separator := cmp.Or(string(p.LongSeparator), string([]byte{p.Separator}))
+	return dialect{known: true, separator: separator, spaced: p.Spaced, quotes: p.Quotes, literal: p.Literal}
 }
 
 // learn keeps what the first row of a source has shown.
 func (r *Reader) learn(inherited bool) {
 	d, follow := r.dialect, r.config.Follow
-	p := &Preamble{Separator: d.separator, Spaced: d.spaced, Quotes: d.quotes, Literal: d.literal, Inherited: inherited}
+	p := &Preamble{Separator: d.separator[0], Spaced: d.spaced, Quotes: d.quotes, Literal: d.literal, Inherited: inherited}
+	if len(d.separator) > 1 {
+		p.LongSeparator = []byte(d.separator)
+	}
 	if r.config.Header || follow.IsNames(r.row.Fields) {
 		for _, field := range r.row.Fields {
 			p.Names = append(p.Names, bytes.Clone(field.Text))
@@ -47,6 +54,17 @@ func (r *Reader) learn(inherited bool) {
 	}
 	r.earlier = p
 	follow.Learned(r.begun+1, p)
+}
+
+// learnQuotes adds the meaning of quotes, which a later row has shown.
+func (r *Reader) learnQuotes() {
+	if r.earlier == nil {
+		return
+	}
+	p := *r.earlier
+	p.Quotes, p.Literal = r.dialect.quotes, r.dialect.literal
+	r.earlier = &p
+	r.config.Follow.Learned(r.begun+1, &p)
 }
 
 // inherit applies the preamble of the earlier source to the first row of the next one, which begins with line. If that row
@@ -67,7 +85,7 @@ func (r *Reader) inherit(line read) bool {
 		case slices.Equal(first, old):
 			r.dialect = p.dialect()
 			return false
-		case first.hasMostOf(old) || slices.ContainsFunc(separators[:], func(s byte) bool { return r.firstRow(dialect{separator: s}).hasMostOf(old) }):
+		case first.hasMostOf(old) || slices.ContainsFunc(separators, func(s byte) bool { return r.firstRow(r.dialectOf(string(s))).hasMostOf(old) }):
 			return false // the program has changed its columns
 		case first.sharesColumn(old):
 			line.err = cli.BadInput("the first row after a rotation may be data or new column names: it has some of the earlier names, "+old.String(),
@@ -77,7 +95,7 @@ func (r *Reader) inherit(line read) bool {
 	r.ahead, r.first, r.dialect, r.width = &line, false, p.dialect(), len(names)
 	r.row.Bytes, r.row.Fields, r.row.Header = nil, names, r.config.Header
 	if r.config.Header {
-		r.names = NamesOf(names)
+		r.setNames()
 	}
 	r.learn(true)
 	return true
@@ -85,6 +103,7 @@ func (r *Reader) inherit(line read) bool {
 
 // firstRow returns the fields of the current row as names, or nil if it cannot be read in this dialect.
 func (r *Reader) firstRow(d dialect) (names Names) {
+	r.sampleLines = sampleRows
 	r.eachSampled(d, func(_ int, fields []Field) bool {
 		names = NamesOf(fields)
 		return false

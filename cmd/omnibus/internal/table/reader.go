@@ -18,8 +18,20 @@ type ReaderConfig struct {
 	// Tabs reports whether the table is tsv. The separator is then a tab unless there are signs of another one, and quotes
 	// have a meaning only where a spreadsheet would have written them. Otherwise the table is csv.
 	Tabs bool
-	// Separator separates the fields. 0 means that it is detected for each source.
-	Separator byte
+	// Separator separates the fields. Empty means that it is detected for each source.
+	Separator string
+	// Quotes is QuotesDouble, QuotesBackslash or QuotesNone. Empty means the first for csv, and that it is detected for tsv.
+	Quotes string
+	// Escapes gives backslashes the meaning that they have in the text formats of Postgres and MySQL.
+	Escapes bool
+	// SkipLines is the number of lines above the table in each source.
+	SkipLines uint64
+	// EmptyRows makes an empty line a row if the table has one column.
+	EmptyRows bool
+	// NullMarker is the text that the caller takes for null, or nil.
+	NullMarker []byte
+	// Note, if not nil, gets warnings about the row with a Seq. format has a %s for its place. It must be safe for concurrent use.
+	Note func(class string, seq uint64, format string)
 	// Header reports whether the first row of each source has the column names.
 	Header bool
 	// TrimCR removes a carriage return at the end of a line. It is for a text.Reader without text.Config.CR.
@@ -34,7 +46,7 @@ type ReaderConfig struct {
 
 // Field is one field of a row.
 type Field struct {
-	// Text is the content of the field, without the quotes around it. It is never nil, and must not be appended to.
+	// Text is the content of the field, without the quotes around it. It is nil only for an escaped null, and must not be appended to.
 	Text []byte
 	// Quoted reports whether the field had quotes. This may distinguish null from an empty text.
 	Quoted bool
@@ -57,7 +69,11 @@ type source interface {
 	NextAtHand(line *text.Line) bool
 	Next(ctx context.Context) (text.Line, error)
 	Ahead() []byte
+	ReadAhead(ctx context.Context) (more bool, err error)
 }
+
+// ColumnsMax is the maximum number of fields in a row. It is four times that of a spreadsheet.
+const ColumnsMax = 1 << 16
 
 // Reader returns the rows. Only one goroutine may use it.
 type Reader struct {
@@ -72,6 +88,16 @@ type Reader struct {
 	names   Names
 	width   int // fields in the last row; 0 if there is none
 	dialect dialect
+
+	firstName   string // the first of names, as it was written
+	padded      bool   // the names have blanks before bars, as in a drawn table
+	belowNames  bool   // the next row is the first after the names
+	toldEscapes bool
+
+	sampleLines int    // number of lines after the current one that eachSampled may use
+	sampledLine uint64 // number of the line that eachSampled is at; 1 is the current one
+	ended       bool   // the source has no text after that which was read ahead
+	inQuotes    bool   // state of continues
 
 	row    Row
 	joined []byte // a row with several lines
@@ -99,7 +125,7 @@ func NewReader(lines *text.Reader, config ReaderConfig) *Reader {
 func (r *Reader) Names() Names { return r.names }
 
 // Separator returns the separator of this source.
-func (r *Reader) Separator() byte { return r.dialect.separator }
+func (r *Reader) Separator() string { return r.dialect.separator }
 
 // Next returns the next row, with the Seq and Number of its first line. It skips blank lines, and with ReaderConfig.Header also
 // empty rows. If the error is a *cli.InputError or a *text.TooLongError, it concerns this row, and Line is set. Other errors
@@ -118,7 +144,7 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 		if r.config.TrimCR {
 			line.Bytes = bytes.TrimSuffix(line.Bytes, []byte{'\r'})
 		}
-		if err == nil && (blank(line.Bytes) || r.first && r.namesSeparator(line.Bytes)) {
+		if line.Number <= r.config.SkipLines || err == nil && r.skips(line) {
 			continue
 		}
 		if r.first && r.earlier != nil {
@@ -128,17 +154,58 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 			}
 		}
 		r.row.Fields, r.row.Header = r.row.Fields[:0], false
-		if err = r.read(ctx, err); err == nil && r.config.Header && len(r.row.Fields) > 1 && r.row.Empty() {
-			continue
+		skip := false
+		if err = r.read(ctx, err); err == nil && r.config.Header {
+			skip, err = r.isFiller()
 		}
-		return &r.row, err
+		if !skip {
+			return &r.row, err
+		}
+	}
+}
+
+// skips reports whether a line is not a row. It removes the byte order mark that a concatenated file begins with.
+func (r *Reader) skips(line *text.Line) bool {
+	if len(line.Bytes) == 0 {
+		return !r.config.EmptyRows || r.width != 1
+	}
+	if line.Bytes[0] == byteOrderMark[0] && r.config.Header {
+		line.Bytes = bytes.TrimPrefix(line.Bytes, []byte(byteOrderMark))
+	}
+	return blank(line.Bytes) || r.first && r.namesSeparator(line.Bytes)
+}
+
+// isFiller reports whether a row of a table with names is not data.
+func (r *Reader) isFiller() (skip bool, err error) {
+	switch {
+	case len(r.row.Fields) > 1 && r.row.Empty():
+		if r.row.Header { // an empty row above the names
+			r.first, r.names, r.dialect.known = true, nil, false
+		}
+		return true, nil
+	case r.row.Header:
+		return false, nil
+	case r.belowNames:
+		r.belowNames = false
+		if skip, err = r.checkRule(); skip || err != nil {
+			return skip, err
+		}
+	}
+	return r.repeatsNames(), nil
+}
+
+// setNames makes the current row the names.
+func (r *Reader) setNames() {
+	r.row.Header, r.names, r.firstName = true, NamesOf(r.row.Fields), ""
+	if len(r.row.Fields) > 0 {
+		r.firstName = string(r.row.Fields[0].Text)
 	}
 }
 
 // begin resets the state for a new source.
 func (r *Reader) begin(base uint64) {
 	r.begun, r.first, r.wrong, r.names, r.width = base, true, nil, nil, 0
-	r.dialect = dialect{separator: r.config.Separator}
+	r.dialect, r.belowNames, r.ended = r.dialectOf(r.config.Separator), false, false
 }
 
 // read splits the row that begins with the current line into fields.
@@ -146,16 +213,13 @@ func (r *Reader) read(ctx context.Context, err error) error {
 	first := r.first
 	r.first = false
 	if err == nil && r.wrong == nil && !r.dialect.known {
-		r.wrong = r.recognize()
+		r.wrong = r.recognize(ctx)
 	}
 	if err == nil {
 		err = r.wrong
 	}
 	if err == nil && !r.splitSimple(r.row.Bytes) {
-		r.row.Fields = r.row.Fields[:0]
-		if err = r.gather(ctx); err == nil {
-			err = r.split(r.row.Bytes)
-		}
+		err = r.readComplex(ctx, first)
 	}
 	if err == nil {
 		r.width = len(r.row.Fields)
@@ -164,7 +228,8 @@ func (r *Reader) read(ctx context.Context, err error) error {
 		r.learn(false)
 	}
 	if first && r.config.Header {
-		r.row.Header, r.names = true, NamesOf(r.row.Fields)
+		r.setNames()
+		r.belowNames, r.padded = true, bytes.Contains(r.row.Bytes, []byte(" |"))
 		if err != nil && r.wrong == nil {
 			r.wrong = cli.BadInput("the file's first row, which should name the columns, cannot be read", "repair it")
 		}
@@ -172,20 +237,47 @@ func (r *Reader) read(ctx context.Context, err error) error {
 	return err
 }
 
+// readComplex reads a row that splitSimple has declined.
+func (r *Reader) readComplex(ctx context.Context, first bool) error {
+	r.row.Fields = r.row.Fields[:0]
+	if err := r.recognizeQuotes(ctx, first); err != nil {
+		return err
+	}
+	firstLine := len(r.row.Bytes)
+	err := r.gather(ctx)
+	if err == nil {
+		err = r.split(r.row.Bytes)
+	}
+	if wrong, ok := errors.AsType[*cli.InputError](err); ok && r.readsWithBackslashes(r.row.Bytes[:firstLine]) {
+		return cli.BadInput(wrong.What, `a backslash stands before a quote: add --quotes backslash (Spark), or --escapes (MySQL)`)
+	}
+	if err == nil && !r.toldEscapes && !r.config.Escapes && bytes.IndexByte(r.row.Bytes, '\\') >= 0 && slices.ContainsFunc(r.row.Fields, r.looksEscaped) {
+		r.toldEscapes = true
+		r.note(noteEscapes, `backslashes as in \N and \t were kept, the first at %s: if Postgres, MySQL or Hive wrote them, --escapes reads them`)
+	}
+	return err
+}
+
 // Empty reports whether all fields are empty and without quotes. Spreadsheets write such rows between and below others.
 func (r *Row) Empty() bool {
-	return !slices.ContainsFunc(r.Fields, func(field Field) bool { return len(field.Text) > 0 || field.Quoted })
+	return !slices.ContainsFunc(r.Fields, Field.given)
 }
+
+// given reports whether anything was written for the field.
+func (f Field) given() bool { return len(f.Text) > 0 || f.Quoted || f.Text == nil }
 
 // Fit removes empty fields after the given width, because the rows of some tables end with a separator. It returns an error
 // if the row then has another number of fields.
 func (r *Row) Fit(width int) error {
 	n := len(r.Fields)
-	for n > width && len(r.Fields[n-1].Text) == 0 && !r.Fields[n-1].Quoted {
+	for n > width && !r.Fields[n-1].given() {
 		n--
 	}
 	if n != width {
 		fix := "give all rows as many, and quote fields that hold the separator"
+		if width == 1 {
+			fix += "; if the first one is a title, add --skip-lines"
+		}
 		if n < width {
 			fix = "give all rows as many, or say --pad-rows if those at the end are empty"
 		}
@@ -246,10 +338,13 @@ func (r *Reader) gather(ctx context.Context) error {
 
 // open reports whether the row continues after its first line.
 func (r *Reader) open() bool {
-	if bytes.IndexByte(r.row.Bytes, '"') < 0 || !r.leavesOpen(r.row.Bytes, false) {
+	if r.backslashes() {
+		return r.continues(r.row.Bytes, false)
+	}
+	if r.dialect.literal || bytes.IndexByte(r.row.Bytes, '"') < 0 || !r.leavesOpen(r.row.Bytes, false) {
 		return false
 	}
-	if r.config.Tabs && !r.dialect.quotes {
+	if r.config.Tabs && !r.dialect.quotes { // only while recognizeQuotes reads its sample
 		r.dialect.quotes = r.closesAhead()
 		return r.dialect.quotes
 	}

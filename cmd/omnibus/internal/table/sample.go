@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"slices"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
@@ -14,10 +16,52 @@ const (
 	sampleBytes = 64 << 10
 )
 
-// eachSampled calls f for the current row and for the rows after it that were already read. It reports whether f returned
+// waitingNoteAfter is how long await waits before it says so.
+const waitingNoteAfter = 2 * time.Second
+
+// await extends the sample to sampleRows lines after the current one, and waits for them or for the end of the source. So the
+// dialect does not depend on how fast the bytes arrive. A followed file may never get that many lines. It waits for only followed
+// of them, and its Preamble keeps the result.
+func (r *Reader) await(ctx context.Context, followed int) error {
+	r.sampleLines = sampleRows
+	if r.config.Follow != nil {
+		return r.awaitLines(ctx, followed)
+	}
+	return r.awaitLines(ctx, sampleRows)
+}
+
+// awaitLines waits until so many lines after the current one were read.
+func (r *Reader) awaitLines(ctx context.Context, lines int) (err error) {
+	if note, seq := r.config.Note, r.row.Seq; note != nil {
+		defer time.AfterFunc(waitingNoteAfter, func() {
+			note(noteWaiting, seq, "waiting for the rows after %s, which show how the table is written: --field-separator and --quotes say it at once")
+		}).Stop()
+	}
+	r.row.Bytes = bytes.Clone(r.row.Bytes)
+	for more := r.row.End != ""; more; {
+		ahead := r.source.Ahead()
+		if len(ahead) >= sampleBytes || bytes.Count(ahead, r.lineEnd()) >= lines {
+			break
+		}
+		more, err = r.source.ReadAhead(ctx)
+		r.ended = !more
+	}
+	return err
+}
+
+// lineEnd returns the byte that ends the lines after the current one.
+func (r *Reader) lineEnd() []byte {
+	if r.row.End == "\r" {
+		return []byte{'\r'}
+	}
+	return []byte{'\n'}
+}
+
+// eachSampled calls f for the current row and for the rows after it that the sample has. It reports whether f returned
 // true for all of them. It returns false if the first row cannot be read.
 func (r *Reader) eachSampled(d dialect, f func(row int, fields []Field) bool) bool {
-	s := Reader{source: &sample{first: r.row.Line, ahead: r.aheadOfText()}, config: r.config, dialect: d}
+	lines := &sample{first: r.row.Line, ahead: r.aheadOfText()}
+	s := Reader{source: lines, config: r.config, dialect: d, width: r.width}
 	s.config.BytesMax = sampleBytes
 	for row := 0; row < sampleRows; {
 		line, err := s.source.Next(context.Background())
@@ -27,7 +71,7 @@ func (r *Reader) eachSampled(d dialect, f func(row int, fields []Field) bool) bo
 		if blank(line.Bytes) {
 			continue
 		}
-		s.row.Line = line
+		s.row.Line, r.sampledLine = line, lines.count
 		if err = s.gather(context.Background()); err == nil {
 			err = s.split(s.row.Bytes)
 		}
@@ -42,13 +86,22 @@ func (r *Reader) eachSampled(d dialect, f func(row int, fields []Field) bool) bo
 	return true
 }
 
-// aheadOfText returns the text that was read after the current line. It returns nothing if lines have an unusual end.
+// aheadOfText returns the sample after the current line. It returns nothing if lines have an unusual end.
 func (r *Reader) aheadOfText() []byte {
 	if r.row.End == "" {
 		return nil
 	}
 	ahead := r.source.Ahead()
-	return ahead[:min(len(ahead), sampleBytes)]
+	ahead = ahead[:min(len(ahead), sampleBytes)]
+	end := 0
+	for range r.sampleLines {
+		length := bytes.Index(ahead[end:], r.lineEnd()) + 1
+		if length == 0 && r.ended {
+			return slices.Concat(ahead, r.lineEnd()) // the last line needs no end
+		}
+		end += length
+	}
+	return ahead[:end]
 }
 
 // sample is a source with the lines that were already read.
@@ -60,6 +113,9 @@ type sample struct {
 
 // NextAtHand leaves every line to Next.
 func (s *sample) NextAtHand(*text.Line) bool { return false }
+
+// ReadAhead reports that the sample has ended.
+func (s *sample) ReadAhead(context.Context) (bool, error) { return false, nil }
 
 // Ahead returns the text after the last line.
 func (s *sample) Ahead() []byte { return s.ahead }

@@ -10,11 +10,11 @@ import (
 // splitSimple splits a line in one pass if it is a simple row, as nearly all are: it is complete, it is UTF-8 without control
 // characters and backslashes, and its only quotes are those around whole fields of csv. Otherwise it returns false.
 func (r *Reader) splitSimple(line []byte) bool {
-	separator := r.dialect.separator
-	if r.dialect.spaced || separator != ',' && separator != ';' && separator != '\t' && separator != '|' {
+	separator := r.dialect.separator[0]
+	if r.dialect.spaced || len(r.dialect.separator) > 1 || separator != ',' && separator != ';' && separator != '\t' && separator != '|' {
 		return false
 	}
-	s := simpleSplit{fields: r.row.Fields[:0], separator: separator, quotes: !r.config.Tabs}
+	s := simpleSplit{fields: r.row.Fields[:0], separator: separator, quotes: !r.config.Tabs && !r.dialect.literal}
 	from, to := len(line), 0 // from the first to the last byte that is not ASCII
 	for at := 0; at < len(line); at += blockBytes {
 		marks, wide := markBlock(line, at, separator)
@@ -22,7 +22,7 @@ func (r *Reader) splitSimple(line []byte) bool {
 			from, to = min(from, at+bits.TrailingZeros64(wide)), at+bits.Len64(wide)
 		}
 		s.fields = slices.Grow(s.fields, blockBytes)
-		if !s.follow(line, at, marks) {
+		if !s.follow(line, at, marks) || len(s.fields) >= ColumnsMax {
 			r.row.Fields = s.fields // keeps the memory
 			return false
 		}

@@ -19,7 +19,7 @@ func TestASimpleRowIsSplitAsAnyOther(t *testing.T) {
 		for range random.IntN(10) {
 			line = append(line, pieces[random.IntN(len(pieces))]...)
 		}
-		r := &Reader{config: ReaderConfig{Tabs: random.IntN(4) == 0}, dialect: dialect{separator: ",,;\t"[random.IntN(4)]}}
+		r := &Reader{config: ReaderConfig{Tabs: random.IntN(4) == 0}, dialect: dialect{separator: string(",,;\t"[random.IntN(4)])}}
 		if !r.splitSimple(line) {
 			continue
 		}
@@ -43,11 +43,11 @@ func TestTheObjectOfASimpleRowHasNamesAndCellsOfAnyLength(t *testing.T) {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 	for nameBytes := 1; nameBytes < 2*shortBytes; nameBytes++ {
 		names := Names{"0" + letters[:nameBytes], "1"}
-		bound, err := (&Columns{JSON: true, Key: -1}).Bind(names, len(names), ',')
+		bound, err := (&Columns{JSON: true, Key: -1}).Bind(names, len(names), ",")
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := &Reader{dialect: dialect{separator: ','}}
+		r := &Reader{dialect: dialect{separator: ","}}
 		for cellBytes := range 2 * shortBytes {
 			first, second := letters[:cellBytes], letters[2*cellBytes%20:20]
 			if line := first + `,"` + second + `"`; !r.splitSimple([]byte(line)[:len(line):len(line)]) || !bound.texts(r.row.Fields) {

@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
@@ -15,9 +16,14 @@ func (r *Reader) split(row []byte) (err error) {
 			row = bytes.TrimLeft(row, " ")
 		}
 		var field Field
-		if r.quotes(row) {
+		switch {
+		case len(r.row.Fields) == ColumnsMax:
+			return cli.BadInput(fmt.Sprintf("the row has more than %s fields, which is the limit", cli.Count(ColumnsMax)), "check the separator and the ends of the lines")
+		case r.backslashes():
+			field, row, more, err = r.escaped(row)
+		case r.quotes(row):
 			field, row, more, err = r.quoted(row[1:])
-		} else {
+		default:
 			field, row, more, err = r.plain(row)
 		}
 		if err != nil {
@@ -30,22 +36,19 @@ func (r *Reader) split(row []byte) (err error) {
 
 // quotes reports whether the field at the beginning of row is quoted. In csv, every field that begins with a quote is
 // quoted. In tsv a quote is data, as the media type defines, so that JSON text is safe. But spreadsheets quote fields with
-// a quote, a separator or a newline.
+// a quote, a separator or a newline. Only recognizeQuotes judges single fields, to decide for the whole source.
 func (r *Reader) quotes(row []byte) bool {
-	if len(row) == 0 || row[0] != '"' {
+	if len(row) == 0 || row[0] != '"' || r.dialect.literal {
 		return false
 	}
 	if !r.config.Tabs || r.dialect.quotes {
 		return true
 	}
-	if r.dialect.literal {
-		return false
-	}
 	text, closed := r.closing(row[1:])
 	switch {
 	case !closed:
 		return false
-	case bytes.IndexByte(text, '"') >= 0, bytes.IndexByte(text, r.dialect.separator) >= 0, bytes.IndexByte(text, '\n') >= 0:
+	case bytes.IndexByte(text, '"') >= 0, bytes.Contains(text, []byte(r.dialect.separator)), bytes.IndexByte(text, '\n') >= 0:
 		return true
 	}
 	return bytes.IndexByte(text, ',') >= 0
@@ -60,7 +63,7 @@ func (r *Reader) closing(row []byte) (text []byte, closed bool) {
 		}
 		at += quote
 		switch {
-		case at+1 == len(row), row[at+1] == r.dialect.separator:
+		case at+1 == len(row), r.separates(row[at+1:]):
 			return row[:at], true
 		case row[at+1] != '"':
 			return nil, false
@@ -72,10 +75,10 @@ func (r *Reader) closing(row []byte) (text []byte, closed bool) {
 // plain reads a field without quotes around it, and the separator after it. A quote within the field is data, as in 19".
 func (r *Reader) plain(row []byte) (field Field, rest []byte, more bool, err error) {
 	field.Text = row
-	if at := bytes.IndexByte(row, r.dialect.separator); at >= 0 {
-		field.Text, rest, more = row[:at], row[at+1:], true
+	if at := bytes.Index(row, []byte(r.dialect.separator)); at >= 0 {
+		field.Text, rest, more = row[:at], row[at+len(r.dialect.separator):], true
 	}
-	if !r.config.Tabs && len(field.Text) > 0 && field.Text[0] == ' ' && bytes.HasPrefix(bytes.TrimLeft(field.Text, " "), []byte{'"'}) {
+	if !r.config.Tabs && !r.dialect.literal && len(field.Text) > 0 && field.Text[0] == ' ' && bytes.HasPrefix(bytes.TrimLeft(field.Text, " "), []byte{'"'}) {
 		err = cli.BadInput("a blank stands before a field's opening quote", "delete the blank")
 	}
 	return field, rest, more, err
@@ -99,19 +102,42 @@ func (r *Reader) quoted(row []byte) (field Field, rest []byte, more bool, err er
 			r.text = append(r.text, part...)
 			field.Text = r.text[begin:]
 		}
-		switch row = bytes.TrimLeft(row, " "); {
-		case len(row) == 0:
-			return field, nil, false, nil
-		case row[0] == r.dialect.separator:
-			return field, row[1:], true, nil
-		}
-		return field, nil, false, cli.BadInput("something stands between a closing quote and the separator", `write a quote inside of a field as ""`)
+		return r.afterField(field, row)
 	}
+}
+
+// afterField reads the separator after a field whose end is known.
+func (r *Reader) afterField(field Field, row []byte) (_ Field, rest []byte, more bool, err error) {
+	switch row = r.trimBlanks(row); {
+	case len(row) == 0:
+		return field, nil, false, nil
+	case r.separates(row):
+		return field, row[len(r.dialect.separator):], true, nil
+	}
+	return field, nil, false, cli.BadInput("something stands between a closing quote and the separator",
+		`write a quote inside of a field as "", or add --quotes none if quotes are data`)
+}
+
+// trimBlanks removes the blanks before a separator.
+func (r *Reader) trimBlanks(text []byte) []byte {
+	for len(text) > 0 && text[0] == ' ' && !r.separates(text) {
+		text = text[1:]
+	}
+	return text
+}
+
+// separates reports whether a text begins with the separator.
+func (r *Reader) separates(text []byte) bool {
+	separator := r.dialect.separator
+	return len(text) >= len(separator) && text[0] == separator[0] && (len(separator) == 1 || string(text[:len(separator)]) == separator)
 }
 
 // leavesOpen reports whether a quoted field continues after the line. quoted reports whether the line begins within a
 // quoted field. An invalid line ends its row, and split returns the error.
 func (r *Reader) leavesOpen(line []byte, quoted bool) bool {
+	if r.backslashes() {
+		return r.continues(line, quoted)
+	}
 	for {
 		switch {
 		case quoted:
@@ -120,20 +146,19 @@ func (r *Reader) leavesOpen(line []byte, quoted bool) bool {
 				return true
 			}
 			line = line[end+1:]
-			if quoted = len(line) > 0 && line[0] == '"'; !quoted {
-				if line = bytes.TrimLeft(line, " "); len(line) == 0 || line[0] != r.dialect.separator {
-					return false
-				}
+			if quoted = len(line) > 0 && line[0] == '"'; quoted {
+				line = line[1:]
+			} else if line = r.trimBlanks(line); !r.separates(line) {
+				return false
 			}
-			line = line[1:]
 		case len(line) > 0 && line[0] == '"':
 			line, quoted = line[1:], true
 		default:
-			end := bytes.IndexByte(line, r.dialect.separator)
+			end := bytes.Index(line, []byte(r.dialect.separator))
 			if end < 0 {
 				return false
 			}
-			if line = line[end+1:]; r.dialect.spaced {
+			if line = line[end+len(r.dialect.separator):]; r.dialect.spaced {
 				line = bytes.TrimLeft(line, " ")
 			}
 		}
@@ -158,14 +183,14 @@ func (r *Reader) closesAhead() bool {
 			return false
 		}
 		if len(behind) == 0 || behind[0] != '"' {
-			return len(behind) == 0 || behind[0] == r.dialect.separator || behind[0] == '\r' || behind[0] == '\n'
+			return len(behind) == 0 || r.separates(behind) || behind[0] == '\r' || behind[0] == '\n'
 		}
 		ahead = behind[1:]
 	}
 }
 
 // count returns the number of fields in a line, ignoring quotes.
-func (r *Reader) count(line []byte) int { return bytes.Count(line, []byte{r.dialect.separator}) + 1 }
+func (r *Reader) count(line []byte) int { return bytes.Count(line, []byte(r.dialect.separator)) + 1 }
 
 func errNeverClosed() error {
 	return cli.BadInput("a quote is opened and never closed", `close it, and write a quote inside of a field as ""`)

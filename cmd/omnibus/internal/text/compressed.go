@@ -87,10 +87,16 @@ func (g *gunzip) Read(p []byte) (int, error) {
 	if err != io.EOF {
 		return n, err
 	}
-	if _, err := g.compressed.Peek(1); err != nil {
-		return n, err
+	for { // like gzip, it ignores the NULs with which tapes and some archivers pad a file
+		next, err := g.compressed.Peek(1)
+		if err != nil {
+			return n, err
+		}
+		if next[0] != 0 {
+			return n, g.next()
+		}
+		g.compressed.Discard(1)
 	}
-	return n, g.next()
 }
 
 // zstd returns a decompressing reader that starts no goroutines.

@@ -28,6 +28,8 @@ type ContentConfig struct {
 	Newlines bool
 	// Returns, if not nil, is called once if lines end with "\r\n" or "\r" and these are passed on.
 	Returns func(end string)
+	// Doubt, if not nil, is called once if the text is probably not in Encoding, with the flags that fit it better.
+	Doubt func(advice string)
 }
 
 const (
@@ -57,7 +59,7 @@ func NewContent(from io.Reader, config ContentConfig) *Content {
 
 // Check returns a *RefusedError if from is not text. It reads the beginning of from.
 func Check(from io.Reader, config ContentConfig) error {
-	config.Returns = nil
+	config.Returns, config.Doubt = nil, nil
 	r := NewContent(from, config)
 	defer r.Close()
 	_, err := r.Read(make([]byte, 8<<10))
@@ -162,7 +164,7 @@ func (r *Content) decided(head []byte) bool {
 	case len(r.config.Delimiter) > 0 && bytes.Contains(head, r.config.Delimiter):
 		return true
 	}
-	return bytes.ContainsAny(head, "\r\n") && !mayBeRefused(head) && !mayBeUTF16(head)
+	return bytes.ContainsAny(head, "\r\n") && !mayBeRefused(head) && !mayBeUTF16(head, r.config.Earlier.HasNULs() || r.config.Encoding != nil)
 }
 
 // text returns the number of text bytes in p, where head was read. It returns 0 if the text must be decoded.
@@ -176,7 +178,11 @@ func (r *Content) text(head []byte) int {
 	switch {
 	case encoded != nil:
 		r.replaced = true
-		r.from = transform.NewReader(r.joined(head[mark:]), encoded.NewDecoder())
+		r.from = r.joined(head[mark:])
+		if form == "" && !HasNULs(encoded) {
+			r.from = &doubting{from: r.from, named: encoded, tell: r.config.Doubt}
+		}
+		r.from = transform.NewReader(r.from, encoded.NewDecoder())
 	case form == markedUTF8 && r.config.Newlines:
 		r.from = r.joined(head[mark:])
 	default:

@@ -162,7 +162,7 @@ func TestWhatIsNoTextIsRefusedByItsName(t *testing.T) {
 		{gzipped(t, tar), "tar archive", "tar -xOf"},
 		{"%PDF-1.7\n", "PDF", "--format raw"},
 		{"PAR1\x15\x04\x15", "Parquet", "JSON"},
-		{"Obj\x01\x04\x14avro.codec", "Avro", "avro-tools"},
+		{"Obj\x01\x04\x14avro.codec", "Avro", "--format avro"},
 		{"\x89PNG\r\n\x1a\n\x00", "png", "--format raw"},
 		{"\xff\xd8\xff\xe0\x00\x10JFIF", "jpeg", "--format raw"},
 		{"SQLite format 3\x00", "SQLite", "sqlite3"},

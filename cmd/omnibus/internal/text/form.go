@@ -3,6 +3,7 @@ package text
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -78,30 +79,65 @@ func isUTF8Lines(head []byte) bool {
 // likeMarked reports whether head is a line of bytes that begins like UTF-16 only by chance. Its end is then not the end of
 // a UTF-16 line.
 func likeMarked(head []byte) bool {
-	return bytes.IndexByte(head, '\n') >= 0 && asciiUnits(head, binary.LittleEndian) == 0 && asciiUnits(head, binary.BigEndian) == 0
+	return bytes.IndexByte(head, '\n') >= 0 && asciiUnits(head, binary.LittleEndian) == 0 && asciiUnits(head, binary.BigEndian) == 0 && !isMarkedText(head)
+}
+
+// isMarkedText reports whether the bytes after a mark of UTF-16 are usual characters. 上 has the byte of a newline.
+func isMarkedText(head []byte) bool {
+	form := utf16LE
+	if head[0] == 0xfe {
+		form = utf16BE
+	}
+	decoded, _ := form.encoding().NewDecoder().Bytes(head[2:min(len(head), headBytes)])
+	text := []rune(string(decoded))
+	for i := range text {
+		if usualInAny(text, i) == 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // mayBeUTF16 reports whether bytes with a line end may be the beginning of a UTF-16 text, so that more bytes are needed.
-func mayBeUTF16(head []byte) bool {
+// known is true if the encoding need not be detected.
+func mayBeUTF16(head []byte, known bool) bool {
 	if bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff")) {
 		return len(head) < 64 && likeMarked(append(head[:len(head):len(head)], '\n'))
 	}
-	return len(head)%2 == 1 && bytes.IndexByte(head, 0) >= 0
+	if bytes.IndexByte(head, 0) < 0 {
+		return false
+	}
+	return len(head)%2 == 1 || !known && slices.ContainsFunc([]binary.ByteOrder{binary.LittleEndian, binary.BigEndian}, func(order binary.ByteOrder) bool {
+		is, possible := scanUTF16(head, order)
+		return !is && possible
+	})
 }
 
 // isUTF16 reports whether bytes without a byte order mark are UTF-16 text. It can only detect text that is mostly ASCII.
 func isUTF16(head []byte, order binary.ByteOrder) bool {
+	is, _ := scanUTF16(head, order)
+	return is
+}
+
+// scanUTF16 implements isUTF16. It decides at the first newline at which it can, so that the result does not depend on how much was
+// read. possible reports whether more bytes may show UTF-16.
+func scanUTF16(head []byte, order binary.ByteOrder) (is, possible bool) {
 	head = head[:min(len(head), headBytes)&^1]
-	newline := false
+	ascii, lineEnd := 0, false
 	for i := 0; i < len(head); i += 2 {
 		unit := order.Uint16(head[i:])
 		if unit == 0 || unit>>8 == '\n' || unit>>8 == '\r' {
-			return false
+			return false, false
 		}
-		newline = newline || unit == '\n'
+		if unit < utf8.RuneSelf {
+			ascii++
+		}
+		lineEnd = lineEnd || unit == '\n' || unit == '\r'
+		if unit == '\n' && ascii >= 3 && ascii*2*4 >= (i+2)*3 {
+			return true, false
+		}
 	}
-	ascii := asciiUnits(head, order)
-	return ascii*2*4 >= len(head)*3 && (ascii >= 8 || newline && ascii >= 3)
+	return ascii >= 8 && ascii*2*4 >= len(head)*3, lineEnd
 }
 
 // asciiUnits returns the number of ASCII characters in a UTF-16 text.

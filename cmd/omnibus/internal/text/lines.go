@@ -69,8 +69,7 @@ type Line struct {
 	Late bool
 }
 
-// TooLongError is returned for a line that is longer than the limit. The line was skipped, and reading may continue after
-// it.
+// TooLongError is returned for a line as soon as it is longer than the limit. Reading may continue, and skips the rest of the line.
 type TooLongError struct {
 	// Limit is the maximum length of a line in bytes.
 	Limit int
@@ -106,6 +105,7 @@ type Reader struct {
 	at       int    // index of the first byte of chunk that was not returned
 	begun    bool   // an unfinished line has begun
 	tooLong  bool   // the unfinished line is too long
+	reported bool   // it was counted, and Next has returned its error
 	carry    []byte // the unfinished line; if it is too long, only its end, which may be the beginning of a delimiter
 	seq      uint64
 	first    uint64   // Seq of this source's first line
@@ -164,6 +164,23 @@ func (r *Reader) Skipped(seq uint64) bool {
 // *ReadError, reading continues with the next source. If ctx ends while Next waits for input, Next returns the context's
 // cause.
 func (r *Reader) Next(ctx context.Context) (Line, error) {
+	for {
+		skips := r.reported
+		line, err := r.next(ctx)
+		if !skips || line.Seq == 0 {
+			return line, err
+		}
+	}
+}
+
+// reportTooLong returns the error for the unfinished line, without waiting for an end that may never come.
+func (r *Reader) reportTooLong() (Line, error) {
+	r.seq, r.reported = r.seq+1, true
+	return Line{Seq: r.seq, Number: r.seq - r.first + 1}, &TooLongError{Limit: r.config.LineBytesMax}
+}
+
+// next is Next, but returns a line that was reported as too long again at its end.
+func (r *Reader) next(ctx context.Context) (Line, error) {
 	if r.config.CR {
 		return r.nextOfText(ctx)
 	}
@@ -176,6 +193,9 @@ func (r *Reader) Next(ctx context.Context) (Line, error) {
 			}
 			r.keep(rest)
 			r.at = len(r.chunk.bytes)
+		}
+		if r.tooLong && !r.reported {
+			return r.reportTooLong()
 		}
 		if r.chunk.end {
 			if (r.begun || r.config.Whole) && r.chunk.err == nil {
@@ -278,7 +298,9 @@ func (r *Reader) endsIn(piece []byte) bool {
 
 // finish returns the line that consists of the kept text and piece, without the delimiter at its end.
 func (r *Reader) finish(piece []byte, delimiter int) (Line, error) {
-	r.seq++
+	if !r.reported {
+		r.seq++
+	}
 	text := piece
 	if r.begun {
 		r.keep(piece)
@@ -288,7 +310,7 @@ func (r *Reader) finish(piece []byte, delimiter int) (Line, error) {
 		text = r.chunk.bytes[:0] // the source is empty
 	}
 	tooLong := r.tooLong || len(text)-delimiter > r.config.LineBytesMax
-	r.begun, r.tooLong, r.carry = false, false, r.carry[:0]
+	r.begun, r.tooLong, r.reported, r.carry = false, false, false, r.carry[:0]
 	line := Line{Seq: r.seq, Number: r.seq - r.first + 1}
 	if tooLong {
 		return line, &TooLongError{Limit: r.config.LineBytesMax}
@@ -314,7 +336,7 @@ func (r *Reader) keep(piece []byte) {
 // case the unfinished line is dropped, because its rest is unknown.
 func (r *Reader) endSource() error {
 	err, source := r.chunk.err, r.chunk.source
-	r.chunk.end, r.begun, r.tooLong, r.carry = false, false, false, r.carry[:0]
+	r.chunk.end, r.begun, r.tooLong, r.reported, r.carry = false, false, false, false, r.carry[:0]
 	if r.skippedAll = r.seq <= r.skipTo; r.config.Earlier != nil && err == nil {
 		r.config.Earlier.Counted(r.ended, r.seq+1-r.first)
 	}
@@ -336,34 +358,6 @@ func (r *Reader) endSource() error {
 		return nil
 	}
 	return &ReadError{Name: r.names[source], Err: err}
-}
-
-// refill replaces the used chunk by the next one.
-func (r *Reader) refill(ctx context.Context) error {
-	if r.chunk.bytes != nil {
-		r.pump.giveBack(r.chunk)
-		r.chunk, r.at = chunk{}, 0
-	}
-	select {
-	case next, ok := <-r.pump.full:
-		if !ok {
-			return io.EOF
-		}
-		if next.broken != nil {
-			panic(next.broken) // invariant: a source that panics does so where its reader can recover
-		}
-		r.chunk, r.at, r.odd = next, 0, r.odd || next.odd
-		r.text.newline, r.text.cr = -1, -1
-		if r.config.Form != nil && r.seq < r.first && next.err == nil {
-			r.config.Form(r.first, next.form)
-		}
-		if next.appended && r.appended == 0 {
-			r.appended = r.seq + 1
-		}
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // Position returns the name of the source of line seq, and the line's number in the source, from 1. If the sources are
@@ -390,10 +384,6 @@ func (r *Reader) First() []uint64 {
 	defer r.mu.Unlock()
 	return slices.Clone(r.mu.first)
 }
-
-// Ahead returns the text of this source that was already read after the last line. It may be empty. It is valid until the
-// next call of Next and must not be changed.
-func (r *Reader) Ahead() []byte { return r.chunk.bytes[r.at:] }
 
 // Odd reports whether a source found something odd in this line or in a later one. AtHand yields no lines while Odd returns
 // true.

@@ -17,6 +17,7 @@ const (
 // chunk is a piece of one source.
 type chunk struct {
 	bytes    []byte // has a capacity of chunkBytes; empty only if end is set
+	joined   bool   // bytes is not a buffer of the pump, but a copy of several
 	source   int
 	end      bool  // the source has ended
 	err      error // the error that ended the source, if any
@@ -117,6 +118,9 @@ func (p *pump) read(i int, buffer []byte) (c chunk) {
 
 // giveBack returns a chunk's buffer to the pump.
 func (p *pump) giveBack(c chunk) {
+	if c.bytes == nil || c.joined {
+		return
+	}
 	select {
 	case p.free <- c.bytes[:0]:
 	case <-p.stopped:

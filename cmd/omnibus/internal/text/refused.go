@@ -49,7 +49,7 @@ var signatures = []signature{
 	{0, "{\\rtf1", "a document in RTF", "save it as plain text"},
 	{0, "PAR1\x15", "a Parquet file", convert},
 	{0, "PAR1\x1c", "a Parquet file", convert},
-	{0, "Obj\x01", "an Avro file", "turn it into lines of JSON first: avro-tools tojson FILE | omnibus produce …"},
+	{0, "Obj\x01", "an Avro file", "read it with --format avro"},
 	{0, "ORC\x08", "an ORC file", convert},
 	{0, "ORC\x0a", "an ORC file", convert},
 	{0, "ARROW1\x00\x00", "an Arrow file", convert},

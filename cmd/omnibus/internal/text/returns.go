@@ -29,10 +29,14 @@ func (r *Reader) nextOfText(ctx context.Context) (Line, error) {
 			r.keep(rest)
 			r.at = len(r.chunk.bytes)
 		}
+		if r.tooLong && !r.reported {
+			return r.reportTooLong()
+		}
 		if r.chunk.end {
 			if r.begun && r.chunk.err == nil {
-				r.half = r.seq + 1
-				return r.finishText(nil, 0) // the next call ends the source
+				line, err := r.finishText(nil, 0)
+				r.half = line.Seq
+				return line, err // the next call ends the source
 			}
 			r.text.pending, r.text.late = false, false
 			if err := r.endSource(); err != nil {

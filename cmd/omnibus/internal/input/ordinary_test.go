@@ -1,0 +1,276 @@
+package input
+
+import (
+	"errors"
+	"io"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
+)
+
+// outcome is what an input has become. Records are key=value, or the value alone without a key.
+type outcome struct {
+	records, problems []string
+	notes             map[string]string // by class
+}
+
+// said returns all errors and notes.
+func (o outcome) said() string {
+	all := slices.Clone(o.problems)
+	for _, note := range o.notes {
+		all = append(all, note)
+	}
+	return strings.Join(all, "\n")
+}
+
+func outcomeOf(t *testing.T, from io.Reader, args ...string) (o outcome) {
+	t.Helper()
+	r := open(t, Sources{Stdin: from}, args...)
+	add := func(key, value []byte) {
+		record := string(value)
+		if value == nil {
+			record = "<null>"
+		}
+		if key != nil {
+			record = string(key) + "=" + record
+		}
+		o.records = append(o.records, record)
+	}
+	for {
+		for record := range r.AtHand {
+			add(record.Key, record.Value)
+		}
+		record, err := r.Next(t.Context())
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			o.problems = append(o.problems, err.Error())
+		} else {
+			add(record.Key, record.Value)
+		}
+	}
+	o.notes = make(map[string]string)
+	for _, note := range r.Notes() {
+		if note.Class != "waiting_for_rows" { // depends on the machine's load
+			o.notes[note.Class] = note.Text
+		}
+	}
+	return o
+}
+
+// inPieces returns a text in reads of 1 to most bytes.
+type inPieces struct {
+	rest   string
+	most   int
+	random *rand.Rand
+}
+
+func (r *inPieces) Read(p []byte) (int, error) {
+	if r.rest == "" {
+		return 0, io.EOF
+	}
+	n := copy(p, r.rest[:min(len(r.rest), 1+r.random.IntN(r.most))])
+	r.rest = r.rest[n:]
+	return n, nil
+}
+
+func encoded(t *testing.T, name, content string) string {
+	t.Helper()
+	encoding, err := text.EncodingOf(name)
+	if err == nil && encoding != nil {
+		content, err = encoding.NewEncoder().String(content)
+	}
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	return content
+}
+
+const (
+	objects = "--format csv --value-json"
+	tea     = `{"n":"1","v":"tea"}`
+)
+
+// Each input is read at once and byte by byte.
+func TestReader_ReadsOrdinaryInput(t *testing.T) {
+	late := strings.Repeat("k\tv\n", 150)
+	for _, test := range []struct {
+		args, input string
+		want        string // the last records, separated by " ¶ "
+		note        string // the class of the only note
+	}{
+		{objects, "n;v\n1;[a-b)\n2;(c-d]\n", `{"n":"1","v":"[a-b)"} ¶ {"n":"2","v":"(c-d]"}`, ""},
+		{objects, "a|b|c\n{x|y|z}\n", `{"a":"{x","b":"y","c":"z}"}`, ""},
+		{objects, "n; v\n1; tea\n", tea, ""},
+		{objects, "n\x1fv\n1\x1ftea\n", tea, ""},
+		{objects, "n；v\n1；\"tea\"\n", tea, ""},
+		{objects + ` --field-separator \002`, "n\x02v\n1\x02tea\n", tea, ""},
+		{objects + " --field-separator ::", "n::v\n1::\"a::\n\"\"b\"\n2:x::\n", `{"n":"1","v":"a::\n\"b"} ¶ {"n":"2:x","v":""}`, ""},
+		{objects, "n\n1\n", `{"n":"1"}`, "one_column"},
+		{objects, "n,v\n1,tea\n\ufeff\"n\",\"v\"\nn,w\n", tea + ` ¶ {"n":"n","v":"w"}`, "names_repeated"},
+		{objects, "n\tv\nn\tv\n1\ttea\n", tea, "names_repeated"},
+		{objects, "n|v\n-|---\n1|tea\n", tea, "rule_skipped"},
+		{objects, "n,v\n--,\n", `{"n":"--","v":""}`, ""},
+		{objects, ",,\nn,v\n1,tea\n", tea, ""},
+		{objects + " --skip-lines 2", "\"Stock\n\nn,v\n1,tea\n", tea, ""},
+		{objects + " -k n", "n,v\n1,tea\n", "n=" + tea, "fixed_key"},
+		{"--format csv --key-column v", "n,v\n1,tea\n", "tea=" + tea, ""},
+		{"--format csv --key-column 2 --csv-header", "n,v\n1,tea\n", "tea=" + tea, ""},
+
+		{"--format tsv", "1\t\"x\"\n2\t\"a \"\"b\"\"\"\n", `1=x ¶ 2=a "b"`, ""},
+		{"--format tsv", late + "1\t\"x\"\n2\t\"a, b\"\n", `1="x" ¶ 2="a, b"`, "quotes_kept"},
+		{"--format tsv", "1\t\"a, b\"\n" + late + "2\t\"x\"\n", `2=x`, ""},
+		{"--format tsv", "1\t\"two\nlines\"\n", "1=two\nlines", ""},
+		{"--format csv --quotes none", "\"a,b\"\n", `"a=b"`, ""},
+		{"--format csv --quotes backslash", `a\b,"c\\\",\n` + "\n" + `"` + "\n", `a\b=c\",\n` + "\n", ""},
+		{"--format tsv --escapes", `a\tb` + "\t" + `\N` + "\n" + `"\\N` + "\tc\\\nd\\\te\\n\n", "a\tb=<null> ¶ \"\\N=c\nd\te\n", ""},
+		{objects + " --escapes", "n,v\n\\N,\\N\n\"\\N\",a\\,b\n", `{"n":null,"v":null} ¶ {"n":"N","v":"a,b"}`, ""},
+		{"--format tsv", "k\t{\"a\":\"\\n\"}\nk\tC:\\data\n", `k={"a":"\n"} ¶ k=C:\data`, ""},
+
+		{"--format csv -Z", "a,\nb,\"\"\n", "a=<null> ¶ b=", ""},
+		{objects + " --null-marker NA", "n,v\nNA,\"NA\"\n", `{"n":null,"v":"NA"}`, ""},
+		{"--format csv -Z", "\"a\",\"\"\n", "a=<null>", "quoted_null"},
+		{"--format csv --csv-header -Z", "value\na\n\n\"\"\n", "a ¶ <null> ¶ ", ""},
+
+		{objects + " --timestamp-column n", "n\n32503680000000\n", `{"n":"32503680000000"}`, "timestamp_century one_column"},
+		{"--timestamp .t", `{"t":86400000123}`, `{"t":86400000123}`, "timestamp_century"},
+
+		{"--format json --key .a", "[ {\n \"a\" : \"x y\",\r\n \"b\" : [ 1, {} ]\n}, {\"a\":\"]\\\"\\\\\"} ]", `x y={"a":"x y","b":[1,{}]} ¶ ]"\={"a":"]\"\\"}`, ""},
+		{"--format json", "{}{} 1 \"s\"null\n\ufeff\x1e[true,2][]3", `{} ¶ {} ¶ 1 ¶ "s" ¶ null ¶ true ¶ 2 ¶ 3`, ""},
+		{"", "\n \n{ \"a\": 1,\n\"b\": 2 }\n", `"b": 2 }`, "multiline_json"},
+		{"", "[[1,\n2]]\n", "2]]", "multiline_json"},
+		{"", "<feed xmlns=\"x\">\n</feed>\n", "</feed>", "multiline_xml"},
+		{"", "[INFO started\n<13>up\n", "<13>up", ""},
+		{"-K ,", "[1,2],v\n", "[1=2],v", "key_cut"},
+		{"", `{"key":null,"raw":"x","file":"f","line":1,"error":"e","class":"bad_input","attempts":0,"in_doubt":false}` + "\nx\n", "x", "letters_as_lines"},
+
+		{"--key .k", `{"k":1,"t":"\udc00\ud83d"}`, `1={"k":1,"t":"\udc00\ud83d"}`, ""},
+		{"--key .k|ascii_upcase", `{"x":[-Infinity,NaN],"k":"NaN"}`, `NAN={"x":[-Infinity,NaN],"k":"NaN"}`, ""},
+		{"--key .k", "{\"k\":1}\n\ufeff{\"p\":\"C:\\dir\t\",\"k\":2}\n", "2={\"p\":\"C:\\dir\t\",\"k\":2}", ""},
+
+		{"--format envelope", `{"topic":"t","partition":1,"offset":4,"tstype":"create","ts":5,"broker":1,"headers":["a","1","b",null],"key":"k","payload":null}`, "k=<null>", ""},
+		{"--format envelope", `{"Partition":0,"Offset":1,"Headers":{"a":"1"},"Key":"k","Value":"v","Timestamp":"2026-01-02T03:04:05+01:00"}`, "k=v", ""},
+
+		{"", "\xff\xfe" + encoded(t, "utf-16le", "上海"), "上海", ""},
+		{"", encoded(t, "utf-16be", "a\nbc\n日本語の文章です\n"), "a ¶ bc ¶ 日本語の文章です", ""},
+		{"--encoding 936", encoded(t, "gb18030", "𠮷田\n"), "𠮷田", ""},
+		{"--encoding utf-8-sig", "é\n", "é", ""},
+		{"", string(gzipped(t, "a\n")) + "\x00\x00\x00", "a", ""},
+	} {
+		for _, from := range []io.Reader{strings.NewReader(test.input), iotest.OneByteReader(strings.NewReader(test.input))} {
+			got, want := outcomeOf(t, from, strings.Fields(test.args)...), strings.Split(test.want, " ¶ ")
+			classes := strings.Fields(test.note)
+			if len(got.problems) > 0 || len(got.records) < len(want) || !slices.Equal(got.records[len(got.records)-len(want):], want) ||
+				len(got.notes) != len(classes) || slices.ContainsFunc(classes, func(class string) bool { return got.notes[class] == "" }) {
+				t.Errorf("%s: %.80q from %T:\ngot  %q\nwant %q and the notes %q\n%s", test.args, test.input, from, got.records[max(0, len(got.records)-8):], want, classes, got.said())
+			}
+		}
+	}
+}
+
+func TestReader_RejectsWhatMakesNoSense(t *testing.T) {
+	for _, test := range []struct{ args, input, want string }{
+		{objects, "┌───┬─────┐\n│ n │ v   │\n", "drawn for the screen"},
+		{objects, "| n | v |\n|:--|--:|\n| 1 | tea |\n", "drawn for the screen"},
+		{objects, "n  v\n-  ---\n1  tea\n", "drawn for the screen"},
+		{objects, "<html>\n<tr><td>1</td></tr>\n", "HTML or XML"},
+		{objects, "<?xml version=\"1.0\"?>\n<Workbook>\n", "HTML or XML"},
+		{"--format csv", strings.Repeat(",", 1<<16) + "\n", "more than 65,536 fields"},
+		{"--format csv", strings.Repeat(`"""",`, 1<<16) + "\n", "more than 65,536 fields"},
+		{"--format json", `{"a":1 2}`, "value 1: the line is no JSON"},
+		{"--format json", "\n[{\"a\":\"x\n\"}]", "line 2 is not valid JSON: a string has no closing quote"},
+		{"--format json", `[{"a":1`, "ends within a JSON value"},
+		{"--format json", "id,name\n", "value 1: the line is no JSON"},
+		{"--format avro", `{"a":1}`, "not an Avro container file"},
+		{"--key .k", `{"k":"\ud83d"}`, "no JSON"},
+		{"--key .k//.b", `{"k":NaN,"b":1}`, "no JSON"},
+		{"--header h=.t|length", `{"t":"\ud83d"}`, "no JSON"},
+		{"--format envelope", `{"payload":null,"payload_error":"x"}`, "unknown field"},
+		{"--format envelope", `{"payload":"v","headers":["a"]}`, "header"},
+	} {
+		for _, from := range []io.Reader{strings.NewReader(test.input), &inPieces{test.input, 3 + len(test.input)/50, rand.New(rand.NewPCG(1, 1))}} {
+			if got := outcomeOf(t, from, strings.Fields(test.args)...); len(got.records) > 0 || !strings.Contains(strings.Join(got.problems, "\n"), test.want) {
+				t.Errorf("%s: %.60q: got %q, %.300s; want %q", test.args, test.input, got.records, got.said(), test.want)
+			}
+		}
+	}
+}
+
+// advisedFlag matches the first flag that a message advises, with its argument.
+var advisedFlag = regexp.MustCompile(`--(?:encoding|skip-lines|quotes|format) [\w-]+|--field-separator '[^']+'|--escapes|--value-json`)
+
+func TestReader_GivesAdviceThatWorks(t *testing.T) {
+	type test struct{ args, input, want string }
+	tests := []test{
+		{objects, "Stock\nas of May\n\nn;v\n1;tea\n1;tea\n1;tea\n", tea},
+		{objects, "Stock,,\nDate:,today,\nn,v,w\n1,tea,x\n", `{"n":"1","v":"tea","w":"x"}`},
+		{objects, "# exported\nn\tv\n1\ttea\n", tea},
+		{objects, "n~|~v\n1~|~tea\n", tea},
+		{objects, "n^v\n1^tea\n", tea},
+		{objects, "n\x02v\n1\x02tea\n", tea},
+		{"--format csv", `k,"19\" wide"` + "\n", `k=19" wide`},
+		{"--format csv", `k,"a\"b` + "\n" + `c"` + "\n", "k=a\"b\nc"},
+		{"--format tsv", "k\t\\N\n", "k=<null>"},
+		{"--format tsv", "k\ta\\\\b\\n\n", "k=a\\b\n"},
+		{"--format tsv", "k\t\"v\"\n", "k=v"},
+		{"--format csv", "n,v,w\n1,tea,x\n", `{"n":"1","v":"tea","w":"x"}`},
+		{"", "[\n  1\n]\n", "1"},
+		{"--key .a", "{\"a\":\n1}\n", `1={"a":1}`},
+		{"--encoding windows-1252", encoded(t, "gbk", "订单已经发货\n"), "订单已经发货"},
+		{"--encoding ansi", encoded(t, "windows-1251", "Заказ отправлен\n"), "Заказ отправлен"},
+		{"", encoded(t, "utf-16le", "北京的天气很好\n"), "北京的天气很好"},
+	}
+	for name, sentence := range map[string]string{
+		"gbk": "张伟的订单已经发货", "big5": "訂單已經出貨了", "shift_jis": "ご注文を発送しました", "euc-jp": "東京都渋谷区の倉庫から発送", "euc-kr": "주문이 발송되었습니다",
+		"windows-1251": "Заказ отправлен", "koi8-r": "Заказ отправлен", "cp866": "Заказ отправлен", "windows-1252": "Größe für Müller",
+	} {
+		tests = append(tests, test{"", encoded(t, name, sentence+"\n"), sentence},
+			test{objects, encoded(t, name, "n,v\n1,"+sentence+"\n"), `{"n":"1","v":"` + sentence + `"}`},
+			test{"--key .k", encoded(t, name, `{"k":"`+sentence+`"}`), sentence + `={"k":"` + sentence + `"}`})
+	}
+	for _, test := range tests {
+		args := strings.Fields(test.args)
+		first := outcomeOf(t, strings.NewReader(test.input), args...)
+		advice := strings.Fields(strings.ReplaceAll(advisedFlag.FindString(first.said()), "'", ""))
+		got := outcomeOf(t, strings.NewReader(test.input), append(args, advice...)...)
+		if len(advice) == 0 || got.said() != "" || len(got.records) == 0 || got.records[0] != test.want {
+			t.Errorf("%s: %q\nsays %s\nwith %q: %q, %s\nwant %q", test.args, test.input, first.said(), advice, got.records, got.said(), test.want)
+		}
+	}
+}
+
+func TestReader_NotesUTF8UnderAnotherEncoding(t *testing.T) {
+	for name, content := range map[string]string{"shift_jis": "街道\n", "latin1": "Málaga\n", "koi8-r": "Тверь\n"} {
+		got := outcomeOf(t, strings.NewReader(content), "--encoding", name)
+		if note := got.notes[noteEncoding]; !strings.Contains(note, "it is UTF-8") || !strings.Contains(note, strings.TrimSpace(content)) {
+			t.Errorf("%s: %q", name, got.said())
+		}
+	}
+}
+
+func TestCompile_NamesThePathThatWorks(t *testing.T) {
+	for path, line := range map[string]string{".客户.编号": `{"客户":{"编号":7}}`, ".x-trace-id": `{"x-trace-id":7}`, ".@id": `{"@id":7}`} {
+		_, err := parsed(t, "--key", path)
+		if err == nil {
+			t.Fatalf("%s is accepted", path)
+		}
+		_, advice, _ := strings.Cut(err.Error(), "write '")
+		if got := outcomeOf(t, strings.NewReader(line), "--key", strings.TrimSuffix(advice, "'")); !slices.Equal(got.records, []string{"7=" + line}) {
+			t.Errorf("%v: %q", err, got.records)
+		}
+	}
+}
+
+func TestReader_RejectsAnEndlessLineAtItsLimit(t *testing.T) {
+	for format, begin := range map[string]string{"lines": "", "csv": `a,"`, "envelope": "{", "raw": "", "json": `["`} {
+		from := io.MultiReader(strings.NewReader(begin), io.LimitReader(&endless{line: "x"}, 16<<20), iotest.ErrReader(errors.New("read far beyond the limit")))
+		if _, err := open(t, Sources{Stdin: from}, "--format", format).Next(t.Context()); err == nil || !strings.Contains(err.Error(), "is longer than") {
+			t.Errorf("%s: %v", format, err)
+		}
+	}
+}
