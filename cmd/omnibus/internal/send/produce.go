@@ -105,9 +105,11 @@ func (w *work) take(args []string, given func(flag string) bool) error {
 		}
 		w.Topic, args = args[0], args[1:]
 	}
-	w.Files = args
+	files, err := input.Expand(args)
+	w.Files = files
 	w.Input.FormatGiven = given("format")
 	var m cli.Mistakes
+	m.Add(err)
 	m.If(w.Topic == "", "the topic is empty, want its name")
 	m.If(given("repeat") && w.Repeat == 0, "--repeat is 0, want 1 or more")
 	switch {
