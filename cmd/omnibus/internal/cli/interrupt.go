@@ -21,10 +21,6 @@ func Signals(signals chan<- os.Signal) {
 	}
 }
 
-// ArrivalTime is how long records that were read may take to arrive after an interrupt. `docker stop` kills the process 10
-// s after its signal, and the dead letters and the summary must be written before that.
-const ArrivalTime = 7 * time.Second
-
 // together is the time after a signal in which the same signal does not count as a second one.
 const together = 100 * time.Millisecond
 
