@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // clusterID is the cluster id in metadata. All embedded brokers have the same.
@@ -104,7 +104,7 @@ func start(cfg Config, dir *directory) (*Broker, error) {
 	answerAsOneNode(b.cluster)
 	hookRequests(b.cluster, keyListOffsets, beforeListOffsets)
 	if dir != nil {
-		if err := errors.Join(journal.SyncDir(dir.path), dir.announce(b.Addr())); err != nil {
+		if err := errors.Join(sysfile.SyncDir(dir.path), dir.announce(b.Addr())); err != nil {
 			b.cluster.Close()
 			return nil, err
 		}
@@ -128,7 +128,7 @@ func (b *Broker) options() []kfake.Opt {
 		kfake.BrokerConfigs(settings),
 	}
 	if b.directory != nil {
-		options = append(options, kfake.DataDir(b.directory.logPath()))
+		options = append(options, dataDirOptions(b.directory.logPath())...)
 		if !config.NoSync {
 			options = append(options, kfake.SyncWrites())
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/omnibus-kafka/omnibus/embedded/internal/logdir"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 const (
@@ -66,7 +66,7 @@ type directory struct {
 
 // openDirectory creates and locks the directory, or returns an *InUseError. It does not change a directory with a later format.
 func openDirectory(path string) (*directory, error) {
-	if err := journal.MakeDir(path); err != nil {
+	if err := sysfile.MakeDir(path); err != nil {
 		return nil, fmt.Errorf("embedded: create directory: %w", err)
 	}
 	d := &directory{path: path, lock: flock.New(filepath.Join(path, lockName))}
@@ -176,12 +176,12 @@ func (d *directory) saveSettings(cfg Config) error {
 // begin removes the mark of a clean stop and prepares the log for kfake. If there was no mark, it repairs the log. It also
 // writes the state of producers.
 func (d *directory) begin(logger *slog.Logger) error {
-	err := os.Remove(filepath.Join(d.path, markerName))
+	err := sysfile.Remove(filepath.Join(d.path, markerName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("embedded: remove the mark of the last clean stop: %w", err)
 	}
 	unclean := err != nil
-	if err := journal.SyncDir(d.path); err != nil {
+	if err := sysfile.SyncDir(d.path); err != nil {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(d.logPath(), metaName)); errors.Is(err, fs.ErrNotExist) {
@@ -208,10 +208,10 @@ func (d *directory) markClean() error {
 	if err := errors.Join(file.Sync(), file.Close()); err != nil {
 		return fmt.Errorf("embedded: mark the clean stop: %w", err)
 	}
-	return journal.SyncDir(d.path)
+	return sysfile.SyncDir(d.path)
 }
 
 // release releases the directory. The lock file stays: if it were removed, two processes could lock two files with that name.
 func (d *directory) release() error {
-	return errors.Join(os.Remove(filepath.Join(d.path, holderName)), d.lock.Unlock())
+	return errors.Join(sysfile.Remove(filepath.Join(d.path, holderName)), d.lock.Unlock())
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/embedded/internal/logdir"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // entrySyncer makes directory entries durable before an answer is sent. kfake syncs the files that it writes, but never the
@@ -46,7 +46,7 @@ func (s *entrySyncer) finish(request outstanding, answer []byte) error {
 		s.forget() // a topic with the same name may be created again, with new directories
 	}
 	if writesState(kmsg.Key(request.key)) {
-		return journal.SyncDir(s.dir)
+		return sysfile.SyncDir(s.dir)
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (s *entrySyncer) sync(partition partitionKey) error {
 		paths = append(paths, logdir.PartitionsDir(s.dir), s.dir)
 	}
 	for _, path := range paths {
-		if err := journal.SyncDir(path); err != nil {
+		if err := sysfile.SyncDir(path); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/omnibus-kafka/omnibus/embedded/internal/logdir"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 const (
@@ -64,7 +64,7 @@ type folder struct {
 // registry, it returns an *InUseError.
 func openFolder(ctx context.Context, dir string) (*folder, error) {
 	f := &folder{path: filepath.Join(dir, folderName)}
-	if err := journal.MakeDir(f.path); err != nil {
+	if err := sysfile.MakeDir(f.path); err != nil {
 		return nil, fmt.Errorf("registry: create %s: %w", f.path, err)
 	}
 	f.lock = flock.New(filepath.Join(f.path, lockName))
@@ -116,7 +116,7 @@ func (f *folder) announce(url string) error {
 
 // forget removes the file that announce wrote, in this process or in one that was killed.
 func (f *folder) forget() error {
-	if err := os.Remove(filepath.Join(f.path, holderName)); !errors.Is(err, fs.ErrNotExist) {
+	if err := sysfile.Remove(filepath.Join(f.path, holderName)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

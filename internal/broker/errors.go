@@ -7,8 +7,9 @@ import (
 	"io"
 	"net"
 	"os"
-	"syscall"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // Phase is a step of connecting to a broker.
@@ -100,8 +101,7 @@ func isTimeout(err error) bool {
 }
 
 func isDisconnect(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.ErrClosedPipe) ||
-		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.ErrClosedPipe) || syserr.Reset(err)
 }
 
 // dialError returns the error of a failed Dial, with its phase and advice.
@@ -120,7 +120,7 @@ func dialError(address string, err error) *ConnectError {
 	case errors.As(err, &dns):
 		failure.Phase = PhaseDNS
 		failure.Err = advise(err, "the name server gave no answer")
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case syserr.Refused(err):
 		failure.Err = advise(err, "nothing listens there; check that the broker runs and that this is its listener's port")
 	case errors.Is(err, context.Canceled):
 	case isTimeout(err):

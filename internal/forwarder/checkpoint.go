@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // load returns the checkpoints that earlier sessions saved.
@@ -61,7 +61,7 @@ const savePause = 250 * time.Millisecond
 func (s *session) save(cp checkpoint.Checkpoint) error {
 	for {
 		err := s.Forwarder.save(cp, false)
-		if !journal.NoRoom(err) {
+		if !syserr.DiskFull(err) {
 			return err
 		}
 		s.Logger.Warn("how far the journal was sent cannot be saved, which some of its records wait for", "err", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recovery"
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // session sends the records of the queue through one pipeline, until an outcome stays unknown or the queue is closed.
@@ -123,7 +124,7 @@ func (s *session) run(ctx context.Context) error {
 	}
 	s.end()
 	stopped := s.checkpointer.Err()
-	if stopped == nil || err == nil && journal.NoRoom(stopped) { // all was sent; the next process will detect that
+	if stopped == nil || err == nil && syserr.DiskFull(stopped) { // all was sent; the next process will detect that
 		return err
 	}
 	return stopped

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // A record that waits must not hold the space of the finished records around it and after it. So a segment that Save cannot
@@ -129,7 +131,7 @@ func (l *Log) due() (due []candidate, proven uint64) {
 		return nil, 0
 	}
 	overtaken := l.settledInLocked(segments[len(segments)-1]) > 0
-	if overtaken && (l.mu.full || NoRoom(l.mu.trouble)) {
+	if overtaken && (l.mu.full || syserr.DiskFull(l.mu.trouble)) {
 		l.mu.crowded = true
 		l.wakeWriter()
 	}
@@ -176,7 +178,7 @@ func (l *Log) compact(s *segment, always bool, drop func(uint64, *Record) bool) 
 func (l *Log) keep(r *Reader, rest remainder) (done bool, err error) {
 	parts := l.joined(rest)
 	err = l.replace(r, parts)
-	if NoRoom(err) {
+	if syserr.DiskFull(err) {
 		l.writing <- struct{}{} // otherwise a record could take the room that the reserve frees
 		defer func() { <-l.writing }()
 		l.removeSpare()

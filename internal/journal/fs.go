@@ -6,7 +6,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"syscall"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 const lockName = "journal.lock"
@@ -48,7 +50,7 @@ func (f systemFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-func (systemFiles) MakeDir(dir string) error { return MakeDir(dir) }
+func (systemFiles) MakeDir(dir string) error { return sysfile.MakeDir(dir) }
 
 func (systemFiles) Names(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
@@ -60,25 +62,25 @@ func (systemFiles) Names(dir string) ([]string, error) {
 }
 
 func (systemFiles) Open(path string, flag int) (File, error) {
-	f, err := os.OpenFile(path, flag, 0o600)
+	f, err := sysfile.OpenFile(path, flag, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	return systemFile{f}, nil
 }
 
-func (systemFiles) Rename(from, to string) error { return os.Rename(from, to) }
-func (systemFiles) Remove(path string) error     { return os.Remove(path) }
-func (systemFiles) SyncDir(dir string) error     { return SyncDir(dir) }
+func (systemFiles) Rename(from, to string) error { return sysfile.Rename(from, to) }
+func (systemFiles) Remove(path string) error     { return sysfile.Remove(path) }
+func (systemFiles) SyncDir(dir string) error     { return sysfile.SyncDir(dir) }
 
 // advise adds to a disk error what can be done about it.
 func advise(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case NoRoom(err):
+	case syserr.DiskFull(err):
 		return fmt.Errorf("journal: %w: free some space there", err)
-	case errors.Is(err, syscall.EROFS):
+	case syserr.ReadOnly(err):
 		return fmt.Errorf("journal: %w: use a folder on a disk that can be written to", err)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("journal: %w: give this process the right to read and write there, or use another folder", err)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // Log is an open journal. Its methods may be called from several goroutines.
@@ -82,7 +84,7 @@ func Open(dir string, o Options) (*Log, error) {
 func (l *Log) OpenWithin(name string) (*Log, error) {
 	dir, o := filepath.Join(l.dir, name), Options{BytesMax: l.options.BytesMax, TailBytes: l.options.TailBytes, Files: l.options.Files, around: l}
 	within, err := Open(dir, o)
-	if NoRoom(err) && l.spendReserve() {
+	if syserr.DiskFull(err) && l.spendReserve() {
 		within, err = Open(dir, o)
 	}
 	return within, err

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 const (
@@ -28,7 +30,7 @@ func (l *Log) Marks() []byte {
 // there.
 func (l *Log) SaveMarks(state []byte) error {
 	err := l.saveMarks(state)
-	if NoRoom(err) {
+	if syserr.DiskFull(err) {
 		l.writing <- struct{}{} // otherwise a record could take the room that the reserve frees
 		defer func() { <-l.writing }()
 		l.removeSpare()

@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // open opens a log without starting its writer.
@@ -87,7 +89,7 @@ func (w *writer) load() error {
 	if w.file == nil || w.full() || begin > next {
 		err := w.begin(begin)
 		w.failed = err != nil
-		if w.file == nil || !NoRoom(err) { // otherwise the writer tries again, while readers can read
+		if w.file == nil || !syserr.DiskFull(err) { // otherwise the writer tries again, while readers can read
 			return advise(err)
 		}
 	}

@@ -5,16 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
-	"syscall"
 )
-
-// NoRoom reports whether an error means that the disk is full, or the user's quota.
-func NoRoom(err error) bool {
-	const windowsDiskFull = syscall.Errno(112)
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) ||
-		runtime.GOOS == "windows" && errors.Is(err, windowsDiskFull)
-}
 
 // A log that has filled the disk makes room by removing segments, and must save marks before that. So records are written only
 // while the spare file has at least Options.ReserveBytes, which the marks can use when the rest of the disk is full.

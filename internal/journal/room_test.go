@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // TestALogThatFilledItsDiskGoesOnWhenItsRecordsAreDone uses a disk on which only the log itself can free space.
@@ -38,7 +39,7 @@ func TestALogThatFilledItsDiskGoesOnWhenItsRecordsAreDone(t *testing.T) {
 					}
 					before := l.Synced() + 1
 					l.Tally().Settle(int(before), func(i int) uint64 { return uint64(i) })
-					if err := l.Save(make([]byte, 500), before); err != nil && !NoRoom(err) {
+					if err := l.Save(make([]byte, 500), before); err != nil && !syserr.DiskFull(err) {
 						t.Fatal(err)
 					}
 					time.Sleep(time.Second)

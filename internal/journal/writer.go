@@ -5,6 +5,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 const (
@@ -64,7 +66,7 @@ func (w *writer) round() bool {
 	if err == nil && ending {
 		err = w.end(writable)
 	}
-	if NoRoom(err) && ending && writable && len(left) == 0 {
+	if syserr.DiskFull(err) && ending && writable && len(left) == 0 {
 		err = nil // the missing frame would only save the next process some work
 	}
 	if ending {
@@ -76,7 +78,7 @@ func (w *writer) round() bool {
 		return false
 	}
 	w.failed = err != nil
-	if w.hurries = NoRoom(err) && l.makeRoom() && !w.hurries; w.hurries {
+	if w.hurries = syserr.DiskFull(err) && l.makeRoom() && !w.hurries; w.hurries {
 		w.giveBack(left, nil)
 		wake(l.retry)
 		return true
@@ -95,7 +97,7 @@ func (w *writer) giveBack(frames []frame, trouble error) (tell func(error)) {
 	defer l.mu.Unlock()
 	l.returnLocked(frames)
 	clear(w.frames) // drops the references to blocks
-	w.crowded = w.crowded || NoRoom(trouble) && len(l.mu.segments) == 1
+	w.crowded = w.crowded || syserr.DiskFull(trouble) && len(l.mu.segments) == 1
 	if trouble == nil && l.mu.trouble == nil {
 		return nil
 	}
@@ -208,7 +210,7 @@ func (w *writer) write(frames []frame) (n int, err error) {
 		b := f.bytes()
 		signFrame(b, synced, w.seed)
 		_, err := w.file.WriteAt(b, w.size)
-		if n > 0 && NoRoom(err) {
+		if n > 0 && syserr.DiskFull(err) {
 			break // the frames that fit are stored
 		}
 		if err != nil {
@@ -233,7 +235,7 @@ func (w *writer) grow(group int64) error {
 		return nil
 	}
 	_, err := w.file.WriteAt(make([]byte, room), w.size)
-	if NoRoom(err) { // the space is better used for records
+	if syserr.DiskFull(err) { // the space is better used for records
 		return w.file.Truncate(w.size)
 	}
 	w.extent += room

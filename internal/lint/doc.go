@@ -6,6 +6,7 @@
 //	links_test.go     files and names in documents exist
 //	modules_test.go   the library's four dependencies, and no replacements that prevent an installation
 //	imports_test.go   five layering rules
+//	errno_test.go     only internal/syserr compares errors with numbers that differ on Windows
 //	text_test.go      no text file has unfinished work, or a path or host of one machine
 //
 // The rules for Go files apply to all modules, except tests, generated files and testdata. Each rule has examples that break it,

@@ -40,7 +40,7 @@ var layers = []layer{
 	{
 		reason:   "the embedded broker shares no protocol code with the producer",
 		packages: []string{"embedded/..."}, mustNotUse: []string{"..."},
-		butMayImport: []string{"embedded/...", "internal/avroparse", "internal/protofiles", "internal/journal"},
+		butMayImport: []string{"embedded/...", "internal/avroparse", "internal/protofiles", "internal/sysfile"},
 	},
 }
 
@@ -82,7 +82,7 @@ func TestImportRuleCanFail(t *testing.T) {
 		{name: "core", path: "internal/sender/core/x.go", code: imports("internal/journal"), want: "storage"},
 		{name: "judge", path: "internal/sim/check/x.go", code: imports("."), want: "must not import .: a judge"},
 		{name: "broker", path: "embedded/x.go", code: imports("internal/recordbatch"), want: "protocol code"},
-		{name: "exception", path: "embedded/x.go", code: imports("internal/journal")},
+		{name: "exception", path: "embedded/x.go", code: imports("internal/sysfile")},
 		{name: "another module", path: "internal/sim/check/x.go", code: `import "example.com/x"`},
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // readBytes is the size of each read when a batch is checked.
@@ -63,7 +63,7 @@ func (m *mender) mendPartition(partition Partition) error {
 	// The last process may have died before it synced a batch. If a producer sends that batch again, the broker acknowledges
 	// it as a duplicate, so the batch must be synced now.
 	newest := segments[len(segments)-1]
-	return errors.Join(syncFile(newest.Path), syncFile(newest.index()), journal.SyncDir(partition.Dir))
+	return errors.Join(syncFile(newest.Path), syncFile(newest.index()), sysfile.SyncDir(partition.Dir))
 }
 
 func (m *mender) mendSegment(partition Partition, segment Segment) error {

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // temporarySuffix marks a file that is being written. kfake removes such files after a crash.
@@ -23,10 +23,10 @@ func replace(path string, from io.Reader) error {
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(file.Name(), path); err != nil {
+	if err := sysfile.Rename(file.Name(), path); err != nil {
 		return err
 	}
-	return journal.SyncDir(filepath.Dir(path))
+	return sysfile.SyncDir(filepath.Dir(path))
 }
 
 // Replace replaces the content of a file atomically: after a power failure, the file has the old or the new content.

@@ -7,11 +7,12 @@ import (
 	"hash/crc32"
 	"io"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // produce sends one batch.
@@ -103,7 +104,7 @@ func (p *player) unheard(node int32, request *kmsg.ProduceRequest) (string, erro
 	switch {
 	case err == nil:
 		return "taken", nil
-	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrClosedPipe) || syserr.Reset(err):
 		return "closed", nil
 	}
 	return "", err

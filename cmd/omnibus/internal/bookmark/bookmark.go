@@ -29,7 +29,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Ending is added to the name of an input to get the name of its bookmark.
@@ -77,7 +77,7 @@ const lockPatience = 2 * time.Second
 // Open opens the bookmark at path, or creates it. Its errors explain why the work cannot continue from there.
 func Open(ctx context.Context, path string, work Work) (*File, error) {
 	if len(work.Files) > 0 && exists(filepath.Dir(work.Files[0])) { // the folder of a followed file is its writer's to create
-		if err := makeFolder(filepath.Dir(path)); err != nil {
+		if err := sysfile.MakeDir(filepath.Dir(path)); err != nil {
 			return nil, fmt.Errorf("create the bookmark's folder: %w: name another place with --resume=FILE", err)
 		}
 	}
@@ -99,21 +99,6 @@ func Open(ctx context.Context, path string, work Work) (*File, error) {
 	return f, nil
 }
 
-// makeFolder creates a folder and its parents durably.
-func makeFolder(path string) error {
-	parent := filepath.Dir(path)
-	if exists(path) || parent == path {
-		return nil
-	}
-	if err := makeFolder(parent); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(path, 0o700); err != nil {
-		return err
-	}
-	return journal.SyncDir(parent)
-}
-
 func (f *File) load() error {
 	for _, name := range f.work.Files { // a pattern such as e/* includes them
 		if strings.HasSuffix(name, Ending) || strings.HasSuffix(name, lockEnding) {
@@ -127,7 +112,7 @@ func (f *File) load() error {
 		return err
 	}
 	// A run that was killed while it replaced the file may have left that undone. A power failure would then bring the older one back.
-	if err := journal.SyncDir(filepath.Dir(f.path)); err != nil {
+	if err := sysfile.SyncDir(filepath.Dir(f.path)); err != nil {
 		return err
 	}
 	f.checkLetters()

@@ -3,11 +3,11 @@ package bookmark
 import (
 	"errors"
 	"fmt"
-	"os"
 
 	records "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Following describes how a file is followed over its rotations. The bookmark lists the files that the path named. The list
@@ -133,7 +133,7 @@ func (in *input) goOn(delimiter []byte) error {
 	if err := in.check(in.Name, delimiter); err != nil {
 		return err
 	}
-	file, err := os.Open(in.Name)
+	file, err := sysfile.Open(in.Name)
 	if err != nil {
 		return err
 	}

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // input is an input file and the extent to which it was read.
@@ -50,7 +50,7 @@ func (in *input) short() bool { return in.Bytes < headBytes }
 
 // check returns an error if the file no longer begins with the text read. It may have grown after the end of a record.
 func (in *input) check(name string, delimiter []byte) error {
-	file, err := os.Open(name)
+	file, err := sysfile.Open(name)
 	if err != nil {
 		return err
 	}

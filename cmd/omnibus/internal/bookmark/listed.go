@@ -11,6 +11,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // headBytes is the length of the text that tail.Sum.Head covers. Two files that agree in so many bytes do not do so by chance.
@@ -65,7 +66,7 @@ func (w *Work) look(name string) (*listed, error) {
 }
 
 func statRegular(name string) (os.FileInfo, error) {
-	info, err := os.Stat(name)
+	info, err := sysfile.Stat(name)
 	if err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s cannot be read again after a restart: --resume needs files", name)
 	}
@@ -83,7 +84,7 @@ func (v *view) readHead() error {
 }
 
 func (v *view) open() (io.ReadCloser, error) {
-	file, err := os.Open(v.name)
+	file, err := sysfile.Open(v.name)
 	if err != nil {
 		return nil, err
 	}

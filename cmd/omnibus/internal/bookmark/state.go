@@ -10,7 +10,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 const (
@@ -142,10 +142,10 @@ func (f *File) write() error {
 	if err := writeSynced(next, append(text, '\n')); err != nil {
 		return err
 	}
-	if err := os.Rename(next, f.path); err != nil {
+	if err := sysfile.Rename(next, f.path); err != nil {
 		return err
 	}
-	return journal.SyncDir(filepath.Dir(f.path))
+	return sysfile.SyncDir(filepath.Dir(f.path))
 }
 
 func writeSynced(path string, text []byte) error {

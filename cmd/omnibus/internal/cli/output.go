@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"syscall"
 
 	"github.com/spf13/pflag"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // Output is the flag -o of commands that print either text or JSON.
@@ -54,7 +55,7 @@ func JSONLine(out io.Writer, v any) error {
 
 // OutputClosed reports whether a write failed because nobody reads any more, as behind `| head`: an end, and no failure.
 func OutputClosed(err error) bool {
-	return errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe)
+	return syserr.BrokenPipe(err) || errors.Is(err, io.ErrClosedPipe)
 }
 
 // WriteFailure returns the error of a command whose output failed with err. It returns nil for nil, and for a closed output.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // examineBootstrap checks each bootstrap address. One working address is enough for a producer. If there is one, the
@@ -123,10 +123,10 @@ func (e *examination) dialFault(err error, port string) fault {
 	}
 	timeout, isNet := errors.AsType[net.Error](err)
 	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case syserr.Refused(err):
 		return fault{"nothing listens there (connection refused)",
 			"start the broker, or look up its port: listeners= in its server.properties, 9092 unless somebody chose another" + hint}
-	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+	case syserr.Unreachable(err):
 		return fault{"no way leads there: " + plainCause(err), "check the address, and the network or VPN that leads to it"}
 	case isNet && timeout.Timeout():
 		return fault{fmt.Sprintf("no answer within %s", cli.Duration(e.timeout)), "check the address; a firewall on the way may drop what is sent to it" + hint}
@@ -219,5 +219,5 @@ func timedOut(err error) bool {
 
 // closed reports whether err means that the other side closed the connection.
 func closed(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || syserr.Reset(err)
 }

@@ -8,9 +8,10 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/pflag"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // Flags holds --metrics and --live. Each is a port of this machine or host:port. Empty means that the page is not served.
@@ -82,7 +83,7 @@ func listen(flag, text string) (net.Listener, error) {
 	}
 	if err != nil {
 		hint := "name another port, or 0 for a free one"
-		if _, unknown := errors.AsType[*net.DNSError](err); unknown || errors.Is(err, syscall.EADDRNOTAVAIL) {
+		if _, unknown := errors.AsType[*net.DNSError](err); unknown || syserr.NotLocal(err) {
 			hint = "name an address of this machine, or only a port"
 		}
 		return nil, &TakenError{fmt.Errorf("%s is %s, and nothing can listen on %s: %w: %s", flag, text, where, err, hint)}

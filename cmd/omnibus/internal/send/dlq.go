@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // gatherBytes is the size at which gathered letters are written.
@@ -62,7 +62,7 @@ func openLetterFile(path string) (*letterFile, error) {
 	}
 	f := &letterFile{file: file}
 	f.mu.unfinished = lacksNewline(file)
-	if err := journal.SyncDir(filepath.Dir(path)); err != nil {
+	if err := sysfile.SyncDir(filepath.Dir(path)); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return f, nil
@@ -123,7 +123,7 @@ func (f *letterFile) Sync() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.writeLocked(); f.mu.failed == nil && !f.mu.closed && f.mu.synced < f.mu.letters {
-		f.mu.synced, f.mu.failed = f.mu.letters, journal.IgnoreUnsupported(f.file.Sync())
+		f.mu.synced, f.mu.failed = f.mu.letters, sysfile.Sync(f.file)
 	}
 	if f.mu.failed != nil {
 		return fmt.Errorf("--dlq: %w", f.mu.failed)
@@ -166,7 +166,7 @@ func (f *letterFile) Close() error {
 	f.writeLocked()
 	f.mu.closed = true
 	if f.mu.failed == nil {
-		f.mu.failed = journal.IgnoreUnsupported(f.file.Sync())
+		f.mu.failed = sysfile.Sync(f.file)
 	}
 	f.mu.failed = cmp.Or(f.mu.failed, f.file.Close())
 	return f.failureLocked()

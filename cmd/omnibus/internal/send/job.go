@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,6 +18,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // hurryAfter is the delay after an interrupt before the user is told how long the rest may take, and how to exit at once.
@@ -204,7 +204,7 @@ func (j *job) noRecord(ctx context.Context, err error) bool {
 	if errors.Is(err, io.EOF) || ctx.Err() != nil {
 		return false
 	}
-	if j.source.Typed() && errors.Is(err, syscall.EIO) { // SIGHUP follows, or has just arrived
+	if j.source.Typed() && syserr.IO(err) { // SIGHUP follows, or has just arrived
 		j.own.hungUp = true
 		return false
 	}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // logrotate can copy a log in place of renaming it:
@@ -20,13 +22,13 @@ const copyEnding = ".tmp"
 
 // isBeingCopied reports whether the file has the temporary name that renamecopy gives it. All rotated files are older then.
 func (f *Follower) isBeingCopied(of identity) bool {
-	info, err := os.Stat(f.Path + copyEnding)
+	info, err := sysfile.Stat(f.Path + copyEnding)
 	return err == nil && isFile(found{name: f.Path + copyEnding, info: info}, of.info, of.born)
 }
 
 // hasTemporary reports whether a log that followed a file has the temporary name.
 func (f *Follower) hasTemporary(of identity) bool {
-	info, err := os.Stat(f.Path + copyEnding)
+	info, err := sysfile.Stat(f.Path + copyEnding)
 	return err == nil && info.Size() > 0 && !info.ModTime().Before(of.since) && !f.isBeingCopied(of)
 }
 
@@ -38,7 +40,7 @@ const copyPatience = time.Minute
 // lacks that log. files has the rotated files and the file at the path.
 func (f *Follower) awaitsCopy(files []found) bool {
 	name := f.Path + copyEnding
-	info, err := os.Stat(name)
+	info, err := sysfile.Stat(name)
 	if err != nil { // it was removed after the listing
 		return true
 	}

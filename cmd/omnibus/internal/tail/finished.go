@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A program may write to a rotated file long after the next file has begun. That text is not sent. This file remembers where
@@ -77,7 +79,7 @@ func (f *Follower) finish() {
 }
 
 func (f *Follower) isAtPath(of *identity) bool {
-	info, err := os.Stat(f.Path)
+	info, err := sysfile.Stat(f.Path)
 	return err == nil && isFile(found{name: f.Path, info: info}, of.info, of.born)
 }
 
@@ -118,7 +120,7 @@ func (file Finished) changed() bool {
 	if file.ignored || file.at.info == nil {
 		return !file.ignored
 	}
-	info, err := os.Stat(file.at.name)
+	info, err := sysfile.Stat(file.at.name)
 	return err != nil || !unchanged(info, file.at.info)
 }
 
@@ -169,7 +171,7 @@ func targetForms(target string) (list []found) {
 		names = append(names, target+ending)
 	}
 	for _, name := range names {
-		if info, err := os.Stat(name); err == nil {
+		if info, err := sysfile.Stat(name); err == nil {
 			list = append(list, found{name: name, info: info})
 		}
 	}

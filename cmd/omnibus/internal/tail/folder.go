@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Begin returns a Part that identifies the file at the path by its first text, before any of it is sent.
@@ -23,7 +25,7 @@ func Begin(config Config) (part Part, err error) {
 func (f *Follower) Begin() (part Part, err error) { return f.identify(f.next[0]) }
 
 func (f *Follower) identify(at found) (part Part, err error) {
-	file, err := os.Open(at.name)
+	file, err := sysfile.Open(at.name)
 	if err != nil {
 		return part, err
 	}
@@ -62,7 +64,7 @@ var errNone = errors.New("there is no such file")
 func (f *Follower) find(part *Part, cut os.FileInfo) (found, error) {
 	sum := &part.Sum
 	f.unsure = nil
-	newest, _ := os.Stat(f.Path)
+	newest, _ := sysfile.Stat(f.Path)
 	rotated := f.rotated()
 	if sum.Bytes <= headBytes { // several files may begin with the text
 		if f.guessOlddir(rotated, sum, part.Since) {
@@ -100,7 +102,7 @@ func (f *Follower) find(part *Part, cut os.FileInfo) (found, error) {
 		if !f.isOwn(at) {
 			continue
 		}
-		file, err := os.Open(at.name)
+		file, err := sysfile.Open(at.name)
 		if errors.Is(err, fs.ErrPermission) {
 			return found{}, err
 		}
@@ -150,7 +152,7 @@ func (f *Follower) isOwn(at found) bool {
 
 // moved reports whether the file was renamed or deleted since it was found.
 func (at *found) moved() bool {
-	now, err := os.Stat(at.name)
+	now, err := sysfile.Stat(at.name)
 	return err != nil || !at.isStill(now, func() time.Time { return born(at.name) })
 }
 
@@ -171,7 +173,7 @@ func (at *found) begins(sum *Sum) (begins bool) {
 
 // read calls f with the file's text, decompressed. It returns errMoved if the name has become that of another file.
 func (at *found) read(f func(text io.Reader) error) error {
-	file, err := os.Open(at.name)
+	file, err := sysfile.Open(at.name)
 	if err != nil {
 		return err
 	}
@@ -190,7 +192,7 @@ var errPacking = errors.New("a rotated file is being compressed or copied")
 // told yet, it sets f.unsure.
 func (f *Follower) successor(of identity) (found, bool) {
 	f.unsure = nil
-	newest, err := os.Stat(f.Path)
+	newest, err := sysfile.Stat(f.Path)
 	f.note(&f.missing, err)
 	same := err == nil && isFile(found{name: f.Path, info: newest}, of.info, of.born)
 	f.watched.note(same)
@@ -326,8 +328,10 @@ func (f *Follower) list(folder string, wanted func(name string) bool) (list []fo
 			return nil
 		}
 		for _, entry := range entries {
-			if info, err := entry.Info(); err == nil && info.Mode().IsRegular() && wanted(entry.Name()) {
-				list = append(list, found{name: filepath.Join(folder, entry.Name()), info: info})
+			name := filepath.Join(folder, entry.Name())
+			// Not entry.Info: on Windows its size may be outdated, and some volumes give it no identity.
+			if info, err := sysfile.Lstat(name); err == nil && info.Mode().IsRegular() && wanted(entry.Name()) {
+				list = append(list, found{name: name, info: info})
 			}
 		}
 		if round > 0 && slices.EqualFunc(before, list, func(a, b found) bool {

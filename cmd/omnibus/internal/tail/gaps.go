@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // While no process watches the path, a log may be written, rotated and deleted. This file warns if the folder has a sign of
@@ -94,7 +96,7 @@ func (f *Follower) missingNumber(list []found, from int, next found) string {
 		numbers[i] = n[0]
 	}
 	to := slices.IndexFunc(list, next.same)
-	if log, err := os.Stat(f.Path); to < 0 && err == nil && os.SameFile(log, next.info) {
+	if log, err := sysfile.Stat(f.Path); to < 0 && err == nil && os.SameFile(log, next.info) {
 		if to = len(list) - 1; to > 0 && numbers[to-1] > numbers[to] && numbers[to] > 1 { // they count down to 1 or 0
 			numbers, list, to = append(numbers, 0), append(list, next), to+1
 		}

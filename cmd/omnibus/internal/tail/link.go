@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Loggers that write dated files keep a link to the newest one: app.log → app-2026-12-22.log. This file finds the link's
@@ -16,7 +18,7 @@ import (
 // by rotatelogs -L, it returns the file's dated name.
 func (f *Follower) linkTarget() string {
 	f.resolve()
-	info, err := os.Lstat(f.Path)
+	info, err := sysfile.Lstat(f.Path)
 	if err != nil || !info.Mode().IsRegular() {
 		return f.resolved
 	}
@@ -31,7 +33,7 @@ func (f *Follower) linkTarget() string {
 }
 
 func (f *Follower) isLink() bool {
-	info, err := os.Lstat(f.Path)
+	info, err := sysfile.Lstat(f.Path)
 	return err == nil && info.Mode()&os.ModeSymlink != 0
 }
 
@@ -92,9 +94,9 @@ func (f *Follower) findTarget(target string, part *Part, cut os.FileInfo) (found
 func (f *Follower) findUnmoved(sum *Sum) (at found, err error) {
 	list := f.rotated()
 	at.name = f.Path
-	if at.info, err = os.Stat(at.name); err != nil {
+	if at.info, err = sysfile.Stat(at.name); err != nil {
 		for ending := range unpackers {
-			if info, packed := os.Stat(f.Path + ending); packed == nil && !sealed(ending) {
+			if info, packed := sysfile.Stat(f.Path + ending); packed == nil && !sealed(ending) {
 				at, err = found{name: f.Path + ending, info: info}, nil
 			}
 		}
@@ -161,7 +163,7 @@ func (f *Follower) missed(last identity, newest os.FileInfo, following []found) 
 // renamedSince handles loggers that also rename a dated file when it is full. If the last file was renamed, next has the
 // files that followed it, up to the one at the path. all also includes the files before it.
 func (f *Follower) renamedSince(last identity) (next, all []found) {
-	info, err := os.Stat(f.Path)
+	info, err := sysfile.Stat(f.Path)
 	all = f.rotated()
 	i := index(all, last)
 	if i < 0 || err == nil && os.SameFile(info, last.info) {

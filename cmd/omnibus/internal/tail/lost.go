@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // During an outage the reader waits, but the logger continues. It rotates files, and deletes old ones that were not read.
@@ -74,7 +76,7 @@ func (s *sights) look(path string) {
 	s.mu.Lock()
 	s.paused, s.looked = s.paused || time.Since(s.looked) > lookPause, time.Now()
 	s.mu.Unlock()
-	file, err := os.Open(path)
+	file, err := sysfile.Open(path)
 	if err != nil {
 		return // the reader reports the error
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Rotated files may be in a folder within the log's folder, such as old/app.log.1 with logrotate's olddir, or
@@ -46,7 +48,7 @@ func (f *Follower) guessOlddir(rotated []found, read *Sum, since time.Time) bool
 		return false
 	}
 	return f.findOlddir(func(at found) bool {
-		if _, err := os.Lstat(filepath.Join(filepath.Dir(at.name), filepath.Base(f.resolved))); err == nil || !changed(at) {
+		if _, err := sysfile.Lstat(filepath.Join(filepath.Dir(at.name), filepath.Base(f.resolved))); err == nil || !changed(at) {
 			return false
 		}
 		head, err := at.head()

@@ -15,6 +15,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // unpackers has a decompressor for each ending that logrotate, log4j2 and logback use. It is nil for formats that are not
@@ -123,7 +124,7 @@ func (f *Follower) isPacking() bool {
 	if next.part == nil || !compressed(next.name) {
 		return false
 	}
-	if info, err := os.Stat(next.name); err == nil && os.SameFile(info, next.info) {
+	if info, err := sysfile.Stat(next.name); err == nil && os.SameFile(info, next.info) {
 		next.info = info
 	}
 	return f.packing.goesOn(f.next[:1])

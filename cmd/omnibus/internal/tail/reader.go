@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // keptBytes is the length of the last text read that is compared with the file. The comparison finds a file that was cut
@@ -16,7 +18,7 @@ import (
 const keptBytes = 256
 
 // errMoved is returned if a name now belongs to another file than a moment ago.
-var errMoved = errors.New("the file was renamed")
+var errMoved = errors.New("the name belongs to another file at each attempt to open it")
 
 // reader reads one file. At the end it waits until the next file has begun.
 type reader struct {
@@ -39,7 +41,7 @@ type reader struct {
 
 // open opens a file at its beginning.
 func (f *Follower) open(at found) (*reader, error) {
-	file, err := os.Open(at.name)
+	file, err := sysfile.Open(at.name)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +55,7 @@ func (f *Follower) open(at found) (*reader, error) {
 	}
 	target := cmp.Or(at.target, f.linkTarget())
 	if at.name == f.Path {
-		if other, err := os.Stat(target); err != nil || !os.SameFile(other, info) { // the link has changed
+		if other, err := sysfile.Stat(target); err != nil || !os.SameFile(other, info) { // the link has changed
 			file.Close()
 			return nil, errMoved
 		}
@@ -173,7 +175,7 @@ func (r *reader) left() bool {
 // longLeft reports whether the next file was rotated too, and this one is read to its end and has not changed for a while.
 // Then no program is about to add its last lines to this one.
 func (r *reader) longLeft(next found) bool {
-	current, err := os.Stat(r.Path)
+	current, err := sysfile.Stat(r.Path)
 	if err != nil || os.SameFile(current, next.info) {
 		return false
 	}

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A log that begins with all of its copy was either not truncated, or was filled with the same text again. This file decides
@@ -50,7 +52,7 @@ func (f *Follower) compareCopy(copied found, log *os.File) verdict {
 
 // compareWithPath is compareCopy for the file at the path.
 func (f *Follower) compareWithPath(copied found) verdict {
-	log, err := os.Open(f.Path)
+	log, err := sysfile.Open(f.Path)
 	if err != nil {
 		return logTruncated
 	}

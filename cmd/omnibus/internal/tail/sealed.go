@@ -2,9 +2,10 @@ package tail
 
 import (
 	"encoding/binary"
-	"os"
 	"strings"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // sealedFrom reports whether an unsupported compressed file was made from another file, which was read. Most programs keep
@@ -41,7 +42,7 @@ func xzSize(name string) int64 {
 	if !strings.HasSuffix(name, ".xz") {
 		return -1
 	}
-	file, err := os.Open(name)
+	file, err := sysfile.Open(name)
 	if err != nil {
 		return -1
 	}

@@ -1,12 +1,13 @@
 package tail
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // series is the set of files whose names differ from two given names only where these two differ from each other. For
@@ -86,7 +87,7 @@ func (s *series) files() (list []found) {
 		if plain == uncompressed(s.from) || plain == uncompressed(s.to) || !s.name.MatchString(plain) || plain != name && slices.Contains(names, plain) {
 			continue
 		}
-		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
+		if info, err := sysfile.Stat(name); err == nil && info.Mode().IsRegular() {
 			list = append(list, found{name: name, info: info, target: plain})
 		}
 	}

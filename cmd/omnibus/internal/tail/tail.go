@@ -27,16 +27,15 @@
 package tail
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 const (
@@ -73,54 +72,6 @@ type Config struct {
 	Tell func(string)
 	// Interrupted, if not nil, is called while Follow or FollowWithout waits. If it returns an error, they return it.
 	Interrupted func() error
-}
-
-// Part is a file that an earlier process read, at least in part. Package bookmark stores it as JSON.
-type Part struct {
-	Sum
-	Hints
-	// End is the position at which the process continued with the next file. It is 0 if it had not done so.
-	End int64 `json:"end"`
-	// Done reports whether the file is finished. It is then needed only to find the next one.
-	Done bool `json:"-"`
-}
-
-// Hints help to find a file again.
-type Hints struct {
-	// Since is the file's modification time when it was first opened, or zero. Files with an earlier time cannot be this file.
-	Since time.Time `json:"since,omitzero"`
-	// Led is the file to which the path was a link, relative to the path's folder. It is empty if the path was not a link.
-	Led string `json:"led,omitempty"`
-	// Inode and Born are the file's inode number and creation time. They are zero if unknown.
-	Inode uint64    `json:"inode,omitempty"`
-	Born  time.Time `json:"born,omitzero"`
-	Order
-}
-
-// GoneError is returned for a file that disappeared before it was read to its end.
-type GoneError struct {
-	Path string
-	From int64
-	// Part is the file's index among the parts given to Follow.
-	Part int
-	// Sealed is a file in the same folder that may be the missing one, but has an unsupported compression. It is empty if
-	// there is none.
-	Sealed string
-	// Alike is a file in the same folder that begins with the same text, but may be another log. It is empty if there is none.
-	Alike string
-}
-
-// Error returns a message with the file and the position.
-func (e *GoneError) Error() string {
-	if e.Sealed != "" {
-		return fmt.Sprintf("what %s had is in none of the files beside it that omnibus can read: what came behind its byte %d may be in %s: "+
-			"decompress that, and start again", e.Path, e.From, e.Sealed)
-	}
-	if e.Alike != "" {
-		return fmt.Sprintf("the file that was read as %s is gone, and its lines after byte %d may be missing: %s begins with the same text, "+
-			"but may be another log: if it is that file, rename it so that its name begins with %q, and start again", e.Path, e.From, e.Alike, filepath.Base(e.Path)+".")
-	}
-	return fmt.Sprintf("what %s had is in none of the files beside it any more: what came behind its byte %d may be missing", e.Path, e.From)
 }
 
 // errClosed is returned by Open and Read after Close.
@@ -198,118 +149,6 @@ func newFollower(config Config) *Follower {
 	return &Follower{Config: config, finished: finished{list: config.Finished}, readDir: os.ReadDir, closed: make(chan struct{})}
 }
 
-// Follow starts with the parts that an earlier process read, or with the file at the path. The error is a *GoneError, or
-// the reason why the path cannot be followed.
-func Follow(config Config, parts []Part) (*Follower, error) {
-	f := newFollower(config)
-	if compressed(f.Path) {
-		return nil, fmt.Errorf("%s is compressed, so that nothing can be added: leave out --follow", f.Path)
-	}
-	if err := f.resume(f.checkTimes(parts...)); err != nil {
-		return nil, err
-	}
-	return f, nil
-}
-
-// resume finds the parts, and the file to open first.
-func (f *Follower) resume(parts []Part) error {
-	var lost *Part
-	for i := range parts {
-		part := &parts[i]
-		at, err := f.search(part)
-		f.tellGuess(at, part)
-		switch {
-		case err != nil && f.Interrupted() != nil:
-			return f.Interrupted()
-		case err == ErrRotating:
-			return fmt.Errorf("%s: %w: start again", f.Path, err)
-		case errors.Is(err, fs.ErrPermission) && !part.Done:
-			return fmt.Errorf("%w: it may have lines that were not sent, so let this user read it", err)
-		case err != nil && (part.Done || part.Bytes == 0):
-			lost = part
-		case err != nil:
-			return &GoneError{f.Path, part.Bytes, i, f.sealedSince(part), f.alike(part)}
-		case part.Done:
-			f.last = part.identity()
-			f.last.info, f.last.target, f.last.born = at.info, cmp.Or(at.target, f.linkTarget()), at.born
-		default:
-			at.part = part
-			f.next = append(f.next, at)
-		}
-	}
-	if len(f.next) > 0 || f.last != nil {
-		f.hold()
-		return nil
-	}
-	return f.begin(lost)
-}
-
-// search is findPart with several attempts.
-func (f *Follower) search(part *Part) (found, error) {
-	for looks, disturbed := 0, 0; ; time.Sleep(pollEvery / 2) {
-		at, err := f.findPart(part)
-		if err == ErrRotating {
-			disturbed++
-		} else {
-			looks++
-		}
-		if err == nil || errors.Is(err, fs.ErrPermission) || looks == rotationLooks || disturbed == disturbedLooks || f.Interrupted() != nil {
-			return at, err
-		}
-	}
-}
-
-// hold opens the known files now, because it may be long until they are read. An open file can be read to its end even if
-// it is deleted.
-func (f *Follower) hold() {
-	for i := range f.next {
-		f.next[i].held, _ = f.open(f.next[i]) // on an error, Open tries again and reports it
-	}
-}
-
-// FollowWithout continues after a GoneError. It starts with the file that followed the missing one.
-func FollowWithout(config Config, gone Part) (*Follower, error) {
-	f := newFollower(config)
-	f.toldGone = true
-	return f, f.begin(&f.checkTimes(gone)[0])
-}
-
-// begin starts with the file at the path, or with a rotated file that followed the lost part.
-func (f *Follower) begin(lost *Part) error {
-	info, err := os.Stat(f.Path)
-	if err != nil {
-		return err
-	}
-	f.next = []found{{name: f.Path, info: info}}
-	if lost == nil {
-		return nil
-	}
-	f.last = lost.identity()
-	f.last.info, f.last.target = lostFile{since: lost.Since}, f.absolute(lost.Led)
-	next, ok := f.successor(*f.last)
-	for since := time.Now(); f.unsure != nil; next, ok = f.successor(*f.last) {
-		if err := f.Interrupted(); err != nil {
-			return err
-		}
-		if f.unsure != errPacking && time.Since(since) >= patience || !f.wait() {
-			return fmt.Errorf("the file that follows in %s is not known: %w", filepath.Dir(f.Path), f.unsure)
-		}
-	}
-	if ok {
-		f.next[0] = next
-	}
-	f.hold()
-	return nil
-}
-
-// lostFile is a deleted file whose modification time is known.
-type lostFile struct {
-	os.FileInfo
-	since time.Time
-}
-
-func (l lostFile) ModTime() time.Time { return l.since }
-
 // Next returns the name of the file that will be opened first.
 func (f *Follower) Next() string { return f.next[0].name }
 
@@ -322,26 +161,6 @@ func (f *Follower) hints(of *identity) Hints {
 
 // Sum returns Part.Sum of the file that was opened last.
 func (f *Follower) Sum() Sum { return *f.last.sum }
-
-// Await waits until a file exists at the path. The folder must exist.
-func Await(ctx context.Context, path string, tell func(string)) error {
-	for told := false; ; told = true {
-		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		if _, err := os.Stat(filepath.Dir(path)); err != nil {
-			return err
-		}
-		if !told {
-			tell(fmt.Sprintf("%s does not exist yet: waiting for it", path))
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pollEvery):
-		}
-	}
-}
 
 // Close ends the following. It also ends a waiting Read.
 func (f *Follower) Close() { f.Fail(errClosed) }
@@ -405,9 +224,10 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 // again searches for the next file again after it could not be opened. It may have been renamed, or be unreadable.
 func (f *Follower) again(err error) {
 	next := f.next[0]
-	if !errors.Is(err, errMoved) {
-		f.note(&f.shut, err)
+	if err == errMoved {
+		err = fmt.Errorf("%s: %w", next.name, err)
 	}
+	f.note(&f.shut, err)
 	if next.part != nil {
 		at, err := f.findPart(next.part)
 		if err != nil {
@@ -422,7 +242,7 @@ func (f *Follower) again(err error) {
 		f.next = f.next[1:]
 		return
 	}
-	if info, err := os.Stat(f.Path); err == nil {
+	if info, err := sysfile.Stat(f.Path); err == nil {
 		f.next[0].info = info
 	}
 }
@@ -440,72 +260,5 @@ func (f *Follower) wait() bool {
 		return false
 	case <-time.After(pause):
 		return true
-	}
-}
-
-// trouble is an error that may be temporary.
-type trouble struct {
-	err   error
-	since time.Time // zero for none
-	told  bool
-}
-
-// note reports an error once, when it has lasted for patience. It also reports the end of a reported error.
-func (f *Follower) note(t *trouble, err error) {
-	switch t.err = err; {
-	case err == nil:
-		if t.told {
-			f.Tell(fmt.Sprintf("%s can be read again", f.Path))
-		}
-		*t = trouble{}
-	case t.since.IsZero():
-		t.since = time.Now()
-	case t.told || time.Since(t.since) < patience:
-	case f.ExitAtEnd:
-		if t != &f.missing || !errors.Is(err, fs.ErrNotExist) { // rotated files can be read without the log
-			f.Fail(err)
-		}
-	default:
-		t.told = true
-		f.Tell(fmt.Sprintf("%v: waiting until it can be read", err))
-	}
-}
-
-// late is a finished file. It is checked for some time, because text added now would be lost silently.
-type late struct {
-	file  *os.File
-	end   int64
-	until time.Time
-}
-
-// lateFor is how long a finished file is checked.
-const lateFor = time.Minute
-
-func (l *late) check(f *Follower) {
-	if l == nil || l.file == nil {
-		return
-	}
-	info, err := l.file.Stat()
-	grown := err == nil && info.Size() > l.end && l.hasText()
-	if grown {
-		f.tellLate(l.file.Name(), l.end, info.Size()-l.end)
-		f.lateReported(l.end, info.Size())
-	}
-	if grown || err != nil || time.Now().After(l.until) {
-		l.close()
-	}
-}
-
-// hasText reports whether the file has more than allocated room after the end.
-func (l *late) hasText() bool {
-	more := make([]byte, gapBytes)
-	n, _ := l.file.ReadAt(more, l.end)
-	return countNULs(more[:n]) < n
-}
-
-func (l *late) close() {
-	if l != nil && l.file != nil {
-		l.file.Close()
-		l.file = nil
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A truncation shows in the text that was read: the file no longer has it. That fails if nothing was read yet, or only
@@ -111,7 +113,7 @@ func (r *reader) rotatedSince(own os.FileInfo) (list []found) {
 	}
 	if i := slices.IndexFunc(list, func(at found) bool { return os.SameFile(at.info, own) }); i >= 0 {
 		list = list[:i]
-	} else if log, err := os.Stat(r.Path); err != nil || !os.SameFile(log, own) {
+	} else if log, err := sysfile.Stat(r.Path); err != nil || !os.SameFile(log, own) {
 		return nil
 	}
 	return slices.DeleteFunc(list, func(at found) bool { return at.info.Size() == 0 })

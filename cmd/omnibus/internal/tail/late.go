@@ -1,0 +1,45 @@
+package tail
+
+import (
+	"os"
+	"time"
+)
+
+// late is a finished file. It is checked for some time, because text added now would be lost silently.
+type late struct {
+	file  *os.File
+	end   int64
+	until time.Time
+}
+
+// lateFor is how long a finished file is checked.
+const lateFor = time.Minute
+
+func (l *late) check(f *Follower) {
+	if l == nil || l.file == nil {
+		return
+	}
+	info, err := l.file.Stat()
+	grown := err == nil && info.Size() > l.end && l.hasText()
+	if grown {
+		f.tellLate(l.file.Name(), l.end, info.Size()-l.end)
+		f.lateReported(l.end, info.Size())
+	}
+	if grown || err != nil || time.Now().After(l.until) {
+		l.close()
+	}
+}
+
+// hasText reports whether the file has more than allocated room after the end.
+func (l *late) hasText() bool {
+	more := make([]byte, gapBytes)
+	n, _ := l.file.ReadAt(more, l.end)
+	return countNULs(more[:n]) < n
+}
+
+func (l *late) close() {
+	if l != nil && l.file != nil {
+		l.file.Close()
+		l.file = nil
+	}
+}

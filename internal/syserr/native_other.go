@@ -1,0 +1,7 @@
+//go:build !windows
+
+package syserr
+
+import "syscall"
+
+var native [classes][]syscall.Errno
