@@ -52,6 +52,10 @@ type Config struct {
 	// brackets ("[::1]:9092"). Two or three are enough, because the cluster reports the others. A prefix such as
 	// "PLAINTEXT://" is accepted. Required. No default. Java: bootstrap.servers.
 	Brokers []string
+	// Discover returns further addresses, for programs that know where the brokers are now. It is called whenever the
+	// producer starts from Brokers, possibly concurrently, and must not block. With Discover, Brokers may be empty.
+	// Default nil. Java: none.
+	Discover func() []string
 	// ClientID identifies this program in the brokers' logs, metrics and quotas; at most 32767 bytes. Programs with the
 	// same ClientID share its quota. Default "omnibus"; Java numbers its producers instead. Java: client.id.
 	ClientID string
@@ -102,6 +106,9 @@ type Config struct {
 	// BufferBytes. Default: MaxRequestBytes, but no more than half of BufferBytes and no less than BatchBytes.
 	// Java: none; omnibus.batch.size.max.
 	BatchBytesMax int
+	// BatchRecordsMax is the largest number of records in a batch. A batch with that many is full. Range 0 to
+	// 2147483647. Default 0: no limit. Java: none; omnibus.batch.records.max.
+	BatchRecordsMax int
 	// Linger is the longest time that a batch waits for more records. A Send, Wait or Flush that waits for one of its
 	// records ends the lingering at once. Longer lingering makes fewer and larger batches at low rates. Range 0 and
 	// more. Default 5ms; None for no lingering. Java: linger.ms.
@@ -132,6 +139,10 @@ type Config struct {
 	// the broker has 256 unanswered batches, or while it has two unanswered requests and no batch that is ready is
 	// full. Java: max.in.flight.requests.per.connection.
 	MaxInFlight int
+	// MaxInFlightPerPartition is the number of unanswered batches per partition. Without idempotence, 1 preserves the
+	// order of records, and partitions do not wait for each other as they do with a MaxInFlight of 1. Range 0 to
+	// 2147483647. Default 0: MaxInFlight. Java: none; omnibus.max.in.flight.per.partition.
+	MaxInFlightPerPartition int
 
 	// MaxBlock limits how long Send and Enqueue block, for a topic's metadata and for room in the buffer together. The
 	// context of the call may end the wait sooner. The wait for a topic that does not exist, and that nobody creates,
@@ -151,6 +162,15 @@ type Config struct {
 	// does not run while a quota delays the broker's answers. Range 1ms to 2147483647ms. Default 30s.
 	// Java: request.timeout.ms.
 	RequestTimeout time.Duration
+	// ReplicationTimeout is the timeout sent to the broker: how long it waits for its replicas with AcksAll. Range 0 to
+	// 2147483647ms. Default 0: RequestTimeout less 5s, but at least half of it. Java: none;
+	// omnibus.replication.timeout.ms.
+	ReplicationTimeout time.Duration
+	// OutageTimeout is for programs that limit Retries. Records whose partition has no leader, or one that cannot be
+	// reached, fail when this time has passed and more than Retries attempts to find or reach the leader have failed.
+	// These attempts are counted apart from requests. Range 0 and more. Default 0: see Retries; without a leader only
+	// DeliveryTimeout applies. Java: none; omnibus.outage.timeout.ms.
+	OutageTimeout time.Duration
 	// CloseTimeout limits how long Close waits for accepted records. Shutdown(ctx) is limited by its context instead.
 	// Range 0 and more. Default 30s; None for failing all unsent records at once. Java: none, its close() waits for
 	// ever; omnibus.close.timeout.ms.
@@ -161,6 +181,10 @@ type Config struct {
 	// one about every half second. Range 0 to 2147483647. Default 2147483647, so that only DeliveryTimeout matters;
 	// None for no retries, which turns idempotence off. Java: retries.
 	Retries int
+	// ShareRetries counts a failed attempt of a partition's oldest batch for the batches behind it too, so that they
+	// fail together. Default false: each batch has its own Retries and its own OutageTimeout, one after the other.
+	// Java: none; omnibus.share.retries.
+	ShareRetries bool
 	// RetryBackoff is the pause before the first retry of a batch. It doubles with each further retry, plus or minus a
 	// fifth. Range 0 and more. Default 100ms; None for no pause. Java: retry.backoff.ms.
 	RetryBackoff time.Duration

@@ -46,6 +46,8 @@ var durationLimits = []limit[time.Duration]{
 	{"MaxBlock", "max.block.ms", func(c *Config) *time.Duration { return &c.MaxBlock }, time.Minute, 0, forever, 0, "never waiting"},
 	{"DeliveryTimeout", "delivery.timeout.ms", func(c *Config) *time.Duration { return &c.DeliveryTimeout }, 2 * time.Minute, time.Millisecond, javaIntMax, 0, ""},
 	{"RequestTimeout", "request.timeout.ms", func(c *Config) *time.Duration { return &c.RequestTimeout }, 30 * time.Second, time.Millisecond, javaIntMax, 0, ""},
+	{"ReplicationTimeout", "omnibus.replication.timeout.ms", func(c *Config) *time.Duration { return &c.ReplicationTimeout }, 0, 0, javaIntMax, 0, ""},
+	{"OutageTimeout", "omnibus.outage.timeout.ms", func(c *Config) *time.Duration { return &c.OutageTimeout }, 0, 0, forever, 0, ""},
 	{"CloseTimeout", "omnibus.close.timeout.ms", func(c *Config) *time.Duration { return &c.CloseTimeout }, 30 * time.Second, 0, forever, 0, "not waiting"},
 	{"RetryBackoff", "retry.backoff.ms", func(c *Config) *time.Duration { return &c.RetryBackoff }, 100 * time.Millisecond, 0, forever, 0, "no pause"},
 	{"RetryBackoffMax", "retry.backoff.max.ms", func(c *Config) *time.Duration { return &c.RetryBackoffMax }, time.Second, 0, forever, 0, "no pause"},
@@ -68,9 +70,11 @@ var countLimits = []limit[int]{
 	{"BatchBytes", "batch.size", func(c *Config) *int { return &c.BatchBytes }, 16384, 1, math.MaxInt32, 1, "one record a batch"},
 	// The default of BatchBytesMax depends on other fields, see settings.sizes.
 	{"BatchBytesMax", "omnibus.batch.size.max", func(c *Config) *int { return &c.BatchBytesMax }, 0, 1, math.MaxInt32, 0, ""},
+	{"BatchRecordsMax", "omnibus.batch.records.max", func(c *Config) *int { return &c.BatchRecordsMax }, 0, 0, math.MaxInt32, 0, ""},
 	{"MaxRequestBytes", "max.request.size", func(c *Config) *int { return &c.MaxRequestBytes }, 1 << 20, 1, math.MaxInt32, 0, ""},
 	{"BrokerRequestBytesMax", "omnibus.broker.request.size.max", func(c *Config) *int { return &c.BrokerRequestBytesMax }, 100 << 20, 1, math.MaxInt32, 0, ""},
 	{"MaxInFlight", "max.in.flight.requests.per.connection", func(c *Config) *int { return &c.MaxInFlight }, 5, 1, math.MaxInt32, 0, ""},
+	{"MaxInFlightPerPartition", "omnibus.max.in.flight.per.partition", func(c *Config) *int { return &c.MaxInFlightPerPartition }, 0, 0, math.MaxInt32, 0, ""},
 	{"Retries", "retries", func(c *Config) *int { return &c.Retries }, math.MaxInt32, 0, math.MaxInt32, 0, "no retry"},
 	{"SendBufferBytes", "send.buffer.bytes", func(c *Config) *int { return &c.SendBufferBytes }, 0, 1, math.MaxInt32, None, "the operating system's size"},
 	{"ReceiveBufferBytes", "receive.buffer.bytes", func(c *Config) *int { return &c.ReceiveBufferBytes }, 32 << 10, 1, math.MaxInt32, None, "the operating system's size"},
@@ -276,7 +280,7 @@ func (s *settings) partitioning() []Note {
 	if s.Partitioner != nil && (s.IgnoreKeys || s.DisableAdaptive || s.AvailabilityTimeout > 0 || s.RackAware) {
 		notes = append(notes, Note{Name: "partitioner.class", Text: "partitioner.ignore.keys, .adaptive.partitioning.enable, .availability.timeout.ms and .rack.aware concern the default partitioner only and have no effect"})
 	}
-	if s.HaltOnFailure && s.DisableIdempotence && s.MaxInFlight > 1 {
+	if s.HaltOnFailure && s.DisableIdempotence && s.MaxInFlight > 1 && s.MaxInFlightPerPartition != 1 {
 		notes = append(notes, Note{Name: "omnibus.halt.on.failure", Text: "without idempotence a batch in flight may be written after an earlier one failed; set max.in.flight.requests.per.connection=1 to prevent it"})
 	}
 	return notes

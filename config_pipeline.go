@@ -1,6 +1,7 @@
 package omnibus
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -29,7 +30,7 @@ func (p *Producer) openPipeline(ctx context.Context, checkpointer *checkpoint.Ch
 	line := pipeline.Open(ctx, pipeline.Config{
 		BufferBytes: bufferBytes, RequestBytesMax: s.MaxRequestBytes,
 		Callbacks: p.callbacks,
-		Network:   s.network(p.log), Bootstrap: s.Brokers, CanonicalNames: s.DNSLookup == DNSCanonicalBootstrap,
+		Network:   s.network(p.log), Bootstrap: s.Brokers, Discover: s.Discover, CanonicalNames: s.DNSLookup == DNSCanonicalBootstrap,
 		KeepBrokers: s.MetadataRecovery == RecoveryNone,
 		Reconnect:   broker.Backoff{Min: s.ReconnectBackoff, Max: s.ReconnectBackoffMax},
 		Metadata: cluster.Config{
@@ -79,7 +80,10 @@ func (s *settings) sender() core.Config {
 	}
 	return core.Config{
 		InFlightMax: s.MaxInFlight, ConnectionsMax: s.connectionsMax(), RequestBytes: s.MaxRequestBytes, RequestBytesMax: s.BrokerRequestBytesMax - requestHeaderBytes - len(s.ClientID), Retries: retries,
-		ProduceTimeoutMillis: int32(produceTimeout(s.RequestTimeout).Milliseconds()),
+		PartitionInFlightMax: s.MaxInFlightPerPartition,
+		ShareRetries:         s.ShareRetries,
+		OutageTimeout:        s.OutageTimeout,
+		ProduceTimeoutMillis: int32(cmp.Or(s.ReplicationTimeout, produceTimeout(s.RequestTimeout)).Milliseconds()),
 		RetryBackoff:         broker.Backoff{Min: s.RetryBackoff, Max: s.RetryBackoffMax},
 		Reconnect:            broker.Backoff{Min: s.ReconnectBackoff, Max: s.ReconnectBackoffMax},
 		HaltOnFailure:        s.HaltOnFailure && s.TransactionalID == "", // an abort discards later records as well
@@ -127,7 +131,7 @@ func (s *settings) pipelineTopic(name string) pipeline.TopicConfig {
 	}
 	return pipeline.TopicConfig{
 		Batching: accumulator.Settings{
-			BatchBytes: t.batchBytes, BatchBytesMax: t.batchBytesMax, OneRecord: t.batchBytes <= 1,
+			BatchBytes: t.batchBytes, BatchBytesMax: t.batchBytesMax, OneRecord: t.batchBytes <= 1, RecordsMax: s.BatchRecordsMax,
 			Compresses: recordbatch.Codec(t.codec) != recordbatch.Uncompressed,
 		},
 		Sender: core.TopicConfig{

@@ -35,6 +35,8 @@ var (
 	// ErrHalted means that Config.HaltOnFailure is set and a record of the partition failed permanently. All records of
 	// the partition that had no outcome at that time fail with this error, possibly including earlier ones.
 	ErrHalted = core.ErrHalted
+	// ErrNoLeader means that the partition had no leader when the record's time ran out.
+	ErrNoLeader = core.ErrNoLeader
 	// ErrPartitionGone means that the topic was deleted and created again with fewer partitions, and that the record's
 	// partition no longer exists.
 	ErrPartitionGone = core.ErrPartitionGone

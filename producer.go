@@ -263,3 +263,15 @@ func (p *Producer) PartitionsFor(ctx context.Context, topic string) ([]Partition
 	}
 	return infos, nil
 }
+
+// RefreshMetadata requests the metadata of a topic now, for programs that know of new partitions or leaders. When it has
+// returned nil, records are sent by that metadata. It waits and fails like PartitionsFor.
+func (p *Producer) RefreshMetadata(ctx context.Context, topic string) error {
+	if fault := broker.TopicNameFault(topic); fault != "" {
+		return invalidTopic(topic, fault)
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, p.settings.MaxBlock, pipeline.ErrMaxBlock)
+	defer cancel()
+	line := p.sending()
+	return closedOr(line, line.Refresh(ctx, topic))
+}

@@ -196,9 +196,14 @@ var javaKeys = []javaKey{
 	boolKey("omnibus.halt.on.failure", "HaltOnFailure", "false", func(c *Config) *bool { return &c.HaltOnFailure }),
 	boolKey("omnibus.allow.auto.create.topics", "DisableTopicCreation", "true", func(c *Config) *bool { return &c.DisableTopicCreation }),
 	boolKey("omnibus.allow.cleartext.secrets", "AllowCleartextSecrets", "false", func(c *Config) *bool { return &c.AllowCleartextSecrets }),
+	boolKey("omnibus.share.retries", "ShareRetries", "false", func(c *Config) *bool { return &c.ShareRetries }),
 	millisKey("LONG", "omnibus.close.timeout.ms"),
 	withDefault("1048576", countKey("omnibus.batch.size.max")),
 	countKey("omnibus.broker.request.size.max"),
+	countKey("omnibus.batch.records.max"),
+	countKey("omnibus.max.in.flight.per.partition"),
+	millisKey("INT", "omnibus.replication.timeout.ms"),
+	millisKey("LONG", "omnibus.outage.timeout.ms"),
 }
 
 // librdkafkaKeys has settings with librdkafka's names that have another form in Java. Set accepts them, and Properties

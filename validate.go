@@ -138,7 +138,7 @@ func checkEnum[T ~int8](k *checker, field, javaName string, v T, names []string)
 }
 
 func (k *checker) brokers() {
-	if len(k.asked.Brokers) == 0 {
+	if len(k.asked.Brokers) == 0 && k.asked.Discover == nil {
 		k.add("Brokers", "bootstrap.servers", "empty", `one address or more, such as "localhost:9092"`)
 	}
 	for i, address := range k.asked.Brokers {

@@ -161,7 +161,7 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 	if !how.goesTo(p) {
 		return Appended{}, shortage{}, nil
 	}
-	if b := p.mu.open; b != nil && (p.Settings.OneRecord || b.Bytes()+w.sizeMax > p.Topic.BatchLimit()) {
+	if b := p.mu.open; b != nil && (p.Settings.OneRecord || p.Settings.atRecordsMax(b) || b.Bytes()+w.sizeMax > p.Topic.BatchLimit()) {
 		spare = p.closeLocked()
 		p.raiseLocked(newsAny)
 		if how.Sticky != nil && p.countTurnLocked(0, true) && p.endTurnLocked(how.Sticky) {
@@ -189,7 +189,7 @@ func (w *appending) attempt(p *Partition, e *recordbatch.Entry, how *AppendOptio
 	}
 	appended.Index, appended.Delta = b.Append(e, how.Callback, how.Tag)
 	appended.Partition, appended.Result = p, p.attachLocked(how)
-	full := !b.Full.Load() && b.Bytes() >= int(p.mu.readyBytes)
+	full := !b.Full.Load() && (b.Bytes() >= int(p.mu.readyBytes) || p.Settings.atRecordsMax(b))
 	if full {
 		b.Full.Store(true)
 	}

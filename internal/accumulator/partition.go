@@ -64,6 +64,8 @@ type Settings struct {
 	// OneRecord means batch.size=0: each record gets its own batch.
 	BatchBytes, BatchBytesMax int
 	OneRecord                 bool
+	// RecordsMax is the largest number of records in a batch, or 0 for no limit.
+	RecordsMax int
 	// Compresses means that batches will be compressed, so no checksum is computed while records are appended.
 	Compresses bool
 }
@@ -76,6 +78,11 @@ func (s *Settings) ReadyBytes(n int) int {
 		size *= 4
 	}
 	return min(size, s.BatchBytesMax)
+}
+
+// atRecordsMax reports whether the batch may take no further record.
+func (s *Settings) atRecordsMax(b *recordbatch.Batch) bool {
+	return s.RecordsMax > 0 && b.Count() >= s.RecordsMax
 }
 
 // Leader is the state of the broker that leads a partition. All partitions of a broker share one Leader.
@@ -198,7 +205,7 @@ func (p *Partition) SetReady(sizeBytes int) {
 func (p *Partition) setReadyLocked(sizeBytes int) {
 	p.mu.readyBytes = int32(sizeBytes)
 	if p.mu.open != nil {
-		p.mu.open.Full.Store(p.mu.open.Bytes() >= sizeBytes)
+		p.mu.open.Full.Store(p.mu.open.Bytes() >= sizeBytes || p.Settings.atRecordsMax(p.mu.open))
 	}
 	p.limitLocked()
 }
@@ -207,7 +214,7 @@ func (p *Partition) setReadyLocked(sizeBytes int) {
 // sender, and the topic does not refuse the batch.
 func (p *Partition) limitLocked() {
 	p.mu.fastBytes = 0
-	if p.mu.open == nil || p.Settings.OneRecord || p.refused.Load() != nil {
+	if p.mu.open == nil || p.Settings.OneRecord || p.Settings.RecordsMax > 0 || p.refused.Load() != nil {
 		return
 	}
 	if p.mu.fastBytes = int32(p.Topic.BatchLimit()); !p.mu.open.Full.Load() {

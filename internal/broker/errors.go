@@ -73,7 +73,7 @@ func (e *LostError) Unwrap() error { return e.Err }
 // The reasons for which a connection ends, for errors.Is.
 var (
 	// ErrRequestTimeout is wrapped by a LostError if the deadline of a request has passed, so that its connection was closed.
-	ErrRequestTimeout = errors.New("request timeout")
+	ErrRequestTimeout error = requestTimeout{}
 	// ErrIdle ends a connection that was not used for Config.Idle. It is not a failure.
 	ErrIdle = errors.New("idle connection closed")
 	// ErrPeerClosed ends a connection that the broker closed while it had no request to answer. Brokers do that after
@@ -158,3 +158,11 @@ func advise(err error, advice string) error { return fmt.Errorf("%w: %s", err, a
 func protocolError(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrProtocol, fmt.Sprintf(format, args...))
 }
+
+// requestTimeout is the type of ErrRequestTimeout.
+type requestTimeout struct{}
+
+func (requestTimeout) Error() string { return "request timeout" }
+
+// Timeout marks the error as a timeout in the way of net.Error.
+func (requestTimeout) Timeout() bool { return true }

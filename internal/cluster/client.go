@@ -38,6 +38,8 @@ type Connect func(ctx context.Context, address string, dialing *broker.Dialing) 
 type ClientConfig struct {
 	// Bootstrap are the host:port addresses for the first requests.
 	Bootstrap []string
+	// Discover, if set, returns addresses to try beside Bootstrap. It must not block.
+	Discover func() []string
 	// Connect opens a connection.
 	Connect Connect
 	// Resolve, if set, is called for each bootstrap address before it is used, and returns the addresses to use instead, such as
@@ -204,10 +206,13 @@ func (c *Client) candidates(ctx context.Context, failed *UnreachableError) (addr
 	addresses = slices.Collect(maps.Values(c.mu.known))
 	former := c.mu.former
 	c.mu.Unlock()
-	switch {
-	case len(addresses) > 0:
+	if len(addresses) > 0 {
 		return addresses, true
-	case c.config.Resolve == nil:
+	}
+	if c.config.Discover != nil {
+		former = slices.Concat(former, c.config.Discover())
+	}
+	if c.config.Resolve == nil {
 		return slices.Concat(c.config.Bootstrap, former), false
 	}
 	for _, name := range c.config.Bootstrap {

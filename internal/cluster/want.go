@@ -129,6 +129,25 @@ func (m *Manager) Look(ctx context.Context, topic string) (*Topic, error) {
 	return m.wait(ctx, &waiting{topic: topic, partition: -1})
 }
 
+// LookAgain is Look, but first waits for a new response about the topic.
+func (m *Manager) LookAgain(ctx context.Context, topic string) (*Topic, error) {
+	began := time.Now()
+	m.mu.Lock()
+	in := m.pendLocked(topic, demand{byError: true})
+	for before := in.answers; in.answers == before && !m.mu.stopped; m.mu.Lock() {
+		news := m.mu.news
+		m.mu.Unlock()
+		m.signal()
+		select {
+		case <-news:
+		case <-ctx.Done():
+			return nil, m.failure(&waiting{topic: topic, partition: -1, interest: in, began: began}, context.Cause(ctx))
+		}
+	}
+	m.mu.Unlock()
+	return m.Look(ctx, topic)
+}
+
 // waiting is the state of a Wait.
 type waiting struct {
 	topic     string

@@ -33,6 +33,8 @@ type Config struct {
 	// Network is the configuration of all connections, Bootstrap the addresses of the first ones.
 	Network   broker.Config
 	Bootstrap []string
+	// Discover is cluster.ClientConfig.Discover.
+	Discover func() []string
 	// CanonicalNames replaces the names in Bootstrap by their canonical names.
 	CanonicalNames bool
 	// KeepBrokers disables rebootstrapping.
@@ -151,7 +153,7 @@ func Open(ctx context.Context, config Config) *Pipeline {
 // openControl creates the control plane.
 func (p *Pipeline) openControl() {
 	plane := cluster.ClientConfig{
-		Bootstrap: p.config.Bootstrap, RequestTimeout: p.config.Network.RequestTimeout,
+		Bootstrap: p.config.Bootstrap, Discover: p.config.Discover, RequestTimeout: p.config.Network.RequestTimeout,
 		Reconnect: p.config.Reconnect, KeepBrokers: p.config.KeepBrokers, Logger: p.config.Logger, Chance: p.chance.Split(),
 		Connect: p.connectControl,
 	}

@@ -93,6 +93,17 @@ func (p *Pipeline) Grow(ctx context.Context, r *Route, partition int32) error {
 	return nil
 }
 
+// Refresh requests the topic's metadata, and returns when the sender has been given it.
+func (p *Pipeline) Refresh(ctx context.Context, topic string) error {
+	known, err := p.Metadata.LookAgain(ctx, topic)
+	if r := p.Known(topic); r != nil && err == nil {
+		if err = p.follow(r, known); errors.Is(err, accumulator.ErrRetired) {
+			return nil // the next record makes a new route
+		}
+	}
+	return err
+}
+
 // follow updates a route with the result of a look-up by the caller.
 func (p *Pipeline) follow(r *Route, known *cluster.Topic) error {
 	p.mu.Lock()

@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -176,6 +177,9 @@ func (c *Core) lost(sent Sent, written bool, err error) {
 func (c *Core) retry(sent Sent, err error) (waits bool) {
 	p, b := sent.Partition, sent.Batch
 	b.lastErr = err
+	if c.Config.ShareRetries && c.Config.Retries > 0 && p.batches[0] == b {
+		defer c.shareAttempt(slices.Clone(p.batches[1:]), err) // outcomes are reported in order
+	}
 	if c.exhausted(b) {
 		c.fail(sent, err)
 		return false

@@ -36,19 +36,75 @@ func (c *Core) IDFailed(now time.Duration, err error) {
 // countAttempt counts an attempt without a request for all waiting batches of the partitions that waits selects, and fails the
 // batches that have no attempts left. countedAt is when such an attempt was last counted.
 func (c *Core) countAttempt(countedAt *time.Duration, err error, waits func(p *Partition) bool) {
-	if c.Config.Retries < 0 || *countedAt != 0 && c.now-*countedAt < attemptEvery {
+	if c.Config.Retries < 0 || c.Config.OutageTimeout == 0 && *countedAt != 0 && c.now-*countedAt < attemptEvery {
 		return
 	}
 	*countedAt = c.now
 	for b := range c.open.all() {
-		if !b.waits() || !waits(b.partition) {
-			continue
-		}
-		b.refused++
-		if c.exhausted(b) {
+		if b.waits() && waits(b.partition) && c.outlasted(b) {
 			c.giveUp(b, err)
 		}
 	}
 	c.endPartitions()
 	c.endFlushes()
+}
+
+// countLeaderless counts a failed attempt for all batches whose partition has no leader, with Config.OutageTimeout.
+func (c *Core) countLeaderless() {
+	if c.Config.OutageTimeout > 0 {
+		c.countAttempt(new(time.Duration), ErrNoLeader, func(p *Partition) bool { return p.leader == nil })
+	}
+}
+
+// outage is a series of attempts that failed without a request.
+type outage struct {
+	attempts int
+	since    time.Duration // when the first one failed
+}
+
+// outlasted counts an attempt without a request, and reports whether it was the batch's last one.
+func (c *Core) outlasted(b *Batch) bool {
+	if c.Config.OutageTimeout == 0 {
+		b.refused++
+		return c.exhausted(b)
+	}
+	if !c.Config.ShareRetries && b.partition.batches[0] != b {
+		return false
+	}
+	if b.outage.attempts++; b.outage.attempts == 1 {
+		b.outage.since = c.now
+		b.closeForRetries()
+	}
+	return b.outage.attempts > c.Config.Retries && c.now-b.outage.since >= c.Config.OutageTimeout
+}
+
+// closeForRetries closes a batch that has used up an attempt, so that later records get all attempts too.
+func (b *Batch) closeForRetries() {
+	if p := b.partition; p.open(b) {
+		p.Part.CloseBatch(b.Batch, p.Part.Settings.ReadyBytes(p.InFlight))
+	}
+}
+
+// shareAttempt counts a failed attempt of the partition's oldest batch for the batches that wait behind it, and fails those that
+// have no attempts left.
+func (c *Core) shareAttempt(behind []*Batch, err error) {
+	for _, b := range behind {
+		if !b.waits() {
+			continue
+		}
+		b.refused++
+		if b.closeForRetries(); c.exhausted(b) {
+			c.giveUp(b, err)
+		}
+	}
+}
+
+// inquiryFailed handles an inquiry that got no response. It may have failed without a dial, and a silent broker would then use up
+// Config.OutageTimeout as fast as one that refuses connections. So the node's own dial decides.
+func (c *Core) inquiryFailed(n *Node, err error) {
+	if c.Config.OutageTimeout > 0 && n.link != linkUp {
+		c.reach(n)
+		return
+	}
+	c.unreachable(n, err)
 }

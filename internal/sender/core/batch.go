@@ -14,10 +14,12 @@ type Batch struct {
 	State    State
 	Attempts int
 	Broker   int32 // target of the last attempt
-	refused  int32 // attempts without a request, because the broker could not be reached
+	refused  int32 // attempts without a request, because the broker could not be reached or an older batch failed
 	pauses   int32 // number of pauses before attempts
 
 	sent time.Duration // when the last attempt began
+	// outage has the attempts without a request since the last request, with Config.OutageTimeout.
+	outage outage
 	// Appended is set, with Config.Recorded, if the response shows that the broker appended the batch and did not take it for a
 	// duplicate.
 	Appended bool

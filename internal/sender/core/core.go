@@ -12,6 +12,12 @@ import (
 // Config is the configuration of a Core. Durations are the producer's; 0 means 0, not a default.
 type Config struct {
 	InFlightMax int // maximum number of requests in flight on a connection
+	// PartitionInFlightMax is the maximum number of batches in flight for a partition. 0 means InFlightMax.
+	PartitionInFlightMax int
+	// OutageTimeout, if set, is the least time that a batch waits for a leader; see Core.outlasted.
+	OutageTimeout time.Duration
+	// ShareRetries counts the failed attempts of a partition's oldest batch for all its batches.
+	ShareRetries bool
 	// ConnectionsMax is the maximum number of connections to a broker; see connections.go. 0 means 1.
 	ConnectionsMax int
 	// RequestBytesMax is the size of the largest request that brokers accept. Requests begin at RequestBytes, and a window lets
@@ -335,6 +341,7 @@ func (c *Core) Tick(now time.Duration) {
 	c.pumpAll()
 	if c.leaderless != 0 && c.leaderless <= now {
 		c.leaderless = 0
+		c.countLeaderless()
 		c.placeLeaderless()
 	}
 }

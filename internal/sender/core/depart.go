@@ -99,6 +99,7 @@ func (c *Core) leave(r *Request, p *Partition, b *Batch, why recordbatch.Reason)
 	c.do.Departed(p, b, why)
 	b.State = Departing
 	b.misfit = false
+	b.outage = outage{}
 	b.Attempts++
 	b.Broker, b.sent = r.Node.ID, c.now
 	b.Retain()

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
@@ -54,7 +55,7 @@ func (c *Core) inFlightMax(p *Partition) int {
 	if p.Topic.Config.Idempotent && (p.unresolved.Stage != recovery.Settled || !c.transaction.verified && p.num.Fresh(c.now)) {
 		return 1
 	}
-	return c.Config.InFlightMax
+	return cmp.Or(c.Config.PartitionInFlightMax, c.Config.InFlightMax)
 }
 
 // readiness returns why and when the partition's next batch leaves.

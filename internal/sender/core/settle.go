@@ -140,7 +140,7 @@ func (c *Core) Inquired(now time.Duration, p *Partition, round uint64, e recover
 	if e.Err != nil && len(p.batches) > 0 {
 		p.batches[0].lastErr = fmt.Errorf("the partition's leader was asked what it has: %w", e.Err)
 		if _, answered := errors.AsType[*kerr.Error](e.Err); !answered && p.leader != nil {
-			c.unreachable(p.leader, e.Err)
+			c.inquiryFailed(p.leader, e.Err)
 		}
 	}
 	p.Topic.mute = p.Topic.mute || e.Refused
