@@ -101,6 +101,18 @@ func setSecurity(name, def string) func(c *Config, value string) (string, error)
 	}
 }
 
+// setLoginHandler keeps the class of a login handler if it changes the login. It returns what replaces the class, or else note.
+func (c *Config) setLoginHandler(class, note string) string {
+	if known := javaconfig.HandlerNote(class); known != "" {
+		c.java, _ = c.java.With(javaconfig.LoginHandler, class) // any text is valid
+		return known
+	}
+	if _, kept := c.java.Shown(javaconfig.LoginHandler); kept {
+		c.java = c.java.Without(javaconfig.LoginHandler)
+	}
+	return note
+}
+
 // hiddenValue is shown in place of a secret.
 const hiddenValue = "[hidden]"
 

@@ -69,7 +69,8 @@ func shapes() []shape {
 			"sasl.oauthbearer.jwt.retriever.class=org.apache.kafka.common.security.oauthbearer.ClientCredentialsJwtRetriever\n" +
 			"sasl.oauthbearer.client.credentials.client.id=c\nsasl.oauthbearer.client.credentials.client.secret=" + canary + "\n"},
 		{name: "OAuth over http", mistake: "an https address", file: "bootstrap.servers=a:9092\nsecurity.protocol=SASL_SSL\n" +
-			"sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=http://idp.example/token\n"},
+			"sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=http://idp.example/token\n" +
+			"sasl.oauthbearer.client.credentials.client.id=a\nsasl.oauthbearer.client.credentials.client.secret=b\n"},
 		{name: "Kerberos", mistake: "Config.SASL", file: "bootstrap.servers=a:9092\nsecurity.protocol=SASL_SSL\nsasl.mechanism=GSSAPI\n" +
 			"sasl.kerberos.service.name=kafka\nsasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true " +
 			`keyTab="/etc/k.keytab" principal="alice@EXAMPLE";` + "\n"},

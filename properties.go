@@ -125,6 +125,9 @@ func (c *Config) Set(name, value string) (note string, err error) {
 		if want := key.typeFault(value); want != "" {
 			return "", key.mistake(value, want)
 		}
+		if name == javaconfig.LoginHandler {
+			return c.setLoginHandler(value, key.why), nil
+		}
 		return key.why, nil
 	case Refused:
 		if key.def != "null" && strings.EqualFold(value, key.def) {

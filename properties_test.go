@@ -86,7 +86,7 @@ func TestSetRefusesWhatJavaWouldAndWhatCannotWork(t *testing.T) {
 		{"transaction.two.phase.commit.enable", "true", "not supported by this version"},
 		{"sasl.mechanism", "CRAM-MD5", "SCRAM-SHA-256"},
 		{"sasl.jaas.config", "alice:hunter2", "a login module and its options"},
-		{"sasl.oauthbearer.token.endpoint.url", "http://idp.example/token", "an https address"},
+		{"sasl.oauthbearer.token.endpoint.url", "ftp://idp.example/token", "an https address"},
 		{"sasl.oauthbearer.assertion.file", "/x", "KIP-1139"},
 		{"ssl.enabled.protocols", "TLSv1.1", "can be broken"},
 		{"ssl.cipher.suites", "TLS_RSA_WITH_RC4_128_SHA", "TLS_ECDHE_RSA"},

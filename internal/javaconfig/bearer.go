@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -29,30 +31,14 @@ const (
 )
 
 // bearer returns the OAUTHBEARER mechanism, with a token from a file or from an identity provider.
-func (s *Settings) bearer(first *LoginModule, decode Decoder) (sasl.Mechanism, error) {
-	for name := range first.Options {
-		if strings.HasPrefix(name, "unsecuredLogin") {
-			return nil, fmt.Errorf("no %s: a token that nobody signed is for Java's own tests; use a token endpoint", name)
-		}
-	}
-	endpoint := s.text(tokenEndpoint)
-	var token func(context.Context) (Secret, error)
-	switch {
-	case endpoint == "":
-		return nil, &settingError{Fault{Name: tokenEndpoint, Value: "not set", Want: "the address of the identity provider's token " +
-			"endpoint, or file:///… for a token in a file; a program of one's own can set Config.SASL"}}
-	case strings.HasPrefix(endpoint, "file:"):
-		token = tokenFile(endpoint)
-	default:
-		source, err := s.provider(endpoint, first, decode)
-		if err != nil {
-			return nil, err
-		}
-		token = source.Token
+func (s *Settings) bearer(decode Decoder) (sasl.Mechanism, error) {
+	token, err := s.tokens(decode)
+	if err != nil {
+		return nil, err
 	}
 	var last atomic.Pointer[string]
 	return &knownLogin{oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
-		l, err := s.login()
+		l, err := s.bearerLogin()
 		if err != nil {
 			return oauth.Auth{}, err
 		}
@@ -66,6 +52,51 @@ func (s *Settings) bearer(first *LoginModule, decode Decoder) (sasl.Mechanism, e
 		}
 		return ""
 	}}, nil
+}
+
+// tokens returns the function that gets a token.
+func (s *Settings) tokens(decode Decoder) (func(context.Context) (Secret, error), error) {
+	first, err := s.bearerLogin()
+	if err != nil {
+		return nil, err
+	}
+	for name := range first.Options {
+		if strings.HasPrefix(name, "unsecuredLogin") {
+			return nil, fmt.Errorf("no %s: a token that nobody signed is for Java's own tests; use a token endpoint", name)
+		}
+	}
+	switch endpoint := s.endpoint(); {
+	case first.Option(tokenFileOption) != "":
+		return tokenFile(first.Option(tokenFileOption)), nil
+	case first.Option(tokenOption) != "":
+		return func(context.Context) (Secret, error) {
+			l, err := s.bearerLogin()
+			if err != nil {
+				return Secret{}, err
+			}
+			return l.Options[tokenOption], nil
+		}, nil
+	case endpoint == "":
+		return nil, s.noEndpoint()
+	case checkEndpoint(endpoint) != nil:
+		return nil, fmt.Errorf("%s that is %w", endpointOption, checkEndpoint(endpoint))
+	case strings.HasPrefix(endpoint, "file:"):
+		return tokenFile(filePath(endpoint, runtime.GOOS == "windows")), nil
+	default:
+		source, err := s.provider(endpoint, first, decode)
+		if err != nil {
+			return nil, err
+		}
+		return source.Token, nil
+	}
+}
+
+// endpoint returns the address of the token endpoint, or "".
+func (s *Settings) endpoint() string {
+	if l, err := s.bearerLogin(); err == nil && !s.has(tokenEndpoint) {
+		return l.Option(endpointOption)
+	}
+	return s.text(tokenEndpoint)
 }
 
 // subjectOf returns the subject of a token, which brokers use as the name of the client (sasl.oauthbearer.sub.claim.name). It
@@ -100,21 +131,34 @@ func extensions(l *LoginModule) map[string]string {
 }
 
 // tokenFile returns a function that reads the token from a file each time, because another program renews it.
-func tokenFile(address string) func(context.Context) (Secret, error) {
+func tokenFile(path string) func(context.Context) (Secret, error) {
 	return func(context.Context) (Secret, error) {
-		parsed, err := url.Parse(address)
-		if err != nil {
-			return Secret{}, err
-		}
-		data, err := readFile(parsed.Path)
+		data, err := readFile(path)
 		return NewSecret(strings.TrimSpace(string(data))), err
 	}
+}
+
+// onDrive matches the beginning of a path with a drive letter in a URL.
+var onDrive = regexp.MustCompile(`^/*([A-Za-z]:)`)
+
+// filePath returns the path in a valid file URL. On Windows it may have a drive letter or a server.
+func filePath(address string, windows bool) string {
+	parsed, _ := url.Parse(address)
+	opaque, _ := url.PathUnescape(parsed.Opaque)
+	path := parsed.Path + opaque
+	if !windows {
+		return path
+	}
+	if parsed.Host != "" && parsed.Host != "localhost" {
+		path = "//" + parsed.Host + path
+	}
+	return onDrive.ReplaceAllString(path, "$1")
 }
 
 // provider returns the source of tokens.
 func (s *Settings) provider(endpoint string, first *LoginModule, decode Decoder) (*TokenSource, error) {
 	credentials := func() (OAuthCredentials, error) {
-		l, err := s.login()
+		l, err := s.bearerLogin()
 		if err != nil {
 			return OAuthCredentials{}, err
 		}
@@ -129,22 +173,18 @@ func (s *Settings) provider(endpoint string, first *LoginModule, decode Decoder)
 	}
 	scope := cmp.Or(s.text("sasl.oauthbearer.scope"), first.Option("scope"))
 	return NewTokenSource(OAuthConfig{
-		Endpoint: endpoint, Credentials: credentials, Scope: scope, Client: client,
+		Endpoint: endpoint, Credentials: credentials, Scope: scope, Audience: first.Option(audienceOption), Client: client,
 		URLEncode: strings.EqualFold(s.text("sasl.oauthbearer.header.urlencode"), "true"),
 	}), nil
 }
 
-// clientOf returns the client's credentials: from their own settings since Kafka 4.1, or else from the login's options.
+// clientOf returns the client's id and secret, each from its own setting since Kafka 4.1, or else from the login's options.
 func (s *Settings) clientOf(l *LoginModule) (OAuthCredentials, error) {
-	id, password := s.text(clientID), ""
-	if id == "" {
-		id, password = l.Option("clientId"), l.Option("clientSecret")
-	} else {
-		var err error
-		if password, err = s.current(clientSecret); err != nil {
-			return OAuthCredentials{}, err
-		}
+	password, err := s.current(clientSecret)
+	if err != nil {
+		return OAuthCredentials{}, err
 	}
+	id, password := cmp.Or(s.text(clientID), l.Option("clientId")), cmp.Or(password, l.Option("clientSecret"))
 	if strings.TrimSpace(id) == "" || strings.TrimSpace(password) == "" {
 		return OAuthCredentials{}, errors.New(`clientId="…" and clientSecret="…" in the login, or the two sasl.oauthbearer.client.credentials.*`)
 	}

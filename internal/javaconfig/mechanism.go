@@ -3,6 +3,7 @@ package javaconfig
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -53,6 +54,22 @@ func (r *resolving) authenticate() {
 		return
 	}
 	r.made.SASL = mechanism
+	if mechanism.Name() == "OAUTHBEARER" {
+		r.cleartextEndpoint()
+	}
+}
+
+// cleartextEndpoint adds a fault or a note if others could read the client's secret on its way to the token endpoint.
+func (r *resolving) cleartextEndpoint() {
+	endpoint, err := url.Parse(r.Settings.endpoint())
+	switch {
+	case err != nil || endpoint.Scheme != "http" || isLoopback(endpoint.Hostname()):
+	case r.Cleartext:
+		r.note(tokenEndpoint, "the client's secret is sent by http, and everybody on the way can read it")
+	default:
+		r.fault("", tokenEndpoint, "an http address", "an https address, because a secret is sent to it; or omnibus.allow.cleartext.secrets=true "+
+			"if everybody on the way may read it")
+	}
 }
 
 // plainUser checks that librdkafka's username and password, if they are set, fit the mechanism and are the only login.
@@ -175,7 +192,9 @@ func (s *Settings) mechanism(name string, decode Decoder) (sasl.Mechanism, error
 		}
 		return passwordLogin(name, s.user, known.principal), nil
 	case "OAUTHBEARER":
-		return s.bearer(first, decode)
+		if s.text(LoginHandler) != amazonHandler || s.has(tokenEndpoint) {
+			return s.bearer(decode)
+		}
 	}
 	credentials, err := awsCredentials(first)
 	if err != nil {

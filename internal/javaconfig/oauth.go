@@ -45,8 +45,8 @@ type OAuthConfig struct {
 	Endpoint string
 	// Credentials is called before each request, so that the credentials can change.
 	Credentials func() (OAuthCredentials, error)
-	// Scope is sent unless it is empty.
-	Scope string
+	// Scope and Audience are sent unless they are empty.
+	Scope, Audience string
 	// URLEncode encodes id and secret like values of a form before they are encoded for the header (RFC 6749, section 2.3.1).
 	URLEncode bool
 	// Client sends the requests. Redirects are not followed, because only the endpoint may get the secret.
@@ -100,6 +100,9 @@ func (s *TokenSource) ask(ctx context.Context) (token, error) {
 	form := url.Values{"grant_type": {"client_credentials"}}
 	if scope := strings.TrimSpace(s.config.Scope); scope != "" {
 		form.Set("scope", scope)
+	}
+	if s.config.Audience != "" {
+		form.Set("audience", s.config.Audience)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.config.Endpoint, strings.NewReader(form.Encode()))
 	if err != nil {

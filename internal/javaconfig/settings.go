@@ -174,17 +174,17 @@ func checkMillis(text string) error {
 	return nil
 }
 
-// checkEndpoint returns an error if a secret that is sent to the address could be read by others.
+// checkEndpoint checks the form of an address. Resolve decides whether http is allowed.
 func checkEndpoint(text string) error {
 	endpoint, err := url.Parse(text)
 	switch {
 	case err != nil || endpoint.User != nil:
 		return errors.New("an address without user and password, such as https://idp.example/oauth2/token")
-	case endpoint.Scheme == "https" && endpoint.Host != "", endpoint.Scheme == "file" && endpoint.Path != "",
-		endpoint.Scheme == "http" && isLoopback(endpoint.Hostname()):
+	case (endpoint.Scheme == "https" || endpoint.Scheme == "http") && endpoint.Host != "",
+		endpoint.Scheme == "file" && (endpoint.Path != "" || onDrive.MatchString(endpoint.Opaque)):
 		return nil
 	}
-	return errors.New("an https address, because a secret is sent to it (http is for loopback), or file:///… with a token")
+	return errors.New("an https address, or file:///… with a token")
 }
 
 func list(text string) []string {
