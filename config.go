@@ -159,8 +159,8 @@ type Config struct {
 	// RequestTimeout is how long a broker may take to answer a request that it has received. After that the connection
 	// is closed, and the batches of the request are retried. The timeout sent to the broker is up to 5s shorter, so
 	// that the broker's own timeout error arrives first. Too short a timeout repeats work that succeeded. The timeout
-	// does not run while a quota delays the broker's answers. Range 1ms to 2147483647ms. Default 30s.
-	// Java: request.timeout.ms.
+	// does not run while a quota delays the broker's answers. Range 1ms to 2147483647ms. Default 30s, or half of a
+	// DeliveryTimeout that is too short for that. Java: request.timeout.ms.
 	RequestTimeout time.Duration
 	// ReplicationTimeout is the timeout sent to the broker: how long it waits for its replicas with AcksAll. Range 0 to
 	// 2147483647ms. Default 0: RequestTimeout less 5s, but at least half of it. Java: none;

@@ -146,7 +146,7 @@ func resolve(c Config) (*settings, []Note) {
 	s.Topics = maps.Clone(c.Topics)
 	s.levels(&c)
 	s.sizes(&c)
-	notes := slices.Concat(s.brokers(&c), s.idempotence(), s.backoffs(&c), s.delivery(&c), s.partitioning())
+	notes := slices.Concat(s.brokers(&c), s.idempotence(), s.backoffs(&c), s.delivery(&c), s.shortLinger(), s.partitioning())
 	return s, slices.Concat(known, notes, s.joinTopics())
 }
 
@@ -262,15 +262,37 @@ func (s *settings) backoffs(asked *Config) []Note {
 	return notes
 }
 
-// delivery applies Java's rule for a delivery timeout that is too short: the default is raised. A value that was set is
-// an error instead, see checker.delivery.
+// delivery fits the timeout that was not set to the one that was: the default of the delivery timeout is raised, as in Java, and
+// that of the request timeout is lowered. If both were set, a conflict is an error, see checker.delivery.
 func (s *settings) delivery(asked *Config) []Note {
 	least := s.Linger + s.RequestTimeout
+	half := ((s.DeliveryTimeout - s.Linger) / 2).Truncate(time.Millisecond) // leaves time for a retry
+	if asked.DeliveryTimeout != 0 && asked.RequestTimeout == 0 && s.DeliveryTimeout < leastDelivery(s.DeliveryTimeout, s.Linger, s.RequestTimeout) && half > 0 {
+		s.RequestTimeout = half
+		return []Note{{Name: "request.timeout.ms", Text: fmt.Sprintf("lowered to %s, so that two requests fit into delivery.timeout.ms", plainDuration(half))}}
+	}
 	if asked.DeliveryTimeout != 0 || s.DeliveryTimeout >= least {
 		return nil
 	}
 	s.DeliveryTimeout = least
 	return []Note{{Name: "delivery.timeout.ms", Text: fmt.Sprintf("raised to %s, which is linger.ms plus request.timeout.ms", plainDuration(least))}}
+}
+
+// leastDelivery returns the shortest delivery timeout for a request timeout. A short linger does not count, so that both timeouts
+// can have the same value.
+func leastDelivery(timeout, linger, request time.Duration) time.Duration {
+	if linger > timeout/8 {
+		return linger + request
+	}
+	return request
+}
+
+// shortLinger returns a note about a linger that was probably meant in milliseconds.
+func (s *settings) shortLinger() []Note {
+	if s.Linger <= 0 || s.Linger >= time.Microsecond {
+		return nil
+	}
+	return []Note{{Name: "linger.ms", Text: fmt.Sprintf("Config.Linger is %v: write %d * time.Millisecond if milliseconds are meant", s.Linger, s.Linger)}}
 }
 
 // partitioning returns notes about settings of the default partitioner that have no effect because another partitioner
@@ -382,6 +404,9 @@ func (c *Config) suitService() []Note {
 // outgrows reports whether the program has configured batches that are larger than the service's setting allows. The
 // setting is then not applied, so that the configuration stays valid.
 func (c *Config) outgrows(setting cluster.ServiceSetting) bool {
+	if setting.Name == "request.timeout.ms" { // or a delivery timeout, which it might exceed
+		return c.DeliveryTimeout != 0 || slices.ContainsFunc(slices.Collect(maps.Values(c.Topics)), func(t TopicConfig) bool { return t.DeliveryTimeout != 0 })
+	}
 	if setting.Name != "max.request.size" {
 		return false
 	}

@@ -440,3 +440,23 @@ func TestContainersTellTheirLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestResolve_RequestTimeoutFollowsAShortDeliveryTimeout(t *testing.T) {
+	for _, test := range []struct {
+		config Config
+		want   time.Duration
+	}{
+		{Config{Brokers: []string{"k:1"}, DeliveryTimeout: 8 * time.Second, Linger: None}, 4 * time.Second},
+		{Config{Brokers: []string{"k:1"}, DeliveryTimeout: 35 * time.Second, Linger: 15 * time.Second}, 10 * time.Second},
+		{Config{Brokers: []string{"k:1"}, DeliveryTimeout: 30 * time.Second}, 30 * time.Second},
+		{Config{Brokers: []string{"ns.servicebus.windows.net:9093"}, DeliveryTimeout: 45 * time.Second}, 30 * time.Second},
+		{Config{Brokers: []string{"ns.servicebus.windows.net:9093"}}, time.Minute},
+	} {
+		if s, _ := resolve(test.config); s.RequestTimeout != test.want || test.config.Validate() != nil {
+			t.Errorf("DeliveryTimeout %v: RequestTimeout %v, %v; want %v", test.config.DeliveryTimeout, s.RequestTimeout, test.config.Validate(), test.want)
+		}
+	}
+	if _, notes := resolve(Config{Linger: 50}); !noteOn(notes, "linger.ms") {
+		t.Errorf("no note on a linger of 50 ns: %v", notes)
+	}
+}

@@ -200,13 +200,13 @@ func (k *checker) timeouts() {
 // delivery requires enough time for a request. Java always adds the linger time. Here a short linger time is ignored,
 // so that both timeouts can have the same value.
 func (k *checker) delivery(field string, timeout, linger time.Duration) {
-	sum, least := "request.timeout.ms", k.s.RequestTimeout
-	if linger > timeout/8 {
-		sum, least = "linger.ms plus "+sum, linger+least
+	sum, least := "request.timeout.ms", leastDelivery(timeout, linger, k.s.RequestTimeout)
+	if least > k.s.RequestTimeout {
+		sum = "linger.ms plus " + sum
 	}
 	if timeout < least {
 		k.add(field, "delivery.timeout.ms", plainDuration(timeout),
-			fmt.Sprintf("at least %s, which is %s: raise it, or lower what it has to hold", sum, plainDuration(least)))
+			fmt.Sprintf("at least %s, which is %s: raise it, or lower %[1]s", sum, plainDuration(least)))
 	}
 }
 

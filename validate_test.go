@@ -31,7 +31,7 @@ func TestValidateNamesWhatIsWrong(t *testing.T) {
 		"zstd level too high":                  {Config{ZstdLevel: 23}, []string{"ZstdLevel"}},
 		"zstd level too low":                   {Config{ZstdLevel: -131073}, []string{"ZstdLevel"}},
 		"enums":                                {Config{Acks: 3, Compression: -1, MetadataRecovery: 2, DNSLookup: 2}, []string{"Acks", "Compression", "DNSLookup", "MetadataRecovery"}},
-		"delivery timeout too short":           {Config{DeliveryTimeout: 30*time.Second - 1}, []string{"DeliveryTimeout"}},
+		"delivery timeout too short":           {Config{RequestTimeout: time.Minute, DeliveryTimeout: 30*time.Second - 1}, []string{"DeliveryTimeout"}},
 		"both timeouts the same":               {Config{DeliveryTimeout: 10 * time.Second, RequestTimeout: 10 * time.Second}, nil},
 		"both the same, and a long linger":     {Config{DeliveryTimeout: 10 * time.Second, RequestTimeout: 10 * time.Second, Linger: 2 * time.Second}, []string{"DeliveryTimeout"}},
 		"six in flight":                        {Config{MaxInFlight: 6}, []string{"MaxInFlight"}},

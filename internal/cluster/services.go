@@ -38,6 +38,8 @@ func KnownServices() []Service {
 				{"max.request.size", "1000000", "closes the connection at requests above 1046528 bytes"},
 				{"omnibus.broker.request.size.max", "1046528", "closes the connection at larger requests"},
 				{"connections.max.idle.ms", "180000", "drops connections that were idle for 240 s"},
+				{"metadata.max.age.ms", "180000", "needs less than 240 s, after which it drops idle connections"},
+				{"request.timeout.ms", "60000", "recommends 60 s"},
 			},
 			Source: "https://learn.microsoft.com/azure/event-hubs/apache-kafka-configurations",
 		},
