@@ -13,6 +13,8 @@ func corrected(request outstanding, frame []byte) []byte {
 		return rewritten(frame, request.version, kmsg.NewPtrDescribeConfigsResponse(), correctConfigs)
 	case keyDescribeTopicPartitions:
 		return rewritten(frame, request.version, kmsg.NewPtrDescribeTopicPartitionsResponse(), correctPartitions)
+	case keyShareFetch:
+		return rewritten(frame, request.version, kmsg.NewPtrShareFetchResponse(), correctShares)
 	}
 	return frame
 }
@@ -39,6 +41,19 @@ func correctPartitions(response *kmsg.DescribeTopicPartitionsResponse) {
 		for j := range response.Topics[i].Partitions {
 			partition := &response.Topics[i].Partitions[j]
 			partition.EligibleLeaderReplicas, partition.LastKnownELR = []int32{}, []int32{}
+		}
+	}
+}
+
+// correctShares replaces null records with empty ones, at which Java's share consumer stops, and marks append times in Kafka's way.
+func correctShares(response *kmsg.ShareFetchResponse) {
+	for i := range response.Topics {
+		for j := range response.Topics[i].Partitions {
+			partition := &response.Topics[i].Partitions[j]
+			if partition.Records == nil {
+				partition.Records = []byte{}
+			}
+			separateAll(partition.Records, 0)
 		}
 	}
 }

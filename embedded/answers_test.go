@@ -82,3 +82,15 @@ func TestARetentionThatNobodySetIsTheDefaultAlsoIfAskedByName(t *testing.T) {
 		t.Errorf("%+v, want only retention.ms=-1, as a default", got)
 	}
 }
+
+func TestCorrected_ShareFetchHasNoNullRecords(t *testing.T) {
+	sent := kmsg.NewPtrShareFetchResponse()
+	sent.SetVersion(1)
+	sent.Topics = []kmsg.ShareFetchResponseTopic{{Partitions: []kmsg.ShareFetchResponseTopicPartition{{Partition: 3}}}}
+	frame := corrected(outstanding{key: keyShareFetch, version: 1}, sent.AppendTo(make([]byte, answerHeadBytes+1)))
+	got := kmsg.NewPtrShareFetchResponse()
+	got.SetVersion(1)
+	if err := got.ReadFrom(frame[answerHeadBytes+1:]); err != nil || got.Topics[0].Partitions[0].Records == nil {
+		t.Errorf("%+v, %v", got.Topics, err)
+	}
+}

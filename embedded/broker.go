@@ -208,7 +208,7 @@ func isDiskError(format string) bool {
 // Logf implements kfake.Logger. For a failed append, kfake calls it before it writes the answer to the client. So onDiskError
 // can hold that answer back.
 func (l *clusterLog) Logf(level kfake.LogLevel, format string, args ...any) {
-	if level > kfake.LogLevelWarn || level == kfake.LogLevelNone {
+	if level > kfake.LogLevelWarn || level == kfake.LogLevelNone || strings.HasPrefix(format, "txn: EndTxn slow") { // a commit waits for the disk
 		return
 	}
 	line := fmt.Sprintf(format, args...)

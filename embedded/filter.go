@@ -41,6 +41,7 @@ const (
 	keyDescribeConfigs   = int16(kmsg.DescribeConfigs)
 	keyAlterConfigs      = int16(kmsg.AlterConfigs)
 	keyListOffsets       = int16(kmsg.ListOffsets)
+	keyShareFetch        = int16(kmsg.ShareFetch)
 	keyElectLeaders      = int16(kmsg.ElectLeaders)
 	keyDescribeQuorum    = int16(kmsg.DescribeQuorum)
 
