@@ -2,11 +2,14 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
@@ -83,6 +86,9 @@ func (o *alterOptions) alter(ctx context.Context, s *session) error {
 			return s.failure(ctx, "add partitions on", err)
 		}
 		for _, answer := range answers {
+			if errors.Is(answer.Err, kerr.InvalidPartitions) {
+				failed[answer.Topic] = notMore(ctx, s, answer.Topic)
+			}
 			fail(broker.OperationAlter, answer.Topic, answer.Err, answer.ErrMessage)
 		}
 	}
@@ -92,4 +98,13 @@ func (o *alterOptions) alter(ctx context.Context, s *session) error {
 		}
 	}
 	return nil
+}
+
+// notMore returns the error for a number of partitions that is not above the topic's, or nil if that is unknown.
+func notMore(ctx context.Context, s *session, topic string) error {
+	topics, err := s.client.ListTopics(ctx, topic)
+	if err != nil || topics[topic].Err != nil {
+		return nil
+	}
+	return fmt.Errorf("topic %s: %w: it has %d, and partitions can only be added", topic, named(kerr.InvalidPartitions), len(topics[topic].Partitions))
 }

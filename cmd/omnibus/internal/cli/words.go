@@ -49,8 +49,15 @@ func (w *Words) Of(text string) string {
 			return cmp.Or(w.settingOf(strings.TrimPrefix(field, "Config.")), field)
 		})
 	}
-	return strings.ReplaceAll(w.withoutFields(text), "kafka-topics.sh --create --topic ", "omnibus topic create ")
+	if strings.Contains(text, "MESSAGE_TOO_LARGE") { // the producer had accepted the record
+		text = strings.ReplaceAll(text, "max.request.size and the topic's max.message.bytes together", "the topic's max.message.bytes")
+	}
+	return scripts.Replace(w.withoutFields(text))
 }
+
+// scripts replaces Kafka's scripts by omnibus.
+var scripts = strings.NewReplacer("kafka-topics.sh --create --topic ", "omnibus topic create ",
+	"kafka-topics.sh --alter --partitions", "omnibus topic alter TOPIC --partitions N")
 
 // withoutFields shortens a field that is followed by its setting, as in "MaxBlock (max.block.ms)", to the setting.
 func (w *Words) withoutFields(text string) string {

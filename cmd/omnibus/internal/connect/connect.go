@@ -58,6 +58,8 @@ type Flags struct {
 	Dialect string
 	// Settings are the values of -X, each name=value.
 	Settings []string
+	// Login holds the flags for TLS and SASL.
+	Login Login
 	// Embedded is --embedded: run a broker in this process.
 	Embedded bool
 	// Data is --data, the directory of the embedded broker. Empty means DataDir.
@@ -82,6 +84,7 @@ func (f *Flags) AddTo(flags *pflag.FlagSet) {
 	flags.StringVar(&f.ConfigFile, "config", "", "read a `file` of settings: Java's .properties, kcat.conf, rpk.yaml (or "+configVariable+")")
 	flags.StringVar(&f.Dialect, "dialect", "", "whose `names` --config and -X have: "+strings.Join(dialect.Names(), ", ")+" (default: as the file shows, else java)")
 	flags.StringArrayVarP(&f.Settings, "set", "X", nil, "set a configuration of Java's producer, or of --dialect, `name=value` (repeatable)")
+	f.Login.addTo(flags)
 	flags.BoolVar(&f.Embedded, "embedded", false, "use a durable broker inside this process: one node, for development")
 	flags.StringVar(&f.Data, "data", "", "`directory` of the embedded broker (default: in the user's data directory)")
 }

@@ -122,7 +122,13 @@ func (f *Flags) gather(getenv func(string) string) (*gathered, []error) {
 	if f.Brokers != "" {
 		g.flags = append(g.flags, Setting{Name: bootstrapServers, Value: f.Brokers, Origin: "--brokers"})
 	}
-	return g, slices.Concat(errs, mistakes, below.Mistakes, above.Mistakes)
+	var java []Setting
+	if g.file != nil && g.dialect == dialect.Java {
+		java, _ = dialect.Java.Read(g.file.text, g.file.origin) // its mistakes are reported when it is applied
+	}
+	login, notes, err := f.Login.settings(getenv, slices.Concat(java, g.below, g.environment, g.flags), f.Embedded)
+	g.flags, g.notes = append(g.flags, login...), append(g.notes, notes...)
+	return g, slices.Concat(errs, mistakes, below.Mistakes, above.Mistakes, []error{err})
 }
 
 // assignments returns the settings from -X, with the dialect's names. Secrets are always refused there.

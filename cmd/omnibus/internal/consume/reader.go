@@ -16,9 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 const (
@@ -41,6 +43,7 @@ type reader struct {
 	options *Options
 	client  *kgo.Client
 	watch   *watch
+	who     broker.Principal
 	// pending has the end offsets of the partitions that --exit-at-end has not finished. It is nil without that flag.
 	pending map[int32]int64
 	// decoder decodes keys and values to JSON. Nil means no decoding.
@@ -63,7 +66,7 @@ func openReader(ctx context.Context, config omnibus.Config, o *Options, watch *w
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{options: o, client: client, watch: watch}
+	r := &reader{options: o, client: client, watch: watch, who: admin.Identity(config)}
 	partitions, err := r.begin(ctx, open)
 	if err != nil {
 		client.Close()
@@ -201,6 +204,9 @@ func (r *reader) poll(ctx context.Context) (kgo.Fetches, error) {
 	err := fetches.Err()
 	if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
 		err = errors.New("the topic was deleted meanwhile; if there is a new one, start again to read that")
+	}
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		err = admin.TopicFailure(r.who, broker.TopicRight(broker.OperationRead, r.options.Topic), err, "")
 	}
 	return fetches, err
 }

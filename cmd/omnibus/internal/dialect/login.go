@@ -27,12 +27,17 @@ func (t *translation) password(mechanism string, user, password, named entry) {
 	case password.Value == "":
 		t.mistake(user, "there is no password beside it")
 	default:
-		module := scramModule
-		if mechanism == "PLAIN" {
-			module = plainModule
-		}
-		t.jaas(module, []string{"username=" + quoted(user.Value), "password=" + quoted(password.Value)}, []entry{user, password, named})
+		t.set("sasl.jaas.config", PasswordLogin(mechanism, user.Value, password.Value), user, password, named)
 	}
+}
+
+// PasswordLogin returns the value of sasl.jaas.config for PLAIN or SCRAM.
+func PasswordLogin(mechanism, user, password string) string {
+	module := scramModule
+	if mechanism == "PLAIN" {
+		module = plainModule
+	}
+	return module + " required username=" + quoted(user) + " password=" + quoted(password) + ";"
 }
 
 // login combines librdkafka's login settings into one Java login.

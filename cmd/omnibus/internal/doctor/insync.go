@@ -31,7 +31,7 @@ func (e *examination) examineInSync(subject string) []Finding {
 	restart := "bring back the brokers whose replicas are behind: " + admin.IDs(slices.Compact(away))
 	tooHigh := fault{
 		fmt.Sprintf("min.insync.replicas is %d, and the topic has %s", least, replicasOf(replicas)),
-		fmt.Sprintf("lower it: kafka-configs.sh --alter --entity-type topics --entity-name %s --add-config min.insync.replicas=%d, or add replicas", e.topic, max(replicas-1, 1)),
+		fmt.Sprintf("lower it: omnibus topic alter %s --config min.insync.replicas=%d, or add replicas", e.topic, max(replicas-1, 1)),
 	}
 	switch {
 	case known && int64(replicas) < least && e.old:
@@ -50,7 +50,7 @@ func (e *examination) examineInSync(subject string) []Finding {
 	case known && least < 2 && replicas > 1:
 		return []Finding{fault{
 			fmt.Sprintf("min.insync.replicas is %d: with acks=all a record still counts as acknowledged when the leader alone has it", least),
-			fmt.Sprintf("raise it: kafka-configs.sh --alter --entity-type topics --entity-name %s --add-config min.insync.replicas=2", e.topic),
+			fmt.Sprintf("raise it: omnibus topic alter %s --config min.insync.replicas=2", e.topic),
 		}.warns("in-sync", subject)}
 	case !known:
 		return []Finding{pass("in-sync", subject, "every replica is in sync")}

@@ -102,13 +102,20 @@ func (e *examination) examineTopicSettings(ctx context.Context, subject string) 
 		}
 		return []Finding{fault{text, "have DescribeConfigs on the topic granted (" + e.client.Grant(broker.TopicRight(broker.OperationDescribeConfigs, e.topic)) + "), or compare max.message.bytes and min.insync.replicas by hand"}.warns("topic", subject)}
 	}
+	var findings []Finding
+	if age := admin.AgeMax(e.topicSettings); age > 0 {
+		findings = append(findings, fault{
+			fmt.Sprintf("it rejects records whose timestamp is more than %s old (%s)", cli.Duration(age), admin.AgeSetting),
+			"for older records raise that: omnibus topic alter " + e.topic + " --config " + admin.AgeSetting + "=…",
+		}.warns("topic", subject))
+	}
 	if slices.Contains(strings.Split(e.topicSettings["cleanup.policy"], ","), "compact") {
-		return []Finding{fault{
+		findings = append(findings, fault{
 			"it is compacted (cleanup.policy=" + e.topicSettings["cleanup.policy"] + "): records without a key are refused",
 			"give every record a key",
-		}.warns("topic", subject)}
+		}.warns("topic", subject))
 	}
-	return nil
+	return findings
 }
 
 // examineLeaders checks whether every partition has a leader that is available.

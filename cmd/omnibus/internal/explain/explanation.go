@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
@@ -145,6 +147,12 @@ func (e *explanation) limit(r *record, t *topic, rules *rules) {
 	)
 	if t.settings["cleanup.policy"] == "compact" && r.Record.Key == nil {
 		e.problem("topic %q is compacted (cleanup.policy=compact), and takes no records without a key", e.Topic)
+	}
+	switch age := time.Since(time.UnixMilli(r.Timestamp)); {
+	case admin.AgeMax(t.settings) > 0 && age > admin.AgeMax(t.settings):
+		e.problem("its timestamp is %s old, and the topic has %s=%s", cli.Duration(age), admin.AgeSetting, t.settings[admin.AgeSetting])
+	case admin.LeadMax(t.settings) > 0 && -age > admin.LeadMax(t.settings):
+		e.problem("its timestamp is %s ahead, and the topic has %s=%s", cli.Duration(-age), admin.LeadSetting, t.settings[admin.LeadSetting])
 	}
 	if t.settingsErr != nil {
 		e.note("the topic's settings could not be read: %v", t.settingsErr)

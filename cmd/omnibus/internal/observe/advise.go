@@ -77,6 +77,11 @@ func runAdvise(ctx context.Context, streams *cli.IO, o *adviseOptions) error {
 		return cli.Usage(err)
 	}
 	list, err := ask(ctx, page.JoinPath("advice").String())
+	if err != nil && strings.Trim(page.Path, "/") == "" && !errors.As(err, new(*url.Error)) { // a program's own server
+		if found, other := ask(ctx, page.JoinPath("debug/omnibus/advice").String()); other == nil {
+			list, err = found, nil
+		}
+	}
 	if err != nil {
 		return cli.Fatal(err)
 	}

@@ -57,6 +57,7 @@ type job struct {
 	config   omnibus.Config          // the producer's configuration
 	cluster  string                  // the cluster's name for messages
 	silence  *silence
+	tooLarge atomic.Pointer[string] // a topic that has rejected a record for its size
 
 	// own is accessed only by the goroutine of run.
 	own struct {

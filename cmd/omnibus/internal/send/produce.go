@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -82,7 +83,7 @@ Settings come from flags, -X, the environment (OMNIBUS_LINGER_MS=20 is linger.ms
 	w.Flags.AddTo(flags)
 	w.Observe.AddTo(flags)
 	cli.UseSections(cmd)
-	cli.ShortHelp(cmd, shortHelp, "brokers", "config", "embedded", "format", "key-separator", "key", "key-column", "value-json", "value-schema",
+	cli.ShortHelp(cmd, shortHelp, "brokers", "config", "tls", "sasl-username", "embedded", "format", "key-separator", "key", "key-column", "value-json", "value-schema",
 		"compression", "resume", "dlq", "output", "quiet")
 	return cmd
 }
@@ -155,18 +156,29 @@ func (w *work) checkResume(repeatGiven bool) error {
 	return w.Input.CheckRepeatable()
 }
 
-// checkFiles returns an error with the correct spelling if the word after --resume was meant as its file. With --follow it
-// does nothing, because a followed file may not exist yet.
+// checkFiles returns an error with the correct spelling if the word after --resume was meant as its file. A followed file may
+// not exist yet, but its name must not be a pattern.
 func (w *work) checkFiles() error {
+	if w.Follow {
+		if matches, _ := filepath.Glob(w.Files[0]); len(matches) > 0 && strings.ContainsAny(w.Files[0], "*?[") && !exists(w.Files[0]) {
+			return fmt.Errorf("--follow follows one file, and %s is a pattern that matches %s: start a command for each file, "+
+				"or send them all from time to time with --resume alone", w.Files[0], matches[0])
+		}
+	}
 	if w.Resume != besideInput || w.Follow {
 		return nil
 	}
 	for _, name := range w.Files {
-		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
+		if !exists(name) {
 			return fmt.Errorf("there is no file %s; to choose the file in which --resume keeps how far it was, write --resume=FILE, with an equals sign", name)
 		}
 	}
 	return nil
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // topicIsFile reports whether the user probably forgot the topic, so that the only file's name was taken for it.

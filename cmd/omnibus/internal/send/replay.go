@@ -51,5 +51,9 @@ says that the input was not read to its end, what was not read is in the old fil
 	flags.BoolVar(&w.Input.KeepPartition, "keep-partition", false, "send each record to the partition that it was to go to at first")
 	w.Flags.AddTo(flags)
 	cli.UseSections(cmd)
+	cmd.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		flags.Lookup("on-bad-input").DefValue = "dlq with --dlq, else skip" // see passBadInput
+		cmd.Root().HelpFunc()(cmd, args)
+	})
 	return cmd
 }

@@ -29,6 +29,7 @@ type retention struct {
 	known     bool
 	questions int
 	keeps     time.Duration // 0 means forever, or unknown
+	ageMax    time.Duration // the topic rejects older records; 0 means none
 	ages      []time.Duration
 	older     uint64
 }
@@ -47,7 +48,8 @@ func (j *job) checkAge(ctx context.Context, r *omnibus.Record) {
 	if !kept.known && kept.questions < retentionQuestionsMax {
 		kept.questions++
 		kept.ages = append(kept.ages, age)
-		if kept.keeps, kept.known = askRetention(ctx, j.config, topic); kept.known {
+		if settings := askSettings(ctx, j.config, topic); settings != nil {
+			kept.known, kept.keeps, kept.ageMax = true, retentionOf(settings), admin.AgeMax(settings)
 			for _, age := range kept.ages {
 				kept.count(age)
 			}
@@ -58,38 +60,51 @@ func (j *job) checkAge(ctx context.Context, r *omnibus.Record) {
 }
 
 func (r *retention) count(age time.Duration) {
-	if r.keeps > 0 && age > r.keeps {
+	if r.keeps > 0 && age > r.keeps && (r.ageMax == 0 || age <= r.ageMax) {
 		r.older++
 	}
 }
 
-// askRetention requests the topic's retention from the cluster. It returns 0 if record timestamps do not limit how long the topic
-// keeps records.
-func askRetention(ctx context.Context, cluster omnibus.Config, topic string) (keeps time.Duration, known bool) {
+// askSettings requests the topic's settings from the cluster. It returns nil if it gets none.
+func askSettings(ctx context.Context, cluster omnibus.Config, topic string) map[string]string {
 	client, err := admin.Open(cluster)
 	if err != nil {
-		return 0, false
+		return nil
 	}
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, retentionAnswerMax)
 	defer cancel()
 	settings, err := admin.TopicSettings(ctx, client, admin.Identity(cluster), topic)
 	if err != nil {
-		return 0, false
+		return nil
 	}
+	return settings
+}
+
+// retentionOf returns 0 if record timestamps do not limit how long a topic keeps records.
+func retentionOf(settings map[string]string) time.Duration {
 	millis, err := strconv.ParseInt(settings["retention.ms"], 10, 64)
 	deletes := strings.Contains(settings["cleanup.policy"], "delete") && settings["message.timestamp.type"] != "LogAppendTime"
 	if err != nil || !deletes || millis < 0 || millis > int64(1<<63-1)/int64(time.Millisecond) {
-		return 0, true
+		return 0
 	}
-	return max(time.Duration(millis)*time.Millisecond, 1), true
+	return max(time.Duration(millis)*time.Millisecond, 1)
+}
+
+// tellSizeLimit prints the limit of a topic that has rejected a record for its size. The broker's error does not have it.
+func (j *job) tellSizeLimit(ctx context.Context) {
+	if topic := j.tooLarge.Load(); topic != nil {
+		if limit := askSettings(ctx, j.config, *topic)["max.message.bytes"]; limit != "" {
+			j.errors.always(fmt.Sprintf("topic %s takes up to %s bytes; to raise that: omnibus topic alter %[1]s --config max.message.bytes=…", *topic, limit))
+		}
+	}
 }
 
 // tellAges prints, for each topic, the number of records that are older than its retention.
 func (j *job) tellAges() {
 	for _, topic := range slices.Sorted(maps.Keys(j.own.retentions)) {
 		if kept := j.own.retentions[topic]; kept.older > 0 {
-			fmt.Fprintf(j.factory.IO.Err, "omnibus: %s of the records are older than %s keeps any (retention.ms=%d): the brokers delete them soon\n",
+			fmt.Fprintf(j.factory.IO.Err, "omnibus: %s of the records are older than the retention of topic %s (retention.ms=%d): the brokers delete them soon\n",
 				cli.Count(kept.older), topic, kept.keeps.Milliseconds())
 		}
 	}

@@ -23,7 +23,7 @@ func TestRecordsOlderThanTheTopicKeepsAnyAreTold(t *testing.T) {
 	for topic, told := range map[string]bool{"hourly": true, "forever": false, "compacted": false, "appended": false} {
 		r := onCluster(t, c, strings.NewReader(in.String()), "produce "+topic+" --timestamp .at --key .k")
 		expect(t, r, cli.ExitOK, "4 0 4 0 0")
-		if strings.Contains(r.stderr, "omnibus: 2 of the records are older than hourly keeps any (retention.ms=3600000)") != told {
+		if strings.Contains(r.stderr, "omnibus: 2 of the records are older than the retention of topic hourly (retention.ms=3600000)") != told {
 			t.Errorf("%s: %s", topic, r.stderr)
 		}
 	}

@@ -139,7 +139,9 @@ func (w *work) run(ctx context.Context, f *cli.Factory) (err error) {
 	if j.source.Typed() {
 		j.errors.always("a record for each line you type; Ctrl-D at the beginning of a line ends the input")
 	}
-	return j.report(j.run(ctx))
+	summary := j.run(ctx)
+	j.tellSizeLimit(ctx)
+	return j.report(summary)
 }
 
 // openInput opens the bookmark, the input and the dead-letter file. Its errors are usage errors.

@@ -1,7 +1,6 @@
 package send
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -155,11 +154,14 @@ func (s *Summary) exitCode() int {
 // text returns the summary as one sentence.
 func (s *Summary) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "omnibus: %s on %s: %s of %s records %s", cmp.Or(s.Topic, "no topic"), s.Cluster, cli.Count(s.Acked), cli.Count(s.Read),
+	fmt.Fprintf(&b, "omnibus: %s: %s of %s records %s", strings.TrimPrefix(s.Topic+" on "+s.Cluster, " on "), cli.Count(s.Acked), cli.Count(s.Read),
 		acknowledged(s.sentOnly && s.lost == 0))
 	fmt.Fprintf(&b, ", %s not written, %s unknown", cli.Count(s.NotWritten), cli.Count(s.Unknown))
 	if s.Skipped > 0 {
 		fmt.Fprintf(&b, ", %s skipped", cli.Count(s.Skipped))
+	}
+	if s.Skipped > 0 && s.trouble.fatal {
+		b.WriteString(" (never sent)")
 	}
 	fmt.Fprintf(&b, " in %s", seconds(s.Seconds))
 	switch {

@@ -115,6 +115,9 @@ func poll(ctx context.Context, done func() bool) bool {
 // OnFailure.
 func (j *job) failed(err *omnibus.RecordError) {
 	defer j.tally.addFailure(err) // last, because the run may end as soon as all outcomes are counted
+	if errors.Is(err, kerr.MessageTooLarge) {
+		j.tooLarge.Store(new(err.Topic))
+	}
 	if j.resumption != nil && j.resumption.stopped() {
 		return // the record is left to the next run
 	}

@@ -1,0 +1,122 @@
+package connect
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/dialect"
+)
+
+const (
+	userVariable     = variablePrefix + "SASL_USERNAME"
+	passwordVariable = variablePrefix + "SASL_PASSWORD"
+
+	protocolSetting  = "security.protocol"
+	mechanismSetting = "sasl.mechanism"
+	loginSetting     = "sasl.jaas.config"
+)
+
+// Login holds the flags for TLS and for a user with a password. They are short forms of Java's settings.
+type Login struct {
+	// TLS is --tls. CA and KeyStore imply it.
+	TLS bool
+	// CA and KeyStore are --tls-ca and --tls-keystore.
+	CA, KeyStore string
+	// User and Mechanism are --sasl-username and --sasl-mechanism.
+	User, Mechanism string
+
+	password string // only to reject it
+}
+
+func (l *Login) addTo(flags *pflag.FlagSet) {
+	flags.BoolVar(&l.TLS, "tls", false, "connect with TLS")
+	flags.StringVar(&l.CA, "tls-ca", "", "trust the certificates in this `file` instead of the system's; implies --tls")
+	flags.StringVar(&l.KeyStore, "tls-keystore", "", "this client's certificate and key: a `file`, or cert.pem,key.pem; implies --tls")
+	flags.StringVar(&l.User, "sasl-username", "", "log in as this `user` (or "+userVariable+"), with the password in "+passwordVariable)
+	flags.StringVar(&l.Mechanism, "sasl-mechanism", "", "the `mechanism` of the login: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
+	flags.StringVar(&l.password, "sasl-password", "", "")
+	flags.Lookup("sasl-password").Hidden = true
+}
+
+// settings returns the settings that the flags and variables stand for. earlier has those of all other sources. With embedded,
+// the variables are for another cluster.
+func (l *Login) settings(getenv func(string) string, earlier []Setting, embedded bool) (made []Setting, notes []string, err error) {
+	if l.password != "" {
+		return nil, nil, errors.New("--sasl-password: everybody on this machine can read a command line: put the password into the variable " + passwordVariable)
+	}
+	set := func(name, value, origin string) {
+		if value != "" {
+			made = append(made, Setting{Name: name, Value: value, Origin: origin})
+		}
+	}
+	current := func(name string) string { return lastValue(slices.Concat(earlier, made), name) }
+	set("ssl.truststore.location", l.CA, "--tls-ca")
+	set("ssl.keystore.location", l.KeyStore, "--tls-keystore")
+	set(mechanismSetting, strings.ToUpper(l.Mechanism), "--sasl-mechanism")
+	user, origin := l.User, "--sasl-username"
+	if user == "" && !embedded {
+		user, origin = getenv(userVariable), userVariable
+	}
+	mechanism := strings.ToUpper(cmp.Or(current(mechanismSetting), current("sasl.mechanisms")))
+	hasLogin := current(loginSetting) != "" || current("sasl.username") != ""
+	switch {
+	case user == "" && !hasLogin && !embedded && getenv(passwordVariable) != "":
+		notes = append(notes, passwordVariable+" has no effect without --sasl-username or "+userVariable)
+	case user == "":
+	case l.User == "" && hasLogin: // which may take its values from these variables
+		user, notes = "", append(notes, userVariable+" does not replace the login in the settings; --sasl-username does")
+	case getenv(passwordVariable) == "":
+		return nil, nil, fmt.Errorf("%s needs a password: put it into the variable %s", origin, passwordVariable)
+	case mechanism != "PLAIN" && !strings.HasPrefix(mechanism, "SCRAM-"):
+		return nil, nil, fmt.Errorf("%s needs the mechanism of the brokers: add --sasl-mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", origin)
+	default:
+		set(loginSetting, dialect.PasswordLogin(mechanism, user, getenv(passwordVariable)), origin+" and "+passwordVariable)
+		if current("sasl.username") != "" { // librdkafka's names in a file of Java
+			made = append(made, Setting{Name: "sasl.username", Origin: origin}, Setting{Name: "sasl.password", Origin: origin})
+		}
+	}
+	protocol, err := l.protocol(strings.ToUpper(current(protocolSetting)), mechanism, user != "" || l.Mechanism != "")
+	if user == "" || l.secure() {
+		origin = "--tls"
+	}
+	set(protocolSetting, protocol, origin)
+	return made, notes, err
+}
+
+// secure reports whether the flags ask for TLS.
+func (l *Login) secure() bool { return l.TLS || l.CA != "" || l.KeyStore != "" }
+
+// protocol returns the security protocol with TLS and SASL added as the flags ask, or "" if they change nothing.
+func (l *Login) protocol(given, mechanism string, logsIn bool) (string, error) {
+	sasl, secure := logsIn || strings.HasPrefix(given, "SASL"), l.secure() || strings.HasSuffix(given, "SSL")
+	protocol := "SASL_PLAINTEXT"
+	switch {
+	case !logsIn && !l.secure():
+		return "", nil
+	case sasl && secure:
+		protocol = "SASL_SSL"
+	case secure:
+		protocol = "SSL"
+	case given != protocol && (mechanism == "PLAIN" || mechanism == "OAUTHBEARER"):
+		return "", fmt.Errorf("%s sends the secret itself: add --tls, or -X %s=%s if everybody on the way may read it", mechanism, protocolSetting, protocol)
+	}
+	if protocol == given {
+		return "", nil
+	}
+	return protocol, nil
+}
+
+// lastValue returns the value of the last setting with a name, or "".
+func lastValue(settings []Setting, name string) string {
+	for _, s := range slices.Backward(settings) {
+		if strings.TrimSpace(s.Name) == name {
+			return strings.TrimSpace(s.Value)
+		}
+	}
+	return ""
+}
