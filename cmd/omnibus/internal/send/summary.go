@@ -1,6 +1,7 @@
 package send
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -154,7 +155,7 @@ func (s *Summary) exitCode() int {
 // text returns the summary as one sentence.
 func (s *Summary) text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "omnibus: %s: %s of %s records %s", strings.TrimPrefix(s.Topic+" on "+s.Cluster, " on "), cli.Count(s.Acked), cli.Count(s.Read),
+	fmt.Fprintf(&b, "omnibus: %s on %s: %s of %s records %s", cmp.Or(s.Topic, "replay"), s.Cluster, cli.Count(s.Acked), cli.Count(s.Read),
 		acknowledged(s.sentOnly && s.lost == 0))
 	fmt.Fprintf(&b, ", %s not written, %s unknown", cli.Count(s.NotWritten), cli.Count(s.Unknown))
 	if s.Skipped > 0 {
