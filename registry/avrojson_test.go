@@ -171,7 +171,7 @@ func TestAvroSaysWhereJSONDoesNotFit(t *testing.T) {
 		`{"price":"-"}`:                   `at price: want decimal(6,2)`,
 		`{"i":"-e3"}`:                     `at i: want int`,
 		`{"day":20260102}`:                `at day: want date such as "2024-10-04", got 20260102`,
-		`{"day":"02.01.2026"}`:              `at day: want date`,
+		`{"day":"02.01.2026"}`:            `at day: want date`,
 		`{"s":"cut \ud83d"}`:              `not JSON: \ud83d is half of a letter`,
 		`{"s":"\ud83d\n"}`:                `not JSON: \ud83d is half of a letter`,
 		`{"typo":1}`:                      `at typo: no such field, want i, l, f`,
