@@ -52,7 +52,7 @@ func (r *oldRelease) use(resumes bool) {
 	file := r.write("resumed", 1000)
 	if !resumes {
 		r.lines = r.lines[:len(r.lines)-1000]
-		r.run(3, "brokers from Kafka 2.8 on; nothing was sent", "produce", "orders", file, "--resume")
+		r.run(3, "which Kafka has from 2.8 on", "produce", "orders", file, "--resume")
 	} else {
 		r.run(0, "1,000 of 1,000 records acked", "produce", "orders", file, "--resume")
 		r.kafka.Node(1).Restart()
