@@ -108,7 +108,7 @@ func coordinator(t testing.TB, config *sarama.Config) *sarama.Broker {
 }
 
 func TestTheErrorOfAnEndedContextIsSaramas(t *testing.T) {
-	config := NewConfig()
+	config := sarama.NewConfig()
 	config.Producer.Return.Successes = true
 	p, err := omnisarama.NewSyncProducer(kafkatest.Start(t).Brokers(), config)
 	if err != nil {
@@ -117,7 +117,7 @@ func TestTheErrorOfAnEndedContextIsSaramas(t *testing.T) {
 	defer p.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, _, err := p.(SyncProducerContext).SendMessageContext(ctx, &ProducerMessage{Topic: "t"}); !errors.Is(err, ErrMessageNotSubmitted) {
+	if _, _, err := p.(sarama.SyncProducerContext).SendMessageContext(ctx, &sarama.ProducerMessage{Topic: "t"}); !errors.Is(err, sarama.ErrMessageNotSubmitted) {
 		t.Error(err)
 	}
 }
