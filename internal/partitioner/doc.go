@@ -9,7 +9,7 @@
 //	             └──► Sticky.Mine ──► Sticky.Current ──► the partition whose turn it is
 //
 // A turn ends when the partition has got batch.size bytes and its batch is full, and at the latest at twice that size. The
-// accumulator counts them (Partition.countTurnLocked). The next partition is drawn at random, and short queues are favoured.
+// accumulator counts them (Partition.countTurnLocked). The next partition is drawn at random from those with the shortest queue.
 //
 // Invariants:
 //
@@ -39,6 +39,8 @@
 //
 //   - Java's load statistics, which every pass of the sender rebuilds over all partitions of all topics. Here, the loads are read
 //     at the end of a turn, when they are needed.
+//   - Java's weights (longest queue + 1 - own queue). They spread 30 large batches over 12 partitions as unevenly as 1 to 5, and
+//     with a distant broker the burst takes as long as its longest queue.
 //   - Java's check of a broker's health only for partitions with a queue. With it, the idle partitions of a dead broker have the
 //     highest weight. Here, a partition that is not ready is left out whatever its queue is.
 package partitioner

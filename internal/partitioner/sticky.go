@@ -16,8 +16,8 @@ type StickyOptions struct {
 }
 
 // Sticky chooses the partition of a topic's records without a key (KIP-480, KIP-794). All goroutines fill one partition until its
-// turn ends, then another. The next one is chosen at random. Unless Uniform is set, partitions with fewer waiting batches are
-// more likely.
+// turn ends, then another. The next one is chosen at random. Unless Uniform is set, it is one of those with the fewest waiting
+// batches.
 type Sticky struct {
 	adaptive bool
 	isPart   bool // it is a part of another Sticky: see split.go

@@ -56,15 +56,15 @@ func TestTurnsAreSpreadEvenly(t *testing.T) {
 	wantShares(t, NewSticky(StickyOptions{Seed: 7}, v), 1, 1, 1, 1)
 }
 
-func TestWeightsAreLongestQueueLessOwnPlusOne(t *testing.T) {
-	v := view(3)
-	v.Queued = loads(0, 3, 1)
-	wantShares(t, NewSticky(StickyOptions{Seed: 7}, v), 4, 1, 3)
+func TestSticky_ChoosesAmongTheShortestQueues(t *testing.T) {
+	v := view(4)
+	v.Queued = loads(2, 3, 1, 1)
+	wantShares(t, NewSticky(StickyOptions{Seed: 7}, v), 0, 0, 1, 1)
 }
 
 func TestIdlePartitionOfADeadBrokerIsNotChosen(t *testing.T) {
 	v := view(4)
-	queues := []int{2, -1, 9, -1}
+	queues := []int{9, -1, 9, -1}
 	v.Queued = func(p int32) (int, bool) { return loads(queues...)(p) }
 	s := NewSticky(StickyOptions{Seed: 3}, v)
 	if got := keys(turns(s, 1000)); !slices.Equal(got, []int32{0, 2}) {
@@ -101,9 +101,9 @@ func TestNearbyReadyPartitionsComeFirst(t *testing.T) {
 		want    []int32
 	}{
 		{"uniform", true, []int{0, 9, 9, 0}, []int32{1, 2}},
-		{"adaptive", false, []int{0, 9, 8, 0}, []int32{1, 2}},
+		{"adaptive", false, []int{0, 9, 9, 0}, []int32{1, 2}},
 		{"one nearby is down", false, []int{0, 9, -1, 0}, []int32{1}},
-		{"all nearby are down", false, []int{0, -1, -1, 4}, []int32{0, 3}},
+		{"all nearby are down", false, []int{4, -1, -1, 4}, []int32{0, 3}},
 		{"all are down", false, []int{-1, -1, -1, -1}, []int32{0, 1, 2, 3}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package partitioner
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 )
@@ -68,26 +69,26 @@ func (v *View) draw(random *rand.Rand, adaptive bool) int32 {
 }
 
 // drawReady chooses one of the candidates whose brokers take data, or returns -1 if there is none. It starts at a random
-// candidate and compares the next readyMax ready ones. The weight of a partition is (longest queue + 1 - own queue), as in Java's
-// BuiltInPartitioner.
+// candidate and compares the next readyMax ready ones. Of those with the shortest queue, each has the same chance.
 func (v *View) drawReady(random *rand.Rand, candidates []int32) int32 {
-	var ready, queues [readyMax]int32
-	n, longest, total := 0, int32(0), int64(0)
-	for i, first := 0, random.IntN(len(candidates)); i < len(candidates) && n < readyMax; i++ {
+	var best [readyMax]int32
+	n, compared, shortest := 0, 0, math.MaxInt
+	for i, first := 0, random.IntN(len(candidates)); i < len(candidates) && compared < readyMax; i++ {
 		p := candidates[(first+i)%len(candidates)]
-		if queued, ok := v.Queued(p); ok {
-			ready[n], queues[n] = p, int32(queued)
-			longest, total = max(longest, queues[n]), total+int64(queues[n])
+		queued, ok := v.Queued(p)
+		if !ok {
+			continue
+		}
+		if compared++; queued < shortest {
+			n, shortest = 0, queued
+		}
+		if queued == shortest {
+			best[n] = p
 			n++
 		}
 	}
 	if n == 0 {
 		return -1
 	}
-	at := random.Int64N(int64(n)*(int64(longest)+1) - total)
-	for i := 0; ; i++ {
-		if at -= int64(longest + 1 - queues[i]); at < 0 {
-			return ready[i]
-		}
-	}
+	return best[random.IntN(n)]
 }
