@@ -133,9 +133,8 @@ type Config struct {
 	BrokerRequestBytesMax int
 	// MaxInFlight is the number of unanswered Produce requests per broker connection. Range 1 and more, but at most 5
 	// with idempotence, because a broker remembers only the last five batches of a producer. Default 5. Fewer requests
-	// reduce throughput over long distances. Without idempotence, 1 preserves the order of records. If socket buffers
-	// are too small for the distance, the producer opens up to 16 connections to a broker, but only one if
-	// MaxInFlight is below 5. A request may be held back for up to 4 ms so that its batches fill. That happens while
+	// reduce throughput over long distances. Without idempotence, 1 preserves the order of records. A request may be
+	// held back for up to 4 ms so that its batches fill. That happens while
 	// the broker has 256 unanswered batches, or while it has two unanswered requests and no batch that is ready is
 	// full. Java: max.in.flight.requests.per.connection.
 	MaxInFlight int
@@ -143,6 +142,11 @@ type Config struct {
 	// order of records, and partitions do not wait for each other as they do with a MaxInFlight of 1. Range 0 to
 	// 2147483647. Default 0: MaxInFlight. Java: none; omnibus.max.in.flight.per.partition.
 	MaxInFlightPerPartition int
+	// MaxConnections limits the connections that carry records to one broker. Further connections are opened only while
+	// socket buffers or lost packets limit throughput over a distance, and never while the broker throttles the producer.
+	// Metadata and metrics use up to two more. Range 1 to 1024. Default 16, or 1 if MaxInFlight is below 5.
+	// Java: none, it has one; omnibus.connections.max.
+	MaxConnections int
 
 	// MaxBlock limits how long Send and Enqueue block, for a topic's metadata and for room in the buffer together. The
 	// context of the call may end the wait sooner. The wait for a topic that does not exist, and that nobody creates,
@@ -240,8 +244,8 @@ type Config struct {
 	DNSLookup DNSLookup
 
 	// Partitioner chooses the partition for records that do not name one. Default nil: Java's partitioner. It uses the
-	// murmur2 hash of the key. Records without a key go to one partition for about BatchBytes at a time, and more often
-	// to partitions with less load (KIP-794). While goroutines on several processors contend for that partition, each
+	// murmur2 hash of the key. Records without a key go to one partition for about BatchBytes at a time: one of those
+	// with the fewest waiting batches, where Java only prefers these (KIP-794). While goroutines on several processors contend for that partition, each
 	// processor has its own. Java: partitioner.class; it accepts the names of Java's, librdkafka's and sarama's
 	// partitioners.
 	Partitioner Partitioner

@@ -75,6 +75,7 @@ var countLimits = []limit[int]{
 	{"BrokerRequestBytesMax", "omnibus.broker.request.size.max", func(c *Config) *int { return &c.BrokerRequestBytesMax }, 100 << 20, 1, math.MaxInt32, 0, ""},
 	{"MaxInFlight", "max.in.flight.requests.per.connection", func(c *Config) *int { return &c.MaxInFlight }, 5, 1, math.MaxInt32, 0, ""},
 	{"MaxInFlightPerPartition", "omnibus.max.in.flight.per.partition", func(c *Config) *int { return &c.MaxInFlightPerPartition }, 0, 0, math.MaxInt32, 0, ""},
+	{"MaxConnections", "omnibus.connections.max", func(c *Config) *int { return &c.MaxConnections }, 16, 1, 1024, 0, ""},
 	{"Retries", "retries", func(c *Config) *int { return &c.Retries }, math.MaxInt32, 0, math.MaxInt32, 0, "no retry"},
 	{"SendBufferBytes", "send.buffer.bytes", func(c *Config) *int { return &c.SendBufferBytes }, 0, 1, math.MaxInt32, None, "the operating system's size"},
 	{"ReceiveBufferBytes", "receive.buffer.bytes", func(c *Config) *int { return &c.ReceiveBufferBytes }, 32 << 10, 1, math.MaxInt32, None, "the operating system's size"},
@@ -146,6 +147,9 @@ func resolve(c Config) (*settings, []Note) {
 	s.Topics = maps.Clone(c.Topics)
 	s.levels(&c)
 	s.sizes(&c)
+	if c.MaxConnections == 0 && s.MaxInFlight < idempotentInFlightMax { // which asks for fewer requests in flight
+		s.MaxConnections = 1
+	}
 	notes := slices.Concat(s.brokers(&c), s.idempotence(), s.backoffs(&c), s.delivery(&c), s.shortLinger(), s.partitioning())
 	return s, slices.Concat(known, notes, s.joinTopics())
 }

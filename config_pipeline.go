@@ -79,7 +79,7 @@ func (s *settings) sender() core.Config {
 		retries = math.MaxInt32
 	}
 	return core.Config{
-		InFlightMax: s.MaxInFlight, ConnectionsMax: s.connectionsMax(), RequestBytes: s.MaxRequestBytes, RequestBytesMax: s.BrokerRequestBytesMax - requestHeaderBytes - len(s.ClientID), Retries: retries,
+		InFlightMax: s.MaxInFlight, ConnectionsMax: s.MaxConnections, RequestBytes: s.MaxRequestBytes, RequestBytesMax: s.BrokerRequestBytesMax - requestHeaderBytes - len(s.ClientID), Retries: retries,
 		PartitionInFlightMax: s.MaxInFlightPerPartition,
 		ShareRetries:         s.ShareRetries,
 		OutageTimeout:        s.OutageTimeout,
@@ -160,13 +160,4 @@ func (t *topicSettings) compressLevel() recordbatch.Level {
 		return recordbatch.Level{}
 	}
 	return recordbatch.AtLevel(t.level)
-}
-
-// connectionsMax returns the maximum number of connections per broker. It is 1 if MaxInFlight is below its default,
-// because that asks for fewer requests in flight.
-func (s *settings) connectionsMax() int {
-	if s.MaxInFlight < countLimit("max.in.flight.requests.per.connection").def {
-		return 1
-	}
-	return core.ConnectionsMax
 }

@@ -204,6 +204,7 @@ var javaKeys = []javaKey{
 	countKey("omnibus.max.in.flight.per.partition"),
 	millisKey("INT", "omnibus.replication.timeout.ms"),
 	millisKey("LONG", "omnibus.outage.timeout.ms"),
+	countKey("omnibus.connections.max"),
 }
 
 // librdkafkaKeys has settings with librdkafka's names that have another form in Java. Set accepts them, and Properties

@@ -67,6 +67,9 @@ type BrokerStats struct {
 	Throttled time.Duration
 	// RequestLatency is the time from passing a request to the connection until the answer.
 	RequestLatency Distribution[time.Duration]
+	// ReceiveWindowBytes is 0 unless the broker's socket buffer (socket.receive.buffer.bytes) has limited throughput.
+	// Then it is what one connection carries per round trip. Only Linux reports it.
+	ReceiveWindowBytes int64
 }
 
 // RecordStats are the statistics of records and their batches.
@@ -252,8 +255,9 @@ func brokerStats(from *sender.BrokerStats) BrokerStats {
 		Acked: from.Acked.Load(), Batches: from.Batches.Load(), WireBytes: from.WireBytes.Load(),
 		Retries:  from.RetriedRecords.Load(),
 		Requests: from.Requests.Load(), RequestsLost: from.RequestsLost.Load(), RequestsInFlight: from.InFlight.Load(),
-		Throttled:      time.Duration(from.Throttle.Load()),
-		RequestLatency: Distribution[time.Duration]{from.Request.Snapshot()},
+		Throttled:          time.Duration(from.Throttle.Load()),
+		RequestLatency:     Distribution[time.Duration]{from.Request.Snapshot()},
+		ReceiveWindowBytes: from.ReceiveWindowBytes.Load(),
 	}
 }
 

@@ -115,10 +115,22 @@ func (c *Conn) Way() time.Duration { return c.way }
 // Address returns the broker's "host:port" as it was passed to Connect.
 func (c *Conn) Address() string { return c.address }
 
-// Held returns the throughput of the connection in bytes per second if the broker is far away and the sockets' buffers or lost
-// packets, not the line's width, limit it. Otherwise it returns 0. It also returns 0 most of the time because the system is asked
-// only now and then. It must be called from Handler.Done, with the time of the response.
-func (c *Conn) Held(now time.Time) int { return c.hold.look(now) }
+// FarAway is the round trip time from which on a broker counts as distant.
+const FarAway = 20 * time.Millisecond
+
+// Limit is what the system reports about the limits of a connection to a broker that is not nearby. Only Linux reports them.
+type Limit struct {
+	// Rate is the throughput in bytes per second if socket buffers or lost packets limit it, and not the bandwidth. Otherwise it
+	// is 0, and also between two checks.
+	Rate int
+	// WindowBytes is the largest receive window that the broker has offered, or 0 if that is not known.
+	WindowBytes int
+	// SmallBuffer reports that Rate is limited by a small receive buffer of the broker that does not grow.
+	SmallBuffer bool
+}
+
+// Limit returns the limits of the connection. It must be called from Handler.Done, with the time of the response.
+func (c *Conn) Limit(now time.Time) Limit { return c.hold.look(now) }
 
 // Width returns the bytes per second with which the line delivered the latest data, or 0 if that is not known. The line may be
 // wider.

@@ -185,7 +185,7 @@ func (c *Conn) prepareTCP() error {
 	var err error
 	way, known := roundTrip(tcp)
 	if c.way = way; known && way > nearby {
-		c.hold.tcp = tcp
+		c.hold.watch(tcp, way)
 	}
 	if bytes := c.cfg.sendBufferBytes(way, known); bytes > 0 {
 		err = tcp.SetWriteBuffer(bytes)

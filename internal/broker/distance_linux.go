@@ -28,9 +28,11 @@ type tcpInfo struct {
 	busyMicros   uint64 // time with data to send or to be acknowledged; includes the next two
 	windowMicros uint64 // limited by the peer's receive buffer
 	sndbufMicros uint64 // limited by our send buffer
+	_            [36]byte
+	windowBytes  uint32 // the peer's receive window; 0 before Linux 5.4
 }
 
-// read asks the system for the values. It returns false if the system does not have all of them, as Linux before 4.9.
+// read asks the system for the values. It returns false if the system lacks the times, as Linux before 4.9.
 func (info *tcpInfo) read(tcp *net.TCPConn) bool {
 	socket, err := tcp.SyscallConn()
 	if err != nil {
@@ -41,7 +43,7 @@ func (info *tcpInfo) read(tcp *net.TCPConn) bool {
 		_, _, errno = syscall.Syscall6(syscall.SYS_GETSOCKOPT, fd, syscall.IPPROTO_TCP, syscall.TCP_INFO,
 			uintptr(unsafe.Pointer(info)), uintptr(unsafe.Pointer(&length)), 0)
 	})
-	return err == nil && errno == 0 && length == uint32(unsafe.Sizeof(*info))
+	return err == nil && errno == 0 && length > uint32(unsafe.Offsetof(info.sndbufMicros))
 }
 
 // roundTrip returns the round trip time as measured by the system, or false if it is not known.
@@ -51,46 +53,77 @@ func roundTrip(tcp *net.TCPConn) (way time.Duration, known bool) {
 	return time.Duration(info.rttMicros) * time.Microsecond, known
 }
 
-// hold finds out whether a connection carries less than its line could, because of the sockets' buffers or of lost packets.
+// hold finds out whether a connection carries less than its link could, because of the sockets' buffers or of lost packets.
 type hold struct {
-	tcp  *net.TCPConn // nil if the connection is not checked
-	last tcpInfo
-	at   time.Time
+	tcp         *net.TCPConn  // nil if the connection is not checked
+	every       time.Duration // minimum time between two checks
+	last        tcpInfo
+	at          time.Time
+	windowBytes int    // the largest receive window so far
+	grownAt     uint64 // bytes acknowledged when the window last grew by much
 }
 
-// holdEvery is the minimum time between two checks.
+// holdEvery is the time between two checks on a short link. With less, a broker's brief pause would look like a small buffer.
 const holdEvery = 250 * time.Millisecond
 
-// look returns the throughput of the connection in bytes per second if it is held back, otherwise 0.
-func (h *hold) look(now time.Time) int {
-	span := now.Sub(h.at)
-	if h.tcp == nil || span < holdEvery {
-		return 0
+// watch begins the checks. A distant broker is checked once per round trip, because each one costs much.
+func (h *hold) watch(tcp *net.TCPConn, rtt time.Duration) {
+	if h.tcp, h.every = tcp, holdEvery; rtt >= FarAway {
+		h.every = min(rtt*3/4, holdEvery)
+	}
+}
+
+// look returns what limits the connection.
+func (h *hold) look(now time.Time) Limit {
+	if h.tcp == nil || now.Sub(h.at) < h.every {
+		return Limit{WindowBytes: h.windowBytes}
 	}
 	var info tcpInfo
 	if !info.read(h.tcp) {
 		h.tcp = nil
-		return 0
+		return Limit{}
 	}
-	last, first := h.last, h.at.IsZero()
-	h.last, h.at = info, now
-	if first {
-		return 0
+	h.at = now
+	return h.update(&info)
+}
+
+const (
+	// fixedAfter is the number of windows that must be acknowledged, without the window growing, before it counts as fixed.
+	fixedAfter = 8
+	// smallWindowMax is the size up to which a fixed window is worth reporting. Linux lets a window grow to several times that.
+	smallWindowMax = 1 << 20
+)
+
+// update is look with the system's new values.
+func (h *hold) update(info *tcpInfo) Limit {
+	window := int(info.windowBytes)
+	if window > h.windowBytes*5/4 {
+		h.grownAt = info.ackedBytes
 	}
-	return info.heldSince(&last, span)
+	h.windowBytes = max(h.windowBytes, window)
+	limit := Limit{Rate: info.heldSince(&h.last, h.every), WindowBytes: h.windowBytes}
+	// A broker that reads slowly also fills its window, but then a round trip carries much less than the window.
+	perRoundTrip := int(int64(limit.Rate) * int64(info.rttMinMicros) / 1e6)
+	limit.SmallBuffer = h.windowBytes > 0 && h.windowBytes <= smallWindowMax && perRoundTrip >= h.windowBytes/2 &&
+		info.windowMicros-h.last.windowMicros >= (info.busyMicros-h.last.busyMicros)/2 &&
+		info.ackedBytes-h.grownAt >= fixedAfter*uint64(h.windowBytes)
+	h.last = *info
+	return limit
 }
 
 // busyRate is the throughput in bytes per second from which on loss slows a connection, even if its socket is empty just now.
 const busyRate = 1 << 20
 
-// heldSince returns the result of look, from the values now and those of the last check, a span earlier. If the round trip time
-// has risen, packets are queueing because the line is full. Then more connections would gain nothing. Without such a queue, lost
-// packets are no sign of a full line, but TCP slows down for them all the same.
-func (info *tcpInfo) heldSince(last *tcpInfo, span time.Duration) int {
+// heldSince returns Limit.Rate, from the values now and those of the last check. Only the time with data in flight counts, and
+// there must be at least busyMin of it. If the round trip time has risen, packets are queueing because the link is full. Then more
+// connections would gain nothing. Without such a queue, lost packets are no sign of a full link, but TCP slows down for them all
+// the same.
+func (info *tcpInfo) heldSince(last *tcpInfo, busyMin time.Duration) int {
+	busy := max(info.busyMicros-last.busyMicros, uint64(busyMin.Microseconds()))
 	held := info.windowMicros - last.windowMicros + info.sndbufMicros - last.sndbufMicros
-	rate := int(float64(info.ackedBytes-last.ackedBytes) / span.Seconds())
+	rate := int(float64(info.ackedBytes-last.ackedBytes) / float64(busy) * 1e6)
 	lossy := info.resent > last.resent && (info.unsentBytes > 0 || rate >= busyRate)
-	if held < uint64(span.Microseconds()/2) && !lossy || info.rttMicros > info.rttMinMicros*3/2 {
+	if held < busy/2 && !lossy || info.rttMicros > info.rttMinMicros*3/2 {
 		return 0
 	}
 	return rate

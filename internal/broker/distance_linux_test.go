@@ -26,3 +26,28 @@ func TestBuffersHoldAConnectionUpOnlyWhileTheLineIsNotFull(t *testing.T) {
 		}
 	}
 }
+
+func TestHold_ReportsOnlyASmallBufferThatDoesNotGrow(t *testing.T) {
+	const rtt, window = 100_000, 100_000
+	for name, c := range map[string]struct {
+		window func(round int) (offered, carried int)
+		want   bool
+	}{
+		"fixed":         {func(int) (int, int) { return window, window }, true},
+		"tuned":         {func(round int) (int, int) { return window << min(round, 5), window << min(round, 5) }, false},
+		"a slow reader": {func(int) (int, int) { return window, window / 10 }, false},
+	} {
+		h, info, reported := hold{every: 75 * time.Millisecond}, tcpInfo{rttMicros: rtt, rttMinMicros: rtt}, false
+		for round := range 200 {
+			offered, carried := c.window(round)
+			info.windowBytes = uint32(offered)
+			info.ackedBytes += uint64(carried)
+			info.busyMicros += rtt
+			info.windowMicros += rtt
+			reported = h.update(&info).SmallBuffer || reported
+		}
+		if reported != c.want {
+			t.Errorf("%s: reported is %v", name, reported)
+		}
+	}
+}

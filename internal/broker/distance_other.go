@@ -9,8 +9,10 @@ import (
 
 func roundTrip(*net.TCPConn) (time.Duration, bool) { return 0, false }
 
-type hold struct{ tcp *net.TCPConn }
+type hold struct{}
 
-func (*hold) look(time.Time) int { return 0 }
+func (*hold) watch(*net.TCPConn, time.Duration) {}
+
+func (*hold) look(time.Time) Limit { return Limit{} }
 
 func progressOf(*net.TCPConn) progress { return progress{} }

@@ -80,11 +80,15 @@ func (s *Sender) dialed(n *core.Node, address string, conn *broker.Conn, err err
 
 func (s *Sender) connectFailed(now time.Duration, n *core.Node, address string, err error) {
 	count := n.Failures + 1
-	if s.ctx.Err() == nil && count&(count-1) == 0 { // failures 1, 2, 4, 8 and so on, so that an outage does not fill the log
-		level := n.Away.Level(now)
-		if n.IsFurther() {
-			level = slog.LevelDebug // the broker has its first connection
+	switch {
+	case s.ctx.Err() != nil:
+	case n.IsFurther():
+		if n.FirstRefusal() {
+			s.around.Logger.Warn("a further connection to the broker failed, so half of the others are closed; "+
+				"keep omnibus.connections.max below the broker's max.connections.per.ip", "broker", n.ID, "address", address, "error", err)
 		}
+	case count&(count-1) == 0: // failures 1, 2, 4, 8 and so on, so that an outage does not fill the log
+		level := n.Away.Level(now)
 		if failure, ok := errors.AsType[*broker.ConnectError](err); ok && failure.Permanent() {
 			level = slog.LevelWarn
 		}
@@ -205,6 +209,11 @@ func (s effects) Retried(p *core.Partition, b *core.Batch, err error) {
 
 func (s effects) Answered(r *core.Request, throttle time.Duration, err error) {
 	s.stats.answered(r, throttle, err)
+	if r.Limit.SmallBuffer && throttle == 0 && s.stats.Brokers.Of(r.Node.ID).ReceiveWindowBytes.Swap(int64(r.Limit.WindowBytes)) == 0 {
+		s.around.Logger.Info("the broker's socket buffer limits throughput at this distance; "+
+			"raise socket.receive.buffer.bytes on the broker, or set it to -1", "broker", r.Node.ID, "round_trip", r.Node.Way,
+			"window_bytes", r.Limit.WindowBytes, "bytes_per_second_per_connection", r.Limit.Rate)
+	}
 	if tell := s.around.Watch.Answered; tell != nil {
 		tell(r, throttle, err)
 	}
@@ -232,7 +241,7 @@ func (k *link) Done(p *broker.ProduceCall, resp *broker.ProduceResponse, written
 	if resp != nil {
 		throttle = time.Duration(resp.ThrottleMillis) * time.Millisecond
 		r.Note(resp)
-		r.Held = k.conn.Held(p.AnsweredAt)
+		r.Limit = k.conn.Limit(p.AnsweredAt)
 		if r.Latency() >= core.FarAway {
 			r.Width = k.conn.Width()
 		}

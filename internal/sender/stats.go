@@ -60,6 +60,8 @@ type BrokerStats struct {
 	Requests, RequestsLost, InFlight          atomic.Int64
 	Throttle                                  atomic.Int64
 	Request                                   Histogram
+	// ReceiveWindowBytes is the broker's receive window once that has limited a connection, otherwise 0.
+	ReceiveWindowBytes atomic.Int64
 }
 
 // ReasonNames returns the names of the reasons, indexed like Stats.Batches.

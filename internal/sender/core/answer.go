@@ -32,10 +32,11 @@ func (c *Core) Done(now time.Duration, r *Request, throttle time.Duration, writt
 		n.refusals.suspected = r.acks == 0
 		c.short = false
 	}
-	c.pace(r, err)
 	if throttle > 0 {
-		n.throttled = max(n.throttled, now+min(throttle, throttleMax))
+		n.first.throttled = max(n.first.throttled, now+min(throttle, throttleMax))
+		n.first.connections.quotaUntil = n.first.throttled + quotaRest
 	}
+	c.pace(r, err)
 	c.do.Answered(r, throttle, err)
 	for i, sent := range r.Batches {
 		switch a := &r.answers[i]; {
@@ -59,7 +60,11 @@ func (c *Core) Done(now time.Duration, r *Request, throttle time.Duration, writt
 	}
 	c.dropRequest(r)
 	c.endPartitions()
+	if throttle > 0 && c.giveBack(n.first, 1) {
+		c.spread(n.first)
+	}
 	c.pump(n)
+	c.closeSpare(n)
 	c.endFlushes()
 }
 
@@ -153,6 +158,7 @@ func (c *Core) end(p *Partition, b *Batch, o recordbatch.Outcome) {
 // worker releases them.
 func (c *Core) complete(p *Partition, b *Batch, o recordbatch.Outcome) {
 	c.open.remove(b)
+	b.unqueue()
 	if o.Failure != nil { // before Resolve: a caller that learns of the failure must not be able to add another record
 		if c.Config.HaltOnFailure {
 			c.halt(p, o.Failure)

@@ -24,6 +24,7 @@ type Batch struct {
 	// duplicate.
 	Appended bool
 
+	queued     bool    // it is a later part of a batch that was split before it left, and Partition.Queued counts it
 	numbered   bool    // the batch has a sequence
 	unresolved bool    // the log may have the batch, because the response of an attempt was lost
 	inherited  bool    // unresolved was taken over from the batch that this one was split from
@@ -70,6 +71,14 @@ func (c *Core) dropBatch(b *Batch) {
 
 // Topic returns the batch's topic.
 func (b *Batch) Topic() *Topic { return b.partition.Topic }
+
+// unqueue takes a part out of its partition's count of waiting batches.
+func (b *Batch) unqueue() {
+	if b.queued {
+		b.queued = false
+		b.partition.Part.Departed(1)
+	}
+}
 
 // wasRefused reports whether a broker refused the batch while it was in doubt.
 func (b *Batch) wasRefused() bool { return b.refusal != nil }

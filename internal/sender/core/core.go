@@ -50,10 +50,6 @@ type Config struct {
 // KiB. Half and twice as many made no measurable difference.
 const BackpressureBatches = 256
 
-// ConnectionsMax is the Config.ConnectionsMax of a producer. A connection costs the broker some socket buffers, which most
-// brokers have in plenty.
-const ConnectionsMax = 16
-
 // TopicConfig is the part of a topic's configuration that the core needs.
 type TopicConfig struct {
 	Acks            int16
@@ -228,7 +224,7 @@ func (c *Core) pump(n *Node) {
 func (c *Core) reach(n *Node) bool {
 	switch n.link {
 	case linkUp:
-		return n.throttled <= c.now
+		return n.first.throttled <= c.now
 	case linkDown:
 		if n.retryAt <= c.now {
 			n.link = linkConnecting
@@ -380,8 +376,8 @@ func (c *Core) Next() time.Duration {
 		switch {
 		case n.link == linkDown:
 			next = sooner(next, n.retryAt)
-		case n.link == linkUp && n.throttled > c.now:
-			next = sooner(next, n.throttled)
+		case n.link == linkUp && n.first.throttled > c.now:
+			next = sooner(next, n.first.throttled)
 		case n.link == linkUp && n.slots(c.Config.InFlightMax) > 0 && c.encoding < c.Config.Encoders && !c.laden(n):
 			next = sooner(next, c.heldUntil(n))
 		}

@@ -97,6 +97,7 @@ func (c *Core) leave(r *Request, p *Partition, b *Batch, why recordbatch.Reason)
 		b.Stamp(recordbatch.NoProducerID, recordbatch.NoEpoch, recordbatch.NoSequence)
 	}
 	c.do.Departed(p, b, why)
+	b.unqueue()
 	b.State = Departing
 	b.misfit = false
 	b.outage = outage{}

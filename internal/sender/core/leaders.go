@@ -207,7 +207,7 @@ func (c *Core) Connected(now time.Duration, n *Node, conn *broker.Conn) {
 	n.refusals.connected(now)
 	n.leader.Stall(0)
 	if n.IsFurther() {
-		c.dialed(n, connectionsPause)
+		c.dialed(n)
 		return
 	}
 	c.pump(n)
@@ -218,9 +218,11 @@ func (c *Core) ConnectFailed(now time.Duration, n *Node) {
 	c.now = now
 	c.down(n)
 	if n.IsFurther() { // nothing depends on a further connection
-		c.dialed(n, connectionsRest)
+		n.first.connections.refused = true
+		c.dialed(n)
 		return
 	}
+	n.connections.refusedUntil = 0 // the broker is down, which explains rejected further connections too
 	c.unreachable(n, n.LastErr)
 	for _, t := range c.topics { // leaders may have changed, and unrequested topics are dropped
 		if slices.ContainsFunc(t.partitions, func(p *Partition) bool { return p.leader == n && len(p.batches) > 0 }) {

@@ -168,9 +168,9 @@ func (c *Core) timedOut(p *Partition, b *Batch) error {
 		return fmt.Errorf("%w; %w", ErrDeliveryTimeout, ErrNoLeader)
 	case p.leader.link != linkUp && p.leader.LastErr != nil:
 		return fmt.Errorf("%w; its broker cannot be reached: %w", ErrDeliveryTimeout, p.leader.LastErr)
-	case p.leader.throttled > c.now:
+	case p.leader.first.throttled > c.now:
 		return fmt.Errorf("%w; its broker wants nothing for another %v: this client has exceeded a quota",
-			ErrDeliveryTimeout, (p.leader.throttled - c.now).Round(time.Millisecond))
+			ErrDeliveryTimeout, (p.leader.first.throttled - c.now).Round(time.Millisecond))
 	}
 	return ErrDeliveryTimeout
 }

@@ -101,8 +101,8 @@ func (c *Core) waitsFor(p *Partition) (Wait, time.Duration) {
 		return WaitAnswer, 0
 	case n.link != linkUp:
 		return WaitConnection, n.retryAt
-	case n.throttled > c.now:
-		return WaitThrottle, n.throttled
+	case n.first.throttled > c.now:
+		return WaitThrottle, n.first.throttled
 	}
 	return WaitRequest, 0
 }
@@ -127,8 +127,8 @@ func (c *Core) Link(n *Node) Link {
 	if n.link == linkDown && n.retryAt > c.now && n.Failures > 0 {
 		l.RetryAt = n.retryAt
 	}
-	if n.throttled > c.now {
-		l.ThrottledUntil = n.throttled
+	if n.first.throttled > c.now {
+		l.ThrottledUntil = n.first.throttled
 	}
 	if n.Conn != nil {
 		l.Requests = n.Conn.Pending()

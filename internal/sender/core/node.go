@@ -33,7 +33,7 @@ type Node struct {
 	retryAt       time.Duration // when the next attempt to connect may start
 	refusals      refusals
 	countedAt     time.Duration // when a failure to connect last counted as an attempt of the batches that wait for the node
-	throttled     time.Duration // until then the broker wants no requests
+	throttled     time.Duration // until then the broker wants no requests; in its first Node, since a quota is the client's
 	unanswered    int           // requests sent and not done
 	underway      int           // batches in these requests and in departures
 	lastDeparture time.Duration // when the last request was filled
@@ -41,6 +41,7 @@ type Node struct {
 	flight        flight
 	opening       opening
 	bytes         int         // in the requests that unanswered counts
+	commitMax     int         // limit of bytes while partitions may still move to further connections; 0 for none
 	connections   connections // used in the first Node of a broker only
 
 	// departures are the requests whose batches are being encoded, in the order in which they will be sent.

@@ -38,6 +38,9 @@ func (c *Core) departure(p *Partition) (why recordbatch.Reason, due time.Duratio
 	if b == nil || (p.gap && p.InFlight > 0) { // otherwise the batch would not follow what the broker has
 		return recordbatch.ReasonNone, 0, false
 	}
+	if c.headInFlight(p) {
+		return recordbatch.ReasonNone, 0, false
+	}
 	if p.awaitsID {
 		c.askID()
 		return recordbatch.ReasonNone, 0, false
@@ -84,7 +87,9 @@ const backpressurePause = 4 * time.Millisecond
 const busyRequests = 2
 
 // heldUntil returns until when the next request to a node waits, or 0 if nothing holds it back. The time may have passed.
-func (c *Core) heldUntil(n *Node) time.Duration { return max(c.backpressureUntil(n), n.openingUntil()) }
+func (c *Core) heldUntil(n *Node) time.Duration {
+	return max(c.backpressureUntil(n), c.sharesUntil(n), n.openingUntil())
+}
 
 // backpressureUntil returns until when the next request to a node with ready partitions waits, or 0 if it does not. The cost of
 // batches and requests is in their number, not in their bytes, for the broker as for the client. Batches that wait become larger,

@@ -24,9 +24,8 @@ type Request struct {
 	behind   int           // bytes in flight to the node at that time, including this request
 	filled   int           // number of batches when it was filled; Node.underway includes them until the request is dropped
 	encoding int           // number of batches that are still on a worker
-	// Held is the throughput of its connection in bytes per second if the line could carry more, otherwise 0.
-	// The connection's read loop sets it.
-	Held int
+	// Limit has the limits of its connection. The connection's read loop sets it.
+	Limit broker.Limit
 	// Width is the throughput of the line in bytes per second as the system measured it, or 0. The read loop sets it after a slow
 	// response.
 	Width   int

@@ -349,7 +349,11 @@ func (s *script) warm(c *command) {
 }
 
 // connected, connectfailed and disconnected (peaceful) are events of the connection to n.
-func (s *script) connected(c *command) { s.core.Connected(s.now, s.node(c), nil) }
+// rtt is the round trip time in milliseconds that the system reports for a new connection.
+func (s *script) connected(c *command) {
+	s.node(c).Way = time.Duration(c.number("rtt", 0)) * time.Millisecond
+	s.core.Connected(s.now, s.node(c), nil)
+}
 
 func (s *script) connectFailed(c *command) {
 	n := s.node(c)
@@ -427,7 +431,8 @@ func (s *script) answer(c *command) {
 		}
 		r.answers[i] = a
 	}
-	r.Held, r.Width = c.number("held", 0), c.number("width", 0)
+	r.Limit.WindowBytes = c.number("window", 0)
+	r.Limit.Rate, r.Width = c.number("held", 0), c.number("width", 0)
 	s.core.Done(s.now, r, c.duration("throttle", 0), true, nil)
 }
 

@@ -97,7 +97,7 @@ func (c *Core) cutToFit(r *Request, p *Partition, b *Batch) bool {
 	}
 	first := target
 	// If the request has other batches, this one waits for the next request.
-	if room := r.Node.batchMost(); len(r.Batches) == 0 && b.Bytes() > 2*room && c.cramped(r.Node) {
+	if room := r.Node.batchMost(); len(r.Batches) == 0 && b.Bytes() > 2*room && (c.cramped(r.Node) || r.Node.reserved()) {
 		target = cmp.Or(target, limit)
 		first = min(target, room)
 		// A line that is not known to be slow will take more soon. Many small parts would then cost round trips.
@@ -193,6 +193,8 @@ func (c *Core) replace(p *Partition, whole *Batch, parts []recordbatch.Part) {
 		}
 		if i == 0 && whole.State == Fresh { // so that one departure is counted
 			b.State = Fresh
+		} else if b.queued = whole.State == Fresh || whole.queued; b.queued {
+			p.Part.Departed(-1)
 		}
 		b.Transactional = whole.Transactional
 		if keeps {
@@ -201,6 +203,7 @@ func (c *Core) replace(p *Partition, whole *Batch, parts []recordbatch.Part) {
 		}
 		fresh[i] = b
 	}
+	whole.unqueue()
 	c.open.replace(whole, fresh)
 	p.batches = slices.Replace(p.batches, at, at+1, fresh...)
 	for i, part := range parts {

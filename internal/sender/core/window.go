@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"math"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 // FarAway is the response time from which on larger requests are worthwhile. A nearer broker has answered the first request by
 // the time that the last of the requests in flight is filled.
-const FarAway = 20 * time.Millisecond
+const FarAway = broker.FarAway
 
 // window limits the size of requests to one broker. It starts at Config.RequestBytes. While the number of requests in flight is
 // what limits the throughput, it doubles with each round trip, as TCP's window does, up to Config.RequestBytesMax. If a
@@ -110,6 +112,9 @@ func (f *flight) full() bool { return f.took > flightTime/2 }
 func (n *Node) batchMost() int {
 	if n.flight.most == 0 {
 		return flightFirst
+	}
+	if n.reserved() {
+		return n.commitMax / 2
 	}
 	return n.flight.most / 2
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 	"github.com/omnibus-kafka/omnibus/internal/sim/draw"
 	"github.com/omnibus-kafka/omnibus/internal/sim/harness"
@@ -16,6 +17,8 @@ type peer struct {
 	*harness.Broker
 	conns []*link // until the core has been told that they ended
 	dials uint64
+	// throttledUntil is the end of the throttle times that the core was told.
+	throttledUntil time.Duration
 }
 
 func (p *peer) address() string { return fmt.Sprintf("b%d:%d", p.ID, 9092+p.Moves) }
@@ -72,6 +75,9 @@ func (s effects) Connect(n *core.Node) {
 	if s.linkOf(n) != nil {
 		s.Broke("a connection of broker %d is opened twice", p.ID)
 	}
+	if n.IsFurther() {
+		s.judgeFurther(p)
+	}
 	address, wait := n.Address, p.Dice.Within(harness.ConnectMax)
 	if max(p.Frozen, p.Blackhole) > s.Now {
 		wait = s.setup.Client.RequestTimeout
@@ -88,6 +94,9 @@ func (s effects) Connect(n *core.Node) {
 		p.conns = append(p.conns, l)
 		if n.Address != address {
 			s.hangUp(l, true)
+		}
+		if s.distant() {
+			n.Way = core.FarAway
 		}
 		s.core.Connected(s.Now, n, nil)
 	})
@@ -261,8 +270,11 @@ func (s *schedule) throttled(f *frame, millis int32) {
 	for _, other := range l.frames {
 		other.deadline += silence
 	}
-	if s.setup.Seed%3 == 0 {
-		f.request.Held = 1 // so that every broker gets more connections
+	if silence > 0 {
+		l.peer.throttledUntil = max(l.peer.throttledUntil, s.Now+silence)
+	}
+	if s.distant() {
+		f.request.Limit = broker.Limit{Rate: 1, WindowBytes: 1 << 10} // so that every broker gets more connections
 	}
 	s.core.Done(s.Now, f.request, silence, true, nil)
 }

@@ -137,7 +137,7 @@ func (p *Player) newSchedule(setup *draw.Setup, text io.Writer) *schedule {
 	}
 	c := &setup.Client
 	s.core = core.New(core.Config{
-		InFlightMax: c.InFlightMax, ConnectionsMax: core.ConnectionsMax, RequestBytesMax: c.RequestBytesMax, Retries: c.Retries, RetryBackoff: pauses(), Reconnect: pauses(),
+		InFlightMax: c.InFlightMax, ConnectionsMax: connectionsMax, RequestBytesMax: c.RequestBytesMax, Retries: c.Retries, RetryBackoff: pauses(), Reconnect: pauses(),
 		HaltOnFailure: c.Halt, Recorded: c.Recorded, Encoders: c.Encoders, Refusal: refuse, Seed: setup.Seed,
 		BackpressureBatches:  int(setup.Seed % 8),                       // few, because there are few lanes; or none
 		RequestBytes:         c.RequestBytesMax / int(1+setup.Seed/8%3), // a third and half of it leave requests room to grow

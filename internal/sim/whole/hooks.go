@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
@@ -64,5 +65,32 @@ func (s *schedule) judgeHooks(stats *omnibus.Stats) {
 	}
 	if n := h.panics.Load(); stats.Panics != n {
 		s.Broke("Stats has %d panics, and the application had %d", stats.Panics, n)
+	}
+}
+
+// blockedWriter is a log's destination that blocks until it is closed.
+type blockedWriter chan struct{}
+
+func (w blockedWriter) Write(p []byte) (int, error) {
+	<-w
+	return len(p), nil
+}
+
+// pauseAt is the number of the request after which the send loop pauses.
+const pauseAt = 5
+
+// pauseOnce makes the trace stop the send loop once, for Whole.Pause.
+func (s *schedule) pauseOnce(t *omnibus.Trace) {
+	if s.setup.Whole.Pause == 0 {
+		return
+	}
+	requests, next := 0, t.RequestDone
+	t.RequestDone = func(o omnibus.RequestOutcome) {
+		if requests++; requests == pauseAt {
+			<-time.After(s.setup.Whole.Pause)
+		}
+		if next != nil {
+			next(o)
+		}
 	}
 }

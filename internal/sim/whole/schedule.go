@@ -74,6 +74,7 @@ type schedule struct {
 	topics   []*topic
 	writers  []*writer
 	doing    doings
+	ended    chan struct{} // closed at the end of the schedule
 }
 
 // doings is the state of what is in progress.
@@ -89,7 +90,8 @@ type doings struct {
 // Play runs a schedule. It must be called in a bubble of testing/synctest whose main goroutine ends with it, so that
 // synctest reports goroutines that are left over. If text is not nil, the events are also written there.
 func Play(setup *Setup, plan fault.Plan, text io.Writer) *Result {
-	s := &schedule{setup: setup, network: network{wake: make(chan struct{}, 1)}}
+	s := &schedule{setup: setup, network: network{wake: make(chan struct{}, 1)}, ended: make(chan struct{})}
+	defer close(s.ended)
 	if err := s.start(text); err != nil {
 		s.result.Violations = []string{err.Error()}
 		return &s.result
@@ -135,7 +137,11 @@ func (s *schedule) start(text io.Writer) (err error) {
 	}
 	config := s.setup.config()
 	config.Brokers, config.Dial, config.Logger = s.cluster.Brokers(), s.network.dial, slog.New(slog.DiscardHandler)
+	if s.setup.Whole.LogBlocks {
+		config.Logger = slog.New(slog.NewTextHandler(blockedWriter(s.ended), &slog.HandlerOptions{Level: slog.LevelDebug}))
+	}
 	config.Trace = s.trace()
+	s.pauseOnce(config.Trace)
 	hooks := &s.application.hooks
 	if hooks.panicEvery, hooks.rejectEvery = s.setup.Whole.PanicEvery, s.setup.Whole.RejectEvery; hooks.rejectEvery > 0 {
 		config.Interceptors = []omnibus.Interceptor{hooks}

@@ -36,6 +36,10 @@ type Whole struct {
 	RejectEvery uint64
 	// TraceTakes is how long a slow call of a function of Config.Trace takes.
 	TraceTakes time.Duration
+	// Pause is how long the send loop stands still once, as in a process that was stopped; 0 for no pause.
+	Pause time.Duration
+	// LogBlocks is set if the log handler blocks from its first line until the producer is closed.
+	LogBlocks bool
 	// MaxAge is Config.MetadataMaxAge.
 	MaxAge time.Duration
 	// Undescribed is set if the brokers do not support DescribeProducers.
@@ -52,6 +56,7 @@ const (
 	forAge     = 9
 	forTrace   = 10
 	forHooks   = 12
+	forStalls  = 13
 	forWriters = 64
 )
 
@@ -76,6 +81,11 @@ func Plan(seed uint64) (*Setup, fault.Plan) {
 	s.Whole.TraceTakes = draw.Pick[time.Duration](draw.NewDice(seed, forTrace), 0, 0, 0, 10, 2000) * time.Microsecond
 	d = draw.NewDice(seed, forHooks)
 	s.Whole.PanicEvery, s.Whole.RejectEvery = draw.Pick[uint64](d, 0, 0, 0, 41), draw.Pick[uint64](d, 0, 0, 0, 13)
+	d = draw.NewDice(seed, forStalls)
+	s.Whole.LogBlocks, s.Whole.Pause = d.Chance(20), draw.Pick[time.Duration](d, 0, 0, 0, 0, 1500)*time.Millisecond
+	if s.Load.Close > 0 {
+		s.Whole.Pause = 0 // Shutdown would not pause with the loop, and give up on it
+	}
 	return s, plan
 }
 
