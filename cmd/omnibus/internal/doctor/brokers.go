@@ -119,7 +119,7 @@ func isLoopback(host string) bool {
 // brokerSettingsRead are the broker settings that later groups need.
 var brokerSettingsRead = []string{
 	"auto.create.topics.enable", "connections.max.idle.ms", "message.max.bytes", "num.partitions", "replica.lag.time.max.ms",
-	"socket.request.max.bytes",
+	"socket.receive.buffer.bytes", "socket.request.max.bytes",
 }
 
 // readBrokerSettings reads the settings of one broker. It ignores errors, because most clients neither may nor must read

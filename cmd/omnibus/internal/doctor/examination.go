@@ -35,6 +35,7 @@ type examination struct {
 	conns     map[string]*broker.Conn // working connections, by address
 	answering []string                // the addresses that answered, in this order
 	roundTrip time.Duration           // the longest time until an answer; 0 if there was none
+	fastest   time.Duration           // the shortest such time
 
 	// cluster is set by the group cluster. It is nil until a broker has sent the metadata.
 	cluster *kmsg.MetadataResponse
@@ -77,6 +78,7 @@ func (e *examination) groups() []func(context.Context) []Finding {
 		e.examineBrokers,
 		e.examineTopic,
 		e.examineSizes,
+		e.examineSocketBuffer,
 		e.examineTimeouts,
 		e.examineIdempotence,
 		e.examineExactlyOnce,
@@ -140,7 +142,8 @@ func (e *examination) ask(ctx context.Context, conn *broker.Conn, request kmsg.R
 	began := time.Now()
 	response, err := conn.Do(ctx, request)
 	if err == nil {
-		e.roundTrip = max(e.roundTrip, time.Since(began))
+		took := time.Since(began)
+		e.roundTrip, e.fastest = max(e.roundTrip, took), min(cmp.Or(e.fastest, took), took)
 	}
 	return response, err
 }

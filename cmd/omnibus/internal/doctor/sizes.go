@@ -3,6 +3,9 @@ package doctor
 import (
 	"context"
 	"fmt"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 // examineSizes compares the producer's size limits with the cluster's, if these are known.
@@ -38,4 +41,28 @@ func (e *examination) examineSizes(context.Context) []Finding {
 		}.fails("sizes", "brokers"))
 	}
 	return findings
+}
+
+const (
+	// socketBufferDefault is Kafka's default for socket.receive.buffer.bytes.
+	socketBufferDefault = 100 << 10
+	// socketBufferAmple is the size from which on the client's own buffers are about as much of a limit.
+	socketBufferAmple = 2 << 20
+)
+
+// examineSocketBuffer reports what a distant broker's receive buffer lets one connection carry.
+func (e *examination) examineSocketBuffer(context.Context) []Finding {
+	const name = "socket.receive.buffer.bytes"
+	bytes, known := number(e.brokerSettings, name)
+	is := fmt.Sprintf("with a %s of %d", name, bytes)
+	if !known {
+		bytes, is = socketBufferDefault, fmt.Sprintf("if %s has its default of %d", name, socketBufferDefault)
+	}
+	if e.cluster == nil || e.fastest < broker.FarAway || bytes < 0 || bytes >= socketBufferAmple {
+		return nil
+	}
+	return []Finding{fault{
+		fmt.Sprintf("%s, a round trip of %s limits each partition to about %.1f MB/s", is, cli.Duration(e.fastest), float64(bytes)/e.fastest.Seconds()/1e6),
+		"for more, set " + name + "=-1 on the brokers, or compress",
+	}.notes("sizes", "brokers")}
 }

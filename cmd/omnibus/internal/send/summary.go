@@ -38,6 +38,8 @@ type Summary struct {
 	// ThrottledSeconds is the sum of the throttle times from all brokers, for exceeded quotas. Several brokers may throttle
 	// at once, so it can exceed Seconds.
 	ThrottledSeconds float64 `json:"throttled_seconds"`
+	// ReceiveWindowBytes is what a connection carried per round trip, if a broker's socket buffer limited throughput.
+	ReceiveWindowBytes int64 `json:"receive_window_bytes,omitempty"`
 	// AckMillis is the time from a batch's first record to the acknowledgement of the batch.
 	AckMillis quantiles `json:"ack_ms"`
 	// Partitions lists the partitions with acknowledged records.
@@ -98,6 +100,9 @@ func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 			interrupted: cli.Interrupted(ctx) || j.own.hungUp, badInput: j.own.bad, stopped: j.own.stopped, unread: j.own.unread, fatal: j.own.fatal || stats.Panics > 0,
 			leftOut: j.own.leftOut, found: j.own.found, resumes: j.resumption != nil,
 		},
+	}
+	for _, b := range stats.Brokers {
+		s.ReceiveWindowBytes = max(s.ReceiveWindowBytes, b.ReceiveWindowBytes)
 	}
 	for i := range s.Partitions {
 		s.Acked += s.Partitions[i].Acked
@@ -174,6 +179,9 @@ func (s *Summary) text() string {
 	}
 	if s.ThrottledSeconds > 0 {
 		fmt.Fprintf(&b, "; throttled for %s by the brokers' quotas", seconds(s.ThrottledSeconds))
+	} else if s.ReceiveWindowBytes > 0 {
+		fmt.Fprintf(&b, "; the brokers take %d KiB per connection and round trip: raise their socket.receive.buffer.bytes, or set it to -1",
+			s.ReceiveWindowBytes>>10)
 	}
 	if s.sentOnly && s.lost > 0 {
 		fmt.Fprintf(&b, "; brokers hung up %s times, as they do to refuse records with acks=0: any of them may be lost", cli.Count(uint64(s.lost)))
