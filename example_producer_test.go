@@ -7,12 +7,15 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/journal"
 )
 
 // startCluster starts a simulated Kafka cluster: one broker on a free port of this machine, with one partition per
@@ -258,4 +261,48 @@ func ExampleProducer_Ping() {
 	health(w, httptest.NewRequest("GET", "/readyz", nil))
 	fmt.Println(w.Code)
 	// Output: 200
+}
+
+// EnqueueAll makes any source exactly once: its position is stored atomically with its records, so a restart continues
+// where the journal ends, however the previous process ended.
+func ExampleProducer_EnqueueAll() {
+	brokers, stop := startCluster()
+	defer stop()
+	dir, err := os.MkdirTemp("", "journal")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+
+	run := func(ctx context.Context, source []string) error {
+		p, err := omnibus.Open(ctx, omnibus.Config{Brokers: brokers, Journal: journal.Dir(dir)})
+		if err != nil {
+			return err
+		}
+		defer p.Close()
+		next := 0
+		if value, found, err := p.Note(ctx, "next"); err != nil {
+			return err
+		} else if found {
+			next, _ = strconv.Atoi(string(value))
+		}
+		for ; next < len(source); next++ {
+			records := []omnibus.Record{{Topic: "orders", Value: []byte(source[next])}}
+			note := omnibus.JournalNote{Name: "next", Value: []byte(strconv.Itoa(next + 1))}
+			if _, err := p.EnqueueAll(ctx, records, note); err != nil {
+				return err
+			}
+			fmt.Println("enqueued", source[next])
+		}
+		return nil
+	}
+	for _, source := range [][]string{{"placed", "paid"}, {"placed", "paid", "shipped"}} {
+		if err := run(context.Background(), source); err != nil {
+			log.Fatal(err)
+		}
+	}
+	// Output:
+	// enqueued placed
+	// enqueued paid
+	// enqueued shipped
 }

@@ -8,10 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-	"weak"
 
-	"github.com/omnibus-kafka/omnibus/internal/accumulator"
-	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
@@ -122,136 +119,8 @@ func (j *journaled) tellDisk(trouble error) {
 	j.producer.log.Info("the journal takes records again")
 }
 
-// enqueue does the work of Producer.enqueue.
-func (j *journaled) enqueue(
-	ctx context.Context, r *Record, callback func(Ack, error), how *accumulator.AppendOptions,
-) (Delivery, error) {
-	if j.log == nil {
-		return Delivery{}, j.producer.refused(r, how, "journal", errOthersWrite)
-	}
-	record := journal.Record{Topic: r.Topic, Partition: -1, Tag: r.Tag, Key: r.Key, Value: r.Value}
-	if where, err := j.fill(&record, r); err != nil {
-		return Delivery{}, j.producer.refused(r, how, where, err)
-	}
-	for {
-		room := j.forwarder.Room() // before the append, so that room made in the meantime ends the wait
-		d, err := j.append(&record, r.labels(), callback, how.Result)
-		if err == nil {
-			return d, nil
-		}
-		var full *journal.FullError
-		switch {
-		case errors.As(err, &full):
-			err = j.wait(ctx, how, func(ctx context.Context) error {
-				select {
-				case <-room:
-					return nil
-				case <-j.closing:
-					return ErrClosed
-				case <-ctx.Done():
-					return j.fullError(context.Cause(ctx), full)
-				}
-			})
-		case errors.Is(err, errDiskBehind):
-			err = j.wait(ctx, how, func(ctx context.Context) error {
-				err := j.log.WaitRoom(ctx, &record)
-				if err != nil && j.log.Err() == nil {
-					return fmt.Errorf("%w: %w", err, errDiskBehind)
-				}
-				return err
-			})
-		}
-		if err != nil {
-			return Delivery{}, j.producer.refused(r, how, "journal", err)
-		}
-	}
-}
-
 // errLeftInJournal is the error of the batches of a pipeline that is closed, usually to be replaced. Logs and traces show it.
 var errLeftInJournal = &specific{"sending was interrupted; the records stay stored, and are sent when it continues", []error{ErrClosed}}
-
-// errOthersWrite means that callers cannot add records to this queue.
-var errOthersWrite = errors.New("this producer sends what others write to a table, and takes no records")
-
-// errDiskBehind means that too much data is waiting to be written to disk.
-var errDiskBehind = errors.New("the journal's disk is behind")
-
-// fill sets the remaining fields of the journal's record, and checks early for everything that would prevent it from
-// being sent.
-func (j *journaled) fill(to *journal.Record, r *Record) (where string, err error) {
-	if fault := broker.TopicNameFault(r.Topic); fault != "" {
-		return "metadata", invalidTopic(r.Topic, fault)
-	}
-	if n, explicit := r.Partition.Explicit(); explicit {
-		if to.Partition = n; n < 0 {
-			return "partitioner", pipeline.NegativePartition(n)
-		}
-	}
-	for _, h := range r.Headers {
-		to.Headers = append(to.Headers, journal.Header(h))
-	}
-	if to.Timestamp = time.Now().UnixMilli(); !r.Timestamp.IsZero() {
-		to.Timestamp = pipeline.Millis(r.Timestamp)
-		j.forwarder.TimestampGiven()
-	}
-	if to.Timestamp < 0 {
-		return "timestamp check", pipeline.InvalidTimestamp(r.Timestamp)
-	}
-	s := j.producer.settings
-	var space [headerSpace]byte
-	var entry recordbatch.Entry
-	entry.Record.Key, entry.Record.Value, entry.Record.Headers = r.Key, r.Value, appendHeaders(space[:0], r.Headers)
-	if size, most := entry.SizeMax(), accumulator.RecordBytesMax(s.MaxRequestBytes, s.BufferBytes); size > most {
-		return "size check", s.tooLarge(size, most)
-	}
-	return "", nil
-}
-
-// append adds the record to the journal. It registers the callback and the Delivery before the record can have an
-// outcome.
-func (j *journaled) append(r *journal.Record, labels recordbatch.Labels, callback func(Ack, error), result bool) (Delivery, error) {
-	w := waiter{callback: callback, labels: labels}
-	var stored *storedRecord
-	if result {
-		stored = &storedRecord{journal: j}
-		stored.result.Begin(r.Topic, stored, r.Timestamp, labels)
-		w.delivery = weak.Make(stored)
-	}
-	j.outcomes.Lock()
-	defer j.outcomes.Unlock()
-	select {
-	case <-j.closing:
-		return Delivery{}, ErrClosed
-	default:
-	}
-	position, err := j.log.AppendContext(j.noWait, r)
-	if errors.Is(err, context.Canceled) {
-		return Delivery{}, errDiskBehind
-	}
-	if err != nil {
-		return Delivery{}, err
-	}
-	j.outcomes.addLocked(position, r.Topic, w)
-	if stored == nil {
-		return Delivery{}, nil
-	}
-	stored.position = position
-	return Delivery{result: &stored.result}, nil
-}
-
-// wait calls something with the remaining time of how.Wait, and subtracts the time that it took.
-func (j *journaled) wait(
-	ctx context.Context, how *accumulator.AppendOptions, something func(context.Context) error,
-) error {
-	began := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, max(how.Wait, 0), errNoJournalRoom)
-	defer cancel()
-	err := something(ctx)
-	if how.Wait != atOnce {
-		how.Wait = max(how.Wait-time.Since(began), 0)
-	}
-	return err
-}
 
 // storedRecord connects a Delivery to its record in the journal.
 type storedRecord struct {
@@ -388,6 +257,8 @@ func (j *journaled) stats() JournalStats {
 		for _, segment := range j.log.Segments() {
 			s.JournalBytes += segment.Bytes
 		}
+		notes := j.log.NoteStats()
+		s.JournalNotes, s.JournalNotesEvicted, s.JournalOldestNote = int64(notes.Count), notes.Evicted, notes.Age
 	}
 	return s
 }

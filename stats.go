@@ -182,6 +182,10 @@ type JournalStats struct {
 	// JournalMissing counts records that were skipped by a bug in this package: they have no outcome although later
 	// records of the journal do. They are kept, and included in JournalRecords. The count may be too high for a moment.
 	JournalMissing int64
+	// JournalNotes is the number of notes (see EnqueueAll). JournalNotesEvicted counts those that were dropped before
+	// their Keep had passed, and JournalOldestNote is the age of the oldest one with a Keep.
+	JournalNotes, JournalNotesEvicted int64
+	JournalOldestNote                 time.Duration
 }
 
 // Stats returns the current statistics.

@@ -1,6 +1,44 @@
 package journal
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
+
+// Group is one or more records and an optional note. They are written in one frame, which has one checksum, so after a crash
+// the log has all of them or none.
+type Group struct {
+	Records []Record
+	Note    *Note
+}
+
+// frameMax returns an upper bound for the size of a frame with only this group.
+func (g Group) frameMax() (size int, err error) {
+	if g.Note != nil {
+		size = g.Note.encodedMax()
+	}
+	for i := range g.Records {
+		recordSize, err := encodedMax(&g.Records[i])
+		if err != nil {
+			return 0, err
+		}
+		if recordSize > recordBytesMax-size {
+			return 0, fmt.Errorf("the records have more than %d bytes together: store fewer at a time", recordBytesMax)
+		}
+		size += recordSize
+	}
+	return frameHeaderBytes + size, nil
+}
+
+// CheckSize returns an error if a group is so large that the log may never have room for it.
+func (l *Log) CheckSize(g Group) error {
+	size, err := g.frameMax()
+	if limit := l.options.BytesMax / 2; err == nil && limit > 0 && int64(size) > limit {
+		return fmt.Errorf("the records need up to %d bytes, more than half of the journal's BytesMax (%d): store fewer at a time, "+
+			"or raise it", size, l.options.BytesMax)
+	}
+	return err
+}
 
 // Append adds a record and returns its position. Positions begin at 1. Append keeps no reference to the record. It blocks only
 // while more than TailBytes are to be written, or while the disk accepts no writes.
@@ -10,11 +48,16 @@ func (l *Log) Append(r *Record) (position uint64, err error) {
 
 // AppendContext is like Append, but stops waiting when ctx ends.
 func (l *Log) AppendContext(ctx context.Context, r *Record) (position uint64, err error) {
-	size, err := encodedMax(r)
+	return l.AppendGroup(ctx, Group{Records: []Record{*r}})
+}
+
+// AppendGroup is like AppendContext for a group, and returns the position of its first record. A log that spills must not be
+// given a note, because it may never write the group.
+func (l *Log) AppendGroup(ctx context.Context, g Group) (first uint64, err error) {
+	size, err := g.frameMax()
 	if err != nil {
 		return 0, err
 	}
-	size += frameHeaderBytes
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
@@ -22,7 +65,7 @@ func (l *Log) AppendContext(ctx context.Context, r *Record) (position uint64, er
 			return 0, err
 		}
 		if l.fitsLocked(size) {
-			return l.appendLocked(r, size), nil
+			return l.appendLocked(g, size), nil
 		}
 		if err := l.waitLocked(ctx, &l.mu.changed); err != nil {
 			return 0, err
@@ -38,15 +81,15 @@ func (l *Log) fitsLocked(size int) bool {
 	return l.mu.unsynced == 0 || l.mu.unsynced+int64(size) <= l.options.TailBytes
 }
 
-// WaitRoom blocks until Append would not block. It returns the context's cause, or an error if nothing more can be appended.
-func (l *Log) WaitRoom(ctx context.Context, r *Record) error {
-	size, err := encodedMax(r)
+// WaitRoom blocks until AppendGroup would not block. It returns the context's cause, or an error if nothing more can be appended.
+func (l *Log) WaitRoom(ctx context.Context, g Group) error {
+	size, err := g.frameMax()
 	if err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for !l.fitsLocked(size + frameHeaderBytes) {
+	for !l.fitsLocked(size) {
 		if l.mu.err != nil {
 			return l.mu.err
 		}
@@ -75,28 +118,36 @@ func (l *Log) refusalLocked(size int64) error {
 	return nil
 }
 
-func (l *Log) appendLocked(r *Record, size int) uint64 {
-	position := l.mu.next
-	b := l.mu.tail.blockFor(size, position, l.mu.synced)
+// appendLocked adds a group to the open frame. A note can only be at the start of a frame, so its group begins a new one.
+func (l *Log) appendLocked(g Group, size int) (first uint64) {
+	first = l.mu.next
+	b := l.mu.tail.blockFor(size, first, l.mu.synced)
 	before := b.used
 	n := len(l.mu.frames)
-	if n > 0 && l.mu.frames[n-1].block != b {
+	if n > 0 && (l.mu.frames[n-1].block != b || g.Note != nil) {
 		l.closeLocked(&l.mu.frames[n-1])
 	}
 	if n == 0 || l.mu.frames[n-1].closed {
-		l.mu.frames = append(l.mu.frames, frame{block: b, start: b.used, first: position})
+		l.mu.frames = append(l.mu.frames, frame{block: b, start: b.used, first: first, note: g.Note})
 		b.used += frameHeaderBytes
 		if n == 0 && !l.options.spills() {
 			l.wakeWriter()
 		}
 		n++
 	}
-	b.last = position
-	b.used = len(appendRecord(b.memory[:b.used], r))
+	encoded := b.memory[:b.used]
+	if g.Note != nil {
+		encoded = appendNote(encoded, g.Note)
+		l.mu.unsyncedNotes[g.Note.Name] = first
+	}
+	for i := range g.Records {
+		encoded = appendRecord(encoded, &g.Records[i])
+	}
+	l.mu.next += uint64(len(g.Records))
+	b.used, b.last = len(encoded), l.mu.next-1
 	f := &l.mu.frames[n-1]
 	f.end = b.used
-	f.count++
-	l.mu.next++
+	f.count += uint32(len(g.Records))
 	l.mu.unsynced += int64(b.used - before)
 	l.mu.bytes += int64(b.used - before)
 	if l.options.spills() {
@@ -105,5 +156,5 @@ func (l *Log) appendLocked(r *Record, size int) uint64 {
 			wake(l.crowd)
 		}
 	}
-	return position
+	return first
 }

@@ -25,6 +25,7 @@ type frame struct {
 	start, end int
 	first      uint64
 	count      uint32
+	note       *Note // at the start of the body, or nil
 	closed     bool
 }
 
@@ -34,7 +35,11 @@ func (l *Log) closeLocked(f *frame) {
 		return
 	}
 	f.closed = true
-	labelFrame(f.bytes(), frameHeader{kind: recordsFrame, count: f.count, first: f.first})
+	h := frameHeader{kind: recordsFrame, count: f.count, first: f.first}
+	if f.note != nil {
+		h.kind = groupFrame
+	}
+	labelFrame(f.bytes(), h)
 	if l.options.spills() {
 		f.block.ready = f.end
 	}
@@ -44,6 +49,16 @@ func (l *Log) closeLocked(f *frame) {
 func (f *frame) endPosition() uint64 { return f.first + uint64(f.count) }
 
 func (f *frame) bytes() []byte { return f.block.memory[f.start:f.end] }
+
+// noteBytes returns an upper bound for the encoded size of the frames' notes.
+func noteBytes(frames []frame) (size int) {
+	for i := range frames {
+		if note := frames[i].note; note != nil {
+			size += note.encodedMax()
+		}
+	}
+	return size
+}
 
 // tail is the part of the log that is in memory: all records that are not on the disk yet, and the newest of the others.
 type tail struct {

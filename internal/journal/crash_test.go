@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -20,9 +21,16 @@ type history struct {
 	options Options
 
 	records  []Record
+	groups   []appendedGroup
 	promised uint64
 	removed  map[uint64]bool // positions of records that may appear again
 	marks    []string        // the last saved marks, and later ones that may have been saved
+}
+
+// appendedGroup has the last position and the note of a group.
+type appendedGroup struct {
+	last uint64
+	note *Note
 }
 
 func newHistory(t *testing.T, seed uint64) *history {
@@ -66,6 +74,40 @@ func (h *history) some() Record {
 	return r
 }
 
+// someGroup returns random records, often with a note. The notes are large and have few names, so that their file is rewritten.
+func (h *history) someGroup() Group {
+	g := Group{Records: []Record{h.some()}}
+	for h.random.IntN(3) == 0 {
+		g.Records = append(g.Records, h.some())
+	}
+	if h.random.IntN(3) == 0 {
+		g.Note = &Note{Name: fmt.Sprint(h.random.IntN(noteNames)), Value: fmt.Sprintf("%*d", h.random.IntN(2000), h.random.Uint64())}
+	}
+	return g
+}
+
+const noteNames = 4
+
+// checkGroups checks that the log ends with a whole group, and that each name has the note of its last group.
+func (h *history) checkGroups(l *Log, last uint64) {
+	h.groups = slices.DeleteFunc(h.groups, func(g appendedGroup) bool { return g.last > last })
+	if n := len(h.groups); last > 0 && (n == 0 || h.groups[n-1].last != last) {
+		h.Fatalf("the log ends within a group, at %d", last)
+	}
+	want := make(map[string]string)
+	for _, g := range h.groups {
+		if g.note != nil {
+			want[g.note.Name] = g.note.Value
+		}
+	}
+	for i := range noteNames {
+		name := fmt.Sprint(i)
+		if got, _, err := l.Note(h.Context(), name); got != want[name] || err != nil {
+			h.Fatalf("note %s is %q, want %q: %v", name, strings.TrimSpace(got), strings.TrimSpace(want[name]), err)
+		}
+	}
+}
+
 // work uses the log at random until an error ends it.
 func (h *history) work(w *writer) {
 	l := w.log
@@ -73,18 +115,19 @@ func (h *history) work(w *writer) {
 	stop() // no other goroutine writes while an append waits
 	for range h.random.IntN(30) {
 		for range h.random.IntN(6) {
-			r := h.some()
-			position, err := l.AppendContext(full, &r)
+			g := h.someGroup()
+			position, err := l.AppendGroup(full, g)
 			if errors.Is(err, context.Canceled) {
 				break
 			}
 			if err != nil {
 				h.Fatal(err)
 			}
-			h.records = append(h.records, r)
-			if position != uint64(len(h.records)) {
-				h.Fatalf("position %d, want %d", position, len(h.records))
+			if position != uint64(len(h.records))+1 {
+				h.Fatalf("position %d, want %d", position, len(h.records)+1)
 			}
+			h.records = append(h.records, g.Records...)
+			h.groups = append(h.groups, appendedGroup{uint64(len(h.records)), g.Note})
 		}
 		if !w.round() {
 			break
@@ -136,6 +179,7 @@ func (h *history) check(l *Log) {
 	}
 	h.records = h.records[:last]
 	h.promised = last
+	h.checkGroups(l, last)
 	if !slices.Contains(h.marks, string(l.Marks())) {
 		h.Fatalf("marks %q, want one of %q", l.Marks(), h.marks)
 	}

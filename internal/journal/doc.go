@@ -7,8 +7,8 @@
 //	Append ──▶ blocks of memory ──▶ the writer ──▶ segments ──▶ Reader
 //	                   └───────── the newest records ─────────────▲
 //
-// A folder has a file for each segment, named by the position of its first record, the marks of the log's user, the lock, and a
-// spare file, which becomes the next segment. All numbers are little-endian.
+// A folder has a file for each segment, named by the position of its first record, the marks of the log's user, the notes, the lock,
+// and a spare file, which becomes the next segment. All numbers are little-endian.
 //
 //	segment   magic, format version, oldest reader, first position, CRC-32C; frames
 //	frame     CRC-32C, length of the body, type, flags, count, first position, synced position; body
@@ -37,6 +37,8 @@
 // the log itself has filled.
 //
 // With Options.SpillAfter readers get records before they are written, and most records never are: see spill.go.
+//
+// Several records and a note can be stored atomically: see Group, and notefile.go for how the note outlives them.
 //
 // A record that waits holds only its own bytes: see compact.go. vanished.go finds records that are gone although the marks
 // need them.

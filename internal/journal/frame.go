@@ -9,12 +9,14 @@ import (
 
 // formatVersion is the version that this package writes. It reads files whose oldest reader is not newer than that.
 const (
-	formatVersion = 3
+	formatVersion = 4
 	oldestReader  = 1
 	// livesVersion is the oldest reader of segments after which records may be missing.
 	livesVersion = 2
 	// compactedVersion is the oldest reader of compacted segments.
 	compactedVersion = 3
+	// groupsVersion is the oldest reader of the file notes. Older ones also reject a groupFrame.
+	groupsVersion = 4
 )
 
 const (
@@ -34,6 +36,8 @@ const (
 	// compactedFrame is the first frame of a compacted segment, whose frames may have gaps between them. Its body is
 	// segment.serial.
 	compactedFrame = 3
+	// groupFrame is a recordsFrame with a note before its records.
+	groupFrame = 4
 )
 
 // maySkip is the flag of frames that a reader skips if it does not know their type.
@@ -119,6 +123,15 @@ type frameHeader struct {
 // end returns the position after the frame's last record.
 func (h *frameHeader) end() uint64 { return h.first + uint64(h.count) }
 
+// records returns a decoder for the records in the frame's body. ok is false for a type of frame without records.
+func (h *frameHeader) records(body []byte) (records decoder, ok bool) {
+	records.rest = body
+	if h.kind == groupFrame {
+		records.skipNote()
+	}
+	return records, h.kind == recordsFrame || h.kind == groupFrame
+}
+
 // size returns the size of the whole frame.
 func (h *frameHeader) size() int64 { return frameHeaderBytes + int64(h.length) }
 
@@ -179,7 +192,7 @@ func checkFrame(b []byte, seed uint32) (int64, error) {
 		return 0, nil
 	case crc32.Update(seed, castagnoli, b[4:h.size()]) != binary.LittleEndian.Uint32(b):
 		return 0, errInvalid
-	case h.kind > compactedFrame && h.flags&maySkip == 0:
+	case h.kind > groupFrame && h.flags&maySkip == 0:
 		return 0, &newerError{fmt.Sprintf("frames of type %d", h.kind)}
 	}
 	return h.size(), nil

@@ -183,7 +183,7 @@ func TestALogGoesOnWhenTheDiskDoes(t *testing.T) {
 		}
 		synctest.Wait()
 		_, refused := l.AppendContext(aWhile(), &Record{})
-		for _, err := range []error{l.WaitSynced(aWhile(), position), l.WaitRoom(aWhile(), &Record{}), refused} {
+		for _, err := range []error{l.WaitSynced(aWhile(), position), l.WaitRoom(aWhile(), Group{Records: []Record{{}}}), refused} {
 			if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, syscall.EIO) {
 				t.Errorf("got %v, want the end of the time and the cause", err)
 			}
@@ -402,12 +402,12 @@ func TestASegmentThatIsRemovedWhileItIsReadIsNotDamaged(t *testing.T) {
 func TestAnotherFormatIsRefusedByVersion(t *testing.T) {
 	newer := func(b []byte) []byte {
 		binary.LittleEndian.PutUint32(b[8:], 7)
-		binary.LittleEndian.PutUint32(b[12:], 4)
+		binary.LittleEndian.PutUint32(b[12:], formatVersion+1)
 		return b
 	}
 	dir, paths := stored(t)
 	rewrite(t, paths[1], newer)
-	want := paths[1] + " was written by a newer omnibus (format 7, this one reads 3)"
+	want := paths[1] + " was written by a newer omnibus (format 7, this one reads 4)"
 	if _, err := Open(dir, Options{}); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v", err)
 	}
@@ -469,6 +469,9 @@ func TestLogsOfEachVersionOpen(t *testing.T) {
 			if got, position, ok, err := r.TryNext(); !ok || err != nil || position != first+uint64(i) || !same(got, &want) {
 				t.Errorf("record %d: %+v, %v", i+1, got, err)
 			}
+		}
+		if value, _, err := l.Note(t.Context(), "source"); version >= groupsVersion && value != "second" || err != nil {
+			t.Errorf("note %q, %v", value, err)
 		}
 		mustStore(t, l, "more")
 	}

@@ -19,6 +19,8 @@ type Log struct {
 	holes    []hole // see Vanished
 	newHoles bool   // see NewlyVanished
 	tally    Tally
+	notes    *noteTable
+	noteFile noteFile
 	wake     chan struct{} // wakes the writer
 	ended    chan struct{} // closed when the writer has ended
 	retry    chan struct{} // wakes the writer after a failure
@@ -62,6 +64,8 @@ type Log struct {
 		closed   bool
 		passing  bool  // see KeepOrderly
 		trouble  error // the disk's last error; the writer tries again
+		// unsyncedNotes has, for the names of notes that are not on the disk yet, the first position of the latest group.
+		unsyncedNotes map[string]uint64
 		// onTrouble is called with the error when the disk stops accepting writes, and with nil when it accepts them again.
 		onTrouble func(error)
 		err       error // why no record can be stored any more

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,11 +29,12 @@ func open(dir string, o Options) (*writer, error) {
 		return nil, advise(err)
 	}
 	l := &Log{
-		dir: dir, options: o, unlock: unlock,
+		dir: dir, options: o, unlock: unlock, notes: newNoteTable(),
 		wake: make(chan struct{}, 1), retry: make(chan struct{}, 1), crowd: make(chan struct{}, 1), ended: make(chan struct{}),
 		writing: make(chan struct{}, 1), compacting: make(chan struct{}, 1),
 	}
-	l.mu.tail.bytesMax = o.TailBytes
+	l.mu.tail.bytesMax, l.mu.unsyncedNotes = o.TailBytes, make(map[string]uint64)
+	l.noteFile = noteFile{files: o.Files, dir: dir, table: l.notes}
 	w := &writer{log: l}
 	if err := w.load(); err != nil {
 		if w.file != nil {
@@ -55,6 +57,10 @@ func (w *writer) load() error {
 		return err
 	}
 	l.mu.marks = marks
+	inventory := inventoryOf(marks)
+	if err := cmp.Or(l.noteFile.load(), l.noteFile.check(inventory.Notes)); err != nil {
+		return err
+	}
 	var last *surveyed
 	var covered []string
 	for i := range found {
@@ -63,16 +69,16 @@ func (w *writer) load() error {
 			covered = append(covered, s.path)
 			continue
 		}
+		s.visit = l.noteFile.add
 		if err := s.survey(l.options.Files); err != nil {
 			return s.explain(err)
 		}
 		last, l.mu.segments = s, append(l.mu.segments, s.segment)
 		l.mu.bytes += s.bytes
 	}
-	if err := l.tidy(covered); err != nil {
+	if err := cmp.Or(l.tidy(covered), l.noteFile.resume()); err != nil {
 		return advise(err)
 	}
-	inventory := inventoryOf(marks)
 	l.compare(&inventory)
 	next := uint64(1)
 	l.orderly = last == nil || last.closed
@@ -84,7 +90,8 @@ func (w *writer) load() error {
 			return advise(err)
 		}
 	}
-	begin := l.options.begin(max(next, inventory.End, inventory.Done)) // the marks count positions of a deleted segment as finished
+	// The marks and the notes also know the positions of a segment that was deleted.
+	begin := l.options.begin(max(next, inventory.End, inventory.Done, l.noteFile.through.Load()+1))
 	l.mu.next, l.mu.synced, l.mu.marked = begin, begin-1, begin
 	if w.file == nil || w.full() || begin > next {
 		err := w.begin(begin)

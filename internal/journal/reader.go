@@ -73,11 +73,12 @@ func (r *Reader) nextFrame() (ok bool, err error) {
 	}
 	h, body, rest := cutFrame(r.frames)
 	r.frames = rest
-	if h.kind != recordsFrame || h.end() <= r.next {
+	records, ok := h.records(body)
+	if !ok || h.end() <= r.next {
 		return true, nil
 	}
 	r.next = max(r.next, h.first)
-	r.records, r.left = decoder{rest: body}, h.count
+	r.records, r.left = records, h.count
 	for skip := r.next - h.first; skip > 0; skip-- {
 		if err := r.decode(); err != nil {
 			return false, err

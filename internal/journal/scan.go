@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,7 +16,10 @@ type Contents struct {
 	Segments []Segment
 	// Damage has an error for each part that could not be read.
 	Damage []error
+	// NotesErr is set if the file notes cannot be read completely. That does not affect the records.
+	NotesErr error
 
+	notes   noteFile
 	files   FileSystem
 	dir     string
 	found   []surveyed
@@ -37,8 +41,13 @@ func Inspect(dir string) (*Contents, error) {
 	if c.Marks, err = loadMarks(c.files, dir); err != nil {
 		c.Damage = append(c.Damage, err)
 	}
+	c.notes = noteFile{files: c.files, dir: dir, table: newNoteTable()}
+	c.NotesErr = cmp.Or(c.notes.load(), c.notes.check(inventoryOf(c.Marks).Notes))
 	return c, nil
 }
+
+// Notes returns the number of notes, after Read.
+func (c *Contents) Notes() int { return c.notes.table.stats().Count }
 
 // Read calls visit for each readable record, in order, and fills Segments and Damage. It may be called once. The record is
 // valid until visit returns. An error of visit ends Read, which returns it.
@@ -83,10 +92,13 @@ type visitError struct{ error }
 func (c *Contents) read(s *surveyed, visit func(uint64, *Record) error) error {
 	var record Record
 	s.visit = func(h frameHeader, body []byte) error {
-		if h.kind != recordsFrame {
+		records, ok := h.records(body)
+		if !ok {
 			return nil
 		}
-		records := decoder{rest: body}
+		if err := c.notes.add(h, body); err != nil {
+			return err
+		}
 		for position := h.first; position < h.end(); position++ {
 			if records.record(&record); records.bad {
 				return errInvalid

@@ -18,6 +18,8 @@ type inventory struct {
 	// Spans are the positions that segments cover. End is the position after the last stored record.
 	Spans [][2]uint64 `json:"spans,omitempty"`
 	End   uint64      `json:"end"`
+	// Notes is the position up to which the file notes has all notes.
+	Notes uint64 `json:"notes,omitempty"`
 	// Holes were found by this process or an earlier one. They stay, because the mark of a partition may lie before them for long.
 	Holes []hole `json:"holes,omitempty"`
 }
@@ -73,7 +75,7 @@ func (v *inventory) addTo(marks []byte) []byte {
 func (l *Log) takeInventory(before uint64) (inventory, []*segment) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := inventory{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes}
+	v := inventory{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.noteFile.through.Load()}
 	for _, s := range l.mu.segments {
 		v.End = s.last + 1
 		switch n := len(v.Spans); {

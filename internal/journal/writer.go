@@ -177,6 +177,11 @@ func (w *writer) store(frames []frame) (left []frame, err error) {
 		}
 		w.publish(frames[:n])
 		frames = frames[n:]
+		if notes := &w.log.noteFile; len(notes.unsaved) >= unsavedNoteBytesMax {
+			if err := notes.save(w.segment.last); err != nil {
+				return frames, err
+			}
+		}
 		if w.full() {
 			if err := w.begin(w.segment.last + 1); err != nil {
 				return frames, err
@@ -202,6 +207,9 @@ func (w *writer) write(frames []frame) (n int, err error) {
 	w.log.writing <- struct{}{}
 	defer func() { <-w.log.writing }()
 	if err := w.log.reserve(); err != nil { // each new segment uses the spare file
+		return 0, err
+	}
+	if err := w.log.noteFile.reserve(noteBytes(frames)); err != nil {
 		return 0, err
 	}
 	synced, before := frames[0].first-1, w.size
@@ -245,6 +253,11 @@ func (w *writer) grow(group int64) error {
 // publish makes frames that are on the disk available to readers.
 func (w *writer) publish(frames []frame) {
 	l := w.log
+	for i := range frames {
+		if note := frames[i].note; note != nil {
+			l.noteFile.put(note)
+		}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range frames {
@@ -253,6 +266,9 @@ func (w *writer) publish(frames []frame) {
 		f.block.readers--
 		w.segment.add(f.first, f.count, int64(f.end-f.start))
 		l.mu.unsynced -= int64(f.end - f.start)
+		if f.note != nil && l.mu.unsyncedNotes[f.note.Name] == f.first {
+			delete(l.mu.unsyncedNotes, f.note.Name)
+		}
 	}
 	l.mu.synced = max(l.mu.synced, w.segment.last)
 	l.changedLocked()
@@ -326,8 +342,11 @@ func (w *writer) use(f File, s *segment, extent int64) {
 }
 
 // tell adds a frame that says that the whole file was synced, so that damage can be distinguished from an unfinished end, and
-// truncates the file after it. flags is closing or 0.
+// truncates the file after it. flags is closing or 0. Open does not read a file with such an end, so its notes are saved first.
 func (w *writer) tell(flags uint8) error {
+	if err := w.log.noteFile.save(w.segment.last); err != nil {
+		return err
+	}
 	if w.told && w.extent <= w.size {
 		return nil
 	}

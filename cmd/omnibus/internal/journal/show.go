@@ -55,6 +55,7 @@ type summary struct {
 	Waiting *uint64 `json:"waiting"`
 	// Oldest is the earliest timestamp, in milliseconds since 1970. It is null if there are no records.
 	Oldest *int64   `json:"oldest_timestamp"`
+	Notes  int      `json:"notes"` // see omnibus.JournalNote
 	Marks  any      `json:"marks"`
 	Damage []string `json:"damage,omitempty"`
 
@@ -137,7 +138,11 @@ func show(ctx context.Context, f *cli.Factory, dir string, output cli.Output) er
 	for _, file := range contents.Segments {
 		s.Segments = append(s.Segments, segment{File: file.Path, First: file.First, Last: file.Last, Bytes: file.Bytes})
 	}
-	s.Marks = asJSON(contents.Marks)
+	s.Marks, s.Notes = asJSON(contents.Marks), contents.Notes()
+	if contents.NotesErr != nil {
+		fmt.Fprintf(f.IO.Err, "omnibus: %v\n", contents.NotesErr)
+		s.Damage, err = append(s.Damage, contents.NotesErr.Error()), cmp.Or(err, cli.Exit(cli.ExitBadInput))
+	}
 	for _, damage := range contents.Damage {
 		s.Damage = append(s.Damage, damage.Error())
 	}
@@ -185,6 +190,9 @@ func (s *summary) print(out io.Writer) {
 	fmt.Fprintf(out, "%s records, %s bytes", cli.Count(s.Records), cli.Count(s.Bytes))
 	if s.Oldest != nil {
 		fmt.Fprintf(out, ", the oldest %s old", cli.Duration(time.Since(time.UnixMilli(*s.Oldest))))
+	}
+	if s.Notes > 0 {
+		fmt.Fprintf(out, "; %s", cli.Plural(s.Notes, "note"))
 	}
 	fmt.Fprintln(out)
 	fmt.Fprintln(out, s.progress())

@@ -1,0 +1,150 @@
+package journal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
+)
+
+func groupWith(name, value string) Group {
+	return Group{Records: []Record{{Topic: "t", Value: []byte(value)}}, Note: &Note{Name: name, Value: value}}
+}
+
+func mustStoreGroup(t *testing.T, l *Log, g Group) {
+	t.Helper()
+	position, err := l.AppendGroup(t.Context(), g)
+	if err == nil {
+		err = l.WaitSynced(t.Context(), position)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestGroup_SurvivesPowerFailureAtEveryWrite repeats one history, and cuts the power one operation later each time.
+func TestGroup_SurvivesPowerFailureAtEveryWrite(t *testing.T) {
+	for operations, cut := 0, true; cut; operations++ {
+		h := newHistory(t, 1)
+		h.options.SegmentBytes, h.options.TailBytes = 6000, 1<<20
+		cut = false
+		h.files.CutAfter(operations, func() { cut = true })
+		if w, err := open("journal", h.options); err == nil {
+			for i := 0; i < 24 && !cut; i++ {
+				g := Group{Records: []Record{h.some(), h.some()}, Note: &Note{Name: fmt.Sprint(i % 2), Value: fmt.Sprintf("%1500d", i)}}
+				if _, err := w.log.AppendGroup(t.Context(), g); err != nil {
+					t.Fatal(err)
+				}
+				h.records = append(h.records, g.Records...)
+				h.groups = append(h.groups, appendedGroup{uint64(len(h.records)), g.Note})
+				w.round()
+				h.promised = w.log.Synced()
+				h.removeOne(w.log)
+			}
+			if size := w.log.noteFile.size; !cut && (size == 0 || size > 24*1500-obsoleteNoteBytesMin) {
+				t.Fatalf("the file notes has %d bytes: it was not written, or not rewritten", size)
+			}
+		}
+		h.files.PowerFailure()
+		w, err := open("journal", h.options)
+		if err != nil {
+			t.Fatal(operations, err)
+		}
+		h.check(w.log)
+	}
+}
+
+func TestNote_WaitsForTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, err := open("journal", Options{Files: disk.New(rand.New(rand.NewPCG(1, 2)))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.log.AppendGroup(t.Context(), groupWith("a", "1")); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if value, found, err := w.log.Note(ctx, "a"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("before the write: %q, %v, %v", value, found, err)
+		}
+		w.round()
+		if value, _, err := w.log.Note(t.Context(), "a"); value != "1" || err != nil || len(w.log.mu.unsyncedNotes) > 0 {
+			t.Errorf("after the write: %q, %v", value, err)
+		}
+	})
+}
+
+// A segment cannot be removed before its notes are saved, so they must fit when the records have filled the disk.
+func TestNotes_AreSavedOnAFullDisk(t *testing.T) {
+	files := disk.New(rand.New(rand.NewPCG(1, 2)))
+	w, err := open("journal", Options{Files: files})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 100 {
+		if _, err := w.log.AppendGroup(t.Context(), groupWith(fmt.Sprint(i), strings.Repeat("x", 1000))); err != nil {
+			t.Fatal(err)
+		}
+		w.round()
+	}
+	files.SetRoom(files.Used())
+	if err := w.log.noteFile.save(w.segment.last); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestOpen_RejectsLostNotesUntilTheFileIsEmptied(t *testing.T) {
+	for name, change := range map[string]func(path string) error{
+		"missing":   os.Remove,
+		"truncated": func(path string) error { return os.Truncate(path, 30) },
+		"damaged":   func(path string) error { return os.WriteFile(path, make([]byte, 100), 0o600) },
+	} {
+		dir := t.TempDir()
+		l := mustOpen(t, dir, Options{SegmentBytes: 1})
+		mustStoreGroup(t, l, groupWith("a", "1"))
+		mustStore(t, l, "in the next segment")
+		if err := errors.Join(l.Save([]byte(`{"a":1}`), 0), l.Close(), change(filepath.Join(dir, notesName))); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Open(dir, Options{}); err == nil || !strings.Contains(err.Error(), "replace it with an empty file") {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, notesName), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		mustStoreGroup(t, mustOpen(t, dir, Options{}), groupWith("a", "2"))
+	}
+}
+
+func TestNoteTable_ExpiresAndEvictsTheOldest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table, start := newNoteTable(), time.Now()
+		table.limit = 100
+		table.put(Note{Name: "permanent", Written: start.UnixMilli()})
+		for i := range 101 {
+			now := time.Now()
+			table.put(Note{Name: fmt.Sprint(i), Written: now.UnixMilli(), Expires: now.Add(time.Hour).UnixMilli()})
+			time.Sleep(time.Second)
+		}
+		_, evicted := table.get("10")
+		_, kept := table.get("11")
+		if s := table.stats(); evicted || !kept || s.Count != 91 || s.Evicted != 11 || s.Age != 90*time.Second {
+			t.Errorf("found 10: %v, 11: %v; %+v", evicted, kept, s)
+		}
+		time.Sleep(time.Hour)
+		_, expired := table.get("100")
+		_, kept = table.get("permanent")
+		if s := table.stats(); expired || !kept || s.Count != 1 || s.Age != 0 {
+			t.Errorf("found the expired note: %v, the permanent one: %v; %+v", expired, kept, s)
+		}
+	})
+}

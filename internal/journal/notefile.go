@@ -1,0 +1,246 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+)
+
+// A note is durable with the frame of its group. Before a segment gets its end (see writer.tell), its notes are appended to the file
+// notes, so the segment can then be removed or compacted. Open reads that file, and the groups of a segment without an end.
+//
+//	notes   magic, format version, oldest reader; frames without records, whose bodies are notes
+//
+// The synced position of the last valid frame is the position up to which the file has all notes. The marks repeat it, so that
+// Open can tell an unfinished append from a file that is damaged or missing.
+
+const (
+	notesName  = "notes"
+	notesMagic = "OMNINOTE"
+
+	// unsavedNoteBytesMax limits the notes that wait in memory for the end of their segment.
+	unsavedNoteBytesMax = 256 << 10
+	// noteGrowBytes is how far the file is extended ahead of its notes.
+	noteGrowBytes = 32 << 10
+	// obsoleteNoteBytesMin is the size of obsolete notes below which the file is not rewritten.
+	obsoleteNoteBytesMin = 16 << 10
+)
+
+// noteFile is the file notes. The writer owns it.
+type noteFile struct {
+	files FileSystem
+	dir   string
+	table *noteTable
+
+	through atomic.Uint64 // the file has the notes of all records up to this position
+	unsaved []byte        // the later notes that are in the table, encoded
+	last    int64         // offset of the last frame
+	size    int64         // size of the valid content
+	extent  int64         // size of the file
+	emptied bool          // Open found a file of length 0
+}
+
+func (n *noteFile) path() string { return filepath.Join(n.dir, notesName) }
+
+// load reads the file into the table.
+func (n *noteFile) load() error {
+	f, err := n.files.Open(n.path(), os.O_RDONLY)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return advise(err)
+	}
+	defer f.Close()
+	if n.extent, err = f.Size(); err != nil {
+		return advise(err)
+	}
+	n.emptied = n.extent == 0
+	err = n.read(f)
+	if _, newer := errors.AsType[*newerError](err); newer {
+		return fmt.Errorf("journal: %s %w", n.path(), err)
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, errHeader) || errors.Is(err, errInvalid) {
+		return nil // check decides whether anything is missing
+	}
+	return advise(err)
+}
+
+// read reads frames until an error.
+func (n *noteFile) read(f File) error {
+	preface := make([]byte, prefaceBytes)
+	if _, err := f.ReadAt(preface, 0); err != nil {
+		return err
+	}
+	if err := checkPreface(preface, notesMagic); err != nil {
+		return err
+	}
+	frames := stretches{file: f, offset: prefaceBytes, end: n.extent}
+	for {
+		b, err := frames.next()
+		if err != nil {
+			return err
+		}
+		for len(b) > 0 {
+			h, body, rest := cutFrame(b)
+			for notes := (decoder{rest: body}); len(notes.rest) > 0; {
+				if note := notes.note(); !notes.bad {
+					n.table.put(note)
+				}
+			}
+			n.advance(max(n.size, prefaceBytes)+h.size(), h.size(), h.first-1)
+			b = rest
+		}
+	}
+}
+
+// advance records that the valid content now has a size, and ends with a frame of frameSize.
+func (n *noteFile) advance(size, frameSize int64, through uint64) {
+	n.size, n.last, n.extent = size, size-frameSize, max(n.extent, size)
+	n.through.Store(through)
+}
+
+// check returns an error if the file lacks notes that it had when the marks were saved. An empty file is the operator's consent.
+func (n *noteFile) check(marked uint64) error {
+	if n.through.Load() >= marked || n.emptied {
+		return nil
+	}
+	return fmt.Errorf("journal: %s is missing, damaged, or older than the file marks: restore it, or replace it with an empty file "+
+		"to continue without its notes; records may then be stored twice", n.path())
+}
+
+// add adds the note of a frame that is on the disk, unless the file has it.
+func (n *noteFile) add(h frameHeader, body []byte) error {
+	if h.kind != groupFrame || h.first <= n.through.Load() {
+		return nil
+	}
+	d := decoder{rest: body}
+	note := d.note()
+	if d.bad {
+		return errInvalid
+	}
+	n.put(&note)
+	return nil
+}
+
+// put adds a note whose group is on the disk.
+func (n *noteFile) put(note *Note) {
+	n.table.put(*note)
+	n.unsaved = appendNote(n.unsaved, note)
+}
+
+// resume writes the last frame again: the previous process may have died because it could not be synced.
+func (n *noteFile) resume() error {
+	if n.size == 0 {
+		return nil
+	}
+	start := n.last
+	if start == prefaceBytes {
+		start = 0
+	}
+	return n.use(n.path(), 0, func(f File) error {
+		b := make([]byte, n.size-start)
+		if _, err := f.ReadAt(b, start); err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		return writeAndSync(f, b, start)
+	})
+}
+
+// reserve extends the file for further notes, before their groups are written. Otherwise a full disk would stay full: a segment
+// cannot be removed until its notes are saved.
+func (n *noteFile) reserve(noteBytes int) error {
+	missing := max(n.size, prefaceBytes) + int64(frameHeaderBytes+len(n.unsaved)+noteBytes) - n.extent
+	if noteBytes == 0 || missing <= 0 {
+		return nil
+	}
+	zeros := make([]byte, missing+noteGrowBytes)
+	err := n.use(n.path(), os.O_CREATE, func(f File) error {
+		_, err := f.WriteAt(zeros, n.extent)
+		return err
+	})
+	if err == nil {
+		n.extent += int64(len(zeros))
+	}
+	return err
+}
+
+// save appends the unsaved notes, which are those of the records up to a position.
+func (n *noteFile) save(through uint64) error {
+	if len(n.unsaved) == 0 {
+		return nil
+	}
+	var b []byte
+	if n.size == 0 {
+		b = appendPreface(b, notesMagic, groupsVersion)
+	}
+	b = appendNotesFrame(b, n.unsaved, through)
+	if err := n.use(n.path(), os.O_CREATE, func(f File) error { return writeAndSync(f, b, n.size) }); err != nil {
+		return err
+	}
+	if err := n.files.SyncDir(n.dir); err != nil { // the file may be new, or rewritten
+		return err
+	}
+	n.advance(n.size+int64(len(b)), int64(frameHeaderBytes+len(n.unsaved)), through)
+	n.unsaved = n.unsaved[:0]
+	if n.size > 2*n.table.size()+obsoleteNoteBytesMin {
+		n.rewrite()
+	}
+	return nil
+}
+
+// rewrite replaces the file with one without obsolete notes. Both have the same content, so a failure only costs space.
+func (n *noteFile) rewrite() {
+	next, through := n.path()+".next", n.through.Load()
+	b, size := appendPreface(nil, notesMagic, groupsVersion), int64(0)
+	var body []byte
+	err := n.use(next, os.O_CREATE|os.O_TRUNC, func(f File) error {
+		err := n.table.each(func(note *Note) error {
+			if body = appendNote(body, note); len(body) < unsavedNoteBytesMax {
+				return nil
+			}
+			b = appendNotesFrame(b, body, 0) // only the last frame makes the file complete
+			_, err := f.WriteAt(b, size)
+			size, b, body = size+int64(len(b)), b[:0], body[:0]
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		b = appendNotesFrame(b, body, through)
+		return writeAndSync(f, b, size)
+	})
+	if err != nil || n.files.Rename(next, n.path()) != nil {
+		n.files.Remove(next)
+		return
+	}
+	n.extent = 0
+	n.advance(size+int64(len(b)), int64(frameHeaderBytes+len(body)), through)
+}
+
+// use opens a file for the duration of a function.
+func (n *noteFile) use(path string, flag int, do func(File) error) error {
+	f, err := n.files.Open(path, os.O_RDWR|flag)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(f), f.Close())
+}
+
+func appendNotesFrame(b, notes []byte, through uint64) []byte {
+	start := len(b)
+	b = append(append(b, make([]byte, frameHeaderBytes)...), notes...)
+	sealFrame(b[start:], frameHeader{kind: groupFrame, first: through + 1, synced: through}, 0)
+	return b
+}
+
+func writeAndSync(f File, b []byte, offset int64) error {
+	if _, err := f.WriteAt(b, offset); err != nil {
+		return err
+	}
+	return f.Sync()
+}
