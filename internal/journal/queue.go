@@ -68,7 +68,7 @@ type Table interface {
 }
 
 // AgainOption implements [Queue].
-func (l *Log) AgainOption() string { return "journal.Journal.Again" }
+func (l *Log) AgainOption() string { return "journal.Journal.Again (--on-doubt again)" }
 
 // Oldest implements [Queue].
 func (l *Log) Oldest() uint64 { return l.Segments()[0].First }

@@ -275,7 +275,7 @@ func TestAJournalGoesOnWithATopicThatHasFewerPartitions(t *testing.T) {
 		now, cancel = context.WithCancel(c.Context())
 		cancel()
 		p.Shutdown(now)
-		if text := log.String(); !strings.Contains(text, "it has 2 partitions, where there were 3") || !strings.Contains(text, "option=journal.Journal.Again") {
+		if text := log.String(); !strings.Contains(text, "it has 2 partitions, where there were 3") || !strings.Contains(text, `option="journal.Journal.Again`) {
 			c.Errorf("the log says %s", text)
 		}
 		config.Journal = &journal.Journal{Dir: c.dir, Spill: c.spill, Again: true}

@@ -324,7 +324,7 @@ func TestATopicThatNobodyCanTellAboutWaitsOrGetsItsRecordsAgain(t *testing.T) {
 			r.producer = r.open(omnibus.Config{Journal: &journal.Journal{Dir: dir, Again: again}, Logger: log.logger()})
 			r.enqueue(record(fmt.Sprint(again)))
 			time.Sleep(5 * time.Second)
-			for _, word := range []string{"topic=t", "partitions=[0]", "option=journal.Journal.Again", "made anew"} {
+			for _, word := range []string{"topic=t", "partitions=[0]", `option="journal.Journal.Again`, "made anew"} {
 				if !strings.Contains(log.String(), word) {
 					r.Errorf("%s is not in the log: %s", word, log.String())
 				}

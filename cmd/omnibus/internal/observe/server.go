@@ -33,6 +33,7 @@ const (
 // Server serves the addresses of Flags.
 type Server struct {
 	registry *prometheus.Registry
+	routes   *http.ServeMux // of --metrics
 	servers  []*http.Server
 	running  sync.WaitGroup
 	end      context.CancelFunc // cancels all requests
@@ -74,6 +75,7 @@ func serve(forMetrics, forLive net.Listener, host string) *Server {
 	options := promhttp.HandlerOpts{MaxRequestsInFlight: scrapesMax, DisableCompression: true} // as metrics.Handler
 	metricsPages.Handle(metricsPath, promhttp.HandlerFor(s.registry, options))
 	livePages.HandleFunc("/", s.showLive)
+	s.routes = metricsPages
 	s.start(ctx, forMetrics, metricsPages)
 	if forLive != forMetrics {
 		s.start(ctx, forLive, livePages)
@@ -130,6 +132,13 @@ func (s *Server) Follow(current func() *omnibus.Producer) {
 func (s *Server) Register(c prometheus.Collector) {
 	if s != nil {
 		s.registry.MustRegister(c)
+	}
+}
+
+// Handle adds a route to the address of --metrics.
+func (s *Server) Handle(pattern string, handler http.Handler) {
+	if s != nil {
+		s.routes.Handle(pattern, handler)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/config"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/consume"
@@ -59,6 +60,7 @@ try and for development.`,
 		admin.NewCmdTransactions(f),
 		journal.NewCmdJournal(f),
 		relay.NewCmdRelay(f),
+		agent.NewCmdAgent(f),
 		perf.NewCmdPerf(f),
 		perf.NewCmdPerfTest(f),
 		explain.NewCmdPartitionOf(f),

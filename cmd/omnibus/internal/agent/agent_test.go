@@ -1,0 +1,140 @@
+package agent_test
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+)
+
+func TestAgent_StartsAndAcceptsDuringAnOutage(t *testing.T) {
+	r := newRig(t)
+	testutil.Eventually(t, "the topics are stored", func() bool { return len(r.files("topics.json")) > 0 })
+	r.stop()
+	r.cluster.StopBroker(0)
+	r.start()
+	if err := r.client().ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("kafka")}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	r.mustPost("orders?partition=1", "http")
+	if status, _ := r.post("small", strings.Repeat("x", 1000)); status != 413 {
+		t.Errorf("the stored limit: %d", status)
+	}
+	r.mustPost("orders2", "unknown topic")
+	if status, _ := r.post("orders2?partition=0", "x"); status != 503 {
+		t.Errorf("a partition of an unknown topic: %d", status)
+	}
+	if status, health := r.do(http.MethodGet, r.http+"/health", nil); status != 200 || !strings.Contains(health, `"waiting":3`) {
+		t.Errorf("health: %d %s", status, health)
+	}
+	r.stop()
+	if !strings.Contains(r.log.String(), "the journal keeps 3 records") {
+		t.Error(&r.log)
+	}
+	r.cluster.StartBroker(0)
+	r.cluster.CreateTopic("orders2", 1, nil)
+	r.start()
+	r.wantValues("orders", "kafka", "http")
+	r.wantValues("orders2", "unknown topic")
+}
+
+func TestAgent_RejectsWhileTheJournalIsFull(t *testing.T) {
+	r := newRig(t, "--bytes-max", "1048576")
+	c, value := r.dial(r.kafka), strings.Repeat("x", 400_000)
+	r.mustPost("orders?partition=0", value)
+	r.wantValues("orders", value)
+	r.cluster.StopBroker(0)
+	stored := []string{value}
+	status, text := r.post("orders?partition=0", value)
+	for ; status == 200; status, text = r.post("orders?partition=0", value) {
+		stored = append(stored, value)
+	}
+	if status != 503 || !strings.Contains(text, "--bytes-max") {
+		t.Errorf("%d %s", status, text)
+	}
+	full := batch{topic: "orders", id: 1, values: []string{value}}
+	if err := r.produce(c, full)[0]; err != kerr.KafkaStorageError {
+		t.Errorf("got %v", err)
+	}
+	if status, health := r.do(http.MethodGet, r.http+"/health", nil); status != 503 {
+		t.Errorf("health: %d %s", status, health)
+	}
+	r.cluster.StartBroker(0)
+	testutil.Eventually(t, "the retry succeeds", func() bool { return r.produce(c, full)[0] == nil })
+	r.wantValues("orders", append(stored, value)...)
+}
+
+func TestAgent_ServesMetricsAndHealth(t *testing.T) {
+	address := testutil.FreeAddr(t)
+	r := newRig(t, "--metrics", address)
+	r.mustPost("orders", "a", "Idempotency-Key: 1")
+	if _, text := r.do(http.MethodGet, "http://"+address+"/metrics", nil); !strings.Contains(text, "\nomnibus_agent_keys 1\n") {
+		t.Error(text)
+	}
+	if status, text := r.do(http.MethodGet, "http://"+address+"/health", nil); status != 200 || !strings.Contains(text, "waiting") {
+		t.Errorf("health: %d %s", status, text)
+	}
+	r.stop()
+	if result := clitest.Run(t, "journal", "show", r.dir); !strings.Contains(result.Out, "; 1 note\n") {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestAgent_ReplacesAStaleUnixSocket(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the path of a temporary directory may be too long for a socket")
+	}
+	path := filepath.Join(t.TempDir(), "s")
+	stale, err := net.ListenUnix("unix", &net.UnixAddr{Name: path})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stale.SetUnlinkOnClose(false)
+	stale.Close()
+	newRig(t, "--http", "unix:"+path)
+	second := clitest.Run(t, "agent", "--dir", t.TempDir(), "--topics", "a", "--listen", "0", "--http", "unix:"+path, "--embedded", "--data", t.TempDir())
+	if second.Code != cli.ExitFatal {
+		t.Errorf("a second agent: %+v", second)
+	}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("unix", path)
+	}}}
+	response, err := client.Post("http://localhost/topics/orders", "", strings.NewReader("a"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if text, _ := io.ReadAll(response.Body); response.StatusCode != 200 {
+		t.Errorf("%s: %s", response.Status, text)
+	}
+}
+
+func TestAgent_RejectsUnsafeAndInvalidFlags(t *testing.T) {
+	for flags, want := range map[string]string{
+		"":                                       "--topics is missing",
+		"--topics a?":                            "--topics has \"a?\"",
+		"--topics a --listen 0.0.0.0:0":          "add --unsafe-listen",
+		"--topics a --listen [::]:0":             "add --unsafe-listen",
+		"--topics a --listen 0 --http 0.0.0.0:0": "add --unsafe-listen",
+		"--topics a --listen 0 --http unix:@name": "want the path of a file",
+		"--topics a --advertise host":             "want host:port",
+		"--topics a --bytes-max 1":                "want at least",
+		"--topics a --listen 0 -X acks=1":         "AcksAll",
+	} {
+		result := clitest.Run(t, append([]string{"agent", "--dir", t.TempDir(), "--brokers", testutil.FreeAddr(t)}, strings.Fields(flags)...)...)
+		if result.Code != cli.ExitUsage || !strings.Contains(result.Err, want) {
+			t.Errorf("%s: %+v", flags, result)
+		}
+	}
+}

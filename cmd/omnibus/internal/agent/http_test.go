@@ -1,0 +1,123 @@
+package agent_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const (
+	ndjson     = "Content-Type: application/x-ndjson"
+	restJSON   = "Content-Type: application/vnd.kafka.json.v2+json"
+	restBinary = "Content-Type: application/vnd.kafka.binary.v2+json"
+)
+
+func gzipped(text string) string {
+	var b bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed)
+	io.WriteString(w, text)
+	w.Close()
+	return b.String()
+}
+
+func TestHTTP_StoresEachFormat(t *testing.T) {
+	r := newRig(t)
+	r.mustPost("orders?partition=0&key=a%20b", "\x00raw")
+	r.mustPost("orders?partition=0", "")
+	r.mustPost("orders?partition=0", gzipped("{\"n\": 1}\r\n\n2"), ndjson, "Content-Encoding: gzip")
+	r.mustPost("orders", `{"records":[{"key":"aw==","value":"","partition":0}]}`, restBinary)
+	text := r.mustPost("orders?partition=0", `{"records": [{"key": {"a": 1}, "value": "x  y"}, {"key": 1, "value": null, "partition": 1}]}`, restJSON)
+	if want := `{"offsets":[{"partition":-1,"offset":-1},{"partition":-1,"offset":-1}]}`; text != want {
+		t.Errorf("got %s", text)
+	}
+	show := func(b []byte) string {
+		if b == nil {
+			return "null"
+		}
+		return "<" + string(b) + ">"
+	}
+	var got []string
+	for _, record := range r.sent("orders") {
+		got = append(got, fmt.Sprint(record.Partition, " ", show(record.Key), " ", show(record.Value)))
+	}
+	want := []string{"0 <a b> <\x00raw>", "0 null <>", `0 null <{"n": 1}>`, "0 null <2>", "0 <k> <>", `0 <{"a":1}> <"x  y">`, "1 <1> null"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+	if n := strings.Count(r.log.String(), "send the header Idempotency-Key"); n != 1 {
+		t.Errorf("%d warnings for one client", n)
+	}
+}
+
+func TestHTTP_StoresARepeatedRequestOnce(t *testing.T) {
+	r := newRig(t)
+	const key = "Idempotency-Key: order-17"
+	var concurrent sync.WaitGroup
+	for range 8 {
+		concurrent.Go(func() { r.post("orders?key=17", "1\n2", ndjson, key) })
+	}
+	concurrent.Wait()
+	r.restart()
+	if text := r.mustPost("orders?key=17", "1\n2", ndjson, key); text != `{"records":2,"repeated":true}` {
+		t.Errorf("got %s", text)
+	}
+	for _, other := range [][3]string{{"orders?key=17", "1\n3", ndjson}, {"orders?key=18", "1\n2", ndjson}, {"orders?key=17", "1\n2", "A: b"}} {
+		if status, text := r.post(other[0], other[1], other[2], key); status != http.StatusUnprocessableEntity {
+			t.Errorf("%q: %d %s", other, status, text)
+		}
+	}
+	r.mustPost("small", "another topic", key)
+	r.wantValues("orders", "1", "2")
+	r.wantValues("small", "another topic")
+}
+
+func TestHTTP_RejectsWithoutStoring(t *testing.T) {
+	r := newRig(t)
+	large := strings.Repeat("1", 8<<20+1)
+	for _, c := range []struct {
+		path, body, header string
+		status             int
+		text               string
+	}{
+		{"orders", "1\n\n{", ndjson, 400, "line 3 is not valid JSON"},
+		{"orders", "\n", ndjson, 400, "no records"},
+		{"orders", "{} {}", "Content-Type: application/json", 400, "text after the value"},
+		{"orders", `{"records":[{"value":1},{"value":2,"headers":[]}]}`, restJSON, 400, `record 2: the member \"headers\" is unknown`},
+		{"orders", `{"records":[{"value":1,"value":2}]}`, restJSON, 400, "repeated"},
+		{"orders", `{"records":[{"value":1}]} {}`, restJSON, 400, "text after the value"},
+		{"orders", `{"records":[{"value":1}`, restJSON, 400, "invalid at byte"},
+		{"orders", `{"records":[{"value":"?"}]}`, restBinary, 400, "base64"},
+		{"orders", "x", "Content-Encoding: gzip", 400, "cannot be decompressed"},
+		{"orders", "x", "Idempotency-Key: ", 400, "not empty"},
+		{"orders?kye=1", "x", "A: b", 400, "want only key and partition"},
+		{"orders?partition=-1", "x", "A: b", 400, "want a number from 0"},
+		{"secret", "x", "A: b", 403, "--topics"},
+		{"ord%2Fers", "x", "A: b", 403, "--topics"},
+		{"orders", "x", "Origin: null", 403, "web pages"},
+		{"missing", "x", "A: b", 404, "the cluster has no topic"},
+		{"orders", `{"records":[{"value":1},{"value":2,"partition":2}]}`, restJSON, 404, "no partition 2"},
+		{"orders", gzipped(large), "Content-Encoding: gzip", 413, "after decompression"},
+		{"orders", strings.Repeat("1\n", 200_001), ndjson, 413, "more than 200000 records"},
+		{"small", "1\n" + large[:931], ndjson, 413, "record 2 takes 1001 bytes"},
+		{"orders", "x", "Content-Type: application/vnd.kafka.avro.v2+json", 415, "want application/"},
+		{"orders", "x", "Content-Encoding: br", 415, "want gzip"},
+		{"compacted", `{"records":[{"key":1,"value":1},{"value":2}]}`, restJSON, 422, "record 2 has no key"},
+	} {
+		if status, text := r.post(c.path, c.body, c.header); status != c.status || !strings.Contains(text, c.text) {
+			t.Errorf("%s %.50q: got %d %s, want %d %s", c.path, c.body, status, text, c.status, c.text)
+		}
+	}
+	withoutLength := struct{ io.Reader }{strings.NewReader(large)}
+	if status, text := r.do(http.MethodPost, r.http+"/topics/orders", withoutLength); status != 413 {
+		t.Errorf("a chunked body: %d %s", status, text)
+	}
+	r.wantNothingStored()
+	r.mustPost("small", large[:930])
+	r.wantValues("small", large[:930])
+}

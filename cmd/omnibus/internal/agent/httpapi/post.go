@@ -1,0 +1,169 @@
+package httpapi
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+)
+
+const (
+	// keyKeep is how long an Idempotency-Key is remembered.
+	keyKeep = 24 * time.Hour
+	// hashBytes is the part of a SHA-256 that a note has.
+	hashBytes = 16
+)
+
+var timedOut = intake.Reason{Status: http.StatusRequestTimeout, Kafka: kerr.RequestTimedOut}
+
+// request is a POST without its body.
+type request struct {
+	defaults       omnibus.Record // the topic, and key and partition from the query
+	format         format
+	codec          recordbatch.Codec
+	idempotencyKey string
+}
+
+// post stores the records of a request and responds, or returns the rejection.
+func post(w http.ResponseWriter, r *http.Request, store *intake.Store) error {
+	if err := store.Topics.CheckAllowed(r.PathValue("topic")); err != nil {
+		return err
+	}
+	q, err := parseRequest(r)
+	if err != nil {
+		return err
+	}
+	receipt, records, err := q.put(r.Body, store)
+	if err != nil {
+		return err
+	}
+	if q.idempotencyKey == "" {
+		store.WarnAtLeastOnce(r.UserAgent(), "send the header Idempotency-Key")
+	}
+	if err := receipt.Wait(); err != nil {
+		store.Log.Error("closed an HTTP connection: its request is not on the disk", "client", r.UserAgent(), "err", err)
+		panic(http.ErrAbortHandler) // any status would claim to know the outcome
+	}
+	q.format.respond(w, records, receipt.Repeated)
+	return nil
+}
+
+func parseRequest(r *http.Request) (q request, err error) {
+	if r.ContentLength > intake.BodyBytesMax {
+		return q, intake.ErrBodyTooLarge
+	}
+	switch encoding := strings.ToLower(strings.Join(r.Header["Content-Encoding"], ",")); encoding {
+	case "", "identity":
+	case "gzip":
+		q.codec = recordbatch.Gzip
+	default:
+		return q, intake.Unsupported.Errorf("Content-Encoding is %q, want gzip or none", encoding)
+	}
+	switch keys := r.Header["Idempotency-Key"]; {
+	case len(keys) > 1 || len(keys) == 1 && keys[0] == "":
+		return q, intake.Malformed.Errorf("Idempotency-Key is %q, want one value that is not empty", keys)
+	case len(keys) == 1:
+		q.idempotencyKey = keys[0]
+	}
+	if q.format, err = formatOf(r.Header.Get("Content-Type")); err != nil {
+		return q, err
+	}
+	q.defaults.Topic = r.PathValue("topic")
+	return q, q.parseQuery(r.URL.RawQuery)
+}
+
+func (q *request) parseQuery(text string) error {
+	query, err := url.ParseQuery(text)
+	if err != nil {
+		return intake.Malformed.Errorf("the query cannot be read: %v", err)
+	}
+	for name, values := range query {
+		switch {
+		case len(values) > 1:
+			return intake.Malformed.Errorf("the query has %q more than once", name)
+		case name == "key":
+			q.defaults.Key = []byte(values[0])
+		case name == "partition":
+			if q.defaults.Partition, err = parsePartition(values[0]); err != nil {
+				return err
+			}
+		default:
+			return intake.Malformed.Errorf("the query has %q, want only key and partition", name)
+		}
+	}
+	return nil
+}
+
+func parsePartition(text string) (omnibus.Partition, error) {
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil {
+		return omnibus.Partition{}, intake.Malformed.Errorf("partition is %.40q, want a number from 0", text)
+	}
+	return omnibus.At(int32(n)), nil
+}
+
+// put reads the body and adds its records to the journal. It returns their number.
+func (q *request) put(from io.Reader, store *intake.Store) (receipt intake.Receipt, records int, err error) {
+	body, err := store.ReadBody(from)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		err = timedOut.Errorf("the request did not arrive within %v", intake.TransferTimeout)
+	}
+	if err != nil {
+		return receipt, 0, err
+	}
+	defer body.Release()
+	topic := store.Topics.Topic(q.defaults.Topic) // it may wait, so before a workspace is taken
+	workspace, err := store.Workspace()
+	if err != nil {
+		return receipt, 0, err
+	}
+	defer workspace.Release()
+	plain, err := workspace.Decompress(q.codec, body.Bytes)
+	if err != nil {
+		return receipt, 0, err
+	}
+	id := q.identify(plain)
+	if err := q.format.decode(plain, q.defaults, workspace); err != nil {
+		return receipt, 0, err
+	}
+	if len(workspace.Records) == 0 {
+		return receipt, 0, intake.Malformed.Errorf("the body has no records")
+	}
+	receipt, err = store.Put(topic, workspace.Records, id)
+	return receipt, len(workspace.Records), err
+}
+
+// identify returns the identity of the request. Its note has a hash of all that determines the records.
+func (q *request) identify(body []byte) intake.Identity {
+	if q.idempotencyKey == "" {
+		return intake.Identity{}
+	}
+	name := sha256.Sum256([]byte(q.defaults.Topic + " " + q.idempotencyKey))
+	content := sha256.New()
+	partition, explicit := q.defaults.Partition.Explicit()
+	fmt.Fprintf(content, "%s %t %d %t %x\n", q.format, explicit, partition, q.defaults.Key != nil, q.defaults.Key)
+	content.Write(body)
+	value := content.Sum(nil)[:hashBytes]
+	return intake.Identity{Name: string(name[:hashBytes]), Keep: keyKeep, Next: func(previous []byte) ([]byte, error) {
+		switch {
+		case previous == nil:
+			return value, nil
+		case bytes.Equal(previous, value):
+			return nil, nil
+		}
+		return nil, intake.Invalid.Errorf("Idempotency-Key %.100q was used for other records: give each request its own", q.idempotencyKey)
+	}}
+}

@@ -1,0 +1,136 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
+)
+
+var errTrailingText = errors.New("there is text after the value")
+
+// restDecoder reads a body of REST Proxy's v2: {"records":[{"key":…,"value":…,"partition":…}]}. It reads tokens, so that the
+// records are limited before they take memory, and their values need no copy.
+type restDecoder struct {
+	*jsontext.Decoder
+	body   []byte
+	binary bool // keys and values are strings in base64
+}
+
+func decodeREST(body []byte, binary bool, defaults omnibus.Record, w *intake.Workspace) error {
+	d := restDecoder{jsontext.NewDecoder(bytes.NewBuffer(body), anyNames), body, binary}
+	err := d.object([]string{"records"}, func(string) error { return d.records(defaults, w) })
+	if err == nil {
+		if _, end := d.ReadToken(); end != io.EOF {
+			err = errTrailingText
+		}
+	}
+	if err != nil {
+		return intake.ReasonOf(err).Errorf("the body is invalid at byte %d: %v", d.InputOffset(), err)
+	}
+	return nil
+}
+
+func (d *restDecoder) records(defaults omnibus.Record, w *intake.Workspace) error {
+	if err := d.expect('['); err != nil {
+		return err
+	}
+	for d.PeekKind() != ']' {
+		r, err := d.record(defaults)
+		if err != nil {
+			return fmt.Errorf("record %d: %w", len(w.Records)+1, err)
+		}
+		if err := add(w, r); err != nil {
+			return err
+		}
+	}
+	return d.expect(']')
+}
+
+var recordMembers = []string{"key", "value", "partition"}
+
+func (d *restDecoder) record(r omnibus.Record) (omnibus.Record, error) {
+	empty := true
+	err := d.object(recordMembers, func(name string) error {
+		value, err := d.ReadValue()
+		if err != nil {
+			return err
+		}
+		end := int(d.InputOffset())
+		value = d.body[end-len(value) : end : end] // the decoder's slice is valid only until its next call
+		switch name {
+		case "key":
+			r.Key, err = d.payload(value)
+		case "value":
+			r.Value, err = d.payload(value)
+		default:
+			if value.Kind() != 'n' {
+				r.Partition, err = parsePartition(string(value))
+			}
+			return err
+		}
+		empty = false
+		return err
+	})
+	if err == nil && empty {
+		err = errors.New(`it has neither "key" nor "value"`)
+	}
+	return r, err
+}
+
+// payload converts a key or a value. As in REST Proxy, null is Kafka's null, and JSON loses its spaces, which decides a key's partition.
+func (d *restDecoder) payload(value jsontext.Value) ([]byte, error) {
+	switch {
+	case value.Kind() == 'n':
+		return nil, nil
+	case !d.binary && (value.Kind() == '"' || !bytes.ContainsAny(value, " \t\r\n")):
+		return value, nil
+	case !d.binary:
+		err := value.Compact()
+		return value, err
+	case value.Kind() != '"':
+		return nil, fmt.Errorf("%.40s is not a string in base64", value)
+	}
+	text, err := jsontext.AppendUnquote(nil, value)
+	if err != nil {
+		return nil, err
+	}
+	return base64.StdEncoding.AppendDecode([]byte{}, text)
+}
+
+// object reads an object, and calls member before each value. Other names are errors, so that nothing is dropped silently.
+func (d *restDecoder) object(names []string, member func(name string) error) error {
+	if err := d.expect('{'); err != nil {
+		return err
+	}
+	for seen := 0; d.PeekKind() != '}'; {
+		token, err := d.ReadToken()
+		if err != nil {
+			return err
+		}
+		i := slices.Index(names, token.String())
+		if i < 0 || seen&(1<<i) != 0 {
+			return fmt.Errorf("the member %.40q is unknown or repeated, want %q", token.String(), names)
+		}
+		seen |= 1 << i
+		if err := member(names[i]); err != nil {
+			return err
+		}
+	}
+	return d.expect('}')
+}
+
+func (d *restDecoder) expect(kind jsontext.Kind) error {
+	token, err := d.ReadToken()
+	if err == nil && token.Kind() != kind {
+		return fmt.Errorf("found %v, want %v", token.Kind(), kind)
+	}
+	return err
+}

@@ -1,0 +1,70 @@
+// Package httpapi serves the agent's HTTP interface: POST /topics/TOPIC with one record, with NDJSON, or with a body of REST
+// Proxy's v2. A response with status 200 means that the journal's disk has all records of the request.
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net"
+	"net/http"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
+)
+
+const (
+	headerBytesMax = 16 << 10
+	// responseTimeout covers all waits of a request.
+	responseTimeout = 2*intake.TransferTimeout + 4*intake.WaitTimeout + intake.SyncTimeout
+
+	tooManyConnections = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
+)
+
+// Serve accepts requests until ctx ends. It returns when those in progress have their responses, or after intake.WaitTimeout.
+func Serve(ctx context.Context, l net.Listener, store *intake.Store) {
+	server := &http.Server{
+		Handler: Handler(store), MaxHeaderBytes: headerBytesMax, ErrorLog: slog.NewLogLogger(store.Log.Handler(), slog.LevelError),
+		ReadTimeout: intake.TransferTimeout, WriteTimeout: responseTimeout, IdleTimeout: intake.IdleTimeout,
+	}
+	go server.Serve(intake.LimitConnections(l, tooManyConnections, store.Log)) // it ends only with Shutdown
+	<-ctx.Done()
+	ctx, cancel := context.WithTimeout(context.Background(), intake.WaitTimeout)
+	defer cancel()
+	if server.Shutdown(ctx) != nil {
+		server.Close()
+	}
+}
+
+// Handler returns the routes.
+func Handler(store *intake.Store) http.Handler {
+	routes := http.NewServeMux()
+	routes.HandleFunc(intake.HealthPattern, store.ServeHealth)
+	routes.HandleFunc("POST /topics/{topic}", func(w http.ResponseWriter, r *http.Request) {
+		if err := post(w, r, store); err != nil {
+			store.Log.Warn("rejected an HTTP request", "client", r.UserAgent(), "err", err)
+			writeError(w, err)
+		}
+	})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// Any web page can make its browser post to localhost, but not without this header.
+		if _, fromPage := r.Header["Origin"]; fromPage {
+			writeError(w, intake.Forbidden.Errorf("the request has an Origin header, and the agent accepts no requests from web pages"))
+			return
+		}
+		routes.ServeHTTP(w, r)
+	})
+}
+
+// writeError responds in the form of REST Proxy's errors.
+func writeError(w http.ResponseWriter, err error) {
+	status := intake.ReasonOf(err).Status
+	if status == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", "1")
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	json.NewEncoder(w).Encode(struct { // an error means that the client has gone
+		Code    int    `json:"error_code"`
+		Message string `json:"message"`
+	}{status, err.Error()})
+}

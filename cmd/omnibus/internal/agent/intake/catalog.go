@@ -1,0 +1,180 @@
+package intake
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// refreshInterval is the time between two refreshes of all topics, and retryInterval the same during an outage.
+	refreshInterval = 15 * time.Second
+	retryInterval   = time.Second
+	// lookupInterval is the minimum time between two requests to the cluster.
+	lookupInterval = 50 * time.Millisecond
+	// wantedMax limits the unknown topics of one such request.
+	wantedMax = 1000
+)
+
+// CatalogConfig is the configuration of a Catalog.
+type CatalogConfig struct {
+	Allowed Allowlist
+	Cluster kmsg.Requestor
+	// Create lets the cluster create a missing topic when a client uses it.
+	Create bool
+	// Dir is where the topics are stored, so that the agent can start during an outage.
+	Dir string
+	Log *slog.Logger
+}
+
+// Catalog has the allowed topics of the cluster. Only Run talks to the cluster, so clients cannot multiply its requests.
+type Catalog struct {
+	CatalogConfig
+	wake         chan struct{}
+	saved        []byte // the content of the file
+	limitsWarned bool
+
+	mu     sync.Mutex
+	topics map[string]*Topic // those that exist
+	outage bool              // the last request to the cluster failed
+	next   *lookup
+}
+
+// lookup is one request to the cluster for unknown topics.
+type lookup struct {
+	wanted map[string]bool
+	found  map[string]*Topic // valid when done is closed
+	done   chan struct{}
+}
+
+func newLookup() *lookup { return &lookup{wanted: make(map[string]bool), done: make(chan struct{})} }
+
+// OpenCatalog returns a catalog with the topics that an earlier process has stored.
+func OpenCatalog(config CatalogConfig) *Catalog {
+	c := &Catalog{CatalogConfig: config, wake: make(chan struct{}, 1), topics: make(map[string]*Topic), next: newLookup()}
+	if err := c.load(); err != nil {
+		c.Log.Warn("the stored topics cannot be read: Kafka clients wait until the cluster is reached", "err", err)
+	}
+	return c
+}
+
+// CheckAllowed returns an error unless --topics has the topic.
+func (c *Catalog) CheckAllowed(name string) error {
+	if !c.Allowed.allows(name) {
+		return Forbidden.Errorf("topic %.249q is not in the agent's --topics", name)
+	}
+	return nil
+}
+
+// All returns the known topics, by name.
+func (c *Catalog) All() []*Topic {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.SortedFunc(maps.Values(c.topics), func(a, b *Topic) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// Topic returns one topic, like Topics.
+func (c *Catalog) Topic(name string) *Topic {
+	c.mu.Lock()
+	topic := c.topics[name]
+	c.mu.Unlock()
+	if topic != nil {
+		return topic
+	}
+	return c.Topics([]string{name})[0]
+}
+
+// Topics returns a Topic for each name. For unknown ones it waits for the cluster, for up to WaitTimeout.
+func (c *Catalog) Topics(names []string) []*Topic {
+	topics := make([]*Topic, len(names))
+	var pending *lookup
+	c.mu.Lock()
+	for i, name := range names {
+		if topics[i] = c.topics[name]; topics[i] != nil {
+			continue
+		}
+		topics[i] = &Topic{Name: name, err: c.CheckAllowed(name)}
+		if topics[i].err == nil && !c.outage && len(c.next.wanted) < wantedMax {
+			pending = c.next
+			pending.wanted[name] = true
+		}
+	}
+	c.mu.Unlock()
+	if pending == nil {
+		return topics
+	}
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+	select {
+	case <-pending.done:
+		for i, name := range names {
+			topics[i] = cmp.Or(pending.found[name], topics[i])
+		}
+	case <-time.After(WaitTimeout):
+	}
+	return topics
+}
+
+// Run refreshes the topics and looks up unknown ones, until ctx ends.
+func (c *Catalog) Run(ctx context.Context) {
+	refresh := time.NewTimer(0)
+	defer refresh.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.wake:
+			c.lookUp(ctx)
+		case <-refresh.C:
+			found, err := c.fetch(ctx, c.Allowed.names(), false)
+			c.update(ctx, found, err, c.Allowed.names() == nil)
+			refresh.Reset(refreshInterval)
+		}
+		if c.outage {
+			refresh.Reset(retryInterval)
+		}
+		time.Sleep(lookupInterval)
+	}
+}
+
+func (c *Catalog) lookUp(ctx context.Context) {
+	c.mu.Lock()
+	l := c.next
+	c.next = newLookup()
+	c.mu.Unlock()
+	defer close(l.done)
+	if len(l.wanted) > 0 {
+		found, err := c.fetch(ctx, slices.Collect(maps.Keys(l.wanted)), c.Create)
+		c.update(ctx, found, err, false)
+		l.found = found
+	}
+}
+
+// update applies the result of fetch. complete means that topics that are not in found do not exist.
+func (c *Catalog) update(ctx context.Context, found map[string]*Topic, err error, complete bool) {
+	if err != nil && !c.outage && ctx.Err() == nil {
+		c.Log.Warn("the cluster is unavailable: records are stored, and sent when it is back", "err", err)
+	}
+	c.mu.Lock()
+	c.outage = err != nil
+	if complete && err == nil {
+		clear(c.topics)
+	}
+	for name, topic := range found {
+		if delete(c.topics, name); topic.Partitions > 0 {
+			c.topics[name] = topic
+		}
+	}
+	c.mu.Unlock()
+	if err := c.save(); err != nil {
+		c.Log.Warn("the topics cannot be stored: after a restart during an outage, Kafka clients may have to wait", "err", err)
+	}
+}

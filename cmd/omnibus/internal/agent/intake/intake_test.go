@@ -1,0 +1,98 @@
+package intake
+
+import (
+	"bytes"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus"
+)
+
+var discard = slog.New(slog.DiscardHandler)
+
+func TestCatalog_OpensFormat1(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/format-1")); err != nil {
+		t.Fatal(err)
+	}
+	topics := OpenCatalog(CatalogConfig{Allowed: Allowlist{"o*"}, Dir: dir, Log: discard}).All()
+	want := Topic{Name: "orders", Partitions: 3, Limits: Limits{1048588, true, 1000, 3600000}}
+	if len(topics) != 1 || *topics[0] != want {
+		t.Errorf("got %+v", topics)
+	}
+}
+
+func TestTopic_ChecksTimestamps(t *testing.T) {
+	topic := Topic{Partitions: 1, Limits: Limits{BeforeMillis: 2 * time.Hour.Milliseconds(), AfterMillis: time.Hour.Milliseconds()}}
+	for minutes, valid := range map[time.Duration]bool{-150: false, -90: true, 30: true, 90: false} {
+		err := topic.check([]omnibus.Record{{}, {Timestamp: time.Now().Add(minutes * time.Minute)}})
+		if valid != (err == nil) || !valid && ReasonOf(err) != InvalidTime {
+			t.Errorf("%d minutes: %v", minutes, err)
+		}
+	}
+}
+
+func TestReadBody_RejectsWhileTheMemoryIsInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, largest := NewStore(nil, nil, discard), make([]byte, BodyBytesMax)
+		var held []*Body
+		for range bufferedBytesMax / BodyBytesMax {
+			body, err := store.ReadBody(bytes.NewReader(largest))
+			if err != nil || len(body.Bytes) != BodyBytesMax {
+				t.Fatal(err)
+			}
+			held = append(held, body)
+		}
+		began := time.Now()
+		if _, err := store.ReadBody(strings.NewReader("x")); ReasonOf(err) != NoSpace || time.Since(began) != WaitTimeout {
+			t.Errorf("got %v after %v", err, time.Since(began))
+		}
+		held[0].Release()
+		if _, err := store.ReadBody(io.MultiReader(bytes.NewReader(largest), strings.NewReader("x"))); err != ErrBodyTooLarge {
+			t.Errorf("got %v", err)
+		}
+		if _, err := store.ReadBody(bytes.NewReader(largest)); err != nil {
+			t.Errorf("a rejected body has kept its memory: %v", err)
+		}
+	})
+}
+
+// pipeListener accepts the connections of a channel.
+type pipeListener chan net.Conn
+
+func (l pipeListener) Accept() (net.Conn, error) { return <-l, nil }
+func (l pipeListener) Close() error              { return nil }
+func (l pipeListener) Addr() net.Addr            { return nil }
+
+func TestLimitConnections_RejectsUntilOneIsClosed(t *testing.T) {
+	incoming, accepted := make(pipeListener, 1), make(chan net.Conn, 1)
+	l := LimitConnections(incoming, "full", discard)
+	accept := func() {
+		c, _ := l.Accept()
+		accepted <- c
+	}
+	dial := func() net.Conn {
+		client, server := net.Pipe()
+		incoming <- server
+		return client
+	}
+	var last net.Conn
+	for range ConnectionsMax {
+		dial()
+		accept()
+		last = <-accepted
+	}
+	go accept()
+	if text, err := io.ReadAll(dial()); string(text) != "full" || err != nil {
+		t.Errorf("got %q, %v", text, err)
+	}
+	last.Close()
+	dial()
+	<-accepted
+}

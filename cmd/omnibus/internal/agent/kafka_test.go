@@ -1,0 +1,234 @@
+package agent_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+)
+
+// batch describes a record batch with one record for each value.
+type batch struct {
+	topic     string
+	partition int32
+	id        int64 // 0 means no idempotence
+	epoch     int16
+	sequence  int32
+	values    []string
+	change    func(*kmsg.RecordBatch)
+}
+
+func (b batch) encode() []byte {
+	now := time.Now().UnixMilli()
+	encoded := kmsg.RecordBatch{
+		Magic: 2, FirstTimestamp: now, MaxTimestamp: now, NumRecords: int32(len(b.values)), LastOffsetDelta: int32(len(b.values)) - 1,
+		ProducerID: b.id - 1, ProducerEpoch: b.epoch, FirstSequence: b.sequence,
+	}
+	for i, value := range b.values {
+		record := kmsg.Record{OffsetDelta: int32(i), Value: []byte(value)}
+		record.Length = int32(len(record.AppendTo(nil)) - 1)
+		encoded.Records = record.AppendTo(encoded.Records)
+	}
+	if b.change != nil {
+		b.change(&encoded)
+	}
+	encoded.Length = int32(49 + len(encoded.Records))
+	encoded.CRC ^= int32(crc32.Checksum(encoded.AppendTo(nil)[21:], crc32.MakeTable(crc32.Castagnoli)))
+	return encoded.AppendTo(nil)
+}
+
+func produceRequest(acks int16, batches ...batch) []byte {
+	request := kmsg.NewPtrProduceRequest()
+	request.Version, request.Acks = 8, acks
+	for _, b := range batches {
+		request.Topics = append(request.Topics, kmsg.ProduceRequestTopic{
+			Topic: b.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: b.partition, Records: b.encode()}},
+		})
+	}
+	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, request, 1)
+}
+
+func (r *rig) dial(address string) net.Conn {
+	r.Helper()
+	c, err := net.Dial("tcp", strings.TrimPrefix(address, "http://"))
+	if err != nil {
+		r.Fatal(err)
+	}
+	r.Cleanup(func() { c.Close() })
+	c.SetDeadline(time.Now().Add(testutil.Timeout))
+	return c
+}
+
+// produce sends a request, and returns the error of each batch.
+func (r *rig) produce(c net.Conn, batches ...batch) (errs []error) {
+	r.Helper()
+	if _, err := c.Write(produceRequest(-1, batches...)); err != nil {
+		r.Fatal(err)
+	}
+	var size int32
+	err := binary.Read(c, binary.BigEndian, &size)
+	body := make([]byte, size)
+	if _, readErr := io.ReadFull(c, body); err != nil || readErr != nil {
+		r.Fatal(err, readErr, &r.log)
+	}
+	response := kmsg.ProduceResponse{Version: 8}
+	if err := response.ReadFrom(body[4:]); err != nil {
+		r.Fatal(err)
+	}
+	for _, topic := range response.Topics {
+		errs = append(errs, kerr.ErrorForCode(topic.Partitions[0].ErrorCode))
+	}
+	return errs
+}
+
+func (r *rig) client(options ...kgo.Opt) *kgo.Client {
+	r.Helper()
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(r.kafka), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	if err != nil {
+		r.Fatal(err)
+	}
+	r.Cleanup(client.Close)
+	return client
+}
+
+func TestKafka_KeepsRecordsWithEachCodec(t *testing.T) {
+	r := newRig(t)
+	var want []*kgo.Record
+	for i, codec := range []kgo.CompressionCodec{
+		kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
+	} {
+		at := time.Now().Add(-time.Duration(i) * time.Minute).Truncate(time.Millisecond)
+		records := []*kgo.Record{
+			{Topic: "orders", Partition: 1, Timestamp: at, Key: []byte{}, Value: bytes.Repeat([]byte{byte(i)}, 40_000)},
+			{Topic: "orders", Partition: 1, Timestamp: at, Headers: []kgo.RecordHeader{{Key: "a"}, {Key: "", Value: []byte{}}, {Key: "a", Value: []byte("b")}}},
+		}
+		if err := r.client(kgo.ProducerBatchCompression(codec)).ProduceSync(t.Context(), records...).FirstErr(); err != nil || records[1].Offset >= 0 {
+			t.Fatalf("codec %d: offset %d, %v", i, records[1].Offset, err)
+		}
+		want = append(want, records...)
+	}
+	got := r.sent("orders")
+	if len(got) != len(want) {
+		t.Fatalf("%d records, want %d", len(got), len(want))
+	}
+	fields := func(r *kgo.Record) []any {
+		return []any{r.Partition, r.Timestamp.UnixMilli(), r.Key, r.Value, append([]kgo.RecordHeader(nil), r.Headers...)}
+	}
+	for i := range want {
+		if !reflect.DeepEqual(fields(got[i]), fields(want[i])) {
+			t.Errorf("record %d: %.200s", i, fmt.Sprint(fields(got[i])))
+		}
+	}
+}
+
+func TestKafka_StoresEachSequenceOnceOverRestarts(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.kafka)
+	for i, step := range []struct {
+		epoch    int16
+		sequence int32
+		values   string
+		want     error
+		restart  bool
+	}{
+		{0, 2, "c", kerr.UnknownProducerID, false},
+		{0, 3, "d", kerr.OutOfOrderSequenceNumber, false}, // behind a rejected batch
+		{0, 0, "a b", nil, false},
+		{0, 0, "a b", nil, false},
+		{0, 3, "d", kerr.OutOfOrderSequenceNumber, false},
+		{0, 2, "c d", nil, false},
+		{0, 0, "a b", nil, true},
+		{0, 2, "c d", nil, false},
+		{0, 2, "x y", kerr.OutOfOrderSequenceNumber, false}, // reused sequences
+		{0, 2, "x", kerr.OutOfOrderSequenceNumber, false},
+		{0, 3, "x y", kerr.OutOfOrderSequenceNumber, false},
+		{0, 1<<31 - 1, "x", kerr.OutOfOrderSequenceNumber, false},
+		{1, 4, "e", kerr.OutOfOrderSequenceNumber, false},
+		{1, 0, "e", nil, false},
+		{0, 4, "x", kerr.InvalidProducerEpoch, false},
+	} {
+		if step.restart {
+			r.restart()
+			c = r.dial(r.kafka)
+		}
+		b := batch{topic: "orders", id: 7, epoch: step.epoch, sequence: step.sequence, values: strings.Fields(step.values)}
+		if got := r.produce(c, b)[0]; got != step.want {
+			t.Errorf("step %d: got %v, want %v", i, got, step.want)
+		}
+	}
+	r.produce(c, batch{topic: "orders", partition: 1, id: 7, values: []string{"other partition"}},
+		batch{topic: "orders", id: 8, values: []string{"other producer"}})
+	r.wantValues("orders", "a", "b", "c", "d", "e", "other producer", "other partition")
+}
+
+func TestKafka_RejectsWithoutStoring(t *testing.T) {
+	r := newRig(t)
+	c, large, one := r.dial(r.kafka), strings.Repeat("x", 8<<20), []string{"a"}
+	changed := func(change func(*kmsg.RecordBatch)) batch {
+		return batch{topic: "orders", values: []string{"a", "b"}, change: change}
+	}
+	for name, test := range map[string]struct {
+		batch
+		want error
+	}{
+		"checksum":    {changed(func(b *kmsg.RecordBatch) { b.CRC = 1 }), kerr.CorruptMessage},
+		"truncated":   {changed(func(b *kmsg.RecordBatch) { b.Records = b.Records[:len(b.Records)-1] }), kerr.CorruptMessage},
+		"more":        {changed(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = 1, 0 }), kerr.CorruptMessage},
+		"codec":       {changed(func(b *kmsg.RecordBatch) { b.Attributes = 7 }), kerr.CorruptMessage},
+		"format":      {changed(func(b *kmsg.RecordBatch) { b.Magic = 1 }), kerr.UnsupportedForMessageFormat},
+		"transaction": {changed(func(b *kmsg.RecordBatch) { b.Attributes = 0x10 }), kerr.InvalidRecord},
+		"time":        {changed(func(b *kmsg.RecordBatch) { b.FirstTimestamp = -2 }), kerr.InvalidRecord},
+		"expands":     {changed(func(b *kmsg.RecordBatch) { b.Attributes, b.Records = 1, []byte(gzipped(large+"x")) }), kerr.MessageTooLarge},
+		"large":       {batch{topic: "orders", values: []string{large}}, kerr.MessageTooLarge},
+		"topic limit": {batch{topic: "small", values: []string{"a", large[:1000]}}, kerr.MessageTooLarge},
+		"not allowed": {batch{topic: "secret", values: one}, kerr.TopicAuthorizationFailed},
+		"topic":       {batch{topic: "missing", values: one}, kerr.UnknownTopicOrPartition},
+		"partition":   {batch{topic: "orders", partition: 2, values: one}, kerr.UnknownTopicOrPartition},
+		"no key":      {batch{topic: "compacted", values: one}, kerr.InvalidRecord},
+	} {
+		if got := r.produce(c, test.batch)[0]; got != test.want {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		}
+	}
+	r.wantNothingStored()
+	if errs := r.produce(c, batch{topic: "secret", values: one}, batch{topic: "orders", values: one}); errs[0] == nil || errs[1] != nil {
+		t.Errorf("two batches: %v", errs)
+	}
+	r.wantValues("orders", "a")
+}
+
+func TestKafka_ReportsAnErrorWithoutAcksByClosing(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.kafka)
+	c.Write(append(produceRequest(0, batch{topic: "orders", values: []string{"a"}}), produceRequest(0, batch{topic: "secret", values: []string{"b"}})...))
+	if got, err := io.ReadAll(c); len(got) > 0 || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+	r.wantValues("orders", "a")
+	if n := strings.Count(r.log.String(), "set enable.idempotence=true"); n != 1 {
+		t.Errorf("%d warnings for one client", n)
+	}
+}
+
+func TestKafka_RejectsConsumersAndTransactions(t *testing.T) {
+	r := newRig(t)
+	if _, _, err := r.client(kgo.TransactionalID("t")).ProducerID(t.Context()); !errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
+		t.Errorf("transaction: %v", err)
+	}
+	if err := r.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")).PollFetches(t.Context()).Err(); !errors.Is(err, kerr.GroupAuthorizationFailed) {
+		t.Errorf("consumer: %v", err)
+	}
+}

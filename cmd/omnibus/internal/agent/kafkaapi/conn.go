@@ -1,0 +1,139 @@
+package kafkaapi
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
+)
+
+const (
+	// requestBytesMax is Kafka's default for socket.request.max.bytes. A request is read one batch at a time.
+	requestBytesMax = 100 << 20
+	// inFlightMax limits the requests of a connection that wait for their responses. Further ones stay in the socket.
+	inFlightMax = 8
+	// lingerTimeout is how long a client gets to read its last responses.
+	lingerTimeout = 250 * time.Millisecond
+)
+
+// conn is the reading half of a connection.
+type conn struct {
+	*Server
+	stopping context.Context
+	socket   net.Conn
+	in       *bufio.Reader
+	clientID string
+	rejected map[topicPartition]bool // those whose last batch was rejected
+}
+
+// response is what remains to be done for a request.
+type response struct {
+	receipts    []intake.Receipt
+	correlation int32
+	body        kmsg.Response // nil if there is none to send
+}
+
+// ServeConn serves one connection until it ends or ctx does, and closes it.
+func (s *Server) ServeConn(ctx context.Context, socket net.Conn) {
+	defer socket.Close()
+	defer context.AfterFunc(ctx, func() { socket.SetReadDeadline(time.Now()) })()
+	c := &conn{Server: s, stopping: ctx, socket: socket, in: bufio.NewReader(socket)}
+	responses, responded := make(chan response, inFlightMax), make(chan struct{})
+	go func() {
+		defer s.Recover()
+		defer close(responded)
+		s.respond(socket, responses)
+	}()
+	err := c.readRequests(responses)
+	close(responses)
+	<-responded
+	if !disconnected(err) && ctx.Err() == nil {
+		s.Store.Log.Warn("closed a Kafka connection", "client", c.clientID, "address", socket.RemoteAddr(), "err", err)
+	}
+	linger(socket)
+}
+
+// readRequests returns the error that ends the connection.
+func (c *conn) readRequests(responses chan<- response) error {
+	for {
+		c.setTimeout(intake.IdleTimeout)
+		if _, err := c.in.Peek(1); err != nil {
+			return io.EOF
+		}
+		c.setTimeout(intake.TransferTimeout)
+		var r response
+		err := c.readRequest(&r)
+		responses <- r // also after an error, for its receipts
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (c *conn) readRequest(r *response) (err error) {
+	in := &requestReader{in: c.in, remaining: 4}
+	size := in.int32()
+	if in.err == nil && (size < 0 || size > requestBytesMax) {
+		return fmt.Errorf("the request claims %d bytes, and the limit is %d: this port serves Kafka's protocol, without TLS", size, requestBytesMax)
+	}
+	in.remaining = int(size)
+	key, version := kmsg.Key(in.int16()), in.int16()
+	r.correlation, c.clientID = in.int32(), in.string()
+	if in.err != nil {
+		return in.err
+	}
+	r.body, err = c.handle(key, version, in, r)
+	return err
+}
+
+func (c *conn) setTimeout(d time.Duration) {
+	c.socket.SetReadDeadline(time.Now().Add(d))
+	if c.stopping.Err() != nil { // checked second, so that the deadline of the shutdown is never overwritten
+		c.socket.SetReadDeadline(time.Now())
+	}
+}
+
+// respond writes each response when the disk has its request. After an error it closes the socket, so the client retries.
+func (s *Server) respond(socket net.Conn, responses <-chan response) {
+	var out []byte
+	for r := range responses {
+		for _, receipt := range r.receipts {
+			if err := receipt.Wait(); err != nil {
+				s.Store.Log.Error("closed a Kafka connection: its request is not on the disk", "address", socket.RemoteAddr(), "err", err)
+				socket.Close()
+			}
+		}
+		if r.body == nil {
+			continue
+		}
+		out = binary.BigEndian.AppendUint32(append(out[:0], 0, 0, 0, 0), uint32(r.correlation))
+		out = r.body.AppendTo(out)
+		binary.BigEndian.PutUint32(out, uint32(len(out)-4))
+		socket.SetWriteDeadline(time.Now().Add(intake.TransferTimeout))
+		if _, err := socket.Write(out); err != nil {
+			socket.Close()
+		}
+	}
+}
+
+// linger reads the client's remaining input. Closing a socket with unread input resets it, which can discard the responses.
+func linger(socket net.Conn) {
+	if half, ok := socket.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		socket.SetReadDeadline(time.Now().Add(lingerTimeout))
+		io.Copy(io.Discard, socket)
+	}
+}
+
+// disconnected reports whether an error only means that the connection has ended.
+func disconnected(err error) bool {
+	failure, network := errors.AsType[*net.OpError](err)
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || network && !failure.Timeout()
+}

@@ -1,0 +1,82 @@
+package kafkaapi
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+)
+
+var errShortRequest = errors.New("the request is shorter than its fields")
+
+// requestReader reads the fields of one request from the connection. After an error it returns only zero values.
+type requestReader struct {
+	in        *bufio.Reader
+	remaining int
+	err       error
+	scratch   [4]byte
+}
+
+// take accounts for n bytes, and reports whether they may be read.
+func (r *requestReader) take(n int) bool {
+	if r.err == nil && (n < 0 || n > r.remaining) {
+		r.err = errShortRequest
+	}
+	r.remaining -= n
+	return r.err == nil
+}
+
+func (r *requestReader) fill(b []byte) []byte {
+	if r.take(len(b)) {
+		_, r.err = io.ReadFull(r.in, b)
+	}
+	if r.err != nil {
+		clear(b)
+	}
+	return b
+}
+
+func (r *requestReader) int16() int16 { return int16(binary.BigEndian.Uint16(r.fill(r.scratch[:2]))) }
+func (r *requestReader) int32() int32 { return int32(binary.BigEndian.Uint32(r.fill(r.scratch[:4]))) }
+
+// string returns "" for null.
+func (r *requestReader) string() string { return string(r.fill(make([]byte, max(r.int16(), 0)))) }
+
+// count reads the length of an array, and subtracts it from the number of elements that the request may still have.
+func (r *requestReader) count(allowed *int) int {
+	n := max(int(r.int32()), 0)
+	if *allowed -= n; *allowed < 0 && r.err == nil {
+		r.err = fmt.Errorf("the request has more than %d topics and partitions", elementsMax)
+	}
+	return n
+}
+
+// section calls read with a reader for the next n bytes, and skips those that it leaves.
+func (r *requestReader) section(n int, read func(io.Reader)) {
+	if !r.take(n) {
+		return
+	}
+	s := &sectionReader{request: r, remaining: n}
+	if read(s); r.err == nil {
+		_, r.err = r.in.Discard(s.remaining)
+	}
+}
+
+// sectionReader is like io.LimitedReader, but an early end is an error, also for the request.
+type sectionReader struct {
+	request   *requestReader
+	remaining int
+}
+
+func (s *sectionReader) Read(b []byte) (int, error) {
+	if s.remaining == 0 {
+		return 0, io.EOF
+	}
+	n, err := s.request.in.Read(b[:min(len(b), s.remaining)])
+	if s.remaining -= n; err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	s.request.err = err
+	return n, err
+}

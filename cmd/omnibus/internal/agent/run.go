@@ -1,0 +1,186 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/httpapi"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/kafkaapi"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
+	"github.com/omnibus-kafka/omnibus/journal"
+)
+
+const (
+	// bufferDefault is the default of buffer.memory here. It is small because records wait on the disk.
+	bufferDefault = 8 << 20
+	// responsesTimeout and closeTimeoutDefault limit the two steps of a shutdown. `docker stop` kills the process after 10 s.
+	responsesTimeout    = 3 * time.Second
+	closeTimeoutDefault = 5 * time.Second
+)
+
+// agent is a running agent.
+type agent struct {
+	*Options
+	factory     *cli.Factory
+	log         *slog.Logger
+	kafka, http net.Listener // http is nil without --http
+	watchers    *observe.Server
+}
+
+// Run serves until ctx ends. The error carries the exit code.
+func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
+	if err := o.validate(); err != nil {
+		return err
+	}
+	log, lines := ratelog.New(f.Logger()) // clients must not be able to flood the log
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		lines.Drain(ctx)
+	}()
+	a := &agent{Options: o, factory: f, log: log}
+	defer a.closeListeners()
+	if err := a.listen(); err != nil {
+		return err
+	}
+	target, err := o.Connect.OpenSending(ctx, f)
+	if err != nil {
+		return err
+	}
+	defer target.End(&err)
+	target.Log(log)
+	return a.run(ctx, a.producerConfig(target.Config))
+}
+
+func (o *Options) allowlist() intake.Allowlist { return o.Topics }
+
+func (a *agent) listen() (err error) {
+	if a.kafka, err = a.listenTCP("--listen", a.Listen); err != nil {
+		return err
+	}
+	if a.http, err = a.listenHTTP(); err != nil {
+		return err
+	}
+	a.watchers, err = a.Observe.Listen(a.factory.IO.Err)
+	if _, taken := errors.AsType[*observe.TakenError](err); taken {
+		return cli.Fatal(err)
+	}
+	return err
+}
+
+func (a *agent) closeListeners() {
+	a.watchers.Close()
+	for _, l := range []net.Listener{a.kafka, a.http} {
+		if l != nil {
+			l.Close()
+		}
+	}
+}
+
+func (a *agent) producerConfig(config omnibus.Config) omnibus.Config {
+	config.Journal = &journal.Journal{Dir: a.Dir, BytesMax: a.BytesMax, Again: a.OnDoubt == onDoubtAgain}
+	config.MaxBlock = intake.WaitTimeout
+	config.BufferBytes = cmp.Or(config.BufferBytes, max(bufferDefault, 2*int64(config.MaxRequestBytes)))
+	config.CloseTimeout = cmp.Or(config.CloseTimeout, closeTimeoutDefault)
+	return config
+}
+
+// run opens the journal, serves, and closes it.
+func (a *agent) run(ctx context.Context, config omnibus.Config) error {
+	if err := config.Validate(); err != nil {
+		return cli.Usage(err)
+	}
+	options, err := connect.ClientOptions(config)
+	if err != nil {
+		return err
+	}
+	cluster, err := kgo.NewClient(append(options, kgo.ClientID(cmp.Or(config.ClientID, "omnibus-agent")), kgo.RequestRetries(2))...)
+	if err != nil {
+		return cli.Usage(err)
+	}
+	defer cluster.Close()
+	producer, err := omnibus.Open(ctx, config)
+	if err != nil {
+		return cli.Fatal(err)
+	}
+	topics := intake.OpenCatalog(intake.CatalogConfig{Allowed: a.allowlist(), Cluster: cluster, Create: a.Connect.Embedded, Dir: a.Dir, Log: a.log})
+	store := intake.NewStore(producer, topics, a.log)
+	a.watchers.Watch(producer)
+	a.watchers.Register(noteMetrics{producer})
+	a.watchers.Handle(intake.HealthPattern, http.HandlerFunc(store.ServeHealth))
+	a.announce()
+	a.serve(ctx, store, producer)
+	return a.close(producer)
+}
+
+// announce prints the addresses for scripts, one on each line, and a summary for people.
+func (a *agent) announce() {
+	out, messages := a.factory.IO.Out, a.factory.IO.Err
+	fmt.Fprintln(out, a.kafka.Addr())
+	addresses := fmt.Sprint("Kafka producers at ", a.kafka.Addr())
+	if a.http != nil {
+		fmt.Fprintln(out, httpAddress(a.http))
+		addresses += " and HTTP at " + httpAddress(a.http)
+	}
+	fmt.Fprintf(messages, "omnibus: the agent accepts %s; its journal is in %s\n", addresses, a.Dir)
+	if a.UnsafeListen {
+		fmt.Fprintln(messages, "omnibus: --unsafe-listen: anyone who reaches these ports can write to --topics with the agent's rights")
+	}
+}
+
+// serve runs the listeners until ctx ends, and waits a limited time for their last responses.
+func (a *agent) serve(ctx context.Context, store *intake.Store, producer *omnibus.Producer) {
+	var tasks sync.WaitGroup
+	start := func(task func()) {
+		tasks.Go(func() {
+			defer a.factory.Recover()
+			task()
+		})
+	}
+	start(func() { store.Topics.Run(ctx) })
+	start(func() { warnOfEvictions(ctx, producer, a.log) })
+	start(func() {
+		server := kafkaapi.Server{Store: store, Advertise: a.Advertise, Recover: a.factory.Recover}
+		server.Serve(ctx, a.kafka)
+	})
+	if a.http != nil {
+		start(func() { httpapi.Serve(ctx, a.http, store) })
+	}
+	<-ctx.Done()
+	done := make(chan struct{})
+	go func() {
+		tasks.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-time.After(responsesTimeout):
+	}
+}
+
+// close sends what it can. Records that stay in the journal are no failure.
+func (a *agent) close(producer *omnibus.Producer) error {
+	err := producer.Close()
+	if unsent, ok := errors.AsType[*omnibus.UnsentError](err); ok {
+		fmt.Fprintf(a.factory.IO.Err, "omnibus: the journal keeps %s for the next start\n", cli.Plural(int(unsent.Kept), "record"))
+		return nil
+	}
+	if err != nil {
+		return cli.Fatal(err)
+	}
+	return nil
+}
