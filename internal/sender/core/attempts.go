@@ -59,7 +59,7 @@ func (c *Core) countLeaderless() {
 // outage is a series of attempts that failed without a request.
 type outage struct {
 	attempts int
-	since    time.Duration // when the first one failed
+	since    time.Duration // when the first one began
 }
 
 // outlasted counts an attempt without a request, and reports whether it was the batch's last one.
@@ -73,6 +73,9 @@ func (c *Core) outlasted(b *Batch) bool {
 	}
 	if b.outage.attempts++; b.outage.attempts == 1 {
 		b.outage.since = c.now
+		if n := b.partition.leader; n != nil && n.link == linkDown {
+			b.outage.since = max(n.dialedAt, b.Created) // the dial may have taken long
+		}
 		b.closeForRetries()
 	}
 	return b.outage.attempts > c.Config.Retries && c.now-b.outage.since >= c.Config.OutageTimeout

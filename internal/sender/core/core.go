@@ -227,7 +227,7 @@ func (c *Core) reach(n *Node) bool {
 		return n.first.throttled <= c.now
 	case linkDown:
 		if n.retryAt <= c.now {
-			n.link = linkConnecting
+			n.link, n.dialedAt = linkConnecting, c.now
 			c.do.Connect(n)
 		}
 	}

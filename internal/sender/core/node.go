@@ -31,6 +31,7 @@ type Node struct {
 	link          linkState
 	Failures      int           // failed attempts to connect, in a row
 	retryAt       time.Duration // when the next attempt to connect may start
+	dialedAt      time.Duration // when the last attempt to connect began
 	refusals      refusals
 	countedAt     time.Duration // when a failure to connect last counted as an attempt of the batches that wait for the node
 	throttled     time.Duration // until then the broker wants no requests; in its first Node, since a quota is the client's
