@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 
 	"github.com/IBM/sarama"
 
@@ -17,28 +16,31 @@ func NewAsyncProducer(addrs []string, config *sarama.Config) (sarama.AsyncProduc
 	if config == nil {
 		config = sarama.NewConfig()
 	}
-	s, err := open(addrs, config)
-	if err != nil {
-		return nil, err
-	}
-	size := config.ChannelBufferSize
-	p := &asyncProducer{
-		sender: s, input: make(chan *sarama.ProducerMessage, size), successes: make(chan *sarama.ProducerMessage, size), errors: make(chan *sarama.ProducerError, size),
-	}
-	p.transactional = transactional{s.txn, func() { p.settle(false) }}
-	p.callback, p.enough = p.report, int64(flushCount(config))
-	go p.run()
-	return p, nil
+	return newAsyncProducer(open(addrs, config))
 }
 
-// NewAsyncProducerFromClient is like sarama.NewAsyncProducerFromClient, but the producer opens its own connections to
-// the client's brokers.
+// NewAsyncProducerFromClient is like sarama.NewAsyncProducerFromClient. The producer uses the client's brokers and
+// partitions, and sends over its own connections.
 func NewAsyncProducerFromClient(client sarama.Client) (sarama.AsyncProducer, error) {
-	addrs, config, err := fromClient(client)
+	return newAsyncProducer(openWith(client))
+}
+
+func newAsyncProducer(s *sender, err error) (sarama.AsyncProducer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return NewAsyncProducer(addrs, config)
+	size := s.config.ChannelBufferSize
+	if s.txn != nil {
+		size = 0 // so that all outcomes have been received when CommitTxn returns
+	}
+	p := &asyncProducer{
+		sender: s, input: make(chan *sarama.ProducerMessage, s.config.ChannelBufferSize),
+		successes: make(chan *sarama.ProducerMessage, size), errors: make(chan *sarama.ProducerError, size),
+	}
+	p.transactional = transactional{s.txn, func() { p.settle(false) }}
+	p.callback, p.trigger = p.report, newTrigger(&s.config)
+	go p.run()
+	return p, nil
 }
 
 type asyncProducer struct {
@@ -48,8 +50,7 @@ type asyncProducer struct {
 	successes chan *sarama.ProducerMessage
 	errors    chan *sarama.ProducerError
 	behind    sync.WaitGroup           // messages that wait for the metadata of their topics
-	accepted  atomic.Int64             // counted only if enough is set
-	enough    int64                    // see flushCount
+	trigger   *trigger                 // nil if only the time ends lingering
 	callback  func(omnibus.Ack, error) // report; a method value would be allocated for each message
 	closing   sync.Once
 }
@@ -84,7 +85,7 @@ func (p *asyncProducer) run() {
 		}
 		p.intercept(m)
 		t := p.topic(m.Topic)
-		if t.known.Load() && t.waiting.Load() == 0 {
+		if t.ready.Load() && t.waiting.Load() == 0 {
 			p.send(t, m)
 		} else {
 			p.sendLater(t, m)
@@ -118,14 +119,18 @@ func (p *asyncProducer) sendLater(t *topic, m *sarama.ProducerMessage) {
 }
 
 func (p *asyncProducer) send(t *topic, m *sarama.ProducerMessage) {
-	err := p.enqueue(context.Background(), t, m, func(ctx context.Context, way way, r omnibus.Record) error {
-		return way.EnqueueFunc(ctx, r, p.callback)
+	var size int
+	err := p.enqueue(context.Background(), t, m, func(way way, r omnibus.Record) error {
+		if r.Opaque = m; p.trigger != nil {
+			size = p.size(m) // an accepted message may be back with the application at any time
+		}
+		return way.EnqueueFunc(context.Background(), r, p.callback)
 	})
 	if err != nil {
 		p.refuse(m, p.failed(err))
 		return
 	}
-	if p.enough > 0 && p.accepted.Add(1)%p.enough == 0 {
+	if p.trigger != nil && p.trigger.add(size) {
 		p.producer.Flush(ended()) // ends their lingering
 	}
 }
@@ -166,7 +171,7 @@ func (p *asyncProducer) AsyncClose() {
 	p.closing.Do(func() {
 		go func() {
 			p.settle(true)
-			p.producer.Shutdown(context.Background())
+			p.shutdown()
 			close(p.input)
 		}()
 	})

@@ -10,9 +10,12 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/rcrowley/go-metrics"
 
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
+
+func init() { metrics.UseNilMetrics = true } // their goroutine would never leave a test's simulated time
 
 func newAsync(t *testing.T, addrs []string, c *sarama.Config) sarama.AsyncProducer {
 	p, err := NewAsyncProducer(addrs, c)
@@ -127,7 +130,9 @@ func inMemory(t *testing.T, options ...kafkatest.Option) (*kafkatest.Cluster, *s
 // dialer connects to an in-memory cluster.
 type dialer struct{ *kafkatest.Cluster }
 
-func (d dialer) Dial(string, string) (net.Conn, error) { panic("DialContext is there") }
+func (d dialer) Dial(network, address string) (net.Conn, error) {
+	return d.Cluster.Dial(context.Background(), network, address)
+}
 
 func (d dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	return d.Cluster.Dial(ctx, network, address)

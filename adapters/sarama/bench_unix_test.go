@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
-	"github.com/rcrowley/go-metrics"
 
+	"github.com/omnibus-kafka/omnibus/internal/sim/differential"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -21,7 +21,6 @@ import (
 func BenchmarkBesideSarama(b *testing.B) {
 	k := kafkatest.StartKafka(b, 1, kafkatest.FullSpeed())
 	k.CreateTopic("orders", 6, nil)
-	metrics.UseNilMetrics = true // recommended by sarama's documentation if no metrics are needed
 	for name, set := range map[string]func(*sarama.Config){
 		"acks=1": func(c *sarama.Config) { c.Producer.RequiredAcks = sarama.WaitForLocal },
 		"acks=all": func(c *sarama.Config) {
@@ -84,4 +83,27 @@ func send(b *testing.B, p sarama.AsyncProducer, messages, rate int) []time.Durat
 		}
 	}
 	return took
+}
+
+// BenchmarkCallers compares both sync producers.
+//
+//	go test -run '^$' -bench Callers -benchtime 1x
+func BenchmarkCallers(b *testing.B) {
+	value := sarama.ByteEncoder(make([]byte, 100))
+	differential.Measure(b, func(b *testing.B, adapter bool, acks int, brokers []string, link *differential.Link) func([]byte) error {
+		config, open := settings(), sarama.NewSyncProducer
+		config.Producer.RequiredAcks, config.Net.Proxy.Enable, config.Net.Proxy.Dialer = sarama.RequiredAcks(acks), link != nil, link
+		if adapter {
+			open = NewSyncProducer
+		}
+		p, err := open(brokers, config)
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(func() { p.Close() })
+		return func(key []byte) error {
+			_, _, err := p.SendMessage(&sarama.ProducerMessage{Topic: "t", Key: sarama.ByteEncoder(key), Value: value})
+			return err
+		}
+	})
 }

@@ -21,10 +21,7 @@ import (
 
 func TestFieldsThatCannotBeHonouredAreNamed(t *testing.T) {
 	for field, set := range map[string]func(*sarama.Config){
-		"Producer.RequiredAcks": func(c *sarama.Config) { c.Producer.RequiredAcks = 2 },
-		"Producer.CompressionLevel": func(c *sarama.Config) {
-			c.Producer.Compression, c.Producer.CompressionLevel = sarama.CompressionGZIP, 0
-		},
+		"Producer.RequiredAcks":     func(c *sarama.Config) { c.Producer.RequiredAcks = 2 },
 		"Producer.Return.Successes": func(c *sarama.Config) { c.Producer.Return.Successes = false },
 		"Producer.Partitioner":      func(c *sarama.Config) { c.Producer.Partitioner = nil },
 		"Net.Proxy.Dialer":          func(c *sarama.Config) { c.Net.Proxy.Enable = true },
@@ -109,19 +106,19 @@ func TestSettingsMeanWhatTheyMeanToSarama(t *testing.T) {
 		want func(omnibus.Config) bool
 	}{
 		"as they are": {func(*sarama.Config) {}, func(c omnibus.Config) bool {
-			return c.Linger == omnibus.None && c.Retries == 3 && c.RetryBackoff == 100*time.Millisecond && c.DeliveryTimeout == 2*time.Minute && c.MaxInFlight == 5
+			return c.Linger == omnibus.None && c.Retries == 3 && c.RetryBackoff == 100*time.Millisecond && c.RequestTimeout == 30*time.Second && c.MaxInFlight == 5
 		}},
 		"the leader alone": {func(c *sarama.Config) { c.Producer.RequiredAcks = sarama.WaitForLocal }, func(c omnibus.Config) bool {
-			return c.Acks == omnibus.AcksLeader && c.MaxInFlight == 1
+			return c.Acks == omnibus.AcksLeader && c.MaxInFlightPerPartition == 1
 		}},
-		"no retry": {func(c *sarama.Config) { c.Producer.Retry.Max = 0 }, func(c omnibus.Config) bool { return c.Retries == omnibus.None && c.MaxInFlight == 1 }},
+		"no retry": {func(c *sarama.Config) { c.Producer.Retry.Max = 0 }, func(c omnibus.Config) bool { return c.Retries == omnibus.None && c.MaxInFlightPerPartition == 1 }},
 		"many slow retries": {func(c *sarama.Config) { c.Producer.Retry.Max, c.Producer.Retry.Backoff = 100, time.Minute }, func(c omnibus.Config) bool {
 			return c.RetryBackoffMax == time.Minute && c.DeliveryTimeout > 100*time.Minute
 		}},
 		"longer pauses": {func(c *sarama.Config) {
 			c.Producer.Retry.BackoffFunc = sarama.NewExponentialBackoff(time.Second, 3*time.Second)
 		}, func(c omnibus.Config) bool { return c.RetryBackoff > 0 && c.RetryBackoffMax > c.RetryBackoff }},
-		"a message by itself":     {func(c *sarama.Config) { c.Producer.Flush.MaxMessages = 1 }, func(c omnibus.Config) bool { return c.BatchBytes == omnibus.None }},
+		"a message by itself":     {func(c *sarama.Config) { c.Producer.Flush.MaxMessages = 1 }, func(c omnibus.Config) bool { return c.BatchRecordsMax == 1 }},
 		"a number without a time": {func(c *sarama.Config) { c.Producer.Flush.Messages = 100 }, func(c omnibus.Config) bool { return c.Linger == 0 }},
 		"large messages": {func(c *sarama.Config) { c.Producer.MaxMessageBytes, c.Producer.Retry.MaxBufferBytes = 50<<20, 1 }, func(c omnibus.Config) bool {
 			return c.BufferBytes > 100<<20
@@ -135,8 +132,8 @@ func TestSettingsMeanWhatTheyMeanToSarama(t *testing.T) {
 	} {
 		c := settings()
 		test.set(c)
-		config, err := configured([]string{"localhost:9092"}, c)
-		if err == nil {
+		config, err := configured(c)
+		if config.Brokers = []string{"localhost:9092"}; err == nil {
 			err = config.Validate()
 		}
 		if err != nil || !test.want(config) {

@@ -20,15 +20,21 @@ func (e byText) Error() string { return string(e) }
 // Is is for errors.Is.
 func (e byText) Is(target error) bool { return target.Error() == string(e) }
 
+// bare returns the KError in an error of the client, because programs compare errors with ==.
+func bare(err error) error {
+	if code, ok := errors.AsType[sarama.KError](err); ok && !errors.Is(err, sarama.ErrOutOfBrokers) {
+		return code
+	}
+	return err
+}
+
 // translated converts an error to sarama's, because programs compare errors with ==. If sarama has no corresponding
 // error, the result is an *omnibus.RecordError.
 func translated(err error) error {
 	record, ok := errors.AsType[*omnibus.RecordError](err)
 	switch {
-	case errors.Is(err, sarama.ErrOutOfBrokers):
-		return err
-	case ok && record.Where == "partitioner":
-		return record.Err
+	case errors.Is(err, kerr.UnknownTopicID), ok && record.Where == "partitioner": // sarama knows topics only by name
+		return sarama.ErrUnknownTopicOrPartition
 	case ok && record.Where == "metadata" && errors.Is(err, omnibus.ErrInvalidRecord):
 		return sarama.ErrInvalidTopic
 	}
@@ -50,6 +56,8 @@ func translated(err error) error {
 	switch {
 	case errors.Is(err, omnibus.ErrTransactionAborted):
 		return sarama.ErrTransactionNotReady
+	case errors.Is(err, omnibus.ErrNoLeader):
+		return sarama.ErrLeaderNotAvailable
 	case ok && record.Where == "queue": // the broker is unavailable
 		return sarama.Wrap(sarama.ErrOutOfBrokers, err)
 	case errors.Is(err, omnibus.ErrDeliveryTimeout):

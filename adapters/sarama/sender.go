@@ -1,50 +1,32 @@
 package omnisarama
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/IBM/sarama"
 
 	"github.com/omnibus-kafka/omnibus"
 )
 
-// sender is the common part of the sync and the async producer.
+// sender is the common part of the sync and the async producer. sarama's client decides which topics and partitions
+// exist, and omnibus sends the messages.
 type sender struct {
 	config   sarama.Config
 	producer *omnibus.Producer
 	txn      *transactions // nil without Producer.Transaction.ID
+	topics   sync.Map      // of *topic, by name
 
-	topics sync.Map // of *topic, by name
-	asks   bool     // whether the application's own partitioner is used
+	client                  sarama.Client
+	ownsClient              bool
+	closingClient           sync.Once
+	discovered, discovering atomic.Bool // see discover
 
 	intercepting sync.Mutex // because sarama calls interceptors one after the other
-}
-
-// open creates the producer. Like sarama, it fails if no broker can be reached, unless Metadata.Full is false.
-func open(addrs []string, c *sarama.Config) (*sender, error) {
-	if err := c.Validate(); err != nil {
-		return nil, err
-	}
-	if len(addrs) == 0 {
-		return nil, sarama.ConfigurationError("no broker is named: want one address or more, such as \"localhost:9092\"")
-	}
-	s := &sender{config: *c}
-	config, err := configured(addrs, &s.config)
-	if err != nil {
-		return nil, err
-	}
-	s.partition(&config)
-	if s.producer, err = omnibus.Open(context.Background(), config); err != nil {
-		return nil, sarama.ConfigurationError(err.Error())
-	}
-	if err := s.begin(); err != nil {
-		s.producer.Shutdown(ended())
-		return nil, err
-	}
-	return s, nil
 }
 
 // ended returns a context that has already ended, so that calls with it do not wait.
@@ -52,70 +34,6 @@ func ended() context.Context {
 	ctx, end := context.WithCancel(context.Background())
 	end()
 	return ctx
-}
-
-// begin waits for the cluster, and takes over the transactional id.
-func (s *sender) begin() error {
-	if s.config.Metadata.Full {
-		if err := s.reach(context.Background()); err != nil {
-			return err
-		}
-	}
-	if s.config.Producer.Transaction.ID == "" {
-		return nil
-	}
-	var err error
-	s.txn, err = newTransactions(s.producer)
-	return err
-}
-
-// reach returns when a broker has answered. If all of them fail, it retries according to Metadata.Retry.
-func (s *sender) reach(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, s.patience())
-	defer cancel()
-	retry := &s.config.Metadata.Retry
-	for tries := 1; ; tries++ {
-		err := s.producer.Ping(ctx)
-		switch {
-		case err == nil:
-			return nil
-		case tries > retry.Max || ctx.Err() != nil:
-			return sarama.Wrap(sarama.ErrOutOfBrokers, err)
-		}
-		pause := retry.Backoff
-		if retry.BackoffFunc != nil {
-			pause = retry.BackoffFunc(tries, retry.Max)
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
-	}
-}
-
-// patience returns how long a constructor, or the first message of a topic, waits for the cluster.
-func (s *sender) patience() time.Duration {
-	if s.config.Metadata.Timeout > 0 {
-		return s.config.Metadata.Timeout
-	}
-	return time.Minute
-}
-
-// fromClient returns the broker addresses and the configuration of a client.
-func fromClient(client sarama.Client) ([]string, *sarama.Config, error) {
-	if client.Closed() {
-		return nil, nil, sarama.ErrClosedClient
-	}
-	if len(client.Brokers()) == 0 { // it has not requested metadata yet
-		if err := client.RefreshMetadata(); err != nil {
-			return nil, nil, err
-		}
-	}
-	var addrs []string
-	for _, broker := range client.Brokers() {
-		addrs = append(addrs, broker.Addr())
-	}
-	return addrs, client.Config(), nil
 }
 
 // way accepts records: it is the producer, or its open transaction.
@@ -131,39 +49,52 @@ func (s *sender) way() (way, error) {
 	return s.txn.current()
 }
 
-// enqueue calls submit with the record for a message. The interceptors have already run. For a topic's first message,
-// it waits for the cluster and limits the time of submit.
-func (s *sender) enqueue(ctx context.Context, t *topic, m *sarama.ProducerMessage, submit func(context.Context, way, omnibus.Record) error) error {
-	r, err := s.record(m)
-	if err != nil {
-		return err
-	}
+// enqueue calls submit with the record for a message. The interceptors have already run. The steps have sarama's order,
+// so the partitioner may still change the message.
+func (s *sender) enqueue(ctx context.Context, t *topic, m *sarama.ProducerMessage, submit func(way, omnibus.Record) error) error {
 	way, err := s.way()
+	if err == nil {
+		err = s.check(m)
+	}
 	if err != nil {
 		return err
 	}
-	if !t.known.Load() {
-		if err := s.reach(ctx); err != nil {
-			return err
+	if err = s.await(ctx, t); err == nil {
+		err = s.choose(t, m)
+	} else if listed := t.listed.Load(); listed != nil && len(*listed) > 0 && ctx.Err() == nil {
+		if invalid := t.place(m, *listed); errors.Is(err, sarama.ErrOutOfBrokers) { // a failed message has its partition too
+			err = cmp.Or(invalid, err)
 		}
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, s.patience(), sarama.ErrOutOfBrokers)
-		defer cancel()
 	}
-	err = submit(ctx, way, r)
-	if known := err == nil; known != t.known.Load() {
-		t.known.Store(known)
+	if err != nil {
+		return err
 	}
-	return err
+	r, err := record(t.name, m)
+	if err != nil {
+		return err
+	}
+	return submit(way, r)
 }
 
-// record converts a message to a Record.
-func (s *sender) record(m *sarama.ProducerMessage) (r omnibus.Record, err error) {
-	const headers = 2 // the message version that has headers, for ByteSize
-	if size := m.ByteSize(headers); size > s.config.Producer.MaxMessageBytes {
-		return r, sarama.ConfigurationError(fmt.Sprintf("a message takes %d bytes: want at most Producer.MaxMessageBytes, which is %d", size, s.config.Producer.MaxMessageBytes))
+// size returns the size of a message as sarama counts it.
+func (s *sender) size(m *sarama.ProducerMessage) int {
+	if s.config.Version.IsAtLeast(sarama.V0_11_0_0) || len(m.Headers) > 0 {
+		return m.ByteSize(2)
 	}
-	r = omnibus.Record{Topic: m.Topic, Timestamp: m.Timestamp, Opaque: m}
+	return m.ByteSize(1)
+}
+
+// check rejects a message that is too large. The text is sarama's, because programs have nothing else to recognize it by.
+func (s *sender) check(m *sarama.ProducerMessage) error {
+	if size, limit := s.size(m), s.config.Producer.MaxMessageBytes; size > limit {
+		return sarama.ConfigurationError(fmt.Sprintf("Attempt to produce message larger than configured Producer.MaxMessageBytes: %d > %d", size, limit))
+	}
+	return nil
+}
+
+// record converts a message that has its partition to a Record.
+func record(topic string, m *sarama.ProducerMessage) (r omnibus.Record, err error) {
+	r = omnibus.Record{Topic: topic, Partition: omnibus.At(m.Partition), Timestamp: m.Timestamp}
 	if m.Key != nil {
 		if r.Key, err = m.Key.Encode(); err != nil {
 			return r, err
@@ -204,7 +135,6 @@ func (s *sender) intercept(m *sarama.ProducerMessage) {
 
 // written stores the result in the message, in the same way as sarama: a timestamp of the application is not changed.
 func written(m *sarama.ProducerMessage, ack omnibus.Ack) {
-	m.Partition = ack.Partition
 	if ack.Offset >= 0 {
 		m.Offset = ack.Offset
 	}
@@ -215,7 +145,15 @@ func written(m *sarama.ProducerMessage, ack omnibus.Ack) {
 
 // failed converts an error to sarama's, and marks the open transaction as failed.
 func (s *sender) failed(err error) error {
-	err = translated(err)
+	record, sent := err.(*omnibus.RecordError)
+	if sent {
+		err = translated(err)
+	} else if err == sarama.ErrClosedClient && s.ownsClient {
+		err = sarama.ErrShuttingDown
+	}
+	if sent && (err == sarama.ErrUnknownTopicOrPartition || errors.Is(err, sarama.ErrOutOfBrokers)) {
+		s.topic(record.Topic).invalidate()
+	}
 	if s.txn != nil {
 		s.txn.fail(err)
 	}

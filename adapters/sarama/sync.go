@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/IBM/sarama"
 
@@ -18,31 +19,36 @@ func NewSyncProducer(addrs []string, config *sarama.Config) (sarama.SyncProducer
 		config = sarama.NewConfig()
 		config.Producer.Return.Successes = true
 	}
+	return newSyncProducer(config, func() (*sender, error) { return open(addrs, config) })
+}
+
+// NewSyncProducerFromClient is like sarama.NewSyncProducerFromClient. The producer uses the client's brokers and
+// partitions, and sends over its own connections.
+func NewSyncProducerFromClient(client sarama.Client) (sarama.SyncProducer, error) {
+	return newSyncProducer(client.Config(), func() (*sender, error) { return openWith(client) })
+}
+
+func newSyncProducer(config *sarama.Config, open func() (*sender, error)) (sarama.SyncProducer, error) {
 	for field, set := range map[string]bool{"Errors": config.Producer.Return.Errors, "Successes": config.Producer.Return.Successes} {
 		if !set {
 			return nil, wrong("Producer.Return."+field, false, "true for a SyncProducer")
 		}
 	}
-	s, err := open(addrs, config)
+	s, err := open()
 	if err != nil {
 		return nil, err
 	}
 	return &syncProducer{sender: s, transactional: transactional{s.txn, s.settle}}, nil
 }
 
-// NewSyncProducerFromClient is like sarama.NewSyncProducerFromClient, but the producer opens its own connections to the
-// client's brokers.
-func NewSyncProducerFromClient(client sarama.Client) (sarama.SyncProducer, error) {
-	addrs, config, err := fromClient(client)
-	if err != nil {
-		return nil, err
-	}
-	return NewSyncProducer(addrs, config)
-}
-
 type syncProducer struct {
 	*sender
 	transactional
+	lookups sync.WaitGroup // messages that wait for metadata
+	mu      struct {
+		sync.Mutex
+		closed bool
+	}
 }
 
 func (p *syncProducer) SendMessage(m *sarama.ProducerMessage) (partition int32, offset int64, err error) {
@@ -50,7 +56,11 @@ func (p *syncProducer) SendMessage(m *sarama.ProducerMessage) (partition int32, 
 }
 
 func (p *syncProducer) SendMessageContext(ctx context.Context, m *sarama.ProducerMessage) (partition int32, offset int64, err error) {
-	d, err := p.submit(ctx, m)
+	if ctx.Err() != nil {
+		return -1, -1, notSubmitted(ctx)
+	}
+	p.intercept(m)
+	d, err := p.submit(ctx, p.topic(m.Topic), m)
 	if err == nil {
 		err = p.wait(ctx, m, d)
 	}
@@ -65,11 +75,7 @@ func (p *syncProducer) SendMessages(messages []*sarama.ProducerMessage) error {
 }
 
 func (p *syncProducer) SendMessagesContext(ctx context.Context, messages []*sarama.ProducerMessage) error {
-	deliveries, errs := make([]omnibus.Delivery, len(messages)), make([]error, len(messages))
-	for i, m := range messages {
-		deliveries[i], errs[i] = p.submit(ctx, m)
-	}
-	p.producer.Flush(ended()) // ends their lingering
+	deliveries, errs := p.submitAll(ctx, messages)
 	var failed sarama.ProducerErrors
 	interrupted := false
 	for i, m := range messages {
@@ -90,16 +96,46 @@ func (p *syncProducer) SendMessagesContext(ctx context.Context, messages []*sara
 	return nil
 }
 
-// submit returns when the message has been accepted.
-func (p *syncProducer) submit(ctx context.Context, m *sarama.ProducerMessage) (d omnibus.Delivery, err error) {
-	if ctx.Err() != nil {
-		return d, notSubmitted(ctx)
-	}
-	p.intercept(m)
-	err = p.enqueue(ctx, p.topic(m.Topic), m, func(ctx context.Context, way way, r omnibus.Record) error {
-		if !p.asks {
-			r.Opaque = nil // only the partitioner would read it
+// submitAll submits the messages and ends their lingering. Topics without metadata wait neither for each other, nor do
+// the other topics wait for them.
+func (p *syncProducer) submitAll(ctx context.Context, messages []*sarama.ProducerMessage) ([]omnibus.Delivery, []error) {
+	deliveries, errs := make([]omnibus.Delivery, len(messages)), make([]error, len(messages))
+	later := map[*topic][]int{}
+	for i, m := range messages {
+		if ctx.Err() != nil {
+			errs[i] = notSubmitted(ctx)
+			continue
 		}
+		p.intercept(m)
+		if t := p.topic(m.Topic); t.ready.Load() && later[t] == nil {
+			deliveries[i], errs[i] = p.submit(ctx, t, m)
+		} else {
+			later[t] = append(later[t], i)
+		}
+	}
+	p.producer.Flush(ended())
+	var topics sync.WaitGroup
+	for t, indexes := range later {
+		topics.Go(func() {
+			for _, i := range indexes {
+				deliveries[i], errs[i] = p.submit(ctx, t, messages[i])
+			}
+			p.producer.Flush(ended())
+		})
+	}
+	topics.Wait()
+	return deliveries, errs
+}
+
+// submit returns when the message has been accepted.
+func (p *syncProducer) submit(ctx context.Context, t *topic, m *sarama.ProducerMessage) (d omnibus.Delivery, err error) {
+	if !t.ready.Load() {
+		if !p.beginLookup() {
+			return d, sarama.ErrShuttingDown
+		}
+		defer p.lookups.Done()
+	}
+	err = p.enqueue(ctx, t, m, func(way way, r omnibus.Record) error {
 		var err error
 		d, err = way.Enqueue(ctx, r)
 		return err
@@ -111,6 +147,16 @@ func (p *syncProducer) submit(ctx context.Context, m *sarama.ProducerMessage) (d
 		return d, notSubmitted(ctx)
 	}
 	return d, p.failed(err)
+}
+
+// beginLookup makes Close wait for a message, and reports false if it is too late for that.
+func (p *syncProducer) beginLookup() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.mu.closed {
+		p.lookups.Add(1)
+	}
+	return !p.mu.closed
 }
 
 func notSubmitted(ctx context.Context) error {
@@ -132,6 +178,10 @@ func (p *syncProducer) wait(ctx context.Context, m *sarama.ProducerMessage, d om
 
 // Close waits for all messages. Their errors have already been returned by the calls that sent them.
 func (p *syncProducer) Close() error {
-	p.producer.Shutdown(context.Background())
+	p.mu.Lock()
+	p.mu.closed = true
+	p.mu.Unlock()
+	p.lookups.Wait()
+	p.shutdown()
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -13,7 +14,8 @@ import (
 // transactions has the transactions of a producer, one after the other, with sarama's transaction states.
 type transactions struct {
 	producer *omnibus.Producer
-	ending   sync.Mutex // held by calls that begin or end a transaction
+	timeout  time.Duration // of each call that needs the coordinator
+	ending   sync.Mutex    // held by calls that begin or end a transaction
 
 	mu struct {
 		sync.RWMutex
@@ -38,14 +40,21 @@ type (
 
 // newTransactions takes over the transactional id, which ends the transaction of the previous producer with this id.
 // sarama's constructors do the same.
-func newTransactions(p *omnibus.Producer) (*transactions, error) {
-	tx, err := p.Begin(context.Background())
+func newTransactions(p *omnibus.Producer, timeout time.Duration) (*transactions, error) {
+	t := &transactions{producer: p, timeout: timeout}
+	ctx, cancel := t.context()
+	defer cancel()
+	tx, err := p.Begin(ctx)
 	if err != nil {
 		return nil, translated(err)
 	}
-	t := &transactions{producer: p}
 	t.mu.status, t.mu.tx, t.mu.offsets = sarama.ProducerTxnFlagReady, tx, map[groupPartition]position{}
 	return t, nil
+}
+
+// context returns the context for one call.
+func (t *transactions) context() (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(context.Background(), t.timeout, omnibus.ErrDeliveryTimeout)
 }
 
 // current returns the open transaction.
@@ -79,8 +88,10 @@ func (t *transactions) begin() error {
 	}
 	tx := t.mu.tx // safe without the lock, because only the holder of ending changes it
 	if tx == nil {
+		ctx, cancel := t.context()
+		defer cancel()
 		var err error
-		if tx, err = t.producer.Begin(context.Background()); err != nil {
+		if tx, err = t.producer.Begin(ctx); err != nil {
 			err = translated(err)
 			t.fail(err)
 			return err
@@ -108,11 +119,13 @@ func (t *transactions) commit(settle func()) error {
 	if err != nil {
 		return err
 	}
-	if err := t.commitOffsets(tx); err != nil {
+	ctx, cancel := t.context()
+	defer cancel()
+	if err := t.commitOffsets(ctx, tx); err != nil {
 		t.fail(err)
 		return err
 	}
-	if err := tx.Commit(context.Background()); err != nil {
+	if err := tx.Commit(ctx); err != nil {
 		_, unknown := errors.AsType[*omnibus.UnknownCommitError](err)
 		if err = translated(err); !unknown || err == sarama.ErrProducerFenced {
 			t.fail(err)
@@ -131,7 +144,9 @@ func (t *transactions) abort(settle func()) error {
 	if err != nil {
 		return err
 	}
-	if err := tx.Abort(context.Background()); err != nil {
+	ctx, cancel := t.context()
+	defer cancel()
+	if err := tx.Abort(ctx); err != nil {
 		err = translated(err)
 		t.fail(err)
 		return err
@@ -187,7 +202,7 @@ func (t *transactions) addOffsets(offsets map[string][]*sarama.PartitionOffsetMe
 	return nil
 }
 
-func (t *transactions) commitOffsets(tx *omnibus.Tx) error {
+func (t *transactions) commitOffsets(ctx context.Context, tx *omnibus.Tx) error {
 	t.mu.RLock()
 	members := map[omnibus.GroupMember]map[string]map[int32]int64{}
 	for at, p := range t.mu.offsets {
@@ -201,7 +216,7 @@ func (t *transactions) commitOffsets(tx *omnibus.Tx) error {
 	}
 	t.mu.RUnlock()
 	for member, offsets := range members {
-		if err := tx.CommitOffsets(context.Background(), member, offsets); err != nil {
+		if err := tx.CommitOffsets(ctx, member, offsets); err != nil {
 			return translated(err)
 		}
 	}

@@ -3,6 +3,7 @@ package omnisarama
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -48,11 +49,18 @@ func TestConsumersSeeWhatIsCommitted(t *testing.T) {
 		if value == "taken back" {
 			end = p.AbortTxn
 		}
-		if err := end(); err != nil || p.TxnStatus() != sarama.ProducerTxnFlagReady {
-			t.Fatalf("%s: %v, %v", value, err, p.TxnStatus())
+		result := make(chan error, 1)
+		go func() { result <- end() }()
+		select {
+		case <-result:
+			t.Fatalf("%s: the transaction ended before its message was received", value)
+		case <-time.After(50 * time.Millisecond):
 		}
 		if m := <-p.Successes(); m.Value != sarama.StringEncoder(value) {
 			t.Errorf("%v came back", m.Value)
+		}
+		if err := <-result; err != nil || p.TxnStatus() != sarama.ProducerTxnFlagReady {
+			t.Fatalf("%s: %v, %v", value, err, p.TxnStatus())
 		}
 	}
 	if got := committed(t, c, "orders"); !slices.Equal(got, []string{"a", "b"}) {

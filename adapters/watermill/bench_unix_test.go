@@ -14,6 +14,7 @@ import (
 	"github.com/ThreeDotsLabs/watermill-kafka/v3/pkg/kafka"
 	"github.com/ThreeDotsLabs/watermill/message"
 
+	"github.com/omnibus-kafka/omnibus/internal/sim/differential"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -85,4 +86,22 @@ func publish(t testing.TB, p message.Publisher, callers, each int) []time.Durati
 	}
 	running.Wait()
 	return took
+}
+
+// BenchmarkCallers compares both publishers with each acks and distance.
+//
+//	go test -run '^$' -bench Callers -benchtime 1x
+func BenchmarkCallers(b *testing.B) {
+	payload := make([]byte, 100)
+	differential.Measure(b, func(b *testing.B, adapter bool, acks int, brokers []string, link *differential.Link) func([]byte) error {
+		settings := kafka.DefaultSaramaSyncPublisherConfig()
+		settings.Producer.RequiredAcks, settings.Net.Proxy.Enable, settings.Net.Proxy.Dialer = sarama.RequiredAcks(acks), link != nil, link
+		byUUID := kafka.NewWithPartitioningMarshaler(func(_ string, m *message.Message) (string, error) { return m.UUID, nil })
+		p, err := open(adapter, kafka.PublisherConfig{Brokers: brokers, Marshaler: byUUID, OverwriteSaramaConfig: settings})
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(func() { p.Close() })
+		return func(key []byte) error { return p.Publish("t", message.NewMessage(string(key), payload)) }
+	})
 }

@@ -8,6 +8,7 @@ require (
 	github.com/ThreeDotsLabs/watermill-kafka/v3 v3.0.6
 	github.com/omnibus-kafka/omnibus v0.0.0-20261226231256-d5821dcb725e
 	github.com/omnibus-kafka/omnibus/adapters/sarama v0.0.0-20261226231256-d5821dcb725e
+	github.com/rcrowley/go-metrics v0.0.0-20250401214520-65e299d6c5c9
 )
 
 require (
@@ -31,7 +32,6 @@ require (
 	github.com/pierrec/lz4/v4 v4.1.30 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
 	github.com/pmezard/go-difflib v1.0.0 // indirect
-	github.com/rcrowley/go-metrics v0.0.0-20250401214520-65e299d6c5c9 // indirect
 	github.com/stretchr/testify v1.11.1 // indirect
 	github.com/twmb/franz-go v1.22.1 // indirect
 	github.com/twmb/franz-go/pkg/kadm v1.19.0 // indirect

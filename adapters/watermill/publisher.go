@@ -26,6 +26,9 @@ var _ message.Publisher = (*Publisher)(nil)
 // NewPublisher is like kafka.NewPublisher. If a field of OverwriteSaramaConfig is not supported, the error wraps a
 // sarama.ConfigurationError that names the field.
 func NewPublisher(config kafka.PublisherConfig, logger watermill.LoggerAdapter) (*Publisher, error) {
+	if config.Marshaler == nil {
+		config.Marshaler = kafka.DefaultMarshaler{} // as in watermill-kafka 3.1
+	}
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}

@@ -18,9 +18,6 @@ import (
 
 func newPublisher(t testing.TB, config kafka.PublisherConfig) *Publisher {
 	t.Helper()
-	if config.Marshaler == nil {
-		config.Marshaler = kafka.DefaultMarshaler{}
-	}
 	p, err := NewPublisher(config, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +50,7 @@ func TestMessagesArriveAsWatermillWritesThem(t *testing.T) {
 func TestALoggerThatWantsTracesGetsOneForEachMessage(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Topic("orders", 1))
 	var log strings.Builder
-	config := kafka.PublisherConfig{Brokers: c.Brokers(), Marshaler: kafka.DefaultMarshaler{}}
+	config := kafka.PublisherConfig{Brokers: c.Brokers()}
 	p, err := NewPublisher(config, watermill.NewStdLoggerWithOut(&log, false, true))
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +95,6 @@ func TestWhatIsMissingOrCannotBeHonouredIsNamed(t *testing.T) {
 	brokers := kafkatest.Start(t).Brokers()
 	for _, config := range []kafka.PublisherConfig{
 		{Marshaler: kafka.DefaultMarshaler{}},
-		{Brokers: brokers},
 		{Brokers: brokers, Marshaler: kafka.DefaultMarshaler{}, OverwriteSaramaConfig: settings},
 	} {
 		if _, err := NewPublisher(config, nil); err == nil {

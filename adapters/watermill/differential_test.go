@@ -1,0 +1,109 @@
+package omniwatermill
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/ThreeDotsLabs/watermill-kafka/v3/pkg/kafka"
+	"github.com/ThreeDotsLabs/watermill/message"
+	"github.com/rcrowley/go-metrics"
+
+	"github.com/omnibus-kafka/omnibus/internal/sim/differential"
+)
+
+// intended is the table of docs/from-watermill.md.
+var intended = differential.Table{
+	{Case: "a lost response", Original: "doubles the message", Adapter: "does not with `sarama.WaitForAll`: it asks the leader first", Allows: differential.AsksTheLeader},
+	{
+		Case: "no leader can be reached, or the topic was deleted", Original: "fails after one to three rounds of `Metadata.Retry`", Adapter: "after three rounds: 18 s by default",
+		Allows: differential.WithinPatience,
+	},
+	{Case: "a fault outlasts the retries", Original: "fails some messages", Adapter: "fails all that have waited as long", Allows: differential.FailsTogether},
+	{Case: "a fault ends near the last attempt", Original: "may just succeed, or just give up", Adapter: "may do the other: it keeps all pauses, but its attempts come at other times", Allows: differential.LastAttempt},
+	{
+		Case: "repeated failures", Original: "\"circuit breaker is open\"", Adapter: "their cause",
+		Allows: func(d differential.Difference) bool {
+			return d.Kind == differential.OtherErr && d.Original.Class == breaker
+		},
+	},
+	{Case: "a batch is too large for the topic", Original: "fails it", Adapter: "splits it, which takes round trips, and fails only what is still too large", Allows: differential.Splits},
+}
+
+var suite = differential.Suite{Draw: drawProgram, Intended: intended}
+
+func TestDifferential_Simulated(t *testing.T) {
+	metrics.UseNilMetrics = true // their goroutine would run for the whole simulated time
+	suite.SimulateWithSarama(t, 50)
+}
+func TestDifferential_OnKafka(t *testing.T) { suite.OnKafka(t) }
+func TestDifferential_Page(t *testing.T)    { intended.CheckPage(t, "../../docs/from-watermill.md") }
+
+const breaker = "circuit breaker is open"
+
+// classOf returns what a program can tell about an error.
+func classOf(err error) string {
+	if code, ok := errors.AsType[sarama.KError](err); ok {
+		return fmt.Sprint("code ", int16(code))
+	}
+	if text, ok := errors.AsType[sarama.ConfigurationError](err); ok {
+		return string(text)
+	}
+	for ; err != nil; err = errors.Unwrap(err) {
+		if err.Error() == breaker {
+			return breaker
+		}
+	}
+	return "connection"
+}
+
+func open(adapter bool, config kafka.PublisherConfig) (message.Publisher, error) {
+	if adapter {
+		return NewPublisher(config, nil)
+	}
+	return kafka.NewPublisher(config, nil)
+}
+
+// drawProgram draws few of sarama's settings, because the test of its adapter draws them all.
+func drawProgram(r *rand.Rand) *differential.Program {
+	acks, retries := differential.Pick[sarama.RequiredAcks](r, 1, 1, -1, 0), differential.Pick(r, 10, 10, 0, 3)
+	timeout, limit := differential.Pick(r, 10*time.Second, time.Second, 5000), differential.Pick(r, 1<<20, 1<<20, 500, 50_000_000)
+	keyed, traced := r.IntN(2) == 0, r.IntN(4) == 0
+	return &differential.Program{
+		Settings: fmt.Sprintf("acks %d, %d retries, Timeout %v, MaxMessageBytes %d, keys: %v, traced: %v", acks, retries, timeout, limit, keyed, traced),
+		Acks:     int(acks), Attempts: retries + 1, NoTimes: true, Patience: 18 * time.Second, Pauses: time.Duration(retries) * 100 * time.Millisecond,
+		Placed: func(differential.Message) bool { return keyed },
+		Open: func(adapter bool, link *differential.Link) (differential.Client, error) {
+			c := kafka.DefaultSaramaSyncPublisherConfig()
+			c.Net.Proxy.Enable, c.Net.Proxy.Dialer, c.Metadata.RefreshFrequency = true, link, refreshFrequency
+			c.Producer.RequiredAcks, c.Producer.Retry.Max, c.Producer.Timeout, c.Producer.MaxMessageBytes = acks, retries, timeout, limit
+			config := kafka.PublisherConfig{Brokers: []string{differential.Bootstrap}, Marshaler: kafka.DefaultMarshaler{}, OverwriteSaramaConfig: c, OTELEnabled: traced}
+			if keyed {
+				config.Marshaler = kafka.NewWithPartitioningMarshaler(func(_ string, m *message.Message) (string, error) { return m.Metadata.Get("key"), nil })
+			}
+			p, err := open(adapter, config)
+			return program{p}, err
+		},
+	}
+}
+
+const refreshFrequency = 30 * time.Second
+
+type program struct{ publisher message.Publisher }
+
+func (p program) Send(messages []differential.Message, report func(int, differential.Outcome)) {
+	for _, m := range messages {
+		sent, began := message.NewMessage(strconv.Itoa(m.ID), m.Value), time.Now()
+		sent.Metadata.Set("key", string(m.Key))
+		err := p.publisher.Publish(m.Topic, sent)
+		report(m.ID, differential.Outcome{Err: err, Class: classOf(err), Partition: -1, Offset: -1, Took: time.Since(began)})
+	}
+}
+
+func (p program) Refresh(string) { time.Sleep(refreshFrequency + 2*time.Second) }
+
+func (p program) Close() { p.publisher.Close() }
