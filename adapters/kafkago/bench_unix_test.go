@@ -12,6 +12,7 @@ import (
 
 	"github.com/segmentio/kafka-go"
 
+	"github.com/omnibus-kafka/omnibus/internal/sim/differential"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -122,4 +123,29 @@ func (l *load) send(b *testing.B, messages, rate int) []time.Duration {
 		}
 	}
 	return took
+}
+
+// BenchmarkCallers compares both writers without Async. The BatchTimeout is so short that kafka-go does not wait either.
+//
+//	go test -run '^$' -bench Callers -benchtime 1x
+func BenchmarkCallers(b *testing.B) {
+	value := make([]byte, 100)
+	differential.Measure(b, func(b *testing.B, adapter bool, acks int, brokers []string, link *differential.Link) func([]byte) error {
+		transport := new(kafka.Transport)
+		if link != nil {
+			transport.Dial = link.DialContext
+		}
+		fields := &kafka.Writer{
+			Addr: kafka.TCP(brokers...), Topic: "t", RequiredAcks: kafka.RequiredAcks(acks), Balancer: &kafka.Hash{}, BatchTimeout: time.Microsecond, Transport: transport,
+		}
+		var w writer = fields
+		if adapter {
+			w = from(fields)
+		}
+		b.Cleanup(func() {
+			w.Close()
+			transport.CloseIdleConnections()
+		})
+		return func(key []byte) error { return w.WriteMessages(b.Context(), kafka.Message{Key: key, Value: value}) }
+	})
 }

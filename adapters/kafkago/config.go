@@ -22,9 +22,9 @@ type limits struct {
 
 func (w *Writer) limits() limits {
 	return limits{
-		attempts: positive(w.MaxAttempts, math.MaxInt32), batchSize: positive(w.BatchSize, 100), batchBytes: positive(w.BatchBytes, 1<<20),
+		attempts: positive(w.MaxAttempts, 10), batchSize: positive(w.BatchSize, 100), batchBytes: positive(w.BatchBytes, 1<<20),
 		backoffMin: positive(w.WriteBackoffMin, 100*time.Millisecond), backoffMax: positive(w.WriteBackoffMax, time.Second),
-		batchTimeout: positive(w.BatchTimeout, 5*time.Millisecond), readTimeout: positive(w.ReadTimeout, time.Minute), writeTimeout: positive(w.WriteTimeout, 30*time.Second),
+		batchTimeout: positive(w.BatchTimeout, 5*time.Millisecond), readTimeout: positive(w.ReadTimeout, 10*time.Second), writeTimeout: positive(w.WriteTimeout, 10*time.Second),
 	}
 }
 
@@ -39,32 +39,88 @@ func positive[T int | int64 | time.Duration](value, usual T) T {
 // inRange limits a duration to the range of omnibus, where two of them together must fit Kafka's 24 days. Programs
 // write far larger ones to mean "never".
 func inRange(d time.Duration) time.Duration {
-	return min(max(d, time.Millisecond), math.MaxInt32/2*time.Millisecond)
+	return min(max(d, time.Millisecond), longest/2)
 }
 
-// config converts the writer's fields to the configuration of a producer. The error names the field that is not
-// supported.
-func (w *Writer) config() (omnibus.Config, error) {
+// backoff returns kafka-go's pause after an attempt.
+func (l *limits) backoff(attempt int) time.Duration {
+	return time.Duration(min(float64(attempt)*float64(attempt)*float64(l.backoffMin), float64(inRange(l.backoffMax))))
+}
+
+// backoffs returns the sum of all pauses between the attempts.
+func (l *limits) backoffs() time.Duration {
+	const summed = 1000 // later pauses are taken to be the longest
+	sum := float64(max(l.attempts-summed, 0)) * float64(l.backoff(l.attempts))
+	for attempt := 1; attempt < min(l.attempts, summed); attempt++ {
+		sum += float64(l.backoff(attempt))
+	}
+	return inRange(time.Duration(min(sum, float64(longest))))
+}
+
+const (
+	longest     = math.MaxInt32 * time.Millisecond // that both omnibus and Kafka accept
+	bufferBytes = 32 << 20                         // omnibus's default
+)
+
+// settings has all fields of a Writer that its producer depends on.
+type settings struct {
+	limits      limits
+	transport   *kafka.Transport
+	addr        string
+	acks        kafka.RequiredAcks
+	compression kafka.Compression
+	create      bool
+}
+
+// settings returns the writer's settings. The error names the field that is not supported.
+func (w *Writer) settings() (settings, error) {
 	if err := w.refused(); err != nil {
-		return omnibus.Config{}, err
+		return settings{}, err
 	}
-	// omnibus counts a batch's header and the longest framing of a record. BatchBytes alone decides which messages are
-	// too large.
-	const overhead, usualBatch = 128, 16 << 10
-	l := w.limits()
-	bytes := int(min(l.batchBytes, math.MaxInt32-overhead))
+	transport := w.Transport
+	if transport == nil {
+		transport = kafka.DefaultTransport
+	}
+	t, ok := transport.(*kafka.Transport)
+	if !ok || t == nil {
+		return settings{}, fmt.Errorf("omnikafkago: Writer.Transport is a %T: want a *kafka.Transport that is not nil", transport)
+	}
+	return settings{w.limits(), t, w.Addr.String(), w.RequiredAcks, w.Compression, w.AllowAutoTopicCreation}, nil
+}
+
+// config returns the configuration of a producer. Messages fail after their attempts, as with kafka-go, and never
+// because of their age.
+func (s *settings) config() omnibus.Config {
+	l := &s.limits
+	lastBackoff := max(l.backoff(l.attempts-1), 10*time.Millisecond) // requests for metadata are repeated after these pauses too
 	c := omnibus.Config{
-		Brokers: strings.Split(w.Addr.String(), ","), Acks: omnibus.AcksOf(int(w.RequiredAcks)), Compression: omnibus.Compression(w.Compression),
-		Partitioner: w.partitioner(), DisableTopicCreation: !w.AllowAutoTopicCreation,
-		BatchBytes: min(bytes, usualBatch), BatchBytesMax: bytes, MaxRequestBytes: bytes + overhead,
-		Linger: inRange(l.batchTimeout), RequestTimeout: inRange(l.writeTimeout), MaxBlock: inRange(l.readTimeout),
-		Retries: omnibus.Exactly(min(l.attempts, math.MaxInt32) - 1), RetryBackoff: inRange(l.backoffMin), RetryBackoffMax: inRange(l.backoffMax),
-		Logger: w.logger(), Trace: w.trace(),
+		Acks: omnibus.AcksOf(int(s.acks)), Compression: omnibus.Compression(s.compression), DisableTopicCreation: !s.create,
+		Linger: inRange(l.batchTimeout), RequestTimeout: inRange(l.writeTimeout), DeliveryTimeout: longest, MaxBlock: longest, MetadataMaxIdle: longest,
+		Retries: omnibus.Exactly(min(l.attempts, math.MaxInt32) - 1), OutageTimeout: l.backoffs(),
+		RetryBackoff: inRange(min(2*l.backoff(1), lastBackoff)), RetryBackoffMax: lastBackoff, // doubling then keeps up with kafka-go's squares
 	}
-	if w.RequiredAcks == kafka.RequireOne {
-		c.MaxInFlight = 1 // without idempotence, a second request could overtake one that is retried
+	c.ReconnectBackoff = min(max(c.OutageTimeout/time.Duration(min(l.attempts, math.MaxInt32)+8), time.Millisecond), 250*time.Millisecond)
+	if s.acks != kafka.RequireAll || l.attempts == 1 {
+		// Without idempotence a second batch could overtake one that is retried. kafka-go has a connection for each partition.
+		c.MaxInFlight, c.MaxInFlightPerPartition = 64, 1
 	}
-	return c, w.connections(&c)
+	s.sizes(&c)
+	s.connections(&c)
+	return c
+}
+
+// sizes sets the limits of batches. Which messages are too large is decided by Writer.check.
+func (s *settings) sizes(c *omnibus.Config) {
+	const overhead, usualBatch, largeBatch = 128, 16 << 10, 1 << 20 // omnibus counts a batch's header and a record's longest framing
+	limit := int(min(s.limits.batchBytes, 1<<30))
+	c.MaxRequestBytes, c.BatchRecordsMax = limit+overhead, min(s.limits.batchSize, math.MaxInt32)
+	c.BatchBytes, c.BatchBytesMax = min(limit, usualBatch), min(limit, largeBatch) // a higher limit only means that the broker decides
+	if s.acks == kafka.RequireNone {
+		c.BatchBytesMax = c.BatchBytes // nobody would learn that a grown batch is too large for the topic
+	}
+	if largest := 2 * int64(c.MaxRequestBytes); largest > bufferBytes {
+		c.BufferBytes = largest
+	}
 }
 
 // refused returns an error for fields that are not supported.
@@ -86,27 +142,26 @@ func (w *Writer) refused() error {
 }
 
 // connections takes over the settings of the transport, with kafka-go's defaults.
-func (w *Writer) connections(c *omnibus.Config) error {
-	transport := w.Transport
-	if transport == nil {
-		transport = kafka.DefaultTransport
+func (s *settings) connections(c *omnibus.Config) {
+	var odd []string // such as ":9092", which a dialer accepts
+	for address := range strings.SplitSeq(s.addr, ",") {
+		if (omnibus.Config{Brokers: []string{address}}).Validate() == nil {
+			c.Brokers = append(c.Brokers, address)
+		} else if address != "" {
+			odd = append(odd, address)
+		}
 	}
-	t, ok := transport.(*kafka.Transport)
-	switch {
-	case !ok:
-		return fmt.Errorf("omnikafkago: Writer.Transport is a %T: want a *kafka.Transport", transport)
-	case t == nil:
-		t = new(kafka.Transport)
-	case t.Resolver != nil:
-		return errors.New("omnikafkago: Writer.Transport has a Resolver: look addresses up in its Dial")
-	}
-	c.Dial, c.ClientID, c.TLS = t.Dial, t.ClientID, t.TLS
-	c.ConnectTimeout = inRange(positive(t.DialTimeout, 5*time.Second))
-	c.ConnectTimeoutMax = c.ConnectTimeout
-	c.ConnectionIdle = inRange(positive(t.IdleTimeout, 30*time.Second))
-	c.MetadataMaxAge = inRange(positive(t.MetadataTTL, 6*time.Second)) // keys move to new partitions as soon as with kafka-go
+	c.Discover = func() []string { return odd }
+	c.DisableMetricsPush = true // it would keep a connection of each idle writer open
+	t := s.transport
+	c.Dial, c.ClientID, c.TLS, c.ConnectionIdle = t.Dial, t.ClientID, t.TLS, idleTimeout(t)
+	c.ConnectTimeout, c.ConnectTimeoutMax = s.connectTimeout(), s.connectTimeout()
 	if t.SASL != nil {
 		c.SASL, c.AllowCleartextSecrets = mechanism{t.SASL}, true // as in kafka-go; the producer logs a warning
 	}
-	return nil
+}
+
+// connectTimeout returns the time for opening a connection. kafka-go does that within an attempt.
+func (s *settings) connectTimeout() time.Duration {
+	return inRange(min(positive(s.transport.DialTimeout, 5*time.Second), s.limits.writeTimeout))
 }

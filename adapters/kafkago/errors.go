@@ -1,9 +1,10 @@
 package omnikafkago
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
-	"slices"
 
 	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,9 +29,6 @@ func failure(errs kafka.WriteErrors) error {
 	if errs.Count() == 0 {
 		return nil
 	}
-	if !slices.ContainsFunc(errs, func(err error) bool { return !rejectedAt(err, "metadata") }) {
-		return translated(errs[0]) // kafka-go returns the error of a topic by itself
-	}
 	for i, err := range errs {
 		errs[i] = translated(err)
 	}
@@ -45,6 +43,9 @@ func rejectedAt(err error, where string) bool {
 
 // translated converts an error to kafka-go's, because programs compare errors with == and check for kafka.Error.
 func translated(err error) error {
+	if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, omnibus.ErrPartitionGone) { // kafka-go knows topics only by name
+		return kafka.UnknownTopicOrPartition
+	}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return kafka.Error(code.Code)
 	}
@@ -56,6 +57,16 @@ func translated(err error) error {
 		return kafka.MessageSizeTooLarge
 	case errors.Is(err, omnibus.ErrClosed):
 		return io.ErrClosedPipe
+	case errors.Is(err, omnibus.ErrNoLeader):
+		return kafka.LeaderNotAvailable
+	}
+	if e, ok := errors.AsType[timeout](err); ok && e.Timeout() && !errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%w: %w", context.DeadlineExceeded, err) // kafka-go's WriteTimeout is that of a context
 	}
 	return err
+}
+
+type timeout interface {
+	error
+	Timeout() bool
 }

@@ -3,30 +3,32 @@ package omnikafkago
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/segmentio/kafka-go"
 )
 
-// logger returns a logger that writes warnings and errors to ErrorLogger, and all other messages to Logger.
-func (w *Writer) logger() *slog.Logger {
-	errorLogger := w.ErrorLogger
-	if errorLogger == nil {
-		errorLogger = w.Logger
+// loggers are those of a writer: errors gets warnings and errors, info all other messages. Either may be nil.
+type loggers struct{ info, errors kafka.Logger }
+
+func (w *Writer) loggers() *loggers {
+	if w.ErrorLogger == nil {
+		return &loggers{w.Logger, w.Logger}
 	}
-	return slog.New(&printer{info: w.Logger, errors: errorLogger})
+	return &loggers{w.Logger, w.ErrorLogger}
 }
 
-// printer is a slog.Handler for kafka-go's loggers. Either may be nil.
+// printer is a slog.Handler for kafka-go's loggers.
 type printer struct {
-	info, errors kafka.Logger
-	attributes   string
+	loggers    *atomic.Pointer[loggers]
+	attributes string
 }
 
 func (p *printer) of(level slog.Level) kafka.Logger {
 	if level >= slog.LevelWarn {
-		return p.errors
+		return p.loggers.Load().errors
 	}
-	return p.info
+	return p.loggers.Load().info
 }
 
 // Enabled, like the next methods, implements slog.Handler.
@@ -40,7 +42,9 @@ func (p *printer) Handle(_ context.Context, r slog.Record) error {
 		text += " " + a.String()
 		return true
 	})
-	p.of(r.Level).Printf("%s", text)
+	if l := p.of(r.Level); l != nil { // the writer may have been closed since Enabled
+		l.Printf("%s", text)
+	}
 	return nil
 }
 

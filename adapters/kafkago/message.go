@@ -1,7 +1,6 @@
 package omnikafkago
 
 import (
-	"cmp"
 	"sync/atomic"
 
 	"github.com/segmentio/kafka-go"
@@ -11,15 +10,13 @@ import (
 
 // message is the Opaque of a record.
 type message struct {
-	// one has the message: a copy for the Balancer, and then one for Completion, because the caller may reuse its slice.
-	one   []kafka.Message
-	to    *partition // nil unless Async or Completion is set
-	call  *call      // nil unless WriteMessages waits for Completion
-	index int32      // in the call
-	fills bool       // the partition has reached BatchSize with this message
+	one   []kafka.Message // a copy for Completion, because the caller may reuse its slice
+	to    *partition      // nil unless Completion is set
+	call  *call           // nil with Async
+	index int32           // in the call
 }
 
-// call is a call of WriteMessages that waits for Completion.
+// call is a call of WriteMessages that waits for callbacks.
 type call struct {
 	errs kafka.WriteErrors
 	open atomic.Int64 // messages without an outcome
@@ -54,9 +51,8 @@ func (m *message) end(err error) {
 }
 
 // record converts a message to a Record.
-func (w *Writer) record(own *message) omnibus.Record {
-	m := &own.one[0]
-	r := omnibus.Record{Topic: cmp.Or(w.Topic, m.Topic), Key: m.Key, Value: m.Value, Timestamp: m.Time, Opaque: own}
+func record(t *topic, partition int32, m *kafka.Message) omnibus.Record {
+	r := omnibus.Record{Topic: t.name, Partition: omnibus.At(partition), Key: m.Key, Value: m.Value, Timestamp: m.Time}
 	if len(m.Headers) > 0 {
 		r.Headers = make([]omnibus.Header, len(m.Headers))
 		for i, h := range m.Headers {

@@ -60,8 +60,8 @@ func (w *Writer) trace() *omnibus.Trace {
 		BatchRetried: failed,
 		BatchDone: func(b omnibus.BatchOutcome) {
 			failed(b)
-			if w.Completion != nil {
-				w.partitions.get(b.Topic, b.Partition).resolved.Add(int64(b.Records))
+			if l := w.topic(b.Topic).layout.Load(); w.Completion != nil && l != nil && int(b.Partition) < len(l.partitions) {
+				l.partitions[b.Partition].resolved.Add(int64(b.Records))
 			}
 		},
 		RequestDone: func(r omnibus.RequestOutcome) {

@@ -15,8 +15,7 @@ import (
 // cluster is not found, the error is that cause, and no message is written. If single messages fail, the error is a
 // kafka.WriteErrors. If ctx ends first, the error is that of ctx, and the messages may still be written.
 func (w *Writer) WriteMessages(ctx context.Context, messages ...kafka.Message) error {
-	producer, err := w.open()
-	if err != nil {
+	if err := w.open(); err != nil {
 		return err
 	}
 	defer w.calls.Done()
@@ -26,12 +25,13 @@ func (w *Writer) WriteMessages(ctx context.Context, messages ...kafka.Message) e
 	if err := w.check(messages); err != nil {
 		return err
 	}
-	if err = w.find(ctx, producer, messages); err == nil {
-		if w.Async || w.Completion != nil {
-			err = w.enqueue(ctx, producer, messages)
-		} else {
-			err = w.send(ctx, producer, messages)
-		}
+	reached, err := w.find(ctx, messages)
+	switch {
+	case err != nil:
+	case reached && !w.Async && w.Completion == nil:
+		err = w.send(ctx, messages)
+	default:
+		err = w.enqueue(ctx, messages)
 	}
 	if err != nil && ctx.Err() != nil {
 		return ctx.Err()
@@ -41,7 +41,7 @@ func (w *Writer) WriteMessages(ctx context.Context, messages ...kafka.Message) e
 
 // check returns an error if one of the messages is invalid.
 func (w *Writer) check(messages []kafka.Message) error {
-	most := w.used.batchBytes
+	most := w.engine.limits.batchBytes
 	for i := range messages {
 		switch m := &messages[i]; {
 		case size(m) > most:
@@ -71,89 +71,90 @@ func size(m *kafka.Message) int64 {
 	return int64(bytes)
 }
 
-// find checks, for the first message of each topic, that a broker answers and that the topic exists or may be created.
-// Like kafka-go, it does not wait for brokers that refuse connections.
-func (w *Writer) find(ctx context.Context, producer *omnibus.Producer, messages []kafka.Message) error {
-	for i := range messages {
-		if i > 0 && messages[i].Topic == messages[i-1].Topic {
-			continue
-		}
-		topic := w.Topic + messages[i].Topic // one of them is empty
-		if last := w.lastKnown.Load(); last != nil && *last == topic {
-			continue
-		}
-		if _, ok := w.known.Load(topic); ok {
-			continue
-		}
-		limited, cancel := context.WithTimeout(ctx, w.used.readTimeout)
-		err := producer.Ping(limited)
-		cancel()
-		if err == nil && !w.AllowAutoTopicCreation {
-			_, err = producer.PartitionsFor(ctx, topic)
-		}
-		if err != nil {
-			return translated(err)
-		}
-		w.known.Store(topic, nil)
-		w.lastKnown.Store(new(topic))
-	}
-	return nil
-}
-
 // send sends the messages and waits for them.
-func (w *Writer) send(ctx context.Context, producer *omnibus.Producer, messages []kafka.Message) error {
-	own, records := make([]message, len(messages)), make([]omnibus.Record, len(messages))
-	copies := slices.Clone(messages)
-	for i := range own {
-		own[i].one = copies[i : i+1]
-		records[i] = w.record(&own[i])
-	}
+func (w *Writer) send(ctx context.Context, messages []kafka.Message) error {
 	var errs kafka.WriteErrors
-	for i, result := range producer.SendAll(ctx, records) {
-		errs = noted(errs, len(messages), i, result.Err)
+	records := make([]omnibus.Record, 0, len(messages))
+	for i := range messages {
+		t := w.topic(w.Topic + messages[i].Topic)
+		n, err := w.balance(t, &messages[i])
+		if errs = noted(errs, len(messages), i, err); err == nil {
+			records = append(records, record(t, n, &messages[i]))
+		}
+	}
+	results := w.engine.producer.SendAll(ctx, records)
+	for i := range messages {
+		if errs == nil || errs[i] == nil {
+			errs, results = noted(errs, len(messages), i, results[0].Err), results[1:]
+		}
 	}
 	return failure(errs)
 }
 
-// enqueue sends the messages. Unless Async is set, it waits until Completion has been called for them.
-func (w *Writer) enqueue(ctx context.Context, producer *omnibus.Producer, messages []kafka.Message) error {
+// enqueue sends the messages. Unless Async is set, it waits for their outcomes and for Completion.
+func (w *Writer) enqueue(ctx context.Context, messages []kafka.Message) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	var c *call
 	if !w.Async {
 		c = &call{errs: make(kafka.WriteErrors, len(messages)), done: make(chan struct{})}
 		c.open.Store(int64(len(messages)))
 	}
-	var errs kafka.WriteErrors
-	var err error
-	own, flush := w.reserve(len(messages)), !w.Async
-	offer := w.offers.Get().(*[1]kafka.Message)
+	own := w.reserve(len(messages))
 	for i := range own {
 		m := &own[i]
-		offer[0], m.one, m.call, m.index = messages[i], offer[:], c, int32(i)
-		switch {
-		case rejectedAt(err, "buffer"), rejectedAt(err, "metadata") && messages[i].Topic == messages[i-1].Topic:
-			// The message fails like the previous one, instead of waiting for ReadTimeout again.
-		case w.Completion != nil:
-			err = producer.EnqueueFunc(ctx, w.record(m), w.callback)
-		default:
-			_, err = producer.Enqueue(ctx, w.record(m))
+		m.call, m.index = c, int32(i)
+		if err := w.accept(ctx, &messages[i], m); err != nil && ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			w.reject([]*message{m}, err)
 		}
-		errs, flush = noted(errs, len(messages), i, err), flush || m.fills
-		if err != nil || w.Completion == nil {
-			m.end(err)
-		}
-	}
-	clear(offer[:])
-	w.offers.Put(offer)
-	if flush {
-		producer.Flush(w.ended) // ends the lingering, and does not wait
 	}
 	if w.Async {
-		return failure(errs)
+		return nil
 	}
+	w.engine.producer.Flush(w.ended) // ends the lingering, and does not wait
 	select {
 	case <-c.done:
 		return failure(c.errs)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// accept chooses the partition of a message, and passes it to the producer or to the backlog of its topic.
+func (w *Writer) accept(ctx context.Context, m *kafka.Message, own *message) error {
+	t := w.topic(w.Topic + m.Topic)
+	n, err := w.balance(t, m)
+	if err != nil {
+		own.one = []kafka.Message{*m}
+		return err
+	}
+	if w.Completion != nil {
+		own.to = t.layout.Load().partitions[n]
+		own.one = own.to.room.keep(m)
+	}
+	r := record(t, n, m)
+	r.Opaque = own
+	if !t.reached.Load() {
+		if postponed, err := w.postpone(ctx, t, r, size(m)); postponed || err != nil {
+			return err
+		}
+	}
+	if err = w.submit(ctx, r); rejectedAt(err, "partitioner") {
+		w.engine.followed.Store(t.name, nil)
+		t.reached.Store(false) // so that the next messages wait together
+	}
+	return err
+}
+
+// submit passes a record to the producer. Its Opaque is its message.
+func (w *Writer) submit(ctx context.Context, r omnibus.Record) error {
+	if !w.Async || w.Completion != nil {
+		return w.engine.producer.EnqueueFunc(ctx, r, w.callback)
+	}
+	r.Opaque = nil
+	_, err := w.engine.producer.Enqueue(ctx, r)
+	return err
 }

@@ -23,23 +23,21 @@ type Writer struct {
 	// Balancer chooses the partition of each message. Default kafka.RoundRobin.
 	Balancer kafka.Balancer
 
-	// MaxAttempts is the maximum number of attempts for a message. By default, only the time is limited, to two
-	// minutes.
+	// MaxAttempts is the maximum number of attempts for a message. Default 10.
 	MaxAttempts int
 	// WriteBackoffMin and WriteBackoffMax are the shortest and the longest pause between attempts. Default 100ms and
 	// 1s.
 	WriteBackoffMin, WriteBackoffMax time.Duration
 
-	// BatchSize is the number of messages for a partition after which they stop waiting for BatchTimeout, and the most
-	// that Completion gets in one call. A batch on the wire is limited only by BatchBytes. Default 100.
+	// BatchSize is the largest number of messages in a batch, and in one call of Completion. Default 100.
 	BatchSize int
 	// BatchBytes is the size limit for a message and for a batch. Default 1 MiB.
 	BatchBytes int64
 	// BatchTimeout is how long messages wait for others if no call waits for them. Default 5ms.
 	BatchTimeout time.Duration
-	// ReadTimeout is how long a call waits for a topic's metadata and for memory. Default 1m.
+	// ReadTimeout has no effect, as in kafka-go.
 	ReadTimeout time.Duration
-	// WriteTimeout is how long a broker may take to answer a request. Default 30s.
+	// WriteTimeout is how long a broker may take to answer a request. Default 10s.
 	WriteTimeout time.Duration
 
 	// RequiredAcks has the same default as in kafka-go: kafka.RequireNone.
@@ -54,9 +52,8 @@ type Writer struct {
 	Compression kafka.Compression
 	// Logger gets informational messages. ErrorLogger gets warnings and errors; if it is nil, Logger gets them too.
 	Logger, ErrorLogger kafka.Logger
-	// Transport must be a *kafka.Transport without a Resolver. Default kafka.DefaultTransport. The writer takes its
-	// settings and opens its own connections. It requests metadata only for the topics in use, and stops at Close, so
-	// it needs neither MetadataTopics nor Context.
+	// Transport must be a *kafka.Transport. Default kafka.DefaultTransport. It provides the partitions of topics. Messages
+	// are sent over other connections with its settings, which the next writer takes over after Close.
 	Transport kafka.RoundTripper
 
 	// AllowAutoTopicCreation creates missing topics, if the brokers allow it.
@@ -64,20 +61,25 @@ type Writer struct {
 
 	mu struct {
 		sync.Mutex
-		producer *omnibus.Producer // nil before the first use
-		closed   bool
-		unused   []message // see reserve
+		closed  bool
+		exposed bool      // Producer was called
+		unused  []message // see reserve
 	}
-	calls      sync.WaitGroup           // of WriteMessages
-	known      sync.Map                 // names of the topics that have passed find
-	lastKnown  atomic.Pointer[string]   // the newest of known, which spares a writer of one topic the lookup
-	used       limits                   // set with the producer
-	callback   func(omnibus.Ack, error) // completed; a method value would be allocated for each call
-	offers     sync.Pool                // of *[1]kafka.Message, for the Balancer: the caller's slice would escape to the heap
-	ended      context.Context          // for Flush
-	partitions partitions
-	stats      stats
-	origin     *kafka.Writer // set by NewWriter; its transport counts the dials
+	calls   sync.WaitGroup // of WriteMessages, and the goroutines that they start
+	closing sync.Once
+
+	// These fields are set at the first use.
+	engine   *engine
+	unwatch  func()
+	opened   time.Time
+	balancer kafka.Balancer
+	callback func(omnibus.Ack, error) // completed; a method value would be allocated for each call
+	ended    context.Context          // for Flush
+
+	topics sync.Map              // of *topic, by name
+	last   atomic.Pointer[topic] // spares a writer of one topic the lookup
+	stats  stats
+	origin *kafka.Writer // set by NewWriter; its transport counts the dials
 }
 
 // NewWriter is like kafka.NewWriter. It also panics if there are no brokers.
@@ -93,51 +95,68 @@ func from(w *kafka.Writer) *Writer {
 	}
 }
 
-// open returns the producer. The first call creates it. If open succeeds, Close waits until w.calls.Done is called.
-func (w *Writer) open() (*omnibus.Producer, error) {
+// open prepares the writer at its first use. If open succeeds, Close waits until w.calls.Done is called.
+func (w *Writer) open() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.mu.closed {
-		return nil, io.ErrClosedPipe
+		return io.ErrClosedPipe
 	}
-	if w.mu.producer == nil {
-		config, err := w.config()
+	if w.engine == nil {
+		s, err := w.settings()
 		if err != nil {
-			return nil, err
+			return err
 		}
-		producer, err := omnibus.Open(context.Background(), config)
+		e, err := acquire(s, w.loggers())
 		if err != nil {
-			return nil, err
+			return err
 		}
-		w.mu.producer, w.used, w.callback = producer, w.limits(), w.completed
 		ended, end := context.WithCancel(context.Background())
 		end()
-		w.ended = ended
-		w.offers.New = func() any { return new([1]kafka.Message) }
+		w.engine, w.opened, w.balancer, w.callback, w.ended = e, time.Now(), w.Balancer, w.completed, ended
+		if w.balancer == nil {
+			w.balancer = new(kafka.RoundRobin)
+		}
+		w.unwatch = e.producer.Watch(w.trace())
 	}
 	w.calls.Add(1)
-	return w.mu.producer, nil
+	return nil
 }
 
 // Close waits for the running calls of WriteMessages, until all messages have been written or have failed, and until
 // Completion has been called for them.
 func (w *Writer) Close() error {
 	w.mu.Lock()
-	producer := w.mu.producer
+	e, reusable := w.engine, !w.mu.exposed && w.origin == nil
 	w.mu.closed = true
 	w.mu.Unlock()
-	if producer != nil {
-		w.calls.Wait()
-		producer.Shutdown(context.Background()) // the error of each message was already reported
+	if e == nil {
+		return nil
 	}
+	w.calls.Wait()
+	w.closing.Do(func() {
+		if reusable {
+			e.producer.Flush(context.Background())
+			w.unwatch()
+			e.release()
+			return
+		}
+		e.producer.Shutdown(context.Background()) // the error of each message was already reported
+		if w.origin != nil {
+			w.origin.Close() // and its transport
+		}
+	})
 	return nil
 }
 
-// Producer returns the underlying producer, for metrics and health checks. Do not send with it.
+// Producer returns the underlying producer, for metrics and health checks. Do not send with it. Close then closes it.
 func (w *Writer) Producer() (*omnibus.Producer, error) {
-	producer, err := w.open()
-	if err == nil {
-		w.calls.Done()
+	if err := w.open(); err != nil {
+		return nil, err
 	}
-	return producer, err
+	defer w.calls.Done()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.mu.exposed = true
+	return w.engine.producer, nil
 }

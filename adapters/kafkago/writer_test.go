@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/sasl"
 	"github.com/segmentio/kafka-go/sasl/plain"
 	"github.com/segmentio/kafka-go/sasl/scram"
@@ -26,8 +27,13 @@ import (
 )
 
 func newWriter(t *testing.T, c *kafkatest.Cluster) *Writer {
-	w := &Writer{Addr: kafka.TCP(c.Brokers()...), RequiredAcks: kafka.RequireAll}
-	t.Cleanup(func() { w.Close() })
+	w := &Writer{Addr: kafka.TCP(c.Brokers()...), RequiredAcks: kafka.RequireAll, Transport: new(kafka.Transport)}
+	t.Cleanup(func() {
+		w.Close()
+		if transport, ok := w.Transport.(*kafka.Transport); ok {
+			transport.CloseIdleConnections()
+		}
+	})
 	return w
 }
 
@@ -170,6 +176,8 @@ func simulated(t *testing.T, f func(t *testing.T, c *kafkatest.Cluster, w *Write
 		w := newWriter(t, c)
 		w.Topic, w.Transport = "orders", &kafka.Transport{Dial: c.Dial}
 		f(t, c, w)
+		w.Close()
+		time.Sleep(time.Minute) // the idle producer ends
 	})
 }
 
@@ -226,7 +234,7 @@ func TestABalancerSeesTheWholeMessage(t *testing.T) {
 			t.Error(err)
 		}
 		sent.Partition = 2
-		if each, ok := w.WriteMessages(t.Context(), sent).(kafka.WriteErrors); !ok || each[0] != kafka.UnknownTopicOrPartition {
+		if each, ok := w.WriteMessages(t.Context(), sent).(kafka.WriteErrors); !ok || !errors.Is(each[0], protocol.ErrNoPartition) {
 			t.Errorf("a partition that is not there: %v", each)
 		}
 	})
@@ -258,11 +266,11 @@ func TestCompletionGetsBatchesWithOneOutcome(t *testing.T) {
 		c.Fail(kafkatest.Produce, int16(kafka.TopicAuthorizationFailed), 1, kafkatest.OnPartition(1))
 		began := time.Now()
 		each, _ := w.WriteMessages(t.Context(), make([]kafka.Message, 10)...).(kafka.WriteErrors)
-		if each.Count() != 5 || each[1] != kafka.TopicAuthorizationFailed || time.Since(began) > time.Minute {
+		if each.Count() != 3 || each[1] != kafka.TopicAuthorizationFailed || time.Since(began) > time.Minute {
 			t.Errorf("after %v: %v", time.Since(began), each)
 		}
 		slices.Sort(calls)
-		if want := []string{"orders0 2 false", "orders0 3 false", "orders1 2 true", "orders1 3 true"}; !slices.Equal(calls, want) {
+		if want := []string{"orders0 2 false", "orders0 3 false", "orders1 2 false", "orders1 3 true"}; !slices.Equal(calls, want) {
 			t.Errorf("calls %q, want %q", calls, want)
 		}
 	})
@@ -344,7 +352,6 @@ func TestFieldsThatCannotBeHonouredAreNamed(t *testing.T) {
 		"Writer.RequiredAcks": func(w *Writer) { w.RequiredAcks = 2 },
 		"Writer.Compression":  func(w *Writer) { w.Compression = 5 },
 		"Writer.Transport is": func(w *Writer) { w.Transport = struct{ kafka.RoundTripper }{} },
-		"Resolver":            func(w *Writer) { w.Transport.(*kafka.Transport).Resolver = kafka.NewBrokerResolver(nil) },
 	} {
 		simulated(t, func(t *testing.T, _ *kafkatest.Cluster, w *Writer) {
 			set(w)
