@@ -51,10 +51,12 @@ type flow struct {
 
 // stages are the stages of a record. The times of Filling, Ready and Way add up to the average time of a batch.
 type stages struct {
-	Memory  stage `json:"memory"` // callers that wait for memory, each with one record
-	Filling stage `json:"filling"`
-	Ready   stage `json:"ready"`
-	Way     stage `json:"on_the_way"`
+	// Journal is nil without a journal. With one, callers wait for it and not for memory.
+	Journal *journalStage `json:"journal,omitempty"`
+	Memory  stage         `json:"memory"` // callers that wait for memory, each with one record
+	Filling stage         `json:"filling"`
+	Ready   stage         `json:"ready"`
+	Way     stage         `json:"on_the_way"`
 }
 
 type stage struct {
@@ -64,6 +66,13 @@ type stage struct {
 	Oldest float64 `json:"oldest_ms,omitempty"`
 	// Held is set if records stay in the stage for too long.
 	Held bool `json:"held"`
+}
+
+// journalStage has the stored records that are not in a batch yet, and the journal's size on disk.
+type journalStage struct {
+	Records int64 `json:"records"`
+	Bytes   int64 `json:"bytes"`
+	Held    bool  `json:"held"` // an error keeps records in the journal
 }
 
 // batches has the average size of batches, and the reasons why they were sent, with the share of each.

@@ -20,10 +20,11 @@ const (
 // watch has the history of a producer since the first request. The send loop fills the tally. Only one request at a time uses
 // the other fields.
 type watch struct {
-	tally *tally
-	stop  func()
-	past  []moment // about a second apart, oldest first
-	last  time.Time
+	journal bool // the producer has one
+	tally   *tally
+	stop    func()
+	past    []moment // about a second apart, oldest first
+	last    time.Time
 
 	history []second
 	filling float64                        // fraction of a batch's time before it is sent in which it fills, smoothed
@@ -45,6 +46,7 @@ func watchProducer(p *omnibus.Producer, linger time.Duration) *watch {
 	w := &watch{tally: newTally(linger), last: now, filling: 1, shown: make(map[broker.TopicPartition]bool)}
 	w.past = []moment{{now, p.Stats()}}
 	w.blind, w.failures = p.Config().Acks == omnibus.AcksNone, w.past[0].stats.MetadataFailures
+	w.journal = p.Config().Journal != nil
 	w.stop = p.Watch(w.tally.trace())
 	return w
 }
@@ -63,6 +65,9 @@ func (w *watch) picture(stats omnibus.Stats, snapshot omnibus.Snapshot, closed b
 	s.Batches = w.batches(now)
 	s.Brokers = w.brokers(now, snapshot)
 	s.Stages = w.stages(now, snapshot, s.Brokers)
+	if w.journal {
+		s.Stages.Journal = journalStageOf(&stats, &s.Stages)
+	}
 	s.Partitions = w.partitions(snapshot)
 	w.tally.mu.Lock()
 	s.Slowest = w.tally.mu.slowest.list(now.at)
@@ -171,6 +176,12 @@ func (w *watch) stages(now moment, snapshot omnibus.Snapshot, brokers []brokerSt
 		s.Memory.Millis = millis((now.stats.BlockedTime - then.stats.BlockedTime) / time.Duration(accepted))
 	}
 	return s
+}
+
+// journalStageOf returns the journal's stage. Its records stay stored until they are acknowledged, so those in later stages are subtracted.
+func journalStageOf(stats *omnibus.Stats, later *stages) *journalStage {
+	records := max(stats.JournalRecords-later.Filling.Records-later.Ready.Records-later.Way.Records, 0)
+	return &journalStage{Records: records, Bytes: stats.JournalBytes, Held: records > 0 && stats.JournalTrouble != ""}
 }
 
 func (w *watch) brokers(now moment, snapshot omnibus.Snapshot) []brokerState {

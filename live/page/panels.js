@@ -60,7 +60,7 @@ const stay = (s) => (s.held ? word('since', { n: time(s.oldest_ms ?? 0) }) : tim
 
 /** The stages that a record goes through. @returns {Panel} */
 export function way() {
-  const stages = ['memory', 'filling', 'ready', 'on_the_way', 'acked'].map((name) => {
+  const stages = ['journal', 'memory', 'filling', 'ready', 'on_the_way', 'acked'].map((name) => {
     const [count, unit, note] = [el('b'), el('span'), el('small')];
     return { name, count, unit, note, element: el(`li.${name}`, null, el('h3', null, word(name)), el('p', null, count, ' ', unit), note) };
   });
@@ -71,10 +71,11 @@ export function way() {
   const element = section('way', el('ol', null, ...stages.map((s) => s.element)), sum, el('div.charts', null, ...charts.map((c) => c.element)));
   /** @param {State} s */
   const show = (s) => {
-    const { memory, filling, ready, on_the_way: sent } = s.stages;
+    const { journal, memory, filling, ready, on_the_way: sent } = s.stages;
     const full = word('free', { n: percent(s.memory.used_bytes / Math.max(s.memory.bytes, 1)) });
     /** @type {Record<string, [string, string, string]>} */
     const figures = {
+      journal: [number(journal?.records ?? 0), word('records'), word('onDisk', { n: bytes(journal?.bytes ?? 0) })],
       memory: [number(memory.records), word(memory.records === 1 ? 'caller' : 'callers'), [memory.ms > 0 && time(memory.ms), full].filter(Boolean).join(' · ')],
       filling: [number(filling.records), word('records'), time(filling.ms)],
       ready: [number(ready.records), word('records'), stay(ready)],
@@ -83,11 +84,12 @@ export function way() {
     };
     for (const { name, count, unit, note, element } of stages) {
       const [n, of, more] = figures[name];
+      element.hidden = name === (journal ? 'memory' : 'journal'); // callers wait for one of the two
       say(count, n);
       say(unit, of);
       say(note, more);
       element.classList.toggle('flows', s.flow.records_per_s > 0);
-      element.classList.toggle('held', name !== 'acked' && s.stages[/** @type {keyof State['stages']} */ (name)].held);
+      element.classList.toggle('held', s.stages[/** @type {keyof State['stages']} */ (name)]?.held ?? false);
     }
     const total = filling.ms + ready.ms + sent.ms;
     sum.hidden = total === 0;

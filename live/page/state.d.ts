@@ -6,7 +6,7 @@ export interface State {
   closed: boolean;
   findings: Finding[];
   flow: { records_per_s: number; bytes_per_s: number; requests_per_s: number; p50_ms: number; p99_ms: number; max_ms: number; pending_records: number; failed_records: number };
-  stages: { memory: Stage; filling: Stage; ready: Stage; on_the_way: Stage };
+  stages: { journal?: { records: number; bytes: number; held: boolean }; memory: Stage; filling: Stage; ready: Stage; on_the_way: Stage };
   batches: { per_s: number; records: number; bytes: number; reasons: Record<string, number> };
   memory: { bytes: number; used_bytes: number; callers: number };
   brokers: Broker[];

@@ -13,6 +13,8 @@ const words = {
   way: ['The way of a record', '一条消息的旅程'],
   average: ['A batch takes {n} on average', '一个批次平均用时 {n}'],
   memory: ['Waiting for memory', '等待内存'],
+  journal: ['In the journal', '在 journal 中'],
+  onDisk: ['{n} on disk', '磁盘占用 {n}'],
   filling: ['Filling a batch', '攒批'],
   ready: ['Ready to leave', '等待发出'],
   on_the_way: ['On the way', '在途'],
