@@ -7,6 +7,7 @@
 //	job.go                 the path of a record
 //	tally.go, summary.go   outcomes and the exit code
 //	resume.go, doubt.go    --resume and --follow, with package bookmark
+//	journal.go             --journal
 //	dlq.go                 the dead-letter file
 //	watch.go               the goroutine that shows progress and gives up
 //

@@ -48,6 +48,8 @@ type job struct {
 	pace     *pacer                   // nil without --rate
 	// resumption is nil without --resume.
 	resumption *resumption
+	// journal is nil without --journal.
+	journal *journalRun
 	// transactions is nil without --transaction.
 	transactions *transactions
 
@@ -246,6 +248,9 @@ func (j *job) submit(ctx context.Context, r *omnibus.Record) error {
 		if err := j.pace.wait(ctx, len(r.Key)+len(r.Value)); err != nil {
 			return err
 		}
+	}
+	if j.journal != nil {
+		return j.journal.store(ctx, r)
 	}
 	if j.acks == nil || !j.acks.keys || r.Key == nil {
 		return j.enqueue(ctx, r, j.callback)

@@ -75,6 +75,8 @@ Settings come from flags, -X, the environment (OMNIBUS_LINGER_MS=20 is linger.ms
 	flags.BoolVar(&w.Follow, "follow", false, "with --resume: go on with the file as it grows, also when it is rotated, until a signal ends it")
 	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that are there, also in rotated files, and exit")
 	flags.StringVar(&w.Olddir, "olddir", "", "with --follow: the `folder` to which the file is moved when it is rotated, if that is not its own or one within it")
+	flags.StringVar(&w.Journal, "journal", "", "store each line of standard input in this `directory` before it is sent, exactly once and over outages; "+
+		"-o is printed when the disk has the line")
 	flags.StringVar(&w.OnDoubt, "on-doubt", onDoubtStop,
 		"where nobody can tell what a partition has, such as after records were lost, --resume is to stop, or to send again from the saved position")
 	flags.StringVar(&w.Transaction, "transaction", "",
@@ -114,6 +116,8 @@ func (w *work) take(args []string, given func(flag string) bool) error {
 	m.If(w.Topic == "", "the topic is empty, want its name")
 	m.If(given("repeat") && w.Repeat == 0, "--repeat is 0, want 1 or more")
 	switch {
+	case w.Journal != "":
+		m.Add(w.checkJournal(given))
 	case w.Resume != "":
 		m.Add(w.checkResume(given("repeat")))
 	case w.Follow:
@@ -141,7 +145,7 @@ const (
 func (w *work) checkResume(repeatGiven bool) error {
 	switch {
 	case len(w.Files) == 0 || slices.Contains(w.Files, "-"):
-		return errors.New("--resume needs files: standard input cannot be read again")
+		return errors.New("--resume needs files: standard input cannot be read again; --journal DIR stores it")
 	case w.Follow && len(w.Files) > 1:
 		return errors.New("--follow follows one file: start a command for each")
 	case w.Follow && w.Input.Format == "raw":

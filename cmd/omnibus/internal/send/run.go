@@ -54,6 +54,8 @@ type work struct {
 	// Resume is --resume: the path of the bookmark, or besideInput for the default path. Empty means that the flag was not
 	// given.
 	Resume string
+	// Journal is --journal: the directory in which lines are stored before they are sent. Empty means none.
+	Journal string
 	// Follow is --follow: continue with the file as it grows, and after its rotations.
 	Follow bool
 	// ExitAtEnd is --exit-at-end: with Follow, end when the complete lines that exist are sent.
@@ -130,6 +132,9 @@ func (w *work) run(ctx context.Context, f *cli.Factory) (err error) {
 	}
 	if err := w.Schema.Open(ctx, f, &w.Connect, w.Topic, &w.Input); err != nil { // last, because it may register schemas
 		return err
+	}
+	if w.Journal != "" {
+		return j.runWithJournal(ctx, target)
 	}
 	if err := j.openProducer(ctx, target); err != nil {
 		return err
