@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -47,6 +48,15 @@ func TestAgent_StartsAndAcceptsDuringAnOutage(t *testing.T) {
 	r.start()
 	r.wantValues("orders", "kafka", "http")
 	r.wantValues("orders2", "unknown topic")
+}
+
+func TestAgent_ReadsATopicAgainBeforeItRejects(t *testing.T) {
+	r := newRig(t)
+	r.mustPost("orders?partition=1", "a")
+	r.cluster.AddPartitions("orders", 1)
+	time.Sleep(time.Second) // more recent metadata is trusted
+	r.mustPost("orders?partition=2", "b")
+	r.wantValues("orders", "a", "b")
 }
 
 func TestAgent_RejectsWhileTheJournalIsFull(t *testing.T) {

@@ -18,6 +18,8 @@ const (
 	retryInterval   = time.Second
 	// lookupInterval is the minimum time between two requests to the cluster.
 	lookupInterval = 50 * time.Millisecond
+	// freshFor is how long a topic's limits may reject records without being read again.
+	freshFor = time.Second
 	// wantedMax limits the unknown topics of one such request.
 	wantedMax = 1000
 )
@@ -93,34 +95,55 @@ func (c *Catalog) Topic(name string) *Topic {
 // Topics returns a Topic for each name. For unknown ones it waits for the cluster, for up to WaitTimeout.
 func (c *Catalog) Topics(names []string) []*Topic {
 	topics := make([]*Topic, len(names))
-	var pending *lookup
+	var unknown []string
 	c.mu.Lock()
 	for i, name := range names {
 		if topics[i] = c.topics[name]; topics[i] != nil {
 			continue
 		}
-		topics[i] = &Topic{Name: name, err: c.CheckAllowed(name)}
-		if topics[i].err == nil && !c.outage && len(c.next.wanted) < wantedMax {
-			pending = c.next
-			pending.wanted[name] = true
+		if topics[i] = (&Topic{Name: name, err: c.CheckAllowed(name)}); topics[i].err == nil {
+			unknown = append(unknown, name)
 		}
 	}
 	c.mu.Unlock()
-	if pending == nil {
-		return topics
+	found := c.await(unknown)
+	for i, name := range names {
+		topics[i] = cmp.Or(found[name], topics[i])
+	}
+	return topics
+}
+
+// fresh returns the current state of a topic, unless that of the argument is recent or the cluster does not respond.
+func (c *Catalog) fresh(topic *Topic) *Topic {
+	if topic.Partitions == 0 || time.Since(topic.fetched) < freshFor {
+		return topic
+	}
+	return cmp.Or(c.await([]string{topic.Name})[topic.Name], topic)
+}
+
+// await has Run look up topics. It returns nil during an outage, or after WaitTimeout.
+func (c *Catalog) await(names []string) map[string]*Topic {
+	c.mu.Lock()
+	l, skip := c.next, c.outage || len(names) == 0
+	for _, name := range names {
+		if !skip && len(l.wanted) < wantedMax {
+			l.wanted[name] = true
+		}
+	}
+	c.mu.Unlock()
+	if skip {
+		return nil
 	}
 	select {
 	case c.wake <- struct{}{}:
 	default:
 	}
 	select {
-	case <-pending.done:
-		for i, name := range names {
-			topics[i] = cmp.Or(pending.found[name], topics[i])
-		}
+	case <-l.done:
+		return l.found
 	case <-time.After(WaitTimeout):
+		return nil
 	}
-	return topics
 }
 
 // Run refreshes the topics and looks up unknown ones, until ctx ends.

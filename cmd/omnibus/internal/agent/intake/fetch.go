@@ -56,7 +56,7 @@ func (c *Catalog) topicOf(name string, t *kmsg.MetadataResponseTopic) *Topic {
 	if known := c.topics[name]; known != nil { // only this goroutine changes the map
 		topic = *known
 	}
-	topic.Partitions = cmp.Or(int32(len(t.Partitions)), topic.Partitions)
+	topic.Partitions, topic.fetched = cmp.Or(int32(len(t.Partitions)), topic.Partitions), time.Now()
 	return &topic
 }
 

@@ -120,8 +120,10 @@ func (s *Store) valueOf(note *activeNote) ([]byte, error) {
 }
 
 func (s *Store) enqueue(topic *Topic, records []omnibus.Record, note omnibus.JournalNote) (omnibus.Delivery, error) {
-	if err := topic.check(records); err != nil {
-		return omnibus.Delivery{}, err
+	if topic.check(records) != nil { // a limit may have been raised, or a partition added
+		if err := s.Topics.fresh(topic).check(records); err != nil {
+			return omnibus.Delivery{}, err
+		}
 	}
 	stored, err := s.producer.EnqueueAll(context.Background(), records, note)
 	if rejected, ok := errors.AsType[*omnibus.RecordError](err); ok {

@@ -18,7 +18,8 @@ type Topic struct {
 	Partitions int32 `json:"partitions"`
 	Limits     `json:"limits"`
 
-	err error // the cluster's rejection
+	err     error     // the cluster's rejection
+	fetched time.Time // zero if it is from the file
 }
 
 // Limits are the settings by which a topic rejects records. A zero means that there is no limit, or that it is unknown.
