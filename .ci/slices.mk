@@ -1,6 +1,6 @@
 # The slices are the tests that do not fit into every run of CI. Each has the paths whose change makes it run, and a recipe.
 
-slices := sarama kafkago watermill old-brokers registries browser telemetry docs install modules relay kafka bench \
+slices := sarama kafkago watermill old-brokers registries browser telemetry docs install modules relay agent kafka bench \
   command library race-modules fresh-seeds mutants
 
 .PHONY: $(addprefix slice-,$(slices)) collector
@@ -72,12 +72,16 @@ slice-relay:
 
 relay.packages := ./sqloutbox ./cmd/omnibus/internal/relay
 
+agent.paths := cmd/omnibus/internal/agent/% internal/journal/% journal_enqueue.go test/agent/%
+slice-agent:
+	@$(systemtest) ./agent
+
 # All of the module test that no other step has. New tests and packages are here unless they are named above.
 kafka.paths := $(filter-out test/docs_% test/install_% test/relay_% test/releases_%,$(wildcard test/*.go)) test/testdata/% \
   test/upgrade/% test/operators/% embedded/% journal% kerberos/% transform/% $(addprefix internal/,clientmetrics/% journal/% pipeline/% checkpoint/%) \
   $(addprefix cmd/omnibus/internal/,bookmark/% tail/%)
 slice-kafka:
-	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite)(/|$$)') && \
+	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite|agent)(/|$$)') && \
 	$(systemtest) -skip '$(subst $() ,|,$(foreach step,round-trip kafka-core old-brokers docs install relay,$($(step).tests)))' $$packages
 
 bench.paths := bench/%

@@ -44,7 +44,10 @@ func TestOperators(t *testing.T) {
 		kind kind
 		name string
 		open func(*run) source
-	}{{journals, "journal", openJournal}, {files, "file", openFiles}, {logs, "log", openLog}, {outboxes, "outbox", openOutbox}} {
+	}{
+		{journals, "journal", openJournal}, {journals, "agent", openAgent}, {files, "file", openFiles}, {logs, "log", openLog},
+		{outboxes, "outbox", openOutbox},
+	} {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			c := c
