@@ -28,6 +28,9 @@ var adapted = [][2]string{
 	// kafka-go puts two messages of 25 bytes into a batch of 50. omnibus counts the batch's header too, and makes four.
 	{`w\.Stats\(\)\.Writes != 2`, `w.Stats().Writes != 4`},
 
+	// With KRaft, a topic that is being created is unknown, and not without a leader.
+	{`errors\.Is\(err, LeaderNotAvailable\)`, `errors.Is(err, LeaderNotAvailable) || errors.Is(err, UnknownTopicOrPartition)`},
+
 	{`func TestWriter\(`, `func testWriter(`},
 	{`"localhost:9092"`, `broker`},
 	{`"localhost:9093"`, `saslBroker`},

@@ -60,7 +60,7 @@ func (w *Writer) find(ctx context.Context, messages []kafka.Message) (reached bo
 		}
 		t, now := w.topic(w.Topic+messages[i].Topic), time.Since(w.opened) // one of the names is empty
 		if t.layout.Load() == nil || now-time.Duration(t.checked.Load()) >= recheckAfter {
-			count, leaders, err := w.describe(ctx, t.name)
+			count, leaders, err := w.describeCreated(ctx, t.name)
 			if err != nil {
 				return false, err
 			}
@@ -73,6 +73,23 @@ func (w *Writer) find(ctx context.Context, messages []kafka.Message) (reached bo
 		reached = reached && t.reached.Load()
 	}
 	return reached, nil
+}
+
+// describeCreated is describe, but waits briefly for a topic that its request creates. Brokers with KRaft report such a
+// topic as unknown at first.
+func (w *Writer) describeCreated(ctx context.Context, name string) (count int, leaders uint64, err error) {
+	const firstPause, lastPause = 25 * time.Millisecond, 200 * time.Millisecond
+	for pause := firstPause; ; pause *= 2 {
+		count, leaders, err = w.describe(ctx, name)
+		if err != kafka.UnknownTopicOrPartition || !w.AllowAutoTopicCreation || pause > lastPause {
+			return count, leaders, err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return 0, 0, err
+		}
+	}
 }
 
 // describe returns the number of a topic's partitions, and a hash of their leaders' addresses.
