@@ -84,9 +84,9 @@ type run struct {
 func (c *cluster) run(plan *Plan, program *Program, adapter bool) result {
 	c.link.brokers, c.link.rtt, c.link.mu.conns = c.admin.Brokers(), plan.RTT, map[net.Conn]struct{}{}
 	defer c.link.refuse()
-	var configs map[string]string
+	configs := map[string]string{"retention.ms": "-1"} // some messages have old timestamps
 	if plan.TopicBytes > 0 {
-		configs = map[string]string{"max.message.bytes": strconv.Itoa(plan.TopicBytes)}
+		configs["max.message.bytes"] = strconv.Itoa(plan.TopicBytes)
 	}
 	c.admin.CreateTopic(c.prefix+"t", plan.Partitions, configs)
 	client, err := program.Open(adapter, c.link)
