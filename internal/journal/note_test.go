@@ -125,6 +125,30 @@ func TestOpen_RejectsLostNotesUntilTheFileIsEmptied(t *testing.T) {
 	}
 }
 
+// A backup of a running journal can copy the segments before a group is stored, and the notes after it.
+func TestOpen_RejectsNotesThatAreNewerThanTheSegments(t *testing.T) {
+	dir, backup := t.TempDir(), t.TempDir()
+	l := mustOpen(t, dir, Options{SegmentBytes: 1})
+	mustStoreGroup(t, l, groupWith("a", "1"))
+	if err := errors.Join(l.Close(), os.CopyFS(backup, os.DirFS(dir))); err != nil {
+		t.Fatal(err)
+	}
+	l = mustOpen(t, dir, Options{SegmentBytes: 1})
+	mustStoreGroup(t, l, groupWith("a", "2"))
+	mustStore(t, l, "in the next segment")
+	notes := filepath.Join(backup, notesName)
+	if err := errors.Join(l.Close(), os.Rename(filepath.Join(dir, notesName), notes)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(backup, Options{}); err == nil || !strings.Contains(err.Error(), "notes of records that the folder lacks") {
+		t.Fatalf("Open: %v", err)
+	}
+	if err := os.WriteFile(notes, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	mustStoreGroup(t, mustOpen(t, backup, Options{}), groupWith("a", "2"))
+}
+
 func TestNoteTable_ExpiresAndEvictsTheOldest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table, start := newNoteTable(), time.Now()

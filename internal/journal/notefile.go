@@ -113,6 +113,16 @@ func (n *noteFile) check(marked uint64) error {
 		"to continue without its notes; records may then be stored twice", n.path())
 }
 
+// checkNotAhead returns an error if the file has notes of records from end on, which are neither in the folder nor known to be
+// finished. Such a note would make a retry of those records look like a duplicate.
+func (n *noteFile) checkNotAhead(end uint64) error {
+	if n.through.Load() < end {
+		return nil
+	}
+	return fmt.Errorf("journal: %s has notes of records that the folder lacks, as in a backup of a running journal: restore the newest "+
+		"segments, or replace it with an empty file to continue without its notes; records may then be stored twice", n.path())
+}
+
 // add adds the note of a frame that is on the disk, unless the file has it.
 func (n *noteFile) add(h frameHeader, body []byte) error {
 	if h.kind != groupFrame || h.first <= n.through.Load() {

@@ -76,15 +76,18 @@ func (w *writer) load() error {
 		last, l.mu.segments = s, append(l.mu.segments, s.segment)
 		l.mu.bytes += s.bytes
 	}
+	next := uint64(1)
+	if last != nil {
+		next = last.last + 1
+	}
+	if err := l.noteFile.checkNotAhead(max(next, inventory.Done)); err != nil {
+		return err
+	}
 	if err := cmp.Or(l.tidy(covered), l.noteFile.resume()); err != nil {
 		return advise(err)
 	}
 	l.compare(&inventory)
-	next := uint64(1)
 	l.orderly = last == nil || last.closed
-	if last != nil {
-		next = last.last + 1
-	}
 	if last != nil && !last.compacted {
 		if err := w.resume(last); err != nil {
 			return advise(err)
