@@ -41,7 +41,9 @@ func plainFigures() []figure {
 		figures.Figure{Name: "partitions_added", Help: "Partitions that topics in use got.",
 			Value: func(s *omnibus.Stats) int64 { return s.PartitionsAdded }},
 		figures.Figure{Name: "rebootstraps", Help: "Returns to bootstrap.servers, because no known broker answered.",
-			Value: func(s *omnibus.Stats) int64 { return s.Rebootstraps }})
+			Value: func(s *omnibus.Stats) int64 { return s.Rebootstraps }},
+		figures.Figure{Name: "journal_notes_evicted", Help: "Notes that were dropped early. A late retry of their records is stored again.",
+			Value: func(s *omnibus.Stats) int64 { return s.JournalNotesEvicted }})
 	gauges := append(figures.Gauges(),
 		figures.Figure{Name: "metadata_age", Unit: "s", Help: "Age of what is known of the cluster; negative before anything is.",
 			Value: func(s *omnibus.Stats) int64 { return int64(s.MetadataAge) }},
@@ -50,7 +52,11 @@ func plainFigures() []figure {
 		figures.Figure{Name: "journal_troubled", Help: "1 while something keeps the journal's records from Kafka. The log says what.",
 			Value: func(s *omnibus.Stats) int64 { return int64(min(len(s.JournalTrouble), 1)) }},
 		figures.Figure{Name: "journal_missing_records", Help: "Records of the journal that were passed over by a fault. They are kept, and the log names them.",
-			Value: func(s *omnibus.Stats) int64 { return s.JournalMissing }})
+			Value: func(s *omnibus.Stats) int64 { return s.JournalMissing }},
+		figures.Figure{Name: "journal_notes", Help: "Notes in the journal, such as the agent's producer ids and idempotency keys.",
+			Value: func(s *omnibus.Stats) int64 { return s.JournalNotes }},
+		figures.Figure{Name: "journal_oldest_note_age", Unit: "s", Help: "Age of the oldest note that expires.",
+			Value: func(s *omnibus.Stats) int64 { return int64(s.JournalOldestNote) }})
 	var all []figure
 	for _, f := range counters {
 		all = append(all, plain(f, prometheus.CounterValue, "_total"))
