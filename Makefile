@@ -123,7 +123,7 @@ round-trip:
 ci:
 	@echo "== slices: $(SLICES)"; failed=; \
 	$(idle) $(MAKE) -k race-packages vet staticcheck $(if $(filter telemetry,$(SLICES)),collector) & meanwhile=$$!; \
-	$(call steps,kafka-core seeds race $(addprefix slice-,$(SLICES))) || failed=" tests"; \
+	$(call steps,kafka-core seeds race $(addprefix slice-,$(SLICES)),SLICES='$(SLICES)') || failed=" tests"; \
 	wait $$meanwhile || failed="$$failed linters"; $(verdict)
 	@echo "== all passed"
 
@@ -140,11 +140,16 @@ lint:
 staticcheck:
 	@$(staticcheck) ./...
 
+# The slices command, library and relay run their packages with the race detector, and without -short.
+sliced = $(foreach slice,$(filter command library,$(SLICES)),$(filter-out $(relay.packages),$($(slice).packages))) \
+  $(if $(filter relay,$(SLICES)),$(relay.packages))
+raced = $(filter-out $(sliced),$(concurrent))
+
 race-packages:
 	@$(if $(race),$(roomy) $(detector) go list -race -export -test -deps $(concurrent) > /dev/null)
 
 race:
-	@$(racetest) -short $(concurrent)
+	@$(if $(raced),$(racetest) -short $(raced))
 
 # make test has ten seeds of each.
 seeds:
