@@ -191,7 +191,7 @@ func TestADirectoryOfALaterFormatIsRefusedAndStaysAsItIs(t *testing.T) {
 	}
 	before := filesOf(t, dir)
 	_, err := Open(Config{Dir: dir, Retention: time.Hour})
-	for _, want := range []string{dir, fmt.Sprint("has format ", formatVersion+1), "a later one"} {
+	for _, want := range []string{fmt.Sprintf("%q", dir), fmt.Sprint("has format ", formatVersion+1), "a later one"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want it to say %q", err, want)
 		}

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 // pair returns a connection as this package wraps it, and its peer.
@@ -62,7 +64,7 @@ func TestReadsEndAsThoseOfPackageNet(t *testing.T) {
 			}
 			time.AfterFunc(time.Millisecond, func() { test.end(conn, peer) })
 			n, err := conn.Read(got)
-			if n != 0 || !errors.Is(err, test.want) {
+			if same := errors.Is(err, test.want) || syserr.Reset(err) && syserr.Reset(test.want); n != 0 || !same {
 				t.Errorf("read %d bytes, %v; want %v", n, err, test.want)
 			}
 			if err != io.EOF && !strings.HasPrefix(err.Error(), "read tcp 127.0.0.1:") {

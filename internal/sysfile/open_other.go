@@ -19,3 +19,5 @@ func Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }
 func Lstat(name string) (fs.FileInfo, error) { return os.Lstat(name) }
 
 func openForSync(dir string) (*os.File, error) { return os.Open(dir) }
+
+func rename(from, to string) error { return os.Rename(from, to) }

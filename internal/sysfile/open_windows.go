@@ -1,9 +1,11 @@
 package sysfile
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"syscall"
 )
 
@@ -53,6 +55,23 @@ func stat(name string, flags uint32) (fs.FileInfo, error) {
 	}
 	defer file.Close()
 	return file.Stat()
+}
+
+// rename replaces a file that is open, where the file system can: os.Root asks for that, and os.Rename does not.
+func rename(from, to string) error {
+	dir := filepath.Dir(from)
+	if dir != filepath.Dir(to) {
+		return os.Rename(from, to)
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return os.Rename(from, to)
+	}
+	defer root.Close()
+	if err := root.Rename(filepath.Base(from), filepath.Base(to)); err != nil {
+		return &os.LinkError{Op: "rename", Old: from, New: to, Err: cmp.Or(errors.Unwrap(err), err)}
+	}
+	return nil
 }
 
 // openForSync returns neither a file nor an error if the folder may not be opened for writing, which a flush needs.

@@ -25,7 +25,7 @@ const inUseTimeout = 10 * time.Second
 func Open(name string) (*os.File, error) { return OpenFile(name, os.O_RDONLY, 0) }
 
 // Rename is os.Rename.
-func Rename(from, to string) error { return retry(func() error { return os.Rename(from, to) }) }
+func Rename(from, to string) error { return retry(func() error { return rename(from, to) }) }
 
 // Remove is os.Remove.
 func Remove(name string) error { return retry(func() error { return os.Remove(name) }) }

@@ -134,7 +134,7 @@ func (m *mender) putAside(file io.ReaderAt, partition Partition, segment Segment
 	path := filepath.Join(m.lost, name)
 	err := os.MkdirAll(m.lost, 0o700)
 	if err == nil {
-		err = replace(path, io.NewSectionReader(file, bad.from, bad.to-bad.from))
+		err = replace(path, io.NopCloser(io.NewSectionReader(file, bad.from, bad.to-bad.from)))
 	}
 	attributes := []any{"topic", partition.Topic, "partition", partition.Number, "bytes", bad.to - bad.from, "kept_as", path}
 	if err != nil {
@@ -149,7 +149,7 @@ func (m *mender) putAside(file io.ReaderAt, partition Partition, segment Segment
 
 // keepBatches removes everything but the valid batches from the segment. It truncates the file if only its end is invalid,
 // otherwise it rewrites it.
-func (c *checkup) keepBatches(file io.ReaderAt, path string) error {
+func (c *checkup) keepBatches(file *os.File, path string) error {
 	end := int64(0)
 	for _, h := range c.batches {
 		end += h.Size
@@ -162,7 +162,10 @@ func (c *checkup) keepBatches(file io.ReaderAt, path string) error {
 		h := &c.batches[i]
 		parts = append(parts, io.NewSectionReader(file, h.At, h.Size))
 	}
-	return replace(path, io.MultiReader(parts...))
+	return replace(path, struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(parts...), file})
 }
 
 const (

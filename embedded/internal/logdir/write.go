@@ -14,13 +14,14 @@ import (
 const temporarySuffix = ".tmp"
 
 // replace replaces the content of a file atomically and durably.
-func replace(path string, from io.Reader) error {
+// It closes from first, since Windows does not always replace a file that is open.
+func replace(path string, from io.ReadCloser) error {
 	file, err := os.OpenFile(path+temporarySuffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = io.Copy(file, from)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+	if err := errors.Join(err, from.Close(), file.Sync(), file.Close()); err != nil {
 		return err
 	}
 	if err := sysfile.Rename(file.Name(), path); err != nil {
@@ -30,7 +31,9 @@ func replace(path string, from io.Reader) error {
 }
 
 // Replace replaces the content of a file atomically: after a power failure, the file has the old or the new content.
-func Replace(path string, data []byte) error { return replace(path, bytes.NewReader(data)) }
+func Replace(path string, data []byte) error {
+	return replace(path, io.NopCloser(bytes.NewReader(data)))
+}
 
 // cut truncates the file.
 func cut(path string, end int64) error {
