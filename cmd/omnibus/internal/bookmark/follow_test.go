@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // followed returns work on a followed log. Messages for the user are added to told.
@@ -155,9 +156,7 @@ func TestWhatWasRotatedBeforeItWasReadIsSent(t *testing.T) {
 		log := work.Files[0]
 		if c.link {
 			work.Files = []string{filepath.Join(t.TempDir(), "link")}
-			if err := os.Symlink(log, work.Files[0]); err != nil {
-				t.Skip(err)
-			}
+			testutil.Symlink(t, log, work.Files[0])
 		}
 		must := func(err error) {
 			t.Helper()
@@ -195,9 +194,7 @@ func TestWhatALinkLedToSinceFollowsAlsoIfTheLastFileIsGone(t *testing.T) {
 		days := []string{"app-2026-12-18.log", "app-2026-12-19.log", "app-2026-12-22.log"}
 		lead := func(name string) {
 			os.Remove(link)
-			if err := os.Symlink(name, link); err != nil {
-				t.Skip(err)
-			}
+			testutil.Symlink(t, name, link)
 		}
 		write := func(i int) {
 			path := filepath.Join(folder, days[i])
@@ -297,7 +294,8 @@ func TestADiskThatTakesNoBookmarkEndsTheFollowingWithItsError(t *testing.T) {
 	}
 	defer f.Close()
 	readOne(t, f, 2)
-	if err := os.RemoveAll(folder); err != nil {
+	mark := filepath.Join(folder, "mark")
+	if err := errors.Join(os.Remove(mark), os.MkdirAll(filepath.Join(mark, "in the way"), 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	f.Read(0, nil)

@@ -45,9 +45,10 @@ func TestResume_FilesThatBeginAlike(t *testing.T) {
 				part, err := Begin(Config{Path: f.path})
 				f.must(err)
 				if part.Inode == 0 {
-					t.Skip("files have no inode numbers")
+					t.Fatal("the file has no inode number")
 				}
 				f.write(1)
+				f.file.Close()
 				c.happens(f, func(name string) string { return filepath.Join(filepath.Dir(f.path), name) })
 				p, err := start(f, []Part{part})
 				if _, gone := errors.AsType[*GoneError](err); gone && c.gone != "" && strings.Contains(err.Error(), c.gone) {

@@ -90,6 +90,7 @@ func (f *Follower) original(copied found, newest os.FileInfo) found {
 	}
 	verdict := f.compareWithPath(copied)
 	if verdict == logContinued {
+		f.tellContinued(copied)
 		return at
 	}
 	copied.doubted = verdict == logInDoubt

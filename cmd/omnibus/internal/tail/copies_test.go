@@ -55,6 +55,7 @@ func TestALogAndItsCopyAreReadOnce(t *testing.T) {
 			f.renameCopy(0)
 		}},
 		"copied while it goes on": {between: func(f *folder) {
+			f.needs("creation times", !born(f.path).IsZero())
 			f.shift(false)
 			f.copyTo(f.path, f.path+".1")
 			f.write(1)
@@ -79,7 +80,7 @@ func TestALogAndItsCopyAreReadOnce(t *testing.T) {
 				f.must(err)
 				time.Sleep(10 * time.Second)
 				_, texts = p.kill(parts, texts)
-				if strings.Join(texts, "") != f.written.String() || told+len(p.told) > 0 {
+				if strings.Join(texts, "") != f.written.String() || told+len(warnings(p.told)) > 0 {
 					t.Errorf("read %q, want %q; told %q", texts, f.written.String(), p.told)
 				}
 			})

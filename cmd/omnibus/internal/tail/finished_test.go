@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // cron runs with ExitAtEnd, and keeps what a bookmark keeps.
@@ -74,7 +76,7 @@ func (f *folder) tick() {
 }
 
 func (f *folder) appendTo(name, text string) {
-	file, err := os.OpenFile(name, os.O_APPEND|os.O_WRONLY, 0)
+	file, err := sysfile.OpenFile(name, os.O_APPEND|os.O_WRONLY, 0)
 	f.must(err)
 	_, err = file.WriteString(text)
 	f.must(errors.Join(err, file.Close()))

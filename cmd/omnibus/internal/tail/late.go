@@ -2,6 +2,7 @@ package tail
 
 import (
 	"os"
+	"runtime"
 	"time"
 )
 
@@ -14,6 +15,10 @@ type late struct {
 
 // lateFor is how long a finished file is checked.
 const lateFor = time.Minute
+
+// keepsRotatedOpen is false on Windows, where the name of an open file may not be free for the next rotation. Text that is added
+// there is reported at the next rotation or start.
+const keepsRotatedOpen = runtime.GOOS != "windows"
 
 func (l *late) check(f *Follower) {
 	if l == nil || l.file == nil {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // linked is a folder with daily logs and a link to the newest one.
@@ -50,8 +52,8 @@ func (l *linked) leadTo(name string) {
 	os.Remove(l.path)
 	if l.hard {
 		l.must(os.Link(filepath.Join(l.dir, name), l.path))
-	} else if err := os.Symlink(name, l.path); err != nil {
-		l.Skip(err)
+	} else {
+		testutil.Symlink(l, name, l.path)
 	}
 }
 

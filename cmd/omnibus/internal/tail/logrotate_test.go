@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // rotated is a log that logrotate rotates. Its files have times as if each step took an hour.
@@ -41,7 +43,7 @@ func (r *rotated) reopen() {
 	if !r.appends {
 		r.must(r.file.Close())
 		var err error
-		r.file, err = os.OpenFile(r.path, os.O_WRONLY, 0)
+		r.file, err = sysfile.OpenFile(r.path, os.O_WRONLY, 0)
 		r.must(err)
 	}
 }
@@ -131,7 +133,7 @@ func liveWithLogrotate(t *testing.T, r *rotated, seed uint64) {
 		r.must(err)
 		run()
 		parts, texts = p.kill(parts, texts)
-		told = append(told, p.told...)
+		told = append(told, warnings(p.told)...)
 	}
 	r.write(3)
 	for range 4 {

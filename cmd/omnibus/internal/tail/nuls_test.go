@@ -7,12 +7,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // put writes at a position in the log, like a program that does not append.
 func (f *folder) put(text string, at int64) {
 	f.Helper()
-	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
+	file, err := sysfile.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
 	f.must(err)
 	_, err = file.WriteAt([]byte(text), at)
 	f.must(err)

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // rotateTo renames the log to the first name, the file of that name to the second one, and so on.
@@ -162,7 +164,7 @@ func TestOnlyTheLastRotatedFileIsGivenTimeToGrow(t *testing.T) {
 			f.rotateTo(fmt.Sprintf("app.log.2026-12-%02d", n+1))
 			time.Sleep(time.Second)
 		}
-		lastRotated, err := os.OpenFile(fmt.Sprintf("%s.2026-12-%02d", f.path, files), os.O_APPEND|os.O_WRONLY, 0)
+		lastRotated, err := sysfile.OpenFile(fmt.Sprintf("%s.2026-12-%02d", f.path, files), os.O_APPEND|os.O_WRONLY, 0)
 		f.must(err)
 		defer lastRotated.Close()
 		before := f.written.String()

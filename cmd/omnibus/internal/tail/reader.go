@@ -275,7 +275,7 @@ func (r *reader) become(other *reader) {
 func (r *reader) Close() error {
 	r.late.check(r.Follower)
 	r.late.close()
-	if !r.plain || r.end > 0 || r.cut {
+	if !r.plain || r.end > 0 || r.cut || !keepsRotatedOpen {
 		return r.file.Close()
 	}
 	r.late = &late{file: r.file, end: r.sum.Bytes, until: time.Now().Add(lateFor)}

@@ -68,6 +68,15 @@ func (f *Follower) tellRefilled(at found) {
 	}
 }
 
+// tellContinued reports, once in a process, that lines are skipped because a copy has them.
+func (f *Follower) tellContinued(copied found) {
+	if !f.toldContinued {
+		f.toldContinued = true
+		f.Tell(fmt.Sprintf("%s begins with all the text of its copy %s, and counts as not truncated: those lines are sent once. "+
+			"If it was truncated and got the same lines again, send the copy in a run of its own", f.Path, copied.name))
+	}
+}
+
 // sum returns the sum of the file's text, without room that was allocated ahead.
 func (at *found) sum() (all Sum, err error) {
 	blank := int64(0)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // TestLogsThatWereReadAreNotToldAsDeleted has a logger that keeps one old file. All text is read at once, sometimes before
@@ -96,7 +98,7 @@ func TestAnArchiveThatIsBeingWrittenAtTheStartIsAwaited(t *testing.T) {
 		p, err := start(f, []Part{begun})
 		f.must(err)
 		time.Sleep(packedAfter / 2)
-		archive, err := os.OpenFile(f.path+".1.gz", os.O_APPEND|os.O_WRONLY, 0)
+		archive, err := sysfile.OpenFile(f.path+".1.gz", os.O_APPEND|os.O_WRONLY, 0)
 		f.must(err)
 		_, err = archive.Write(packed.Bytes()[size:])
 		f.must(err)

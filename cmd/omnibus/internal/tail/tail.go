@@ -104,6 +104,7 @@ type Follower struct {
 	readDir                 func(name string) ([]os.DirEntry, error) // os.ReadDir, except in tests
 	toldNULs                bool
 	toldGone                bool // the caller has reported that the last file is missing
+	toldContinued           bool
 	keepNULs                bool
 	caughtUp                bool
 

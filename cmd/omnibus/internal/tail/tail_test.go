@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // folder has a log that a program writes and that is rotated as by logrotate.
@@ -31,7 +33,21 @@ type folder struct {
 func newFolder(t *testing.T) *folder {
 	f := &folder{T: t, path: filepath.Join(t.TempDir(), "app.log")}
 	f.reopen()
+	t.Cleanup(func() { f.file.Close() })
 	return f
+}
+
+// needs skips a test that needs what this system lacks.
+func (f *folder) needs(what string, has bool) {
+	f.Helper()
+	if !has {
+		f.Skip("it needs ", what)
+	}
+}
+
+// warnings returns the messages without the note that a log counts as not truncated.
+func warnings(told []string) []string {
+	return slices.DeleteFunc(slices.Clone(told), func(text string) bool { return strings.Contains(text, "counts as not truncated") })
 }
 
 func (f *folder) must(err error) {
@@ -48,7 +64,7 @@ func (f *folder) reopen() {
 		f.file.Close()
 	}
 	var err error
-	f.file, err = os.OpenFile(f.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	f.file, err = sysfile.OpenFile(f.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	f.must(err)
 }
 
@@ -141,6 +157,7 @@ func hold(f *folder, parts []Part) (*process, error) {
 		return nil, err
 	}
 	p.follower = follower
+	f.Cleanup(follower.Close)
 	go look(follower)
 	return p, nil
 }

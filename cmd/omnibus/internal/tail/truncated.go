@@ -89,6 +89,7 @@ func (r *reader) checkCopy(at found, own os.FileInfo) error {
 	if r.beginsLike(at) {
 		verdict := r.compareCopy(at, r.file)
 		if verdict == logContinued {
+			r.tellContinued(at)
 			if r.longestSum().Bytes > headBytes && own.ModTime().After(at.info.ModTime()) { // the log has grown since
 				s.cleared = append(s.cleared, at)
 			}

@@ -75,9 +75,9 @@ func copiesBetweenReads(f *folder, header string, rotatedBefore bool, then strin
 func TestRead_OtherNewFilesBesideAnEmptyLog(t *testing.T) {
 	for name, c := range map[string]struct {
 		happens func(*folder)
-		losses  int
+		notes   int
 	}{
-		"a copy without a truncation": {happens: func(f *folder) {
+		"a copy without a truncation": {notes: 1, happens: func(f *folder) {
 			f.write(2)
 			f.copyTo(f.path, f.path+".1")
 		}},
@@ -86,7 +86,7 @@ func TestRead_OtherNewFilesBesideAnEmptyLog(t *testing.T) {
 			f.copyTo(f.path, other)
 			f.must(os.WriteFile(other, []byte("other\n"), 0o600))
 		}},
-		"a copy that cannot be read": {losses: 1, happens: func(f *folder) {
+		"a copy that cannot be read": {notes: 1, happens: func(f *folder) {
 			f.must(os.WriteFile(f.path+".1.xz", []byte("xz"), 0o600))
 		}},
 	} {
@@ -100,7 +100,7 @@ func TestRead_OtherNewFilesBesideAnEmptyLog(t *testing.T) {
 				c.happens(f)
 				f.write(1)
 				time.Sleep(time.Minute)
-				if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() || len(p.told) != c.losses {
+				if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() || len(p.told) != c.notes {
 					t.Errorf("read %q, want %q; told %q", texts, f.written.String(), p.told)
 				}
 			})
