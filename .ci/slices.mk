@@ -57,7 +57,7 @@ install.paths := go.mod go.sum $(addsuffix /go.mod,$(adapters)) cmd/omnibus/rele
   %_windows.go %_other.go %_unix.go %_linux.go %_darwin.go
 slice-install:
 	@$(systemtest) -run '$(install.tests)' .
-	@$(systemtest) ./platforms
+	@$(systemtest) ./platforms/...
 	@$(call each,cmd/omnibus/release examples/libzstd,$(racetest) ./...)
 
 modules.paths := $(addsuffix /%,$(submodules))
