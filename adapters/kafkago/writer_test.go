@@ -324,8 +324,10 @@ func TestStatsCountAttemptsLikeKafkaGo(t *testing.T) {
 		c.Delay(time.Second, kafkatest.Produce, kafkatest.Always)
 		write(t, w, 5)
 		s := w.Stats()
-		if s.Writes != 3 || s.Messages != 7 || s.Errors != 1 || s.Retries != 1 || s.BatchSize != (kafka.SummaryStats{Avg: 2, Min: 2, Max: 3, Count: 2, Sum: 5}) ||
-			s.BatchBytes.Count != 2 || s.Bytes <= s.BatchBytes.Sum || s.BatchTime.Count != 2 || s.WriteTime.Min < time.Second {
+		// An idle connection may take a partition's first message before the call has enqueued the next.
+		batches, retried := s.BatchSize.Count, s.Messages-5
+		if s.Writes != batches+1 || retried < 1 || retried > 2 || s.Errors != 1 || s.Retries != 1 || s.BatchSize.Sum != 5 || batches < 2 ||
+			s.BatchBytes.Count != batches || s.Bytes <= s.BatchBytes.Sum || s.BatchTime.Count != batches || s.WriteTime.Min < time.Second {
 			t.Errorf("%+v", s)
 		}
 	})
