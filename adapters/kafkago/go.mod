@@ -3,7 +3,7 @@ module github.com/omnibus-kafka/omnibus/adapters/kafkago
 go 1.26.0
 
 require (
-	github.com/omnibus-kafka/omnibus v0.0.0-20261226231256-d5821dcb725e
+	github.com/omnibus-kafka/omnibus v0.0.0-20261228035514-7fddc7e893ce
 	github.com/segmentio/kafka-go v0.4.47
 	github.com/twmb/franz-go v1.22.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
