@@ -11,11 +11,14 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 )
 
-// failureCounters counts the failures that do not belong to a batch.
+// failureCounters counts the failures that do not belong to a batch, and paces the errors of those that do.
 type failureCounters struct {
 	// rejected counts records that were not accepted, panics counts panics of the application's code.
 	rejected, panics atomic.Int64
 	lastRejection    atomic.Pointer[RecordError] // the latest
+	// allocating lets one worker at a time allocate an error. When a full buffer of small records fails, the workers together
+	// would allocate faster than the garbage collector frees.
+	allocating sync.Mutex
 }
 
 // countRejection counts a record that was not accepted.
@@ -90,6 +93,7 @@ type callbackJob struct {
 
 	next    int                         // the next record to report
 	records []recordbatch.DecodedRecord // read from a failed batch when first needed
+	view    *failedRecordView           // shared by the errors of a failed batch
 }
 
 // Records implements callbacks.Job.
@@ -182,9 +186,15 @@ func (j *callbackJob) runFailureCallbacks() {
 // reportFailure reports the failure of one record.
 func (j *callbackJob) reportFailure(at int, callback func(Ack, error)) {
 	labels := j.batch.Labels(at)
+	j.producer.failures.allocating.Lock()
 	err := newRecordError(j.part.Topic.Name, j.part.Number, labels, j.outcome.Failure)
-	err.source = &failedRecordView{job: j, index: at, labels: labels}
-	defer err.source.close()
+	j.producer.failures.allocating.Unlock()
+	if j.view == nil {
+		j.view = new(failedRecordView)
+	}
+	err.source, err.index = j.view, int32(at)
+	j.view.open(j, err.index, labels)
+	defer j.view.close()
 	defer j.callOnFailure(err)
 	if callback != nil {
 		callback(err.toAck(), err)
@@ -202,31 +212,38 @@ func (j *callbackJob) callOnFailure(err *RecordError) {
 }
 
 // failedRecordView gives access to a failed record while its callback runs: in its batch, or the record itself if it is not
-// in a batch.
+// in a batch. The errors of a batch share one view, and their index tells whether it is their record's turn.
 type failedRecordView struct {
 	mu struct {
 		sync.Mutex
 		closed bool
 	}
 	job       *callbackJob
-	index     int
+	index     int32
 	unbatched *Record
 	labels    recordbatch.Labels
 }
 
-// read returns the record, or false after close.
-func (s *failedRecordView) read() (Record, bool) {
+// open makes a record of a batch readable.
+func (s *failedRecordView) open(job *callbackJob, index int32, labels recordbatch.Labels) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.closed, s.job, s.index, s.labels = false, job, index, labels
+}
+
+// read returns the record with an index, or false after its close.
+func (s *failedRecordView) read(index int32) (Record, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.mu.closed:
+	case s.mu.closed, index != s.index:
 		return Record{}, false
 	case s.unbatched != nil:
 		r := *s.unbatched
 		r.Tag, r.Opaque = s.labels.Tag, s.labels.Opaque
 		return r, true
 	}
-	return s.job.readRecord(s.index, s.labels)
+	return s.job.readRecord(int(index), s.labels)
 }
 
 // toAck returns the Ack that a callback gets together with the error.
@@ -241,7 +258,9 @@ func (e *RecordError) setLabels(labels recordbatch.Labels) {
 	if s := e.source; s != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.labels = labels
+		if e.index == s.index {
+			s.labels = labels
+		}
 	}
 }
 
@@ -250,7 +269,7 @@ func (s *failedRecordView) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.closed = true
-	s.job, s.unbatched = nil, nil
+	s.job, s.unbatched, s.labels = nil, nil, recordbatch.Labels{}
 }
 
 // readRecord reads a failed record from its batch.

@@ -144,6 +144,7 @@ type RecordError struct {
 
 	// notWritten is set only if there is proof, so that the zero value is the cautious one.
 	notWritten bool
+	index      int32 // of the record in source
 	source     *failedRecordView
 }
 
@@ -193,7 +194,7 @@ func (e *RecordError) Record() (Record, bool) {
 	if e.source == nil {
 		return Record{}, false
 	}
-	return e.source.read()
+	return e.source.read(e.index)
 }
 
 // NotWritten reports whether err proves that the record is not in the log, so that sending it again cannot duplicate

@@ -118,7 +118,7 @@ func (j *journalProducer) reportRejected(position uint64, failure *RecordError) 
 	defer failure.source.close()
 	w, first := j.pending.take(position)
 	if first != nil { // the error that the Delivery has
-		first.Tag, first.Opaque, first.source = failure.Tag, failure.Opaque, failure.source
+		first.Tag, first.Opaque, first.source, first.index = failure.Tag, failure.Opaque, failure.source, failure.index
 		failure = first
 	}
 	if f := j.producer.settings.OnFailure; f != nil {

@@ -110,3 +110,31 @@ func TestCallbacksMayCallTheProducerWithLittleMemory(t *testing.T) {
 		open.Wait()
 	})
 }
+
+func TestCallback_AnErrorNeverReturnsALaterRecordOfItsBatch(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{Linger: time.Second}, func(r *rig) {
+		r.cluster.SetScript(sim.ScriptAll(sim.Produce, refuse(kerr.TopicAuthorizationFailed.Code)))
+		var earlier []*omnibus.RecordError
+		values := []string{"a", "b", "c"}
+		for _, value := range values {
+			err := r.producer.EnqueueFunc(r.Context(), record(value), func(_ omnibus.Ack, err error) {
+				failure, _ := errors.AsType[*omnibus.RecordError](err)
+				if own, ok := failure.Record(); !ok || string(own.Value) != value {
+					r.Errorf("the callback of %q reads %q, %v", value, own.Value, ok)
+				}
+				for _, kept := range earlier {
+					if other, ok := kept.Record(); ok {
+						r.Errorf("an earlier error returns %q", other.Value)
+					}
+				}
+				earlier = append(earlier, failure)
+			})
+			if err != nil {
+				r.Fatal(err)
+			}
+		}
+		if r.flush(); len(earlier) != len(values) {
+			r.Errorf("%d callbacks ran", len(earlier))
+		}
+	})
+}
