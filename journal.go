@@ -92,7 +92,7 @@ func (p *Producer) openJournal(ctx context.Context) error {
 }
 
 // saveFirstCheckpoint saves the checkpoint before this process stores a record. So records without a checkpoint show that it was
-// deleted, and a process that closes the journal without sending leaves no checkpoint that looks restored.
+// deleted, and the end marker follows the records from the first one on.
 func (j *journalProducer) saveFirstCheckpoint() {
 	cp := checkpoint.Checkpoint{At: time.Now(), Done: j.log.Oldest()}
 	if saved := j.log.Checkpoint(); saved != nil {
@@ -116,9 +116,8 @@ func (j *journalProducer) warnOfMissingData() {
 		j.producer.log.Warn("records that the checkpoint does not count as sent are missing from the journal: the checkpoint file, named marks, is an older copy, "+
 			"or a segment was deleted or truncated; if these records were not sent, they are lost", "dir", j.log.Dir())
 	}
-	if j.log.HasOldCheckpoint() {
-		j.producer.log.Warn("the journal's checkpoint file, named marks, is older than its records, as after a restore into a folder that was "+
-			"not empty: the newer records may be duplicated", "dir", j.log.Dir())
+	if j.log.WasOverwritten() {
+		j.producer.log.Warn(journal.OverwrittenWarning, "dir", j.log.Dir())
 	}
 	if lost, err := j.log.CountLostRefused(); err != nil {
 		j.producer.log.Warn("cannot read the journal's subfolder refused", "dir", j.log.Dir(), "error", err)

@@ -18,7 +18,8 @@ type Log struct {
 	cleanShutdown bool        // see WasCleanShutdown
 	holes         []lostRange // see CountLost
 	newHoles      bool        // see LostSinceCheckpoint
-	oldCheckpoint bool        // see HasOldCheckpoint
+	overwritten   bool        // see WasOverwritten
+	end           *endMarker
 	completed     CompletedSet
 	notes         *noteTable
 	noteFile      noteFile

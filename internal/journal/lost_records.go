@@ -57,9 +57,6 @@ func (l *Log) CountLost(from, to uint64) int {
 // LostSinceCheckpoint reports whether records have vanished since the checkpoints were saved.
 func (l *Log) LostSinceCheckpoint() bool { return l.newHoles }
 
-// HasOldCheckpoint reports whether the log has records of a process that closed it, and checkpoints from before that process.
-func (l *Log) HasOldCheckpoint() bool { return l.oldCheckpoint }
-
 // CheckComplete returns an error if the folder lacks records that its checkpoints list, or those of its parent if it is a RefusedDir.
 // It must be called after Read.
 func (c *Contents) CheckComplete() error {
@@ -69,8 +66,12 @@ func (c *Contents) CheckComplete() error {
 	}
 	inventory := parseInventory(c.Checkpoint)
 	now, _ := loadCheckpoint(c.files, c.dir) // if it has changed, a running process may have removed segments
-	if len(inventory.missingIn(segments)) > 0 && bytes.Equal(now, c.Checkpoint) || c.refusedThrough >= max(c.next, 1) {
+	unchanged := bytes.Equal(now, c.Checkpoint) && slices.Equal(loadEndMarker(c.files, c.dir).positions, c.end.positions)
+	switch {
+	case unchanged && len(inventory.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
 		return missingRecordsError(c.dir)
+	case unchanged && c.end.showsOlderFiles(&inventory, segments):
+		return fmt.Errorf("journal: %s: %s", c.dir, OverwrittenWarning)
 	}
 	return nil
 }

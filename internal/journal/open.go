@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
@@ -89,9 +88,8 @@ func (w *writer) load() error {
 	}
 	l.findLostRanges(&inventory)
 	l.cleanShutdown = last == nil || last.closed
-	l.oldCheckpoint = l.cleanShutdown && inventory.End > 0 && slices.ContainsFunc(l.mu.segments, func(s *segment) bool {
-		return s.last >= s.first && Generation(s.last) > Generation(inventory.End)
-	})
+	l.end = loadEndMarker(l.options.Files, l.dir)
+	l.overwritten = l.end.showsOlderFiles(&inventory, l.mu.segments)
 	if last != nil && !last.compacted {
 		if err := w.reopenLastSegment(last); err != nil {
 			return withDiskErrorHint(err)

@@ -87,6 +87,7 @@ func (l *Log) Save(checkpoint []byte, before uint64) error {
 	l.mu.Lock()
 	l.mu.serial, l.mu.done = inventory.Serial, inventory.Done
 	l.mu.Unlock()
+	l.end.checkpointSaved(inventory.End - 1)
 	l.SetCheckpointPosition(before)
 	before = l.removablePosition(before)
 	for _, s := range segments[:len(segments)-1] {

@@ -21,6 +21,7 @@ type Contents struct {
 	NotesErr error
 
 	notes   noteFile
+	end     *endMarker
 	files   FileSystem
 	dir     string
 	found   []segmentScan
@@ -33,7 +34,7 @@ type Contents struct {
 // Inspect reads the folder of a log that may be damaged, or that another process writes. It changes nothing. It returns an
 // error if there is no log.
 func Inspect(dir string) (*Contents, error) {
-	c := &Contents{files: osFileSystem{}, dir: dir}
+	c := &Contents{files: osFileSystem{}, dir: dir, end: loadEndMarker(osFileSystem{}, dir)}
 	var err error
 	if c.Checkpoint, err = loadCheckpoint(c.files, dir); err != nil { // first, so that the listing has the segments that it names
 		c.Damage = append(c.Damage, err)

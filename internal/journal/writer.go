@@ -176,6 +176,7 @@ func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 			return frames, err
 		}
 		w.publish(frames[:n])
+		w.log.end.recordsStored(w.segment.last, false)
 		frames = frames[n:]
 		if notes := &w.log.noteFile; len(notes.unsaved) >= unsavedNoteBytesMax {
 			if err := notes.save(w.segment.last); err != nil {
@@ -195,6 +196,9 @@ func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 func (w *writer) finishLastSegment(writable bool) error {
 	if !writable {
 		return w.log.unwritableErr()
+	}
+	if w.segment.last >= w.segment.first {
+		w.log.end.recordsStored(w.segment.last, true)
 	}
 	if w.log.canMarkCleanShutdown() {
 		return w.writeSyncMarker(flagCleanShutdown)

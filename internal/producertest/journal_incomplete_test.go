@@ -3,11 +3,14 @@ package producertest
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // startLog returns what a producer logs at its start with the journal in dir.
@@ -43,27 +46,69 @@ func TestJournal_WarnsOfATruncatedSegmentAfterAnOutage(t *testing.T) {
 	})
 }
 
-func TestJournal_WarnsOfACheckpointFromBeforeItsLastProcess(t *testing.T) {
-	dir := t.TempDir()
-	inBubble(t, 1, journaledIn(dir), func(r *rig) {
-		r.send(record("first"))
-		r.producer.Close()
-		paths, err := filepath.Glob(filepath.Join(dir, "*"))
-		backup := make(map[string][]byte)
-		for i := 0; i < len(paths) && err == nil; i++ {
-			backup[paths[i]], err = os.ReadFile(paths[i])
+// overlay writes the files of one folder over those of another, as tar and cp do.
+func overlay(r *rig, from, to string, only func(name string) bool) {
+	err := fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || !only(name) {
+			return err
 		}
-		r.producer = r.open(journaledIn(dir))
-		r.send(record("second"))
-		r.producer.Close()
-		for path, content := range backup {
-			err = errors.Join(err, os.WriteFile(path, content, 0o600))
-		}
-		if err != nil {
-			r.Fatal(err)
-		}
-		if log := startLog(r, dir); !strings.Contains(log, "is older than its records") {
-			r.Errorf("the log: %s", log)
-		}
+		content, err := os.ReadFile(filepath.Join(from, name))
+		path := filepath.Join(to, name)
+		return errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600))
 	})
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+func TestJournal_WarnsOfABackupThatWasUnpackedOverIt(t *testing.T) {
+	const warning = "are older than its last use"
+	isData := func(name string) bool { return name != "journal.lock" }
+	for name, c := range map[string]struct {
+		restart, kill bool
+		restored      func(name string) bool
+	}{
+		"the same process, closed":   {restored: isData},
+		"the same process, killed":   {kill: true, restored: isData},
+		"a later process, closed":    {restart: true, restored: isData},
+		"a later process, killed":    {restart: true, kill: true, restored: isData},
+		"only the checkpoint":        {restart: true, kill: true, restored: func(name string) bool { return name == "marks" }},
+		"all files but no subfolder": {kill: true, restored: func(name string) bool { return isData(name) && !strings.Contains(name, "/") }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, backup, killed := t.TempDir(), t.TempDir(), t.TempDir()
+			inBubble(t, 1, journaledIn(dir), func(r *rig) {
+				r.send(record("sent"))
+				time.Sleep(time.Minute)
+				if c.restart {
+					r.producer.Close()
+				}
+				if overlay(r, dir, backup, isData); c.restart {
+					r.producer = r.open(journaledIn(dir))
+				}
+				r.cluster.StopNode(1)
+				if err := r.enqueue(record("waiting")).Stored(r.Context()); err != nil {
+					r.Fatal(err)
+				}
+				synctest.Wait()
+				overlay(r, dir, killed, isData)
+				r.producer.Shutdown(r.within(0))
+				if c.kill {
+					dir = killed
+				}
+				overlay(r, backup, dir, c.restored)
+				if err := r.cluster.StartNode(1); err != nil {
+					r.Fatal(err)
+				}
+				if log := startLog(r, dir); !strings.Contains(log, warning) {
+					r.Errorf("the first start logs: %s", log)
+				}
+				for _, dir := range []string{dir, backup} {
+					if log := startLog(r, dir); strings.Contains(log, warning) {
+						r.Errorf("a false warning: %s", log)
+					}
+				}
+			})
+		})
+	}
 }

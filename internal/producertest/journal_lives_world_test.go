@@ -211,11 +211,7 @@ func (w *livesWorld) judge() []string {
 	if w.copies.restored == 0 {
 		w.faults = append(w.faults, w.failures.repeated()...)
 	}
-	warnings := []string{"are missing from the journal"}
-	if !slices.ContainsFunc(w.program.Lives, func(p restartsim.Process) bool { return !p.End.IsClean() }) {
-		warnings = append(warnings, "is older than its records") // in rare cases it also follows a kill
-	}
-	for _, warning := range warnings {
+	for _, warning := range []string{"are missing from the journal", "are older than its last use"} {
 		if w.copies.restored == 0 && w.filled == 0 && strings.Contains(w.log.String(), warning) {
 			w.faultf("a false warning: %q", warning)
 		}

@@ -135,6 +135,9 @@ func withLockedJournal(ctx context.Context, f *cli.Factory, dir string, do func(
 	if log.LostSinceCheckpoint() { // once this command has saved the checkpoint, no producer reports it
 		fmt.Fprintf(f.IO.Err, "omnibus: records are missing from %s: a file was truncated or deleted, or is an older copy\n", dir)
 	}
+	if log.WasOverwritten() {
+		fmt.Fprintf(f.IO.Err, "omnibus: %s: %s\n", dir, journal.OverwrittenWarning)
+	}
 	return cli.ErrorUnlessInterrupted(ctx, errors.Join(do(log), log.Close()))
 }
 
