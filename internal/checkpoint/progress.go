@@ -117,8 +117,9 @@ func (m *PartitionCheckpoint) refineQuery(q *idempotence.StateQuery, e *idempote
 	case m.Closed || e.Loss != nil:
 		return false
 	case !e.KnowsProducer:
-		// Without an acknowledged offset, only the floor shows whether the first records may have been removed.
-		floored := m.Offset < 0 && m.Floor != nil
+		// Without an acknowledged offset, only the floor shows whether the first records may have been removed. It is 0 if the
+		// leader did not respond when the epoch began.
+		floored := m.Offset < 0 && (m.Floor != nil || old)
 		if q.Aged == floored && (e.Scanned || len(e.Checksums) == idempotence.ChecksumsMax || !old && !q.Locate) {
 			return false
 		}

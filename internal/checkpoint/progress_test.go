@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 )
@@ -39,6 +40,17 @@ func TestWhatEvidenceSaysAboutAMark(t *testing.T) {
 		}
 		if !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}
+
+// The log may have had records that were never acknowledged, and that retention has removed since.
+func TestRefineQuery_ChecksTheLogStartOfAForgottenProducerWithoutAFloor(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		m := PartitionCheckpoint{ProducerID: 7, Offset: -1}
+		q := m.initialQuery(0, time.Time{})
+		if m.refineQuery(&q, &idempotence.LeaderState{Scanned: true}, old); q.Aged != old {
+			t.Errorf("with old = %v, the query is %+v", old, q)
 		}
 	}
 }
