@@ -218,7 +218,7 @@ func (t *lineParser) keyValueSplitFunc(r *Reader) func(*omnibus.Record) bool {
 		return func(record *omnibus.Record) (found bool) {
 			key, value, found := bytes.Cut(record.Value, t.separator)
 			record.Key, record.Value = slices.Clip(key), value
-			return found && !beginsWithBOM(key) // Next warns about it
+			return found
 		}
 	}
 	return nil

@@ -74,11 +74,6 @@ func endsLikeJSON(record *omnibus.Record) bool {
 	return n == 0 || record.Value[n-1] == '}' || record.Value[n-1] == ']'
 }
 
-// isPlainJSONLine reports whether a line among lines of JSON needs no warning.
-func isPlainJSONLine(record *omnibus.Record) bool {
-	return endsLikeJSON(record) && !beginsWithBOM(record.Value)
-}
-
 // isJSONPrefix reports whether a line is the valid beginning of an object or an array, without its end.
 func isJSONPrefix(line []byte) bool {
 	if len(line) == 0 || line[0] != '{' && line[0] != '[' {

@@ -350,7 +350,7 @@ func (r *Reader) BufferedRecords(yield func(*omnibus.Record) bool) {
 	r.record = r.template
 	split := r.split
 	if r.jsonLines {
-		split = isPlainJSONLine
+		split = endsLikeJSON
 	}
 	r.lines.BufferedLines(&r.record, split, yield)
 }

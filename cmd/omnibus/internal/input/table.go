@@ -197,7 +197,13 @@ func (t *csvParser) fillColumns(record *omnibus.Record) error {
 		t.note(noteNumbers, t.row.Seq, fmt.Sprintf("the first column has no name and was omitted, for example %.20s at %%s: "+
 			"if it is more than the row numbers of pandas or R, give it a name in the first row to keep it", t.row.Fields[0].Text))
 	}
-	return t.others.FillRecord(record, t.row.Fields)
+	noted := t.others.Rounded != ""
+	err := t.others.FillRecord(record, t.row.Fields)
+	if !noted && t.others.Rounded != "" {
+		t.note(noteRounded, t.row.Seq, t.others.Rounded+" at %s looks like a long number that a spreadsheet has rounded: "+
+			"if it had more digits, export the table again with that column formatted as text")
+	}
+	return err
 }
 
 // exportReader returns the reader for a table written by consume, if first is the first row of one and no option chooses columns.

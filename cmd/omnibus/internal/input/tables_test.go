@@ -73,7 +73,7 @@ func TestReader_NotesAMisplacedHeaderRow(t *testing.T) {
 		{objects, "sku,name,price\nA,tea,3\nvendor,sku,price\nacme,B,4\n", other},
 		{objects + " --pad-rows", "a,b,c,d\nw,x,y,z\nA,D\nw,z\n", other},
 		{objects, "sku,price\nA,3\nsku,cost\nB,4\n", other},
-		{objects + " --csv-header", "field,type,size\nid,int,4\ntype,size,8\nfield,text,long\n", ""},
+		{objects + " --csv-header", "field,type,size\nid,int,4\ntype,size,8\nfield,text,n/a\n", ""},
 	} {
 		for _, from := range []io.Reader{strings.NewReader(test.input), iotest.OneByteReader(strings.NewReader(test.input))} {
 			got := outcomeOf(t, from, strings.Fields(test.args)...)

@@ -38,6 +38,7 @@ const (
 	noteNoTimestamp = "no_timestamp"
 	noteFunction    = "jq_function"
 	noteUnion       = "avro_union"
+	noteRounded     = "rounded_number"
 	noteBOM         = "byte_order_mark"
 )
 

@@ -14,7 +14,8 @@ import (
 
 // errAddress does not contain the address, because that may have a password.
 var errAddress = errors.New("DATABASE is neither a URL (postgres://user@host/name or mysql://user@host/name, " +
-	"with %40 for @ and %2F for / in a password) nor key=value pairs (with quotes around values that contain spaces)")
+	"with %40 for @ and %2F for / in a password) nor key=value pairs (with quotes around values that contain spaces); " +
+	"the command reads only Postgres, MySQL and MariaDB, and the Go package sqloutbox also SQLite")
 
 // parseAddress parses an address as libpq does.
 func parseAddress(address string) (pq.Config, error) {

@@ -78,6 +78,9 @@ func (f CellType) has(one CellType) bool { return f&one != 0 }
 
 // RowMapper converts the rows of one table to records. The fields that FillRecord sets are valid until its next call.
 type RowMapper struct {
+	// Rounded is the first cell of a number column that a spreadsheet seems to have rounded, or "".
+	Rounded string
+
 	columns   *Columns
 	numbers   numberFormat
 	timestamp column

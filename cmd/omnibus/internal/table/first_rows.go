@@ -20,6 +20,9 @@ type firstRows struct {
 	left      int  // rows still to compare
 	count     int  // rows compared
 	hasValues bool // the first has a cell with a valueKind
+	// digitColumn is the number, from 1, of a column in which the first row has a number or a time, or 0.
+	digitColumn int
+	wordRows    int // rows with a word in that column
 
 	// If the first row may be column names, words has its cells. valuesBelow counts the values under each, and is -1 after other text.
 	words       ColumnNames
@@ -71,6 +74,9 @@ func (r *Reader) compareFirstRows() {
 	h, cells := &r.head, ColumnNamesOf(r.row.Fields[:min(len(r.row.Fields), comparedColumns)])
 	if h.count++; h.count == 1 {
 		h.hasValues = slices.ContainsFunc(cells, func(cell string) bool { return valueKind(cell) != 0 })
+		h.digitColumn = 1 + slices.IndexFunc(cells, func(cell string) bool {
+			return cell != "" && cell[0] <= '9' && cellTypePatternOf([]Field{{Text: []byte(cell)}}).hasNumbersOrTimes()
+		})
 		if !r.config.Header && slices.EqualFunc(cells, []string{"key", "value"}, strings.EqualFold) {
 			r.warnHeaderSent(r.row.Seq, r.row.Number)
 		}
@@ -153,8 +159,28 @@ func (r *Reader) checkOtherHeader(cells ColumnNames) {
 		}
 	}
 	if n := len(slices.Compact(known)); 2*n >= len(cells) && (n > 1 || r.head.hasValues) {
-		r.warn(noteOtherHeader, "the row at %s looks like the header row of another table, but it and the rows below it were read with the first "+
-			"table's columns: pass the files as arguments instead of concatenating them")
-		r.StopComparingRows()
+		r.warnOtherHeader()
 	}
+}
+
+// checkWordsAmongValues adds a note about a row that has only words, although the first row of data has a number or a time.
+func (r *Reader) checkWordsAmongValues() {
+	fields, column := r.row.Fields, r.head.digitColumn
+	if column == 0 || column > len(fields) || len(fields[column-1].Text) == 0 || fields[column-1].Text[0] <= '9' {
+		return
+	}
+	isData := func(f Field) bool { return !r.mayNameValues(string(f.Text)) || valueKind(string(f.Text)) != 0 }
+	if len(fields) > 1 && !slices.ContainsFunc(fields, isData) {
+		r.warnOtherHeader()
+	}
+	// A column with many words is not one of numbers, and examining each of its rows would be slow.
+	if r.head.wordRows++; r.head.wordRows == comparedRows {
+		r.head.digitColumn = 0
+	}
+}
+
+func (r *Reader) warnOtherHeader() {
+	r.warn(noteOtherHeader, "the row at %s looks like the header row of another table, but it and the rows below it were read with the first "+
+		"table's columns: pass the files as arguments instead of concatenating them")
+	r.StopComparingRows()
 }

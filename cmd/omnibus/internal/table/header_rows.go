@@ -159,6 +159,7 @@ func (r *Reader) checkRepeatedHeader() (skip bool, err error) {
 	first, second := r.row.Fields[0].Text, r.row.Fields[min(1, len(r.row.Fields)-1)].Text
 	named := r.nameFilter.mayHave(first) && r.isName(first) || r.nameFilter.mayHave(second) && len(second) > 0 && r.isName(second)
 	if !r.hadBOM && !(named && r.resemblesHeader()) {
+		r.checkWordsAmongValues()
 		return false, nil
 	}
 	names := ColumnNamesOf(r.row.Fields)

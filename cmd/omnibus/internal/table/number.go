@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -69,6 +70,14 @@ func (n numberFormat) isValidJSONNumber(cell []byte) bool {
 	fraction, rest := leadingDigits(rest[1:])
 	mayBeGrouped := fraction == 3 && !n.commas && n.decimalSign == ""
 	return fraction > 0 && len(rest) == 0 && !mayBeGrouped
+}
+
+// roundedNumber matches what a spreadsheet saves for a whole number of 12 to 20 digits, such as an id.
+var roundedNumber = regexp.MustCompile(`^-?\d([.,]\d{1,8})?E\+1[1-9]$`)
+
+// isRounded reports whether a cell looks like a long number whose last digits a spreadsheet has dropped.
+func isRounded(cell []byte) bool {
+	return len(cell) > 4 && cell[len(cell)-3] == '+' && roundedNumber.Match(cell)
 }
 
 // appendConverted is append for a number in any form.

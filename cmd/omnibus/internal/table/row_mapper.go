@@ -120,6 +120,9 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 		if err := r.numbers.checkSigns(&field.signs, cell); err != nil {
 			return nil, field.wrapError(err)
 		}
+		if r.Rounded == "" && isRounded(cell) {
+			r.Rounded = string(cell)
+		}
 		object, err := r.numbers.append(object, cell)
 		return object, field.wrapError(err)
 	case field.form == Boolean && isBoolean(cell):

@@ -252,8 +252,8 @@ func (r *Reader) NextBuffered(line *Line) bool {
 }
 
 // BufferedLines yields the record once for each line that can be returned quickly. The line is the record's Value, and Seq is its Tag.
-// These are the lines that are complete in the current chunk and have a delimiter of one byte. split, unless it is nil, may
-// change the record, or decline its line. The caller must call Next for the lines that follow. Nearly every line can be
+// These are the lines that are complete in the current chunk, have a delimiter of one byte, and no byte order mark. split, unless it is
+// nil, may change the record, or decline its line. The caller must call Next for the lines that follow. Nearly every line can be
 // returned in this way, so it has its own fast path.
 //
 // BufferedLines searches for the end of the next line between changing the record and yielding it. Without this order, code that
@@ -264,7 +264,7 @@ func (r *Reader) BufferedLines(record *omnibus.Record, split, yield func(*omnibu
 	}
 	delimiter, rest := r.config.Delimiter[0], r.chunk.bytes[r.at:]
 	end := bytes.IndexByte(rest, delimiter)
-	for end >= 0 && end <= r.config.LineBytesMax {
+	for end >= 0 && end <= r.config.LineBytesMax && (end < 3 || string(rest[:3]) != "\ufeff") {
 		if record.Value = rest[:end]; split != nil && !split(record) {
 			return
 		}
