@@ -13,11 +13,9 @@ import (
 const (
 	// queryTimeout limits the time of one query. Queries that are not answered by then are asked again.
 	queryTimeout = 10 * time.Second
-	// queryWorkersMax is the number of goroutines that ask one broker at a time, each about at least queriesPerWorkerMin partitions. A
-	// connection that breaks may leave thousands of partitions in doubt, and reading back their logs takes a few round trips for
-	// each.
-	queryWorkersMax     = 8
-	queriesPerWorkerMin = 16
+	// queryWorkersMax is the number of goroutines that ask one broker at a time. A connection that breaks may leave thousands of
+	// partitions in doubt, and reading back their logs takes a few round trips for each.
+	queryWorkersMax = 8
 	// clockSkewMax is the assumed limit for how far the clock of a broker that stamps records itself is behind this machine's clock.
 	clockSkewMax = time.Hour
 )
@@ -61,7 +59,7 @@ func (s *Sender) queryBroker(node int32, asked []leaderQuery) {
 	ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
 	defer cancel()
 	var others sync.WaitGroup
-	for share := range slices.Chunk(asked, max(queriesPerWorkerMin, (len(asked)+queryWorkersMax-1)/queryWorkersMax)) {
+	for share := range slices.Chunk(asked, (len(asked)+queryWorkersMax-1)/queryWorkersMax) {
 		others.Go(func() { s.queryPartitions(ctx, node, share) })
 	}
 	others.Wait()
