@@ -85,7 +85,7 @@ func (p *asyncProducer) run() {
 		}
 		p.runInterceptors(m)
 		t := p.topic(m.Topic)
-		if t.ready.Load() && t.waiting.Load() == 0 {
+		if t.ready.Load() && t.waiting.Load() == 0 || p.checkSize(m) != nil { // a message that is too large needs no metadata
 			p.send(t, m)
 		} else {
 			p.sendAfterLookup(t, m)

@@ -20,8 +20,10 @@ var suite = differential.Suite{Draw: drawProgram, Intended: intended, Rare: []ui
 	220,      // many messages to a missing topic
 	120, 149, // a client that learns of more partitions, or of other addresses
 	700271, 10253, // a topic's first messages during an outage, and during a pause
-	3204310697, // other addresses, and no retries
-	4003843655, // a topic's first messages during a pause, with long pauses between lookups
+	3204310697,             // other addresses, and no retries
+	4003843655,             // a topic's first messages during a pause, with long pauses between lookups
+	9167954582, 9167954718, // logs of several partitions that are read back before each retry
+	9167955110, // a message that is too large, behind a lookup
 }}
 
 func TestDifferential_Simulated(t *testing.T) { suite.SimulateWithSarama(t, 100) }
