@@ -31,7 +31,7 @@ var (
 
 	errStaleCheckpoint = errors.New("the log has records that were sent after the saved position: the position was probably restored from an older copy")
 	errProducerExpired = errors.New("the last records sent were deleted from the log, and its leader no longer has their producer state")
-	errRemoved         = errors.New("the last records sent were deleted from the log, so they cannot be compared with the source")
+	errRemoved         = errors.New("the last records sent were deleted from the log or skipped by its leader, so they cannot be compared with the source")
 	errAmbiguous       = errors.New("records are missing from the source, and the log has several that equal the next one")
 )
 

@@ -178,6 +178,15 @@ var (
 	ErrRecreated = errors.New("the topic was deleted and recreated, or this is a different cluster: the records sent earlier are not there")
 )
 
+// ErrEarlyAck means that a batch was acknowledged while an older one had no outcome. It counts as ErrLateRequests: only the log shows
+// which of them it has.
+var ErrEarlyAck error = earlyAckError{}
+
+type earlyAckError struct{}
+
+func (earlyAckError) Error() string { return "the leader acknowledged a batch before an older one" }
+func (earlyAckError) Unwrap() error { return ErrLateRequests }
+
 // IsRecordError reports whether the error is the record's own: it would fail again, whenever and with whatever it is sent.
 func IsRecordError(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) ||

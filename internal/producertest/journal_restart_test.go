@@ -466,3 +466,41 @@ func TestAJournalKeepsRecordsWhileBrokersRejectItsClock(t *testing.T) {
 		}
 	})
 }
+
+// A leader that has forgotten the producer accepts any sequence, also one after batches that it has just rejected.
+func TestJournal_KeepsRecordsThatALaterAcknowledgementSkips(t *testing.T) {
+	dir, log := t.TempDir(), new(logged)
+	config := journaledIn(dir)
+	config.BatchRecordsMax, config.Logger = 1, log.logger()
+	inBubble(t, 1, config, func(r *rig) {
+		r.send(record("first"))
+		requests := 0
+		r.cluster.SetScript(func(request sim.Request) (action sim.ScriptAction) {
+			if request.API != sim.Produce {
+				return action
+			}
+			switch requests++; requests {
+			case 1:
+				action = refuse(kerr.NotEnoughReplicas.Code)
+				action.Delay = time.Millisecond
+			case 3:
+				action.Delay = 20 * time.Millisecond
+			}
+			return action
+		})
+		for _, value := range []string{"rejected", "out of order", "accepted"} {
+			r.enqueue(record(value))
+		}
+		time.Sleep(15 * time.Millisecond)
+		r.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.ExpireProducers(now.Add(48 * time.Hour)) })
+		time.Sleep(time.Minute)
+		r.holds(0, "first", "accepted")
+		if waiting := r.producer.Stats().JournalRecords; waiting < 2 || !strings.Contains(log.String(), "records are waiting") {
+			r.Errorf("%d records wait; the log: %s", waiting, log)
+		}
+		r.producer.Shutdown(r.within(0))
+		r.producer = r.open(omnibus.Config{Journal: &journal.Journal{Dir: dir, Again: true}})
+		time.Sleep(time.Minute)
+		r.holds(0, "first", "accepted", "rejected", "out of order", "accepted")
+	})
+}

@@ -128,6 +128,10 @@ func (c *Core) handleAck(sent RequestBatch, a *PartitionResponse) {
 		c.handleAckImplyingOlder(p, b, o)
 		return
 	}
+	// A leader that forgot the producer accepts any sequence, so this acknowledgement must not move the checkpoint past older batches.
+	if c.Config.CheckpointEpochs && slices.ContainsFunc(p.batches[:p.indexOf(b)], func(older *Batch) bool { return older.State != Ended }) {
+		c.effects.Interrupt(p, idempotence.ErrEarlyAck)
+	}
 	if b == p.unresolved.probe {
 		p.unresolved.probe = nil
 		p.unresolved.MarkResolved()

@@ -151,8 +151,13 @@ func (s effects) AddToTransaction(*core.Partition, uint64) {
 	s.ReportViolation("a partition joined a transaction")
 }
 
-// Interrupt implements core.Effects. A schedule has only one process, so nothing can fence it.
-func (s effects) Interrupt(_ *core.Partition, why error) { s.ReportViolation("interrupted: %v", why) }
+// Interrupt implements core.Effects. A schedule has only one process, so nothing can fence it. A new leader may acknowledge a batch
+// before the old one has responded about an older batch.
+func (s effects) Interrupt(_ *core.Partition, why error) {
+	if why != idempotence.ErrEarlyAck {
+		s.ReportViolation("interrupted: %v", why)
+	}
+}
 
 func (s effects) ReportLoss(l *core.Partition, loss idempotence.LostRange) {
 	t := s.topicOf(l)
