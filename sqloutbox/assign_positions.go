@@ -44,6 +44,7 @@ type positionAssigner struct {
 	started      time.Time
 	nextFullScan time.Time      // when the next search begins at the first id again
 	fullScanTook time.Duration  // how long the last such search took
+	lastFound    time.Time      // when a search last found new rows
 	found        []outboxRowRef // memory for the result of queryVisibleRows
 	auditAt      time.Time      // when the next audit is due
 }
@@ -63,6 +64,9 @@ const (
 	// were inserted. If such searches take long, the pause is fullScanFactor times as long.
 	fullScanInterval = 10 * time.Second
 	fullScanFactor   = 200
+	// After quietMin without new rows, the next ones cause a search from the first id, unless that takes longer than quietScanMax.
+	quietMin     = time.Second
+	quietScanMax = 250 * time.Millisecond
 	// auditFactor is like fullScanFactor, for audits.
 	auditFactor = 50
 )
@@ -152,6 +156,10 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	}
 	fresh, upTo := p.filterNewRows(rows, from)
 	switch {
+	case len(fresh) > 0 && from != noID && p.wasQuiet(began):
+		// The ids may have been set back meanwhile. Then these rows follow others with smaller ids.
+		p.nextFullScan = time.Time{}
+		return p.pollNewRows(ctx)
 	case from == noID && len(fresh) > 0 && fresh[len(fresh)-1].id < p.seen && !p.holes.has(fresh[len(fresh)-1].id):
 		// The ids were set back, and more will follow.
 		upTo = fresh[len(fresh)-1].id
@@ -169,6 +177,7 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	}
 	if len(fresh) > 0 {
 		first := fresh[0].id
+		p.lastFound = began
 		if added, err := p.assignPositions(ctx, fresh); err != nil || !added {
 			p.begin = min(p.begin, first-1)
 			return len(fresh), err
@@ -177,6 +186,13 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	p.advanceScanStart(writing, upTo)
 	p.holes = holes.upTo(upTo).merged()
 	return len(fresh), nil
+}
+
+// wasQuiet reports whether the outbox was empty or got no rows for some time, and a search from the first id is quick.
+func (p *positionAssigner) wasQuiet(now time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return (len(p.mu.known) == 0 || now.Sub(p.lastFound) >= quietMin) && p.fullScanTook <= quietScanMax
 }
 
 // fullScanPause returns the pause after a search from the first id. The shorter of the last two searches counts: one that waited

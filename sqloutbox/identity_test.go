@@ -169,3 +169,20 @@ func TestAViewOfARenamedTableStopsTheRelay(t *testing.T) {
 		t.Error("the relay goes on")
 	}
 }
+
+func TestRelay_KeepsTheOrderOfRowsWhoseIDsWereSetBack(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	defer o.run(&sqloutbox.Relay{})()
+	const insert = `insert into omnibus_outbox (topic, key, value) select 'orders', 'k', g::text::bytea from generate_series(%d, %d) g`
+	o.exec(fmt.Sprintf(insert, 1, 5))
+	o.awaitEmpty()
+	o.exec(`select setval('omnibus_outbox_id_seq', currval, false) from (select last_value - 4 currval from omnibus_outbox_id_seq) s;` + fmt.Sprintf(insert, 6, 13))
+	o.awaitEmpty()
+	for i, record := range o.read("orders", 13) {
+		if string(record.Value) != fmt.Sprint(i+1) {
+			t.Fatalf("record %d is %s", i+1, record.Value)
+		}
+	}
+}
