@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -58,6 +59,14 @@ func (m *endMarker) showsOlderFiles(saved *segmentInventory, segments []*segment
 	}
 	stored := slices.ContainsFunc(segments, func(s *segment) bool { return s.first <= position && position <= s.last })
 	return !stored || Generation(position) > Generation(saved.End)
+}
+
+// checkSingle returns an error if there are several markers. That explains damage: a backup of a running log has an unfinished segment.
+func (m *endMarker) checkSingle() error {
+	if len(m.positions) > 1 {
+		return errors.New(OverwrittenWarning)
+	}
+	return nil
 }
 
 // checkpointSaved is called when a checkpoint is on the disk whose inventory ends with a position.

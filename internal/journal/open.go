@@ -56,7 +56,7 @@ func (w *writer) load() error {
 	if err != nil {
 		return err
 	}
-	l.mu.checkpoint = checkpoint
+	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.options.Files, l.dir)
 	inventory := parseInventory(checkpoint)
 	if err := cmp.Or(l.noteFile.load(), l.noteFile.checkComplete(inventory.Notes)); err != nil {
 		return err
@@ -71,7 +71,7 @@ func (w *writer) load() error {
 		}
 		s.visit, s.notesThrough = l.noteFile.addIfMissing, l.noteFile.through.Load()
 		if err := s.findRecords(l.options.Files); err != nil {
-			return s.annotateError(err)
+			return errors.Join(s.annotateError(err), l.end.checkSingle())
 		}
 		last, l.mu.segments = s, append(l.mu.segments, s.segment)
 		l.mu.bytes += s.bytes
@@ -88,7 +88,6 @@ func (w *writer) load() error {
 	}
 	l.findLostRanges(&inventory)
 	l.cleanShutdown = last == nil || last.closed
-	l.end = loadEndMarker(l.options.Files, l.dir)
 	l.overwritten = l.end.showsOlderFiles(&inventory, l.mu.segments)
 	if last != nil && !last.compacted {
 		if err := w.reopenLastSegment(last); err != nil {

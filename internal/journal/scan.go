@@ -74,6 +74,9 @@ func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
 			return err
 		}
 	}
+	if len(c.Damage) > 0 && c.end != nil && c.end.checkSingle() != nil {
+		c.Damage = append(c.Damage, c.end.checkSingle())
+	}
 	return nil
 }
 
