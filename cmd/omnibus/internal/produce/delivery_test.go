@@ -114,6 +114,7 @@ func TestMistakesAreUsage(t *testing.T) {
 		{name: "replay of nothing", line: "replay", code: 1},
 		{name: "replay of two", line: "replay a b", code: 1},
 		{name: "replay of a file that there is not", line: "replay {d}/nope -b {b}", code: 1, stderr: []string{"nope"}},
+		{name: "the bookmark as dead-letter file", line: "--dlq {d}/b --resume={d}/./b {d}/f", file: map[string]string{"f": "a\n"}, code: 1, stderr: []string{"also the bookmark"}},
 		{name: "replay into itself", line: "replay {d}/f -b {b} --dlq {d}/f", file: map[string]string{"f": ""}, code: 1, stderr: []string{"also an input"}},
 		{name: "replay to an empty topic", line: "replay {d}/f -b {b}", args: []string{"-t", ""}, file: map[string]string{"f": ""}, code: 1, stderr: []string{"--topic is empty"}},
 	})

@@ -202,6 +202,13 @@ func (f *dlqFile) IsInput(names []string, stdin io.Reader) bool {
 	})
 }
 
+// isSamePath reports whether two paths have the same name in the same folder. The files need not exist.
+func isSamePath(a, b string) bool {
+	folderA, errA := os.Stat(filepath.Dir(a))
+	folderB, errB := os.Stat(filepath.Dir(b))
+	return errA == nil && errB == nil && os.SameFile(folderA, folderB) && filepath.Base(a) == filepath.Base(b)
+}
+
 // stat is like os.Stat, and also supports a standard input that is a file.
 func stat(name string, stdin io.Reader) (os.FileInfo, error) {
 	if name != "-" {

@@ -185,6 +185,9 @@ func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error)
 	if j.Flags.DLQ == "" {
 		return nil
 	}
+	if j.Resume != "" && isSamePath(j.Flags.DLQ, j.Resume) {
+		return fmt.Errorf("--dlq is %s, which is also the bookmark: choose another file", j.Flags.DLQ)
+	}
 	if j.dlq, err = openDLQFile(j.Flags.DLQ); err != nil {
 		return fmt.Errorf("--dlq: %w: choose a file in an existing, writable folder", err)
 	}
