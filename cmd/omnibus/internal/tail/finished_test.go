@@ -17,6 +17,7 @@ type cron struct {
 	*folder
 	part     SavedFile
 	finished []FinishedFile
+	text     strings.Builder // all that the runs have sent
 }
 
 func newCron(f *folder) *cron {
@@ -29,12 +30,14 @@ func (c *cron) run() (losses []DataLoss, told []string) {
 	c.Helper()
 	f, err := Follow(Config{Path: c.path, ExitAtEnd: true, Finished: c.finished, Notify: func(text string) { told = append(told, text) }}, []SavedFile{c.part})
 	c.must(err)
-	for err == nil {
+	for sent := min(c.part.Bytes, int64(c.text.Len())); err == nil; {
 		var r io.ReadCloser
 		if r, err = f.Open(); err != nil {
 			break
 		}
-		if _, err = io.Copy(io.Discard, r); f.Fingerprint().Bytes > 0 {
+		io.CopyN(io.Discard, r, sent)
+		sent = 0
+		if _, err = io.Copy(&c.text, r); f.Fingerprint().Bytes > 0 {
 			c.part = SavedFile{Fingerprint: f.Fingerprint(), LocationHints: f.Hints()}
 		}
 		r.Close()
@@ -138,7 +141,7 @@ func TestAFollowerReportsLateLinesOnce(t *testing.T) {
 			if len(p.told) != 1 || !strings.Contains(p.told[0], "5 bytes") {
 				t.Errorf("after %v: told %q", after, p.told)
 			}
-			if _, told := (&cron{f, parts[1], p.follower.FinishedFiles()}).run(); len(told) > 0 {
+			if _, told := (&cron{folder: f, part: parts[1], finished: p.follower.FinishedFiles()}).run(); len(told) > 0 {
 				t.Errorf("after %v: the next run told %q", after, told)
 			}
 		})

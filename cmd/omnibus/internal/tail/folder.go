@@ -305,11 +305,16 @@ func indexOfFile(list []foundFile, of fileIdentity) int {
 // listRotated returns the rotated files, the oldest first.
 func (f *Follower) listRotated() []foundFile {
 	f.resolveSymlinks()
-	all := f.listRotatedIn(filepath.Dir(f.resolved))
-	for _, folder := range f.olddirs() { // chosen because its files were beside the log before
-		all = append(all, f.listRotatedIn(folder)...)
+	beside := f.listRotatedIn(filepath.Dir(f.resolved))
+	var moved []foundFile
+	for _, folder := range f.olddirs() {
+		moved = append(moved, f.listRotatedIn(folder)...)
 	}
-	return all
+	// Files beside the log are from before the rotation had an olddir, unless a cleanup job moves the older ones away.
+	if len(beside) > 0 && !slices.ContainsFunc(moved, func(at foundFile) bool { return !at.info.ModTime().Before(beside[0].info.ModTime()) }) {
+		return append(moved, beside...)
+	}
+	return append(beside, moved...)
 }
 
 func (f *Follower) listRotatedIn(folder string) []foundFile {

@@ -146,6 +146,7 @@ func (f *Follower) reportSkipped(next foundFile) {
 	for _, at := range next.skipped {
 		f.reportUnsupported(at)
 	}
+	f.reportUnreadFiles(next)
 	unread, watched := f.advanceHistory(next)
 	if !watched {
 		f.reportMissingFiles(next)

@@ -32,6 +32,7 @@ func TestLogsThatAreRotatedToAnotherFolderAreRead(t *testing.T) {
 				f.reopen()
 				f.must(os.MkdirAll(filepath.Join(dir, "log", "other"), 0o700)) // folder of another log with the same name
 				at := func(name string) string { return filepath.Join(dir, "log", name) }
+				f.must(os.WriteFile(at("other/app.log"), nil, 0o600))
 				rotations := 0
 				rotate := func() {
 					f.write(2)

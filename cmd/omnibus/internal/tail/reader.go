@@ -93,6 +93,9 @@ func (r *reader) Read(p []byte) (int, error) {
 		case err == errWriteInProgress:
 		case !errors.Is(err, io.EOF):
 			r.Follower.Close()
+			if !r.plain {
+				err = fmt.Errorf("its rotated file %s: %w; restore that file, or move it away", r.file.Name(), err)
+			}
 			return 0, err
 		case r.end > 0 || r.checkRotated():
 			return 0, io.EOF

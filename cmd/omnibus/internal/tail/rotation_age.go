@@ -19,6 +19,7 @@ const (
 	ageSame
 	ageNewer
 	ageUnknown
+	ageFinished // it begins like a finished file, so a late write may have set its modification time
 )
 
 // fileHead identifies a rotated file by its first text.
@@ -153,7 +154,7 @@ func (f *Follower) bestOrder(list []foundFile, ages map[string]relativeAge, know
 			wrong[0] = countInversions(sorted, ages)
 		}
 		if !known.Untimed {
-			wrong[1] = countMtimeInversions(sorted)
+			wrong[1] = countMtimeInversions(slices.DeleteFunc(slices.Clone(sorted), func(at foundFile) bool { return ages[at.name] == ageFinished }))
 		}
 		if best == nil || slices.Compare(wrong, least) < 0 {
 			best, least = sorted, wrong
@@ -209,6 +210,10 @@ func (f *Follower) relativeAges(list []foundFile, own string, of *fileIdentity) 
 			ages[at.name] = ageOlder
 		case h.crc == 0 || listed(h.crc) || !of.order.Untimed && !at.info.ModTime().After(of.since):
 			ages[at.name] = ageUnknown
+		case slices.ContainsFunc(f.FinishedFiles(), func(file FinishedFile) bool { return file.isSameFile(at) }):
+			ages[at.name] = ageOlder
+		case !of.order.Untimed && slices.ContainsFunc(f.FinishedFiles(), func(file FinishedFile) bool { return file.matches(at) }):
+			ages[at.name] = ageFinished
 		default:
 			ages[at.name] = ageNewer
 		}
@@ -220,7 +225,7 @@ func (f *Follower) relativeAges(list []foundFile, own string, of *fileIdentity) 
 func countInversions(list []foundFile, ages map[string]relativeAge) (n int) {
 	var before [ageUnknown]int
 	for _, at := range list {
-		if a := ages[at.name]; a != ageUnknown {
+		if a := ages[at.name]; a < ageUnknown {
 			before[a]++
 			for _, count := range before[a+1:] {
 				n += count

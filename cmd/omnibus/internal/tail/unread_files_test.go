@@ -1,0 +1,100 @@
+package tail
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// moveLogTo gives the log another name within its folder, and writes two lines to the next one.
+func (f *folder) moveLogTo(name string) string {
+	name = filepath.Join(filepath.Dir(f.path), name)
+	f.must(os.MkdirAll(filepath.Dir(name), 0o700))
+	f.must(os.Rename(f.path, name))
+	f.tick()
+	f.reopen()
+	f.write(2)
+	return name
+}
+
+func TestFollow_SendsOrReportsEachRotatedFile(t *testing.T) {
+	for _, c := range []struct {
+		first, second string
+		sent, emptied bool
+	}{
+		{first: "app.log.2", second: "app.log.1", sent: true},
+		{first: "archive/app.log-20261227", second: "app.log-20261228", sent: true},
+		{first: "app.log-20261227", second: "archive/app.log-20261228"},
+		{first: "app.log.2.old", second: "app.log.1.old"},
+		{first: "app.log.2026-Dec-31", second: "app.log.2027-Jan-01"},
+		{first: "app.log.Monday", second: "app.log.Tuesday"},
+		{first: "2026-12-27-app.log", second: "2026-12-28-app.log"},
+		{first: "app-2026-12-27T10-00-00.000-size.log", second: "app-2026-12-28T10-00-00.000-time.log"},
+		{first: "app.log.2", second: "app.log.1.gz", emptied: true},
+	} {
+		t.Run(c.first+" "+c.second, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFolder(t)
+				f.write(2)
+				job := newCron(f)
+				job.run()
+				f.moveLogTo(c.first)
+				for _, other := range []string{"app.err", "app.log.omnibus", "db.log.1"} {
+					f.must(os.WriteFile(filepath.Join(filepath.Dir(f.path), other), []byte("other\n"), 0o600))
+				}
+				second := f.moveLogTo(c.second)
+				if c.emptied {
+					f.must(os.Truncate(second, 0))
+					f.write(1)
+				}
+				_, told := job.run()
+				reported := len(told) == 1 && strings.HasSuffix(told[0], "--resume: "+second)
+				if sent := job.text.String() == f.written.String(); sent != c.sent || sent && len(told) > 0 || !sent && !reported {
+					t.Errorf("read %q, and told %q", job.text.String(), told)
+				}
+				if _, told := job.run(); len(told) > 0 {
+					t.Errorf("the next run told %q", told)
+				}
+			})
+		})
+	}
+}
+
+func TestFollow_DoesNotReportABackupOfARotatedFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		job := newCron(f)
+		job.run()
+		f.moveLogTo("app.log.2")
+		second := f.moveLogTo("app.log.1")
+		f.must(os.Mkdir(filepath.Join(filepath.Dir(second), "backup"), 0o700))
+		f.must(os.Link(second, filepath.Join(filepath.Dir(second), "backup", "app.log.1")))
+		if _, told := job.run(); len(told) > 0 || job.text.String() != f.written.String() {
+			t.Errorf("read %q, and told %q", job.text.String(), told)
+		}
+	})
+}
+
+func TestFollow_ALateWriteDoesNotChangeTheOrderOfShortFiles(t *testing.T) {
+	for _, compress := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.write(2)
+			job := newCron(f)
+			job.run()
+			f.nextLog()
+			job.run()
+			f.tick()
+			f.appendTo(f.path+".1", "late\n")
+			if f.nextLog(); compress {
+				f.gzip(f.path + ".2")
+			}
+			if losses, told := job.run(); job.text.String() != f.written.String() || len(losses) != 1 {
+				t.Errorf("compressed %v: read %q, lost %+v, and told %q", compress, job.text.String(), losses, told)
+			}
+		})
+	}
+}
