@@ -343,6 +343,7 @@ func (r *run) flood() {
 	if r.shrink(); r.kind&(files|logs|folders) != 0 {
 		return
 	}
+	r.flooded = true
 	for range 3 * journalBytesMax / (padding * count) {
 		r.write(r.topic, count, padding)
 		r.catchUp()

@@ -84,6 +84,8 @@ type run struct {
 	clean bool
 	// checkpointed is set if the state certainly has an acknowledged offset for each partition.
 	checkpointed bool
+	// flooded is set once batches may have been too large for the topic.
+	flooded bool
 	// reason is why a process may stop. latent becomes the reason after an unclean end.
 	reason, latent string
 
@@ -191,6 +193,9 @@ func (r *run) end(signal syscall.Signal) {
 	p.cmd.Process.Signal(signal)
 	r.await("the process ends", p.exited)
 	r.step("end at %s: %v %s", r.site.name, p.cmd.ProcessState, excerpt(p.said()))
+	if r.flooded && r.real && strings.Contains(p.said(), "skipped by its leader") {
+		r.reason = cmp.Or(r.reason, "the producer id expired behind a batch that was too large")
+	}
 	if p.stopped() && r.reason == "" && !r.stoppedByRejection(p) {
 		r.t.Fatalf("stop without a reason: %s", excerpt(p.said()))
 	}
@@ -231,7 +236,7 @@ func (r *run) runUntil(fault func() string) {
 	for range attempts {
 		p := r.start(again)
 		if !r.within(r.patience, func() bool { return p.exited() || p.stopped() || !r.finite && fault() == "" }) {
-			r.t.Fatalf("%s, after %v", cmp.Or(fault(), "the process does not end"), r.patience)
+			r.t.Fatalf("%s, after %v; the source holds: %s", cmp.Or(fault(), "the process does not end"), r.patience, cmp.Or(r.source.excess(), "nothing"))
 		}
 		if !p.exited() && !p.stopped() {
 			if again {
