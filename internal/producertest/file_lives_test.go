@@ -156,8 +156,8 @@ func (f *simFile) process(ctx context.Context, cancel func(), wire *mortalWire, 
 		}
 		w.mu.Lock()
 		*w.overtaken++
-		// A clone can also end a run by beginning a later epoch.
-		again := errors.Is(err, idempotence.ErrLateRequests) || w.cloned
+		// A clone can also end a run by beginning a later epoch, and an expired producer id by leaving a batch in doubt.
+		again := errors.Is(err, idempotence.ErrLateRequests) || w.cloned || w.expired
 		if !again {
 			w.faultf("process %d gave up: %v", w.life, err)
 		}
@@ -373,6 +373,9 @@ func (w *fileWorld) load() (marks checkpoint.Checkpoint, err error) {
 func (w *fileWorld) judge() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.expired {
+		w.mayRepeat()
+	}
 	wrote := make([]restartsim.WrittenRecord, len(w.records))
 	for number, r := range w.records {
 		wrote[number] = r.WrittenRecord

@@ -154,6 +154,12 @@ func (w *livesWorld) mayRepeat() {
 	}
 }
 
+// ExpireProducersOften excuses duplicates and disorder, which only a broker that remembers the producer prevents, but no loss.
+func (w *livesWorld) ExpireProducersOften(n int) {
+	w.expiresEvery.Store(int64(n))
+	w.expired, w.mayDoubt = true, true
+}
+
 // RemoveLogs excuses a doubt only if the last process left records without an outcome.
 func (w *livesWorld) RemoveLogs() {
 	time.Sleep(time.Second) // until no request is in flight

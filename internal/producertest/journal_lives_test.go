@@ -172,6 +172,7 @@ func (w *livesWorld) live(source livesSource, life *restartsim.Process) {
 	restartsim.InjectFaults(source, life.During)
 	defer w.disk.SetCapacity(-1)
 	defer w.held.Store(nil)
+	defer w.expiresEvery.Store(0)
 	defer w.DelayMetadata(0)
 	over := make(chan struct{})
 	defer close(over)

@@ -43,6 +43,8 @@ type livesWorld struct {
 	copies        livesCopies
 	held          atomic.Pointer[restartsim.Fault] // see HoldRequests
 	metadataDelay atomic.Int64
+	expiresEvery  atomic.Int64 // see ExpireProducersOften
+	expired       bool         // it was called
 	failures      livesFailures
 	clones        sync.WaitGroup
 	cloned        bool
@@ -89,6 +91,10 @@ func (w *livesWorld) fates(dice *rand.Rand) sim.Script {
 		}
 		if r.API != sim.Produce {
 			return sim.ScriptAction{}
+		}
+		if n := w.expiresEvery.Load(); n > 0 && dice.Int64N(n) == 0 {
+			time.AfterFunc(time.Millisecond, func() { w.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.ForgetProducers(now) }) })
+			return sim.ScriptAction{Delay: 5 * time.Millisecond, Refusal: &sim.Rejection{Code: kerr.NotEnoughReplicas.Code}}
 		}
 		fate := sim.ScriptAction{Delay: time.Duration(dice.IntN(10)) * time.Millisecond}
 		if held := w.held.Load(); held != nil && dice.IntN(held.N) == 0 {
@@ -194,6 +200,9 @@ func (w *livesWorld) Rest(d time.Duration) { time.Sleep(d) }
 
 // judge compares the log and the refused records with the records that the processes wrote.
 func (w *livesWorld) judge() []string {
+	if w.expired {
+		w.mayRepeat()
+	}
 	wrote := make([]restartsim.WrittenRecord, len(w.records))
 	for number, r := range w.records {
 		wrote[number] = r.WrittenRecord

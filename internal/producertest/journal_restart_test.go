@@ -492,7 +492,7 @@ func TestJournal_KeepsRecordsThatALaterAcknowledgementSkips(t *testing.T) {
 			r.enqueue(record(value))
 		}
 		time.Sleep(15 * time.Millisecond)
-		r.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.ExpireProducers(now.Add(48 * time.Hour)) })
+		r.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.ForgetProducers(now) })
 		time.Sleep(time.Minute)
 		r.holds(0, "first", "accepted")
 		if waiting := r.producer.Stats().JournalRecords; waiting < 2 || !strings.Contains(log.String(), "records are waiting") {

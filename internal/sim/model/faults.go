@@ -178,6 +178,12 @@ func (c *Cluster) DeleteRecords(now time.Time, at TopicPartition, before int64) 
 	}
 }
 
+// ForgetProducers expires all producers without a transaction, as brokers do whose producer.id.expiration.ms is very short.
+func (c *Cluster) ForgetProducers(now time.Time) {
+	c.advance(now)
+	c.expireProducers(now.Add(2 * c.options.ProducerExpiry))
+}
+
 // ExpireProducers runs the check for old producers now.
 func (c *Cluster) ExpireProducers(now time.Time) {
 	c.advance(now)

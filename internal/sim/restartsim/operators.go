@@ -14,6 +14,8 @@ type Operator interface {
 	Edit(seed uint64)
 	// Clone copies the source after a time, adds records to the copy, and sends it beside the original.
 	Clone(after time.Duration, records int)
+	// ExpireProducersOften makes the brokers reject one in n requests of the current process, and forget all producers then.
+	ExpireProducersOften(n int)
 }
 
 // operatorAction returns a Feature.Do for an Operator.
@@ -72,5 +74,18 @@ func (features) Clones() Feature {
 			process.During = append(process.During, Fault{Feature: "Clones", After: after, N: 1 + rng.IntN(40)})
 		},
 		Do: operatorAction(func(o Operator, t Fault) { o.Clone(t.After, t.N) }),
+	}
+}
+
+// ShortExpiry is the feature in which brokers forget the producer between two batches of a process. A sixth of the programs have it.
+func (features) ShortExpiry() Feature {
+	return Feature{
+		Draw: func(rng *rand.Rand, p *Program) {
+			if rng.IntN(6) == 0 {
+				process := &p.Lives[rng.IntN(len(p.Lives))]
+				process.During = append(process.During, Fault{Feature: "ShortExpiry", N: 2 + rng.IntN(8)})
+			}
+		},
+		Do: operatorAction(func(o Operator, t Fault) { o.ExpireProducersOften(t.N) }),
 	}
 }
