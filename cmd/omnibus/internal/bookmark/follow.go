@@ -66,7 +66,7 @@ func (f *File) startFollower() error {
 	case ok && f.work.Follow.Resend:
 		return f.resumeAfterDeletedFile(gone)
 	case ok:
-		return fmt.Errorf("%w%s; if it was moved to another folder, specify that with --olddir; --on-doubt again continues with the next newer file, %s",
+		return fmt.Errorf("%w%s; if it was moved to another folder, specify that with --olddir, and give it a rotated name if it has none; --on-doubt again continues with the next newer file, %s",
 			err, f.describeSentLines(gone.Part), duplicatesWarning)
 	}
 	return err
@@ -75,7 +75,7 @@ func (f *File) startFollower() error {
 func (f *File) tailConfig() tail.Config {
 	how := f.work.Follow
 	return tail.Config{
-		Path: f.work.Files[0], Delimiter: f.work.Delimiter,
+		Path: f.work.Files[0], Delimiter: f.work.Delimiter, Written: []string{f.path, f.work.DeadLetterPath},
 		Finished: f.state.Rotated, NULs: how.NULs, Olddir: how.Olddir, ExitAtEnd: how.ExitAtEnd, Notify: how.Notify, Interrupted: how.Interrupted,
 	}
 }

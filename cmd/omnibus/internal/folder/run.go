@@ -356,7 +356,7 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 // tailConfig returns the configuration for following a log.
 func (r *runner) tailConfig(path, renamed string) tail.Config {
 	return tail.Config{
-		Path: path, Delimiter: r.Input.Delimiter, NULs: r.Input.AllowsNULs(), Olddir: r.Olddir, ExitAtEnd: true, Notify: r.notifyOnce,
+		Path: path, Delimiter: r.Input.Delimiter, NULs: r.Input.AllowsNULs(), Olddir: r.Olddir, ExitAtEnd: true, Notify: r.notifyOnce, Written: r.Written,
 		Neighbors: &tail.SiblingLogs{Listings: &r.listings, Selects: r.selection.includes, Renamed: renamed, Foreign: func(name string, info os.FileInfo) bool {
 			return r.belongsToOtherLog(path, name, tail.Inode(info))
 		}},

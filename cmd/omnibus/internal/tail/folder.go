@@ -354,9 +354,12 @@ func (f *Follower) listMatching(folder string, wanted func(name string) bool) (l
 			return nil
 		}
 		for _, entry := range entries {
+			if !wanted(entry.Name()) {
+				continue
+			}
 			name := filepath.Join(folder, entry.Name())
 			// Not entry.Info: on Windows its size may be outdated, and some volumes give it no identity.
-			if info, err := sysfile.Lstat(name); err == nil && info.Mode().IsRegular() && wanted(entry.Name()) && !f.belongsToOtherLog(name, info) {
+			if info, err := sysfile.Lstat(name); err == nil && info.Mode().IsRegular() && !f.belongsToOtherLog(name, info) {
 				list = append(list, foundFile{name: name, info: info})
 			}
 		}

@@ -17,7 +17,7 @@
 //  3. Files are ordered by the number or time that a rotation adds to the name: app.log.2 before app.log.1, and
 //     app-2026-01-31.log before app-2026-02-01.log. If a logger counts in another way, the modification times show it,
 //     unless the checksums of the older files contradict them. A file with another name is read only if it is the renamed
-//     log or may be its copy. A guess that may leave out text is reported, and so are files named like the renamed log.
+//     log or may be its copy. A guess that may leave out text is reported, and so is a file that may have been the log.
 //  4. Targets that a link had while no process followed it are found by their dates, between those of the last file and the
 //     present target. They are read if their dates agree with their modification times. Otherwise they are reported to the
 //     user.
@@ -70,6 +70,8 @@ type Config struct {
 	Linger func() bool
 	// Neighbors is nil unless the folder's other logs are followed too.
 	Neighbors *SiblingLogs
+	// Written are files that the caller writes. They are not rotated files, whatever their names.
+	Written []string
 	// Finished is what Follower.FinishedFiles returned in an earlier process.
 	Finished []FinishedFile
 	// Notify is called with messages for the user.

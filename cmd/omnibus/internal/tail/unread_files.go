@@ -1,17 +1,19 @@
 package tail
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// The search for the next file knows only some names and folders. This file checks its result by other means: a file that looks
-// like a rotated log, and changed between the last file and the next one, is read or reported.
+// The search for the next file knows only some names and folders. This file checks its result by other means: a file that may
+// have been the log between the last file and the next one, by its times and its name, is read or reported.
 
 // reportUnreadFiles warns of files that may have been the log between the last file and next, and are not read.
 func (f *Follower) reportUnreadFiles(next foundFile) {
@@ -27,24 +29,27 @@ func (f *Follower) reportUnreadFiles(next foundFile) {
 
 // findUnreadFiles returns the names for reportUnreadFiles.
 func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
-	read, nearby := f.listRotated(), f.listNearby()
-	shape := ""
-	if own := filepath.Base(nameAt(nearby, indexOfFile(nearby, *f.last))); own != "." && own != filepath.Base(f.resolved) {
-		shape = f.nameShape(own)
+	gap := rotationGap{Follower: f, from: f.last.info.ModTime(), next: next}
+	read, nearby := f.listRotated(), f.listNearby(gap.from)
+	if own := nameAt(nearby, indexOfFile(nearby, *f.last)); own != "" {
+		gap.shape = f.nameShape(filepath.Base(own))
+		if hasCompressedSuffix(own) && !f.belongsToLog(foundFile{name: own}) && !gap.from.Before(creationTime(own)) {
+			gap.from = f.last.since // it has the time of its compression
+		}
 	}
 	known := append(slices.Clip(read), next, foundFile{name: f.Path})
 	for _, at := range nearby {
-		base, modified := filepath.Base(at.name), at.info.ModTime()
+		plain := trimCompressedSuffix(at.name)
 		switch {
-		case !modified.After(f.last.info.ModTime()) || modified.After(next.info.ModTime()):
-		case !f.isRotated(base) && (shape == "" || f.nameShape(base) != shape):
+		case !gap.mayHaveHad(at):
 		case at.info.Size() == 0:
-			if hasCompressedSuffix(base) && indexOfName(nearby, trimCompressedSuffix(at.name)) < 0 { // no compression leaves 0 bytes
+			if plain != at.name && indexOfName(nearby, plain) < 0 { // no compression leaves 0 bytes
 				names = append(names, at.name)
 			}
-		case indexOfName(read, trimCompressedSuffix(at.name)) >= 0 || indexOfName(read, at.name) >= 0:
-		case f.isRotated(base) && filepath.Dir(at.name) == filepath.Dir(f.resolved): // excludeOtherLogs has ruled it out
-		case f.Neighbors != nil && f.Neighbors.Selects(at.name):
+		case indexOfName(read, plain) >= 0 || indexOfName(read, at.name) >= 0:
+		case f.isRotated(filepath.Base(at.name)) && filepath.Dir(at.name) == filepath.Dir(f.resolved): // excludeOtherLogs has ruled it out
+		case at.name == f.Path+copySuffix: // isCopyPending reports it
+		case f.Neighbors != nil && f.Neighbors.Selects(at.name), f.isOwnFile(at.name):
 		case !f.isKnownText(at, known):
 			names = append(names, at.name)
 		}
@@ -52,23 +57,90 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 	return names
 }
 
-// listNearby returns the files of the log's folder, of Olddir, and of the subfolders that have no log with the same name.
-func (f *Follower) listNearby() []foundFile {
-	all := func(string) bool { return true }
-	list, folders := f.listSiblings(all), f.olddirs()
+// rotationGap is the time between the end of the last file and the next file.
+type rotationGap struct {
+	*Follower
+	from  time.Time
+	next  foundFile
+	shape string // of the last file's present name, or ""
+}
+
+// mayHaveHad reports whether a file may have been the log in that time. The less its name shows, the more its times must.
+func (g *rotationGap) mayHaveHad(at foundFile) bool {
+	base, modified := filepath.Base(at.name), at.info.ModTime()
+	rotated := g.resemblesRotated(base) || g.shape != "" && g.nameShape(base) == g.shape
+	if !modified.After(g.from) || at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) || g.isRotatedFileOfOtherLog(at.name) {
+		return false
+	}
+	born := creationTime(at.name)
+	if !rotated || base == filepath.Base(g.resolved) { // it must have begun and ended in the gap
+		return born.After(g.from) && !modified.After(creationTime(g.next.name))
+	}
+	compressedLater := hasCompressedSuffix(base) && g.next.name == g.Path
+	return (born.IsZero() || born.Add(overlapMax).After(g.from)) && (compressedLater || !modified.After(g.next.info.ModTime()))
+}
+
+var numberAtStart = regexp.MustCompile(`^[-._][0-9]`)
+
+// resemblesRotated reports whether a name has any text after the log's, or a text that begins with a number before its ending.
+func (f *Follower) resemblesRotated(name string) bool {
+	rest, named := strings.CutPrefix(trimCompressedSuffix(name), f.stem())
+	ending := filepath.Ext(f.resolved)
+	return strings.HasPrefix(name, filepath.Base(f.resolved)) || named && numberAtStart.MatchString(rest) && strings.HasSuffix(rest, ending)
+}
+
+// isRotatedFileOfOtherLog reports whether a file is beside another log of which it may be a rotated file.
+func (f *Follower) isRotatedFileOfOtherLog(name string) bool {
+	return slices.ContainsFunc(RotationSources(filepath.Base(name)), func(source RotationSource) bool {
+		log := filepath.Join(filepath.Dir(name), source.Name)
+		_, err := sysfile.Lstat(log)
+		return err == nil && log != f.resolved
+	})
+}
+
+// isOwnFile reports whether omnibus writes a file.
+func (f *Follower) isOwnFile(name string) bool {
+	return strings.Contains(filepath.Base(name), ".omnibus") || slices.ContainsFunc(f.Written, func(own string) bool {
+		return own != "" && filepath.Base(own) == strings.TrimSuffix(filepath.Base(name), ".lock")
+	})
+}
+
+// datedFolderDepth is the number of levels of dated folders, as in archive/2026/12/31.
+const datedFolderDepth = 3
+
+// listNearby returns the files of the log's folder and of its subfolders, of dated folders within these, and of Olddir with any date.
+// It leaves out other folders than the log's if they have not changed since a time.
+func (f *Follower) listNearby(since time.Time) []foundFile {
+	var folders []string
+	if f.Olddir != "" {
+		folders, _ = filepath.Glob(digits.ReplaceAllString(escapeGlob(filepath.Clean(f.Olddir)), "[0-9]*")) // the pattern is valid because of escapeGlob
+	}
 	for _, kind := range f.subfolders() {
-		for _, folder := range kind {
-			if _, err := sysfile.Lstat(filepath.Join(folder, filepath.Base(f.resolved))); err != nil && !slices.Contains(folders, folder) {
-				folders = append(folders, folder)
+		folders = append(folders, kind...)
+	}
+	for depth, from := 0, 0; depth < datedFolderDepth; depth++ {
+		level := folders[from:]
+		from = len(folders)
+		for _, folder := range level {
+			entries, _ := f.dirEntries(folder)
+			for _, entry := range entries {
+				if entry.IsDir() && datedFolder.MatchString(entry.Name()) {
+					folders = append(folders, filepath.Join(folder, entry.Name()))
+				}
 			}
 		}
 	}
 	slices.Sort(folders)
-	for _, folder := range folders {
-		list = append(list, f.listMatching(folder, func(name string) bool { return strings.Contains(name, f.stem()) })...)
+	list := f.listSiblings(func(string) bool { return true })
+	for _, folder := range slices.Compact(folders) {
+		if info, err := sysfile.Stat(folder); err == nil && !info.ModTime().Before(since) {
+			list = append(list, f.listMatching(folder, func(name string) bool { return strings.Contains(name, f.stem()) })...)
+		}
 	}
 	return list
 }
+
+var datedFolder = regexp.MustCompile(`^[-._0-9]+$`)
 
 // isKnownText reports whether a file has no text, or is the last file or one of known, or a copy of one of them.
 func (f *Follower) isKnownText(at foundFile, known []foundFile) bool {
@@ -82,18 +154,16 @@ func (f *Follower) isKnownText(at foundFile, known []foundFile) bool {
 // stem returns the log's name without its ending.
 func (f *Follower) stem() string {
 	base := filepath.Base(f.resolved)
-	return strings.TrimSuffix(base, filepath.Ext(base))
+	return cmp.Or(strings.TrimSuffix(base, filepath.Ext(base)), base)
 }
 
-var letterRuns = regexp.MustCompile(`\pL+`)
+var wordRuns = regexp.MustCompile(`[\pL\pN]+`)
 
-// nameShape returns what the names that one rotation gives the log have in common, such as app.log.2026-Dec-31 and
-// app.log.2027-Jan-01.gz. It is "" for names without the log's stem, and for those of omnibus's own files.
+// nameShape returns what the names that one rotation gives the log have in common, such as 2026-Dec-31-app.log and
+// 2027-Jan-01-app.log.gz. It is "" for the log's own name.
 func (f *Follower) nameShape(name string) string {
-	before, after, found := strings.Cut(trimCompressedSuffix(name), f.stem())
-	if !found || strings.Contains(after, ".omnibus") || name == filepath.Base(f.resolved) {
+	if name == filepath.Base(f.resolved) {
 		return ""
 	}
-	after = strings.Replace(after, filepath.Ext(f.resolved), "/", 1)
-	return digits.ReplaceAllString(letterRuns.ReplaceAllString(before+"/"+after, "a"), "0")
+	return wordRuns.ReplaceAllString(strings.Replace(trimCompressedSuffix(name), f.stem(), "/", 1), "a")
 }

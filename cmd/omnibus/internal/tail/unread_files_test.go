@@ -21,8 +21,9 @@ func (f *folder) moveLogTo(name string) string {
 
 func TestFollow_SendsOrReportsEachRotatedFile(t *testing.T) {
 	for _, c := range []struct {
-		first, second string
-		sent, emptied bool
+		first, second             string
+		sent, emptied, compressed bool
+		byTimes                   bool // only its creation time shows that it was the log
 	}{
 		{first: "app.log.2", second: "app.log.1", sent: true},
 		{first: "archive/app.log-20261227", second: "app.log-20261228", sent: true},
@@ -32,25 +33,46 @@ func TestFollow_SendsOrReportsEachRotatedFile(t *testing.T) {
 		{first: "app.log.Monday", second: "app.log.Tuesday"},
 		{first: "2026-12-27-app.log", second: "2026-12-28-app.log"},
 		{first: "app-2026-12-27T10-00-00.000-size.log", second: "app-2026-12-28T10-00-00.000-time.log"},
+		{first: "app.log.1", second: "app.log.bak"},
+		{first: "app.log.1", second: "old/app.log", byTimes: true},
+		{first: "app.log.1", second: "broken-app.txt", byTimes: true},
+		{first: "app.log.1", second: "archive/2026/12/app-01.log"},
+		{first: "@400000006772a1b2.s", second: "@400000006772b3c4.s"},
+		{first: "app-3f9ac1e2.log", second: "app-b7e04d1a.log"},
+		{first: "app.log.Mon", second: "app.log.Tue", compressed: true},
+		{first: "app.log.1", second: "app-2026-12-28-size.log", compressed: true},
 		{first: "app.log.2", second: "app.log.1.gz", emptied: true},
 	} {
 		t.Run(c.first+" "+c.second, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFolder(t)
+				f.needs("creation times", !c.byTimes || !creationTime(f.path).IsZero())
+				writeOthers := func(names ...string) {
+					for _, name := range names {
+						f.must(os.WriteFile(filepath.Join(filepath.Dir(f.path), name), []byte("other\n"), 0o600))
+					}
+				}
+				writeOthers("app.err")
 				f.write(2)
 				job := newCron(f)
 				job.run()
-				f.moveLogTo(c.first)
-				for _, other := range []string{"app.err", "app.log.omnibus", "db.log.1"} {
-					f.must(os.WriteFile(filepath.Join(filepath.Dir(f.path), other), []byte("other\n"), 0o600))
-				}
+				first := f.moveLogTo(c.first)
+				writeOthers("app.err", "app.err.1", "app.log.omnibus", "db.log.1")
 				second := f.moveLogTo(c.second)
+				if c.compressed {
+					f.tick()
+					f.gzip(second)
+					second += ".gz"
+					if f.tick(); !strings.HasSuffix(first, ".1") {
+						f.gzip(first)
+					}
+				}
 				if c.emptied {
 					f.must(os.Truncate(second, 0))
 					f.write(1)
 				}
 				_, told := job.run()
-				reported := len(told) == 1 && strings.HasSuffix(told[0], "--resume: "+second)
+				reported := len(told) > 0 && strings.HasSuffix(told[len(told)-1], "--resume: "+second)
 				if sent := job.text.String() == f.written.String(); sent != c.sent || sent && len(told) > 0 || !sent && !reported {
 					t.Errorf("read %q, and told %q", job.text.String(), told)
 				}
