@@ -82,7 +82,9 @@ func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder 
 	if known != nil {
 		arranged, _ := f.reorderRotated(list, nameAt(list, indexOfFile(list, *known)), known)
 		list, untimed = arranged, known.order.Untimed || !sameFiles(arranged, list)
-		older = append(older, known.sum.Head) // it may be being compressed
+		if _, gone := known.info.(deletedFileInfo); !gone { // otherwise a file that begins like it has other text
+			older = append(older, known.sum.Head) // it may be being compressed
+		}
 	}
 	heads := f.readFileHeads(list)
 	if i := slices.IndexFunc(list, func(at foundFile) bool { return os.SameFile(at.info, file) }); i >= 0 {

@@ -2,6 +2,7 @@ package tail
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -125,6 +126,37 @@ func TestResume_ShortLogThatRecursIsNotTakenForTheOldOne(t *testing.T) {
 		time.Sleep(time.Minute)
 		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != "line 0\nidle\n" {
 			t.Errorf("read %q", texts)
+		}
+	})
+}
+
+// The folder was restored, so the file that was read has an older text, and the file before it a newer time.
+func TestFollowAfterGone_ReadsAFileThatBeginsLikeTheMissingOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1000)
+		job := newCron(f)
+		job.run()
+		f.nextLog()
+		f.write(1000)
+		job.run()
+		f.tick()
+		f.must(os.Truncate(f.path, 2*headBytes))
+		f.appendTo(f.path+".1", "\n")
+		f.tick()
+		f.appendTo(f.path, "after the restore\n")
+		f.nextLog()
+		follower, err := FollowAfterGone(Config{Path: f.path, ExitAtEnd: true, Notify: func(string) {}}, job.part)
+		var text strings.Builder
+		for err == nil {
+			var r io.ReadCloser
+			if r, err = follower.Open(); err == nil {
+				_, err = io.Copy(&text, r)
+				r.Close()
+			}
+		}
+		if follower.CloseFromReader(); !strings.Contains(text.String(), "after the restore") {
+			t.Errorf("%d bytes were read without the line; %v", text.Len(), err)
 		}
 	})
 }
