@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"maps"
@@ -45,9 +46,27 @@ func openMySQL(address string) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(connector)
+	db := sql.OpenDB(boundedConnector{connector, config.Addr})
 	db.SetMaxIdleConns(4) // as many as a relay uses at a time
 	return db, nil
+}
+
+// boundedConnector limits the time of the handshake. The driver limits only the dial, and waits for ever for a server that does
+// not speak first.
+type boundedConnector struct {
+	driver.Connector
+	address string
+}
+
+// Connect implements driver.Connector.
+func (c boundedConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	bounded, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	conn, err := c.Connector.Connect(bounded)
+	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
+		err = fmt.Errorf("%s did not respond as MySQL within %v: check the host and the port", c.address, connectTimeout)
+	}
+	return conn, err
 }
 
 // parseMySQLAddress completes an address from the option file, and then from the environment, as the client mysql does.

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"database/sql/driver"
 	"fmt"
 	"io"
 	"net/url"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
@@ -134,6 +136,23 @@ func TestRun_MySQLWithTLS(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("%s: got %v, want an error with %q", address, err, c.want)
 			}
+		}
+	})
+}
+
+// silentServer is a connector whose server accepts the connection, and sends nothing.
+type silentServer struct{ driver.Connector }
+
+func (silentServer) Connect(ctx context.Context) (driver.Conn, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestBoundedConnector_EndsAHandshakeWithoutAResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, err := boundedConnector{silentServer{}, "db:9092"}.Connect(t.Context())
+		if err == nil || !strings.Contains(err.Error(), "db:9092 did not respond as MySQL") {
+			t.Errorf("got %v", err)
 		}
 	})
 }
