@@ -112,7 +112,7 @@ func (r *Reader) warnImplausibleYear(seq uint64, at time.Time) {
 	if seconds := at.Unix(); !at.IsZero() && (seconds < from || seconds >= to) {
 		r.checkCentury = false
 		r.notes.add(noteCentury, r.LocationOf(seq), fmt.Sprintf("the timestamp at %%s is in the year %d, so retention will delete the record "+
-			"immediately or never: a number must be milliseconds since 1970", at.UTC().Year()))
+			"immediately or never: if the year is wrong, note that a number counts as milliseconds since 1970", at.UTC().Year()))
 	}
 }
 

@@ -131,13 +131,14 @@ func (r *Reader) beginsFieldWithQuote(line []byte) bool {
 // tabs, commas, newlines or quotes. Programs that write csv with tabs also put quotes around other fields. JSON has backslashes
 // before the quotes within a text.
 func (r *Reader) quotesEncloseFields() bool {
-	needed, needless, broken := false, false, false
+	needed, needless, broken, closedLater := false, false, false, false
 	r.forEachSampleRow(r.dialect, func(_ int, fields []Field) bool {
 		for _, field := range fields {
 			switch text := field.Text; {
 			case field.Quoted:
 				needed = needed || bytes.ContainsAny(text, "\"\r\n") || bytes.Contains(text, []byte(r.dialect.separator))
 			case !bytes.HasPrefix(text, []byte{'"'}):
+				closedLater = closedLater || broken && bytes.HasSuffix(text, []byte{'"'})
 			case len(text) > 1 && bytes.IndexByte(text[1:], '"') == len(text)-2:
 				needless = true
 			default:
@@ -147,7 +148,7 @@ func (r *Reader) quotesEncloseFields() bool {
 		return true
 	})
 	enclose := !broken && (needed || !needless)
-	if !enclose && (needless || needed) {
+	if !enclose && (needless || needed || closedLater) {
 		r.warn(noteQuotes, "quotes around fields were kept, the first at %s: --quotes double removes them, and --quotes none treats them as data")
 	}
 	return enclose

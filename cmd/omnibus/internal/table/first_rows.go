@@ -159,7 +159,9 @@ func (r *Reader) checkOtherHeader(cells ColumnNames) {
 		}
 	}
 	if n := len(slices.Compact(known)); 2*n >= len(cells) && (n > 1 || r.head.hasValues) {
-		r.warnOtherHeader()
+		r.warn(noteOtherHeader, "the row at %s looks like the header row of another table, but it and the rows below it were read with the first "+
+			"table's columns: pass the files as arguments instead of concatenating them")
+		r.StopComparingRows()
 	}
 }
 
@@ -171,16 +173,12 @@ func (r *Reader) checkWordsAmongValues() {
 	}
 	isData := func(f Field) bool { return !r.mayNameValues(string(f.Text)) || valueKind(string(f.Text)) != 0 }
 	if len(fields) > 1 && !slices.ContainsFunc(fields, isData) {
-		r.warnOtherHeader()
+		r.warn(noteOtherHeader, "the row at %s has only words, unlike the first row of data: if it is the header row of another table, "+
+			"pass the files as arguments instead of concatenating them")
+		r.StopComparingRows()
 	}
 	// A column with many words is not one of numbers, and examining each of its rows would be slow.
 	if r.head.wordRows++; r.head.wordRows == comparedRows {
 		r.head.digitColumn = 0
 	}
-}
-
-func (r *Reader) warnOtherHeader() {
-	r.warn(noteOtherHeader, "the row at %s looks like the header row of another table, but it and the rows below it were read with the first "+
-		"table's columns: pass the files as arguments instead of concatenating them")
-	r.StopComparingRows()
 }

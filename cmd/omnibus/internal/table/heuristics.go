@@ -17,6 +17,7 @@ const (
 	noteNames       = "names_repeated"
 	noteRule        = "rule_skipped"
 	noteQuotes      = "quotes_kept"
+	noteJoined      = "rows_joined"
 	noteEscapes     = "escapes_kept"
 	noteWaiting     = "waiting_for_rows"
 	noteQuotedNull  = "quoted_null"

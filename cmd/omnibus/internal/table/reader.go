@@ -406,6 +406,7 @@ func (r *Reader) readContinuation(ctx context.Context) error {
 		r.joined, end = append(r.joined, next.Bytes...), next.End
 		if !r.endsInsideQuotes(next.Bytes, true) {
 			r.row.Bytes = r.joined
+			r.checkJoinedRows(r.joined[:firstLine], next.Bytes)
 			return nil
 		}
 	}
