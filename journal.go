@@ -108,7 +108,7 @@ func (j *journalProducer) saveFirstCheckpoint() {
 
 // warnOfMissingData logs that the journal is not as its last process left it.
 func (j *journalProducer) warnOfMissingData() {
-	if records := j.log.Count(0); records > 0 && j.log.Checkpoint() == nil {
+	if records := j.log.Count(0); records > 0 && j.log.Checkpoint() == nil && !j.log.WasOverwritten() {
 		j.producer.log.Warn("the journal has records, but its checkpoint file, named marks, is missing: sending all records, "+
 			"which duplicates those that were already sent", "dir", j.log.Dir(), "records", records)
 	}

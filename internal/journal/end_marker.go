@@ -1,12 +1,13 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 )
@@ -17,53 +18,95 @@ const endDir = "end"
 // endMarkerInterval is how often the writer renames the end marker at most.
 const endMarkerInterval = time.Second
 
-// endMarker is an empty file whose name is a recently stored position. A backup that is unpacked over the folder replaces all other
-// files with a consistent older state, but cannot replace a name that it lacks.
+// markerName is a recently stored position, and the random id of the process that last used the folder.
+type markerName struct {
+	Position uint64 `json:"position"`
+	Process  uint32 `json:"process"`
+}
+
+const markerFormat = "%020d-%08x"
+
+func (n markerName) String() string { return fmt.Sprintf(markerFormat, n.Position, n.Process) }
+
+// endMarker is an empty file with a markerName. A backup that is unpacked over the folder replaces all other files with a
+// consistent older state, but cannot replace a name that it lacks. The name also ties the checkpoint to the folder: two copies of
+// a folder use the same positions for different records.
 //
-// The marker is never ahead of what is on the disk, so it needs no sync. If it cannot be renamed, the next call tries again.
+// The position is never ahead of what is on the disk, so only a new process id is synced. If the file cannot be renamed, the next
+// checkpoint tries again.
 type endMarker struct {
-	files FileSystem
-	dir   string
+	files   FileSystem
+	dir     string
+	process uint32
 
 	mu        sync.Mutex
-	positions []uint64 // of the files in dir, sorted
-	active    bool     // this process has saved a checkpoint; until then, the files are as it found them
+	names     []markerName // of the files in dir, sorted
+	active    bool         // the only file has the id of this process, durably
+	inherited markerName   // the newest name that this process found
 	renamedAt time.Time
 }
 
 // loadEndMarker reads the marker of the log in dir.
 func loadEndMarker(files FileSystem, dir string) *endMarker {
-	m := &endMarker{files: files, dir: filepath.Join(dir, endDir)}
-	names, _ := files.Names(m.dir) // earlier versions have no marker
-	for _, name := range names {
-		if position, err := strconv.ParseUint(name, 10, 64); err == nil && name == filepath.Base(m.path(position)) {
-			m.positions = append(m.positions, position)
-		}
+	m := &endMarker{files: files, dir: filepath.Join(dir, endDir), process: rand.Uint32() | 1}
+	if m.names = m.list(); len(m.names) > 0 {
+		m.inherited = m.names[len(m.names)-1]
 	}
-	slices.Sort(m.positions)
 	return m
 }
 
-func (m *endMarker) path(position uint64) string {
-	return filepath.Join(m.dir, fmt.Sprintf("%020d", position))
+func (m *endMarker) list() (names []markerName) {
+	texts, _ := m.files.Names(m.dir) // earlier versions have no marker
+	for _, text := range texts {
+		var n markerName
+		if _, err := fmt.Sscanf(text, markerFormat, &n.Position, &n.Process); err == nil && n.String() == text {
+			names = append(names, n)
+		}
+	}
+	slices.SortFunc(names, func(a, b markerName) int { return cmp.Compare(a.Position, b.Position) })
+	return names
 }
 
-// showsOlderFiles reports whether the checkpoint or the segments are older than the marker, or a second marker came with them.
+func (m *endMarker) path(n markerName) string { return filepath.Join(m.dir, n.String()) }
+
+// sync makes the names durable that an earlier process has left, so that a checkpoint can refer to them.
+func (m *endMarker) sync() error {
+	if len(m.names) == 0 {
+		return nil
+	}
+	return m.files.SyncDir(m.dir)
+}
+
+// owner returns what a checkpoint saves of the marker: this process, and the name that the marker has until it has that id.
+func (m *endMarker) owner() (process uint32, inherited markerName) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.active {
+		inherited = m.inherited
+	}
+	return m.process, inherited
+}
+
+// isForeign reports whether a checkpoint was saved by another process than the last one that used the folder. It then says nothing
+// about these records.
+func (m *endMarker) isForeign(saved *segmentInventory) bool {
+	return saved.Process != 0 && !slices.Contains(m.names, saved.Inherited) &&
+		slices.ContainsFunc(m.names, func(n markerName) bool { return n.Process != saved.Process })
+}
+
+// showsOlderFiles reports whether the checkpoint and the segments are older than the marker, or a second marker came with them.
 func (m *endMarker) showsOlderFiles(saved *segmentInventory, segments []*segment) bool {
-	if len(m.positions) != 1 {
-		return len(m.positions) > 1
+	if len(m.names) != 1 {
+		return len(m.names) > 1
 	}
-	position := m.positions[0]
-	if saved.End == 0 || position < saved.End { // the inventory accounts for the position
-		return false
-	}
-	stored := slices.ContainsFunc(segments, func(s *segment) bool { return s.first <= position && position <= s.last })
-	return !stored || Generation(position) > Generation(saved.End)
+	position := m.names[0].Position
+	return saved.End > 0 && position >= saved.End &&
+		!slices.ContainsFunc(segments, func(s *segment) bool { return s.first <= position && position <= s.last })
 }
 
 // checkSingle returns an error if there are several markers. That explains damage: a backup of a running log has an unfinished segment.
 func (m *endMarker) checkSingle() error {
-	if len(m.positions) > 1 {
+	if len(m.names) > 1 {
 		return errors.New(OverwrittenWarning)
 	}
 	return nil
@@ -73,11 +116,11 @@ func (m *endMarker) checkSingle() error {
 func (m *endMarker) checkpointSaved(position uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.active {
-		m.active = m.resetLocked(position) == nil
-		return
+	if m.active {
+		m.advanceLocked(position)
+	} else {
+		m.active = m.takeOverLocked(markerName{position, m.process}) == nil
 	}
-	m.advanceLocked(position)
 }
 
 // recordsStored is called when the records up to a position are on the disk. final is set if no more records follow.
@@ -90,52 +133,56 @@ func (m *endMarker) recordsStored(position uint64, final bool) {
 }
 
 func (m *endMarker) advanceLocked(position uint64) bool {
-	if position <= m.positions[0] {
+	name := markerName{position, m.process}
+	if position <= m.names[0].Position {
 		return false
 	}
-	if m.files.Rename(m.path(m.positions[0]), m.path(position)) != nil {
-		m.positions, m.active = loadEndMarker(m.files, filepath.Dir(m.dir)).positions, false // the file may have been deleted
+	if m.files.Rename(m.path(m.names[0]), m.path(name)) != nil {
+		m.names, m.active = m.list(), false // the file may have been deleted
 		return false
 	}
-	m.positions[0] = position
+	m.names[0] = name
 	return true
 }
 
-// resetLocked leaves one file, with the name of a position.
-func (m *endMarker) resetLocked(position uint64) error {
-	for ; len(m.positions) > 1; m.positions = m.positions[1:] {
-		if err := m.files.Remove(m.path(m.positions[0])); err != nil {
+// takeOverLocked leaves one file, with a name of this process.
+func (m *endMarker) takeOverLocked(name markerName) error {
+	for ; len(m.names) > 1; m.names = m.names[1:] {
+		if err := m.files.Remove(m.path(m.names[0])); err != nil {
 			return err
 		}
 	}
-	if len(m.positions) == 0 {
-		return m.createLocked(position)
+	var err error
+	switch {
+	case len(m.names) == 0:
+		err = m.create(name)
+	case m.names[0].Process != m.process:
+		err = m.files.Rename(m.path(m.names[0]), m.path(name))
+	default: // only the sync is missing
+		name = m.names[0]
 	}
-	if old := m.positions[0]; old != position {
-		if err := m.files.Rename(m.path(old), m.path(position)); err != nil {
-			return err
-		}
-	}
-	m.positions[0] = position
-	return nil
-}
-
-func (m *endMarker) createLocked(position uint64) error {
-	if err := m.files.MakeDir(m.dir); err != nil {
-		return err
-	}
-	f, err := m.files.Open(m.path(position), os.O_WRONLY|os.O_CREATE)
 	if err != nil {
 		return err
 	}
-	m.positions = []uint64{position}
+	m.names = []markerName{name}
+	return m.files.SyncDir(m.dir)
+}
+
+func (m *endMarker) create(name markerName) error {
+	if err := m.files.MakeDir(m.dir); err != nil {
+		return err
+	}
+	f, err := m.files.Open(m.path(name), os.O_WRONLY|os.O_CREATE)
+	if err != nil {
+		return err
+	}
 	return f.Close()
 }
 
 // OverwrittenWarning says what WasOverwritten means for the user.
-const OverwrittenWarning = "the journal's files are older than its last use, as after a restore over the folder: records that were " +
-	"stored after the backup may be duplicated, or are lost if they were waiting in an overwritten file"
+const OverwrittenWarning = "the journal's files are from different times or copies, as after a restore over the folder: records may " +
+	"be duplicated, or are lost if they were waiting in an overwritten file"
 
-// WasOverwritten reports whether files of the log are older than its last use, as after a backup was unpacked over the folder. The
+// WasOverwritten reports whether the files of the log do not belong together, as after a backup was unpacked over the folder. The
 // next checkpoint removes the evidence.
 func (l *Log) WasOverwritten() bool { return l.overwritten }

@@ -25,6 +25,9 @@ type segmentInventory struct {
 	Notes uint64 `json:"notes,omitempty"`
 	// Refused is the last position that RefusedDir is known to have.
 	Refused uint64 `json:"refused,omitempty"`
+	// Process and Inherited tie the checkpoints to the folder: see endMarker.owner.
+	Process   uint32     `json:"process,omitempty"`
+	Inherited markerName `json:"inherited,omitzero"`
 	// Holes were found by this process or an earlier one. They stay, because the checkpoint of a partition may lie before them for long.
 	Holes []lostRange `json:"holes,omitempty"`
 }
@@ -66,11 +69,11 @@ func (c *Contents) CheckComplete() error {
 	}
 	inventory := parseInventory(c.Checkpoint)
 	now, _ := loadCheckpoint(c.files, c.dir) // if it has changed, a running process may have removed segments
-	unchanged := bytes.Equal(now, c.Checkpoint) && slices.Equal(loadEndMarker(c.files, c.dir).positions, c.end.positions)
+	unchanged := bytes.Equal(now, c.Checkpoint) && slices.Equal(c.end.list(), c.end.names)
 	switch {
 	case unchanged && len(inventory.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
 		return missingRecordsError(c.dir)
-	case unchanged && c.end.showsOlderFiles(&inventory, segments):
+	case c.foreign, unchanged && c.end.showsOlderFiles(&inventory, segments):
 		return fmt.Errorf("journal: %s: %s", c.dir, OverwrittenWarning)
 	}
 	return nil
@@ -110,9 +113,11 @@ func (v *segmentInventory) addTo(checkpoint []byte) []byte {
 
 // buildInventory returns the inventory for checkpoints that need no record before a position, and the segments in it.
 func (l *Log) buildInventory(before uint64) (segmentInventory, []*segment) {
+	process, inherited := l.end.owner()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := segmentInventory{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.noteFile.through.Load(), Refused: l.mu.refused}
+	v.Process, v.Inherited = process, inherited
 	for _, s := range l.mu.segments {
 		v.End = s.last + 1
 		switch n := len(v.Spans); {

@@ -58,6 +58,9 @@ func (w *writer) load() error {
 	}
 	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.options.Files, l.dir)
 	inventory := parseInventory(checkpoint)
+	if l.overwritten = l.end.isForeign(&inventory); l.overwritten {
+		l.mu.checkpoint, inventory = nil, segmentInventory{}
+	}
 	if err := cmp.Or(l.noteFile.load(), l.noteFile.checkComplete(inventory.Notes)); err != nil {
 		return err
 	}
@@ -83,12 +86,12 @@ func (w *writer) load() error {
 	if err := l.noteFile.checkNotAheadOfLog(max(next, inventory.Done)); err != nil {
 		return err
 	}
-	if err := cmp.Or(l.cleanUpAfterCrash(covered), l.noteFile.rewriteLastFrame()); err != nil {
+	if err := cmp.Or(l.cleanUpAfterCrash(covered), l.end.sync(), l.noteFile.rewriteLastFrame()); err != nil {
 		return withDiskErrorHint(err)
 	}
 	l.findLostRanges(&inventory)
 	l.cleanShutdown = last == nil || last.closed
-	l.overwritten = l.end.showsOlderFiles(&inventory, l.mu.segments)
+	l.overwritten = l.overwritten || l.end.showsOlderFiles(&inventory, l.mu.segments)
 	if last != nil && !last.compacted {
 		if err := w.reopenLastSegment(last); err != nil {
 			return withDiskErrorHint(err)

@@ -22,6 +22,7 @@ type Contents struct {
 
 	notes   noteFile
 	end     *endMarker
+	foreign bool // the folder has a checkpoint that is not its own
 	files   FileSystem
 	dir     string
 	found   []segmentScan
@@ -38,6 +39,9 @@ func Inspect(dir string) (*Contents, error) {
 	var err error
 	if c.Checkpoint, err = loadCheckpoint(c.files, dir); err != nil { // first, so that the listing has the segments that it names
 		c.Damage = append(c.Damage, err)
+	}
+	if inventory := parseInventory(c.Checkpoint); c.end.isForeign(&inventory) && slices.Equal(c.end.list(), c.end.names) { // no process has just begun
+		c.Checkpoint, c.foreign = nil, true
 	}
 	if path, err := filepath.Abs(dir); err == nil && filepath.Base(path) == RefusedDir {
 		parent, _ := loadCheckpoint(c.files, filepath.Dir(path))

@@ -3,6 +3,7 @@ package producertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -62,7 +63,7 @@ func overlay(r *rig, from, to string, only func(name string) bool) {
 }
 
 func TestJournal_WarnsOfABackupThatWasUnpackedOverIt(t *testing.T) {
-	const warning = "are older than its last use"
+	const warning = "are from different times"
 	isData := func(name string) bool { return name != "journal.lock" }
 	for name, c := range map[string]struct {
 		restart, kill bool
@@ -109,6 +110,29 @@ func TestJournal_WarnsOfABackupThatWasUnpackedOverIt(t *testing.T) {
 					}
 				}
 			})
+		})
+	}
+}
+
+// Two copies of a journal give the same positions to different records.
+func TestJournal_DoesNotUseTheCheckpointOfAnotherCopy(t *testing.T) {
+	for starts := 1; starts <= 2; starts++ {
+		eachKindOfJournal(t, func(c *copies) {
+			c.life(c.dir, "first", 10)
+			other := c.copy(c.dir)
+			for i := range starts {
+				c.life(other, fmt.Sprint("other", i, "-"), 30)
+			}
+			c.cluster.StopNode(1)
+			p := c.open(c.config(c.dir))
+			c.write(p, "waiting", 20)
+			p.Shutdown(c.within(time.Minute))
+			overlay(c.rig, other, c.dir, func(name string) bool { return name == "marks" })
+			if err := c.cluster.StartNode(1); err != nil {
+				c.Fatal(err)
+			}
+			c.life(c.dir, "last", 10)
+			c.judge()
 		})
 	}
 }

@@ -220,7 +220,7 @@ func (w *livesWorld) judge() []string {
 	if w.copies.restored == 0 {
 		w.faults = append(w.faults, w.failures.repeated()...)
 	}
-	for _, warning := range []string{"are missing from the journal", "are older than its last use"} {
+	for _, warning := range []string{"are missing from the journal", "are from different times"} {
 		if w.copies.restored == 0 && w.filled == 0 && strings.Contains(w.log.String(), warning) {
 			w.faultf("a false warning: %q", warning)
 		}
