@@ -3,6 +3,8 @@ package bookmark
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	records "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -32,9 +34,21 @@ const duplicatesWarning = "whose lines may be duplicated if the bookmark is an o
 // missing file may have been read than is known.
 const missingFileGap = 1 << 32
 
+// isOtherLog reports whether the input still has its name, and path names another file in the same folder.
+func (in *inputFile) isOtherLog(path string) bool {
+	saved, err := sysfile.Stat(in.Name)
+	given, givenErr := sysfile.Stat(path)
+	return err == nil && givenErr == nil && !os.SameFile(saved, given) && in.Inode != 0 && tail.Inode(saved) == in.Inode &&
+		filepath.Dir(canonicalPath(in.Name)) == filepath.Dir(canonicalPath(path))
+}
+
 // startFollower finds the files that the bookmark lists.
 func (f *File) startFollower() error {
 	s := &f.state
+	if last := &s.Inputs[len(s.Inputs)-1]; last.isOtherLog(f.work.Files[0]) {
+		f.work.Follow.Notify(fmt.Sprintf("%s is the bookmark of %s, so %s counts as the next file of that log: if they are separate logs, "+
+			"give each its own bookmark with --resume=FILE, or their lines are sent again", f.path, last.Name, f.work.Files[0]))
+	}
 	if !s.Followed && s.Inputs[0].End > 0 {
 		err := s.Inputs[0].checkResumable(f.work.delimiter())
 		switch {

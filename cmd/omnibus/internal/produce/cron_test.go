@@ -125,3 +125,16 @@ func TestFollow_KeepsColumnNamesOverRotationsAndRuns(t *testing.T) {
 	}
 	run("4", " --on-doubt again")
 }
+
+func TestFollow_WarnsOfTheBookmarkOfAnotherLog(t *testing.T) {
+	t.Parallel()
+	c, dir := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("logs", 1)), t.TempDir()
+	for i, name := range []string{"a.log", "a.log", "b.log"} {
+		path := filepath.Join(dir, name)
+		appended(t, path, name+"\n")
+		r := follow(t, c, "produce logs "+path+" --follow --exit-at-end --resume="+filepath.Join(dir, "mark")).wait()
+		if warned := strings.Contains(r.stderr, "its own bookmark"); r.code != 0 || warned != (i == 2) {
+			t.Errorf("run %d: code %d: %s", i, r.code, r.stderr)
+		}
+	}
+}

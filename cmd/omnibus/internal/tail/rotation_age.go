@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// A folder that is copied without its modification times suggests any order. So each file keeps the checksums of the rotated
-// files that were older when it was opened (RotationOrder.Older). This file checks the order against them.
+// Names and modification times can both mislead: a clock is set back, a year ends, a folder is copied. So each file keeps the
+// checksums of the rotated files that were older when it was opened (RotationOrder.Older). This file checks the order against
+// them. A rotated file that is not among them is read or reported.
 
 // relativeAge is a rotated file's place relative to a file that was read.
 type relativeAge int
@@ -19,6 +20,7 @@ const (
 	ageSame
 	ageNewer
 	ageUnknown
+	ageUnlisted // it is not among the older files, although its modification time is older
 	ageFinished // it begins like a finished file, so a late write may have set its modification time
 )
 
@@ -49,7 +51,7 @@ func (f *Follower) readFileHeads(list []foundFile) map[string]fileHead {
 
 // RotationOrder is what is known about the rotated files before a file.
 type RotationOrder struct {
-	// Older has their Fingerprint.Head. It is nil if they are unknown, or if their names allow only one order.
+	// Older has their Fingerprint.Head. It is nil if they are unknown.
 	Older []uint32 `json:"older,omitzero"`
 	// Untimed reports whether the modification times of the rotated files were found to be wrong.
 	Untimed bool `json:"untimed,omitempty"`
@@ -75,13 +77,10 @@ func (p *SavedFile) identity() *fileIdentity {
 // orderOf returns the RotationOrder for a file. known is the file before it, or nil.
 func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder {
 	list := f.listRotated()
-	if folders := groupByFolder(list); len(folders) < len(list) && !slices.ContainsFunc(folders, f.hasAmbiguousOrder) {
-		return RotationOrder{}
-	}
 	older, untimed := []uint32{}, false
 	if known != nil {
 		arranged, _ := f.reorderRotated(list, nameAt(list, indexOfFile(list, *known)), known)
-		list, untimed = arranged, known.order.Untimed || !sameFiles(arranged, list)
+		list, untimed = arranged, known.order.Untimed || !sameFiles(arranged, list) && countMtimeInversions(arranged) > 0
 		if _, gone := known.info.(deletedFileInfo); !gone { // otherwise a file that begins like it has other text
 			older = append(older, known.sum.Head) // it may be being compressed
 		}
@@ -130,20 +129,48 @@ func (f *Follower) hasAmbiguousOrder(list []foundFile) bool {
 // if it is not among them. guessed has the files before it that may be newer.
 func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity) (arranged, guessed []foundFile) {
 	for _, folder := range groupByFolder(list) {
-		if !f.hasAmbiguousOrder(folder) {
+		if of.order.Older == nil && !f.hasAmbiguousOrder(folder) {
 			arranged = append(arranged, folder...)
 			continue
 		}
 		ages := f.relativeAges(folder, own, of)
 		best := f.bestOrder(folder, ages, of.order)
+		// A subfolder may have been found only after the file was opened.
+		listed := of.order.Older != nil && (filepath.Dir(folder[0].name) == filepath.Dir(f.resolved) ||
+			slices.ContainsFunc(folder, func(at foundFile) bool { return ages[at.name] == ageOlder }))
+		if listed && !of.order.Untimed && countInversions(best, ages) > 0 {
+			best = sortByAge(best, ages, own)
+		}
 		arranged = append(arranged, best...)
 		for _, at := range best[:max(0, indexOfName(best, own))] {
-			if ages[at.name] == ageNewer && f.mayFollow(folder, at.name, own) || indexOfName(folder, at.name) > indexOfName(folder, own) && ages[at.name] != ageOlder {
+			switch age := ages[at.name]; {
+			case age == ageNewer && (listed || f.mayFollow(folder, at.name, own)), age == ageUnlisted && listed,
+				age != ageOlder && indexOfName(folder, at.name) > indexOfName(folder, own):
 				guessed = append(guessed, at)
 			}
 		}
 	}
 	return arranged, guessed
+}
+
+// sortByAge returns the files with the older ones before the file own, and the newer ones after it. The others stay on their
+// side of it. Each side is sorted by modification time.
+func sortByAge(list []foundFile, ages map[string]relativeAge, own string) []foundFile {
+	var before, after []foundFile
+	middle := indexOfName(list, own)
+	for i, at := range list {
+		switch age := ages[at.name]; {
+		case i == middle:
+		case age == ageOlder, age != ageNewer && i < middle:
+			before = append(before, at)
+		default:
+			after = append(after, at)
+		}
+	}
+	for _, side := range [][]foundFile{before, after} {
+		slices.SortStableFunc(side, func(a, b foundFile) int { return a.info.ModTime().Compare(b.info.ModTime()) })
+	}
+	return slices.Concat(before, list[max(middle, 0):middle+1], after)
 }
 
 // bestOrder returns the files of a folder in the order that agrees best with their ages, and then with their modification
@@ -208,14 +235,17 @@ func (f *Follower) relativeAges(list []foundFile, own string, of *fileIdentity) 
 		switch h := heads[at.name]; {
 		case at.name == own:
 			ages[at.name] = ageSame
-		case listed(h.crc) && count[h.crc] == 1 && !listed(heads[own].crc) && (h.whole || matches > 1 || of.order.Untimed): // a short log may recur
+		case listed(h.crc) && count[h.crc] == 1 && !listed(heads[own].crc) && (h.whole || matches > 1 || of.order.Untimed), // a short log may recur
+			listed(h.crc) && !of.order.Untimed && at.info.ModTime().Before(of.since):
 			ages[at.name] = ageOlder
-		case h.crc == 0 || listed(h.crc) || !of.order.Untimed && !at.info.ModTime().After(of.since):
+		case h.crc == 0 || listed(h.crc):
 			ages[at.name] = ageUnknown
 		case slices.ContainsFunc(f.FinishedFiles(), func(file FinishedFile) bool { return file.isSameFile(at) }):
 			ages[at.name] = ageOlder
 		case !of.order.Untimed && slices.ContainsFunc(f.FinishedFiles(), func(file FinishedFile) bool { return file.matches(at) }):
 			ages[at.name] = ageFinished
+		case !of.order.Untimed && !at.info.ModTime().After(of.since):
+			ages[at.name] = ageUnlisted
 		default:
 			ages[at.name] = ageNewer
 		}
@@ -246,7 +276,7 @@ func (f *Follower) reportGuessedOrder(own string, guessed []foundFile) {
 		}
 	}
 	if len(names) > 0 {
-		f.Notify(fmt.Sprintf("the order of the rotated files is uncertain, as after a copy without modification times: "+
+		f.Notify(fmt.Sprintf("the order of the rotated files is uncertain, as after a copy without modification times or a change of the clock: "+
 			"these are assumed to be older than %s, and are not sent; if they are newer, send them in a separate run, "+
 			"without --follow and --resume: %s", own, strings.Join(names, " ")))
 	}

@@ -31,13 +31,13 @@ func (f *Follower) reportUnreadFiles(next foundFile) {
 func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 	gap := rotationGap{Follower: f, from: f.last.info.ModTime(), next: next}
 	read, nearby := f.listRotated(), f.listNearby(gap.from)
+	known := append(slices.Clip(read), next, foundFile{name: f.Path})
 	if own := nameAt(nearby, indexOfFile(nearby, *f.last)); own != "" {
-		gap.shape = f.nameShape(filepath.Base(own))
+		gap.shape, known = f.nameShape(filepath.Base(own)), append(known, foundFile{name: own})
 		if hasCompressedSuffix(own) && !f.belongsToLog(foundFile{name: own}) && !gap.from.Before(creationTime(own)) {
 			gap.from = f.last.since // it has the time of its compression
 		}
 	}
-	known := append(slices.Clip(read), next, foundFile{name: f.Path})
 	for _, at := range nearby {
 		plain := trimCompressedSuffix(at.name)
 		switch {
@@ -69,15 +69,17 @@ type rotationGap struct {
 func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	base, modified := filepath.Base(at.name), at.info.ModTime()
 	rotated := g.resemblesRotated(base) || g.shape != "" && g.nameShape(base) == g.shape
-	if !modified.After(g.from) || at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) || g.isRotatedFileOfOtherLog(at.name) {
+	if at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) || g.isRotatedFileOfOtherLog(at.name) {
 		return false
 	}
 	born := creationTime(at.name)
 	if !rotated || base == filepath.Base(g.resolved) { // it must have begun and ended in the gap
-		return born.After(g.from) && !modified.After(creationTime(g.next.name))
+		return born.After(g.from) && modified.After(g.from) && !modified.After(creationTime(g.next.name))
 	}
 	compressedLater := hasCompressedSuffix(base) && g.next.name == g.Path
-	return (born.IsZero() || born.Add(overlapMax).After(g.from)) && (compressedLater || !modified.After(g.next.info.ModTime()))
+	later := modified.After(g.from) && (born.IsZero() || born.Add(overlapMax).After(g.from)) ||
+		!hasCompressedSuffix(base) && !g.last.born.IsZero() && born.After(g.last.born) && modified.After(g.last.born) // the last file may have been touched
+	return later && (compressedLater || !modified.After(g.next.info.ModTime()))
 }
 
 var numberAtStart = regexp.MustCompile(`^[-._][0-9]`)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // moveLogTo gives the log another name within its folder, and writes two lines to the next one.
@@ -116,6 +117,66 @@ func TestFollow_ALateWriteDoesNotChangeTheOrderOfShortFiles(t *testing.T) {
 			}
 			if losses, told := job.run(); job.text.String() != f.written.String() || len(losses) != 1 {
 				t.Errorf("compressed %v: read %q, lost %+v, and told %q", compress, job.text.String(), losses, told)
+			}
+		})
+	}
+}
+
+// The names go back when summer time or a year ends.
+func TestFollow_SendsEachFileOnceThoughTheNamesGoBack(t *testing.T) {
+	for _, names := range [][]string{
+		{"app.log.12-30", "app.log.12-31", "app.log.01-01", "app.log.01-02", "app.log.01-03", "app.log.01-04"},
+		{"app.log-20261025-0245", "app.log-20261025-0200", "app.log-20261025-0215", "app.log-20261025-0230", "app.log-20261025-0300", "app.log-20261025-0315"},
+	} {
+		for _, lines := range []int{0, 1000} {
+			for every := 1; every <= 3; every++ {
+				synctest.Test(t, func(t *testing.T) {
+					f := newFolder(t)
+					f.write(2)
+					job := newCron(f)
+					job.run()
+					for i, name := range names {
+						f.moveLogTo(name)
+						if f.write(lines); (i+1)%every > 0 {
+							continue
+						}
+						if _, told := job.run(); len(told) > 0 || job.text.String() != f.written.String() {
+							t.Fatalf("%d more lines, a run after %d rotations, up to %s: read %d of %d bytes, and told %q", lines, every, name, job.text.Len(), f.written.Len(), told)
+						}
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestFollow_SendsOrReportsAFileWithAMisleadingTime(t *testing.T) {
+	for _, c := range []struct {
+		first, second string
+		compressed    bool
+		touched       int // the file, from 1
+		by            time.Duration
+	}{
+		{"app.log.2", "app.log.1", true, 2, -time.Minute},
+		{"app.log-20261228", "app.log-20261227", false, 2, -time.Hour},
+		{"app.log.Mon", "app.log.Tue", false, 1, time.Hour},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.needs("creation times", !creationTime(f.path).IsZero())
+			f.write(1000)
+			job := newCron(f)
+			job.run()
+			names := []string{f.moveLogTo(c.first), f.moveLogTo(c.second)}
+			for i := 0; i < len(names) && c.compressed; i++ {
+				f.gzip(names[i])
+				names[i] += ".gz"
+			}
+			info, err := os.Stat(f.path)
+			f.must(err)
+			f.must(os.Chtimes(names[c.touched-1], time.Time{}, info.ModTime().Add(c.by)))
+			if _, told := job.run(); job.text.String() != f.written.String() && !strings.HasSuffix(strings.Join(told, ""), "--resume: "+names[1]) {
+				t.Errorf("%s: read %d of %d bytes, and told %q", c.second, job.text.Len(), f.written.Len(), told)
 			}
 		})
 	}
