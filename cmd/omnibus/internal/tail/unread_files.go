@@ -34,7 +34,9 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 	known := append(slices.Clip(read), next, foundFile{name: f.Path})
 	if own := nameAt(nearby, indexOfFile(nearby, *f.last)); own != "" {
 		gap.shape, known = f.nameShape(filepath.Base(own)), append(known, foundFile{name: own})
-		if hasCompressedSuffix(own) && !f.belongsToLog(foundFile{name: own}) && !gap.from.Before(creationTime(own)) {
+		unordered := !f.belongsToLog(foundFile{name: own})
+		gap.copied = unordered && gap.shape != "" && creationTime(filepath.Dir(f.resolved)).After(f.last.since)
+		if unordered && hasCompressedSuffix(own) && !gap.from.Before(creationTime(own)) {
 			gap.from = f.last.since // it has the time of its compression
 		}
 	}
@@ -63,6 +65,8 @@ type rotationGap struct {
 	from  time.Time
 	next  foundFile
 	shape string // of the last file's present name, or ""
+	// copied is set if that name has no order, and the folder was copied since the file was opened, perhaps without its times.
+	copied bool
 }
 
 // mayHaveHad reports whether a file may have been the log in that time. The less its name shows, the more its times must.
@@ -71,6 +75,9 @@ func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	rotated := g.resemblesRotated(base) || g.shape != "" && g.nameShape(base) == g.shape
 	if at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) || g.isRotatedFileOfOtherLog(at.name) {
 		return false
+	}
+	if g.copied && g.nameShape(base) == g.shape {
+		return true
 	}
 	born := creationTime(at.name)
 	if !rotated || base == filepath.Base(g.resolved) { // it must have begun and ended in the gap

@@ -181,3 +181,21 @@ func TestFollow_SendsOrReportsAFileWithAMisleadingTime(t *testing.T) {
 		})
 	}
 }
+
+func TestFollow_ReportsFilesWithoutAnOrderInACopyOfTheFolder(t *testing.T) {
+	for _, reversed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.needs("creation times", !creationTime(f.path).IsZero())
+			f.write(1000)
+			job := newCron(f)
+			job.run()
+			f.moveLogTo("app.log.Thu")
+			f.moveLogTo("app.log.Fri")
+			f.copyFolder(reversed)
+			if _, told := job.run(); !strings.HasSuffix(strings.Join(told, ""), "app.log.Fri") {
+				t.Errorf("told %q", told)
+			}
+		})
+	}
+}
