@@ -98,6 +98,8 @@ func (j *Verifier) Finish(refused map[int]bool, keyMoves func(topic string) int)
 			j.errorf("%s changed its partition %d times in %s, which %d changes explain", of.key, count, of.topic, keyMoves(of.topic))
 		}
 	}
-	j.checkUnkeyedRun()
+	if keyMoves != nil { // without its checkpoint, a restored source may use other partitions
+		j.checkUnkeyedRun()
+	}
 	return j.faults
 }
