@@ -249,7 +249,10 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 		f.reportGuessedOrder(own, guessed)
 	}
 	if own != "" {
-		return list[indexOfName(list, own)+1:]
+		if list = list[indexOfName(list, own)+1:]; f.searchErr == nil && !of.order.Untimed {
+			f.reportContradictingTimes(list)
+		}
+		return list
 	}
 	if f.sought != of.sum {
 		if f.findOlddir(func(at foundFile) bool { return hasInodeAndBirthTime(at, of.info, of.born) || at.isCopy(of) }) {

@@ -89,3 +89,15 @@ func TestAPathWithoutAFileCountsAsWatched(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_DoesNotMissAnEmptyLogThatWasMovedToASubfolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		job := newCron(f)
+		job.run()
+		f.moveLogTo("old/app.log.1")
+		if _, told := job.run(); len(told) > 0 {
+			t.Errorf("told %q", told)
+		}
+	})
+}

@@ -138,7 +138,8 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 		// A subfolder may have been found only after the file was opened.
 		listed := of.order.Older != nil && (filepath.Dir(folder[0].name) == filepath.Dir(f.resolved) ||
 			slices.ContainsFunc(folder, func(at foundFile) bool { return ages[at.name] == ageOlder }))
-		if listed && !of.order.Untimed && countInversions(best, ages) > 0 {
+		newer := slices.DeleteFunc(slices.Clone(best), func(at foundFile) bool { return ages[at.name] != ageNewer })
+		if listed && !of.order.Untimed && (countInversions(best, ages) > 0 || countMtimeInversions(newer) > 0 && !f.isUsualOrder(best)) {
 			best = sortByAge(best, ages, own)
 		}
 		arranged = append(arranged, best...)
@@ -151,6 +152,25 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 		}
 	}
 	return arranged, guessed
+}
+
+// isUsualOrder reports whether files are in the order that their names have with most loggers.
+func (f *Follower) isUsualOrder(list []foundFile) bool {
+	for usual := range f.candidateOrders(list) {
+		return sameFiles(usual, list)
+	}
+	return true
+}
+
+// reportContradictingTimes warns once of each file that is read after one with a later modification time.
+func (f *Follower) reportContradictingTimes(successors []foundFile) {
+	for i := 1; i < len(successors); i++ {
+		if countMtimeInversions(successors[i-1:i+1]) > 0 && !containsFile(f.reportedOrder, successors[i]) {
+			f.reportedOrder = append(f.reportedOrder, successors[i])
+			f.Notify(fmt.Sprintf("%s is sent after %s, as their names say, although it was modified earlier: their lines may be out of order",
+				successors[i].name, successors[i-1].name))
+		}
+	}
 }
 
 // sortByAge returns the files with the older ones before the file own, and the newer ones after it. The others stay on their

@@ -85,7 +85,7 @@ func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	}
 	compressedLater := hasCompressedSuffix(base) && g.next.name == g.Path
 	later := modified.After(g.from) && (born.IsZero() || born.Add(overlapMax).After(g.from)) ||
-		!hasCompressedSuffix(base) && !g.last.born.IsZero() && born.After(g.last.born) && modified.After(g.last.born) // the last file may have been touched
+		!hasCompressedSuffix(base) && !g.last.born.IsZero() && born.After(g.last.born) // a modification time may have been set
 	return later && (compressedLater || !modified.After(g.next.info.ModTime()))
 }
 

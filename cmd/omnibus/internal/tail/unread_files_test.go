@@ -122,10 +122,11 @@ func TestFollow_ALateWriteDoesNotChangeTheOrderOfShortFiles(t *testing.T) {
 	}
 }
 
-// The names go back when summer time or a year ends.
+// The names go back when summer time, a year or a day ends.
 func TestFollow_SendsEachFileOnceThoughTheNamesGoBack(t *testing.T) {
 	for _, names := range [][]string{
 		{"app.log.12-30", "app.log.12-31", "app.log.01-01", "app.log.01-02", "app.log.01-03", "app.log.01-04"},
+		{"app.log-23", "app.log-00", "app.log-01", "app.log-02", "app.log-03", "app.log-04"},
 		{"app.log-20261025-0245", "app.log-20261025-0200", "app.log-20261025-0215", "app.log-20261025-0230", "app.log-20261025-0300", "app.log-20261025-0315"},
 	} {
 		for _, lines := range []int{0, 1000} {
@@ -160,6 +161,7 @@ func TestFollow_SendsOrReportsAFileWithAMisleadingTime(t *testing.T) {
 		{"app.log.2", "app.log.1", true, 2, -time.Minute},
 		{"app.log-20261228", "app.log-20261227", false, 2, -time.Hour},
 		{"app.log.Mon", "app.log.Tue", false, 1, time.Hour},
+		{"app.log.Mon", "app.log.Tue", false, 2, -time.Hour},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFolder(t)
@@ -198,4 +200,19 @@ func TestFollow_ReportsFilesWithoutAnOrderInACopyOfTheFolder(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFollow_WarnsIfTimesContradictTheUsualOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1000)
+		job := newCron(f)
+		job.run()
+		for _, name := range []string{"app.log.3", "app.log.1", "app.log.2"} {
+			f.moveLogTo(name)
+		}
+		if _, told := job.run(); job.text.Len() != f.written.Len() || !strings.Contains(strings.Join(told, ""), "may be out of order") {
+			t.Errorf("read %d of %d bytes, and told %q", job.text.Len(), f.written.Len(), told)
+		}
+	})
 }
