@@ -37,6 +37,7 @@ type journalProducer struct {
 
 	pending         pendingRecords
 	oldest          atomic.Pointer[oldestPending] // see oldestPendingRecord
+	hasCallbacks    atomic.Bool                   // set before the first record with a callback is appended; until then, the forwarder need not lock pending
 	ackCallback     func(Ack, error)              // the callback in batches, for all records with a callback of their own
 	unsentCallbacks *callbacks.Queue              // for records that the current pipeline does not send; the forwarder's goroutine owns the field
 	deadLetters     struct {

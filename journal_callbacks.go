@@ -22,7 +22,7 @@ func (j *journalProducer) OpenPipeline(ctx context.Context, checkpointer *checkp
 
 // Callback implements forwarder.Owner.
 func (j *journalProducer) Callback(position uint64) any {
-	if j.pending.peek(position).callback == nil {
+	if !j.hasCallbacks.Load() || j.pending.peek(position).callback == nil {
 		return nil
 	}
 	return j.ackCallback

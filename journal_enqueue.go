@@ -149,6 +149,9 @@ func (j *journalProducer) enqueue(
 	if stage, err := j.convertRecord(&stored[0], r, time.Now()); err != nil {
 		return Delivery{}, j.producer.rejectRecord(r, opts, stage, err)
 	}
+	if callback != nil && !j.hasCallbacks.Load() {
+		j.hasCallbacks.Store(true)
+	}
 	d, err := j.appendOrWait(ctx, journal.RecordGroup{Records: stored[:]}, opts, func(int) pendingRecord {
 		return pendingRecord{callback: callback, labels: r.labels()}
 	})
@@ -180,6 +183,9 @@ func (j *journalProducer) enqueueAll(
 	if err := j.log.CheckSize(group); err != nil {
 		return Delivery{}, j.producer.rejectRecord(&records[0], opts, "size check", &detailedError{err.Error(), []error{ErrRecordTooLarge}})
 	}
+	if chains != nil {
+		j.hasCallbacks.Store(true)
+	}
 	d, err := j.appendOrWait(ctx, group, opts, func(i int) pendingRecord {
 		w := pendingRecord{labels: records[i].labels()}
 		if chains != nil {
@@ -203,15 +209,16 @@ func (j *journalProducer) appendOrWait(
 		last := len(group.Records) - 1
 		result.result.InitSingle(group.Records[last].Topic, result, group.Records[last].Timestamp, waiterOf(last).labels)
 	}
-	for {
-		room := j.forwarder.SpaceFreed() // before the append, so that room made in the meantime ends the wait
+	var room <-chan struct{}
+	for ; ; room = j.forwarder.SpaceFreed() { // before the append, so that room made in the meantime ends the wait
 		d, err := j.append(group, waiterOf, result)
 		if err == nil {
 			return d, nil
 		}
-		var full *journal.FullError
-		switch {
-		case errors.As(err, &full):
+		switch full, isFull := errors.AsType[*journal.FullError](err); {
+		case isFull && room == nil:
+			continue
+		case isFull:
 			err = j.waitWithinMaxBlock(ctx, opts, func(ctx context.Context) error {
 				select {
 				case <-room:

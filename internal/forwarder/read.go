@@ -151,13 +151,16 @@ func (r *queueReader) readNewRecords(ctx context.Context) (moved bool, err error
 			r.countSkipped(position, 1)
 			continue
 		}
-		began := time.Now()
+		var began time.Time
+		if r.putTimeout < putTimeoutMax { // reading the clock would be a twentieth of a record's cost
+			began = time.Now()
+		}
 		taken, err := r.forward(ctx, t, p, number, record, position, r.putTimeout)
 		switch {
 		case err != nil:
 			return true, err
 		case taken:
-			if time.Since(began) > pauseMin {
+			if !began.IsZero() && time.Since(began) > pauseMin {
 				r.putTimeout = putTimeoutMax
 			}
 		default:

@@ -128,7 +128,7 @@ func (l *Log) appendLocked(g RecordGroup, size int) (first uint64) {
 		l.closeFrameLocked(&l.mu.frames[n-1])
 	}
 	if n == 0 || l.mu.frames[n-1].closed {
-		l.mu.frames = append(l.mu.frames, frame{block: b, start: b.used, first: first, note: g.Note})
+		l.mu.frames = append(l.mu.frames, frame{block: b, start: b.used, first: first})
 		b.used += frameHeaderBytes
 		if n == 0 && !l.options.spills() {
 			l.wakeWriter()
@@ -137,6 +137,7 @@ func (l *Log) appendLocked(g RecordGroup, size int) (first uint64) {
 	}
 	encoded := b.memory[:b.used]
 	if g.Note != nil {
+		l.mu.frames[n-1].note = new(*g.Note) // a copy, so that the group's records can stay on the caller's stack
 		encoded = appendNote(encoded, g.Note)
 		l.mu.unsyncedNotes[g.Note.Name] = first
 	}
