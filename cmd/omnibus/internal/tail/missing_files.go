@@ -78,7 +78,9 @@ func (f *Follower) detectGapAfterEmptyLog(saved *SavedFile, next foundFile) stri
 	if copied || saved.Born.IsZero() || creationTime(filepath.Dir(f.resolved)).After(saved.Born) { // then no file has kept its identity
 		return ""
 	}
-	if slices.ContainsFunc(f.listNearby(time.Time{}), func(at foundFile) bool { return f.isRotated(filepath.Base(at.name)) && at.isEmpty() && at.info.ModTime().Unix() >= saved.Born.Unix() }) {
+	if slices.ContainsFunc(f.listNearby(time.Time{}), func(at foundFile) bool {
+		return f.isRotated(filepath.Base(at.name)) && at.isEmpty() && at.info.ModTime().Unix() >= saved.Born.Unix()
+	}) {
 		return "" // it was moved to a subfolder
 	}
 	return "the log that was empty at the last run has since been deleted"
