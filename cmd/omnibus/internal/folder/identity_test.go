@@ -1,6 +1,7 @@
 package folder_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -170,4 +171,78 @@ func TestReports_ARemovedFile(t *testing.T) {
 	s.remove("followed")
 	s.warns(removed, "", catchUp...)
 	s.send("")
+}
+
+// overwrite gives a file other text of the same length. It keeps its inode number and modification time.
+func (s *site) overwrite(name, text string) {
+	s.Helper()
+	info, err := os.Stat(s.path(name))
+	s.must(err)
+	file, err := os.OpenFile(s.path(name), os.O_WRONLY, 0)
+	s.must(err)
+	_, err = file.WriteString(text)
+	s.must(errors.Join(err, file.Close(), os.Chtimes(s.path(name), time.Time{}, info.ModTime())))
+}
+
+// As when a file system reuses an inode number for the next file of an archive.
+func TestIdentity_OtherTextWithTheSameInodeSizeAndTimeIsSent(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("it needs the change time of an inode")
+	}
+	for _, name := range []string{"a.txt", "b.txt"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("a.txt", "a1\n")
+			s.send("")
+			s.overwrite("a.txt", "b1\n")
+			s.rename("a.txt", name)
+			s.run("")
+			s.must(os.Chmod(s.path(name), 0o400))
+			s.send("")
+			s.has("a1 b1")
+		})
+	}
+	t.Run("followed", func(t *testing.T) {
+		s := newSite(t)
+		s.addNow("a.txt", "a1\n")
+		stop := s.follow("")
+		s.await(1)
+		s.overwrite("a.txt", "b1\n")
+		s.await(2)
+		stop()
+		s.has("a1 b1")
+	})
+}
+
+func TestFiles_ALinkedFolderThatIsNotSearchedIsNamed(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("it needs symbolic links")
+	}
+	s := newSite(t)
+	s.add("v2/a.log", "a1\n")
+	s.must(os.Symlink("v2", s.path("current")))
+	s.send("**/*.log")
+	s.must(os.Symlink(t.TempDir(), s.path("web")))
+	s.warns("web is a symbolic link", "**/*.log")
+	s.send("**/*.log", "--exclude", "web")
+	s.has("a1")
+}
+
+func TestFiles_FromEndWarnsIfTheStateWasDeleted(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", "a1\n")
+	s.send("", "--from-end")
+	s.must(os.Remove(filepath.Join(s.state, "files.json")))
+	s.warns("--from-end applies again", "", "--from-end")
+}
+
+func TestLogs_AFileThatWasRenamedLikeTheLastOneIsNamed(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", numbered("a"))
+	s.send("*.log")
+	s.rename("app.log", "2026-12-27.txt")
+	s.add("app.log", "b1\n")
+	s.rename("app.log", "2026-12-28.txt")
+	s.add("app.log", "c1\n")
+	s.warns("2026-12-28.txt", "*.log", "--follow", "--exit-at-end")
 }

@@ -154,7 +154,7 @@ func (a *fileMatcher) isEntryFile(e *fileEntry, f *file) bool {
 		return true
 	case !e.Part.Born.IsZero():
 		return e.Part.Born.Equal(tail.CreationTime(f.path))
-	case e.Closed && !e.Part.IsDistinctive(): // it was deleted, and a new file may have the same short text
+	case e.Closed && !e.Part.IsDistinctive() && e.Seen.Modified != f.Modified: // it was deleted, and a new file may have the same short text
 		return false
 	case reusesInodes && e.held == nil && !e.Modified.Equal(f.time()) && (e.Closed || e.Path != f.path && !tail.IsCopyName(f.path, e.Path, true)):
 		return false // a new file may have the same number, and begin with the same text
@@ -223,8 +223,8 @@ func (a *fileMatcher) newFileRank(f *file) int {
 
 // trackNewFile handles a matching file whose path has no entry.
 func (a *fileMatcher) trackNewFile(f *file) {
-	if a.runner.copies[f.fileStat] {
-		a.copies[f.fileStat] = true
+	if key := f.copyKey(); a.runner.copies[key] {
+		a.copies[key] = true
 		return
 	}
 	if !a.fromEnd && (a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {

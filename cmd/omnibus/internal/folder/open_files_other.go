@@ -8,3 +8,5 @@ import "os"
 func maxOpenIdleFiles() int { return 0 }
 
 func statOpenFile(*os.File) (_ fileStat, exists bool) { return fileStat{}, false }
+
+func changeTime(os.FileInfo) int64 { return 0 }

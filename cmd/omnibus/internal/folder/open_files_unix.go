@@ -23,5 +23,5 @@ func statOpenFile(file *os.File) (_ fileStat, exists bool) {
 	if unix.Fstat(int(file.Fd()), &stat) != nil {
 		return fileStat{}, false
 	}
-	return fileStat{stat.Ino, stat.Size, stat.Mtim.Nano()}, stat.Nlink > 0
+	return fileStat{stat.Ino, stat.Size, stat.Mtim.Nano(), stat.Ctim.Nano()}, stat.Nlink > 0
 }

@@ -126,7 +126,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 			case text.Part.Bytes == 0:
 			case !itself && relation != tail.Temporary && !tail.IsCopyName(f.path, e.Path, truncated) && !text.Modified.Equal(f.time()):
 			case verdict == textEqual && (!text.Pending || e.isAtPath()):
-				a.copies[f.fileStat] = true
+				a.copies[f.copyKey()] = true
 				if relation == tail.Infixed && !itself && !tail.IsCompressed(f.path) {
 					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is treated as its rotated file: it is not sent", f.path, e.Path))
 				}
@@ -173,7 +173,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 			return sum.IsDistinctive() && sum.Bytes < text.Part.Bytes && text.Part.LikelyPrefixOf(bytes.NewReader(head))
 		})
 		if found {
-			a.copies[f.fileStat] = true
+			a.copies[f.copyKey()] = true
 			e.Earlier = append(e.Earlier, progress{Part: tail.SavedFile{Fingerprint: sum}, Modified: f.time()})
 			return true, nil
 		}

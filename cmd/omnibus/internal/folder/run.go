@@ -52,6 +52,8 @@ type Config struct {
 	// Dir is the folder of the journal. Written has other files that the command writes.
 	Dir     string
 	Written []string
+	// Reopened reports whether Dir had files before the journal was opened.
+	Reopened bool
 	// Fixed has the settings that must be the same in each run, by name.
 	Fixed map[string]string
 	// Follow, ExitAtEnd, Olddir, FromEnd, PathKey and PathHeader are the flags of these names.
@@ -173,6 +175,9 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	if first && r.FromEnd && r.Reopened {
+		r.Notify(fmt.Sprintf("%s has a journal, but no %s: --from-end applies again, so lines added since its first run are not sent", r.Dir, stateName))
+	}
 	reading, fail := context.WithCancelCause(ctx)
 	r.fail = fail
 	r.refreshSnapshot(first && r.FromEnd)
@@ -263,6 +268,7 @@ func (r *runner) scan(relist bool) {
 // refreshSnapshot takes a new snapshot.
 func (r *runner) refreshSnapshot(fromEnd bool) {
 	v := r.takeSnapshot()
+	r.reportUnfollowedLinks(v)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.matchFiles(v, fromEnd)

@@ -263,6 +263,9 @@ func (s *readSession) shouldWaitForLines() bool {
 	if !s.runsForever() || s.entry.mustExit || time.Since(s.active) >= s.lingerTime() {
 		return false
 	}
+	if now := s.entry.now; now.Changed != s.observed.Changed && now.Size == s.observed.Size && now.Modified == s.observed.Modified {
+		return false // the follower would not notice new text; the next session compares it
+	}
 	if !s.resident && len(s.queue) > 0 && s.at.Part.Bytes >= lingeringBytesMin && s.lingering < lingeringMax {
 		s.resident, s.lingering = true, s.lingering+1
 	}

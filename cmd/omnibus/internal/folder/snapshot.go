@@ -22,10 +22,13 @@ type fileStat struct {
 	Inode    uint64 `json:"inode"`
 	Size     int64  `json:"size"`
 	Modified int64  `json:"modified"` // in nanoseconds since 1970
+	// Changed is the inode's change time, or 0 on Windows. Unlike Modified it cannot be set, so it differs for a new file that has
+	// the inode number, size and modification time of a deleted one.
+	Changed int64 `json:"changed,omitempty"`
 }
 
 func fileStatOf(info os.FileInfo) fileStat {
-	return fileStat{tail.Inode(info), info.Size(), info.ModTime().UnixNano()}
+	return fileStat{tail.Inode(info), info.Size(), info.ModTime().UnixNano(), changeTime(info)}
 }
 
 func (s fileStat) time() time.Time { return time.Unix(0, s.Modified) }
@@ -37,6 +40,15 @@ type file struct {
 	matched bool
 	link    bool
 	origins []rotationSource
+}
+
+// copyKey identifies a file in runner.copies. It has the creation time for the change time, which each rotation's rename sets.
+func (f *file) copyKey() fileStat {
+	key := f.fileStat
+	if born := tail.CreationTime(f.path); !born.IsZero() {
+		key.Changed = born.UnixNano()
+	}
+	return key
 }
 
 // rotationSource is a log of which a file has the name of a rotated file.
@@ -68,6 +80,8 @@ type folderSnapshot struct {
 
 	segments map[string][]string // for the files of each folder
 	inodes   map[uint64]string   // the names of the files that do not match; nil until it is needed
+
+	folderLinks []string // the links to folders that ** has not followed
 }
 
 // takeSnapshot lists the folders.
@@ -139,8 +153,30 @@ func (r *runner) walk(v *folderSnapshot, folder string, segments []string) {
 		case r.selection.excludes(path):
 		case segments[0] == anyFolders && !link:
 			r.walk(v, path, segments)
+		case segments[0] == anyFolders && IsFolder(path):
+			v.folderLinks = append(v.folderLinks, path)
 		case segments[0] != anyFolders && (!link || IsFolder(path)):
 			r.walk(v, path, segments[1:])
+		}
+	}
+}
+
+// reportUnfollowedLinks names the links to folders that are not searched under any name.
+func (r *runner) reportUnfollowedLinks(v *folderSnapshot) {
+	if len(v.folderLinks) == 0 {
+		return
+	}
+	resolve := func(path string) string {
+		target, _ := filepath.EvalSymlinks(r.selection.absolute(path))
+		return target
+	}
+	searched := make(map[string]bool)
+	for folder := range v.listings {
+		searched[resolve(folder)] = true
+	}
+	for _, link := range v.folderLinks {
+		if !searched[resolve(link)] {
+			r.notifyOnce(fmt.Sprintf("%s is a symbolic link, which ** does not follow: name it in a further pattern, or in --exclude", link))
 		}
 	}
 }

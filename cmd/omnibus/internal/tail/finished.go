@@ -44,13 +44,38 @@ type finishedFiles struct {
 	mu      sync.Mutex
 	list    []FinishedFile
 	checked time.Time
+	// emptyLog is the empty file that was seen at the path after the last file, or nil. It is stored as the end of the list.
+	emptyLog *FinishedFile
 }
 
 // FinishedFiles returns Config.Finished for the next process. It is safe for concurrent use.
 func (f *Follower) FinishedFiles() []FinishedFile {
 	f.finished.mu.Lock()
 	defer f.finished.mu.Unlock()
-	return slices.Clone(f.finished.list)
+	list := slices.Clone(f.finished.list)
+	if f.finished.emptyLog != nil {
+		list = append(list, *f.finished.emptyLog)
+	}
+	return list
+}
+
+// restore is the reverse of Follower.FinishedFiles.
+func (s *finishedFiles) restore(list []FinishedFile) {
+	if s.list = list; len(list) > 0 && list[len(list)-1].Bytes == 0 {
+		s.list, s.emptyLog = list[:len(list)-1], &list[len(list)-1]
+	}
+}
+
+func (s *finishedFiles) get() []FinishedFile {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.list)
+}
+
+func (s *finishedFiles) setEmptyLog(file *FinishedFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.emptyLog = file
 }
 
 func (s *finishedFiles) set(list []FinishedFile) {
@@ -69,7 +94,7 @@ func (f *Follower) recordFinished() {
 		return
 	}
 	file := FinishedFile{Fingerprint: *last.sum, LinkTarget: f.relativeTarget(last.target), Inode: inode(last.info), Born: last.born, Modified: last.info.ModTime()}
-	list := f.FinishedFiles()
+	list := f.finished.get()
 	if slices.ContainsFunc(list, func(known FinishedFile) bool { // an earlier process has finished it too
 		return known.Fingerprint == file.Fingerprint && (known.Inode == file.Inode && known.Born.Equal(file.Born) || last.reread)
 	}) {
@@ -90,8 +115,9 @@ func (f *Follower) checkLateWrites(last bool) {
 		return
 	}
 	f.finished.checked = time.Now()
+	f.recordEmptyLog()
 	f.late.check(f) // it has the last file open, even if that was deleted
-	list := f.FinishedFiles()
+	list := f.finished.get()
 	if !slices.ContainsFunc(list, FinishedFile.needsRecheck) || !f.locateFinished(list) {
 		return
 	}
@@ -99,6 +125,11 @@ func (f *Follower) checkLateWrites(last bool) {
 		file := &list[i]
 		if file.ignored = file.ignored || file.at.info == nil; file.ignored || file.at.info.Size() == file.Size {
 			continue
+		}
+		if file.isSameFile(foundFile{name: f.Path, info: f.last.info}) && f.isAtPath(f.last) {
+			f.Notify(fmt.Sprintf("%s is a rotated file that was moved back: it counts as a new log, so its first %d bytes are sent twice", f.Path, file.Bytes))
+			f.finished.set(slices.Delete(list, i, i+1))
+			return
 		}
 		from := max(file.Bytes, file.Reported)
 		more, err := file.at.bytesAfter(from)
@@ -221,7 +252,7 @@ func (at *foundFile) bytesAfter(from int64) (more int64, err error) {
 
 // markLateWriteReported records that the last finished file, which ended at end, was reported up to size.
 func (f *Follower) markLateWriteReported(end, size int64) {
-	if list := f.FinishedFiles(); len(list) > 0 && list[len(list)-1].Bytes == end {
+	if list := f.finished.get(); len(list) > 0 && list[len(list)-1].Bytes == end {
 		list[len(list)-1].Reported, list[len(list)-1].ignored = size, true
 		f.finished.set(list)
 	}

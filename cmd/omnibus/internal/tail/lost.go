@@ -151,6 +151,9 @@ func (f *Follower) reportSkipped(next foundFile) {
 	if !watched {
 		f.reportMissingFiles(next)
 	}
+	if next.part == nil && !f.isClosed() {
+		f.finished.setEmptyLog(nil)
+	}
 	if len(unread) == 0 {
 		return
 	}

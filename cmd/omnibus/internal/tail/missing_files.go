@@ -25,9 +25,23 @@ func (f *Follower) reportMissingFiles(next foundFile) {
 		sign = f.confirmMissingFiles(func() string { return f.detectGapAfterEmptyLog(saved, next) })
 	case saved == nil && f.last != nil && !f.reportedGone && f.last.target == f.linkTarget() && !f.isAtPath(f.last):
 		sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
+		if empty := f.finished.emptyLog; sign == "" && empty != nil {
+			saved := &SavedFile{LocationHints: LocationHints{LinkTarget: empty.LinkTarget, Inode: empty.Inode, Born: empty.Born}}
+			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterEmptyLog(saved, next) })
+		}
 	}
 	if f.reportedGone = false; sign != "" {
 		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files", next.name, sign))
+	}
+}
+
+// recordEmptyLog records the first empty file that follows the last file. It is not opened, but may be gone at the next run.
+func (f *Follower) recordEmptyLog() {
+	if f.finished.emptyLog != nil || f.last == nil || f.last.sum.Bytes == 0 {
+		return
+	}
+	if info, err := sysfile.Stat(f.Path); err == nil && info.Size() == 0 && !os.SameFile(info, f.last.info) {
+		f.finished.setEmptyLog(&FinishedFile{LinkTarget: f.relativeTarget(f.linkTarget()), Inode: inode(info), Born: creationTime(f.Path)})
 	}
 }
 
@@ -57,7 +71,7 @@ func (f *Follower) detectGapAfterLast(next foundFile) string {
 	case f.searchErr != nil || renamed:
 		return ""
 	case own == "":
-		return fmt.Sprintf("the log that was read up to byte %d was deleted while omnibus was not running, and later ones may have been too", f.bytesRead())
+		return fmt.Sprintf("the log that was read up to byte %d was deleted or moved away while omnibus was not watching, and later ones may have been too", f.bytesRead())
 	}
 	list, _ = f.reorderRotated(list, own, f.last)
 	return f.describeMissingRotation(list, indexOfName(list, own), next)
@@ -72,7 +86,9 @@ func (f *Follower) detectGapAfterEmptyLog(saved *SavedFile, next foundFile) stri
 	if i := slices.IndexFunc(list, next.isSameFile); i > 0 {
 		return f.describeMissingRotation(list, i-1, next)
 	} else if i < 0 && len(list) > 0 {
-		return f.describeMissingRotation(list, len(list)-1, next)
+		if sign := f.describeMissingRotation(list, len(list)-1, next); sign != "" {
+			return sign
+		}
 	}
 	copied := hasCompressedSuffix(next.name) || len(list) > 0 && !creationTime(list[len(list)-1].name).Before(creationTime(f.Path))
 	if copied || saved.Born.IsZero() || creationTime(filepath.Dir(f.resolved)).After(saved.Born) { // then no file has kept its identity

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"time"
@@ -31,12 +32,21 @@ func (f *Follower) subfolders() map[string][]string {
 	kinds := make(map[string][]string)
 	entries, _ := f.dirEntries(filepath.Dir(f.resolved)) // successor reports the error
 	for _, entry := range entries {
-		if entry.IsDir() {
+		if isFolder(filepath.Dir(f.resolved), entry) {
 			kind := datedFolderPattern(entry.Name())
 			kinds[kind] = append(kinds[kind], filepath.Join(filepath.Dir(f.resolved), entry.Name()))
 		}
 	}
 	return kinds
+}
+
+// isFolder reports whether an entry of a folder is a folder, or a link to one.
+func isFolder(parent string, entry fs.DirEntry) bool {
+	if entry.Type()&fs.ModeSymlink == 0 {
+		return entry.IsDir()
+	}
+	info, err := sysfile.Stat(filepath.Join(parent, entry.Name()))
+	return err == nil && info.IsDir()
 }
 
 // guessOlddir finds the folders with rotated files for a file of which too little was read to recognize it: they have a

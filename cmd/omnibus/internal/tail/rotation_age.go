@@ -146,6 +146,7 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 		for _, at := range best[:max(0, indexOfName(best, own))] {
 			switch age := ages[at.name]; {
 			case age == ageNewer && (listed || f.mayFollow(folder, at.name, own)), age == ageUnlisted && listed,
+				listed && !of.order.Untimed && f.heads[at.name].failed && at.info.ModTime().After(best[indexOfName(best, own)].info.ModTime()),
 				age != ageOlder && indexOfName(folder, at.name) > indexOfName(folder, own):
 				guessed = append(guessed, at)
 			}
@@ -260,9 +261,9 @@ func (f *Follower) relativeAges(list []foundFile, own string, of *fileIdentity) 
 			ages[at.name] = ageOlder
 		case h.crc == 0 || listed(h.crc):
 			ages[at.name] = ageUnknown
-		case slices.ContainsFunc(f.FinishedFiles(), func(file FinishedFile) bool { return file.isSameFile(at) }):
+		case slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.isSameFile(at) }):
 			ages[at.name] = ageOlder
-		case !of.order.Untimed && slices.ContainsFunc(f.FinishedFiles(), func(file FinishedFile) bool { return file.matches(at) }):
+		case !of.order.Untimed && slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.matches(at) }):
 			ages[at.name] = ageFinished
 		case !of.order.Untimed && !at.info.ModTime().After(of.since):
 			ages[at.name] = ageUnlisted

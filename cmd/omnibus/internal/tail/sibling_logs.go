@@ -42,7 +42,7 @@ func (f *Follower) dirEntries(folder string) ([]os.DirEntry, error) {
 	list := slices.Clone(listing.folders)
 	add := func(entries []os.DirEntry) {
 		for _, entry := range entries {
-			if !entry.IsDir() {
+			if !isFolder(folder, entry) {
 				list = append(list, entry)
 			}
 		}
@@ -51,8 +51,16 @@ func (f *Follower) dirEntries(folder string) ([]os.DirEntry, error) {
 	for _, separator := range []string{"-", ".", "_", "~"} {
 		add(listing.withPrefix(stem + separator))
 	}
-	if name := f.Neighbors.Renamed; !slices.ContainsFunc(list, func(entry os.DirEntry) bool { return entry.Name() == name }) {
-		add(listing.entriesNamed(name))
+	listed := func(name string) bool {
+		return slices.ContainsFunc(list, func(entry os.DirEntry) bool { return entry.Name() == name })
+	}
+	if renamed := f.Neighbors.Renamed; renamed != "" && !listed(renamed) { // later files may have been renamed in the same way
+		shape := f.nameShape(renamed)
+		for i, entry := range listing.Entries {
+			if name := entry.Name(); name == renamed || f.nameShape(name) == shape && !f.Neighbors.Selects(filepath.Join(folder, name)) && !listed(name) {
+				add(listing.Entries[i : i+1])
+			}
+		}
 	}
 	return list, nil
 }
@@ -127,7 +135,7 @@ func (l *DirCache) Read(folder string) (*DirListing, error) {
 		return nil, err
 	}
 	for _, entry := range listing.Entries {
-		if entry.IsDir() {
+		if isFolder(folder, entry) {
 			listing.folders = append(listing.folders, entry)
 		}
 	}

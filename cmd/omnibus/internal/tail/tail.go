@@ -154,7 +154,9 @@ func newFollower(config Config) *Follower {
 	if config.Interrupted == nil {
 		config.Interrupted = func() error { return nil }
 	}
-	return &Follower{Config: config, finished: finishedFiles{list: config.Finished}, readDir: os.ReadDir, closed: make(chan struct{})}
+	f := &Follower{Config: config, readDir: os.ReadDir, closed: make(chan struct{})}
+	f.finished.restore(config.Finished)
+	return f
 }
 
 // NextFileName returns the name of the file that will be opened first.

@@ -3,6 +3,7 @@ package tail
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -22,8 +23,8 @@ func (f *Follower) reportUnreadFiles(next foundFile) {
 	}
 	defer func(unsure error) { f.searchErr = unsure }(f.searchErr)
 	if names := f.confirmMissingFiles(func() string { return strings.Join(f.findUnreadFiles(next), " ") }); names != "" {
-		f.Notify(fmt.Sprintf("these files look like rotated logs from before %s, but are not sent, because of their name or folder, or "+
-			"because they are damaged; if they belong to the log, send them in a separate run, without --follow and --resume: %s", next.name, names))
+		f.Notify(fmt.Sprintf("these files look like rotated logs from before %s, but are not sent, because of their name, folder or format, or "+
+			"because they are links or damaged; if they belong to the log, send them in a separate run, without --follow and --resume: %s", next.name, names))
 	}
 }
 
@@ -31,6 +32,8 @@ func (f *Follower) reportUnreadFiles(next foundFile) {
 func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 	gap := rotationGap{Follower: f, from: f.last.info.ModTime(), next: next}
 	read, nearby := f.listRotated(), f.listNearby(gap.from)
+	links := f.listLinks(nearby)
+	nearby = append(nearby, links...)
 	known := append(slices.Clip(read), next, foundFile{name: f.Path})
 	if own := nameAt(nearby, indexOfFile(nearby, *f.last)); own != "" {
 		gap.shape, known = f.nameShape(filepath.Base(own)), append(known, foundFile{name: own})
@@ -49,7 +52,8 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 				names = append(names, at.name)
 			}
 		case indexOfName(read, plain) >= 0 || indexOfName(read, at.name) >= 0:
-		case f.isRotated(filepath.Base(at.name)) && filepath.Dir(at.name) == filepath.Dir(f.resolved): // excludeOtherLogs has ruled it out
+		case f.isRotated(filepath.Base(at.name)) && filepath.Dir(at.name) == filepath.Dir(f.resolved) && indexOfName(links, at.name) < 0:
+			// excludeOtherLogs has ruled it out
 		case at.name == f.Path+copySuffix: // isCopyPending reports it
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name), f.isOwnFile(at.name):
 		case !f.isKnownText(at, known):
@@ -83,10 +87,37 @@ func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	if !rotated || base == filepath.Base(g.resolved) { // it must have begun and ended in the gap
 		return born.After(g.from) && modified.After(g.from) && !modified.After(creationTime(g.next.name))
 	}
-	compressedLater := hasCompressedSuffix(base) && g.next.name == g.Path
+	compressedLater := (hasCompressedSuffix(base) || g.isConverted(at.name)) && g.next.name == g.Path
 	later := modified.After(g.from) && (born.IsZero() || born.Add(overlapMax).After(g.from)) ||
 		!hasCompressedSuffix(base) && !g.last.born.IsZero() && born.After(g.last.born) // a modification time may have been set
 	return later && (compressedLater || !modified.After(g.next.info.ModTime()))
+}
+
+// isConverted reports whether a file has replaced a rotated file under a further ending, such as app.log.1.enc.
+func (f *Follower) isConverted(name string) bool {
+	original := strings.TrimSuffix(name, filepath.Ext(name))
+	if f.isRotated(filepath.Base(name)) || !f.isRotated(filepath.Base(original)) {
+		return false
+	}
+	_, err := sysfile.Lstat(original)
+	return err != nil
+}
+
+// listLinks returns the symbolic links in the log's folder that lead to other files than the listed ones.
+func (f *Follower) listLinks(listed []foundFile) (links []foundFile) {
+	folder := filepath.Dir(f.resolved)
+	entries, _ := f.dirEntries(folder)
+	for _, entry := range entries {
+		if entry.Type()&fs.ModeSymlink == 0 {
+			continue
+		}
+		name := filepath.Join(folder, entry.Name())
+		info, err := sysfile.Stat(name)
+		if link := (foundFile{name: name, info: info}); err == nil && info.Mode().IsRegular() && !slices.ContainsFunc(listed, link.isSameFile) {
+			links = append(links, link)
+		}
+	}
+	return links
 }
 
 var numberAtStart = regexp.MustCompile(`^[-._][0-9]`)

@@ -3,6 +3,7 @@ package tail
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -213,6 +214,99 @@ func TestFollow_WarnsIfTimesContradictTheUsualOrder(t *testing.T) {
 		}
 		if _, told := job.run(); job.text.Len() != f.written.Len() || !strings.Contains(strings.Join(told, ""), "may be out of order") {
 			t.Errorf("read %d of %d bytes, and told %q", job.text.Len(), f.written.Len(), told)
+		}
+	})
+}
+
+func TestFollow_ReportsARotatedFileThatWasConvertedOrReplacedByALink(t *testing.T) {
+	for _, c := range []struct{ first, second, ending string }{
+		{"app.log-20261227", "app.log-20261228", ".enc"},
+		{"app.log.2", "app.log.1", ".gz.gpg"},
+		{"app.log.1", "app.log.2", ".zip"},
+		{"app.log-20261227", "app.log-20261228", ""},
+	} {
+		t.Run(c.second+c.ending, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFolder(t)
+				f.needs("symbolic links", c.ending != "" || runtime.GOOS != "windows")
+				f.write(2)
+				job := newCron(f)
+				job.run()
+				f.moveLogTo(c.first)
+				second, moved := f.moveLogTo(c.second), filepath.Join(t.TempDir(), "moved")
+				f.must(os.Rename(second, moved))
+				if f.tick(); c.ending == "" {
+					f.must(os.Symlink(moved, second))
+				} else {
+					f.must(os.WriteFile(second+c.ending, []byte("\x01\x02\x03"), 0o600))
+				}
+				if _, told := job.run(); len(told) != 1 || !strings.HasSuffix(told[0], "--resume: "+second+c.ending) {
+					t.Errorf("told %q", told)
+				}
+			})
+		})
+	}
+}
+
+func TestFollow_FindsRotatedFilesInALinkedFolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needs("symbolic links", runtime.GOOS != "windows")
+		f.must(os.Symlink(t.TempDir(), filepath.Join(filepath.Dir(f.path), "old")))
+		f.write(2)
+		job := newCron(f)
+		job.run()
+		f.moveLogTo("old/app.log.2")
+		f.moveLogTo("old/app.log.1")
+		if _, told := job.run(); len(told) > 0 || job.text.String() != f.written.String() {
+			t.Errorf("read %q, and told %q", job.text.String(), told)
+		}
+	})
+}
+
+func TestFollow_ReportsThatTheEmptyLogAfterARotationIsGone(t *testing.T) {
+	for _, deleted := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.needs("creation times", !creationTime(f.path).IsZero() && runtime.GOOS != "windows")
+			f.write(2)
+			job := newCron(f)
+			job.run()
+			f.tick()
+			f.rename()
+			f.reopen()
+			job.run()
+			if f.write(2); deleted {
+				f.tick()
+				f.must(os.Remove(f.path))
+				f.reopen()
+				f.write(2)
+			}
+			if _, told := job.run(); (len(told) == 1 && strings.Contains(told[0], "empty at the last run")) != deleted {
+				t.Errorf("deleted %v: told %q", deleted, told)
+			}
+			f.nextLog()
+			if _, told := job.run(); len(told) > 0 {
+				t.Errorf("deleted %v: the next run told %q", deleted, told)
+			}
+		})
+	}
+}
+
+func TestFollow_ReportsARotatedFileThatWasMovedBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needs("creation times", !creationTime(f.path).IsZero() && runtime.GOOS != "windows")
+		f.write(2)
+		job := newCron(f)
+		job.run()
+		f.nextLog()
+		job.run()
+		f.must(os.Rename(f.path, f.path+".bad"))
+		f.must(os.Rename(f.path+".1", f.path))
+		f.appendTo(f.path, "more\n")
+		if losses, told := job.run(); len(losses) > 0 || len(told) != 1 || !strings.Contains(told[0], "are sent twice") {
+			t.Errorf("lost %+v, and told %q", losses, told)
 		}
 	})
 }
