@@ -246,3 +246,25 @@ func TestLogs_AFileThatWasRenamedLikeTheLastOneIsNamed(t *testing.T) {
 	s.add("app.log", "c1\n")
 	s.warns("2026-12-28.txt", "*.log", "--follow", "--exit-at-end")
 }
+
+func TestLogs_RotationsOfAnEmptyLogGiveNoWarning(t *testing.T) {
+	s := newSite(t)
+	send := func() { s.Helper(); s.send("", "--follow", "--exit-at-end") }
+	rotate := func(files int) {
+		for n := files; n > 0; n-- {
+			s.rename(fmt.Sprintf("app.log.%d.gz", n), fmt.Sprintf("app.log.%d.gz", n+1))
+		}
+		s.compress("app.log", "app.log.1.gz")
+		s.add("app.log", "")
+		send()
+	}
+	s.add("app.log", numbered("a"))
+	send()
+	rotate(0)
+	s.add("app.log", "") // as copytruncate does
+	send()
+	rotate(1)
+	s.add("app.log", numbered("b"))
+	rotate(2)
+	s.has(numbered("a") + numbered("b"))
+}

@@ -148,9 +148,12 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 	}
 	known = append(known, following...)
 	s := newDatedSeries(last.target, target)
-	if begun := creationTime(f.Path); !begun.IsZero() && begun.Before(last.born) {
-		f.reportLinkToOlderFile(last.target, target)
-		return next
+	lastBegun := last.born
+	if hasCompressedSuffix(last.info.Name()) { // it was created by its compression
+		lastBegun = last.since
+	}
+	if begun := creationTime(f.Path); !begun.IsZero() && begun.Before(lastBegun) {
+		f.reportLinkToOlderFile(last.target, target) // a copy of the folder has such times too, so there may be files between
 	}
 	between, sure := s.between(last.info.ModTime(), newest.ModTime(), known)
 	if sure {
@@ -182,10 +185,10 @@ func (f *Follower) filesRenamedSince(last fileIdentity) (next, all []foundFile) 
 
 // reportLinkToOlderFile reports that the link now leads to an older file than before.
 func (f *Follower) reportLinkToOlderFile(from, to string) {
-	if f.reportedTargets == from+to {
+	if f.reportedOlder == from+to {
 		return
 	}
-	f.reportedTargets = from + to
+	f.reportedOlder = from + to
 	f.Notify(fmt.Sprintf("%s now points to %s, which is older than its previous target %s: all of it is sent, including lines that were sent before", f.Path, to, from))
 }
 

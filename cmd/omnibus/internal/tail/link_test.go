@@ -220,3 +220,25 @@ func TestWhatIsSentAnywayIsNotNamedAsLeftOut(t *testing.T) {
 		}
 	})
 }
+
+// The compressed file is created after the link's new target.
+func TestFollow_ReadsALinksTargetsAfterThePreviousOneWasCompressed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		l := &linked{T: t, dir: filepath.Dir(f.path), path: filepath.Join(filepath.Dir(f.path), "current"), now: time.Now()}
+		l.day("web-2026-12-01.log", 3)
+		l.leadTo("web-2026-12-01.log")
+		job := newCron(&folder{T: t, path: l.path})
+		job.run()
+		l.day("web-2026-12-02.log", 2)
+		l.day("web-2026-12-03.log", 1)
+		l.leadTo("web-2026-12-03.log")
+		f.tick()
+		l.day("web-2026-12-01.log.gz", 3)
+		l.must(os.Remove(filepath.Join(l.dir, "web-2026-12-01.log")))
+		const want = "id\nweb-2026-12-01.log\nid\nweb-2026-12-02.log\nid\nweb-2026-12-03.log\n"
+		if _, told := job.run(); len(told) > 0 || job.text.String() != want {
+			t.Errorf("read %q, and told %q", job.text.String(), told)
+		}
+	})
+}

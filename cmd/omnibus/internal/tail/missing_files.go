@@ -123,9 +123,19 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 		}
 	}
 	for i := from; i < to; i++ {
-		if low := min(numbers[i], numbers[i+1]); low >= 0 && max(numbers[i], numbers[i+1]) > low+1 && !slices.Contains(numbers, low+1) {
+		if low := min(numbers[i], numbers[i+1]); low >= 0 && max(numbers[i], numbers[i+1]) > low+1 && !slices.Contains(numbers, low+1) &&
+			!f.hasSeparateFile(filepath.Dir(list[i].name), low+1) {
 			return fmt.Sprintf("there is no file with the number %d between %s and %s", low+1, list[i].name, list[i+1].name)
 		}
 	}
 	return ""
+}
+
+// hasSeparateFile reports whether a rotated file with this number is sent as a file of its own, so that listRotated lacks it.
+func (f *Follower) hasSeparateFile(folder string, number int) bool {
+	entries, _ := f.dirEntries(folder)
+	return f.Neighbors != nil && slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
+		text, _ := f.rotationSuffixOf(entry.Name())
+		return slices.Equal(numbersInName(text), []int{number}) && f.Neighbors.Selects(filepath.Join(folder, entry.Name()))
+	})
 }
