@@ -139,7 +139,7 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 		listed := of.order.Older != nil && (filepath.Dir(folder[0].name) == filepath.Dir(f.resolved) ||
 			slices.ContainsFunc(folder, func(at foundFile) bool { return ages[at.name] == ageOlder }))
 		newer := slices.DeleteFunc(slices.Clone(best), func(at foundFile) bool { return ages[at.name] != ageNewer })
-		if listed && !of.order.Untimed && (countInversions(best, ages) > 0 || countMtimeInversions(newer) > 0 && !f.isUsualOrder(best)) {
+		if listed && !of.order.Untimed && (countInversions(best, ages) > 0 || countMtimeInversions(newer) > 0 && f.countsDownUnusually(best)) {
 			best = sortByAge(best, ages, own)
 		}
 		arranged = append(arranged, best...)
@@ -155,12 +155,14 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 	return arranged, guessed
 }
 
-// isUsualOrder reports whether files are in the order that their names have with most loggers.
-func (f *Follower) isUsualOrder(list []foundFile) bool {
+// countsDownUnusually reports whether the numbers of files descend although such names usually ascend. Hours that wrap look like that.
+func (f *Follower) countsDownUnusually(list []foundFile) bool {
 	for usual := range f.candidateOrders(list) {
-		return sameFiles(usual, list)
+		return !sameFiles(usual, list) && slices.IsSortedFunc(list, func(a, b foundFile) int {
+			return slices.Compare(numbersInName(filepath.Base(b.name)), numbersInName(filepath.Base(a.name)))
+		})
 	}
-	return true
+	return false
 }
 
 // reportContradictingTimes warns once of each file that is read after one with a later modification time.

@@ -116,7 +116,9 @@ func TestFollow_ALateWriteDoesNotChangeTheOrderOfShortFiles(t *testing.T) {
 			if f.nextLog(); compress {
 				f.gzip(f.path + ".2")
 			}
-			if losses, told := job.run(); job.text.String() != f.written.String() || len(losses) != 1 {
+			losses, told := job.run()
+			named := creationTime(f.path).IsZero() && len(told) == 1 && strings.HasSuffix(told[0], f.path+".2") // the order is then uncertain
+			if job.text.String() != f.written.String() || len(losses) != 1 && !named {
 				t.Errorf("compressed %v: read %q, lost %+v, and told %q", compress, job.text.String(), losses, told)
 			}
 		})
