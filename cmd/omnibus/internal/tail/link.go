@@ -149,7 +149,7 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 	known = append(known, following...)
 	s := newDatedSeries(last.target, target)
 	lastBegun := last.born
-	if hasCompressedSuffix(last.info.Name()) { // it was created by its compression
+	if !lastBegun.IsZero() && hasCompressedSuffix(last.info.Name()) { // it was created by its compression
 		lastBegun = last.since
 	}
 	if begun := creationTime(f.Path); !begun.IsZero() && begun.Before(lastBegun) {
