@@ -76,7 +76,7 @@ func (p *SavedFile) identity() *fileIdentity {
 
 // orderOf returns the RotationOrder for a file. known is the file before it, or nil.
 func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder {
-	list := f.listWithHeads()
+	list := f.listRotated()
 	older, untimed := []uint32{}, false
 	if known != nil {
 		arranged, _ := f.reorderRotated(list, nameAt(list, indexOfFile(list, *known)), known)
@@ -96,18 +96,6 @@ func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder 
 	}
 	slices.Sort(older)
 	return RotationOrder{slices.DeleteFunc(slices.Compact(older), func(crc uint32) bool { return crc == 0 }), untimed}
-}
-
-// listWithHeads is listRotated, repeated if a file was renamed before its head was read. That file would be missing from Older.
-func (f *Follower) listWithHeads() (list []foundFile) {
-	for range listRounds {
-		list = f.listRotated()
-		heads := f.readFileHeads(list)
-		if !slices.ContainsFunc(list, func(at foundFile) bool { return heads[at.name].failed && at.wasMovedOrDeleted() }) {
-			break
-		}
-	}
-	return list
 }
 
 func nameAt(list []foundFile, i int) string {
@@ -157,7 +145,6 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 		arranged = append(arranged, best...)
 		for _, at := range best[:max(0, indexOfName(best, own))] {
 			switch age := ages[at.name]; {
-			case at.isEmpty() && !f.heads[at.name].failed:
 			case age == ageNewer && (listed || f.mayFollow(folder, at.name, own)), age == ageUnlisted && listed,
 				listed && !of.order.Untimed && f.heads[at.name].failed && at.info.ModTime().After(best[indexOfName(best, own)].info.ModTime()),
 				age != ageOlder && indexOfName(folder, at.name) > indexOfName(folder, own):
@@ -307,6 +294,9 @@ func countInversions(list []foundFile, ages map[string]relativeAge) (n int) {
 func (f *Follower) reportGuessedOrder(own string, guessed []foundFile) {
 	var names []string
 	for _, at := range guessed {
+		if f.Neighbors != nil && f.Neighbors.Selects(at.name) { // it is sent as a file of its own, unless its text was
+			continue
+		}
 		if !containsFile(f.reportedOrder, at) {
 			f.reportedOrder, names = append(f.reportedOrder, at), append(names, at.name)
 		}
