@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
@@ -19,6 +20,7 @@ type Log struct {
 	holes         []lostRange // see CountLost
 	newHoles      bool        // see LostSinceCheckpoint
 	overwritten   bool        // see WasOverwritten
+	copiedState   time.Time   // see CopiedState
 	end           *endMarker
 	completed     CompletedSet
 	notes         *noteTable

@@ -57,6 +57,7 @@ func (w *writer) load() error {
 		return err
 	}
 	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.options.Files, l.dir)
+	l.copiedState = copiedCheckpointTime(l.dir)
 	inventory := parseInventory(checkpoint)
 	if l.overwritten = l.end.isForeign(&inventory); l.overwritten {
 		l.mu.checkpoint, inventory = nil, segmentInventory{}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // startLog returns what a producer logs at its start with the journal in dir.
@@ -135,4 +137,29 @@ func TestJournal_DoesNotUseTheCheckpointOfAnotherCopy(t *testing.T) {
 			c.judge()
 		})
 	}
+}
+
+func TestJournal_WarnsOnceOfARestoredCopy(t *testing.T) {
+	const warning = "was copied or restored"
+	dir, restored := t.TempDir(), t.TempDir()
+	if sysfile.CreationTime(dir).IsZero() {
+		t.Skip("the file system has no creation times")
+	}
+	inBubble(t, 1, journaledIn(dir), func(r *rig) {
+		r.send(record("sent"))
+		r.producer.Close()
+		overlay(r, dir, restored, func(string) bool { return true })
+		backedUp := sysfile.CreationTime(dir).Add(-time.Second)
+		if err := os.Chtimes(filepath.Join(restored, "marks"), backedUp, backedUp); err != nil {
+			r.Fatal(err)
+		}
+		if log := startLog(r, restored); !strings.Contains(log, warning) {
+			r.Errorf("the first start logs: %s", log)
+		}
+		for _, dir := range []string{dir, restored} {
+			if log := startLog(r, dir); strings.Contains(log, warning) {
+				r.Errorf("a false warning: %s", log)
+			}
+		}
+	})
 }

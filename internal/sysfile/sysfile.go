@@ -4,7 +4,7 @@
 //   - The result of Stat identifies the file that had the name at that time, for os.SameFile.
 //   - Rename and Remove wait for a program that has the file open for a moment, such as a virus scanner.
 //
-// It also makes changes to folders durable.
+// It also makes changes to folders durable, and reads creation times.
 package sysfile
 
 import (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // inputMatches relates the inputs of a bookmark to the listed files. A file is recognized by its text, under any name.
@@ -104,7 +104,7 @@ func (w *Job) isRenamedInput(in *inputFile, m *fileMatch) bool {
 		still, _ := w.matchFile(in, old)
 		return still == nil || os.SameFile(old.info, file.info)
 	}
-	born := tail.CreationTime(file.name)
+	born := sysfile.CreationTime(file.name)
 	existed := !file.info.ModTime().After(in.Modified) || !born.IsZero() && !born.After(in.Modified)
 	m.byText = !existed && !m.view.unpacked
 	return existed || !in.hasAmbiguousPrefix() || m.view.unpacked && strings.HasPrefix(filepath.Base(file.name), filepath.Base(in.Name))

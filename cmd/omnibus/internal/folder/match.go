@@ -153,7 +153,7 @@ func (a *fileMatcher) isEntryFile(e *fileEntry, f *file) bool {
 	case e.Seen.fileStat == f.fileStat || e.Path == f.path && e.held != nil && e.heldStamp.Inode == f.Inode:
 		return true
 	case !e.Part.Born.IsZero():
-		return e.Part.Born.Equal(tail.CreationTime(f.path))
+		return e.Part.Born.Equal(sysfile.CreationTime(f.path))
 	case e.Closed && !e.Part.IsDistinctive() && e.Seen.Modified != f.Modified: // it was deleted, and a new file may have the same short text
 		return false
 	case reusesInodes && e.held == nil && !e.Modified.Equal(f.time()) && (e.Closed || e.Path != f.path && !tail.IsCopyName(f.path, e.Path, true)):
@@ -247,7 +247,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 
 // recordIdentity records the first text of a new entry's file, because that may be rotated before any of it is stored.
 func (a *fileMatcher) recordIdentity(e *fileEntry, f *file) {
-	e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: tail.CreationTime(f.path)}
+	e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: sysfile.CreationTime(f.path)}
 	if e.single {
 		var part tail.SavedFile
 		if a.withContent(f, func(text tail.File) { io.CopyN(io.Discard, text, headBytes); part = text.Position().SavedFile }) == nil {

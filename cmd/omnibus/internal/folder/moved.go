@@ -42,7 +42,7 @@ func (a *fileMatcher) followRename(f *file) bool {
 func (a *fileMatcher) matchFinishedFile(f *file) bool {
 	for _, e := range a.byInode[f.Inode] {
 		for _, text := range slices.Backward(slices.Clone(e.Earlier)) {
-			if text.Part.Inode != f.Inode || !text.Part.Born.Equal(tail.CreationTime(f.path)) {
+			if text.Part.Inode != f.Inode || !text.Part.Born.Equal(sysfile.CreationTime(f.path)) {
 				continue
 			}
 			switch verdict, err := a.compareContent(f, a.readFirstBytes(f), text.Part.Fingerprint); {
@@ -72,7 +72,7 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 		}
 	}
 	if e.Part.Inode != f.Inode {
-		e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: tail.CreationTime(f.path)}
+		e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: sysfile.CreationTime(f.path)}
 	}
 	e.Part.LinkTarget, e.Compressed = "", tail.IsCompressed(f.path)
 	a.attachToPath(e, f.path)

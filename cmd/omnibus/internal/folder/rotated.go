@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A matching file with the name of a rotated one may also be a separate file: worker-2.log beside worker.log. So it waits until the
@@ -118,8 +119,8 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 		}
 		for _, text := range slices.Backward(texts) {
 			verdict, err := a.compareContent(f, head, text.Part.Fingerprint)
-			itself := text.Part.Inode == f.Inode && text.Part.Born.Equal(tail.CreationTime(f.path))
-			truncated := text.Part.End > 0 && text.Part.Inode == e.now.Inode && text.Part.Born.Equal(tail.CreationTime(e.Path))
+			itself := text.Part.Inode == f.Inode && text.Part.Born.Equal(sysfile.CreationTime(f.path))
+			truncated := text.Part.End > 0 && text.Part.Inode == e.now.Inode && text.Part.Born.Equal(sysfile.CreationTime(e.Path))
 			switch {
 			case err != nil:
 				return false, err
@@ -143,7 +144,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 // trackLateLines adds an entry for the lines that a rotated file got after it was finished.
 func (a *fileMatcher) trackLateLines(f *file, text progress) {
 	text.Path, text.Part.End = f.path, 0
-	text.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: tail.CreationTime(f.path)}
+	text.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: sysfile.CreationTime(f.path)}
 	if e := a.addEntry(text); e != nil {
 		e.Compressed = tail.IsCompressed(f.path)
 		a.indexEntry(e)

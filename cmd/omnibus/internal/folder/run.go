@@ -15,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 const (
@@ -375,7 +376,7 @@ func (r *runner) belongsToOtherLog(log, name string, inode uint64) bool {
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.byInode[inode], func(e *fileEntry) bool {
 		return e.Path != log && e.Part.Inode == inode && !e.isFreeSlot() && !e.dormant && !e.Closed &&
-			(e.Path == name && e.isAtPath() || e.held != nil && e.heldStamp.Inode == inode || !e.Part.Born.IsZero() && e.Part.Born.Equal(tail.CreationTime(name)))
+			(e.Path == name && e.isAtPath() || e.held != nil && e.heldStamp.Inode == inode || !e.Part.Born.IsZero() && e.Part.Born.Equal(sysfile.CreationTime(name)))
 	})
 }
 

@@ -45,7 +45,7 @@ type file struct {
 // copyKey identifies a file in runner.copies. It has the creation time for the change time, which each rotation's rename sets.
 func (f *file) copyKey() fileStat {
 	key := f.fileStat
-	if born := tail.CreationTime(f.path); !born.IsZero() {
+	if born := sysfile.CreationTime(f.path); !born.IsZero() {
 		key.Changed = born.UnixNano()
 	}
 	return key

@@ -1,6 +1,9 @@
 package tail
 
-import "time"
+import "github.com/omnibus-kafka/omnibus/internal/sysfile"
 
-// CreationTime returns the creation time of a file, or zero if it is unknown.
-func CreationTime(path string) time.Time { return creationTime(path) }
+// Tests replace these, to simulate a file system without creation times.
+var (
+	creationTime       = sysfile.CreationTime
+	creationTimeOfOpen = sysfile.CreationTimeOfOpen
+)

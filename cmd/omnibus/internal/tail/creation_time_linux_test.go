@@ -4,15 +4,16 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // TestFollow_WithoutCreationTimes runs the tests of deleted files as on NFS, where a new file can differ from a deleted one
 // only in its text.
 func TestFollow_WithoutCreationTimes(t *testing.T) {
-	statx = func(int, string, int, int, *unix.Statx_t) error { return unix.ENOSYS }
-	t.Cleanup(func() { statx = unix.Statx })
+	creationTime, creationTimeOfOpen = func(string) time.Time { return time.Time{} }, func(*os.File) time.Time { return time.Time{} }
+	t.Cleanup(func() { creationTime, creationTimeOfOpen = sysfile.CreationTime, sysfile.CreationTimeOfOpen })
 	t.Run("retention", TestALogThatRetentionDeletedUnreadIsTold)
 	t.Run("before the first is opened", TestLogsDeletedBeforeTheFirstIsOpenedAreTold)
 	t.Run("no false report", TestLogsThatWereReadAreNotToldAsDeleted)
