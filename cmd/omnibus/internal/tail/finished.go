@@ -127,7 +127,9 @@ func (f *Follower) checkLateWrites(last bool) {
 			continue
 		}
 		if file.isSameFile(foundFile{name: f.Path, info: f.last.info}) && f.isAtPath(f.last) {
-			f.Notify(fmt.Sprintf("%s is a rotated file that was moved back: it counts as a new log, so its first %d bytes are sent twice", f.Path, file.Bytes))
+			if f.reportedOlder.to != f.last.target { // otherwise the user knows it
+				f.Notify(fmt.Sprintf("%s is a rotated file that was moved back: it counts as a new log, so its first %d bytes are sent twice", f.Path, file.Bytes))
+			}
 			f.finished.set(slices.Delete(list, i, i+1))
 			return
 		}

@@ -183,12 +183,15 @@ func (f *Follower) filesRenamedSince(last fileIdentity) (next, all []foundFile) 
 	return slices.Clone(all[i+1:]), all
 }
 
+// targetChange has two successive targets of the link.
+type targetChange struct{ from, to string }
+
 // reportLinkToOlderFile reports that the link now leads to an older file than before.
 func (f *Follower) reportLinkToOlderFile(from, to string) {
-	if f.reportedOlder == from+to {
+	if f.reportedOlder == (targetChange{from, to}) {
 		return
 	}
-	f.reportedOlder = from + to
+	f.reportedOlder = targetChange{from, to}
 	f.Notify(fmt.Sprintf("%s now points to %s, which is older than its previous target %s: all of it is sent, including lines that were sent before", f.Path, to, from))
 }
 
@@ -204,10 +207,10 @@ func targetOf(path string) string {
 const doubtfulNamesMax = 50
 
 func (f *Follower) reportUncertainSuccessor(from, to string, files []foundFile) {
-	if len(files) == 0 || f.reportedTargets == from+to {
+	if len(files) == 0 || f.reportedTargets == (targetChange{from, to}) {
 		return
 	}
-	f.reportedTargets = from + to
+	f.reportedTargets = targetChange{from, to}
 	var names []string
 	for _, at := range files {
 		names = append(names, at.name)

@@ -189,7 +189,7 @@ func TestALinkThatLeadsBackToAnOlderLogIsTold(t *testing.T) {
 			time.Sleep(time.Second)
 			l.leadTo(filepath.Base(path))
 		}
-		time.Sleep(time.Second)
+		time.Sleep(5 * finishedCheckInterval)
 		if p.kill(nil, nil); len(p.told) != 1 || !strings.Contains(p.told[0], "older than") {
 			t.Errorf("told %q", p.told)
 		}

@@ -102,8 +102,8 @@ type Follower struct {
 	copying         fileStabilityTracker // while a log has the temporary name of renamecopy
 	abandoned       []foundFile          // files with that name that were not copied
 	compressing     fileStabilityTracker
-	reportedTargets string              // the two targets in the last message of reportUncertainSuccessor
-	reportedOlder   string              // the same for reportLinkToOlderFile
+	reportedTargets targetChange        // in the last message of reportUncertainSuccessor
+	reportedOlder   targetChange        // the same for reportLinkToOlderFile
 	heads           map[string]fileHead // of rotated files, by name
 	reportedOrder   []foundFile
 
