@@ -28,7 +28,7 @@ func LoginHandlerHint(class string) string {
 	case amazonHandler:
 		return "Java classes cannot run here; the mechanism AWS_MSK_IAM is used instead, with the same access keys"
 	case googleHandler:
-		return "Java classes cannot run here; the token must come from " + tokenEndpoint
+		return "Java classes cannot run here; remove this setting, and log in with PLAIN, or with a token from " + tokenEndpoint
 	}
 	return ""
 }

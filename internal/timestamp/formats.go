@@ -100,7 +100,7 @@ func namedGroups(pattern *regexp.Regexp, text string) map[string]string {
 
 // toISO returns a time in the form of ISO 8601, or "" if its spelling is unknown. It does not check the ranges of the numbers.
 func toISO(text string) string {
-	text = strings.ToLower(text)
+	text = strings.ReplaceAll(strings.ToLower(text), "\u202f", " ")                    // Java and JavaScript put a narrow space before PM
 	if n := len(time.DateOnly); len(text) > n && (text[n] == '+' || text[n:] == "z") { // a date with a zone, as in XML
 		text = text[:n] + "t00:00" + text[n:]
 	}

@@ -39,6 +39,7 @@ const (
 	noteFunction    = "jq_function"
 	noteUnion       = "avro_union"
 	noteRounded     = "rounded_number"
+	noteNUL         = "nul_bytes"
 	noteBOM         = "byte_order_mark"
 )
 
@@ -109,6 +110,12 @@ func (r *Reader) contentConfig(o *Options, name string) text.DecodingConfig {
 			r.notes.add(noteEncoding, RecordLocation{File: name}, "%s begins as UTF-16, but has lines in another encoding, which are sent garbled: "+
 				"send that part separately, and make all programs write the file in one encoding")
 		},
+	}
+	if !config.Binary && bytes.IndexByte(slices.Concat(o.Delimiter, o.KeySeparator, o.FieldSeparator), 0) < 0 {
+		config.OnNUL = func() {
+			r.notes.add(noteNUL, RecordLocation{File: name}, "%s has NUL bytes, which were kept: if only a part of it is UTF-16, as PowerShell's >> appends it, "+
+				"send that part separately")
+		}
 	}
 	if o.format().crEndsLine == nil && o.format().values == nil && o.CRLF == "" && o.Delimiter == nil {
 		config.Newlines = true

@@ -131,25 +131,29 @@ func (r *Reader) beginsFieldWithQuote(line []byte) bool {
 // tabs, commas, newlines or quotes. Programs that write csv with tabs also put quotes around other fields. JSON has backslashes
 // before the quotes within a text.
 func (r *Reader) quotesEncloseFields() bool {
-	needed, needless, broken, closedLater := false, false, false, false
+	needed, needless, broken, unclosed, quoted := false, false, false, false, false
 	r.forEachSampleRow(r.dialect, func(_ int, fields []Field) bool {
 		for _, field := range fields {
 			switch text := field.Text; {
 			case field.Quoted:
+				quoted = true
 				needed = needed || bytes.ContainsAny(text, "\"\r\n") || bytes.Contains(text, []byte(r.dialect.separator))
 			case !bytes.HasPrefix(text, []byte{'"'}):
-				closedLater = closedLater || broken && bytes.HasSuffix(text, []byte{'"'})
+				unclosed = unclosed || broken && bytes.HasSuffix(text, []byte{'"'})
 			case len(text) > 1 && bytes.IndexByte(text[1:], '"') == len(text)-2:
 				needless = true
 			default:
-				broken = true
+				broken, unclosed = true, unclosed || bytes.Count(bytes.ReplaceAll(text, []byte(`\"`), nil), []byte{'"'})%2 == 1
 			}
 		}
 		return true
 	})
 	enclose := !broken && (needed || !needless)
-	if !enclose && (needless || needed || closedLater) {
+	switch {
+	case !enclose && (needless || quoted || unclosed):
 		r.warn(noteQuotes, "quotes around fields were kept, the first at %s: --quotes double removes them, and --quotes none treats them as data")
+	case enclose && !needed:
+		r.warn(noteUnquoted, "quotes around fields were removed, the first at %s: --quotes none keeps them, and --quotes double silences this note")
 	}
 	return enclose
 }
@@ -221,6 +225,7 @@ func (r *Reader) detectSeparator(ctx context.Context) (string, error) {
 // chooseSeparator returns the separator that fits the sample best.
 func (r *Reader) chooseSeparator(usual byte, others []byte) (string, error) {
 	best := r.scoreSeparator(usual)
+	usualFits := best.wanted && !r.config.Header
 	for _, separator := range others {
 		other := r.scoreSeparator(separator)
 		switch preferred := best.better(&other, usual, r.sampleLines > 0); {
@@ -230,6 +235,10 @@ func (r *Reader) chooseSeparator(usual byte, others []byte) (string, error) {
 		case preferred == &other:
 			best = other
 		}
+	}
+	if best.separator != usual && (r.config.Tabs || usualFits) {
+		r.warn(noteSplit, fmt.Sprintf("the rows from %%s on were split at %q: if that character is data, add --field-separator %q; "+
+			"--field-separator %[1]q silences this note", best.separator, usual))
 	}
 	return string(best.separator), nil
 }

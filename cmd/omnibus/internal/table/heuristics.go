@@ -17,6 +17,8 @@ const (
 	noteNames       = "names_repeated"
 	noteRule        = "rule_skipped"
 	noteQuotes      = "quotes_kept"
+	noteUnquoted    = "quotes_removed"
+	noteSplit       = "other_separator"
 	noteJoined      = "rows_joined"
 	noteEscapes     = "escapes_kept"
 	noteWaiting     = "waiting_for_rows"

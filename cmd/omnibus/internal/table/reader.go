@@ -88,6 +88,7 @@ type Reader struct {
 	// These fields are for the current source.
 	baseSeq   uint64 // Seq of its first line minus 1; ^0 before the first source
 	skipped   uint64 // lines that ReaderConfig.SkipLines has skipped
+	blankSeq  uint64 // Seq of the first blank line that may be a row, or 0
 	first     bool   // the next row is its first
 	sourceErr error  // why none of its rows can be read
 	names     ColumnNames
@@ -207,13 +208,28 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 
 // skipLine reports whether a line is not a row. It removes the byte order mark that a concatenated file begins with.
 func (r *Reader) skipLine(line *text.Line) bool {
-	if len(line.Bytes) == 0 {
-		return !r.config.EmptyRows || r.width != 1
+	if len(line.Bytes) == 0 && r.config.EmptyRows && r.width == 1 {
+		return false
 	}
-	if line.Bytes[0] == byteOrderMark[0] && r.config.Header {
+	if len(line.Bytes) > 0 && line.Bytes[0] == byteOrderMark[0] && r.config.Header {
 		line.Bytes, r.hadBOM = bytes.CutPrefix(line.Bytes, []byte(byteOrderMark))
 	}
-	return isBlank(line.Bytes) || r.first && r.parseSepLine(line.Bytes)
+	if !isBlank(line.Bytes) {
+		return r.first && r.parseSepLine(line.Bytes)
+	}
+	if r.blankSeq == 0 && (!r.first || !r.config.Header) {
+		r.blankSeq = line.Seq
+		r.reportBlankRows()
+	}
+	return true
+}
+
+// reportBlankRows adds a note if blank lines were skipped in a table of one column, where they may be rows.
+func (r *Reader) reportBlankRows() {
+	if r.blankSeq != 0 && r.width == 1 {
+		r.warnAt(noteEmptyRows, r.blankSeq, "blank lines in a table of one column were skipped, the first at %s: "+
+			"if they are rows, export the table as csv with quotes; --empty-null sends the empty ones after the first row as null")
+	}
 }
 
 // isNonDataRow reports whether a row of a table with names is not data.
@@ -270,7 +286,7 @@ func (r *Reader) endSource() {
 func (r *Reader) resetForNewFile(base uint64) {
 	r.baseSeq, r.first, r.sourceErr, r.names, r.namesRow, r.width = base, true, nil, nil, nil, 0
 	r.dialect, r.belowNames, r.ended, r.quotedNull = r.newDialect(r.config.Separator), false, false, false
-	r.head, r.skipped = firstRows{left: comparedRows}, 0
+	r.head, r.skipped, r.blankSeq = firstRows{left: comparedRows}, 0, 0
 }
 
 // readRow splits the row that begins with the current line into fields.
@@ -291,6 +307,9 @@ func (r *Reader) readRow(ctx context.Context, err error) error {
 	}
 	if err == nil {
 		r.width = len(r.row.Fields)
+	}
+	if first {
+		r.reportBlankRows()
 	}
 	if first && err == nil && r.config.Follow != nil && !r.row.Empty() {
 		r.savePreamble(false)

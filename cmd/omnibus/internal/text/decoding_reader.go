@@ -32,6 +32,8 @@ type DecodingConfig struct {
 	OnWrongEncoding func(advice string)
 	// OnMixedEncoding, if not nil, is called once if a text in UTF-16 has lines that are not.
 	OnMixedEncoding func()
+	// OnNUL, if not nil, is called once if the decoded text has a NUL, as a part in UTF-16 has within other text.
+	OnNUL func()
 }
 
 const (
@@ -61,7 +63,7 @@ func NewDecodingReader(from io.Reader, config DecodingConfig) *DecodingReader {
 
 // CheckIsText returns a *NotTextError if from is not text. It reads the beginning of from.
 func CheckIsText(from io.Reader, config DecodingConfig) error {
-	config.OnCarriageReturn, config.OnWrongEncoding, config.OnMixedEncoding = nil, nil, nil
+	config.OnCarriageReturn, config.OnWrongEncoding, config.OnMixedEncoding, config.OnNUL = nil, nil, nil, nil
 	r := NewDecodingReader(from, config)
 	defer r.Close()
 	_, err := r.Read(make([]byte, 8<<10))
@@ -88,6 +90,10 @@ func (r *DecodingReader) Read(p []byte) (n int, err error) {
 	default:
 		r.sawInvalid = !r.check.valid(p[:n]) || err != nil && r.check.midRune()
 		r.reportCRLF(p[:n])
+	}
+	if r.config.OnNUL != nil && bytes.IndexByte(p[:n], 0) >= 0 {
+		r.config.OnNUL()
+		r.config.OnNUL = nil
 	}
 	return n, err
 }
