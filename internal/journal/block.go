@@ -104,6 +104,14 @@ func (t *memoryTail) allocBlock(size, ordinary int, synced uint64) *block {
 	return free
 }
 
+// shrink drops the blocks whose records all are at or before synced. The newest block stays.
+func (t *memoryTail) shrink(synced uint64) {
+	for len(t.blocks) > 1 && t.blocks[0].last <= synced {
+		t.bytes -= int64(len(t.blocks[0].memory))
+		t.blocks = slices.Delete(t.blocks, 0, 1)
+	}
+}
+
 // find returns the block that has the record at a position, or nil.
 func (t *memoryTail) find(position uint64) *block {
 	behind := sort.Search(len(t.blocks), func(i int) bool { return t.blocks[i].first > position })

@@ -573,3 +573,20 @@ func (r *Reader) Next(ctx context.Context) (*Record, uint64, error) {
 		}
 	}
 }
+
+func TestSave_FreesMemoryOnceAllRecordsAreFinished(t *testing.T) {
+	l := mustOpen(t, t.TempDir(), Options{TailBytes: 4000})
+	values := slices.Repeat([]string{strings.Repeat("x", 900)}, 4)
+	mustStore(t, l, values...)
+	for _, step := range []struct{ before, blocks int }{{4, 4}, {5, 1}} {
+		if err := l.Save([]byte("{}"), uint64(step.before)); err != nil {
+			t.Fatal(err)
+		}
+		if tail := &l.mu.tail; len(tail.blocks) != step.blocks || tail.bytes != int64(step.blocks)*1000 {
+			t.Errorf("finished before %d: %d blocks with %d bytes, want %d", step.before, len(tail.blocks), tail.bytes, step.blocks)
+		}
+	}
+	if mustStore(t, l, "next"); !slices.Equal(valuesFrom(t, l.Reader(1)), append(values, "next")) {
+		t.Error("the records cannot be read again")
+	}
+}

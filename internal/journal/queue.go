@@ -86,6 +86,9 @@ func (l *Log) Save(checkpoint []byte, before uint64) error {
 	}
 	l.mu.Lock()
 	l.mu.serial, l.mu.done = inventory.Serial, inventory.Done
+	if before >= l.mu.next { // a busy log keeps its blocks, to reuse them
+		l.mu.tail.shrink(l.mu.synced)
+	}
 	l.mu.Unlock()
 	l.end.checkpointSaved(inventory.End - 1)
 	l.SetCheckpointPosition(before)
