@@ -56,7 +56,7 @@ func (f *File) startFollower() error {
 			f.resendPartialRecord()
 		case errors.Is(err, errPartialRecord):
 			return fmt.Errorf("the last record of %s was sent, but has no delimiter yet: add one before using --follow", s.Inputs[0].Name)
-		case err != nil:
+		case err != nil && (!s.Settled || s.Half > 0): // otherwise the follower looks for the text among the rotated files
 			return err
 		}
 		s.Inputs[0].End = 0

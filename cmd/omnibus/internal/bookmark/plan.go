@@ -115,8 +115,12 @@ func (p *planner) findArgumentByName(name string) *argumentFile {
 }
 
 func (p *planner) fileChangedError(name string) error {
-	return fmt.Errorf("%s has changed since it was read: if it was rotated, list the old file too, or use --follow --exit-at-end; "+
-		"--on-doubt again sends this file from its beginning, and no other; %s", name, ResendAdvice(p.path))
+	follow := ""
+	if s := &p.state; len(p.files) == 1 && len(s.allInputs()) == 1 && s.Settled && s.Half == 0 {
+		follow = ", or use --follow --exit-at-end"
+	}
+	return fmt.Errorf("%s has changed since it was read: if it was rotated, list the old file too%s; "+
+		"--on-doubt again sends this file from its beginning, and no other; %s", name, follow, ResendAdvice(p.path))
 }
 
 // checkFileIsNew returns an error for a file that seems new, but may have lines that were sent: a changed file, or a copy.

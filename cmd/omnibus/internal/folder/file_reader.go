@@ -72,7 +72,7 @@ func (r *fileReader) open() (*input.Reader, error) {
 	if r.PathHeader != "" {
 		options.Headers = append(slices.Clip(options.Headers), omnibus.Header{Key: r.PathHeader, Value: []byte(r.at.Path)})
 	}
-	sources := input.Sources{Stream: &input.Stream{Name: r.at.Path, Reader: r, Followed: r.Follow && !r.once}, RecordBytesMax: r.RecordBytesMax}
+	sources := input.Sources{Stream: &input.Stream{Name: r.at.Path, Reader: r, Followed: !r.once, Final: !r.Follow}, RecordBytesMax: r.RecordBytesMax}
 	if sources.Stream.Followed {
 		sources.Preambles = []input.Preamble{r.at.Preamble}
 	}

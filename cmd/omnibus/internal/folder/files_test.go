@@ -11,6 +11,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
@@ -246,6 +247,27 @@ func TestState_ABookmarkIsNeitherIgnoredNorSent(t *testing.T) {
 	s.add("b.log.omnibus", "{}\n")
 	s.send("", "--resume")
 	s.has("a1 a2")
+}
+
+func TestState_AJournalIsFoundIfTheFilesAreNamedDifferently(t *testing.T) {
+	for _, c := range []struct{ first, second, journal string }{
+		{"web/*.log", "web/a.log", "web"}, {"web/*.log", "**/*.log", "web"}, {"**/*.log", "web/*.log", ""}, {"**/*.log", "web/a.log", ""},
+	} {
+		t.Run(c.first+" "+c.second, func(t *testing.T) {
+			s := newSite(t)
+			s.add("web/a.log", "a1\n")
+			s.send(c.first, "--resume")
+			s.add("web/a.log", "a2\n")
+			advice := "--resume=" + folder.DefaultDir(s.path(c.journal), "t")
+			if result := s.run(c.second, "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, advice) {
+				t.Fatalf("%+v", result)
+			}
+			s.send(c.second, advice)
+			s.add("web/b.txt", "b1\n")
+			s.send("web/b.txt", "--resume")
+			s.has("a1 a2", "b1")
+		})
+	}
 }
 
 func TestUsage_IsRefusedWithTheRemedy(t *testing.T) {

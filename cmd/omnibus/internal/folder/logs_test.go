@@ -79,6 +79,26 @@ func TestRotation_EachLineOnceWhetherRotatedFilesMatchOrNot(t *testing.T) {
 	}
 }
 
+func TestRotation_OneFileThatWasNotFollowedContinuesAsAdvised(t *testing.T) {
+	for name, rotate := range rotations {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", "a1\n")
+			s.send("app.log")
+			s.add("app.log", "a2\n")
+			rotate(s)
+			s.add("app.log", "a3\n")
+			if result := s.run("app.log"); result.Code != cli.ExitOK && !strings.Contains(result.Err, "use --follow --exit-at-end") {
+				t.Fatalf("%+v", result)
+			}
+			if result := s.run("app.log", catchUp...); result.Code != cli.ExitOK {
+				t.Fatalf("%+v", result)
+			}
+			s.has("a1 a2 a3")
+		})
+	}
+}
+
 func TestRotation_MatchingHistoryIsSentFirst(t *testing.T) {
 	for pattern, want := range map[string]string{"": "a b c", "*.log": "c"} {
 		t.Run(pattern, func(t *testing.T) {
@@ -145,6 +165,37 @@ func TestRotation_SeparateLogsWithTheNamesOfRotatedFiles(t *testing.T) {
 	s.has("a1 a2 a3", "b1 b2 b3", "c1 c2 c3", "d1", "e1")
 }
 
+func TestRotation_ANumberedLogBesideAPlainOne(t *testing.T) {
+	for _, c := range []struct{ second, rotated, ending string }{
+		{"worker-2", "-2026-12-2%d", ""}, {"worker.2", ".2026122%d", ".gz"}, {"worker_8080", "-2%d-12-2026", ""}, {"worker-2", ".%d", ""},
+	} {
+		t.Run(c.second+c.rotated, func(t *testing.T) {
+			s := newSite(t)
+			var texts [2]string
+			write := func(step string) {
+				for i, log := range []string{"worker", c.second} {
+					s.add(log+".log", numbered(log+step))
+					texts[i] += numbered(log + step)
+				}
+			}
+			for day := range 3 {
+				write(fmt.Sprint("a", day))
+				s.send("*.log")
+				write(fmt.Sprint("b", day))
+				for _, log := range []string{"worker", c.second} {
+					name := log + fmt.Sprintf(c.rotated, day+1) + ".log"
+					if s.rename(log+".log", name); c.ending != "" {
+						s.compress(name, name+c.ending)
+					}
+				}
+			}
+			write("c")
+			s.send("*.log")
+			s.has(texts[:]...)
+		})
+	}
+}
+
 func TestRotation_ARenameToAnUnrelatedNameThatDoesNotMatch(t *testing.T) {
 	s := newSite(t)
 	s.add("app.log", "a1\n")
@@ -192,16 +243,20 @@ func TestRotation_HistoryWithoutItsLogIsSentInOrder(t *testing.T) {
 }
 
 func TestRotation_ColumnNamesHoldAfterATruncation(t *testing.T) {
-	s := newSite(t)
-	flags := append([]string{"--format", "csv", "--value-json"}, catchUp...)
-	s.add("app.log", "a;b\n1;2\n")
-	s.send("*.log", flags...)
-	rotations["copytruncate"](s)
-	s.add("app.log", "3;4\n")
-	s.run("*.log", flags...)
-	s.add("app.log", "5;6\n")
-	s.run("*.log", flags...)
-	s.has(`{"a":"1","b":"2"} {"a":"3","b":"4"} {"a":"5","b":"6"}`)
+	for name, mode := range map[string][]string{"followed": catchUp, "not followed": nil} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			flags := append([]string{"--format", "csv", "--value-json"}, mode...)
+			s.add("app.log", "a;b\n1;2\n")
+			s.send("*.log", flags...)
+			rotations["copytruncate"](s)
+			s.add("app.log", "3;4\n")
+			s.warns("no column names", "*.log", flags...)
+			s.add("app.log", "5;6\n")
+			s.run("*.log", flags...)
+			s.has(`{"a":"1","b":"2"} {"a":"3","b":"4"} {"a":"5","b":"6"}`)
+		})
+	}
 }
 
 func TestFollow_FilesAppearRotateAndVanish(t *testing.T) {

@@ -115,7 +115,7 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 		}
 	}
 	e.recordPathState(now)
-	e.single = a.isUnfollowable(e) || a.looksRotated(e.Path) && !a.hasSuffixRotatedFile(e.Path)
+	e.single = a.isUnfollowable(e) || a.looksRotated(e.Path) && !a.hasOwnRotatedFile(e.Path)
 	if e.renamed = ""; !e.single && e.Part.Inode != now.Inode && e.Seen != now {
 		e.renamed = a.folderSnapshot.nameOfInode(e.Part.Inode)
 	}
@@ -124,6 +124,14 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 // hasSuffixRotatedFile reports whether a log has a rotated file like app.log.1.
 func (a *fileMatcher) hasSuffixRotatedFile(log string) bool {
 	return slices.ContainsFunc(a.rotated[log], func(f *file) bool { return f.hasRelation(tail.Suffixed, log) })
+}
+
+// hasOwnRotatedFile reports whether a rotated file shows that a path is a log, whatever its own name looks like.
+func (a *fileMatcher) hasOwnRotatedFile(log string) bool {
+	return slices.ContainsFunc(a.rotated[log], func(f *file) bool {
+		relation, _ := f.relationTo(log)
+		return tail.RotationSource{Name: filepath.Base(log), Relation: relation}.IsCertain()
+	})
 }
 
 // looksRotated reports whether a rotation of another log may give a path another file.

@@ -134,7 +134,8 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 	s.follower, err = tail.Follow(s.config, []tail.SavedFile{s.at.Part})
 	if gone, ok := errors.AsType[*tail.FileGoneError](err); ok {
 		if gone.Unsupported != "" {
-			s.notifyOnce(gone.Error())
+			s.notifyOnce(fmt.Sprintf("the lines of %s after line %d may be in %s, whose compression omnibus cannot read: decompress it, and "+
+				"send these lines and those of later rotated files in a separate run, without --resume", gone.Path, s.at.Lines, gone.Unsupported))
 		}
 		return errGone
 	} else if errors.Is(err, fs.ErrNotExist) {

@@ -107,7 +107,7 @@ type Reader struct {
 	hasJQ        bool                       // expressions give the key or headers
 	encoder      *schemaEncoder             // nil unless keys or values have a schema
 	ended        bool                       // the schema registry failed, or the follower has ended
-	followed     bool                       // the input is a log
+	followed     bool                       // the input is a log, whose lines lack an end only after a rotation
 	notes        warningSet
 	follow       *tail.Follower   // or nil
 	joiner       *multilineJoiner // nil without --record-start
@@ -150,7 +150,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		keyed:        o.KeyPath != "",
 		hasJQ:        o.KeyPath != "" || len(o.HeaderPaths) > 0,
 		follow:       s.Follow,
-		followed:     s.isFollowMode(),
+		followed:     s.isFollowMode() && (s.Stream == nil || !s.Stream.Final),
 		template:     omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},
 	}
 	first := uint64(1)

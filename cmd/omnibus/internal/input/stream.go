@@ -16,6 +16,8 @@ type Stream struct {
 	Reader io.Reader
 	// Followed reports whether it is a file of a log, to which Sources.Preambles apply.
 	Followed bool
+	// Final reports whether the end of its present text ends its last line, although the file may grow.
+	Final bool
 }
 
 // isFollowMode reports whether the input is a log, whose files continue each other.

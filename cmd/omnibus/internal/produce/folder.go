@@ -96,12 +96,14 @@ func (w *options) folderConfig() folder.Config {
 // prepareFolder chooses the journal's folder, and checks it and the patterns.
 func (w *options) prepareFolder(f *cli.Factory) error {
 	if root := folder.SearchRoot(w.Files[0]); w.Resume == defaultBookmarkPath {
-		w.Resume = filepath.Join(root, ".omnibus-"+w.Topic)
-		entries, _ := os.ReadDir(root) // Config.Check reports the error
-		i := slices.IndexFunc(entries, func(entry os.DirEntry) bool { return strings.HasSuffix(entry.Name(), ".omnibus") })
-		if i >= 0 && !w.Folder.fromEnd && !folder.HasState(w.Resume) {
-			return fmt.Errorf("%s is the bookmark of an earlier command, but this command needs a journal, which does not know what was already sent: "+
-				"add --from-end to skip the text that the files have now, or --resume=DIR to send all of it", filepath.Join(root, entries[i].Name()))
+		w.Resume = folder.DefaultDir(root, w.Topic)
+		if slices.ContainsFunc(w.Files, func(name string) bool { return folder.SearchRoot(name) != root }) {
+			fmt.Fprintln(f.IO.Err, "omnibus: the files are in several folders, and the journal is beside the first: if that may change, specify it with --resume=DIR")
+		}
+		if !w.Folder.fromEnd && !folder.HasState(w.Resume) {
+			if err := w.checkNoEarlierProgress(root); err != nil {
+				return err
+			}
 		}
 	}
 	if len(w.Files) > 1 && w.runsUntilSignal() && !w.Flags.Quiet && !slices.ContainsFunc(w.Files, folder.IsPattern) && !slices.ContainsFunc(w.Files, folder.IsFolder) {
@@ -114,6 +116,21 @@ func (w *options) prepareFolder(f *cli.Factory) error {
 	}
 	config := w.folderConfig()
 	return config.Check()
+}
+
+// checkNoEarlierProgress returns an error if a new journal in root would send files again.
+func (w *options) checkNoEarlierProgress(root string) error {
+	entries, _ := os.ReadDir(root) // Config.Check reports the error
+	if i := slices.IndexFunc(entries, func(entry os.DirEntry) bool { return strings.HasSuffix(entry.Name(), ".omnibus") }); i >= 0 {
+		return fmt.Errorf("%s is the bookmark of an earlier command, but this command needs a journal, which does not know what was already sent: "+
+			"add --from-end to skip the text that the files have now, or --resume=DIR to send all of it", filepath.Join(root, entries[i].Name()))
+	}
+	config := w.folderConfig()
+	files, err := config.MatchingFiles()
+	if err != nil {
+		return err
+	}
+	return folder.CheckNotSent(files, w.Topic)
 }
 
 // folderRun is a run of package folder. It implements folder.Output.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 )
@@ -233,7 +234,10 @@ func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 		return cli.UsageError(err)
 	}
 	if w.Resume == defaultBookmarkPath {
-		if w.Resume, err = bookmark.Locate(w.bookmarkJob(f)); err != nil {
+		if w.Resume, err = bookmark.Locate(w.bookmarkJob(f)); err == nil && !exists(w.Resume) {
+			err = folder.CheckNotSent(w.Files, w.Topic)
+		}
+		if err != nil {
 			return cli.UsageError(err)
 		}
 	}

@@ -126,7 +126,7 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 	})
 	exists := renamed >= 0 || slices.ContainsFunc(own, saved.hasInodeOf)
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
-		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() ||
+		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBeside(saved, at) ||
 			at.info.ModTime().Equal(saved.Since) && exists && !saved.hasInodeOf(at) // the file before it, ended in the same tick of the clock
 	})
 	if saved.Untimed && saved.Bytes <= headBytes {
@@ -235,14 +235,7 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 	}
 	list := f.listRotated()
 	own := nameAt(list, indexOfFile(list, of))
-	if own != "" {
-		_, behind := f.rotationSuffixOf(filepath.Base(own))
-		list = slices.DeleteFunc(list, func(at foundFile) bool { // app-2.log does not follow app.log.1
-			_, other := f.rotationSuffixOf(filepath.Base(at.name))
-			return other != behind
-		})
-	}
-	list, guessed := f.reorderRotated(list, own, &of)
+	list, guessed := f.reorderRotated(f.namedLike(own, list), own, &of)
 	if slices.ContainsFunc(list, func(at foundFile) bool { return f.heads[at.name].failed && at.wasMovedOrDeleted() }) {
 		f.searchErr = ErrRotating
 	} else if f.searchErr == nil {

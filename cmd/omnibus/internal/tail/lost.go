@@ -148,9 +148,7 @@ func (f *Follower) reportSkipped(next foundFile) {
 	}
 	f.reportUnreadFiles(next)
 	unread, watched := f.advanceHistory(next)
-	if !watched {
-		f.reportMissingFiles(next)
-	}
+	f.reportMissingFiles(next, watched)
 	if next.part == nil && !f.isClosed() {
 		f.finished.setEmptyLog(nil)
 	}

@@ -16,15 +16,18 @@ import (
 // counterMax is the limit of numbers in names that count rotations. Higher ones may be times.
 const counterMax = 1000
 
-// reportMissingFiles warns if files may be missing between the last file and next.
-func (f *Follower) reportMissingFiles(next foundFile) {
+// reportMissingFiles warns if files may be missing between the last file and next. If the path was watched, that can only be a log
+// that was empty when it was last seen.
+func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
 	defer func(unsure error) { f.searchErr = unsure }(f.searchErr)
 	var sign string
 	switch saved := next.part; {
-	case saved != nil && saved.Bytes == 0:
+	case saved != nil && saved.Bytes == 0 && !watched:
 		sign = f.confirmMissingFiles(func() string { return f.detectGapAfterEmptyLog(saved, next) })
 	case saved == nil && f.last != nil && !f.reportedGone && f.last.target == f.linkTarget() && !f.isAtPath(f.last):
-		sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
+		if !watched {
+			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
+		}
 		if empty := f.finished.emptyLog; sign == "" && empty != nil {
 			saved := &SavedFile{LocationHints: LocationHints{LinkTarget: empty.LinkTarget, Inode: empty.Inode, Born: empty.Born}}
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterEmptyLog(saved, next) })
@@ -99,7 +102,7 @@ func (f *Follower) detectGapAfterEmptyLog(saved *SavedFile, next foundFile) stri
 	}) {
 		return "" // it was moved to a subfolder
 	}
-	return "the log that was empty at the last run has since been deleted"
+	return "the log that was empty when omnibus last saw it has since been deleted or moved away"
 }
 
 func (at *foundFile) isSameFile(other foundFile) bool { return os.SameFile(at.info, other.info) }

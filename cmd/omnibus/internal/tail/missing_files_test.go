@@ -1,7 +1,9 @@
 package tail
 
 import (
+	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,8 +20,8 @@ func TestSignsOfDeletedFilesAreReported(t *testing.T) {
 		"a gap":                      {2, []string{".2"}, "no file with the number 2"},
 		"a gap before the log":       {2, []string{".1"}, "no file with the number 1"},
 		"empty, and all are kept":    {0, nil, ""},
-		"empty, and one is kept":     {0, []string{".3", ".2"}, "was empty at the last run"},
-		"empty, and no file is kept": {0, []string{".3", ".2", ".1"}, "was empty at the last run"},
+		"empty, and one is kept":     {0, []string{".3", ".2"}, "was empty when omnibus last saw it"},
+		"empty, and no file is kept": {0, []string{".3", ".2", ".1"}, "was empty when omnibus last saw it"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -98,6 +100,48 @@ func TestFollow_DoesNotMissAnEmptyLogThatWasMovedToASubfolder(t *testing.T) {
 		f.moveLogTo("old/app.log.1")
 		if _, told := job.run(); len(told) > 0 {
 			t.Errorf("told %q", told)
+		}
+	})
+}
+
+func TestFollow_ReportsAGapAfterAFinishedFileThatIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		job := newCron(f)
+		job.run()
+		f.nextLog()
+		f.nextLog()
+		f.must(errors.Join(os.Remove(f.path+".1"), os.Remove(f.path+".2")))
+		job.part.Done = true
+		if _, told := job.run(); len(told) != 1 || !strings.Contains(told[0], "may be missing") {
+			t.Errorf("told %q", told)
+		}
+	})
+}
+
+func TestFollow_ReportsAWatchedEmptyLogThatIsGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		if creationTime(f.path).IsZero() {
+			t.Skip("without creation times, an empty file is not recognized")
+		}
+		f.write(2)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		f.tick()
+		f.rename()
+		f.reopen()
+		time.Sleep(5*time.Second + pollInterval/2)
+		f.tick()
+		f.write(2)
+		f.must(os.Rename(f.path, filepath.Join(t.TempDir(), "app.log.1")))
+		f.reopen()
+		f.write(2)
+		time.Sleep(2 * errorGracePeriod)
+		if p.kill(nil, nil); len(p.told) != 1 || !strings.Contains(p.told[0], "may be missing") {
+			t.Errorf("told %q", p.told)
 		}
 	})
 }

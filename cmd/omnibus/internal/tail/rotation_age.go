@@ -94,6 +94,7 @@ func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder 
 	for _, at := range list {
 		older = append(older, heads[at.name].crc)
 	}
+	older = append(older, f.foreignHeads()...)
 	slices.Sort(older)
 	return RotationOrder{slices.DeleteFunc(slices.Compact(older), func(crc uint32) bool { return crc == 0 }), untimed}
 }

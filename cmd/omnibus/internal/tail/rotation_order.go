@@ -37,25 +37,6 @@ func (f *Follower) isRotated(name string) bool {
 	return text != ""
 }
 
-// trailingRotationSuffix matches the text that a rotation adds after any name.
-var trailingRotationSuffix = regexp.MustCompile(`[-._][-._:TZ0-9]*[0-9]Z?$`)
-
-// excludeOtherLogs returns the rotated files of this log among the files of a folder. If app-2.log.1 exists, app-2.log is the
-// log of another process.
-func (f *Follower) excludeOtherLogs(folder []foundFile) []foundFile {
-	rotated := make(map[string]bool)
-	for _, at := range folder {
-		name := trimCompressedSuffix(at.name)
-		if i := trailingRotationSuffix.FindStringIndex(name); i != nil {
-			rotated[name[:i[0]]] = true
-		}
-	}
-	return slices.DeleteFunc(folder, func(at foundFile) bool {
-		text, behind := f.rotationSuffixOf(filepath.Base(at.name))
-		return text == "" || !behind && len(numbersInName(text)) == 1 && rotated[at.name]
-	})
-}
-
 // trailingCounter matches a number after a date. A number with two digits is part of the date.
 var trailingCounter = regexp.MustCompile(`[0-9].*[-._][0-9]$`)
 

@@ -69,6 +69,27 @@ func (f *Follower) belongsToOtherLog(name string, info os.FileInfo) bool {
 	return f.Neighbors != nil && name != f.Path && f.Neighbors.Foreign(name, info)
 }
 
+// foreignHeads returns Fingerprint.Head of the files that have the names of rotated files, but are sent as files of their own. A rotated
+// file with late lines is one of them until it is renamed or compressed.
+func (f *Follower) foreignHeads() (heads []uint32) {
+	if f.Neighbors == nil {
+		return nil
+	}
+	folder := filepath.Dir(f.resolved)
+	entries, _ := f.dirEntries(folder) // listRotated reports the error
+	for _, entry := range entries {
+		at := foundFile{name: filepath.Join(folder, entry.Name())}
+		if !f.isRotated(entry.Name()) {
+			continue
+		}
+		if at.info, _ = sysfile.Lstat(at.name); at.info != nil && f.belongsToOtherLog(at.name, at.info) {
+			sum, _ := at.headFingerprint()
+			heads = append(heads, sum.Head)
+		}
+	}
+	return heads
+}
+
 // isSeparate reports whether a file must not count as a copy of the log, whatever text it begins with: it may be a new file, whose
 // beginning would not be sent.
 func (f *Follower) isSeparate(name string, truncated bool) bool {

@@ -124,7 +124,7 @@ func (f *Follower) chooseFirstFile(lost *SavedFile) error {
 		return nil
 	}
 	f.last = lost.identity()
-	f.last.info, f.last.target = deletedFileInfo{since: lost.Since}, f.absoluteTarget(lost.LinkTarget)
+	f.last.info, f.last.target = deletedFileInfo{since: lost.Since}, cmp.Or(f.absoluteTarget(lost.LinkTarget), f.linkTarget())
 	next, ok := f.findNextFile(*f.last)
 	for since := time.Now(); f.searchErr != nil; next, ok = f.findNextFile(*f.last) {
 		if err := f.Interrupted(); err != nil {

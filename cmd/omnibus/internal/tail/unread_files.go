@@ -31,7 +31,8 @@ func (f *Follower) reportUnreadFiles(next foundFile) {
 // findUnreadFiles returns the names for reportUnreadFiles.
 func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 	gap := rotationGap{Follower: f, from: f.last.info.ModTime(), next: next}
-	read, nearby := f.listRotated(), f.listNearby(gap.from)
+	rotated, nearby := f.listRotated(), f.listNearby(gap.from)
+	read := f.namedLike(nameAt(rotated, indexOfFile(rotated, *f.last)), rotated)
 	links := f.listLinks(nearby)
 	nearby = append(nearby, links...)
 	known := append(slices.Clip(read), next, foundFile{name: f.Path})
@@ -52,7 +53,8 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 				names = append(names, at.name)
 			}
 		case indexOfName(read, plain) >= 0 || indexOfName(read, at.name) >= 0:
-		case f.isRotated(filepath.Base(at.name)) && filepath.Dir(at.name) == filepath.Dir(f.resolved) && indexOfName(links, at.name) < 0:
+		case f.isRotated(filepath.Base(at.name)) && filepath.Dir(at.name) == filepath.Dir(f.resolved) && indexOfName(links, at.name) < 0 &&
+			indexOfName(rotated, at.name) < 0:
 			// excludeOtherLogs has ruled it out
 		case at.name == f.Path+copySuffix: // isCopyPending reports it
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name), f.isOwnFile(at.name):
@@ -84,7 +86,7 @@ func (g *rotationGap) mayHaveHad(at foundFile) bool {
 		return true
 	}
 	born := creationTime(at.name)
-	if !rotated || base == filepath.Base(g.resolved) { // it must have begun and ended in the gap
+	if !rotated || base == filepath.Base(g.resolved) || g.isNumbered(base) && g.nameShape(base) != g.shape { // it must have begun and ended in the gap
 		return born.After(g.from) && modified.After(g.from) && !modified.After(creationTime(g.next.name))
 	}
 	compressedLater := (hasCompressedSuffix(base) || g.isConverted(at.name)) && g.next.name == g.Path

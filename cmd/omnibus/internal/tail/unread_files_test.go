@@ -36,6 +36,8 @@ func TestFollow_SendsOrReportsEachRotatedFile(t *testing.T) {
 		{first: "2026-12-27-app.log", second: "2026-12-28-app.log"},
 		{first: "app-2026-12-27T10-00-00.000-size.log", second: "app-2026-12-28T10-00-00.000-time.log"},
 		{first: "app.log.1", second: "app.log.bak"},
+		{first: "app.log.1", second: "app-2026-12-28.log"},
+		{first: "app-2026-12-27.log", second: "app-1.log", byTimes: true},
 		{first: "app.log.1", second: "old/app.log", byTimes: true},
 		{first: "app.log.1", second: "broken-app.txt", byTimes: true},
 		{first: "app.log.1", second: "archive/2026/12/app-01.log"},
@@ -284,7 +286,7 @@ func TestFollow_ReportsThatTheEmptyLogAfterARotationIsGone(t *testing.T) {
 				f.reopen()
 				f.write(2)
 			}
-			if _, told := job.run(); (len(told) == 1 && strings.Contains(told[0], "empty at the last run")) != deleted {
+			if _, told := job.run(); (len(told) == 1 && strings.Contains(told[0], "empty when omnibus last saw it")) != deleted {
 				t.Errorf("deleted %v: told %q", deleted, told)
 			}
 			f.nextLog()

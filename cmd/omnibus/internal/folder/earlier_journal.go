@@ -1,0 +1,70 @@
+package folder
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// The default place of the progress depends on the arguments. This file finds the journal of a command that named the same files
+// in another way.
+
+// DefaultDir returns the folder of the journal for the files in root.
+func DefaultDir(root, topic string) string { return filepath.Join(root, ".omnibus-"+topic) }
+
+// MatchingFiles returns the files that the patterns match now.
+func (c *Config) MatchingFiles() ([]string, error) {
+	selection, err := newPathSelector(c)
+	if err != nil {
+		return nil, err
+	}
+	r := &runner{Config: *c, selection: selection}
+	return slices.Sorted(maps.Keys(r.takeSnapshot().matched)), nil
+}
+
+// CheckNotSent returns an error if one of the files is known to a journal with the default name, in the file's folder or above it.
+func CheckNotSent(files []string, topic string) error {
+	inodes, folders := make(map[uint64]string), make(map[string]bool)
+	for _, path := range files {
+		if info, err := sysfile.Stat(path); err == nil { // reading the file reports the error
+			inodes[tail.Inode(info)] = path
+		}
+		for folder, _ := filepath.Abs(filepath.Dir(path)); !folders[folder]; folder = filepath.Dir(folder) {
+			folders[folder] = true
+		}
+	}
+	for _, folder := range slices.Sorted(maps.Keys(folders)) {
+		dir := DefaultDir(folder, topic)
+		var s state
+		if text, err := os.ReadFile(filepath.Join(dir, stateName)); err != nil || json.Unmarshal(text, &s) != nil {
+			continue
+		}
+		for _, slot := range s.Slots {
+			if path := slot.findAmong(inodes); path != "" {
+				return fmt.Errorf("%s was sent with the journal %s: add --resume=%[2]s to continue from there, or name another place "+
+					"with --resume=PATH to send everything again", path, dir)
+			}
+		}
+	}
+	return nil
+}
+
+// findAmong returns the path of the slot's file, or of the log that has followed it, or "".
+func (s *savedFileState) findAmong(inodes map[uint64]string) string {
+	if s == nil || s.Path == "" {
+		return ""
+	}
+	if path, found := inodes[s.Part.Inode]; found && s.Part.Born.Equal(sysfile.CreationTime(path)) {
+		return path
+	}
+	if info, err := sysfile.Stat(s.Path); err == nil {
+		return inodes[tail.Inode(info)]
+	}
+	return ""
+}

@@ -1,0 +1,83 @@
+package tail
+
+import (
+	"path/filepath"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// The log of a second process, app-2.log, and its rotated files have names that a rotation of app.log could give too. This file
+// tells them apart by two rules: a file that has rotated files of its own is a log, and one rotation names all files alike.
+
+// excludeOtherLogs returns the rotated files of this log among the files of a folder.
+func (f *Follower) excludeOtherLogs(folder []foundFile) []foundFile {
+	other := make(map[string]bool)
+	for _, at := range folder {
+		name := filepath.Base(at.name)
+		for _, source := range RotationSources(name) {
+			text, behind := f.rotationSuffixOf(source.Name)
+			if behind || len(numbersInName(text)) != 1 || !source.IsCertain() {
+				continue
+			}
+			other[source.Name] = true
+			if _, err := sysfile.Lstat(filepath.Join(filepath.Dir(f.resolved), source.Name)); err == nil {
+				other[name] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(folder, func(at foundFile) bool {
+		name := filepath.Base(at.name)
+		return !f.isRotated(name) || other[name]
+	})
+}
+
+// IsCertain reports whether the file's name shows that the source is a log if it exists, although that has the name of a rotated
+// file itself. app-2.log.1 and app-2-2026-01-31.log show it for app-2.log, but app-20260131-1.log does not for app-20260131.log.
+func (s RotationSource) IsCertain() bool {
+	return s.Relation == Suffixed || s.Relation == Infixed && slices.ContainsFunc(RotationSources(s.Name), func(outer RotationSource) bool {
+		f := Follower{resolved: outer.Name}
+		return f.isNumbered(s.Name) && !slices.ContainsFunc(numbersInName(s.Name[len(f.stem()):]), isYear)
+	})
+}
+
+// isNumbered reports whether a name has a small number before the log's ending, and nothing else.
+func (f *Follower) isNumbered(name string) bool {
+	text, behind := f.rotationSuffixOf(name)
+	numbers := numbersInName(text)
+	return !behind && len(numbers) == 1 && numbers[0] < dateMin
+}
+
+func isYear(n int) bool { return n >= 1970 && n < 2100 }
+
+// namingScheme is what the names that one rotation gives have in common. It is zero for all names like app.log.1, which belong to
+// no other log.
+type namingScheme struct {
+	separator             byte
+	hasDate, startsAsDate bool
+}
+
+func (f *Follower) namingSchemeOf(name string) namingScheme {
+	text, behind := f.rotationSuffixOf(filepath.Base(name))
+	if behind || text == "" {
+		return namingScheme{}
+	}
+	numbers := numbersInName(text)
+	isDate := func(n int) bool { return n >= dateMin || isYear(n) && len(numbers) > 1 }
+	return namingScheme{text[0], slices.ContainsFunc(numbers, isDate), isDate(numbers[0])}
+}
+
+// namedLike returns the rotated files that have the naming scheme of own, or all if own is "".
+func (f *Follower) namedLike(own string, list []foundFile) []foundFile {
+	scheme := f.namingSchemeOf(own)
+	return slices.DeleteFunc(slices.Clone(list), func(at foundFile) bool { return own != "" && f.namingSchemeOf(at.name) != scheme })
+}
+
+// ranBeside reports whether a numbered file existed when the saved file was an empty log, and so cannot be its copy or successor.
+func (f *Follower) ranBeside(saved *SavedFile, at foundFile) bool {
+	if saved.Bytes > 0 || saved.Inode == 0 || saved.Untimed || !f.isNumbered(filepath.Base(at.name)) || saved.hasInodeOf(at) {
+		return false
+	}
+	born := creationTime(at.name)
+	return !born.IsZero() && born.Before(saved.Since.Add(-1)) // identify has added that
+}
