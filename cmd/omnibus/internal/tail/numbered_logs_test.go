@@ -60,8 +60,8 @@ func TestFollow_LeavesOutANumberedLog(t *testing.T) {
 func TestFollow_KnowsARotatedFileThatWasSentAsItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t)
-		late := f.addForeign("app.1.log")
 		f.write(1)
+		late := f.moveLogTo("app.1.log")
 		var told []string
 		config := Config{Path: f.path, ExitAtEnd: true, Notify: func(text string) { told = append(told, text) }, Neighbors: &SiblingLogs{
 			Listings: new(DirCache), Selects: func(string) bool { return false }, Foreign: func(name string, _ os.FileInfo) bool { return name == late },
