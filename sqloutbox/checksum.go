@@ -83,7 +83,7 @@ func (l *lease) checksums(ctx context.Context, on querier, rows []outboxRowRef) 
 	err := l.query(ctx, on, func() error {
 		sums[id] = sum
 		return nil
-	}, []any{&id, &sum}, `select id, {checksum} from {rows} where `+listed+` and {same}`, l.idListArgument(rows))
+	}, []any{&id, &sum}, `select id, {checksum} from {rows} where `+listed+` and {comparable}`, l.idListArgument(rows))
 	return sums, err
 }
 

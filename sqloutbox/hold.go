@@ -150,7 +150,7 @@ func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]o
 func (q *queue) holdKeyLocked(id int64) error {
 	var topic string
 	var key []byte
-	err := q.lease.queryRow(q.ctx, q.lease.db, []any{&topic, &key}, `select topic, "key" from {rows} where id = $1`, id)
+	err := q.lease.queryRow(q.ctx, q.lease.db, []any{&topic, &key}, `select coalesce(topic, ''), "key" from {rows} where id = $1`, id)
 	if errors.Is(err, sql.ErrNoRows) || err == nil && key == nil { // the row was removed, or has no key
 		return nil
 	}

@@ -70,7 +70,11 @@ func (i tableIdentity) sqlFragments(t Table, noted string, others []string) []st
 	if noted != "" {
 		same = names.Replace(i.same)
 	}
-	return append(phrases, "{identity}", names.Replace(i.current), "{same}", same)
+	comparable := same
+	if i.comparable { // otherwise the loss of the identity would hide rows that are still there, and they would be sent again
+		comparable = "true"
+	}
+	return append(phrases, "{identity}", names.Replace(i.current), "{same}", same, "{comparable}", comparable)
 }
 
 // quoteLiteral returns a string literal for a statement.
@@ -133,7 +137,7 @@ func (q *queue) checkIdentity(ctx context.Context, before string) error {
 // dropPositions drops the positions of the saved outbox's rows, unless these were compared.
 func (q *queue) dropPositions(ctx context.Context, tx querier, noted *lease) error {
 	if q.lease.identity().comparable {
-		q.log.Warn("the outbox was emptied or recreated, or its row -1 was deleted: all new rows are sent")
+		q.log.Warn("the outbox was emptied or recreated, or its row -1 was deleted or changed: all new rows are sent")
 		return q.lease.renumberRejected(ctx, tx)
 	}
 	q.log.Warn("the outbox was recreated or restored from a dump, or its ids restarted: sending all of its rows, " +

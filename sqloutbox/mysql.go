@@ -124,7 +124,7 @@ func (l *lease) readRowsMySQL(ctx context.Context, wanted []outboxRowRef, each f
 		err := l.query(ctx, tx, func() error {
 			byID[s.n], rows = len(rows), append(rows, s)
 			return nil
-		}, s.columns(), `select id, `+storedColumns+` from {rows} where {same} and `+idRangesCondition(wanted))
+		}, s.columns(), `select id, `+storedColumns+` from {rows} where {comparable} and `+idRangesCondition(wanted))
 		if err != nil {
 			return err
 		}

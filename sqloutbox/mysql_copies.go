@@ -83,7 +83,10 @@ func (l *lease) replaceCopiedMarker(ctx context.Context, tx querier) (identity s
 	if err == nil {
 		err = tx.QueryRowContext(ctx, l.expandSQL(`select {identity}`)).Scan(&identity)
 	}
-	if err == nil && identity == "" {
+	if err == nil && identity == "" && len(reasons) == 0 {
+		err = fmt.Errorf("%w: %s rejects the row with the id -1, which the relay needs: make its column %s a text of at least 36 characters",
+			errUnsupported, l.Table, token)
+	} else if err == nil && identity == "" {
 		err = fmt.Errorf("%w: %s rejects the row with the id -1, which the relay needs (%s): change that constraint or trigger, or delete the conflicting row",
 			errUnsupported, l.Table, strings.Join(reasons, "; "))
 	}

@@ -72,6 +72,35 @@ func (o *myOutbox) testIdentityDeleted() {
 	o.wantValues("1", "2", "3")
 }
 
+// The same cleanup runs while the relay has sent rows, and waits to delete them.
+func (o *myOutbox) testIdentityDeletedWhileRunning() {
+	o.create()
+	o.exec(`create table pause (one integer)`, `insert into pause values (1)`,
+		`create trigger keep before delete on omnibus_outbox for each row if old.id > 0 and exists (select 1 from pause) then signal sqlstate '45000'; end if`)
+	o.insert(o.db, "k", "1", "2")
+	o.start(&sqloutbox.Relay{})
+	o.read("orders", 2)
+	o.exec(`delete from omnibus_outbox where id < 1`, `delete from pause`)
+	o.insert(o.db, "k", "3")
+	o.awaitRows(0)
+	o.wantValues("1", "2", "3")
+}
+
+// Tables that JPA generates allow null everywhere.
+func (o *myOutbox) testNullTopic() {
+	o.exec(`create table omnibus_outbox (id varchar(36) primary key, aggregatetype text, aggregateid text, type text, payload text)`)
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.exec(`insert into omnibus_outbox values ('a', null, 'k', null, '1'), ('b', 'order', 'k', null, '2')`)
+	_, err := sqloutbox.DefaultTable.Status(o.Context(), o.db)
+	o.must(err)
+	o.start(&sqloutbox.Relay{})
+	o.read("outbox.event.order", 1)
+	o.awaitRows(0)
+	if status, err := sqloutbox.DefaultTable.Status(o.Context(), o.db); err != nil || status.Refused != 1 {
+		o.Errorf("the status is %+v (%v)", status, err)
+	}
+}
+
 // A restore is a rewind: the ids are used again, and no row is lost.
 func (o *myOutbox) testDump() {
 	for layout, insert := range map[sqloutbox.Layout]string{

@@ -172,6 +172,8 @@ func TestMySQL(t *testing.T) {
 			"updated rows":                         (*myOutbox).testUpdated,
 			"truncate and drop":                    (*myOutbox).testNewIDs,
 			"the row -1 is deleted":                (*myOutbox).testIdentityDeleted,
+			"row -1 deleted while running":         (*myOutbox).testIdentityDeletedWhileRunning,
+			"null topic":                           (*myOutbox).testNullTopic,
 			"dump and restore":                     (*myOutbox).testDump,
 			"a new relay notices a dump":           (*myOutbox).testReloaded,
 			"a copied table":                       (*myOutbox).testCopiedTable,

@@ -141,7 +141,7 @@ type storedRow struct {
 }
 
 // storedColumns are the columns for storedRow.columns, after the first.
-const storedColumns = `{checksum}, topic, "key", value, headers, coalesce("partition", -1), {created}`
+const storedColumns = `{checksum}, coalesce(topic, ''), "key", value, headers, coalesce("partition", -1), {created}`
 
 func (s *storedRow) columns() []any {
 	return []any{&s.n, &s.sum, &s.record.Topic, &s.record.Key, &s.record.Value, &s.headers, &s.record.Partition, &s.record.Timestamp}

@@ -10,7 +10,7 @@ import (
 // Both queries select rows for {_refused}, and lock the row of the active relay in {_relay}. If another relay has taken over,
 // they select no rows, because that relay has already read the rejected ones.
 const (
-	refusedColumns = `select r.id, r.topic, r.key, r.value, r.headers, r.partition, coalesce(r.created_at, {now}) as created_at, `
+	refusedColumns = `select r.id, coalesce(r.topic, '') as topic, r.key, r.value, r.headers, r.partition, coalesce(r.created_at, {now}) as created_at, `
 	// rejectRowsQuery selects the given rows, with a reason.
 	rejectRowsQuery = refusedColumns + `cast($2 {as text}) as error
 		from {rows} r cross join (select 1 from {_relay} where generation = $3 {locked}) working

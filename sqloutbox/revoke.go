@@ -47,7 +47,7 @@ func (q *queue) revokePositions(ctx context.Context, on connection, rows []outbo
 
 func (q *queue) logUpdatedRows(rows []outboxRowRef) {
 	if len(rows) > 0 {
-		q.log.Warn("rows were updated, and get new positions; Kafka may also have them as they were before", "rows", len(rows), "first", rows[0].id)
+		q.log.Warn("rows were updated, and get new positions; Kafka may also have them as they were before, and later rows of their keys first", "rows", len(rows), "first", rows[0].id)
 	}
 }
 

@@ -59,7 +59,7 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 		}
 	}
 	err = l.queryRow(ctx, db, []any{&oldest.ID, &oldest.Topic, &created},
-		`select id, topic, case when created_at is not null then {created} end from {rows} where {is event} order by id limit 1`)
+		`select id, coalesce(topic, ''), case when created_at is not null then {created} end from {rows} where {is event} order by id limit 1`)
 	if errors.Is(err, sql.ErrNoRows) {
 		return s, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -242,7 +243,10 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 				return err
 			}
 			defer db.Close()
-			return fatal(table.Create(cmd.Context(), db, columns))
+			if err := table.Create(cmd.Context(), db, columns); err != nil || columns != sqloutbox.LayoutDebezium {
+				return fatal(err)
+			}
+			return fatal(warnOfExistingRows(cmd.Context(), f.IO.Err, table, db))
 		},
 	}
 	d.addFlags(cmd.Flags())
@@ -250,6 +254,16 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 		"or debezium (aggregatetype, aggregateid, payload), as used by Debezium's event router")
 	cmd.Flags().BoolVar(&show, "print", false, "print the statements instead of running them")
 	return cmd
+}
+
+// warnOfExistingRows warns if a table of Debezium has rows before its first relay. Only the database's log has their order.
+func warnOfExistingRows(ctx context.Context, out io.Writer, table sqloutbox.Table, db *sql.DB) error {
+	status, err := table.Status(ctx, db)
+	if err == nil && status.Rows > 0 && status.Relay == "" {
+		fmt.Fprintf(out, "omnibus: %s has %s, which a relay would send, possibly out of order: let the connector send them, and delete them "+
+			"before you start a relay\n", table, cli.Plural(int(status.Rows), "row"))
+	}
+	return err
 }
 
 // fatal adds the exit code to err.
