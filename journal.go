@@ -120,8 +120,7 @@ func (j *journalProducer) warnOfMissingData() {
 	if j.log.WasOverwritten() {
 		j.producer.log.Warn(journal.OverwrittenWarning, "dir", j.log.Dir())
 	} else if saved := j.log.CopiedState(); !saved.IsZero() {
-		j.producer.log.Warn("the journal was copied or restored: if its original was used after that copy was made, records may be duplicated, "+
-			"and those that still waited in the original are not sent from here", "dir", j.log.Dir(), "checkpoint", saved)
+		j.producer.log.Warn(journal.CopiedWarning, "dir", j.log.Dir(), "checkpoint", saved)
 	}
 	if lost, err := j.log.CountLostRefused(); err != nil {
 		j.producer.log.Warn("cannot read the journal's subfolder refused", "dir", j.log.Dir(), "error", err)

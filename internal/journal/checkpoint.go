@@ -114,6 +114,10 @@ func loadCheckpoint(files FileSystem, dir string) ([]byte, error) {
 	return state, nil
 }
 
+// CopiedWarning says what CopiedState means for the user.
+const CopiedWarning = "the journal was copied or restored: if its original was used after that copy was made, records may be duplicated, " +
+	"and those that still waited in the original are not sent from here"
+
 // CopiedState returns when the checkpoint was saved, if the log was opened from a copy of it. Otherwise, or if that is unknown, it
 // returns zero. The next checkpoint removes the evidence.
 func (l *Log) CopiedState() time.Time { return l.copiedState }

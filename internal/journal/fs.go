@@ -50,7 +50,7 @@ func (f osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-var errMoved = errors.New("the file was removed, moved or replaced while in use: put the folder back, or restart the program")
+var errMoved = errors.New("the file was removed, moved or replaced while in use: put the folder back, or restart the program with its new path")
 
 // Sync also fails if the file has lost its name, because the next process would not find what was written.
 func (f osFile) Sync() error {

@@ -137,6 +137,8 @@ func withLockedJournal(ctx context.Context, f *cli.Factory, dir string, do func(
 	}
 	if log.WasOverwritten() {
 		fmt.Fprintf(f.IO.Err, "omnibus: %s: %s\n", dir, journal.OverwrittenWarning)
+	} else if !log.CopiedState().IsZero() {
+		fmt.Fprintf(f.IO.Err, "omnibus: %s: %s\n", dir, journal.CopiedWarning)
 	}
 	return cli.ErrorUnlessInterrupted(ctx, errors.Join(do(log), log.Close()))
 }

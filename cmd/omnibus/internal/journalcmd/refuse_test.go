@@ -17,6 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 	journaldir "github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -261,6 +262,14 @@ func TestCommands_ReportRecordsThatAreMissing(t *testing.T) {
 		}
 		if got := clitest.Run(t, change...); !strings.Contains(got.Err, "is an older copy") {
 			t.Errorf("%q: %+v", change, got)
+		}
+		if created := sysfile.CreationTime(dir); !created.IsZero() {
+			if err := os.Chtimes(filepath.Join(dir, "marks"), time.Time{}, created.Add(-time.Second)); err != nil {
+				t.Fatal(err)
+			}
+			if got := clitest.Run(t, "journal", "refuse", dir, "other"); !strings.Contains(got.Err, journal.CopiedWarning) {
+				t.Errorf("in a restored journal: %+v", got)
+			}
 		}
 	}
 }
