@@ -42,6 +42,8 @@ func (r *Reader) checkFirstLine(piece *text.Line) {
 			"and --format lines silences this note")
 	case bytes.HasPrefix(first, []byte("[{")) && r.jsonLines:
 		r.notes.add(noteArray, origin, "the array at %s became one record: --format json makes a record of each element, and --format lines silences this note")
+	case r.split == nil && !r.jsonLines && hasSeveralObjects(first):
+		r.notes.add(noteArray, origin, "the JSON objects at %s became one record: --format json makes a record of each, and --format lines silences this note")
 	case isDeadLetter(first):
 		r.notes.add(noteDLQAsLines, RecordLocation{File: origin.File}, "%s is a dead-letter file, but each line became a record, including its error: "+
 			"omnibus replay sends the records in it, and --format lines silences this note")
@@ -81,6 +83,12 @@ func isJSONPrefix(line []byte) bool {
 	}
 	decoder := jsontext.NewDecoder(bytes.NewReader(line), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	return errors.Is(decoder.SkipValue(), io.ErrUnexpectedEOF)
+}
+
+// hasSeveralObjects reports whether a line begins with a JSON object that another one follows.
+func hasSeveralObjects(line []byte) bool {
+	decoder := jsontext.NewDecoder(bytes.NewReader(line), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	return decoder.PeekKind() == '{' && decoder.SkipValue() == nil && decoder.PeekKind() == '{'
 }
 
 // isDeadLetter reports whether a line is one of a dead-letter file.
@@ -187,6 +195,11 @@ func (t *csvParser) checkHeaderRow() {
 		}
 		t.note(noteOneColumn, t.row.Seq, "the table at %s has one column, "+escapePercent(names.String()+": "+advice))
 	}
+	if t.lastNames != nil && len(names) == len(t.lastNames) && !slices.ContainsFunc(names, func(name string) bool { return slices.Contains(t.lastNames, name) }) {
+		t.note(noteOtherNames, t.row.Seq, "the row at %s counts as column names, but has none of the previous file's: "+
+			"if the files are parts of one table, join them with cat")
+	}
+	t.lastNames = names
 	if o.Key != nil && slices.Contains(names, string(o.Key)) {
 		t.note(noteFixedKey, t.row.Seq, "every row of the table at %s gets the same key, "+escapePercent(fmt.Sprintf("%q", o.Key))+
 			": --key-column takes the key from the column of that name")

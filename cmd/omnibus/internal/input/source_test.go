@@ -59,7 +59,7 @@ func TestCompressedInputsAreKnownByTheirContent(t *testing.T) {
 	zip, std := gzipped(t, "a\nb\n"), zstandard(t, "a\nb\n")
 	want := []string{v("a"), v("b")}
 	for name, content := range map[string][]byte{
-		"f.gz": zip, "f.zst": std, "f.ndjson": zip, "f": std,
+		"f.gz": zip, "f.zst": std, "parallel.zst": append([]byte("P*M\x18\x04\x00\x00\x00size"), std...), "f.ndjson": zip, "f": std,
 		"members.gz": append(gzipped(t, "a\n"), gzipped(t, "b\n")...), "frames.zst": append(zstandard(t, "a\n"), zstandard(t, "b")...),
 	} {
 		compare(t, name, all(t, open(t, Sources{Files: []string{written(t, name, content)}})), want)

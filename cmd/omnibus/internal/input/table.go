@@ -21,6 +21,8 @@ type csvParser struct {
 	rows    *table.Reader
 	row     *table.Row // the last row
 	note    func(class string, seq uint64, format string)
+	// lastNames are the column names of the last source that had some.
+	lastNames table.ColumnNames
 
 	// These fields are for the current source.
 	base              uint64              // Seq before the source's first line

@@ -1,8 +1,11 @@
 package input
 
 import (
+	"errors"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -91,6 +94,22 @@ func TestReader_NotesAFileWhoseLinesAreAllSkipped(t *testing.T) {
 		all(t, r)
 		if notes := r.Warnings(); slices.Contains(files, short) != (len(notes) == 1 && notes[0].File == short) {
 			t.Errorf("%q: %v", files, notes)
+		}
+	}
+}
+
+func TestReader_NotesAPartWithoutTheNamesOfItsTable(t *testing.T) {
+	for second, noted := range map[string]bool{"Cy,Oslo\nDi,Graz\n": true, "town,name\nGraz,Di\n": false} {
+		dir := t.TempDir()
+		files := []string{filepath.Join(dir, "xaa"), filepath.Join(dir, "xab")}
+		if err := errors.Join(os.WriteFile(files[0], []byte("name,city\nAnn,Rome\n"), 0o600), os.WriteFile(files[1], []byte(second), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		r := open(t, Sources{Files: files}, strings.Fields(objects)...)
+		for _, err := r.Next(t.Context()); err == nil; _, err = r.Next(t.Context()) {
+		}
+		if notes := r.Warnings(); (len(notes) == 1 && notes[0].Class == noteOtherNames) != noted {
+			t.Errorf("%q: got %v", second, notes)
 		}
 	}
 }

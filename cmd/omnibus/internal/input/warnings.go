@@ -40,6 +40,7 @@ const (
 	noteUnion       = "avro_union"
 	noteRounded     = "rounded_number"
 	noteNUL         = "nul_bytes"
+	noteOtherNames  = "other_names"
 	noteBOM         = "byte_order_mark"
 )
 

@@ -134,18 +134,12 @@ func unionCellType(branches []any) table.CellType {
 	return table.Any
 }
 
-func jsonCellTypes(text string) cellTypes {
-	var object struct {
-		Properties map[string]any `json:"properties"`
-	}
-	if json.Unmarshal([]byte(text), &object) != nil {
-		return nil
-	}
-	found := make(cellTypes)
-	for name, property := range object.Properties {
-		found[name] = cellTypeOf(property)
-	}
-	return found
+// wellKnownCellTypes has the messages of Protobuf that are not objects in JSON.
+var wellKnownCellTypes = map[string]table.CellType{
+	"google.protobuf.Timestamp": table.Time, "google.protobuf.BoolValue": table.Boolean,
+	"google.protobuf.StringValue": table.Text, "google.protobuf.BytesValue": table.Text,
+	"google.protobuf.Int32Value": table.Number, "google.protobuf.Int64Value": table.Number, "google.protobuf.UInt32Value": table.Number,
+	"google.protobuf.UInt64Value": table.Number, "google.protobuf.FloatValue": table.Number, "google.protobuf.DoubleValue": table.Number,
 }
 
 // protobufCellTypes returns the forms of a message's fields. It needs no imports, because imported types are messages and
@@ -161,8 +155,10 @@ func protobufCellTypes(text, message string) cellTypes {
 		case field.GetLabel() == descriptorpb.FieldDescriptorProto_LABEL_REPEATED:
 		case field.Type != nil: // nil: a message or an enum
 			form = protobufCellType(field.GetType())
-		case strings.TrimPrefix(field.GetTypeName(), ".") == "google.protobuf.Timestamp":
-			form = table.Time
+		default:
+			if known, ok := wellKnownCellTypes[strings.TrimPrefix(field.GetTypeName(), ".")]; ok {
+				form = known
+			}
 		}
 		found[field.GetName()], found[field.GetJsonName()] = form, form
 	}

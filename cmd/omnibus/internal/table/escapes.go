@@ -99,14 +99,19 @@ func (r *Reader) parsesWithBackslashEscapes(line []byte) bool {
 	return other.split(line) == nil || other.endsInsideEscapedField(line, false)
 }
 
-// looksEscaped reports whether a field has backslashes, and each is an escape that databases write. JSON has its own.
+// looksEscaped reports whether a field has backslashes, and each is an escape that databases write. JSON has its own, which
+// they double.
 func (r *Reader) looksEscaped(field Field) bool {
 	text := field.Text
 	if string(text) == nullEscape {
 		return string(r.config.NullMarker) != nullEscape
 	}
-	if !r.config.Tabs || field.Quoted || len(text) == 0 || strings.IndexByte(`{["`, text[0]) >= 0 {
+	if !r.config.Tabs || field.Quoted || len(text) == 0 {
 		return false
+	}
+	if strings.IndexByte(`{["`, text[0]) >= 0 {
+		doubled := bytes.Count(text, []byte(`\\`))
+		return doubled > 0 && 2*doubled == bytes.Count(text, []byte(`\`))
 	}
 	found := false
 	for ; ; found = true {

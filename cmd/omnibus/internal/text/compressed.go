@@ -19,12 +19,14 @@ const windowBytesMax = 8 << 20
 const (
 	gzipMagic = "\x1f\x8b"
 	zstdMagic = "\x28\xb5\x2f\xfd"
+	// pzstdMagic begins the skippable frame that pzstd puts before each other one.
+	pzstdMagic = "\x50\x2a\x4d\x18"
 )
 
 // detectCompression returns the compression of an input with these first bytes, or "" if there is none. open reports whether more
 // bytes may show one.
 func detectCompression(head []byte) (form string, open bool) {
-	for _, known := range []struct{ magic, form string }{{gzipMagic, "gzip"}, {zstdMagic, "zstd"}} {
+	for _, known := range []struct{ magic, form string }{{gzipMagic, "gzip"}, {zstdMagic, "zstd"}, {pzstdMagic, "zstd"}} {
 		if bytes.HasPrefix(head, []byte(known.magic)) {
 			return known.form, false
 		}

@@ -149,6 +149,8 @@ func (d *encodingChecker) provesUTF8(line []byte) bool {
 	for _, char := range string(line) {
 		switch {
 		case char < utf8.RuneSelf:
+		case oneByte && char >= 'À' && char <= 'ÿ' && scoreAnyScript([]rune{char}, 0) == 1: // no language writes Ã¶
+			d.evidence += enough
 		case (oneByte || utf8.RuneLen(char) > 2) && scoreAnyScript([]rune{char}, 0) == 1:
 			d.evidence += enough / 2
 		default:
