@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -47,11 +48,10 @@ func (f *File) SetLineCount(file int, lines uint64) {
 	}
 	inputs := f.state.Inputs
 	inputs[file].Lines = lines
-	for i := file + 1; i < len(inputs); i++ {
-		if next := &inputs[i]; next.Continues && next.Name == inputs[file].Name {
-			next.Skip, next.Continues, next.Rereads = lines-min(lines, oneIfPartial(next.Rereads)), false, false
-			return
-		}
+	later := inputs[file+1:]
+	if i := slices.IndexFunc(later, func(in inputFile) bool { return in.Name == inputs[file].Name }); i >= 0 && later[i].Continues {
+		next := &later[i]
+		next.Skip, next.Continues, next.Rereads = lines-min(lines, oneIfPartial(next.Rereads)), false, false
 	}
 }
 
