@@ -196,6 +196,59 @@ func TestRotation_ANumberedLogBesideAPlainOne(t *testing.T) {
 	}
 }
 
+func TestRotation_ANumberedLogThatIsRotatedToASubfolder(t *testing.T) {
+	for _, second := range []string{"app-2.log", "app_8080.log", "app.1.log"} {
+		t.Run(second, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", "a1\n")
+			s.add(second, "b1\n")
+			s.send("*.log")
+			s.must(os.Mkdir(s.path("old"), 0o700))
+			for i, log := range []string{"app.log", second} {
+				s.add(log, fmt.Sprintf("%c2\n", 'a'+i))
+				s.rename(log, "old/"+log+".1")
+				s.add(log, fmt.Sprintf("%c3\n", 'a'+i))
+			}
+			s.send("*.log")
+			s.has("a1 a2 a3", "b1 b2 b3")
+		})
+	}
+}
+
+func TestRotation_ADatedLogThatWasCreatedAndCompressedBetweenRuns(t *testing.T) {
+	s := newSite(t)
+	s.add("app-20261225.log", "old\n")
+	s.compress("app-20261225.log", "app-20261225.log.gz")
+	s.add("app-20261226.log", "a1\n")
+	s.add("report.log", "r1\n")
+	s.send("*.log")
+	s.clock = time.Now()
+	s.add("app-20261227.log", "b1\n")
+	s.add("app-20261228.log", "c1\n")
+	for _, name := range []string{"app-20261226.log", "app-20261227.log"} {
+		s.compress(name, name+".gz")
+	}
+	s.run("*.log")
+	s.send("*.log")
+	s.has("a1", "b1", "c1", "r1")
+}
+
+func TestReports_ChangesOfARotatedFile(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("")
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "b1\n")
+	s.send("")
+	s.add("app.log.1", "a2\n")
+	s.warns("they are sent late", "")
+	s.has("a1 a2", "b1")
+	s.add("app.log.2", "edited\n")
+	s.warns("if it was edited, lines are sent twice", "")
+	s.add("app.log.bak", "b1\nb2\n")
+	s.warns("if it is a copy, those lines are sent twice", "")
+}
+
 func TestRotation_ARenameToAnUnrelatedNameThatDoesNotMatch(t *testing.T) {
 	s := newSite(t)
 	s.add("app.log", "a1\n")

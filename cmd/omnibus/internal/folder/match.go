@@ -131,7 +131,7 @@ func (a *fileMatcher) hasOwnRotatedFile(log string) bool {
 	return slices.ContainsFunc(a.rotated[log], func(f *file) bool {
 		relation, _ := f.relationTo(log)
 		return tail.RotationSource{Name: filepath.Base(log), Relation: relation}.IsCertain()
-	})
+	}) || tail.HasRotatedFilesElsewhere(a.tailConfig(log, ""))
 }
 
 // looksRotated reports whether a rotation of another log may give a path another file.
@@ -312,7 +312,7 @@ func (a *fileMatcher) hasRotationRelation(path, log string, relation tail.Rotati
 	return slices.Contains(tail.RotationSources(filepath.Base(path)), tail.RotationSource{Name: filepath.Base(log), Relation: relation})
 }
 
-// findMissingLogs adds the logs that were created and rotated between two scans, if the patterns do not match the rotated files.
+// findMissingLogs adds the logs that were created and rotated or compressed between two scans, if the patterns do not match the rotated files.
 func (a *fileMatcher) findMissingLogs() {
 	for log, files := range a.rotated {
 		if a.Once || a.fromEnd || a.byPath[log] != nil || a.matched[log] != nil || a.selection.excludes(log) {
@@ -320,17 +320,34 @@ func (a *fileMatcher) findMissingLogs() {
 		}
 		probe := &fileEntry{savedFileState: savedFileState{progress: progress{Path: log}}}
 		since := a.rotatedFilesCutoff(probe)
-		if !slices.ContainsFunc(files, func(f *file) bool {
-			return f.hasRelation(tail.Suffixed, log) && f.Size > 0 && !f.time().Before(since) && !a.matches(f.path) && a.isOnlyRotationSource(log, f)
-		}) {
+		i := slices.IndexFunc(files, func(f *file) bool {
+			return f.Size > 0 && !f.time().Before(since) && !a.matches(f.path) && (f.hasRelation(tail.Suffixed, log) || a.isCompressedNewLog(log, f)) &&
+				a.isOnlyRotationSource(log, f)
+		})
+		if i < 0 {
 			continue
 		}
-		if part, err := a.oldestFileModifiedSince(log, since); err == nil && part.Bytes > 0 {
+		part, err := a.oldestFileModifiedSince(log, since)
+		if err != nil && files[i].hasRelation(tail.CompressedForm, log) {
+			err = a.withContent(files[i], func(text tail.File) { io.CopyN(io.Discard, text, headBytes); part = text.Position().SavedFile })
+		}
+		if err == nil && part.Bytes > 0 {
 			if e := a.addEntry(progress{Path: log, Part: part, Modified: part.Since, Pending: true}); e != nil {
 				e.after, e.wake = probe.after, true
 			}
 		}
 	}
+}
+
+// isCompressedNewLog reports whether a file is the compressed form of a log that was never seen, under this name or another.
+func (a *fileMatcher) isCompressedNewLog(log string, f *file) bool {
+	return f.hasRelation(tail.CompressedForm, log) && len(a.family[log]) == 0 &&
+		!slices.ContainsFunc(a.vanished, func(e *fileEntry) bool { return e.Modified.Unix() == f.time().Unix() && a.hasTextOf(f, e) })
+}
+
+func (a *fileMatcher) hasTextOf(f *file, e *fileEntry) bool {
+	verdict, _ := a.compareContent(f, nil, e.Part.Fingerprint)
+	return e.Part.Bytes > 0 && verdict != textDiffers
 }
 
 // isOnlyRotationSource reports whether a rotated file is beside a log's path, and no other known log may have been rotated there.

@@ -3,6 +3,7 @@ package folder
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -43,13 +44,19 @@ func (a *fileMatcher) reportRepeated(f *file) {
 				"any lines that it had after line %d before may be missing; if it is rotated to another folder, add --olddir", f.path, e.Lines)
 		}
 	}
+	for _, e := range a.candidateLogsFor(f) {
+		if message == "" && len(e.Earlier) > 0 && f.hasRelation(tail.Suffixed, e.Path) && len(a.readFirstBytes(f)) > 0 {
+			message = fmt.Sprintf("%s has the name of a rotated file of %s, but other text than was sent, so it is sent from its beginning: "+
+				"if it was edited, lines are sent twice", f.path, e.Path)
+		}
+	}
 	if message != "" {
 		a.Notify(message)
 	}
 }
 
 // findSentText returns a text that was sent, and with which a file begins. Separate logs often begin with the same few lines, so these
-// count only if their file has just vanished, or if the new file has nothing else.
+// count only if their file has just vanished, or if the new file has nothing else or a name like app.log.bak.
 func (a *fileMatcher) findSentText(f *file) (_ sentText, found bool) {
 	if a.sent == nil {
 		a.indexSentTexts()
@@ -64,7 +71,7 @@ func (a *fileMatcher) findSentText(f *file) (_ sentText, found bool) {
 		texts := a.sent[headOfSum(sum)]
 		for _, text := range texts[max(0, len(texts)-sentComparedMax):] {
 			verdict, _ := a.compareContent(f, head, text.sum)
-			if verdict == textEqual || verdict == textLonger && (text.gone || text.sum.IsDistinctive()) {
+			if verdict == textEqual || verdict == textLonger && (text.gone || text.sum.IsDistinctive() || strings.HasPrefix(f.path, text.path+".")) {
 				return text, true
 			}
 		}

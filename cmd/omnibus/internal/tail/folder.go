@@ -126,7 +126,7 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 	})
 	exists := renamed >= 0 || slices.ContainsFunc(own, saved.hasInodeOf)
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
-		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBeside(saved, at) ||
+		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, saved) ||
 			at.info.ModTime().Equal(saved.Since) && exists && !saved.hasInodeOf(at) // the file before it, ended in the same tick of the clock
 	})
 	if saved.Untimed && saved.Bytes <= headBytes {
@@ -255,7 +255,9 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 			f.sought = of.sum
 		}
 	}
-	return slices.DeleteFunc(list, func(at foundFile) bool { return !at.info.ModTime().After(of.info.ModTime()) })
+	return slices.DeleteFunc(list, func(at foundFile) bool {
+		return !at.info.ModTime().After(of.info.ModTime()) || f.ranBeside(at, of.since)
+	})
 }
 
 // hasInodeAndBirthTime reports whether a file has this inode number and creation time. The number alone is not enough, because the number

@@ -1,8 +1,10 @@
 package tail
 
 import (
+	"cmp"
 	"os"
 	"runtime"
+	"slices"
 	"time"
 )
 
@@ -27,7 +29,9 @@ func (l *lateWriteWatch) check(f *Follower) {
 	info, err := l.file.Stat()
 	grown := err == nil && info.Size() > l.end && l.hasText()
 	if grown {
-		f.reportLateWrite(l.file.Name(), l.end, info.Size()-l.end)
+		rotated := f.listRotated()
+		name := nameAt(rotated, slices.IndexFunc(rotated, (&foundFile{info: info}).isSameFile))
+		f.reportLateWrite(cmp.Or(name, l.file.Name()), l.end, info.Size()-l.end)
 		f.markLateWriteReported(l.end, info.Size())
 	}
 	if grown || err != nil || time.Now().After(l.until) {

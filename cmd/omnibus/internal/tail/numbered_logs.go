@@ -1,8 +1,12 @@
 package tail
 
 import (
+	"maps"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -28,7 +32,31 @@ func (f *Follower) excludeOtherLogs(folder []foundFile) []foundFile {
 	}
 	return slices.DeleteFunc(folder, func(at foundFile) bool {
 		name := filepath.Base(at.name)
-		return !f.isRotated(name) || other[name]
+		return !f.isRotated(name) || other[name] || f.isNumbered(name) && f.hasRotatedFilesElsewhere(name)
+	})
+}
+
+// HasRotatedFilesElsewhere reports whether a file like app-2.log has rotated files in a subfolder, or in Config.Olddir.
+func HasRotatedFilesElsewhere(config Config) bool {
+	f := newFollower(config)
+	f.resolved = f.Path
+	name := filepath.Base(f.Path)
+	return RotationSource{name, Infixed}.IsCertain() && f.hasRotatedFilesElsewhere(name)
+}
+
+func (f *Follower) hasRotatedFilesElsewhere(log string) bool {
+	folders := slices.Concat(slices.Collect(maps.Values(f.subfolders()))...)
+	if f.Olddir != "" {
+		folders = []string{f.Olddir}
+	}
+	stem := strings.TrimSuffix(log, filepath.Ext(log))
+	return slices.ContainsFunc(folders, func(folder string) bool {
+		entries, _ := f.dirEntries(folder) // it may be any folder
+		return slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
+			return strings.HasPrefix(entry.Name(), stem) && slices.ContainsFunc(RotationSources(entry.Name()), func(source RotationSource) bool {
+				return source.Name == log && source.IsCertain()
+			})
+		})
 	})
 }
 
@@ -73,11 +101,16 @@ func (f *Follower) namedLike(own string, list []foundFile) []foundFile {
 	return slices.DeleteFunc(slices.Clone(list), func(at foundFile) bool { return own != "" && f.namingSchemeOf(at.name) != scheme })
 }
 
-// ranBeside reports whether a numbered file existed when the saved file was an empty log, and so cannot be its copy or successor.
-func (f *Follower) ranBeside(saved *SavedFile, at foundFile) bool {
-	if saved.Bytes > 0 || saved.Inode == 0 || saved.Untimed || !f.isNumbered(filepath.Base(at.name)) || saved.hasInodeOf(at) {
+// ranBeside reports whether a numbered file existed at a time when another file was the log, and so cannot be its copy or successor.
+func (f *Follower) ranBeside(at foundFile, when time.Time) bool {
+	if !f.isNumbered(filepath.Base(at.name)) {
 		return false
 	}
 	born := creationTime(at.name)
-	return !born.IsZero() && born.Before(saved.Since.Add(-1)) // identify has added that
+	return !born.IsZero() && born.Before(when)
+}
+
+// ranBesideEmptyLog is ranBeside for a saved file without text. Its time is just after the last change of all files.
+func (f *Follower) ranBesideEmptyLog(at foundFile, saved *SavedFile) bool {
+	return saved.Bytes == 0 && saved.Inode != 0 && !saved.Untimed && !saved.hasInodeOf(at) && f.ranBeside(at, saved.Since.Add(-1))
 }

@@ -131,12 +131,14 @@ func (f *Follower) resemblesRotated(name string) bool {
 	return strings.HasPrefix(name, filepath.Base(f.resolved)) || named && numberAtStart.MatchString(rest) && strings.HasSuffix(rest, ending)
 }
 
-// isRotatedFileOfOtherLog reports whether a file is beside another log of which it may be a rotated file.
+// isRotatedFileOfOtherLog reports whether a file may be a rotated file of another log, beside it or beside this one.
 func (f *Follower) isRotatedFileOfOtherLog(name string) bool {
 	return slices.ContainsFunc(RotationSources(filepath.Base(name)), func(source RotationSource) bool {
-		log := filepath.Join(filepath.Dir(name), source.Name)
-		_, err := sysfile.Lstat(log)
-		return err == nil && log != f.resolved
+		return slices.ContainsFunc([]string{filepath.Dir(name), filepath.Dir(f.resolved)}, func(folder string) bool {
+			log := filepath.Join(folder, source.Name)
+			_, err := sysfile.Lstat(log)
+			return err == nil && log != f.resolved
+		})
 	})
 }
 
