@@ -37,6 +37,9 @@ type log struct {
 // newLog returns a log that does not exist yet. The patterns match all files in the folder "all", and in "some" those named *.log.
 func newLog(root string, n int) (*log, error) {
 	l := &log{name: fmt.Sprint("app", n), mode: modes[n%len(modes)]}
+	if each := 4 * len(modes); n/each == 1 { // the log of a second process, with the folder and the mode of the first
+		l.name = fmt.Sprint("app", n-each, "-2")
+	}
 	l.path = filepath.Join(root, []string{"all", "some", "some/sub", "all/sub"}[n/len(modes)%4], l.name+".log")
 	l.config = filepath.Join(root, l.name+".conf")
 	config := fmt.Sprintf("%s {\nrotate 100\nmissingok\n%s\n}\n", l.path, strings.ReplaceAll(l.mode, "; ", "\n"))

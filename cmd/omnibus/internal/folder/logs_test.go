@@ -215,6 +215,19 @@ func TestRotation_ANumberedLogThatIsRotatedToASubfolder(t *testing.T) {
 	}
 }
 
+// The new log waits as a possible rotated file of app.log. Its own rotated file must not count as that of a log in the subfolder.
+func TestRotation_ANewNumberedLogThatWasRotatedToASearchedSubfolder(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("**/*.log")
+	s.clock = time.Now()
+	s.add("app.log", "a2\n")
+	s.add("old/app-2.log.1", "b1\n")
+	s.add("app-2.log", "b2\n")
+	s.send("**/*.log")
+	s.has("a1 a2", "b1 b2")
+}
+
 func TestRotation_ADatedLogThatWasCreatedAndCompressedBetweenRuns(t *testing.T) {
 	s := newSite(t)
 	s.add("app-20261225.log", "old\n")

@@ -350,10 +350,10 @@ func (a *fileMatcher) hasTextOf(f *file, e *fileEntry) bool {
 	return e.Part.Bytes > 0 && verdict != textDiffers
 }
 
-// isOnlyRotationSource reports whether a rotated file is beside a log's path, and no other known log may have been rotated there.
+// isOnlyRotationSource reports whether a rotated file is beside a log's path, and no other log may have been rotated there.
 func (a *fileMatcher) isOnlyRotationSource(log string, f *file) bool {
 	folder := filepath.Dir(f.path)
 	return folder == filepath.Dir(log) && !a.isOlddir(folder) && !slices.ContainsFunc(f.origins, func(o rotationSource) bool {
-		return o.log != log && slices.ContainsFunc(a.family[o.log], func(e *fileEntry) bool { return e.Path == o.log })
+		return o.log != log && (a.matched[o.log] != nil || slices.ContainsFunc(a.family[o.log], func(e *fileEntry) bool { return e.Path == o.log }))
 	})
 }
