@@ -224,8 +224,13 @@ func TestRotation_ANewNumberedLogThatWasRotatedToASearchedSubfolder(t *testing.T
 	s.add("app.log", "a2\n")
 	s.add("old/app-2.log.1", "b1\n")
 	s.add("app-2.log", "b2\n")
-	s.send("**/*.log")
+	s.send("**/*.log", "--path-key")
 	s.has("a1 a2", "b1 b2")
+	for _, record := range s.cluster.Records("t")[0] {
+		if record.Value[0] == 'b' && string(record.Key) != s.path("app-2.log") {
+			t.Errorf("%s has the path %s", record.Value, record.Key)
+		}
+	}
 }
 
 func TestRotation_ADatedLogThatWasCreatedAndCompressedBetweenRuns(t *testing.T) {
