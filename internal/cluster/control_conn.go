@@ -177,7 +177,7 @@ func (c *Client) dial(ctx context.Context, l *controlConn, patience time.Duratio
 	}
 	if err == nil && c.mu.closed {
 		err = ErrClientClosed
-		c.disconnectLocked(l, err)
+		c.disconnectLocked(l, nil)
 	}
 	return conn, err
 }
