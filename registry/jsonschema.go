@@ -13,6 +13,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
+
+	"github.com/omnibus-kafka/omnibus/internal/jsonpattern"
 )
 
 // validator returns the schema for the jsonschema package.
@@ -35,6 +37,7 @@ func (s *Schema) validator() (*jsonschema.Schema, error) {
 		compiler := jsonschema.NewCompiler()
 		compiler.DefaultDraft(jsonschema.Draft7) // as in Confluent's clients
 		compiler.UseLoader(texts)
+		compiler.UseRegexpEngine(jsonpattern.Compile)
 		if err := compiler.AddResource(mainSchemaURL, main); err != nil {
 			return nil, err
 		}

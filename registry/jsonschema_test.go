@@ -17,3 +17,21 @@ func TestJSONSchemaFindsTheReferenceWithTheWholeName(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONSchema_AppliesPatternsThatGoLacks(t *testing.T) {
+	for _, test := range []struct{ pattern, valid, invalid string }{
+		{`^(?!^[-+.]*$)[+-]?0*\\d*\\.?\\d*$`, "12.50", "."}, // Pydantic's Decimal
+		{`^(.)\\1$`, "aa", "ab"},
+		{`^\\u00e9$`, "é", "e"},
+	} {
+		codec, err := NewCodec(schema(TypeJSONSchema, `{"properties":{"a":{"pattern":"`+test.pattern+`"}}}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for text, valid := range map[string]bool{test.valid: true, test.invalid: false} {
+			if _, err := codec.Encode([]byte(`{"a":"` + text + `"}`)); (err == nil) != valid {
+				t.Errorf("%s with %q: %v", test.pattern, text, err)
+			}
+		}
+	}
+}

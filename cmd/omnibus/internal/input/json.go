@@ -37,6 +37,8 @@ func invalidJSONError(line []byte, err error) error {
 	switch {
 	case !utf8.Valid(line):
 		fix = text.EncodingHint
+	case bytes.Contains(line, []byte(`\\"`)):
+		fix = "if Postgres' COPY or mysql --batch has doubled its backslashes, export it with psql -At or mysql --raw; otherwise " + fix
 	case isJSONPrefix(bytes.TrimSpace(line)):
 		fix = "if values span several lines, add --format json; otherwise " + fix
 	}

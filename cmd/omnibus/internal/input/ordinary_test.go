@@ -163,7 +163,10 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{"--format csv --quotes none", "\"a,b\"\n", `"a=b"`, ""},
 		{"--format csv --quotes backslash", `a\b,"c\\\",\n` + "\n" + `"` + "\n", `a\b=c\",\n` + "\n", ""},
 		{"--format tsv --escapes", `a\tb` + "\t" + `\N` + "\n" + `"\\N` + "\tc\\\nd\\\te\\n\n", "a\tb=<null> ¶ \"\\N=c\nd\te\n", ""},
-		{objects + " --escapes", "n,v\n\\N,\\N\n\"\\N\",a\\,b\n", `{"n":null,"v":null} ¶ {"n":"N","v":"a,b"}`, ""},
+		{objects + " --escapes", "n,v\n\\N,\\N\n\"\\N\",a\\,b\n", `{"n":null,"v":null} ¶ {"n":"N","v":"a,b"}`, "quotes_removed"},
+		{objects + " --escapes", "n|v\n1|\"tea\"\n", tea, "quotes_removed"},
+		{objects + " --escapes --quotes none", "n|v\n1|\"a\n2|b\"\n", `{"n":"2","v":"b\""}`, ""},
+		{objects, "n|v\n1|a\\nb\n", `{"n":"1","v":"a\\nb"}`, "escapes_kept"},
 		{"--format tsv", "k\t{\"a\":\"\\n\"}\nk\tC:\\data\n", `k={"a":"\n"} ¶ k=C:\data`, ""},
 
 		{"--format csv -Z", "a,\nb,\"\"\n", "a=<null> ¶ b=", ""},

@@ -79,6 +79,8 @@ func cellTypeOf(named any) table.CellType {
 			return table.Number
 		case "boolean":
 			return table.Boolean
+		case dateTimeFormat:
+			return table.Time
 		case "bytes", "fixed", "enum": // text, even if it looks like a number
 			return table.OrNull
 		}

@@ -9,17 +9,18 @@ import (
 func TestJSONCellTypes_LookBehindCombinationsAndReferences(t *testing.T) {
 	const definitions = `"$defs": {"zip": {"type": "string"}, "a/b": {"type": "integer"}, "loop": {"anyOf": [{"$ref": "#/$defs/loop"}, {"$ref": "#/$defs/loop"}]}}`
 	for property, want := range map[string]table.CellType{
-		`{"type": ["string", "null"]}`:                           table.Text,
-		`{"anyOf": [{"type": "string"}, {"type": "null"}]}`:      table.Text,
-		`{"oneOf": [{"type": "null"}, {"$ref": "#/$defs/zip"}]}`: table.Text,
-		`{"allOf": [{"minimum": 1}, {"$ref": "#/$defs/a~1b"}]}`:  table.Number,
-		`{"enum": ["10115", "10117", null]}`:                     table.Text,
-		`{"const": true}`:                                        table.Boolean,
-		`{"anyOf": [{"type": "string"}, {"type": "number"}]}`:    table.OrNull | table.OrNumber,
-		`{"type": "array", "items": {"type": "string"}}`:         table.Any,
-		`{"$ref": "other.json#/$defs/zip"}`:                      table.Any,
-		`{"$ref": "#/$defs/loop"}`:                               table.Any,
-		`true`:                                                   table.Any,
+		`{"type": ["string", "null"]}`:                                             table.Text,
+		`{"anyOf": [{"type": "string"}, {"type": "null"}]}`:                        table.Text,
+		`{"oneOf": [{"type": "null"}, {"$ref": "#/$defs/zip"}]}`:                   table.Text,
+		`{"allOf": [{"minimum": 1}, {"$ref": "#/$defs/a~1b"}]}`:                    table.Number,
+		`{"enum": ["10115", "10117", null]}`:                                       table.Text,
+		`{"anyOf": [{"type": "string", "format": "date-time"}, {"type": "null"}]}`: table.Time,
+		`{"const": true}`: table.Boolean,
+		`{"anyOf": [{"type": "string"}, {"type": "number"}]}`: table.OrNull | table.OrNumber,
+		`{"type": "array", "items": {"type": "string"}}`:      table.Any,
+		`{"$ref": "other.json#/$defs/zip"}`:                   table.Any,
+		`{"$ref": "#/$defs/loop"}`:                            table.Any,
+		`true`:                                                table.Any,
 	} {
 		object := `{"properties": {"cell": ` + property + `}}`
 		for _, root := range []string{object[1 : len(object)-1], `"allOf": [` + object + `]`, `"$ref": "#/row", "row": ` + object} {

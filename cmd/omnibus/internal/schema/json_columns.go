@@ -14,7 +14,11 @@ type jsonSchema struct {
 	steps int
 }
 
-const referencesMax = 1000
+const (
+	referencesMax = 1000
+	// dateTimeFormat counts as a type, because cells are converted to it.
+	dateTimeFormat = "date-time"
+)
 
 func jsonCellTypes(text string) cellTypes {
 	var root any
@@ -75,6 +79,9 @@ func (s *jsonSchema) types(schema any) []any {
 		var found []any
 		switch kind := part["type"].(type) {
 		case string:
+			if kind == "string" && part["format"] == dateTimeFormat {
+				kind = dateTimeFormat
+			}
 			return []any{kind}
 		case []any:
 			return kind

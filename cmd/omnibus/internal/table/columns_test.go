@@ -138,3 +138,17 @@ func TestNumbers(t *testing.T) {
 		}
 	}
 }
+
+func TestFillRecord_ReadsTheDecimalSignWhereTextIsAllowedToo(t *testing.T) {
+	for _, form := range []CellType{Any, OrNull | OrNumber} {
+		for _, test := range []struct{ sign, cell, want string }{
+			{",", "7.250", `{"n":7250}`}, {",", "-0,5", `{"n":-0.5}`}, {",", "1.2.3", `{"n":"1.2.3"}`}, {",", "2.5", `{"n":"2.5"}`},
+			{"", "2.5", `{"n":2.5}`}, {"", "2,5", `{"n":"2,5"}`}, {".", "7.250", `{"n":7.250}`}, {"", "7.250", ""},
+		} {
+			columns := Columns{JSON: true, BySchema: true, DecimalSign: test.sign, TypeOf: func(string) CellType { return form }}
+			if got, err := filledFrom(t, &columns, "n", test.cell, ';'); got != test.want || (err != nil) != (test.want == "") {
+				t.Errorf("form %d, %+v: got %s (%v)", form, test, got, err)
+			}
+		}
+	}
+}

@@ -99,6 +99,15 @@ func (r *Reader) parsesWithBackslashEscapes(line []byte) bool {
 	return other.split(line) == nil || other.endsInsideEscapedField(line, false)
 }
 
+// checkEscapedQuotes adds a note at the first quoted field of csv with escapes, because most such formats have no quotes.
+func (r *Reader) checkEscapedQuotes() {
+	if r.config.Quotes == "" && !r.config.Tabs && slices.ContainsFunc(r.row.Fields, func(field Field) bool { return field.Quoted }) {
+		r.quotesReported = true
+		r.warn(noteUnquoted, "quotes around fields were removed, the first at %s: if they are data, as in the text format of Postgres, "+
+			"add --quotes none; --quotes double silences this note")
+	}
+}
+
 // looksEscaped reports whether a field has backslashes, and each is an escape that databases write. JSON has its own, which
 // they double.
 func (r *Reader) looksEscaped(field Field) bool {
@@ -106,7 +115,7 @@ func (r *Reader) looksEscaped(field Field) bool {
 	if string(text) == nullEscape {
 		return string(r.config.NullMarker) != nullEscape
 	}
-	if !r.config.Tabs || field.Quoted || len(text) == 0 {
+	if r.dialect.separator == "," || r.dialect.separator == ";" || field.Quoted || len(text) == 0 {
 		return false
 	}
 	if strings.IndexByte(`{["`, text[0]) >= 0 {

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/number"
 )
@@ -70,6 +72,14 @@ func (n numberFormat) isValidJSONNumber(cell []byte) bool {
 	fraction, rest := leadingDigits(rest[1:])
 	mayBeGrouped := fraction == 3 && !n.commas && n.decimalSign == ""
 	return fraction > 0 && len(rest) == 0 && !mayBeGrouped
+}
+
+// differsFromJSON reports whether a cell may be a number whose separators have another meaning than in JSON.
+func (n numberFormat) differsFromJSON(cell []byte) bool {
+	if !bytes.ContainsAny(cell, ".,") || len(bytes.Trim(cell, "0123456789.,-")) > 0 {
+		return false
+	}
+	return n.decimalSign == "," || jsontext.Value(cell).IsValid() && !n.isValidJSONNumber(cell)
 }
 
 // roundedNumber matches what a spreadsheet saves for a whole number of 12 to 20 digits, such as an id.

@@ -103,6 +103,7 @@ type Reader struct {
 	padded          bool // the names have blanks before bars, as in a drawn table
 	belowNames      bool // the next row is the first after the names
 	escapesReported bool
+	quotesReported  bool
 	emptyReported   bool
 
 	sampleLines int    // number of lines after the current one that forEachSampleRow may use
@@ -308,6 +309,9 @@ func (r *Reader) readRow(ctx context.Context, err error) error {
 	if err == nil {
 		r.width = len(r.row.Fields)
 	}
+	if err == nil && r.config.Escapes && !r.quotesReported {
+		r.checkEscapedQuotes()
+	}
 	if first {
 		r.reportBlankRows()
 	}
@@ -340,7 +344,8 @@ func (r *Reader) readRowSlow(ctx context.Context, first bool) error {
 	}
 	if err == nil && !r.escapesReported && !r.config.Escapes && bytes.IndexByte(r.row.Bytes, '\\') >= 0 && slices.ContainsFunc(r.row.Fields, r.looksEscaped) {
 		r.escapesReported = true
-		r.warn(noteEscapes, `backslashes as in \N and \t were kept, the first at %s: if Postgres, MySQL or Hive wrote them, --escapes reads them`)
+		r.warn(noteEscapes, `backslashes as in \N and \t were kept, the first at %s: if Postgres, MySQL or Hive wrote them, --escapes reads them; `+
+			`the CSV format of Postgres has no escapes, and needs --null-marker '\N' instead`)
 	}
 	return err
 }

@@ -138,6 +138,10 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 			return nil, field.wrapError(err)
 		}
 		return r.appendCell(object, &column{name: field.name, form: Any}, cell)
+	case (field.form == Any || field.form.has(OrNumber)) && r.numbers.differsFromJSON(cell):
+		if number, err := r.numbers.append(object, cell); err == nil || r.numbers.decimalSign == "" {
+			return number, field.wrapError(err)
+		}
 	case field.form == Any && jsontext.Value(cell).IsValid(), field.form >= OrNull && field.form.accepts(cell):
 		return append(object, cell...), nil
 	case field.form.has(OrBoolean) && isBoolean(cell):

@@ -8,6 +8,8 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/omnibus-kafka/omnibus/internal/jsonpattern"
 )
 
 // jsonBase is the URL of the main schema, for resolving relative "$ref"s in it.
@@ -44,6 +46,7 @@ func parseJSONSchema(source Source) (Schema, error) {
 	}
 	compiler := jsonschema.NewCompiler()
 	compiler.UseLoader(referenceLoader(source.References))
+	compiler.UseRegexpEngine(jsonpattern.Compile)
 	compiler.DefaultDraft(jsonschema.Draft7) // as in Confluent's registry
 	for _, reference := range source.References {
 		if err := addResource(compiler, reference.Name, reference.Text); err != nil {
