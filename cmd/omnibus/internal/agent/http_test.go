@@ -38,6 +38,7 @@ func TestHTTP_StoresEachFormat(t *testing.T) {
 	if want := `{"offsets":[{"partition":-1,"offset":-1},{"partition":-1,"offset":-1}]}`; text != want {
 		t.Errorf("got %s", text)
 	}
+	r.mustPost("orders?partition=1", `{"records":[{"key":"\u4e2d\/\"","value":"\u4e2d"},{"key":[1.0, "\u00e9"]}]}`, restJSON)
 	show := func(b []byte) string {
 		if b == nil {
 			return "null"
@@ -49,6 +50,7 @@ func TestHTTP_StoresEachFormat(t *testing.T) {
 		got = append(got, fmt.Sprint(record.Partition, " ", show(record.Key), " ", show(record.Value)))
 	}
 	want := []string{"0 <a b> <\x00raw>", "0 null <>", `0 null <{"n": 1}>`, "0 null <2>", "0 <k> <>", `0 <{"a":1}> <"x  y">`, "1 <1> null"}
+	want = append(want, `1 <"中/\""> <"\u4e2d">`, `1 <[1.0,"é"]> null`)
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}

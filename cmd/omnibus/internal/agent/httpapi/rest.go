@@ -67,7 +67,7 @@ func (d *restDecoder) decodeRecord(r omnibus.Record) (omnibus.Record, error) {
 		value = d.body[end-len(value) : end : end] // the decoder's slice is valid only until its next call
 		switch name {
 		case "key":
-			r.Key, err = d.decodeKeyOrValue(value)
+			r.Key, err = d.decodeKey(value)
 		case "value":
 			r.Value, err = d.decodeKeyOrValue(value)
 		default:
@@ -83,6 +83,14 @@ func (d *restDecoder) decodeRecord(r omnibus.Record) (omnibus.Record, error) {
 		err = errors.New(`it has neither "key" nor "value"`)
 	}
 	return r, err
+}
+
+// decodeKey also removes needless escapes. Clients differ in those, and equal keys must get the same partition.
+func (d *restDecoder) decodeKey(value jsontext.Value) ([]byte, error) {
+	if d.binary || bytes.IndexByte(value, '\\') < 0 {
+		return d.decodeKeyOrValue(value)
+	}
+	return jsontext.AppendFormat(nil, value, allowDuplicateNames)
 }
 
 // decodeKeyOrValue converts a key or a value. As in REST Proxy, null is Kafka's null, and JSON loses its spaces, which decides a key's partition.
