@@ -3,13 +3,17 @@ package sqloutbox
 import (
 	"bytes"
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"strconv"
+	"strings"
 )
 
 // checksum identifies the contents of a row. Its upper half covers the topic and the key, its lower half the other columns. Of
-// a view it does not cover value, headers and time, which may be different each time they are read. It is 0 for no row.
+// a view it does not cover value, headers and time, which may be different each time they are read, but a column of its table that
+// identifies the event. It is 0 for no row.
 //
 // Checksums are saved with the positions. If their definition changed, all rows would count as updated.
 type checksum int64
@@ -23,6 +27,7 @@ func postgresChecksum(hasView bool) string {
 	key, rest := `key`, `hashint8extended(coalesce(partition, -1)::bigint, 3)`
 	if hasView {
 		key = `record_send(row(key))` // a view may return json, which has no hash function
+		rest += ` # {event}`
 	} else {
 		rest += ` # hash_array_extended(array[value], 4) # hashtextextended(coalesce(headers::text, '') collate "C", 5)
 			# hash_array_extended(array[created_at], 6)`
@@ -35,10 +40,38 @@ func postgresChecksum(hasView bool) string {
 // max_allowed_packet is null. The labels show which columns are null.
 func mysqlChecksum(hasView bool) string {
 	rest := `'p', "partition"`
-	if !hasView {
+	if hasView {
+		rest += `, {event}`
+	} else {
 		rest += `, 'v', crc32(value), 'h', crc32(headers), 't', created_at`
 	}
 	return toMySQLQuotes(`cast(crc32(concat_ws(' ', crc32(topic), 'k', crc32("key"))) >> 1 << 32 | crc32(concat_ws(' ', ` + rest + `)) | 1 as signed)`)
+}
+
+// eventExpression returns the hash of the eventColumn for a row of a view. It tells the row from a later one with its id and key.
+func (d *dialect) eventExpression(table string) string {
+	if d.eventColumn == "" {
+		return "0"
+	}
+	// The inner query hides the table's own column id from the condition.
+	return `coalesce((select omnibus_hash from (select ` + d.serial + ` as omnibus_serial, ` + strings.Replace(d.eventHash, "#", d.eventColumn, 1) +
+		` as omnibus_hash from ` + table + `) event where omnibus_serial = id limit 1), 0)`
+}
+
+// withEventColumn returns the dialect for a table with a view. Debezium's tables have an id, but in MySQL that may be the serial column.
+func (l *lease) withEventColumn(ctx context.Context) (*dialect, error) {
+	query := `select attname::text from pg_attribute where attrelid = {regclass} and attname in ('id', 'payload')
+		and has_column_privilege(attrelid, attnum, 'select') order by 1 limit 1`
+	var args []any
+	if l.isMySQL() {
+		query, args = `select lower(column_name) from information_schema.columns where `+tableCondition+`
+			and column_name in ('id', 'payload') and extra not like '%auto_increment%' order by 1 limit 1`, l.schemaArgs("")
+	}
+	d := *l.dialect
+	if err := l.queryRow(ctx, l.db, []any{&d.eventColumn}, query, args...); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return nil, err
+	}
+	return &d, nil
 }
 
 // sqliteChecksum returns the expression for the two halves of a row, with a space between them. SQLite has no hash function,

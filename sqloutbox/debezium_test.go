@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -86,4 +89,22 @@ func TestAViewMayReturnOtherTypes(t *testing.T) {
 		t.Errorf("the key is %s, and the value %s", r.Key, r.Value)
 	}
 	o.awaitEmpty()
+}
+
+// A trigger keeps the relay from deleting the first event, until another one has its place.
+func TestRelay_SendsAnEventWithThePositionAndKeyOfASentOne(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, `null::json`),
+		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('orders', 'k', '', '1')`,
+		`create table pause as select 1`,
+		`create function keep() returns trigger language plpgsql as $$ begin
+			if exists (select from pause) then raise 'paused'; end if; return old; end $$`,
+		`create trigger keep before delete on omnibus_outbox for each row execute function keep()`)
+	topics := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}})()
+	testutil.Eventually(t, "the first event is sent", func() bool { return len(topics.Records("orders")[0]) == 1 })
+	o.exec(`update omnibus_outbox set id = default, payload = '2'`, `delete from pause`)
+	o.awaitEmpty()
+	o.wantOrders(topics, []string{"1", "2"})
 }

@@ -18,6 +18,9 @@ type dialect struct {
 	phrases  []string
 	identity func(hasView bool) tableIdentity
 	checksum func(hasView bool) string // the expression for {checksum}
+	serial   string                    // the column of a view's table that has the ids
+	// eventHash is an expression for the hash of the column # in a view's table. eventColumn is the column that is hashed, or "".
+	eventHash, eventColumn string
 }
 
 // databaseKind is a kind of database. In SQLite, transactions commit in the order of their ids. In the others they do not, and a lock
@@ -31,7 +34,8 @@ const (
 )
 
 func postgresDialect() *dialect {
-	return &dialect{product: productPostgres, list: "{}", identity: postgresIdentity, checksum: postgresChecksum, phrases: []string{
+	const hash = `hashtextextended(#::text collate "C", 7)`
+	return &dialect{product: productPostgres, list: "{}", identity: postgresIdentity, checksum: postgresChecksum, serial: "omnibus_id", eventHash: hash, phrases: []string{
 		"{id}", "bigint generated always as identity primary key",
 		"{bytes}", "bytea",
 		"{json}", "json", // not jsonb, which does not keep the order of headers
@@ -160,7 +164,7 @@ func (t Table) forDialect(d *dialect, hasView bool, noted string) *outboxTables 
 		"{table}", quoted(""), "{rows}", quoted(rows), "{_rows}", quoted("_rows"), "{_relay}", quoted("_relay"),
 		"{_order}", quoted("_order"), "{_refused}", quoted("_refused"), "{has_view}", fmt.Sprint(hasView),
 		"{_ids}", t.quotedName("_ids"), "{ids}", quoteLiteral(t.quotedName("_ids")), "{_text}", t.quotedName("_text"),
-		"{checksum}", d.checksum(hasView),
+		"{checksum}", strings.Replace(d.checksum(hasView), "{event}", d.eventExpression(quoted("")), 1),
 	}, d.phrases, standardPhrases)
 	names = append(names, d.identity(hasView).sqlFragments(t, noted, names)...)
 	return &outboxTables{Table: t, dialect: d, hasView: hasView, savedIdentity: noted, names: strings.NewReplacer(names...)}

@@ -189,7 +189,14 @@ func (l *lease) readState(ctx context.Context) (s relayState, err error) {
 // takeOver begins a generation, unless another relay did so since the state was read.
 func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 	host, _ := os.Hostname()
-	l.outboxTables, l.generation = l.forDialect(l.dialect, seen.hasView, ""), seen.generation+1
+	d := l.dialect
+	if seen.hasView {
+		var err error
+		if d, err = l.withEventColumn(ctx); err != nil {
+			return err
+		}
+	}
+	l.outboxTables, l.generation = l.forDialect(d, seen.hasView, ""), seen.generation+1
 	beat := int64(0)
 	if !l.locked {
 		beat = firstBeatWithoutLock

@@ -86,6 +86,27 @@ func (o *myOutbox) testIdentityDeletedWhileRunning() {
 	o.wantValues("1", "2", "3")
 }
 
+// Another event gets the id, topic and key of one that was sent, before the relay can delete that.
+func (o *myOutbox) testReplacedEvent() {
+	for name, id := range map[string]string{"uuid": "char(36) default (uuid())", "serial": "bigint auto_increment"} {
+		o.sub(name, func(o *myOutbox) {
+			const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, payload) values ('order', 'k', '%d')`
+			o.exec(`create table omnibus_outbox (id ` + id + ` primary key, aggregatetype text, aggregateid text, payload text)`)
+			o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+			o.exec(`create table pause (one integer)`, `insert into pause values (1)`, fmt.Sprintf(insert, 1),
+				`create trigger keep before delete on omnibus_outbox for each row if exists (select 1 from pause) then signal sqlstate '45000'; end if`)
+			topics := kafkatest.Start(o, kafkatest.Topic("outbox.event.order", 1))
+			o.start(&sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}})
+			testutil.Eventually(o, "the first event is sent", func() bool { return valuesOf(topics, "outbox.event.order") == "1" })
+			o.exec(`update omnibus_outbox set payload = '2'`+map[string]string{"uuid": ", id = 'other'"}[name]+` where payload = '1'`, `delete from pause`)
+			o.awaitRows(0)
+			if got := valuesOf(topics, "outbox.event.order"); got != "1 2" {
+				o.Errorf("the topic has %s", got)
+			}
+		})
+	}
+}
+
 // Tables that JPA generates allow null everywhere.
 func (o *myOutbox) testNullTopic() {
 	o.exec(`create table omnibus_outbox (id varchar(36) primary key, aggregatetype text, aggregateid text, type text, payload text)`)

@@ -174,6 +174,7 @@ func TestMySQL(t *testing.T) {
 			"the row -1 is deleted":                (*myOutbox).testIdentityDeleted,
 			"row -1 deleted while running":         (*myOutbox).testIdentityDeletedWhileRunning,
 			"null topic":                           (*myOutbox).testNullTopic,
+			"a replaced event":                     (*myOutbox).testReplacedEvent,
 			"dump and restore":                     (*myOutbox).testDump,
 			"a new relay notices a dump":           (*myOutbox).testReloaded,
 			"a copied table":                       (*myOutbox).testCopiedTable,
