@@ -115,7 +115,7 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 		}
 	}
 	e.recordPathState(now)
-	e.single = a.isUnfollowable(e) || a.looksRotated(e.Path) && !a.hasOwnRotatedFile(e.Path)
+	e.single = a.isUnfollowable(e) || a.looksRotated(e.Path) && !a.isLiveInstance(e.progress) && !a.hasOwnRotatedFile(e.Path)
 	if e.renamed = ""; !e.single && e.Part.Inode != now.Inode && e.Seen != now {
 		e.renamed = a.folderSnapshot.nameOfInode(e.Part.Inode)
 	}
@@ -124,6 +124,12 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 // hasSuffixRotatedFile reports whether a log has a rotated file like app.log.1.
 func (a *fileMatcher) hasSuffixRotatedFile(log string) bool {
 	return slices.ContainsFunc(a.rotated[log], func(f *file) bool { return f.hasRelation(tail.Suffixed, log) })
+}
+
+// isLiveInstance reports whether a file like app-2.log was written after the first start. A rotated file of that age belongs to its
+// log's entry, so this one is a log. It must be called with runner.mu held.
+func (r *runner) isLiveInstance(at progress) bool {
+	return !at.Modified.Before(r.since) && tail.HasInstanceNumber(filepath.Base(at.Path))
 }
 
 // hasOwnRotatedFile reports whether a rotated file shows that a path is a log, whatever its own name looks like.

@@ -202,13 +202,14 @@ func (s *readSession) beginFile(file tail.File) error {
 
 // endFile records that a file of the log is finished, before a note names the next one.
 func (s *readSession) endFile(ctx context.Context) error {
-	if s.single {
-		return errFinished
-	}
 	ended := s.at
 	ended.Seq, ended.Path, ended.Part.End, ended.Part.RotationOrder = 0, "", ended.Part.Bytes, tail.RotationOrder{}
 	s.mu.Lock()
 	e := s.entry
+	if s.single = s.single && e.single && !s.isLiveInstance(s.at); s.single {
+		s.mu.Unlock()
+		return errFinished
+	}
 	if ended.Part.Bytes > 0 && !slices.ContainsFunc(e.Earlier, func(known progress) bool {
 		return known.Part.End > 0 && known.Part.Fingerprint == ended.Part.Fingerprint
 	}) {

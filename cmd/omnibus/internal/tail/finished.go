@@ -178,8 +178,9 @@ func (f *Follower) locateFinished(list []FinishedFile) bool {
 		file := &list[i]
 		targets := linkTargetCandidates(f.absoluteTarget(file.LinkTarget))
 		file.at = foundFile{}
-		if own := slices.Concat(all, targets); slices.ContainsFunc(own, file.isSameFile) {
-			file.at = own[slices.IndexFunc(own, file.isSameFile)]
+		files := slices.Concat(all, targets)
+		if own := slices.IndexFunc(files, file.isSameFile); own >= 0 {
+			file.at = files[own]
 		} else {
 			for _, at := range slices.Backward(slices.Concat(targets, before)) {
 				if at.name != f.linkTarget() && file.matches(at) {

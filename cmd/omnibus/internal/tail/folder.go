@@ -127,6 +127,7 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 	exists := renamed >= 0 || slices.ContainsFunc(own, saved.hasInodeOf)
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
 		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, saved) ||
+			saved.Bytes == 0 && !saved.hasInodeOf(at) && f.mayBeSelectedLog(at) ||
 			at.info.ModTime().Equal(saved.Since) && exists && !saved.hasInodeOf(at) // the file before it, ended in the same tick of the clock
 	})
 	if saved.Untimed && saved.Bytes <= headBytes {
@@ -242,10 +243,13 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 		f.reportGuessedOrder(own, guessed)
 	}
 	if own != "" {
-		if list = list[indexOfName(list, own)+1:]; f.searchErr == nil && !of.order.Untimed {
-			f.reportContradictingTimes(list)
+		i := indexOfName(list, own)
+		successors := slices.DeleteFunc(slices.Clone(list[i+1:]), func(at foundFile) bool { return f.wasSentBefore(at, list[i], of) })
+		if f.searchErr == nil && !of.order.Untimed {
+			f.reportContradictingTimes(successors)
+			f.reportContradictingNames(list, i, successors, of)
 		}
-		return list
+		return successors
 	}
 	if f.sought != of.sum {
 		if f.findOlddir(func(at foundFile) bool { return hasInodeAndBirthTime(at, of.info, of.born) || at.isCopy(of) }) {
@@ -256,7 +260,7 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 		}
 	}
 	return slices.DeleteFunc(list, func(at foundFile) bool {
-		return !at.info.ModTime().After(of.info.ModTime()) || f.ranBeside(at, of.since)
+		return !at.info.ModTime().After(of.info.ModTime()) || f.ranBeside(at, of.since) || f.mayBeSelectedLog(at)
 	})
 }
 

@@ -114,3 +114,24 @@ func (f *Follower) ranBeside(at foundFile, when time.Time) bool {
 func (f *Follower) ranBesideEmptyLog(at foundFile, saved *SavedFile) bool {
 	return saved.Bytes == 0 && saved.Inode != 0 && !saved.Untimed && !saved.hasInodeOf(at) && f.ranBeside(at, saved.Since.Add(-1))
 }
+
+// mayBeSelectedLog reports whether a file has the name of a second process's log, or of its rotated file, and that log is sent by itself.
+// A follower does not guess that such a file is its own.
+func (f *Follower) mayBeSelectedLog(at foundFile) bool {
+	isLog := func(name string) bool {
+		text, behind := f.rotationSuffixOf(name)
+		return !behind && text != "" && isInstanceNumber(text) && !hasCompressedSuffix(name) && f.Neighbors.Selects(filepath.Join(filepath.Dir(at.name), name))
+	}
+	name := filepath.Base(at.name)
+	return f.Neighbors != nil && (isLog(name) || slices.ContainsFunc(RotationSources(name), func(source RotationSource) bool {
+		return source.IsCertain() && isLog(source.Name) && !f.namingSchemeOf(name).hasDate
+	}))
+}
+
+// HasInstanceNumber reports whether a name is like app-2.log, which is more often a log than a rotated file.
+func HasInstanceNumber(name string) bool {
+	return !hasCompressedSuffix(name) && slices.ContainsFunc(RotationSources(name), func(source RotationSource) bool {
+		text, _ := (&Follower{resolved: source.Name}).rotationSuffixOf(name)
+		return source.Relation == Infixed && isInstanceNumber(text) && len(RotationSources(source.Name)) == 0
+	})
+}

@@ -53,7 +53,7 @@ func isFolder(parent string, entry fs.DirEntry) bool {
 // rotated file that changed since, and is neither another log's nor a backup. rotated has the rotated files beside the log.
 func (f *Follower) guessOlddir(rotated []foundFile, read *Fingerprint, since time.Time) bool {
 	changed := func(at foundFile) bool { return at.info.Size() > 0 && at.info.ModTime().After(since) }
-	if since.IsZero() || slices.ContainsFunc(rotated, changed) {
+	if since.IsZero() || slices.ContainsFunc(rotated, func(at foundFile) bool { return changed(at) && !f.mayBeSelectedLog(at) }) {
 		return false
 	}
 	return f.findOlddir(func(at foundFile) bool {

@@ -1,0 +1,58 @@
+package tail
+
+import (
+	"fmt"
+	"slices"
+)
+
+// An operator may edit a rotated file, or copy the log to a name like a rotated file's. Such a file is then newer than the log that
+// follows it. This file keeps it from being sent again, or reports that it may be.
+
+// wasSentBefore reports whether a file is a finished one, or a copy that was made while own was still written. own is the present form of
+// the file that was read.
+func (f *Follower) wasSentBefore(at, own foundFile, of fileIdentity) bool {
+	if slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.isSameFile(at) }) && !of.reread {
+		return true
+	}
+	if of.order.Untimed || at.info.Size() == 0 || !at.info.ModTime().Before(own.info.ModTime()) {
+		return false
+	}
+	head, err := at.headFingerprint()
+	copied := err == nil && head.Bytes > 0 && own.hasPrefix(&head)
+	if copied && !containsFile(f.reportedOrder, at) {
+		f.reportedOrder = append(f.reportedOrder, at)
+		f.Notify(fmt.Sprintf("%s begins like %s and was written before its end, so it counts as a copy: if it has other lines, send them in a "+
+			"separate run, without --follow and --resume", at.name, own.name))
+	}
+	return copied
+}
+
+// reportContradictingNames warns once of each successor of list[own] that its name may place before that file, if the text of an older
+// file is gone. If older files confirm the order of the list, the names are no evidence against it.
+func (f *Follower) reportContradictingNames(list []foundFile, own int, successors []foundFile, of fileIdentity) {
+	if len(successors) == 0 {
+		return
+	}
+	heads := f.readFileHeads(list)
+	if !slices.ContainsFunc(of.order.Older, func(crc uint32) bool {
+		return !slices.ContainsFunc(list, func(at foundFile) bool { return heads[at.name].crc == crc })
+	}) {
+		return
+	}
+	var usual []foundFile
+	for sorted := range f.candidateOrders(list) {
+		if usual == nil {
+			usual = sorted
+		}
+		if own > 0 && sameFiles(sorted, list) {
+			return
+		}
+	}
+	for _, at := range successors {
+		if indexOfName(usual, at.name) < indexOfName(usual, list[own].name) && !containsFile(f.reportedOrder, at) {
+			f.reportedOrder = append(f.reportedOrder, at)
+			f.Notify(fmt.Sprintf("%s is sent after %s because it has new text, although its name may be that of an older file: "+
+				"if it was edited, its lines are sent twice", at.name, list[own].name))
+		}
+	}
+}

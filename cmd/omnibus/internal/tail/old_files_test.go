@@ -1,0 +1,56 @@
+package tail
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+func TestFollow_DoesNotSendACopyOfTheLogAfterItsRotation(t *testing.T) {
+	for _, ending := range []string{".20261229", ".1", "-20261229"} {
+		t.Run(ending, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFolder(t)
+				f.write(3)
+				job := newCron(f)
+				job.run()
+				f.tick()
+				f.must(os.WriteFile(f.path+ending, f.written.Bytes(), 0o600))
+				f.tick()
+				f.write(3)
+				job.run()
+				f.write(3)
+				f.nextLog()
+				for range 2 {
+					if job.run(); job.text.String() != f.written.String() {
+						t.Fatalf("read %q, want %q", &job.text, &f.written)
+					}
+					f.nextLog()
+				}
+			})
+		})
+	}
+}
+
+func TestFollow_ReportsAnEditedRotatedFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(3)
+		job := newCron(f)
+		job.run()
+		f.nextLog()
+		job.run()
+		f.tick()
+		f.must(os.WriteFile(f.path+".new", []byte("edited\n"), 0o600))
+		f.must(os.Rename(f.path+".new", f.path+".1"))
+		f.tick()
+		f.write(2)
+		f.nextLog()
+		_, told := job.run()
+		text, edited := strings.Replace(job.text.String(), "edited\n", "", 1), strings.Contains(job.text.String(), "edited")
+		if text != f.written.String() || edited && !strings.Contains(strings.Join(told, ""), "if it was edited") {
+			t.Errorf("read %q, told %q", &job.text, told)
+		}
+	})
+}
