@@ -215,6 +215,29 @@ func TestRotation_ANumberedLogThatIsRotatedToASubfolder(t *testing.T) {
 	}
 }
 
+func TestRotation_ANewNumberedLogThatIsEmptyAfterItsRotation(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log")
+	s.clock = time.Now()
+	s.add("app-2.log.1", "b1\n")
+	s.add("app-2.log", "")
+	s.send("*.log")
+	s.has("a1", "b1")
+}
+
+func TestRotation_ANewNumberedLogIsFollowedBeforeItsFirstRotation(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("")
+	s.clock = time.Now()
+	s.add("app-2.log", "b1\n")
+	s.send("")
+	s.add("app-2.log", "b2\n")
+	s.remove("app-2.log")
+	s.warns("was removed after it was last read", "", catchUp...)
+}
+
 // The new log waits as a possible rotated file of app.log. Its own rotated file must not count as that of a log in the subfolder.
 func TestRotation_ANewNumberedLogThatWasRotatedToASearchedSubfolder(t *testing.T) {
 	s := newSite(t)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -40,6 +41,9 @@ type pendingFile struct {
 func (a *fileMatcher) matchRotatedFile(f *file) bool {
 	logs := a.candidateLogsFor(f)
 	if len(logs) == 0 {
+		return false
+	}
+	if tail.HasInstanceNumber(filepath.Base(f.path)) && a.hasOwnRotatedFile(f.path) {
 		return false
 	}
 	c := a.runner.waiting[f.path]
