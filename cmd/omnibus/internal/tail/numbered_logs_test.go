@@ -85,3 +85,19 @@ func TestFollow_KnowsARotatedFileThatWasSentAsItsOwn(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_DoesNotNameALogThatWasRotatedMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1)
+		job := newCron(f)
+		job.run()
+		other := f.addForeign("app2.log")
+		f.must(os.Rename(other, other+".1"))
+		f.addForeign("app2.log")
+		f.nextLog()
+		if _, told := job.run(); len(told) > 0 {
+			t.Errorf("told %q", told)
+		}
+	})
+}

@@ -58,6 +58,7 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 			// excludeOtherLogs has ruled it out
 		case at.name == f.Path+copySuffix: // isCopyPending reports it
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name), f.isOwnFile(at.name):
+		case !f.resemblesRotated(filepath.Base(at.name)) && hasRotatedFileIn(nearby, at): // another log
 		case !f.isKnownText(at, known):
 			names = append(names, at.name)
 		}
@@ -137,8 +138,16 @@ func (f *Follower) isRotatedFileOfOtherLog(name string) bool {
 		return slices.ContainsFunc([]string{filepath.Dir(name), filepath.Dir(f.resolved)}, func(folder string) bool {
 			log := filepath.Join(folder, source.Name)
 			_, err := sysfile.Lstat(log)
-			return err == nil && log != f.resolved
+			followed := f.Neighbors != nil && source.Relation == Suffixed && source.Name != filepath.Base(f.resolved) && f.Neighbors.Selects(log)
+			return err == nil && log != f.resolved || followed
 		})
+	})
+}
+
+// hasRotatedFileIn reports whether one of the files has the name of a log with a rotation's ending.
+func hasRotatedFileIn(files []foundFile, log foundFile) bool {
+	return slices.ContainsFunc(files, func(at foundFile) bool {
+		return strings.HasPrefix(at.name, log.name) && slices.Contains(RotationSources(filepath.Base(at.name)), RotationSource{filepath.Base(log.name), Suffixed})
 	})
 }
 
