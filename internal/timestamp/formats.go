@@ -129,6 +129,8 @@ var (
 	meridiems = map[string]string{"上午": "am", "下午": "pm", "午前": "am", "午後": "pm", "오전": "am", "오후": "pm"}
 	// shortOffset matches an offset with one digit for the hours, as in GMT+8.
 	shortOffset = regexp.MustCompile(`((?:utc|gmt)[+-])(\d)\b`)
+	// wordAfterOffset matches words that change the time, and must not be ignored like the name of a zone.
+	wordAfterOffset = regexp.MustCompile(`[+-][\d:]+ (bce?|[ap]m)$`)
 	// dottedClock matches a time of day as DB2 and Oracle write it. colonFraction matches one with a colon before the fraction, as
 	// SQL Server writes it; two digits there would be the frames of a video.
 	dottedClock   = regexp.MustCompile(`^(\d\d?)\.(\d\d)\.(\d\d)`)
@@ -136,6 +138,9 @@ var (
 )
 
 func timeOfDayToISO(text string) (_ string, ok bool) {
+	if wordAfterOffset.MatchString(text) {
+		return "", false
+	}
 	text = shortOffset.ReplaceAllString(text, "${1}0$2")
 	c := namedGroups(clockPattern, text)
 	if c == nil && text != "" {

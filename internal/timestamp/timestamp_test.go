@@ -59,6 +59,7 @@ func TestMoment_ReadsUsualSpellings(t *testing.T) {
 	}
 	for _, text := range []string{
 		"02.03.2026 06:10", "03/02/2026", "Mon Mar 2 06:10:00 CST 2026", "2026-03-02 06:10:00 IST", "2026-03-02T06:10[Asia/Tokyo]", "2026年2月30日",
+		"0044-03-15 12:00:00+00 BC", "2026-03-02 06:10:00 +0100 PM",
 		"20261302061000", "2 Foo 2026", "Mar 2, 2026 13:10 PM", "2026.03.021", "2026-03-02 06:10.5", "",
 	} {
 		if at, err := ParseInZone(text, shanghai); err == nil {

@@ -201,6 +201,9 @@ func (t *csvParser) fillColumns(record *omnibus.Record) error {
 	}
 	noted := t.others.Rounded != ""
 	err := t.others.FillRecord(record, t.row.Fields)
+	for _, doubt := range t.others.TakeDoubts() {
+		t.note(doubt.Class, t.row.Seq, doubt.Format)
+	}
 	if !noted && t.others.Rounded != "" {
 		t.note(noteRounded, t.row.Seq, t.others.Rounded+" at %s looks like a long number that a spreadsheet has rounded: "+
 			"if it had more digits, export the table again with that column formatted as text")

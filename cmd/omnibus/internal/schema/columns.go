@@ -92,6 +92,8 @@ func cellTypeOf(named any) table.CellType {
 			return table.Number
 		case kind == "long" && strings.HasPrefix(fmt.Sprint(logical), "timestamp-"):
 			return table.Time
+		case logical == "time-millis", logical == "time-micros":
+			return table.TimeOfDay
 		case logical == nil, kind == "string" && logical != "uuid": // others have no effect
 			return cellTypeOf(kind)
 		}

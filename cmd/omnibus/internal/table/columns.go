@@ -57,6 +57,8 @@ const (
 	Absent
 	// Time is a time in RFC 3339 format. If the cell is not a time, it is like Any.
 	Time
+	// TimeOfDay is like Any. A number is a count since midnight.
+	TimeOfDay
 )
 
 // These forms can be combined. A cell gets the first type that fits, or else is Text. With any of them, an empty cell is
@@ -80,6 +82,8 @@ func (f CellType) has(one CellType) bool { return f&one != 0 }
 type RowMapper struct {
 	// Rounded is the first cell of a number column that a spreadsheet seems to have rounded, or "".
 	Rounded string
+	doubts  []Doubt
+	doubted map[string]bool // by class
 
 	columns   *Columns
 	numbers   numberFormat

@@ -152,3 +152,31 @@ func TestFillRecord_ReadsTheDecimalSignWhereTextIsAllowedToo(t *testing.T) {
 		}
 	}
 }
+
+func TestFillRecord_DoubtsCellsWithAnotherLikelyMeaning(t *testing.T) {
+	for _, test := range []struct {
+		form              CellType
+		sign, cell, class string
+	}{
+		{OrNull, "", `\x00ff`, noteHex}, {Text, "", `\xcafe`, noteHex}, {OrNull, "", `\xyz`, ""},
+		{TimeOfDay, "", "235959", noteClock}, {TimeOfDay, "", "0815", noteClock}, {TimeOfDay, "", "52200000", ""}, {Number, "", "0815", ""},
+		{OrNull | OrNumber, "", "3,75", noteNumberText}, {Any, "", "-9.000,10", noteNumberText}, {OrNull | OrNumber, ",", "3,75", ""},
+		{Text, ",", "9.000", noteNumberText}, {Text, "", "3,75", ""},
+	} {
+		columns := Columns{JSON: true, BySchema: true, DecimalSign: test.sign, TypeOf: func(string) CellType { return test.form }}
+		mapper, err := columns.NewRowMapper(ColumnNames{"n"}, 1, ";")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var classes string
+		for range 2 {
+			mapper.FillRecord(new(omnibus.Record), fields(test.cell, "|"))
+			for _, doubt := range mapper.TakeDoubts() {
+				classes += doubt.Class
+			}
+		}
+		if classes != test.class {
+			t.Errorf("%+v: got %q", test, classes)
+		}
+	}
+}

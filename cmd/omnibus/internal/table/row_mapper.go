@@ -57,7 +57,7 @@ func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if r.textual && r.buildJSONObjectFast(row) {
+	if r.textual && (!r.columns.BySchema || r.numbers.decimalSign == "") && r.buildJSONObjectFast(row) {
 		return r.object, nil
 	}
 	object := append(r.object[:0], '{')
@@ -71,6 +71,9 @@ func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
 			object = append(object, ',')
 		}
 		object = append(object, field.field...)
+		if r.columns.BySchema {
+			r.checkMeaning(field.form, cell)
+		}
 		if r.isNull(row[field.index]) {
 			object = append(object, "null"...)
 		} else if field.form == Text && row[field.index].simple {
@@ -142,7 +145,7 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 		if number, err := r.numbers.append(object, cell); err == nil || r.numbers.decimalSign == "" {
 			return number, field.wrapError(err)
 		}
-	case field.form == Any && jsontext.Value(cell).IsValid(), field.form >= OrNull && field.form.accepts(cell):
+	case (field.form == Any || field.form == TimeOfDay) && jsontext.Value(cell).IsValid(), field.form >= OrNull && field.form.accepts(cell):
 		return append(object, cell...), nil
 	case field.form.has(OrBoolean) && isBoolean(cell):
 		return append(object, bytes.ToLower(cell)...), nil
