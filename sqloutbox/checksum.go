@@ -3,8 +3,6 @@ package sqloutbox
 import (
 	"bytes"
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"strconv"
@@ -12,8 +10,8 @@ import (
 )
 
 // checksum identifies the contents of a row. Its upper half covers the topic and the key, its lower half the other columns. Of
-// a view it does not cover value, headers and time, which may be different each time they are read, but a column of its table that
-// identifies the event. It is 0 for no row.
+// a view it does not cover value, headers and time, which may be different each time they are read, but the event's columns in its
+// table. It is 0 for no row.
 //
 // Checksums are saved with the positions. If their definition changed, all rows would count as updated.
 type checksum int64
@@ -48,30 +46,37 @@ func mysqlChecksum(hasView bool) string {
 	return toMySQLQuotes(`cast(crc32(concat_ws(' ', crc32(topic), 'k', crc32("key"))) >> 1 << 32 | crc32(concat_ws(' ', ` + rest + `)) | 1 as signed)`)
 }
 
-// eventExpression returns the hash of the eventColumn for a row of a view. It tells the row from a later one with its id and key.
+// eventExpression returns the hash of the eventColumns for a row of a view. It tells the row from a later one with its id and key.
 func (d *dialect) eventExpression(table string) string {
-	if d.eventColumn == "" {
+	if len(d.eventColumns) == 0 {
 		return "0"
 	}
+	hash := `hashtextextended(row(` + strings.Join(d.eventColumns, ", ") + `)::text collate "C", 7)`
+	if d.product == productMySQL {
+		hash = `crc32(concat_ws(' ', crc32(` + strings.Join(d.eventColumns, `), '', crc32(`) + `)))`
+	}
 	// The inner query hides the table's own column id from the condition.
-	return `coalesce((select omnibus_hash from (select ` + d.serial + ` as omnibus_serial, ` + strings.Replace(d.eventHash, "#", d.eventColumn, 1) +
-		` as omnibus_hash from ` + table + `) event where omnibus_serial = id limit 1), 0)`
+	return `coalesce((select omnibus_hash from (select ` + d.serial + ` as omnibus_serial, ` + hash + ` as omnibus_hash from ` + table + `) event
+		where omnibus_serial = id limit 1), 0)`
 }
 
-// withEventColumn returns the dialect for a table with a view. Debezium's tables have an id, but in MySQL that may be the serial column.
-func (l *lease) withEventColumn(ctx context.Context) (*dialect, error) {
-	query := `select attname::text from pg_attribute where attrelid = {regclass} and attname in ('id', 'payload')
-		and has_column_privilege(attrelid, attnum, 'select') order by 1 limit 1`
+// withEventColumns returns the dialect for a table with a view. A user who wrote the view may have other columns than Debezium's.
+func (l *lease) withEventColumns(ctx context.Context) (*dialect, error) {
+	const names = `('id', 'payload', 'type')`
+	query := `select attname::text from pg_attribute where attrelid = {regclass} and attname in ` + names + `
+		and has_column_privilege(attrelid, attnum, 'select') order by 1`
 	var args []any
 	if l.isMySQL() {
-		query, args = `select lower(column_name) from information_schema.columns where `+tableCondition+`
-			and column_name in ('id', 'payload') and extra not like '%auto_increment%' order by 1 limit 1`, l.schemaArgs("")
+		query = `select lower(column_name) from information_schema.columns where ` + tableCondition + ` and column_name in ` + names + ` order by 1`
+		args = l.schemaArgs("")
 	}
-	d := *l.dialect
-	if err := l.queryRow(ctx, l.db, []any{&d.eventColumn}, query, args...); err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return nil, err
-	}
-	return &d, nil
+	d, column := *l.dialect, ""
+	d.eventColumns = nil
+	err := l.queryInTx(ctx, l.db, func() error {
+		d.eventColumns = append(d.eventColumns, column)
+		return nil
+	}, []any{&column}, query, args...)
+	return &d, err
 }
 
 // sqliteChecksum returns the expression for the two halves of a row, with a space between them. SQLite has no hash function,

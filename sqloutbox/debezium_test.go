@@ -104,7 +104,7 @@ func TestRelay_SendsAnEventWithThePositionAndKeyOfASentOne(t *testing.T) {
 	topics := kafkatest.Start(t, kafkatest.Topic("orders", 1))
 	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}})()
 	testutil.Eventually(t, "the first event is sent", func() bool { return len(topics.Records("orders")[0]) == 1 })
-	o.exec(`update omnibus_outbox set id = default, payload = '2'`, `delete from pause`)
+	o.exec(`update omnibus_outbox set payload = '2'`, `delete from pause`)
 	o.awaitEmpty()
 	o.wantOrders(topics, []string{"1", "2"})
 }

@@ -19,8 +19,8 @@ type dialect struct {
 	identity func(hasView bool) tableIdentity
 	checksum func(hasView bool) string // the expression for {checksum}
 	serial   string                    // the column of a view's table that has the ids
-	// eventHash is an expression for the hash of the column # in a view's table. eventColumn is the column that is hashed, or "".
-	eventHash, eventColumn string
+	// eventColumns are the columns of that table that the checksum covers.
+	eventColumns []string
 }
 
 // databaseKind is a kind of database. In SQLite, transactions commit in the order of their ids. In the others they do not, and a lock
@@ -34,8 +34,7 @@ const (
 )
 
 func postgresDialect() *dialect {
-	const hash = `hashtextextended(#::text collate "C", 7)`
-	return &dialect{product: productPostgres, list: "{}", identity: postgresIdentity, checksum: postgresChecksum, serial: "omnibus_id", eventHash: hash, phrases: []string{
+	return &dialect{product: productPostgres, list: "{}", identity: postgresIdentity, checksum: postgresChecksum, serial: "omnibus_id", phrases: []string{
 		"{id}", "bigint generated always as identity primary key",
 		"{bytes}", "bytea",
 		"{json}", "json", // not jsonb, which does not keep the order of headers

@@ -192,7 +192,7 @@ func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 	d := l.dialect
 	if seen.hasView {
 		var err error
-		if d, err = l.withEventColumn(ctx); err != nil {
+		if d, err = l.withEventColumns(ctx); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func mysqlDialect(s serialColumn) *dialect {
 	column := quoteMySQL(s.column)
 	lock := fmt.Sprintf("'omnibus %x'", sha256.Sum224([]byte(strings.ToLower(s.table)))) // at most 64 characters
-	return &dialect{product: productMySQL, list: "[]", identity: mysqlIdentity, checksum: mysqlChecksum, serial: column, eventHash: "crc32(#)", phrases: []string{
+	return &dialect{product: productMySQL, list: "[]", identity: mysqlIdentity, checksum: mysqlChecksum, serial: column, phrases: []string{
 		`"`, "`",
 		"{serial}", column,
 		"{as integer}", "as signed",

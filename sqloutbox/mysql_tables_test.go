@@ -98,7 +98,7 @@ func (o *myOutbox) testReplacedEvent() {
 			topics := kafkatest.Start(o, kafkatest.Topic("outbox.event.order", 1))
 			o.start(&sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}})
 			testutil.Eventually(o, "the first event is sent", func() bool { return valuesOf(topics, "outbox.event.order") == "1" })
-			o.exec(`update omnibus_outbox set payload = '2'`+map[string]string{"uuid": ", id = 'other'"}[name]+` where payload = '1'`, `delete from pause`)
+			o.exec(`update omnibus_outbox set payload = '2' where payload = '1'`, `delete from pause`)
 			o.awaitRows(0)
 			if got := valuesOf(topics, "outbox.event.order"); got != "1 2" {
 				o.Errorf("the topic has %s", got)
