@@ -41,7 +41,7 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		}
 		if e.replaced = true; message == "" && !(e.Stopped && a.Resend) {
 			message = fmt.Sprintf("%s no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice; "+
-				"any lines that it had after line %d before may be missing; if it is rotated to another folder, add --olddir", f.path, e.Lines)
+				"any lines that it had after line %d before may be missing; if it was rotated to another folder, send these lines from there, and add --olddir for later rotations", f.path, e.Lines)
 		}
 	}
 	for _, e := range a.candidateLogsFor(f) {

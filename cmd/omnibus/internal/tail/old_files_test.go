@@ -54,3 +54,22 @@ func TestFollow_ReportsAnEditedRotatedFile(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_NamesTheCopyOfALogThatWasAlwaysEmpty(t *testing.T) {
+	for _, truncated := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			job := newCron(f)
+			job.run()
+			f.tick()
+			f.write(3)
+			if f.must(os.WriteFile(f.path+".bak", f.written.Bytes(), 0o600)); truncated {
+				f.must(os.Truncate(f.path, 0))
+			}
+			f.write(3)
+			if _, told := job.run(); strings.Contains(strings.Join(told, ""), "app.log.bak") != truncated {
+				t.Errorf("truncated %v: told %q", truncated, told)
+			}
+		})
+	}
+}

@@ -18,11 +18,14 @@ import (
 
 // reportUnreadFiles warns of files that may have been the log between the last file and next, and are not read.
 func (f *Follower) reportUnreadFiles(next foundFile) {
-	if f.last == nil || next.part != nil || f.last.target != f.linkTarget() {
+	find := f.findUnreadFiles
+	if saved := next.part; saved != nil && saved.Bytes == 0 && !saved.Since.IsZero() {
+		find = f.findCopiesOfEmptyLog
+	} else if f.last == nil || saved != nil || f.last.target != f.linkTarget() {
 		return
 	}
 	defer func(unsure error) { f.searchErr = unsure }(f.searchErr)
-	if names := f.confirmMissingFiles(func() string { return strings.Join(f.findUnreadFiles(next), " ") }); names != "" {
+	if names := f.confirmMissingFiles(func() string { return strings.Join(find(next), " ") }); names != "" {
 		f.Notify(fmt.Sprintf("these files look like rotated logs from before %s, but are not sent, because of their name, folder or format, or "+
 			"because they are links or damaged; if they belong to the log, send them in a separate run, without --follow and --resume: %s", next.name, names))
 	}
@@ -60,6 +63,19 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name), f.isOwnFile(at.name):
 		case !f.resemblesRotated(filepath.Base(at.name)) && hasRotatedFileIn(nearby, at): // another log
 		case !f.isKnownText(at, known):
+			names = append(names, at.name)
+		}
+	}
+	return names
+}
+
+// findCopiesOfEmptyLog is findUnreadFiles for a log that had no text so far. It finds files like app.log.bak that were written since.
+func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
+	for _, at := range f.listSiblings(func(name string) bool { return strings.HasPrefix(name, filepath.Base(f.resolved)+".") && !f.isRotated(name) }) {
+		switch {
+		case at.info.ModTime().Before(next.part.Since), at.isSameFile(next), at.name == f.Path+copySuffix, f.isOwnFile(at.name):
+		case f.Neighbors != nil && f.Neighbors.Selects(at.name):
+		case !at.isPrefixOfAny([]foundFile{next, {name: f.Path}}):
 			names = append(names, at.name)
 		}
 	}
@@ -197,9 +213,11 @@ var datedFolder = regexp.MustCompile(`^[-._0-9]+$`)
 
 // isKnownText reports whether a file has no text, or is the last file or one of known, or a copy of one of them.
 func (f *Follower) isKnownText(at foundFile, known []foundFile) bool {
-	if indexOfFile([]foundFile{at}, *f.last) == 0 {
-		return true
-	}
+	return indexOfFile([]foundFile{at}, *f.last) == 0 || at.isPrefixOfAny(known)
+}
+
+// isPrefixOfAny reports whether one of the files begins with the first text of this one.
+func (at *foundFile) isPrefixOfAny(known []foundFile) bool {
 	head, err := at.headFingerprint()
 	return err == nil && slices.ContainsFunc(known, func(other foundFile) bool { return other.hasPrefix(&head) })
 }
