@@ -178,7 +178,7 @@ func (r *runner) keepFileOpen(e *fileEntry) {
 		return
 	}
 	info, err := file.Stat()
-	if err != nil || tail.Inode(info) != e.Part.Inode {
+	if err != nil || tail.Inode(info) != e.Part.Inode || !e.Part.Born.IsZero() && !e.Part.Born.Equal(sysfile.CreationTimeOfOpen(file)) {
 		file.Close()
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const sentTwice = "if it is a copy, those lines are sent twice"
@@ -83,6 +84,28 @@ func TestIdentity_AnInodeNumberAloneIsNoEvidence(t *testing.T) {
 	s.add("tue.txt", "new\n")
 	s.warns(sentTwice, "")
 	s.has(numbered("h") + numbered("h") + "new")
+}
+
+// A restore deletes a file and creates it again, which often gives it the same inode number.
+func TestIdentity_AFollowedFileHasTheNumberButNotTheCreationTimeOfTheSavedOne(t *testing.T) {
+	for _, later := range []bool{true, false} {
+		t.Run(fmt.Sprint("later ", later), func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", "a1\n")
+			s.send("")
+			path := filepath.Join(s.state, "files.json")
+			state, err := os.ReadFile(path)
+			s.must(err)
+			s.must(os.WriteFile(path, regexp.MustCompile(`"born":"\d+`).ReplaceAll(state, []byte(`"born":"2001`)), 0o600))
+			if !later {
+				s.clock = s.clock.Add(-time.Second) // only the size shows the new line
+			}
+			s.add("app.log", "a2\n")
+			stop := s.follow("")
+			defer stop()
+			testutil.Eventually(t, "the new line is sent", func() bool { return slices.Contains(s.values(), "a2") })
+		})
+	}
 }
 
 func TestIdentity_ACopyWithTheNameAndTimeContinues(t *testing.T) {

@@ -71,8 +71,8 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 			a.indexEntry(left)
 		}
 	}
-	if e.Part.Inode != f.Inode {
-		e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: sysfile.CreationTime(f.path)}
+	if born := sysfile.CreationTime(f.path); e.Part.Inode != f.Inode || !born.IsZero() && !e.Part.Born.Equal(born) {
+		e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: born}
 	}
 	e.Part.LinkTarget, e.Compressed = "", tail.IsCompressed(f.path)
 	a.attachToPath(e, f.path)
