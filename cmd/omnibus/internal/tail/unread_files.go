@@ -71,7 +71,9 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 
 // findCopiesOfEmptyLog is findUnreadFiles for a log that had no text so far. It finds files like app.log.bak that were written since.
 func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
-	for _, at := range f.listSiblings(func(name string) bool { return strings.HasPrefix(name, filepath.Base(f.resolved)+".") && !f.isRotated(name) }) {
+	for _, at := range f.listSiblings(func(name string) bool {
+		return strings.HasPrefix(name, filepath.Base(f.resolved)+".") && !f.isRotated(name)
+	}) {
 		switch {
 		case at.info.ModTime().Before(next.part.Since), at.isSameFile(next), at.name == f.Path+copySuffix, f.isOwnFile(at.name):
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name):
