@@ -12,6 +12,7 @@ func TestFollow_DoesNotSendACopyOfTheLogAfterItsRotation(t *testing.T) {
 		t.Run(ending, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFolder(t)
+				f.needs("creation times, to tell a copy from a truncated log", !creationTime(f.path).IsZero())
 				f.write(3)
 				job := newCron(f)
 				job.run()

@@ -71,9 +71,8 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 
 // findCopiesOfEmptyLog is findUnreadFiles for a log that had no text so far. It finds files like app.log.bak that were written since.
 func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
-	for _, at := range f.listSiblings(func(name string) bool {
-		return strings.HasPrefix(name, filepath.Base(f.resolved)+".") && !f.isRotated(name)
-	}) {
+	prefix := filepath.Base(f.resolved) + "."
+	for _, at := range f.listSiblings(func(name string) bool { return strings.HasPrefix(name, prefix) && !f.isRotated(name) }) {
 		switch {
 		case at.info.ModTime().Before(next.part.Since), at.isSameFile(next), at.name == f.Path+copySuffix, f.isOwnFile(at.name):
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name):
@@ -105,7 +104,7 @@ func (g *rotationGap) mayHaveHad(at foundFile) bool {
 		return true
 	}
 	born := creationTime(at.name)
-	if !rotated || base == filepath.Base(g.resolved) || g.isNumbered(base) && g.nameShape(base) != g.shape { // it must have begun and ended in the gap
+	if !rotated || base == filepath.Base(g.resolved) || g.isNumbered(base) && g.nameShape(base) != g.shape && !born.IsZero() { // it must have begun and ended in the gap
 		return born.After(g.from) && modified.After(g.from) && !modified.After(creationTime(g.next.name))
 	}
 	compressedLater := (hasCompressedSuffix(base) || g.isConverted(at.name)) && g.next.name == g.Path
