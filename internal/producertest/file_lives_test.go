@@ -124,6 +124,13 @@ func (w *fileWorld) Clone(after time.Duration, records int) {
 	})
 }
 
+// ExpireProducersOften takes the lock, because a clone may already run.
+func (w *fileWorld) ExpireProducersOften(n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.livesWorld.ExpireProducersOften(n)
+}
+
 // add appends a line. A clone is another writer.
 func (f *simFile) add(r restartsim.Record, writer int) {
 	if r.Partition == 1+restartsim.NoSuchPartition { // not supported: every run gives up at such a record
