@@ -51,7 +51,7 @@ func (d *dialect) eventExpression(table string) string {
 	if len(d.eventColumns) == 0 {
 		return "0"
 	}
-	hash := `hashtextextended(row(` + strings.Join(d.eventColumns, ", ") + `)::text collate "C", 7)`
+	hash := `hashtextextended(concat_ws(' ', ` + strings.Join(d.eventColumns, ", ") + `) collate "C", 7)`
 	if d.product == productMySQL {
 		hash = `crc32(concat_ws(' ', crc32(` + strings.Join(d.eventColumns, `), '', crc32(`) + `)))`
 	}

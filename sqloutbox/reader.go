@@ -153,11 +153,14 @@ func (l *lease) readRows(ctx context.Context, wanted []outboxRowRef, each func(*
 		return l.readRowsMySQL(ctx, wanted, each)
 	}
 	var s storedRow
+	// The innermost order keeps Postgres from computing a view's value again for each use of it.
 	return l.queryInTx(ctx, l.db, func() error {
 		each(&s)
 		return nil
 	}, s.columns(), `select n, `+storedColumns+` from (
-			select wanted.n, t.*, sum({size}) over (order by n) - {size} as before from {wanted} join {rows} t using (id) where {same}
+			select *, sum({size}) over (order by n) - {size} as before from (
+				select wanted.n, t.* from {wanted} join {rows} t using (id) where {same} order by n
+			) found
 		) chunk where before < $2 order by n`, l.idListArgument(wanted), readBytesMax)
 }
 

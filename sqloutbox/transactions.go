@@ -40,9 +40,13 @@ type sessionID struct {
 // sessionSetupQuery is the first statement of each transaction. If the relay is stopped during the transaction, the server ends it after
 // leaseTimeout, because its locks would keep other relays from taking over. Its commit is synchronous even if others are not,
 // because the server must still have the positions of rows that are in Kafka.
+//
+// An outbox's statistics are usually missing or out of date. With them the planner sorts a whole backlog to find its first page, and
+// compiles statements that take a few milliseconds. The last two settings prevent that.
 const sessionSetupQuery = `select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint, pg_backend_pid(),
 	set_config('idle_in_transaction_session_timeout', '4000', true) ||
-	set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)`
+	set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true) ||
+	set_config('enable_sort', 'off', true) || set_config('jit', 'off', true)`
 
 var (
 	errRestarted      = errors.New("the database was restarted, or another server replaced it")
