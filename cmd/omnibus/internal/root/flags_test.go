@@ -1,4 +1,4 @@
-package cli_test
+package root_test
 
 import (
 	"strings"
@@ -21,6 +21,14 @@ func TestAFlagThatIsEmptyIsNotTakenForOneThatWasNotGiven(t *testing.T) {
 	for _, line := range []string{"explain t --line", "explain t --fixed-key", "explain t --null-marker"} {
 		if r := clitest.Run(t, append(strings.Fields(line), "")...); strings.Contains(r.Err, "is empty: specify a value") {
 			t.Errorf("%s \"\" means something and is refused: %s", line, r.Err)
+		}
+	}
+}
+
+func TestTheHelpShowsThatAValueIsOptional(t *testing.T) {
+	for _, help := range []string{"--help", "--help-all"} {
+		if got := clitest.Run(t, "produce", help); !strings.Contains(got.Out, "--resume[=FILE] ") {
+			t.Errorf("produce %s does not show --resume[=FILE]:\n%s", help, got.Out)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package bookmark_test
+package produce_test
 
 import (
 	"context"
