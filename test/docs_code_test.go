@@ -77,7 +77,7 @@ func TestDocumentedCodeCompiles(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	for line := range strings.Lines(string(out)) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(line, "./"), "/snippet.go")
-		if unused.MatchString(line) || strings.HasPrefix(line, "# ") {
+		if noFault.MatchString(line) {
 			continue
 		}
 		t.Errorf("%s: %s", cmp.Or(at["test/"+name], "go build"), line)
@@ -90,8 +90,8 @@ func TestDocumentedCodeCompiles(t *testing.T) {
 	}
 }
 
-// unused matches the compiler's error for variables that a snippet does not use.
-var unused = regexp.MustCompile(`declared and not used`)
+// noFault matches the go command's progress, and the compiler's error for variables that a snippet does not use.
+var noFault = regexp.MustCompile(`^# |^go: downloading |declared and not used`)
 
 // compilable makes a complete file from a block.
 func compilable(body string) string {
