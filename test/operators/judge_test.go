@@ -23,6 +23,7 @@ type record struct {
 	optional   bool // the operator removed it, or it may not have been stored
 	repeatable bool
 	unordered  bool
+	skipped    bool // a process said that a leader may have written later records without it
 	rejectable bool // it may end among the dead letters
 	deadLetter bool
 	arrivals   []*kgo.Record
@@ -102,6 +103,14 @@ func (r *run) arrive(got *kgo.Record) {
 	case len(record.arrivals) > 0:
 		r.repeated++
 	case record.unordered || record.optional || record.rejectable:
+	case record.number < r.last[key] && record.skipped:
+		// The records that overtook it must arrive again, in order.
+		for _, later := range r.records[record.number+1 : r.last[key]+1] {
+			if later.topic == record.topic && later.key == record.key {
+				later.arrivals = nil
+			}
+		}
+		r.last[key] = record.number
 	case record.number < r.last[key]:
 		r.t.Fatalf("out of order: record %d after %d in %s", record.number, r.last[key], at)
 	default:

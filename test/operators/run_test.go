@@ -266,6 +266,9 @@ func (r *run) wayOut(p *process) (again bool) {
 	r.mayRepeat()
 	if !p.again && namesAgain.MatchString(p.said()) {
 		r.step("way out: again (%s)", r.reason)
+		for _, record := range r.waiting(0) {
+			record.skipped = strings.Contains(p.said(), "skipped by its leader")
+		}
 		return true
 	}
 	if s, ok := r.source.(interface{ startOver(said string) bool }); !ok || !s.startOver(p.said()) {
