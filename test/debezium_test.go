@@ -27,7 +27,7 @@ import (
 )
 
 // debeziumVariable is the number of rows that TestPerfRelayBesideDebezium sends. Without it the test is skipped. The figures
-// in docs/outbox.md come from this test.
+// in docs/benchmarks.md come from this test.
 const debeziumVariable = "OMNIBUS_TEST_DEBEZIUM"
 
 const (

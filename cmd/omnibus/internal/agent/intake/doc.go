@@ -10,7 +10,7 @@ package intake
 
 import "time"
 
-// The limits of both listeners. docs/agent.md states them.
+// The limits of both listeners. docs/agent-reference.md states them.
 const (
 	// BodyBytesMax limits an HTTP body or a Kafka batch, before and after decompression.
 	BodyBytesMax = 8 << 20
