@@ -44,7 +44,7 @@ jobs := $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n < 4 ? 4 : n)))
 roomy := GOGC=400
 
 # The timeout only ends a test that hangs. Vet is a step of its own.
-gotest = $(roomy) go test -vet=off -p $(jobs) -parallel $(jobs) -timeout 45m $(TESTFLAGS)
+gotest = $(roomy) "$(CURDIR)/.ci/gotest" -vet=off -p $(jobs) -parallel $(jobs) -timeout 45m $(TESTFLAGS)
 
 # The module test builds the command and reads documents, of which Go's cache of results knows nothing. Its packages run one at a
 # time, since each has brokers.
@@ -64,7 +64,8 @@ racetest = $(if $(race),$(detector) $(gotest) -race $(usual),echo "== without th
 export GORACE ?= atexit_sleep_ms=0
 
 # The packages of the root module that have tests, and those of them with goroutines, channels or locks.
-packages = $(patsubst $(shell go list -m)%,.%,$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...))
+tested = $(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
+packages = $(patsubst $(shell go list -m)%,.%,$(or $(tested),$(error go list found no packages)))
 concurrent = $(shell for dir in $(packages); do ! grep -qE '"sync(/atomic)?"|^[[:space:]]*go [a-z]|chan ' $$dir/*.go || echo $$dir; done)
 
 # Runs a command only on processors that have nothing else to do.
@@ -115,9 +116,8 @@ quick-adapters:
 quick-system:
 	@$(systemtest) -short .
 
-# -v says why Kafka was not started, if it was not.
 round-trip:
-	@$(systemtest) -v -run '$(round-trip.tests)' .
+	@$(systemtest) -run '$(round-trip.tests)' .
 
 # Tests on real Kafka mostly wait for brokers and timeouts. So the slices that mostly compile run beside them, and the CPU time that
 # is left fills the caches of the compiler and the linters. That job's result does not count: with so little CPU time, a request to
@@ -129,8 +129,8 @@ ci:
 	$(idle) $(MAKE) -k race-packages $(linters) $(if $(filter telemetry,$(SLICES)),collector) \
 	  $(if $(filter platforms,$(SLICES)),platforms-packages) > /dev/null 2>&1 & caching=$$!; \
 	$(call steps,$(addprefix slice-,$(compiling))) & beside=$$!; \
-	$(call steps,kafka-core seeds race $(addprefix slice-,$(filter-out modules $(compiling),$(SLICES))),SLICES='$(SLICES)') || failed=" tests"; \
-	wait $$beside || failed="$$failed $(compiling)"; \
+	$(call steps,kafka-core seeds race $(addprefix slice-,$(filter-out modules $(compiling),$(SLICES))),also='$(SLICES)') || failed=" tests"; \
+	wait $$beside || failed="$$failed slices"; \
 	wait $$caching || true; \
 	$(call steps,$(linters)) || failed="$$failed linters"; $(verdict)
 	@echo "== all passed"
@@ -148,9 +148,9 @@ lint:
 staticcheck:
 	@$(staticcheck) ./...
 
-# The slices command, library and relay run their packages with the race detector, and without -short.
-sliced = $(foreach slice,$(filter command library,$(SLICES)),$(filter-out $(relay.packages),$($(slice).packages))) \
-  $(if $(filter relay,$(SLICES)),$(relay.packages))
+# The slices command, library and relay run their packages with the race detector, and without -short. make ci names its slices in also.
+sliced = $(foreach slice,$(filter command library,$(also)),$(filter-out $(relay.packages),$($(slice).packages))) \
+  $(if $(filter relay,$(also)),$(relay.packages))
 raced = $(filter-out $(sliced),$(concurrent))
 
 race-packages:
@@ -170,11 +170,13 @@ perf:
 	@$(call each,$(modules),all=$$(go list -tags perf -f '{{.Dir}}' ./...) && \
 	  packages=$$(while read -r d; do ! grep -qs '^func TestPerf' "$$d"/*_test.go || echo ".$${d#"$$PWD"}"; done <<< "$$all") && \
 	  { [ -z "$$packages" ] || go test -tags perf -p 1 -parallel 1 -timeout 45m -count=1 -v -run '^TestPerf' $(TESTFLAGS) $$packages; })
+	@$(call each,$(adapters),OMNIBUS_TEST_SEEDS=25 $(gotest) -count=1 -run Differential_OnKafka .)
 
 # Without its limit, minimizing what is merely interesting takes most of the time.
 fuzz:
 	@failed=; for dir in $(modules); do cd "$(CURDIR)/$$dir"; for package in $$(go list ./...); do \
-	  for name in $$(go test -list '^Fuzz' "$$package" | grep '^Fuzz' || true); do \
+	  names=$$(go test -list '^Fuzz' "$$package") || failed="$$failed $$package"; \
+	  for name in $$(grep '^Fuzz' <<< "$$names" || true); do \
 	    echo "== $$package $$name"; \
 	    go test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s "$$package" || failed="$$failed $$name"; \
 	  done; \

@@ -31,10 +31,10 @@ relay.tests := Relay
 # The adapters with their clients' own suites. watermill's has short timeouts of its own, so no packages run beside it,
 # and it is the last slice.
 sarama.paths := adapters/sarama/% internal/sim/differential/%
-kafkago.paths := adapters/kafkago/%
-watermill.paths := adapters/watermill/%
+kafkago.paths := adapters/kafkago/% internal/sim/differential/%
+watermill.paths := adapters/watermill/% $(sarama.paths)
 slice-sarama slice-kafkago slice-watermill: slice-%:
-	@cd adapters/$* && $(racetest) ./...
+	@cd adapters/$* && $(racetest) -count=1 ./...
 
 # go.mod files name the lowest versions. This slice raises the modules that programs share with us, in a copy of the tree.
 newest.paths := go.mod $(addsuffix /go.mod,$(adapters))
@@ -71,13 +71,14 @@ collector:
 	@cd test/telemetry/collector && $(roomy) go list -tags collector -export -deps . > /dev/null
 
 install.paths := go.mod go.sum $(addsuffix /go.mod,$(adapters)) cmd/omnibus/release/% examples/libzstd/% test/install_% test/platforms/% \
-  %_windows.go %_other.go %_unix.go %_linux.go %_darwin.go
+  %_windows.go %_other.go %_unix.go %_linux.go
 slice-install:
 	@$(systemtest) -run '$(install.tests)' .
 	@$(systemtest) ./platforms/...
 	@$(call each,cmd/omnibus/release examples/libzstd,$(racetest) ./...)
 
-platforms.paths := .ci/platforms %_windows.go internal/syserr/% internal/sysfile/% test/platforms/tasks/%
+platforms.paths := .ci/platforms %_windows.go $(addprefix internal/,syserr/% sysfile/% journal/%) cmd/omnibus/internal/tail/% \
+  test/platforms/tasks/%
 slice-platforms:
 	@.ci/platforms
 
@@ -89,7 +90,8 @@ modules.paths := $(addsuffix /%,$(submodules))
 slice-modules:
 	@$(call each,$(submodules),$(roomy) go vet -tags perf ./... && $(staticcheck) ./...)
 
-relay.paths := sqloutbox/% cmd/omnibus/internal/relay/% internal/forwarder/% internal/sim/mysqltest/% test/relay_% test/sqlite/%
+relay.paths := sqloutbox/% cmd/omnibus/internal/relay/% internal/forwarder/% internal/sim/mysqltest/% internal/sim/pgtest/% \
+  test/relay_% test/sqlite/%
 slice-relay:
 	@$(racetest) $(relay.packages)
 	@$(systemtest) -run '$(relay.tests)' .
@@ -97,7 +99,7 @@ slice-relay:
 
 relay.packages := ./sqloutbox ./cmd/omnibus/internal/relay
 
-agent.paths := cmd/omnibus/internal/agent/% internal/journal/% journal_enqueue.go test/agent/%
+agent.paths := cmd/omnibus/internal/agent/% cmd/omnibus/internal/produce/journal% internal/journal/% journal_enqueue.go test/agent/%
 slice-agent:
 	@$(systemtest) ./agent
 
@@ -106,9 +108,9 @@ slice-folders:
 	@$(systemtest) ./folders
 
 # All of the module test that no other step has. New tests and packages are here unless they are named above.
-kafka.paths := $(filter-out test/docs_% test/install_% test/relay_% test/releases_%,$(wildcard test/*.go)) test/testdata/% \
+kafka.paths := $(filter-out test/docs_% test/install_% test/relay_% test/releases_%,$(wildcard test/*.go)) test/go.mod test/testdata/% \
   test/upgrade/% test/operators/% embedded/% journal% kerberos/% transform/% $(addprefix internal/,clientmetrics/% journal/% pipeline/% checkpoint/%) \
-  $(addprefix cmd/omnibus/internal/,bookmark/% folder/% tail/%)
+  $(addprefix cmd/omnibus/internal/,bookmark/% folder/% produce/% serve/% tail/%)
 slice-kafka:
 	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite|agent|folders)(/|$$)') && \
 	$(systemtest) -skip '$(subst $() ,|,$(foreach step,round-trip kafka-core old-brokers docs install relay,$($(step).tests)))' $$packages
@@ -121,7 +123,7 @@ slice-bench:
 # have the race detector.
 command.paths := cmd/%
 command.packages = $(filter ./cmd/%,$(packages))
-library.paths := embedded/% kafkatest/% keystore/% internal/broker/% internal/journal/% internal/sender/%
+library.paths := $(wildcard *.go) $(filter-out $(addsuffix /%,adapters bench cmd docs examples sqloutbox test),$(addsuffix %,$(wildcard */)))
 library.packages = $(filter-out ./cmd/%,$(packages))
 slice-command slice-library: slice-%:
 	@$(racetest) $(filter-out $(relay.packages),$(filter $(concurrent),$($*.packages)))

@@ -1,10 +1,10 @@
 package kafkatest
 
 import (
-	"os"
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest/internal/realkafka"
 )
 
@@ -181,14 +181,10 @@ func requireKafka(t testing.TB, version string) (java string) {
 		t.Skip("kafkatest: real Kafka is not started with -short")
 	}
 	java, missing := realkafka.JavaFor(t.Context(), version)
-	if missing == nil {
-		return java
+	if missing != nil {
+		testutil.SkipUnlessCI(t, "kafkatest: real Kafka is needed: "+missing.Error())
 	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("kafkatest: this test needs real Kafka, and CI=true forbids to skip it: %v", missing)
-	}
-	t.Skipf("kafkatest: skipped, as this test needs real Kafka: %v", missing)
-	return ""
+	return java
 }
 
 func install(t testing.TB, version string) realkafka.Installation {

@@ -18,6 +18,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/testcert"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/keystore"
 )
 
@@ -187,10 +188,7 @@ func TestStoresOfKeytool(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts Java four times")
 	}
-	tool, err := exec.LookPath("keytool")
-	if err != nil {
-		t.Skip("skipped, as this test needs keytool of Java")
-	}
+	tool := testutil.RequireProgram(t, "keytool")
 	dir := t.TempDir()
 	m := newMaterial(t)
 	ca := filepath.Join(dir, "ca.pem")

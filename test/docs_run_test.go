@@ -26,10 +26,7 @@ func TestDocumentedCommandsWork(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds the command line and runs a few dozen commands")
 	}
-	shell, err := exec.LookPath("bash")
-	if err != nil {
-		t.Skip("there is no bash")
-	}
+	shell := testutil.RequireProgram(t, "bash")
 	bin := t.TempDir()
 	install(t, bin)
 	ran := 0

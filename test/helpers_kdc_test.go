@@ -31,8 +31,7 @@ func startKDC(t *testing.T) *kdc {
 	k := &kdc{t: t, dir: t.TempDir(), root: os.Getenv("OMNIBUS_KRB5_ROOT")}
 	for _, program := range []string{"krb5kdc", "kdb5_util", "kadmin.local"} {
 		if _, err := exec.LookPath(k.program(program)); err != nil {
-			t.Skipf("skipped, because krb5-kdc is missing (%s): apt-get install krb5-kdc krb5-admin-server, or unpack the packages "+
-				"and name the directory by OMNIBUS_KRB5_ROOT", program)
+			testutil.Skip(t, "no KDC: install krb5-kdc and krb5-admin-server, or unpack them into OMNIBUS_KRB5_ROOT")
 		}
 	}
 	k.conf = k.path("krb5.conf")

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // TestAdaptersInstallFromGit installs each adapter at the newest commit, as users do between releases. Go then ignores
@@ -19,12 +21,12 @@ func TestAdaptersInstallFromGit(t *testing.T) {
 		cmd.Dir = repository
 		out, err := cmd.Output()
 		if err != nil {
-			t.Skipf("no git repository to install from: %v", err)
+			testutil.Skip(t, "no git repository to install from: "+err.Error())
 		}
 		return strings.TrimSpace(string(out))
 	}
 	if git("rev-parse", "--is-shallow-repository") == "true" {
-		t.Skip("a shallow clone lacks the commits that the adapters require")
+		testutil.Skip(t, "a shallow clone lacks the commits that the adapters require")
 	}
 	commit, dir := git("rev-parse", "HEAD"), git("rev-parse", "--absolute-git-dir")
 	u := newUser(t, t.TempDir())

@@ -3,6 +3,8 @@ package broker
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // Kafka's brokers send the partitions of a response in the order of a hash table.
@@ -19,7 +21,7 @@ func TestAnAnswerIsBroughtIntoTheOrderOfItsRequest(t *testing.T) {
 		r.Wire.Topics = append(r.Wire.Topics, topic)
 	}
 	want := append([]ProduceResult(nil), resp.Partitions...)
-	rand.Shuffle(len(want), func(i, j int) { resp.Partitions[i], resp.Partitions[j] = resp.Partitions[j], resp.Partitions[i] })
+	rand.New(rand.NewPCG(testutil.Seed(t), 0)).Shuffle(len(want), func(i, j int) { resp.Partitions[i], resp.Partitions[j] = resp.Partitions[j], resp.Partitions[i] })
 	if err := r.validateResponse(9, resp); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // Records are appended to a topic while it is dropped, again and again. Each record must get an outcome, and the partition must
@@ -27,10 +28,11 @@ func TestRecordsThatBoardATopicBeingGivenUpAreNotLost(t *testing.T) {
 		unheard.Name, unheard.ID = "u", [16]byte{} // metadata does not know the topic, or has dropped it
 		const writers, records = 4, 500
 		var writing sync.WaitGroup
-		for range writers {
+		for writer := range uint64(writers) {
+			random := rand.New(rand.NewPCG(testutil.Seed(t), writer))
 			writing.Go(func() {
 				for range records {
-					time.Sleep(time.Duration(rand.IntN(20)) * time.Millisecond) // sometimes both at the same time
+					time.Sleep(time.Duration(random.IntN(20)) * time.Millisecond) // sometimes both at the same time
 					if err := appendTo(p, &unheard); err != nil {
 						t.Error(err)
 					}

@@ -1,4 +1,4 @@
-// Package testutil has what tests on the real clock share: one way to wait for an event, and free ports.
+// Package testutil has what tests on the real clock share: one way to wait for an event, one to skip, and free ports.
 package testutil
 
 import (

@@ -105,11 +105,7 @@ func tail(text []byte) []byte { return bytes.TrimSpace(text[max(len(text)-3000, 
 // installed returns a directory of the tests' cache, which install fills at its first use with the help of a program.
 func installed(t *testing.T, name, program string, install func(dir string)) string {
 	t.Helper()
-	if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "true" {
-		t.Fatalf("CI=true forbids to skip this test: %v", err)
-	} else if err != nil {
-		t.Skip(err)
-	}
+	testutil.RequireProgram(t, program)
 	user, _ := os.UserCacheDir()
 	cache := cmp.Or(os.Getenv("OMNIBUS_KAFKA_CACHE"), filepath.Join(user, "omnibus-kafkatest"))
 	dir := filepath.Join(cache, name)

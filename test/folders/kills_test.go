@@ -37,7 +37,7 @@ var wrongFollowers = []mutant{
 // fails.
 func TestFolders_DeliverOnceOverRotationsAndKills(t *testing.T) {
 	kafkatest.RequireKafka(t)
-	require(t, "logrotate")
+	testutil.RequireProgram(t, "logrotate")
 	cluster := kafkatest.StartKafka(t, 1, kafkatest.BehindProxies())
 	t.Run("omnibus", func(t *testing.T) {
 		w := newWorld(t, cluster, build(t), "logs", number(t, "OMNIBUS_TEST_FILES", 2*len(modes)))

@@ -154,7 +154,7 @@ func TestPerfIdleFiles(t *testing.T) {
 
 func TestPerfBesideRsyslog(t *testing.T) {
 	kafkatest.RequireKafka(t)
-	require(t, "rsyslogd")
+	testutil.RequireProgram(t, "rsyslogd")
 	program, cluster := build(t), kafkatest.StartKafka(t, 1, kafkatest.FullSpeed())
 	contenders := []struct {
 		name string

@@ -30,14 +30,6 @@ func number(t *testing.T, name string, otherwise int) int {
 	return n
 }
 
-func require(t *testing.T, program string) {
-	if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "true" {
-		t.Fatal(err)
-	} else if err != nil {
-		t.Skip(err)
-	}
-}
-
 // build builds the command. OMNIBUS_TEST_COMMAND names another build.
 func build(t *testing.T) string {
 	if program := os.Getenv("OMNIBUS_TEST_COMMAND"); program != "" {

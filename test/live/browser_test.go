@@ -26,21 +26,12 @@ type tab struct {
 	complaints *regexp.Regexp // expected errors on the page's console; nil for none
 }
 
-// missing skips the test because a program is missing, or fails it in CI.
-func missing(t *testing.T, what string) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatal(what)
-	}
-	t.Skip(what)
-}
-
 // browser starts Chromium. Any error on the console of a page fails the test.
 func browser(t *testing.T, language string) *tab {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		missing(t, "chromium is missing: install Debian's package chromium")
+		testutil.SkipUnlessCI(t, "chromium is missing: install Debian's package chromium")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
 		chromedp.Flag("lang", language), chromedp.Flag("accept-lang", language), chromedp.WindowSize(1280, 900),

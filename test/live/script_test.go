@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // TestThePagesScriptIsSound runs the usual linter on the page's modules, and checks their types, which are in comments.
@@ -14,7 +16,7 @@ func TestThePagesScriptIsSound(t *testing.T) {
 	}
 	for _, program := range []string{"node", "npm"} {
 		if _, err := exec.LookPath(program); err != nil {
-			missing(t, program+" is missing: install Debian's package npm")
+			testutil.SkipUnlessCI(t, program+" is missing: install Debian's package npm")
 		}
 	}
 	dir := t.TempDir()

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 	"github.com/omnibus-kafka/omnibus/metrics"
 )
@@ -81,7 +82,7 @@ func startBoth(t *testing.T, exporter *httptest.Server, interval time.Duration) 
 // TestPrometheusAnswersTheDashboardAndEvaluatesTheAlerts tests both with classic and with native histograms.
 func TestPrometheusAnswersTheDashboardAndEvaluatesTheAlerts(t *testing.T) {
 	t.Parallel()
-	program(t, "prometheus")
+	testutil.RequireProgram(t, "prometheus")
 	queries := append(dashboardQueries(t), latency)
 	for name, s := range startBoth(t, startLoad(t, func(time.Duration) {}), time.Second) {
 		for _, query := range queries {
@@ -180,7 +181,7 @@ func TestTheDashboardTellsJobsAndInstancesApart(t *testing.T) {
 // testRules runs the tests in a file with promtool, after replacing some texts in it.
 func testRules(t *testing.T, name string, replaced ...string) {
 	t.Helper()
-	promtool := program(t, "promtool")
+	promtool := testutil.RequireProgram(t, "promtool")
 	text, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
@@ -196,7 +197,7 @@ func testRules(t *testing.T, name string, replaced ...string) {
 
 func TestNamesAndHelpTextsAreAsPrometheusWantsThem(t *testing.T) {
 	t.Parallel()
-	promtool := program(t, "promtool")
+	promtool := testutil.RequireProgram(t, "promtool")
 	exporter := startLoad(t, func(time.Duration) {})
 	response, err := http.Get(exporter.URL)
 	if err != nil {

@@ -8,12 +8,14 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // TestPerfPrometheusKnowsWhatTheProgramKnows compares the dashboard's 99th percentile with that of the program's own clock.
 func TestPerfPrometheusKnowsWhatTheProgramKnows(t *testing.T) {
 	const scrapeEvery, rateOver = 200 * time.Millisecond, 3 * time.Second
-	program(t, "prometheus")
+	testutil.RequireProgram(t, "prometheus")
 	var own latencies
 	servers, query := startBoth(t, startLoad(t, own.add), scrapeEvery), filled(latency, rateOver.String())
 	for name, s := range servers {

@@ -22,20 +22,6 @@ const (
 	dashboard = "../../docs/monitoring/omnibus-dashboard.json"
 )
 
-// program returns the path of a program of Prometheus. If it is missing, the test is skipped, or fails with CI=true.
-func program(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err == nil {
-		return path
-	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("this test needs %s, and CI=true forbids to skip it: apt-get install prometheus", name)
-	}
-	t.Skipf("skipped, as there is no %s: apt-get install prometheus", name)
-	return ""
-}
-
 // server is a Prometheus that runs until the test ends.
 type server struct {
 	*testing.T
@@ -46,7 +32,7 @@ type server struct {
 // additional.
 func startPrometheus(t *testing.T, target string, interval time.Duration, flags ...string) *server {
 	t.Helper()
-	path, dir := program(t, "prometheus"), t.TempDir()
+	path, dir := testutil.RequireProgram(t, "prometheus"), t.TempDir()
 	rules, err := filepath.Abs(alerts)
 	if err != nil {
 		t.Fatal(err)

@@ -59,12 +59,7 @@ func needs(t *testing.T, programs ...string) {
 		t.Skip("no other processes with -short")
 	}
 	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil {
-			if os.Getenv("CI") == "true" {
-				t.Fatalf("CI=true forbids to skip this test: %v", err)
-			}
-			t.Skip(err)
-		}
+		testutil.RequireProgram(t, program)
 	}
 }
 

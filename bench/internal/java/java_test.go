@@ -1,7 +1,6 @@
 package java
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/clienttest"
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestJavaDelivers(t *testing.T) {
@@ -17,10 +17,7 @@ func TestJavaDelivers(t *testing.T) {
 	}
 	c := Contender(t.Context())
 	if c.Missing != "" {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(c.Missing)
-		}
-		t.Skip(c.Missing)
+		testutil.SkipUnlessCI(t, c.Missing)
 	}
 	clienttest.Test(t, []drive.Contender{c}, "keyed, many goroutines", "many topics", "zstd", "synchronous", "paced", "TLS")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/bench/internal/clienttest"
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestLibrdkafkaDelivers(t *testing.T) {
@@ -13,7 +14,7 @@ func TestLibrdkafkaDelivers(t *testing.T) {
 	}
 	c := contender()
 	if c.Missing != "" {
-		t.Skip(c.Missing)
+		testutil.Skip(t, c.Missing)
 	}
 	clienttest.Test(t, []drive.Contender{c})
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // Variable lists further server programs, such as mysqld of MySQL, which cannot be installed beside Debian's MariaDB.
@@ -38,16 +40,12 @@ func ForEachInstallation(t *testing.T, test func(*testing.T, Installation)) {
 		t.Fatal(err)
 	}
 	if !slices.ContainsFunc(products, Installation.IsMariaDB) {
-		t.Run("MariaDB", func(t *testing.T) {
-			const missing = "no MariaDB: install mariadb-server"
-			if os.Getenv("CI") == "true" {
-				t.Fatal(missing)
-			}
-			t.Skip(missing)
-		})
+		t.Run("MariaDB", func(t *testing.T) { testutil.SkipUnlessCI(t, "no MariaDB: install mariadb-server") })
 	}
 	if !slices.ContainsFunc(products, func(p Installation) bool { return !p.IsMariaDB() }) {
-		t.Run("MySQL", func(t *testing.T) { t.Skip("no MySQL: install it, or set " + Variable + " to the path of its mysqld") })
+		t.Run("MySQL", func(t *testing.T) {
+			testutil.Skip(t, "no MySQL: install it, or set "+Variable+" to the path of its mysqld")
+		})
 	}
 	for _, p := range products {
 		t.Run(p.Name, func(t *testing.T) {

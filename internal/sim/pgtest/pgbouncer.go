@@ -25,11 +25,7 @@ func (s *Server) StartPooler(mode string, connections int) *Pooler {
 		program = "/usr/sbin/pgbouncer" // Debian's path, which users do not have in PATH
 	}
 	if _, err := os.Stat(program); err != nil {
-		const missing = "no PgBouncer: install pgbouncer"
-		if os.Getenv("CI") == "true" {
-			s.t.Fatal(missing)
-		}
-		s.t.Skip(missing)
+		testutil.SkipUnlessCI(s.t, "no PgBouncer: install pgbouncer")
 	}
 	p := &Pooler{port: testutil.FreePort(s.t)}
 	config := filepath.Join(s.root, fmt.Sprint("pgbouncer-", p.port, ".ini"))

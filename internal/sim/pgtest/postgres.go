@@ -46,11 +46,7 @@ func StartEvenIfShort(t testing.TB, settings ...string) *Server {
 	t.Helper()
 	bin := binDir()
 	if bin == "" {
-		const missing = "no Postgres: install postgresql"
-		if os.Getenv("CI") == "true" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
+		testutil.SkipUnlessCI(t, "no Postgres: install postgresql")
 	}
 	root, err := os.MkdirTemp("", "pgtest-")
 	if err != nil {

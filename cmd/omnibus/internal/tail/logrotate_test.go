@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // rotated is a log that logrotate rotates. Its files have times as if each step took an hour.
@@ -96,7 +97,7 @@ func (r *rotated) rotate() {
 // TestLogsThatLogrotateRotatesAreReadOnce rotates logs while they are read, and also between killed runs.
 func TestLogsThatLogrotateRotatesAreReadOnce(t *testing.T) {
 	if _, err := exec.LookPath("logrotate"); err != nil {
-		t.Skip(err)
+		testutil.Skip(t, "logrotate is not installed")
 	}
 	seeds := uint64(4)
 	if testing.Short() {

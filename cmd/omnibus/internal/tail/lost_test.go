@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // stalled starts a process whose output is blocked. It reads one piece of the log, and the rest when goOn is called.
@@ -130,23 +132,6 @@ func TestAFileWithTheNumberOfADeletedOneIsAnotherFile(t *testing.T) {
 	})
 }
 
-func TestAFileThatMayNotBeReadIsNotTakenForAMissingOne(t *testing.T) {
-	if os.Getuid() <= 0 {
-		t.Skip("root may read all, and Windows has other rights")
-	}
-	f := newFolder(t)
-	f.write(1)
-	begun, err := IdentifyByContent(Config{Path: f.path})
-	f.must(err)
-	f.rename()
-	f.reopen()
-	f.write(1)
-	f.must(os.Chmod(f.path+".1", 0))
-	if _, err := Follow(Config{Path: f.path}, []SavedFile{begun}); err == nil || !strings.Contains(err.Error(), "app.log.1: permission denied") {
-		t.Errorf("got %v, want it to name the file", err)
-	}
-}
-
 // pack compresses a file with a program, as logrotate does, and renames the result.
 func (f *folder) pack(program, ending, name, packed string) {
 	f.Helper()
@@ -168,7 +153,7 @@ func TestRotatedLogsAreReadWhateverCompressedThem(t *testing.T) {
 	for program, ending := range map[string]string{"gzip": ".gz", "bzip2": ".bz2", "zstd": ".zst", "lz4": ".lz4", "zip": ".zip", "xz": ".xz"} {
 		t.Run(program, func(t *testing.T) {
 			if _, err := exec.LookPath(program); err != nil {
-				t.Skip(err)
+				testutil.Skip(t, program+" is not installed")
 			}
 			f := newFolder(t)
 			f.write(2)
@@ -201,7 +186,7 @@ func TestRotatedLogsAreReadWhateverCompressedThem(t *testing.T) {
 // completely, because it is open.
 func TestLinesInAFileThatCannotBeReadAreTold(t *testing.T) {
 	if _, err := exec.LookPath("xz"); err != nil {
-		t.Skip(err)
+		testutil.Skip(t, "xz is not installed")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t)
