@@ -253,25 +253,39 @@ func TestBatchSizeMessagesLingerNoLonger(t *testing.T) {
 	})
 }
 
+// Where batches end depends on when the first full one leaves, so only that one has a known size.
 func TestCompletionGetsBatchesWithOneOutcome(t *testing.T) {
 	simulated(t, func(t *testing.T, c *kafkatest.Cluster, w *Writer) {
 		var mu sync.Mutex
-		var calls []string
+		messages, completed, largest := make([]kafka.Message, 10), map[byte][]error{}, 0
+		for i := range messages {
+			messages[i].Value = []byte{byte(i)}
+		}
 		w.BatchSize, w.BatchTimeout = 3, time.Hour
-		w.Completion = func(messages []kafka.Message, err error) {
+		w.Completion = func(batch []kafka.Message, err error) {
 			mu.Lock()
 			defer mu.Unlock()
-			calls = append(calls, fmt.Sprint(messages[0].Topic, messages[0].Partition, len(messages), err == kafka.TopicAuthorizationFailed))
+			largest = max(largest, len(batch))
+			for _, m := range batch {
+				completed[m.Value[0]] = append(completed[m.Value[0]], err)
+				if m.Value[0]%2 != batch[0].Value[0]%2 {
+					t.Errorf("one call has messages of two partitions: %v", batch)
+				}
+			}
 		}
 		c.Fail(kafkatest.Produce, int16(kafka.TopicAuthorizationFailed), 1, kafkatest.OnPartition(1))
 		began := time.Now()
-		each, _ := w.WriteMessages(t.Context(), make([]kafka.Message, 10)...).(kafka.WriteErrors)
-		if each.Count() != 3 || each[1] != kafka.TopicAuthorizationFailed || time.Since(began) > time.Minute {
-			t.Errorf("after %v: %v", time.Since(began), each)
+		each, _ := w.WriteMessages(t.Context(), messages...).(kafka.WriteErrors)
+		if n := each.Count(); n < 1 || n > 3 || each[1] != kafka.TopicAuthorizationFailed || time.Since(began) > time.Minute {
+			t.Fatalf("after %v: %v", time.Since(began), each)
 		}
-		slices.Sort(calls)
-		if want := []string{"orders0 2 false", "orders0 3 false", "orders1 2 false", "orders1 3 true"}; !slices.Equal(calls, want) {
-			t.Errorf("calls %q, want %q", calls, want)
+		for i, err := range each {
+			if got := completed[byte(i)]; !slices.Equal(got, []error{err}) {
+				t.Errorf("message %d was completed with %v, want once with %v", i, got, err)
+			}
+		}
+		if largest != w.BatchSize {
+			t.Errorf("the largest call has %d messages, want %d", largest, w.BatchSize)
 		}
 	})
 }

@@ -62,13 +62,28 @@ type seedStats struct {
 // clusterStarter returns a cluster for one run, and a function that ends it.
 type clusterStarter func(plan *Plan, adapter bool) (*cluster, func())
 
-// checkSeed compares one seed. A seed does not fix the order of goroutines, so a difference that depends on it counts only if
-// each of the given number of runs has one.
-func (s Suite) checkSeed(t *testing.T, seed uint64, simulated bool, runs int, counts *seedStats, start clusterStarter) {
-	seen, found := s.compare(t, seed, simulated, start)
-	for ; runs > 1 && len(found) > 0 && !slices.ContainsFunc(found, func(d Difference) bool { return !d.isTimingDependent() }); runs-- {
-		t.Logf("OMNIBUS_TEST_SEED=%d runs again: the adapter %s: %s", seed, found[0].Kind, found[0].Detail)
-		seen, found = s.compare(t, seed, simulated, start)
+// checkSeed compares one seed. The adapter runs once. A seed does not fix the order of goroutines, so where that decides, the adapter
+// need only be as good as one of the original's runs.
+func (s Suite) checkSeed(t *testing.T, seed uint64, simulated bool, originalRuns int, counts *seedStats, start clusterStarter) {
+	r := rand.New(rand.NewPCG(seed, 0))
+	program := s.Draw(r)
+	plan := generatePlan(r, program, simulated)
+	var sides [2]indexedResult
+	var runs sync.WaitGroup
+	for i := range sides {
+		c, stop := start(plan, i == 1)
+		defer stop()
+		runs.Go(func() { sides[i] = indexResult(c.run(plan, program, i == 1)) })
+	}
+	runs.Wait()
+	seen, found := s.compare(plan, program, sides, simulated)
+	certain := func(d Difference) bool { return !d.isTimingDependent() }
+	for ; originalRuns > 1 && len(found) > 0 && !slices.ContainsFunc(found, certain); originalRuns-- {
+		t.Logf("OMNIBUS_TEST_SEED=%d: the original runs again, because the adapter %s: %s", seed, found[0].Kind, found[0].Detail)
+		c, stop := start(plan, false)
+		defer stop()
+		sides[0] = indexResult(c.run(plan, program, false))
+		seen, found = s.compare(plan, program, sides, simulated)
 	}
 	for _, d := range found {
 		if name := fmt.Sprintf("NOT INTENDED: %s when %s", d.Kind, d.Plan.Fault); !seen[name] {
@@ -83,19 +98,8 @@ func (s Suite) checkSeed(t *testing.T, seed uint64, simulated bool, runs int, co
 	}
 }
 
-// compare runs a seed with both clients, and returns names for the tally and the differences that are not intended.
-func (s Suite) compare(t *testing.T, seed uint64, simulated bool, start clusterStarter) (seen map[string]bool, found []Difference) {
-	r := rand.New(rand.NewPCG(seed, 0))
-	program := s.Draw(r)
-	plan := generatePlan(r, program, simulated)
-	var sides [2]indexedResult
-	var runs sync.WaitGroup
-	for i := range sides {
-		c, stop := start(plan, i == 1)
-		defer stop()
-		runs.Go(func() { sides[i] = indexResult(c.run(plan, program, i == 1)) })
-	}
-	runs.Wait()
+// compare returns names for the tally, and the differences between original and adapter that are not intended.
+func (s Suite) compare(plan *Plan, program *Program, sides [2]indexedResult, simulated bool) (seen map[string]bool, found []Difference) {
 	switch {
 	case sides[0].openErr != nil || sides[0].hung:
 		return map[string]bool{"not compared: the original rejects the settings or hangs": true}, nil
@@ -135,8 +139,8 @@ func seedRange(t *testing.T, usual int) (first uint64, count int) {
 }
 
 // Simulate compares seeds on kafkatest's in-memory cluster, in simulated time. All run in one bubble, because the
-// originals keep channels in global pools. The usual seeds must not fail by chance, so they get several runs; with
-// OMNIBUS_TEST_SEEDS each difference counts.
+// originals keep channels in global pools. The usual seeds must not fail because the original was lucky, so it gets several runs;
+// with OMNIBUS_TEST_SEEDS each difference counts.
 func (s Suite) Simulate(t *testing.T, usualSeeds int) {
 	first, count := seedRange(t, usualSeeds)
 	runs, all := 5, slices.Clone(s.Rare)
