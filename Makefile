@@ -119,17 +119,17 @@ quick-system:
 round-trip:
 	@$(systemtest) -run '$(round-trip.tests)' .
 
-# Tests on real Kafka mostly wait for brokers and timeouts. So the slices that mostly compile run beside them, and the CPU time that
-# is left fills the caches of the compiler and the linters. That job's result does not count: with so little CPU time, a request to
-# the module proxy can time out. The linters run after the tests, from those caches.
-compiling = $(filter newest mutants race-modules,$(SLICES))
+# Tests on real Kafka mostly wait for brokers and timeouts. So the slices that mostly compile, or use one core, run beside them, and
+# the CPU time that is left fills the caches of the compiler and the linters. That job's result does not count: with so little CPU
+# time, a request to the module proxy can time out. The linters run after the tests, from those caches.
+background = $(filter newest windows-logs mutants race-modules,$(SLICES))
 linters = vet staticcheck $(if $(filter modules,$(SLICES)),slice-modules)
 ci:
 	@echo "== slices: $(SLICES)"; failed=; \
 	$(idle) $(MAKE) -k race-packages $(linters) $(if $(filter telemetry,$(SLICES)),collector) \
 	  $(if $(filter platforms,$(SLICES)),platforms-packages) > /dev/null 2>&1 & caching=$$!; \
-	$(call steps,$(addprefix slice-,$(compiling))) & beside=$$!; \
-	$(call steps,kafka-core seeds race $(addprefix slice-,$(filter-out modules $(compiling),$(SLICES))),also='$(SLICES)') || failed=" tests"; \
+	$(call steps,$(addprefix slice-,$(background))) & beside=$$!; \
+	$(call steps,kafka-core seeds race $(addprefix slice-,$(filter-out modules $(background),$(SLICES))),also='$(SLICES)') || failed=" tests"; \
 	wait $$beside || failed="$$failed slices"; \
 	wait $$caching || true; \
 	$(call steps,$(linters)) || failed="$$failed linters"; $(verdict)

@@ -1,7 +1,7 @@
 # The slices are the tests that do not fit into every run of CI. Each has the paths whose change makes it run, and a recipe.
 
-slices := sarama kafkago newest old-brokers registries browser telemetry docs install platforms modules relay agent folders kafka bench \
-  command library race-modules fresh-seeds mutants watermill
+slices := sarama kafkago newest old-brokers registries browser telemetry docs install platforms windows-logs modules relay agent folders \
+  kafka bench command library race-modules fresh-seeds mutants watermill
 
 .PHONY: $(addprefix slice-,$(slices)) slices collector platforms-packages
 
@@ -77,10 +77,14 @@ slice-install:
 	@$(systemtest) ./platforms/...
 	@$(call each,cmd/omnibus/release examples/libzstd,$(racetest) ./...)
 
-platforms.paths := .ci/platforms %_windows.go $(addprefix internal/,syserr/% sysfile/% journal/%) cmd/omnibus/internal/tail/% \
-  test/platforms/tasks/%
+platforms.paths := .ci/platforms %_windows.go $(addprefix internal/,syserr/% sysfile/% journal/%) test/platforms/tasks/%
 slice-platforms:
 	@.ci/platforms
+
+# Under wine, each file operation is a request to its server. These tests keep one core busy for ten minutes.
+windows-logs.paths := .ci/platforms internal/sysfile/% cmd/omnibus/internal/tail/%
+slice-windows-logs:
+	@.ci/platforms test -vet=off -short -timeout 45m ./cmd/omnibus/internal/tail
 
 # Compiles the command for the other platforms into Go's cache.
 platforms-packages:
