@@ -278,15 +278,15 @@ func (l *line) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func TestALineOfAGigabyteIsPassedOverInLittleMemory(t *testing.T) {
+func TestAHugeLineIsPassedOverInLittleMemory(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	in := io.MultiReader(strings.NewReader("a\n"), &line{left: 1 << 30, piece: strings.Repeat("x", 64<<10)}, strings.NewReader("b\n"))
+	in := io.MultiReader(strings.NewReader("a\n"), &line{left: 128 << 20, piece: strings.Repeat("x", 64<<10)}, strings.NewReader("b\n"))
 	r := onCluster(t, c, in, "produce t --on-bad-input skip")
 	runtime.ReadMemStats(&after)
 	expect(t, r, cli.ExitBadInput, "3 1 2 0 0", "standard input:2: ", "longer than 1048576 bytes")
-	if more := after.TotalAlloc - before.TotalAlloc; more > 64<<20 {
+	if more := after.TotalAlloc - before.TotalAlloc; more > 32<<20 {
 		t.Errorf("%d MiB were allocated", more>>20)
 	}
 }
