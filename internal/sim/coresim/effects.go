@@ -202,16 +202,17 @@ const sparedMax = 5
 
 // attemptCounter counts the attempts of a batch.
 type attemptCounter struct {
-	began  time.Duration // the first attempt
-	count  int
-	pauses time.Duration // the least time between the first attempt and the next, without the pauses that may be spared
+	created time.Duration // of the batch
+	began   time.Duration // the first attempt
+	count   int
+	pauses  time.Duration // the least time between the first attempt and the next, without the pauses that may be spared
 }
 
 // verifyBackoff checks that there are pauses between the attempts of a batch.
 func (s *schedule) verifyBackoff(l *core.Partition, b *core.Batch) {
 	a := s.doing.attempts[b.Batch]
-	if a == nil {
-		a = &attemptCounter{began: s.Now}
+	if a == nil || a.created != b.Created { // a batch that was split is never resolved, and a later one reuses its memory
+		a = &attemptCounter{created: b.Created, began: s.Now}
 		s.doing.attempts[b.Batch] = a
 	}
 	if s.Now-a.began < a.pauses {

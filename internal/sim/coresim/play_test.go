@@ -43,6 +43,14 @@ func TestSchedulesKeepEveryPromise(t *testing.T) {
 	}
 }
 
+// The seed splits many batches, whose memory later ones reuse.
+func TestANewBatchDoesNotInheritTheAttemptsOfASplitOne(t *testing.T) {
+	setup, plan := simgen.GeneratePlan(17788069884019043341)
+	if result := NewSimulator().Run(setup, plan, nil); len(result.Violations) > 0 {
+		t.Error(result.Violations[0])
+	}
+}
+
 func TestTheSameSeedMakesTheSameTrace(t *testing.T) {
 	one, other := NewSimulator(), NewSimulator()
 	traces := make(map[uint64]bool)
