@@ -119,8 +119,9 @@ func (j *journalProducer) warnOfMissingData() {
 	}
 	if j.log.WasOverwritten() {
 		j.producer.log.Warn(journal.OverwrittenWarning, "dir", j.log.Dir())
-	} else if saved := j.log.CopiedState(); !saved.IsZero() {
-		j.producer.log.Warn(journal.CopiedWarning, "dir", j.log.Dir(), "checkpoint", saved)
+	} else if j.log.WasCopied() {
+		saved, _ := checkpoint.Parse(j.log.Checkpoint()) // the forwarder reports an error
+		j.producer.log.Warn(journal.CopiedWarning, "dir", j.log.Dir(), "checkpoint", saved.At)
 	}
 	if lost, err := j.log.CountLostRefused(); err != nil {
 		j.producer.log.Warn("cannot read the journal's subfolder refused", "dir", j.log.Dir(), "error", err)

@@ -10,10 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
-	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 const (
@@ -112,24 +110,6 @@ func loadCheckpoint(files FileSystem, dir string) ([]byte, error) {
 		return nil, damagedCheckpointError(path)
 	}
 	return state, nil
-}
-
-// CopiedWarning says what CopiedState means for the user.
-const CopiedWarning = "the journal was copied or restored: if its original was used after that copy was made, records may be duplicated, " +
-	"and those that still waited in the original are not sent from here"
-
-// CopiedState returns when the checkpoint was saved, if the log was opened from a copy of it. Otherwise, or if that is unknown, it
-// returns zero. The next checkpoint removes the evidence.
-func (l *Log) CopiedState() time.Time { return l.copiedState }
-
-// copiedCheckpointTime returns the modification time of the checkpoint file if that is before its creation. Tools for backups
-// leave such times.
-func copiedCheckpointTime(dir string) time.Time {
-	path := filepath.Join(dir, checkpointName)
-	if info, err := os.Stat(path); err == nil && info.ModTime().Before(sysfile.CreationTime(path)) {
-		return info.ModTime()
-	}
-	return time.Time{}
 }
 
 func damagedCheckpointError(path string) error {

@@ -87,6 +87,16 @@ func (m *endMarker) owner() (process uint32, inherited markerName) {
 	return m.process, inherited
 }
 
+// times returns those of the newest file, which is never written, and which takeOverLocked keeps.
+func (m *endMarker) times() fileTimes {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.names) == 0 {
+		return fileTimes{}
+	}
+	return timesOf(m.path(m.names[len(m.names)-1]))
+}
+
 // isForeign reports whether a checkpoint was saved by another process than the last one that used the folder. It then says nothing
 // about these records.
 func (m *endMarker) isForeign(saved *segmentInventory) bool {

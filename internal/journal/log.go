@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
@@ -20,7 +19,7 @@ type Log struct {
 	holes         []lostRange // see CountLost
 	newHoles      bool        // see LostSinceCheckpoint
 	overwritten   bool        // see WasOverwritten
-	copiedState   time.Time   // see CopiedState
+	copied        bool        // see WasCopied
 	end           *endMarker
 	completed     CompletedSet
 	notes         *noteTable

@@ -28,6 +28,8 @@ type segmentInventory struct {
 	// Process and Inherited tie the checkpoints to the folder: see endMarker.owner.
 	Process   uint32     `json:"process,omitempty"`
 	Inherited markerName `json:"inherited,omitzero"`
+	// Marker has the times of the end marker's file: see isCopy.
+	Marker fileTimes `json:"marker,omitzero"`
 	// Holes were found by this process or an earlier one. They stay, because the checkpoint of a partition may lie before them for long.
 	Holes []lostRange `json:"holes,omitempty"`
 }
@@ -114,10 +116,11 @@ func (v *segmentInventory) addTo(checkpoint []byte) []byte {
 // buildInventory returns the inventory for checkpoints that need no record before a position, and the segments in it.
 func (l *Log) buildInventory(before uint64) (segmentInventory, []*segment) {
 	process, inherited := l.end.owner()
+	marker := l.end.times()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := segmentInventory{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.noteFile.through.Load(), Refused: l.mu.refused}
-	v.Process, v.Inherited = process, inherited
+	v.Process, v.Inherited, v.Marker = process, inherited, marker
 	for _, s := range l.mu.segments {
 		v.End = s.last + 1
 		switch n := len(v.Spans); {

@@ -57,8 +57,8 @@ func (w *writer) load() error {
 		return err
 	}
 	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.options.Files, l.dir)
-	l.copiedState = copiedCheckpointTime(l.dir)
 	inventory := parseInventory(checkpoint)
+	l.copied = l.isCopy(&inventory)
 	if l.overwritten = l.end.isForeign(&inventory); l.overwritten {
 		l.mu.checkpoint, inventory = nil, segmentInventory{}
 	}

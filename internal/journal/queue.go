@@ -91,6 +91,9 @@ func (l *Log) Save(checkpoint []byte, before uint64) error {
 	}
 	l.mu.Unlock()
 	l.end.checkpointSaved(inventory.End - 1)
+	if inventory.Marker != l.end.times() { // the marker was just created
+		return l.Save(checkpoint, before)
+	}
 	l.SetCheckpointPosition(before)
 	before = l.removablePosition(before)
 	for _, s := range segments[:len(segments)-1] {

@@ -137,7 +137,7 @@ func withLockedJournal(ctx context.Context, f *cli.Factory, dir string, do func(
 	}
 	if log.WasOverwritten() {
 		fmt.Fprintf(f.IO.Err, "omnibus: %s: %s\n", dir, journal.OverwrittenWarning)
-	} else if !log.CopiedState().IsZero() {
+	} else if log.WasCopied() {
 		fmt.Fprintf(f.IO.Err, "omnibus: %s: %s\n", dir, journal.CopiedWarning)
 	}
 	return cli.ErrorUnlessInterrupted(ctx, errors.Join(do(log), log.Close()))
