@@ -42,7 +42,8 @@ type DamageError struct {
 
 // Error returns a text that includes which records are lost, and how to save the others.
 func (e *DamageError) Error() string {
-	return fmt.Sprintf("journal: %s is damaged at byte %d: %s; omnibus journal export saves what can be read, then move the folder away to start over", e.Path, e.Offset, e.DescribeLoss())
+	return fmt.Sprintf("journal: %s is damaged at byte %d: %s; omnibus journal export saves what can be read, "+
+		"then move the folder away to start over, which also forgets its notes and an agent's idempotency keys", e.Path, e.Offset, e.DescribeLoss())
 }
 
 // DescribeLoss returns a text that names the records that cannot be read.

@@ -92,7 +92,8 @@ func (w *writer) load() error {
 	}
 	l.findLostRanges(&inventory)
 	l.cleanShutdown = last == nil || last.closed
-	l.overwritten = l.overwritten || l.end.showsOlderFiles(&inventory, l.mu.segments)
+	l.overwritten = l.overwritten || l.end.showsOlderFiles(&inventory, l.mu.segments) ||
+		last != nil && next < inventory.End && !l.newHoles // the records that it lacks were sent, but their notes may be lost
 	if last != nil && !last.compacted {
 		if err := w.reopenLastSegment(last); err != nil {
 			return withDiskErrorHint(err)

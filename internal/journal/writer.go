@@ -175,8 +175,8 @@ func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 		if err := w.file.Sync(); err != nil {
 			return frames, err
 		}
+		w.log.end.recordsStored(frames[n-1].first+uint64(frames[n-1].count)-1, false) // before they are confirmed
 		w.publish(frames[:n])
-		w.log.end.recordsStored(w.segment.last, false)
 		frames = frames[n:]
 		if notes := &w.log.noteFile; len(notes.unsaved) >= unsavedNoteBytesMax {
 			if err := notes.save(w.segment.last); err != nil {

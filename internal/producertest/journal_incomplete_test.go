@@ -139,6 +139,22 @@ func TestJournal_DoesNotUseTheCheckpointOfAnotherCopy(t *testing.T) {
 	}
 }
 
+func TestJournal_WarnsOfAnOlderSegmentAlsoIfAllWasSent(t *testing.T) {
+	dir, backup := t.TempDir(), t.TempDir()
+	isSegment := func(name string) bool { return strings.HasSuffix(name, ".journal") }
+	inBubble(t, 1, journaledIn(dir), func(r *rig) {
+		r.send(record("before"))
+		time.Sleep(time.Minute)
+		overlay(r, dir, backup, isSegment)
+		r.send(record("after"))
+		r.producer.Close()
+		overlay(r, backup, dir, isSegment)
+		if log := startLog(r, dir); !strings.Contains(log, "are from different times") {
+			r.Errorf("the start logs: %s", log)
+		}
+	})
+}
+
 func TestJournal_WarnsOnceOfARestoredCopy(t *testing.T) {
 	const warning = "was copied or restored"
 	dir, restored := t.TempDir(), t.TempDir()
