@@ -33,8 +33,9 @@ type fileEntry struct {
 	last     fileStat  // the last now that had a file
 	caughtUp time.Time // all that the log had at this time is stored
 	// held is the open file, so that it can be finished if it is deleted. It is nil on Windows, and if descriptors are scarce.
-	held      *os.File
-	heldStamp fileStat
+	held        *os.File
+	heldStamp   fileStat
+	heldDeleted bool
 
 	wake     bool // a session is due, whatever now is
 	queued   bool
@@ -168,6 +169,7 @@ func (e *fileEntry) isAbandoned() bool {
 // keepFileOpen opens the entry's file, if that is at its path.
 func (r *runner) keepFileOpen(e *fileEntry) {
 	if e.held != nil && e.heldStamp.Inode != e.Part.Inode {
+		r.watchHeldFile(e)
 		r.closeIdleFile(e)
 	}
 	if e.held != nil || e.now.Inode != e.Part.Inode || e.now.fileStat == (fileStat{}) || r.descriptors <= 0 || !r.runsForever() {
@@ -189,7 +191,7 @@ func (r *runner) keepFileOpen(e *fileEntry) {
 func (r *runner) closeIdleFile(e *fileEntry) {
 	if e.held != nil {
 		e.held.Close()
-		e.held = nil
+		e.held, e.heldDeleted = nil, false
 		r.descriptors++
 	}
 }
@@ -200,10 +202,9 @@ func (e *fileEntry) pollPath() (same bool) {
 	if e.held != nil { // cheaper than by its path; a rename changes the folder
 		held, exists := statOpenFile(e.held)
 		atPath = exists && held.Inode == now.Inode && !e.link
-		e.wake = e.wake || !e.running && (!exists || !atPath && held != e.heldStamp)
-		if exists {
-			e.heldStamp = held
-		}
+		changed := held != e.heldStamp || !exists && !e.heldDeleted
+		e.wake = e.wake || !atPath && changed && (!e.running || !exists) // no snapshot shows the changes of a deleted file
+		e.heldStamp, e.heldDeleted = held, !exists
 	}
 	if atPath {
 		now = e.heldStamp

@@ -10,3 +10,5 @@ func maxOpenIdleFiles() int { return 0 }
 func statOpenFile(*os.File) (_ fileStat, exists bool) { return fileStat{}, false }
 
 func changeTime(os.FileInfo) int64 { return 0 }
+
+func duplicate(*os.File) *os.File { return nil }

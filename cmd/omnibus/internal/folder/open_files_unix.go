@@ -25,3 +25,15 @@ func statOpenFile(file *os.File) (_ fileStat, exists bool) {
 	}
 	return fileStat{stat.Ino, stat.Size, stat.Mtim.Nano(), stat.Ctim.Nano()}, stat.Nlink > 0
 }
+
+// duplicate returns a new descriptor of a file, or nil. The file may be nil, or be closed concurrently.
+func duplicate(file *os.File) (other *os.File) {
+	if raw, err := file.SyscallConn(); err == nil {
+		raw.Control(func(fd uintptr) {
+			if fd, err := unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0); err == nil {
+				other = os.NewFile(uintptr(fd), file.Name())
+			}
+		})
+	}
+	return other
+}

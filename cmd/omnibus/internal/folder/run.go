@@ -152,6 +152,7 @@ type runner struct {
 	copies      map[fileStat]bool
 	waiting     map[string]*pendingFile
 	problems    map[string]error
+	watches     []*tail.LateWriteWatch
 	losses      []tail.DataLoss
 	unchecked   int    // Result.Gone
 	changes     uint64 // counts the changes of the state
@@ -191,6 +192,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	fail(nil)
 	r.sessions.Wait()
+	r.closeWatches()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveInterval)
 	defer cancel()
 	if saved := r.save(last); err == nil {
@@ -250,6 +252,7 @@ func (r *runner) takeRescanRequest() (urgent bool) {
 func (r *runner) scan(relist bool) {
 	stale := relist || r.runsForever() && r.isSnapshotStale(r.view)
 	r.mu.Lock()
+	r.checkWatches()
 	stale = stale || r.stale
 	for path, c := range r.waiting {
 		info, err := os.Stat(path)

@@ -114,7 +114,7 @@ func (s *readSession) readToEOF(ctx context.Context, file *os.File) error {
 func (s *readSession) finishRemovedFile(ctx context.Context) error {
 	err := errGone
 	if s.held != nil {
-		err = s.readToEOF(ctx, s.held)
+		err = s.readHeldFile(ctx)
 	}
 	if _, isFatal := errors.AsType[fatalError](err); err == nil || isFatal || ctx.Err() != nil {
 		return err
@@ -126,16 +126,35 @@ func (s *readSession) finishRemovedFile(ctx context.Context) error {
 	return nil
 }
 
+// readHeldFile reads the open file to its end, and watches it if it may grow.
+func (s *readSession) readHeldFile(ctx context.Context) error {
+	file := duplicate(s.held)
+	if err := s.readToEOF(ctx, s.held); err != nil || file == nil || s.once {
+		file.Close()
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.addWatch(tail.WatchLateWrites(file, s.at.Part.Bytes))
+	return nil
+}
+
 // follow reads a log over its rotations.
 func (s *readSession) follow(ctx context.Context) (err error) {
 	s.identifyOpenFile()
 	s.config.Linger = func() bool { return s.waitForMoreLines(ctx) }
 	s.config.Interrupted = func() error { return context.Cause(ctx) }
+	if !s.single {
+		s.config.Reopen = func() *os.File { return duplicate(s.held) }
+		s.config.ShortCopy = s.recordCopy
+	}
 	s.follower, err = tail.Follow(s.config, []tail.SavedFile{s.at.Part})
 	if gone, ok := errors.AsType[*tail.FileGoneError](err); ok {
 		if gone.Unsupported != "" {
 			s.notifyOnce(fmt.Sprintf("the lines of %s after line %d may be in %s, whose compression omnibus cannot read: decompress it, and "+
 				"send these lines and those of later rotated files in a separate run, without --resume", gone.Path, s.at.Lines, gone.Unsupported))
+		} else if gone.Denied != nil && s.held == nil {
+			s.notifyOnce(fmt.Sprintf("%v: if the rotated files of %s are there, give this user read access", gone.Denied, gone.Path))
 		}
 		return errGone
 	} else if errors.Is(err, fs.ErrNotExist) {
@@ -165,6 +184,15 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 		if err := s.endFile(ctx); err != nil {
 			return err
 		}
+	}
+}
+
+// recordCopy records that a rotated file with this text is a copy of the log's beginning.
+func (s *readSession) recordCopy(text tail.Fingerprint, modified time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e := s.entry; !slices.ContainsFunc(e.Earlier, func(known progress) bool { return known.Part.Fingerprint == text }) {
+		e.Earlier = append(e.Earlier, progress{Part: tail.SavedFile{Fingerprint: text}, Modified: modified})
 	}
 }
 
@@ -257,7 +285,11 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 	if joining && s.leavesAfter == 0 {
 		s.leavesAfter = s.at.Lines + 1
 	}
-	return joining && s.at.Lines < s.leavesAfter // a later record has changed the file, and gets another session
+	if joining && s.at.Lines < s.leavesAfter { // a later record has changed the file, and gets another session
+		return true
+	}
+	s.addWatch(s.follower.TakeLateWriteWatch())
+	return false
 }
 
 // shouldWaitForLines reports whether the session waits for further lines. It must be called with runner.mu held.

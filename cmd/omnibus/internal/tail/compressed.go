@@ -152,6 +152,9 @@ type cachedCopy struct {
 // isCopy reports whether the file is the copy or compressed form of another one. It cannot be if it changed before the
 // other one did. That check matters because older files may begin with the same text, and the other file may be empty.
 func (at *foundFile) isCopy(of fileIdentity) bool {
+	if of.earlierCopy != nil && isFileUnchanged(of.earlierCopy, at.info) {
+		return true
+	}
 	if isUnsupportedArchive(at.name) || at.info.ModTime().Before(of.info.ModTime().Truncate(time.Second)) {
 		return false
 	}

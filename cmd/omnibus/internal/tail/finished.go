@@ -116,7 +116,7 @@ func (f *Follower) checkLateWrites(last bool) {
 	}
 	f.finished.checked = time.Now()
 	f.recordEmptyLog()
-	f.late.check(f) // it has the last file open, even if that was deleted
+	f.checkLateWriteWatch() // it has the last file open, even if that was deleted
 	list := f.finished.get()
 	if !slices.ContainsFunc(list, FinishedFile.needsRecheck) || !f.locateFinished(list) {
 		return
@@ -141,8 +141,8 @@ func (f *Follower) checkLateWrites(last bool) {
 		if file.Size = file.at.info.Size(); more > 0 {
 			file.Reported, file.ignored = from+more, true
 			f.reportLateWrite(file.at.name, from, more)
-			if i == len(list)-1 { // the text came after lateWriteWatch.check, which must not report it again
-				f.late.close()
+			if i == len(list)-1 { // the text came after checkLateWriteWatch, which must not report it again
+				f.late.Close()
 			}
 		}
 	}

@@ -128,7 +128,7 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
 		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, saved) ||
 			saved.Bytes == 0 && !saved.hasInodeOf(at) && f.mayBeSelectedLog(at) ||
-			at.info.ModTime().Equal(saved.Since) && exists && !saved.hasInodeOf(at) // the file before it, ended in the same tick of the clock
+			exists && saved.precededBy(at)
 	})
 	if saved.Untimed && saved.Bytes <= headBytes {
 		heads := f.readFileHeads(changed)
@@ -148,6 +148,12 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 		return append(changed, log)
 	}
 	return changed
+}
+
+// precededBy reports whether a file is the one before the saved file, and ended in the same tick of the clock. A copy that keeps the
+// saved file's time is created later.
+func (p *SavedFile) precededBy(at foundFile) bool {
+	return at.info.ModTime().Equal(p.Since) && !p.hasInodeOf(at) && (p.Bytes == 0 || !creationTime(at.name).After(p.Since))
 }
 
 // belongsToLog reports whether a file is the log or one of its rotated files.
@@ -350,7 +356,9 @@ func (f *Follower) listMatching(folder string, wanted func(name string) bool) (l
 		before, list = list, nil
 		entries, err := f.dirEntries(folder)
 		if err != nil {
-			if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) { // a log may be readable in a folder that is not
+			if errors.Is(err, fs.ErrPermission) { // a log may be readable in a folder that is not
+				f.denied = err
+			} else if !errors.Is(err, fs.ErrNotExist) {
 				f.searchErr = err
 			}
 			return nil

@@ -66,6 +66,9 @@ func (f *Follower) absoluteTarget(name string) string {
 // findSavedFile finds the file that an earlier process read, whatever its name is now.
 func (f *Follower) findSavedFile(saved *SavedFile) (foundFile, error) {
 	at, err := f.findByLinkTarget(f.absoluteTarget(saved.LinkTarget), saved, nil)
+	if original, found := f.findDeletedOriginal(saved); found { // after the search, during which it may have been deleted
+		return original, nil
+	}
 	if err == nil && saved.LinkTarget == "" && at.name != f.Path && f.isLink() && !f.isRotated(filepath.Base(at.name)) {
 		at.target = trimCompressedSuffix(at.name) // the bookmark is from an older version, without LinkTarget
 	}

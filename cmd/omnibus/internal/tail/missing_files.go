@@ -25,6 +25,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
 	case saved != nil && saved.Bytes == 0 && !watched:
 		sign = f.confirmMissingFiles(func() string { return f.detectGapAfterEmptyLog(saved, next) })
 	case saved == nil && f.last != nil && !f.reportedGone && f.last.target == f.linkTarget() && !f.isAtPath(f.last):
+		f.reportDeniedFolder(next)
 		if !watched {
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
 		}
@@ -35,6 +36,13 @@ func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
 	}
 	if f.reportedGone = false; sign != "" {
 		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files", next.name, sign))
+	}
+}
+
+// reportDeniedFolder warns if the last file may be in a folder that may not be listed. Later files may be there too.
+func (f *Follower) reportDeniedFolder(next foundFile) {
+	if f.denied != nil && indexOfFile(slices.Concat(f.listRotated(), f.listSiblings(func(string) bool { return true })), *f.last) < 0 {
+		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %v: if rotated files are there, give this user read access", next.name, f.denied))
 	}
 }
 

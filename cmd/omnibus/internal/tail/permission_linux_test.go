@@ -9,6 +9,22 @@ import (
 	"testing"
 )
 
+// dropPrivileges makes the calling goroutine open files as another user than root, who may read every file.
+func (f *folder) dropPrivileges() (restore func()) {
+	if os.Getuid() != 0 {
+		return func() {}
+	}
+	for path := f.path; path != filepath.Dir(filepath.Dir(filepath.Dir(f.path))); path = filepath.Dir(path) {
+		f.must(os.Chmod(path, 0o755))
+	}
+	runtime.LockOSThread()
+	f.must(syscall.Setfsuid(65534))
+	return func() {
+		syscall.Setfsuid(0)
+		runtime.UnlockOSThread()
+	}
+}
+
 func TestAFileThatMayNotBeReadIsNotTakenForAMissingOne(t *testing.T) {
 	f := newFolder(t)
 	f.write(1)
@@ -18,16 +34,41 @@ func TestAFileThatMayNotBeReadIsNotTakenForAMissingOne(t *testing.T) {
 	f.reopen()
 	f.write(1)
 	f.must(os.Chmod(f.path+".1", 0))
-	if os.Getuid() == 0 { // root may read every file, so this thread opens files as another user
-		for path := f.path; path != filepath.Dir(filepath.Dir(filepath.Dir(f.path))); path = filepath.Dir(path) {
-			f.must(os.Chmod(path, 0o755))
-		}
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		f.must(syscall.Setfsuid(65534))
-		defer syscall.Setfsuid(0)
-	}
+	defer f.dropPrivileges()()
 	if _, err := Follow(Config{Path: f.path}, []SavedFile{begun}); err == nil || !strings.Contains(err.Error(), "app.log.1: permission denied") {
 		t.Errorf("got %v, want it to name the file", err)
+	}
+}
+
+func TestFollower_NamesAFolderThatItMayNotList(t *testing.T) {
+	const denied = "old: permission denied"
+	f := newFolder(t)
+	f.write(1)
+	begun, err := IdentifyByContent(Config{Path: f.path})
+	f.must(err)
+	var messages strings.Builder
+	running, err := Follow(Config{Path: f.path, ExitAtEnd: true, Notify: func(text string) { messages.WriteString(text) }}, nil)
+	f.must(err)
+	defer running.CloseFromReader()
+	running.ObservePath()
+	first, err := running.Open()
+	f.must(err)
+	first.Read(make([]byte, 100))
+	first.Close()
+
+	old := filepath.Join(filepath.Dir(f.path), "old")
+	f.must(os.Mkdir(old, 0o300))
+	defer os.Chmod(old, 0o700)
+	f.must(os.Rename(f.path, filepath.Join(old, "app.log.1")))
+	f.reopen()
+	f.write(1)
+	defer f.dropPrivileges()()
+	second, err := running.Open()
+	f.must(err)
+	if second.Close(); !strings.Contains(messages.String(), denied) {
+		t.Errorf("a running follower says %q", messages.String())
+	}
+	if _, err := Follow(Config{Path: f.path}, []SavedFile{begun}); err == nil || !strings.Contains(err.Error(), denied) {
+		t.Errorf("a new follower returns %v", err)
 	}
 }

@@ -31,17 +31,19 @@ type reader struct {
 	end          int64       // where the earlier process ended the file; 0 if it did not
 	buffer       *readBuffer // nil before the first Read
 
-	truncated bool   // the file must be read again from its beginning
+	truncated bool // the file must be read again from its beginning
+	deleted   bool
 	recent    []byte // the last text read
 	quiet     time.Time
 
-	search copySearch
-	inCopy bool // the file is the copy of a log that counts as truncated
+	editCheck editCheck
+	search    copySearch
+	inCopy    bool // the file is the copy of a log that counts as truncated
 }
 
 // open opens a file at its beginning.
 func (f *Follower) open(at foundFile) (*reader, error) {
-	file, err := sysfile.Open(at.name)
+	file, err := f.openFile(at)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +56,7 @@ func (f *Follower) open(at foundFile) (*reader, error) {
 		return nil, err
 	}
 	target := cmp.Or(at.target, f.linkTarget())
-	if at.name == f.Path {
+	if at.name == f.Path && !at.deleted {
 		if other, err := sysfile.Stat(target); err != nil || !os.SameFile(other, info) { // the link has changed
 			file.Close()
 			return nil, errMoved
@@ -63,7 +65,7 @@ func (f *Follower) open(at foundFile) (*reader, error) {
 	r := &reader{Follower: f, file: file, plain: !hasCompressedSuffix(at.name), inCopy: at.doubted}
 	r.fileIdentity = fileIdentity{info: info, sum: new(Fingerprint), target: target, born: creationTimeOfOpen(file), since: info.ModTime(), archive: new(cachedCopy)}
 	r.search = copySearch{active: at.name == f.Path, known: &fileIdentity{since: r.since}}
-	r.decompressed = decompress(file, at.name)
+	r.decompressed, r.editCheck = decompress(file, at.name), editCheck{at: time.Now(), info: info}
 	if at.part != nil {
 		r.known, r.end, r.reread = at.part.Fingerprint, at.part.End, at.part.End > 0
 	}
@@ -83,7 +85,7 @@ func (r *reader) Read(p []byte) (int, error) {
 		switch {
 		case err == nil:
 			return n, nil
-		case err == errTruncated:
+		case err == errTruncated, err == io.EOF && r.wasEdited():
 			switch r.switchToCopy() {
 			case nil:
 				continue
@@ -110,6 +112,7 @@ func (r *reader) Read(p []byte) (int, error) {
 func (r *reader) recordRead(p []byte) {
 	r.sum.Add(p)
 	r.quiet = time.Time{}
+	r.late.startTimeout()
 	r.recent = appendRecentBytes(r.recent, p)
 }
 
@@ -143,6 +146,7 @@ func (r *reader) checkRotated() bool {
 		if info, err := r.file.Stat(); err == nil {
 			r.info = info
 		}
+		r.recordDeletion()
 	}
 	next, ok := r.findNextFile(r.fileIdentity)
 	if !ok {
@@ -161,7 +165,7 @@ func (r *reader) checkRotated() bool {
 		if other, err := r.Follower.open(next); err == nil {
 			r.reportSkipped(next)
 			r.search.reported = append(r.search.reported, next.skipped...)
-			r.replaceOpenFile(other)
+			r.replaceOpenFile(other).Close()
 			r.quiet = time.Time{}
 		}
 		return false
@@ -189,7 +193,7 @@ func (r *reader) rotatedLongAgo(next foundFile) bool {
 // switchIfReplaced continues in a file that replaced this one and begins with the same text. Editors replace files in this way.
 // It also returns true if it cannot decide yet.
 func (r *reader) switchIfReplaced(next foundFile) bool {
-	if !r.plain || r.inCopy || next.name != r.Path || r.target != r.linkTarget() {
+	if !r.plain || r.inCopy || r.earlierCopy != nil || next.name != r.Path || r.target != r.linkTarget() {
 		return false
 	}
 	if next.info.Size() < r.sum.Bytes || !next.hasPrefix(r.sum) {
@@ -208,9 +212,11 @@ func (r *reader) switchIfReplaced(next foundFile) bool {
 		r.Notify(NotACopy(r.Path, "the previous file with that name", r.sum.Bytes))
 		return false
 	}
-	if r.switchTo(at) != nil {
+	old, err := r.exchangeFile(at)
+	if err != nil {
 		return false
 	}
+	r.replaceLateWriteWatch(old, r.sum.Bytes, true)
 	r.Notify(fmt.Sprintf("%s was replaced by a file with the same text up to byte %d: continuing from there", r.Path, r.sum.Bytes))
 	return true
 }
@@ -239,8 +245,12 @@ func (r *reader) switchToCopy() error {
 	case err == ErrRotating || err == nil && at.wasMovedOrDeleted():
 		return ErrRotating
 	}
-	r.Notify(fmt.Sprintf("%s was truncated, and is read again from the beginning: lines written after byte %d before the truncation may be missing",
-		r.Path, sum.Bytes))
+	if r.editCheck.edited {
+		r.Notify(editedMessage(r.Path))
+	} else {
+		r.Notify(fmt.Sprintf("%s was truncated, and is read again from the beginning: lines written after byte %d before the truncation may be missing",
+			r.Path, sum.Bytes))
+	}
 	r.truncated, r.next = true, []foundFile{{name: r.Path, info: r.info}}
 	later := slices.DeleteFunc(r.rotatedSuccessors(r.fileIdentity), func(at foundFile) bool { return isUnsupportedArchive(at.name) || at.info.Size() == 0 })
 	if len(later) > 0 { // the file was copied and cut again since
@@ -259,39 +269,43 @@ func (r *reader) longestFingerprint() *Fingerprint {
 
 // switchTo continues in another file that begins with the text read.
 func (r *reader) switchTo(at foundFile) error {
+	old, err := r.exchangeFile(at)
+	if err == nil {
+		old.Close()
+	}
+	return err
+}
+
+// exchangeFile is like switchTo, but returns the old file open.
+func (r *reader) exchangeFile(at foundFile) (old *os.File, err error) {
 	other, err := r.Follower.open(at)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if !other.plain {
 		if _, err := io.CopyN(io.Discard, other.decompressed, r.sum.Bytes); err != nil {
 			other.file.Close()
-			return err
+			return nil, err
 		}
 	}
 	r.advanceHistory(at)
-	r.replaceOpenFile(other)
-	return nil
+	return r.replaceOpenFile(other), nil
 }
 
-// replaceOpenFile replaces the open file by another one that is at the same position.
-func (r *reader) replaceOpenFile(other *reader) {
-	r.file.Close()
+// replaceOpenFile replaces the open file by another one that is at the same position, and returns the old one.
+func (r *reader) replaceOpenFile(other *reader) (old *os.File) {
+	old = r.file
 	r.file, r.info, r.target, r.born, r.plain, r.decompressed = other.file, other.info, other.target, other.born, other.plain, other.decompressed
-	r.search.active, r.search.checked = other.search.active, nil
+	r.search.active, r.search.checked, r.editCheck = other.search.active, nil, other.editCheck
+	r.deleted, r.earlierCopy = false, nil
 	if r.longestFingerprint().Bytes == 0 {
 		r.since = other.since
 	}
 	r.rewind()
+	return old
 }
 
 // Close closes the file. If more text may arrive, the Follower checks the file for some time before it closes it.
 func (r *reader) Close() error {
-	r.late.check(r.Follower)
-	r.late.close()
-	if !r.plain || r.end > 0 || r.truncated || !keepsRotatedOpen {
-		return r.file.Close()
-	}
-	r.late = &lateWriteWatch{file: r.file, end: r.sum.Bytes, until: time.Now().Add(lateWatchDuration)}
-	return nil
+	return r.replaceLateWriteWatch(r.file, r.sum.Bytes, r.plain && r.end == 0 && !r.truncated)
 }

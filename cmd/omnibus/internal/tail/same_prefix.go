@@ -95,6 +95,6 @@ func (r *reader) reportEdited() {
 		return
 	}
 	if _, err := r.findByFingerprint(&SavedFile{Fingerprint: *r.sum, LocationHints: LocationHints{Since: r.info.ModTime()}}, nil); err == errNotFound {
-		r.Notify(fmt.Sprintf("%s no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice", r.Path))
+		r.Notify(editedMessage(r.Path))
 	}
 }

@@ -39,6 +39,8 @@ type FileGoneError struct {
 	Unsupported string
 	// SamePrefix is a file in the same folder that begins with the same text, but may be another log. It is empty if there is none.
 	SamePrefix string
+	// Denied is the error of a folder that may have the file, but may not be listed. It is nil if there is none.
+	Denied error
 }
 
 // Error returns a message with the file and the position.
@@ -50,6 +52,10 @@ func (e *FileGoneError) Error() string {
 	if e.SamePrefix != "" {
 		return fmt.Sprintf("the file that was read as %s is gone, and its lines after byte %d may be missing: %s begins with the same text, "+
 			"but may be another log: if it is that file, rename it so that its name begins with %q, and start again", e.Path, e.From, e.SamePrefix, filepath.Base(e.Path)+".")
+	}
+	if e.Denied != nil {
+		return fmt.Sprintf("%v: if rotated files are there, give this user read access, and start again; the previous content of %s is in no "+
+			"other folder: the lines after its byte %d may be missing", e.Denied, e.Path, e.From)
 	}
 	return fmt.Sprintf("the previous content of %s is no longer in any neighboring file: the lines after its byte %d may be missing", e.Path, e.From)
 }

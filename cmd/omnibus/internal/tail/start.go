@@ -43,7 +43,7 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 		case err != nil && (saved.Done || saved.Bytes == 0):
 			lost = saved
 		case err != nil:
-			return &FileGoneError{f.Path, saved.Bytes, i, f.findUnsupportedArchive(saved), f.findSamePrefix(saved)}
+			return &FileGoneError{f.Path, saved.Bytes, i, f.findUnsupportedArchive(saved), f.findSamePrefix(saved), f.denied}
 		case saved.Done:
 			f.last = saved.identity()
 			f.last.info, f.last.target, f.last.born = at.info, cmp.Or(at.target, f.linkTarget()), at.born

@@ -72,6 +72,11 @@ type Config struct {
 	Neighbors *SiblingLogs
 	// Written are files that the caller writes. They are not rotated files, whatever their names.
 	Written []string
+	// Reopen, if not nil, returns a new descriptor of the saved file that the caller has kept open, or nil.
+	Reopen func() *os.File
+	// ShortCopy, if not nil, is called with the text and time of a deleted log's rotated form, if that is not distinctive. The log may
+	// be longer, and then its Fingerprint cannot be compared with the copy.
+	ShortCopy func(text Fingerprint, modified time.Time)
 	// Finished is what Follower.FinishedFiles returned in an earlier process.
 	Finished []FinishedFile
 	// Notify is called with messages for the user.
@@ -93,7 +98,7 @@ type Follower struct {
 
 	next []foundFile     // files to open, in this order
 	last *fileIdentity   // the file opened last
-	late *lateWriteWatch // the file before it
+	late *LateWriteWatch // the file before it
 	held sync.Map        // the set of the open files in next, which Close may close from another goroutine
 
 	watched         pathWatch
@@ -109,6 +114,7 @@ type Follower struct {
 
 	missing, unopenable, unlisted transientError                           // no file at the path; the file cannot be opened; its folder cannot be listed
 	searchErr                     error                                    // why the last search may have missed a file
+	denied                        error                                    // of a folder that may not be listed, since the last file was opened
 	readDir                       func(name string) ([]os.DirEntry, error) // os.ReadDir, except in tests
 	reportedNULs                  bool
 	reportedGone                  bool // the caller has reported that the last file is missing
@@ -132,6 +138,8 @@ type fileIdentity struct {
 	reread bool // an earlier process read it to its end
 
 	archive *cachedCopy // the file's copy or compressed form, once known
+	// earlierCopy is the rotated form of a deleted file, which may have grown since.
+	earlierCopy os.FileInfo
 }
 
 // foundFile is a file that a search found.
@@ -143,6 +151,7 @@ type foundFile struct {
 	target  string      // as in fileIdentity, if the path is now a link to another file
 	skipped []foundFile // skipped files before it
 	held    *reader     // its open reader, or nil
+	deleted bool        // only Config.Reopen can open it
 	guessed bool        // it may be another file with the same text
 	doubted bool        // it is a copy of the log, and whether that was truncated is in doubt
 }
@@ -221,7 +230,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				r.order = f.orderAtOpen(f.next[0], r.info)
 				r.search.before, r.search.reported = f.last, f.next[0].skipped
 				f.next, f.last = f.next[1:], &r.fileIdentity
-				f.watched = pathWatch{}
+				f.watched, f.denied = pathWatch{}, nil
 				f.trackError(&f.unopenable, nil)
 				return r, nil
 			}
@@ -261,14 +270,14 @@ func (f *Follower) searchAgain(err error) {
 
 // wait waits until the next check is due. It returns false after Close.
 func (f *Follower) wait() bool {
-	f.late.check(f)
+	f.checkLateWriteWatch()
 	pause := pollInterval
 	if f.missing.reported || f.unopenable.reported {
 		pause = pollIntervalMissing
 	}
 	select {
 	case <-f.closed:
-		f.late.close()
+		f.late.Close()
 		return false
 	case <-time.After(pause):
 		return true

@@ -1,0 +1,57 @@
+package folder
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
+
+// A program may write to a deleted file after its last session. These methods report that. They are called with runner.mu held.
+
+// addWatch checks a finished file at each scan. The watch may be nil.
+func (r *runner) addWatch(watch *tail.LateWriteWatch) {
+	switch {
+	case watch == nil:
+	case !r.runsForever() || r.descriptors <= 0:
+		watch.Close()
+	default:
+		r.watches, r.descriptors = append(r.watches, watch), r.descriptors-1
+	}
+}
+
+// watchHeldFile watches an entry's open file from its present end, unless a follower has finished it.
+func (r *runner) watchHeldFile(e *fileEntry) {
+	if slices.ContainsFunc(e.Earlier, func(p progress) bool { return p.Part.Inode == e.heldStamp.Inode }) {
+		return
+	}
+	if now, exists := statOpenFile(e.held); !exists {
+		if file := duplicate(e.held); file != nil {
+			r.addWatch(tail.WatchLateWrites(file, now.Size))
+		}
+	}
+}
+
+// checkWatches reports deleted files that have grown, and removes the watches that have ended.
+func (r *runner) checkWatches() {
+	r.watches = slices.DeleteFunc(r.watches, func(watch *tail.LateWriteWatch) bool {
+		loss, more := watch.CheckDeleted()
+		if loss.Bytes > 0 {
+			r.losses = append(r.losses, loss)
+			r.Notify(fmt.Sprintf("a program still writes to the file that was %s, which is deleted: its lines after byte %d are not sent; "+
+				"make the program reopen its log", loss.File, loss.From))
+		}
+		if !more {
+			r.descriptors++
+		}
+		return !more
+	})
+}
+
+// closeWatches checks the watched files a last time.
+func (r *runner) closeWatches() {
+	r.checkWatches()
+	for _, watch := range r.watches {
+		watch.Close()
+	}
+}

@@ -1,0 +1,65 @@
+package tail
+
+import (
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// A rotation that compresses a log at once deletes a file to which the program may still write. Those lines are in no copy, so the
+// deleted file is read in place of its copy.
+
+// findDeletedOriginal returns the saved file itself, if it is deleted, Config.Reopen has it, and it was rotated.
+func (f *Follower) findDeletedOriginal(saved *SavedFile) (at foundFile, found bool) {
+	if f.Reopen == nil || saved.End > 0 {
+		return at, false
+	}
+	file := f.Reopen()
+	if file == nil {
+		return at, false
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil || !isDeleted(info) || inode(info) != saved.Inode || f.findCopyOfDeleted(file, saved.Since) == nil {
+		return at, false
+	}
+	at = foundFile{name: f.Path, info: info, born: saved.Born, target: f.absoluteTarget(saved.LinkTarget), deleted: true}
+	return at, saved.isPrefixOf(io.NewSectionReader(file, 0, info.Size()))
+}
+
+// findCopyOfDeleted returns the newest rotated file with which a deleted file begins, or nil. since is as in LocationHints.
+func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) os.FileInfo {
+	for _, at := range slices.Backward(f.listRotated()) {
+		if at.info.ModTime().Unix() < since.Unix() {
+			continue
+		}
+		if head, err := at.headFingerprint(); err == nil && head.Bytes > 0 && head.isPrefixOf(io.NewSectionReader(file, 0, head.Bytes)) {
+			if f.ShortCopy != nil && !head.IsDistinctive() {
+				f.ShortCopy(head, at.info.ModTime())
+			}
+			return at.info
+		}
+	}
+	return nil
+}
+
+// recordDeletion records the copy of the open file, once that is deleted.
+func (r *reader) recordDeletion() {
+	if !r.deleted && isDeleted(r.info) {
+		r.deleted, r.earlierCopy = true, r.findCopyOfDeleted(r.file, r.since)
+	}
+}
+
+// openFile opens a file by its name, or by Config.Reopen if it is deleted.
+func (f *Follower) openFile(at foundFile) (*os.File, error) {
+	if !at.deleted {
+		return sysfile.Open(at.name)
+	}
+	if file := f.Reopen(); file != nil {
+		return file, nil
+	}
+	return nil, errMoved
+}
