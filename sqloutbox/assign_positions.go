@@ -294,6 +294,11 @@ func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (ro
 		select id, case when id > $1 then {checksum} end as sum from {rows} where (id > $2`+orInHoles+`) and {is event}
 		order by id limit $3) visible`, newAbove, from, most)
 	slices.SortFunc(rows, func(a, b outboxRowRef) int { return cmp.Compare(a.id, b.id) }) // a union need not keep the order
+	for i := 1; i < len(rows) && err == nil; i++ {
+		if rows[i].id == rows[i-1].id {
+			err = p.lease.repeatedIDError(rows[i].id)
+		}
+	}
 	if cap(rows) <= unreadMax {
 		p.found = rows
 	}

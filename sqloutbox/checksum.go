@@ -119,6 +119,9 @@ func (l *lease) checksums(ctx context.Context, on querier, rows []outboxRowRef) 
 		listed = idRangesCondition(rows)
 	}
 	err := l.query(ctx, on, func() error {
+		if _, repeated := sums[id]; repeated {
+			return l.repeatedIDError(id)
+		}
 		sums[id] = sum
 		return nil
 	}, []any{&id, &sum}, `select id, {checksum} from {rows} where `+listed+` and {comparable}`, l.idListArgument(rows))

@@ -49,6 +49,20 @@ func TestTheKeyOfARefusedRowWaitsAlone(t *testing.T) {
 	}
 }
 
+func TestHoldKeys_LogsNewRowsThatItMoves(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`insert into omnibus_outbox_refused (id, topic, key, created_at, error) values (0, 'orders', 'k', now(), 'too large')`,
+		`insert into omnibus_outbox (topic, key) values ('orders', 'k')`)
+	log := new(logged)
+	end := o.run(&sqloutbox.Relay{HoldKeys: true, Config: omnibus.Config{Logger: log.logger()}})
+	o.awaitEmpty()
+	if end(); !log.has("new rows were moved") {
+		t.Errorf("the log has: %s", &log.text)
+	}
+}
+
 // If they were moved one by one, 10,000 rows would take more than a minute.
 func TestRowsBehindARefusedOneAreMovedTogether(t *testing.T) {
 	t.Parallel()

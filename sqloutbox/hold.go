@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
@@ -29,7 +30,8 @@ type heldKeys struct {
 	// first has the first rejected row of each key, as far as the relay knows: people repair rejected rows. The map is replaced
 	// as a whole, under the lock.
 	first      atomic.Pointer[map[topicKey]int64]
-	ignoreKeys bool // the relay's configuration
+	ignoreKeys bool      // the relay's configuration
+	logged     time.Time // when it was last logged that new rows were moved
 }
 
 type topicKey struct{ topic, key string }
@@ -142,6 +144,10 @@ func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]o
 	}
 	first := q.lease.dialect.formatArray(slices.Collect(maps.Values(*q.held.first.Load())))
 	moved, err := q.deadLetterRows(ctx, q.lease.pinnedConnection(), holdRowsQuery, rows, first, anyPartition)
+	if len(moved) > 0 && time.Since(q.held.logged) >= time.Second {
+		q.held.logged = time.Now()
+		q.log.Warn("new rows were moved to the table of rejected rows, because their key has a row there", "first", moved[0].id)
+	}
 	return excludeRows(rows, moved), err
 }
 

@@ -122,6 +122,9 @@ func (l *lease) readRowsMySQL(ctx context.Context, wanted []outboxRowRef, each f
 	rows, byID := make([]storedRow, 0, len(wanted)), make(map[int64]int, len(wanted))
 	err := l.withTx(ctx, l.db, func(tx querier) error {
 		err := l.query(ctx, tx, func() error {
+			if _, repeated := byID[s.n]; repeated {
+				return l.repeatedIDError(s.n)
+			}
 			byID[s.n], rows = len(rows), append(rows, s)
 			return nil
 		}, s.columns(), `select id, `+storedColumns+` from {rows} where {comparable} and `+idRangesCondition(wanted))

@@ -295,3 +295,20 @@ func TestMySQLTable_Statement(t *testing.T) {
 		t.Errorf("got %s, %v, %v", query, args, err)
 	}
 }
+
+func (o *myOutbox) testOwnView() {
+	const view = "create or replace view omnibus_outbox_rows as select omnibus_id as id, topic, aggregateid as `key`, payload as value, " +
+		"null as headers, null as `partition`, null as created_at from omnibus_outbox join routes on kind = aggregatetype"
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.exec(`create table routes (kind text, topic text) collate utf8mb4_bin`, view,
+		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', '', '1')`)
+	ended, _ := o.start(&sqloutbox.Relay{})
+	testutil.Eventually(o, "the status names the omitted row", func() bool {
+		s, err := sqloutbox.DefaultTable.Status(o.Context(), o.db)
+		o.must(err)
+		return strings.Contains(s.Trouble, "the view omits row")
+	})
+	o.exec(`insert into routes values ('order', 'orders'), ('order', 'audit')`)
+	o.awaitError(ended, "several rows with one id")
+	o.awaitRows(1)
+}

@@ -173,6 +173,7 @@ func TestMySQL(t *testing.T) {
 			"truncate and drop":                    (*myOutbox).testNewIDs,
 			"the row -1 is deleted":                (*myOutbox).testIdentityDeleted,
 			"row -1 deleted while running":         (*myOutbox).testIdentityDeletedWhileRunning,
+			"a view that omits or repeats rows":    (*myOutbox).testOwnView,
 			"null topic":                           (*myOutbox).testNullTopic,
 			"a replaced event":                     (*myOutbox).testReplacedEvent,
 			"dump and restore":                     (*myOutbox).testDump,

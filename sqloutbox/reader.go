@@ -153,8 +153,13 @@ func (l *lease) readRows(ctx context.Context, wanted []outboxRowRef, each func(*
 		return l.readRowsMySQL(ctx, wanted, each)
 	}
 	var s storedRow
+	last := int64(0)
 	// The innermost order keeps Postgres from computing a view's value again for each use of it.
 	return l.queryInTx(ctx, l.db, func() error {
+		if s.n == last {
+			return l.repeatedIDError(wanted[s.n-1].id)
+		}
+		last = s.n
 		each(&s)
 		return nil
 	}, s.columns(), `select n, `+storedColumns+` from (

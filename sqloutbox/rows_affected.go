@@ -139,13 +139,17 @@ func (q *queue) stopIfFatal(err error) {
 	}
 }
 
-// watchRowSecurity logs a new warning about row level security or MySQL's settings, and keeps it for the status.
+// watchRowSecurity logs a new warning about row level security, MySQL's settings or the view, and keeps it for the status.
 func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
 	check, risk := q.lease.rowSecurityWarning, "rows may remain unsent"
 	if q.lease.isMySQL() {
 		check, risk = q.lease.checkMySQLSettings, "rows may be sent twice"
 	}
 	warning, err := check(ctx, on)
+	if err == nil && warning == "" {
+		risk = "rows may remain unsent"
+		warning, err = q.lease.omittedRowWarning(ctx, on)
+	}
 	if err != nil {
 		return err
 	}

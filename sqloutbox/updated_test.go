@@ -292,3 +292,20 @@ func TestAnOlderDatabaseIsLogged(t *testing.T) {
 		}
 	}
 }
+
+func TestView_WithARepeatedIDStopsTheRelay(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`topic`, `aggregateid`, `null::json`)+`, unnest(array['orders', 'audit']) topic`,
+		`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', 'k', '')`)
+	o.wantEnd(o.db, "several rows with one id")
+}
+
+func TestView_ThatOmitsARowIsReported(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), replaceView(`aggregatetype::text`, `aggregateid`, `null::json`)+` where type <> 'draft'`,
+		`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('orders', 'k', 'draft')`)
+	defer o.relay()()
+	o.awaitTrouble("the view omits row 1")
+}

@@ -62,8 +62,11 @@ func (d *Database) formatStatus(s *sqloutbox.Status) string {
 		who = "no relay is active; the last one was " + s.Relay
 	}
 	waiting := "no rows waiting"
+	if s.Rows > 0 || s.Oldest != nil {
+		waiting = pluralize(s.Rows, "row waiting", "rows waiting")
+	}
 	if s.Oldest != nil {
-		waiting = fmt.Sprintf("%s, the first is row %d for topic %s", pluralize(s.Rows, "row waiting", "rows waiting"), s.Oldest.ID, s.Oldest.Topic)
+		waiting += fmt.Sprintf(", the first is row %d for topic %s", s.Oldest.ID, s.Oldest.Topic)
 		if s.Oldest.CreatedAt != nil {
 			waiting += fmt.Sprintf(", %s old", cli.FormatDuration(time.Since(*s.Oldest.CreatedAt)))
 		}
