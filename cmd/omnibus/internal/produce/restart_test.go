@@ -82,9 +82,44 @@ func TestALineIsPassedOnlyIfItIsKeptSomewhere(t *testing.T) {
 			if r := onCluster(t, cluster, nil, line+c.flags); r.code != 3 || !strings.Contains(r.stderr, c.says) {
 				t.Errorf("code %d, want 3 and %q: %s", r.code, c.says, r.stderr)
 			}
-			expect(t, onCluster(t, cluster, nil, line), 0, "1 0 1 0 0")
+			if text, _ := os.ReadFile(path + ".omnibus"); strings.Contains(string(text), `"refused"`) { // saved before the write failed
+				wantEarlierRejection(t, cluster, line)
+			} else {
+				expect(t, onCluster(t, cluster, nil, line), 0, "1 0 1 0 0")
+			}
 		})
 	}
+}
+
+// wantEarlierRejection checks that a command stops at the rejected line "tea", until it has a dead-letter file for it.
+func wantEarlierRejection(t *testing.T, cluster *kafkatest.Cluster, line string) {
+	t.Helper()
+	for range 2 {
+		if r := onCluster(t, cluster, nil, line); r.code != 3 || !strings.Contains(r.stderr, "rejected in an earlier run") {
+			t.Errorf("code %d, want 3: %s", r.code, r.stderr)
+		}
+	}
+	letters := filepath.Join(t.TempDir(), "letters")
+	r := onCluster(t, cluster, nil, line+" --dlq "+letters)
+	if text, _ := os.ReadFile(letters); r.code != 0 || strings.Count(string(text), `"tea"`) != 1 || !strings.Contains(r.stderr, "rejected in an earlier run") {
+		t.Errorf("code %d and the dead letters %q: %s", r.code, text, r.stderr)
+	}
+}
+
+func TestResume_KeepsARejectedLineWhoseDeadLetterWasNotWritten(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("drinks", 1))
+	path := filepath.Join(t.TempDir(), "in.txt")
+	appended(t, path, "tea\n")
+	line := "produce drinks " + path + " --resume"
+	cluster.Fail(kmsg.Produce, kerr.InvalidRecord.Code, 1)
+	onCluster(t, cluster, nil, line+" --dlq "+filepath.Join(t.TempDir(), "letters"))
+	text, err := os.ReadFile(path + ".omnibus")
+	killed := strings.Replace(asIfKilled(string(text)), `"kept":[1]`, `"refused":[1]`, 1)
+	if err := errors.Join(err, os.WriteFile(path+".omnibus", []byte(killed), 0o600)); err != nil || !strings.Contains(killed, `"refused"`) {
+		t.Fatalf("%s: %v", killed, err)
+	}
+	wantEarlierRejection(t, cluster, line)
 }
 
 func TestRemovedRecordsAreADoubtOnlyAfterAKill(t *testing.T) {

@@ -2,6 +2,8 @@ package produce
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
@@ -68,9 +70,9 @@ func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnib
 			}
 			return true
 		case checkpoint.DeadLetter:
-			j.writeDeadLetter(j.newDeadLetter(record, "rejected in an earlier run", classOther))
-			r.checkpointer.MarkDeadLettered(record.Tag)
-			return true
+			if j.passEarlierRejection(record) {
+				return true
+			}
 		case checkpoint.Stop:
 			j.handleInDoubt(partition, err)
 		case checkpoint.Renew:
@@ -82,6 +84,24 @@ func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnib
 	}
 	j.own.unread = true
 	j.stop.Store(true)
+	return true
+}
+
+// errRejectedEarlier is the reason for a record whose run ended before it had stored the broker's reason.
+var errRejectedEarlier = errors.New("rejected in an earlier run")
+
+// passEarlierRejection reports a record that was rejected in an earlier run, and writes its dead letter. If this run cannot pass rejected
+// lines, it stops the checkpointer and returns false.
+func (j *job) passEarlierRejection(record *omnibus.Record) bool {
+	where := j.source.LocationOf(record.Tag)
+	if j.stopsAtRejection(errRejectedEarlier) {
+		j.resume.checkpointer.Stop(fmt.Errorf("%s was %w, and is not sent again: continue with --dlq FILE, which keeps it, or --on-bad-input skip",
+			where, errRejectedEarlier))
+		return false
+	}
+	j.errors.printLine(fmt.Sprintf("%s was %v", where, errRejectedEarlier))
+	j.writeDeadLetter(j.newDeadLetter(record, errRejectedEarlier.Error(), classOther))
+	j.resume.checkpointer.MarkDeadLettered(record.Tag)
 	return true
 }
 
