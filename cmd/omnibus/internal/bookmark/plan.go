@@ -38,6 +38,7 @@ func (f *File) planInputs() error {
 	if err := p.checkFileIsNew(); err != nil {
 		return err
 	}
+	p.reportUnlistedRotations()
 	p.updateFileInfo()
 	p.extendLastInput()
 	p.rebuildInputList(p.newInputs())

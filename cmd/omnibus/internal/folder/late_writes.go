@@ -2,6 +2,7 @@ package folder
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -9,15 +10,20 @@ import (
 
 // A program may write to a deleted file after its last session. These methods report that. They are called with runner.mu held.
 
-// addWatch checks a finished file at each scan. The watch may be nil.
+// addWatch checks a file at each scan, unless it has a watch.
 func (r *runner) addWatch(watch *tail.LateWriteWatch) {
-	switch {
-	case watch == nil:
-	case !r.runsForever() || r.descriptors <= 0:
+	key := watchKey{watch.Name(), watch.Inode()}
+	if !r.runsForever() || r.descriptors <= 0 || r.watches[key] != nil {
 		watch.Close()
-	default:
-		r.watches, r.descriptors = append(r.watches, watch), r.descriptors-1
+		return
 	}
+	r.watches[key], r.descriptors = watch, r.descriptors-1
+}
+
+// watchKey identifies a watched file. Its inode number is not reused while it is open.
+type watchKey struct {
+	name  string
+	inode uint64
 }
 
 // watchHeldFile watches an entry's open file from its present end, unless a follower has finished it.
@@ -34,7 +40,7 @@ func (r *runner) watchHeldFile(e *fileEntry) {
 
 // checkWatches reports deleted files that have grown, and removes the watches that have ended.
 func (r *runner) checkWatches() {
-	r.watches = slices.DeleteFunc(r.watches, func(watch *tail.LateWriteWatch) bool {
+	maps.DeleteFunc(r.watches, func(_ watchKey, watch *tail.LateWriteWatch) bool {
 		loss, more := watch.CheckDeleted()
 		if loss.Bytes > 0 {
 			r.losses = append(r.losses, loss)

@@ -152,7 +152,7 @@ type runner struct {
 	copies      map[fileStat]bool
 	waiting     map[string]*pendingFile
 	problems    map[string]error
-	watches     []*tail.LateWriteWatch
+	watches     map[watchKey]*tail.LateWriteWatch
 	losses      []tail.DataLoss
 	unchecked   int    // Result.Gone
 	changes     uint64 // counts the changes of the state
@@ -164,6 +164,7 @@ type runner struct {
 func Run(ctx context.Context, config Config) (Result, error) {
 	r := &runner{
 		Config: config, ended: make(chan struct{}, 1), byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool), descriptors: maxOpenIdleFiles(),
+		watches: make(map[watchKey]*tail.LateWriteWatch),
 	}
 	r.parsing.noted, r.reported.texts = make(map[string]bool), make(map[string]bool)
 	var err error

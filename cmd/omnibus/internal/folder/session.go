@@ -288,7 +288,9 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 	if joining && s.at.Lines < s.leavesAfter { // a later record has changed the file, and gets another session
 		return true
 	}
-	s.addWatch(s.follower.TakeLateWriteWatch())
+	for _, watch := range s.follower.TakeWatches() {
+		s.addWatch(watch)
+	}
 	return false
 }
 

@@ -122,6 +122,14 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 				l.send("*.log", 0)
 			}
 		},
+		"a file that was empty is rotated": func(l *logs) {
+			l.write("a.log", "")
+			l.send("*.log", 0)
+			l.must(os.WriteFile(l.path("a.log.1"), []byte("unlisted\n"), 0o600))
+			l.add("a.log", 5)
+			l.send("*.log", 0, "a.log.1 looks like a rotated file")
+			l.send("*.log", 0)
+		},
 		"files are added anywhere and reordered": func(l *logs) {
 			l.add("b.log", 5)
 			l.add("d.log", 5)

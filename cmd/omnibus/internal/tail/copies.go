@@ -96,3 +96,21 @@ func (f *Follower) resolveCopy(copied foundFile, newest os.FileInfo) foundFile {
 	copied.doubted = verdict == logInDoubt
 	return copied
 }
+
+// resolveBackup returns the file that continues a copy, if that is the saved file under a rotated name or its compressed form. Otherwise
+// it returns copied. Such a copy is a backup that was made before the rotation.
+func resolveBackup(copied, log foundFile, saved *SavedFile, candidates []foundFile) foundFile {
+	if saved.Bytes == 0 || saved.Born.IsZero() || saved.hasInodeOf(copied) || saved.hasInodeOf(log) {
+		return copied
+	}
+	for _, at := range candidates {
+		if at.name == copied.name || !saved.hasInodeOf(at) && !(saved.IsDistinctive() && hasCompressedSuffix(at.name)) ||
+			at.info.ModTime().Before(copied.info.ModTime()) || !at.hasPrefix(&saved.Fingerprint) {
+			continue
+		}
+		if all, err := copied.fingerprint(); err == nil && at.hasPrefix(&all) {
+			return at
+		}
+	}
+	return copied
+}

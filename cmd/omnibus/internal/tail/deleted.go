@@ -23,15 +23,15 @@ func (f *Follower) findDeletedOriginal(saved *SavedFile) (at foundFile, found bo
 	}
 	defer file.Close()
 	info, err := file.Stat()
-	if err != nil || !isDeleted(info) || inode(info) != saved.Inode || f.findCopyOfDeleted(file, saved.Since) == nil {
+	if err != nil || !isDeleted(info) || inode(info) != saved.Inode || f.findCopyOfDeleted(file, saved.Since).info == nil {
 		return at, false
 	}
 	at = foundFile{name: f.Path, info: info, born: saved.Born, target: f.absoluteTarget(saved.LinkTarget), deleted: true}
 	return at, saved.isPrefixOf(io.NewSectionReader(file, 0, info.Size()))
 }
 
-// findCopyOfDeleted returns the newest rotated file with which a deleted file begins, or nil. since is as in LocationHints.
-func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) os.FileInfo {
+// findCopyOfDeleted returns the newest rotated file with which a deleted file begins, or the zero value. since is as in LocationHints.
+func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) foundFile {
 	for _, at := range slices.Backward(f.listRotated()) {
 		if at.info.ModTime().Unix() < since.Unix() {
 			continue
@@ -40,16 +40,16 @@ func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) os.FileInfo
 			if f.ShortCopy != nil && !head.IsDistinctive() {
 				f.ShortCopy(head, at.info.ModTime())
 			}
-			return at.info
+			return at
 		}
 	}
-	return nil
+	return foundFile{}
 }
 
 // recordDeletion records the copy of the open file, once that is deleted.
 func (r *reader) recordDeletion() {
 	if !r.deleted && isDeleted(r.info) {
-		r.deleted, r.earlierCopy = true, r.findCopyOfDeleted(r.file, r.since)
+		r.deleted, r.earlierCopy = true, r.findCopyOfDeleted(r.file, r.since).info
 	}
 }
 

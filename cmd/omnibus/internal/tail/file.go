@@ -43,7 +43,7 @@ func (r *reader) Position() Position {
 // CloseFromReader is Close for the reading goroutine, after its last file was closed. It also closes the file that is checked for late text.
 func (f *Follower) CloseFromReader() {
 	f.Close()
-	f.late.Close()
+	f.closeWatches()
 }
 
 // IdentifyOldestSince is like IdentifyByContent, but returns the Part of the log's oldest file that has changed since a time.

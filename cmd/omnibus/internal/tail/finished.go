@@ -34,6 +34,8 @@ type FinishedFile struct {
 	Reported int64 `json:"reported,omitempty"`
 	// Size is the size on disk at the last check, so that a compressed file is read only once.
 	Size int64 `json:"size,omitempty"`
+	// Skipped is set for a file that was not read: see recordSkipped. Its Fingerprint has only its beginning.
+	Skipped bool `json:"skipped,omitempty"`
 
 	at      foundFile // where this process last saw it
 	ignored bool      // this process has reported it, or has not found it
@@ -61,7 +63,7 @@ func (f *Follower) FinishedFiles() []FinishedFile {
 
 // restore is the reverse of Follower.FinishedFiles.
 func (s *finishedFiles) restore(list []FinishedFile) {
-	if s.list = list; len(list) > 0 && list[len(list)-1].Bytes == 0 {
+	if s.list = list; len(list) > 0 && list[len(list)-1].Bytes == 0 && !list[len(list)-1].Skipped {
 		s.list, s.emptyLog = list[:len(list)-1], &list[len(list)-1]
 	}
 }
@@ -96,7 +98,7 @@ func (f *Follower) recordFinished() {
 	file := FinishedFile{Fingerprint: *last.sum, LinkTarget: f.relativeTarget(last.target), Inode: inode(last.info), Born: last.born, Modified: last.info.ModTime()}
 	list := f.finished.get()
 	if slices.ContainsFunc(list, func(known FinishedFile) bool { // an earlier process has finished it too
-		return known.Fingerprint == file.Fingerprint && (known.Inode == file.Inode && known.Born.Equal(file.Born) || last.reread)
+		return !known.Skipped && known.Fingerprint == file.Fingerprint && (known.Inode == file.Inode && known.Born.Equal(file.Born) || last.reread)
 	}) {
 		return
 	}
@@ -116,7 +118,8 @@ func (f *Follower) checkLateWrites(last bool) {
 	}
 	f.finished.checked = time.Now()
 	f.recordEmptyLog()
-	f.checkLateWriteWatch() // it has the last file open, even if that was deleted
+	f.watchEmptyLog()
+	f.checkWatches() // they have the last files open, even if those were deleted
 	list := f.finished.get()
 	if !slices.ContainsFunc(list, FinishedFile.needsRecheck) || !f.locateFinished(list) {
 		return
@@ -141,9 +144,6 @@ func (f *Follower) checkLateWrites(last bool) {
 		if file.Size = file.at.info.Size(); more > 0 {
 			file.Reported, file.ignored = from+more, true
 			f.reportLateWrite(file.at.name, from, more)
-			if i == len(list)-1 { // the text came after checkLateWriteWatch, which must not report it again
-				f.late.Close()
-			}
 		}
 	}
 	f.finished.set(list)
@@ -181,7 +181,7 @@ func (f *Follower) locateFinished(list []FinishedFile) bool {
 		files := slices.Concat(all, targets)
 		if own := slices.IndexFunc(files, file.isSameFile); own >= 0 {
 			file.at = files[own]
-		} else {
+		} else if file.Bytes > 0 {
 			for _, at := range slices.Backward(slices.Concat(targets, before)) {
 				if at.name != f.linkTarget() && file.matches(at) {
 					file.at = at
@@ -189,7 +189,7 @@ func (f *Follower) locateFinished(list []FinishedFile) bool {
 				}
 			}
 		}
-		if j := indexOfName(before, file.at.name); j >= 0 {
+		if j := indexOfName(before, file.at.name); j >= 0 && !file.Skipped {
 			before = before[:j]
 		}
 	}
@@ -253,12 +253,18 @@ func (at *foundFile) bytesAfter(from int64) (more int64, err error) {
 	return more, err
 }
 
-// markLateWriteReported records that the last finished file, which ended at end, was reported up to size.
-func (f *Follower) markLateWriteReported(end, size int64) {
-	if list := f.finished.get(); len(list) > 0 && list[len(list)-1].Bytes == end {
-		list[len(list)-1].Reported, list[len(list)-1].ignored = size, true
-		f.finished.set(list)
+// markLateWriteReported records that a finished file, which ended at end, is reported up to its present size. It returns false if that
+// was done before.
+func (f *Follower) markLateWriteReported(now os.FileInfo, end int64) bool {
+	list := f.finished.get()
+	i := slices.IndexFunc(list, func(file FinishedFile) bool { return file.Inode == inode(now) && file.Bytes == end })
+	if i < 0 {
+		return true
 	}
+	isNew := list[i].Reported <= end
+	list[i].Reported, list[i].ignored = now.Size(), true
+	f.finished.set(list)
+	return isNew
 }
 
 func (f *Follower) reportLateWrite(name string, from, more int64) {

@@ -45,7 +45,7 @@ func (c *cron) run() (losses []DataLoss, told []string) {
 	if !errors.Is(err, ErrEnd) {
 		c.Fatal(err)
 	}
-	f.late.Close()
+	f.closeWatches()
 	c.finished = nil
 	for _, file := range f.FinishedFiles() {
 		file.at, file.ignored = foundFile{}, false

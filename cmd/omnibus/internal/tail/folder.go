@@ -84,7 +84,7 @@ func (f *Follower) findByFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 		}
 		if at.hasPrefix(sum) && (f.belongsToLog(at) || !incomplete) {
 			if cut == nil && saved.End == 0 { // the log does not continue a file that has ended
-				at = f.resolveCopy(at, newest)
+				at = f.resolveCopy(resolveBackup(at, log, saved, candidates), newest)
 			}
 			at.guessed = f.isUncertainMatch(at, saved, candidates)
 			return at, nil

@@ -6,17 +6,25 @@ import (
 	"runtime"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// LateWriteWatch is a finished file that stays open for some time. A program may still write to it, even if it is deleted.
+// LateWriteWatch is a file that is not being read, and stays open for some time. A program may still write to it, even if it is deleted.
 type LateWriteWatch struct {
 	file  *os.File
 	end   int64
 	until time.Time // zero while the program has not written to the next file
+	// emptyLog is set while the file is an empty log that still has a name. It is the configuration for finding its rotated form.
+	emptyLog *Config
 }
 
-// lateWatchDuration is how long a finished file is checked.
-const lateWatchDuration = time.Minute
+const (
+	// lateWatchDuration is how long a finished file is checked.
+	lateWatchDuration = time.Minute
+	// lateWatchesMax limits the open files of a follower that catches up with many rotations.
+	lateWatchesMax = 8
+)
 
 // keepsRotatedOpen is false on Windows, where the name of an open file may not be free for the next rotation. Text that is added
 // there is reported at the next rotation or start.
@@ -30,20 +38,21 @@ func WatchLateWrites(file *os.File, end int64) *LateWriteWatch {
 }
 
 func (l *LateWriteWatch) startTimeout() {
-	if l != nil && l.until.IsZero() {
+	if l.until.IsZero() && l.emptyLog == nil {
 		l.until = time.Now().Add(lateWatchDuration)
 	}
 }
 
-// TakeLateWriteWatch returns the watch of the last finished file, or nil, for a caller that outlives the follower. Only the reading
-// goroutine may call it.
-func (f *Follower) TakeLateWriteWatch() *LateWriteWatch {
-	l := f.late
-	if f.late = nil; l == nil || l.file == nil {
-		return nil
+// Name returns the name under which the file was opened.
+func (l *LateWriteWatch) Name() string { return l.file.Name() }
+
+// Inode returns the inode number of the file.
+func (l *LateWriteWatch) Inode() uint64 {
+	info, err := l.file.Stat()
+	if err != nil {
+		return 0
 	}
-	l.startTimeout()
-	return l
+	return inode(info)
 }
 
 // CheckDeleted returns a loss if the file has grown and is deleted. Followers find the other files by their names. The watch has
@@ -56,45 +65,32 @@ func (l *LateWriteWatch) CheckDeleted() (loss DataLoss, more bool) {
 	return loss, l.file != nil
 }
 
-// poll returns the file's state if it has got text. It ends the watch then, or after the timeout.
+// poll returns the file's state if it has got text that nobody reads. It ends the watch then, or after the timeout.
 func (l *LateWriteWatch) poll() (grown os.FileInfo) {
-	if l == nil || l.file == nil {
-		return nil
-	}
 	info, err := l.file.Stat()
+	if err == nil && l.emptyLog != nil && isDeleted(info) {
+		l.skipCopiedText()
+	}
 	if err == nil && info.Size() > l.end && l.hasText() {
 		grown = info
 	}
 	if grown != nil || err != nil || !l.until.IsZero() && time.Now().After(l.until) {
 		l.Close()
 	}
+	if l.emptyLog != nil { // a follower reads it, or finds it among the skipped files
+		return nil
+	}
 	return grown
 }
 
-// checkLateWriteWatch reports text that was added to the last finished file.
-func (f *Follower) checkLateWriteWatch() {
-	l := f.late
-	if l == nil || l.file == nil {
-		return
+// skipCopiedText makes the watch of an empty log that was deleted begin after the text of its rotated form, which a follower reads.
+func (l *LateWriteWatch) skipCopiedText() {
+	if copied := newFollower(*l.emptyLog).findCopyOfDeleted(l.file, creationTimeOfOpen(l.file)); copied.info != nil {
+		text, _ := copied.fingerprint()
+		l.end = text.Bytes
 	}
-	opened := l.file.Name()
-	if info := l.poll(); info != nil {
-		rotated := f.listRotated()
-		name := nameAt(rotated, slices.IndexFunc(rotated, (&foundFile{info: info}).isSameFile))
-		f.reportLateWrite(cmp.Or(name, opened), l.end, info.Size()-l.end)
-		f.markLateWriteReported(l.end, info.Size())
-	}
-}
-
-// replaceLateWriteWatch ends the present watch with a last check, and watches file if that is possible. Otherwise it closes file.
-func (f *Follower) replaceLateWriteWatch(file *os.File, end int64, watch bool) error {
-	f.checkLateWriteWatch()
-	f.late.Close()
-	if !watch || !keepsRotatedOpen {
-		return file.Close()
-	}
-	f.late = &LateWriteWatch{file: file, end: end}
-	return nil
+	l.emptyLog = nil
+	l.startTimeout()
 }
 
 // hasText reports whether the file has more than allocated room after the end.
@@ -106,8 +102,64 @@ func (l *LateWriteWatch) hasText() bool {
 
 // Close ends the watch.
 func (l *LateWriteWatch) Close() {
-	if l != nil && l.file != nil {
+	if l.file != nil {
 		l.file.Close()
 		l.file = nil
 	}
+}
+
+// addWatch adds a watch, or ends it at once where files must not stay open.
+func (f *Follower) addWatch(l *LateWriteWatch) {
+	if !keepsRotatedOpen {
+		l.Close()
+		return
+	}
+	if f.checkWatches(); len(f.watches) == lateWatchesMax {
+		f.watches[0].Close()
+		f.watches = f.watches[1:]
+	}
+	f.watches = append(f.watches, l)
+}
+
+// watchEmptyLog watches the file at the path if it is empty and follows the last file. It is not opened for reading until it has text.
+func (f *Follower) watchEmptyLog() {
+	info, err := sysfile.Stat(f.Path)
+	if !keepsRotatedOpen || err != nil || info.Size() > 0 || f.last == nil || f.isAtPath(f.last) ||
+		slices.ContainsFunc(f.watches, func(l *LateWriteWatch) bool { return l.Inode() == inode(info) }) {
+		return
+	}
+	if file, err := sysfile.Open(f.Path); err == nil {
+		f.addWatch(&LateWriteWatch{file: file, emptyLog: &Config{Path: f.Path, Olddir: cmp.Or(append(f.olddirs(), "")...)}})
+	}
+}
+
+// checkWatches reports text that was added to the watched files.
+func (f *Follower) checkWatches() {
+	f.watches = slices.DeleteFunc(f.watches, func(l *LateWriteWatch) bool {
+		opened := l.file.Name()
+		if info := l.poll(); info != nil && f.markLateWriteReported(info, l.end) {
+			rotated := f.listRotated()
+			name := nameAt(rotated, slices.IndexFunc(rotated, (&foundFile{info: info}).isSameFile))
+			f.reportLateWrite(cmp.Or(name, opened), l.end, info.Size()-l.end)
+		}
+		return l.file == nil
+	})
+}
+
+// TakeWatches returns the watches for a caller that outlives the follower. Only the reading goroutine may call it.
+func (f *Follower) TakeWatches() []*LateWriteWatch {
+	f.watchEmptyLog()
+	watches := f.watches
+	for _, l := range watches {
+		l.startTimeout()
+	}
+	f.watches = nil
+	return watches
+}
+
+func (f *Follower) closeWatches() {
+	for _, l := range f.watches {
+		l.Close()
+	}
+	f.watches = nil
 }

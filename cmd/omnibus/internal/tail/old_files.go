@@ -11,17 +11,18 @@ import (
 // wasSentBefore reports whether a file is a finished one, or a copy that was made while own was still written. own is the present form of
 // the file that was read.
 func (f *Follower) wasSentBefore(at, own foundFile, of fileIdentity) bool {
-	if slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.isSameFile(at) }) && !of.reread {
+	if slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return !file.Skipped && file.isSameFile(at) }) && !of.reread {
 		return true
 	}
-	if of.order.Untimed || at.info.Size() == 0 || !at.info.ModTime().Before(own.info.ModTime()) {
+	sameState := at.info.ModTime().Equal(own.info.ModTime()) && at.info.Size() == own.info.Size() && !creationTime(at.name).Equal(creationTime(own.name))
+	if of.order.Untimed || at.info.Size() == 0 || !sameState && !at.info.ModTime().Before(own.info.ModTime()) {
 		return false
 	}
 	head, err := at.headFingerprint()
 	copied := err == nil && head.Bytes > 0 && own.hasPrefix(&head)
 	if copied && !containsFile(f.reportedOrder, at) {
 		f.reportedOrder = append(f.reportedOrder, at)
-		f.Notify(fmt.Sprintf("%s begins like %s and was written before its end, so it counts as a copy: if it has other lines, send them in a "+
+		f.Notify(fmt.Sprintf("%s begins like %s and was not written after it, so it counts as a copy: if it has other lines, send them in a "+
 			"separate run, without --follow and --resume", at.name, own.name))
 	}
 	return copied

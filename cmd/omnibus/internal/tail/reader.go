@@ -112,7 +112,9 @@ func (r *reader) Read(p []byte) (int, error) {
 func (r *reader) recordRead(p []byte) {
 	r.sum.Add(p)
 	r.quiet = time.Time{}
-	r.late.startTimeout()
+	for _, watch := range r.watches {
+		watch.startTimeout()
+	}
 	r.recent = appendRecentBytes(r.recent, p)
 }
 
@@ -165,7 +167,8 @@ func (r *reader) checkRotated() bool {
 		if other, err := r.Follower.open(next); err == nil {
 			r.reportSkipped(next)
 			r.search.reported = append(r.search.reported, next.skipped...)
-			r.replaceOpenFile(other).Close()
+			r.addWatch(&LateWriteWatch{file: r.replaceOpenFile(other)})
+			r.recordSkipped(&r.fileIdentity)
 			r.quiet = time.Time{}
 		}
 		return false
@@ -216,7 +219,7 @@ func (r *reader) switchIfReplaced(next foundFile) bool {
 	if err != nil {
 		return false
 	}
-	r.replaceLateWriteWatch(old, r.sum.Bytes, true)
+	r.addWatch(&LateWriteWatch{file: old, end: r.sum.Bytes})
 	r.Notify(fmt.Sprintf("%s was replaced by a file with the same text up to byte %d: continuing from there", r.Path, r.sum.Bytes))
 	return true
 }
@@ -307,5 +310,9 @@ func (r *reader) replaceOpenFile(other *reader) (old *os.File) {
 
 // Close closes the file. If more text may arrive, the Follower checks the file for some time before it closes it.
 func (r *reader) Close() error {
-	return r.replaceLateWriteWatch(r.file, r.sum.Bytes, r.plain && r.end == 0 && !r.truncated)
+	if !r.plain || r.end > 0 || r.truncated {
+		return r.file.Close()
+	}
+	r.addWatch(&LateWriteWatch{file: r.file, end: r.sum.Bytes})
+	return nil
 }

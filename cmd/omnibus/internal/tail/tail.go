@@ -96,10 +96,10 @@ type Follower struct {
 	oldKind  string       // kind of the subfolders with rotated files; empty for none
 	sought   *Fingerprint // the file for which rotatedSuccessors last searched in other folders
 
-	next []foundFile     // files to open, in this order
-	last *fileIdentity   // the file opened last
-	late *LateWriteWatch // the file before it
-	held sync.Map        // the set of the open files in next, which Close may close from another goroutine
+	next    []foundFile       // files to open, in this order
+	last    *fileIdentity     // the file opened last
+	watches []*LateWriteWatch // the files before it, and an empty one after it
+	held    sync.Map          // the set of the open files in next, which Close may close from another goroutine
 
 	watched         pathWatch
 	history         pathHistory
@@ -227,6 +227,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 					return nil, f.cause
 				}
 				f.recordFinished()
+				f.recordSkipped(&r.fileIdentity)
 				r.order = f.orderAtOpen(f.next[0], r.info)
 				r.search.before, r.search.reported = f.last, f.next[0].skipped
 				f.next, f.last = f.next[1:], &r.fileIdentity
@@ -270,14 +271,14 @@ func (f *Follower) searchAgain(err error) {
 
 // wait waits until the next check is due. It returns false after Close.
 func (f *Follower) wait() bool {
-	f.checkLateWriteWatch()
+	f.checkWatches()
 	pause := pollInterval
 	if f.missing.reported || f.unopenable.reported {
 		pause = pollIntervalMissing
 	}
 	select {
 	case <-f.closed:
-		f.late.Close()
+		f.closeWatches()
 		return false
 	case <-time.After(pause):
 		return true

@@ -1,0 +1,48 @@
+package bookmark
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
+
+// reportUnlistedRotations warns of rotated files that were written since the last run, beside a file of which the bookmark has no text.
+// An empty log leaves nothing to compare, so its rotation shows in no other way.
+func (p *planner) reportUnlistedRotations() {
+	bookmark, err := os.Stat(p.path)
+	if err != nil { // the first run
+		return
+	}
+	listed, unknown, folders := make(map[string]bool), make(map[string]bool), make(map[string]bool)
+	for _, file := range p.files {
+		listed[filepath.Clean(file.name)] = true
+		if p.latest[file] == nil {
+			unknown[canonicalPath(file.name)], folders[filepath.Dir(file.name)] = true, true
+		}
+	}
+	for _, in := range p.state.allInputs() {
+		if in.Bytes > 0 {
+			delete(unknown, canonicalPath(in.Name))
+		}
+	}
+	for folder := range folders {
+		entries, _ := os.ReadDir(folder) // a file may be readable in a folder that is not
+		for _, entry := range entries {
+			name := filepath.Join(folder, entry.Name())
+			if listed[name] || !slices.ContainsFunc(tail.RotationSources(entry.Name()), func(log tail.RotationSource) bool {
+				return log.IsCertain() && unknown[canonicalPath(filepath.Join(folder, log.Name))]
+			}) {
+				continue
+			}
+			if file, err := p.work.inspectFile(name); err == nil && !file.info.ModTime().Before(bookmark.ModTime()) && file.hasText() {
+				p.warnings = append(p.warnings, fmt.Sprintf("%s looks like a rotated file, and was written since the last run, but is not sent: "+
+					"list it too; for logs that are rotated, use --follow --exit-at-end", name))
+			}
+		}
+	}
+}
+
+func (f *argumentFile) hasText() bool { return len(f.views[len(f.views)-1].head) > 0 }
