@@ -203,10 +203,11 @@ func TestAgent_RejectsUnsafeAndInvalidFlags(t *testing.T) {
 		"--topics a --listen 0.0.0.0:0":          "add --unsafe-listen",
 		"--topics a --listen [::]:0":             "add --unsafe-listen",
 		"--topics a --listen 0 --http 0.0.0.0:0": "add --unsafe-listen",
-		"--topics a --listen 0 --http unix:@name": "want the path of a file",
-		"--topics a --advertise host":             "want host:port",
-		"--topics a --bytes-max 1":                "want at least",
-		"--topics a --listen 0 -X acks=1":         "want acks=all",
+		"--topics a --listen 0 --http unix:@name":                        "want the path of a file",
+		"--topics a --advertise host":                                    "want host:port",
+		"--topics a --bytes-max 1":                                       "want at least",
+		"--topics a --listen 0 --http 0 -X partitioner.ignore.keys=true": "want false with --http",
+		"--topics a --listen 0 -X acks=1":                                "want acks=all",
 	} {
 		result := clitest.Run(t, append([]string{"agent", "--dir", t.TempDir(), "--brokers", testutil.FreeAddr(t)}, strings.Fields(flags)...)...)
 		if result.Code != cli.ExitUsage || !strings.Contains(result.Err, want) {

@@ -113,6 +113,9 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	if err := config.Validate(); err != nil {
 		return cli.UsageError(err)
 	}
+	if config.IgnoreKeys && a.http != nil { // Kafka producers choose their partitions themselves
+		return cli.UsageError(errors.New("partitioner.ignore.keys is true: want false with --http, so that a key's records stay in order"))
+	}
 	options, err := connect.ClientOptions(config)
 	if err != nil {
 		return err

@@ -28,7 +28,8 @@ func newCmdShow(f *cli.Factory) *cobra.Command {
 number of sent and waiting records per partition.
 
 Records remain for a while after they are sent. A producer saves a checkpoint once per second; records sent since then
-count as waiting. Nothing is changed, and the producer may be running.
+count as waiting. Rejected records count as sent, and are in the subfolder refused. Nothing is changed, and the
+producer may be running.
 
 ` + exitHelp,
 		Example: `  omnibus journal show ./journal
