@@ -139,7 +139,7 @@ func (q *queue) stopIfFatal(err error) {
 	}
 }
 
-// watchRowSecurity logs a new warning about row level security, MySQL's settings or the view, and keeps it for the status.
+// watchRowSecurity logs a new warning about the tables or the server's settings, and keeps it for the status.
 func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
 	check, risk := q.lease.rowSecurityWarning, "rows may remain unsent"
 	if q.lease.isMySQL() {
@@ -149,6 +149,10 @@ func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
 	if err == nil && warning == "" {
 		risk = "rows may remain unsent"
 		warning, err = q.lease.omittedRowWarning(ctx, on)
+	}
+	if err == nil && warning == "" {
+		risk = "rows may be lost or sent twice"
+		warning, err = q.lease.unloggedWarning(ctx, on)
 	}
 	if err != nil {
 		return err

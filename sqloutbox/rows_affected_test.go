@@ -125,3 +125,12 @@ func TestPoliciesThatDoNotApplyToTheViewStopNoRelay(t *testing.T) {
 	defer (&outbox{T: t, db: o.asRelay(), broker: o.broker}).run(&sqloutbox.Relay{})()
 	o.awaitEmpty()
 }
+
+func TestRelay_WarnsOfAnUnloggedTable(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`alter table omnibus_outbox set unlogged`)
+	defer o.relay()()
+	o.awaitTrouble("omnibus_outbox is unlogged")
+}

@@ -187,7 +187,7 @@ func decodeHeaders(text []byte) (headers []journal.Header, err error) {
 	}
 	d := json.NewDecoder(strings.NewReader(string(text)))
 	d.UseNumber()
-	if begin, err := d.Token(); err != nil || begin != json.Delim('{') {
+	if begin, err := d.Token(); err != nil || begin != json.Delim('{') || !json.Valid(text) {
 		return nil, errors.New("its headers are not a JSON object")
 	}
 	for d.More() {

@@ -52,6 +52,14 @@ func TestHeadersComeBackAsTheyWere(t *testing.T) {
 	}
 }
 
+func TestDecodeHeaders_RejectsAnythingButOneObject(t *testing.T) {
+	for _, text := range []string{`{"a":"1"},{"b":"2"}`, `{"a":"1"}, "b":"2"}`, `{"a":"1"`, `["a"]`} {
+		if headers, err := decodeHeaders([]byte(text)); err == nil {
+			t.Errorf("%s: got %q", text, headers)
+		}
+	}
+}
+
 func TestPlainHeadersAreReadAsAllAre(t *testing.T) {
 	for _, text := range []string{
 		`{"id" : "17"}`, `{"a":"b","c" : "d" }`, ` { "a" : "" }`, `{"a":"b"`, `{"a":"b"}}`, `{"a":"b",}`, `{"a":"\\n"}`, `{"a":1}`, `{}`, `{"a" "b"}`, `{"a":"b","a":"c"}`,

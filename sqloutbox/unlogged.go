@@ -1,0 +1,27 @@
+package sqloutbox
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+)
+
+// unloggedWarning returns a warning if Postgres empties the outbox, a partition of it or one of the relay's tables after a crash.
+func (l *lease) unloggedWarning(ctx context.Context, on connection) (string, error) {
+	if !l.isPostgres() {
+		return "", nil
+	}
+	table := ""
+	err := l.queryRow(ctx, on, []any{&table}, `select oid::regclass::text from pg_class where relpersistence = 'u' and oid in (
+		select {regclass} union all select relid from pg_partition_tree({regclass})
+		union all values (to_regclass($1)), (to_regclass($2)), (to_regclass($3))) order by 1 limit 1`,
+		l.quotedName("_relay"), l.quotedName("_order"), l.quotedName("_refused"))
+	if errors.Is(err, sql.ErrNoRows) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s is unlogged, so a crash of Postgres empties it: execute `alter table %[1]s set logged`", table), nil
+}
