@@ -76,3 +76,24 @@ func TestFollower_SkipsABackupFromBeforeTheRotation(t *testing.T) {
 		})
 	}
 }
+
+func TestFollower_DoesNotTakeAnEmptyArchiveForLateLines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needsUnixRemoval()
+		f.write(2)
+		job := newCron(f)
+		job.run()
+		for range 2 {
+			f.tick()
+			f.shift(false)
+			f.rename()
+			f.reopen()
+			f.gzip(f.path + ".1")
+		}
+		f.write(1)
+		if losses, _ := job.run(); len(losses) > 0 || job.text.String() != f.written.String() {
+			t.Errorf("read %q, with the losses %+v", job.text.String(), losses)
+		}
+	})
+}

@@ -167,7 +167,12 @@ func (r *reader) checkRotated() bool {
 		if other, err := r.Follower.open(next); err == nil {
 			r.reportSkipped(next)
 			r.search.reported = append(r.search.reported, next.skipped...)
-			r.addWatch(&LateWriteWatch{file: r.replaceOpenFile(other)})
+			wasLog := r.search.active
+			if old := r.replaceOpenFile(other); wasLog {
+				r.addWatch(&LateWriteWatch{file: old})
+			} else {
+				old.Close()
+			}
 			r.recordSkipped(&r.fileIdentity)
 			r.quiet = time.Time{}
 		}
