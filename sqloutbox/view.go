@@ -31,5 +31,6 @@ func (l *lease) omittedRowWarning(ctx context.Context, on connection) (string, e
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the view omits row %d of %s, so later rows of its key are sent before it: correct the view, or delete the row", id, l.Table), nil
+	return fmt.Sprintf("the view omits row %d of %s, so later rows of its key are sent before it: correct the view, or delete the row",
+		id, l.Table), nil
 }

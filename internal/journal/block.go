@@ -29,6 +29,9 @@ type frame struct {
 	closed     bool
 }
 
+// last returns the position of the frame's last record.
+func (f *frame) last() uint64 { return f.first + uint64(f.count) - 1 }
+
 // closeFrameLocked ends the growth of a frame, and completes the fields that readers in memory use.
 func (l *Log) closeFrameLocked(f *frame) {
 	if f.closed {

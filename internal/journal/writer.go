@@ -175,7 +175,7 @@ func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 		if err := w.file.Sync(); err != nil {
 			return frames, err
 		}
-		w.log.end.recordsStored(frames[n-1].first+uint64(frames[n-1].count)-1, false) // before they are confirmed
+		w.log.end.recordsStored(frames[n-1].last(), false) // before they are confirmed
 		w.publish(frames[:n])
 		frames = frames[n:]
 		if notes := &w.log.noteFile; len(notes.unsaved) >= unsavedNoteBytesMax {

@@ -14,7 +14,8 @@ func (f *Follower) wasSentBefore(at, own foundFile, of fileIdentity) bool {
 	if slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return !file.Skipped && file.isSameFile(at) }) && !of.reread {
 		return true
 	}
-	sameState := at.info.ModTime().Equal(own.info.ModTime()) && at.info.Size() == own.info.Size() && !creationTime(at.name).Equal(creationTime(own.name))
+	sameState := at.info.ModTime().Equal(own.info.ModTime()) && at.info.Size() == own.info.Size() &&
+		!creationTime(at.name).Equal(creationTime(own.name))
 	if of.order.Untimed || at.info.Size() == 0 || !sameState && !at.info.ModTime().Before(own.info.ModTime()) {
 		return false
 	}

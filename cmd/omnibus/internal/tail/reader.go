@@ -31,8 +31,8 @@ type reader struct {
 	end          int64       // where the earlier process ended the file; 0 if it did not
 	buffer       *readBuffer // nil before the first Read
 
-	truncated bool // the file must be read again from its beginning
-	deleted   bool
+	truncated bool   // the file must be read again from its beginning
+	deleted   bool   // see recordDeletion
 	recent    []byte // the last text read
 	quiet     time.Time
 
