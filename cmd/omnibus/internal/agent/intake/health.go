@@ -67,7 +67,7 @@ func (s *Store) ServeHealth(w http.ResponseWriter, _ *http.Request) {
 // WarnAtLeastOnce logs, once for each client, that its repeated requests cannot be recognized.
 func (s *Store) WarnAtLeastOnce(client, remedy string) {
 	if s.warned.add(client) {
-		s.Log.Warn("a client's retries can duplicate its records: "+remedy, "client", client)
+		s.Log.Warn("a client's retries can duplicate or reorder its records: "+remedy, "client", client)
 	}
 }
 
