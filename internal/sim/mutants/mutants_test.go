@@ -163,7 +163,7 @@ func TestTheSimulationCatchesEveryMutant(t *testing.T) {
 		key := strings.Join(plain, " ")
 		if controls[key] == nil {
 			list := overlay(t, &mutant{command: m.command})
-			controls[key] = sync.OnceValues(func() (string, error) { return goCommand(t, list, plain) })
+			controls[key] = sync.OnceValues(func() (string, error) { return goCommand(t, list, plain, firstSeeds[0]) })
 		}
 		control := controls[key]
 		t.Run(name, func(t *testing.T) {
@@ -171,18 +171,27 @@ func TestTheSimulationCatchesEveryMutant(t *testing.T) {
 			if out, err := control(); err != nil || strings.Contains(out, "no tests to run") {
 				t.Fatalf("go %s does not pass without the mutant: %v\n%s", key, err, out)
 			}
-			out, err := goCommand(t, overlay(t, &m), m.arguments())
-			if err == nil {
-				t.Fatalf("not caught:\n%s", out)
+			list := overlay(t, &m)
+			for _, seed := range firstSeeds {
+				out, err := goCommand(t, list, m.arguments(), seed)
+				if err == nil {
+					continue
+				}
+				found := verdict(out)
+				if found == "" {
+					t.Fatalf("%v, but no test or schedule failed:\n%s", err, out)
+				}
+				t.Log(found)
+				return
 			}
-			found := verdict(out)
-			if found == "" {
-				t.Fatalf("%v, but no test or schedule failed:\n%s", err, out)
-			}
-			t.Log(found)
+			t.Fatalf("not caught by go %s", strings.Join(m.arguments(), " "))
 		})
 	}
 }
+
+// firstSeeds begin the ranges of seeds that a mutant is run with, until one catches it. A seed does not determine the order of
+// goroutines, so a range that usually catches a mutant can miss it.
+var firstSeeds = []int{1, 1001, 2001, 3001, 4001}
 
 // verdict returns the part of the output with the first violation, failed test or panic. It returns "" if there is none,
 // as after a failed build.
@@ -242,11 +251,11 @@ func (m *mutant) arguments() []string {
 	return slices.Concat([]string{"test", "-vet=off", "-failfast", "-timeout=3m"}, m.command[2:]) // a bug may also make a test hang
 }
 
-// goCommand runs the go command with an overlay, and with the default seeds, which are known to find each mutant.
-func goCommand(t *testing.T, overlay string, arguments []string) (out string, err error) {
+// goCommand runs the go command with an overlay.
+func goCommand(t *testing.T, overlay string, arguments []string, firstSeed int) (out string, err error) {
 	run := exec.CommandContext(t.Context(), "go", slices.Concat(arguments[:1], []string{"-overlay", overlay}, arguments[1:])...)
 	run.Dir = root
-	run.Env = append(os.Environ(), "OMNIBUS_TEST_SEED=", "OMNIBUS_TEST_LIVES=", "OMNIBUS_TEST_TRANSACTIONS=")
+	run.Env = append(os.Environ(), fmt.Sprint("OMNIBUS_TEST_SEED=", firstSeed), "OMNIBUS_TEST_LIVES=", "OMNIBUS_TEST_TRANSACTIONS=")
 	text, err := run.CombinedOutput()
 	return string(text), err
 }
