@@ -11,10 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	_ "github.com/prometheus/client_golang/prometheus" // needed by code in the documents
-
-	_ "github.com/omnibus-kafka/omnibus/keystore"
 )
 
 // snippetPackages are the packages that a block of Go in a document may use without importing them.

@@ -76,8 +76,32 @@ type module struct {
 	Module struct {
 		Path string
 	}
+	Require []struct{ Path, Version string }
 	Replace []struct {
 		Old struct{ Path string }
+	}
+}
+
+// readModule reads the go.mod of a directory.
+func readModule(t *testing.T, dir string) module {
+	t.Helper()
+	edit := exec.CommandContext(t.Context(), "go", "mod", "edit", "-json", filepath.Join(dir, "go.mod"))
+	edit.Dir = root(t)
+	printed, err := edit.Output()
+	if err != nil {
+		t.Fatalf("%s/go.mod: %v", dir, err)
+	}
+	return decodeModule(t, dir, string(printed))
+}
+
+// With another version of one of these modules, make test would compile it and the whole library a second time. The slice newest
+// tests the latest versions.
+func TestTheSystemTestsRequireTheLibrarysVersions(t *testing.T) {
+	theirs := readModule(t, "test").Require
+	for _, r := range readModule(t, ".").Require {
+		if slices.Contains(libraryModules(), r.Path) && !slices.Contains(theirs, r) {
+			t.Errorf("test/go.mod does not require %s %s, as go.mod does", r.Path, r.Version)
+		}
 	}
 }
 
@@ -88,13 +112,7 @@ func TestModules(t *testing.T) {
 			continue
 		}
 		found++
-		edit := exec.CommandContext(t.Context(), "go", "mod", "edit", "-json", filepath.FromSlash(file.path))
-		edit.Dir = root(t)
-		printed, err := edit.Output()
-		if err != nil {
-			t.Fatalf("%s: %v", file.path, err)
-		}
-		for _, complaint := range moduleComplaints(decodeModule(t, path.Dir(file.path), string(printed))) {
+		for _, complaint := range moduleComplaints(readModule(t, path.Dir(file.path))) {
 			t.Error(complaint)
 		}
 	}
