@@ -96,8 +96,12 @@ WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 .PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race seeds kafka-core perf \
   fuzz bench bench-quick sim sim-mutants chaos operators release dist
 
+# The system tests wait for brokers, so the adapters run beside them.
 test:
-	@$(call steps,format quick quick-adapters quick-system round-trip)
+	@failed=; $(call steps,format quick) || failed=" packages"; \
+	$(call steps,quick-adapters) & beside=$$!; \
+	$(call steps,quick-system round-trip) || failed="$$failed system"; \
+	wait $$beside || failed="$$failed adapters"; $(verdict)
 	@echo "== all passed"
 
 check: test

@@ -119,10 +119,13 @@ func (s *session) run(ctx context.Context) error {
 	if err == nil {
 		err = s.checkpointer.WaitConfirmed(sending)
 	}
-	if err != nil {
+	if err == nil {
+		s.retention.requests.Wait()
+	} else {
 		stop(err)
 	}
 	s.pipeline.Close(sending, s.Closed) // immediately, if sending has ended
+	s.retention.requests.Wait()
 	if s.progress.pendingRecords() == 0 {
 		s.checkpointer.MarkFinished()
 	}

@@ -50,6 +50,9 @@ func Inspect(dir string) (*Contents, error) {
 	if c.found, err = listSegments(c.files, dir); err != nil {
 		return nil, err
 	}
+	if len(c.found) == 0 && c.Checkpoint != nil {
+		return nil, fmt.Errorf("journal: %s has a checkpoint, but the files with its records were deleted", dir)
+	}
 	if len(c.found) == 0 {
 		return nil, fmt.Errorf("journal: %s is not a journal: specify the folder in which a producer stores its records", dir)
 	}

@@ -14,7 +14,7 @@ var (
 	// ErrHalted means that an earlier record of the partition failed under Config.HaltOnFailure.
 	ErrHalted = errors.New("the partition was halted by an earlier failure (Config.HaltOnFailure): fix the cause and open a new producer")
 	// ErrPartitionGone means that the topic was recreated with fewer partitions.
-	ErrPartitionGone = errors.New("the topic was recreated with fewer partitions: send the record again, to a partition that exists")
+	ErrPartitionGone = errors.New("the topic was recreated with fewer partitions")
 	// ErrNoLeader is the cause of a timeout while the partition had no leader.
 	ErrNoLeader = errors.New("the partition has no leader: check the brokers and the topic's replicas")
 	// errNoProducerID is the cause of a timeout while there was no producer id and no attempt to get one had failed yet.

@@ -85,10 +85,11 @@ func newCmdEmptyRefused(f *cli.Factory) *cobra.Command {
 					fmt.Fprintln(f.IO.Out, "no records were rejected")
 					return nil
 				}
+				count, _ := journal.CountRefused(args[0]) // a damaged folder must be deleted too
 				if err := emptyRefused(log, lost > 0); err != nil {
 					return err
 				}
-				fmt.Fprintf(f.IO.Out, "deleted %s\n", dir)
+				fmt.Fprintf(f.IO.Out, "deleted %s with %s\n", dir, cli.Plural(int(count), "readable record"))
 				return nil
 			})
 		},

@@ -71,7 +71,9 @@ func TestRefuse_MovesOnlyTheWaitingRecordsOfItsTopic(t *testing.T) {
 	if got := clitest.Run(t, "journal", "empty-refused", refused); got.Code != cli.ExitUsage {
 		t.Errorf("with the wrong folder: %+v", got)
 	}
-	run(t, "empty-refused", dir)
+	if out := run(t, "empty-refused", dir); !strings.Contains(out, "with 3 readable records") {
+		t.Error(out)
+	}
 	if _, err := os.Stat(refused); err == nil {
 		t.Error("refused is still there")
 	}
@@ -270,6 +272,29 @@ func TestCommands_ReportRecordsThatAreMissing(t *testing.T) {
 			if got := clitest.Run(t, "journal", "refuse", dir, "other"); !strings.Contains(got.Err, journal.CopiedWarning) {
 				t.Errorf("in a restored journal: %+v", got)
 			}
+		}
+	}
+}
+
+func TestShow_TellsDeletedSegmentsFromAWrongFolder(t *testing.T) {
+	dir := t.TempDir()
+	log, err := journal.Open(dir, journal.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := checkpoint.Checkpoint{}.Encode()
+	if err := errors.Join(err, log.SaveCheckpoint(text), log.Close()); err != nil {
+		t.Fatal(err)
+	}
+	segments, _ := filepath.Glob(filepath.Join(dir, "*.journal"))
+	for _, path := range segments {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for dir, want := range map[string]string{dir: "were deleted", t.TempDir(): "is not a journal"} {
+		if got := clitest.Run(t, "journal", "show", dir); got.Code == cli.ExitOK || !strings.Contains(got.Err, want) {
+			t.Errorf("%+v, want %q", got, want)
 		}
 	}
 }

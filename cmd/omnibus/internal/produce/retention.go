@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
 const (
@@ -37,7 +36,7 @@ type retentionCheck struct {
 // checkRetention counts a record that is older than its topic's retention. Brokers accept such records, and delete them soon.
 func (j *job) checkRetention(ctx context.Context, r *omnibus.Record) {
 	topic, age := r.Topic, time.Since(r.Timestamp)
-	if age <= retentionCheckAge {
+	if age <= retentionCheckAge || j.journal != nil { // a journal checks the age at which a record arrives
 		return
 	}
 	kept := j.own.retentions[topic]
@@ -49,7 +48,7 @@ func (j *job) checkRetention(ctx context.Context, r *omnibus.Record) {
 		kept.attempts++
 		kept.ages = append(kept.ages, age)
 		if settings := describeTopicConfig(ctx, j.config, topic); settings != nil {
-			kept.known, kept.period, kept.ageMax = true, retentionOf(settings), admin.MaxTimestampAge(settings)
+			kept.known, kept.period, kept.ageMax = true, timestamp.Retention(settings), admin.MaxTimestampAge(settings)
 			for _, age := range kept.ages {
 				kept.count(age)
 			}
@@ -79,16 +78,6 @@ func describeTopicConfig(ctx context.Context, cluster omnibus.Config, topic stri
 		return nil
 	}
 	return settings
-}
-
-// retentionOf returns 0 if record timestamps do not limit how long a topic keeps records.
-func retentionOf(settings map[string]string) time.Duration {
-	millis, err := strconv.ParseInt(settings["retention.ms"], 10, 64)
-	deletes := strings.Contains(settings["cleanup.policy"], "delete") && settings["message.timestamp.type"] != "LogAppendTime"
-	if err != nil || !deletes || millis < 0 || millis > int64(1<<63-1)/int64(time.Millisecond) {
-		return 0
-	}
-	return max(time.Duration(millis)*time.Millisecond, 1)
 }
 
 // printSizeLimit prints the limit of a topic that has rejected a record for its size. The broker's error does not have it.
