@@ -20,7 +20,7 @@ type LateWriteWatch struct {
 }
 
 const (
-	// lateWatchDuration is how long a finished file is checked.
+	// lateWatchDuration is how long a finished file is checked, unless it is known to be open for writing.
 	lateWatchDuration = time.Minute
 	// lateWatchesMax limits the open files of a follower that catches up with many rotations.
 	lateWatchesMax = 8
@@ -67,6 +67,10 @@ func (l *LateWriteWatch) CheckDeleted() (loss DataLoss, more bool) {
 
 // poll returns the file's state if it has got text that nobody reads. It ends the watch then, or after the timeout.
 func (l *LateWriteWatch) poll() (grown os.FileInfo) {
+	expired := !l.until.IsZero() && time.Now().After(l.until)
+	if expired && hasWriter(l.file) { // before Stat, which then sees all text of a writer that is gone
+		expired, l.until = false, time.Now().Add(lateWatchDuration)
+	}
 	info, err := l.file.Stat()
 	if err == nil && l.emptyLog != nil && isDeleted(info) {
 		l.skipCopiedText()
@@ -74,7 +78,7 @@ func (l *LateWriteWatch) poll() (grown os.FileInfo) {
 	if err == nil && info.Size() > l.end && l.hasText() {
 		grown = info
 	}
-	if grown != nil || err != nil || !l.until.IsZero() && time.Now().After(l.until) {
+	if grown != nil || err != nil || expired {
 		l.Close()
 	}
 	if l.emptyLog != nil { // a follower reads it, or finds it among the skipped files
