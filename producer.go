@@ -151,7 +151,7 @@ func (p *Producer) Ping(ctx context.Context) error {
 // Flush sends all records that were enqueued before the call, without lingering, and waits until their outcomes have
 // been reported: each Delivery is done, and each callback, Interceptor.After and Config.OnFailure has returned. A nil
 // error does not mean that the records were acknowledged. Flush does not wait for records that are enqueued during the
-// call. If ctx ends first, the error is its cause.
+// call, nor for those that an earlier run left in Config.Journal; Shutdown does. If ctx ends first, the error is its cause.
 //
 // A callback may call Flush. That call does not wait for the callback itself, nor for later callbacks of the same
 // partition, which run after it. Callbacks that call Flush at the same time do not wait for each other either. But a

@@ -261,7 +261,7 @@ func (t *runStatus) badInputAdvice(sent bool) string {
 		return "the same command with " + t.skipBadInputHint() + " continues from there; once lines were sent, --resume rejects an edited file " +
 			"and other input flags, so send the corrected lines separately"
 	case t.bad.endsFile && sent:
-		return "the records before it are in the topic, so fix it and send only the rest"
+		return "these counts cover the records before it, so fix it and send only the rest"
 	case t.bad.endsFile:
 		return "fix it and run the command again"
 	case !sent:
@@ -274,7 +274,7 @@ func (t *runStatus) badInputAdvice(sent bool) string {
 	if t.skipsLines {
 		rest += ", without --skip-lines"
 	}
-	return "the records before it are in the topic, so fix it and send " + rest + " (" + t.skipBadInputHint() + " would have continued)"
+	return "these counts cover the records before it, so fix it and send " + rest + " (" + t.skipBadInputHint() + " would have continued)"
 }
 
 // skipBadInputHint returns the flags that continue after bad input.

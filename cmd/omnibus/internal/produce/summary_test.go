@@ -90,7 +90,7 @@ func TestTheSummaryForPeopleTellsTheTrouble(t *testing.T) {
 		{runStatus{leftOut: 3}, "3 skipped because they may already have been written"},
 		{runStatus{interrupted: true, fatal: true}, "interrupted, the rest"},
 		{runStatus{fatal: true}, "gave up, the rest"},
-		{runStatus{stopped: true}, "fix it and send the input starting at that line"},
+		{runStatus{stopped: true}, "these counts cover the records before it, so fix it and send the input starting at that line"},
 		{runStatus{stopped: true, resumes: true}, "the same command with --on-bad-input skip or dlq continues from there"},
 	} {
 		if got := test.trouble.text(true); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
