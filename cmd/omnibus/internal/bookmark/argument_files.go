@@ -119,7 +119,7 @@ type fileMatch struct {
 	grown, partial bool
 	// cutOff is set if the input was the beginning of a compressed file, so that every run stopped at its end.
 	cutOff bool
-	// byText is set if only its text says that the file is that input under a new name.
+	// byText is set if only its text says that the file is that input, which had another name or was replaced.
 	byText bool
 }
 

@@ -36,7 +36,11 @@ import (
 const (
 	Suffix     = ".omnibus"
 	lockSuffix = Suffix + ".lock"
+	nextSuffix = ".next" // of a bookmark that is being written
 )
+
+// Patterns returns the patterns for the names of bookmarks and of the files beside them.
+func Patterns() []string { return []string{"*" + Suffix, "*" + lockSuffix, "*" + Suffix + nextSuffix} }
 
 // ResendAdvice returns the advice for sending the whole input again.
 func ResendAdvice(path string) string {

@@ -181,7 +181,8 @@ func opens(t *testing.T, version string) {
 		t.Fatal(err)
 	}
 	work := Job{Topic: "t", Files: []string{file}, Options: map[string]string{"--key": ".id"}}
-	t.Chdir(filepath.Dir(file)) // the samples have relative names
+	work.Notify = func(text string) { t.Log(text) } // the file is newer than the sample says
+	t.Chdir(filepath.Dir(file))                     // the samples have relative names
 	if version == "format-2.json" {
 		work.Follow = &FollowOptions{Notify: func(text string) { t.Error(text) }}
 	}

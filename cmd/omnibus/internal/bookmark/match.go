@@ -45,6 +45,7 @@ func (w *Job) matchInputs(s *state, files []*argumentFile) (*inputMatches, error
 				return nil, err
 			}
 			if m != nil {
+				m.byText = in.Bytes > 0 && in.hasAmbiguousPrefix() && file.replaces(in)
 				found.byInput[in], found.latest[file] = m, in
 				continue
 			}
@@ -71,6 +72,11 @@ func (w *Job) matchInputs(s *state, files []*argumentFile) (*inputMatches, error
 		}
 	}
 	return found, nil
+}
+
+// replaces reports whether a file with the name of an input is known to be a newer file.
+func (u *argumentFile) replaces(in *inputFile) bool {
+	return !in.Modified.IsZero() && !u.info.ModTime().Equal(in.Modified) && sysfile.CreationTime(u.name).After(in.Modified)
 }
 
 // findRenamed looks for the file of an input under another name. is decides about each file that begins with its text.

@@ -138,7 +138,7 @@ func (f *File) write() error {
 	if err != nil {
 		return err
 	}
-	next := f.path + ".next"
+	next := f.path + nextSuffix
 	if err := writeSynced(next, append(text, '\n')); err != nil {
 		return err
 	}

@@ -316,3 +316,13 @@ func TestSpool_ContinuesAFileThatWasRestoredWithItsTime(t *testing.T) {
 	s.run("")
 	s.has("a1")
 }
+
+func TestPatterns_LeaveOutOnlyBookmarks(t *testing.T) {
+	s := newSite(t)
+	s.add("com.acme.omnibus.log", "sent\n")
+	for _, name := range []string{"a.omnibus", "a.omnibus.lock", "a.omnibus.next"} {
+		s.add(name, "state\n")
+	}
+	s.send("*")
+	s.has("sent")
+}

@@ -135,7 +135,11 @@ func TestIdentity_ASiblingThatBeginsLikeALogIsNotItsCopy(t *testing.T) {
 		}{
 			"unmodified": {func(*site) {}, "start a2"},
 			"grown":      {func(s *site) { s.add("worker.log", "a1\n") }, "start a1 a2"},
-			"rotated":    {func(s *site) { s.add("worker.log", "a1\n"); s.compress("worker.log", "worker.log.1.gz") }, "start a1 a2"},
+			"rotated": {func(s *site) {
+				s.add("worker.log", "a1\n")
+				s.compress("worker.log", "worker.log.1.gz")
+				s.add("worker.log", "")
+			}, "start a1 a2"},
 		} {
 			if testing.Short() && name != "grown" {
 				continue

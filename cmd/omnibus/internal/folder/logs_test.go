@@ -433,3 +433,12 @@ func TestRecordStart_JoinsLines(t *testing.T) {
 		}
 	})
 }
+
+func TestRotation_WarnsOfALongerFileWithTheShortTextOfADeletedOne(t *testing.T) {
+	s := newSite(t)
+	s.add("orders.txt", "tea\n")
+	s.send("*")
+	s.add("orders.txt.1", "tea\nmilk\n")
+	s.remove("orders.txt")
+	s.warns("although it is a different file", "*")
+}

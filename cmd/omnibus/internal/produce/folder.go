@@ -19,6 +19,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
@@ -81,7 +82,7 @@ func (w *options) folderConfig() folder.Config {
 		Patterns: w.Files, Dir: w.Resume, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd, Olddir: w.Olddir,
 		FromEnd: w.Folder.fromEnd, PathKey: w.Folder.pathKey, PathHeader: w.Folder.pathHeader, Topic: w.Topic, Input: &w.Input,
 		Once: w.Input.Format == "raw" || w.Input.CheckFollow() != nil, StopAtBadInput: w.Flags.OnBadInput == onBadFail, Resend: w.resendsInDoubt(),
-		Exclude: append([]string{"*.omnibus", "*.omnibus.*"}, w.Folder.exclude...), // bookmarks of other commands
+		Exclude: append(bookmark.Patterns(), w.Folder.exclude...), // other commands may have left some
 		Fixed: map[string]string{ // the flags that decide where a line ends
 			"the topic": w.Topic, "--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter),
 			"--no-decompress": strconv.FormatBool(w.Input.NoDecompress),

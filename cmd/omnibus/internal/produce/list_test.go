@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -196,6 +197,18 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.remove("a.log")
 			l.write("b.log", "ok\n", "ok")
 			l.send("*.log --resume={d}/mark", 0, "sending it as a new file")
+		},
+		"a new file with the name and the short text of a deleted one": func(l *logs) {
+			l.add("a.log", 1)
+			l.must(os.Chtimes(l.path("a.log"), time.Time{}, time.Now().Add(-time.Hour)))
+			l.send("a.log", 0)
+			text := l.read("a.log")
+			l.remove("a.log")
+			l.write("a.log", text)
+			if l.add("a.log", 1); !sysfile.CreationTime(l.path("a.log")).IsZero() {
+				l.send("a.log", 0, "continues that file")
+			}
+			l.send("a.log", 0)
 		},
 		"a copy": func(l *logs) {
 			l.add("a.log", 1000)

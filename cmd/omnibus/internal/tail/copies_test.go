@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -124,4 +125,22 @@ func TestSuccessor_ReportsATemporaryFileThatIsNeverCopied(t *testing.T) {
 			t.Errorf("read %q, want %q; told %q", texts, f.written.String(), p.told)
 		}
 	})
+}
+
+func TestFollower_WarnsOfARotatedFileThatRepeatsAnEarlierOne(t *testing.T) {
+	for _, lines := range []int{2, 1000} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.write(lines)
+			job := newCron(f)
+			job.run()
+			f.tick()
+			f.copyTo(f.path, f.path+".20261229")
+			f.nextLog()
+			_, told := job.run()
+			if job.text.String() != f.written.String() && !strings.Contains(fmt.Sprint(told), "sent twice") {
+				t.Errorf("%d lines: read %d bytes of %d, with the messages %q", lines, job.text.Len(), f.written.Len(), told)
+			}
+		})
+	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Several files may begin with the same text, such as a banner or the column names of a table. This file decides whether a
@@ -42,6 +44,11 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return trimCompressedSuffix(at.name) != f.Path
 	case saved.Inode == 0 || saved.Bytes > headBytes:
 		return false
+	}
+	if _, err := sysfile.Stat(f.Path); err != nil { // without a new log, nothing shows a rotation
+		if head, err := at.headFingerprint(); err == nil && head.Bytes > saved.Bytes {
+			return true
+		}
 	}
 	return at.name == f.Path || slices.ContainsFunc(candidates, func(other foundFile) bool {
 		return other.name != at.name && f.belongsToLog(other) && other.hasPrefix(&saved.Fingerprint)
@@ -87,6 +94,31 @@ func (f *Follower) withoutSeparate(candidates []foundFile, saved *SavedFile, log
 func NotACopy(name, earlier string, bytes int64) string {
 	return fmt.Sprintf("%s begins with the %d bytes that were sent from %s, but may be a new file, so it is sent from its beginning: "+
 		"if it is a copy, those lines are sent twice", name, bytes, earlier)
+}
+
+// reportRepeatedText warns if a rotated file that is read from its beginning may be a copy: it begins with all of an earlier one, or with
+// the same 4 KiB, or that one begins with all of it.
+func (f *Follower) reportRepeatedText(at foundFile) {
+	if at.name == f.Path || at.part != nil {
+		return
+	}
+	head, err := at.headFingerprint()
+	if err != nil || head.Bytes == 0 {
+		return
+	}
+	rotated := f.listRotated()
+	heads, own := f.readFileHeads(rotated), indexOfName(rotated, at.name)
+	for i, other := range rotated {
+		known := heads[other.name]
+		if i == own || i > own && other.info.ModTime().After(at.info.ModTime()) || known.whole && head.IsDistinctive() && known.crc != head.Head {
+			continue
+		}
+		if theirs, err := other.headFingerprint(); err == nil && theirs.Bytes > 0 && (at.hasPrefix(&theirs) || other.hasPrefix(&head)) {
+			f.Notify(fmt.Sprintf("%s begins like %s, but may have new lines, so it is sent from its beginning: if one is a copy of the other, "+
+				"their common lines are sent twice", at.name, other.name))
+			return
+		}
+	}
 }
 
 // reportEdited warns if the file at the path was replaced, and no rotated file has its text.

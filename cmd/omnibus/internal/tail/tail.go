@@ -226,6 +226,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 					r.file.Close()
 					return nil, f.cause
 				}
+				f.reportRepeatedText(f.next[0])
 				f.recordFinished()
 				f.recordSkipped(&r.fileIdentity)
 				r.order = f.orderAtOpen(f.next[0], r.info)

@@ -168,9 +168,12 @@ func hasRotatedFileIn(files []foundFile, log foundFile) bool {
 	})
 }
 
+// stateName matches the names of journals, of bookmarks and of the files beside them.
+var stateName = regexp.MustCompile(`^\.omnibus|\.omnibus(\.lock|\.next)?$`)
+
 // isOwnFile reports whether omnibus writes a file.
 func (f *Follower) isOwnFile(name string) bool {
-	return strings.Contains(filepath.Base(name), ".omnibus") || slices.ContainsFunc(f.Written, func(own string) bool {
+	return stateName.MatchString(filepath.Base(name)) || slices.ContainsFunc(f.Written, func(own string) bool {
 		return own != "" && filepath.Base(own) == strings.TrimSuffix(filepath.Base(name), ".lock")
 	})
 }
