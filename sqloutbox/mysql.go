@@ -147,13 +147,13 @@ func (l *lease) readRowsMySQL(ctx context.Context, wanted []outboxRowRef, each f
 }
 
 // checkNoTruncatedValues returns an error if the last statement has dropped a value. MySQL only warns if the text of a JSON column, or the
-// result of a function in a view, is larger than max_allowed_packet.
+// result of a function in a view, exceeds a limit of the server.
 func (l *lease) checkNoTruncatedValues(ctx context.Context, tx querier) error {
-	const aboveMaxPacket = 1301
+	limits := map[int]string{1260: "group_concat_max_len", 1301: "max_allowed_packet"} // by the code of the warning
 	code, message := 0, ""
 	return l.query(ctx, tx, func() error {
-		if code == aboveMaxPacket {
-			return fmt.Errorf("%w: it cannot return a row completely (%s): raise max_allowed_packet, or delete the row", errUnsupported, message)
+		if limit := limits[code]; limit != "" {
+			return fmt.Errorf("%w: it cannot return a row completely (%s): raise %s, or delete the row", errUnsupported, message, limit)
 		}
 		return nil
 	}, []any{new(string), &code, &message}, `show warnings`)

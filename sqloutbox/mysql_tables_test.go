@@ -267,8 +267,19 @@ func TestMySQLSettings(t *testing.T) {
 		o.wantValues("1", "2", "3")
 
 		newMyOutbox(t, o.server).testReplica()
+		newMyOutbox(t, o.server).testAboveGroupConcatSize()
 		newMyOutbox(t, o.server).testAbovePacketSize()
 	})
+}
+
+func (o *myOutbox) testAboveGroupConcatSize() {
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.exec(`create table items (name text)`, `insert into items values (repeat('x', 700)), (repeat('y', 700))`,
+		"create or replace view omnibus_outbox_rows as select omnibus_id as id, 'orders' as topic, aggregateid as `key`, "+
+			"(select group_concat(name) from items) as value, null as headers, null as `partition`, null as created_at from omnibus_outbox",
+		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', '', '1')`,
+		`set global group_concat_max_len = 1024`)
+	o.rejects(&sqloutbox.Relay{}, "raise group_concat_max_len")
 }
 
 // Above max_allowed_packet, functions return null, and MySQL reads JSON as empty.

@@ -247,9 +247,9 @@ func decodeHeader(raw json.RawMessage) ([]byte, error) {
 		err := json.Unmarshal(raw, &text)
 		return []byte(text), err
 	case '{':
-		var b binaryHeader
-		if err := json.Unmarshal(raw, &b); err == nil && b.Base64 != nil {
-			return b.Base64, nil
+		var members map[string][]byte // a struct would ignore other members, and the case of the name
+		if err := json.Unmarshal(raw, &members); err == nil && len(members) == 1 && members["base64"] != nil {
+			return members["base64"], nil
 		}
 	}
 	return raw, nil

@@ -83,3 +83,11 @@ func TestPlainHeadersAreReadAsAllAre(t *testing.T) {
 		t.Errorf("got %v, %v", headers, ok)
 	}
 }
+
+func TestDecodeHeaders_KeepsAnObjectThatIsNotOnlyBase64(t *testing.T) {
+	for _, value := range []string{`{"name":"QUJD","base64":"QUJD"}`, `{"name":"a.pdf","base64":"QUJD"}`, `{"Base64":"QUJD"}`, `{"base64":null}`} {
+		if headers, err := decodeHeaders([]byte(`{"file":` + value + `}`)); err != nil || string(headers[0].Value) != value {
+			t.Errorf("%s: got %q, %v", value, headers, err)
+		}
+	}
+}

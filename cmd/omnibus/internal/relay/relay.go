@@ -226,6 +226,10 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 			if err := table.Validate(); err != nil {
 				return cli.UsageError(err)
 			}
+			if columns == sqloutbox.LayoutDebezium {
+				fmt.Fprintln(f.IO.Err, "omnibus: once the table has the column omnibus_id, lastval() and last_insert_id() return that after an "+
+					"insert into it: programs must read their own ids before they insert the event")
+			}
 			if show {
 				schema := table.Schema
 				if len(args) > 0 && isMySQL(args[0]) {

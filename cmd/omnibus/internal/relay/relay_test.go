@@ -45,11 +45,11 @@ func TestInit_WarnsOfRowsInATableOfDebezium(t *testing.T) {
 	server := pgtest.Start(t)
 	db := server.Open()
 	defer db.Close()
-	for _, want := range []string{"", "omnibus_outbox has 1 row, which a relay would send, possibly out of order"} {
+	for i, want := range []string{"last_insert_id()", "omnibus_outbox has 1 row, which a relay would send, possibly out of order"} {
 		var messages strings.Builder
 		cmd := newCmdInit(&cli.Factory{IO: &cli.IO{Out: io.Discard, Err: &messages}})
 		cmd.SetArgs([]string{server.URL(), "--layout", "debezium"})
-		if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.Contains(messages.String(), want) || want == "" && messages.Len() > 0 {
+		if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.Contains(messages.String(), want) || strings.Count(messages.String(), "\n") != i+1 {
 			t.Errorf("got %q (%v), want %q", &messages, err, want)
 		}
 		if _, err := db.Exec(`insert into omnibus_outbox (aggregatetype, aggregateid, type) values ('order', '17', 'Paid')`); err != nil {
