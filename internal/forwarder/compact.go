@@ -22,7 +22,13 @@ func (f *Forwarder) Compact(log *journal.Log) {
 		view.setProgress(f.sent.Load(), log) // the segments were chosen by outcomes that may be those of a later session
 		return &view, err
 	}
-	for {
+	for wasMoved := false; ; {
+		moved := log.WasMoved() // otherwise only the next write would notice it
+		if moved && !wasMoved {
+			f.Logger.Error("the journal's files are no longer in its folder: its waiting records are lost if the program stops; "+
+				"put the folder back", "dir", log.Dir())
+		}
+		wasMoved = moved
 		view.setProgress(f.sent.Load(), log)
 		freed, err := log.Compact(parse)
 		if err != nil {

@@ -77,7 +77,7 @@ type Forwarder struct {
 	}
 	spillRequested chan struct{}
 	missing        missingRecords
-	retention      retentionChecks
+	retention      *retentionChecker
 	ended          chan struct{}
 }
 
@@ -86,7 +86,7 @@ type Forwarder struct {
 func (f *Forwarder) Start(ctx context.Context, c Config) error {
 	f.Config, f.ctx, f.firstPosition, f.ended = c, ctx, c.Queue.NextPosition(), make(chan struct{})
 	f.spillRequested = make(chan struct{}, 1)
-	f.retention.topics = make(map[string]*retentionCheck)
+	f.retention = newRetentionChecker()
 	f.disk, _ = c.Queue.(*journal.Log)
 	f.table, _ = c.Queue.(journal.ExternalQueue)
 	f.holdsKeys = f.table != nil && f.table.HoldsKeys()
@@ -137,7 +137,7 @@ func (f *Forwarder) RecordOutcome(part *accumulator.Partition, b *recordbatch.Ba
 		f.Queue.Completed().Add(b.Count(), b.Tag)
 	}
 	if o.Failure == nil && o.LogAppendTime < 0 {
-		f.checkRetention(part.Topic.Name, time.Since(time.UnixMilli(b.BaseTimestamp())))
+		f.retention.add(part.Topic.Name, time.Since(time.UnixMilli(b.BaseTimestamp())))
 	}
 	return true
 }

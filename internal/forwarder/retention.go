@@ -16,62 +16,88 @@ const (
 	retentionUnknownWarning = "cannot read the topic's retention.ms: if the records that Kafka has just received are older than that, " +
 		"it may delete them within minutes"
 
-	// retentionCheckAge is the age up to which records are not compared with the retention. It is also how long a topic's retention
-	// is cached, and the minimum time between its warnings.
-	retentionCheckAge     = time.Minute
-	retentionCheckTimeout = 5 * time.Second
+	// retentionCheckAge is the age up to which records are not compared with the retention, and the minimum time between two
+	// warnings of a topic.
+	retentionCheckAge = time.Minute
+	// retentionCheckPause is the minimum time between two rounds of requests, and the timeout of a round.
+	retentionCheckPause = 5 * time.Second
 )
 
-// retentionChecks has the state of the topics that have received old records.
-type retentionChecks struct {
-	requests sync.WaitGroup
-	mu       sync.Mutex
-	topics   map[string]*retentionCheck
+// retentionChecker compares the age of acknowledged records with the retention that their topic has after the acknowledgement.
+type retentionChecker struct {
+	wake chan struct{}
+	mu   struct {
+		sync.Mutex
+		oldest map[string]time.Duration // by topic, since the last round
+	}
+	// These belong to the goroutine of checkRetention.
+	warnedAt map[string]time.Time
+	unknown  map[string]bool // the topics whose retention could not be read
 }
 
-type retentionCheck struct {
-	requestedAt time.Time
-	retention   time.Duration // 0 if there is no limit, or no response yet
-	oldest      time.Duration // the greatest age since the request
-	warned      bool          // since the request
-	failed      bool          // a request has failed, which is logged once
+func newRetentionChecker() *retentionChecker {
+	c := &retentionChecker{wake: make(chan struct{}, 1), warnedAt: make(map[string]time.Time), unknown: make(map[string]bool)}
+	c.mu.oldest = make(map[string]time.Duration)
+	return c
 }
 
-// checkRetention warns if acknowledged records of this age are past their topic's retention. It does not block.
-func (f *Forwarder) checkRetention(topic string, age time.Duration) {
+// add records the age of acknowledged records. It does not block.
+func (c *retentionChecker) add(topic string, age time.Duration) {
 	if age <= retentionCheckAge {
 		return
 	}
-	f.retention.mu.Lock()
-	defer f.retention.mu.Unlock()
-	c := f.retention.topics[topic]
-	if c == nil || time.Since(c.requestedAt) > retentionCheckAge {
-		c = &retentionCheck{requestedAt: time.Now(), failed: c != nil && c.failed}
-		f.retention.topics[topic] = c
-		f.retention.requests.Go(func() { f.requestRetention(topic, c) })
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.oldest[topic] = max(c.mu.oldest[topic], age)
+	select {
+	case c.wake <- struct{}{}:
+	default:
 	}
-	c.oldest = max(c.oldest, age)
-	f.warnIfExpiredLocked(topic, c)
 }
 
-func (f *Forwarder) requestRetention(topic string, c *retentionCheck) {
-	ctx, cancel := context.WithTimeout(f.ctx, retentionCheckTimeout)
+func (c *retentionChecker) take() map[string]time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	oldest := c.mu.oldest
+	c.mu.oldest = make(map[string]time.Duration)
+	return oldest
+}
+
+// checkRetention compares the ages as they are added, and a last time when finish is closed.
+func (s *session) checkRetention(ctx context.Context, finish <-chan struct{}) {
+	defer s.compareWithRetention(ctx)
+	for {
+		select {
+		case <-s.retention.wake:
+		case <-finish:
+			return
+		}
+		s.compareWithRetention(ctx)
+		select {
+		case <-time.After(retentionCheckPause):
+		case <-finish:
+			return
+		}
+	}
+}
+
+// compareWithRetention is one round. Its messages name the topic, because the log's rate limit is per message.
+func (s *session) compareWithRetention(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, retentionCheckPause)
 	defer cancel()
-	settings, err := f.Pipeline().TopicSettings(ctx, topic, timestamp.RetentionSettings())
-	f.retention.mu.Lock()
-	defer f.retention.mu.Unlock()
-	if err != nil && !c.failed {
-		c.failed = true
-		f.Logger.Warn("topic "+topic+": "+retentionUnknownWarning, "age", c.oldest.Round(time.Second), "error", err)
-	}
-	c.retention = timestamp.Retention(settings)
-	f.warnIfExpiredLocked(topic, c)
-}
-
-func (f *Forwarder) warnIfExpiredLocked(topic string, c *retentionCheck) {
-	if c.retention > 0 && c.oldest > c.retention && !c.warned {
-		c.warned = true
-		// The log's rate limit is per message, so one topic cannot hide another.
-		f.Logger.Error("topic "+topic+": "+expiredWarning, "age", c.oldest.Round(time.Second), "retention", c.retention)
+	c := s.retention
+	for topic, age := range c.take() {
+		if time.Since(c.warnedAt[topic]) < retentionCheckAge {
+			continue
+		}
+		settings, err := s.pipeline.TopicSettings(ctx, topic, timestamp.RetentionSettings())
+		switch retention := timestamp.Retention(settings); {
+		case err != nil && !c.unknown[topic]:
+			c.unknown[topic] = true
+			s.Logger.Warn("topic "+topic+": "+retentionUnknownWarning, "age", age.Round(time.Second), "error", err)
+		case retention > 0 && age > retention:
+			c.warnedAt[topic] = time.Now()
+			s.Logger.Error("topic "+topic+": "+expiredWarning, "age", age.Round(time.Second), "retention", retention)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
@@ -112,6 +113,9 @@ func (s *session) run(ctx context.Context) error {
 	sending, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	s.checkpointer.OnStop(stop)
+	var checking sync.WaitGroup
+	finish := make(chan struct{})
+	checking.Go(func() { s.checkRetention(sending, finish) })
 	err := newQueueReader(s).run(sending)
 	if err == nil {
 		err = s.pipeline.Callbacks.Flush(sending, s.pipeline.Sender.Flush)
@@ -119,13 +123,12 @@ func (s *session) run(ctx context.Context) error {
 	if err == nil {
 		err = s.checkpointer.WaitConfirmed(sending)
 	}
-	if err == nil {
-		s.retention.requests.Wait()
-	} else {
+	if err != nil {
 		stop(err)
 	}
+	close(finish)
+	checking.Wait()
 	s.pipeline.Close(sending, s.Closed) // immediately, if sending has ended
-	s.retention.requests.Wait()
 	if s.progress.pendingRecords() == 0 {
 		s.checkpointer.MarkFinished()
 	}

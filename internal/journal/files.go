@@ -1,7 +1,10 @@
 package journal
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"slices"
 )
 
@@ -32,6 +35,20 @@ func (l *Log) Segments() []Segment {
 		all[i] = Segment{First: s.first, Last: s.last, Bytes: s.bytes, Path: s.path}
 	}
 	return all
+}
+
+// WasMoved reports whether the folder, or the segment that is being written, was removed or renamed.
+func (l *Log) WasMoved() bool {
+	before := l.lastSegmentPath()
+	names, err := l.options.Files.Names(l.dir)
+	missing := errors.Is(err, fs.ErrNotExist) || err == nil && !slices.Contains(names, filepath.Base(before))
+	return missing && l.lastSegmentPath() == before
+}
+
+func (l *Log) lastSegmentPath() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.segments[len(l.mu.segments)-1].path
 }
 
 // Remove removes the segment that begins at a position. Segments can be removed in any order, except the last one.

@@ -1,6 +1,8 @@
 package producertest
 
 import (
+	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -54,4 +56,28 @@ func TestJournal_ReportsRecordsThatArrivePastTheRetention(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestJournal_ReportsAFolderThatIsRemovedWhileNoRecordComes(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("open files cannot be removed")
+	}
+	dir, log := t.TempDir(), new(logged)
+	config := journaledIn(dir)
+	config.Logger = log.logger()
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		p := r.open(config)
+		if _, err := p.Send(r.Context(), record("sent")); err != nil {
+			r.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if err := os.RemoveAll(dir); err != nil || strings.Contains(log.String(), "level=ERROR") {
+			r.Fatal(err, log)
+		}
+		time.Sleep(time.Minute)
+		if n := strings.Count(log.String(), "are no longer in its folder"); n != 1 {
+			r.Errorf("logged %d times:\n%s", n, log)
+		}
+		p.Close()
+	})
 }

@@ -146,3 +146,24 @@ func TestHTTP_RespondsToAClientThatSendsAllOfALargeBodyFirst(t *testing.T) {
 		t.Error(response.Status)
 	}
 }
+
+func TestHTTP_RejectsARequestWithoutALength(t *testing.T) {
+	r := newRig(t)
+	conn, err := net.Dial("tcp", strings.TrimPrefix(r.http, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, err := fmt.Fprint(conn, "POST /topics/orders HTTP/1.0\r\n\r\npaid"); err != nil {
+		t.Fatal(err)
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusLengthRequired {
+		t.Error(response.Status)
+	}
+	r.wantNothingStored()
+}

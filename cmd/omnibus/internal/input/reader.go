@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -36,6 +37,9 @@ type Sources struct {
 	// First is [Reader.FirstTagPerFile] of an earlier reading of the same files. With it, Origin also knows the tags of that reading.
 	// Nil means none.
 	First []uint64
+	// SignalDelay is how long Next waits for its context to end before it returns a pipe's last line that has no delimiter. A signal
+	// to a whole pipeline can end the writer in the middle of a line, and the end of the input may arrive before the signal.
+	SignalDelay time.Duration
 	// Preambles is [Reader.Preambles] of an earlier reading of the followed log.
 	Preambles []Preamble
 	// Earlier, if not nil, opens the files unless they are followed, and knows which of their lines Next skips. Files may be empty
@@ -107,6 +111,7 @@ type Reader struct {
 	hasJQ        bool                       // expressions give the key or headers
 	encoder      *schemaEncoder             // nil unless keys or values have a schema
 	ended        bool                       // the schema registry failed, or the follower has ended
+	signalDelay  time.Duration              // Sources.SignalDelay, or 0 if the input is no pipe
 	followed     bool                       // the input is a log, whose lines lack an end only after a rotation
 	notes        warningSet
 	follow       *tail.Follower   // or nil
@@ -227,6 +232,9 @@ func (r *Reader) open(s Sources, o *Options, form text.UnicodeForm) ([]text.Sour
 		}
 	}
 	r.total = max(r.total, -1)
+	if r.total < 0 && s.Follow == nil {
+		r.signalDelay = s.SignalDelay
+	}
 	if r.total > 0 {
 		r.total *= int64(max(s.Repeat, 1))
 	}
@@ -247,6 +255,9 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 		if r.ended = r.follow != nil && errors.Is(err, tail.ErrEnd); r.ended {
 			break
 		}
+		if r.signalDelay > 0 && r.lines.IsUnterminated() && endsWithin(ctx, r.signalDelay) {
+			return nil, context.Cause(ctx)
+		}
 		if r.lines.SawInvalid() {
 			r.warnInvalidChar(piece)
 		}
@@ -266,6 +277,15 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 		}
 	}
 	return nil, io.EOF
+}
+
+func endsWithin(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return true
+	case <-time.After(d):
+		return false
+	}
 }
 
 // buildRecord returns the result of Next for a result of the splitter, or errNoRecord.

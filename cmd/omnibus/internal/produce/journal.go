@@ -15,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/journal"
 )
 
@@ -52,6 +53,22 @@ type journalRun struct {
 	unconfirmed chan unsyncedLine
 	stored      uint64 // owned by awaitSyncLoop
 	rejected    atomic.Uint64
+	queue       checkedJournal
+}
+
+// checkedJournal is a journal that tells whether it lacks records when it is opened.
+type checkedJournal struct {
+	journal.Journal
+	incomplete bool
+}
+
+// Open implements omnibus.Journal.
+func (j *checkedJournal) Open() (stored.Queue, error) {
+	queue, err := j.Journal.Open()
+	if log, ok := queue.(*stored.Log); ok && err == nil {
+		j.incomplete = log.LostSinceCheckpoint()
+	}
+	return queue, err
 }
 
 type unsyncedLine struct {
@@ -93,7 +110,8 @@ func (j *job) runWithJournal(ctx context.Context, target *connect.Target) (err e
 // open opens the producer and its journal. The error carries the exit code.
 func (r *journalRun) open(ctx context.Context, target *connect.Target) (err error) {
 	r.config = target.Config
-	r.config.Journal, r.config.OnFailure = &journal.Journal{Dir: r.dir, Again: r.resendsInDoubt()}, r.onFailure
+	r.queue.Journal = journal.Journal{Dir: r.dir, Again: r.resendsInDoubt()}
+	r.config.Journal, r.config.OnFailure = &r.queue, r.onFailure
 	r.errors = &errorPrinter{out: r.factory.IO.Err}
 	if err := r.config.Validate(); err != nil {
 		return cli.UsageError(err)
@@ -126,6 +144,9 @@ func (r *journalRun) readLines(ctx context.Context) {
 			r.errors.printLine(note.Text)
 			warned++
 		}
+	}
+	if ctx.Err() == nil && r.source.UnterminatedLineTag() > 0 {
+		r.errors.printLine("the last line has no newline: if its writer was stopped, that record is incomplete")
 	}
 }
 
@@ -209,7 +230,7 @@ func (r *journalRun) finish(ctx context.Context, closed error) error {
 	code := cli.MostSevere(
 		cli.ExitCodeIf(cli.Interrupted(ctx) || r.own.hungUp, cli.ExitInterrupted),
 		cli.ExitCodeIf(r.own.fatal || s.Waiting > 0, cli.ExitFatal),
-		cli.ExitCodeIf(s.Stored < s.Read-s.Skipped, cli.ExitUnknown),
+		cli.ExitCodeIf(s.Stored < s.Read-s.Skipped || r.queue.incomplete, cli.ExitUnknown),
 		cli.ExitCodeIf(s.Rejected > 0, cli.ExitNotWritten),
 		cli.ExitCodeIf(r.own.badInput, cli.ExitBadInput),
 	)
@@ -235,8 +256,11 @@ func (s *journalSummary) text(r *journalRun) string {
 	switch {
 	case s.Waiting > 0:
 		text += fmt.Sprintf("; %s not sent yet: the next run sends them", cli.FormatCount(uint64(s.Waiting)))
-	case !r.own.fatal && s.Rejected == 0:
+	case !r.own.fatal && s.Rejected == 0 && !r.queue.incomplete:
 		text += "; all are in Kafka"
+	}
+	if r.queue.incomplete {
+		text += "; records of earlier runs are missing from the journal"
 	}
 	if r.own.stopped {
 		text += "; stopped at bad input, and the rest was not read: --on-bad-input skip continues"

@@ -4,13 +4,18 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
+	"github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -66,5 +71,39 @@ func TestJournal_RejectsFlagsThatCannotHold(t *testing.T) {
 		if result.Code != cli.ExitUsage || !strings.Contains(result.Err, want) {
 			t.Errorf("%s: %+v", flags, result)
 		}
+	}
+}
+
+func TestJournal_FailsIfConfirmedRecordsAreMissing(t *testing.T) {
+	t.Parallel()
+	cluster, dir := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1)), t.TempDir()
+	p, err := omnibus.Open(t.Context(), omnibus.Config{Brokers: cluster.Brokers(), Journal: journal.Dir(dir), CloseTimeout: time.Second})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := p.Enqueue(t.Context(), omnibus.Record{Topic: "missing"})
+	if err != nil || d.Stored(t.Context()) != nil || p.Close() == nil {
+		t.Fatalf("the record does not wait in the journal (%v)", err)
+	}
+	segments, _ := filepath.Glob(filepath.Join(dir, "*.journal"))
+	for _, path := range segments {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, want := range []int{cli.ExitUnknown, cli.ExitOK} {
+		result := clitest.Run(t, "produce", "t", "-b", cluster.Brokers()[0], "--journal", dir)
+		if result.Code != want || strings.Contains(result.Err, "all are in Kafka") != (want == cli.ExitOK) {
+			t.Errorf("%+v, want the exit code %d", result, want)
+		}
+	}
+}
+
+func TestJournal_WarnsOfALastLineWithoutANewline(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
+	result := clitest.Command{Stdin: "a\nb"}.Run(t.Context(), t, "produce", "t", "-b", cluster.Brokers()[0], "--journal", t.TempDir(), "--quiet")
+	if result.Code != cli.ExitOK || !strings.Contains(result.Err, "no newline") || !slices.Equal(journaledValues(cluster, "t"), []string{"a", "b"}) {
+		t.Errorf("%+v, values %q", result, journaledValues(cluster, "t"))
 	}
 }

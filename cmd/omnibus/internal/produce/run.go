@@ -160,7 +160,7 @@ func (w *options) runOnce(ctx context.Context, f *cli.Factory) (err error) {
 
 // openInput opens the bookmark, the input and the dead-letter file. Its errors are usage errors.
 func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error) {
-	sources := input.Sources{Files: j.Files, Stdin: j.factory.IO.In, Repeat: j.Repeat}
+	sources := input.Sources{Files: j.Files, Stdin: j.factory.IO.In, Repeat: j.Repeat, SignalDelay: 100 * time.Millisecond}
 	if j.Resume != "" {
 		if err := j.openResume(ctx, config); err != nil {
 			return err

@@ -27,7 +27,10 @@ const (
 	hashBytes = 16
 )
 
-var timedOut = intake.Reason{Status: http.StatusRequestTimeout, Kafka: kerr.RequestTimedOut}
+var (
+	timedOut = intake.Reason{Status: http.StatusRequestTimeout, Kafka: kerr.RequestTimedOut}
+	noLength = intake.Reason{Status: http.StatusLengthRequired, Kafka: kerr.CorruptMessage}
+)
 
 // request is a POST without its body.
 type request struct {
@@ -64,6 +67,9 @@ func handlePost(w http.ResponseWriter, r *http.Request, store *intake.Store) err
 func parseRequest(r *http.Request) (q request, err error) {
 	if r.ContentLength > intake.BodyBytesMax {
 		return q, intake.ErrBodyTooLarge
+	}
+	if r.ContentLength == 0 && r.Header.Get("Content-Length") == "" { // whatever follows the header is not its body
+		return q, noLength.Errorf("the request has no Content-Length: send it, with 0 for an empty value, or use chunks with HTTP/1.1")
 	}
 	switch encoding := strings.ToLower(strings.Join(r.Header["Content-Encoding"], ",")); encoding {
 	case "", "identity":
