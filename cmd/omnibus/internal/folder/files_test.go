@@ -51,8 +51,10 @@ func TestSpool_ProgressFollowsTheFile(t *testing.T) {
 			s.send("**")
 			if now := change(s); now != "" {
 				s.add(now, "a2\n")
+				s.send("**")
+			} else { // only three bytes show that it is the same file
+				s.warns("treated as the same log", "**")
 			}
-			s.send("**")
 			s.send("**")
 			s.has("a1 a2", "b1")
 		})

@@ -435,10 +435,14 @@ func TestRecordStart_JoinsLines(t *testing.T) {
 }
 
 func TestRotation_WarnsOfALongerFileWithTheShortTextOfADeletedOne(t *testing.T) {
-	s := newSite(t)
-	s.add("orders.txt", "tea\n")
-	s.send("*")
-	s.add("orders.txt.1", "tea\nmilk\n")
-	s.remove("orders.txt")
-	s.warns("although it is a different file", "*")
+	for name, text := range map[string]string{"orders.txt.1": "tea\nmilk\n", "orders.txt.gz": gzipped("tea\nmilk\n")} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("orders.txt", "tea\n")
+			s.send("*")
+			s.add(name, text)
+			s.remove("orders.txt")
+			s.warns("although it is a different file", "*")
+		})
+	}
 }

@@ -40,8 +40,8 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	switch {
 	case saved.Bytes == 0 || saved.hasInodeOf(at):
 		return false
-	case !f.belongsToLog(at):
-		return trimCompressedSuffix(at.name) != f.Path
+	case !f.belongsToLog(at) && trimCompressedSuffix(at.name) != f.Path:
+		return true
 	case saved.Inode == 0 || saved.Bytes > headBytes:
 		return false
 	}
@@ -50,7 +50,7 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 			return true
 		}
 	}
-	return at.name == f.Path || slices.ContainsFunc(candidates, func(other foundFile) bool {
+	return at.name == f.Path || f.belongsToLog(at) && slices.ContainsFunc(candidates, func(other foundFile) bool {
 		return other.name != at.name && f.belongsToLog(other) && other.hasPrefix(&saved.Fingerprint)
 	})
 }
@@ -59,7 +59,7 @@ func (f *Follower) reportUncertainMatch(at foundFile, saved *SavedFile) {
 	f.reportTruncatedAndRefilled(at)
 	if at.guessed && !at.doubted {
 		f.Notify(fmt.Sprintf("%s begins with the %d bytes that were read from %s, so it is treated as the same log although it is a different "+
-			"file: if that is wrong, the lines of that log after byte %[2]d are missing", at.name, saved.Bytes, f.Path))
+			"file: if that is wrong, its first %[2]d bytes are not sent, nor any lines of that log after them", at.name, saved.Bytes, f.Path))
 	}
 }
 
