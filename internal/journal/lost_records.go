@@ -62,6 +62,9 @@ func (l *Log) CountLost(from, to uint64) int {
 // LostSinceCheckpoint reports whether records have vanished since the checkpoints were saved.
 func (l *Log) LostSinceCheckpoint() bool { return l.newHoles }
 
+// LostNotes reports whether the notes file was emptied since the checkpoints were saved.
+func (l *Log) LostNotes() bool { return l.notesEmptied }
+
 // CheckComplete returns an error if the folder lacks records that its checkpoints list, or those of its parent if it is a RefusedDir.
 // It must be called after Read.
 func (c *Contents) CheckComplete() error {

@@ -121,7 +121,10 @@ func TestOpen_RejectsLostNotesUntilTheFileIsEmptied(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, notesName), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		mustStoreGroup(t, mustOpen(t, dir, Options{}), groupWith("a", "2"))
+		if l = mustOpen(t, dir, Options{}); !l.LostNotes() {
+			t.Errorf("%s: the loss is not reported", name)
+		}
+		mustStoreGroup(t, l, groupWith("a", "2"))
 	}
 }
 

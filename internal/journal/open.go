@@ -65,6 +65,7 @@ func (w *writer) load() error {
 	if err := cmp.Or(l.noteFile.load(), l.noteFile.checkComplete(inventory.Notes)); err != nil {
 		return err
 	}
+	l.notesEmptied = l.noteFile.emptied && inventory.Notes > 0
 	var last *segmentScan
 	var covered []string
 	for i := range found {

@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
 func TestAgent_StartsAndAcceptsDuringAnOutage(t *testing.T) {
@@ -214,4 +216,18 @@ func TestAgent_RejectsUnsafeAndInvalidFlags(t *testing.T) {
 			t.Errorf("%s: %+v", flags, result)
 		}
 	}
+}
+
+func TestAgent_ReportsThatItsFolderWasUsedWithAnotherCluster(t *testing.T) {
+	const message = "was last used with another cluster"
+	r := newRig(t)
+	r.mustPost("orders", "paid")
+	r.restart()
+	r.mustPost("orders", "again")
+	if r.stop(); strings.Contains(r.log.String(), message) {
+		t.Fatal(&r.log)
+	}
+	r.cluster = kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Kfake(kfake.ClusterID("another")))
+	r.start()
+	testutil.Eventually(t, "the log names the change", func() bool { return strings.Contains(r.log.String(), message) })
 }

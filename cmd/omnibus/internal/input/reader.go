@@ -37,8 +37,8 @@ type Sources struct {
 	// First is [Reader.FirstTagPerFile] of an earlier reading of the same files. With it, Origin also knows the tags of that reading.
 	// Nil means none.
 	First []uint64
-	// SignalDelay is how long Next waits for its context to end before it returns a pipe's last line that has no delimiter. A signal
-	// to a whole pipeline can end the writer in the middle of a line, and the end of the input may arrive before the signal.
+	// SignalDelay delays the end of a pipe whose last record may be incomplete, so that the context of Next ends first. A signal to
+	// a whole pipeline can end the writer in the middle of a record, and the end of the input may arrive before the signal.
 	SignalDelay time.Duration
 	// Preambles is [Reader.Preambles] of an earlier reading of the followed log.
 	Preambles []Preamble
@@ -111,7 +111,6 @@ type Reader struct {
 	hasJQ        bool                       // expressions give the key or headers
 	encoder      *schemaEncoder             // nil unless keys or values have a schema
 	ended        bool                       // the schema registry failed, or the follower has ended
-	signalDelay  time.Duration              // Sources.SignalDelay, or 0 if the input is no pipe
 	followed     bool                       // the input is a log, whose lines lack an end only after a rotation
 	notes        warningSet
 	follow       *tail.Follower   // or nil
@@ -217,6 +216,9 @@ func (r *Reader) open(s Sources, o *Options, form text.UnicodeForm) ([]text.Sour
 			errs = append(errs, fmt.Errorf("%s cannot be read %d times: specify files instead", source.name, s.Repeat))
 		}
 		source.done, source.content.Earlier, source.values = &r.done, form, o.format().values
+		if size < 0 && s.Follow == nil {
+			source.delayEnd(s.SignalDelay, !r.whole)
+		}
 		if s.Seen != nil {
 			source.seen = func(p []byte) { s.Seen(i, p) }
 		}
@@ -232,9 +234,6 @@ func (r *Reader) open(s Sources, o *Options, form text.UnicodeForm) ([]text.Sour
 		}
 	}
 	r.total = max(r.total, -1)
-	if r.total < 0 && s.Follow == nil {
-		r.signalDelay = s.SignalDelay
-	}
 	if r.total > 0 {
 		r.total *= int64(max(s.Repeat, 1))
 	}
@@ -255,9 +254,6 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 		if r.ended = r.follow != nil && errors.Is(err, tail.ErrEnd); r.ended {
 			break
 		}
-		if r.signalDelay > 0 && r.lines.IsUnterminated() && endsWithin(ctx, r.signalDelay) {
-			return nil, context.Cause(ctx)
-		}
 		if r.lines.SawInvalid() {
 			r.warnInvalidChar(piece)
 		}
@@ -277,15 +273,6 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 		}
 	}
 	return nil, io.EOF
-}
-
-func endsWithin(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return true
-	case <-time.After(d):
-		return false
-	}
 }
 
 // buildRecord returns the result of Next for a result of the splitter, or errNoRecord.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -87,6 +88,36 @@ func (s *source) setOpener(earlier ResumeSource, file int) {
 		}
 		return from, err
 	}
+}
+
+// delayEnd delays the end of the source. With byLines, it does not if the last byte is a newline.
+func (s *source) delayEnd(delay time.Duration, byLines bool) {
+	open := s.open
+	s.open = func() (io.ReadCloser, error) {
+		pipe, err := open()
+		return &delayedEnd{ReadCloser: pipe, delay: delay, byLines: byLines}, err
+	}
+}
+
+// delayedEnd is a pipe that waits before it returns io.EOF within a record.
+type delayedEnd struct {
+	io.ReadCloser
+	delay    time.Duration
+	byLines  bool
+	inRecord bool
+}
+
+// Read implements io.Reader.
+func (d *delayedEnd) Read(p []byte) (int, error) {
+	n, err := d.ReadCloser.Read(p)
+	if n > 0 {
+		d.inRecord = !d.byLines || p[n-1] != '\n'
+	}
+	if err == io.EOF && d.inRecord {
+		d.inRecord = false
+		time.Sleep(d.delay)
+	}
+	return n, err
 }
 
 // Read reads the source's text. It opens the source if necessary.

@@ -145,7 +145,7 @@ func (r *journalRun) readLines(ctx context.Context) {
 			warned++
 		}
 	}
-	if ctx.Err() == nil && r.source.UnterminatedLineTag() > 0 {
+	if r.source.UnterminatedLineTag() > 0 {
 		r.errors.printLine("the last line has no newline: if its writer was stopped, that record is incomplete")
 	}
 }

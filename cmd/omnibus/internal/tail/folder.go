@@ -82,6 +82,11 @@ func (f *Follower) findByFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 		if isUnsupportedArchive(at.name) || cut != nil && os.SameFile(cut, at.info) || !hasCompressedSuffix(at.name) && at.info.Size() < sum.Bytes {
 			continue
 		}
+		if sum.Bytes == 0 && at.name != f.Path { // any later file would match too
+			if err := at.withContent(func(io.Reader) error { return nil }); errors.Is(err, fs.ErrPermission) {
+				return foundFile{}, err
+			}
+		}
 		if at.hasPrefix(sum) && (f.belongsToLog(at) || !incomplete) {
 			if cut == nil && saved.End == 0 { // the log does not continue a file that has ended
 				at = f.resolveCopy(resolveBackup(at, log, saved, candidates), newest)

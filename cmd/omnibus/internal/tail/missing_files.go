@@ -1,7 +1,9 @@
 package tail
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,9 +25,14 @@ func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
 	var sign string
 	switch saved := next.part; {
 	case saved != nil && saved.Bytes == 0 && !watched:
+		f.reportDeniedFolder(next, f.findDeniedFolder(saved.Since))
 		sign = f.confirmMissingFiles(func() string { return f.detectGapAfterEmptyLog(saved, next) })
 	case saved == nil && f.last != nil && !f.reportedGone && f.last.target == f.linkTarget() && !f.isAtPath(f.last):
-		f.reportDeniedFolder(next)
+		denied := f.findDeniedFolder(f.last.info.ModTime())
+		if f.denied != nil && indexOfFile(slices.Concat(f.listRotated(), f.listSiblings(func(string) bool { return true })), *f.last) < 0 {
+			denied = f.denied // the last file may be there
+		}
+		f.reportDeniedFolder(next, denied)
 		if !watched {
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
 		}
@@ -39,10 +46,27 @@ func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
 	}
 }
 
-// reportDeniedFolder warns if the last file may be in a folder that may not be listed. Later files may be there too.
-func (f *Follower) reportDeniedFolder(next foundFile) {
-	if f.denied != nil && indexOfFile(slices.Concat(f.listRotated(), f.listSiblings(func(string) bool { return true })), *f.last) < 0 {
-		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %v: if rotated files are there, give this user read access", next.name, f.denied))
+// findDeniedFolder returns the error of a folder that may not be listed, if it could have got a rotated file since a time.
+func (f *Follower) findDeniedFolder(since time.Time) error {
+	folders := append(f.olddirs(), filepath.Dir(f.resolved))
+	for _, kind := range f.subfolders() {
+		folders = append(folders, kind...)
+	}
+	for _, folder := range folders {
+		if info, err := sysfile.Stat(folder); err != nil || info.ModTime().Before(since) {
+			continue
+		}
+		if _, err := f.dirEntries(folder); errors.Is(err, fs.ErrPermission) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *Follower) reportDeniedFolder(next foundFile, denied error) {
+	if denied != nil {
+		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %v: if rotated files are there, give this user read access, and send "+
+			"them in a separate run, without --follow and --resume", next.name, denied))
 	}
 }
 

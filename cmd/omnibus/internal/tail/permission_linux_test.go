@@ -1,12 +1,14 @@
 package tail
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // dropPrivileges makes the calling goroutine open files as another user than root, who may read every file.
@@ -70,5 +72,37 @@ func TestFollower_NamesAFolderThatItMayNotList(t *testing.T) {
 	}
 	if _, err := Follow(Config{Path: f.path}, []SavedFile{begun}); err == nil || !strings.Contains(err.Error(), denied) {
 		t.Errorf("a new follower returns %v", err)
+	}
+}
+
+func TestFollower_NamesWhatItMayNotReadAfterAnEmptyLog(t *testing.T) {
+	for copied, denied := range map[string]string{"app.log.1": "app.log.1", "old/app.log.1": "old"} {
+		t.Run(denied, func(t *testing.T) {
+			f := newFolder(t)
+			dir := filepath.Dir(f.path)
+			f.must(os.Mkdir(filepath.Join(dir, "old"), 0o755))
+			begun, err := IdentifyByContent(Config{Path: f.path})
+			f.must(err)
+			f.write(1)
+			f.must(os.WriteFile(filepath.Join(dir, copied), []byte(f.written.String()), 0o644))
+			f.must(os.WriteFile(f.path, []byte("after the truncation\n"), 0o644))
+			for _, name := range []string{copied, filepath.Dir(copied)} {
+				f.must(os.Chtimes(filepath.Join(dir, name), time.Time{}, begun.Since.Add(time.Second)))
+			}
+			f.must(os.Chmod(filepath.Join(dir, denied), 0))
+			defer os.Chmod(filepath.Join(dir, denied), 0o700)
+			defer f.dropPrivileges()()
+			var messages strings.Builder
+			follower, err := Follow(Config{Path: f.path, ExitAtEnd: true, Notify: func(text string) { messages.WriteString(text) }}, []SavedFile{begun})
+			if err == nil {
+				defer follower.CloseFromReader()
+				file, err := follower.Open()
+				f.must(err)
+				file.Close()
+			}
+			if got := fmt.Sprint(err, &messages); !strings.Contains(got, denied+": permission denied") {
+				t.Errorf("got %q", got)
+			}
+		})
 	}
 }

@@ -40,6 +40,7 @@ type TopicCatalog struct {
 	CatalogConfig
 	wake         chan struct{}
 	saved        []byte // the content of the file
+	clusterID    string // of the last response, also of an earlier process
 	limitsWarned bool
 
 	mu     sync.Mutex
