@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -97,12 +96,12 @@ func (l *lease) replaceCopiedMarker(ctx context.Context, tx querier) (identity s
 const replicaWarning = "the server is a replica without read_only: if the outbox is replicated to it, its source keeps the rows that " +
 	"were sent; connect to the source"
 
-// isReplicating reports whether the server applies the changes of another one. MariaDB shows that to every account. MySQL shows it only
-// with the right REPLICATION CLIENT; otherwise the result is false.
+// isReplicating reports whether the server receives or applies the changes of another one. MariaDB shows every account whether it
+// applies them. The rest needs the right REPLICATION CLIENT, or REPLICA MONITOR; otherwise the result is false.
 func (l *lease) isReplicating(ctx context.Context, tx querier) (bool, error) {
-	threads := -1
+	threads := 0
 	err := l.query(ctx, tx, func() error { return nil }, []any{new(string), &threads}, `show global status like 'Slaves_running'`)
-	if err != nil || threads >= 0 {
+	if err != nil || threads > 0 {
 		return threads > 0, err
 	}
 	channels, err := tx.QueryContext(ctx, `show replica status`)
@@ -111,13 +110,17 @@ func (l *lease) isReplicating(ctx context.Context, tx querier) (bool, error) {
 	}
 	defer channels.Close()
 	names, err := channels.Columns()
-	columns, running := make([]any, len(names)), slices.Index(names, "Replica_SQL_Running")
+	columns := make([]any, len(names))
 	for i := range columns {
 		columns[i] = new(sql.NullString)
 	}
-	for err == nil && running >= 0 && channels.Next() {
-		if err = channels.Scan(columns...); columns[running].(*sql.NullString).String == "Yes" {
-			return true, nil
+	for err == nil && channels.Next() {
+		err = channels.Scan(columns...)
+		for i, name := range names {
+			isThread := strings.HasSuffix(name, "_IO_Running") || strings.HasSuffix(name, "_SQL_Running")
+			if state := columns[i].(*sql.NullString).String; isThread && (state == "Yes" || state == "Connecting") {
+				return true, nil
+			}
 		}
 	}
 	return false, err

@@ -93,7 +93,7 @@ func (o *myOutbox) testRelayElsewhere() {
 // testReplica changes the whole server. Only the thread that applies changes runs, so the server connects nowhere.
 func (o *myOutbox) testReplica() {
 	o.create()
-	source := "change replication source to source_host = '127.0.0.1', source_port = " + o.server.Port()
+	source := "change replication source to source_host = '127.0.0.1', source_user = 'nobody', source_port = " + o.server.Port()
 	if o.server.IsMariaDB() {
 		source = strings.NewReplacer("replication source", "master", "source", "master").Replace(source)
 	} else {
@@ -101,6 +101,14 @@ func (o *myOutbox) testReplica() {
 	}
 	o.exec(source, `start replica sql_thread`)
 	_, end := o.start(&sqloutbox.Relay{})
+	o.awaitTrouble("is a replica without read_only")
+	end()
+
+	if o.server.IsMariaDB() {
+		o.exec(`grant replica monitor on *.* to ` + o.name + `@localhost`)
+	}
+	o.exec(`stop replica`, `update omnibus_outbox_relay set trouble = ''`, `start replica io_thread`) // as after an error of the SQL thread
+	_, end = o.start(&sqloutbox.Relay{})
 	o.awaitTrouble("is a replica without read_only")
 	end()
 	o.exec(`stop replica`)

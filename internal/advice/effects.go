@@ -99,6 +99,7 @@ func (r replayEffects) Disconnect(*core.Node, error)                            
 func (r replayEffects) RefreshMetadata(string)                                                  {}
 func (r replayEffects) LeaderHint(*core.Request, core.RequestBatch, *core.PartitionResponse)    {}
 func (r replayEffects) QueryLeader(*core.Node, *core.Partition, uint64, idempotence.StateQuery) {}
+func (r replayEffects) VerifyAcked(*core.Node, *core.Partition, idempotence.StateQuery, bool)   {}
 func (r replayEffects) CheckpointEpoch(*core.Partition, *core.Batch, idempotence.ProducerID)    {}
 func (r replayEffects) Interrupt(*core.Partition, error)                                        {}
 func (r replayEffects) AddToTransaction(*core.Partition, uint64)                                {}

@@ -34,7 +34,7 @@
 //	    although it has a later one was deleted, or was skipped by a leader that forgot the producer and takes any sequence. It
 //	    stays in doubt.
 //	 5. Acked records are reported as lost only if the log proves it: it ends before them, or has other records in their place.
-//	    Retention and compaction remove records too, and raise no alarm.
+//	    Retention and compaction remove records too, and raise no alarm. A producer with checkpoints asks each new leader for that proof.
 //
 // # The stages of a partition
 //

@@ -108,7 +108,7 @@ func leaderStateForError(err error) LeaderState {
 // needsLogScan reports whether the log must be read back, because the leader's memory is not enough.
 func (q *StateQuery) needsLogScan(e *LeaderState) bool {
 	switch {
-	case q.Locate || q.Aged:
+	case q.Locate || q.Aged || q.OnlyAcked:
 		return true
 	case !e.KnowsProducer: // as for a producer that has written nothing yet. Others may have written gigabytes since
 		return q.Acked >= 0 || q.AckedOffset >= 0

@@ -47,7 +47,12 @@ type logScanner struct {
 // run reads the log at the last acked offset, and every batch that can be one of the open ones, and fills in the leader's state.
 func (r *logScanner) run() {
 	end, err := r.logEnd()
-	if r.state.End = end; err == nil {
+	if r.state.End = end; err == nil && r.query.OnlyAcked {
+		if err = r.checkAcked(end); err == nil {
+			return
+		}
+	}
+	if err == nil {
 		err = r.chooseStartOffset(end)
 	}
 	for err == nil {
@@ -66,6 +71,20 @@ func (r *logScanner) run() {
 	default:
 		r.state.Scanned = true
 	}
+}
+
+// checkAcked records a loss if the log ends before the last acked offset, or has another producer's batch there.
+func (r *logScanner) checkAcked(end int64) error {
+	acked := r.query.AckedOffset
+	if acked >= end {
+		r.state.Loss = &LostRange{From: end, To: acked}
+		return nil
+	}
+	r.next, r.rewound = acked, true
+	if err := r.fetch(); err != nil || r.next > acked {
+		return err
+	}
+	return errNotReplicated
 }
 
 // hasChecksums reports whether the last record was read whose checksum is wanted.
@@ -214,7 +233,9 @@ func (r *logScanner) fetchRequest() kmsg.Request {
 	partition.Partition = r.query.Partition
 	partition.CurrentLeaderEpoch = r.query.LeaderEpoch
 	partition.FetchOffset = r.next
-	partition.PartitionMaxBytes = fetchBytes
+	if partition.PartitionMaxBytes = fetchBytes; r.query.OnlyAcked {
+		partition.PartitionMaxBytes = 1
+	}
 	topic := kmsg.NewFetchRequestTopic()
 	topic.Topic, topic.TopicID = r.query.Topic, r.query.TopicID
 	topic.Partitions = append(topic.Partitions, partition)

@@ -27,6 +27,8 @@ type StateQuery struct {
 	SinceMillis int64
 	// Locate asks for the log to be read back, whatever the leader remembers.
 	Locate bool
+	// OnlyAcked asks only for LeaderState.Loss. No more than the batch at AckedOffset is read.
+	OnlyAcked bool
 	// Checksums is the number of records after Acked whose checksums are wanted if the log is read back. Reading ends with the
 	// last of them.
 	Checksums int

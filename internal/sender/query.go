@@ -16,6 +16,8 @@ const (
 	// queryWorkersMax is the number of goroutines that ask one broker at a time. A connection that breaks may leave thousands of
 	// partitions in doubt, and reading back their logs takes a few round trips for each.
 	queryWorkersMax = 8
+	// verifyPause is the time between two attempts to verify an acknowledged record.
+	verifyPause = 2 * time.Second
 	// clockSkewMax is the assumed limit for how far the clock of a broker that stamps records itself is behind this machine's clock.
 	clockSkewMax = time.Hour
 )
@@ -32,6 +34,8 @@ type leaderQuery struct {
 type leaderQueries struct {
 	waiting map[int32][]leaderQuery
 	busy    map[int32]bool
+	// verifying limits the verifications in flight. They are not queued with the queries, for which records wait.
+	verifying chan struct{}
 }
 
 func (s effects) QueryLeader(n *core.Node, p *core.Partition, round uint64, q idempotence.StateQuery) {
@@ -40,6 +44,33 @@ func (s effects) QueryLeader(n *core.Node, p *core.Partition, round uint64, q id
 	}
 	q.SinceMillis = min(q.SinceMillis, time.Now().Add(-clockSkewMax-p.Topic.Config.DeliveryTimeout).UnixMilli())
 	s.queries.waiting[n.ID] = append(s.queries.waiting[n.ID], leaderQuery{p, round, q})
+}
+
+func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.StateQuery, again bool) {
+	if s.queries.verifying == nil {
+		s.queries.verifying = make(chan struct{}, queryWorkersMax)
+	}
+	if s.ctx.Err() != nil {
+		return
+	}
+	node, slots, pause := n.ID, s.queries.verifying, time.Duration(0)
+	if again {
+		pause = verifyPause
+	}
+	s.background.Go(func() {
+		select {
+		case <-time.After(pause):
+		case <-s.ctx.Done():
+			return
+		}
+		slots <- struct{}{}
+		defer func() { <-slots }()
+		ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
+		defer cancel()
+		s.deps.QueryLeader(ctx, node, []idempotence.StateQuery{q}, func(_ int, e idempotence.LeaderState) {
+			s.post(func(time.Duration) { s.core.HandleVerification(p, e) })
+		})
+	})
 }
 
 // startQueries sends the queued queries to each broker that is not being asked already.

@@ -28,6 +28,8 @@ type Effects interface {
 	LeaderHint(r *Request, sent RequestBatch, a *PartitionResponse)
 	// QueryLeader asks the partition's leader which batches of the partition it has. Inquired follows, with the same round.
 	QueryLeader(n *Node, p *Partition, round uint64, q idempotence.StateQuery)
+	// VerifyAcked asks the partition's leader whether it has an acknowledged record, after a pause if again is set. HandleVerification follows.
+	VerifyAcked(n *Node, p *Partition, q idempotence.StateQuery, again bool)
 	// CheckpointEpoch writes to the checkpoint that an epoch of the partition begins with the batch. Recorded follows, unless the producer
 	// must end.
 	CheckpointEpoch(p *Partition, b *Batch, id idempotence.ProducerID)

@@ -108,6 +108,7 @@ func (c *Core) updateLeader(update *Leader) {
 	}
 	another = leader != p.leader
 	p.leader, p.epoch = leader, update.Epoch
+	c.verifyAcked(p)
 	if another {
 		p.nextConn = nil
 		if leader != nil && len(leader.connections.extra) > 0 && (p.InFlight == 0 || p.Topic.Config.Idempotent) {

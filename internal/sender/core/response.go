@@ -259,7 +259,7 @@ func (c *Core) recordAck(p *Partition, b *Batch, offset int64) {
 	}
 	known := p.seq.LastAckedOffset
 	if !p.seq.RecordAck(count, idempotence.LastSequence(b.Sequence(), count), offset, c.now) {
-		c.effects.ReportLoss(p, idempotence.LostRange{From: offset - int64(count) + 1, To: known})
+		c.reportLoss(p, idempotence.LostRange{From: offset - int64(count) + 1, To: known})
 	}
 	if b.MayExpireProducerID {
 		p.seq.OnLeaderChange()

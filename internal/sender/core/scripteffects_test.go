@@ -93,6 +93,10 @@ func (s *script) AddToTransaction(p *Partition, transaction uint64) {
 
 func (s *script) Interrupt(p *Partition, why error) { s.print("interrupt %s: %v", laneName(p), why) }
 
+func (s *script) VerifyAcked(_ *Node, p *Partition, q idempotence.StateQuery, _ bool) {
+	s.print("verify %s offset=%d", laneName(p), q.AckedOffset)
+}
+
 func (s *script) ReportLoss(p *Partition, loss idempotence.LostRange) {
 	s.print("lost data %s %d..%d", laneName(p), loss.From, loss.To)
 }

@@ -159,6 +159,9 @@ func (s effects) Interrupt(_ *core.Partition, why error) {
 	}
 }
 
+// VerifyAcked gets no response here, because sending does not depend on it.
+func (s effects) VerifyAcked(*core.Node, *core.Partition, idempotence.StateQuery, bool) {}
+
 func (s effects) ReportLoss(l *core.Partition, loss idempotence.LostRange) {
 	t := s.topicOf(l)
 	s.Record(s.Now, "t%d/%d: lost %d to %d", int64(t.Number), int64(l.Part.Number), loss.From, loss.To)

@@ -1,0 +1,58 @@
+package core
+
+import "github.com/omnibus-kafka/omnibus/internal/idempotence"
+
+// A new leader may lack acknowledged records. The next write does not show that if other producers have filled their offsets, and
+// there may be no next write. So a producer with checkpoints, whose source deletes what was acknowledged, asks each new leader for its
+// last record. Sending does not wait for the response.
+
+// verifyAttemptsMax limits the queries for one record, because its topic may have been deleted.
+const verifyAttemptsMax = 30
+
+// verification is the query for a partition's last record that an earlier leader acknowledged.
+type verification struct {
+	query    idempotence.StateQuery // with the epoch that was new when it began
+	attempts int
+	inFlight bool
+}
+
+// verifyAcked asks the partition's leader for the last acknowledged record, or repeats the query for an earlier one.
+func (c *Core) verifyAcked(p *Partition) {
+	if p.verification == nil && c.Config.CheckpointEpochs && p.seq != nil && p.seq.LastAckedOffset >= 0 {
+		p.verification = &verification{query: idempotence.StateQuery{
+			Topic: p.Topic.Name, TopicID: p.id, Partition: p.Part.Number, LeaderEpoch: p.epoch,
+			AckedOffset: p.seq.LastAckedOffset, AckedBy: p.seq.LastAckedBy, OnlyAcked: true,
+		}}
+	}
+	if v := p.verification; v != nil && !v.inFlight && p.leader != nil {
+		q := v.query
+		q.LeaderEpoch, v.inFlight = p.epoch, true
+		v.attempts++
+		c.effects.VerifyAcked(p.leader, p, q, v.attempts > 1)
+	}
+}
+
+// HandleVerification handles the response to a VerifyAcked.
+func (c *Core) HandleVerification(p *Partition, e idempotence.LeaderState) {
+	v := p.verification
+	v.inFlight = false
+	sameTopic := v.query.TopicID == p.id
+	if e.Err != nil && sameTopic && v.attempts < verifyAttemptsMax {
+		c.verifyAcked(p)
+		return
+	}
+	if p.verification = nil; e.Loss != nil && sameTopic {
+		c.reportLoss(p, *e.Loss)
+	}
+	if v.query.LeaderEpoch != p.epoch {
+		c.verifyAcked(p)
+	}
+}
+
+// reportLoss reports a loss, unless it is the last one again. A write and a verification may both find it.
+func (c *Core) reportLoss(p *Partition, loss idempotence.LostRange) {
+	if p.lastLoss == nil || p.lastLoss.To != loss.To {
+		c.effects.ReportLoss(p, loss)
+	}
+	p.lastLoss = &loss
+}
