@@ -30,6 +30,7 @@ type fileEntry struct {
 
 	now      pathState
 	changed  time.Time // when now last changed
+	changing time.Time // since when it has changed without a pause of settleTime
 	last     fileStat  // the last now that had a file
 	caughtUp time.Time // all that the log had at this time is stored
 	// held is the open file, so that it can be finished if it is deleted. It is nil on Windows, and if descriptors are scarce.
@@ -221,6 +222,9 @@ func (e *fileEntry) pollPath() (same bool) {
 
 func (e *fileEntry) recordPathState(now pathState) {
 	if now != e.now {
+		if time.Since(e.changed) > settleTime {
+			e.changing = time.Now()
+		}
 		e.now, e.changed = now, time.Now()
 	}
 	if now.fileStat != (fileStat{}) {

@@ -89,6 +89,9 @@ func (r *fileReader) handleReadResult(record *omnibus.Record, err error) error {
 		return r.handleError(err)
 	}
 	if r.isUnsent(record.Tag, record.Key, record.Value) {
+		if record.Tag == r.at.Unended.Line {
+			r.notifyOnce(fmt.Sprintf("the last record of %s was sent without its end, and has grown since: it is sent again, with the rest", r.at.Path))
+		}
 		record.Topic = r.Topic
 		r.parsing.add(record, r.lines, r.at.Unended)
 	}

@@ -103,8 +103,33 @@ func TestSpool_SendsALastLineAgainOnlyIfItHasGrown(t *testing.T) {
 	s.send("")
 	s.add("a", "\na3\n")
 	s.add("b", "2\n")
-	s.send("")
+	s.warns("was sent without its end", "")
 	s.has("a1 a2 a3", "b1 b b2")
+}
+
+func TestFormats_WarnOfARotationThatIsNotFollowed(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "1\n")
+	s.send("*.log", "--format", "json")
+	s.add("app.log", "2\n")
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "3\n")
+	if result := s.run("*.log", "--format", "json"); !strings.Contains(result.Err, "app.log.1 may have lines") {
+		t.Errorf("%+v", result)
+	}
+	s.add("app.log", "4\n")
+	s.send("*.log", "--format", "json")
+}
+
+func TestFormats_RejectAnotherSeparatorOrQuoting(t *testing.T) {
+	s := newSite(t)
+	s.add("a.csv", "id,n\n1,a\n")
+	s.send("", "--format", "csv", "--value-json")
+	for _, flag := range []string{"--quotes=none", "--field-separator=:"} {
+		if result := s.run("", "--format", "csv", "--value-json", flag); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "keep the old value") {
+			t.Errorf("%s: %+v", flag, result)
+		}
+	}
 }
 
 func TestFormats_ContinueInEachFile(t *testing.T) {
@@ -126,8 +151,11 @@ func TestFormats_ContinueInEachFile(t *testing.T) {
 				s := newSite(t)
 				s.add("file", c.first)
 				s.send("", strings.Fields(c.flags+how)...)
-				s.add("file", c.more)
-				s.send("", strings.Fields(c.flags+how)...)
+				if s.add("file", c.more); name == "raw" {
+					s.warns("it is sent again", "", strings.Fields(c.flags+how)...)
+				} else {
+					s.send("", strings.Fields(c.flags+how)...)
+				}
 				s.has(c.want)
 			})
 		}

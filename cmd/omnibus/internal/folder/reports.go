@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -128,4 +129,27 @@ func (s *readSession) reportTouched() {
 		s.notifyOnce(fmt.Sprintf("%s was touched, or overwritten with the same text, which is not sent again: "+
 			"to send it, write a new file and rename it", s.at.Path))
 	}
+}
+
+// reportUnfollowedRotation warns of a rotated file that may have lines which were not read, for a format whose rotations are not followed.
+// It must be called with runner.mu held.
+func (r *runner) reportUnfollowedRotation(e *fileEntry) {
+	for _, f := range r.view.rotated[e.Path] {
+		if !f.matched && f.Size > 0 && f.time().After(e.Modified) && f.hasRelation(tail.Suffixed, e.Path) {
+			r.notifyOnce(fmt.Sprintf("%s may have lines of %s that were not sent: with this format, rotations are not followed; "+
+				"send that file in a separate run", f.path, e.Path))
+		}
+	}
+}
+
+// unsettledMax is how long a file that must be complete may keep changing before that is reported.
+const unsettledMax = 10 * time.Second
+
+// isSettled reports whether a file has stopped changing, and warns if it does not.
+func (r *runner) isSettled(e *fileEntry) bool {
+	settled := time.Since(e.changed) > settleTime || time.Since(e.now.time()) > settleTime
+	if !settled && time.Since(e.changing) > unsettledMax {
+		r.notifyOnce(fmt.Sprintf("%s keeps changing, and this format needs complete files: it is read when it has not changed for a second", e.Path))
+	}
+	return settled
 }

@@ -318,7 +318,7 @@ func (r *runner) needsSession(e *fileEntry) bool {
 	case e.Seen == e.now && (e.ran || e.now != pathState{}), e.ran && !r.runsForever():
 		return false
 	}
-	return !r.isUnfollowable(e) || !r.runsForever() || time.Since(e.changed) > settleTime || time.Since(e.now.time()) > settleTime
+	return !r.isUnfollowable(e) || !r.runsForever() || r.isSettled(e)
 }
 
 func (r *runner) hasActiveCandidates() bool {

@@ -73,6 +73,9 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 	if e.now.Inode == e.Seen.Inode && e.now.Size == e.Seen.Size && e.now.Modified != e.Seen.Modified && e.Lines > 0 && e.now.Size > 0 {
 		s.touchedAt = e.Seq
 	}
+	if r.Once {
+		r.reportUnfollowedRotation(e)
+	}
 	return s
 }
 
