@@ -57,6 +57,9 @@ func (r *Relay) Run(ctx context.Context) error {
 		return err
 	}
 	log := cmp.Or(r.Config.Logger, slog.Default()).With("outbox", string(table))
+	if r.Config.IgnoreKeys {
+		log.Warn("the partitioner ignores keys, so the rows of a key do not stay in order")
+	}
 	for failures := 0; ; {
 		began := time.Now()
 		err := explainPreparedStatementError(r.runLease(ctx, table, log))

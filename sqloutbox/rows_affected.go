@@ -154,6 +154,10 @@ func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
 		risk = "rows may be lost or sent twice"
 		warning, err = q.lease.unloggedWarning(ctx, on)
 	}
+	if err == nil && warning == "" {
+		risk = "rows may be sent twice"
+		warning, err = q.lease.subscriberWarning(ctx, on)
+	}
 	if err != nil {
 		return err
 	}

@@ -134,3 +134,13 @@ func TestRelay_WarnsOfAnUnloggedTable(t *testing.T) {
 	defer o.relay()()
 	o.awaitTrouble("omnibus_outbox is unlogged")
 }
+
+func TestRelay_WarnsOfASubscription(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`create publication events for table omnibus_outbox`,
+		`create subscription events connection '`+o.server.URL()+`' publication events with (enabled = false, create_slot = false, slot_name = none)`)
+	defer o.relay()()
+	o.awaitTrouble("a subscription copies rows")
+}

@@ -137,3 +137,11 @@ func (c *Cursor) UsePartitions(from uint64, count int32) {
 	defer c.topic.checkpointer.mu.Unlock()
 	c.topic.addMappingLocked(next)
 }
+
+// LatestRule returns the name of the rule by which the newest records are spread, or "" if it was not saved.
+func (m *TopicCheckpoint) LatestRule() string {
+	if len(m.Grown) > 0 {
+		return m.Grown[len(m.Grown)-1].Rule
+	}
+	return m.Rule
+}

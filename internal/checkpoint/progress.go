@@ -40,7 +40,7 @@ type DataLossError struct{ From int64 }
 
 // Error returns a text with the first lost offset.
 func (e *DataLossError) Error() string {
-	return fmt.Sprintf("acknowledged records were lost from offset %d on: the log was truncated, probably by an unclean leader election or a lost disk", e.From)
+	return fmt.Sprintf("acknowledged records were lost from offset %d on, or from an earlier one: the log was truncated, probably by an unclean leader election or a lost disk", e.From)
 }
 
 // logProgressFrom interprets the evidence of the partition's leader and log.

@@ -94,6 +94,7 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 	if err != nil {
 		return err
 	}
+	f.warnOfChangedRule(&before)
 	f.clock.given.Store(f.table != nil || before.GivenTimestamps)
 	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
 	f.queueComplete = !before.Volatile || f.disk == nil || f.disk.WasCleanShutdown()
@@ -107,6 +108,16 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 		go f.spillLoop()
 	}
 	return nil
+}
+
+// warnOfChangedRule logs if new records are partitioned in another way than those of the last process.
+func (f *Forwarder) warnOfChangedRule(before *checkpoint.Checkpoint) {
+	for name, topic := range before.Topics {
+		if rule := topic.LatestRule(); rule != "" && rule != f.Rule.String() {
+			f.Logger.Warn("the partitioner has changed: keys move to other partitions, and lose their order across this change",
+				"topic", name, "before", rule, "now", f.Rule.String())
+		}
+	}
 }
 
 // Wait waits until the forwarder has ended and its last pipeline is closed.

@@ -504,3 +504,18 @@ func TestJournal_KeepsRecordsThatALaterAcknowledgementSkips(t *testing.T) {
 		r.holds(0, "first", "accepted", "rejected", "out of order", "accepted")
 	})
 }
+
+func TestJournal_WarnsOfAChangedPartitionerOnce(t *testing.T) {
+	dir := t.TempDir()
+	inBubble(t, 2, omnibus.Config{}, func(r *rig) {
+		for run, ignoreKeys := range []bool{false, false, true, true} {
+			config, log := journaledIn(dir), new(logged)
+			config.Logger, config.IgnoreKeys = log.logger(), ignoreKeys
+			p := r.open(config)
+			_, err := p.Send(r.Context(), record("value"))
+			if err := errors.Join(err, p.Close()); err != nil || strings.Contains(log.String(), "partitioner has changed") != (run == 2) {
+				r.Errorf("run %d: %v\n%s", run, err, log)
+			}
+		}
+	})
+}

@@ -25,3 +25,17 @@ func (l *lease) unloggedWarning(ctx context.Context, on connection) (string, err
 	}
 	return fmt.Sprintf("%s is unlogged, so a crash of Postgres empties it: execute `alter table %[1]s set logged`", table), nil
 }
+
+// subscriberWarning returns a warning if the outbox gets rows by logical replication.
+func (l *lease) subscriberWarning(ctx context.Context, on connection) (string, error) {
+	if !l.isPostgres() {
+		return "", nil
+	}
+	subscribed := false
+	err := l.queryRow(ctx, on, []any{&subscribed}, `select exists (select from pg_subscription_rel
+		where srrelid in (select {regclass} union all select relid from pg_partition_tree({regclass})))`)
+	if err != nil || !subscribed {
+		return "", err
+	}
+	return "a subscription copies rows into the outbox, and their source keeps them: run a relay on one side only", nil
+}
