@@ -46,7 +46,7 @@ func (f *Forwarder) run(ctx context.Context, s *session) {
 			f.lastErr.Store(new(fmt.Errorf("%s: %w", wrongClockWarning, err)))
 			f.Logger.Error(wrongClockWarning, "error", err)
 		} else {
-			f.Logger.Warn("resending records after the last one that Kafka has", "error", err)
+			f.Logger.Warn("sending restarts, and continues after the last record that Kafka has", "error", err)
 		}
 		if s = f.nextSession(ctx, failures); s == nil {
 			return

@@ -104,9 +104,13 @@ func (a *agent) producerConfig(config omnibus.Config) omnibus.Config {
 	config.MaxBlock = intake.WaitTimeout
 	config.BufferBytes = cmp.Or(config.BufferBytes, max(bufferDefault, 2*int64(config.MaxRequestBytes)))
 	config.MetadataMaxAge = cmp.Or(config.MetadataMaxAge, intake.RefreshInterval) // so that keys move at the same time for all clients
+	config.MetadataMaxIdle = cmp.Or(config.MetadataMaxIdle, metadataIdleDefault)
 	config.CloseTimeout = cmp.Or(config.CloseTimeout, closeTimeoutDefault)
 	return config
 }
+
+// metadataIdleDefault keeps quiet topics in the metadata, which shows the new leaders that may have lost their records.
+const metadataIdleDefault = 7 * 24 * time.Hour
 
 // run opens the journal, serves, and closes it.
 func (a *agent) run(ctx context.Context, config omnibus.Config) error {

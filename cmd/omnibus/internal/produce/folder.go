@@ -270,6 +270,7 @@ func (r *folderRun) finish(ctx context.Context, result folder.Result, closed err
 	code := cli.MostSevere(
 		cli.ExitCodeIf(signaled && !r.runsUntilSignal(), cli.ExitInterrupted), // a signal is the normal end of a followed input
 		cli.ExitCodeIf(r.own.fatal || s.Waiting > 0 && !signaled, cli.ExitFatal),
+		cli.ExitCodeIf(s.lostByCluster, cli.ExitUnknown),
 		cli.ExitCodeIf(s.Rejected > 0, cli.ExitNotWritten),
 		cli.ExitCodeIf(s.Skipped > 0 || len(s.Failed) > 0 || len(s.Missing) > 0, cli.ExitBadInput),
 	)
