@@ -15,6 +15,9 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
+// verifyTimeout is how long a session that has sent everything waits to hear of records that the cluster has lost.
+const verifyTimeout = 3 * time.Second
+
 // session sends the records of the queue through one pipeline, until an outcome stays unknown or the queue is closed.
 type session struct {
 	*Forwarder
@@ -123,7 +126,11 @@ func (s *session) run(ctx context.Context) error {
 	if err == nil {
 		err = s.checkpointer.WaitConfirmed(sending)
 	}
-	if err != nil {
+	if err == nil {
+		bounded, cancel := context.WithTimeout(sending, verifyTimeout)
+		s.pipeline.Sender.WaitVerified(bounded)
+		cancel()
+	} else {
 		stop(err)
 	}
 	close(finish)

@@ -1,6 +1,7 @@
 package producertest
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -53,4 +54,25 @@ func TestJournal_AsksANewLeaderForItsLastRecord(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestJournal_ReportsALossThatAWriteAfterARestartOfTheBrokerHides(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		p := r.open(journaledIn(t.TempDir()))
+		if _, err := p.Send(r.Context(), record("lost")); err != nil {
+			r.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		r.cluster.WithModel(func(now time.Time, m *model.Cluster) {
+			m.Truncate(now, model.TopicPartition{Topic: "t"}, 1, 0)
+			m.Elect(now, model.TopicPartition{Topic: "t"}, 1)
+		})
+		r.cluster.Disconnect(1)
+		r.cluster.AppendFromOtherProducer("t", 0, 10, []byte("other"))
+		time.Sleep(2 * time.Second)
+		_, err := p.Send(r.Context(), record("next"))
+		if err := errors.Join(err, p.Close()); err != nil || p.Stats().DataLosses != 1 {
+			r.Errorf("%d losses were reported (%v)", p.Stats().DataLosses, err)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
@@ -17,7 +18,9 @@ const (
 	// partitions in doubt, and reading back their logs takes a few round trips for each.
 	queryWorkersMax = 8
 	// verifyPause is the time between two attempts to verify an acknowledged record.
-	verifyPause = 2 * time.Second
+	verifyPause = time.Second
+	// verifyPoll is the interval at which WaitVerified looks.
+	verifyPoll = 10 * time.Millisecond
 	// clockSkewMax is the assumed limit for how far the clock of a broker that stamps records itself is behind this machine's clock.
 	clockSkewMax = time.Hour
 )
@@ -36,6 +39,8 @@ type leaderQueries struct {
 	busy    map[int32]bool
 	// verifying limits the verifications in flight. They are not queued with the queries, for which records wait.
 	verifying chan struct{}
+	// unverified counts the verifications without a response. Any goroutine may read it.
+	unverified atomic.Int64
 }
 
 func (s effects) QueryLeader(n *core.Node, p *core.Partition, round uint64, q idempotence.StateQuery) {
@@ -57,6 +62,7 @@ func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.Stat
 	if again {
 		pause = verifyPause
 	}
+	s.queries.unverified.Add(1)
 	s.background.Go(func() {
 		select {
 		case <-time.After(pause):
@@ -68,9 +74,19 @@ func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.Stat
 		ctx, cancel := context.WithTimeout(s.ctx, queryTimeout)
 		defer cancel()
 		s.deps.QueryLeader(ctx, node, []idempotence.StateQuery{q}, func(_ int, e idempotence.LeaderState) {
-			s.post(func(time.Duration) { s.core.HandleVerification(p, e) })
+			s.post(func(time.Duration) {
+				s.core.HandleVerification(p, e)
+				s.queries.unverified.Add(-1)
+			})
 		})
 	})
+}
+
+// WaitVerified waits until the leaders have said whether they still have the acknowledged records, or ctx ends.
+func (s *Sender) WaitVerified(ctx context.Context) {
+	for s.queries.unverified.Load() > 0 && ctx.Err() == nil {
+		time.Sleep(verifyPoll)
+	}
 }
 
 // startQueries sends the queued queries to each broker that is not being asked already.

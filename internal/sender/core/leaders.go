@@ -205,6 +205,7 @@ func (c *Core) updateAddress(n *Node, address string) {
 func (c *Core) OnConnected(now time.Duration, n *Node, conn *broker.Conn) {
 	c.now = now
 	n.state, n.Failures, n.Conn = connUp, 0, conn
+	c.verifyAfterReconnect(n)
 	n.acks0Closes.onConnect(now)
 	n.leader.SetStalled(0)
 	if n.IsExtraConn() {

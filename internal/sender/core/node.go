@@ -29,6 +29,7 @@ type Node struct {
 	Status  broker.ConnStatus
 
 	state            connState
+	wasConnected     bool          // it has had a connection
 	Failures         int           // failed attempts to connect, in a row
 	retryAt          time.Duration // when the next attempt to connect may start
 	dialedAt         time.Duration // when the last attempt to connect began

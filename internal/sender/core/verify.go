@@ -3,8 +3,8 @@ package core
 import "github.com/omnibus-kafka/omnibus/internal/idempotence"
 
 // A new leader may lack acknowledged records. The next write does not show that if other producers have filled their offsets, and
-// there may be no next write. So a producer with checkpoints, whose source deletes what was acknowledged, asks each new leader for its
-// last record. Sending does not wait for the response.
+// there may be no next write. So a producer with checkpoints, whose source deletes what was acknowledged, asks for its last record
+// after each change of the leader and each reconnect. Sending does not wait for the response.
 
 // verifyAttemptsMax limits the queries for one record, because its topic may have been deleted.
 const verifyAttemptsMax = 30
@@ -32,12 +32,26 @@ func (c *Core) verifyAcked(p *Partition) {
 	}
 }
 
+// verifyAfterReconnect verifies the partitions of a broker that may have restarted. It must precede their next writes, which may be
+// acknowledged before metadata shows a new epoch.
+func (c *Core) verifyAfterReconnect(n *Node) {
+	if n.wasConnected && c.Config.CheckpointEpochs {
+		for _, p := range c.partitions {
+			if p.leader == n {
+				c.verifyAcked(p)
+			}
+		}
+	}
+	n.wasConnected = true
+}
+
 // HandleVerification handles the response to a VerifyAcked.
 func (c *Core) HandleVerification(p *Partition, e idempotence.LeaderState) {
 	v := p.verification
 	v.inFlight = false
 	sameTopic := v.query.TopicID == p.id
 	if e.Err != nil && sameTopic && v.attempts < verifyAttemptsMax {
+		c.effects.RefreshMetadata(p.Topic.Name)
 		c.verifyAcked(p)
 		return
 	}

@@ -104,6 +104,7 @@ func TestHTTP_RejectsWithoutStoring(t *testing.T) {
 		{"secret", "x", "A: b", 403, "--topics"},
 		{"ord%2Fers", "x", "A: b", 403, "--topics"},
 		{"orders", "x", "Origin: null", 403, "web pages"},
+		{"/orders", "x", "A: b", 404, "want /topics/NAME"},
 		{"missing", "x", "A: b", 404, "the cluster has no topic"},
 		{"orders", `{"records":[{"value":1},{"value":2,"partition":2}]}`, restJSON, 404, "no partition 2"},
 		{"orders", gzipped(large), "Content-Encoding: gzip", 413, "after decompression"},

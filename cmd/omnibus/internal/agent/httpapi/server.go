@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"path"
 	"strconv"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
@@ -55,6 +56,10 @@ func Handler(store *intake.Store) http.Handler {
 		// Any web page can make its browser post to localhost, but not without this header.
 		if _, fromPage := r.Header["Origin"]; fromPage {
 			writeError(w, intake.Forbidden.Errorf("the request has an Origin header, but the agent does not accept requests from web pages"))
+			return
+		}
+		if r.URL.Path != path.Clean(r.URL.Path) { // routes would redirect it, which curl takes for a success
+			writeError(w, intake.NotFound.Errorf("the path is %.200q, want /topics/NAME", r.URL.Path))
 			return
 		}
 		routes.ServeHTTP(w, r)
