@@ -59,7 +59,7 @@ func (f *Follower) reportUncertainMatch(at foundFile, saved *SavedFile) {
 	f.reportTruncatedAndRefilled(at)
 	if at.guessed && !at.doubted {
 		f.Notify(fmt.Sprintf("%s begins with the %d bytes that were read from %s, so it is treated as the same log although it is a different "+
-			"file: if that is wrong, its first %[2]d bytes are not sent, nor any lines of that log after them", at.name, saved.Bytes, f.Path))
+			"file: if that is wrong, its first %[2]d bytes are missing, and any lines of that log after them", at.name, saved.Bytes, f.Path))
 	}
 }
 
