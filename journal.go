@@ -117,6 +117,10 @@ func (j *journalProducer) warnOfMissingData() {
 		j.producer.log.Warn("records that the checkpoint does not count as sent are missing from the journal: the checkpoint file, named marks, is an older copy, "+
 			"or a segment was deleted or truncated; if these records were not sent, they are lost", "dir", j.log.Dir())
 	}
+	if j.log.DroppedEnd() {
+		j.producer.log.Warn("unreadable records were dropped from the end of the journal: after a crash that is an unfinished write, "+
+			"which was never confirmed; if the disk has damaged them instead, they are lost", "dir", j.log.Dir())
+	}
 	if j.log.LostNotes() {
 		j.producer.log.Warn("the journal's file notes was emptied: records that it has stored before may be stored again", "dir", j.log.Dir())
 	}

@@ -17,6 +17,7 @@ type Log struct {
 	unlock        func() error
 	cleanShutdown bool        // see WasCleanShutdown
 	holes         []lostRange // see CountLost
+	droppedEnd    bool        // see DroppedEnd
 	notesEmptied  bool        // see LostNotes
 	newHoles      bool        // see LostSinceCheckpoint
 	overwritten   bool        // see WasOverwritten

@@ -62,6 +62,9 @@ func (l *Log) CountLost(from, to uint64) int {
 // LostSinceCheckpoint reports whether records have vanished since the checkpoints were saved.
 func (l *Log) LostSinceCheckpoint() bool { return l.newHoles }
 
+// DroppedEnd reports whether Open has removed unreadable records from the end. Their write was interrupted, or they were damaged after it.
+func (l *Log) DroppedEnd() bool { return l.droppedEnd }
+
 // LostNotes reports whether the notes file was emptied since the checkpoints were saved.
 func (l *Log) LostNotes() bool { return l.notesEmptied }
 

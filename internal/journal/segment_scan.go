@@ -17,6 +17,7 @@ type segmentScan struct {
 	newest          bool   // the segment may have an unfinished end
 	lastGroupOffset int64  // offset of the last group; 0 if there is none
 	synced          uint64 // the last position that was synced, according to the file
+	unfinished      bool   // the file ends with records that cannot be read
 	closed          bool   // the log was closed after its last record
 
 	file File
@@ -195,6 +196,7 @@ func (s *segmentScan) scan() error {
 func (s *segmentScan) classifyInvalidFrame() error {
 	if s.newest {
 		if _, proof, err := s.findValidFrame(s.last + 1); err != nil || proof == 0 {
+			s.unfinished = s.beginsNextRecord()
 			return err
 		}
 	}
@@ -207,6 +209,14 @@ func (s *segmentScan) classifyInvalidFrame() error {
 		damage.Last = h.first - 1
 	}
 	return damage
+}
+
+// beginsNextRecord reports whether the invalid frame has the header of the next records. What a reused file had there does not.
+func (s *segmentScan) beginsNextRecord() bool {
+	b := make([]byte, frameHeaderBytes)
+	_, err := s.file.ReadAt(b, s.bytes)
+	h := decodeFrameHeader(b)
+	return err == nil && h.first == s.last+1 && h.count > 0
 }
 
 // findValidFrame searches the rest of the file for the next valid frame whose synced position is at least synced. It returns offset 0 if
