@@ -105,7 +105,7 @@ relay.packages := ./sqloutbox ./cmd/omnibus/internal/relay
 
 agent.paths := cmd/omnibus/internal/agent/% cmd/omnibus/internal/produce/journal% internal/journal/% journal_enqueue.go test/agent/%
 slice-agent:
-	@$(systemtest) ./agent
+	@cd test/agent && $(gotest) -count=1 .
 
 folders.paths := $(addprefix cmd/omnibus/internal/,folder/% tail/% produce/folder.go) docs/recipes.md test/folders/%
 slice-folders:
@@ -116,7 +116,7 @@ kafka.paths := $(filter-out test/docs_% test/install_% test/relay_% test/release
   test/upgrade/% test/operators/% embedded/% journal% kerberos/% transform/% $(addprefix internal/,clientmetrics/% journal/% pipeline/% checkpoint/%) \
   $(addprefix cmd/omnibus/internal/,bookmark/% folder/% produce/% serve/% tail/%)
 slice-kafka:
-	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite|agent|folders)(/|$$)') && \
+	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite|folders)(/|$$)') && \
 	$(systemtest) -skip '$(subst $() ,|,$(foreach step,round-trip kafka-core old-brokers docs install relay,$($(step).tests)))' $$packages
 
 bench.paths := bench/%
@@ -135,7 +135,7 @@ slice-command slice-library: slice-%:
 
 race-modules.paths := test/sharing_test.go test/leaks_test.go
 slice-race-modules:
-	@$(call each,test $(filter bench%,$(submodules)),$(racetest) -count=1 -short ./...)
+	@$(call each,test test/agent $(filter bench%,$(submodules)),$(racetest) -count=1 -short ./...)
 
 # A failure prints its seed. Turn it into a regression test.
 fresh-seeds.paths := internal/sim/% internal/sender/core/% internal/idempotence/% internal/checkpoint/% internal/forwarder/%
