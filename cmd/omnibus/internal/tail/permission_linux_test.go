@@ -84,7 +84,7 @@ func TestFollower_NamesWhatItMayNotReadAfterAnEmptyLog(t *testing.T) {
 			begun, err := IdentifyByContent(Config{Path: f.path})
 			f.must(err)
 			f.write(1)
-			f.must(os.WriteFile(filepath.Join(dir, copied), []byte(f.written.String()), 0o644))
+			f.must(os.WriteFile(filepath.Join(dir, copied), f.written.Bytes(), 0o644))
 			f.must(os.WriteFile(f.path, []byte("after the truncation\n"), 0o644))
 			for _, name := range []string{copied, filepath.Dir(copied)} {
 				f.must(os.Chtimes(filepath.Join(dir, name), time.Time{}, begun.Since.Add(time.Second)))
