@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // asked is a Metadata request that a scripted cluster received.
@@ -72,9 +73,10 @@ func run(t *testing.T, test func(t *testing.T, s *scripted), configures ...confi
 		s.mu.topics = make(map[string]kmsg.MetadataResponseTopic)
 		s.mu.delay = time.Millisecond
 		s.setBrokers(1, 2)
+		random := broker.RandomFrom(broker.WithSeed(t.Context(), testutil.Seed(t)))
 		clientConfig := ClientConfig{
 			Bootstrap: []string{boot}, Connect: s.connect, RequestTimeout: 30 * time.Second,
-			Reconnect: broker.Backoff{Min: 50 * time.Millisecond, Max: time.Second},
+			Reconnect: broker.Backoff{Min: 50 * time.Millisecond, Max: time.Second}, Random: random.Split(),
 		}
 		config := Config{
 			MaxAge: 5 * time.Minute, MaxIdle: 5 * time.Minute, RebootstrapTrigger: 5 * time.Minute,
@@ -82,7 +84,7 @@ func run(t *testing.T, test func(t *testing.T, s *scripted), configures ...confi
 			OnUpdate: func(previous, next *Snapshot, changed []string) {
 				s.updates = append(s.updates, update{previous, next, changed})
 			},
-			Logger: slog.New(slog.DiscardHandler),
+			Logger: slog.New(slog.DiscardHandler), Random: random.Split(),
 		}
 		for _, c := range configures {
 			c(&config, &clientConfig)

@@ -161,7 +161,7 @@ func TestOneWaitInVainForMorePartitionsIsEnough(t *testing.T) {
 			t.Errorf("1000 records took %v and %d requests", took, len(s.requests())-n)
 		}
 		s.setTopic("t", 1, 0, 1, 1, 1, 2)
-		s.pass(time.Second)
+		s.pass(2 * time.Second) // a response that is in flight counts as recent for a second after it arrives
 		if _, err := s.wait("t", 3); err != nil {
 			t.Errorf("a partition that was added since: %v", err)
 		}

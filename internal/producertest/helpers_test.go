@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // rig has a cluster with one topic, "t", and a producer, in a synctest bubble. Its T is that of the bubble. When the
@@ -57,7 +59,7 @@ func (r *rig) open(config omnibus.Config) *omnibus.Producer {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
-	p, err := omnibus.Open(r.Context(), config)
+	p, err := omnibus.Open(broker.WithSeed(r.Context(), testutil.Seed(r)), config)
 	if err != nil {
 		r.Fatal(err)
 	}
