@@ -145,8 +145,11 @@ func (r *Relay) waitReason(q *queue) string {
 	if err := q.lastErr.Load(); err != nil {
 		return (*err).Error()
 	}
-	if s := r.Stats(); s.JournalTrouble != "" && s.JournalRecords > 0 { // the rows that it was about may have been updated or deleted
+	switch s := r.Stats(); {
+	case s.JournalTrouble != "" && s.JournalRecords > 0: // the rows that it was about may have been updated or deleted
 		return s.JournalTrouble
+	case s.DataLosses > 0:
+		return "Kafka has lost rows after it acknowledged them: the relay's log has the offsets"
 	}
 	return *q.warning.Load()
 }

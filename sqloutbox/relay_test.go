@@ -20,6 +20,8 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/sim"
+	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
@@ -361,6 +363,26 @@ func TestStatusSaysThatTheRelayMayNotReadTheTopic(t *testing.T) {
 	o.exec(`insert into omnibus_outbox (topic) values ('orders')`)
 	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}})()
 	o.awaitTrouble("Read")
+}
+
+func TestStatusSaysThatKafkaHasLostRows(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	cluster, err := sim.Start(sim.Options{Loopback: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	cluster.AddTopic("orders", 1, sim.TopicOptions{})
+	o.exec(`insert into omnibus_outbox (topic) values ('orders')`)
+	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Brokers: cluster.Brokers(), MetadataMaxAge: time.Second}})()
+	o.awaitRows(0)
+	cluster.WithModel(func(now time.Time, m *model.Cluster) {
+		m.Truncate(now, model.TopicPartition{Topic: "orders"}, 1, 0)
+		m.Elect(now, model.TopicPartition{Topic: "orders"}, 1)
+	})
+	o.awaitTrouble("Kafka has lost rows")
 }
 
 // awaitTrouble waits until Status.Trouble contains a text.

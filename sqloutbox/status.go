@@ -15,7 +15,7 @@ type Status struct {
 	// Rate is the number of rows per second that Kafka acknowledged recently.
 	Rate int64 `json:"rate"`
 	// Trouble is the latest error of the relay that makes rows wait or has ended it, or a warning that row level security or the view hides
-	// rows, or that commits are not durable, or "".
+	// rows, that commits are not durable, or that Kafka has lost rows, or "".
 	Trouble string `json:"trouble"`
 	// Rows is the number of rows that wait, or were sent and will soon be removed. Refused is the number of rows that Kafka
 	// rejected permanently.

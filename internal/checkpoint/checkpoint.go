@@ -31,6 +31,8 @@ type PartitionCheckpoint struct {
 	// Offset is the offset of the last acknowledged record, -1 if there is none. OffsetBy is the producer id that wrote it.
 	Offset   int64 `json:"offset"`
 	OffsetBy int64 `json:"offset_by"`
+	// LossReported is set once the record at Offset was reported as lost.
+	LossReported bool `json:"loss_reported,omitempty"`
 	// Floor is an end that the log had before the epoch began, if that is known. It is kept until the epoch has an Offset.
 	Floor *int64 `json:"floor,omitempty"`
 	// Fence is set if requests may be under way with records that the source lacks.
@@ -58,6 +60,8 @@ const (
 // Checkpoint is the state from which the next process continues.
 type Checkpoint struct {
 	Topics map[string]TopicCheckpoint `json:"topics"`
+	// ClusterID is the id of the cluster that the process used, if that is known.
+	ClusterID string `json:"cluster_id,omitempty"`
 	// At is when the checkpoints were taken. Without OwnTimestamps it is never later than the sending of a record after a checkpoint, so it
 	// stays that of an earlier process until the checkpoints cover all records of that process.
 	At time.Time `json:"saved_at"`
@@ -84,6 +88,9 @@ type TopicCheckpoint struct {
 	// ByPartition has the checkpoint of each partition that was written to.
 	ByPartition map[int32]PartitionCheckpoint `json:"marks"`
 }
+
+// isRecreated reports whether the topic with an id is another one than that of the checkpoints.
+func (m *TopicCheckpoint) isRecreated(id TopicID) bool { return m.ID != id && m.ID != TopicID{} }
 
 // PartitionMapping is the number of partitions that records from a position on are spread over, and the rule for it.
 type PartitionMapping struct {

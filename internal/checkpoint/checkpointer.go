@@ -33,6 +33,7 @@ type Checkpointer struct {
 	mu struct {
 		sync.Mutex
 		topics             map[string]*Topic
+		clusterID          string
 		changed            bool
 		waiting            []func()        // called after the next save
 		awaitingDeadLetter map[uint64]bool // positions of rejected records that are not dead-lettered yet; true once that is saved
@@ -71,6 +72,7 @@ func NewCheckpointer(checkpoint Checkpoint, save func(Checkpoint) error) *Checkp
 	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.mu.topics, l.mu.awaitingDeadLetter = make(map[string]*Topic), make(map[uint64]bool)
+	l.mu.clusterID = checkpoint.ClusterID
 	for name, checkpoint := range checkpoint.Topics {
 		l.mu.topics[name] = l.newTopic(name, checkpoint)
 	}
@@ -157,7 +159,7 @@ func (l *Checkpointer) Checkpoint() Checkpoint {
 }
 
 func (l *Checkpointer) copyLocked() Checkpoint {
-	checkpoint := Checkpoint{Topics: make(map[string]TopicCheckpoint, len(l.mu.topics)), At: time.Now(), OwnTimestamps: l.ownTimestamps}
+	checkpoint := Checkpoint{Topics: make(map[string]TopicCheckpoint, len(l.mu.topics)), ClusterID: l.mu.clusterID, At: time.Now(), OwnTimestamps: l.ownTimestamps}
 	switch {
 	case l.ownTimestamps: // the next process reads the logs whatever the age of the checkpoints
 	case errors.Is(l.mu.err, idempotence.ErrLateRequests): // leaders remembered less than their logs have: the logs must be read

@@ -36,7 +36,7 @@ var (
 )
 
 // DataLossError means that a log lacks records that were acknowledged.
-type DataLossError struct{ From int64 }
+type DataLossError idempotence.LostRange
 
 // Error returns a text with the first lost offset.
 func (e *DataLossError) Error() string {
@@ -49,9 +49,9 @@ func (m *PartitionCheckpoint) logProgressFrom(e *idempotence.LeaderState) logPro
 	count := m.sequencesAhead(e)
 	switch {
 	case e.Loss != nil:
-		p.doubt = &DataLossError{e.Loss.From}
+		p.doubt = &DataLossError{From: e.Loss.From, To: m.Offset}
 	case count < 0:
-		p.doubt = &DataLossError{m.Offset + int64(count) + 1}
+		p.doubt = &DataLossError{From: m.Offset + int64(count) + 1, To: m.Offset}
 	case m.Closed:
 	case e.HasLaterEpoch(m.Epoch):
 		p.unseen = errStaleCheckpoint

@@ -30,8 +30,8 @@ func TestWhatEvidenceSaysAboutAMark(t *testing.T) {
 		{name: "closed, forgotten and removed", closed: true, evidence: evidence{Scanned: true, RemovedLast: true}, want: logProgress{next: 2}},
 		{name: "a later epoch", evidence: evidence{KnowsProducer: true, Epoch: 4, Last: 4}, want: logProgress{next: 2, unseen: errStaleCheckpoint}},
 		{name: "a later epoch, forgotten", evidence: evidence{Scanned: true, Own: own}, want: logProgress{next: 2, unseen: errStaleCheckpoint}},
-		{name: "the leader lacks a record", evidence: evidence{KnowsProducer: true, Epoch: 3}, want: logProgress{next: 2, doubt: &DataLossError{40}}},
-		{name: "closed, and the log was cut off", closed: true, evidence: evidence{Loss: &idempotence.LostRange{From: 9}}, want: logProgress{next: 2, doubt: &DataLossError{9}}},
+		{name: "the leader lacks a record", evidence: evidence{KnowsProducer: true, Epoch: 3}, want: logProgress{next: 2, doubt: &DataLossError{40, 40}}},
+		{name: "closed, and the log was cut off", closed: true, evidence: evidence{Loss: &idempotence.LostRange{From: 9}}, want: logProgress{next: 2, doubt: &DataLossError{9, 40}}},
 	} {
 		m := PartitionCheckpoint{ProducerID: 1, Epoch: 3, Next: 2, Offset: 40, Closed: c.closed}
 		got := m.logProgressFrom(&c.evidence)

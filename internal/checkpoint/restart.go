@@ -14,6 +14,8 @@ import (
 type Cluster interface {
 	// Topic returns the id of a topic and the number of its partitions.
 	Topic(ctx context.Context, name string) (id TopicID, partitions int32, err error)
+	// TopicIDs makes one request, which creates no topic. A topic that this client may not see is in neither result.
+	TopicIDs(ctx context.Context, names []string) (ids map[string]TopicID, missing map[string]bool, err error)
 	// CheckSupport returns an error if the topic's leaders do not support QueryLeaders.
 	CheckSupport(ctx context.Context, topic string) error
 	// EndOffsets returns the end offsets of those partitions whose leaders respond at once.
@@ -45,7 +47,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 		return nil, err
 	}
 	found := make(map[int32]logProgress)
-	switch recreated := checkpoint.ID != id && checkpoint.ID != (TopicID{}); {
+	switch recreated := checkpoint.isRecreated(id); {
 	case recreated && checkpoint.maxPartitionCount() > partitions:
 		return nil, checkpoint.fewerPartitionsError(t.name, id, partitions, l.done)
 	case recreated:
@@ -57,7 +59,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 	default:
 		if found, err = t.queryLeaders(ctx, id, checkpoint.ByPartition); err == nil && hasDataLoss(found) {
 			select {
-			case <-time.After(staleLeaderMax):
+			case <-time.After(StaleLeaderMax):
 				found, err = t.queryLeaders(ctx, id, checkpoint.ByPartition)
 			case <-ctx.Done():
 				err = context.Cause(ctx)
@@ -120,9 +122,9 @@ func (t *Topic) fetchEndOffsets(ctx context.Context, partitions int32, found map
 	return ends
 }
 
-// staleLeaderMax is how long a broker may take to learn that it no longer leads a partition. After a pause it still names itself as
+// StaleLeaderMax is how long a broker may take to learn that it no longer leads a partition. After a pause it still names itself as
 // the leader, and its log lacks the records that were acknowledged meanwhile. So a loss counts only if it is reported twice.
-const staleLeaderMax = 5 * time.Second
+const StaleLeaderMax = 5 * time.Second
 
 func hasDataLoss(found map[int32]logProgress) bool {
 	for _, p := range found {

@@ -12,6 +12,7 @@ import (
 
 // fakeCluster has a topic with one partition, whose leader remembers the producer.
 type fakeCluster struct {
+	Cluster             // for the methods that these tests do not need
 	log        []string // the values of the producer's records, by sequence
 	emptyUntil time.Time
 	hold       chan struct{} // if not nil, inquiries wait until it is closed

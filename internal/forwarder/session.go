@@ -15,9 +15,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
-// verifyTimeout is how long a session that has sent everything waits to hear of records that the cluster has lost.
-const verifyTimeout = 3 * time.Second
-
 // session sends the records of the queue through one pipeline, until an outcome stays unknown or the queue is closed.
 type session struct {
 	*Forwarder
@@ -60,9 +57,7 @@ func (f *Forwarder) run(ctx context.Context, s *session) {
 // nextSession starts the next session after a pause, and retries until it succeeds. It returns nil if ctx ends first.
 func (f *Forwarder) nextSession(ctx context.Context, failures int) *session {
 	for ; ; failures++ {
-		select {
-		case <-time.After(restartPause(failures)):
-		case <-ctx.Done():
+		if !sleep(ctx, restartPause(failures)) {
 			return nil
 		}
 		s, err := f.openSession(ctx)
@@ -119,6 +114,9 @@ func (s *session) run(ctx context.Context) error {
 	var checking sync.WaitGroup
 	finish := make(chan struct{})
 	checking.Go(func() { s.checkRetention(sending, finish) })
+	var verifying sync.WaitGroup
+	started, stopVerifying := context.WithCancel(sending)
+	verifying.Go(func() { s.verifyAtStart(started) })
 	err := newQueueReader(s).run(sending)
 	if err == nil {
 		err = s.pipeline.Callbacks.Flush(sending, s.pipeline.Sender.Flush)
@@ -126,10 +124,10 @@ func (s *session) run(ctx context.Context) error {
 	if err == nil {
 		err = s.checkpointer.WaitConfirmed(sending)
 	}
+	stopVerifying()
+	verifying.Wait()
 	if err == nil {
-		bounded, cancel := context.WithTimeout(sending, verifyTimeout)
-		s.pipeline.Sender.WaitVerified(bounded)
-		cancel()
+		s.verifyAtEnd(sending)
 	} else {
 		stop(err)
 	}

@@ -116,10 +116,12 @@ func (r *queueReader) recoverTopic(ctx context.Context, name string, t *topicSta
 		if ctx.Err() != nil {
 			return
 		}
-		if doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); ok && r.allowResend(name, err) {
-			doubt.RemapFrom = max(doubt.RemapFrom, first)
-			t.checkpoint.ResendFromCheckpoint(doubt)
-			continue
+		if doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); ok {
+			if r.reportLossesInDoubt(doubt); r.allowResend(name, err) {
+				doubt.RemapFrom = max(doubt.RemapFrom, first)
+				t.checkpoint.ResendFromCheckpoint(doubt)
+				continue
+			}
 		}
 		if !t.all.caughtUp.Load() {
 			noted = true
@@ -129,9 +131,7 @@ func (r *queueReader) recoverTopic(ctx context.Context, name string, t *topicSta
 			r.lastErr.Store(nil)
 			r.progress.setTopicErr(name, nil)
 		}
-		select {
-		case <-time.After(restartPause(failures)):
-		case <-ctx.Done():
+		if !sleep(ctx, restartPause(failures)) {
 			return
 		}
 	}

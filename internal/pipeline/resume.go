@@ -7,6 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
@@ -24,6 +27,29 @@ func (p checkpointCluster) Topic(ctx context.Context, name string) (checkpoint.T
 		return checkpoint.TopicID{}, 0, err
 	}
 	return known.ID, int32(len(known.Partitions)), nil
+}
+
+func (p checkpointCluster) TopicIDs(ctx context.Context, names []string) (map[string]checkpoint.TopicID, map[string]bool, error) {
+	request := kmsg.NewPtrMetadataRequest()
+	request.AllowAutoTopicCreation = false
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := request.RequestWith(ctx, p.control)
+	if err != nil {
+		return nil, nil, err
+	}
+	ids, missing := make(map[string]checkpoint.TopicID), make(map[string]bool)
+	for _, topic := range response.Topics {
+		switch {
+		case topic.Topic == nil:
+		case topic.ErrorCode == 0:
+			ids[*topic.Topic] = topic.TopicID
+		case topic.ErrorCode == kerr.UnknownTopicOrPartition.Code:
+			missing[*topic.Topic] = true
+		}
+	}
+	return ids, missing, nil
 }
 
 func (p checkpointCluster) CheckSupport(ctx context.Context, topic string) error {

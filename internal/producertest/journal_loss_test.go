@@ -2,6 +2,7 @@ package producertest
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,6 +74,116 @@ func TestJournal_ReportsALossThatAWriteAfterARestartOfTheBrokerHides(t *testing.
 		_, err := p.Send(r.Context(), record("next"))
 		if err := errors.Join(err, p.Close()); err != nil || p.Stats().DataLosses != 1 {
 			r.Errorf("%d losses were reported (%v)", p.Stats().DataLosses, err)
+		}
+	})
+}
+
+// journalRun opens a journal, calls during, and closes it. It returns the losses that the run has reported, and its log.
+func (r *rig) journalRun(dir string, during func(p *omnibus.Producer)) (losses int64, log string) {
+	r.Helper()
+	config, out := journaledIn(dir), new(logged)
+	config.Logger = out.logger()
+	p := r.open(config)
+	during(p)
+	if err := p.Close(); err != nil {
+		r.Fatal(err)
+	}
+	return p.Stats().DataLosses, out.String()
+}
+
+func (r *rig) sendOne(p *omnibus.Producer) {
+	r.Helper()
+	if _, err := p.Send(r.Context(), record("value")); err != nil {
+		r.Fatal(err)
+	}
+}
+
+// loseAll truncates partition 0 of "t", and lets another producer write some records.
+func (r *rig) loseAll(others int) {
+	r.cluster.WithModel(func(now time.Time, m *model.Cluster) {
+		m.Truncate(now, model.TopicPartition{Topic: "t"}, 1, 0)
+		m.Elect(now, model.TopicPartition{Topic: "t"}, 1)
+	})
+	if others > 0 {
+		r.cluster.AppendFromOtherProducer("t", 0, others, []byte("other"))
+	}
+}
+
+func idleFor(d time.Duration) func(*omnibus.Producer) {
+	return func(*omnibus.Producer) { time.Sleep(d) }
+}
+
+func TestJournal_ReportsALossOnceAtTheNextStart(t *testing.T) {
+	for _, others := range []int{0, 10} {
+		inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+			dir := t.TempDir()
+			r.journalRun(dir, r.sendOne)
+			if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != 0 || strings.Contains(log, "WARN") {
+				r.Fatalf("before the loss: %s", log)
+			}
+			r.loseAll(others)
+			r.journalRun(dir, func(p *omnibus.Producer) {
+				if time.Sleep(time.Minute); p.Stats().DataLosses != 1 {
+					r.Errorf("with %d other records: %d losses while it runs, want 1", others, p.Stats().DataLosses)
+				}
+			})
+			if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != 0 {
+				r.Errorf("reported again: %s", log)
+			}
+		})
+	}
+}
+
+func TestJournal_ReportsALossAtItsEnd(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		losses, log := r.journalRun(t.TempDir(), func(p *omnibus.Producer) {
+			r.sendOne(p)
+			r.loseAll(0)
+		})
+		if losses != 1 {
+			r.Errorf("%d losses, want 1: %s", losses, log)
+		}
+	})
+}
+
+func TestJournal_AShortRunReportsALossOfAnEarlierOne(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		dir := t.TempDir()
+		r.journalRun(dir, r.sendOne)
+		r.loseAll(0)
+		if losses, log := r.journalRun(dir, idleFor(0)); losses != 1 {
+			r.Errorf("%d losses, want 1: %s", losses, log)
+		}
+	})
+}
+
+func TestJournal_WarnsOnceOfADeletedTopic(t *testing.T) {
+	for _, recreated := range []bool{false, true} {
+		inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+			dir := t.TempDir()
+			r.journalRun(dir, r.sendOne)
+			r.cluster.WithModel(func(now time.Time, m *model.Cluster) {
+				if m.DeleteTopic(now, "t"); recreated {
+					m.CreateTopic(now, "t", 1, model.TopicOptions{})
+				}
+			})
+			for _, want := range []int{1, 0} {
+				if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != 0 || strings.Count(log, "deleted or recreated") != want {
+					r.Errorf("recreated %v: %d losses, want none and %d warnings: %s", recreated, losses, want, log)
+				}
+			}
+		})
+	}
+}
+
+func TestJournal_SaysIfItCannotVerifyAtItsEnd(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		_, log := r.journalRun(t.TempDir(), func(p *omnibus.Producer) {
+			r.sendOne(p)
+			r.cluster.StopNode(1)
+		})
+		if !strings.Contains(log, "cannot verify") {
+			r.Error(log)
 		}
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
@@ -19,8 +18,6 @@ const (
 	queryWorkersMax = 8
 	// verifyPause is the time between two attempts to verify an acknowledged record.
 	verifyPause = time.Second
-	// verifyPoll is the interval at which WaitVerified looks.
-	verifyPoll = 10 * time.Millisecond
 	// clockSkewMax is the assumed limit for how far the clock of a broker that stamps records itself is behind this machine's clock.
 	clockSkewMax = time.Hour
 )
@@ -39,8 +36,9 @@ type leaderQueries struct {
 	busy    map[int32]bool
 	// verifying limits the verifications in flight. They are not queued with the queries, for which records wait.
 	verifying chan struct{}
-	// unverified counts the verifications without a response. Any goroutine may read it.
-	unverified atomic.Int64
+	// unverified counts the verifications without a response. The channels in verified are closed when none is left.
+	unverified int
+	verified   []chan struct{}
 }
 
 func (s effects) QueryLeader(n *core.Node, p *core.Partition, round uint64, q idempotence.StateQuery) {
@@ -62,7 +60,7 @@ func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.Stat
 	if again {
 		pause = verifyPause
 	}
-	s.queries.unverified.Add(1)
+	s.queries.unverified++
 	s.background.Go(func() {
 		select {
 		case <-time.After(pause):
@@ -76,7 +74,8 @@ func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.Stat
 		s.deps.QueryLeader(ctx, node, []idempotence.StateQuery{q}, func(_ int, e idempotence.LeaderState) {
 			s.post(func(time.Duration) {
 				s.core.HandleVerification(p, e)
-				s.queries.unverified.Add(-1)
+				s.queries.unverified--
+				s.queries.notifyIfVerified()
 			})
 		})
 	})
@@ -84,8 +83,24 @@ func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.Stat
 
 // WaitVerified waits until the leaders have said whether they still have the acknowledged records, or ctx ends.
 func (s *Sender) WaitVerified(ctx context.Context) {
-	for s.queries.unverified.Load() > 0 && ctx.Err() == nil {
-		time.Sleep(verifyPoll)
+	verified := make(chan struct{})
+	s.post(func(time.Duration) {
+		s.queries.verified = append(s.queries.verified, verified)
+		s.queries.notifyIfVerified()
+	})
+	select {
+	case <-verified:
+	case <-s.done:
+	case <-ctx.Done():
+	}
+}
+
+func (q *leaderQueries) notifyIfVerified() {
+	if q.unverified == 0 {
+		for _, waiter := range q.verified {
+			close(waiter)
+		}
+		q.verified = nil
 	}
 }
 
@@ -148,6 +163,18 @@ func (s *Sender) logQueryResult(now time.Duration, asked *leaderQuery, e *idempo
 }
 
 func (s effects) ReportLoss(p *core.Partition, loss idempotence.LostRange) {
+	if s.deps.Checkpointer != nil {
+		s.deps.Checkpointer.Topic(p.Topic.Name).MarkLossReported(p.Part.Number, loss.To)
+	}
+	s.reportLoss(p.Topic.Name, p.Part.Number, loss)
+}
+
+// ReportLoss reports a loss that was found outside of the sender.
+func (s *Sender) ReportLoss(topic string, partition int32, loss idempotence.LostRange) {
+	s.postAndWait(func(time.Duration) { s.reportLoss(topic, partition, loss) })
+}
+
+func (s *Sender) reportLoss(topic string, partition int32, loss idempotence.LostRange) {
 	s.stats.Losses.Add(1)
-	s.deps.OnLoss(p.Topic.Name, p.Part.Number, loss)
+	s.deps.OnLoss(topic, partition, loss)
 }

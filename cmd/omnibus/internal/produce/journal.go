@@ -260,7 +260,7 @@ func (s *journalSummary) text(r *journalRun) string {
 	case s.Waiting > 0:
 		text += fmt.Sprintf("; %s not sent yet: the next run sends them", cli.FormatCount(uint64(s.Waiting)))
 	case !r.own.fatal && s.Rejected == 0 && !r.queue.incomplete && !s.lostByCluster:
-		text += "; all are in Kafka"
+		text += "; Kafka has acknowledged all"
 	}
 	if s.lostByCluster {
 		text += "; Kafka has lost records after it acknowledged them, as logged above"
@@ -269,7 +269,10 @@ func (s *journalSummary) text(r *journalRun) string {
 		text += "; records of earlier runs are missing from the journal"
 	}
 	if r.own.stopped {
-		text += "; stopped at bad input, and the rest was not read: --on-bad-input skip continues"
+		text += "; stopped at bad input, and the rest was not read: these records are stored, so send only the rest"
+		if !r.own.lastBad.endsFile {
+			text += " (--on-bad-input skip would have continued)"
+		}
 	}
 	return text
 }

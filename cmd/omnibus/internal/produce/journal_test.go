@@ -93,7 +93,7 @@ func TestJournal_FailsIfConfirmedRecordsAreMissing(t *testing.T) {
 	}
 	for _, want := range []int{cli.ExitUnknown, cli.ExitOK} {
 		result := clitest.Run(t, "produce", "t", "-b", cluster.Brokers()[0], "--journal", dir)
-		if result.Code != want || strings.Contains(result.Err, "all are in Kafka") != (want == cli.ExitOK) {
+		if result.Code != want || strings.Contains(result.Err, "Kafka has acknowledged all") != (want == cli.ExitOK) {
 			t.Errorf("%+v, want the exit code %d", result, want)
 		}
 	}

@@ -132,7 +132,7 @@ func (brokenWriter) Write([]byte) (int, error) { return 0, errors.New("closed") 
 
 func TestJournalSummary_DoesNotClaimRecordsThatKafkaLost(t *testing.T) {
 	s := journalSummary{Read: 1, Stored: 1, lostByCluster: true}
-	if text := s.text(&journalRun{job: &job{options: new(options)}}); strings.Contains(text, "all are in Kafka") || !strings.Contains(text, "has lost records") {
+	if text := s.text(&journalRun{job: &job{options: new(options)}}); strings.Contains(text, "Kafka has acknowledged all") || !strings.Contains(text, "has lost records") {
 		t.Error(text)
 	}
 }

@@ -40,7 +40,6 @@ type TopicCatalog struct {
 	CatalogConfig
 	wake         chan struct{}
 	saved        []byte // the content of the file
-	clusterID    string // of the last response, also of an earlier process
 	limitsWarned bool
 
 	mu     sync.Mutex

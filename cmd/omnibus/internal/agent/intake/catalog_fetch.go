@@ -28,9 +28,6 @@ func (c *TopicCatalog) fetchMetadata(ctx context.Context, names []string, create
 	if err != nil {
 		return nil, err
 	}
-	if response.ClusterID != nil {
-		c.setClusterID(*response.ClusterID)
-	}
 	found := make(map[string]*Topic)
 	for _, t := range response.Topics {
 		if t.Topic != nil && !t.IsInternal && c.Allowed.allows(*t.Topic) {
@@ -45,15 +42,6 @@ func (c *TopicCatalog) fetchMetadata(ctx context.Context, names []string, create
 			"refused: check the DescribeConfigs permission", "error", err)
 	}
 	return found, nil
-}
-
-// setClusterID records the cluster's id, and logs if it has changed.
-func (c *TopicCatalog) setClusterID(id string) {
-	if c.clusterID != "" && c.clusterID != id {
-		c.Log.Error("the agent's folder was last used with another cluster: its waiting records go to this one, and a request whose records "+
-			"went to the other one counts as a repetition; use one folder for each cluster", "dir", c.Dir, "before", c.clusterID, "now", id)
-	}
-	c.clusterID = id
 }
 
 // topicFromMetadata converts a topic's metadata. What the cluster does not say now stays as it was known.

@@ -21,9 +21,8 @@ const (
 
 // catalogFile is the stored form of a TopicCatalog. It is a cache: the cluster's responses replace it.
 type catalogFile struct {
-	Format    int      `json:"format"`
-	ClusterID string   `json:"cluster_id,omitempty"`
-	Topics    []*Topic `json:"topics"`
+	Format int      `json:"format"`
+	Topics []*Topic `json:"topics"`
 }
 
 func (c *TopicCatalog) load() error {
@@ -47,13 +46,13 @@ func (c *TopicCatalog) load() error {
 			c.topics[topic.Name] = topic
 		}
 	}
-	c.saved, c.clusterID = text, file.ClusterID
+	c.saved = text
 	return nil
 }
 
 // save replaces the file if the topics have changed.
 func (c *TopicCatalog) save() error {
-	text, err := json.Marshal(catalogFile{formatVersion, c.clusterID, c.All()})
+	text, err := json.Marshal(catalogFile{formatVersion, c.All()})
 	if err != nil || bytes.Equal(text, c.saved) {
 		return err
 	}

@@ -1,0 +1,106 @@
+package forwarder
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/idempotence"
+)
+
+// The queue keeps no copy of an acknowledged record, so a loss in Kafka must be reported even if the partition gets no further
+// record. All partitions are verified at the start and at a clean end. In between, the sender does it after elections.
+
+// verifyTimeout limits one attempt to verify at a clean end.
+const verifyTimeout = 3 * time.Second
+
+// verifyAtStart verifies all partitions, and retries until that has succeeded once in this process.
+func (s *session) verifyAtStart(ctx context.Context) {
+	if s.pipeline.Metadata.WaitReady(ctx) != nil {
+		return
+	}
+	s.checkClusterID()
+	for failures := 1; !s.verified; failures++ {
+		if s.verified = s.verify(ctx, time.Minute) == nil; !s.verified && !sleep(ctx, restartPause(failures)) {
+			return
+		}
+	}
+}
+
+// verifyAtEnd verifies all partitions once.
+func (s *session) verifyAtEnd(ctx context.Context) {
+	bounded, cancel := context.WithTimeout(ctx, verifyTimeout)
+	defer cancel()
+	s.pipeline.Sender.WaitVerified(bounded)
+	s.checkClusterID()
+	if err := s.verify(ctx, verifyTimeout); err != nil && ctx.Err() == nil {
+		s.Logger.Warn("cannot verify that Kafka still has the records that it acknowledged: the next start does that", "error", err)
+	}
+}
+
+// checkClusterID logs if the queue was last used with another cluster.
+func (s *session) checkClusterID() {
+	if id := s.pipeline.Metadata.Snapshot().ClusterID; id != "" {
+		if before := s.checkpointer.SetClusterID(id); before != "" && before != id {
+			s.Logger.Error("the journal or outbox was last used with another cluster: its waiting records go to this one, and earlier ones "+
+				"are not sent again", "before", before, "now", id)
+		}
+	}
+}
+
+// verify reports the partitions that lack their last acknowledged record in two attempts, see checkpoint.StaleLeaderMax.
+func (s *session) verify(ctx context.Context, timeout time.Duration) error {
+	find := func() ([]checkpoint.Loss, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return s.checkpointer.FindLosses(ctx)
+	}
+	suspected, err := find()
+	if len(suspected) == 0 {
+		return err
+	}
+	if !sleep(ctx, checkpoint.StaleLeaderMax) {
+		return context.Cause(ctx)
+	}
+	losses, err := find()
+	gone := make(map[string]bool)
+	for _, loss := range losses {
+		switch {
+		case !slices.Contains(suspected, loss):
+		case !loss.TopicGone:
+			s.reportLoss(loss.Topic, loss.Partition, loss.LostRange)
+		case s.checkpointer.Topic(loss.Topic).MarkLossReported(loss.Partition, loss.To) && !gone[loss.Topic]:
+			gone[loss.Topic] = true
+			s.Logger.Warn("topic " + loss.Topic + ": it was deleted or recreated, or this is another cluster: the records sent earlier are not there")
+		}
+	}
+	return err
+}
+
+// reportLossesInDoubt reports the losses that have put a topic in doubt.
+func (s *session) reportLossesInDoubt(doubt *checkpoint.InDoubtError) {
+	for _, p := range doubt.Partitions {
+		if lost, ok := errors.AsType[*checkpoint.DataLossError](p.Err); ok {
+			s.reportLoss(doubt.Topic, p.Partition, idempotence.LostRange(*lost))
+		}
+	}
+}
+
+// reportLoss reports a loss, unless this process or an earlier one has done so.
+func (s *session) reportLoss(topic string, partition int32, loss idempotence.LostRange) {
+	if s.checkpointer.Topic(topic).MarkLossReported(partition, loss.To) {
+		s.pipeline.Sender.ReportLoss(topic, partition, loss)
+	}
+}
+
+// sleep waits for a duration, and returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
