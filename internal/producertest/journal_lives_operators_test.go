@@ -39,7 +39,15 @@ func (w *livesWorld) Restore() {
 	c.restore()
 	c.restore, c.marks = nil, nil
 	there := make(map[int]bool)
-	w.eachRecord(func(_ string, _ int32, _ int64, number int) { there[number] = true })
+	w.eachRecord(func(topic string, partition int32, offset int64, number int) {
+		w.cluster.WithModel(func(_ time.Time, m *model.Cluster) { // an election may still truncate what is not replicated
+			at := model.TopicPartition{Topic: topic, Partition: partition}
+			if leader := m.Leader(at); leader >= 0 {
+				high, _ := m.Watermark(at, leader)
+				there[number] = there[number] || offset < high
+			}
+		})
+	})
 	journal, err := w.kept("journal")
 	refused, refusedErr := w.kept(filepath.Join("journal", "refused"))
 	if err := errors.Join(err, refusedErr); err != nil {
