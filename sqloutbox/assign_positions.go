@@ -47,6 +47,7 @@ type positionAssigner struct {
 	lastFound    time.Time      // when a search last found new rows
 	found        []outboxRowRef // memory for the result of queryVisibleRows
 	auditAt      time.Time      // when the next audit is due
+	unacked      unackedCheck
 }
 
 // openWriteTransaction is a transaction that may have rows that are not visible yet.
@@ -87,6 +88,9 @@ func (q *queue) runPositionAssigner(ctx context.Context) error {
 			err = p.runPeriodicChecks(q.ctx)
 		}
 		if err == nil {
+			err = p.checkUnackedRows(q.ctx)
+		}
+		if err == nil {
 			err = p.releaseRevokedRows(q.ctx)
 		}
 		began, found := time.Now(), 0
@@ -94,7 +98,7 @@ func (q *queue) runPositionAssigner(ctx context.Context) error {
 			found, err = p.pollNewRows(q.ctx)
 		}
 		switch {
-		case errors.Is(err, errTakenOver), errors.Is(err, errTableReplaced), isFatal(err):
+		case errors.Is(err, errTakenOver), errors.Is(err, errTableReplaced), errors.Is(err, errUnackedRowChanged), isFatal(err):
 			return err
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
@@ -150,10 +154,11 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	if from == noID {
 		p.nextFullScan = began.Add(p.fullScanPause(time.Since(began)))
 	}
-	holes, err := p.remainingIDHoles(ctx, rows, began)
+	outOfOrder, err := p.reportOutOfOrderRows(ctx, rows)
 	if err != nil {
 		return 0, err
 	}
+	holes := p.remainingIDHoles(rows, outOfOrder, began)
 	fresh, upTo := p.filterNewRows(rows, from)
 	switch {
 	case len(fresh) > 0 && from != noID && p.wasQuiet(began):

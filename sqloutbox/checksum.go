@@ -140,6 +140,23 @@ func (l *lease) withCurrentChecksums(ctx context.Context, on connection, rows []
 	return now, err
 }
 
+// changedRows returns the rows that are different or missing, with the checksums that they have now.
+func (l *lease) changedRows(ctx context.Context, on connection, rows []outboxRowRef) (changed []outboxRowRef, err error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	now, err := l.withCurrentChecksums(ctx, on, rows)
+	if err != nil {
+		return nil, err
+	}
+	for i := range now {
+		if now[i] != rows[i] {
+			changed = append(changed, now[i])
+		}
+	}
+	return changed, nil
+}
+
 // idListArgument returns the ids of rows as an argument for {listed}.
 func (l *lease) idListArgument(rows []outboxRowRef) string {
 	ids := make([]int64, len(rows))

@@ -86,6 +86,8 @@ var standardPhrases = []string{
 	"{as text}", "as text",
 	"{touch}", "",
 	"{exactly}", "",
+	"{sent key}", "r.key",
+	"{sent value}", "r.value",
 	"{is event}", "true",
 	"{table has event}", "true",
 }

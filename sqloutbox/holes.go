@@ -28,39 +28,18 @@ const (
 )
 
 // remainingIDHoles returns the holes that are left once the visible rows have positions.
-func (p *positionAssigner) remainingIDHoles(ctx context.Context, visible []outboxRowRef, now time.Time) (idHoles, error) {
+func (p *positionAssigner) remainingIDHoles(visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles {
 	if !p.lease.isMySQL() || len(visible) == 0 {
-		return p.holes, nil
-	}
-	unexpected, err := p.findOutOfOrderRow(ctx, visible)
-	if err != nil {
-		return nil, err
+		return p.holes
 	}
 	before, seen := p.holes, p.seen
-	if len(unexpected) > 0 {
-		p.log.Warn("a row appeared below the ids that were sent: later rows of its key may have been sent before it", "row", unexpected[0].id)
+	if outOfOrder {
 		before, seen = nil, noID
 	}
 	if last := max(visible[len(visible)-1].id, p.seen); last > seen {
 		before = append(slices.Clip(before), idHole{seen + 1, last, now.Sub(p.started).Truncate(holePeriod)})
 	}
-	return before.without(visible), nil
-}
-
-// findOutOfOrderRow returns new rows that only a search from the first id could find: their ids were set by hand, or set back.
-func (p *positionAssigner) findOutOfOrderRow(ctx context.Context, visible []outboxRowRef) (rows []outboxRowRef, err error) {
-	p.mu.Lock()
-	for _, r := range visible {
-		if r.id <= p.begin && !p.mu.known.has(r.id) && !p.holes.has(r.id) {
-			rows = append(rows, r)
-		}
-	}
-	p.mu.Unlock()
-	if len(rows) == 0 {
-		return nil, nil
-	}
-	rows, err = p.lease.withCurrentChecksums(ctx, p.lease.pinnedConnection(), rows) // they may have been rejected since the search
-	return slices.DeleteFunc(rows, func(r outboxRowRef) bool { return r.sum == 0 }), err
+	return before.without(visible)
 }
 
 // pruneIDHoles shortens each old hole to begin at its first row without a position, committed or not, and drops it if there is none.

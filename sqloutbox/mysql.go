@@ -20,6 +20,8 @@ func mysqlDialect(s serialColumn) *dialect {
 		"{as numbers}", "as char",
 		"{as bytes}", "as binary",
 		"{exactly}", "binary ", // most collations ignore case, or spaces at the end
+		"{sent key}", mysqlSentBytes("r.key"),
+		"{sent value}", mysqlSentBytes("r.value"),
 		"{now}", mysqlNow,
 		"{never}", "0",
 		"{heard}", "beat_at > " + mysqlNow + " - 4000",
@@ -38,6 +40,12 @@ func mysqlDialect(s serialColumn) *dialect {
 		"{is event}", "id <> -1",
 		"{table has event}", column + " <> -1",
 	}}
+}
+
+// mysqlSentBytes returns the expression for a column as Kafka gets it: text is in UTF-8. Text that already is stays unconverted,
+// because a function returns null above max_allowed_packet.
+func mysqlSentBytes(column string) string {
+	return fmt.Sprintf(`if(charset(%s) in ('binary', 'utf8mb4'), %[1]s, convert(%[1]s using utf8mb4))`, column)
 }
 
 // mysqlNow is the time in milliseconds. unix_timestamp(now()) is ambiguous when daylight saving time ends.

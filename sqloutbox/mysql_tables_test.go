@@ -208,6 +208,13 @@ func (o *myOutbox) testDebezium() {
 				o.Errorf("got %q: %q with %q", r.Key, r.Value, r.Headers)
 			}
 			o.awaitRows(0)
+			o.exec(`insert into omnibus_outbox values (` + strings.Replace(c.values, "'order'", "'no topic'", 1) + `)`)
+			o.awaitRows(0)
+			var key, value string
+			o.must(o.db.QueryRow("select `key`, value from omnibus_outbox_refused").Scan(&key, &value))
+			if key != c.key || value != c.value {
+				o.Errorf("the refused row has %q: %q", key, value)
+			}
 		})
 	}
 }

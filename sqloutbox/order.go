@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // errCachedIDs means that ids do not follow the order of the rows. Each session that inserts rows reserves several ids, and
@@ -36,4 +37,31 @@ func (l *lease) checkIDsMonotonic(ctx context.Context, hasView bool) error {
 		return err
 	}
 	return fmt.Errorf("%w: execute `alter sequence %s cache 1`, and reconnect all sessions that insert into the outbox", errCachedIDs, sequence)
+}
+
+// reportOutOfOrderRows warns of new rows that only a search from the first id could find, and reports whether there are any. Their ids
+// were set by hand or set back, or they were hidden or restored.
+func (p *positionAssigner) reportOutOfOrderRows(ctx context.Context, visible []outboxRowRef) (found bool, err error) {
+	passed := p.begin
+	for _, w := range p.writers {
+		passed = min(passed, w.from)
+	}
+	var rows []outboxRowRef
+	p.mu.Lock()
+	for _, r := range visible {
+		if r.id <= passed && !p.mu.known.has(r.id) && !p.holes.has(r.id) {
+			rows = append(rows, r)
+		}
+	}
+	p.mu.Unlock()
+	if len(rows) == 0 {
+		return false, nil
+	}
+	rows, err = p.lease.withCurrentChecksums(ctx, p.lease.pinnedConnection(), rows) // they may have been rejected since the search
+	i := slices.IndexFunc(rows, func(r outboxRowRef) bool { return r.sum != 0 })
+	if i >= 0 {
+		p.log.Warn("a row appeared below the ids that were sent: later rows of its key may have been sent before it, "+
+			"and it may be sent twice if it was hidden or restored", "row", rows[i].id)
+	}
+	return i >= 0, err
 }

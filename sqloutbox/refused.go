@@ -10,7 +10,8 @@ import (
 // Both queries select rows for {_refused}, and lock the row of the active relay in {_relay}. If another relay has taken over,
 // they select no rows, because that relay has already read the rejected ones.
 const (
-	refusedColumns = `select r.id, coalesce(r.topic, '') as topic, r.key, r.value, r.headers, r.partition, coalesce(r.created_at, {now}) as created_at, `
+	refusedColumns = `select r.id, coalesce(r.topic, '') as topic, {sent key} as "key", {sent value} as value, r.headers, r.partition,
+		coalesce(r.created_at, {now}) as created_at, `
 	// rejectRowsQuery selects the given rows, with a reason.
 	rejectRowsQuery = refusedColumns + `cast($2 {as text}) as error
 		from {rows} r cross join (select 1 from {_relay} where generation = $3 {locked}) working
@@ -19,7 +20,7 @@ const (
 	// argument selects rows that name that partition, rows that name none (-1), or all (anyPartition).
 	holdRowsQuery = refusedColumns + `replace('` + heldReason + `# of its key, which was refused', '#', cast(f.id {as text})) as error
 		from {rows} r join {_refused} f
-			on f.topic = {exactly}r.topic and cast(f.key {as bytes}) = cast(r.key {as bytes}) and f.id < r.id
+			on f.topic = {exactly}r.topic and cast(f.key {as bytes}) = cast({sent key} {as bytes}) and f.id < r.id
 			cross join (select 1 from {_relay} where generation = $4 {locked}) working
 		where r.id {listed} and f.id {also listed} and cast($3 {as integer}) in (coalesce(r.partition, -1), -2) and {same}`
 	anyPartition = -2

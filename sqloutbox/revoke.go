@@ -168,15 +168,9 @@ func (q *queue) revokeChangedRows(ctx context.Context, on connection, end uint64
 			return nil
 		}
 		from = rows[len(rows)-1].position + 1
-		now, err := q.lease.withCurrentChecksums(ctx, on, rows)
+		different, err := q.lease.changedRows(ctx, on, rows)
 		if err != nil {
 			return err
-		}
-		var different []outboxRowRef
-		for i := range now {
-			if now[i] != rows[i] {
-				different = append(different, now[i])
-			}
 		}
 		if err := q.revokePositions(ctx, on, different); err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
@@ -124,6 +125,59 @@ func TestAMissingTopicIsNoTroubleOnceNoRowWaitsForIt(t *testing.T) {
 	o.awaitTrouble("ordres")
 	o.exec(`delete from omnibus_outbox`)
 	testutil.Eventually(t, "the trouble has ended", func() bool { return r.Stats().JournalTrouble == "" })
+}
+
+func TestRowsThatChangeDuringAnOutageAreSentAsTheyAre(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	cluster, err := sim.Start(sim.Options{Loopback: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	cluster.AddTopic("orders", 1, sim.TopicOptions{})
+	log := new(logged)
+	r := &sqloutbox.Relay{Config: omnibus.Config{Brokers: cluster.Brokers(), Logger: log.logger()}}
+	defer o.run(r)()
+	o.exec(insertNumbers("orders", 1, 1))
+	o.awaitEmpty()
+	cluster.StopNode(1)
+	o.exec(insertNumbers("orders", 2, 4))
+	testutil.Eventually(t, "the producer has the rows", func() bool { return r.Stats().Accepted == 4 })
+	o.exec(`delete from omnibus_outbox where value = '3'; update omnibus_outbox set value = '5' where value = '4'`)
+	testutil.Eventually(t, "the relay has noticed it", func() bool { return log.has("while it waited for Kafka") })
+	if err := cluster.StartNode(1); err != nil {
+		t.Fatal(err)
+	}
+	o.awaitEmpty()
+	var got []string
+	for _, record := range cluster.Records("orders", 0) {
+		got = append(got, string(record.Value))
+	}
+	if want := numbers(1, 2, 5, 5); !slices.Equal(got, want) {
+		t.Errorf("the topic has %q, want %q", got, want)
+	}
+}
+
+func TestARowBelowTheSentIDsIsReported(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	log := new(logged)
+	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Logger: log.logger()}})()
+	for range 2 {
+		o.exec(insertNumbers("orders", 1, 10))
+		o.awaitEmpty()
+	}
+	const warning = "a row appeared below the ids that were sent"
+	if log.has(warning) {
+		t.Fatal("a false alarm")
+	}
+	o.exec(`insert into omnibus_outbox (id, topic) overriding system value values (3, 'orders')`)
+	if o.awaitEmpty(); !log.has(warning) {
+		t.Error("the log does not name the row")
+	}
 }
 
 // No reader returns to the row, because the rows before it still wait.
