@@ -24,6 +24,7 @@ type session struct {
 	saved        *checkpoint.SavedView // of the checkpoints that the session began with
 	newFrom      uint64                // the first position that no earlier session can have read
 	ending       chan struct{}         // closed when no more records are sent
+	suspected    []checkpoint.Loss     // see verify
 }
 
 // run sends records until the queue is closed and all of them have been sent, or until ctx ends.
@@ -131,6 +132,7 @@ func (s *session) run(ctx context.Context) error {
 	} else {
 		stop(err)
 	}
+	s.reportSuspected()
 	close(finish)
 	checking.Wait()
 	s.pipeline.Close(sending, s.Closed) // immediately, if sending has ended

@@ -58,6 +58,9 @@ func (s *session) verify(ctx context.Context, timeout time.Duration) error {
 		return s.checkpointer.FindLosses(ctx)
 	}
 	suspected, err := find()
+	if len(suspected) > 0 || err == nil {
+		s.suspected = suspected
+	}
 	if len(suspected) == 0 {
 		return err
 	}
@@ -65,18 +68,36 @@ func (s *session) verify(ctx context.Context, timeout time.Duration) error {
 		return context.Cause(ctx)
 	}
 	losses, err := find()
-	gone := make(map[string]bool)
+	if err == nil {
+		s.suspected = nil
+	}
+	s.reportConfirmed(slices.DeleteFunc(losses, func(loss checkpoint.Loss) bool { return !slices.Contains(suspected, loss) }))
+	return err
+}
+
+// reportConfirmed reports losses. A deleted topic counts as one only if this process has sent to it: otherwise it was probably retired.
+func (s *session) reportConfirmed(losses []checkpoint.Loss) {
+	topics, warned := s.checkpointer.Checkpoint().Topics, make(map[string]bool)
 	for _, loss := range losses {
-		switch {
-		case !slices.Contains(suspected, loss):
-		case !loss.TopicGone:
-			s.reportLoss(loss.Topic, loss.Partition, loss.LostRange)
-		case s.checkpointer.Topic(loss.Topic).MarkLossReported(loss.Partition, loss.To) && !gone[loss.Topic]:
-			gone[loss.Topic] = true
+		if loss.TopicGone && !warned[loss.Topic] {
+			warned[loss.Topic] = true
 			s.Logger.Warn("topic " + loss.Topic + ": it was deleted or recreated, or this is another cluster: the records sent earlier are not there")
 		}
+		if loss.TopicGone && topics[loss.Topic].ByPartition[loss.Partition].From <= s.firstPosition {
+			s.checkpointer.Topic(loss.Topic).MarkLossReported(loss.Partition, loss.To)
+		} else {
+			s.reportLoss(loss.Topic, loss.Partition, loss.LostRange)
+		}
 	}
-	return err
+}
+
+// reportSuspected logs the losses for whose second attempt there was no time.
+func (s *session) reportSuspected() {
+	if len(s.suspected) > 0 {
+		first := s.suspected[0]
+		s.Logger.Error("Kafka seems to lack acknowledged records, or their topic: there was no time to confirm that, which the next start does",
+			"topic", first.Topic, "partition", first.Partition, "from_offset", first.From, "partitions", len(s.suspected))
+	}
 }
 
 // reportLossesInDoubt reports the losses that have put a topic in doubt.

@@ -1,6 +1,7 @@
 package producertest
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -184,6 +185,33 @@ func TestJournal_SaysIfItCannotVerifyAtItsEnd(t *testing.T) {
 		})
 		if !strings.Contains(log, "cannot verify") {
 			r.Error(log)
+		}
+	})
+}
+
+func TestJournal_LogsALossThatItHasNoTimeToConfirm(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		config, log := journaledIn(t.TempDir()), new(logged)
+		config.Logger = log.logger()
+		p := r.open(config)
+		r.sendOne(p)
+		r.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.DeleteTopic(now, "t") })
+		ctx, cancel := context.WithTimeout(r.Context(), 2*time.Second)
+		defer cancel()
+		if p.Shutdown(ctx); !strings.Contains(log.String(), "Kafka seems to lack acknowledged records") {
+			r.Errorf("nothing was reported: %s", log)
+		}
+	})
+}
+
+func TestJournal_CountsItsOwnRecordsInADeletedTopicAsLost(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		losses, log := r.journalRun(t.TempDir(), func(p *omnibus.Producer) {
+			r.sendOne(p)
+			r.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.DeleteTopic(now, "t") })
+		})
+		if losses != 1 || !strings.Contains(log, "deleted or recreated") {
+			r.Errorf("%d losses, want 1: %s", losses, log)
 		}
 	})
 }

@@ -61,6 +61,7 @@ func (f *File) startFollower() error {
 		}
 		s.Inputs[0].End = 0
 	}
+	f.reportTouched()
 	s.Followed, s.OldestReader, s.Version = true, formatVersion, formatVersion
 	if err := s.Inputs[0].recordIdentity(f.tailConfig()); err != nil {
 		return err
@@ -84,6 +85,22 @@ func (f *File) startFollower() error {
 			err, f.describeSentLines(gone.Part), duplicatesWarning)
 	}
 	return err
+}
+
+// recordFollowedStat records the state of the followed file if it was read to its end.
+func (f *File) recordFollowedStat() {
+	last, path := &f.state.Inputs[len(f.state.Inputs)-1], f.work.Files[0]
+	if info, err := sysfile.Stat(path); err == nil && info.Size() == last.Bytes {
+		last.recordStat(path, info)
+	}
+}
+
+// reportTouched warns if the followed file may have been overwritten with the text that was read.
+func (f *File) reportTouched() {
+	last, path := &f.state.Inputs[len(f.state.Inputs)-1], f.work.Files[0]
+	if info, err := sysfile.Stat(path); err == nil && info.Size() == last.Bytes && last.wasTouched(info) && last.checkUnchanged(path, f.work.delimiter()) == nil {
+		f.work.Follow.Notify(tail.TouchedMessage(path))
+	}
 }
 
 func (f *File) tailConfig() tail.Config {

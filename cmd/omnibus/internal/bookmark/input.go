@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -31,8 +32,9 @@ type inputFile struct {
 	// Lines is the number of lines up to End, or 0 if unknown. Complete is set when all of them are finished.
 	Lines    uint64 `json:"lines,omitempty"`
 	Complete bool   `json:"complete,omitempty"`
-	// Modified is the file's modification time when it was last listed.
+	// Modified and Listed describe the file when it was last listed. Of a followed file they are saved when it was read to its end.
 	Modified time.Time `json:"modified,omitzero"`
+	Listed   fileStat  `json:"listed,omitzero"`
 	// Gone is set if Name is no longer the name of this file.
 	Gone bool `json:"gone,omitempty"`
 
@@ -40,6 +42,23 @@ type inputFile struct {
 	// finishedOnce is set if a version before 3 finished a run. That does not prove the last input complete: the flag stayed
 	// while text that was added later was read.
 	finishedOnce bool
+}
+
+// fileStat is what the file system says about a file. Born is zero if it has no creation times.
+type fileStat struct {
+	Inode uint64    `json:"inode"`
+	Born  time.Time `json:"born,omitzero"`
+	Size  int64     `json:"size"`
+}
+
+// recordStat records the state of the input's file.
+func (in *inputFile) recordStat(name string, info os.FileInfo) {
+	in.Modified, in.Listed = info.ModTime(), fileStat{tail.Inode(info), sysfile.CreationTime(name), info.Size()}
+}
+
+// wasTouched reports whether a file with the input's text differs only in its modification time from the one that was recorded.
+func (in *inputFile) wasTouched(info os.FileInfo) bool {
+	return info.Size() > 0 && info.Size() == in.Listed.Size && tail.Inode(info) == in.Listed.Inode && !info.ModTime().Equal(in.Modified)
 }
 
 // hasFixedLength reports whether the input has a fixed length.

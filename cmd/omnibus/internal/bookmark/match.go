@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -102,7 +103,7 @@ func (w *Job) findRenamed(found *inputMatches, in *inputFile, files []*argumentF
 }
 
 // isRenamedInput reports whether a file that begins with the text of an input is that input, and not a copy or a coincidence. Two files may
-// well begin with the same few lines. So short text counts only for a file that existed when the input was listed, or if a
+// well begin with the same few lines. So short text counts only for the file that was listed, or if a
 // rotation has replaced or compressed the input.
 func (w *Job) isRenamedInput(in *inputFile, m *fileMatch) bool {
 	file := m.file
@@ -112,6 +113,9 @@ func (w *Job) isRenamedInput(in *inputFile, m *fileMatch) bool {
 	}
 	born := sysfile.CreationTime(file.name)
 	existed := !file.info.ModTime().After(in.Modified) || !born.IsZero() && !born.After(in.Modified)
+	if !born.IsZero() && !in.Listed.Born.IsZero() && !m.view.unpacked { // files from one archive have the same modification time
+		existed = born.Equal(in.Listed.Born) && tail.Inode(file.info) == in.Listed.Inode
+	}
 	m.byText = !existed && !m.view.unpacked
 	return existed || !in.hasAmbiguousPrefix() || m.view.unpacked && strings.HasPrefix(filepath.Base(file.name), filepath.Base(in.Name))
 }

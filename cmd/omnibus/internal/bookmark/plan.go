@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 )
 
@@ -105,11 +106,34 @@ const lastLinesWarning = "and the last lines sent from other files may then be d
 
 // findArgumentByName returns the file with this name, compressed or not, if it has text that the bookmark does not know.
 func (p *planner) findArgumentByName(name string) *argumentFile {
-	plain := func(name string) string { return strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".zst") }
-	path := plain(canonicalPath(name))
+	path := uncompressedPath(name)
 	for _, file := range p.files {
-		if p.latest[file] == nil && (file.info.Size() > 0 || p.work.Whole) && plain(canonicalPath(file.name)) == path {
+		if p.latest[file] == nil && (file.info.Size() > 0 || p.work.Whole) && uncompressedPath(file.name) == path {
 			return file
+		}
+	}
+	return nil
+}
+
+func uncompressedPath(name string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(canonicalPath(name), ".gz"), ".zst")
+}
+
+// checkNotDecompressed returns an error for a new file that has the name of a compressed input without its suffix. Their texts cannot be
+// compared, because the checksum is that of the compressed bytes.
+func (p *planner) checkNotDecompressed() error {
+	for _, in := range p.state.allInputs() {
+		if in.Gone || in.Bytes == 0 || in.decompressed || uncompressedPath(in.Name) == canonicalPath(in.Name) {
+			continue
+		}
+		file := p.findArgumentByName(in.Name)
+		switch {
+		case file == nil || canonicalPath(file.name) != uncompressedPath(in.Name):
+		case p.byInput[in] == nil && !p.work.Resend:
+			return fmt.Errorf("%s may be the decompressed form of %s, which was sent: if so, leave it out; --on-doubt again sends it as a new file",
+				file.name, in.Name)
+		case p.byInput[in] != nil:
+			p.warnings = append(p.warnings, fmt.Sprintf("%s may be the decompressed form of %s, which was sent: sending it as a new file", file.name, in.Name))
 		}
 	}
 	return nil
@@ -126,6 +150,9 @@ func (p *planner) fileChangedError(name string) error {
 
 // checkFileIsNew returns an error for a file that seems new, but may have lines that were sent: a changed file, or a copy.
 func (p *planner) checkFileIsNew() error {
+	if err := p.checkNotDecompressed(); err != nil {
+		return err
+	}
 	for _, in := range p.state.allInputs() {
 		if p.byInput[in] != nil || in.Gone || !in.Complete {
 			continue
@@ -183,11 +210,14 @@ func (p *planner) updateFileInfo() {
 		if m.byText {
 			p.warnings = append(p.warnings, fmt.Sprintf("%s begins with the %d bytes that were read of %s, and continues that file; "+
 				"to send it from its beginning, use another bookmark with --resume=FILE", m.file.name, in.Bytes, in.Name))
+		} else if p.latest[m.file] == in && in.Complete && in.wasTouched(m.file.info) {
+			p.warnings = append(p.warnings, tail.TouchedMessage(m.file.name))
 		}
 		if in.Name != m.file.name { // another file may get the old name
 			p.resetDeadLetterOffset()
 		}
-		in.Name, in.Gone, in.Modified, in.decompressed = m.file.name, false, m.file.info.ModTime(), m.view.unpacked
+		in.Name, in.Gone, in.decompressed = m.file.name, false, m.view.unpacked
+		in.recordStat(m.file.name, m.file.info)
 		if in.Bytes == 0 {
 			in.Fingerprint = checksumOf(m.view.head)
 		}
@@ -230,7 +260,8 @@ func (p *planner) newInputs() []inputFile {
 	var grown, fresh []inputFile
 	follows := p.work.Follow != nil // a followed file is an input even if it has nothing to send
 	for _, file := range p.files {
-		next := inputFile{Name: file.name, Modified: file.info.ModTime()}
+		next := inputFile{Name: file.name}
+		next.recordStat(file.name, file.info)
 		in := p.latest[file]
 		if in == nil {
 			if next.Fingerprint = checksumOf(file.views[0].head); next.Bytes > 0 || p.work.Whole || follows {

@@ -133,6 +133,7 @@ func (f *File) write() error {
 	f.mu.Unlock()
 	if f.follower != nil {
 		f.state.Rotated = f.follower.FinishedFiles()
+		f.recordFollowedStat()
 	}
 	text, err := json.Marshal(&f.state)
 	if err != nil {

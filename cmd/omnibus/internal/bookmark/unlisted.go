@@ -9,8 +9,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
-// reportUnlistedRotations warns of rotated files that were written since the last run, beside a file of which the bookmark has no text.
-// An empty log leaves nothing to compare, so its rotation shows in no other way.
+// reportUnlistedRotations warns of rotated files that were written since the last run, beside a file of which the bookmark has
+// little or no text. The next log may begin with the same text, such as a header row, so that its rotation shows in no other way.
 func (p *planner) reportUnlistedRotations() {
 	bookmark, err := os.Stat(p.path)
 	if err != nil { // the first run
@@ -19,12 +19,12 @@ func (p *planner) reportUnlistedRotations() {
 	listed, unknown, folders := make(map[string]bool), make(map[string]bool), make(map[string]bool)
 	for _, file := range p.files {
 		listed[filepath.Clean(file.name)] = true
-		if p.latest[file] == nil {
+		if in := p.latest[file]; in == nil || in.hasAmbiguousPrefix() {
 			unknown[canonicalPath(file.name)], folders[filepath.Dir(file.name)] = true, true
 		}
 	}
 	for _, in := range p.state.allInputs() {
-		if in.Bytes > 0 {
+		if in.Bytes > 0 && p.byInput[in] == nil { // the file has changed, which is reported
 			delete(unknown, canonicalPath(in.Name))
 		}
 	}

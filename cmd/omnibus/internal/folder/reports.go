@@ -2,7 +2,10 @@ package folder
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -123,11 +126,24 @@ func (s *readSession) reportGone() {
 	}
 }
 
+// reportRotatedAtStart names the files that were rotated between the beginning of the first run and its first scan, and are not sent.
+func (r *runner) reportRotatedAtStart() {
+	if r.FromEnd {
+		return
+	}
+	v := r.takeSnapshot()
+	for _, log := range slices.Sorted(maps.Keys(v.rotated)) {
+		f := slices.MaxFunc(v.rotated[log], func(a, b *file) int { return cmp.Compare(a.Modified, b.Modified) })
+		if e := r.byPath[log]; !f.matched && f.Size > 0 && f.time().Before(r.since) && f.Changed >= r.since.UnixNano() && (e == nil || e.Part.Inode != f.Inode) {
+			r.Notify(fmt.Sprintf("%s may have been rotated while the command started: if it is missing in the topic, send it with another command", f.path))
+		}
+	}
+}
+
 // reportTouched warns if a file may have been overwritten with the same text.
 func (s *readSession) reportTouched() {
 	if s.touchedAt > 0 && s.touchedAt == s.at.Seq {
-		s.notifyOnce(fmt.Sprintf("%s was touched, or overwritten with the same text, which is not sent again: "+
-			"to send it, write a new file and rename it", s.at.Path))
+		s.notifyOnce(tail.TouchedMessage(s.at.Path))
 	}
 }
 

@@ -1,9 +1,12 @@
 package folder
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
@@ -20,6 +23,29 @@ func TestReportGone_TextThatWasSeenButNotReadIsLost(t *testing.T) {
 		(&readSession{runner: r, entry: e, at: e.progress}).reportGone()
 		if len(r.losses) != lost || strings.Count(said, "after line 1 are not sent") != lost {
 			t.Errorf("size %d: %v, %q", size, r.losses, said)
+		}
+	}
+}
+
+// The log is renamed between the start and the first scan, which a test of the command cannot arrange.
+func TestReportRotatedAtStart(t *testing.T) {
+	if windows {
+		t.Skip("Windows has no change times")
+	}
+	dir := t.TempDir()
+	rotated := filepath.Join(dir, "app.log.1")
+	if err := errors.Join(os.WriteFile(rotated, []byte("line\n"), 0o600), os.Chtimes(rotated, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
+		t.Fatal(err)
+	}
+	for started, want := range map[time.Duration]int{-time.Minute: 1, time.Minute: 0} {
+		said := ""
+		r := &runner{Config: Config{Patterns: []string{filepath.Join(dir, "*.log")}, Notify: func(text string) { said += text }}, since: time.Now().Add(started)}
+		var err error
+		if r.selection, err = newPathSelector(&r.Config); err != nil {
+			t.Fatal(err)
+		}
+		if r.reportRotatedAtStart(); strings.Count(said, "app.log.1 may have been rotated while the command started") != want {
+			t.Errorf("started %v after the rename: %q", started, said)
 		}
 	}
 }

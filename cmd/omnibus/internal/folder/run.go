@@ -53,6 +53,8 @@ type Config struct {
 	// Dir is the folder of the journal. Written has other files that the command writes.
 	Dir     string
 	Written []string
+	// Started is when the command began.
+	Started time.Time
 	// Reopened reports whether Dir had files before the journal was opened.
 	Reopened bool
 	// Fixed has the settings that must be the same in each run, by name.
@@ -186,6 +188,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.refreshSnapshot(first && r.FromEnd)
 	if first {
 		r.changes, r.urgent = r.changes+1, true
+		r.reportRotatedAtStart()
 	}
 	r.loop(reading)
 	if err = context.Cause(reading); err == context.Cause(ctx) {

@@ -134,7 +134,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		return false, err
 	}
 	if first = s == nil; first {
-		s = &state{Since: time.Now()}
+		s = &state{Since: r.Started}
 	}
 	rewound := false
 	for i := range filesMax { // all of them, because the file may be an older copy

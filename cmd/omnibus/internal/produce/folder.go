@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -33,6 +34,8 @@ type folderFlags struct {
 	fromEnd    bool
 	pathKey    bool
 	pathHeader string
+
+	started time.Time // see folder.Config.Started
 }
 
 var folderFlagNames = []string{"exclude", "from-end", "path-key", "path-header"}
@@ -79,7 +82,7 @@ func (w *options) checkFolder(given func(flag string) bool) error {
 // folderConfig returns the configuration as far as the flags define it.
 func (w *options) folderConfig() folder.Config {
 	c := folder.Config{
-		Patterns: w.Files, Dir: w.Resume, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd, Olddir: w.Olddir,
+		Patterns: w.Files, Dir: w.Resume, Started: w.Folder.started, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd, Olddir: w.Olddir,
 		FromEnd: w.Folder.fromEnd, PathKey: w.Folder.pathKey, PathHeader: w.Folder.pathHeader, Topic: w.Topic, Input: &w.Input,
 		Once: w.Input.Format == "raw" || w.Input.CheckFollow() != nil, StopAtBadInput: w.Flags.OnBadInput == onBadFail, Resend: w.resendsInDoubt(),
 		Exclude: append(bookmark.Patterns(), w.Folder.exclude...), // other commands may have left some
@@ -96,6 +99,7 @@ func (w *options) folderConfig() folder.Config {
 
 // prepareFolder chooses the journal's folder, and checks it and the patterns.
 func (w *options) prepareFolder(f *cli.Factory) error {
+	w.Folder.started = time.Now()
 	if root := folder.SearchRoot(w.Files[0]); w.Resume == defaultBookmarkPath {
 		w.Resume = folder.DefaultDir(root, w.Topic)
 		if slices.ContainsFunc(w.Files, func(name string) bool { return folder.SearchRoot(name) != root }) {
@@ -270,7 +274,7 @@ func (r *folderRun) finish(ctx context.Context, result folder.Result, closed err
 	code := cli.MostSevere(
 		cli.ExitCodeIf(signaled && !r.runsUntilSignal(), cli.ExitInterrupted), // a signal is the normal end of a followed input
 		cli.ExitCodeIf(r.own.fatal || s.Waiting > 0 && !signaled, cli.ExitFatal),
-		cli.ExitCodeIf(s.lostByCluster, cli.ExitUnknown),
+		cli.ExitCodeIf(s.LostByKafka, cli.ExitUnknown),
 		cli.ExitCodeIf(s.Rejected > 0, cli.ExitNotWritten),
 		cli.ExitCodeIf(s.Skipped > 0 || len(s.Failed) > 0 || len(s.Missing) > 0, cli.ExitBadInput),
 	)

@@ -85,8 +85,8 @@ type journalSummary struct {
 	Earlier  int64  `json:"earlier"` // records that were in the journal at the start
 	Rejected uint64 `json:"rejected"`
 	Waiting  int64  `json:"waiting"`
-
-	lostByCluster bool // acknowledged records were found to be missing
+	// LostByKafka is set if acknowledged records were found to be missing.
+	LostByKafka bool `json:"lost_by_kafka,omitempty"`
 }
 
 // runWithJournal stores the input, and waits until the journal is empty. The error carries the exit code.
@@ -216,7 +216,7 @@ func (r *journalRun) onFailure(err *omnibus.RecordError) {
 // summary ends the printing of errors, and returns the counts. closed is the error of closing the producer.
 func (r *journalRun) summary(read uint64, closed error) journalSummary {
 	s := journalSummary{Read: read, Skipped: r.own.skipped, Stored: r.stored, Earlier: r.earlier, Rejected: r.rejected.Load()}
-	s.lostByCluster = r.producer.Stats().DataLosses > 0
+	s.LostByKafka = r.producer.Stats().DataLosses > 0
 	if unsent, ok := errors.AsType[*omnibus.UnsentError](closed); ok {
 		s.Waiting = unsent.Kept
 	} else if closed != nil {
@@ -233,7 +233,7 @@ func (r *journalRun) finish(ctx context.Context, closed error) error {
 	code := cli.MostSevere(
 		cli.ExitCodeIf(cli.Interrupted(ctx) || r.own.hungUp, cli.ExitInterrupted),
 		cli.ExitCodeIf(r.own.fatal || s.Waiting > 0, cli.ExitFatal),
-		cli.ExitCodeIf(s.Stored < s.Read-s.Skipped || r.queue.incomplete || s.lostByCluster, cli.ExitUnknown),
+		cli.ExitCodeIf(s.Stored < s.Read-s.Skipped || r.queue.incomplete || s.LostByKafka, cli.ExitUnknown),
 		cli.ExitCodeIf(s.Rejected > 0, cli.ExitNotWritten),
 		cli.ExitCodeIf(r.own.badInput, cli.ExitBadInput),
 	)
@@ -258,11 +258,11 @@ func (s *journalSummary) text(r *journalRun) string {
 	}
 	switch {
 	case s.Waiting > 0:
-		text += fmt.Sprintf("; %s not sent yet: the next run sends them", cli.FormatCount(uint64(s.Waiting)))
-	case !r.own.fatal && s.Rejected == 0 && !r.queue.incomplete && !s.lostByCluster:
+		text += fmt.Sprintf("; %s not sent yet: they stay for the next run", cli.FormatCount(uint64(s.Waiting)))
+	case !r.own.fatal && s.Rejected == 0 && !r.queue.incomplete && !s.LostByKafka:
 		text += "; Kafka has acknowledged all"
 	}
-	if s.lostByCluster {
+	if s.LostByKafka {
 		text += "; Kafka has lost records after it acknowledged them, as logged above"
 	}
 	if r.queue.incomplete {

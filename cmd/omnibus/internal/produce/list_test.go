@@ -131,6 +131,47 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.send("*.log", 0, "a.log.1 looks like a rotated file")
 			l.send("*.log", 0)
 		},
+		"a file that had only its header row is rotated": func(l *logs) {
+			l.write("a.log", "id\n", "id")
+			l.send("*.log", 0)
+			l.must(os.WriteFile(l.path("a.log.1"), []byte("id\nunlisted\n"), 0o600))
+			l.add("a.log", 5)
+			l.send("*.log", 0, "a.log.1 looks like a rotated file")
+		},
+		"a short new file with the text and the time of a moved one": func(l *logs) {
+			archived := time.Now().Add(-time.Hour)
+			l.write("a.log", "id\n", "id")
+			l.must(os.Chtimes(l.path("a.log"), time.Time{}, archived))
+			if l.send("*.log --resume={d}/mark", 0); sysfile.CreationTime(l.path("a.log")).IsZero() {
+				return
+			}
+			l.rename("a.log", "done")
+			l.write("b.log", "id\n7\n", "id", "7")
+			l.must(os.Chtimes(l.path("b.log"), time.Time{}, archived))
+			l.send("*.log --resume={d}/mark", 0, "sending it as a new file")
+		},
+		"a file may be overwritten with its text": func(l *logs) {
+			for _, words := range []string{"a.log", "b.log --follow --exit-at-end"} {
+				name := words[:len("a.log")]
+				l.add(name, 2)
+				l.send(words, 0)
+				l.send(words, 0)
+				l.must(os.Chtimes(l.path(name), time.Time{}, time.Now().Add(time.Minute)))
+				l.send(words, 0, name+" was touched, or overwritten with the same text")
+				l.send(words, 0)
+			}
+		},
+		"a file is decompressed": func(l *logs) {
+			l.write("a.log.gz", gzipped(l.t, "tea\n"), "tea")
+			l.write("b.log.gz", gzipped(l.t, "gin\n"), "gin")
+			l.send("a* b* --resume={d}/mark", 0)
+			l.write("a.log", "tea\n", "tea")
+			l.send("a* b* --resume={d}/mark", 0, "a.log may be the decompressed form of a.log.gz")
+			l.remove("b.log.gz")
+			l.write("b.log", "gin\n")
+			l.send("a* b* --resume={d}/mark", cli.ExitUsage, "b.log may be the decompressed form of b.log.gz", "leave it out")
+			l.send("a* --resume={d}/mark", 0)
+		},
 		"files are added anywhere and reordered": func(l *logs) {
 			l.add("b.log", 5)
 			l.add("d.log", 5)

@@ -131,7 +131,7 @@ type brokenWriter struct{}
 func (brokenWriter) Write([]byte) (int, error) { return 0, errors.New("closed") }
 
 func TestJournalSummary_DoesNotClaimRecordsThatKafkaLost(t *testing.T) {
-	s := journalSummary{Read: 1, Stored: 1, lostByCluster: true}
+	s := journalSummary{Read: 1, Stored: 1, LostByKafka: true}
 	if text := s.text(&journalRun{job: &job{options: new(options)}}); strings.Contains(text, "Kafka has acknowledged all") || !strings.Contains(text, "has lost records") {
 		t.Error(text)
 	}

@@ -14,6 +14,8 @@ type editCheck struct {
 	at     time.Time
 	info   os.FileInfo // the file before the text was last read or compared
 	edited bool
+	// touched is set if only the modification time had changed at the last check. An append sets that before the size.
+	touched bool
 }
 
 // wasEdited reports whether the file at the path has other text than was read. It must be called at the end of the file.
@@ -25,12 +27,26 @@ func (r *reader) wasEdited() bool {
 	}
 	c.at = time.Now()
 	info, err := r.file.Stat()
-	if err != nil || isFileUnchanged(info, c.info) || !r.isAtPath(&r.fileIdentity) {
+	if err != nil {
+		return false
+	}
+	sameSize := info.Size() == c.info.Size() && info.Size() == r.sum.Bytes
+	if c.touched && sameSize {
+		r.Notify(TouchedMessage(r.Path))
+	}
+	if c.touched = false; isFileUnchanged(info, c.info) || !r.isAtPath(&r.fileIdentity) {
 		return false
 	}
 	_, err = r.file.Seek(0, io.SeekStart)
-	c.info, c.edited = info, err == nil && !r.sum.isPrefixOf(r.file) && r.isLastReadUnchanged() // Read finds a truncation
+	sameText := err != nil || r.sum.isPrefixOf(r.file)
+	c.touched = sameText && sameSize && info.Size() > 0 && os.SameFile(info, c.info)
+	c.info, c.edited = info, !sameText && r.isLastReadUnchanged() // Read finds a truncation
 	return c.edited
+}
+
+// TouchedMessage returns the warning for a file of which only the modification time has changed.
+func TouchedMessage(path string) string {
+	return path + " was touched, or overwritten with the same text, which is not sent again: give new records a new file, or a time in each line"
 }
 
 func editedMessage(path string) string {

@@ -36,6 +36,21 @@ func TestFollower_RereadsALogThatWasEditedInPlace(t *testing.T) {
 	})
 }
 
+func TestFollower_WarnsOfALogThatWasOverwrittenWithItsText(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(5 * time.Second)
+		f.must(os.Chtimes(f.path, time.Time{}, time.Now().Add(time.Minute)))
+		time.Sleep(5 * time.Second)
+		if _, texts := p.kill(nil, nil); len(texts) != 1 || !slices.Equal(p.told, []string{TouchedMessage(f.path)}) {
+			t.Errorf("read %d files, with the messages %q", len(texts), p.told)
+		}
+	})
+}
+
 func TestFollower_ReportsLinesInALogThatAnEditorReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t)
