@@ -35,7 +35,8 @@ func (q *queue) checkReloaded(ctx context.Context, before string) error {
 	err := q.lease.queryRow(ctx, q.lease.db, []any{&q.created, &hasRows},
 		`select `+mysqlCreated+`, exists (select 1 from {table} where {table has event})`, q.lease.createdArgs()...)
 	if err == nil && hasRows && before != "" && q.created != before {
-		q.log.Warn("the outbox's tables were recreated or altered: if they were loaded from a dump, " + resendWarning)
+		q.log.Warn("the outbox's tables were recreated or altered: if they were loaded from a dump, rows sent after that state may be sent again; " +
+			"if ids were set back after a kill, a new row that equals a sent one with its id counts as sent")
 	}
 	return err
 }

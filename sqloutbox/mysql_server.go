@@ -104,6 +104,15 @@ func (l *lease) checkMySQLSettings(ctx context.Context, on connection) (warning 
 	return warning, err
 }
 
+// checkCompletionType must precede all transactions that set their isolation level.
+func checkCompletionType(ctx context.Context, db *sql.DB) error {
+	completion := ""
+	if err := db.QueryRowContext(ctx, `select @@completion_type limit 1`).Scan(&completion); err != nil || completion != "CHAIN" {
+		return err
+	}
+	return fmt.Errorf("%w: it has completion_type=CHAIN, so a commit begins another transaction: set it to NO_CHAIN", errUnsupported)
+}
+
 func checkSettings(settings map[string]string, relaxed bool) (warning string, err error) {
 	const several = "%w: it has %s, and ids from several primaries do not follow the order of a key's changes: use a single primary"
 	logs, lax := settings["log_bin"] == "ON", ""

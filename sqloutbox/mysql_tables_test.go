@@ -245,6 +245,7 @@ func TestMySQLSettings(t *testing.T) {
 		o.create()
 		for setting, back := range map[string]string{
 			"innodb_flush_log_at_trx_commit=0": "1", "innodb_flush_log_at_trx_commit=2": "1", "sync_binlog=0": "1", "binlog_format=STATEMENT": "MIXED",
+			"completion_type=CHAIN": "NO_CHAIN",
 		} {
 			name, _, _ := strings.Cut(setting, "=")
 			o.exec("set global " + setting)
