@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
@@ -294,4 +295,54 @@ func TestLogs_RotationsOfAnEmptyLogGiveNoWarning(t *testing.T) {
 	s.add("app.log", numbered("b"))
 	rotate(2)
 	s.has(numbered("a") + numbered("b"))
+}
+
+func TestFolders_ALogFollowsItsFolder(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, second string
+		change        func(s *site)
+	}{
+		"renamed": {"*/*.log", "*/*.log", func(s *site) {
+			if sysfile.CreationTime(s.path("web")).IsZero() {
+				s.Skip("the file system has no creation times")
+			}
+			s.rename("web", "web2")
+		}},
+		"under another name":          {"web/*.log", "link/*.log", linkFolder},
+		"under a second name as well": {"*/*.log", "*/*.log", linkFolder},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("web/app.log", "a1\n")
+			s.send(c.first)
+			s.add("web/app.log", "a2\n")
+			s.rename("web/app.log", "web/app.log.1")
+			s.add("web/app.log", "a3\n")
+			c.change(s)
+			s.send(c.second)
+			s.send(c.second)
+			s.has("a1 a2 a3")
+		})
+	}
+}
+
+func linkFolder(s *site) {
+	if err := os.Symlink("web", s.path("link")); err != nil || runtime.GOOS == "windows" {
+		s.Skip("no symbolic links: ", err)
+	}
+}
+
+func TestReports_AFileWithABookmark(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", "a1\n")
+	s.add("a.log.omnibus", "{}")
+	s.warns("a.log has the bookmark of another command", "*.log")
+}
+
+func TestReports_ASkippedFileThatWasReplaced(t *testing.T) {
+	s := newSite(t)
+	s.add("a", "a1\na2\n")
+	s.send("", "--from-end")
+	s.replace("a", "a", "a1\nx\n")
+	s.warns("is sent from the beginning", "", "--from-end")
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -40,7 +41,7 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		message, text.entry.replaced = tail.NotACopy(f.path, earlier, text.sum.Bytes), text.gone
 	}
 	for _, e := range a.family[f.path] {
-		if e.Path != f.path || e.isAtPath() || e.Closed || e.replaced || e.Lines == 0 {
+		if e.Path != f.path || e.isAtPath() || e.Closed || e.replaced || e.Lines == 0 && e.From == 0 {
 			continue
 		}
 		if e.replaced = true; message == "" && !(e.Stopped && a.Resend) {
@@ -53,6 +54,10 @@ func (a *fileMatcher) reportRepeated(f *file) {
 			message = fmt.Sprintf("%s has the name of a rotated file of %s, but other text than was sent, so it is sent from its beginning: "+
 				"if it was edited, lines are sent twice", f.path, e.Path)
 		}
+	}
+	if _, err := sysfile.Lstat(f.path + bookmark.Suffix); err == nil && message == "" && !a.fromEnd {
+		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
+			"lines are sent twice; put patterns in quotes, so that a command always gets the same arguments", f.path)
 	}
 	if message != "" {
 		a.Notify(message)

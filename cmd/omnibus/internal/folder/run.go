@@ -151,6 +151,7 @@ type runner struct {
 	descriptors int // how many more files may be held
 	since       time.Time
 	view        *folderSnapshot
+	folders     map[string]folderID
 	copies      map[fileStat]bool
 	waiting     map[string]*pendingFile
 	problems    map[string]error
@@ -279,6 +280,9 @@ func (r *runner) refreshSnapshot(fromEnd bool) {
 	r.reportUnfollowedLinks(v)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !r.followMovedFolders(v) {
+		return
+	}
 	r.matchFiles(v, fromEnd)
 	for _, e := range r.byPath {
 		if e.held != nil && e.heldStamp.Inode == e.now.Inode {

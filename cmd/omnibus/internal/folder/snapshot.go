@@ -79,6 +79,7 @@ type folderSnapshot struct {
 	errors   map[string]error   // of the folders and files that cannot be examined
 
 	segments map[string][]string // for the files of each folder
+	folders  map[string]folderID // those in segments
 	inodes   map[uint64]string   // the names of the files that do not match; nil until it is needed
 
 	folderLinks []string // the links to folders that ** has not followed
@@ -88,7 +89,7 @@ type folderSnapshot struct {
 func (r *runner) takeSnapshot() *folderSnapshot {
 	v := &folderSnapshot{
 		taken: time.Now(), listings: make(map[string]*tail.DirListing), matched: make(map[string]*file), rotated: make(map[string][]*file),
-		errors: make(map[string]error), segments: make(map[string][]string),
+		errors: make(map[string]error), segments: make(map[string][]string), folders: make(map[string]folderID),
 	}
 	for _, p := range r.selection.patterns {
 		if _, err := sysfile.Stat(p.root); err != nil {
@@ -99,6 +100,7 @@ func (r *runner) takeSnapshot() *folderSnapshot {
 	if r.Olddir != "" {
 		r.list(v, r.Olddir)
 	}
+	r.identifyFolders(v)
 	for folder := range v.segments {
 		for _, entry := range v.listings[folder].Entries {
 			if path := filepath.Join(folder, entry.Name()); !entry.IsDir() && v.matches(path) && !r.selection.excludes(path) {

@@ -89,6 +89,8 @@ type state struct {
 	// Since is when the first run began. Rotated files that are older and do not match are not sent.
 	Since time.Time         `json:"since"`
 	Slots []*savedFileState `json:"files"`
+	// Folders identifies the folders of the files.
+	Folders map[string]folderID `json:"folders,omitempty"`
 	// Copies has the matching files whose text was sent under another name, so that they are not compared again.
 	Copies []fileStat `json:"copies,omitempty"`
 }
@@ -159,7 +161,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	if rewound {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))
 	}
-	r.since = s.Since
+	r.since, r.folders = s.Since, s.Folders
 	for i, saved := range s.Slots {
 		r.restoreEntry(&fileEntry{savedFileState: *saved, index: i})
 	}
@@ -209,7 +211,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	defer r.mu.Unlock()
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since,
-		Copies: slices.Collect(maps.Keys(r.copies)),
+		Folders: r.folders, Copies: slices.Collect(maps.Keys(r.copies)),
 	}
 	for _, e := range r.entries {
 		s.Slots = append(s.Slots, &e.savedFileState)

@@ -3,6 +3,7 @@ package tail
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -85,6 +86,52 @@ func TestFollower_FindsACopyThatHasTheTimeOfTheLog(t *testing.T) {
 		f.appendTo(f.path, output)
 		if _, told := job.run(); job.text.String() != output+output || len(told) != 1 {
 			t.Errorf("read %q, with the messages %q", job.text.String(), told)
+		}
+	})
+}
+
+func TestFollower_WarnsOfANewLogThatIsMovedAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needsUnixRemoval()
+		f.write(2)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		f.must(os.Rename(f.path, f.path+".1"))
+		f.must(os.WriteFile(f.path, nil, 0o600))
+		time.Sleep(5 * time.Second)
+		away := filepath.Join(t.TempDir(), "away")
+		f.must(os.Rename(f.path, away))
+		f.must(os.WriteFile(away, []byte("unread\n"), 0o600))
+		time.Sleep(5 * time.Second)
+		if p.kill(nil, nil); !strings.Contains(strings.Join(p.told, "\n"), "was moved to another folder before its first lines were read") {
+			t.Errorf("got the messages %q", p.told)
+		}
+	})
+}
+
+// A pattern of logrotate that also matches the rotated files leaves such names.
+func TestFollower_SendsOrNamesFilesThatWereRotatedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		parts, _ := p.kill(nil, nil)
+		f.must(os.Rename(f.path, f.path+".3"))
+		first, err := os.Stat(f.path + ".3")
+		f.must(err)
+		for i, file := range [][2]string{{".1.2", "second\n"}, {".2.1", ""}, {".1.1.1", "third\n"}, {".1", ""}, {".1.1", ""}, {".2", ""}, {"", "last\n"}} {
+			f.must(os.WriteFile(f.path+file[0], []byte(file[1]), 0o600))
+			f.must(os.Chtimes(f.path+file[0], time.Time{}, first.ModTime().Add(time.Duration(i+1)*time.Second)))
+		}
+		p, err = start(f, parts)
+		f.must(err)
+		time.Sleep(10 * time.Second)
+		if _, texts := p.kill(nil, nil); !slices.Contains(texts, "second\n") && !strings.Contains(strings.Join(p.told, "\n"), ".1.2 may be left out") {
+			t.Errorf("read %q, with the messages %q", texts, p.told)
 		}
 	})
 }

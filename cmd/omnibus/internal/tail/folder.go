@@ -3,6 +3,7 @@ package tail
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -236,8 +237,22 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 		f.searchErr = errCompressing
 		return foundFile{}, false
 	}
-	list[i].skipped = list[:i]
+	list[i].skipped, list[i].later = list[:i], list[i+1:]
 	return list[i], true
+}
+
+// reportDroppedSuccessors warns of rotated files that were to follow the last file, and no longer do: their order depends on the file
+// that it is seen from.
+func (f *Follower) reportDroppedSuccessors(next foundFile) {
+	expected := f.expected
+	f.expected = next.later
+	for _, at := range expected {
+		kept := slices.ContainsFunc(slices.Concat(next.skipped, next.later, []foundFile{next, {info: f.last.info}}), at.isSameFile)
+		if now, err := sysfile.Stat(at.name); !kept && at.name != f.Path && err == nil && isFileUnchanged(now, at.info) && !at.isCopy(*f.last) {
+			f.Notify(fmt.Sprintf("%s may be left out, because the order of the rotated files is ambiguous: if the topic lacks its lines, "+
+				"send it in a separate run", at.name))
+		}
+	}
 }
 
 // rotatedSuccessors returns the rotated files that followed another file.

@@ -140,6 +140,9 @@ func (f *Follower) watchEmptyLog() {
 // checkWatches reports text that was added to the watched files.
 func (f *Follower) checkWatches() {
 	f.watches = slices.DeleteFunc(f.watches, func(l *LateWriteWatch) bool {
+		if l.emptyLog != nil && f.checkFilledLog(l) {
+			return l.file == nil
+		}
 		opened := l.file.Name()
 		if info := l.poll(); info != nil && f.markLateWriteReported(info, l.end) {
 			rotated := f.listRotated()
@@ -148,6 +151,33 @@ func (f *Follower) checkWatches() {
 		}
 		return l.file == nil
 	})
+}
+
+// checkFilledLog watches an empty log that has got text, until it is opened or rotated. It returns false if the file has no text or
+// is deleted.
+func (f *Follower) checkFilledLog(l *LateWriteWatch) bool {
+	info, err := l.file.Stat()
+	if err != nil || isDeleted(info) || info.Size() == 0 || !l.hasText() {
+		return false
+	}
+	opened := os.SameFile(info, f.last.info)
+	if now, err := sysfile.Stat(f.Path); !opened && err == nil && os.SameFile(now, info) {
+		return true
+	}
+	defer l.Close()
+	if opened || f.relativeTarget(f.last.target) != "" { // the earlier targets of a link are found by their names
+		return true
+	}
+	near := slices.Concat(f.listSiblings(func(string) bool { return true }), f.listRotated())
+	if f.searchErr == nil && !slices.ContainsFunc(near, (&foundFile{info: info}).isSameFile) && stillExists(l.file) {
+		f.Notify(f.Path + " was moved to another folder before its first lines were read: they may be missing; name the folder of rotated files with --olddir")
+	}
+	return true
+}
+
+func stillExists(file *os.File) bool {
+	info, err := file.Stat()
+	return err == nil && !isDeleted(info)
 }
 
 // TakeWatches returns the watches for a caller that outlives the follower. Only the reading goroutine may call it.

@@ -96,10 +96,11 @@ type Follower struct {
 	oldKind  string       // kind of the subfolders with rotated files; empty for none
 	sought   *Fingerprint // the file for which rotatedSuccessors last searched in other folders
 
-	next    []foundFile       // files to open, in this order
-	last    *fileIdentity     // the file opened last
-	watches []*LateWriteWatch // the files before it, and an empty one after it
-	held    sync.Map          // the set of the open files in next, which Close may close from another goroutine
+	next     []foundFile       // files to open, in this order
+	last     *fileIdentity     // the file opened last
+	expected []foundFile       // its foundFile.later
+	watches  []*LateWriteWatch // the files before it, and an empty one after it
+	held     sync.Map          // the set of the open files in next, which Close may close from another goroutine
 
 	watched         pathWatch
 	history         pathHistory
@@ -150,6 +151,7 @@ type foundFile struct {
 	part    *SavedFile  // what an earlier process read of it, or nil
 	target  string      // as in fileIdentity, if the path is now a link to another file
 	skipped []foundFile // skipped files before it
+	later   []foundFile // the files that were to follow it when it was found
 	held    *reader     // its open reader, or nil
 	deleted bool        // only Config.Reopen can open it
 	guessed bool        // it may be another file with the same text
@@ -227,6 +229,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 					return nil, f.cause
 				}
 				f.reportRepeatedText(f.next[0])
+				f.reportDroppedSuccessors(f.next[0])
 				f.recordFinished()
 				f.recordSkipped(&r.fileIdentity)
 				r.order = f.orderAtOpen(f.next[0], r.info)
