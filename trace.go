@@ -304,7 +304,7 @@ func (p *Producer) onMetadataUpdated(changed []string) {
 
 // onDataLost reports acknowledged records that are no longer in their partition.
 func (p *Producer) onDataLost(topic string, partition int32, loss idempotence.LostRange) {
-	p.log.Error("the partition lost acknowledged records, probably through an unclean leader election or a restored disk; send them again if you still have them",
+	p.log.Error("the partition lost acknowledged records, through an unclean leader election, a restored disk or the deletion of its topic; send them again if you still have them",
 		"topic", topic, "partition", partition, "from_offset", loss.From, "to_offset", loss.To)
 	emitTrace(p, "DataLost", func(t *Trace) func(DataLoss) { return t.DataLost }, func() DataLoss {
 		return DataLoss{Topic: topic, Partition: partition, FromOffset: loss.From, ToOffset: loss.To}

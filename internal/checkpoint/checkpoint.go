@@ -31,8 +31,10 @@ type PartitionCheckpoint struct {
 	// Offset is the offset of the last acknowledged record, -1 if there is none. OffsetBy is the producer id that wrote it.
 	Offset   int64 `json:"offset"`
 	OffsetBy int64 `json:"offset_by"`
-	// LossReported is set once the record at Offset was reported as lost.
-	LossReported bool `json:"loss_reported,omitempty"`
+	// LostFrom is set once the records from that offset up to Offset were reported as lost.
+	LostFrom *int64 `json:"lost_from,omitempty"`
+	// Unverified is the last record before an election or reconnect, until the leader has said whether it still has that.
+	Unverified *AckedRecord `json:"unverified,omitempty"`
 	// Floor is an end that the log had before the epoch began, if that is known. It is kept until the epoch has an Offset.
 	Floor *int64 `json:"floor,omitempty"`
 	// Fence is set if requests may be under way with records that the source lacks.

@@ -21,6 +21,8 @@ type logProgress struct {
 	unseen error
 	// doubt is set if the log lacks records before the checkpoint.
 	doubt error
+	// ahead is set if the log has records after a closed checkpoint.
+	ahead bool
 }
 
 // Reasons for doubt.
@@ -53,6 +55,7 @@ func (m *PartitionCheckpoint) logProgressFrom(e *idempotence.LeaderState) logPro
 	case count < 0:
 		p.doubt = &DataLossError{From: m.Offset + int64(count) + 1, To: m.Offset}
 	case m.Closed:
+		p.ahead = count > 0
 	case e.HasLaterEpoch(m.Epoch):
 		p.unseen = errStaleCheckpoint
 	default:

@@ -12,7 +12,6 @@ import (
 
 // fakeCluster has a topic with one partition, whose leader remembers the producer.
 type fakeCluster struct {
-	Cluster             // for the methods that these tests do not need
 	log        []string // the values of the producer's records, by sequence
 	emptyUntil time.Time
 	hold       chan struct{} // if not nil, inquiries wait until it is closed
@@ -84,5 +83,28 @@ func TestAnAcknowledgementUnderAnInheritedIDCountsOnceItIsReadBack(t *testing.T)
 				t.Errorf("the log has %q: begun %v, %+v, %v", logged, begun, m, err)
 			}
 		})
+	}
+}
+
+func (*fakeCluster) TopicIDs(context.Context, []string) (map[string]TopicID, map[string]bool, error) {
+	return map[string]TopicID{"t": {}}, nil, nil
+}
+
+func TestRecordsAfterAClosedCheckpointShowAReusedID(t *testing.T) {
+	for _, c := range []struct {
+		log    []string
+		closed bool
+		want   int
+	}{{[]string{"a"}, true, 0}, {[]string{"x", "y"}, false, 0}, {[]string{"x", "y"}, true, 1}} {
+		l := restarted(t, &fakeCluster{log: c.log})
+		if topic := l.Topic("t"); c.closed {
+			l.mu.Lock()
+			topic.markPartitionClosedLocked(0)
+			l.mu.Unlock()
+		}
+		losses, err := l.FindLosses(t.Context())
+		if err != nil || len(losses) != c.want || c.want > 0 && losses[0].Cause != IDReused {
+			t.Errorf("%+v: got %+v, %v", c, losses, err)
+		}
 	}
 }

@@ -206,7 +206,7 @@ func (t *Topic) recordAckLocked(partition int32, ack Ack) {
 		m.Fence = noFence
 	}
 	if ack.Offset >= 0 {
-		m.Offset, m.OffsetBy, m.Floor, m.LossReported = ack.Offset+int64(ack.Count)-1, m.ProducerID, nil, false
+		m.Offset, m.OffsetBy, m.Floor, m.LostFrom = ack.Offset+int64(ack.Count)-1, m.ProducerID, nil, nil
 	}
 	t.advanceLocked(partition, m, ack.Position+1)
 	delete(t.behind, partition)

@@ -11,21 +11,45 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 )
 
-// Loss is a partition that lacks its last acknowledged record.
+// Loss is a partition that lacks an acknowledged record.
 type Loss struct {
 	Topic     string
 	Partition int32
-	// TopicGone is set if the topic was deleted or recreated. Otherwise the log was truncated.
-	TopicGone bool
+	Cause     LossCause
 	idempotence.LostRange
 }
 
-// FindLosses asks the leaders for the last acknowledged record of each partition, unless its loss was reported. Records may be sent
-// meanwhile. With an error, it returns the losses of the other topics.
+// LossCause is what shows a Loss.
+type LossCause int
+
+// The causes.
+const (
+	// Truncated means that the log ends before the record, or has another producer's in its place.
+	Truncated LossCause = iota
+	// TopicGone means that the topic was deleted or recreated.
+	TopicGone
+	// IDReused means that the log has more records under the producer id than were sent. A restored cluster assigns ids again, but a
+	// copy of the source may also have sent them.
+	IDReused
+)
+
+// AckedRecord is the place of an acknowledged record, and the producer id that wrote it.
+type AckedRecord struct {
+	Offset int64 `json:"offset"`
+	By     int64 `json:"by"`
+}
+
+// isReported reports whether the loss of the last acknowledged record was reported, from an offset on or from an earlier one.
+func (m *PartitionCheckpoint) isReported(from int64) bool {
+	return m.LostFrom != nil && *m.LostFrom <= from
+}
+
+// FindLosses asks the leaders for the last acknowledged record of each partition, and returns the losses that were not reported. Records
+// may be sent meanwhile. With an error, it returns the losses of the other topics.
 func (l *Checkpointer) FindLosses(ctx context.Context) ([]Loss, error) {
 	topics := l.Checkpoint().Topics
 	maps.DeleteFunc(topics, func(_ string, topic TopicCheckpoint) bool {
-		maps.DeleteFunc(topic.ByPartition, func(_ int32, m PartitionCheckpoint) bool { return !m.HasSequences() || m.Offset < 0 || m.LossReported })
+		maps.DeleteFunc(topic.ByPartition, func(_ int32, m PartitionCheckpoint) bool { return !m.HasSequences() || m.Offset < 0 || m.isReported(0) })
 		return len(topic.ByPartition) == 0
 	})
 	if len(topics) == 0 {
@@ -43,41 +67,99 @@ func (l *Checkpointer) FindLosses(ctx context.Context) ([]Loss, error) {
 		switch id, visible := ids[name]; {
 		case missing[name] || visible && topic.isRecreated(id):
 			for partition, m := range topic.ByPartition {
-				losses[i] = append(losses[i], Loss{name, partition, true, idempotence.LostRange{To: m.Offset}})
+				losses[i] = append(losses[i], Loss{name, partition, TopicGone, idempotence.LostRange{To: m.Offset}})
 			}
 		case visible:
-			queries.Go(func() { losses[i], errs[i] = l.Topic(name).findTruncations(ctx, topic) })
+			queries.Go(func() {
+				last, err := l.Topic(name).verifyLastRecords(ctx, &topic)
+				earlier, earlierErr := l.Topic(name).verifyEarlierRecords(ctx, &topic)
+				losses[i], errs[i] = append(last, earlier...), cmp.Or(err, earlierErr)
+			})
 		}
 	}
 	queries.Wait()
 	return slices.Concat(losses...), cmp.Or(errs...)
 }
 
-// findTruncations returns the partitions whose logs lack the last record that checkpoint counts as acknowledged. It changes checkpoint.
-func (t *Topic) findTruncations(ctx context.Context, checkpoint TopicCheckpoint) (losses []Loss, err error) {
+// verifyLastRecords returns the partitions whose logs lack the last record that checkpoint counts as acknowledged.
+func (t *Topic) verifyLastRecords(ctx context.Context, checkpoint *TopicCheckpoint) (losses []Loss, err error) {
+	closed := make(map[int32]PartitionCheckpoint, len(checkpoint.ByPartition))
 	for partition, m := range checkpoint.ByPartition {
-		m.Closed = true // the records after it do not matter
-		checkpoint.ByPartition[partition] = m
+		m.Closed = true // the records after it are not read
+		closed[partition] = m
 	}
-	found, err := t.queryLeaders(ctx, checkpoint.ID, checkpoint.ByPartition)
+	found, err := t.queryLeaders(ctx, checkpoint.ID, closed)
 	for _, partition := range slices.Sorted(maps.Keys(found)) {
-		if lost, ok := errors.AsType[*DataLossError](found[partition].doubt); ok {
-			losses = append(losses, Loss{Topic: t.name, Partition: partition, LostRange: idempotence.LostRange(*lost)})
+		m := checkpoint.ByPartition[partition]
+		switch lost, ok := errors.AsType[*DataLossError](found[partition].doubt); {
+		case ok && !m.isReported(lost.From):
+			losses = append(losses, Loss{t.name, partition, Truncated, idempotence.LostRange(*lost)})
+		case m.Closed && found[partition].ahead:
+			losses = append(losses, Loss{t.name, partition, IDReused, idempotence.LostRange{To: m.Offset}})
 		}
 	}
 	return losses, err
 }
 
-// MarkLossReported records that a partition's records up to an offset are reported as lost. It returns false if they were reported
-// before, or if a later record was acknowledged since.
-func (t *Topic) MarkLossReported(partition int32, offset int64) (first bool) {
+// verifyEarlierRecords returns the partitions whose logs lack their PartitionCheckpoint.Unverified.
+func (t *Topic) verifyEarlierRecords(ctx context.Context, checkpoint *TopicCheckpoint) (losses []Loss, err error) {
+	var queries []idempotence.StateQuery
+	for _, partition := range slices.Sorted(maps.Keys(checkpoint.ByPartition)) {
+		if m := checkpoint.ByPartition[partition]; m.Unverified != nil && m.Unverified.Offset != m.Offset {
+			queries = append(queries, idempotence.StateQuery{Partition: partition, AckedOffset: m.Unverified.Offset, AckedBy: m.Unverified.By, OnlyAcked: true})
+		}
+	}
+	if len(queries) == 0 {
+		return nil, nil
+	}
+	states, err := t.checkpointer.cluster.QueryLeaders(ctx, t.name, checkpoint.ID, queries)
+	for i, state := range states {
+		if q := queries[i]; state.Loss != nil {
+			losses = append(losses, Loss{t.name, q.Partition, Truncated, *state.Loss})
+		} else {
+			t.EndVerification(q.Partition, q.AckedOffset)
+		}
+	}
+	return losses, err
+}
+
+// BeginVerification records that the sender asks a leader for an acknowledged record. It is saved with the next acknowledgement.
+func (t *Topic) BeginVerification(partition int32, record AckedRecord) {
+	t.checkpointer.mu.Lock()
+	defer t.checkpointer.mu.Unlock()
+	if m, known := t.checkpoint.ByPartition[partition]; known && m.Unverified == nil {
+		m.Unverified = &record
+		t.checkpoint.ByPartition[partition] = m
+	}
+}
+
+// EndVerification records that the leader has responded about the record at an offset. It returns false if that was known.
+func (t *Topic) EndVerification(partition int32, offset int64) (wasOpen bool) {
+	t.checkpointer.mu.Lock()
+	defer t.checkpointer.mu.Unlock()
+	m := t.checkpoint.ByPartition[partition]
+	if m.Unverified == nil || m.Unverified.Offset != offset {
+		return false
+	}
+	m.Unverified = nil
+	t.checkpoint.ByPartition[partition] = m
+	t.checkpointer.mu.changed = t.checkpointer.mu.changed || m.Offset != offset
+	return true
+}
+
+// MarkLossReported records that a loss is reported. It returns false if it was reported before.
+func (t *Topic) MarkLossReported(partition int32, loss idempotence.LostRange) (first bool) {
+	wasOpen := t.EndVerification(partition, loss.To)
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
 	m, known := t.checkpoint.ByPartition[partition]
-	if !known || m.Offset != offset || m.LossReported {
+	if !known || m.Offset != loss.To {
+		return wasOpen
+	}
+	if m.isReported(loss.From) {
 		return false
 	}
-	m.LossReported = true
+	m.LostFrom = &loss.From
 	t.checkpoint.ByPartition[partition] = m
 	t.checkpointer.mu.changed = true
 	return true

@@ -61,7 +61,8 @@ type Forwarder struct {
 	queueComplete bool     // whether the queue has every record that the previous process may have sent
 	lost          []uint64 // records that earlier processes skipped, in order
 
-	verified       bool  // see verifyAtStart; one session at a time uses it
+	verified, warnedOfReusedID bool // see verify.go; one session at a time uses them
+
 	bufferBytesMin int64 // see growBufferIfNeeded; the forwarder's goroutine owns the field
 
 	// These belong to the current session.

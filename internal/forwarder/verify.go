@@ -34,10 +34,10 @@ func (s *session) verifyAtEnd(ctx context.Context) {
 	bounded, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	s.pipeline.Sender.WaitVerified(bounded)
-	s.checkClusterID()
 	if err := s.verify(ctx, verifyTimeout); err != nil && ctx.Err() == nil {
 		s.Logger.Warn("cannot verify that Kafka still has the records that it acknowledged: the next start does that", "error", err)
 	}
+	s.checkClusterID()
 }
 
 // checkClusterID logs if the queue was last used with another cluster.
@@ -55,7 +55,8 @@ func (s *session) verify(ctx context.Context, timeout time.Duration) error {
 	find := func() ([]checkpoint.Loss, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		return s.checkpointer.FindLosses(ctx)
+		losses, err := s.checkpointer.FindLosses(ctx)
+		return s.reportReusedIDs(losses), err
 	}
 	suspected, err := find()
 	if len(suspected) > 0 || err == nil {
@@ -79,16 +80,28 @@ func (s *session) verify(ctx context.Context, timeout time.Duration) error {
 func (s *session) reportConfirmed(losses []checkpoint.Loss) {
 	topics, warned := s.checkpointer.Checkpoint().Topics, make(map[string]bool)
 	for _, loss := range losses {
-		if loss.TopicGone && !warned[loss.Topic] {
+		if loss.Cause == checkpoint.TopicGone && !warned[loss.Topic] {
 			warned[loss.Topic] = true
 			s.Logger.Warn("topic " + loss.Topic + ": it was deleted or recreated, or this is another cluster: the records sent earlier are not there")
 		}
-		if loss.TopicGone && topics[loss.Topic].ByPartition[loss.Partition].From <= s.firstPosition {
-			s.checkpointer.Topic(loss.Topic).MarkLossReported(loss.Partition, loss.To)
+		if loss.Cause == checkpoint.TopicGone && topics[loss.Topic].ByPartition[loss.Partition].From <= s.firstPosition {
+			s.checkpointer.Topic(loss.Topic).MarkLossReported(loss.Partition, loss.LostRange)
 		} else {
 			s.reportLoss(loss.Topic, loss.Partition, loss.LostRange)
 		}
 	}
+}
+
+// reportReusedIDs warns of the losses with the cause IDReused, and returns the others. A stale leader has no additional records, so
+// these need no second attempt.
+func (s *session) reportReusedIDs(losses []checkpoint.Loss) []checkpoint.Loss {
+	isReused := func(loss checkpoint.Loss) bool { return loss.Cause == checkpoint.IDReused }
+	if i := slices.IndexFunc(losses, isReused); i >= 0 && !s.warnedOfReusedID {
+		s.warnedOfReusedID = true
+		s.Logger.Warn("another process has written under the saved producer id: either a copy of the journal or outbox, or the cluster was "+
+			"restored from a backup and may lack acknowledged records", "topic", losses[i].Topic, "partition", losses[i].Partition, "last_offset", losses[i].To)
+	}
+	return slices.DeleteFunc(losses, isReused)
 }
 
 // reportSuspected logs the losses for whose second attempt there was no time.
@@ -111,7 +124,7 @@ func (s *session) reportLossesInDoubt(doubt *checkpoint.InDoubtError) {
 
 // reportLoss reports a loss, unless this process or an earlier one has done so.
 func (s *session) reportLoss(topic string, partition int32, loss idempotence.LostRange) {
-	if s.checkpointer.Topic(topic).MarkLossReported(partition, loss.To) {
+	if s.checkpointer.Topic(topic).MarkLossReported(partition, loss) {
 		s.pipeline.Sender.ReportLoss(topic, partition, loss)
 	}
 }

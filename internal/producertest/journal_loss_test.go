@@ -7,7 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
 
@@ -100,9 +103,11 @@ func (r *rig) sendOne(p *omnibus.Producer) {
 }
 
 // loseAll truncates partition 0 of "t", and lets another producer write some records.
-func (r *rig) loseAll(others int) {
+func (r *rig) loseAll(others int) { r.loseFrom(0, others) }
+
+func (r *rig) loseFrom(offset int64, others int) {
 	r.cluster.WithModel(func(now time.Time, m *model.Cluster) {
-		m.Truncate(now, model.TopicPartition{Topic: "t"}, 1, 0)
+		m.Truncate(now, model.TopicPartition{Topic: "t"}, 1, offset)
 		m.Elect(now, model.TopicPartition{Topic: "t"}, 1)
 	})
 	if others > 0 {
@@ -212,6 +217,50 @@ func TestJournal_CountsItsOwnRecordsInADeletedTopicAsLost(t *testing.T) {
 		})
 		if losses != 1 || !strings.Contains(log, "deleted or recreated") {
 			r.Errorf("%d losses, want 1: %s", losses, log)
+		}
+	})
+}
+
+func TestJournal_ReportsALossThatHasGrown(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		dir := t.TempDir()
+		r.journalRun(dir, func(p *omnibus.Producer) {
+			for range 3 {
+				r.sendOne(p)
+			}
+		})
+		for _, from := range []int64{2, 1} {
+			r.loseFrom(from, 0)
+			for _, want := range []int64{1, 0} {
+				if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != want {
+					r.Errorf("from offset %d: %d losses, want %d: %s", from, losses, want, log)
+				}
+			}
+		}
+	})
+}
+
+// The next record moves the checkpoint past the lost one, and the process ends before the leader has responded about that.
+func TestJournal_TheNextStartFinishesAVerification(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		dir := t.TempDir()
+		losses, _ := r.journalRun(dir, func(p *omnibus.Producer) {
+			r.sendOne(p)
+			time.Sleep(2 * time.Second)
+			r.loseAll(10)
+			r.cluster.SetScript(func(request sim.Request) sim.ScriptAction {
+				if request.API == kmsg.Fetch.Int16() {
+					return sim.ScriptAction{Delay: time.Minute}
+				}
+				return sim.ScriptAction{}
+			})
+			r.cluster.Disconnect(1)
+			time.Sleep(2 * time.Second)
+			r.sendOne(p)
+		})
+		r.cluster.SetScript(nil)
+		if later, log := r.journalRun(dir, idleFor(time.Minute)); losses != 0 || later != 1 {
+			r.Errorf("%d and then %d losses, want 0 and 1: %s", losses, later, log)
 		}
 	})
 }

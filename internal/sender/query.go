@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
@@ -61,6 +62,8 @@ func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.Stat
 		pause = verifyPause
 	}
 	s.queries.unverified++
+	topic := s.deps.Checkpointer.Topic(q.Topic)
+	topic.BeginVerification(q.Partition, checkpoint.AckedRecord{Offset: q.AckedOffset, By: q.AckedBy})
 	s.background.Go(func() {
 		select {
 		case <-time.After(pause):
@@ -73,6 +76,9 @@ func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.Stat
 		defer cancel()
 		s.deps.QueryLeader(ctx, node, []idempotence.StateQuery{q}, func(_ int, e idempotence.LeaderState) {
 			s.post(func(time.Duration) {
+				if e.Err == nil {
+					topic.EndVerification(q.Partition, q.AckedOffset)
+				}
 				s.core.HandleVerification(p, e)
 				s.queries.unverified--
 				s.queries.notifyIfVerified()
@@ -164,7 +170,7 @@ func (s *Sender) logQueryResult(now time.Duration, asked *leaderQuery, e *idempo
 
 func (s effects) ReportLoss(p *core.Partition, loss idempotence.LostRange) {
 	if s.deps.Checkpointer != nil {
-		s.deps.Checkpointer.Topic(p.Topic.Name).MarkLossReported(p.Part.Number, loss.To)
+		s.deps.Checkpointer.Topic(p.Topic.Name).MarkLossReported(p.Part.Number, loss)
 	}
 	s.reportLoss(p.Topic.Name, p.Part.Number, loss)
 }
