@@ -346,3 +346,29 @@ func TestReports_ASkippedFileThatWasReplaced(t *testing.T) {
 	s.replace("a", "a", "a1\nx\n")
 	s.warns("is sent from the beginning", "", "--from-end")
 }
+
+// Names like app.1.log match the pattern, and app-2.log could be one of them.
+func TestFolders_ALogThatIsRotatedBeforeItIsSeen(t *testing.T) {
+	for name, c := range map[string]struct {
+		files []string // the oldest first; each has its name as its line
+		want  []string
+	}{
+		"beside a newer log": {[]string{"app.2.log.gz", "app.1.log", "app.log", "app-2.log"}, []string{"app.2.log.gz app.1.log app.log", "app-2.log"}},
+		"a second log":       {[]string{"app-2.2.log.gz", "app-2.1.log", "app-2.log"}, []string{"app-2.2.log.gz app-2.1.log app-2.log"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.send("*.log")
+			s.clock = time.Now().Add(time.Minute)
+			for _, file := range c.files {
+				if strings.HasSuffix(file, ".gz") {
+					s.add(file, gzipped(file+"\n"))
+				} else {
+					s.add(file, file+"\n")
+				}
+			}
+			s.run("*.log")
+			s.has(c.want...)
+		})
+	}
+}

@@ -221,13 +221,15 @@ func (a *fileMatcher) orderNewFiles() {
 	}
 }
 
-// newFileRank orders the new files: separate files with a name like app-1.log, logs, and what may be rotated files.
+// newFileRank orders the new files: separate files with a name like app-1.log, logs, and what may be rotated files. These come
+// after each of their logs, which may look like a rotated file too: app-2.log precedes app-2.1.log.
 func (a *fileMatcher) newFileRank(f *file) int {
 	rank := 1
 	for _, o := range f.origins {
+		rotatedLately := a.matched[o.log] != nil && !f.time().Before(a.since) && tail.IsCopyName(f.path, o.log, true)
 		switch {
-		case o.relation != tail.Infixed || a.compresses[o.log]:
-			return 2
+		case o.relation != tail.Infixed || a.compresses[o.log] || rotatedLately:
+			return 1 + len(f.origins)
 		case a.matched[o.log] != nil:
 			rank = 0
 		}
@@ -296,7 +298,7 @@ func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 		kind = tail.Suffixed
 	}
 	for _, other := range a.family[e.Path] {
-		if other == e || other.isFreeSlot() || other.Path != e.Path && !a.hasRotationRelation(other.Path, e.Path, kind) {
+		if other == e || other.isFreeSlot() || other.Path != e.Path && (!a.hasRotationRelation(other.Path, e.Path, kind) || a.isLiveInstance(other.progress)) {
 			continue
 		}
 		if !known || !other.Modified.Before(since) {

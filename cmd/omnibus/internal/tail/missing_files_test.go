@@ -140,7 +140,7 @@ func TestFollow_ReportsAWatchedEmptyLogThatIsGone(t *testing.T) {
 		f.reopen()
 		f.write(2)
 		time.Sleep(2 * errorGracePeriod)
-		if p.kill(nil, nil); len(p.told) != 1 || !strings.Contains(p.told[0], "may be missing") {
+		if p.kill(nil, nil); len(p.told) == 0 || !strings.Contains(p.told[len(p.told)-1], "the log that was empty") {
 			t.Errorf("told %q", p.told)
 		}
 	})

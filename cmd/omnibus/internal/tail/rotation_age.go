@@ -76,7 +76,9 @@ func (p *SavedFile) identity() *fileIdentity {
 
 // orderOf returns the RotationOrder for a file. known is the file before it, or nil.
 func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder {
-	list := f.listRotated()
+	all := f.listRotated()
+	list := f.namedLike(nameAt(all, slices.IndexFunc(all, (&foundFile{info: file}).isSameFile)), all) // other names have no place in its order
+	others := slices.DeleteFunc(all, func(at foundFile) bool { return indexOfName(list, at.name) >= 0 || at.info.ModTime().After(file.ModTime()) })
 	older, untimed := []uint32{}, false
 	if known != nil {
 		arranged, _ := f.reorderRotated(list, nameAt(list, indexOfFile(list, *known)), known)
@@ -85,13 +87,13 @@ func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder 
 			older = append(older, known.sum.Head) // it may be being compressed
 		}
 	}
-	heads := f.readFileHeads(list)
+	heads := f.readFileHeads(slices.Concat(list, others))
 	if i := slices.IndexFunc(list, func(at foundFile) bool { return os.SameFile(at.info, file) }); i >= 0 {
 		list = list[:i]
 	} else {
 		untimed = false // the files that follow it will have true times
 	}
-	for _, at := range list {
+	for _, at := range slices.Concat(list, others) {
 		older = append(older, heads[at.name].crc)
 	}
 	older = append(older, f.foreignHeads()...)
@@ -106,10 +108,10 @@ func nameAt(list []foundFile, i int) string {
 	return list[i].name
 }
 
-// groupByFolder splits a list of files where the folder changes.
-func groupByFolder(list []foundFile) (folders [][]foundFile) {
+// splitComparable splits a list of files where the folder or the naming scheme changes.
+func (f *Follower) splitComparable(list []foundFile) (folders [][]foundFile) {
 	for begin, i := 0, 1; i <= len(list); i++ {
-		if i == len(list) || filepath.Dir(list[i].name) != filepath.Dir(list[begin].name) {
+		if i == len(list) || filepath.Dir(list[i].name) != filepath.Dir(list[begin].name) || f.namingSchemeOf(list[i].name) != f.namingSchemeOf(list[begin].name) {
 			folders, begin = append(folders, list[begin:i]), i
 		}
 	}
@@ -129,7 +131,7 @@ func (f *Follower) hasAmbiguousOrder(list []foundFile) bool {
 // reorderRotated returns the rotated files in the order that agrees best with what is known of a file, whose name is now own, or ""
 // if it is not among them. guessed has the files before it that may be newer.
 func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity) (arranged, guessed []foundFile) {
-	for _, folder := range groupByFolder(list) {
+	for _, folder := range f.splitComparable(list) {
 		if of.order.Older == nil && !f.hasAmbiguousOrder(folder) {
 			arranged = append(arranged, folder...)
 			continue
@@ -146,6 +148,7 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 		arranged = append(arranged, best...)
 		for _, at := range best[:max(0, indexOfName(best, own))] {
 			switch age := ages[at.name]; {
+			case f.heads[at.name].crc == 0 && !f.heads[at.name].failed: // it has no text
 			case age == ageNewer && (listed || f.mayFollow(folder, at.name, own)), age == ageUnlisted && listed,
 				listed && !of.order.Untimed && f.heads[at.name].failed && at.info.ModTime().After(best[indexOfName(best, own)].info.ModTime()),
 				age != ageOlder && indexOfName(folder, at.name) > indexOfName(folder, own):

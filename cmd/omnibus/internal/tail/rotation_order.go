@@ -83,8 +83,27 @@ func moveYearFirst(numbers []int, month, day int) []int {
 	return append([]int{numbers[2], numbers[month], numbers[day]}, numbers[3:]...)
 }
 
-// sortRotated returns the rotated files, the oldest first.
-func (f *Follower) sortRotated(list []foundFile) (best []foundFile) {
+// sortRotated returns the rotated files, the oldest first. The numbers of different naming schemes cannot be compared, so each is
+// sorted by itself.
+func (f *Follower) sortRotated(list []foundFile) []foundFile {
+	var groups [][]foundFile
+	index := make(map[namingScheme]int)
+	for _, at := range list {
+		scheme := f.namingSchemeOf(at.name)
+		if _, known := index[scheme]; !known {
+			index[scheme], groups = len(groups), append(groups, nil)
+		}
+		groups[index[scheme]] = append(groups[index[scheme]], at)
+	}
+	for i := range groups {
+		groups[i] = f.sortByNames(groups[i])
+	}
+	slices.SortStableFunc(groups, func(a, b []foundFile) int { return a[0].info.ModTime().Compare(b[0].info.ModTime()) })
+	return slices.Concat(groups...)
+}
+
+// sortByNames returns files in the order of their names that agrees best with their modification times.
+func (f *Follower) sortByNames(list []foundFile) (best []foundFile) {
 	least := len(list) + 1
 	for sorted := range f.candidateOrders(list) {
 		if n := countMtimeInversions(sorted); n < least {
