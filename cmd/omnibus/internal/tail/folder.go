@@ -248,7 +248,7 @@ func (f *Follower) reportDroppedSuccessors(next foundFile) {
 	f.expected = next.later
 	for _, at := range expected {
 		kept := slices.ContainsFunc(slices.Concat(next.skipped, next.later, []foundFile{next, {info: f.last.info}}), at.isSameFile)
-		if now, err := sysfile.Stat(at.name); !kept && at.name != f.Path && err == nil && isFileUnchanged(now, at.info) && !at.isCopy(*f.last) {
+		if now, err := sysfile.Stat(at.name); !kept && at.name != f.Path && err == nil && isFileUnchanged(now, at.info) && !at.isEmpty() && !at.isCopy(*f.last) {
 			f.Notify(fmt.Sprintf("%s may be left out, because the order of the rotated files is ambiguous: if the topic lacks its lines, "+
 				"send it in a separate run", at.name))
 		}
