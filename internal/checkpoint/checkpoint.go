@@ -31,6 +31,9 @@ type PartitionCheckpoint struct {
 	// Offset is the offset of the last acknowledged record, -1 if there is none. OffsetBy is the producer id that wrote it.
 	Offset   int64 `json:"offset"`
 	OffsetBy int64 `json:"offset_by"`
+	// OffsetMillis is the greatest timestamp of that record's batch, or 0 if it is not known. A restored cluster assigns producer
+	// ids again, so OffsetBy alone does not identify the batch.
+	OffsetMillis int64 `json:"offset_millis,omitempty"`
 	// LostFrom is set once the records from that offset up to Offset were reported as lost.
 	LostFrom *int64 `json:"lost_from,omitempty"`
 	// Unverified is the last record before an election or reconnect, until the leader has said whether it still has that.

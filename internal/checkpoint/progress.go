@@ -23,6 +23,8 @@ type logProgress struct {
 	doubt error
 	// ahead is set if the log has records after a closed checkpoint.
 	ahead bool
+	// lastMillis is the timestamp of the producer's last batch, for a closed checkpoint. It is 0 if the leader has forgotten that.
+	lastMillis int64
 }
 
 // Reasons for doubt.
@@ -55,7 +57,7 @@ func (m *PartitionCheckpoint) logProgressFrom(e *idempotence.LeaderState) logPro
 	case count < 0:
 		p.doubt = &DataLossError{From: m.Offset + int64(count) + 1, To: m.Offset}
 	case m.Closed:
-		p.ahead = count > 0
+		p.ahead, p.lastMillis = count > 0, e.LastMillis
 	case e.HasLaterEpoch(m.Epoch):
 		p.unseen = errStaleCheckpoint
 	default:

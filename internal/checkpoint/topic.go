@@ -171,6 +171,7 @@ type Ack struct {
 	Count    int32
 	Offset   int64  // of the first record, or -1
 	Position uint64 // of the last record
+	Millis   int64  // see PartitionCheckpoint.OffsetMillis
 	// Checksums are those of the records if the acknowledgement may be for another process's batch, otherwise nil.
 	Checksums []uint64
 }
@@ -206,7 +207,8 @@ func (t *Topic) recordAckLocked(partition int32, ack Ack) {
 		m.Fence = noFence
 	}
 	if ack.Offset >= 0 {
-		m.Offset, m.OffsetBy, m.Floor, m.LostFrom = ack.Offset+int64(ack.Count)-1, m.ProducerID, nil, nil
+		m.Offset, m.OffsetBy, m.OffsetMillis = ack.Offset+int64(ack.Count)-1, m.ProducerID, ack.Millis
+		m.Floor, m.LostFrom = nil, nil
 	}
 	t.advanceLocked(partition, m, ack.Position+1)
 	delete(t.behind, partition)

@@ -28,15 +28,25 @@ const (
 	Truncated LossCause = iota
 	// TopicGone means that the topic was deleted or recreated.
 	TopicGone
-	// IDReused means that the log has more records under the producer id than were sent. A restored cluster assigns ids again, but a
+	// IDReused means that the log has other records under the producer id than were sent. A restored cluster assigns ids again, but a
 	// copy of the source may also have sent them.
 	IDReused
 )
 
-// AckedRecord is the place of an acknowledged record, and the producer id that wrote it.
+// AckedRecord identifies an acknowledged record: see PartitionCheckpoint.Offset.
 type AckedRecord struct {
 	Offset int64 `json:"offset"`
 	By     int64 `json:"by"`
+	Millis int64 `json:"millis,omitempty"`
+}
+
+func (m *PartitionCheckpoint) lastAcked() AckedRecord {
+	return AckedRecord{m.Offset, m.OffsetBy, m.OffsetMillis}
+}
+
+// query returns the query for the batch with the record.
+func (r AckedRecord) query(partition int32) idempotence.StateQuery {
+	return idempotence.StateQuery{Partition: partition, AckedOffset: r.Offset, AckedBy: r.By, AckedMillis: r.Millis, OnlyAcked: true}
 }
 
 // isReported reports whether the loss of the last acknowledged record was reported, from an offset on or from an earlier one.
@@ -89,6 +99,7 @@ func (t *Topic) verifyLastRecords(ctx context.Context, checkpoint *TopicCheckpoi
 		closed[partition] = m
 	}
 	found, err := t.queryLeaders(ctx, checkpoint.ID, closed)
+	var unsure []idempotence.StateQuery
 	for _, partition := range slices.Sorted(maps.Keys(found)) {
 		m := checkpoint.ByPartition[partition]
 		switch lost, ok := errors.AsType[*DataLossError](found[partition].doubt); {
@@ -96,6 +107,17 @@ func (t *Topic) verifyLastRecords(ctx context.Context, checkpoint *TopicCheckpoi
 			losses = append(losses, Loss{t.name, partition, Truncated, idempotence.LostRange(*lost)})
 		case m.Closed && found[partition].ahead:
 			losses = append(losses, Loss{t.name, partition, IDReused, idempotence.LostRange{To: m.Offset}})
+		case !ok && m.OffsetMillis != 0 && m.OffsetMillis != found[partition].lastMillis && m.LostFrom == nil:
+			unsure = append(unsure, m.lastAcked().query(partition))
+		}
+	}
+	if len(unsure) == 0 {
+		return losses, err
+	}
+	states, err := t.checkpointer.cluster.QueryLeaders(ctx, t.name, checkpoint.ID, unsure)
+	for i, state := range states {
+		if state.Loss != nil {
+			losses = append(losses, Loss{t.name, unsure[i].Partition, IDReused, *state.Loss})
 		}
 	}
 	return losses, err
@@ -106,7 +128,7 @@ func (t *Topic) verifyEarlierRecords(ctx context.Context, checkpoint *TopicCheck
 	var queries []idempotence.StateQuery
 	for _, partition := range slices.Sorted(maps.Keys(checkpoint.ByPartition)) {
 		if m := checkpoint.ByPartition[partition]; m.Unverified != nil && m.Unverified.Offset != m.Offset {
-			queries = append(queries, idempotence.StateQuery{Partition: partition, AckedOffset: m.Unverified.Offset, AckedBy: m.Unverified.By, OnlyAcked: true})
+			queries = append(queries, m.Unverified.query(partition))
 		}
 	}
 	if len(queries) == 0 {
@@ -123,14 +145,23 @@ func (t *Topic) verifyEarlierRecords(ctx context.Context, checkpoint *TopicCheck
 	return losses, err
 }
 
-// BeginVerification records that the sender asks a leader for an acknowledged record. It is saved with the next acknowledgement.
-func (t *Topic) BeginVerification(partition int32, record AckedRecord) {
+// BeginVerification records that the sender asks a leader for the acknowledged record at an offset. That is saved with the next
+// acknowledgement. It returns the record's AckedRecord.Millis, or 0.
+func (t *Topic) BeginVerification(partition int32, offset, by int64) (millis int64) {
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
-	if m, known := t.checkpoint.ByPartition[partition]; known && m.Unverified == nil {
-		m.Unverified = &record
-		t.checkpoint.ByPartition[partition] = m
+	m, known := t.checkpoint.ByPartition[partition]
+	if m.Offset == offset {
+		millis = m.OffsetMillis
 	}
+	switch {
+	case known && m.Unverified == nil:
+		m.Unverified = &AckedRecord{offset, by, millis}
+		t.checkpoint.ByPartition[partition] = m
+	case known && m.Unverified.Offset == offset:
+		millis = m.Unverified.Millis
+	}
+	return millis
 }
 
 // EndVerification records that the leader has responded about the record at an offset. It returns false if that was known.

@@ -280,7 +280,7 @@ func (r *logScanner) scan(data []byte) {
 func (r *logScanner) recordBatch(data []byte, base, records int64) {
 	q, e := r.query, r.state
 	writer := int64(binary.BigEndian.Uint64(data[43:]))
-	if writer != q.AckedBy && e.Loss == nil && q.AckedOffset >= base && q.AckedOffset < base+records {
+	if e.Loss == nil && q.AckedOffset >= base && q.AckedOffset < base+records && (writer != q.AckedBy || q.hasOtherTimestamp(data, records)) {
 		e.Loss = &LostRange{From: base, To: q.AckedOffset}
 	}
 	if writer == q.ID.ID {
@@ -298,6 +298,13 @@ func (r *logScanner) recordBatch(data []byte, base, records int64) {
 			Count:  int32(records),
 		})
 	}
+}
+
+// hasOtherTimestamp reports whether the batch at the start of data lacks AckedMillis. That says nothing if compaction has removed some
+// of its records.
+func (q *StateQuery) hasOtherTimestamp(data []byte, records int64) bool {
+	return q.AckedMillis != 0 && len(data) >= headerLen+4 && int64(binary.BigEndian.Uint32(data[headerLen:])) == records &&
+		int64(binary.BigEndian.Uint64(data[35:])) != q.AckedMillis
 }
 
 // unexpectedResponse returns an error for a response that does not fit its request.

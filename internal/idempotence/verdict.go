@@ -20,6 +20,8 @@ type StateQuery struct {
 	Acked       int32
 	AckedOffset int64
 	AckedBy     int64
+	// AckedMillis, if not 0, is the greatest timestamp of the batch at AckedOffset.
+	AckedMillis int64
 	// Floor is an end that the log had before the open batches were sent, or 0. None of them is before it.
 	Floor int64
 	// SinceMillis is no later than the largest timestamp in each open batch, nor than the time at which the first of them was

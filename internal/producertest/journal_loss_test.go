@@ -264,3 +264,34 @@ func TestJournal_TheNextStartFinishesAVerification(t *testing.T) {
 		}
 	})
 }
+
+func TestJournal_ReportsALossThatGrowsWhileItRuns(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		losses, log := r.journalRun(t.TempDir(), func(p *omnibus.Producer) {
+			for range 3 {
+				r.sendOne(p)
+			}
+			for _, from := range []int64{2, 1} {
+				r.loseFrom(from, 0)
+				time.Sleep(10 * time.Minute)
+			}
+			r.sendOne(p)
+		})
+		if losses != 2 {
+			r.Errorf("%d losses, want 2: %s", losses, log)
+		}
+	})
+}
+
+// A cluster that is restored with its controllers assigns the same producer id again. A second cluster does so too.
+func TestJournal_WarnsOfOtherRecordsUnderItsProducerID(t *testing.T) {
+	dir := t.TempDir()
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) { r.journalRun(dir, r.sendOne) })
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		time.Sleep(time.Hour)
+		r.journalRun(t.TempDir(), r.sendOne)
+		if _, log := r.journalRun(dir, idleFor(time.Minute)); !strings.Contains(log, "another process has written under the saved producer id") {
+			r.Errorf("the log: %s", log)
+		}
+	})
+}

@@ -114,6 +114,9 @@ func (b *Batch) Codec() Codec { return b.body.codec }
 // BaseTimestamp returns the timestamp of the first record in milliseconds.
 func (b *Batch) BaseTimestamp() int64 { return b.building.baseTimestamp }
 
+// MaxTimestamp returns the greatest timestamp of the batch's records, in Unix milliseconds.
+func (b *Batch) MaxTimestamp() int64 { return b.building.maxTimestamp }
+
 // Close ends appending permanently and returns the unused slabs, for the pool. The caller holds the partition's lock.
 func (b *Batch) Close() (spare *bufferpool.Slab) {
 	b.building.closed = true

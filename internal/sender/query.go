@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
@@ -63,7 +62,7 @@ func (s effects) VerifyAcked(n *core.Node, p *core.Partition, q idempotence.Stat
 	}
 	s.queries.unverified++
 	topic := s.deps.Checkpointer.Topic(q.Topic)
-	topic.BeginVerification(q.Partition, checkpoint.AckedRecord{Offset: q.AckedOffset, By: q.AckedBy})
+	q.AckedMillis = topic.BeginVerification(q.Partition, q.AckedOffset, q.AckedBy)
 	s.background.Go(func() {
 		select {
 		case <-time.After(pause):

@@ -38,6 +38,8 @@ func (s effects) checkpointOutcome(p *core.Partition, b *core.Batch, o recordbat
 		ack := checkpoint.Ack{Epoch: b.Epoch(), Sequence: b.Sequence(), Count: int32(b.Count()), Position: b.Tag(b.Count() - 1), Offset: o.Offset}
 		if !b.Appended || topic.UsesInheritedProducerID(partition) {
 			ack.Checksums = checksums(b.Batch)
+		} else if o.LogAppendTime < 0 {
+			ack.Millis = b.MaxTimestamp()
 		}
 		topic.RecordAck(partition, ack)
 	case o.Failure.NotWritten && idempotence.IsRecordError(o.Failure.Err):

@@ -63,10 +63,10 @@ func (c *Core) HandleVerification(p *Partition, e idempotence.LeaderState) {
 	}
 }
 
-// reportLoss reports a loss, unless it is the last one again. A write and a verification may both find it.
+// reportLoss reports a loss, unless it is within the last one. A write and a verification may both find it.
 func (c *Core) reportLoss(p *Partition, loss idempotence.LostRange) {
-	if p.lastLoss == nil || p.lastLoss.To != loss.To {
+	if p.lastLoss == nil || p.lastLoss.To != loss.To || loss.From < p.lastLoss.From {
 		c.effects.ReportLoss(p, loss)
+		p.lastLoss = &loss
 	}
-	p.lastLoss = &loss
 }

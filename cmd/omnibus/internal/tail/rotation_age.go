@@ -78,7 +78,9 @@ func (p *SavedFile) identity() *fileIdentity {
 func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder {
 	all := f.listRotated()
 	list := f.namedLike(nameAt(all, slices.IndexFunc(all, (&foundFile{info: file}).isSameFile)), all) // other names have no place in its order
-	others := slices.DeleteFunc(all, func(at foundFile) bool { return indexOfName(list, at.name) >= 0 || at.info.ModTime().After(file.ModTime()) })
+	others := slices.DeleteFunc(all, func(at foundFile) bool {
+		return indexOfName(list, at.name) >= 0 || at.info.ModTime().After(file.ModTime())
+	})
 	older, untimed := []uint32{}, false
 	if known != nil {
 		arranged, _ := f.reorderRotated(list, nameAt(list, indexOfFile(list, *known)), known)
