@@ -28,7 +28,9 @@ const (
 	Truncated LossCause = iota
 	// TopicGone means that the topic was deleted or recreated.
 	TopicGone
-	// IDReused means that the log has other records under the producer id than were sent. A restored cluster assigns ids again, but a
+	// Replaced means that the log has a batch with the same producer id, but other timestamps, in the record's place.
+	Replaced
+	// IDReused means that the log has more records under the producer id than were sent. A restored cluster assigns ids again, but a
 	// copy of the source may also have sent them.
 	IDReused
 )
@@ -46,7 +48,7 @@ func (m *PartitionCheckpoint) lastAcked() AckedRecord {
 
 // query returns the query for the batch with the record.
 func (r AckedRecord) query(partition int32) idempotence.StateQuery {
-	return idempotence.StateQuery{Partition: partition, AckedOffset: r.Offset, AckedBy: r.By, AckedMillis: r.Millis, OnlyAcked: true}
+	return idempotence.StateQuery{Partition: partition, Acked: -1, AckedOffset: r.Offset, AckedBy: r.By, AckedMillis: r.Millis, OnlyAcked: true}
 }
 
 // isReported reports whether the loss of the last acknowledged record was reported, from an offset on or from an earlier one.
@@ -117,7 +119,7 @@ func (t *Topic) verifyLastRecords(ctx context.Context, checkpoint *TopicCheckpoi
 	states, err := t.checkpointer.cluster.QueryLeaders(ctx, t.name, checkpoint.ID, unsure)
 	for i, state := range states {
 		if state.Loss != nil {
-			losses = append(losses, Loss{t.name, unsure[i].Partition, IDReused, *state.Loss})
+			losses = append(losses, Loss{t.name, unsure[i].Partition, Replaced, *state.Loss})
 		}
 	}
 	return losses, err

@@ -92,16 +92,23 @@ func (s *session) reportConfirmed(losses []checkpoint.Loss) {
 	}
 }
 
-// reportReusedIDs warns of the losses with the cause IDReused, and returns the others. A stale leader has no additional records, so
-// these need no second attempt.
-func (s *session) reportReusedIDs(losses []checkpoint.Loss) []checkpoint.Loss {
-	isReused := func(loss checkpoint.Loss) bool { return loss.Cause == checkpoint.IDReused }
-	if i := slices.IndexFunc(losses, isReused); i >= 0 && !s.warnedOfReusedID {
-		s.warnedOfReusedID = true
-		s.Logger.Warn("another process has written under the saved producer id: either a copy of the journal or outbox, or the cluster was "+
-			"restored from a backup and may lack acknowledged records", "topic", losses[i].Topic, "partition", losses[i].Partition, "last_offset", losses[i].To)
+// reportReusedIDs reports the losses that show another process with the same producer id, and returns the others. A stale leader does
+// not cause them, and they do not stop the next record, which would hide them from a second attempt.
+func (s *session) reportReusedIDs(losses []checkpoint.Loss) (others []checkpoint.Loss) {
+	for _, loss := range losses {
+		switch {
+		case loss.Cause == checkpoint.Replaced:
+			s.checkpointer.Topic(loss.Topic).MarkLossReported(loss.Partition, loss.LostRange)
+			s.pipeline.Sender.ReportLoss(loss.Topic, loss.Partition, loss.LostRange)
+		case loss.Cause != checkpoint.IDReused:
+			others = append(others, loss)
+		case !s.warnedOfReusedID:
+			s.warnedOfReusedID = true
+			s.Logger.Warn("another process has written under the saved producer id: either a copy of the journal or outbox, or the cluster was "+
+				"restored from a backup and may lack acknowledged records", "topic", loss.Topic, "partition", loss.Partition, "last_offset", loss.To)
+		}
 	}
-	return slices.DeleteFunc(losses, isReused)
+	return others
 }
 
 // reportSuspected logs the losses for whose second attempt there was no time.

@@ -401,6 +401,18 @@ func TestACompactedLogIsNoLoss(t *testing.T) {
 	}
 }
 
+func TestALeaderThatLacksAckedSequencesHasLostThemWhateverWasCompacted(t *testing.T) {
+	for last, want := range map[int32]LostRange{9: {}, 6: {From: 7, To: 9}} {
+		l := newLeader(t)
+		l.log = l.log[1:]
+		l.remember(us, 3, last)
+		e := l.ask(func(q *StateQuery) { q.OnlyAcked = true })
+		if got := cmp.Or(e.Loss, new(LostRange)); e.Err != nil || *got != want {
+			t.Errorf("the leader has sequence %d: loss %+v, want %+v (%v)", last, got, want, e.Err)
+		}
+	}
+}
+
 func TestWhatCompactionTookBehindTheLastAckedRecordMayHaveBeenOurs(t *testing.T) {
 	l := newLeader(t)
 	l.log = slices.DeleteFunc(l.log, func(b logged) bool { return b.producer == us && b.base > 9 })

@@ -73,7 +73,8 @@ func (r *logScanner) run() {
 	}
 }
 
-// checkAcked records a loss if the log ends before the last acked offset, or has another producer's batch there.
+// checkAcked records a loss if the log ends before the last acked offset, or has another producer's batch there. Compaction may
+// have removed that batch, so the leader's last sequence counts too.
 func (r *logScanner) checkAcked(end int64) error {
 	acked := r.query.AckedOffset
 	if acked >= end {
@@ -81,10 +82,15 @@ func (r *logScanner) checkAcked(end int64) error {
 		return nil
 	}
 	r.next, r.rewound = acked, true
-	if err := r.fetch(); err != nil || r.next > acked {
+	if err := r.fetch(); err != nil {
 		return err
+	} else if r.next <= acked {
+		return errNotReplicated
 	}
-	return errNotReplicated
+	if q, e := r.query, r.state; e.Loss == nil && q.Acked >= 0 && e.KnowsProducer && e.Epoch == q.ID.Epoch && SequenceAfter(q.Acked, e.Last) {
+		e.Loss = &LostRange{From: max(acked-int64((q.Acked-e.Last)&MaxSequence)+1, 0), To: acked}
+	}
+	return nil
 }
 
 // hasChecksums reports whether the last record was read whose checksum is wanted.

@@ -284,14 +284,31 @@ func TestJournal_ReportsALossThatGrowsWhileItRuns(t *testing.T) {
 }
 
 // A cluster that is restored with its controllers assigns the same producer id again. A second cluster does so too.
-func TestJournal_WarnsOfOtherRecordsUnderItsProducerID(t *testing.T) {
+func TestJournal_ReportsOtherRecordsUnderItsProducerID(t *testing.T) {
 	dir := t.TempDir()
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) { r.journalRun(dir, r.sendOne) })
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
 		time.Sleep(time.Hour)
 		r.journalRun(t.TempDir(), r.sendOne)
-		if _, log := r.journalRun(dir, idleFor(time.Minute)); !strings.Contains(log, "another process has written under the saved producer id") {
-			r.Errorf("the log: %s", log)
+		if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != 1 {
+			r.Errorf("%d losses, want 1: %s", losses, log)
+		}
+	})
+}
+
+func TestJournal_ReportsASecondLossAtTheSameOffsets(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		losses, log := r.journalRun(t.TempDir(), func(p *omnibus.Producer) {
+			r.sendOne(p)
+			for range 2 {
+				r.sendOne(p)
+				r.loseFrom(1, 0)
+				time.Sleep(10 * time.Minute)
+			}
+			r.sendOne(p)
+		})
+		if losses != 2 {
+			r.Errorf("%d losses, want 2: %s", losses, log)
 		}
 	})
 }

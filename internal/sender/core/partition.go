@@ -18,8 +18,9 @@ type Partition struct {
 	// leader is nil while the partition has none.
 	leader *Node
 
-	verification *verification          // nil unless a new leader is being asked
-	lastLoss     *idempotence.LostRange // the last one that was found, or nil
+	verification *verification // nil unless a new leader is being asked
+	lastLoss     *reportedLoss // or nil
+	acks         uint64        // counts the acknowledged batches
 
 	batches  []*Batch // without an outcome or still on a request, oldest first
 	InFlight int      // number of batches on a request, including abandoned ones

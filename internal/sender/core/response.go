@@ -259,8 +259,9 @@ func (c *Core) recordAck(p *Partition, b *Batch, offset int64) {
 	}
 	known := p.seq.LastAckedOffset
 	if !p.seq.RecordAck(count, idempotence.LastSequence(b.Sequence(), count), offset, c.now) {
-		c.reportLoss(p, idempotence.LostRange{From: offset - int64(count) + 1, To: known})
+		c.reportLoss(p, idempotence.LostRange{From: offset - int64(count) + 1, To: known}, p.acks)
 	}
+	p.acks++
 	if b.MayExpireProducerID {
 		p.seq.OnLeaderChange()
 	}

@@ -134,7 +134,7 @@ func (c *Core) HandleLeaderState(now time.Duration, p *Partition, round uint64, 
 		return // the response is from a former leader, or about batches that have an outcome now
 	}
 	if e.Loss != nil {
-		c.reportLoss(p, *e.Loss)
+		c.reportLoss(p, *e.Loss, p.acks)
 		p.seq.MarkTruncated(e.Loss.From)
 	}
 	if e.Err != nil && len(p.batches) > 0 {

@@ -12,6 +12,7 @@ const verifyAttemptsMax = 30
 // verification is the query for a partition's last record that an earlier leader acknowledged.
 type verification struct {
 	query    idempotence.StateQuery // with the epoch that was new when it began
+	acks     uint64                 // Partition.acks when it began
 	attempts int
 	inFlight bool
 }
@@ -19,10 +20,13 @@ type verification struct {
 // verifyAcked asks the partition's leader for the last acknowledged record, or repeats the query for an earlier one.
 func (c *Core) verifyAcked(p *Partition) {
 	if p.verification == nil && c.Config.CheckpointEpochs && p.seq != nil && p.seq.LastAckedOffset >= 0 {
-		p.verification = &verification{query: idempotence.StateQuery{
-			Topic: p.Topic.Name, TopicID: p.id, Partition: p.Part.Number, LeaderEpoch: p.epoch,
-			AckedOffset: p.seq.LastAckedOffset, AckedBy: p.seq.LastAckedBy, OnlyAcked: true,
+		p.verification = &verification{acks: p.acks, query: idempotence.StateQuery{
+			Topic: p.Topic.Name, TopicID: p.id, Partition: p.Part.Number, LeaderEpoch: p.epoch, ID: p.seq.ID,
+			Acked: p.seq.LastAcked, AckedOffset: p.seq.LastAckedOffset, AckedBy: p.seq.LastAckedBy, OnlyAcked: true,
 		}}
+		if p.lastLoss != nil && p.lastLoss.acks == p.acks { // the leader is known to lack that sequence
+			p.verification.query.Acked = -1
+		}
 	}
 	if v := p.verification; v != nil && !v.inFlight && p.leader != nil {
 		q := v.query
@@ -56,17 +60,23 @@ func (c *Core) HandleVerification(p *Partition, e idempotence.LeaderState) {
 		return
 	}
 	if p.verification = nil; e.Loss != nil && sameTopic {
-		c.reportLoss(p, *e.Loss)
+		c.reportLoss(p, *e.Loss, v.acks)
 	}
 	if v.query.LeaderEpoch != p.epoch {
 		c.verifyAcked(p)
 	}
 }
 
+// reportedLoss is a loss, and Partition.acks after its last record. Later records may get the same offsets.
+type reportedLoss struct {
+	idempotence.LostRange
+	acks uint64
+}
+
 // reportLoss reports a loss, unless it is within the last one. A write and a verification may both find it.
-func (c *Core) reportLoss(p *Partition, loss idempotence.LostRange) {
-	if p.lastLoss == nil || p.lastLoss.To != loss.To || loss.From < p.lastLoss.From {
+func (c *Core) reportLoss(p *Partition, loss idempotence.LostRange, acks uint64) {
+	if last := p.lastLoss; last == nil || last.acks != acks || last.To != loss.To || loss.From < last.From {
 		c.effects.ReportLoss(p, loss)
-		p.lastLoss = &loss
+		p.lastLoss = &reportedLoss{loss, acks}
 	}
 }
