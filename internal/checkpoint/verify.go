@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -87,6 +88,8 @@ func (l *Checkpointer) FindLosses(ctx context.Context) ([]Loss, error) {
 				earlier, earlierErr := l.Topic(name).verifyEarlierRecords(ctx, &topic)
 				losses[i], errs[i] = append(last, earlier...), cmp.Or(err, earlierErr)
 			})
+		default:
+			errs[i] = fmt.Errorf("topic %s has no leaders, or this client may not describe it", name)
 		}
 	}
 	queries.Wait()
@@ -107,10 +110,11 @@ func (t *Topic) verifyLastRecords(ctx context.Context, checkpoint *TopicCheckpoi
 		switch lost, ok := errors.AsType[*DataLossError](found[partition].doubt); {
 		case ok && !m.isReported(lost.From):
 			losses = append(losses, Loss{t.name, partition, Truncated, idempotence.LostRange(*lost)})
-		case m.Closed && found[partition].ahead:
-			losses = append(losses, Loss{t.name, partition, IDReused, idempotence.LostRange{To: m.Offset}})
 		case !ok && m.OffsetMillis != 0 && m.OffsetMillis != found[partition].lastMillis && m.LostFrom == nil:
 			unsure = append(unsure, m.lastAcked().query(partition))
+		}
+		if m.Closed && found[partition].ahead {
+			losses = append(losses, Loss{t.name, partition, IDReused, idempotence.LostRange{To: m.Offset}})
 		}
 	}
 	if len(unsure) == 0 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 )
@@ -13,8 +14,15 @@ import (
 // The queue keeps no copy of an acknowledged record, so a loss in Kafka must be reported even if the partition gets no further
 // record. All partitions are verified at the start and at a clean end. In between, the sender does it after elections.
 
-// verifyTimeout limits one attempt to verify at a clean end.
-const verifyTimeout = 3 * time.Second
+const (
+	// verifyTimeout limits one attempt to verify at a clean end.
+	verifyTimeout = 3 * time.Second
+	// verifyPauseMax limits one attempt at the start, and the pause after it. The failure number verifyFailuresLogged is logged.
+	verifyPauseMax       = time.Minute
+	verifyFailuresLogged = 4
+
+	unverifiedWarning = "cannot verify that Kafka still has the records that it acknowledged"
+)
 
 // verifyAtStart verifies all partitions, and retries until that has succeeded once in this process.
 func (s *session) verifyAtStart(ctx context.Context) {
@@ -23,7 +31,11 @@ func (s *session) verifyAtStart(ctx context.Context) {
 	}
 	s.checkClusterID()
 	for failures := 1; !s.verified; failures++ {
-		if s.verified = s.verify(ctx, time.Minute) == nil; !s.verified && !sleep(ctx, restartPause(failures)) {
+		err := s.verify(ctx, verifyPauseMax)
+		if s.verified = err == nil; failures == verifyFailuresLogged && err != nil && ctx.Err() == nil {
+			s.Logger.Warn(unverifiedWarning+": retrying", "error", err)
+		}
+		if err != nil && !sleep(ctx, broker.Backoff{Min: time.Second, Max: verifyPauseMax}.After(failures, .5)) {
 			return
 		}
 	}
@@ -35,7 +47,7 @@ func (s *session) verifyAtEnd(ctx context.Context) {
 	defer cancel()
 	s.pipeline.Sender.WaitVerified(bounded)
 	if err := s.verify(ctx, verifyTimeout); err != nil && ctx.Err() == nil {
-		s.Logger.Warn("cannot verify that Kafka still has the records that it acknowledged: the next start does that", "error", err)
+		s.Logger.Warn(unverifiedWarning+": the next start tries again", "error", err)
 	}
 	s.checkClusterID()
 }

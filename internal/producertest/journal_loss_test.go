@@ -312,3 +312,14 @@ func TestJournal_ReportsASecondLossAtTheSameOffsets(t *testing.T) {
 		}
 	})
 }
+
+func TestJournal_SaysThatItCannotVerifyADeniedTopic(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		dir := t.TempDir()
+		r.journalRun(dir, r.sendOne)
+		r.cluster.WithModel(func(_ time.Time, m *model.Cluster) { m.Deny("t", model.Describe, true) })
+		if _, log := r.journalRun(dir, idleFor(time.Hour)); strings.Count(log, "cannot verify") != 2 {
+			r.Errorf("want one warning while it runs, and one at its end: %s", log)
+		}
+	})
+}

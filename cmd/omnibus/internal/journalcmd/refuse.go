@@ -47,7 +47,11 @@ omnibus journal export prints them from there. Those that may have been sent are
 				if err := log.CheckNoMove(args[1]); err != nil {
 					return err
 				}
+				acked := hasAckedRecords(log, args[1])
 				moved, inDoubt, err := rejectPendingRecords(cmd.Context(), log, args[1])
+				if acked && moved > 0 {
+					fmt.Fprintf(f.IO.Err, "omnibus: the saved offsets of topic %s are dropped: if Kafka loses its earlier records, that is not noticed\n", args[1])
+				}
 				if err == nil {
 					err = log.EndMove()
 				}
@@ -60,6 +64,17 @@ omnibus journal export prints them from there. Those that may have been sent are
 			})
 		},
 	}
+}
+
+// hasAckedRecords reports whether the checkpoint has the offset of a record of the topic.
+func hasAckedRecords(log *journal.Log, topic string) bool {
+	checkpoints, _ := checkpoint.Parse(log.Checkpoint()) // rejectPendingRecords returns the error
+	for _, partition := range checkpoints.Topics[topic].ByPartition {
+		if partition.HasSequences() && partition.Offset >= 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func newCmdEmptyRefused(f *cli.Factory) *cobra.Command {

@@ -104,7 +104,9 @@ func TestRefuse_MarksWhatMayBeInTheTopicAndForgetsItsSequences(t *testing.T) {
 	if out := run(t, "show", dir, "-o", "json"); !strings.Contains(out, `"waiting":1,"partitions":[{"partition":0,"waiting":1,"first":3}]`) {
 		t.Error(out)
 	}
-	run(t, "refuse", dir, "orders")
+	if got := clitest.Run(t, "journal", "refuse", dir, "orders"); got.Code != cli.ExitOK || !strings.Contains(got.Err, "that is not noticed") {
+		t.Errorf("%+v", got)
+	}
 	if out := run(t, "export", filepath.Join(dir, journal.RefusedDir)); strings.Count(out, "\n") != 1 || !strings.Contains(out, `"in_doubt":true`) {
 		t.Error(out)
 	}
