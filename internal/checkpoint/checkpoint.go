@@ -34,7 +34,7 @@ type PartitionCheckpoint struct {
 	// OffsetMillis is the greatest timestamp of that record's batch, or 0 if it is not known. A restored cluster assigns producer
 	// ids again, so OffsetBy alone does not identify the batch.
 	OffsetMillis int64 `json:"offset_millis,omitempty"`
-	// LostFrom is set once the records from that offset up to Offset were reported as lost.
+	// LostFrom is set once the records from that offset up to Offset were reported as lost. It is -1 if the topic is gone.
 	LostFrom *int64 `json:"lost_from,omitempty"`
 	// Unverified is the last record before an election or reconnect, until the leader has said whether it still has that.
 	Unverified *AckedRecord `json:"unverified,omitempty"`

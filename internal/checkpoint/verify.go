@@ -202,6 +202,23 @@ func (t *Topic) MarkLossReported(partition int32, loss idempotence.LostRange) (f
 	return true
 }
 
+// MarkTopicGone records that the deletion of the topic is reported for a partition whose last acknowledged record had an offset.
+func (t *Topic) MarkTopicGone(partition int32, offset int64) {
+	t.MarkLossReported(partition, idempotence.LostRange{From: -1, To: offset})
+}
+
+// ReportedLosses returns the losses that were reported, in partitions that have got no record since. It omits deleted topics.
+func (c *Checkpoint) ReportedLosses() (losses []Loss) {
+	for _, name := range slices.Sorted(maps.Keys(c.Topics)) {
+		for _, partition := range slices.Sorted(maps.Keys(c.Topics[name].ByPartition)) {
+			if m := c.Topics[name].ByPartition[partition]; m.LostFrom != nil && *m.LostFrom >= 0 {
+				losses = append(losses, Loss{name, partition, Truncated, idempotence.LostRange{From: *m.LostFrom, To: m.Offset}})
+			}
+		}
+	}
+	return losses
+}
+
 // SetClusterID records the cluster that the records go to, and returns the one before, or "" if that is not known.
 func (l *Checkpointer) SetClusterID(id string) (before string) {
 	l.mu.Lock()

@@ -97,6 +97,7 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 		return err
 	}
 	f.warnOfChangedRule(&before)
+	f.warnOfReportedLosses(&before)
 	f.clock.given.Store(f.table != nil || before.GivenTimestamps)
 	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
 	f.queueComplete = !before.Volatile || f.disk == nil || f.disk.WasCleanShutdown()

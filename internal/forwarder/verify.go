@@ -52,6 +52,15 @@ func (s *session) verifyAtEnd(ctx context.Context) {
 	s.checkClusterID()
 }
 
+// warnOfReportedLosses repeats what an earlier process has found, whose log may not have been written.
+func (f *Forwarder) warnOfReportedLosses(before *checkpoint.Checkpoint) {
+	if losses := before.ReportedLosses(); len(losses) > 0 {
+		first := losses[0]
+		f.Logger.Warn("an earlier run found that Kafka has lost acknowledged records",
+			"topic", first.Topic, "partition", first.Partition, "from_offset", first.From, "to_offset", first.To, "partitions", len(losses))
+	}
+}
+
 // checkClusterID logs if the queue was last used with another cluster.
 func (s *session) checkClusterID() {
 	if id := s.pipeline.Metadata.Snapshot().ClusterID; id != "" {
@@ -81,10 +90,9 @@ func (s *session) verify(ctx context.Context, timeout time.Duration) error {
 		return context.Cause(ctx)
 	}
 	losses, err := find()
-	if err == nil {
-		s.suspected = nil
-	}
-	s.reportConfirmed(slices.DeleteFunc(losses, func(loss checkpoint.Loss) bool { return !slices.Contains(suspected, loss) }))
+	confirmed := slices.DeleteFunc(losses, func(loss checkpoint.Loss) bool { return !slices.Contains(suspected, loss) })
+	s.suspected = slices.DeleteFunc(suspected, func(loss checkpoint.Loss) bool { return err == nil || slices.Contains(confirmed, loss) })
+	s.reportConfirmed(confirmed)
 	return err
 }
 
@@ -96,10 +104,11 @@ func (s *session) reportConfirmed(losses []checkpoint.Loss) {
 			warned[loss.Topic] = true
 			s.Logger.Warn("topic " + loss.Topic + ": it was deleted or recreated, or this is another cluster: the records sent earlier are not there")
 		}
-		if loss.Cause == checkpoint.TopicGone && topics[loss.Topic].ByPartition[loss.Partition].From <= s.firstPosition {
-			s.checkpointer.Topic(loss.Topic).MarkLossReported(loss.Partition, loss.LostRange)
-		} else {
+		if loss.Cause != checkpoint.TopicGone || topics[loss.Topic].ByPartition[loss.Partition].From > s.firstPosition {
 			s.reportLoss(loss.Topic, loss.Partition, loss.LostRange)
+		}
+		if loss.Cause == checkpoint.TopicGone {
+			s.checkpointer.Topic(loss.Topic).MarkTopicGone(loss.Partition, loss.To)
 		}
 	}
 }

@@ -133,8 +133,8 @@ func TestJournal_ReportsALossOnceAtTheNextStart(t *testing.T) {
 					r.Errorf("with %d other records: %d losses while it runs, want 1", others, p.Stats().DataLosses)
 				}
 			})
-			if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != 0 {
-				r.Errorf("reported again: %s", log)
+			if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != 0 || !strings.Contains(log, "an earlier run found") {
+				r.Errorf("%d losses, want only a warning: %s", losses, log)
 			}
 		})
 	}
@@ -174,7 +174,7 @@ func TestJournal_WarnsOnceOfADeletedTopic(t *testing.T) {
 				}
 			})
 			for _, want := range []int{1, 0} {
-				if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != 0 || strings.Count(log, "deleted or recreated") != want {
+				if losses, log := r.journalRun(dir, idleFor(time.Minute)); losses != 0 || strings.Count(log, "WARN") != want {
 					r.Errorf("recreated %v: %d losses, want none and %d warnings: %s", recreated, losses, want, log)
 				}
 			}
