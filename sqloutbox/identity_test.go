@@ -93,10 +93,16 @@ func insertOrders(what string, rows int) string {
 		select 'orders', i::text::bytea, '%s' from generate_series(1, %d) i`, what, rows)
 }
 
+// exec runs each statement as a transaction. A migration locks the outbox and then the relay's row, and the relay does so in the
+// other order, so Postgres may roll either back. That one is repeated.
 func (o *outbox) exec(statements ...string) {
 	o.Helper()
 	for _, statement := range statements {
-		if _, err := o.db.Exec(statement); err != nil {
+		_, err := o.db.Exec(statement)
+		for err != nil && strings.Contains(err.Error(), "deadlock detected") {
+			_, err = o.db.Exec(statement)
+		}
+		if err != nil {
 			o.Fatalf("%s: %v", statement, err)
 		}
 	}
