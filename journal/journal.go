@@ -56,6 +56,9 @@ func (j *Journal) Validate() error {
 
 // Open is called by omnibus.Open.
 func (j *Journal) Open() (journal.Queue, error) {
+	if err := journal.CheckNoForeignFiles(j.Dir); err != nil {
+		return nil, err
+	}
 	bytesMax := j.BytesMax
 	if bytesMax == 0 {
 		bytesMax = bytesMaxDefault

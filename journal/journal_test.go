@@ -1,6 +1,8 @@
 package journal
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -21,4 +23,17 @@ func TestASecondProcessIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	log.Close()
+}
+
+func TestOpen_KeepsOtherFilesWithItsNames(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "notes")
+	if err := os.WriteFile(path, []byte("mine"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the first attempt must not make the folder a journal
+		if _, err := Dir(dir).Open(); err == nil || !strings.Contains(err.Error(), path) {
+			t.Fatalf("got %v, want an error that names the file", err)
+		}
+	}
 }
