@@ -28,8 +28,10 @@ func TestASecondProcessIsRefused(t *testing.T) {
 func TestOpen_KeepsOtherFilesWithItsNames(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "notes")
-	if err := os.WriteFile(path, []byte("mine"), 0o600); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{path, filepath.Join(dir, "2024.journal")} {
+		if err := os.WriteFile(name, []byte("mine"), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for range 2 { // the first attempt must not make the folder a journal
 		if _, err := Dir(dir).Open(); err == nil || !strings.Contains(err.Error(), path) {

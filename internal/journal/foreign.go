@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 )
 
 // CheckNoForeignFiles returns an error if a folder is not a journal yet, and has a file that a journal would overwrite or delete.
@@ -13,7 +12,7 @@ func CheckNoForeignFiles(dir string) error {
 	if wasJournal(dir) {
 		return nil
 	}
-	for _, name := range []string{notesName, spareName, moveName, compactedName, checkpointName + ".next", RefusedDir} {
+	for _, name := range []string{notesName, spareName, moveName, compactedName, checkpointName, checkpointName + ".next", RefusedDir} {
 		path := filepath.Join(dir, name)
 		if _, err := os.Lstat(path); err == nil && !wasJournal(path) {
 			return fmt.Errorf("journal: %s exists, and a new journal needs that name: give the journal a folder of its own", path)
@@ -25,6 +24,7 @@ func CheckNoForeignFiles(dir string) error {
 func wasJournal(dir string) bool {
 	entries, _ := os.ReadDir(dir) // Open reports the error
 	return slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
-		return entry.Name() == lockName || entry.Name() == checkpointName || strings.HasSuffix(entry.Name(), segmentSuffix)
+		_, isSegment := parseSegmentName(entry.Name())
+		return isSegment || entry.Name() == lockName
 	})
 }
