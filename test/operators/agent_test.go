@@ -54,7 +54,7 @@ func (a *agent) write(records []*record) bool {
 		p := a.site.process
 		offline := p == nil
 		if offline {
-			os.Remove(filepath.Join(a.folder(a.site), "topics.json")) // its limits may be out of date
+			os.Remove(filepath.Join(a.folder(a.site), "omnibus-agent-topics.json")) // its limits may be out of date
 			cmd := a.command(false)
 			cmd.Args = append(cmd.Args, "--brokers", a.silent)
 			p = a.launch(cmd, false)

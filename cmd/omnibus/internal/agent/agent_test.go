@@ -24,7 +24,7 @@ import (
 
 func TestAgent_StartsAndAcceptsDuringAnOutage(t *testing.T) {
 	r := newRig(t)
-	testutil.Eventually(t, "the topics are stored", func() bool { return len(r.files("topics.json")) > 0 })
+	testutil.Eventually(t, "the topics are stored", func() bool { return len(r.files("omnibus-agent-topics.json")) > 0 })
 	r.stop()
 	r.cluster.StopBroker(0)
 	r.start()

@@ -45,7 +45,7 @@ func (o *offline) Open() (stored.Queue, error) {
 
 func openOffline(t testing.TB) *offline {
 	o, log, dir := &offline{disk: disk.New(rand.New(rand.NewPCG(1, 2)))}, slog.New(slog.DiscardHandler), t.TempDir()
-	err := os.WriteFile(filepath.Join(dir, "topics.json"), []byte(`{"format":1,"topics":[{"name":"orders","partitions":2}]}`), 0o600)
+	err := os.WriteFile(filepath.Join(dir, "omnibus-agent-topics.json"), []byte(`{"format":1,"topics":[{"name":"orders","partitions":2}]}`), 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,8 @@ import (
 
 const (
 	formatVersion = 1
-	fileName      = "topics.json"
+	// fileName has the product's name, because the folder may have a user's files too.
+	fileName = "omnibus-agent-topics.json"
 	// partitionsMax protects against a damaged file. No cluster has such a topic.
 	partitionsMax = 1 << 20
 )

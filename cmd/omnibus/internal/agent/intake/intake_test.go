@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -25,6 +26,20 @@ func TestCatalog_OpensFormat1(t *testing.T) {
 	want := Topic{Name: "orders", Partitions: 3, Limits: Limits{1048588, true, 1000, 3600000}}
 	if len(topics) != 1 || *topics[0] != want {
 		t.Errorf("got %+v", topics)
+	}
+}
+
+func TestCatalog_LeavesAUsersFileAlone(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "topics.json")
+	if err := os.WriteFile(path, []byte("[]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := OpenCatalog(CatalogConfig{Dir: dir, Log: discard}).save(); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := os.ReadFile(path); string(text) != "[]" {
+		t.Errorf("got %q, error %v", text, err)
 	}
 }
 
