@@ -101,10 +101,16 @@ func newCmdEmptyRefused(f *cli.Factory) *cobra.Command {
 					return nil
 				}
 				count, _ := journal.CountRefused(args[0]) // a damaged folder must be deleted too
-				if err := emptyRefused(log, lost > 0); err != nil {
+				kept, err := emptyRefused(log, lost > 0)
+				if err != nil {
 					return err
 				}
-				fmt.Fprintf(f.IO.Out, "deleted %s with %s\n", dir, cli.Plural(int(count), "readable record"))
+				records := cli.Plural(int(count), "readable record")
+				if len(kept) > 0 {
+					fmt.Fprintf(f.IO.Out, "deleted %s from %s, and kept its other files: %q\n", records, dir, kept)
+				} else {
+					fmt.Fprintf(f.IO.Out, "deleted %s with %s\n", dir, records)
+				}
 				return nil
 			})
 		},
@@ -113,20 +119,20 @@ func newCmdEmptyRefused(f *cli.Factory) *cobra.Command {
 
 // emptyRefused deletes the rejected records. After a crash the checkpoint may not say that they are stored yet, and the next producer
 // would store them again. reportedLoss means that the checkpoint must be saved, so that the next producer does not report that again.
-func emptyRefused(log *journal.Log, reportedLoss bool) error {
+func emptyRefused(log *journal.Log, reportedLoss bool) (kept []string, err error) {
 	copies, findErr := log.FindRefusedCopies()
 	checkpoints, parseErr := checkpoint.Parse(log.Checkpoint())
 	if err := errors.Join(findErr, parseErr); err != nil {
-		return err
+		return nil, err
 	}
-	if err := os.RemoveAll(filepath.Join(log.Dir(), journal.RefusedDir)); err != nil { // first, because the disk may be full
-		return err
+	if kept, err = journal.Remove(filepath.Join(log.Dir(), journal.RefusedDir)); err != nil { // first, because the disk may be full
+		return nil, err
 	}
 	deleted, err := log.CountLostRefused() // so that the next producer does not warn of them
 	if changed := checkpoints.MarkDeadLettered(slices.Sorted(maps.Keys(copies))); err != nil || !changed && deleted == 0 && !reportedLoss {
-		return err
+		return kept, err
 	}
-	return saveCheckpoint(log, &checkpoints)
+	return kept, saveCheckpoint(log, &checkpoints)
 }
 
 // withLockedJournal opens and locks the journal in a folder, and calls do. The error carries the exit code.

@@ -136,6 +136,26 @@ func TestChange_DoesNotHideACrash(t *testing.T) {
 	}
 }
 
+func TestEmptyRefused_KeepsOtherFiles(t *testing.T) {
+	dir, log := begun(t)
+	if err := log.Close(); err != nil {
+		t.Fatal(err)
+	}
+	refused := filepath.Join(dir, journal.RefusedDir)
+	export := filepath.Join(refused, "export.ndjson")
+	run(t, "refuse", dir, "orders")
+	if err := os.WriteFile(export, []byte(run(t, "export", refused)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out := run(t, "empty-refused", dir)
+	if left, _ := filepath.Glob(filepath.Join(refused, "*")); !slices.Equal(left, []string{export}) || !strings.Contains(out, "export.ndjson") {
+		t.Errorf("%q are left after %q", left, out)
+	}
+	if out := run(t, "show", dir); strings.Contains(out, "rejected") {
+		t.Errorf("show prints %q", out)
+	}
+}
+
 // The producer was killed after it had stored the rejected record, and before its checkpoint said so.
 func TestEmptyRefused_KeepsTheNextProducerFromStoringTheRecordsAgain(t *testing.T) {
 	dir, log := begun(t)
