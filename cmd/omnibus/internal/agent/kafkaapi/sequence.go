@@ -84,12 +84,22 @@ func (b storedBatch) checkSequence(note []byte, afterRejection bool) ([]byte, er
 	return binary.Append(nil, binary.LittleEndian, slices.Insert(latest[:min(len(latest), batchesKept-1)], 0, b))
 }
 
+var nullField = []byte{0xff}
+
 // checksum leaves out timestamps, because some clients renew them for a retry.
 func checksum(records []omnibus.Record) (sum uint32) {
 	for i := range records {
-		sum = crc32.Update(crc32.Update(sum, castagnoli, records[i].Key), castagnoli, records[i].Value)
+		sum = addField(addField(sum, records[i].Key), records[i].Value)
 	}
 	return sum
+}
+
+// addField adds a field's length and bytes to a checksum. A null field differs from an empty one.
+func addField(sum uint32, field []byte) uint32 {
+	if field == nil {
+		return crc32.Update(sum, castagnoli, nullField)
+	}
+	return crc32.Update(sum+uint32(len(field))+1, castagnoli, field)
 }
 
 // markRejected records that the client will send a partition's batch again. The batches after it must then get the error for a
