@@ -35,6 +35,9 @@ func (r *queueReader) forward(
 		if position < t.cursor.PartitionStartPosition(partition) { // it may just have moved the checkpoint, which is not saved yet
 			p.acked.Store(max(p.acked.Load(), position))
 		}
+		if position >= p.savedFrom {
+			r.retention.add(stored.Topic, time.Since(time.UnixMilli(stored.Timestamp)))
+		}
 		r.markCompleted(position)
 		r.Owner.ReportFinished(stored, partition, position)
 		return true, nil

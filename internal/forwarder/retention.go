@@ -11,8 +11,8 @@ import (
 // Retention counts from a record's timestamp, so the wait in the queue counts too. Brokers acknowledge a record that is past its
 // topic's retention, and delete it at their next check.
 const (
-	expiredWarning = "records were older than the topic's retention.ms when Kafka received them, so it may delete them within minutes: " +
-		"raise retention.ms now, and set message.timestamp.type=LogAppendTime for later outages"
+	expiredWarning = "records were older than the topic's retention.ms when their delivery was confirmed, so Kafka may delete them " +
+		"within minutes: raise retention.ms now, and set message.timestamp.type=LogAppendTime for later outages"
 	retentionUnknownWarning = "cannot read the topic's retention.ms: if the records that Kafka has just received are older than that, " +
 		"it may delete them within minutes"
 
@@ -23,7 +23,7 @@ const (
 	retentionCheckPause = 5 * time.Second
 )
 
-// retentionChecker compares the age of acknowledged records with the retention that their topic has after the acknowledgement.
+// retentionChecker compares the age of records with their topic's retention, once they are acknowledged or a restart has found them in Kafka.
 type retentionChecker struct {
 	wake chan struct{}
 	mu   struct {
@@ -41,7 +41,7 @@ func newRetentionChecker() *retentionChecker {
 	return c
 }
 
-// add records the age of acknowledged records. It does not block.
+// add records the age of delivered records. It does not block.
 func (c *retentionChecker) add(topic string, age time.Duration) {
 	if age <= retentionCheckAge {
 		return

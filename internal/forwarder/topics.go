@@ -40,6 +40,8 @@ type partitionState struct {
 	// generation is that of the latest record, and checkpointGeneration that of the checkpoint when the session began: see journal.Generation.
 	generation, checkpointGeneration uint64
 	gap                              uint64 // the last gap that the cursor was notified of
+	// savedFrom is the position before which an earlier session has seen the outcomes of the partition's records.
+	savedFrom uint64
 	// stopped is set while the partition's next record is in doubt.
 	stopped bool
 	// missingSince is when a record first needed this partition although the topic did not have it.
@@ -152,8 +154,9 @@ func (r *queueReader) waitsForNewPartition(p *partitionState, route *pipeline.Ro
 func (r *queueReader) partition(t *topicState, topic string, number int32) *partitionState {
 	p := t.partitions[number]
 	if p == nil {
-		life := journal.Generation(t.cursor.PartitionStartPosition(number))
-		p = &partitionState{generation: life, checkpointGeneration: life}
+		from := t.cursor.PartitionStartPosition(number)
+		life := journal.Generation(from)
+		p = &partitionState{generation: life, checkpointGeneration: life, savedFrom: from}
 		t.partitions[number] = p
 		r.progress.mu.Lock()
 		defer r.progress.mu.Unlock()

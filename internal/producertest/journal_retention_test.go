@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -80,4 +81,33 @@ func TestJournal_ReportsAFolderThatIsRemovedWhileNoRecordComes(t *testing.T) {
 		}
 		p.Close()
 	})
+}
+
+func TestJournal_ReportsAnExpiredRecordThatWasInFlightAtARestart(t *testing.T) {
+	t.Parallel()
+	cluster, config := kafkatest.Start(t, kafkatest.Nodes(1)), journaledIn(t.TempDir())
+	cluster.CreateTopic("t", 1, map[string]string{"retention.ms": "3600000"})
+	cluster.SwallowAnswer(kmsg.Produce, 1)
+	config.Brokers = cluster.Brokers()
+	first := config
+	first.CloseTimeout = time.Millisecond
+	p, err := omnibus.Open(t.Context(), first)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.Enqueue(t.Context(), omnibus.Record{Topic: "t", Timestamp: time.Now().Add(-2 * time.Hour)}); err != nil {
+		t.Fatal(err)
+	}
+	testutil.Eventually(t, "Kafka has the record", func() bool { return len(cluster.Records("t")[0]) == 1 })
+	p.Close() // the record stays in the journal
+	for _, want := range []int{1, 0} {
+		log := new(logged)
+		config.Logger = log.logger()
+		if p, err = omnibus.Open(t.Context(), config); err == nil {
+			err = p.Close()
+		}
+		if n := strings.Count(log.String(), "older than the topic's retention.ms"); err != nil || n != want {
+			t.Errorf("logged %d times, want %d; error %v:\n%s", n, want, err, log)
+		}
+	}
 }
