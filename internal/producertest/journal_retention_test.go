@@ -90,7 +90,7 @@ func TestJournal_ReportsAnExpiredRecordThatWasInFlightAtARestart(t *testing.T) {
 	cluster.SwallowAnswer(kmsg.Produce, 1)
 	config.Brokers = cluster.Brokers()
 	first := config
-	first.CloseTimeout = time.Millisecond
+	first.CloseTimeout, first.Logger = time.Millisecond, new(logged).logger()
 	p, err := omnibus.Open(t.Context(), first)
 	if err != nil {
 		t.Fatal(err)
