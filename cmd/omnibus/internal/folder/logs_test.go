@@ -215,6 +215,27 @@ func TestRotation_ANumberedLogThatIsRotatedToASubfolder(t *testing.T) {
 	}
 }
 
+// The entry of app.log knows only an empty file, and is not read until app-2.log is gone.
+func TestRotation_TheRotatedFilesOfADeletedNumberedLogStayItsOwn(t *testing.T) {
+	s := newSite(t)
+	s.add("other.log", "o1\n")
+	s.send("*.log")
+	s.clock = time.Now()
+	s.add("app-2.1.log", "")
+	s.add("app.log", "")
+	s.run("*.log", catchUp...)
+	s.compress("app-2.1.log", "app-2.3.log.gz")
+	s.add("app-2.2.log", "b1\n")
+	s.compress("app-2.2.log", "app-2.2.log.gz")
+	s.add("app-2.1.log", "b2\n")
+	s.add("app-2.log", "")
+	s.add("app.log", "a1\n")
+	s.run("app-[2].log", catchUp...)
+	s.remove("app-2.log")
+	s.run("*.log", catchUp...)
+	s.has("o1", "a1", "b1 b2")
+}
+
 func TestRotation_ANewNumberedLogThatIsEmptyAfterItsRotation(t *testing.T) {
 	s := newSite(t)
 	s.add("app.log", "a1\n")

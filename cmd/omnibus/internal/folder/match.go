@@ -20,9 +20,7 @@ import (
 type fileMatcher struct {
 	*runner
 	*folderSnapshot
-	fromEnd bool
-	// family has the entries with a path, also those that are gone, and those with the name of one of its rotated files.
-	family   map[string][]*fileEntry
+	fromEnd  bool
 	vanished []*fileEntry // the entries whose files are not at their paths
 	// compresses has the logs with a compressed file like app-1.log.gz, which shows that such names are those of rotated files.
 	compresses map[string]bool

@@ -140,11 +140,13 @@ type runner struct {
 		texts map[string]bool
 	}
 
-	mu          sync.Mutex   // guards the following fields and the entries; it may be taken while parsing or saving is held
-	entries     []*fileEntry // by slot
-	unused      []*fileEntry
-	byPath      map[string]*fileEntry // the attached entries
-	byInode     map[uint64][]*fileEntry
+	mu      sync.Mutex   // guards the following fields and the entries; it may be taken while parsing or saving is held
+	entries []*fileEntry // by slot
+	unused  []*fileEntry
+	byPath  map[string]*fileEntry // the attached entries
+	byInode map[uint64][]*fileEntry
+	// family has the entries with a path, also those that are gone, and those with the name of one of its rotated files.
+	family      map[string][]*fileEntry
 	queue       []*fileEntry
 	running     int
 	lingering   int
@@ -375,10 +377,18 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 func (r *runner) tailConfig(path, renamed string) tail.Config {
 	return tail.Config{
 		Path: path, Delimiter: r.Input.Delimiter, NULs: r.Input.AllowsNULs(), Olddir: r.Olddir, ExitAtEnd: true, Notify: r.notifyOnce, Written: r.Written,
-		Neighbors: &tail.SiblingLogs{Listings: &r.listings, Selects: r.selection.includes, Renamed: renamed, Foreign: func(name string, info os.FileInfo) bool {
-			return r.belongsToOtherLog(path, name, tail.Inode(info))
-		}},
+		Neighbors: &tail.SiblingLogs{
+			Listings: &r.listings, Selects: r.selection.includes, Renamed: renamed, Tracks: r.hasEntryFor,
+			Foreign: func(name string, info os.FileInfo) bool { return r.belongsToOtherLog(path, name, tail.Inode(info)) },
+		},
 	}
+}
+
+// hasEntryFor reports whether an entry has a path, even if its file is gone.
+func (r *runner) hasEntryFor(path string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.family[path], func(e *fileEntry) bool { return e.Path == path })
 }
 
 // belongsToOtherLog reports whether a file is that of an entry with another path than log. It may have been renamed since the last scan.

@@ -25,7 +25,7 @@ func (f *Follower) excludeOtherLogs(folder []foundFile) []foundFile {
 				continue
 			}
 			other[source.Name] = true
-			if _, err := sysfile.Lstat(filepath.Join(filepath.Dir(f.resolved), source.Name)); err == nil {
+			if f.isKnownLog(filepath.Join(filepath.Dir(f.resolved), source.Name)) {
 				other[name] = true
 			}
 		}
@@ -34,6 +34,12 @@ func (f *Follower) excludeOtherLogs(folder []foundFile) []foundFile {
 		name := filepath.Base(at.name)
 		return !f.isRotated(name) || other[name] || f.isNumbered(name) && f.hasRotatedFilesElsewhere(name)
 	})
+}
+
+// isKnownLog reports whether a path has a file, or had a log that another follower has read.
+func (f *Follower) isKnownLog(path string) bool {
+	_, err := sysfile.Lstat(path)
+	return err == nil || f.Neighbors != nil && f.Neighbors.Tracks(path)
 }
 
 // HasRotatedFilesElsewhere reports whether a file like app-2.log has rotated files in a subfolder, or in Config.Olddir.

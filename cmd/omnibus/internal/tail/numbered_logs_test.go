@@ -64,6 +64,7 @@ func TestFollow_KnowsARotatedFileThatWasSentAsItsOwn(t *testing.T) {
 		late := f.moveLogTo("app.1.log")
 		var told []string
 		config := Config{Path: f.path, ExitAtEnd: true, Notify: func(text string) { told = append(told, text) }, Neighbors: &SiblingLogs{
+			Tracks:   func(string) bool { return false },
 			Listings: new(DirCache), Selects: func(string) bool { return false }, Foreign: func(name string, _ os.FileInfo) bool { return name == late },
 		}}
 		saved, err := IdentifyByContent(config)
