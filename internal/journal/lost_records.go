@@ -100,6 +100,19 @@ func missingRecordsError(dir string) error {
 	return fmt.Errorf("journal: records are missing from %s: a file was truncated or deleted, or is an older copy", dir)
 }
 
+// checkNotReturned returns an error if a segment has records that were found to be lost. The checkpoints may have moved past them since,
+// so they would be deleted as sent. If the segment was not read, only its first position is known.
+func (v *segmentInventory) checkNotReturned(s *segment, read bool) error {
+	for _, h := range v.Holes {
+		empty := h.Count == h.Last+1-h.First // other holes are within ranges that have records too
+		if empty && (read && s.count(h.First) > s.count(h.Last+1) || !read && h.First <= s.first && s.first <= h.Last) {
+			return fmt.Errorf("journal: %s has records that were missing at an earlier start, and cannot be sent in their order any more: "+
+				"move the file to an empty folder, and send them with omnibus journal export and omnibus replay", s.path)
+		}
+	}
+	return nil
+}
+
 // parseInventory returns the inventory in saved checkpoints, or the zero value.
 func parseInventory(checkpoint []byte) segmentInventory {
 	var object struct{ Log segmentInventory }

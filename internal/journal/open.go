@@ -71,12 +71,18 @@ func (w *writer) load() error {
 	for i := range found {
 		s := &found[i]
 		if last != nil && last.supersedes(s.segment) {
+			if err := inventory.checkNotReturned(s.segment, false); err != nil {
+				return err
+			}
 			covered = append(covered, s.path)
 			continue
 		}
 		s.visit, s.notesThrough = l.noteFile.addIfMissing, l.noteFile.through.Load()
 		if err := s.findRecords(l.options.Files); err != nil {
 			return errors.Join(s.annotateError(err), l.end.checkSingle())
+		}
+		if err := inventory.checkNotReturned(s.segment, true); err != nil {
+			return err
 		}
 		last, l.mu.segments = s, append(l.mu.segments, s.segment)
 		l.mu.bytes += s.bytes

@@ -68,12 +68,21 @@ func (c *Contents) NoteCount() int { return c.notes.table.stats().Count }
 // valid until visit returns. An error of visit ends Read, which returns it.
 func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
 	var last *segment
+	inventory := parseInventory(c.Checkpoint)
 	for len(c.found) > 0 {
 		s := &c.found[0]
-		if c.found = c.found[1:]; last != nil && last.supersedes(s.segment) {
+		c.found = c.found[1:]
+		var err error
+		superseded := last != nil && last.supersedes(s.segment)
+		if !superseded {
+			err = c.read(s, visit)
+		}
+		if returned := inventory.checkNotReturned(s.segment, !superseded); returned != nil && err == nil {
+			c.Damage = append(c.Damage, returned)
+		}
+		if superseded {
 			continue
 		}
-		err := c.read(s, visit)
 		if last = s.segment; errors.Is(err, errRemoved) {
 			last, err = nil, c.relistSegments(s.first)
 		}
