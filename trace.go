@@ -12,6 +12,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/sender"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
@@ -304,7 +305,8 @@ func (p *Producer) onMetadataUpdated(changed []string) {
 
 // onDataLost reports acknowledged records that are no longer in their partition.
 func (p *Producer) onDataLost(topic string, partition int32, loss idempotence.LostRange) {
-	p.log.Error("the partition lost acknowledged records, through an unclean leader election, a restored disk or the deletion of its topic; send them again if you still have them",
+	p.log.ErrorContext(ratelog.Unlimited(),
+		"the partition lost acknowledged records, through an unclean leader election, a restored disk or the deletion of its topic; send them again if you still have them",
 		"topic", topic, "partition", partition, "from_offset", loss.From, "to_offset", loss.To)
 	emitTrace(p, "DataLost", func(t *Trace) func(DataLoss) { return t.DataLost }, func() DataLoss {
 		return DataLoss{Topic: topic, Partition: partition, FromOffset: loss.From, ToOffset: loss.To}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
 // decideAction asks the topic's cursor what to do with a record, and renews the sequences or settles a doubt if it can. With
@@ -37,8 +38,9 @@ func (r *queueReader) decideAction(t *topicState, p *partitionState, partition i
 				return action
 			}
 			if extra > 0 {
-				r.Logger.Warn("the topic has records that are missing from the source: the source is an older copy, or they were deleted from it; "+
-					"records sent after the copy was made may be duplicated", "topic", stored.Topic, "partition", partition, "records", extra)
+				r.Logger.WarnContext(ratelog.Unlimited(), "the topic has records that are missing from the source: the source is an older copy, "+
+					"or they were deleted from it; records sent after the copy was made may be duplicated",
+					"topic", stored.Topic, "partition", partition, "records", extra)
 			}
 		case action == checkpoint.Stop && r.allowResend(stored.Topic, err):
 			t.cursor.Resend(partition)
@@ -63,7 +65,7 @@ func (f *Forwarder) allowResend(topic string, err error) bool {
 	if !ok || !f.Queue.ResendsInDoubt() {
 		return false
 	}
-	f.Logger.Warn("resending records from the last saved position, which may duplicate some of them",
+	f.Logger.WarnContext(ratelog.Unlimited(), "resending records from the last saved position, which may duplicate some of them",
 		"topic", topic, "error", err, "partitions", doubt.PartitionNumbers(), "option", f.Queue.ResendOptionName())
 	return true
 }

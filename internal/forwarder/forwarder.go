@@ -14,6 +14,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 )
 
@@ -117,7 +118,7 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 func (f *Forwarder) warnOfChangedRule(before *checkpoint.Checkpoint) {
 	for name, topic := range before.Topics {
 		if rule := topic.LatestRule(); rule != "" && rule != f.Rule.String() {
-			f.Logger.Warn("the partitioner has changed: keys move to other partitions, and lose their order across this change",
+			f.Logger.WarnContext(ratelog.Unlimited(), "the partitioner has changed: keys move to other partitions, and lose their order across this change",
 				"topic", name, "before", rule, "now", f.Rule.String())
 		}
 	}

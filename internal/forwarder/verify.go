@@ -9,6 +9,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
 // The queue keeps no copy of an acknowledged record, so a loss in Kafka must be reported even if the partition gets no further
@@ -54,10 +55,9 @@ func (s *session) verifyAtEnd(ctx context.Context) {
 
 // warnOfReportedLosses repeats what an earlier process has found, whose log may not have been written.
 func (f *Forwarder) warnOfReportedLosses(before *checkpoint.Checkpoint) {
-	if losses := before.ReportedLosses(); len(losses) > 0 {
-		first := losses[0]
-		f.Logger.Warn("an earlier run found that Kafka has lost acknowledged records",
-			"topic", first.Topic, "partition", first.Partition, "from_offset", first.From, "to_offset", first.To, "partitions", len(losses))
+	for _, loss := range before.ReportedLosses() {
+		f.Logger.WarnContext(ratelog.Unlimited(), "an earlier run found that Kafka has lost acknowledged records",
+			"topic", loss.Topic, "partition", loss.Partition, "from_offset", loss.From, "to_offset", loss.To)
 	}
 }
 

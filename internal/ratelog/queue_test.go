@@ -58,3 +58,17 @@ func TestQueue_LimitsTheTotalWaitForASlowHandler(t *testing.T) {
 		}
 	})
 }
+
+func TestUnlimited_PassesTheLimitAndDoesNotUseIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lines := 0
+		log, _ := New(slog.New(slog.NewTextHandler(writerFunc(func([]byte) { lines++ }), nil)))
+		for range 3 * logBurst {
+			log.WarnContext(Unlimited(), "message")
+			log.Warn("message")
+		}
+		if lines != 4*logBurst {
+			t.Errorf("got %d lines, want %d", lines, 4*logBurst)
+		}
+	})
+}

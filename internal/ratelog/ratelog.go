@@ -17,6 +17,13 @@ const (
 	logWindow = 10 * time.Second
 )
 
+type unlimitedKey struct{}
+
+// Unlimited returns the context for a line that the limit must not drop, because it has a fact that is logged only once.
+func Unlimited() context.Context {
+	return context.WithValue(context.Background(), unlimitedKey{}, true)
+}
+
 // New returns a logger for the handler of "to", and the queue of its lines.
 func New(to *slog.Logger) (*slog.Logger, *Queue) {
 	limits := new(rateLimiter)
@@ -40,7 +47,10 @@ func (h *limitedHandler) Enabled(_ context.Context, level slog.Level) bool {
 
 // Handle queues a record, unless its message was logged too often recently.
 func (h *limitedHandler) Handle(ctx context.Context, r slog.Record) error {
-	pass, dropped := h.limits.allow(logKey{r.Message, r.Level}, r.Time)
+	pass, dropped := true, 0
+	if ctx.Value(unlimitedKey{}) == nil {
+		pass, dropped = h.limits.allow(logKey{r.Message, r.Level}, r.Time)
+	}
 	if !pass {
 		return nil
 	}

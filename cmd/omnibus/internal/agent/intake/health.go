@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
 // journalFailure is the journal's last error.
@@ -67,7 +68,7 @@ func (s *Store) ServeHealth(w http.ResponseWriter, _ *http.Request) {
 // WarnAtLeastOnce logs, once for each client, that its repeated requests cannot be recognized.
 func (s *Store) WarnAtLeastOnce(client, remedy string) {
 	if s.warned.add(client) {
-		s.Log.Warn("a client's retries can duplicate or reorder its records: "+remedy, "client", client)
+		s.Log.WarnContext(ratelog.Unlimited(), "a client's retries can duplicate or reorder its records: "+remedy, "client", client)
 	}
 }
 
