@@ -115,8 +115,8 @@ func (j *journalProducer) warnOfMissingData() {
 	}
 	if j.log.LostSinceCheckpoint() {
 		j.producer.log.Warn("records that the checkpoint does not count as sent are missing from the journal: the checkpoint file, named marks, is an older copy, "+
-			"or a segment was deleted or truncated; if these records were not sent, they are lost, and their notes stay: a retry with the same "+
-			"idempotency key or sequence is not stored", "dir", j.log.Dir())
+			"or a segment was deleted or truncated; if these records were not sent, they are lost, and their notes may stay: a retry with the same "+
+			"idempotency key or sequence then counts as a repetition", "dir", j.log.Dir())
 	}
 	if j.log.DroppedEnd() {
 		j.producer.log.Warn("unreadable records were dropped from the end of the journal: after a crash that is an unfinished write, "+

@@ -18,6 +18,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -230,4 +231,57 @@ func TestAgent_ReportsThatItsFolderWasUsedWithAnotherCluster(t *testing.T) {
 	r.cluster = kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Kfake(kfake.ClusterID("another")))
 	r.start()
 	testutil.Eventually(t, "the log names the change", func() bool { return strings.Contains(r.log.String(), message) })
+}
+
+func TestAgent_DoesNotCreateATopicThatItAcceptedDuringAnOutage(t *testing.T) {
+	t.Parallel()
+	r := &rig{T: t, cluster: kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.AutoCreate(1)), dir: t.TempDir()}
+	r.cluster.StopBroker(0)
+	r.start("--topics", "__*")
+	r.mustPost("ordres", "misspelt")
+	if status, text := r.post("__transaction_state", "x"); status != 403 || !strings.Contains(text, "internal") {
+		t.Errorf("an internal topic: %d %s", status, text)
+	}
+	r.cluster.StartBroker(0)
+	var health string
+	testutil.Eventually(t, "the record is sent, or waits for its topic", func() bool {
+		_, health = r.do(http.MethodGet, r.http+"/health", nil)
+		return strings.Contains(health, `"waiting":0`) || strings.Contains(health, "does not exist")
+	})
+	if !strings.Contains(health, `"waiting":1`) {
+		t.Errorf("health: %s", health)
+	}
+}
+
+func TestAgent_NamesEachClientWithoutIdempotence(t *testing.T) {
+	r := newRig(t)
+	const clients = 12
+	for i := range clients {
+		r.post("orders", "x", fmt.Sprint("User-Agent: app", i))
+	}
+	testutil.Eventually(t, "the log names all clients", func() bool { return strings.Count(r.log.String(), "client=app") == clients })
+}
+
+func TestAgent_ServesAndEndsWhileStandardErrorIsBlocked(t *testing.T) {
+	t.Parallel()
+	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1))
+	ctx, interrupt := context.WithCancelCause(t.Context())
+	unread, blocked := io.Pipe()
+	defer unread.Close()
+	addresses, out := io.Pipe()
+	code := make(chan int, 1)
+	go func() {
+		f := &cli.Factory{IO: &cli.IO{Out: out, Err: blocked}, Getenv: func(string) string { return "" }}
+		code <- root.Execute(ctx, f, []string{
+			"agent", "--dir", t.TempDir(), "--topics", "orders", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--brokers", cluster.Brokers()[0],
+		})
+	}()
+	r := &rig{T: t}
+	if _, err := fmt.Fscan(addresses, &r.kafka, &r.http); err != nil {
+		t.Fatal(err)
+	}
+	r.mustPost("orders", "x")
+	if interrupt(cli.ErrInterrupted); <-code != cli.ExitOK {
+		t.Error("the exit code is not 0")
+	}
 }

@@ -33,7 +33,7 @@ const (
 	// responsesTimeout and closeTimeoutDefault limit the two steps of a shutdown. `docker stop` kills the process after 10 s.
 	responsesTimeout    = 3 * time.Second
 	closeTimeoutDefault = 5 * time.Second
-	// printTimeout limits each wait for standard error at the exit.
+	// printTimeout limits each wait for standard error.
 	printTimeout = time.Second
 )
 
@@ -101,6 +101,9 @@ func (a *agent) closeListeners() {
 
 func (a *agent) producerConfig(config omnibus.Config) omnibus.Config {
 	config.Journal = &journal.Journal{Dir: a.Dir, BytesMax: a.BytesMax, Again: a.OnDoubt == onDoubtAgain}
+	if !a.Connect.Embedded {
+		config.DisableTopicCreation = true // a record that was accepted during an outage may have a misspelt topic
+	}
 	config.MaxBlock = intake.WaitTimeout
 	config.BufferBytes = cmp.Or(config.BufferBytes, max(bufferDefault, 2*int64(config.MaxRequestBytes)))
 	config.MetadataMaxAge = cmp.Or(config.MetadataMaxAge, intake.RefreshInterval) // so that keys move at the same time for all clients
@@ -147,16 +150,16 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 
 // printAddresses prints the addresses for scripts, one on each line, and a summary for people.
 func (a *agent) printAddresses() {
-	out, messages := a.factory.IO.Out, a.factory.IO.Err
+	out := a.factory.IO.Out
 	fmt.Fprintln(out, a.kafka.Addr())
 	addresses := fmt.Sprint("Kafka producers at ", a.kafka.Addr())
 	if a.http != nil {
 		fmt.Fprintln(out, httpAddress(a.http))
 		addresses += " and HTTP at " + httpAddress(a.http)
 	}
-	fmt.Fprintf(messages, "omnibus: the agent accepts %s; its journal is in %s\n", addresses, a.Dir)
+	a.print("omnibus: the agent accepts %s; its journal is in %s\n", addresses, a.Dir)
 	if a.UnsafeListen {
-		fmt.Fprintln(messages, "omnibus: --unsafe-listen: anyone who can reach these ports can write to --topics with the agent's permissions")
+		a.print("omnibus: --unsafe-listen: anyone who can reach these ports can write to --topics with the agent's permissions\n")
 	}
 }
 
@@ -194,10 +197,10 @@ func (a *agent) serve(ctx context.Context, store *intake.Store, producer *omnibu
 func (a *agent) close(producer *omnibus.Producer, rejected *intake.RejectedRecords) error {
 	err := producer.Close()
 	if n := rejected.Added(); n > 0 {
-		a.printAtExit("omnibus: Kafka rejected %s; to export: %s\n", cli.Plural(int(n), "record"), cli.ExportRefusedCommand(a.Dir))
+		a.print("omnibus: Kafka rejected %s; to export: %s\n", cli.Plural(int(n), "record"), cli.ExportRefusedCommand(a.Dir))
 	}
 	if unsent, ok := errors.AsType[*omnibus.UnsentError](err); ok {
-		a.printAtExit("omnibus: the journal keeps %s for the next start\n", cli.Plural(int(unsent.Kept), "record"))
+		a.print("omnibus: the journal keeps %s for the next start\n", cli.Plural(int(unsent.Kept), "record"))
 		return nil
 	}
 	if err != nil {
@@ -206,8 +209,8 @@ func (a *agent) close(producer *omnibus.Producer, rejected *intake.RejectedRecor
 	return nil
 }
 
-// printAtExit prints a message, but does not let a blocked standard error keep the process from ending.
-func (a *agent) printAtExit(format string, args ...any) {
+// print prints a message, but does not let a blocked standard error stop the agent.
+func (a *agent) print(format string, args ...any) {
 	printed := make(chan struct{})
 	go func() {
 		defer close(printed)

@@ -68,8 +68,14 @@ func OpenCatalog(config CatalogConfig) *TopicCatalog {
 	return c
 }
 
+// internalTopics never accept a client's records. Metadata shows that too, but not during an outage.
+var internalTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
+
 // CheckAllowed returns an error unless --topics has the topic.
 func (c *TopicCatalog) CheckAllowed(name string) error {
+	if slices.Contains(internalTopics, name) {
+		return Forbidden.Errorf("topic %q is internal to Kafka", name)
+	}
 	if !c.Allowed.allows(name) {
 		return Forbidden.Errorf("topic %.249q is not in the agent's --topics", name)
 	}
