@@ -118,6 +118,10 @@ func (j *journalProducer) warnOfMissingData() {
 			"or a segment was deleted or truncated; if these records were not sent, they are lost, and their notes may stay: a retry with the same "+
 			"idempotency key or sequence then counts as a repetition", "dir", j.log.Dir())
 	}
+	if j.log.WasDeleted() {
+		j.producer.log.Warn("the files of an earlier journal in this folder were deleted: its waiting records are lost, and retries of "+
+			"its records are stored again", "dir", j.log.Dir())
+	}
 	if j.log.DroppedEnd() {
 		j.producer.log.Warn("unreadable records were dropped from the end of the journal: after a crash that is an unfinished write, "+
 			"which was never confirmed; if the disk has damaged them instead, they are lost", "dir", j.log.Dir())

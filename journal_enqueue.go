@@ -333,7 +333,7 @@ func (j *journalProducer) waitWithinMaxBlock(
 }
 
 // errJournalFull ends a wait for the journal. The text of ErrBufferFull is about buffer.memory, which does not help here.
-var errJournalFull = &detailedError{"the journal had no space within max.block.ms", []error{ErrBufferFull}}
+var errJournalFull = &detailedError{"the journal did not accept the record within max.block.ms", []error{ErrBufferFull}}
 
 // oldestPending is the first record of a journal that has no outcome.
 type oldestPending struct {

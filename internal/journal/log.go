@@ -20,6 +20,7 @@ type Log struct {
 	droppedEnd    bool        // see DroppedEnd
 	notesEmptied  bool        // see LostNotes
 	newHoles      bool        // see LostSinceCheckpoint
+	deleted       bool        // see WasDeleted
 	overwritten   bool        // see WasOverwritten
 	copied        bool        // see WasCopied
 	end           *endMarker

@@ -62,6 +62,9 @@ func (l *Log) CountLost(from, to uint64) int {
 // LostSinceCheckpoint reports whether records have vanished since the checkpoints were saved.
 func (l *Log) LostSinceCheckpoint() bool { return l.newHoles }
 
+// WasDeleted reports whether only the end marker was left of a journal with records, as after rm DIR/*.
+func (l *Log) WasDeleted() bool { return l.deleted }
+
 // DroppedEnd reports whether Open has removed unreadable records from the end. Their write was interrupted, or they were damaged after it.
 func (l *Log) DroppedEnd() bool { return l.droppedEnd }
 

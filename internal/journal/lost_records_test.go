@@ -50,3 +50,22 @@ func TestOpen_RejectsASegmentThatIsBackAfterItsLoss(t *testing.T) {
 	}
 	mustStore(t, mustOpen(t, dir, options), "fourth")
 }
+
+func TestOpen_ReportsThatOnlyTheEndMarkerIsLeft(t *testing.T) {
+	dir := t.TempDir()
+	for i, want := range []bool{false, true, false} {
+		l := mustOpen(t, dir, Options{})
+		if l.WasDeleted() != want {
+			t.Errorf("start %d: WasDeleted is %v", i, !want)
+		}
+		mustStore(t, l, "waiting")
+		if err := errors.Join(l.Save([]byte(`{"done":1}`), 1), l.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if files, _ := filepath.Glob(filepath.Join(dir, "*")); i == 0 {
+			for _, file := range files {
+				os.Remove(file) // fails for the subfolder
+			}
+		}
+	}
+}

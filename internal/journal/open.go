@@ -98,6 +98,7 @@ func (w *writer) load() error {
 		return withDiskErrorHint(err)
 	}
 	l.findLostRanges(&inventory)
+	l.deleted = last == nil && checkpoint == nil && l.end.inherited.Position > 0
 	l.cleanShutdown, l.droppedEnd = last == nil || last.closed, last != nil && last.unfinished
 	l.overwritten = l.overwritten || l.end.showsOlderFiles(&inventory, l.mu.segments) ||
 		last != nil && next < inventory.End && !l.newHoles // the records that it lacks were sent, but their notes may be lost
