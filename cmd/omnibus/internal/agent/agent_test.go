@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -283,5 +284,30 @@ func TestAgent_ServesAndEndsWhileStandardErrorIsBlocked(t *testing.T) {
 	r.mustPost("orders", "x")
 	if interrupt(cli.ErrInterrupted); <-code != cli.ExitOK {
 		t.Error("the exit code is not 0")
+	}
+}
+
+func TestAgent_NamesEachLossAndAdvisesNewKeys(t *testing.T) {
+	const partitions = 8
+	r := newRig(t, "-X", "omnibus.close.timeout.ms=180000")
+	r.cluster.CreateTopic("ordinary", partitions, nil)
+	for i := range partitions {
+		testutil.Eventually(t, "the agent knows the topic", func() bool {
+			status, _ := r.post(fmt.Sprint("ordinary?partition=", i), "lost")
+			return status == http.StatusOK
+		})
+	}
+	r.sent("ordinary")
+	admin, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Brokers()...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	if _, err := kadm.NewClient(admin).DeleteTopic(t.Context(), "ordinary"); err != nil {
+		t.Fatal(err)
+	}
+	r.stop()
+	if log := r.log.String(); strings.Count(log, "lost acknowledged records") != partitions || !strings.Contains(log, "need new idempotency keys") {
+		t.Errorf("the log:\n%s", log)
 	}
 }

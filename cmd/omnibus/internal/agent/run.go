@@ -133,7 +133,7 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	}
 	defer cluster.Close()
 	rejected := intake.NewRejectedRecords(a.Dir, a.log)
-	config.OnFailure = rejected.OnFailure
+	config.OnFailure, config.Trace = rejected.OnFailure, &omnibus.Trace{DataLost: a.adviseOnLoss}
 	producer, err := omnibus.Open(ctx, config)
 	if err != nil {
 		return cli.Fatal(err)
@@ -146,6 +146,11 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	a.printAddresses()
 	a.serve(ctx, store, producer)
 	return a.close(producer, rejected)
+}
+
+// adviseOnLoss adds to the producer's advice to send lost records again.
+func (a *agent) adviseOnLoss(omnibus.DataLoss) {
+	a.log.Warn("the lost records need new idempotency keys: with their old ones they count as repetitions, and are not stored")
 }
 
 // printAddresses prints the addresses for scripts, one on each line, and a summary for people.
