@@ -9,11 +9,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/gofrs/flock"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Journal is a journal in a directory, for omnibus.Config.Journal.
@@ -88,5 +90,17 @@ func lockFile(path string) (unlock func() error, err error) {
 	case !locked:
 		return nil, journal.ErrInUse
 	}
-	return lock.Unlock, nil // the file stays, because removing it could take the lock from another process
+	for { // an operator may have deleted the file that another process has locked
+		if release, ok := sysfile.ClaimDir(filepath.Dir(path)); ok {
+			return func() error {
+				release()
+				return lock.Unlock() // the file stays, because removing it could take the lock from another process
+			}, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil, errors.Join(journal.ErrInUse, lock.Unlock())
+		case <-time.After(lockTimeout / 50):
+		}
+	}
 }
