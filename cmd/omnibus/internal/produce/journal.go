@@ -56,10 +56,11 @@ type journalRun struct {
 	queue       checkedJournal
 }
 
-// checkedJournal is a journal that tells whether it lacks records when it is opened.
+// checkedJournal is a journal that tells which records it lacks or has set aside when it is opened.
 type checkedJournal struct {
 	journal.Journal
 	incomplete bool
+	refused    int64 // the records in its subfolder refused
 }
 
 // Open implements omnibus.Journal.
@@ -67,6 +68,7 @@ func (j *checkedJournal) Open() (stored.Queue, error) {
 	queue, err := j.Journal.Open()
 	if log, ok := queue.(*stored.Log); ok && err == nil {
 		j.incomplete = log.LostSinceCheckpoint()
+		j.refused, _ = stored.CountRefused(j.Dir) // the producer logs the error
 	}
 	return queue, err
 }
@@ -123,6 +125,9 @@ func (r *journalRun) open(ctx context.Context, target *connect.Target) (err erro
 	}
 	r.observer.SetProducer(r.producer)
 	r.earlier = r.producer.Stats().JournalRecords
+	if n := r.queue.refused; n > 0 { // the run that stored them may have been killed before its report
+		r.errors.printLine(fmt.Sprintf("%s has %s of earlier runs; to export: %s", r.dir, cli.Plural(int(n), "rejected record"), cli.ExportRefusedCommand(r.dir)))
+	}
 	return nil
 }
 

@@ -57,11 +57,16 @@ func TestJournal_ReportsRejectedRecordsAndBadInput(t *testing.T) {
 	t.Parallel()
 	cluster := kafkatest.Start(t, kafkatest.Nodes(1))
 	cluster.CreateTopic("t", 1, map[string]string{"max.message.bytes": "200"})
+	dir := t.TempDir()
 	result := clitest.Command{Stdin: "k:a\nno key\nk:" + strings.Repeat("x", 300) + "\nk:b\n"}.Run(t.Context(), t, "produce", "t", "-b", cluster.Brokers()[0],
-		"--journal", t.TempDir(), "--key-separator", ":", "--on-bad-input", "skip", "--summary", "json")
+		"--journal", dir, "--key-separator", ":", "--on-bad-input", "skip", "--summary", "json")
 	want := `{"read":4,"skipped":1,"stored":3,"earlier":0,"rejected":1,"waiting":0}` + "\n"
 	if result.Code != cli.ExitNotWritten || result.Out != want || !slices.Equal(journaledValues(cluster, "t"), []string{"a", "b"}) {
 		t.Errorf("%+v, values %q", result, journaledValues(cluster, "t"))
+	}
+	result = clitest.Run(t, "produce", "t", "-b", cluster.Brokers()[0], "--journal", dir, "--quiet")
+	if result.Code != cli.ExitOK || !strings.Contains(result.Err, "has 1 rejected record of earlier runs") {
+		t.Errorf("the next run: %+v", result)
 	}
 }
 
