@@ -207,6 +207,7 @@ func TestKafka_RejectsWithoutStoring(t *testing.T) {
 		"format":      {changed(func(b *kmsg.RecordBatch) { b.Magic = 1 }), kerr.UnsupportedForMessageFormat},
 		"transaction": {changed(func(b *kmsg.RecordBatch) { b.Attributes = 0x10 }), kerr.InvalidRecord},
 		"time":        {changed(func(b *kmsg.RecordBatch) { b.FirstTimestamp = -2 }), kerr.InvalidRecord},
+		"zero time":   {changed(func(b *kmsg.RecordBatch) { b.FirstTimestamp = time.Time{}.UnixMilli() }), kerr.InvalidRecord},
 		"expands":     {changed(func(b *kmsg.RecordBatch) { b.Attributes, b.Records = 1, []byte(gzipped(large+"x")) }), kerr.MessageTooLarge},
 		"large":       {batch{topic: "orders", values: []string{large}}, kerr.MessageTooLarge},
 		"topic limit": {batch{topic: "small", values: []string{"a", large[:1000]}}, kerr.MessageTooLarge},

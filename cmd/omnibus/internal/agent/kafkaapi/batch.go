@@ -64,7 +64,10 @@ func decodeRecord(b []byte, baseTimestamp int64, r *omnibus.Record, w *intake.De
 	const noTimestamp = -1
 	in := recordbatch.NewReader(b)
 	in.Int8() // attributes
-	if millis := baseTimestamp + in.Varlong(); millis != noTimestamp {
+	switch millis := baseTimestamp + in.Varlong(); {
+	case millis < noTimestamp: // the producer would take one of these, the zero time.Time, for a missing timestamp
+		return intake.Invalid.Errorf("the timestamp is %d: want -1 or more", millis)
+	case millis != noTimestamp:
 		r.Timestamp = time.UnixMilli(millis)
 	}
 	in.Varint() // offset delta
