@@ -66,26 +66,9 @@ func (w *writer) load() error {
 		return err
 	}
 	l.notesEmptied = l.noteFile.emptied && inventory.Notes > 0
-	var last *segmentScan
-	var covered []string
-	for i := range found {
-		s := &found[i]
-		if last != nil && last.supersedes(s.segment) {
-			if err := inventory.checkNotReturned(s.segment, false); err != nil {
-				return err
-			}
-			covered = append(covered, s.path)
-			continue
-		}
-		s.visit, s.notesThrough = l.noteFile.addIfMissing, l.noteFile.through.Load()
-		if err := s.findRecords(l.options.Files); err != nil {
-			return errors.Join(s.annotateError(err), l.end.checkSingle())
-		}
-		if err := inventory.checkNotReturned(s.segment, true); err != nil {
-			return err
-		}
-		last, l.mu.segments = s, append(l.mu.segments, s.segment)
-		l.mu.bytes += s.bytes
+	last, covered, err := l.loadSegments(found, &inventory)
+	if err != nil {
+		return err
 	}
 	next := uint64(1)
 	if last != nil {
@@ -122,6 +105,30 @@ func (w *writer) load() error {
 		}
 	}
 	return nil
+}
+
+// loadSegments reads the segments and adds them to the log. It returns the last one, and the files that a compacted segment has replaced.
+func (l *Log) loadSegments(found []segmentScan, inventory *segmentInventory) (last *segmentScan, covered []string, err error) {
+	for i := range found {
+		s := &found[i]
+		if last != nil && last.supersedes(s.segment) {
+			if err := inventory.checkNotReturned(s.segment, false); err != nil {
+				return nil, nil, err
+			}
+			covered = append(covered, s.path)
+			continue
+		}
+		s.visit, s.notesThrough = l.noteFile.addIfMissing, l.noteFile.through.Load()
+		if err := s.findRecords(l.options.Files); err != nil {
+			return nil, nil, errors.Join(s.annotateError(err), l.end.checkSingle())
+		}
+		if err := inventory.checkNotReturned(s.segment, true); err != nil {
+			return nil, nil, err
+		}
+		last, l.mu.segments = s, append(l.mu.segments, s.segment)
+		l.mu.bytes += s.bytes
+	}
+	return last, covered, nil
 }
 
 // cleanUpAfterCrash completes what a process that died has left undone. covered are the files that a compacted segment has replaced.
