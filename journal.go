@@ -287,6 +287,8 @@ func (j *journalProducer) stats() JournalStats {
 		s.JournalRecords, s.JournalTrouble = s.JournalRecords+rejected, cmp.Or(s.JournalTrouble, j.deadLettersFullError().Error())
 	}
 	if j.log != nil {
+		// The sum could count a record twice. 0 must mean that nothing is left to do.
+		s.JournalRecords = max(s.JournalRecords, j.forwarder.UnstoredRejections())
 		for _, segment := range j.log.Segments() {
 			s.JournalBytes += segment.Bytes
 		}

@@ -174,8 +174,8 @@ type MetadataStats struct {
 // JournalStats are the statistics of the journal (Config.Journal), or 0 without a journal. With a journal, the other
 // counters, except Refused and Panics, start from 0 whenever its records have to be sent again.
 type JournalStats struct {
-	// JournalRecords is the number of records that Kafka does not have yet, JournalBytes the disk space that the
-	// journal uses.
+	// JournalRecords is the number of records that are neither in Kafka nor in the subfolder refused yet, JournalBytes the
+	// disk space that the journal uses.
 	JournalRecords, JournalBytes int64
 	// JournalTrouble is the reason why these records are still waiting: the latest error, or "" if none is known.
 	JournalTrouble string

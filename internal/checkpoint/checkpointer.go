@@ -241,6 +241,13 @@ func (l *Checkpointer) MarkDeadLettered(position uint64) {
 	l.mu.changed = true
 }
 
+// UnstoredRejections returns the number of rejected records that are not dead-lettered yet.
+func (l *Checkpointer) UnstoredRejections() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return int64(len(l.mu.awaitingDeadLetter))
+}
+
 // StopOnRejection makes recording end with [ErrRejected] when a leader rejects a record permanently. The partition's next records are
 // not written then: they would need new sequences, and a checkpoint for these must be saved first. StopOnRejection is called before the
 // producer opens.

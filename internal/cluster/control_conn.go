@@ -239,10 +239,14 @@ func (l *controlConn) lastErrorLocked() error {
 	if err := l.dialing.Err(); err != nil {
 		return cmp.Or(l.err, err) // a failure says more than an attempt that is under way
 	}
-	if l.users > 0 {
-		return fmt.Errorf("connected, but no response for %v; the broker may be overloaded or hung", time.Since(l.busySince).Round(time.Millisecond))
+	switch waited := time.Since(l.busySince); {
+	case l.users == 0:
+		return l.err
+	case waited < time.Second: // says nothing about the broker
+		return errors.New("connected, and waiting for a response")
+	default:
+		return fmt.Errorf("connected, but no response for %v; the broker may be overloaded or hung", waited.Round(time.Millisecond))
 	}
-	return l.err
 }
 
 // recordFailureLocked records a failure of the address and sets when it may be dialed again.

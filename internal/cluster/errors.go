@@ -67,7 +67,7 @@ func (e *TopicError) Error() string {
 // missingPartitionText returns the text for a topic that has too few partitions.
 func (e *TopicError) missingPartitionText() string {
 	text := fmt.Sprintf("partition %d of topic %q does not exist: it has %d (0 to %d)", e.Partition, e.Topic, e.Partitions, e.Partitions-1)
-	if e.Waited > 0 {
+	if e.roundedWait() > 0 {
 		text += fmt.Sprintf(", and none were added within %v", e.roundedWait())
 	}
 	if e.Cause != nil {

@@ -180,6 +180,9 @@ func (f *Forwarder) PendingRecords() int64 {
 	return f.Queue.Count(max(p.read.Load(), p.done)) + p.lagging.Load() + p.pendingRecords() + f.checkpointer.Load().UnconfirmedRecords() + int64(len(f.MissingPositions()))
 }
 
+// UnstoredRejections returns the number of rejected records that are not dead-lettered yet. PendingRecords may not include them.
+func (f *Forwarder) UnstoredRejections() int64 { return f.checkpointer.Load().UnstoredRejections() }
+
 // Err returns the error that stops the sending of all records or of a topic, or nil.
 func (f *Forwarder) Err() error {
 	if err := f.Queue.Err(); err != nil {

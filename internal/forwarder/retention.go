@@ -32,11 +32,11 @@ type retentionChecker struct {
 	}
 	// These belong to the goroutine of checkRetention.
 	warnedAt map[string]time.Time
-	unknown  map[string]bool // the topics whose retention could not be read
+	unknown  map[string]time.Time // since when a topic's retention cannot be read
 }
 
 func newRetentionChecker() *retentionChecker {
-	c := &retentionChecker{wake: make(chan struct{}, 1), warnedAt: make(map[string]time.Time), unknown: make(map[string]bool)}
+	c := &retentionChecker{wake: make(chan struct{}, 1), warnedAt: make(map[string]time.Time), unknown: make(map[string]time.Time)}
 	c.mu.oldest = make(map[string]time.Duration)
 	return c
 }
@@ -91,11 +91,18 @@ func (s *session) compareWithRetention(ctx context.Context) {
 			continue
 		}
 		settings, err := s.pipeline.TopicSettings(ctx, topic, timestamp.RetentionSettings())
-		switch retention := timestamp.Retention(settings); {
-		case err != nil && !c.unknown[topic]:
-			c.unknown[topic] = true
-			s.Logger.Warn("topic "+topic+": "+retentionUnknownWarning, "age", age.Round(time.Second), "error", err)
-		case retention > 0 && age > retention:
+		if err != nil {
+			if c.unknown[topic].IsZero() {
+				c.unknown[topic] = time.Now()
+				s.Logger.Warn("topic "+topic+": "+retentionUnknownWarning, "age", age.Round(time.Second), "error", err)
+			}
+			if time.Since(c.unknown[topic]) < retentionCheckAge { // after an outage, the first requests often fail
+				c.add(topic, age)
+			}
+			continue
+		}
+		delete(c.unknown, topic)
+		if retention := timestamp.Retention(settings); retention > 0 && age > retention {
 			c.warnedAt[topic] = time.Now()
 			s.Logger.Error("topic "+topic+": "+expiredWarning, "age", age.Round(time.Second), "retention", retention)
 		}

@@ -26,6 +26,14 @@ func CheckNoForeignFiles(dir string) error {
 	return nil
 }
 
+// CheckNotRefusedDir returns an error if a folder is the one in which another journal keeps its rejected records.
+func CheckNotRefusedDir(dir string) error {
+	if path, err := filepath.Abs(dir); err == nil && filepath.Base(path) == RefusedDir && wasJournal(filepath.Dir(path)) {
+		return fmt.Errorf("%s contains a journal's rejected records: specify the journal itself, %s", dir, filepath.Dir(path))
+	}
+	return nil
+}
+
 func wasJournal(dir string) bool {
 	entries, _ := os.ReadDir(dir) // Open reports the error
 	return slices.ContainsFunc(entries, func(entry os.DirEntry) bool { return isSegmentOrLock(entry.Name()) })

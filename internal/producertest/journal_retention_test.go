@@ -59,6 +59,25 @@ func TestJournal_ReportsRecordsThatArrivePastTheRetention(t *testing.T) {
 	}
 }
 
+func TestJournal_ReadsTheRetentionAgainAfterAFailure(t *testing.T) {
+	t.Parallel()
+	cluster, config, log := kafkatest.Start(t, kafkatest.Nodes(1)), journaledIn(t.TempDir()), new(logged)
+	cluster.CreateTopic("t", 1, map[string]string{"retention.ms": "3600000"})
+	cluster.Fail(kmsg.DescribeConfigs, kerr.RequestTimedOut.Code, 1)
+	config.Brokers, config.Logger = cluster.Brokers(), log.logger()
+	p, err := omnibus.Open(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.Send(t.Context(), omnibus.Record{Topic: "t", Timestamp: time.Now().Add(-2 * time.Hour)}); err != nil {
+		t.Error(err)
+	}
+	testutil.Eventually(t, "the failure is logged", func() bool { return strings.Contains(log.String(), "cannot read the topic's retention.ms") })
+	if err := p.Close(); err != nil || !strings.Contains(log.String(), "older than the topic's retention.ms") {
+		t.Errorf("error %v, log:\n%s", err, log)
+	}
+}
+
 func TestJournal_ReportsAFolderThatIsRemovedWhileNoRecordComes(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("open files cannot be removed")

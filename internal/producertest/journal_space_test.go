@@ -190,6 +190,25 @@ func TestJournal_ThatIsFullNamesItsOldestRecordAndWhyItWaits(t *testing.T) {
 	}
 }
 
+func TestJournal_CountsRejectedRecordsAsWaitingUntilTheyAreStored(t *testing.T) {
+	config := journaledIn(t.TempDir())
+	config.OnFailure = func(*omnibus.RecordError) { time.Sleep(2 * time.Minute) }
+	inBubble(t, 1, config, func(r *rig) {
+		r.cluster.SetScript(sim.ScriptAll(sim.Produce, refuse(kerr.InvalidRecord.Code)))
+		if _, err := r.producer.EnqueueAll(r.Context(), []omnibus.Record{record("a"), record("b"), record("c")}, omnibus.JournalNote{}); err != nil {
+			r.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if n := r.producer.Stats().JournalRecords; n != 2 {
+			r.Errorf("%d records wait behind the first rejection, want 2", n)
+		}
+		time.Sleep(10 * time.Minute)
+		if n := r.producer.Stats().JournalRecords; n != 0 {
+			r.Errorf("%d records wait, want 0", n)
+		}
+	})
+}
+
 func TestJournal_KeepsRejectedRecordsAndGoesOnWhenRefusedIsFull(t *testing.T) {
 	for _, spill := range []bool{false, true} {
 		t.Run(fmt.Sprint("spill ", spill), func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -217,6 +218,17 @@ func TestAgent_RejectsUnsafeAndInvalidFlags(t *testing.T) {
 		if result.Code != cli.ExitUsage || !strings.Contains(result.Err, want) {
 			t.Errorf("%s: %+v", flags, result)
 		}
+	}
+}
+
+func TestAgent_RejectsTheFolderOfRejectedRecords(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "journal.lock"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	result := clitest.Run(t, "agent", "--dir", filepath.Join(dir, "refused"), "--topics", "a", "--listen", "0", "-X", "acks=1", "--brokers", testutil.FreeAddr(t))
+	if result.Code != cli.ExitUsage || !strings.Contains(result.Err, "specify the journal itself") {
+		t.Errorf("%+v", result)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
 // Options holds the command's flags.
@@ -88,6 +89,7 @@ func (o *Options) validate() error {
 	var mistakes cli.UsageErrors
 	mistakes.AddIf(o.Dir == "", "--dir is missing: specify a directory for the journal")
 	mistakes.AddIf(len(o.Topics) == 0, "--topics is missing: list the topics that clients may write to, or '*' for all")
+	mistakes.Add(journal.CheckNotRefusedDir(o.Dir))
 	mistakes.Add(o.allowlist().Validate())
 	mistakes.AddIf(o.BytesMax < bytesMaxMin, "--bytes-max is %d, want at least %d", o.BytesMax, bytesMaxMin)
 	mistakes.AddIf(o.OnDoubt != onDoubtStop && o.OnDoubt != onDoubtAgain, "--on-doubt is %q, want %s or %s", o.OnDoubt, onDoubtStop, onDoubtAgain)

@@ -10,6 +10,8 @@ func TestErrorsNameSettingsAndNotFields(t *testing.T) {
 		"create it, for example with kafka-topics.sh --create --topic t": "create it, for example with omnibus topic create t",
 		`Brokers (bootstrap.servers) is "x"`:                             `bootstrap.servers is "x"`,
 		"User (kafka.example) stays":                                     "User (kafka.example) stays",
+		"Config.Journal: journal: j is in use":                           "journal: j is in use",
+		"set journal.Journal.Again (--on-doubt again)":                   "set --on-doubt again",
 		"Config.Unheard stays":                                           "Config.Unheard stays",
 	} {
 		if got := new(ErrorRewriter).Rewrite(text); got != want {

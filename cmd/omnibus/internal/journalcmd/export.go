@@ -58,6 +58,7 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 	checkpoints, _ := checkpoint.Parse(contents.Checkpoint) // if the checkpoints are invalid, no record counts as sent
 	states := newRecordStates(&checkpoints, contents.Checkpoint == nil)
 	var line []byte
+	var words cli.ErrorRewriter
 	sent, partitioned := uint64(0), false
 	err = readRecords(ctx, contents, func(position uint64, r *journal.Record) error {
 		state, _ := states.stateOf(position, r)
@@ -67,6 +68,7 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 		}
 		deadLetter.Line, partitioned = position, partitioned || r.Partition >= 0
 		fillDeadLetter(&deadLetter, r, state)
+		deadLetter.Error = words.Rewrite(deadLetter.Error)
 		if r.Topic == moving { // the journal may still have it
 			deadLetter.Class, deadLetter.InDoubt = "in_doubt", true
 		}
@@ -75,7 +77,7 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 		return err
 	})
 	if sent > 0 {
-		fmt.Fprintf(f.IO.Err, "omnibus: omitted records that were already sent: %s; --all prints them too\n", cli.FormatCount(sent))
+		fmt.Fprintf(f.IO.Err, "omnibus: omitted records that were already sent or rejected: %s; --all prints them too\n", cli.FormatCount(sent))
 	}
 	if partitioned {
 		fmt.Fprintln(f.IO.Err, "omnibus: some records have a partition: replay them with --keep-partition, or their keys may move to other partitions")

@@ -145,7 +145,7 @@ func TestWhatWasSentIsNotExported(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := clitest.Run(t, "journal", "export", dir); strings.Count(got.Out, "\n") != 1 || !strings.Contains(got.Err, "already sent: 2") {
+	if got := clitest.Run(t, "journal", "export", dir); strings.Count(got.Out, "\n") != 1 || !strings.Contains(got.Err, "already sent or rejected: 2") {
 		t.Errorf("%+v", got)
 	}
 	if got := clitest.Run(t, "journal", "export", dir, "--all"); strings.Count(got.Out, "\n") != 3 || strings.Contains(got.Err, "omitted") {

@@ -140,10 +140,8 @@ func withLockedJournal(ctx context.Context, f *cli.Factory, dir string, do func(
 	if _, err := journal.Inspect(dir); err != nil { // Open would create a journal
 		return cli.UsageError(err)
 	}
-	if path, err := filepath.Abs(dir); err == nil && filepath.Base(path) == journal.RefusedDir {
-		if _, err := journal.Inspect(filepath.Dir(path)); err == nil {
-			return cli.UsageError(fmt.Errorf("%s contains a journal's rejected records: specify the journal itself, %s", dir, filepath.Dir(path)))
-		}
+	if err := journal.CheckNotRefusedDir(dir); err != nil {
+		return cli.UsageError(err)
 	}
 	queue, err := (&journaldir.Journal{Dir: dir, BytesMax: math.MaxInt64}).Open()
 	if errors.Is(err, journal.ErrInUse) {

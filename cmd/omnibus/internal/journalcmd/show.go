@@ -248,7 +248,11 @@ func (s *summary) progressText() string {
 	if s.Sent == nil {
 		return "the number of sent records is unknown: the checkpoint does not have it"
 	}
-	text := fmt.Sprintf("%s sent, %s waiting", cli.FormatCount(*s.Sent), cli.FormatCount(*s.Waiting))
+	finished := "sent"
+	if s.Rejected > 0 {
+		finished = "sent or rejected"
+	}
+	text := fmt.Sprintf("%s %s, %s waiting", cli.FormatCount(*s.Sent), finished, cli.FormatCount(*s.Waiting))
 	if *s.Waiting > 0 && !s.checkpointAt.IsZero() {
 		text += fmt.Sprintf(" or sent in the last %s", cli.FormatDuration(time.Since(s.checkpointAt)))
 	}

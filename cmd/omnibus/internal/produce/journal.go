@@ -31,6 +31,7 @@ func (w *options) checkJournal(given func(flag string) bool) error {
 		m.AddIf(given(flag), "--journal cannot be used with --%s", flag)
 	}
 	m.Add(w.checkJournalLimits("--journal"))
+	m.Add(stored.CheckNotRefusedDir(w.Journal))
 	return m.Err()
 }
 

@@ -52,6 +52,9 @@ func Handler(store *intake.Store) http.Handler {
 			reject(w, r, err)
 		}
 	})
+	routes.HandleFunc("POST /topics/{topic}/", func(w http.ResponseWriter, r *http.Request) {
+		reject(w, r, intake.NotFound.Errorf("the path is %.200q, want /topics/NAME, or /topics/NAME?partition=N", r.URL.Path))
+	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Any web page can make its browser post to localhost, but not without this header.
 		if _, fromPage := r.Header["Origin"]; fromPage {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 )
 
 const (
@@ -75,6 +77,9 @@ var internalTopics = []string{"__consumer_offsets", "__transaction_state", "__sh
 func (c *TopicCatalog) CheckAllowed(name string) error {
 	if slices.Contains(internalTopics, name) {
 		return Forbidden.Errorf("topic %q is internal to Kafka", name)
+	}
+	if fault := broker.CheckTopicName(name); fault != "" {
+		return Forbidden.Errorf("topic %.249q is invalid: a name must have %s", name, fault)
 	}
 	if !c.Allowed.allows(name) {
 		return Forbidden.Errorf("topic %.249q is not in the agent's --topics", name)

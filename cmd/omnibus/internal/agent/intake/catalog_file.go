@@ -2,9 +2,11 @@ package intake
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -58,6 +60,9 @@ func (c *TopicCatalog) save() error {
 		return err
 	}
 	path := filepath.Join(c.Dir, fileName)
+	if err := cmp.Or(checkReplaceable(path), checkReplaceable(path+".next")); err != nil {
+		return err
+	}
 	f, err := sysfile.OpenFile(path+".next", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
@@ -71,4 +76,22 @@ func (c *TopicCatalog) save() error {
 	}
 	c.saved = text
 	return sysfile.SyncDir(c.Dir)
+}
+
+// checkReplaceable returns an error if a file exists that no agent has written, or begun to write.
+func checkReplaceable(path string) error {
+	const start = `{"format":`
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, int64(len(start))))
+	if err == nil && !bytes.HasPrefix([]byte(start), bytes.TrimRight(text, "\x00")) { // a power failure can leave zeros
+		return fmt.Errorf("%s is not the agent's file, and the agent needs that name: move it away", path)
+	}
+	return err
 }

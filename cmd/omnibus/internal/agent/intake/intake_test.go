@@ -29,17 +29,19 @@ func TestCatalog_OpensFormat1(t *testing.T) {
 	}
 }
 
-func TestCatalog_LeavesAUsersFileAlone(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "topics.json")
-	if err := os.WriteFile(path, []byte("[]"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := OpenCatalog(CatalogConfig{Dir: dir, Log: discard}).save(); err != nil {
-		t.Fatal(err)
-	}
-	if text, err := os.ReadFile(path); string(text) != "[]" {
-		t.Errorf("got %q, error %v", text, err)
+func TestCatalog_ReplacesOnlyItsOwnFiles(t *testing.T) {
+	for _, name := range []string{fileName, fileName + ".next"} {
+		for text, own := range map[string]bool{"[]": false, `{"orders":3}`: false, "": true, `{"for`: true, "\x00\x00": true, `{"format":1,"to`: true} {
+			dir := t.TempDir()
+			path := filepath.Join(dir, name)
+			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			err := OpenCatalog(CatalogConfig{Dir: dir, Log: discard}).save()
+			if after, _ := os.ReadFile(path); own != (err == nil) || !own && string(after) != text {
+				t.Errorf("%s with %q: now %q, error %v", name, text, after, err)
+			}
+		}
 	}
 }
 
