@@ -77,6 +77,17 @@ func TestATableOfDebeziumIsRelayedAsItsRouterDid(t *testing.T) {
 	}
 }
 
+func TestRelay_SendsBinaryColumnsOfAnyTypeAsBytes(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.exec(`create domain blob as bytea; create table omnibus_outbox (id blob, aggregatetype text, aggregateid blob, type text, payload blob)`,
+		sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `insert into omnibus_outbox values ('ABC', 'order', '17', 'Paid', 'paid')`)
+	defer o.relay()()
+	if r := o.read("outbox.event.order", 1)[0]; string(r.Key) != "17" || string(r.Value) != "paid" || string(r.Headers[0].Value) != "ABC" {
+		t.Errorf("got key %q, value %q and headers %q", r.Key, r.Value, r.Headers)
+	}
+}
+
 func TestAViewMayReturnOtherTypes(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)

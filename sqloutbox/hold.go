@@ -1,6 +1,7 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -136,10 +137,13 @@ func (q *queue) holdLaterRowsLocked(position uint64, key topicKey, partition int
 // holdNewRowsLocked moves those rows without positions that follow a rejected row with the same key. It returns the others.
 func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]outboxRowRef, error) {
 	keys, err := q.queryHeldKeysLocked(ctx)
-	if err != nil || len(keys) == 0 {
+	if err != nil || len(keys) == 0 || len(rows) == 0 {
 		return rows, err
 	}
 	if err := q.avoidIDCollisions(ctx, rows); err != nil {
+		return nil, err
+	}
+	if err := q.checkLowerIDsLocked(ctx, rows); err != nil {
 		return nil, err
 	}
 	first := q.lease.dialect.formatArray(slices.Collect(maps.Values(*q.held.first.Load())))
@@ -149,6 +153,26 @@ func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]o
 		q.log.Warn("new rows were moved to the table of rejected rows, because their key has a row there", "first", moved[0].id)
 	}
 	return excludeRows(rows, moved), err
+}
+
+// checkLowerIDsLocked looks for new rows with a lower id than a rejected row of their key. Such a row may be the older one, if it was
+// updated or restored. If it was created after the rejection, the ids were set back, and the rejected rows must come first.
+func (q *queue) checkLowerIDsLocked(ctx context.Context, rows []outboxRowRef) error {
+	var later, undated sql.NullInt64
+	lowest := slices.MinFunc(rows, func(a, b outboxRowRef) int { return cmp.Compare(a.id, b.id) }).id
+	err := q.lease.queryRow(ctx, q.lease.db, []any{&later, &undated},
+		`select min(case when r.created_at > f.refused_at then r.id end), min(case when r.created_at is null then r.id end)
+		from {rows} r join {_refused} f on `+sameKey+` and f.id > r.id where r.id {listed} and f.id > $2`, q.lease.idListArgument(rows), lowest)
+	switch {
+	case err != nil:
+		return err
+	case later.Valid:
+		return q.moveRejectedToFront(ctx)
+	case undated.Valid:
+		q.log.Warn("a row has a lower id than a rejected row of its key, and is sent: if the ids were set back, it overtakes that row",
+			"row", undated.Int64)
+	}
+	return nil
 }
 
 // holdKeyLocked makes a row hold back its key. It must be called before the row is moved, because HoldReason first reads the map

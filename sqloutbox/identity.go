@@ -114,6 +114,10 @@ func (q *queue) checkIdentity(ctx context.Context, before string) error {
 			return err
 		}
 	}
+	continued, err := q.hasUnchangedRow(ctx)
+	if err != nil {
+		return err
+	}
 	tx, err := q.lease.beginTx(ctx, q.lease.db)
 	if err != nil {
 		return err
@@ -123,6 +127,9 @@ func (q *queue) checkIdentity(ctx context.Context, before string) error {
 	err = q.lease.lockState(ctx, tx)
 	if err == nil && before != "" {
 		err = q.dropPositions(ctx, tx, noted)
+	}
+	if err == nil && before != "" && !continued { // otherwise the ids still give the order of waiting and rejected rows
+		err = q.lease.renumberRejected(ctx, tx)
 	}
 	if err == nil {
 		err = q.saveIdentity(ctx, tx)
@@ -134,11 +141,21 @@ func (q *queue) checkIdentity(ctx context.Context, before string) error {
 	return tx.Commit()
 }
 
+// hasUnchangedRow reports whether the table still has one of the oldest rows with a position, as after a dump was loaded.
+func (q *queue) hasUnchangedRow(ctx context.Context) (bool, error) {
+	if slices.ContainsFunc(q.mu.pages, func(p page) bool { return p.sums == nil }) { // format 1 cannot be compared
+		return false, nil
+	}
+	rows := q.rowsFrom(0, pageMax)
+	changed, err := q.lease.changedRows(ctx, q.lease.db, rows)
+	return len(changed) < len(rows), err
+}
+
 // dropPositions drops the positions of the saved outbox's rows, unless these were compared.
 func (q *queue) dropPositions(ctx context.Context, tx querier, noted *lease) error {
 	if q.lease.identity().comparable {
 		q.log.Warn("the outbox was emptied or recreated, or its row -1 was deleted or changed: all new rows are sent")
-		return q.lease.renumberRejected(ctx, tx)
+		return nil
 	}
 	q.log.Warn("the outbox was recreated or restored from a dump, or its ids restarted: sending all of its rows, " +
 		"including those that were sent before")
@@ -163,7 +180,7 @@ func (q *queue) dropPositions(ctx context.Context, tx querier, noted *lease) err
 		return err
 	}
 	q.mu.pages, q.mu.known, q.mu.gaps = nil, make(idSet), make(map[broker.TopicPartition]sequenceGap)
-	return q.lease.renumberRejected(ctx, tx)
+	return nil
 }
 
 // saveIdentity saves the identity of the current table.

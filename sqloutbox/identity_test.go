@@ -129,7 +129,7 @@ func (o *outbox) awaitOrders(topics *kafkatest.Cluster, value string, rows int) 
 func TestAKeyWaitsBehindARefusedRowThoughIDsBeginAgain(t *testing.T) {
 	t.Parallel()
 	for _, again := range []string{
-		`truncate omnibus_outbox restart identity`, `select setval('omnibus_outbox_id_seq', 8)`,
+		`truncate omnibus_outbox restart identity`, `select setval('omnibus_outbox_id_seq', 8)`, `select setval('omnibus_outbox_id_seq', 1)`,
 	} {
 		t.Run(again, func(t *testing.T) {
 			o := newOutbox(t)
@@ -149,6 +149,38 @@ func TestAKeyWaitsBehindARefusedRowThoughIDsBeginAgain(t *testing.T) {
 				t.Errorf("the refused rows are %s (%v), want %s", order, err, want)
 			}
 		})
+	}
+}
+
+// ALTER SEQUENCE changes the identity of the table, as loading a dump does.
+func TestRelay_KeepsAWaitingRowBeforeARefusedOneWhenTheIdentityChanges(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`insert into omnibus_outbox (topic, key, value, headers) values ('orders', '17', 'first', null), ('orders', '17', 'second', '[]')`)
+	end := o.run(&sqloutbox.Relay{HoldKeys: true, Config: omnibus.Config{DisableTopicCreation: true}})
+	testutil.Eventually(t, "the second row is refused", func() bool { return o.count("omnibus_outbox_refused") == 1 })
+	end()
+	o.exec(`alter sequence omnibus_outbox_id_seq restart with 100`)
+	defer o.run(&sqloutbox.Relay{HoldKeys: true})()
+	o.awaitEmpty()
+	if refused := o.count("omnibus_outbox_refused"); refused != 1 {
+		t.Fatalf("%d rows are refused, want only the second", refused)
+	}
+	o.read("orders", 1)
+}
+
+func TestRelay_WarnsIfARowWithoutATimeMayOvertakeARefusedOne(t *testing.T) {
+	t.Parallel()
+	o, log := newOutbox(t), new(logged)
+	const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', '17', 'Paid', to_jsonb(repeat('x', %d)))`
+	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `select setval('omnibus_outbox_omnibus_id_seq', 10)`, fmt.Sprintf(insert, 2<<20))
+	defer o.run(&sqloutbox.Relay{HoldKeys: true, Config: omnibus.Config{Logger: log.logger()}})()
+	o.awaitEmpty()
+	o.exec(`select setval('omnibus_outbox_omnibus_id_seq', 1)`, fmt.Sprintf(insert, 1))
+	o.awaitEmpty()
+	if !log.has("a row has a lower id than a rejected row of its key") {
+		t.Error("there is no warning")
 	}
 }
 

@@ -167,6 +167,7 @@ func TestMySQL(t *testing.T) {
 			"a frozen relay is replaced":           (*myOutbox).testFrozen,
 			"sessions stay as they were":           (*myOutbox).testSessions,
 			"refused rows":                         (*myOutbox).testRefused,
+			"refused rows and lower ids":           (*myOutbox).testRefusedAndLowerIDs,
 			"the manual's statements":              (*myOutbox).testManual,
 			"the stored format":                    (*myOutbox).testFormat,
 			"updated rows":                         (*myOutbox).testUpdated,
@@ -358,12 +359,26 @@ func (o *myOutbox) testRefused() {
 	o.wantValues("first", "other case", "d")
 }
 
+func (o *myOutbox) testRefusedAndLowerIDs() {
+	o.create()
+	o.exec("insert into omnibus_outbox (id, topic, `key`, headers) values (10, 'orders', '17', 'no JSON')")
+	_, end := o.start(&sqloutbox.Relay{HoldKeys: true})
+	o.awaitRows(0)
+	end()
+	o.exec(`alter table omnibus_outbox auto_increment = 1`)
+	o.insert(o.db, "17", "later")
+	o.start(&sqloutbox.Relay{HoldKeys: true})
+	if s := o.awaitRows(0); s.Refused != 2 || o.count("omnibus_outbox_refused where id < 1 and headers = 'no JSON'") != 1 {
+		o.Errorf("%d rows were refused, want 2, and the first with the lower id", s.Refused)
+	}
+}
+
 // testManual runs the statements for MySQL in docs/outbox.md: one writes an event, and one sends refused rows again.
 func (o *myOutbox) testManual() {
 	o.create()
 	page, err := os.ReadFile("../docs/outbox.md")
 	o.must(err)
-	blocks := regexp.MustCompile("(?s)MySQL[^#]*?```sql\n((?:insert|begin).*?)```").FindAllStringSubmatch(string(page), -1)
+	blocks := regexp.MustCompile("(?s)MySQL[^#]*?```sql\n((?:insert|set).*?)```").FindAllStringSubmatch(string(page), -1)
 	if len(blocks) != 2 {
 		o.Fatalf("the page has %d blocks for MySQL, want 2", len(blocks))
 	}

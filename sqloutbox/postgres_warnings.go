@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// unloggedWarning returns a warning if Postgres empties the outbox, a partition of it or one of the relay's tables after a crash.
+// unloggedWarning returns a warning if Postgres resets the outbox, its sequence, a partition of it or one of the relay's tables after a crash.
 func (l *lease) unloggedWarning(ctx context.Context, on connection) (string, error) {
 	if !l.isPostgres() {
 		return "", nil
@@ -15,7 +15,9 @@ func (l *lease) unloggedWarning(ctx context.Context, on connection) (string, err
 	table := ""
 	err := l.queryRow(ctx, on, []any{&table}, `select oid::regclass::text from pg_class where relpersistence = 'u' and oid in (
 		select {regclass} union all select relid from pg_partition_tree({regclass})
-		union all values (to_regclass($1)), (to_regclass($2)), (to_regclass($3))) order by 1 limit 1`,
+		union all select objid from pg_depend join pg_sequence on seqrelid = objid
+			where classid = 'pg_class'::regclass and refclassid = 'pg_class'::regclass and refobjid = {regclass}
+		union all values (to_regclass($1)), (to_regclass($2)), (to_regclass($3))) order by relkind = 'S', 1 limit 1`,
 		l.quotedName("_relay"), l.quotedName("_order"), l.quotedName("_refused"))
 	if errors.Is(err, sql.ErrNoRows) {
 		return "", nil
@@ -23,7 +25,8 @@ func (l *lease) unloggedWarning(ctx context.Context, on connection) (string, err
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s is unlogged, so a crash of Postgres empties it: execute `alter table %[1]s set logged`", table), nil
+	return fmt.Sprintf("%s is unlogged, so a crash of Postgres resets it: stop the relays with SIGTERM, and execute "+
+		"`alter table %[1]s set logged`", table), nil
 }
 
 // subscriberWarning returns a warning if the outbox gets rows by logical replication.

@@ -2,6 +2,7 @@ package sqloutbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
@@ -176,6 +177,9 @@ func finishRecord(record *journal.Record, headers []byte) (err error) {
 	}
 	if record.Partition < -1 {
 		return fmt.Errorf("its partition is %d: want 0 or more", record.Partition)
+	}
+	if record.Timestamp < 0 {
+		return errors.New("its created_at is before 1970, which Kafka cannot store")
 	}
 	if wanted := broker.CheckTopicName(record.Topic); wanted != "" {
 		return fmt.Errorf("its topic is %.249q: want %s", record.Topic, wanted)

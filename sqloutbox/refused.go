@@ -19,11 +19,12 @@ const (
 	// holdRowsQuery selects those of the given rows that follow one of the given rejected rows with the same key. Its partition
 	// argument selects rows that name that partition, rows that name none (-1), or all (anyPartition).
 	holdRowsQuery = refusedColumns + `replace('` + heldReason + `# of its key, which was refused', '#', cast(f.id {as text})) as error
-		from {rows} r join {_refused} f
-			on f.topic = {exactly}r.topic and cast(f.key {as bytes}) = cast({sent key} {as bytes}) and f.id < r.id
+		from {rows} r join {_refused} f on ` + sameKey + ` and f.id < r.id
 			cross join (select 1 from {_relay} where generation = $4 {locked}) working
 		where r.id {listed} and f.id {also listed} and cast($3 {as integer}) in (coalesce(r.partition, -1), -2) and {same}`
 	anyPartition = -2
+	// sameKey is the condition that a row r and a rejected row f have the same topic and key.
+	sameKey = `f.topic = {exactly}r.topic and cast(f.key {as bytes}) = cast({sent key} {as bytes})`
 )
 
 // Reject implements journal.ExternalQueue.
@@ -167,7 +168,7 @@ func excludeRows(rows, others []outboxRowRef) []outboxRowRef {
 	return slices.DeleteFunc(rows, func(r outboxRowRef) bool { return ids.has(r.id) })
 }
 
-// avoidIDCollisions calls renumberRejected if a rejected row has the id of a row that may be moved, because the ids were set back.
+// avoidIDCollisions renumbers the rejected rows if a rejected row has the id of a row that may be moved, because the ids were set back.
 func (q *queue) avoidIDCollisions(ctx context.Context, rows []outboxRowRef) error {
 	taken := false
 	err := q.lease.queryRow(ctx, q.lease.db, []any{&taken},
@@ -175,6 +176,11 @@ func (q *queue) avoidIDCollisions(ctx context.Context, rows []outboxRowRef) erro
 	if err != nil || !taken {
 		return err
 	}
+	return q.moveRejectedToFront(ctx)
+}
+
+// moveRejectedToFront calls renumberRejected in a transaction of its own.
+func (q *queue) moveRejectedToFront(ctx context.Context) error {
 	tx, err := q.lease.beginTx(ctx, q.lease.db)
 	if err != nil {
 		return err

@@ -135,6 +135,18 @@ func TestRelay_WarnsOfAnUnloggedTable(t *testing.T) {
 	o.awaitTrouble("omnibus_outbox is unlogged")
 }
 
+func TestRelay_WarnsOfAnUnloggedSequence(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	if o.count(`pg_settings where name = 'server_version_num' and setting::integer >= 150000`) == 0 {
+		t.Skip("sequences can be unlogged from Postgres 15 on")
+	}
+	o.create()
+	o.exec(`alter table omnibus_outbox_id_seq set unlogged`)
+	defer o.relay()()
+	o.awaitTrouble("omnibus_outbox_id_seq is unlogged")
+}
+
 func TestRelay_WarnsOfASubscription(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)

@@ -63,8 +63,9 @@ const textTrigger = `do $do$ begin
 end $do$;
 `
 
-// debeziumTableDDL is the outbox of LayoutDebezium. Ids and payloads may have any type, so the view checks it. A partitioned table
-// cannot have an identity column, so roles that insert rows need a right to its sequence.
+// debeziumTableDDL is the outbox of LayoutDebezium. Ids and payloads may have any type, so the view checks it; coalesce
+// gives the base type of a domain. A partitioned table cannot have an identity column, so roles that insert rows need a right to its
+// sequence.
 const debeziumTableDDL = `create table if not exists {table} (
   id            uuid primary key default gen_random_uuid(),
   aggregatetype varchar(255) not null,
@@ -90,9 +91,12 @@ do $do$ begin
   create view {_rows} as select
     omnibus_id as id,
     'outbox.event.' || aggregatetype as topic,
-    case pg_typeof(aggregateid)::text when 'bytea' then aggregateid::text::bytea else convert_to(aggregateid::text, 'UTF8') end as key,
-    case pg_typeof(payload)::text when 'bytea' then payload::text::bytea else convert_to(payload::text, 'UTF8') end as value,
-    json_build_object('id', id) as headers,
+    case pg_typeof(coalesce(aggregateid, null))::text when 'bytea' then aggregateid::text::bytea
+      else convert_to(aggregateid::text, 'UTF8') end as key,
+    case pg_typeof(coalesce(payload, null))::text when 'bytea' then payload::text::bytea
+      else convert_to(payload::text, 'UTF8') end as value,
+    case pg_typeof(coalesce(id, null))::text when 'bytea' then json_build_object('id', json_build_object('base64', encode(id::text::bytea, 'base64')))
+      else json_build_object('id', id) end as headers,
     null::integer as partition,
     null::timestamptz as created_at
   from {table}; exception when duplicate_table then null; end $do$;

@@ -42,7 +42,7 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 	}
 	hasView := false
 	err = l.queryRow(ctx, db, []any{&hasView, &s.Relay, &s.Working, &s.Rate, &s.Trouble, &s.Rows, &s.Refused},
-		`select has_view, relay, relay <> '' and {heard}, rate, trouble,
+		`select has_view, relay, length(relay) > 0 and {heard}, rate, trouble,
 		(select count(*) from {table} where {table has event}), (select count(*) from {_refused}) from {_relay}`)
 	if err != nil {
 		return s, l.explainMissingStateRow(ctx, db, err)

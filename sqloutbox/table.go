@@ -3,9 +3,12 @@ package sqloutbox
 import (
 	"context"
 	"database/sql"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -203,9 +206,20 @@ func decodeHeaders(text []byte) (headers []journal.Header, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("its header %q: %w", name, err)
 		}
+		if replaced := strings.ContainsRune(name.(string)+string(value), utf8.RuneError); replaced && hasLoneSurrogate(text) {
+			return nil, fmt.Errorf("its header %q has half of a surrogate pair, which UTF-8 cannot encode", name)
+		}
 		headers = append(headers, journal.Header{Key: name.(string), Value: value})
 	}
 	return headers, nil
+}
+
+// jsonEscape matches a surrogate pair, half of one, or the beginning of another escape.
+var jsonEscape = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|ud[89a-f]..|.)`)
+
+// hasLoneSurrogate reports whether JSON has an escape that encoding/json replaces by U+FFFD.
+func hasLoneSurrogate(text []byte) bool {
+	return slices.ContainsFunc(jsonEscape.FindAll(text, -1), func(escape []byte) bool { return len(escape) == len(`\ud800`) })
 }
 
 // decodePlainHeaders decodes an object of strings without escapes, as most are, in a tenth of the time.
@@ -247,9 +261,13 @@ func decodeHeader(raw json.RawMessage) ([]byte, error) {
 		err := json.Unmarshal(raw, &text)
 		return []byte(text), err
 	case '{':
-		var members map[string][]byte // a struct would ignore other members, and the case of the name
+		var members map[string]*string // a struct would ignore other members, and the case of the name
 		if err := json.Unmarshal(raw, &members); err == nil && len(members) == 1 && members["base64"] != nil {
-			return members["base64"], nil
+			value, err := base64.StdEncoding.DecodeString(*members["base64"])
+			if err != nil {
+				return nil, fmt.Errorf("%w: want standard base64 with padding", err)
+			}
+			return value, nil
 		}
 	}
 	return raw, nil

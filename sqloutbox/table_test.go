@@ -91,3 +91,14 @@ func TestDecodeHeaders_KeepsAnObjectThatIsNotOnlyBase64(t *testing.T) {
 		}
 	}
 }
+
+func TestDecodeHeaders_RejectsWhatItWouldChange(t *testing.T) {
+	for text, valid := range map[string]bool{
+		`{"a":{"base64":"QQ"}}`: false, `{"a":{"base64":"-_-_"}}`: false, `{"a":"\ud800"}`: false, `{"\uDC00x":"b"}`: false,
+		`{"a":{"base64":"QQ\n=="}}`: true, `{"a":"\ufffd\ud83d\ude00"}`: true, `{"a":"\ufffd\\ud800"}`: true,
+	} {
+		if headers, err := decodeHeaders([]byte(text)); valid != (err == nil) {
+			t.Errorf("%s: got %q, %v", text, headers, err)
+		}
+	}
+}

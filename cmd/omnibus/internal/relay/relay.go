@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
@@ -184,6 +185,9 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 func (d *Database) wrapError(err error) error {
 	if failure, ok := errors.AsType[*pq.Error](err); ok && failure.SQLState() == sqlStateNoTable || errors.Is(err, errMySQLNoTable) {
 		return cli.UsageError(fmt.Errorf("the outbox %s does not exist: create it with omnibus relay init", d.Table))
+	}
+	if _, invalid := errors.AsType[*omnibus.ConfigError](err); invalid {
+		return cli.UsageError(err)
 	}
 	return fatal(err)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/sim/pgtest"
@@ -37,6 +38,13 @@ func TestARelayWithoutItsTablesSaysSoAtOnce(t *testing.T) {
 		Connect:  connect.Flags{Brokers: testutil.FreeAddr(t)}, OnDoubt: onDoubtStop,
 	}
 	if err := Run(ctx, f, o); cli.ExitCodeOf(err) != cli.ExitUsage || !strings.Contains(err.Error(), "omnibus relay init") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestWrapError_TakesAnInvalidSettingForWrongUsage(t *testing.T) {
+	err := new(Database).wrapError(omnibus.Config{Linger: -2}.Validate())
+	if cli.ExitCodeOf(err) != cli.ExitUsage {
 		t.Errorf("got %v", err)
 	}
 }
