@@ -3,6 +3,7 @@ package folder_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -234,6 +235,49 @@ func TestRotation_TheRotatedFilesOfADeletedNumberedLogStayItsOwn(t *testing.T) {
 	s.remove("app-2.log")
 	s.run("*.log", catchUp...)
 	s.has("o1", "a1", "b1 b2")
+}
+
+func TestRotation_ANumberedLogStaysSeparateWhenThePatternOmitsIt(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log", catchUp...)
+	s.remove("app.log")
+	s.warns("was removed", "*.log", catchUp...)
+	s.addNow("app-2.log", "b1\n")
+	s.send("*.log", catchUp...)
+	s.addNow("app.log", "a2\n")
+	s.send("[a]pp.log", catchUp...)
+	s.has("a1 a2", "b1")
+}
+
+func TestRotation_ALogThatWasRenamedAndRotatedStaysInOrder(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "first\n")
+	s.send("*", catchUp...)
+	s.add("app.log", numbered("x"))
+	s.rename("app.log", "web.log.1")
+	s.add("web.log", "last\n")
+	s.send("*", catchUp...)
+	s.has("first " + numbered("x") + " last")
+}
+
+func TestReports_AnEmptyLogThatWasMovedAway(t *testing.T) {
+	for _, rotated := range []bool{false, true} {
+		t.Run(fmt.Sprint("rotated ", rotated), func(t *testing.T) {
+			s := newSite(t)
+			if rotated {
+				s.add("app.log", "first\n")
+				s.send("*.log", catchUp...)
+				s.rename("app.log", "app.log.1")
+			}
+			s.add("app.log", "")
+			s.send("*.log", catchUp...)
+			s.add("app.log", "moved\n")
+			s.must(os.Rename(s.path("app.log"), filepath.Join(t.TempDir(), "app.log")))
+			s.warns("was empty when it was last read", "*.log", catchUp...)
+			s.send("*.log", catchUp...)
+		})
+	}
 }
 
 func TestRotation_ANewNumberedLogThatIsEmptyAfterItsRotation(t *testing.T) {

@@ -117,6 +117,7 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 	if e.renamed = ""; !e.single && e.Part.Inode != now.Inode && e.Seen != now {
 		e.renamed = a.folderSnapshot.nameOfInode(e.Part.Inode)
 	}
+	a.reportEmptyLogGone(e)
 }
 
 // hasSuffixRotatedFile reports whether a log has a rotated file like app.log.1.

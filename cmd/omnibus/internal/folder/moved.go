@@ -75,6 +75,9 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 		e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: born}
 	}
 	e.Part.LinkTarget, e.Compressed = "", tail.IsCompressed(f.path)
+	if !e.Compressed && f.Size > e.Seen.Size { // a log of which it is now a rotated file must wait for its rest
+		e.Seen, e.caughtUp = pathState{}, time.Time{}
+	}
 	a.attachToPath(e, f.path)
 	a.indexEntry(e)
 }

@@ -131,6 +131,19 @@ func (s *readSession) reportGone() {
 	}
 }
 
+// reportEmptyLogGone warns if a log that was empty has left its path without a rotation. It has no text by which it could be found.
+func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
+	switch seen := e.Seen; {
+	case !a.Follow || e.running || e.single || seen.Inode == 0 || seen.Size > 0 || seen.Inode == e.now.Inode || seen.Rotated != e.now.Rotated:
+	case seen.Inode == e.Part.Inode && (e.held != nil || e.renamed != ""): // it will be read
+	case seen.Inode != e.Part.Inode && e.now.Inode != 0: // the follower reports it
+	case a.matchesInode(seen.Inode): // it is sent under its new name
+	default:
+		a.notifyOnce(fmt.Sprintf("%s was empty when it was last read, and was then removed or moved away: if it got lines meanwhile, "+
+			"they may be missing", e.Path))
+	}
+}
+
 // reportRotatedAtStart names the files that were rotated between the beginning of the first run and its first scan, and are not sent.
 func (r *runner) reportRotatedAtStart() {
 	if r.FromEnd {

@@ -396,8 +396,15 @@ func (r *runner) belongsToOtherLog(log, name string, inode uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.byInode[inode], func(e *fileEntry) bool {
-		return e.Path != log && e.Part.Inode == inode && !e.isFreeSlot() && !e.dormant && !e.Closed &&
-			(e.Path == name && e.isAtPath() || e.held != nil && e.heldStamp.Inode == inode || !e.Part.Born.IsZero() && e.Part.Born.Equal(sysfile.CreationTime(name)))
+		switch {
+		case e.Path == log || e.Part.Inode != inode || e.isFreeSlot() || e.Closed:
+			return false
+		case e.Path == name && e.isAtPath():
+			return !e.dormant || r.isLiveInstance(e.progress)
+		case e.dormant: // it may be this log under another spelling
+			return false
+		}
+		return e.held != nil && e.heldStamp.Inode == inode || !e.Part.Born.IsZero() && e.Part.Born.Equal(sysfile.CreationTime(name))
 	})
 }
 

@@ -278,6 +278,16 @@ func (v *folderSnapshot) rotatedDigest(log string) (digest uint64) {
 	return digest
 }
 
+// matchesInode reports whether a matching file has this inode number.
+func (v *folderSnapshot) matchesInode(inode uint64) bool {
+	for _, f := range v.matched {
+		if f.Inode == inode {
+			return true
+		}
+	}
+	return false
+}
+
 // nameOfInode returns the name of a file with this inode number that does not match, or "".
 func (v *folderSnapshot) nameOfInode(inode uint64) string {
 	if v.inodes == nil {
