@@ -24,9 +24,50 @@ import (
 func NewCmdProduce(f *cli.Factory) *cobra.Command {
 	w := &options{}
 	cmd := &cobra.Command{
-		Use:   "produce TOPIC [FILE…]",
-		Short: "Write files or standard input to a topic, one record per line",
-		Long: `Write files, or standard input, to a topic: one record per line.
+		Use:     "produce TOPIC [FILE…]",
+		Short:   "Write files or standard input to a topic, one record per line",
+		Long:    longHelp,
+		Example: examples,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := w.parseArgs(args, cmd.Flags().Changed); err != nil {
+				return cli.UsageError(err)
+			}
+			w.inputFlags = givenInputFlags(cmd.Flags())
+			return w.produce(cmd.Context(), f)
+		},
+	}
+	w.addTo(cmd.Flags())
+	cli.EnableFlagSections(cmd)
+	cli.ShortHelp(cmd, shortHelp, "brokers", "config", "set", "tls", "sasl-username", "embedded", "format", "key-separator", "key", "key-column", "value-json",
+		"value-schema", "registry", "resume", "follow", "dlq")
+	return cmd
+}
+
+func (w *options) addTo(flags *pflag.FlagSet) {
+	flags.SortFlags = false
+	flags.StringVarP(&w.Topic, "topic", "t", "", "`topic` to write to, instead of the first argument")
+	w.Connect.AddTo(flags)
+	w.Input.AddTo(flags)
+	w.Schema.AddTo(flags)
+	flags.Uint64Var(&w.Repeat, "repeat", 1, "send the files this many `times`")
+	flags.StringVar(&w.Resume, "resume", "", "continue where the last run ended, exactly once and even after kill -9; `FILE` stores the position (default: next to the first input)")
+	flags.Lookup("resume").NoOptDefVal = defaultBookmarkPath
+	flags.BoolVar(&w.Follow, "follow", false, "with --resume: keep reading the file as it grows, across rotations, until a signal arrives")
+	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that exist now, including those in rotated files, and exit")
+	flags.StringVar(&w.Olddir, "olddir", "", "with --follow: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")
+	flags.StringVar(&w.Journal, "journal", "", "store each line of standard input in this `directory` first, then send it exactly once, "+
+		"even across outages; -o prints when the line is on disk")
+	flags.StringVar(&w.OnDoubt, "on-doubt", onDoubtStop,
+		"what --resume does if it is unknown which records a partition has, as after data loss: stop, or again to resend from the saved position")
+	flags.StringVar(&w.Transaction, "transaction", "",
+		"send in transactions, which read_committed consumers see completely or not at all: `size` is all, or the number of records per transaction")
+	cli.BeginFlagSection(flags, "repeat", SectionSending)
+	w.Flags.AddTo(flags)
+	w.Folder.addTo(flags)
+	w.Observe.AddTo(flags)
+}
+
+const longHelp = `Write files, or standard input, to a topic: one record per line.
 
 The newline that ends a line is not part of the record. An empty line is a record with an empty value. A record has no key
 (null) unless a flag gives it one. All other bytes are kept as they are, including carriage returns. --format selects other formats.
@@ -51,49 +92,15 @@ A summary on standard error reports how many records were acknowledged, were not
 
 Settings come from flags, -X, the environment (OMNIBUS_LINGER_MS=20 is linger.ms=20), --config and defaults, in this order.
 
-` + cli.ExitHelp,
-		Example: `  omnibus produce orders orders.ndjson --embedded
+` + cli.ExitHelp
+
+const examples = `  omnibus produce orders orders.ndjson --embedded
   omnibus produce orders --brokers localhost:9092 < orders.ndjson
   omnibus produce users users.tsv --brokers k1:9092,k2:9092 --key-separator $'\t' --compression zstd
   omnibus produce prices prices.csv -b localhost:9092 --format csv --key-column sku --value-json --number-columns price
   omnibus produce orders orders.ndjson -b localhost:9092 --value-schema latest --registry http://localhost:8081
   omnibus produce logs '/var/log/app/*.log' -b localhost:9092 --resume=/var/lib/omnibus/app --follow --path-key
-  omnibus produce orders orders.ndjson.gz -b localhost:9092 --key .customer --dlq failed.ndjson --summary json`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := w.parseArgs(args, cmd.Flags().Changed); err != nil {
-				return cli.UsageError(err)
-			}
-			w.inputFlags = givenInputFlags(cmd.Flags())
-			return w.produce(cmd.Context(), f)
-		},
-	}
-	flags := cmd.Flags()
-	flags.SortFlags = false
-	flags.StringVarP(&w.Topic, "topic", "t", "", "`topic` to write to, instead of the first argument")
-	w.Connect.AddTo(flags)
-	w.Input.AddTo(flags)
-	w.Schema.AddTo(flags)
-	flags.Uint64Var(&w.Repeat, "repeat", 1, "send the files this many `times`")
-	flags.StringVar(&w.Resume, "resume", "", "continue where the last run ended, exactly once and even after kill -9; `FILE` stores the position (default: next to the first input)")
-	flags.Lookup("resume").NoOptDefVal = defaultBookmarkPath
-	flags.BoolVar(&w.Follow, "follow", false, "with --resume: keep reading the file as it grows, across rotations, until a signal arrives")
-	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that exist now, including those in rotated files, and exit")
-	flags.StringVar(&w.Olddir, "olddir", "", "with --follow: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")
-	flags.StringVar(&w.Journal, "journal", "", "store each line of standard input in this `directory` first, then send it exactly once, "+
-		"even across outages; -o prints when the line is on disk")
-	flags.StringVar(&w.OnDoubt, "on-doubt", onDoubtStop,
-		"what --resume does if it is unknown which records a partition has, as after data loss: stop, or again to resend from the saved position")
-	flags.StringVar(&w.Transaction, "transaction", "",
-		"send in transactions, which read_committed consumers see completely or not at all: `size` is all, or the number of records per transaction")
-	cli.BeginFlagSection(flags, "repeat", SectionSending)
-	w.Flags.AddTo(flags)
-	w.Folder.addTo(flags)
-	w.Observe.AddTo(flags)
-	cli.EnableFlagSections(cmd)
-	cli.ShortHelp(cmd, shortHelp, "brokers", "config", "set", "tls", "sasl-username", "embedded", "format", "key-separator", "key", "key-column", "value-json",
-		"value-schema", "registry", "resume", "follow", "dlq")
-	return cmd
-}
+  omnibus produce orders orders.ndjson.gz -b localhost:9092 --key .customer --dlq failed.ndjson --summary json`
 
 const shortHelp = `Examples:
   omnibus produce orders orders.ndjson --embedded

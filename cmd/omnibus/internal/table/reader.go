@@ -48,26 +48,6 @@ type ReaderConfig struct {
 	Follow *FollowConfig
 }
 
-// Field is one field of a row.
-type Field struct {
-	// Text is the content of the field, without the quotes around it. It is nil only for an escaped null, and must not be appended to.
-	Text []byte
-	// Quoted reports whether the field had quotes. This may distinguish null from an empty text.
-	Quoted bool
-	// simple is true if Text is known to need no escapes in a JSON string.
-	simple bool
-}
-
-// Row is one row. The row and its bytes are valid until the next call of Next.
-type Row struct {
-	// Line is the row as it was read, without its end, and its position.
-	text.Line
-	// Fields has at least one field, unless Next returned an error.
-	Fields []Field
-	// Header reports whether the row has the column names of its source.
-	Header bool
-}
-
 // source provides the lines. It is a text.Reader with text.Config.CR, or without it if carriage returns are data.
 type source interface {
 	NextBuffered(line *text.Line) bool
@@ -348,43 +328,6 @@ func (r *Reader) readRowSlow(ctx context.Context, first bool) error {
 			`the CSV format of Postgres has no escapes, and needs --null-marker '\N' instead`)
 	}
 	return err
-}
-
-// Empty reports whether all fields are empty and without quotes. Spreadsheets write such rows between and below others.
-func (r *Row) Empty() bool {
-	return !slices.ContainsFunc(r.Fields, Field.isPresent)
-}
-
-// isPresent reports whether anything was written for the field.
-func (f Field) isPresent() bool { return len(f.Text) > 0 || f.Quoted || f.Text == nil }
-
-// TrimToWidth removes empty fields after the given width, because the rows of some tables end with a separator. It returns an error
-// if the row then has another number of fields.
-func (r *Row) TrimToWidth(width int) error {
-	n := len(r.Fields)
-	for n > width && !r.Fields[n-1].isPresent() {
-		n--
-	}
-	if n != width {
-		fix := "give all rows the same number of fields, and quote fields that contain the separator"
-		if n < width {
-			fix = "give all rows the same number of fields, or add --pad-rows if the missing ones are empty"
-		}
-		if n == 1 {
-			fix = "if it is a footer, such as a count of rows, remove it or add --on-bad-input skip; otherwise " + fix
-		}
-		fix += "; if the first one is a title, add --skip-lines"
-		return cli.BadInput(fmt.Sprintf("the row has %s, but the first row has %d", cli.Plural(len(r.Fields), "field"), width), fix)
-	}
-	r.Fields = r.Fields[:n]
-	return nil
-}
-
-// Pad adds empty fields at the end of a row that is too short. Excel may omit the separators of such fields.
-func (r *Row) Pad(width int) {
-	for len(r.Fields) < width {
-		r.Fields = append(r.Fields, Field{Text: []byte{}})
-	}
 }
 
 // readFirstLine begins the row with the line that was read ahead, or with the next one.
