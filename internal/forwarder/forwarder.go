@@ -99,7 +99,11 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 	}
 	f.warnOfChangedRule(&before)
 	f.warnOfReportedLosses(&before)
-	f.clock.given.Store(f.table != nil || before.GivenTimestamps)
+	if f.disk != nil && (before.GivenTimestamps || f.disk.HasOwnTimestamps()) {
+		f.MarkUserTimestamp()
+	} else {
+		f.clock.given.Store(f.table != nil)
+	}
 	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
 	f.queueComplete = !before.Volatile || f.disk == nil || f.disk.WasCleanShutdown()
 	f.sent.Store(newProgress(c.Queue.Oldest())) // the first checkpointer may save its checkpoints before its session is the current one

@@ -35,7 +35,7 @@ func (c *timestampAdjuster) sendTimestamp(millis int64, position uint64) time.Ti
 // MarkUserTimestamp must be called before a record with a timestamp of its own is added to the queue.
 func (f *Forwarder) MarkUserTimestamp() {
 	if !f.clock.given.Load() {
+		f.disk.MarkOwnTimestamps() // first, because other callers append once given is set
 		f.clock.given.Store(true)
-		f.checkpointer.Load().SaveSoon()
 	}
 }

@@ -36,10 +36,10 @@ func timesOf(path string) fileTimes {
 
 // isCopy reports whether the checkpoint was saved beside another end marker file, or was itself written by a tool that restores
 // modification times.
-func (l *Log) isCopy(saved *segmentInventory) bool {
-	if saved.Marker != (fileTimes{}) && saved.Marker != l.end.times() {
+func isCopy(dir string, end *endMarker, saved *segmentInventory) bool {
+	if saved.Marker != (fileTimes{}) && saved.Marker != end.times() {
 		return true
 	}
-	checkpoint := timesOf(filepath.Join(l.dir, checkpointName))
+	checkpoint := timesOf(filepath.Join(dir, checkpointName))
 	return checkpoint.Modified < checkpoint.Created
 }

@@ -10,7 +10,9 @@ import (
 )
 
 // fixedNames are the files that a journal overwrites or deletes, other than its segments.
-var fixedNames = []string{notesName, notesName + ".next", spareName, moveName, compactedName, checkpointName, checkpointName + ".next"}
+var fixedNames = []string{
+	notesName, notesName + ".next", spareName, moveName, compactedName, checkpointName, checkpointName + ".next", ownTimestampsName,
+}
 
 // CheckNoForeignFiles returns an error if a folder is not a journal yet, and has a file that a journal would overwrite or delete.
 func CheckNoForeignFiles(dir string) error {

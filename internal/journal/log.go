@@ -24,6 +24,7 @@ type Log struct {
 	overwritten   bool        // see WasOverwritten
 	copied        bool        // see WasCopied
 	end           *endMarker
+	ownTimestamps ownTimestamps
 	completed     CompletedSet
 	notes         *noteTable
 	noteFile      noteFile

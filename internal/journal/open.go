@@ -58,11 +58,11 @@ func (w *writer) load() error {
 	}
 	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.options.Files, l.dir)
 	inventory := parseInventory(checkpoint)
-	l.copied = l.isCopy(&inventory)
+	l.copied = isCopy(l.dir, l.end, &inventory)
 	if l.overwritten = l.end.isForeign(&inventory); l.overwritten {
 		l.mu.checkpoint, inventory = nil, segmentInventory{}
 	}
-	if err := cmp.Or(l.noteFile.load(), l.noteFile.checkComplete(inventory.Notes)); err != nil {
+	if err := cmp.Or(l.noteFile.load(), l.noteFile.checkComplete(inventory.Notes), l.loadOwnTimestamps()); err != nil {
 		return err
 	}
 	l.notesEmptied = l.noteFile.emptied && inventory.Notes > 0

@@ -19,6 +19,8 @@ type Contents struct {
 	Damage []error
 	// NotesErr is set if the notes file cannot be read completely. That does not affect the records.
 	NotesErr error
+	// Copied is like Log.WasCopied.
+	Copied bool
 
 	notes   noteFile
 	end     *endMarker
@@ -40,8 +42,11 @@ func Inspect(dir string) (*Contents, error) {
 	if c.Checkpoint, err = loadCheckpoint(c.files, dir); err != nil { // first, so that the listing has the segments that it names
 		c.Damage = append(c.Damage, err)
 	}
-	if inventory := parseInventory(c.Checkpoint); c.end.isForeign(&inventory) && slices.Equal(c.end.list(), c.end.names) { // no process has just begun
-		c.Checkpoint, c.foreign = nil, true
+	inventory := parseInventory(c.Checkpoint)
+	if copied := isCopy(dir, c.end, &inventory); slices.Equal(c.end.list(), c.end.names) { // no process has just renamed the marker
+		if c.Copied, c.foreign = copied, c.end.isForeign(&inventory); c.foreign {
+			c.Checkpoint = nil
+		}
 	}
 	if path, err := filepath.Abs(dir); err == nil && filepath.Base(path) == RefusedDir {
 		parent, _ := loadCheckpoint(c.files, filepath.Dir(path))

@@ -163,6 +163,9 @@ func (w *writer) truncateToSynced() error {
 // storeFrames writes frames, and returns the remaining ones after an error.
 func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 	for len(frames) > 0 {
+		if err := w.log.saveOwnTimestamps(); err != nil {
+			return frames, err
+		}
 		if first := frames[0].first; first > w.segment.last+1 { // the records in between were released
 			if err := w.startSegment(first); err != nil {
 				return frames, err

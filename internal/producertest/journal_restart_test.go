@@ -467,6 +467,29 @@ func TestAJournalKeepsRecordsWhileBrokersRejectItsClock(t *testing.T) {
 	})
 }
 
+func TestJournal_NeverReplacesAnOwnTimestampAfterACrash(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		r.cluster.SetScript(sim.ScriptAll(sim.Produce, refuse(kerr.NotEnoughReplicas.Code)))
+		dir, crashed, failures := r.TempDir(), r.TempDir(), new(refusals)
+		p := r.open(journaledIn(dir))
+		time.Sleep(time.Minute)
+		own := omnibus.Record{Topic: "t", Timestamp: time.Now().Add(tomorrow)}
+		d, err := p.Enqueue(r.Context(), own)
+		if err = errors.Join(err, d.Stored(r.Context()), os.CopyFS(crashed, os.DirFS(dir))); err != nil {
+			r.Fatal(err)
+		}
+		p.Close()
+		os.Remove(filepath.Join(crashed, "marks")) // a checkpoint that was saved meanwhile must not be needed
+		r.cluster.SetScript(once(refuse(kerr.InvalidTimestamp.Code)))
+		config := journaledIn(crashed)
+		config.OnFailure = failures.note
+		if err := r.open(config).Close(); err != nil || len(failures.all()) != 1 {
+			r.Errorf("%d records were rejected, want 1; error %v", len(failures.all()), err)
+		}
+		r.holds(0)
+	})
+}
+
 // A leader that has forgotten the producer accepts any sequence, also one after batches that it has just rejected.
 func TestJournal_KeepsRecordsThatALaterAcknowledgementSkips(t *testing.T) {
 	dir, log := t.TempDir(), new(logged)

@@ -45,8 +45,8 @@ func (w *ErrorRewriter) Rewrite(text string) string {
 		text = goOnlyHint.ReplaceAllString(text, "")
 		text = strings.Replace(text, "(ssl.truststore.location)", "(--tls-ca, or ssl.truststore.location)", 1)
 	}
-	if strings.Contains(text, "Journal") {
-		text = journalReplacer.Replace(text)
+	if strings.Contains(text, "Journal") || strings.Contains(text, "Record.") {
+		text = goNameReplacer.Replace(text)
 	}
 	if strings.Contains(text, "Config.") {
 		text = fieldName.ReplaceAllStringFunc(text, func(field string) string {
@@ -59,9 +59,10 @@ func (w *ErrorRewriter) Rewrite(text string) string {
 	return scriptReplacer.Replace(w.stripGoFieldNames(text))
 }
 
-// journalReplacer removes the Go names of the journal, which the command sets itself.
-var journalReplacer = strings.NewReplacer("Config.Journal: journal: ", "journal: ", "Config.Journal: ", "journal: ",
-	"journal.Journal.Again (--on-doubt again)", "--on-doubt again")
+// goNameReplacer removes the Go names that have no setting.
+var goNameReplacer = strings.NewReplacer("Config.Journal: journal: ", "journal: ", "Config.Journal: ", "journal: ",
+	"journal.Journal.Again (--on-doubt again)", "--on-doubt again", "; leave Record.Timestamp zero to use the current time", "",
+	"; or set Record.Partition", "")
 
 // scriptReplacer replaces Kafka's scripts by omnibus.
 var scriptReplacer = strings.NewReplacer("kafka-topics.sh --create --topic ", "omnibus topic create ",

@@ -42,9 +42,9 @@ Nothing is changed, and the producer may be running. If the journal is damaged, 
 
 // export prints the records as dead letters. It omits the records that were sent, unless all is true.
 func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
-	contents, err := journal.Inspect(dir)
+	contents, err := inspect(f, dir)
 	if err != nil {
-		return cli.UsageError(err)
+		return err
 	}
 	moving, err := contents.MovingTopic()
 	if err != nil {

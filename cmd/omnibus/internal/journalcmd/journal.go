@@ -9,6 +9,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -24,6 +25,18 @@ const exitHelp = "Exit codes: 0 done, 1 wrong usage, 3 failed, 4 part of the jou
 func NewCmdJournal(f *cli.Factory) *cobra.Command {
 	return cli.NewGroupCommand("journal", "Inspect a producer's journal, and export its records",
 		newCmdShow(f), newCmdExport(f), newCmdRefuse(f), newCmdEmptyRefused(f))
+}
+
+// inspect reads the folder of a journal, and warns if it is a copy. The error carries the exit code.
+func inspect(f *cli.Factory, dir string) (*journal.Contents, error) {
+	contents, err := journal.Inspect(dir)
+	if err != nil {
+		return nil, cli.UsageError(err)
+	}
+	if contents.Copied {
+		fmt.Fprintf(f.IO.Err, "omnibus: %s was copied or restored: its original may have sent the waiting records since\n", dir)
+	}
+	return contents, nil
 }
 
 // readRecords calls visit for each record of the journal. The error carries the exit code.

@@ -291,6 +291,11 @@ func TestCommands_ReportRecordsThatAreMissing(t *testing.T) {
 			if err := os.Chtimes(filepath.Join(dir, "marks"), time.Time{}, created.Add(-time.Second)); err != nil {
 				t.Fatal(err)
 			}
+			for _, command := range []string{"show", "export"} {
+				if got := clitest.Run(t, "journal", command, dir); !strings.Contains(got.Err, "was copied or restored") {
+					t.Errorf("%s: %+v", command, got)
+				}
+			}
 			if got := clitest.Run(t, "journal", "refuse", dir, "other"); !strings.Contains(got.Err, journal.CopiedWarning) {
 				t.Errorf("in a restored journal: %+v", got)
 			}

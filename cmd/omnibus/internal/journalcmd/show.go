@@ -109,9 +109,9 @@ func (t *topicSummary) computeTotals() {
 
 // show prints the journal's summary.
 func show(ctx context.Context, f *cli.Factory, dir string, output cli.Output) error {
-	contents, err := journal.Inspect(dir)
+	contents, err := inspect(f, dir)
 	if err != nil {
-		return cli.UsageError(err)
+		return err
 	}
 	s := &summary{dir: dir}
 	topics := make(map[string]*topicSummary)
