@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -95,6 +96,41 @@ func copiedBehind(t *testing.T, up bool, lines, older, rotations int) (*folder, 
 	}
 	f.copyFolder(up)
 	return f, []SavedFile{part}
+}
+
+// A copy creates the files in the order of their names, so the newest ones seem to be the oldest.
+func TestResume_UncompressedFilesCopiedWithoutTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.must(os.Rename(f.path, f.path+".4"))
+		f.must(os.WriteFile(f.path+".4", []byte(strings.Repeat("older\n", 1000)), 0o600))
+		f.reopen()
+		f.write(1000)
+		part, err := IdentifyByContent(Config{Path: f.path})
+		f.must(err)
+		for _, ending := range []string{".3", ".2", ".1"} {
+			f.must(os.Rename(f.path, f.path+ending))
+			f.reopen()
+			f.write(1000)
+		}
+		f.copyFolder(false)
+		for _, ending := range []string{".3", ".4"} {
+			text, err := os.ReadFile(f.path + ending)
+			f.must(err)
+			info, err := os.Stat(f.path + ending)
+			f.must(err)
+			for last := creationTime(f.path + ".2"); !last.IsZero() && !creationTime(f.path+ending).After(last); {
+				f.must(errors.Join(os.Remove(f.path+ending), os.WriteFile(f.path+ending, text, 0o600)))
+			}
+			f.must(os.Chtimes(f.path+ending, time.Time{}, info.ModTime()))
+		}
+		p, err := start(f, []SavedFile{part})
+		f.must(err)
+		time.Sleep(time.Minute)
+		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() {
+			t.Errorf("read %d bytes in %d files, want %d in 4", len(strings.Join(texts, "")), len(texts), f.written.Len())
+		}
+	})
 }
 
 func TestResume_ReportsFilesThatAGuessedOrderLeavesOut(t *testing.T) {

@@ -37,7 +37,10 @@ func (f *Follower) recordSkipped(opened *fileIdentity) {
 			_, err := io.CopyN(&file.Fingerprint, text, headBytes)
 			return err
 		})
-		list = slices.Insert(list, 0, file)
+		// The listing is ordered by times that may be wrong, and a file in this list is never read.
+		if older := opened.order.Older; file.Bytes == 0 || older == nil || slices.Contains(older, file.Head) {
+			list = slices.Insert(list, 0, file)
+		}
 	}
 	f.finished.set(list)
 }

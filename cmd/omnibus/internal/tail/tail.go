@@ -231,8 +231,8 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				f.reportRepeatedText(f.next[0])
 				f.reportDroppedSuccessors(f.next[0])
 				f.recordFinished()
-				f.recordSkipped(&r.fileIdentity)
 				r.order = f.orderAtOpen(f.next[0], r.info)
+				f.recordSkipped(&r.fileIdentity)
 				r.search.before, r.search.reported = f.last, f.next[0].skipped
 				f.next, f.last = f.next[1:], &r.fileIdentity
 				f.watched, f.denied = pathWatch{}, nil
