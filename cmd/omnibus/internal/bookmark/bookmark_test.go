@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -108,6 +109,20 @@ func TestWhatWasSavedIsThereAfterARestart(t *testing.T) {
 	}
 	if err := again.MarkRunEnded(true, 0); err != nil || !again.NothingLeftToSend() {
 		t.Errorf("not finished: %v", err)
+	}
+}
+
+func TestSave_KeepsANameThatIsNotUTF8(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "caf\xe9.txt")
+	if err := os.WriteFile(name, []byte("a\n"), 0o600); err != nil || runtime.GOOS == "windows" {
+		t.Skip("the system has no such names")
+	}
+	work := Job{Topic: "t", Files: []string{name}}
+	f := open(t, work)
+	readAll(t, f, name)
+	var saved state
+	if err := errors.Join(f.Save(marks), saved.read(DefaultPath(work.Files))); err != nil || saved.Inputs[0].Name != name || f.state.Inputs[0].Name != name {
+		t.Errorf("got %+v, error %v", saved.Inputs, err)
 	}
 }
 

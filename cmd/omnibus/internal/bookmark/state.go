@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -75,7 +76,19 @@ func (s *state) read(path string) error {
 	if s.OldestReader > formatVersion {
 		return fmt.Errorf("%s was written by a newer omnibus (version %d, this one reads %d): use the newer omnibus", path, s.Version, formatVersion)
 	}
+	*s = s.withPaths(tail.UnescapePath)
 	return nil
+}
+
+// withPaths returns a copy whose paths have passed through convert.
+func (s state) withPaths(convert func(string) string) state {
+	s.Inputs, s.Earlier, s.Rotated = slices.Clone(s.Inputs), slices.Clone(s.Earlier), tail.ConvertPaths(s.Rotated, convert)
+	for _, inputs := range [][]inputFile{s.Inputs, s.Earlier} {
+		for i := range inputs {
+			inputs[i].Name, inputs[i].LinkTarget = convert(inputs[i].Name), convert(inputs[i].LinkTarget)
+		}
+	}
+	return s
 }
 
 // mayHaveSent reports whether a record may have been sent.
@@ -135,7 +148,7 @@ func (f *File) write() error {
 		f.state.Rotated = f.follower.FinishedFiles()
 		f.recordFollowedStat()
 	}
-	text, err := json.Marshal(&f.state)
+	text, err := json.Marshal(new(f.state.withPaths(tail.EscapePath)))
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@
 // with a note that identifies the file and counts its stored lines. A restart reads the notes, and the journal does the rest.
 //
 //	pattern.go, snapshot.go   which files match, and which have the name of another's rotated file
-//	match.go              which known file each of them is, with folder_identity.go, moved.go and rotated.go
+//	match.go              which known file each of them is, with folder_identity.go, moved.go, rotated.go and olddir.go
 //	run.go                polls them, and starts a session for each file that has changed
 //	session.go            one file or log, from where its entry says; file_reader.go stores its records
 //	reports.go            what is said about files that are gone, or are sent again

@@ -63,7 +63,7 @@ func (s *savedFileState) findAmong(inodes map[uint64]string) string {
 	if path, found := inodes[s.Part.Inode]; found && s.Part.Born.Equal(sysfile.CreationTime(path)) {
 		return path
 	}
-	if info, err := sysfile.Stat(s.Path); err == nil {
+	if info, err := sysfile.Stat(tail.UnescapePath(s.Path)); err == nil {
 		return inodes[tail.Inode(info)]
 	}
 	return ""

@@ -279,7 +279,7 @@ func (r *fileReader) hasReachedEnd() bool { return r.follower != nil && r.follow
 func (r *fileReader) enqueue(records []omnibus.Record, lines uint64, last unterminatedRecord) error {
 	next := r.at
 	next.Seq, next.Lines, next.Unended = next.Seq+1, lines, last
-	value, err := json.Marshal(&next)
+	value, err := json.Marshal(new(next.withPaths(tail.EscapePath)))
 	if err != nil {
 		return err
 	}

@@ -372,3 +372,44 @@ func TestFolders_ALogThatIsRotatedBeforeItIsSeen(t *testing.T) {
 		})
 	}
 }
+
+func TestIdentity_NamesThatAreNotUTF8(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems have no such names")
+	}
+	s, logs := newSite(t), []string{"\xc8\xd5/\xd6\xd0.log", "\xc8\xd5/\xce\xc4.log"}
+	for round := range 3 {
+		for n, log := range logs {
+			s.add(log, fmt.Sprintf("%d-%d\n", n, round))
+			if round == 1 {
+				s.rename(log, log+".1")
+				s.add(log, fmt.Sprintf("%d-new\n", n))
+			}
+		}
+		s.send("*/*.log", catchUp...)
+	}
+	s.has("0-0 0-1 0-new 0-2", "1-0 1-1 1-new 1-2")
+}
+
+func TestReports_TheUnreadableHistoryOfANewLog(t *testing.T) {
+	for _, rotated := range []string{"b.log.1.xz", "b.log.Mon"} {
+		t.Run(rotated, func(t *testing.T) {
+			s := newSite(t)
+			s.add("b.log.old", "from before the first start\n")
+			s.send("*.log", catchUp...)
+			s.clock = time.Now()
+			s.add(rotated, "b1\n")
+			s.add("b.log", "b2\n")
+			s.warns(rotated+" may have lines of", "*.log", catchUp...)
+		})
+	}
+}
+
+func TestReports_TheDecompressedFormOfASkippedFile(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log.1.gz", gzipped("old\n"))
+	s.send("*", "--from-end")
+	s.remove("app.log.1.gz")
+	s.add("app.log.1", "old\n")
+	s.warns("which --from-end has skipped", "*", "--from-end")
+}

@@ -49,6 +49,7 @@ func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 		a.trackNewFile(f)
 	}
 	a.findMissingLogs()
+	a.reportSharedOlddir()
 	for _, e := range r.byPath {
 		a.updateFromSnapshot(e)
 	}
@@ -253,6 +254,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	a.recordIdentity(e, f)
 	a.indexEntry(e)
 	a.reportRepeated(f)
+	a.reportUnreadHistory(e)
 	if a.fromEnd {
 		if e.From, e.Seen = f.Size, e.now; e.Compressed {
 			e.From = math.MaxInt64
@@ -332,6 +334,7 @@ func (a *fileMatcher) findMissingLogs() {
 				a.isOnlyRotationSource(log, f)
 		})
 		if i < 0 {
+			a.reportOrphans(log, since)
 			continue
 		}
 		part, err := a.oldestFileModifiedSince(log, since)
@@ -342,6 +345,8 @@ func (a *fileMatcher) findMissingLogs() {
 			if e := a.addEntry(progress{Path: log, Part: part, Modified: part.Since, Pending: true}); e != nil {
 				e.after, e.wake = probe.after, true
 			}
+		} else {
+			a.reportOrphans(log, since)
 		}
 	}
 }

@@ -2,10 +2,12 @@
 
 package folder
 
-import "os"
+import (
+	"math"
+	"os"
+)
 
-// maxOpenIdleFiles returns 0, because on Windows the name of an open file may not be free for the next file.
-func maxOpenIdleFiles() int { return 0 }
+func openFilesMax() int { return math.MaxInt32 }
 
 func statOpenFile(*os.File) (_ fileStat, exists bool) { return fileStat{}, false }
 

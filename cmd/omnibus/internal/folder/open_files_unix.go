@@ -3,18 +3,19 @@
 package folder
 
 import (
+	"math"
 	"os"
 
 	"golang.org/x/sys/unix"
 )
 
-// maxOpenIdleFiles returns how many idle files may be kept open. The other descriptors are for sessions, connections and the journal.
-func maxOpenIdleFiles() int {
+// openFilesMax returns ulimit -n.
+func openFilesMax() int {
 	var limit unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) != nil {
-		return 0
+		return 1024 // the usual default
 	}
-	return max(0, int(min(limit.Cur/2, filesMax))-2*sessionsMax)
+	return int(min(limit.Cur, math.MaxInt32))
 }
 
 // statOpenFile is like File.Stat, but does not allocate. exists is false if the file has no name any more.

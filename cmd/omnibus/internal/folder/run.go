@@ -27,12 +27,25 @@ const (
 	// saveInterval is how often changes are saved that a restart could find again.
 	saveInterval = 10 * time.Second
 	// sessionsMax is the number of files that are read at a time. Up to lingeringMax further sessions may linger at the ends of
-	// large files, which would be costly to read again.
+	// large files, which would be costly to read again. See also openFileLimits.
 	sessionsMax  = 256
 	lingeringMax = 2000
 	// reportedMax limits the messages that are remembered, so that each is printed once.
 	reportedMax = 10_000
 )
+
+// openFileLimits divides the descriptors of the process.
+type openFileLimits struct{ sessions, lingering, idle int }
+
+// limitsFor returns the limits for a number of descriptors. A session may need several of them, and the rest is for connections and
+// the journal. On Windows no idle file is kept open, because its name may not be free for the next file.
+func limitsFor(descriptors int) openFileLimits {
+	l := openFileLimits{sessions: min(max(descriptors/8, 1), sessionsMax), lingering: min(descriptors/8, lingeringMax)}
+	if !windows {
+		l.idle = max(0, min(descriptors/2, filesMax)-2*l.sessions)
+	}
+	return l
+}
 
 // Output takes the records. Only Sync and Note are called concurrently.
 type Output interface {
@@ -150,6 +163,7 @@ type runner struct {
 	queue       []*fileEntry
 	running     int
 	lingering   int
+	limits      openFileLimits
 	descriptors int // how many more files may be held
 	since       time.Time
 	view        *folderSnapshot
@@ -168,9 +182,10 @@ type runner struct {
 // Run sends the files until ctx ends, or without Follow until they are sent. The error is one that concerns all files.
 func Run(ctx context.Context, config Config) (Result, error) {
 	r := &runner{
-		Config: config, ended: make(chan struct{}, 1), byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool), descriptors: maxOpenIdleFiles(),
-		watches: make(map[watchKey]*tail.LateWriteWatch),
+		Config: config, ended: make(chan struct{}, 1), byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool),
+		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()),
 	}
+	r.descriptors = r.limits.idle
 	r.parsing.noted, r.reported.texts = make(map[string]bool), make(map[string]bool)
 	var err error
 	if r.selection, err = newPathSelector(&config); err != nil {
@@ -352,7 +367,7 @@ func (r *runner) isFinished() bool {
 func (r *runner) startSessions(ctx context.Context) (running int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for len(r.queue) > 0 && r.running-r.lingering < sessionsMax && ctx.Err() == nil {
+	for len(r.queue) > 0 && r.running-r.lingering < r.limits.sessions && ctx.Err() == nil {
 		e := r.queue[0]
 		r.queue = r.queue[1:]
 		if e.queued = false; e.isFreeSlot() || !r.needsSession(e) {
@@ -379,7 +394,9 @@ func (r *runner) tailConfig(path, renamed string) tail.Config {
 		Path: path, Delimiter: r.Input.Delimiter, NULs: r.Input.AllowsNULs(), Olddir: r.Olddir, ExitAtEnd: true, Notify: r.notifyOnce, Written: r.Written,
 		Neighbors: &tail.SiblingLogs{
 			Listings: &r.listings, Selects: r.selection.includes, Renamed: renamed, Tracks: r.hasEntryFor,
-			Foreign: func(name string, info os.FileInfo) bool { return r.belongsToOtherLog(path, name, tail.Inode(info)) },
+			Foreign: func(name string, info os.FileInfo) bool {
+				return r.belongsToOtherLog(path, name, tail.Inode(info)) || r.hasTextOfNamesake(path, name)
+			},
 		},
 	}
 }

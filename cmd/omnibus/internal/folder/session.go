@@ -305,7 +305,7 @@ func (s *readSession) shouldWaitForLines() bool {
 	if now := s.entry.now; now.Changed != s.observed.Changed && now.Size == s.observed.Size && now.Modified == s.observed.Modified {
 		return false // the follower would not notice new text; the next session compares it
 	}
-	if !s.resident && len(s.queue) > 0 && s.at.Part.Bytes >= lingeringBytesMin && s.lingering < lingeringMax {
+	if !s.resident && len(s.queue) > 0 && s.at.Part.Bytes >= lingeringBytesMin && s.lingering < s.limits.lingering {
 		s.resident, s.lingering = true, s.lingering+1
 	}
 	return s.resident || len(s.queue) == 0

@@ -50,6 +50,12 @@ type progress struct {
 	Preamble input.Preamble `json:"preamble,omitzero"`
 }
 
+// withPaths returns a copy whose paths have passed through tail.EscapePath or tail.UnescapePath.
+func (p progress) withPaths(convert func(string) string) progress {
+	p.Path, p.Part.LinkTarget = convert(p.Path), convert(p.Part.LinkTarget)
+	return p
+}
+
 // unterminatedRecord identifies a record by its first line and a checksum.
 type unterminatedRecord struct {
 	Line uint64 `json:"line"`
@@ -95,6 +101,23 @@ type state struct {
 	Copies []fileStat `json:"copies,omitempty"`
 }
 
+// convertPaths is like progress.withPaths. It changes nothing that the state shares with others.
+func (s *state) convertPaths(convert func(string) string) {
+	for i, shared := range s.Slots {
+		slot := *shared
+		slot.progress, slot.Earlier, slot.Late = slot.withPaths(convert), nil, tail.ConvertPaths(slot.Late, convert)
+		for _, earlier := range shared.Earlier {
+			slot.Earlier = append(slot.Earlier, earlier.withPaths(convert))
+		}
+		s.Slots[i] = &slot
+	}
+	folders := make(map[string]folderID, len(s.Folders))
+	for path, id := range s.Folders {
+		folders[convert(path)] = id
+	}
+	s.Folders = folders
+}
+
 // HasState reports whether a path is the folder of an earlier run.
 func HasState(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, stateName))
@@ -126,6 +149,7 @@ func readState(c *Config) (*state, error) {
 				name, c.Fixed[name], before, c.Dir)
 		}
 	}
+	s.convertPaths(tail.UnescapePath)
 	return s, nil
 }
 
@@ -155,7 +179,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		}
 		if i < len(s.Slots) {
 			rewound = rewound || note.Seq < s.Slots[i].Seq
-			s.Slots[i].applyProgressNote(note)
+			s.Slots[i].applyProgressNote(note.withPaths(tail.UnescapePath))
 		}
 	}
 	if rewound {
@@ -216,6 +240,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	for _, e := range r.entries {
 		s.Slots = append(s.Slots, &e.savedFileState)
 	}
+	s.convertPaths(tail.EscapePath)
 	text, err = json.Marshal(&s)
 	return text, r.changes, err
 }

@@ -1,0 +1,66 @@
+package folder
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// Logs of several folders may have the same name. The name of a file in --olddir then does not say whose it is.
+
+// hasTextOfNamesake reports whether a file in --olddir begins with text that was read from another log of that name, and not from this one.
+func (r *runner) hasTextOfNamesake(log, name string) bool {
+	if !r.isOlddir(filepath.Dir(name)) {
+		return false
+	}
+	var own, others []tail.Fingerprint
+	r.mu.Lock()
+	for _, e := range r.entries {
+		if filepath.Base(e.Path) != filepath.Base(log) {
+			continue
+		}
+		texts := &others
+		if e.Path == log {
+			texts = &own
+		}
+		*texts = append(*texts, e.Part.Fingerprint)
+		for _, earlier := range e.Earlier {
+			*texts = append(*texts, earlier.Part.Fingerprint)
+		}
+	}
+	r.mu.Unlock()
+	if len(others) == 0 {
+		return false
+	}
+	file, err := sysfile.Open(name)
+	if err != nil {
+		return false // the follower reports it
+	}
+	text := tail.OpenStatic(file, true)
+	defer text.Close()
+	head, _ := io.ReadAll(io.LimitReader(text, headBytes))
+	begins := func(sum tail.Fingerprint) bool { return sum.Bytes > 0 && sum.LikelyPrefixOf(bytes.NewReader(head)) }
+	return slices.ContainsFunc(others, begins) && !slices.ContainsFunc(own, begins)
+}
+
+// reportSharedOlddir warns if files in --olddir may be those of several logs.
+func (a *fileMatcher) reportSharedOlddir() {
+	for log, files := range a.rotated {
+		i := slices.IndexFunc(files, func(f *file) bool { return a.isOlddir(filepath.Dir(f.path)) })
+		if i < 0 || a.byPath[log] == nil {
+			continue
+		}
+		name := filepath.Base(log)
+		if slices.ContainsFunc(files[i].origins, func(o rotationSource) bool {
+			return o.log != log && filepath.Base(o.log) == name && a.byPath[o.log] != nil
+		}) {
+			a.notifyOnce(fmt.Sprintf("several logs are named %s, so a file in %s that was rotated before any of it was read may be sent for each "+
+				"of them: use a separate command for the logs that are rotated to that folder", name, a.Olddir))
+		}
+	}
+}
