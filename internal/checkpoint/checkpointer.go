@@ -259,6 +259,7 @@ func (l *Checkpointer) StopOnRejectionIf(stops func(rejection error) bool) { l.s
 
 // RejectedError is why recording ended at a record: see [Checkpointer.StopOnRejectionIf].
 type RejectedError struct {
+	Topic    string
 	Position uint64
 	Err      error
 }

@@ -221,7 +221,7 @@ func (t *Topic) RecordRejection(partition int32, positions []uint64, why error) 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.stopsAt != nil && l.stopsAt(why) {
-		l.stopLocked(&RejectedError{positions[0], why})
+		l.stopLocked(&RejectedError{t.name, positions[0], why})
 	}
 	for _, position := range positions {
 		if !t.markRejectedLocked(partition, position) {

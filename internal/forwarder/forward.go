@@ -96,7 +96,7 @@ func (r *queueReader) appendToPartition(
 	entry.Record.Key, entry.Record.Value = stored.Key, stored.Value
 	entry.Record.Headers, entry.Record.HeaderCount = r.encodeHeaders(stored), int32(len(stored.Headers))
 	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.Owner.Callback(position)}
-	return r.pipeline.AppendStored(ctx, stored.Topic, partition, r.clock.sendTimestamp(stored.Timestamp, position), &entry, &how)
+	return r.pipeline.AppendStored(ctx, stored.Topic, partition, r.clock.sendTimestamp(stored, position), &entry, &how)
 }
 
 // encodeHeaders returns the headers of a record as a batch has them. They are valid until the next call.

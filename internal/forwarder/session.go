@@ -42,10 +42,12 @@ func (f *Forwarder) run(ctx context.Context, s *session) {
 		}
 		if errors.Is(err, idempotence.ErrLateRequests) && !errors.Is(err, checkpoint.ErrUnconfirmed) || errors.Is(err, checkpoint.ErrRejected) {
 			failures = 0
-		} else if f.clock.isTimestampRejection(err) {
-			f.clock.staleBefore = f.Queue.NextPosition()
+		} else if rejected, ok := errors.AsType[*checkpoint.RejectedError](err); ok && f.clock.isTimestampRejection(err) {
+			if f.clock.markStale(rejected.Topic, f.Queue.NextPosition()) { // many topics must not wait for each other's pauses
+				failures = 0
+			}
 			f.lastErr.Store(new(fmt.Errorf("%s: %w", wrongClockWarning, err)))
-			f.Logger.Error(wrongClockWarning, "error", err)
+			f.Logger.Error("topic "+rejected.Topic+": "+wrongClockWarning, "error", err) // the log's rate limit is per message
 		} else {
 			f.Logger.Warn("sending restarts, and continues after the last record that Kafka has", "error", err)
 		}

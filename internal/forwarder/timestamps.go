@@ -6,17 +6,20 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
 const wrongClockWarning = "brokers reject timestamps from this machine's clock, so the records wait and will be sent with the current time; " +
-	"if this repeats, compare the clock with the brokers'"
+	"either they have waited longer than the topic's message.timestamp.before.max.ms, or the clock differs from the brokers'"
 
 // timestampAdjuster keeps records from being rejected for a timestamp that the journal gave them.
 type timestampAdjuster struct {
 	// given is set if records may have timestamps that were not taken from this machine's clock.
 	given atomic.Bool
-	// The timestamps of records before this position were taken before a broker rejected one. The forwarder's goroutine owns it.
-	staleBefore uint64
+	// staleBefore has a position for each topic that has rejected a timestamp. Earlier records got theirs before that. The
+	// forwarder's goroutine owns it.
+	staleBefore map[string]uint64
 }
 
 // isTimestampRejection reports whether an error is a broker's rejection of the clock's time.
@@ -24,12 +27,22 @@ func (c *timestampAdjuster) isTimestampRejection(err error) bool {
 	return errors.Is(err, kerr.InvalidTimestamp) && !c.given.Load()
 }
 
+// markStale has the records of a topic before a position sent with the current time. It reports whether the topic is marked for the first time.
+func (c *timestampAdjuster) markStale(topic string, before uint64) (first bool) {
+	if c.staleBefore == nil {
+		c.staleBefore = make(map[string]uint64)
+	}
+	first = c.staleBefore[topic] == 0
+	c.staleBefore[topic] = before
+	return first
+}
+
 // sendTimestamp returns the time with which a stored record is sent.
-func (c *timestampAdjuster) sendTimestamp(millis int64, position uint64) time.Time {
-	if position < c.staleBefore && !c.given.Load() {
+func (c *timestampAdjuster) sendTimestamp(r *journal.Record, position uint64) time.Time {
+	if position < c.staleBefore[r.Topic] && !c.given.Load() {
 		return time.Now()
 	}
-	return time.UnixMilli(millis)
+	return time.UnixMilli(r.Timestamp)
 }
 
 // MarkUserTimestamp must be called before a record with a timestamp of its own is added to the queue.

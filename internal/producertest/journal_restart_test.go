@@ -467,6 +467,23 @@ func TestAJournalKeepsRecordsWhileBrokersRejectItsClock(t *testing.T) {
 	})
 }
 
+func TestJournal_ReplacesTimestampsOnlyInTheTopicThatRejectsThem(t *testing.T) {
+	inBubble(t, 1, journaledIn(t.TempDir()), func(r *rig) {
+		stored := time.Now()
+		if _, err := r.producer.Enqueue(r.Context(), omnibus.Record{Topic: "later"}); err != nil {
+			r.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		r.cluster.SetScript(once(refuse(kerr.InvalidTimestamp.Code)))
+		r.send(record("a"))
+		r.cluster.AddTopic("later", 1, sim.TopicOptions{})
+		r.flush()
+		if records := r.cluster.Records("later", 0); len(records) != 1 || records[0].Timestamp.Sub(stored).Abs() > time.Second {
+			r.Errorf("got %+v, want one record with the time %v", records, stored)
+		}
+	})
+}
+
 func TestJournal_NeverReplacesAnOwnTimestampAfterACrash(t *testing.T) {
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
 		r.cluster.SetScript(sim.ScriptAll(sim.Produce, refuse(kerr.NotEnoughReplicas.Code)))

@@ -55,7 +55,7 @@ There are no offsets, consumers or transactions. Records that Kafka rejects late
 Clients do not log in, and write with the agent's permissions, so only --topics are accepted, and only on this machine unless
 --unsafe-listen is given. GET /health is served at --http and at --metrics.
 
-Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 the directory or a port is in use, or the disk failed.`
+Exit codes: 0 stopped by Ctrl-C, SIGTERM or SIGHUP, 1 wrong usage or configuration, 3 the directory or a port is in use, or the disk failed.`
 
 // NewCmdAgent returns the command.
 func NewCmdAgent(f *cli.Factory) *cobra.Command {

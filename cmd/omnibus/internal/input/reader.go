@@ -314,7 +314,7 @@ func (r *Reader) warnAboutRecord(piece *text.Line) {
 	}
 	if r.timed && r.record.Timestamp.IsZero() {
 		r.timed = false
-		r.warnAt(noteNoTimestamp, piece.Seq, "some records have no timestamp, the first at %s: they got the time of sending")
+		r.warnAt(noteNoTimestamp, piece.Seq, "some records have no timestamp, the first at %s: they got the current time")
 	}
 	if r.functions != nil {
 		r.warnOfFunctions(piece)

@@ -57,7 +57,7 @@ func handlePost(w http.ResponseWriter, r *http.Request, store *intake.Store) err
 		store.WarnAtLeastOnce(r.UserAgent(), "send the header Idempotency-Key")
 	}
 	if err := receipt.WaitDurable(); err != nil {
-		store.Log.Error("closed an HTTP connection: its request is not on disk", "client", r.UserAgent(), "error", err)
+		store.Log.Error("closed an HTTP connection: its request may not be on disk", "client", r.UserAgent(), "error", err)
 		panic(http.ErrAbortHandler) // any status would claim to know the outcome
 	}
 	q.format.respond(w, records, receipt.Duplicate)

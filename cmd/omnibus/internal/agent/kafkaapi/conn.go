@@ -107,7 +107,7 @@ func (s *Server) respond(socket net.Conn, responses <-chan response) {
 	for r := range responses {
 		for _, receipt := range r.receipts {
 			if err := receipt.WaitDurable(); err != nil {
-				s.Store.Log.Error("closed a Kafka connection: its request is not on disk", "address", socket.RemoteAddr(), "error", err)
+				s.Store.Log.Error("closed a Kafka connection: its request may not be on disk", "address", socket.RemoteAddr(), "error", err)
 				socket.Close()
 			}
 		}
