@@ -97,8 +97,9 @@ func (l *lease) withIdentity(noted string) *lease {
 	return &same
 }
 
-// checkIdentity checks whether the positions belong to the current table. If they do not, it drops them.
-func (q *queue) checkIdentity(ctx context.Context, before string) error {
+// checkIdentity checks whether the positions belong to the current table. If they do not, it drops them. restored means that
+// they were revoked, although the table has their rows.
+func (q *queue) checkIdentity(ctx context.Context, before string, restored bool) error {
 	noted, same := q.lease.withIdentity(before), false
 	if before != "" {
 		if err := noted.queryRow(ctx, q.lease.db, []any{&same}, `select {same}`); err != nil {
@@ -128,7 +129,7 @@ func (q *queue) checkIdentity(ctx context.Context, before string) error {
 	if err == nil && before != "" {
 		err = q.dropPositions(ctx, tx, noted)
 	}
-	if err == nil && before != "" && !continued { // otherwise the ids still give the order of waiting and rejected rows
+	if err == nil && before != "" && !continued && !restored { // otherwise the ids still give the order of waiting and rejected rows
 		err = q.lease.renumberRejected(ctx, tx)
 	}
 	if err == nil {
@@ -143,7 +144,7 @@ func (q *queue) checkIdentity(ctx context.Context, before string) error {
 
 // hasUnchangedRow reports whether the table still has one of the oldest rows with a position, as after a dump was loaded.
 func (q *queue) hasUnchangedRow(ctx context.Context) (bool, error) {
-	if slices.ContainsFunc(q.mu.pages, func(p page) bool { return p.sums == nil }) { // format 1 cannot be compared
+	if q.hasPagesWithoutChecksums() {
 		return false, nil
 	}
 	rows := q.rowsFrom(0, pageMax)

@@ -167,6 +167,7 @@ func TestMySQL(t *testing.T) {
 			"a frozen relay is replaced":           (*myOutbox).testFrozen,
 			"sessions stay as they were":           (*myOutbox).testSessions,
 			"refused rows":                         (*myOutbox).testRefused,
+			"refused rows in utf8mb3":              (*myOutbox).testRefusedInUTF8MB3,
 			"refused rows and lower ids":           (*myOutbox).testRefusedAndLowerIDs,
 			"the manual's statements":              (*myOutbox).testManual,
 			"the stored format":                    (*myOutbox).testFormat,
@@ -371,6 +372,19 @@ func (o *myOutbox) testRefusedAndLowerIDs() {
 	if s := o.awaitRows(0); s.Refused != 2 || o.count("omnibus_outbox_refused where id < 1 and headers = 'no JSON'") != 1 {
 		o.Errorf("%d rows were refused, want 2, and the first with the lower id", s.Refused)
 	}
+}
+
+func (o *myOutbox) testRefusedInUTF8MB3() {
+	o.create()
+	o.exec("insert into omnibus_outbox (topic) values ('orders😀')")
+	o.insert(o.db, "17", "valid")
+	o.start(&sqloutbox.Relay{DB: o.account(func(c *mysql.Config) {
+		c.Params = map[string]string{"character_set_client": "utf8mb3", "character_set_connection": "utf8mb3"}
+	})})
+	if s := o.awaitRows(0); s.Refused != 1 {
+		o.Errorf("%d rows were refused, want 1", s.Refused)
+	}
+	o.wantValues("valid")
 }
 
 // testManual runs the statements for MySQL in docs/outbox.md: one writes an event, and one sends refused rows again.

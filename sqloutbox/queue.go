@@ -104,7 +104,11 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 	if q.mu.unsent = q.mu.next; before.Closed != 0 && before.Closed+1 == l.generation {
 		q.mu.unsent = before.Unsent
 	}
-	if err := q.checkIdentity(ctx, before.Outbox); err != nil {
+	restored, err := q.checkRestoredPages(ctx, &before)
+	if err != nil {
+		return nil, err
+	}
+	if err := q.checkIdentity(ctx, before.Outbox, restored); err != nil {
 		return nil, err
 	}
 	if err := q.upgrade(ctx); err != nil {

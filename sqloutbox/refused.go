@@ -3,6 +3,7 @@ package sqloutbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -48,7 +49,7 @@ func (q *queue) Reject(position uint64, reason string) error {
 		}
 	}
 	q.recordSequenceGap(position) // before the row is removed, because readers of the rows after it check for the gap
-	moved, err := q.deadLetterRows(q.ctx, q.lease.db, rejectRowsQuery, rows, reason)
+	moved, err := q.deadLetterRows(q.ctx, q.lease.db, rejectRowsQuery, rows, withoutFourByteRunes(reason))
 	if err != nil {
 		return err
 	}
@@ -66,6 +67,19 @@ func (q *queue) Reject(position uint64, reason string) error {
 		return nil
 	}
 	return err
+}
+
+// withoutFourByteRunes escapes the characters that a session of MySQL with utf8mb3 cannot send.
+func withoutFourByteRunes(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if r > 0xffff {
+			fmt.Fprintf(&b, `\U%08x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
 }
 
 // deadLetterRows moves those rows to the rejected ones that a query selects, and returns them. In the same transaction it saves the gaps

@@ -129,7 +129,7 @@ func (l *lease) explainMissingStateRow(ctx context.Context, on connection, err e
 	if _, err := l.rowSecurityWarning(ctx, on); err != nil {
 		return err
 	}
-	return fmt.Errorf("%s_relay has no visible row: it was deleted, or a row level security policy hides it", l.Table)
+	return fmt.Errorf("%s_relay has no visible row: it was deleted or not restored (run omnibus relay init again), or a row level security policy hides it", l.Table)
 }
 
 // stopIfFatal makes the positionAssigner end the relay if an error needs a change by a person. The producer would retry forever.
