@@ -33,7 +33,7 @@ func (p *planner) reportUnlistedRotations() {
 		for _, entry := range entries {
 			name := filepath.Join(folder, entry.Name())
 			if listed[name] || !slices.ContainsFunc(tail.RotationSources(entry.Name()), func(log tail.RotationSource) bool {
-				return log.IsCertain() && unknown[canonicalPath(filepath.Join(folder, log.Name))]
+				return (log.IsCertain() || !tail.HasInstanceNumber(entry.Name())) && unknown[canonicalPath(filepath.Join(folder, log.Name))]
 			}) {
 				continue
 			}

@@ -7,7 +7,7 @@
 //	match.go              which known file each of them is, with folder_identity.go, moved.go, rotated.go and olddir.go
 //	run.go                polls them, and starts a session for each file that has changed
 //	session.go            one file or log, from where its entry says; file_reader.go stores its records
-//	reports.go            what is said about files that are gone, or are sent again
+//	reports.go            what is said about files that are gone, or are sent again; history.go for new logs
 //	state.go              the notes, and the file that has what changed without a record
 //
 // A file that can grow is read by a tail.Follower, which knows its rotations. Invariants:

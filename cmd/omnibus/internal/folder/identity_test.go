@@ -400,7 +400,8 @@ func TestReports_TheUnreadableHistoryOfANewLog(t *testing.T) {
 			s.clock = time.Now()
 			s.add(rotated, "b1\n")
 			s.add("b.log", "b2\n")
-			s.warns(rotated+" may have lines of", "*.log", catchUp...)
+			s.add("b.log.md5", "a checksum\n")
+			s.warns(rotated+" may have lines of", "*.log")
 		})
 	}
 }
@@ -412,4 +413,15 @@ func TestReports_TheDecompressedFormOfASkippedFile(t *testing.T) {
 	s.remove("app.log.1.gz")
 	s.add("app.log.1", "old\n")
 	s.warns("which --from-end has skipped", "*", "--from-end")
+}
+
+func TestReports_ALogThatWasRenamedAndCompressed(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", numbered("a"))
+	s.send("*.log")
+	s.clock = time.Now()
+	s.add("app.log", "later\n")
+	s.compress("app.log", "web.log.1.gz")
+	s.add("web.log", "new\n")
+	s.warns("web.log.1.gz", "*.log")
 }

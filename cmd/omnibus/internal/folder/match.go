@@ -27,11 +27,14 @@ type fileMatcher struct {
 	copies     map[fileStat]bool
 	waiting    map[string]*pendingFile
 	sent       map[textHead][]sentText // nil until a file is new
+
+	checkedFolders map[string]bool // see reportUnlistableSubfolders
 }
 
 // matchFiles updates the entries for a snapshot. With fromEnd, new files begin at their ends.
 func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 	a := &fileMatcher{runner: r, folderSnapshot: v, fromEnd: fromEnd, copies: make(map[fileStat]bool), waiting: make(map[string]*pendingFile)}
+	a.checkedFolders = make(map[string]bool)
 	r.problems, r.stale = v.errors, false
 	a.buildIndex()
 	var others []*file
@@ -254,7 +257,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	a.recordIdentity(e, f)
 	a.indexEntry(e)
 	a.reportRepeated(f)
-	a.reportUnreadHistory(e)
+	a.reportHistory(e, f)
 	if a.fromEnd {
 		if e.From, e.Seen = f.Size, e.now; e.Compressed {
 			e.From = math.MaxInt64

@@ -5,8 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -148,44 +146,6 @@ func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 	default:
 		a.notifyOnce(fmt.Sprintf("%s was empty when it was last read, and was then removed or moved away: if it got lines meanwhile, "+
 			"they may be missing", e.Path))
-	}
-}
-
-// reportUnreadHistory names the files that a new log may have had before it was first seen, and that no follower reads.
-func (a *fileMatcher) reportUnreadHistory(e *fileEntry) {
-	if !a.Follow || a.fromEnd || e.single || e.Part.Bytes == 0 { // the follower of an empty log reports them
-		return
-	}
-	folder, prefix := filepath.Dir(e.Path), filepath.Base(e.Path)+"."
-	entries := a.folderSnapshot.listings[folder].Entries
-	first, _ := slices.BinarySearchFunc(entries, prefix, func(entry os.DirEntry, name string) int { return strings.Compare(entry.Name(), name) })
-	for _, entry := range entries[first:] {
-		if !strings.HasPrefix(entry.Name(), prefix) {
-			break
-		}
-		path := filepath.Join(folder, entry.Name())
-		followed := slices.ContainsFunc(a.rotated[e.Path], func(f *file) bool { return f.path == path }) && !tail.IsUnsupportedArchive(path)
-		if followed || a.matches(path) || a.selection.excludes(path) || strings.Contains(entry.Name(), bookmark.Suffix) {
-			continue
-		}
-		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !info.ModTime().Before(a.rotatedFilesCutoff(e)) {
-			a.notifyOnce(fmt.Sprintf("%s may have lines of %s from before that was first seen, and is left out because of its name or format: "+
-				"if so, send it in a separate run, without --follow and --resume", path, e.Path))
-		}
-	}
-}
-
-// reportOrphans names the rotated files of a log that was never seen and cannot be followed, if they were written since a time.
-func (a *fileMatcher) reportOrphans(log string, since time.Time) {
-	for _, f := range a.rotated[log] {
-		folder := filepath.Dir(f.path)
-		hasOtherSource := slices.ContainsFunc(f.origins, func(o rotationSource) bool {
-			return len(a.family[o.log]) > 0 || o.log != log && filepath.Dir(o.log) == folder && !a.isOlddir(folder)
-		})
-		if f.Size > 0 && !f.matched && !f.time().Before(since) && f.hasRelation(tail.Suffixed, log) && !hasOtherSource {
-			a.notifyOnce(fmt.Sprintf("%s looks like a rotated file of a log that was never seen, and is left out until that log exists: "+
-				"create the log as an empty file", f.path))
-		}
 	}
 }
 

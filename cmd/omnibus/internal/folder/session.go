@@ -55,6 +55,9 @@ type readSession struct {
 	active     time.Time      // when the log last had new text
 	err        error          // why linger has ended the session
 
+	// preallocated means that the log ends with unused space. A write to that through mmap may change neither its size nor its times.
+	preallocated bool
+
 	touchedAt uint64 // the entry's Seq if only the file's modification time had changed, or 0
 
 	resident    bool   // it counts in runner.lingering
@@ -275,11 +278,12 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 			return false
 		}
 	}
+	s.preallocated = s.at.Part.Bytes < s.observed.Size && endsWithNULs(s.at.Path)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.entry
 	if e.caughtUp = s.observedAt; !joining && s.Follow {
-		e.Seen = s.observed
+		e.Seen = s.seen()
 	}
 	if s.shouldWaitForLines() {
 		s.observed, s.observedAt, s.leavesAfter = e.now, time.Now(), 0
@@ -297,9 +301,32 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 	return false
 }
 
+// seen returns the state of the path whose lines are all stored. For a preallocated log it differs from every real one.
+func (s *readSession) seen() pathState {
+	seen := s.observed
+	if s.preallocated {
+		seen.Changed = -1
+	}
+	return seen
+}
+
+// endsWithNULs reports whether a file ends with more NULs than a character has.
+func endsWithNULs(path string) bool {
+	file, err := sysfile.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	var end [4]byte
+	if _, err = file.Seek(-int64(len(end)), io.SeekEnd); err == nil {
+		_, err = io.ReadFull(file, end[:])
+	}
+	return err == nil && end == [4]byte{}
+}
+
 // shouldWaitForLines reports whether the session waits for further lines. It must be called with runner.mu held.
 func (s *readSession) shouldWaitForLines() bool {
-	if !s.runsForever() || s.entry.mustExit || time.Since(s.active) >= s.lingerTime() {
+	if !s.runsForever() || s.entry.mustExit || time.Since(s.active) >= s.lingerTime() && !s.preallocated {
 		return false
 	}
 	if now := s.entry.now; now.Changed != s.observed.Changed && now.Size == s.observed.Size && now.Modified == s.observed.Modified {
@@ -346,7 +373,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 		e.Closed = true
 		s.closeIdleFile(e)
 	case err == nil || errors.Is(err, tail.ErrEnd):
-		e.Seen, e.caughtUp, e.Stopped = s.observed, s.observedAt, false
+		e.Seen, e.caughtUp, e.Stopped = s.seen(), s.observedAt, false
 		s.stale = s.stale || failed
 		s.reportTouched()
 	case err == errGone && s.stopped && !s.Resend && e.Lines > 0 && e.now.fileStat != fileStat{} && e.now.Rotated == 0:

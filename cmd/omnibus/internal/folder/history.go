@@ -1,0 +1,97 @@
+package folder
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// A log may be created and rotated between two scans. No text is known then by which a follower could check its files. This file
+// reports what may be left out, or sent again.
+
+// reportHistory checks the files that a new log may have had before it was first seen.
+func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
+	if a.fromEnd || e.single {
+		return
+	}
+	since := a.rotatedFilesCutoff(e)
+	a.reportUnlistableSubfolders(filepath.Dir(log.path), since)
+	if e.Part.Bytes > 0 { // the follower of an empty log reports them
+		a.reportUnfollowedFiles(log, since)
+	}
+	for _, f := range a.rotated[log.path] {
+		if f.matched || f.time().Before(since) {
+			continue
+		}
+		// The follower skips the files of a log with this name, and one that is only renamed.
+		if text, found := a.findSentText(f); found && filepath.Base(text.path) != filepath.Base(log.path) && text.entry.Part.Inode != f.Inode {
+			a.notifyOnce(tail.NotACopy(f.path, text.path, text.sum.Bytes))
+		}
+	}
+}
+
+// reportUnfollowedFiles names files like app.log.Mon and app.log.1.xz. Those that are newer than the log, such as its checksum, do not count.
+func (a *fileMatcher) reportUnfollowedFiles(log *file, since time.Time) {
+	folder, prefix := filepath.Dir(log.path), filepath.Base(log.path)+"."
+	entries := a.folderSnapshot.listings[folder].Entries
+	first, _ := slices.BinarySearchFunc(entries, prefix, func(entry os.DirEntry, name string) int { return strings.Compare(entry.Name(), name) })
+	for _, entry := range entries[first:] {
+		if !strings.HasPrefix(entry.Name(), prefix) {
+			break
+		}
+		path := filepath.Join(folder, entry.Name())
+		rotated := slices.ContainsFunc(a.rotated[log.path], func(f *file) bool { return f.path == path })
+		if rotated && !tail.IsUnsupportedArchive(path) || a.matches(path) || a.selection.excludes(path) || strings.Contains(entry.Name(), bookmark.Suffix) {
+			continue
+		}
+		info, err := sysfile.Stat(path)
+		if err != nil || !info.Mode().IsRegular() || info.Size() == 0 || info.ModTime().Before(since) || !rotated && info.ModTime().After(log.time()) {
+			continue
+		}
+		a.notifyOnce(fmt.Sprintf("%s may have lines of %s from before that was first seen, and is left out because of its name or format: "+
+			"if so, send it in a separate run, without --follow and --resume", path, log.path))
+	}
+}
+
+// reportUnlistableSubfolders names the subfolders that have changed since a time and cannot be listed. It checks a folder once.
+func (a *fileMatcher) reportUnlistableSubfolders(folder string, since time.Time) {
+	if a.checkedFolders[folder] {
+		return
+	}
+	a.checkedFolders[folder] = true
+	for _, entry := range a.folderSnapshot.listings[folder].Entries {
+		if !entry.IsDir() {
+			continue
+		}
+		path := filepath.Join(folder, entry.Name())
+		if info, err := sysfile.Stat(path); err != nil || info.ModTime().Before(since) || a.errors[path] != nil || a.selection.excludes(path) {
+			continue
+		}
+		if _, err := a.runner.listings.Read(path); errors.Is(err, fs.ErrPermission) {
+			a.notifyOnce(fmt.Sprintf("%v: if a new log was rotated to that folder before it was first seen, these lines are left out", err))
+		}
+	}
+}
+
+// reportOrphans names the rotated files of a log that was never seen and cannot be followed, if they were written since a time.
+func (a *fileMatcher) reportOrphans(log string, since time.Time) {
+	for _, f := range a.rotated[log] {
+		folder := filepath.Dir(f.path)
+		hasOtherSource := slices.ContainsFunc(f.origins, func(o rotationSource) bool {
+			return len(a.family[o.log]) > 0 || o.log != log && filepath.Dir(o.log) == folder && !a.isOlddir(folder)
+		})
+		if f.Size > 0 && !f.matched && !f.time().Before(since) && f.hasRelation(tail.Suffixed, log) && !hasOtherSource {
+			a.notifyOnce(fmt.Sprintf("%s looks like a rotated file of a log that was never seen, and is left out until that log exists: "+
+				"create the log as an empty file", f.path))
+		}
+	}
+}
