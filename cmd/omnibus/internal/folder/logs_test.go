@@ -511,3 +511,31 @@ func TestRotation_WarnsOfALongerFileWithTheShortTextOfADeletedOne(t *testing.T) 
 		})
 	}
 }
+
+// A writer that does not append leaves NULs where the truncated text was.
+func TestRotation_CompressedCopiesThatBeginWithNULs(t *testing.T) {
+	for _, between := range []int{1, 2} {
+		t.Run(fmt.Sprint(between, " rotations between runs"), func(t *testing.T) {
+			s, all, offset := newSite(t), "", 0
+			write := func(prefix string) {
+				s.add("app.log", "")
+				s.must(os.Truncate(s.path("app.log"), int64(offset)))
+				s.add("app.log", numbered(prefix))
+				all, offset = all+numbered(prefix), offset+len(numbered(prefix))
+			}
+			write("first")
+			s.send("", catchUp...)
+			for n := range 4 {
+				write(fmt.Sprint("late", n))
+				s.add(s.shift("app.log.%d.gz"), gzipped(s.read("app.log")))
+				s.must(os.Truncate(s.path("app.log"), 0))
+				if write(fmt.Sprint("early", n)); (n+1)%between == 0 {
+					if result := s.run("", catchUp...); result.Code != cli.ExitOK || strings.Contains(result.Err, "sent twice") {
+						t.Fatalf("%+v", result)
+					}
+				}
+			}
+			s.has(all)
+		})
+	}
+}

@@ -203,7 +203,7 @@ func (a *fileMatcher) readFirstBytes(f *file) []byte {
 
 // compareContent compares a file, whose first bytes are head, with a text.
 func (a *fileMatcher) compareContent(f *file, head []byte, known tail.Fingerprint) (v contentMatch, err error) {
-	if len(head) > 0 && !known.LikelyPrefixOf(bytes.NewReader(head)) {
+	if len(bytes.Trim(head, "\x00")) > 0 && !known.LikelyPrefixOf(bytes.NewReader(head)) { // a head of NULs decides nothing
 		return textDiffers, nil
 	}
 	opened := a.withContent(f, func(text tail.File) {
