@@ -97,27 +97,23 @@ func (l *lease) withIdentity(noted string) *lease {
 	return &same
 }
 
-// checkIdentity checks whether the positions belong to the current table. If they do not, it drops them. restored means that
-// they were revoked, although the table has their rows.
+// checkIdentity checks whether the positions belong to the current table. If they do not, or if some were restored, it drops them.
 func (q *queue) checkIdentity(ctx context.Context, before string, restored bool) error {
-	noted, same := q.lease.withIdentity(before), false
+	noted, replaced := q.lease.withIdentity(before), false
 	if before != "" {
-		if err := noted.queryRow(ctx, q.lease.db, []any{&same}, `select {same}`); err != nil {
+		if err := noted.queryRow(ctx, q.lease.db, []any{&replaced}, `select not ({same})`); err != nil {
 			return err
 		}
-	}
-	if same {
-		q.lease = noted
-		return nil
-	}
-	if before != "" && q.lease.identity().comparable {
-		if err := q.revokeChangedRows(ctx, q.lease.db, math.MaxUint64, func(to int32) bool { return to != absentPartition }); err != nil {
-			return err
+		if !replaced && !restored {
+			q.lease = noted
+			return nil
 		}
 	}
-	continued, err := q.hasUnchangedRow(ctx)
-	if err != nil {
-		return err
+	continued, err := restored, error(nil) // the ids still give the order of waiting and rejected rows
+	if replaced && !restored {
+		if continued, err = q.compareWithReplacedTable(ctx); err != nil {
+			return err
+		}
 	}
 	tx, err := q.lease.beginTx(ctx, q.lease.db)
 	if err != nil {
@@ -126,10 +122,17 @@ func (q *queue) checkIdentity(ctx context.Context, before string, restored bool)
 	defer tx.Rollback()
 	// This statement comes first, so that no other relay takes over meanwhile.
 	err = q.lease.lockState(ctx, tx)
-	if err == nil && before != "" {
-		err = q.dropPositions(ctx, tx, noted)
+	if err == nil && replaced {
+		err = q.reportReplacedTable(ctx, tx, noted)
 	}
-	if err == nil && before != "" && !continued && !restored { // otherwise the ids still give the order of waiting and rejected rows
+	if err == nil && restored {
+		q.log.Warn("the outbox has rows from another state than the relay's checkpoint, as after a partial restore: " +
+			"sending all of its rows, including those that were sent before")
+	}
+	if err == nil && (restored || replaced && !q.lease.identity().comparable) {
+		err = q.dropPositions(ctx, tx)
+	}
+	if err == nil && replaced && !continued {
 		err = q.lease.renumberRejected(ctx, tx)
 	}
 	if err == nil {
@@ -142,36 +145,47 @@ func (q *queue) checkIdentity(ctx context.Context, before string, restored bool)
 	return tx.Commit()
 }
 
-// hasUnchangedRow reports whether the table still has one of the oldest rows with a position, as after a dump was loaded.
-func (q *queue) hasUnchangedRow(ctx context.Context) (bool, error) {
+// compareWithReplacedTable reports whether the table still has one of the oldest rows with a position, as after a dump was loaded. If
+// positions outlast the identity, it revokes those of the rows that differ.
+func (q *queue) compareWithReplacedTable(ctx context.Context) (continued bool, err error) {
 	if q.hasPagesWithoutChecksums() {
 		return false, nil
 	}
-	rows := q.rowsFrom(0, pageMax)
-	changed, err := q.lease.changedRows(ctx, q.lease.db, rows)
-	return len(changed) < len(rows), err
+	if q.lease.identity().comparable {
+		if err := q.revokeChangedRows(ctx, q.lease.db, math.MaxUint64, func(to int32) bool { return to != absentPartition }); err != nil {
+			return false, err
+		}
+	}
+	n, err := q.countUnchanged(ctx, q.rowsFrom(0, pageMax))
+	return n > 0, err
 }
 
-// dropPositions drops the positions of the saved outbox's rows, unless these were compared.
-func (q *queue) dropPositions(ctx context.Context, tx querier, noted *lease) error {
+// reportReplacedTable logs that the outbox is not the saved one. It fails if the view still shows that.
+func (q *queue) reportReplacedTable(ctx context.Context, tx querier, noted *lease) error {
 	if q.lease.identity().comparable {
 		q.log.Warn("the outbox was emptied or recreated, or its row -1 was deleted or changed: all new rows are sent")
 		return nil
 	}
 	q.log.Warn("the outbox was recreated or restored from a dump, or its ids restarted: sending all of its rows, " +
 		"including those that were sent before")
-	if renamed := q.lease.identity().renamedQuery; renamed != "" {
-		name, shown := "", false
-		err := tx.QueryRowContext(ctx, noted.expandSQL(renamed)).Scan(&name, &shown)
-		switch {
-		case err == nil && shown:
-			return fmt.Errorf("%w (it refers to %s)", errStaleView, name)
-		case err == nil:
-			q.log.Warn("rows remaining in the old outbox are not sent: insert them into this one", "earlier", name)
-		case !errors.Is(err, sql.ErrNoRows):
-			return err
-		}
+	renamed := q.lease.identity().renamedQuery
+	if renamed == "" {
+		return nil
 	}
+	name, shown := "", false
+	switch err := tx.QueryRowContext(ctx, noted.expandSQL(renamed)).Scan(&name, &shown); {
+	case err == nil && shown:
+		return fmt.Errorf("%w (it refers to %s)", errStaleView, name)
+	case err == nil:
+		q.log.Warn("rows remaining in the old outbox are not sent: insert them into this one", "earlier", name)
+	case !errors.Is(err, sql.ErrNoRows):
+		return err
+	}
+	return nil
+}
+
+// dropPositions drops all positions, so that all rows get new ones.
+func (q *queue) dropPositions(ctx context.Context, tx querier) error {
 	var pages []int64
 	for _, p := range q.mu.pages {
 		pages = append(pages, int64(p.first))

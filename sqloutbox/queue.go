@@ -100,11 +100,11 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 	}
 	// After a restore or a failover, the database may lack rows that an earlier relay sent. So new rows must not get the
 	// positions of those rows.
-	q.mu.next = journal.NextGeneration(q.mu.next)
+	q.mu.next = firstPosition(q.mu.next)
 	if q.mu.unsent = q.mu.next; before.Closed != 0 && before.Closed+1 == l.generation {
 		q.mu.unsent = before.Unsent
 	}
-	restored, err := q.checkRestoredPages(ctx, &before)
+	restored, err := q.hasRestoredPages(ctx, &before)
 	if err != nil {
 		return nil, err
 	}

@@ -3,8 +3,11 @@ package sqloutbox
 import (
 	"context"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"sort"
+
+	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
 // A checkpoint counts each row before it as sent. That holds only for the rows that had positions when it was saved. A restore of
@@ -14,6 +17,7 @@ import (
 type positionInventory struct {
 	Spans [][2]uint64 `json:"spans,omitempty"` // sorted; the second number is the end
 	End   uint64      `json:"end"`
+	Rows  int         `json:"rows"`
 }
 
 // inventorySpansMax limits the size of the checkpoint. Beyond it, the smallest gaps are closed.
@@ -28,6 +32,7 @@ func inventoryOf(pages []page, end uint64) *positionInventory {
 				continue
 			}
 			position := pages[i].first + uint64(n)
+			v.Rows++
 			for v.add([2]uint64{position, position + 1}, gap); len(v.Spans) > inventorySpansMax; {
 				spans := v.Spans
 				v.Spans, gap = spans[:0], 2*gap+1
@@ -55,37 +60,47 @@ func (v *positionInventory) lacks(position uint64) bool {
 	return position < v.End && (i == len(v.Spans) || position < v.Spans[i][0])
 }
 
-// checkRestoredPages revokes all positions if the table has a row with a position that the checkpoint does not know.
-func (q *queue) checkRestoredPages(ctx context.Context, before *checkpointExtras) (revoked bool, err error) {
+// hasRestoredPages reports whether the table has rows with positions that the checkpoint does not know.
+func (q *queue) hasRestoredPages(ctx context.Context, before *checkpointExtras) (bool, error) {
 	v := before.Positions
 	if v == nil && before.Outbox == "" { // no relay has saved a checkpoint, which precedes the first page
 		v = &positionInventory{End: math.MaxUint64}
 	}
+	for i := 1; i < len(q.mu.pages); i++ {
+		if q.mu.pages[i].first < q.mu.pages[i-1].end() {
+			return true, nil
+		}
+	}
 	if v == nil || q.hasPagesWithoutChecksums() {
 		return false, nil
 	}
-	all := q.rowsFrom(0, math.MaxInt)
-	for rows := range slices.Chunk(slices.DeleteFunc(slices.Clone(all), func(r outboxRowRef) bool { return !v.lacks(r.position) }), pageMax) {
-		changed, err := q.lease.changedRows(ctx, q.lease.db, rows)
-		if err != nil {
-			return false, err
-		}
-		if len(changed) < len(rows) { // a rejected row stays in its page, but not in the table
-			q.log.Warn("the outbox has rows from another state than the relay's checkpoint, as after a partial restore: " +
-				"sending all of its rows, including those that were sent before")
-			return true, q.revokeAll(ctx, all)
+	rows := q.selectRows(0, v.End, math.MaxInt, func(to int32) bool { return to != absentPartition })
+	if len(rows) > v.Rows {
+		if n, err := q.countUnchanged(ctx, rows); n > v.Rows || err != nil {
+			return true, err
 		}
 	}
-	return false, nil
+	n, err := q.countUnchanged(ctx, slices.DeleteFunc(rows, func(r outboxRowRef) bool { return !v.lacks(r.position) }))
+	return n > 0, err
 }
 
-func (q *queue) revokeAll(ctx context.Context, rows []outboxRowRef) error {
-	q.mu.Lock()
-	for _, r := range rows {
-		q.revokePositionLocked(r)
+// countUnchanged returns how many rows the table has. A rejected row stays in its page, but not in the table.
+func (q *queue) countUnchanged(ctx context.Context, all []outboxRowRef) (n int, err error) {
+	for rows := range slices.Chunk(all, pageMax) {
+		changed, err := q.lease.changedRows(ctx, q.lease.db, rows)
+		if err != nil {
+			return 0, err
+		}
+		n += len(rows) - len(changed)
 	}
-	q.mu.Unlock()
-	return q.flush(ctx, q.lease.db)
+	return n, nil
+}
+
+// firstPosition returns the first position of a relay whose predecessors have used those before next. A restored database or a copy
+// may have a relay with the same predecessors. The offset keeps their positions apart, in case the tables are merged.
+func firstPosition(next uint64) uint64 {
+	const offsetMax = 1 << 38 // a quarter of a generation
+	return journal.NextGeneration(next) + rand.Uint64N(offsetMax)
 }
 
 // hasPagesWithoutChecksums reports whether there are pages of format 1. It may be called only while the queue is opened.

@@ -228,7 +228,9 @@ func (w *world) judge() (faults []string) {
 			steps[strings.Fields(step)[3]]++
 		}
 		if got, want := ranges(lines[l]), fmt.Sprint("1-", l.written); got != want && (got != "" || l.written > 0) {
-			faults = append(faults, fmt.Sprintf("%s (%s) has lines %s, want %s\n%s", l.path, l.mode, got, want, strings.Join(l.steps, "; ")))
+			messages := regexp.MustCompile(`.*\b`+l.name+`\b.*`).FindAllString(w.follower.said(), 30)
+			faults = append(faults, fmt.Sprintf("%s (%s) has lines %s, want %s\n%s\n%s", l.path, l.mode, got, want, strings.Join(l.steps, "; "),
+				strings.Join(messages, "\n")))
 		}
 	}
 	w.t.Logf("%d logs, %d lines, %d rotations, %d deletions", len(w.order), written, steps["rotate"], steps["delete"])
