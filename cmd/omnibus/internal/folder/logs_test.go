@@ -539,3 +539,22 @@ func TestRotation_CompressedCopiesThatBeginWithNULs(t *testing.T) {
 		})
 	}
 }
+
+func TestFollow_AnEmptyRotatedFileDoesNotContinueWithTheNextOneOfItsName(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log.1", "")
+	s.addNow("other.log", "other\n")
+	stop := s.follow("")
+	s.await(1)
+	s.addNow("app.log", "a1\n")
+	s.await(2)
+	s.rename("app.log.1", "app.log.2")
+	s.rename("app.log", "app.log.tmp")
+	s.addNow("app.log.1", "a1\n")
+	s.remove("app.log.tmp")
+	s.addNow("app.log", "a2\n")
+	testutil.Eventually(t, "the next line is sent", func() bool { return slices.Contains(s.values(), "a2") })
+	stop()
+	s.send("", catchUp...)
+	s.has("other", "a1 a2")
+}

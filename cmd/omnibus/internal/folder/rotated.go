@@ -24,6 +24,8 @@ const (
 	settleTime = time.Second
 	// growingMax is how long a candidate that keeps growing waits.
 	growingMax = 3 * time.Second
+	// copyingMax is how long a new log's temporary file waits for its copy.
+	copyingMax = time.Minute
 )
 
 // errChanged means that a file has changed since the snapshot was taken.
@@ -41,7 +43,9 @@ type pendingFile struct {
 func (a *fileMatcher) matchRotatedFile(f *file) bool {
 	logs := a.candidateLogsFor(f)
 	if len(logs) == 0 {
-		return false
+		copying := a.mayBeBeingCopied(f)
+		a.stale = a.stale || copying
+		return copying
 	}
 	if tail.HasInstanceNumber(filepath.Base(f.path)) && a.hasOwnRotatedFile(f.path) {
 		return false
@@ -63,6 +67,14 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		return true
 	}
 	return known
+}
+
+// mayBeBeingCopied reports whether a file like app.log.tmp may be a new log that logrotate's renamecopy is about to replace by a copy.
+func (a *fileMatcher) mayBeBeingCopied(f *file) bool {
+	within := func(f *file, d time.Duration) bool { return time.Since(time.Unix(0, f.Changed)).Abs() < d } // a rename sets that time
+	return within(f, copyingMax) && slices.ContainsFunc(f.origins, func(o rotationSource) bool {
+		return o.relation == tail.Temporary && slices.ContainsFunc(a.rotated[o.log], func(f *file) bool { return within(f, settleTime) })
+	})
 }
 
 // candidateLogsFor returns the entries of the logs of which a file has the name of a rotated file.

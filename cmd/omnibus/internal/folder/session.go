@@ -90,6 +90,10 @@ func (s *readSession) read(ctx context.Context) error {
 	switch {
 	case err == nil && s.once:
 		return s.readToEOF(ctx, file)
+	case err == nil && s.single && s.at.Part.Bytes == 0:
+		if err := s.identifySingleFile(file); err != nil || s.at.Part.Bytes == 0 {
+			return err
+		}
 	case err == nil:
 		file.Close()
 	case !errors.Is(err, fs.ErrNotExist):
@@ -98,6 +102,18 @@ func (s *readSession) read(ctx context.Context) error {
 		return errReassign
 	}
 	return s.follow(ctx)
+}
+
+// identifySingleFile reads the first text of a file that was empty, and closes it. A follower would take any next file at the path
+// for an empty one, and here that may be another log's.
+func (s *readSession) identifySingleFile(file *os.File) error {
+	text := tail.OpenStatic(file, false)
+	defer text.Close()
+	if text.Position().Inode != s.at.Part.Inode {
+		return errReassign
+	}
+	_, err := io.Copy(&s.at.Part.Fingerprint, io.LimitReader(text, headBytes))
+	return err
 }
 
 // readToEOF reads an open file to its end, if it still has the text that was read. It closes the file.
