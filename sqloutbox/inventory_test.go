@@ -5,28 +5,35 @@ import (
 	"testing"
 )
 
-func TestInventoryOf_HasEachRowAndLimitsItsSize(t *testing.T) {
+func TestInventoryOf_CountsEachRowInALimitedNumberOfSpans(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
-	for _, pageCount := range []int{0, 1, 10, 1000} {
+	for _, pageCount := range []int{0, 1, 10, 100, 1000} {
 		var pages []page
-		next := uint64(1 << 40)
+		present, next := make(map[uint64]bool), uint64(1<<40)
 		for range pageCount {
 			p := newPage(next+random.Uint64N(2)*random.Uint64N(1000), make([]outboxRowRef, 1+random.IntN(10)))
 			for i := range p.partitionIDs {
-				p.partitionIDs[i] = int32(random.IntN(2)) * absentPartition
+				if p.partitionIDs[i] = int32(random.IntN(2)) * absentPartition; p.partitionIDs[i] == 0 {
+					present[p.first+uint64(i)] = true
+				}
 			}
 			pages, next = append(pages, p), p.end()
 		}
-		v := inventoryOf(pages, next)
-		if len(v.Spans) > inventorySpansMax || v.lacks(next) || !v.lacks(1) {
-			t.Errorf("%d pages: got %+v", pageCount, v)
+		spans := inventoryOf(pages, next).Spans
+		if len(spans) > inventorySpansMax || pageCount >= 100 && len(spans) < inventorySpansMax/2 {
+			t.Errorf("%d pages have %d spans", pageCount, len(spans))
 		}
-		for _, p := range pages {
-			for i, to := range p.partitionIDs {
-				if absent, lacks := to == absentPartition, v.lacks(p.first+uint64(i)); lacks != absent && (lacks || pageCount <= 10) {
-					t.Fatalf("%d pages: position %d is absent: %v, the inventory lacks it: %v", pageCount, p.first+uint64(i), absent, lacks)
-				}
+		for _, span := range spans {
+			before := len(present)
+			for position := span.From; position < span.To; position++ {
+				delete(present, position)
 			}
+			if rows := before - len(present); rows != span.Rows || pageCount <= 10 && uint64(rows) != span.To-span.From {
+				t.Errorf("%d pages: %+v has %d rows", pageCount, span, rows)
+			}
+		}
+		if len(present) > 0 {
+			t.Errorf("%d pages: %d rows are in no span", pageCount, len(present))
 		}
 	}
 }

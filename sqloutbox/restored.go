@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"sort"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
@@ -13,75 +12,100 @@ import (
 // A checkpoint counts each row before it as sent. That holds only for the rows that had positions when it was saved. A restore of
 // only some tables, or into tables that were used since, can add others. So the checkpoint lists its positions.
 
-// positionInventory has at least those positions before End that had a row. Rows only lose their positions, so it stays valid.
+// positionInventory counts the positions before End that had a row. Rows only lose their positions, so it stays an upper bound.
 type positionInventory struct {
-	Spans [][2]uint64 `json:"spans,omitempty"` // sorted; the second number is the end
-	End   uint64      `json:"end"`
-	Rows  int         `json:"rows"`
+	Spans []positionSpan `json:"spans,omitempty"`
+	End   uint64         `json:"end"`
 }
 
-// inventorySpansMax limits the size of the checkpoint. Beyond it, the smallest gaps are closed.
+// positionSpan has the number of rows in [From, To). It is less than that length only if runs of rows were joined.
+type positionSpan struct {
+	From uint64 `json:"from"`
+	To   uint64 `json:"to"`
+	Rows int    `json:"rows"`
+}
+
+// inventorySpansMax limits the size of the checkpoint. Beyond it, each span has several runs of consecutive rows.
 const inventorySpansMax = 128
 
 // inventoryOf returns the inventory of pages.
 func inventoryOf(pages []page, end uint64) *positionInventory {
-	v, gap := &positionInventory{End: end}, uint64(0)
+	var spans []positionSpan
+	runs, runsPerSpan := 0, 1
 	for i := range pages {
 		for n, to := range pages[i].partitionIDs {
 			if to == absentPartition {
 				continue
 			}
 			position := pages[i].first + uint64(n)
-			v.Rows++
-			for v.add([2]uint64{position, position + 1}, gap); len(v.Spans) > inventorySpansMax; {
-				spans := v.Spans
-				v.Spans, gap = spans[:0], 2*gap+1
-				for _, span := range spans {
-					v.add(span, gap)
+			if len(spans) == 0 || spans[len(spans)-1].To != position {
+				if runs == inventorySpansMax*runsPerSpan {
+					spans, runsPerSpan = joinPairs(spans), 2*runsPerSpan
 				}
+				if runs%runsPerSpan == 0 {
+					spans = append(spans, positionSpan{From: position})
+				}
+				runs++
 			}
+			last := &spans[len(spans)-1]
+			last.To, last.Rows = position+1, last.Rows+1
 		}
 	}
-	return v
+	return &positionInventory{spans, end}
 }
 
-// add appends a span, or extends the last one if at most gap positions are between them.
-func (v *positionInventory) add(span [2]uint64, gap uint64) {
-	if n := len(v.Spans); n > 0 && span[0] <= v.Spans[n-1][1]+gap {
-		v.Spans[n-1][1] = max(v.Spans[n-1][1], span[1])
-	} else {
-		v.Spans = append(v.Spans, span)
+func joinPairs(spans []positionSpan) (joined []positionSpan) {
+	for pair := range slices.Chunk(spans, 2) {
+		joined = append(joined, positionSpan{pair[0].From, pair[1].To, pair[0].Rows + pair[1].Rows})
 	}
-}
-
-// lacks reports whether a position is known to have had no row.
-func (v *positionInventory) lacks(position uint64) bool {
-	i := sort.Search(len(v.Spans), func(i int) bool { return v.Spans[i][1] > position })
-	return position < v.End && (i == len(v.Spans) || position < v.Spans[i][0])
+	return joined
 }
 
 // hasRestoredPages reports whether the table has rows with positions that the checkpoint does not know.
 func (q *queue) hasRestoredPages(ctx context.Context, before *checkpointExtras) (bool, error) {
-	v := before.Positions
-	if v == nil && before.Outbox == "" { // no relay has saved a checkpoint, which precedes the first page
-		v = &positionInventory{End: math.MaxUint64}
-	}
 	for i := 1; i < len(q.mu.pages); i++ {
 		if q.mu.pages[i].first < q.mu.pages[i-1].end() {
 			return true, nil
 		}
 	}
+	v := before.Positions
+	if v == nil && before.Outbox == "" { // no relay has saved a checkpoint, which precedes the first page
+		v = &positionInventory{End: math.MaxUint64}
+	}
 	if v == nil || q.hasPagesWithoutChecksums() {
 		return false, nil
 	}
-	rows := q.selectRows(0, v.End, math.MaxInt, func(to int32) bool { return to != absentPartition })
-	if len(rows) > v.Rows {
-		if n, err := q.countUnchanged(ctx, rows); n > v.Rows || err != nil {
-			return true, err
-		}
+	between := func(from, to uint64) []outboxRowRef {
+		return q.selectRows(from, to, math.MaxInt, func(to int32) bool { return to != absentPartition })
 	}
-	n, err := q.countUnchanged(ctx, slices.DeleteFunc(rows, func(r outboxRowRef) bool { return !v.lacks(r.position) }))
+	var unlisted []outboxRowRef
+	from := uint64(0)
+	for _, span := range v.Spans {
+		if surplus, err := q.hasSurplus(ctx, between(span.From, span.To), span.Rows); surplus || err != nil {
+			return surplus, err
+		}
+		unlisted, from = append(unlisted, between(from, span.From)...), span.To
+	}
+	n, err := q.countUnchanged(ctx, append(unlisted, between(from, v.End)...))
 	return n > 0, err
+}
+
+// hasSurplus reports whether more rows of a span have positions than were counted. Rejected rows stay in their pages, and do not count.
+func (q *queue) hasSurplus(ctx context.Context, rows []outboxRowRef, counted int) (bool, error) {
+	surplus := len(rows) - counted
+	for some := range slices.Chunk(rows, pageMax) {
+		if surplus <= 0 {
+			break
+		}
+		rejected := 0
+		err := q.lease.queryRow(ctx, q.lease.db, []any{&rejected}, `select count(*) from {_refused} f
+			where id {listed} and not exists (select 1 from {rows} r where r.id = f.id)`, q.lease.idListArgument(some))
+		if err != nil {
+			return false, err
+		}
+		surplus -= rejected
+	}
+	return surplus > 0, nil
 }
 
 // countUnchanged returns how many rows the table has. A rejected row stays in its page, but not in the table.

@@ -54,7 +54,8 @@ func TestRelay_SendsAllRowsIfPagesOverlapOrHaveMoreRows(t *testing.T) {
 			testutil.Eventually(t, "the rows have positions", func() bool { return o.count("omnibus_outbox_order") > 0 })
 			end()
 			o.exec(`create table dumped as select * from omnibus_outbox where topic = 'orders'; create table dumped_order as table omnibus_outbox_order`,
-				`delete from omnibus_outbox where topic = 'orders'`, `insert into omnibus_outbox (topic) values ('orders')`)
+				`delete from omnibus_outbox where topic = 'orders'`,
+				`insert into omnibus_outbox (topic) select 'missing' from generate_series(1, 400)`, `insert into omnibus_outbox (topic) values ('orders')`)
 			topics.CreateTopic("orders", 1, nil)
 			sent := func() bool { return o.count("omnibus_outbox where topic = 'orders'") == 0 }
 			end = relay()
