@@ -71,8 +71,9 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 
 // mayBeBeingCopied reports whether a file like app.log.tmp may be a new log that logrotate's renamecopy is about to replace by a copy.
 func (a *fileMatcher) mayBeBeingCopied(f *file) bool {
-	within := func(f *file, d time.Duration) bool { return time.Since(time.Unix(0, f.Changed)).Abs() < d } // a rename sets that time
-	return within(f, copyingMax) && slices.ContainsFunc(f.origins, func(o rotationSource) bool {
+	within := func(f *file, d time.Duration) bool { return time.Since(time.Unix(0, f.Changed)).Abs() < d }
+	renamed := f.Changed > f.Modified // a write sets both, and a file that is being written must not wait
+	return renamed && within(f, copyingMax) && slices.ContainsFunc(f.origins, func(o rotationSource) bool {
 		return o.relation == tail.Temporary && slices.ContainsFunc(a.rotated[o.log], func(f *file) bool { return within(f, settleTime) })
 	})
 }

@@ -20,5 +20,8 @@ func TestMatchRotatedFile_ANewTemporaryFileWaitsForItsCopy(t *testing.T) {
 		if waits := a.matchRotatedFile(files[0]); waits != c.waits || a.stale != c.waits {
 			t.Errorf("%+v: waits %v, scans again %v", c, waits, a.stale)
 		}
+		if files[0].Modified = files[0].Changed; a.matchRotatedFile(files[0]) {
+			t.Errorf("%+v: a file that was just written waits", c)
+		}
 	}
 }
