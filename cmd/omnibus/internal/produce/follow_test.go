@@ -185,8 +185,10 @@ func TestEachLineOfARotatedLogArrivesOnceAndInOrder(t *testing.T) {
 				write()
 			}
 			run := follow(t, c, "produce lines "+path+" --key-separator : --resume --follow")
-			awaitValues(t, c, "lines", lines)
-			run.interrupt(t)
+			testutil.Eventually(t, "all lines have arrived", func() bool { return len(valuesOf(c, "lines")) >= lines || len(run.ended) > 0 })
+			if r := run.interrupt(t); len(valuesOf(c, "lines")) < lines {
+				t.Errorf("the last run has ended with code %d: %s", r.code, r.stderr)
+			}
 			last := make(map[string]int)
 			count := 0
 			for _, records := range c.Records("lines") {
