@@ -134,6 +134,9 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	defer cluster.Close()
 	rejected := intake.NewRejectedRecords(a.Dir, a.log)
 	config.OnFailure, config.Trace = rejected.OnFailure, &omnibus.Trace{DataLost: a.adviseOnLoss}
+	if a.Connect.HasUnassignedBacklog(a.Dir) {
+		a.log.Warn(connect.BacklogWarning)
+	}
 	producer, err := omnibus.Open(ctx, config)
 	if err != nil {
 		return cli.Fatal(err)

@@ -121,6 +121,9 @@ func (r *journalRun) open(ctx context.Context, target *connect.Target) (err erro
 	if err := r.config.Validate(); err != nil {
 		return cli.UsageError(err)
 	}
+	if r.Connect.HasUnassignedBacklog(r.dir) {
+		r.errors.printLine(connect.BacklogWarning)
+	}
 	if r.producer, err = omnibus.Open(ctx, r.config); err != nil {
 		return cli.Fatal(err)
 	}
