@@ -22,7 +22,10 @@ func examine(t *testing.T, args ...string) ([]doctor.Finding, clitest.Result) {
 		if err := json.Unmarshal([]byte(line), &f); err != nil {
 			t.Fatalf("%q: %v", line, err)
 		}
-		findings = append(findings, f)
+		// On a busy machine a local broker seems distant.
+		if f.Status != doctor.Note || !strings.Contains(f.Text, "a round trip of") {
+			findings = append(findings, f)
+		}
 	}
 	return findings, result
 }
