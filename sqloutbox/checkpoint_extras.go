@@ -18,8 +18,8 @@ type checkpointExtras struct {
 	Vanished revokedSpans  `json:"vanished"`
 	Timeline string        `json:"timeline"`
 	Created  string        `json:"created,omitempty"` // see mysqlCreated
-	// Positions is nil in the checkpoints of earlier versions.
-	Positions *positionInventory `json:"positions,omitempty"`
+	// Inventory is nil in the checkpoints of earlier versions.
+	Inventory *positionInventory `json:"inventory,omitempty"`
 	// Unsent is a position from which on no row was handed over. It is valid only for the generation after Closed, which is
 	// that of a relay that has ended.
 	Unsent uint64 `json:"unsent"`
@@ -45,7 +45,7 @@ func (q *queue) writeCheckpoint(ctx context.Context, tx querier, checkpoints []b
 	q.mu.Lock()
 	next, q.mu.gapsUnsaved = q.mu.next, false
 	now := checkpointExtras{Outbox: q.lease.savedIdentity, Gaps: slices.Collect(maps.Values(q.mu.gaps)), Vanished: q.mu.vanished, Timeline: q.timeline}
-	now.Created, now.Positions = q.created, inventoryOf(q.mu.pages, next)
+	now.Created, now.Inventory = q.created, inventoryOf(q.mu.pages, next)
 	if q.mu.closed {
 		now.Unsent, now.Closed = max(q.mu.unsent, q.mu.lastForwarded+1), q.lease.generation
 	}

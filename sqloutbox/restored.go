@@ -12,55 +12,6 @@ import (
 // A checkpoint counts each row before it as sent. That holds only for the rows that had positions when it was saved. A restore of
 // only some tables, or into tables that were used since, can add others. So the checkpoint lists its positions.
 
-// positionInventory counts the positions before End that had a row. Rows only lose their positions, so it stays an upper bound.
-type positionInventory struct {
-	Spans []positionSpan `json:"spans,omitempty"`
-	End   uint64         `json:"end"`
-}
-
-// positionSpan has the number of rows in [From, To). It is less than that length only if runs of rows were joined.
-type positionSpan struct {
-	From uint64 `json:"from"`
-	To   uint64 `json:"to"`
-	Rows int    `json:"rows"`
-}
-
-// inventorySpansMax limits the size of the checkpoint. Beyond it, each span has several runs of consecutive rows.
-const inventorySpansMax = 128
-
-// inventoryOf returns the inventory of pages.
-func inventoryOf(pages []page, end uint64) *positionInventory {
-	var spans []positionSpan
-	runs, runsPerSpan := 0, 1
-	for i := range pages {
-		for n, to := range pages[i].partitionIDs {
-			if to == absentPartition {
-				continue
-			}
-			position := pages[i].first + uint64(n)
-			if len(spans) == 0 || spans[len(spans)-1].To != position {
-				if runs == inventorySpansMax*runsPerSpan {
-					spans, runsPerSpan = joinPairs(spans), 2*runsPerSpan
-				}
-				if runs%runsPerSpan == 0 {
-					spans = append(spans, positionSpan{From: position})
-				}
-				runs++
-			}
-			last := &spans[len(spans)-1]
-			last.To, last.Rows = position+1, last.Rows+1
-		}
-	}
-	return &positionInventory{spans, end}
-}
-
-func joinPairs(spans []positionSpan) (joined []positionSpan) {
-	for pair := range slices.Chunk(spans, 2) {
-		joined = append(joined, positionSpan{pair[0].From, pair[1].To, pair[0].Rows + pair[1].Rows})
-	}
-	return joined
-}
-
 // hasRestoredPages reports whether the table has rows with positions that the checkpoint does not know.
 func (q *queue) hasRestoredPages(ctx context.Context, before *checkpointExtras) (bool, error) {
 	for i := 1; i < len(q.mu.pages); i++ {
@@ -68,44 +19,23 @@ func (q *queue) hasRestoredPages(ctx context.Context, before *checkpointExtras) 
 			return true, nil
 		}
 	}
-	v := before.Positions
+	v := before.Inventory
 	if v == nil && before.Outbox == "" { // no relay has saved a checkpoint, which precedes the first page
-		v = &positionInventory{End: math.MaxUint64}
+		v = inventoryOf(nil, math.MaxUint64)
 	}
 	if v == nil || q.hasPagesWithoutChecksums() {
 		return false, nil
 	}
-	between := func(from, to uint64) []outboxRowRef {
-		return q.selectRows(from, to, math.MaxInt, func(to int32) bool { return to != absentPartition })
+	ranges, err := v.unlisted()
+	if err != nil {
+		return false, err
 	}
 	var unlisted []outboxRowRef
-	from := uint64(0)
-	for _, span := range v.Spans {
-		if surplus, err := q.hasSurplus(ctx, between(span.From, span.To), span.Rows); surplus || err != nil {
-			return surplus, err
-		}
-		unlisted, from = append(unlisted, between(from, span.From)...), span.To
+	for _, r := range ranges {
+		unlisted = append(unlisted, q.selectRows(r.from, r.to, math.MaxInt, func(to int32) bool { return to != absentPartition })...)
 	}
-	n, err := q.countUnchanged(ctx, append(unlisted, between(from, v.End)...))
+	n, err := q.countUnchanged(ctx, unlisted)
 	return n > 0, err
-}
-
-// hasSurplus reports whether more rows of a span have positions than were counted. Rejected rows stay in their pages, and do not count.
-func (q *queue) hasSurplus(ctx context.Context, rows []outboxRowRef, counted int) (bool, error) {
-	surplus := len(rows) - counted
-	for some := range slices.Chunk(rows, pageMax) {
-		if surplus <= 0 {
-			break
-		}
-		rejected := 0
-		err := q.lease.queryRow(ctx, q.lease.db, []any{&rejected}, `select count(*) from {_refused} f
-			where id {listed} and not exists (select 1 from {rows} r where r.id = f.id)`, q.lease.idListArgument(some))
-		if err != nil {
-			return false, err
-		}
-		surplus -= rejected
-	}
-	return surplus > 0, nil
 }
 
 // countUnchanged returns how many rows the table has. A rejected row stays in its page, but not in the table.

@@ -36,11 +36,14 @@ func TestRelay_SendsRowsThatAreRestoredBeforeItsCheckpoint(t *testing.T) {
 	o.read("orders", 40)
 }
 
-func TestRelay_SendsAllRowsIfPagesOverlapOrHaveMoreRows(t *testing.T) {
+func TestRelay_SendsAllRowsIfPagesOverlapOrHaveUnlistedRows(t *testing.T) {
 	t.Parallel()
 	for name, restore := range map[string]string{
-		"overlap": `insert into omnibus_outbox_order select first + 1, rows from dumped_order`,
-		"more rows than the checkpoint has gaps for": `delete from omnibus_outbox_order; insert into omnibus_outbox_order table dumped_order`,
+		"overlap":   `insert into omnibus_outbox_order select first + 1, rows from dumped_order`,
+		"more rows": `delete from omnibus_outbox_order; insert into omnibus_outbox_order table dumped_order`,
+		// The page has 601 ids, a separator, and the checksums. The first row loses its position, and the second gets its own back.
+		"as many rows, but others": `update omnibus_outbox_order o set rows[1] = -9223372036854775807 - 1, rows[2] = d.rows[2], rows[604] = d.rows[604]
+			from dumped_order d where o.first = d.first`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
