@@ -9,8 +9,8 @@
 # make fuzz    each fuzz test of all modules for FUZZTIME, two minutes if it is not set
 # make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about 55 minutes on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
-#              compiler also librdkafka, on Linux also far, lossy, narrow and cut lines
-# make bench-quick   the same in under 2 minutes, of less worth and without the cluster, the lines and Java
+#              compiler also librdkafka, on Linux also links with latency, loss, low bandwidth and outages
+# make bench-quick   the same in under 2 minutes, less precise and without the cluster, the links and Java
 # make sim     the sender's core against the model of the brokers: SEEDS schedules, from the seed FROM on, or as many as
 #              SECONDS allow; one of them, with its trace: go run ./internal/sim/simulate -seed 17. Then the whole
 #              producer, WHOLE schedules (a fiftieth) or half of SECONDS; one of them, with its trace:

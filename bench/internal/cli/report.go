@@ -88,7 +88,7 @@ func reportCommand(ctx context.Context, args []string, s Streams) error {
 	r := report.Report{Quick: *short, Day: began, Machine: report.ThisMachine(), Candidates: candidates, Workloads: workload.All()}
 	r.Failures = append(r.Failures, how.null.run(ctx, &r, (*workload.Workload).RankedByCPU, nil, s))
 	if *short {
-		r.NoRoads, r.NoKafka = "a quick look has no time for them", "a quick look has no time for them"
+		r.NoNetwork, r.NoKafka = "a quick measurement omits them", "a quick measurement omits them"
 	} else {
 		r.Failures = append(r.Failures, how.runNetworkWorkloads(ctx, &r, s), how.runKafkaWorkloads(ctx, &r, s), how.runRemoteKafkaWorkloads(ctx, &r, s))
 	}
@@ -122,12 +122,12 @@ func (p reportSection) run(ctx context.Context, r *report.Report, belongs func(*
 
 // runNetworkWorkloads runs the workloads with a network profile. If this system cannot make an emulated link, the report contains the reason.
 func (e reportPlan) runNetworkWorkloads(ctx context.Context, r *report.Report, s Streams) error {
-	lines := runIsolated(ctx, compare.RunCommand, []string{"-h"}, Streams{})
-	if lines != nil {
-		r.NoRoads = "those with a line need Linux with user namespaces and a TUN device: " + lines.Error()
+	linkErr := runIsolated(ctx, compare.RunCommand, []string{"-h"}, Streams{})
+	if linkErr != nil {
+		r.NoNetwork = "those with an emulated link need Linux with user namespaces and a TUN device: " + linkErr.Error()
 	}
 	return e.network.run(ctx, r, func(w *workload.Workload) bool {
-		return w.Network != nil && !w.Kafka && (lines == nil || !w.Network.NeedsEmulatedLink())
+		return w.Network != nil && !w.Kafka && (linkErr == nil || !w.Network.NeedsEmulatedLink())
 	}, nil, s)
 }
 
@@ -149,7 +149,7 @@ func (e reportPlan) runKafkaWorkloads(ctx context.Context, r *report.Report, s S
 
 // runRemoteKafkaWorkloads runs the workloads on Kafka behind an emulated link, by "bench compare" in a network namespace.
 func (e reportPlan) runRemoteKafkaWorkloads(ctx context.Context, r *report.Report, s Streams) error {
-	if r.NoRoads != "" || r.NoKafka != "" {
+	if r.NoNetwork != "" || r.NoKafka != "" {
 		return nil
 	}
 	var ids []string

@@ -23,7 +23,7 @@ func (p *page) writeMethod() {
 		client.BatchBytes>>10)
 	p.writeLine("  on Kafka %d, since a broker handles one at a time; franz-go's are up to 100 MiB.", client.RequestBytes(workload.Workload{Kafka: true})>>10)
 	p.writeLine("- **Load**: the same bytes in every run, at least %d MiB of payloads and %s keys, from one goroutine unless the title says otherwise. The broker's", workload.ValuesBytesMin>>20, formatNanos(workload.Keys))
-	p.writeLine("  count must confirm the acknowledged records, except on roads.")
+	p.writeLine("  count must confirm the acknowledged records, except on slow networks.")
 	p.writeLine("- **Broker**: a process that acknowledges batches without reading their records, so that only the client is measured.")
 	p.writeLine("- **Kafka**: new topics for each run. Each partition gets two records beforehand, because its first batches wait for the replicas' disks.")
 	p.writeLine("  The brokers are warmed up, and have 400 MB for young objects: with less, their garbage collection is every client's 99th percentile.")

@@ -11,12 +11,12 @@ import (
 
 // writeNetworkResults writes the table of the workloads with a network profile, with a column for each client.
 func (p *page) writeNetworkResults() {
-	roads := slices.DeleteFunc(slices.Clone(p.Workloads), func(w workload.Workload) bool { return w.Network == nil || !p.hasResults(w) })
-	if len(roads) == 0 {
+	workloads := slices.DeleteFunc(slices.Clone(p.Workloads), func(w workload.Workload) bool { return w.Network == nil || !p.hasResults(w) })
+	if len(workloads) == 0 {
 		return
 	}
-	p.writeLine("## On roads\n")
-	p.writeLine("Roads are distant, lossy, narrow or interrupted lines. Figures are MB/s, 0 if no record was acknowledged; in Z, seconds from the line's return")
+	p.writeLine("## On slow networks\n")
+	p.writeLine("The link has high latency, packet loss, low bandwidth or an outage. Figures are MB/s, 0 if no record was acknowledged; in Z, seconds from the end of the outage")
 	p.writeLine("until records arrive. The ratio is %s's time divided by the best rival's.\n", p.ours)
 	var clients []string
 	columns := []string{"", "workload"}
@@ -26,7 +26,7 @@ func (p *page) writeNetworkResults() {
 		}
 	}
 	p.writeTableHeader(append(columns, ">ratio", "")...)
-	for _, w := range roads {
+	for _, w := range workloads {
 		cells := []string{w.ID, w.Title}
 		for _, name := range clients {
 			cells = append(cells, p.networkCell(name, w))
@@ -37,11 +37,11 @@ func (p *page) writeNetworkResults() {
 	p.writeLine("100 small records a second. Each client has %d MiB for records. %s keeps its other defaults, and the rivals have the settings below.", workload.NetworkBufferBytes>>20, p.ours)
 	p.writeLine("K1 to K7 go to one node of Kafka with its default socket buffers of 100 KiB. The other rows go to the broker that acknowledges at once, whose")
 	p.writeLine("buffers Linux tunes, as with `socket.receive.buffer.bytes=-1`. A run ends after 10 s at the latest in P to T, and after 20 s in K1 to K7.")
-	p.writeLine("Z ignores records that timed out. The line delays and drops IP packets of 9,000 bytes (bench/internal/netem);")
+	p.writeLine("Z ignores records that timed out. The emulated link delays and drops IP packets of 9,000 bytes (bench/internal/netem);")
 	p.writeLine("%s.\n", p.Machine.TCP)
 }
 
-// ratioCells returns the cells for the ratio and for a defeat.
+// ratioCells returns the cells for the ratio and for the mark of a worse result.
 func (p *page) ratioCells(w workload.Workload) []string {
 	own, _ := compare.FindSummary(p.summaries, p.ours, w.ID)
 	ratio, cells := compare.Ratio(p.summaries, p.ours, w), []string{"-", ""}
@@ -49,7 +49,7 @@ func (p *page) ratioCells(w workload.Workload) []string {
 		cells[0] = fmt.Sprintf("**%.2f**", ratio)
 	}
 	if ratio >= 1.005 || own.Failures > 0 {
-		cells[1] = "lost"
+		cells[1] = "worse"
 	}
 	return cells
 }

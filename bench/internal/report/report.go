@@ -28,8 +28,8 @@ type Report struct {
 	Results    []measure.Result
 	// Kafka is the version of the real cluster, "" if there was none. NoKafka is then the reason.
 	Kafka, NoKafka string
-	// NoRoads is the reason why workloads with a network profile were not run.
-	NoRoads string
+	// NoNetwork is the reason why workloads with a network profile were not run.
+	NoNetwork string
 	// Failures are the errors of failed runs.
 	Failures []error
 }
@@ -132,7 +132,7 @@ func (p *page) writeRatioRow(w workload.Workload) {
 		ratio := own.CPUNanosMin / rival.CPUNanosMin
 		cells[3], cells[4], cells[5] = rival.Client, formatNanos(rival.CPUNanosMin), fmt.Sprintf("**%.2f**", ratio)
 		if ratio > 1 {
-			cells[6] = "lost"
+			cells[6] = "worse"
 		}
 		if theirs := wireBytes(rival.Best); theirs > 0 {
 			cells[7] = fmt.Sprintf("%.2f", wireBytes(own.Best)/theirs)
@@ -221,8 +221,8 @@ func (p *page) writeMissingResults() {
 		}
 		gaps = append(gaps, unsupportedWorkloads(c, p.Workloads)...)
 	}
-	if p.NoRoads != "" {
-		gaps = append(gaps, "the workloads on roads: "+p.NoRoads)
+	if p.NoNetwork != "" {
+		gaps = append(gaps, "the workloads on slow networks: "+p.NoNetwork)
 	}
 	if p.NoKafka != "" {
 		gaps = append(gaps, "the workloads on real Kafka: "+p.NoKafka)

@@ -56,9 +56,9 @@ func TestPageSaysWhatIsWonLostAndMissing(t *testing.T) {
 	}
 	for _, want := range []string{
 		"| A | 100 B | 100 | franz-go | 250 | **0.40** |  | 1.25 | 50 | 2.00 |",
-		"| H | 10 KiB | 1,234 | franz-go | 1,000 | **1.23** | lost | 1.00 | - | - |",
+		"| H | 10 KiB | 1,234 | franz-go | 1,000 | **1.23** | worse | 1.00 | - | - |",
 		"| P | 150 MB, responses after 250 ms | 205 | 164 | **0.80** |  |", // sarama is cheaper, but far slower
-		"| Z10 | no line for 10 s | 0.30 | 0.20, failed in 1 of 2 | **1.50** | lost |",
+		"| Z10 | an outage of 10 s | 0.30 | 0.20, failed in 1 of 2 | **1.50** | worse |",
 		"| L | franz-go | 2 | 1.00 | 1.00 | 1 of 2 | 1.00 | 1.00 |",
 		"| franz-go | zstd | a small window |",
 		"## Everyone's defaults\n\n- franz-go: acks=all, snappy\n",

@@ -187,7 +187,7 @@ func networkWorkloads() []Workload {
 	for _, seconds := range []int{10, 40, 150} {
 		const rate, after = 100, 60
 		all = append(all, Workload{
-			ID: fmt.Sprint("Z", seconds), Title: fmt.Sprintf("no line for %d s", seconds),
+			ID: fmt.Sprint("Z", seconds), Title: fmt.Sprintf("an outage of %d s", seconds),
 			ValueBytes: 100, Drive: Paced, Rate: rate, Records: rate * (seconds + 2*after),
 			Network: &NetworkProfile{Link: near, Outage: time.Duration(seconds) * time.Second, Within: after * time.Second},
 		})
