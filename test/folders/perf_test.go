@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -122,6 +123,37 @@ ruleset(name="kafka") {
 	return newFollower(b.t, "rsyslogd", "-n", "-i", "NONE", "-f", work+"/rsyslog.conf")
 }
 
+// pollingShare returns the share of a core that a thread needs to call fstat for all files, as often as omnibus polls them.
+func (b *bench) pollingShare() float64 {
+	paths, err := filepath.Glob(b.dir + "/*.log")
+	must(b.t, err)
+	var descriptors []int
+	for _, path := range paths {
+		fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+		must(b.t, err)
+		defer syscall.Close(fd)
+		descriptors = append(descriptors, fd)
+	}
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	cpuTime := func() time.Duration {
+		var usage syscall.Rusage
+		must(b.t, syscall.Getrusage(syscall.RUSAGE_THREAD, &usage))
+		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	cpu, began := cpuTime(), time.Now()
+	var stat syscall.Stat_t
+	for range 20 {
+		time.Sleep(800 * time.Millisecond)
+		for _, fd := range descriptors {
+			if err := syscall.Fstat(fd, &stat); err != nil {
+				b.t.Fatal(err)
+			}
+		}
+	}
+	return float64(cpuTime()-cpu) / float64(time.Since(began))
+}
+
 func TestPerfIdleFiles(t *testing.T) {
 	kafkatest.RequireKafka(t)
 	program := build(t)
@@ -145,10 +177,11 @@ func TestPerfIdleFiles(t *testing.T) {
 		delays = append(delays, time.Since(began).Round(time.Millisecond))
 	}
 	slices.Sort(delays)
-	t.Logf("%d idle files: %.2f %% of a core, %d MB (at most %d MB); a new line arrives after %v, at most %v",
-		idleFiles, 100*share, resident, f.megabytes("VmHWM"), delays[len(delays)/2], slices.Max(delays))
-	if share > 0.01 || resident > 64 || slices.Max(delays) > time.Second {
-		t.Error("want at most 1 %, 64 MB and a second")
+	floor := b.pollingShare() // the cost of a system call depends on the machine
+	t.Logf("%d idle files: %.2f %% of a core (fstat alone: %.2f %%), %d MB (at most %d MB); a new line arrives after %v, at most %v",
+		idleFiles, 100*share, 100*floor, resident, f.megabytes("VmHWM"), delays[len(delays)/2], slices.Max(delays))
+	if share > 2*floor || resident > 64 || slices.Max(delays) > time.Second {
+		t.Error("want at most twice the CPU time of fstat alone, 64 MB and a second")
 	}
 }
 
