@@ -98,7 +98,7 @@ func (c *chart) draw(quick bool) {
 	bottom := chartTop + chartRow*len(c.rows)
 	c.printf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img">`,
 		chartWidth, bottom+chartBottom, chartWidth, bottom+chartBottom)
-	c.printf(`<title>CPU time a record, as a multiple of %s's</title>`, c.ours)
+	c.printf(`<title>CPU time per record, as a multiple of %s's</title>`, c.ours)
 	c.printf(`<style>text{font:13px system-ui,-apple-system,"Segoe UI",sans-serif;fill:#57606a}.name{fill:#1f2328}.head{font-size:16px;font-weight:600;fill:#1f2328}` +
 		`.grid{stroke:#8b949e;stroke-opacity:.35}.ours{stroke:` + ourColor + `;stroke-width:3}` +
 		`@media(prefers-color-scheme:dark){text{fill:#9198a1}.name,.head{fill:#f0f6fc}}</style>`)
@@ -106,7 +106,7 @@ func (c *chart) draw(quick bool) {
 	if quick {
 		subtitle += " (a quick look)"
 	}
-	c.printf(`<text class="head" x="12" y="26">CPU time a record, as a multiple of %s's</text>`, c.ours)
+	c.printf(`<text class="head" x="12" y="26">CPU time per record, as a multiple of %s's</text>`, c.ours)
 	c.printf(`<text x="12" y="46">%s</text>`, subtitle)
 	c.drawLegend()
 	for at := c.low; at <= c.high; at *= 2 {

@@ -35,7 +35,7 @@ func (p *page) writeKafkaResults() {
 
 func (p *page) writeKafkaWorkload(w workload.Workload) {
 	p.writeLine("**%s: %s**, with a linger of %v\n", w.ID, w.Title, w.Linger)
-	p.writeTableHeader("client", ">records/s", ">p50 ms", ">p99 ms", ">CPU ns a record", ">rounds")
+	p.writeTableHeader("client", ">records/s", ">p50 ms", ">p99 ms", ">CPU ns per record", ">rounds")
 	for _, c := range p.Candidates {
 		if s, ok := compare.FindSummary(p.summaries, c.Name, w.ID); ok {
 			p.writeRow(c.Name, formatNanos(s.RateMedian), millis(s.P50), millis(s.P99), formatNanos(s.CPUNanosMedian), fmt.Sprint(s.Rounds))

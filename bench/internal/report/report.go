@@ -103,7 +103,7 @@ func (p *page) writeIntro() {
 	if p.Quick {
 		p.writeLine("\n**A quick measurement, with few and short runs. `make bench` is more thorough.**")
 	}
-	p.writeLine("\n![CPU time a record, as a multiple of omnibus's](bench.svg)\n")
+	p.writeLine("\n![CPU time per record, as a multiple of omnibus's](bench.svg)\n")
 }
 
 // hasResults reports whether there are results of our client for the workload.
@@ -159,7 +159,7 @@ func formatNanos(n float64) string {
 func (p *page) writeAllResults() {
 	p.writeLine("## All figures\n")
 	p.writeLine("CPU and median are the minimum and the median over the rounds, in nanoseconds per record. The other figures are from the round with the")
-	p.writeLine("minimum. Heap and wire figures are per record. Memory is the process's peak minus the payloads. The column `a request` is records per request.\n")
+	p.writeLine("minimum. Heap and wire figures are per record. Memory is the process's peak minus the payloads. The column `per request` is records per request.\n")
 	for _, w := range p.Workloads {
 		if p.hasResults(w) && w.Network == nil {
 			p.writeWorkload(w)
@@ -169,7 +169,7 @@ func (p *page) writeAllResults() {
 
 func (p *page) writeWorkload(w workload.Workload) {
 	p.writeLine("### %s: %s\n", w.ID, w.Title)
-	p.writeTableHeader("client", ">CPU", ">median", ">user", ">system", ">records/s", ">heap objects", ">heap bytes", ">memory MiB", ">wire bytes", ">a request", ">rounds")
+	p.writeTableHeader("client", ">CPU", ">median", ">user", ">system", ">records/s", ">heap objects", ">heap bytes", ">memory MiB", ">wire bytes", ">per request", ">rounds")
 	for _, c := range p.Candidates {
 		s, ok := compare.FindSummary(p.summaries, c.Name, w.ID)
 		if !ok {
