@@ -32,7 +32,7 @@ var intended = differential.AllowedDifferences{
 			return d.Kind == differential.Slow && d.Adapter.Err == kafka.UnknownTopicOrPartition && d.Adapter.Took <= 2*d.Original.Took+creationTime+d.Plan.TimeAllowance()
 		},
 	},
-	{Case: "a lost response", Original: "doubles messages", Adapter: "doubles none with `kafka.RequireAll`: it asks the leader before a retry, which takes a few round trips; with `kafka.RequireOne` it doubles a request, which has batches of several partitions", Allows: differential.AllowLeaderQuery},
+	{Case: "a lost response", Original: "duplicates messages", Adapter: "duplicates none with `kafka.RequireAll`: it asks the leader before a retry, which takes a few round trips; with `kafka.RequireOne` it duplicates a request, which has batches of several partitions", Allows: differential.AllowLeaderQuery},
 	{
 		Case: "a fault outlasts `MaxAttempts`", Original: "fails one batch after the other",
 		Adapter: "does too, but its batches may have other messages, and with `kafka.RequireNone` at most 16 KiB",

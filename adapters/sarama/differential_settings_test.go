@@ -16,7 +16,7 @@ import (
 
 // intended is the table of docs/from-sarama.md.
 var intended = differential.AllowedDifferences{
-	{Case: "a lost response", Original: "may double messages, unless `Producer.Idempotent` is set", Adapter: "doubles none with `sarama.WaitForAll` and retries: it asks the leader before a retry, which takes a few round trips", Allows: differential.AllowLeaderQuery},
+	{Case: "a lost response", Original: "may duplicate messages, unless `Producer.Idempotent` is set", Adapter: "duplicates none with `sarama.WaitForAll` and retries: it asks the leader before a retry, which takes a few round trips", Allows: differential.AllowLeaderQuery},
 	{
 		Case: "no leader can be reached, or the topic was deleted", Original: "fails a message after one to three rounds of `Metadata.Retry`",
 		Adapter: "after three rounds, or after all pauses of `Producer.Retry` if they are longer", Allows: differential.AllowWithinTimeout,

@@ -18,7 +18,7 @@ import (
 
 // intended is the table of docs/from-watermill.md.
 var intended = differential.AllowedDifferences{
-	{Case: "a lost response", Original: "doubles the message", Adapter: "does not with `sarama.WaitForAll`: it asks the leader before a retry, which takes a few round trips", Allows: differential.AllowLeaderQuery},
+	{Case: "a lost response", Original: "duplicates the message", Adapter: "does not with `sarama.WaitForAll`: it asks the leader before a retry, which takes a few round trips", Allows: differential.AllowLeaderQuery},
 	{
 		Case: "no leader can be reached, or the topic was deleted", Original: "fails after one to three rounds of `Metadata.Retry`", Adapter: "after three rounds: 18 s by default",
 		Allows: differential.AllowWithinTimeout,
