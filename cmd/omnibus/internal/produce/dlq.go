@@ -30,10 +30,12 @@ const dlqFlushBytes = 64 << 10
 //  2. Dead letters are on the disk after Close returned without an error, not only with the operating system.
 //  3. After the first failed write nothing more is written, because a file with a gap could be taken for complete. The
 //     dead letters not written are counted as lost. Their errors were printed like all others.
+//  4. Dead letters go to the file that has the path. If that was removed or renamed, the next write creates it again.
 //
 // A separate file for each run, with the time in its name, was rejected, because the next command must find the file.
 type dlqFile struct {
-	file *os.File
+	path string
+	file *os.File // replaced only while mu is held
 
 	// mu is held during writes to the file on purpose: dead letters must not mix.
 	mu struct {
@@ -60,7 +62,7 @@ func openDLQFile(path string) (*dlqFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &dlqFile{file: file}
+	f := &dlqFile{path: path, file: file}
 	f.mu.needsNewline = lacksNewline(file)
 	if err := sysfile.SyncDir(filepath.Dir(path)); err != nil {
 		return nil, errors.Join(err, file.Close())
@@ -91,9 +93,6 @@ func (f *dlqFile) Write(letter *envelope.DeadLetter) error {
 	if f.mu.err != nil || f.mu.closed {
 		f.mu.lost++
 		return f.takeErrorLocked()
-	}
-	if f.mu.needsNewline {
-		f.mu.buffered, f.mu.needsNewline = append(f.mu.buffered, '\n'), false
 	}
 	f.mu.buffered = append(envelope.AppendDeadLetter(f.mu.buffered, letter), '\n')
 	f.mu.pending++
@@ -136,12 +135,37 @@ func (f *dlqFile) writeLocked() {
 	if f.mu.err != nil || f.mu.closed || len(f.mu.buffered) == 0 {
 		return
 	}
-	n, err := f.file.Write(f.mu.buffered)
+	n, err := 0, f.reopenIfMovedLocked()
+	if err == nil && f.mu.needsNewline {
+		f.mu.needsNewline = false
+		_, err = f.file.WriteString("\n")
+	}
+	if err == nil {
+		n, err = f.file.Write(f.mu.buffered)
+	}
 	if err != nil {
 		f.mu.err = err
 		f.mu.lost += f.mu.pending - min(f.mu.pending, uint64(bytes.Count(f.mu.buffered[:max(n, 0)], []byte{'\n'})))
 	}
 	f.mu.buffered, f.mu.pending = f.mu.buffered[:0], 0
+}
+
+// reopenIfMovedLocked opens the path again if it no longer leads to the open file.
+func (f *dlqFile) reopenIfMovedLocked() error {
+	open, err := f.file.Stat()
+	if err != nil || !open.Mode().IsRegular() {
+		return nil // a pipe or a device
+	}
+	if now, err := os.Stat(f.path); err == nil && os.SameFile(open, now) {
+		return nil
+	}
+	next, err := openDLQFile(f.path)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(sysfile.Sync(f.file), f.file.Close())
+	f.file, f.mu.needsNewline = next.file, next.mu.needsNewline
+	return err
 }
 
 // takeErrorLocked returns the error of the first failed write, but only once.

@@ -2,6 +2,7 @@ package produce
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -236,5 +237,49 @@ func TestAFileThatIsReadIsKnownByWhateverName(t *testing.T) {
 		if null.IsInput([]string{os.DevNull}, nil) {
 			t.Error("the null device feeds who reads it")
 		}
+	}
+}
+
+func TestDeadLettersGoToThePathAfterTheFileWasRemovedOrRenamed(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("an open file cannot be removed or renamed")
+	}
+	for name, change := range map[string]func(path string) error{
+		"removed":  os.Remove,
+		"renamed":  func(path string) error { return os.Rename(path, path+".old") },
+		"replaced": func(path string) error { return errors.Join(os.Remove(path), os.WriteFile(path, nil, 0o600)) },
+	} {
+		path := filepath.Join(t.TempDir(), "dlq")
+		f, err := openDLQFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(f.Write(letter("before")), f.Flush(), change(path), f.Write(letter("after")), f.Close()); err != nil {
+			t.Fatal(name, err)
+		}
+		if letters := read(t, path); len(letters) != 1 || string(letters[0].Record.Value) != "after" {
+			t.Errorf("%s: the path has %+v", name, letters)
+		}
+	}
+}
+
+func TestDeadLettersCountAsLostIfTheirFolderWasRemoved(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("an open file cannot be removed")
+	}
+	dir := t.TempDir()
+	f, err := openDLQFile(filepath.Join(dir, "dlq"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if err := errors.Join(os.RemoveAll(dir), f.Write(letter("v"))); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.Sync(); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Sync returned %v", err)
+	}
+	if _, lost := f.Counts(); lost != 1 {
+		t.Errorf("%d are lost, want 1", lost)
 	}
 }
