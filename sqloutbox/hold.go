@@ -150,7 +150,7 @@ func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]o
 	moved, err := q.deadLetterRows(ctx, q.lease.pinnedConnection(), holdRowsQuery, rows, first, anyPartition)
 	if len(moved) > 0 && time.Since(q.held.logged) >= time.Second {
 		q.held.logged = time.Now()
-		q.log.Warn("new rows were moved to the table of rejected rows, because their key has a row there", "first", moved[0].id)
+		q.log.Warn("new rows were moved to the table of rejected rows, because their key has a row there", "table", q.lease.quotedName("_refused"), "first", moved[0].id)
 	}
 	return excludeRows(rows, moved), err
 }

@@ -55,7 +55,7 @@ func (q *queue) Reject(position uint64, reason string) error {
 	}
 	if len(moved) > 0 {
 		if !behind {
-			q.log.Warn("a row was rejected, and moved to the table of rejected rows", "row", row.id, "error", reason)
+			q.log.Warn("a row was rejected, and moved to the table of rejected rows", "table", q.lease.quotedName("_refused"), "row", row.id, "error", reason)
 		}
 		return nil
 	}

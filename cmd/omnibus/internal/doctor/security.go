@@ -155,7 +155,7 @@ func (e *checker) diagnoseLogin(failure *broker.ConnectError) diagnosis {
 // rejectedUserText returns the rejected user as text.
 func (e *checker) rejectedUserText() string {
 	if principal := e.principal.Principal(); principal != "" {
-		return ", authenticated as " + principal
+		return ", for " + principal
 	}
 	return ""
 }

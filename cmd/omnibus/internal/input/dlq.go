@@ -49,14 +49,14 @@ func rawInputResendHint(letter *envelope.DeadLetter, file string) string {
 		file, cmp.Or(letter.Record.Topic, "TOPIC"))
 	switch kind := fileExtension(letter.File); {
 	case kind == "avro":
-		return fix + ", but with --format json"
+		return fix + ", but with --format json, and without --resume and --follow"
 	case letter.Names == nil && letter.Line > 1 && (kind == "csv" || kind == "tsv"): // earlier versions did not keep the names
 		fix += ", below the table's header row if it has one"
 	}
 	if !utf8.Valid(letter.Record.Value) {
-		return fix + ", but without --skip-lines; the lines keep the encoding of " + letter.File + ", so they may need --encoding"
+		return fix + ", but without --resume, --follow and --skip-lines; the lines keep the encoding of " + letter.File + ", so they may need --encoding"
 	}
-	return fix + ", but without --encoding and --skip-lines"
+	return fix + ", but without --resume, --follow, --encoding and --skip-lines"
 }
 
 // hasRawLine reports whether a Raw dead letter has a text that can stand among others.
