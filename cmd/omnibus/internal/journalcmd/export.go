@@ -82,6 +82,9 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 	if partitioned {
 		fmt.Fprintln(f.IO.Err, "omnibus: some records have a partition: replay them with --keep-partition, or their keys may move to other partitions")
 	}
+	if journal.CheckNotRefusedDir(dir) != nil {
+		fmt.Fprintln(f.IO.Err, "omnibus: a running program may reject more records: stop it before the last export, or empty-refused deletes those too")
+	}
 	return flushOutput(out, err)
 }
 

@@ -81,7 +81,7 @@ func newCmdEmptyRefused(f *cli.Factory) *cobra.Command {
 	return &cobra.Command{
 		Use:   "empty-refused DIR",
 		Short: "Delete the rejected records in DIR/refused",
-		Long: `Delete all records in DIR/refused. Export them first if you need them.
+		Long: `Delete all records in DIR/refused. If you need them, export them after the program has stopped.
 
 ` + changeHelp,
 		Example: `  omnibus journal export ./journal/refused > refused.ndjson && omnibus journal empty-refused ./journal`,
@@ -145,7 +145,7 @@ func withLockedJournal(ctx context.Context, f *cli.Factory, dir string, do func(
 	}
 	queue, err := (&journaldir.Journal{Dir: dir, BytesMax: math.MaxInt64}).Open()
 	if errors.Is(err, journal.ErrInUse) {
-		return cli.Fatal(fmt.Errorf("%s is %w: stop that program first", dir, journal.ErrInUse))
+		return cli.Fatal(fmt.Errorf("%s is %w: stop that program first; an earlier export may lack its newest records", dir, journal.ErrInUse))
 	}
 	if err != nil {
 		return cli.Fatal(err)

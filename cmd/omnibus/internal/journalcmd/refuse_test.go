@@ -325,3 +325,24 @@ func TestShow_TellsDeletedSegmentsFromAWrongFolder(t *testing.T) {
 		}
 	}
 }
+
+func TestExport_WarnsThatRejectedRecordsMayFollow(t *testing.T) {
+	dir, log := begun(t)
+	log.Close()
+	program, err := journaldir.Dir(dir).Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const warning = "stop it before the last export"
+	if got := clitest.Run(t, "journal", "export", dir); strings.Contains(got.Err, warning) {
+		t.Errorf("the journal itself: %+v", got)
+	}
+	if got := clitest.Run(t, "journal", "empty-refused", dir); !strings.Contains(got.Err, "an earlier export may lack") {
+		t.Errorf("empty-refused: %+v", got)
+	}
+	program.Close()
+	run(t, "refuse", dir, "orders")
+	if got := clitest.Run(t, "journal", "export", filepath.Join(dir, journal.RefusedDir)); got.Code != cli.ExitOK || !strings.Contains(got.Err, warning) {
+		t.Errorf("the rejected records: %+v", got)
+	}
+}
