@@ -142,7 +142,7 @@ func (w *options) parseArgs(args []string, given func(flag string) bool) error {
 		m.Addf("--on-doubt requires --resume")
 	}
 	for _, flag := range folderFlagNames {
-		m.AddIf(given(flag) && !w.inFolder, "--%s requires --resume with files", flag)
+		m.AddIf(given(flag) && !w.inFolder, "--%s requires --resume with files%s", flag, fixedFlagHints[flag])
 	}
 	m.AddIf(w.Olddir != "" && !w.Follow && !w.inFolder, "--olddir requires --follow")
 	m.AddIf(w.ExitAtEnd && !w.Follow, "--exit-at-end requires --follow")
@@ -250,4 +250,10 @@ func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 	}
 	w.Schema.InstallEncoders(f, &w.Connect, &w.Input)
 	return w.runAll(ctx, f)
+}
+
+// fixedFlagHints name the replacements of flags without --resume, as when corrected lines are sent.
+var fixedFlagHints = map[string]string{
+	"path-key":    "; otherwise use --fixed-key PATH",
+	"path-header": "; otherwise use --fixed-header NAME=PATH",
 }
