@@ -170,7 +170,8 @@ func (r *storedRecord) DelayReason() error { return r.journal.forwarder.Err() }
 
 // Stored waits until the record is on disk, where it survives a crash of the process and a power failure, or until
 // Kafka has it. It requires Config.Journal, with which the record will be sent, if necessary after a restart. Without a
-// journal the error is ErrNoJournal.
+// journal the error is ErrNoJournal. If ctx ends first, Stored returns its error, but the record is still stored and sent:
+// call Stored again rather than Enqueue.
 func (d Delivery) Stored(ctx context.Context) error {
 	if d.result == nil {
 		return &RecordError{Partition: -1, Err: ErrInvalidRecord, notWritten: true}

@@ -45,7 +45,7 @@ func rawInputResendHint(letter *envelope.DeadLetter, file string) string {
 	if !hasRawLine(letter) {
 		return fmt.Sprintf("correct %s, and send it again from there", RecordLocation{File: letter.File, Line: letter.Line})
 	}
-	fix := fmt.Sprintf("run omnibus replay %s --print-bad > bad.txt, correct that, and run omnibus produce %s bad.txt with the flags of the first run",
+	fix := fmt.Sprintf("run omnibus replay %s --print-bad > bad.txt, correct that, and run omnibus produce %s bad.txt with the flags of the first run and another --dlq",
 		file, cmp.Or(letter.Record.Topic, "TOPIC"))
 	switch kind := fileExtension(letter.File); {
 	case kind == "avro":
