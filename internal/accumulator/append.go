@@ -111,6 +111,7 @@ type appendState struct {
 	chain     *bufferpool.Slab
 	account   *bufferpool.Account // the account that the chain was charged to
 	allocated missingMemory       // what the chain was taken for
+	waited    time.Duration       // for memory, in all attempts
 }
 
 // missingMemory is the memory that a failed attempt lacked.
@@ -263,12 +264,13 @@ func (w *appendState) allocate(ctx context.Context, p *Partition, need missingMe
 		return nil
 	}
 	if opts.Wait <= 0 {
-		return a.pool.ExhaustedError(p.BufferAccount(), need.bytes)
+		return a.pool.ExhaustedError(p.BufferAccount(), need.bytes, w.waited)
 	}
 	var err error
 	began := time.Now()
 	w.chain, err = a.pool.Get(ctx, w.account, need.bytes, need.hint, opts.Wait)
-	opts.Wait -= time.Since(began)
+	took := time.Since(began)
+	opts.Wait, w.waited = opts.Wait-took, w.waited+took
 	return err
 }
 

@@ -127,11 +127,11 @@ func (p *Pool) TryGet(a *Account, bytes int, hint SizeClass) *Slab {
 	return p.allocateLocked(a, int64(bytes), hint)
 }
 
-// ExhaustedError returns the error for a request for which TryGet found no memory.
-func (p *Pool) ExhaustedError(a *Account, bytes int) error {
+// ExhaustedError returns the error for a request for which TryGet found no memory, after any earlier waits of its caller.
+func (p *Pool) ExhaustedError(a *Account, bytes int, waited time.Duration) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.timeoutErrorLocked(a, int64(bytes), 0)
+	return p.timeoutErrorLocked(a, int64(bytes), waited)
 }
 
 func (p *Pool) timeoutErrorLocked(a *Account, wanted int64, waited time.Duration) *TimeoutError {

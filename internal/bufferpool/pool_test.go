@@ -191,7 +191,7 @@ func TestFullSaysWhoHasTheMemory(t *testing.T) {
 	p := New(64<<10, Hooks{})
 	a := p.Account(NoLeader)
 	p.fill(a)
-	err := p.ExhaustedError(a, 5000)
+	err := p.ExhaustedError(a, 5000, 0)
 	var timeout *TimeoutError
 	if !errors.As(err, &timeout) || !errors.Is(err, ErrTimeout) {
 		t.Fatalf("%v", err)
