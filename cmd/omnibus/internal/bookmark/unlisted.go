@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
@@ -32,9 +33,8 @@ func (p *planner) reportUnlistedRotations() {
 		entries, _ := os.ReadDir(folder) // a file may be readable in a folder that is not
 		for _, entry := range entries {
 			name := filepath.Join(folder, entry.Name())
-			if listed[name] || !slices.ContainsFunc(tail.RotationSources(entry.Name()), func(log tail.RotationSource) bool {
-				return (log.IsCertain() || !tail.HasInstanceNumber(entry.Name())) && unknown[canonicalPath(filepath.Join(folder, log.Name))]
-			}) {
+			isUnknown := func(log string) bool { return unknown[canonicalPath(filepath.Join(folder, log))] }
+			if listed[name] || !mayBeRotatedFile(entry.Name(), isUnknown) {
 				continue
 			}
 			if file, err := p.work.inspectFile(name); err == nil && !file.info.ModTime().Before(bookmark.ModTime()) && file.hasText() {
@@ -43,6 +43,15 @@ func (p *planner) reportUnlistedRotations() {
 			}
 		}
 	}
+}
+
+// mayBeRotatedFile reports whether a name is that of a log's rotated file, also with a further ending, as in app.log.1.old.
+func mayBeRotatedFile(name string, isLog func(name string) bool) bool {
+	return slices.ContainsFunc(tail.RotationSources(name), func(log tail.RotationSource) bool {
+		return (log.IsCertain() || !tail.HasInstanceNumber(name)) && isLog(log.Name)
+	}) || slices.ContainsFunc(tail.RotationSources(strings.TrimSuffix(name, filepath.Ext(name))), func(log tail.RotationSource) bool {
+		return log.Relation == tail.Suffixed && isLog(log.Name)
+	})
 }
 
 func (f *argumentFile) hasText() bool { return len(f.views[len(f.views)-1].head) > 0 }

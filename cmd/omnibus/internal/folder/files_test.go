@@ -175,6 +175,38 @@ func TestFlags_PathAndExclusions(t *testing.T) {
 	}
 }
 
+func TestFlags_AnExcludedLogIsNeverSentAsARotatedFile(t *testing.T) {
+	for name, first := range map[string]string{"a log with text": "a1\n", "an empty log": ""} {
+		for _, rotated := range []string{"app-1.log", "app-3.log"} {
+			t.Run(name+"/"+rotated, func(t *testing.T) {
+				s := newSite(t)
+				s.add("app.log", first)
+				s.send("*.log", "--exclude", "app-2.log")
+				s.add("app-2.log", "other1\n")
+				s.add("app.log", "a2\n")
+				s.rename("app.log", rotated)
+				s.add("app-2.log", "other2\n")
+				s.add("app.log", "a3\n")
+				result := s.run("*.log", "--exclude", "app-2.log")
+				s.has(strings.TrimSpace(first) + " a2 a3")
+				if result.Code != cli.ExitOK || rotated == "app-1.log" && !strings.Contains(result.Err, "app-2.log is not sent because of --exclude") {
+					t.Errorf("%+v", result)
+				}
+			})
+		}
+	}
+}
+
+func TestFlags_AnExcludedLogIsNotTheHistoryOfANewLog(t *testing.T) {
+	s := newSite(t)
+	s.add("web.log", "w1\n")
+	s.send("*.log", "--exclude", "app-2.log")
+	s.addNow("app-2.log", "other1\n")
+	s.addNow("app.log", "a1\n")
+	s.run("*.log", "--exclude", "app-2.log")
+	s.has("w1 a1")
+}
+
 func TestFlags_FromEndAppliesToTheFirstRun(t *testing.T) {
 	s := newSite(t)
 	s.add("a.log.1", "old\n")

@@ -131,6 +131,13 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.send("*.log", 0, "a.log.1 looks like a rotated file")
 			l.send("*.log", 0)
 		},
+		"a file that was empty is rotated to a name with a further extension": func(l *logs) {
+			l.write("a.log", "")
+			l.send("*.log", 0)
+			l.must(os.WriteFile(l.path("a.log.1.old"), []byte("unlisted\n"), 0o600))
+			l.add("a.log", 5)
+			l.send("*.log", 0, "a.log.1.old looks like a rotated file")
+		},
 		"a file that was empty is rotated to a name with its extension": func(l *logs) {
 			l.write("a.log", "")
 			l.send("*.log", 0)

@@ -133,7 +133,7 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 	exists := renamed >= 0 || slices.ContainsFunc(own, saved.hasInodeOf)
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
 		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, saved) ||
-			saved.Bytes == 0 && !saved.hasInodeOf(at) && f.mayBeSelectedLog(at) ||
+			saved.Bytes == 0 && !saved.hasInodeOf(at) && (f.mayBeSelectedLog(at) || f.skipExcludedLog(at, saved.Since)) ||
 			exists && saved.precededBy(at)
 	})
 	if saved.Untimed && saved.Bytes <= headBytes {
@@ -270,7 +270,9 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 	}
 	if own != "" {
 		i := indexOfName(list, own)
-		successors := slices.DeleteFunc(slices.Clone(list[i+1:]), func(at foundFile) bool { return f.wasSentBefore(at, list[i], of) })
+		successors := slices.DeleteFunc(slices.Clone(list[i+1:]), func(at foundFile) bool {
+			return f.wasSentBefore(at, list[i], of) || f.skipExcludedLog(at, of.since)
+		})
 		if f.searchErr == nil && !of.order.Untimed {
 			f.reportContradictingTimes(successors)
 			f.reportContradictingNames(list, i, successors, of)
@@ -286,7 +288,7 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 		}
 	}
 	return slices.DeleteFunc(list, func(at foundFile) bool {
-		return !at.info.ModTime().After(of.info.ModTime()) || f.ranBeside(at, of.since) || f.mayBeSelectedLog(at)
+		return !at.info.ModTime().After(of.info.ModTime()) || f.ranBeside(at, of.since) || f.mayBeSelectedLog(at) || f.skipExcludedLog(at, of.since)
 	})
 }
 

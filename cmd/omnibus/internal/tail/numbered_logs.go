@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -132,6 +133,18 @@ func (f *Follower) mayBeSelectedLog(at foundFile) bool {
 	return f.Neighbors != nil && (isLog(name) || slices.ContainsFunc(RotationSources(name), func(source RotationSource) bool {
 		return source.IsCertain() && isLog(source.Name) && !f.namingSchemeOf(name).hasDate
 	}))
+}
+
+// skipExcludedLog reports whether a file has the name of a second process's log, and the user has excluded that. It warns unless the
+// file already existed at a time when another one was the log.
+func (f *Follower) skipExcludedLog(at foundFile, when time.Time) bool {
+	if f.Neighbors == nil || !f.isNumbered(filepath.Base(at.name)) || !f.Neighbors.Excludes(trimCompressedSuffix(at.name)) {
+		return false
+	}
+	if !f.ranBeside(at, when) {
+		f.Notify(fmt.Sprintf("%s is not sent because of --exclude: if it is a rotated file of %s, send it in a separate run", at.name, f.Path))
+	}
+	return true
 }
 
 // HasInstanceNumber reports whether a name is like app-2.log, which is more often a log than a rotated file.

@@ -63,9 +63,10 @@ func TestFollow_KnowsARotatedFileThatWasSentAsItsOwn(t *testing.T) {
 		f.write(1)
 		late := f.moveLogTo("app.1.log")
 		var told []string
+		never := func(string) bool { return false }
 		config := Config{Path: f.path, ExitAtEnd: true, Notify: func(text string) { told = append(told, text) }, Neighbors: &SiblingLogs{
 			Tracks:   func(string) bool { return false },
-			Listings: new(DirCache), Selects: func(string) bool { return false }, Foreign: func(name string, _ os.FileInfo) bool { return name == late },
+			Listings: new(DirCache), Selects: never, Excludes: never, Foreign: func(name string, _ os.FileInfo) bool { return name == late },
 		}}
 		saved, err := IdentifyByContent(config)
 		f.must(err)

@@ -21,6 +21,8 @@ type SiblingLogs struct {
 	Foreign func(name string, info os.FileInfo) bool
 	// Selects reports whether a file with this name is sent, unless it belongs to a log. It must be safe for concurrent use.
 	Selects func(name string) bool
+	// Excludes reports whether the user has excluded a name. It must be safe for concurrent use.
+	Excludes func(name string) bool
 	// Tracks reports whether a log with this name is followed, or was until it was deleted. It must be safe for concurrent use.
 	Tracks func(name string) bool
 	// Renamed, if not empty, is the unrelated name in the log's folder that the file which was read last has now.
