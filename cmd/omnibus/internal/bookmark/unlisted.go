@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
@@ -34,7 +35,7 @@ func (p *planner) reportUnlistedRotations() {
 		for _, entry := range entries {
 			name := filepath.Join(folder, entry.Name())
 			isUnknown := func(log string) bool { return unknown[canonicalPath(filepath.Join(folder, log))] }
-			if listed[name] || !mayBeRotatedFile(entry.Name(), isUnknown) {
+			if listed[name] || !mayBeRotatedFile(entry.Name(), isUnknown) && !mayBeRenamedLog(name, unknown, bookmark.ModTime()) {
 				continue
 			}
 			if file, err := p.work.inspectFile(name); err == nil && !file.info.ModTime().Before(bookmark.ModTime()) && file.hasText() {
@@ -52,6 +53,19 @@ func mayBeRotatedFile(name string, isLog func(name string) bool) bool {
 	}) || slices.ContainsFunc(tail.RotationSources(strings.TrimSuffix(name, filepath.Ext(name))), func(log tail.RotationSource) bool {
 		return log.Relation == tail.Suffixed && isLog(log.Name)
 	})
+}
+
+// mayBeRenamedLog reports whether a file has a log's name with further endings, as app.log.bak does, and was written after a time.
+// Files that are newer than the log, such as its checksum, do not count.
+func mayBeRenamedLog(name string, logs map[string]bool, after time.Time) bool {
+	for path := canonicalPath(name); filepath.Ext(path) != "" && !strings.Contains(filepath.Base(name), Suffix); {
+		if path = strings.TrimSuffix(path, filepath.Ext(path)); logs[path] {
+			file, fileErr := os.Stat(name)
+			log, logErr := os.Stat(path)
+			return fileErr == nil && logErr == nil && file.ModTime().After(after) && !file.ModTime().After(log.ModTime())
+		}
+	}
+	return false
 }
 
 func (f *argumentFile) hasText() bool { return len(f.views[len(f.views)-1].head) > 0 }

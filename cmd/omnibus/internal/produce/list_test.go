@@ -132,11 +132,15 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.send("*.log", 0)
 		},
 		"a file that was empty is rotated to a name with a further extension": func(l *logs) {
-			l.write("a.log", "")
-			l.send("*.log", 0)
-			l.must(os.WriteFile(l.path("a.log.1.old"), []byte("unlisted\n"), 0o600))
-			l.add("a.log", 5)
-			l.send("*.log", 0, "a.log.1.old looks like a rotated file")
+			for log, suffix := range map[string]string{"a.log": ".1.old", "b.log": ".bak", "c.log": ".Mon.gz"} {
+				l.write(log, "")
+				args := log + " --resume={d}/" + log + ".state"
+				l.send(args, 0)
+				l.must(os.WriteFile(l.path(log+suffix), []byte(gzipped(l.t, "unlisted\n")), 0o600))
+				l.must(os.Chtimes(l.path(log+".state"), time.Time{}, time.Now().Add(-time.Minute)))
+				l.add(log, 5)
+				l.send(args, 0, log+suffix+" looks like a rotated file")
+			}
 		},
 		"a file that was empty is rotated to a name with its extension": func(l *logs) {
 			l.write("a.log", "")
