@@ -28,7 +28,7 @@ type FollowOptions struct {
 
 // duplicatesWarning is the warning for a bookmark that may be an old copy: files that are newer than the bookmark may have been
 // sent already.
-const duplicatesWarning = "whose lines may be duplicated if the bookmark is an old copy"
+const duplicatesWarning = "whose lines may be duplicated if the log was edited or the bookmark is an old copy"
 
 // missingFileGap is the distance between the positions of a missing file and those of the next one. It is large because more of the
 // missing file may have been read than is known.

@@ -2,6 +2,7 @@ package folder_test
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -387,4 +388,21 @@ func TestPatterns_LeaveOutOnlyBookmarks(t *testing.T) {
 	}
 	s.send("*")
 	s.has("sent")
+}
+
+func TestFlags_FromEndBeginsBeforePreallocatedSpace(t *testing.T) {
+	for name, old := range map[string]string{"text": "old\n", "only NULs": ""} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", old+strings.Repeat("\x00", 200<<10))
+			flags := append([]string{"--from-end"}, catchUp...)
+			s.send("*.log", flags...)
+			file, err := os.OpenFile(s.path("app.log"), os.O_WRONLY, 0)
+			s.must(err)
+			_, err = file.WriteAt([]byte("a1\na2\n"), int64(len(old)))
+			s.must(errors.Join(err, file.Close()))
+			s.send("*.log", flags...)
+			s.has("a1 a2")
+		})
+	}
 }

@@ -43,7 +43,7 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 func (a *fileMatcher) reportUnfollowedFiles(log *file, since time.Time) {
 	folder, prefix := filepath.Dir(log.path), filepath.Base(log.path)+"."
 	entries := a.folderSnapshot.listings[folder].Entries
-	first, _ := slices.BinarySearchFunc(entries, prefix, func(entry os.DirEntry, name string) int { return strings.Compare(entry.Name(), name) })
+	first, _ := slices.BinarySearchFunc(entries, prefix, compareEntryName)
 	for _, entry := range entries[first:] {
 		if !strings.HasPrefix(entry.Name(), prefix) {
 			break
@@ -95,3 +95,54 @@ func (a *fileMatcher) reportOrphans(log string, since time.Time) {
 		}
 	}
 }
+
+// reportOrphansInSubfolders is reportOrphans for the subfolders that the snapshot does not include.
+func (a *fileMatcher) reportOrphansInSubfolders() {
+	if a.Once || a.fromEnd {
+		return
+	}
+	since := a.since
+	if a.forgotten.After(since) {
+		since = a.forgotten
+	}
+	for folder := range a.segments {
+		for _, entry := range a.folderSnapshot.listings[folder].Entries {
+			if !entry.IsDir() {
+				continue
+			}
+			path := filepath.Join(folder, entry.Name())
+			if _, listed := a.folderSnapshot.listings[path]; listed || a.isOlddir(path) || a.selection.excludes(path) {
+				continue
+			}
+			if info, err := sysfile.Stat(path); err == nil && !info.ModTime().Before(since) {
+				a.reportOrphansIn(path, since)
+			}
+		}
+	}
+}
+
+func (a *fileMatcher) reportOrphansIn(subfolder string, since time.Time) {
+	listing, err := a.runner.listings.Read(subfolder)
+	if err != nil {
+		return // see reportUnlistableSubfolders
+	}
+	for _, entry := range listing.Entries {
+		orphan, explained := false, false
+		for _, o := range tail.RotationSources(entry.Name()) {
+			log := filepath.Join(filepath.Dir(subfolder), o.Name)
+			_, beside := slices.BinarySearchFunc(listing.Entries, o.Name, compareEntryName)
+			explained = explained || beside || len(a.family[log]) > 0
+			orphan = orphan || o.Relation == tail.Suffixed && a.matches(log) && !a.selection.excludes(log)
+		}
+		path := filepath.Join(subfolder, entry.Name())
+		if !orphan || explained || a.selection.excludes(path) {
+			continue
+		}
+		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !info.ModTime().Before(since) {
+			a.notifyOnce(fmt.Sprintf("%s looks like a rotated file of a log that was never seen, and is left out: if it is one, move it to %s; "+
+				"otherwise add --exclude %s", path, filepath.Dir(subfolder), filepath.Base(subfolder)))
+		}
+	}
+}
+
+func compareEntryName(entry os.DirEntry, name string) int { return strings.Compare(entry.Name(), name) }

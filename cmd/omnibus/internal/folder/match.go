@@ -28,13 +28,14 @@ type fileMatcher struct {
 	waiting    map[string]*pendingFile
 	sent       map[textHead][]sentText // nil until a file is new
 
-	checkedFolders map[string]bool // see reportUnlistableSubfolders
+	checkedFolders map[string]bool       // see reportUnlistableSubfolders
+	movedFrom      map[string]*fileEntry // the entries that have got other paths, by their old ones
 }
 
 // matchFiles updates the entries for a snapshot. With fromEnd, new files begin at their ends.
 func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 	a := &fileMatcher{runner: r, folderSnapshot: v, fromEnd: fromEnd, copies: make(map[fileStat]bool), waiting: make(map[string]*pendingFile)}
-	a.checkedFolders = make(map[string]bool)
+	a.checkedFolders, a.movedFrom = make(map[string]bool), make(map[string]*fileEntry)
 	r.problems, r.stale = v.errors, false
 	a.buildIndex()
 	var others []*file
@@ -52,6 +53,7 @@ func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 		a.trackNewFile(f)
 	}
 	a.findMissingLogs()
+	a.reportOrphansInSubfolders()
 	a.reportSharedOlddir()
 	for _, e := range r.byPath {
 		a.updateFromSnapshot(e)
@@ -253,15 +255,26 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	if e == nil {
 		return
 	}
+	if !a.looksRotated(f.path) { // orderNewFiles orders those
+		e.after = a.movedFrom[f.path]
+	}
 	a.updateFromSnapshot(e)
 	a.recordIdentity(e, f)
 	a.indexEntry(e)
 	a.reportRepeated(f)
 	a.reportHistory(e, f)
 	if a.fromEnd {
-		if e.From, e.Seen = f.Size, e.now; e.Compressed {
-			e.From = math.MaxInt64
-		}
+		a.skipExistingText(e, f)
+	}
+}
+
+// skipExistingText makes an entry begin at the end of its file's text.
+func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
+	switch e.From, e.Seen = f.Size, e.now; {
+	case e.Compressed:
+		e.From = math.MaxInt64
+	case !a.Once && endsWithNULs(f.path):
+		e.From, e.Seen = tail.TextEnd(f.path, f.Size), e.now.preallocated()
 	}
 }
 

@@ -78,6 +78,7 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 	if !e.Compressed && f.Size > e.Seen.Size { // a log of which it is now a rotated file must wait for its rest
 		e.Seen, e.caughtUp = pathState{}, time.Time{}
 	}
+	a.movedFrom[e.Path] = e
 	a.attachToPath(e, f.path)
 	a.indexEntry(e)
 }

@@ -60,6 +60,9 @@ func (a *fileMatcher) reportRepeated(f *file) {
 				"if it was edited, lines are sent twice", f.path, e.Path)
 		}
 	}
+	if renamed := a.movedFrom[f.path]; message == "" && renamed != nil && renamed.Lines > 0 {
+		message = tail.EditedWithBackup(a.tailConfig(f.path, ""), renamed.Path)
+	}
 	if _, err := sysfile.Lstat(f.path + bookmark.Suffix); err == nil && message == "" && !a.fromEnd {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
 			"lines are sent twice; put patterns in quotes, so that a command always gets the same arguments", f.path)

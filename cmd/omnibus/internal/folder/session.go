@@ -317,13 +317,12 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 	return false
 }
 
-// seen returns the state of the path whose lines are all stored. For a preallocated log it differs from every real one.
+// seen returns the state of the path whose lines are all stored.
 func (s *readSession) seen() pathState {
-	seen := s.observed
 	if s.preallocated {
-		seen.Changed = -1
+		return s.observed.preallocated()
 	}
-	return seen
+	return s.observed
 }
 
 // endsWithNULs reports whether a file ends with more NULs than a character has.

@@ -89,6 +89,9 @@ func (f *Follower) findByFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 			}
 		}
 		if at.hasPrefix(sum) && (f.belongsToLog(at) || !incomplete) {
+			if cut == nil && sum.Bytes > 0 && at.predates(saved.Born) && saved.hasInodeOf(log) && log.hasPrefix(sum) {
+				continue
+			}
 			if cut == nil && saved.End == 0 { // the log does not continue a file that has ended
 				at = f.resolveCopy(resolveBackup(at, log, saved, candidates), newest)
 			}

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A log can have NULs that no program wrote:
@@ -137,6 +139,25 @@ func (r *reader) endsInNULs() bool {
 	}
 	n, _ := r.file.ReadAt(last[:], max(0, info.Size()-bomBytesMax))
 	return n == bomBytesMax && last == [bomBytesMax]byte{}
+}
+
+// TextEnd returns the position after the last byte that is not a NUL among the first size bytes of a file. It returns 0 if the file
+// cannot be read, so that no text is skipped.
+func TextEnd(path string, size int64) int64 {
+	file, err := sysfile.Open(path)
+	if err != nil {
+		return 0
+	}
+	defer file.Close()
+	chunk := make([]byte, bufferBytes)
+	for end := size; end > 0; end -= bufferBytes {
+		begin := max(0, end-bufferBytes)
+		n, _ := file.ReadAt(chunk[:end-begin], begin)
+		if countNULs(chunk[:n]) < n {
+			return begin + int64(len(bytes.TrimRight(chunk[:n], "\x00")))
+		}
+	}
+	return 0
 }
 
 // textLen returns how much of the buffer is certainly text.

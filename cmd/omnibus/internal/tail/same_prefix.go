@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -77,6 +78,16 @@ func (f *Follower) findSamePrefix(saved *SavedFile) string {
 // truncated, whatever other files begin with its text.
 func (p *SavedFile) isUnmodified(at foundFile) bool {
 	return p.Bytes > 0 && !p.Untimed && p.hasInodeOf(at) && at.info.Size() == p.Bytes && at.info.ModTime().Equal(p.Since)
+}
+
+// predates reports whether a file had its text before a log was created. It is then no copy of that log, although it may have a later
+// modification time, as when the log was made with cp -p.
+func (at *foundFile) predates(born time.Time) bool {
+	if !at.info.ModTime().Before(born) {
+		return false
+	}
+	created := creationTime(at.name)
+	return hasCompressedSuffix(at.name) || !created.IsZero() && created.Before(born)
 }
 
 // withoutSeparate removes the candidates for a part that are other files, and may be new ones. log is the file at the path.

@@ -229,6 +229,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 					return nil, f.cause
 				}
 				f.reportRepeatedText(f.next[0])
+				f.reportEditedWithBackup(f.next[0])
 				f.reportDroppedSuccessors(f.next[0])
 				f.recordFinished()
 				r.order = f.orderAtOpen(f.next[0], r.info)

@@ -18,6 +18,7 @@ type copySearch struct {
 	active bool          // the file was opened at the path
 	before *fileIdentity // the file that was read before it, or nil
 	known  *fileIdentity // without such a file: what is known of this one
+	saved  *SavedFile    // what an earlier process read of this one, or nil
 
 	checked  os.FileInfo // the file at the last search
 	reported []foundFile // files before it that cannot be read
@@ -53,7 +54,8 @@ func (r *reader) checkCopies(text bool) error {
 	}
 	info, err := r.file.Stat()
 	long := sum.Bytes > headBytes
-	if err != nil || (long || !text) && s.checked != nil && isFileUnchanged(s.checked, info) {
+	unmodified := err == nil && s.saved != nil && s.saved.isUnmodified(foundFile{name: r.Path, info: info})
+	if err != nil || unmodified || (long || !text) && s.checked != nil && isFileUnchanged(s.checked, info) {
 		s.paused = false
 		return nil
 	}
@@ -112,7 +114,7 @@ func (r *reader) rotatedSince(own os.FileInfo) (list []foundFile) {
 		list = r.rotatedSuccessors(*before)
 	} else {
 		r.guessOlddir(r.listRotated(), r.longestFingerprint(), r.search.known.since)
-		list = r.rotatedAfter(r.search.known)
+		list = slices.DeleteFunc(r.rotatedAfter(r.search.known), func(at foundFile) bool { return r.known.Bytes > 0 && at.predates(r.born) })
 	}
 	if i := slices.IndexFunc(list, func(at foundFile) bool { return os.SameFile(at.info, own) }); i >= 0 {
 		list = list[:i]

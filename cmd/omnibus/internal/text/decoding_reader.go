@@ -10,6 +10,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
+var errTruncated = errors.New("the compressed data is truncated: get the complete file")
+
 // DecodingConfig describes what is known about an input.
 type DecodingConfig struct {
 	// Name is the name of the input. Its ending may name a compression.
@@ -80,8 +82,8 @@ func (r *DecodingReader) Read(p []byte) (n int, err error) {
 	} else if n, err = r.detectFormat(p); err == nil && n == 0 {
 		n, err = r.from.Read(p)
 	}
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = fmt.Errorf("the compressed data is truncated: get the complete file (%w)", err)
+	if errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, errTruncated) { // it may read from another DecodingReader
+		err = fmt.Errorf("%w (%w)", errTruncated, err)
 	}
 	switch {
 	case r.config.Binary:

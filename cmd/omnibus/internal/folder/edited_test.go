@@ -1,0 +1,88 @@
+package folder_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+func TestLogs_WarnOfAnEditWithABackup(t *testing.T) {
+	for _, test := range []struct{ name, pattern, backup, text string }{
+		{"short", "*.log", "app.log.bak", "a1\na2\na3\n"},
+		{"the backup matches", "", "app.log.bak", "a1\na2\na3\n"},
+		{"a rotated name", "*.log", "app.log.20260131", numbered("a")},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", test.text)
+			s.send(test.pattern, catchUp...)
+			s.rename("app.log", test.backup)
+			_, edited, _ := strings.Cut(test.text, "\n")
+			s.add("app.log", edited)
+			s.warns("if it was edited or restored, lines are sent twice", test.pattern, catchUp...)
+		})
+	}
+}
+
+// The new log has the beginning of the rotated file, and an earlier modification time.
+func TestLogs_ARotatedFileIsNoCopyOfALogFromATemplate(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "banner\n")
+	template := s.clock
+	s.add("app.log", "a1\n")
+	created := sysfile.CreationTime(s.path("app.log"))
+	if created.IsZero() {
+		t.Skip("the file system has no creation times")
+	}
+	s.send("*.log", catchUp...)
+	s.rename("app.log", "app.log.1")
+	for !sysfile.CreationTime(s.path("app.log")).After(created) {
+		os.Remove(s.path("app.log"))
+		s.addNow("app.log", "banner\n")
+	}
+	s.must(os.Chtimes(s.path("app.log"), time.Time{}, template))
+	s.run("*.log", catchUp...)
+	s.add("app.log", "a2\n")
+	s.run("*.log", catchUp...)
+	s.has("banner a1 banner a2")
+}
+
+func TestFiles_AnUnmodifiedFileIsNotSentAgainForALongerCopy(t *testing.T) {
+	s := newSite(t)
+	s.add("data.txt", numbered("a"))
+	s.send("")
+	s.add("data.txt.1", numbered("a")+"more\n")
+	s.warns("if it is a copy, those lines are sent twice", "")
+	if values := s.values(); values[len(values)-1] != "more" {
+		t.Errorf("the topic ends with %q, want the end of the copy", values[len(values)-1])
+	}
+}
+
+func TestLogs_ARenamedLogThatMatchesIsFinishedFirst(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "first\n")
+	s.send("*.log", catchUp...)
+	rest := strings.Repeat(numbered("a"), 50)
+	s.add("app.log", rest)
+	s.rename("app.log", "old-app.log")
+	s.add("app.log", "last\n")
+	s.send("*.log", catchUp...)
+	s.has("first " + rest + "last")
+}
+
+func TestLogs_NameANewLogThatWasRotatedToASubfolder(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log", catchUp...)
+	for name, text := range map[string]string{"old/job.log.1": "j1\n", "web/access.log": "w2\n", "web/access.log.1": "w1\n"} {
+		s.addNow(name, text)
+	}
+	s.warns("job.log.1 looks like a rotated file of a log that was never seen", "*.log", catchUp...)
+	s.send("*.log", append([]string{"--exclude", "old"}, catchUp...)...)
+	s.rename("old/job.log.1", "job.log.1")
+	s.send("*.log", catchUp...)
+	s.has("a1", "j1")
+}
