@@ -86,3 +86,35 @@ func TestLogs_NameANewLogThatWasRotatedToASubfolder(t *testing.T) {
 	s.send("*.log", catchUp...)
 	s.has("a1", "j1")
 }
+
+func TestLogs_NameFilesThatHadAMatchingNumberBetweenTwoScans(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log.0", "a1\n")
+	s.send("*.log.0", catchUp...)
+	s.rename("app.log.0", "app.log.2")
+	s.addNow("app.log.1", "a2\n")
+	s.addNow("app.log.0", "a3\n")
+	if result := s.run("*.log.0", catchUp...); !strings.Contains(result.Err, "app.log.1 may have been") || strings.Contains(result.Err, "app.log.2") {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestFiles_NameANewFileThatCountsAsACopy(t *testing.T) {
+	for name, between := range map[string]func(*site){
+		"the original exists":   func(*site) {},
+		"it has grown":          func(s *site) { s.add("orders.txt", "more\n"); s.run("") },
+		"it is deleted":         func(s *site) { s.remove("orders.txt") },
+		"it was deleted before": func(s *site) { s.remove("orders.txt"); s.run("") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("orders.txt", numbered("a"))
+			s.send("")
+			between(s)
+			s.add("orders.txt.1", numbered("a"))
+			if result := s.run(""); !strings.Contains(result.Err, "orders.txt.1") {
+				t.Errorf("%+v", result)
+			}
+		})
+	}
+}

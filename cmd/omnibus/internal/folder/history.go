@@ -20,7 +20,11 @@ import (
 
 // reportHistory checks the files that a new log may have had before it was first seen.
 func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
-	if a.fromEnd || e.single {
+	if a.fromEnd {
+		return
+	}
+	if e.single {
+		a.reportSkippedInSeries(e, log)
 		return
 	}
 	since := a.rotatedFilesCutoff(e)
@@ -37,6 +41,52 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 			a.notifyOnce(tail.NotACopy(f.path, text.path, text.sum.Bytes))
 		}
 	}
+}
+
+// reportSkippedInSeries names the files that may have had the name of a file like app.log.0 since it was last seen, and now have one
+// that does not match. java.util.logging renames app.log.0 to app.log.1.
+func (a *fileMatcher) reportSkippedInSeries(e *fileEntry, newest *file) {
+	if len(newest.origins) > 0 { // the follower of its log finds them
+		return
+	}
+	for _, f := range a.unmatchedSeries(newest.path) {
+		wasRead := slices.ContainsFunc(a.family[e.Path], func(other *fileEntry) bool {
+			return other != e && (!other.Modified.Before(f.time()) || other.held != nil && other.heldStamp.Inode == f.Inode)
+		})
+		if !wasRead && f.Modified <= newest.Modified {
+			a.notifyOnce(fmt.Sprintf("%s may have been %s between two scans, and is left out because it does not match: "+
+				"if so, send it in a separate run, and use a pattern that matches both names", f.path, newest.path))
+		}
+	}
+}
+
+// unmatchedSeries returns the files that differ from a path only in a rotation's number, do not match, and were written since the first start.
+func (a *fileMatcher) unmatchedSeries(path string) []*file {
+	if a.series == nil {
+		a.series = make(map[string][]*file)
+		for folder := range a.segments {
+			for _, entry := range a.folderSnapshot.listings[folder].Entries {
+				other := filepath.Join(folder, entry.Name())
+				if a.matches(other) || seriesOf(other) == "" || a.selection.excludes(other) {
+					continue
+				}
+				if info, err := sysfile.Stat(other); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !info.ModTime().Before(a.since) {
+					a.series[seriesOf(other)] = append(a.series[seriesOf(other)], &file{path: other, fileStat: fileStatOf(info)})
+				}
+			}
+		}
+	}
+	return a.series[seriesOf(path)]
+}
+
+// seriesOf returns app.log for app.log.0 and app.log.1.gz, and "" for a name that does not end with a number.
+func seriesOf(path string) string {
+	for _, o := range tail.RotationSources(filepath.Base(path)) {
+		if o.Relation == tail.Suffixed {
+			return filepath.Join(filepath.Dir(path), o.Name)
+		}
+	}
+	return ""
 }
 
 // reportUnfollowedFiles names files like app.log.Mon and app.log.1.xz. Those that are newer than the log, such as its checksum, do not count.

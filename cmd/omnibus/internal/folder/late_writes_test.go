@@ -85,3 +85,19 @@ func TestFollow_ReportsLinesThatAFinishedLogGetsAfterItWasDeleted(t *testing.T) 
 		})
 	}
 }
+
+func TestFollow_SendsLateLinesOfARotatedFileThatMatches(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	write, stop := s.logger("app.log"), s.follow("")
+	defer stop()
+	s.await(1)
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "b1\n")
+	s.await(2)
+	s.awaitScans()
+	s.awaitScans() // these do not change the folder
+	write("late\n")
+	s.await(7)
+	s.has("a1 b1 late", "s1 s2 s1 s2")
+}

@@ -29,6 +29,7 @@ type fileMatcher struct {
 	sent       map[textHead][]sentText // nil until a file is new
 
 	checkedFolders map[string]bool       // see reportUnlistableSubfolders
+	series         map[string][]*file    // see unmatchedSeries; nil until it is needed
 	movedFrom      map[string]*fileEntry // the entries that have got other paths, by their old ones
 }
 
@@ -64,6 +65,9 @@ func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 		r.changes++
 	}
 	r.view, r.copies, r.waiting = v, a.copies, a.waiting
+	r.untracked = slices.DeleteFunc(slices.Collect(maps.Values(v.matched)), func(f *file) bool {
+		return r.byPath[f.path] != nil || tail.HasCompressedName(f.path)
+	})
 	r.freeDeletedSlots(v)
 }
 

@@ -72,6 +72,14 @@ func (a *fileMatcher) reportRepeated(f *file) {
 	}
 }
 
+// reportAssumedCopy warns of a file that is skipped although no rotation of its log was seen. wget gives new files such names.
+func (a *fileMatcher) reportAssumedCopy(f *file, log *fileEntry) {
+	if !tail.HasCompressedName(f.path) {
+		a.notifyOnce(fmt.Sprintf("%s has only lines of %s and the name of its copy, so they are sent once: "+
+			"if they are new records, put them in a new file with another name", f.path, log.Path))
+	}
+}
+
 // findSentText returns a text that was sent, and with which a file begins. Separate logs often begin with the same few lines, so these
 // count only if their file has just vanished, or if the new file has nothing else or a name like app.log.bak.
 func (a *fileMatcher) findSentText(f *file) (_ sentText, found bool) {

@@ -147,6 +147,8 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 				a.copies[f.copyKey()] = true
 				if relation == tail.Infixed && !itself && !tail.IsCompressed(f.path) {
 					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is treated as its rotated file: it is not sent", f.path, e.Path))
+				} else if !itself && text.Part.End == 0 {
+					a.reportAssumedCopy(f, e)
 				}
 				return true, nil
 			case verdict == textLonger && text.Part.End > 0 && (itself || text.Part.IsDistinctive()):
@@ -192,6 +194,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 		})
 		if found {
 			a.copies[f.copyKey()] = true
+			a.reportAssumedCopy(f, e)
 			e.Earlier = append(e.Earlier, progress{Part: tail.SavedFile{Fingerprint: sum}, Modified: f.time()})
 			return true, nil
 		}

@@ -158,6 +158,7 @@ type runner struct {
 	folders     map[string]folderID
 	copies      map[fileStat]bool
 	waiting     map[string]*pendingFile
+	untracked   []*file // the matching files without an entry that may grow, such as rotated ones
 	problems    map[string]error
 	watches     map[watchKey]*tail.LateWriteWatch
 	losses      []tail.DataLoss
@@ -263,7 +264,7 @@ func (r *runner) scan(relist bool) {
 	stale := relist || r.runsForever() && r.isSnapshotStale(r.view)
 	r.mu.Lock()
 	r.checkWatches()
-	stale = stale || r.stale
+	stale = stale || r.stale || r.runsForever() && slices.ContainsFunc(r.untracked, (*file).hasChanged)
 	for path, c := range r.waiting {
 		info, err := os.Stat(path)
 		stale = stale || !c.passive || err != nil || fileStatOf(info) != c.fileStat

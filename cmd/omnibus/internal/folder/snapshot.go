@@ -42,6 +42,12 @@ type file struct {
 	origins []rotationSource
 }
 
+// hasChanged reports whether the path no longer has the file as the snapshot shows it.
+func (f *file) hasChanged() bool {
+	info, err := sysfile.Stat(f.path)
+	return err != nil || fileStatOf(info) != f.fileStat
+}
+
 // copyKey identifies a file in runner.copies. It has the creation time for the change time, which each rotation's rename sets.
 func (f *file) copyKey() fileStat {
 	key := f.fileStat

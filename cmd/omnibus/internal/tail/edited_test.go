@@ -135,3 +135,26 @@ func TestFollower_SendsOrNamesFilesThatWereRotatedAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestFollower_WarnsOfALogThatAnEditorReplacedWithOtherText(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needsUnixRemoval()
+		f.write(3)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		_, edited, _ := bytes.Cut(f.written.Bytes(), []byte("\n"))
+		f.must(os.WriteFile(f.path+"-new", edited, 0o600))
+		f.must(os.Rename(f.path+"-new", f.path))
+		time.Sleep(2 * errorGracePeriod)
+		if _, texts := p.kill(nil, nil); len(texts) != 2 || !slices.Equal(p.told, []string{editedMessage(f.path)}) {
+			t.Errorf("read %q, with the messages %q", texts, p.told)
+		}
+	})
+}
+
+// toldBesidesEdits returns the messages without the one for an edited log. A log that was deleted and created again gets that too.
+func (p *process) toldBesidesEdits() []string {
+	return slices.DeleteFunc(slices.Clone(p.told), func(text string) bool { return text == editedMessage(p.follower.Path) })
+}

@@ -270,7 +270,7 @@ func (f *Follower) markLateWriteReported(now os.FileInfo, end int64) bool {
 func (f *Follower) reportLateWrite(name string, from, more int64) {
 	if f.Neighbors != nil && name != f.Path && f.Neighbors.Selects(name) {
 		f.Notify(fmt.Sprintf("%d bytes were appended to %s after byte %d when the next file had already begun: they are sent late, "+
-			"unless the file stops matching the patterns first", more, name, from))
+			"unless the file is deleted or stops matching the patterns first", more, name, from))
 		return
 	}
 	f.reportLoss(DataLoss{name, from, more, "written after the next file had begun"},

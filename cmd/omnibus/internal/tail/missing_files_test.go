@@ -67,7 +67,7 @@ func TestADeletedLogIsASignOnlyAfterAPause(t *testing.T) {
 			f.must(os.Remove(f.path + ".1"))
 			p.follower.ObservePath()
 			time.Sleep(2 * errorGracePeriod)
-			if p.kill(nil, nil); len(p.told) != want {
+			if p.kill(nil, nil); len(p.toldBesidesEdits()) != want {
 				t.Errorf("after %v without a look: told %q", pause, p.told)
 			}
 		})
@@ -86,7 +86,7 @@ func TestAPathWithoutAFileCountsAsWatched(t *testing.T) {
 		f.reopen()
 		f.write(2)
 		time.Sleep(2 * errorGracePeriod)
-		if p.kill(nil, nil); len(p.told) > 0 {
+		if p.kill(nil, nil); len(p.toldBesidesEdits()) > 0 {
 			t.Errorf("told %q", p.told)
 		}
 	})

@@ -43,10 +43,16 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return false
 	case !f.belongsToLog(at) && trimCompressedSuffix(at.name) != f.Path:
 		return true
-	case saved.Inode == 0 || saved.Bytes > headBytes:
+	case saved.Inode == 0:
 		return false
 	}
-	if _, err := sysfile.Stat(f.Path); err != nil { // without a new log, nothing shows a rotation
+	_, noLog := sysfile.Stat(f.Path) // without a new log, nothing shows a rotation
+	switch {
+	case noLog != nil && !hasCompressedSuffix(at.name):
+		return true
+	case saved.Bytes > headBytes:
+		return false
+	case noLog != nil:
 		if head, err := at.headFingerprint(); err == nil && head.Bytes > saved.Bytes {
 			return true
 		}
@@ -134,7 +140,7 @@ func (f *Follower) reportRepeatedText(at foundFile) {
 
 // reportEdited warns if the file at the path was replaced, and no rotated file has its text.
 func (r *reader) reportEdited() {
-	if r.Neighbors == nil || !r.search.active || !isDeleted(r.info) {
+	if !r.search.active || !isDeleted(r.info) || indexOfFile(r.listRotated(), r.fileIdentity) >= 0 {
 		return
 	}
 	if _, err := r.findByFingerprint(&SavedFile{Fingerprint: *r.sum, LocationHints: LocationHints{Since: r.info.ModTime()}}, nil); err == errNotFound {

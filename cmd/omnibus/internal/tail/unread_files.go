@@ -33,7 +33,7 @@ func (f *Follower) reportUnreadFiles(next foundFile) {
 
 // findUnreadFiles returns the names for reportUnreadFiles.
 func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
-	gap := rotationGap{Follower: f, from: f.last.info.ModTime(), next: next}
+	gap := rotationGap{Follower: f, from: f.last.info.ModTime(), lastBorn: f.last.born, next: next}
 	rotated, nearby := f.listRotated(), f.listNearby(gap.from)
 	read := f.namedLike(nameAt(rotated, indexOfFile(rotated, *f.last)), rotated)
 	links := f.listLinks(nearby)
@@ -71,9 +71,12 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 
 // findCopiesOfEmptyLog is findUnreadFiles for a log that had no text so far. It finds files like app.log.bak that were written since.
 func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
-	prefix := filepath.Base(f.resolved) + "."
-	for _, at := range f.listSiblings(func(name string) bool { return strings.HasPrefix(name, prefix) && !f.isRotated(name) }) {
+	gap := rotationGap{Follower: f, from: next.part.Since, next: next}
+	nearby := f.listNearby(gap.from)
+	for _, at := range nearby {
 		switch {
+		case f.isRotated(filepath.Base(at.name)):
+		case !strings.HasPrefix(at.name, f.resolved+".") && (!gap.mayHaveHad(at) || hasRotatedFileIn(nearby, at)):
 		case at.info.ModTime().Before(next.part.Since), at.isSameFile(next), at.name == f.Path+copySuffix, f.isOwnFile(at.name):
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name):
 		case !at.isPrefixOfAny([]foundFile{next, {name: f.Path}}):
@@ -86,9 +89,10 @@ func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
 // rotationGap is the time between the end of the last file and the next file.
 type rotationGap struct {
 	*Follower
-	from  time.Time
-	next  foundFile
-	shape string // of the last file's present name, or ""
+	from     time.Time
+	lastBorn time.Time // zero if unknown
+	next     foundFile
+	shape    string // of the last file's present name, or ""
 	// copied is set if that name has no order, and the folder was copied since the file was opened, perhaps without its times.
 	copied bool
 }
@@ -105,12 +109,32 @@ func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	}
 	born := creationTime(at.name)
 	if !rotated || base == filepath.Base(g.resolved) || g.isNumbered(base) && g.nameShape(base) != g.shape && !born.IsZero() { // it must have begun and ended in the gap
-		return born.After(g.from) && modified.After(g.from) && !modified.After(creationTime(g.next.name))
+		return born.After(g.from) && modified.After(g.from) && !modified.After(g.endFor(base))
 	}
 	compressedLater := (hasCompressedSuffix(base) || g.isConverted(at.name)) && g.next.name == g.Path
 	later := modified.After(g.from) && (born.IsZero() || born.Add(overlapMax).After(g.from)) ||
-		!hasCompressedSuffix(base) && !g.last.born.IsZero() && born.After(g.last.born) // a modification time may have been set
+		!hasCompressedSuffix(base) && !g.lastBorn.IsZero() && born.After(g.lastBorn) // a modification time may have been set
 	return later && (compressedLater || !modified.After(g.next.info.ModTime()))
+}
+
+// endFor returns the latest time at which a file with this name can have got the log's text. If it is a copy, the next file may have been
+// truncated at any time since its creation.
+func (g *rotationGap) endFor(name string) time.Time {
+	if mayNameCopy(strings.Replace(name, g.stem(), "", 1), filepath.Ext(g.resolved)) && !g.isNumbered(name) {
+		return g.next.info.ModTime()
+	}
+	return creationTime(g.next.name)
+}
+
+var (
+	copyWords      = regexp.MustCompile(`(?i)[0-9]|ba?c?k|old|orig|copy|sav|prev|archiv`)
+	runtimeEndings = []string{".pid", ".lock", ".lck", ".swp"}
+)
+
+// mayNameCopy reports whether a name, without the stem of a log that has an ending, may be that of its copy. app-error.log and app.pid are not.
+func mayNameCopy(rest, ending string) bool {
+	own := filepath.Ext(rest)
+	return !slices.Contains(runtimeEndings, own) && (own != ending || copyWords.MatchString(rest))
 }
 
 // isConverted reports whether a file has replaced a rotated file under a further ending, such as app.log.1.enc.

@@ -314,3 +314,31 @@ func TestFollow_ReportsARotatedFileThatWasMovedBack(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_NamesACopyOfALogThatWasEmpty(t *testing.T) {
+	for name, want := range map[string]bool{
+		"app.bak": true, "20260131-app.log": true, "app-20260131.tar": true, "app-old.log": true, "app-error.log": false, "app.pid": false,
+	} {
+		for _, rotated := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFolder(t)
+				f.needs("creation times", !creationTime(f.path).IsZero())
+				if rotated {
+					f.write(2)
+				}
+				job := newCron(f)
+				if rotated {
+					f.rename()
+					f.reopen()
+				}
+				job.run()
+				f.tick()
+				f.must(os.WriteFile(filepath.Join(filepath.Dir(f.path), name), []byte("truncated\n"), 0o600))
+				f.write(1)
+				if _, told := job.run(); strings.Contains(strings.Join(told, ""), name) != want {
+					t.Errorf("%s, after a rotation: %v: got the messages %q", name, rotated, told)
+				}
+			})
+		}
+	}
+}
