@@ -119,3 +119,21 @@ func TestRelay_SendsAnEventWithThePositionAndKeyOfASentOne(t *testing.T) {
 	o.awaitEmpty()
 	o.wantOrders(topics, []string{"1", "2"})
 }
+
+func TestView_OfAReplacedColumnStopsTheRelay(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	create := sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium)
+	const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload_old) values ('order', 'k', '', '1')`
+	o.exec(create, `alter table omnibus_outbox rename payload to payload_old`, insert)
+	end := o.relay()
+	o.awaitEmpty()
+	end()
+	o.exec(`alter table omnibus_outbox add payload jsonb`, strings.NewReplacer("_old", "", "1", "2").Replace(insert))
+	o.wantEnd(o.db, "it reads payload_old of omnibus_outbox, and not the newer column payload")
+	o.exec(`drop view omnibus_outbox_rows`, create)
+	defer o.relay()()
+	if records := o.read("outbox.event.order", 2); string(records[0].Value) != "1" || string(records[1].Value) != "2" {
+		t.Errorf("the values are %q and %q, want 1 and 2", records[0].Value, records[1].Value)
+	}
+}

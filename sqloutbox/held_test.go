@@ -91,3 +91,20 @@ func TestRowsBehindARefusedOneAreMovedTogether(t *testing.T) {
 		})
 	}
 }
+
+func TestRelay_WarnsThatItDoesNotHoldTheKeysOfItsPredecessor(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`insert into omnibus_outbox (topic, key, partition) values ('orders', 'k', -2)`)
+	for i, holds := range []bool{false, false, true, false} {
+		log := new(logged)
+		o.exec(`insert into omnibus_outbox (topic, key) values ('orders', 'k')`)
+		end := o.run(&sqloutbox.Relay{HoldKeys: holds, Config: omnibus.Config{Logger: log.logger()}})
+		o.awaitEmpty()
+		end()
+		if log.has("an earlier relay held back") != (i == 3) {
+			t.Errorf("relay %d logged %s", i, &log.text)
+		}
+	}
+}

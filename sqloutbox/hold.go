@@ -46,6 +46,17 @@ func (q *queue) enableKeyHolding(ignoreKeys bool) error {
 	return q.reloadHeldKeysLocked(q.ctx)
 }
 
+// reportHeldKeys warns if an earlier relay has held back keys, which this one does not.
+func (q *queue) reportHeldKeys() error {
+	held := false
+	err := q.lease.queryRow(q.ctx, q.lease.db, []any{&held}, `select exists (select 1 from {_refused} where error like '`+heldReason+`%')`)
+	if held {
+		q.log.Warn("an earlier relay held back the keys of rejected rows, but this one sends their new rows: " +
+			"start all relays with --on-refused key (Relay.HoldKeys)")
+	}
+	return err
+}
+
 func (q *queue) reloadHeldKeysLocked(ctx context.Context) error {
 	first := make(map[topicKey]int64)
 	var topic string

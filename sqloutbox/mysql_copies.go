@@ -27,14 +27,18 @@ func (l *lease) saveCreated(ctx context.Context) error {
 }
 
 // checkReloaded warns if rows wait in tables that are not those of the last checkpoint.
-func (q *queue) checkReloaded(ctx context.Context, before string) error {
+func (q *queue) checkReloaded(ctx context.Context, before *checkpointExtras) error {
 	if !q.lease.isMySQL() {
 		return nil
 	}
-	hasRows := false
-	err := q.lease.queryRow(ctx, q.lease.db, []any{&q.created, &hasRows},
-		`select `+mysqlCreated+`, exists (select 1 from {table} where {table has event})`, q.lease.createdArgs()...)
-	if err == nil && hasRows && before != "" && q.created != before {
+	hasRows, hasMarker := false, false
+	err := q.lease.queryRow(ctx, q.lease.db, []any{&q.created, &hasRows, &hasMarker},
+		`select `+mysqlCreated+`, exists (select 1 from {table} where {table has event}), {identity} <> ''`, q.lease.createdArgs()...)
+	switch {
+	case err != nil || !hasRows:
+	case hasMarker && before.Outbox == "":
+		q.log.Warn("a relay has worked on this outbox, but its checkpoint is gone: rows that it sent and did not delete are sent again")
+	case before.Created != "" && q.created != before.Created:
 		q.log.Warn("the outbox's tables were recreated or altered: if they were loaded from a dump, rows sent after that state may be sent again; " +
 			"if ids were set back after a kill, a new row that equals a sent one with its id counts as sent")
 	}

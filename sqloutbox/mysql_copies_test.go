@@ -113,3 +113,30 @@ func (o *myOutbox) testReplica() {
 	end()
 	o.exec(`stop replica`)
 }
+
+func (o *myOutbox) testViewOfAnotherTable() {
+	for i, table := range []sqloutbox.Table{sqloutbox.DefaultTable, "original"} {
+		o.must(table.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+		o.exec(fmt.Sprintf("insert into %s values (uuid(), 'order', 'k', '', '%d')", table, i))
+	}
+	o.exec(`create or replace view omnibus_outbox_rows as select * from original_rows`)
+	o.rejects(&sqloutbox.Relay{}, "its row 1 is from another table")
+	o.exec(`drop view omnibus_outbox_rows`)
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.drain(omnibus.Config{})
+	if value := o.read("outbox.event.order", 1)[0].Value; string(value) != "0" {
+		o.Errorf("the first value is %q, want 0", value)
+	}
+}
+
+func (o *myOutbox) testDroppedCheckpoint() {
+	for _, want := range []bool{false, true} {
+		o.create()
+		o.insert(o.db, "k", "1")
+		o.drain(omnibus.Config{})
+		if got := o.log.has("its checkpoint is gone"); got != want {
+			o.Errorf("warned: %v, want %v", got, want)
+		}
+		o.exec(`drop table omnibus_outbox_relay, omnibus_outbox_order`)
+	}
+}

@@ -93,14 +93,16 @@ func (o *myOutbox) testReplacedEvent() {
 			const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, payload) values ('order', 'k', '%d')`
 			o.exec(`create table omnibus_outbox (id ` + id + ` primary key, aggregatetype text, aggregateid text, payload text)`)
 			o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
-			o.exec(`create table pause (one integer)`, `insert into pause values (1)`, fmt.Sprintf(insert, 1),
+			o.exec(`create table pause (one integer)`, fmt.Sprintf(insert, 0),
 				`create trigger keep before delete on omnibus_outbox for each row if exists (select 1 from pause) then signal sqlstate '45000'; end if`)
 			topics := kafkatest.Start(o, kafkatest.Topic("outbox.event.order", 1))
 			o.start(&sqloutbox.Relay{Config: omnibus.Config{Brokers: topics.Brokers()}})
-			testutil.Eventually(o, "the first event is sent", func() bool { return valuesOf(topics, "outbox.event.order") == "1" })
+			o.awaitRows(0) // the check of the view needs a delete
+			o.exec(`insert into pause values (1)`, fmt.Sprintf(insert, 1))
+			testutil.Eventually(o, "the event is sent", func() bool { return valuesOf(topics, "outbox.event.order") == "0 1" })
 			o.exec(`update omnibus_outbox set payload = '2' where payload = '1'`, `delete from pause`)
 			o.awaitRows(0)
-			if got := valuesOf(topics, "outbox.event.order"); got != "1 2" {
+			if got := valuesOf(topics, "outbox.event.order"); got != "0 1 2" {
 				o.Errorf("the topic has %s", got)
 			}
 		})

@@ -181,6 +181,8 @@ func TestMySQL(t *testing.T) {
 			"dump and restore":                     (*myOutbox).testDump,
 			"a new relay notices a dump":           (*myOutbox).testReloaded,
 			"a copied table":                       (*myOutbox).testCopiedTable,
+			"a view of another table":              (*myOutbox).testViewOfAnotherTable,
+			"a dropped checkpoint":                 (*myOutbox).testDroppedCheckpoint,
 			"a relay on another server":            (*myOutbox).testRelayElsewhere,
 			"init continues after each statement":  (*myOutbox).testInterruptedInit,
 			"tables of Debezium":                   (*myOutbox).testDebezium,

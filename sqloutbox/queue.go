@@ -34,6 +34,9 @@ type queue struct {
 	fatal    atomic.Pointer[error]  // see stopIfFatal
 	warning  atomic.Pointer[string] // see watchRowSecurity
 	readers  atomic.Int64           // how many there have been
+
+	viewChecked atomic.Bool // see checkViewTable
+
 	// saving is held while the relay's tables change, until mu has the same changes. It is locked after heldKeys, and before mu.
 	saving     sync.Mutex
 	sweepLimit int // guarded by saving
@@ -89,7 +92,7 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 		return nil, err
 	}
 	q.checkPostgresTimeline(ctx, before.Timeline)
-	if err := q.checkReloaded(ctx, before.Created); err != nil {
+	if err := q.checkReloaded(ctx, &before); err != nil {
 		return nil, err
 	}
 	if err := q.applyCheckpointLocked(checkpoints); err != nil {

@@ -111,6 +111,9 @@ func (r *reader) read(places []outboxRowRef) error {
 			r.ready = append(r.ready, row{p.position, s.record})
 		}
 	})
+	if err == nil && at > 0 {
+		err = r.queue.checkView(r.queue.ctx, places[at-1])
+	}
 	if err != nil {
 		r.ready = nil
 		return err

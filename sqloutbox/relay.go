@@ -94,7 +94,7 @@ func isFatal(err error) bool {
 	_, config := errors.AsType[*omnibus.ConfigError](err)
 	return config || slices.ContainsFunc([]error{
 		errCachedIDs, errOneConnection, errStaleView, errReusedIDs, errStatementPooling, errNamedStatements, errNoEffect, errHidden,
-		errVolatileView, errRepeatedID, errUnsupported,
+		errVolatileView, errRepeatedID, errWrongView, errUnsupported,
 	}, func(wrong error) bool {
 		return errors.Is(err, wrong)
 	})
@@ -197,9 +197,12 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger) (er
 	config := r.Config
 	config.Journal = q
 	if r.HoldKeys {
-		if err := q.enableKeyHolding(r.Config.IgnoreKeys); err != nil {
-			return err
-		}
+		err = q.enableKeyHolding(r.Config.IgnoreKeys)
+	} else {
+		err = q.reportHeldKeys()
+	}
+	if err != nil {
+		return err
 	}
 	p, err := omnibus.Open(working, config)
 	if err != nil {

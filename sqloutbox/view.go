@@ -34,3 +34,64 @@ func (l *lease) omittedRowWarning(ctx context.Context, on connection) (string, e
 	return fmt.Sprintf("the view omits row %d of %s, so later rows of its key are sent before it: correct the view, or delete the row",
 		id, l.Table), nil
 }
+
+// errWrongView means that the view returns other data than the events of the outbox, which would be deleted unsent.
+var errWrongView = errors.New("the view does not return the events of the outbox")
+
+// checkView returns errWrongView unless a row that the view has just returned may be sent.
+func (q *queue) checkView(ctx context.Context, row outboxRowRef) error {
+	switch {
+	case q.lease.hasView && q.lease.isPostgres():
+		return q.lease.checkViewColumns(ctx)
+	case q.lease.hasView && q.lease.isMySQL() && !q.viewChecked.Load():
+		proven, err := q.lease.checkViewTable(ctx, row)
+		q.viewChecked.Store(proven)
+		return err
+	}
+	return nil
+}
+
+// checkViewColumns finds a column of Debezium's that was renamed and added again. A view of Postgres keeps reading the old one. The
+// new one follows all that the view reads. omnibus_id follows the four original ones, unless the user has defined the table.
+func (l *lease) checkViewColumns(ctx context.Context) error {
+	added, others := "", ""
+	err := l.queryRow(ctx, l.db, []any{&added, &others}, `with columns as (
+			select attnum, attname::text, attname in ('id', 'aggregatetype', 'aggregateid', 'payload') as of_event, attnum in (
+				select refobjsubid from pg_rewrite r join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid
+				where ev_class = to_regclass({view}) and refclassid = 'pg_class'::regclass and refobjid = {regclass}) as is_read
+			from pg_attribute where attrelid = {regclass} and attnum > 0)
+		select added.attname, string_agg(other.attname, ', ' order by other.attnum) from columns added, columns other
+		where added.of_event and added.attnum > all (select attnum from columns where is_read)
+			and other.is_read and not other.of_event and other.attname not in ('omnibus_id', 'type')
+			and (select attnum > 4 from columns where attname = 'omnibus_id')
+		group by 1 order by 1 limit 1`)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: it reads %s of %s, and not the newer column %s: fill that column in the rows that wait, drop the view %[3]s_rows, "+
+		"and recreate it (omnibus relay init creates the default one)", errWrongView, others, l.Table, added)
+}
+
+// checkViewTable checks that a view of MySQL reads the table from which the relay deletes. Its definition needs a further right, so this
+// deletes a row, looks for it in the view, and rolls back. proven is false if another session has deleted the row.
+func (l *lease) checkViewTable(ctx context.Context, row outboxRowRef) (proven bool, err error) {
+	tx, err := l.beginTx(ctx, l.db)
+	if err != nil {
+		return false, err
+	}
+	defer tx.Rollback()
+	rows := []outboxRowRef{row}
+	deleted, err := l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(rows))
+	if err != nil {
+		return false, err
+	}
+	left, err := l.checksums(ctx, tx, rows)
+	if len(left) > 0 {
+		err = fmt.Errorf("%w: its row %d is from another table than %s, as after a dump was loaded into another database: correct the view %[3]s_rows",
+			errWrongView, row.id, l.Table)
+	}
+	return deleted > 0 && err == nil, err
+}

@@ -206,7 +206,8 @@ func newCmdInit(f *cli.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init DATABASE",
 		Short: "Create the outbox table and the relay's own tables",
-		Long: `Create the outbox table and the relay's own tables. Existing tables are not changed.
+		Long: `Create the outbox table and the relay's own tables. Existing tables are not changed,
+except that --layout debezium adds a column to the outbox.
 
 ` + databaseHelp + `
 
