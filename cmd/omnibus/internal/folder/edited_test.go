@@ -118,3 +118,11 @@ func TestFiles_NameANewFileThatCountsAsACopy(t *testing.T) {
 		})
 	}
 }
+
+func TestFiles_WarnOfACorrectedCopy(t *testing.T) {
+	s := newSite(t)
+	s.add("orders.txt", numbered("a")+"wrong\n")
+	s.send("")
+	s.add("corrected.txt", numbered("a")+"right\n")
+	s.warns("if it is a copy, those lines are sent twice", "")
+}

@@ -63,6 +63,9 @@ func (a *fileMatcher) reportRepeated(f *file) {
 	if renamed := a.movedFrom[f.path]; message == "" && renamed != nil && renamed.Lines > 0 {
 		message = tail.EditedWithBackup(a.tailConfig(f.path, ""), renamed.Path)
 	}
+	if message == "" {
+		message = a.sameHeadWarning(f)
+	}
 	if _, err := sysfile.Lstat(f.path + bookmark.Suffix); err == nil && message == "" && !a.fromEnd {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
 			"lines are sent twice; put patterns in quotes, so that a command always gets the same arguments", f.path)
@@ -70,6 +73,19 @@ func (a *fileMatcher) reportRepeated(f *file) {
 	if message != "" {
 		a.Notify(message)
 	}
+}
+
+// sameHeadWarning returns a warning if a file begins with the same headBytes as one that was sent, and else "". It must follow findSentText.
+func (a *fileMatcher) sameHeadWarning(f *file) string {
+	if len(a.sent) == 0 || f.Size < headBytes {
+		return ""
+	}
+	var sum tail.Fingerprint
+	sum.Add(a.readFirstBytes(f))
+	if texts := a.sent[headOfSum(sum)]; len(texts) > 0 {
+		return tail.NotACopy(f.path, texts[len(texts)-1].path, sum.Bytes)
+	}
+	return ""
 }
 
 // reportAssumedCopy warns of a file that is skipped although no rotation of its log was seen. wget gives new files such names.

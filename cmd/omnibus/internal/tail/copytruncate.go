@@ -1,7 +1,6 @@
 package tail
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -104,14 +103,7 @@ const distinctMax = 64
 // hasRepetitiveLines reports whether the first size bytes of a text have few different lines, on average each at least twice. Further
 // repetitions directly after these bytes count too.
 func hasRepetitiveLines(text io.Reader, size int64, delimiter []byte) bool {
-	lines := bufio.NewScanner(text)
-	lines.Split(func(data []byte, _ bool) (int, []byte, error) {
-		i := bytes.Index(data, delimiter)
-		if i < 0 {
-			return 0, nil, nil
-		}
-		return i + len(delimiter), data[:i+len(delimiter)], nil
-	})
+	lines := newLineScanner(text, delimiter)
 	seen := make(map[string]bool)
 	for count := 1; lines.Scan(); count++ {
 		if !seen[string(lines.Bytes())] {

@@ -1,11 +1,8 @@
 package tail
 
 import (
-	"bytes"
-	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 )
 
@@ -54,58 +51,4 @@ func TouchedMessage(path string) string {
 
 func editedMessage(path string) string {
 	return path + " no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice"
-}
-
-// sharedLinesMin is the number of lines from which a log is not expected to share most of them with the rotated file before it.
-const sharedLinesMin = 16
-
-// reportEditedWithBackup gives the warning of EditedWithBackup for the log that is opened next.
-func (f *Follower) reportEditedWithBackup(log foundFile) {
-	if log.name != f.Path || log.part != nil || f.last == nil || f.last.info == nil {
-		return
-	}
-	for _, at := range f.listSiblings(func(name string) bool { return name != filepath.Base(f.Path) }) {
-		if !hasInodeAndBirthTime(at, f.last.info, f.last.born) {
-			continue
-		}
-		if message := EditedWithBackup(f.Config, at.name); message != "" {
-			f.Notify(message)
-		}
-		return
-	}
-}
-
-// EditedWithBackup returns a warning if a new log has most of the first lines of the previous one, which was renamed to backup.
-// sed -i.bak leaves such files, and they look like a rotation. Otherwise it returns "".
-func EditedWithBackup(config Config, backup string) string {
-	f := newFollower(config)
-	f.resolveSymlinks()
-	before, now, shared := firstLines(backup, f.Delimiter), firstLines(f.Path, f.Delimiter), 0
-	for line := range before {
-		if now[line] {
-			shared++
-		}
-	}
-	if 2*shared <= len(before) || shared < sharedLinesMin && f.isRotated(filepath.Base(backup)) {
-		return ""
-	}
-	return fmt.Sprintf("%s has lines that were sent from %s, but may be a new log, so it is sent from its beginning: "+
-		"if it was edited or restored, lines are sent twice", f.Path, backup)
-}
-
-// firstLines returns the set of the complete lines in the first bufferBytes of a file.
-func firstLines(name string, delimiter []byte) map[string]bool {
-	var head []byte
-	at := foundFile{name: name}
-	at.withContent(func(text io.Reader) (err error) { // a file that cannot be read has no lines
-		head, err = io.ReadAll(io.LimitReader(text, bufferBytes))
-		return err
-	})
-	lines := make(map[string]bool)
-	for line := range bytes.SplitAfterSeq(head, delimiter) {
-		if bytes.HasSuffix(line, delimiter) {
-			lines[string(line)] = true
-		}
-	}
-	return lines
 }

@@ -145,3 +145,23 @@ func TestFollow_ReportsAWatchedEmptyLogThatIsGone(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_WarnsOfALogThatWasRemovedAfterItsCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needsUnixRemoval()
+		f.needs("creation times", !creationTime(f.path).IsZero())
+		f.write(600)
+		job := newCron(f)
+		job.run()
+		f.must(os.WriteFile(f.path+".20260131", f.written.Bytes(), 0o600))
+		f.tick()
+		f.write(2)
+		f.must(os.Remove(f.path))
+		f.reopen()
+		f.write(2)
+		if _, told := job.run(); len(told) != 1 || !strings.Contains(told[0], "any lines of that log after them") {
+			t.Errorf("told %q", told)
+		}
+	})
+}

@@ -48,7 +48,7 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	}
 	_, noLog := sysfile.Stat(f.Path) // without a new log, nothing shows a rotation
 	switch {
-	case noLog != nil && !hasCompressedSuffix(at.name):
+	case !hasCompressedSuffix(at.name) && (noLog != nil || f.wasRemovedAfterCopy(at, saved, candidates)):
 		return true
 	case saved.Bytes > headBytes:
 		return false
@@ -59,6 +59,18 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	}
 	return at.name == f.Path || f.belongsToLog(at) && slices.ContainsFunc(candidates, func(other foundFile) bool {
 		return other.name != at.name && f.belongsToLog(other) && other.hasPrefix(&saved.Fingerprint)
+	})
+}
+
+// wasRemovedAfterCopy reports whether the saved file is gone, and its copy was made before the next log began. Then it may have got
+// further lines. logrotate's renamecopy creates the next log first.
+func (f *Follower) wasRemovedAfterCopy(copied foundFile, saved *SavedFile, candidates []foundFile) bool {
+	made := creationTime(copied.name)
+	if saved.End > 0 || !made.Before(creationTime(f.Path)) || creationTime(filepath.Dir(f.resolved)).After(saved.Born) { // or the folder is a copy
+		return false
+	}
+	return !slices.ContainsFunc(candidates, func(at foundFile) bool {
+		return saved.hasInodeOf(at) || at.name != f.Path && f.belongsToLog(at) && creationTime(at.name).After(made)
 	})
 }
 

@@ -1,0 +1,112 @@
+package tail
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// A log that is edited or shortened after a backup looks like one that was rotated. This file warns if the new log has lines of the
+// previous one.
+
+const (
+	// sharedLinesMin is the number of lines from which a log is not expected to share most of them with the rotated file before it.
+	sharedLinesMin = 16
+	// keptLinesMax is the number of consecutive lines that are compared. It is more than a banner has.
+	keptLinesMax = 64
+	// keptBytesSpare allows for kept lines that are still being written.
+	keptBytesSpare = 1 << 20
+)
+
+// reportEditedWithBackup gives the warning of EditedWithBackup for the log that is opened next.
+func (f *Follower) reportEditedWithBackup(log foundFile) {
+	if log.name != f.Path || log.part != nil || f.last == nil || f.last.info == nil {
+		return
+	}
+	files := slices.Concat(f.listRotated(), f.listSiblings(func(name string) bool { return name != filepath.Base(f.resolved) }))
+	if backup := nameAt(files, indexOfFile(files, *f.last)); backup != "" {
+		if message := EditedWithBackup(f.Config, backup); message != "" {
+			f.Notify(message)
+		}
+	}
+}
+
+// EditedWithBackup returns a warning if a new log has most of the first lines of the previous one, or begins with its last lines.
+// Otherwise it returns "". backup has the text of the previous log.
+func EditedWithBackup(config Config, backup string) string {
+	f := newFollower(config)
+	f.resolveSymlinks()
+	if lines := firstLines(f.Path, f.Delimiter); !f.sharesFirstLines(lines, backup) && !f.keepsLastLines(lines, backup) {
+		return ""
+	}
+	return fmt.Sprintf("%s has lines that were sent from %s, but may be a new log, so it is sent from its beginning: "+
+		"if it was edited or restored, lines are sent twice", f.Path, backup)
+}
+
+func (f *Follower) sharesFirstLines(lines []string, backup string) bool {
+	before, now, shared := sortedSet(firstLines(backup, f.Delimiter)), sortedSet(lines), 0
+	for _, line := range before {
+		if _, found := slices.BinarySearch(now, line); found {
+			shared++
+		}
+	}
+	return 2*shared > len(before) && (shared >= sharedLinesMin || !f.isRotated(filepath.Base(backup)))
+}
+
+// keepsLastLines reports whether the log's first lines are the last ones of its backup, as tail -n leaves them. Lines that mostly
+// repeat do not count.
+func (f *Follower) keepsLastLines(lines []string, backup string) bool {
+	log, err := sysfile.Stat(f.Path)
+	if err != nil || len(lines) == 0 {
+		return false
+	}
+	kept, read := 0, 0
+	(&foundFile{name: backup}).withContent(func(text io.Reader) error { // a file that cannot be read has no lines
+		if file, plain := text.(*os.File); plain {
+			file.Seek(-log.Size()-keptBytesSpare, io.SeekEnd) // a shorter file stays at its beginning
+		}
+		for scanner := newLineScanner(text, f.Delimiter); kept < keptLinesMax && scanner.Scan(); read++ {
+			if kept == len(lines) || string(scanner.Bytes()) != lines[kept] {
+				kept = 0
+			}
+			if string(scanner.Bytes()) == lines[kept] {
+				kept++
+			}
+		}
+		return nil
+	})
+	distinct := len(sortedSet(lines[:kept]))
+	return (kept < read || kept == keptLinesMax) && distinct > max(1, kept/2)
+}
+
+func sortedSet(lines []string) []string { return slices.Compact(slices.Sorted(slices.Values(lines))) }
+
+// firstLines returns the complete lines in the first bufferBytes of a file. A file that cannot be read has none.
+func firstLines(name string, delimiter []byte) (lines []string) {
+	(&foundFile{name: name}).withContent(func(text io.Reader) error {
+		for scanner := newLineScanner(io.LimitReader(text, bufferBytes), delimiter); scanner.Scan(); {
+			lines = append(lines, scanner.Text())
+		}
+		return nil
+	})
+	return lines
+}
+
+// newLineScanner returns a scanner of complete lines, with their delimiters.
+func newLineScanner(text io.Reader, delimiter []byte) *bufio.Scanner {
+	lines := bufio.NewScanner(text)
+	lines.Split(func(data []byte, _ bool) (int, []byte, error) {
+		i := bytes.Index(data, delimiter)
+		if i < 0 {
+			return 0, nil, nil
+		}
+		return i + len(delimiter), data[:i+len(delimiter)], nil
+	})
+	return lines
+}
