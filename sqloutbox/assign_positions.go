@@ -47,6 +47,7 @@ type positionAssigner struct {
 	lastFound    time.Time      // when a search last found new rows
 	found        []outboxRowRef // memory for the result of queryVisibleRows
 	auditAt      time.Time      // when the next audit is due
+	lastOmitted  int64          // see reportOmittedInHoles
 	unacked      unackedCheck
 }
 
@@ -171,6 +172,7 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	case all && len(fresh) < pageMax:
 		upTo = max(upTo, p.seen)
 	}
+	holes = holes.upTo(upTo).merged()
 	writing := make(map[string]bool)
 	if p.lease.isPostgres() && (len(fresh)+len(p.writers) > 0 || p.begin != upTo) {
 		if writing, err = p.queryOpenWriteTransactions(ctx); err != nil {
@@ -181,6 +183,9 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 		return p.pollNewRows(ctx)
 	}
 	if len(fresh) > 0 {
+		if err := p.reportOmittedInHoles(ctx, holes); err != nil {
+			return 0, err
+		}
 		first := fresh[0].id
 		p.lastFound = began
 		if added, err := p.assignPositions(ctx, fresh); err != nil || !added {
@@ -189,7 +194,7 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 		}
 	}
 	p.advanceScanStart(writing, upTo)
-	p.holes = holes.upTo(upTo).merged()
+	p.holes = holes
 	return len(fresh), nil
 }
 

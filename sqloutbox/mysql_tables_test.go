@@ -333,3 +333,22 @@ func (o *myOutbox) testOwnView() {
 	o.awaitError(ended, "several rows with one id")
 	o.awaitRows(1)
 }
+
+// The second row is omitted but not the oldest, and the last one is a copy of the row -1 with a valid topic.
+func (o *myOutbox) testFilteringView() {
+	const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) `
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.exec("create or replace view omnibus_outbox_rows as select omnibus_id as id, 'orders' as topic, aggregateid as `key`, payload as value, "+
+		"null as headers, 0 as `partition`, null as created_at from omnibus_outbox where type <> 'draft'",
+		insert+`values ('', 'k', '', '1'), ('', 'k', 'draft', '2'), ('', 'k', '', '3')`)
+	o.start(&sqloutbox.Relay{})
+	o.read("orders", 2)
+	if !o.log.has("the view omits row 2") {
+		o.Error("row 2 was passed without a warning")
+	}
+	o.exec(insert + `select aggregatetype, aggregateid, type, payload from omnibus_outbox where omnibus_id = -1`)
+	o.awaitRows(1)
+	if n := o.count(`omnibus_outbox_refused`); n != 1 {
+		o.Errorf("%d rows were rejected, want the copy of the row -1", n)
+	}
+}

@@ -176,6 +176,7 @@ func TestMySQL(t *testing.T) {
 			"the row -1 is deleted":                (*myOutbox).testIdentityDeleted,
 			"row -1 deleted while running":         (*myOutbox).testIdentityDeletedWhileRunning,
 			"a view that omits or repeats rows":    (*myOutbox).testOwnView,
+			"a view with a filter":                 (*myOutbox).testFilteringView,
 			"null topic":                           (*myOutbox).testNullTopic,
 			"a replaced event":                     (*myOutbox).testReplacedEvent,
 			"dump and restore":                     (*myOutbox).testDump,

@@ -178,6 +178,9 @@ func finishRecord(record *journal.Record, headers []byte) (err error) {
 	if record.Headers, err = decodeHeaders(headers); err != nil {
 		return err
 	}
+	if string(record.Value) == `"`+markerText+`"` {
+		return errors.New("it is a copy of the row -1")
+	}
 	if record.Partition < -1 {
 		return fmt.Errorf("its partition is %d: want 0 or more", record.Partition)
 	}

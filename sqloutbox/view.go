@@ -31,8 +31,27 @@ func (l *lease) omittedRowWarning(ctx context.Context, on connection) (string, e
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the view omits row %d of %s, so later rows of its key are sent before it: correct the view, or delete the row",
-		id, l.Table), nil
+	return l.describeOmittedRow(id), nil
+}
+
+func (t *outboxTables) describeOmittedRow(id int64) string {
+	return fmt.Sprintf("the view omits row %d of %s, so later rows of its key are sent before it: correct the view, or delete the row", id, t.Table)
+}
+
+// reportOmittedInHoles warns of a committed row that a search of MySQL has passed because the view omits it. If it appears later, it
+// looks like a late commit.
+func (p *positionAssigner) reportOmittedInHoles(ctx context.Context, holes idHoles) error {
+	if !p.lease.hasView || len(holes) == 0 {
+		return nil
+	}
+	var id int64
+	err := p.lease.queryRow(ctx, p.lease.pinnedConnection(), []any{&id}, `select coalesce(max(id), 0) from (select {serial} as id from {table}) t
+		where (`+holes.sqlCondition()+`) and {is event} and (select 1 from {rows} v where v.id = t.id limit 1) is null`)
+	if id != 0 && id != p.lastOmitted {
+		p.lastOmitted = id
+		p.log.Warn("rows may be sent out of order", "error", p.lease.describeOmittedRow(id))
+	}
+	return err
 }
 
 // errWrongView means that the view returns other data than the events of the outbox, which would be deleted unsent.
