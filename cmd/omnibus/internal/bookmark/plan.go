@@ -36,10 +36,10 @@ func (f *File) planInputs() error {
 	if err := p.dropMissingFiles(); err != nil {
 		return err
 	}
+	p.reportUnlistedRotations()
 	if err := p.checkFileIsNew(); err != nil {
 		return err
 	}
-	p.reportUnlistedRotations()
 	p.updateFileInfo()
 	p.extendLastInput()
 	p.rebuildInputList(p.newInputs())

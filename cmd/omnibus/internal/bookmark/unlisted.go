@@ -12,7 +12,8 @@ import (
 )
 
 // reportUnlistedRotations warns of rotated files that were written since the last run, beside a file of which the bookmark has
-// little or no text. The next log may begin with the same text, such as a header row, so that its rotation shows in no other way.
+// little or no text, or that is empty or missing now. It must precede checkFileIsNew, which marks inputs as gone.
+// The next log may begin with the same text, such as a header row, so that its rotation shows in no other way.
 func (p *planner) reportUnlistedRotations() {
 	bookmark, err := os.Stat(p.path)
 	if err != nil { // the first run
@@ -26,8 +27,12 @@ func (p *planner) reportUnlistedRotations() {
 		}
 	}
 	for _, in := range p.state.allInputs() {
-		if in.Bytes > 0 && p.byInput[in] == nil { // the file has changed, which is reported
+		switch {
+		case in.Bytes == 0 || in.Gone || p.byInput[in] != nil:
+		case p.findArgumentByName(in.Name) != nil: // the file has changed, which is reported
 			delete(unknown, canonicalPath(in.Name))
+		case !exists(in.Name):
+			unknown[canonicalPath(in.Name)], folders[filepath.Dir(in.Name)] = true, true
 		}
 	}
 	for folder := range folders {
@@ -62,7 +67,7 @@ func mayBeRenamedLog(name string, logs map[string]bool, after time.Time) bool {
 		if path = strings.TrimSuffix(path, filepath.Ext(path)); logs[path] {
 			file, fileErr := os.Stat(name)
 			log, logErr := os.Stat(path)
-			return fileErr == nil && logErr == nil && file.ModTime().After(after) && !file.ModTime().After(log.ModTime())
+			return fileErr == nil && file.ModTime().After(after) && (logErr != nil || !file.ModTime().After(log.ModTime()))
 		}
 	}
 	return false

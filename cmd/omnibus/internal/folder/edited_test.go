@@ -126,3 +126,20 @@ func TestFiles_WarnOfACorrectedCopy(t *testing.T) {
 	s.add("corrected.txt", numbered("a")+"right\n")
 	s.warns("if it is a copy, those lines are sent twice", "")
 }
+
+func TestLogs_WarnOfARotatedFileThatWasSentUnderATemporaryName(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("")
+	s.rename("app.log", "app.log.2026-01-31.0837.tmp")
+	s.add("app.log", "a2\n")
+	s.send("")
+	s.remove("app.log.2026-01-31.0837.tmp")
+	s.add("app.log.2026-01-31.0.gz", gzipped("a1\n"))
+	s.add("app.log", "a3\n")
+	s.compress("app.log", "app.log.2026-01-31.1.gz")
+	s.add("app.log", "a4\n")
+	if result := s.run(""); !strings.Contains(result.Err, "sent twice") {
+		s.has("a1 a2 a3 a4")
+	}
+}

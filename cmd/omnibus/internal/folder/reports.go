@@ -144,6 +144,18 @@ func (a *fileMatcher) indexSentTexts() {
 	}
 }
 
+// reportSentByOtherEntry warns if a log's finished file has the text of a file that is gone. logback renames a log to a temporary
+// name, which may match, before it compresses it. It must be called with runner.mu held.
+func (s *readSession) reportSentByOtherEntry() {
+	for _, e := range s.entries {
+		if e != s.entry && e.Lines > 0 && e.Part.Fingerprint == s.at.Part.Fingerprint && s.view.matched[e.Path] == nil {
+			s.notifyOnce(fmt.Sprintf("a rotated file of %s has the text that was sent from %s, so these lines are sent twice: "+
+				"use a pattern that matches only the log", s.at.Path, e.Path))
+			return
+		}
+	}
+}
+
 // reportGone says what is known about the end of a file that is gone, and could not be read once more.
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)

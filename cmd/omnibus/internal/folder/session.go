@@ -265,6 +265,7 @@ func (s *readSession) endFile(ctx context.Context) error {
 	}) {
 		e.Earlier = append(s.pruneDeletedRotations(e.Earlier), ended)
 	}
+	s.reportSentByOtherEntry()
 	e.Late = s.follower.FinishedFiles()
 	s.changes++
 	s.mu.Unlock()

@@ -509,3 +509,22 @@ func TestResume_RejectsNowInKeys(t *testing.T) {
 		l.send(`a.log --key .now --header at="now" --timestamp now*1000|floor`, 0)
 	}})
 }
+
+func TestResume_NamesTheRotatedFileOfALogThatIsEmptyOrMissing(t *testing.T) {
+	story := func(rotated string, create bool) func(*logs) {
+		return func(l *logs) {
+			l.add("a.log", 1)
+			l.add("app.log", 600)
+			l.send("*.log", 0)
+			l.add("app.log", 2)
+			l.rename("app.log", rotated)
+			l.must(os.Chtimes(l.path(rotated), time.Time{}, time.Now().Add(time.Second)))
+			if create {
+				l.write("app.log", "")
+			}
+			l.send("*.log", 0, rotated+" looks like a rotated file")
+			l.send("*.log*", 0)
+		}
+	}
+	runLogs(t, map[string]func(*logs){"create": story("app.log.1", true), "nocreate": story("app.log.1", false), "renamed": story("app.log.bak", false)})
+}
