@@ -267,7 +267,7 @@ func (r *run) compact() {
 	r.forgotten()
 	r.readToEnd()
 	r.configure("segment.ms", "100")
-	r.configure("min.cleanable.dirty.ratio", "0.01")
+	r.configure("min.cleanable.dirty.ratio", "0.0") // a few keys may follow megabytes that are compacted already
 	r.configure("cleanup.policy", "compact")
 	r.await("the topic is compacted", func() bool {
 		r.writeForeign("other") // only a segment that is not the last is compacted
