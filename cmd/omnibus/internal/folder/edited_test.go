@@ -143,3 +143,18 @@ func TestLogs_WarnOfARotatedFileThatWasSentUnderATemporaryName(t *testing.T) {
 		s.has("a1 a2 a3 a4")
 	}
 }
+
+func TestLogs_WarnOfALogThatReturnsAsARotatedFile(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	if sysfile.CreationTime(s.path("app.log")).IsZero() {
+		t.Skip("the file system has no creation times")
+	}
+	s.send("*.log")
+	s.rename("app.log", "../away")
+	s.run("*.log")
+	s.rename("../away", "app.log.1")
+	s.add("app.log.1", "a2\n")
+	s.add("app.log", "a3\n")
+	s.warns("up to 1 lines are sent twice", "*.log")
+}

@@ -144,13 +144,13 @@ func (a *fileMatcher) indexSentTexts() {
 	}
 }
 
-// reportSentByOtherEntry warns if a log's finished file has the text of a file that is gone. logback renames a log to a temporary
+// reportSentByOtherEntry warns if a log's finished file is one that was gone, or has its text. logback renames a log to a temporary
 // name, which may match, before it compresses it. It must be called with runner.mu held.
 func (s *readSession) reportSentByOtherEntry() {
 	for _, e := range s.entries {
-		if e != s.entry && e.Lines > 0 && e.Part.Fingerprint == s.at.Part.Fingerprint && s.view.matched[e.Path] == nil {
-			s.notifyOnce(fmt.Sprintf("a rotated file of %s has the text that was sent from %s, so these lines are sent twice: "+
-				"use a pattern that matches only the log", s.at.Path, e.Path))
+		returned := e.Closed && e.Part.Inode == s.at.Part.Inode && !e.Part.Born.IsZero() && e.Part.Born.Equal(s.at.Part.Born)
+		if e != s.entry && e.Lines > 0 && (returned || e.Part.Fingerprint == s.at.Part.Fingerprint && s.view.matched[e.Path] == nil) {
+			s.notifyOnce(fmt.Sprintf("a rotated file of %s was read as %s before that disappeared: up to %d lines are sent twice", s.at.Path, e.Path, e.Lines))
 			return
 		}
 	}

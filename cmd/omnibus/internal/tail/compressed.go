@@ -42,6 +42,36 @@ func isUnsupportedArchive(name string) bool {
 	return known && unpack == nil
 }
 
+// withoutCompressedForms removes the compressed forms of other files of the list. Both exist while a file is being compressed. But
+// app.log.1.gz may also be another file than app.log.1, as after compression was turned off.
+func withoutCompressedForms(list []foundFile) []foundFile {
+	byName := make(map[string]foundFile, len(list))
+	for _, at := range list {
+		byName[at.name] = at
+	}
+	return slices.DeleteFunc(list, func(at foundFile) bool {
+		plain, both := byName[trimCompressedSuffix(at.name)]
+		return both && plain.name != at.name && at.mayBeCompressedFormOf(plain)
+	})
+}
+
+func (at *foundFile) mayBeCompressedFormOf(plain foundFile) bool {
+	head, err := at.headFingerprint()
+	if err != nil { // it is incomplete, or cannot be compared
+		size := xzSize(at.name)
+		return !at.isOlderThan(plain.info) && (size < 0 || size == plain.info.Size())
+	}
+	return plain.hasPrefix(&head) || plain.wasMovedOrDeleted()
+}
+
+// isOlderThan reports whether a compressed file was last changed before another file. Some compressors keep only whole seconds.
+func (at *foundFile) isOlderThan(other os.FileInfo) bool {
+	if at.info.ModTime().Nanosecond() == 0 {
+		return at.info.ModTime().Unix() < other.ModTime().Unix()
+	}
+	return at.info.ModTime().UnixMicro() < other.ModTime().UnixMicro()
+}
+
 // emptyArchiveBytesMax is more than the size of an empty file in any compression.
 const emptyArchiveBytesMax = 512
 

@@ -20,6 +20,7 @@ func (f *Follower) handleEndOfLog() {
 		return
 	}
 	f.caughtUp = true
+	f.reportDroppedSuccessors(foundFile{})
 	ends := f.ExitAtEnd && (f.Linger == nil || !f.Linger())
 	f.checkLateWrites(ends)
 	if ends {

@@ -245,13 +245,14 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 }
 
 // reportDroppedSuccessors warns of rotated files that were to follow the last file, and no longer do: their order depends on the file
-// that it is seen from.
+// that it is seen from. next is zero at the end of the log.
 func (f *Follower) reportDroppedSuccessors(next foundFile) {
 	expected := f.expected
 	f.expected = next.later
 	for _, at := range expected {
 		kept := slices.ContainsFunc(slices.Concat(next.skipped, next.later, []foundFile{next, {info: f.last.info}}), at.isSameFile)
-		if now, err := sysfile.Stat(at.name); !kept && at.name != f.Path && err == nil && isFileUnchanged(now, at.info) && !at.isEmpty() && !at.isCopy(*f.last) {
+		if now, err := sysfile.Stat(at.name); !kept && at.name != f.Path && err == nil && isFileUnchanged(now, at.info) && !at.isEmpty() &&
+			!f.isKnownText(at, []foundFile{{name: f.Path}}) {
 			f.Notify(fmt.Sprintf("%s may be left out, because the order of the rotated files is ambiguous: if the topic lacks its lines, "+
 				"send it in a separate run", at.name))
 		}
@@ -265,6 +266,9 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 	}
 	list := f.listRotated()
 	own := nameAt(list, indexOfFile(list, of))
+	if isUnsupportedArchive(own) && indexOfFile(f.listSiblings(func(name string) bool { return !isUnsupportedArchive(name) }), of) >= 0 {
+		own = "" // the file has another name, and this one only has its size
+	}
 	list, guessed := f.reorderRotated(f.namedLike(own, list), own, &of)
 	if slices.ContainsFunc(list, func(at foundFile) bool { return f.heads[at.name].failed && at.wasMovedOrDeleted() }) {
 		f.searchErr = ErrRotating
@@ -352,14 +356,7 @@ func (f *Follower) listRotated() []foundFile {
 
 func (f *Follower) listRotatedIn(folder string) []foundFile {
 	list := f.excludeOtherLogs(f.listMatching(folder, func(string) bool { return true }))
-	plain := make(map[string]bool)
-	for _, at := range list {
-		plain[at.name] = true
-	}
-	list = slices.DeleteFunc(list, func(at foundFile) bool { // while a file is being compressed, both forms exist
-		return hasCompressedSuffix(at.name) && plain[trimCompressedSuffix(at.name)]
-	})
-	return f.sortRotated(list)
+	return f.sortRotated(withoutCompressedForms(list))
 }
 
 // listSiblings returns the files in the log's folder with a wanted name.

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"cmp"
 	"iter"
 	"path/filepath"
 	"regexp"
@@ -136,7 +137,9 @@ func (f *Follower) candidateOrders(list []foundFile) iter.Seq[[]foundFile] {
 			for i := range files {
 				files[i].key = order(files[i].numbers, files[i].down)
 			}
-			slices.SortStableFunc(files, func(a, b counted) int { return slices.Compare(a.key, b.key) })
+			slices.SortStableFunc(files, func(a, b counted) int {
+				return cmp.Or(slices.Compare(a.key, b.key), a.info.ModTime().Compare(b.info.ModTime()))
+			})
 			sorted := make([]foundFile, len(files))
 			for i := range files {
 				sorted[i] = files[i].foundFile

@@ -84,14 +84,14 @@ func (s *datedSeries) files() (list []foundFile) {
 	names, _ := filepath.Glob(s.glob) // the pattern is valid because of escapeGlob
 	for _, name := range names {
 		plain := trimCompressedSuffix(name)
-		if plain == trimCompressedSuffix(s.from) || plain == trimCompressedSuffix(s.to) || !s.name.MatchString(plain) || plain != name && slices.Contains(names, plain) {
+		if plain == trimCompressedSuffix(s.from) || plain == trimCompressedSuffix(s.to) || !s.name.MatchString(plain) {
 			continue
 		}
 		if info, err := sysfile.Stat(name); err == nil && info.Mode().IsRegular() {
 			list = append(list, foundFile{name: name, info: info, target: plain})
 		}
 	}
-	return list
+	return withoutCompressedForms(list)
 }
 
 // between returns the files between the two given ones, the oldest first, without those in known. It is sure if the dates

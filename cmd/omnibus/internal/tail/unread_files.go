@@ -39,7 +39,9 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 	links := f.listLinks(nearby)
 	nearby = append(nearby, links...)
 	known := append(slices.Clip(read), next, foundFile{name: f.Path})
-	if own := nameAt(nearby, indexOfFile(nearby, *f.last)); own != "" {
+	slices.SortStableFunc(nearby, func(a, b foundFile) int { return a.info.ModTime().Compare(b.info.ModTime()) })
+	own := nameAt(nearby, indexOfFile(nearby, *f.last))
+	if own != "" {
 		gap.shape, known = f.nameShape(filepath.Base(own)), append(known, foundFile{name: own})
 		unordered := !f.belongsToLog(foundFile{name: own})
 		gap.copied = unordered && gap.shape != "" && creationTime(filepath.Dir(f.resolved)).After(f.last.since)
@@ -50,12 +52,15 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 	for _, at := range nearby {
 		plain := trimCompressedSuffix(at.name)
 		switch {
-		case !gap.mayHaveHad(at):
+		case at.name == own, !gap.mayHaveHad(at):
 		case at.info.Size() == 0:
 			if plain != at.name && indexOfName(nearby, plain) < 0 { // no compression leaves 0 bytes
 				names = append(names, at.name)
 			}
-		case indexOfName(read, plain) >= 0 || indexOfName(read, at.name) >= 0:
+		case indexOfName(read, at.name) >= 0:
+			if f.isPassedOver(at, next, f.last.order) && !f.isKnownText(at, withoutName(known, at.name)) {
+				names = append(names, at.name)
+			}
 		case f.isRotated(filepath.Base(at.name)) && filepath.Dir(at.name) == filepath.Dir(f.resolved) && indexOfName(links, at.name) < 0 &&
 			indexOfName(rotated, at.name) < 0:
 			// excludeOtherLogs has ruled it out
@@ -72,10 +77,10 @@ func (f *Follower) findUnreadFiles(next foundFile) (names []string) {
 // findCopiesOfEmptyLog is findUnreadFiles for a log that had no text so far. It finds files like app.log.bak that were written since.
 func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
 	gap := rotationGap{Follower: f, from: next.part.Since, next: next}
-	nearby := f.listNearby(gap.from)
+	rotated, nearby := f.listRotated(), f.listNearby(gap.from)
 	for _, at := range nearby {
 		switch {
-		case f.isRotated(filepath.Base(at.name)):
+		case f.isRotated(filepath.Base(at.name)) && (next.name == f.Path && indexOfName(rotated, at.name) >= 0 || !f.isPassedOver(at, next, next.part.RotationOrder)):
 		case !strings.HasPrefix(at.name, f.resolved+".") && (!gap.mayHaveHad(at) || hasRotatedFileIn(nearby, at)):
 		case at.info.ModTime().Before(next.part.Since), at.isSameFile(next), at.name == f.Path+copySuffix, f.isOwnFile(at.name):
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name):
@@ -84,6 +89,22 @@ func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
 		}
 	}
 	return names
+}
+
+// isPassedOver reports whether a rotated file ended before the next file, and is neither known, nor reported, nor about to be read.
+// It does not rely on the order of the names.
+func (f *Follower) isPassedOver(at, next foundFile, order RotationOrder) bool {
+	if order.Untimed || !at.info.ModTime().Before(next.info.ModTime()) || f.Neighbors != nil && (f.Neighbors.Selects(at.name) || f.isNumbered(filepath.Base(at.name))) ||
+		slices.ContainsFunc(slices.Concat(next.skipped, next.later, f.reportedOrder), at.isSameFile) {
+		return false
+	}
+	head, _ := at.headFingerprint()
+	return !slices.Contains(order.Older, head.Head) &&
+		!slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.isSameFile(at) || file.Bytes > 0 && file.matches(at) })
+}
+
+func withoutName(list []foundFile, name string) []foundFile {
+	return slices.DeleteFunc(slices.Clone(list), func(at foundFile) bool { return at.name == name })
 }
 
 // rotationGap is the time between the end of the last file and the next file.
@@ -100,7 +121,7 @@ type rotationGap struct {
 // mayHaveHad reports whether a file may have been the log in that time. The less its name shows, the more its times must.
 func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	base, modified := filepath.Base(at.name), at.info.ModTime()
-	rotated := g.resemblesRotated(base) || g.shape != "" && g.nameShape(base) == g.shape
+	rotated := g.resemblesRotated(base) || g.isBackupName(base) || g.shape != "" && g.nameShape(base) == g.shape
 	if at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) || g.isRotatedFileOfOtherLog(at.name) {
 		return false
 	}
@@ -108,11 +129,12 @@ func (g *rotationGap) mayHaveHad(at foundFile) bool {
 		return true
 	}
 	born := creationTime(at.name)
-	if !rotated || base == filepath.Base(g.resolved) || g.isNumbered(base) && g.nameShape(base) != g.shape && !born.IsZero() { // it must have begun and ended in the gap
+	if !rotated || base == filepath.Base(g.resolved) || HasInstanceNumber(base) && g.isNumbered(base) && g.nameShape(base) != g.shape && !born.IsZero() { // it must have begun and ended in the gap
 		return born.After(g.from) && modified.After(g.from) && !modified.After(g.endFor(base))
 	}
 	compressedLater := (hasCompressedSuffix(base) || g.isConverted(at.name)) && g.next.name == g.Path
-	later := modified.After(g.from) && (born.IsZero() || born.Add(overlapMax).After(g.from)) ||
+	afterCopy := g.lastBorn.Add(overlapMax).After(g.from) // if the last file is a copy, the log is older than that
+	later := modified.After(g.from) && (born.IsZero() || afterCopy || born.Add(overlapMax).After(g.from)) ||
 		!hasCompressedSuffix(base) && !g.lastBorn.IsZero() && born.After(g.lastBorn) // a modification time may have been set
 	return later && (compressedLater || !modified.After(g.next.info.ModTime()))
 }
@@ -127,14 +149,20 @@ func (g *rotationGap) endFor(name string) time.Time {
 }
 
 var (
-	copyWords      = regexp.MustCompile(`(?i)[0-9]|ba?c?k|old|orig|copy|sav|prev|archiv`)
+	backupWord     = regexp.MustCompile(`(?i)(^|\PL)(bak|bkp?|backup|old|orig|copy|saved?|prev|archive)(\PL|$)`)
 	runtimeEndings = []string{".pid", ".lock", ".lck", ".swp"}
 )
+
+// isBackupName reports whether a name is like app.bak or old-app.log.
+func (f *Follower) isBackupName(name string) bool {
+	before, after, found := strings.Cut(name, f.stem())
+	return found && backupWord.MatchString(before+"."+after)
+}
 
 // mayNameCopy reports whether a name, without the stem of a log that has an ending, may be that of its copy. app-error.log and app.pid are not.
 func mayNameCopy(rest, ending string) bool {
 	own := filepath.Ext(rest)
-	return !slices.Contains(runtimeEndings, own) && (own != ending || copyWords.MatchString(rest))
+	return !slices.Contains(runtimeEndings, own) && (own != ending || digits.MatchString(rest))
 }
 
 // isConverted reports whether a file has replaced a rotated file under a further ending, such as app.log.1.enc.
@@ -176,7 +204,7 @@ func (f *Follower) resemblesRotated(name string) bool {
 // isRotatedFileOfOtherLog reports whether a file may be a rotated file of another log, beside it or beside this one.
 func (f *Follower) isRotatedFileOfOtherLog(name string) bool {
 	return slices.ContainsFunc(RotationSources(filepath.Base(name)), func(source RotationSource) bool {
-		return slices.ContainsFunc([]string{filepath.Dir(name), filepath.Dir(f.resolved)}, func(folder string) bool {
+		return source.Relation != CompressedForm && slices.ContainsFunc([]string{filepath.Dir(name), filepath.Dir(f.resolved)}, func(folder string) bool {
 			log := filepath.Join(folder, source.Name)
 			_, err := sysfile.Lstat(log)
 			followed := f.Neighbors != nil && source.Relation == Suffixed && source.Name != filepath.Base(f.resolved) && f.Neighbors.Selects(log)
@@ -234,20 +262,31 @@ func (f *Follower) listNearby(since time.Time) []foundFile {
 			list = append(list, f.listMatching(folder, func(name string) bool { return strings.Contains(name, f.stem()) })...)
 		}
 	}
-	return list
+	return withoutCompressedForms(list)
 }
 
 var datedFolder = regexp.MustCompile(`^[-._0-9]+$`)
 
-// isKnownText reports whether a file has no text, or is the last file or one of known, or a copy of one of them.
+// isKnownText reports whether a file has no text, or that of the last file or of one of known.
 func (f *Follower) isKnownText(at foundFile, known []foundFile) bool {
-	return indexOfFile([]foundFile{at}, *f.last) == 0 || at.isPrefixOfAny(known)
+	if read := f.last.sum; read.Bytes > 0 && at.isCopy(*f.last) {
+		if more, err := at.bytesAfter(read.Bytes); err != nil || more == 0 { // otherwise the last file was a backup of it
+			return true
+		}
+	}
+	return at.isPrefixOfAny(known)
 }
 
-// isPrefixOfAny reports whether one of the files begins with the first text of this one.
+// isPrefixOfAny reports whether one of the files begins with all the text of this one.
 func (at *foundFile) isPrefixOfAny(known []foundFile) bool {
 	head, err := at.headFingerprint()
-	return err == nil && slices.ContainsFunc(known, func(other foundFile) bool { return other.hasPrefix(&head) })
+	return err == nil && slices.ContainsFunc(known, func(other foundFile) bool {
+		if !other.hasPrefix(&head) { // a cheap check before reading both
+			return false
+		}
+		all, err := at.fingerprint()
+		return err != nil || other.hasPrefix(&all) // an error may mean that it is being compressed
+	})
 }
 
 // stem returns the log's name without its ending.

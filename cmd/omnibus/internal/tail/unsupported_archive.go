@@ -14,8 +14,10 @@ func (at *foundFile) isArchiveOf(of fileIdentity) bool {
 	if !isUnsupportedArchive(at.name) {
 		return false
 	}
-	apart := at.info.ModTime().Sub(of.info.ModTime()).Abs()
-	return apart < time.Second || of.sum != nil && xzSize(at.name) == of.sum.Bytes
+	if size := xzSize(at.name); size >= 0 && of.sum != nil {
+		return size == of.sum.Bytes && !at.isOlderThan(of.info)
+	}
+	return at.info.ModTime().Sub(of.info.ModTime()).Abs() < time.Second
 }
 
 // findUnsupportedArchive returns the oldest file with an unsupported compression that may be the given part. It returns "" if there is
