@@ -60,14 +60,19 @@ func mayBeRotatedFile(name string, isLog func(name string) bool) bool {
 	})
 }
 
-// mayBeRenamedLog reports whether a file has a log's name with further endings, as app.log.bak does, and was written after a time.
-// Files that are newer than the log, such as its checksum, do not count.
+// mayBeRenamedLog reports whether a file has a name like app.log.Mon or app.bak, and was written after a time. Files that are newer than
+// the log, such as its checksum, do not count.
 func mayBeRenamedLog(name string, logs map[string]bool, after time.Time) bool {
-	for path := canonicalPath(name); filepath.Ext(path) != "" && !strings.Contains(filepath.Base(name), Suffix); {
-		if path = strings.TrimSuffix(path, filepath.Ext(path)); logs[path] {
-			file, fileErr := os.Stat(name)
-			log, logErr := os.Stat(path)
-			return fileErr == nil && file.ModTime().After(after) && (logErr != nil || !file.ModTime().After(log.ModTime()))
+	file, err := os.Stat(name)
+	if err != nil || !file.ModTime().After(after) || strings.Contains(file.Name(), Suffix) {
+		return false
+	}
+	name = canonicalPath(name)
+	for path := range logs {
+		if strings.HasPrefix(name, path+".") || tail.IsBackupName(file.Name(), path) && filepath.Dir(path) == filepath.Dir(name) {
+			if log, err := os.Stat(path); err != nil || !file.ModTime().After(log.ModTime()) {
+				return true
+			}
 		}
 	}
 	return false

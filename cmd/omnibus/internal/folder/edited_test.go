@@ -158,3 +158,28 @@ func TestLogs_WarnOfALogThatReturnsAsARotatedFile(t *testing.T) {
 	s.add("app.log", "a3\n")
 	s.warns("up to 1 lines are sent twice", "*.log")
 }
+
+func TestLogs_SendAMatchingFileThatTheFollowerLeavesOut(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log", catchUp...)
+	s.add("app.log.1", "a1\n")
+	s.must(os.Truncate(s.path("app.log"), 0))
+	s.add("app.log", "b1\n")
+	s.rename("app.log", "app-20260131.log")
+	s.add("app.log", "a2\n")
+	s.run("*.log", catchUp...)
+	s.has("a1 a2", "b1")
+}
+
+func TestLogs_SendACompressedFileWithTheNameOfAPlainOne(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log", catchUp...)
+	s.compress("app.log", "app.log.2.gz")
+	s.add("app.log.1.gz", gzipped("a2\n"))
+	s.add("app.log.1", "a3\n")
+	s.add("app.log", "a4\n")
+	s.send("*.log", catchUp...)
+	s.has("a1 a2 a3 a4")
+}

@@ -266,6 +266,7 @@ func (s *readSession) endFile(ctx context.Context) error {
 		e.Earlier = append(s.pruneDeletedRotations(e.Earlier), ended)
 	}
 	s.reportSentByOtherEntry()
+	s.stale = true // a matching file that had the log's inode may have been left to this follower
 	e.Late = s.follower.FinishedFiles()
 	s.changes++
 	s.mu.Unlock()

@@ -523,8 +523,8 @@ func TestResume_NamesTheRotatedFileOfALogThatIsEmptyOrMissing(t *testing.T) {
 				l.write("app.log", "")
 			}
 			l.send("*.log", 0, rotated+" looks like a rotated file")
-			l.send("*.log*", 0)
+			l.send("a*", 0)
 		}
 	}
-	runLogs(t, map[string]func(*logs){"create": story("app.log.1", true), "nocreate": story("app.log.1", false), "renamed": story("app.log.bak", false)})
+	runLogs(t, map[string]func(*logs){"create": story("app.log.1", true), "nocreate": story("app.log.1", false), "renamed": story("app.bak", false)})
 }

@@ -121,7 +121,11 @@ func (c *changingLog) addLines(kind int) {
 func TestFollow_ReadsOrNamesEachFileWhileTheRotationChanges(t *testing.T) {
 	testutil.RequireProgram(t, "gzip")
 	testutil.RequireProgram(t, "xz")
+	seeds := []uint64{60, 68, 104, 192, 202, 391, 1028, 1117} // these have lost files
 	for seed := range *changingSeeds {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := &changingLog{folder: newFolder(t), dice: rand.New(rand.NewPCG(seed, 6)), texts: make(map[string]string)}

@@ -91,7 +91,10 @@ func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder 
 	}
 	heads := f.readFileHeads(slices.Concat(list, others))
 	if i := slices.IndexFunc(list, func(at foundFile) bool { return os.SameFile(at.info, file) }); i >= 0 {
-		list = list[:i]
+		list = slices.DeleteFunc(list[:i], func(at foundFile) bool { // its name alone must not make an unread file an older one
+			return known != nil && known.order.Older != nil && !untimed && at.info.ModTime().After(file.ModTime()) &&
+				!slices.Contains(known.order.Older, heads[at.name].crc)
+		})
 	} else {
 		untimed = false // the files that follow it will have true times
 	}

@@ -94,7 +94,8 @@ func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
 // isPassedOver reports whether a rotated file ended before the next file, and is neither known, nor reported, nor about to be read.
 // It does not rely on the order of the names.
 func (f *Follower) isPassedOver(at, next foundFile, order RotationOrder) bool {
-	if order.Untimed || !at.info.ModTime().Before(next.info.ModTime()) || f.Neighbors != nil && (f.Neighbors.Selects(at.name) || f.isNumbered(filepath.Base(at.name))) ||
+	separate := f.Neighbors != nil && (f.Neighbors.Selects(at.name) || f.mayBeSelectedLog(at) || HasInstanceNumber(filepath.Base(at.name)))
+	if separate || order.Untimed || !at.info.ModTime().Before(next.info.ModTime()) ||
 		slices.ContainsFunc(slices.Concat(next.skipped, next.later, f.reportedOrder), at.isSameFile) {
 		return false
 	}
@@ -121,7 +122,7 @@ type rotationGap struct {
 // mayHaveHad reports whether a file may have been the log in that time. The less its name shows, the more its times must.
 func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	base, modified := filepath.Base(at.name), at.info.ModTime()
-	rotated := g.resemblesRotated(base) || g.isBackupName(base) || g.shape != "" && g.nameShape(base) == g.shape
+	rotated := g.resemblesRotated(base) || IsBackupName(base, g.resolved) || g.shape != "" && g.nameShape(base) == g.shape
 	if at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) || g.isRotatedFileOfOtherLog(at.name) {
 		return false
 	}
@@ -153,9 +154,9 @@ var (
 	runtimeEndings = []string{".pid", ".lock", ".lck", ".swp"}
 )
 
-// isBackupName reports whether a name is like app.bak or old-app.log.
-func (f *Follower) isBackupName(name string) bool {
-	before, after, found := strings.Cut(name, f.stem())
+// IsBackupName reports whether a name is like app.bak or old-app.log, for a log like app.log.
+func IsBackupName(name, log string) bool {
+	before, after, found := strings.Cut(name, stemOf(log))
 	return found && backupWord.MatchString(before+"."+after)
 }
 
@@ -290,8 +291,10 @@ func (at *foundFile) isPrefixOfAny(known []foundFile) bool {
 }
 
 // stem returns the log's name without its ending.
-func (f *Follower) stem() string {
-	base := filepath.Base(f.resolved)
+func (f *Follower) stem() string { return stemOf(f.resolved) }
+
+func stemOf(log string) string {
+	base := filepath.Base(log)
 	return cmp.Or(strings.TrimSuffix(base, filepath.Ext(base)), base)
 }
 
