@@ -56,6 +56,11 @@ func (in *inputFile) recordStat(name string, info os.FileInfo) {
 	in.Modified, in.Listed = info.ModTime(), fileStat{tail.Inode(info), sysfile.CreationTime(name), info.Size()}
 }
 
+// isSameInode reports whether a file with a creation time is the one that was recorded.
+func (in *inputFile) isSameInode(info os.FileInfo, born time.Time) bool {
+	return tail.Inode(info) == in.Listed.Inode && born.Equal(in.Listed.Born)
+}
+
 // wasTouched reports whether a file with the input's text differs only in its modification time from the one that was recorded.
 func (in *inputFile) wasTouched(info os.FileInfo) bool {
 	return info.Size() > 0 && info.Size() == in.Listed.Size && tail.Inode(info) == in.Listed.Inode && !info.ModTime().Equal(in.Modified)

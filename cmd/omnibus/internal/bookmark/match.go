@@ -107,16 +107,19 @@ func (w *Job) findRenamed(found *inputMatches, in *inputFile, files []*argumentF
 // rotation has replaced or compressed the input.
 func (w *Job) isRenamedInput(in *inputFile, m *fileMatch) bool {
 	file := m.file
+	born, named := sysfile.CreationTime(file.name), tail.IsLaterName(file.name, in.Name)
 	if old, err := w.inspectFile(in.Name); err == nil && !in.Gone {
 		still, _ := w.matchFile(in, old)
+		m.byText = still == nil && !named && !in.isSameInode(file.info, born)
 		return still == nil || os.SameFile(old.info, file.info)
 	}
-	born := sysfile.CreationTime(file.name)
 	existed := !file.info.ModTime().After(in.Modified) || !born.IsZero() && !born.After(in.Modified)
 	if !born.IsZero() && !in.Listed.Born.IsZero() && !m.view.unpacked { // files from one archive have the same modification time
-		existed = born.Equal(in.Listed.Born) && tail.Inode(file.info) == in.Listed.Inode
+		existed = in.isSameInode(file.info, born)
 	}
-	m.byText = !existed && !m.view.unpacked
+	if m.byText = !existed; m.view.unpacked {
+		m.byText = !named
+	}
 	return existed || !in.hasAmbiguousPrefix() || m.view.unpacked && strings.HasPrefix(filepath.Base(file.name), filepath.Base(in.Name))
 }
 

@@ -31,6 +31,9 @@ func (p *planner) reportUnlistedRotations() {
 		case in.Bytes == 0 || in.Gone || p.byInput[in] != nil:
 		case p.findArgumentByName(in.Name) != nil: // the file has changed, which is reported
 			delete(unknown, canonicalPath(in.Name))
+		case listed[filepath.Clean(in.Name)] && unknown[canonicalPath(in.Name)]:
+			p.warnings = append(p.warnings, fmt.Sprintf("%s no longer has the text that was read: any lines that it had after byte %d are not sent; "+
+				"for logs that are rotated, use --follow --exit-at-end", in.Name, in.Bytes))
 		case !exists(in.Name):
 			unknown[canonicalPath(in.Name)], folders[filepath.Dir(in.Name)] = true, true
 		}

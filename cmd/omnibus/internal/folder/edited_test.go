@@ -183,3 +183,19 @@ func TestLogs_SendACompressedFileWithTheNameOfAPlainOne(t *testing.T) {
 	s.send("*.log", catchUp...)
 	s.has("a1 a2 a3 a4")
 }
+
+func TestFiles_NameACompressedFileThatCountsAsAnotherOne(t *testing.T) {
+	s := newSite(t)
+	s.add("part-1.txt", "a1\n")
+	s.send("")
+	s.compress("part-1.txt", "part-2.txt.gz")
+	s.warns("treated as its compressed form", "")
+}
+
+func TestFiles_RotatedDeadLettersAreNoInput(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.add("bad.log.1.gz", gzipped("letter\n"))
+	s.send("", "--on-bad-input", "dlq", "--dlq", s.path("bad.log"))
+	s.has("a1")
+}

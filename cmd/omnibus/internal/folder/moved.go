@@ -109,6 +109,9 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		if !packed && !e.running {
 			a.notifyOnce(fmt.Sprintf("%s has the name, modification time and text of the earlier %s, so it is treated as the same file: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
+		} else if !e.running && !byName && !tail.IsLaterName(f.path, e.Path) {
+			a.notifyOnce(fmt.Sprintf("%s has the modification time and text of the earlier %s, so it is treated as its compressed form: "+
+				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
 		}
 		a.moveEntry(e, f)
 		return true

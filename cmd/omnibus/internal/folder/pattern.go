@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 // anyFolders is the segment of a pattern that matches any number of folders.
@@ -113,7 +115,7 @@ func splitPath(path string) []string { return strings.Split(filepath.ToSlash(pat
 type pathSelector struct {
 	patterns []pattern
 	excluded [][]string // segments
-	own      []string   // absolute paths that the command writes
+	own      []string   // absolute paths that the command writes: its journal, then files
 	workDir  string     // the working directory
 }
 
@@ -151,7 +153,7 @@ func (s *pathSelector) absolute(path string) string {
 // excludes reports whether a file or folder is left out. An exclusion matches the end of its path.
 func (s *pathSelector) excludes(path string) bool {
 	path = s.absolute(path)
-	if slices.Contains(s.own, path) {
+	if slices.Contains(s.own, path) || s.isRotatedOutput(path) {
 		return true
 	}
 	if len(s.excluded) == 0 {
@@ -166,6 +168,13 @@ func (s *pathSelector) excludes(path string) bool {
 		}
 	}
 	return false
+}
+
+// isRotatedOutput reports whether an absolute path is a rotated form of a file that the command writes, such as its dead letters.
+func (s *pathSelector) isRotatedOutput(path string) bool {
+	return slices.ContainsFunc(s.own[1:], func(own string) bool {
+		return filepath.Ext(own) != "" && own != s.workDir && strings.HasPrefix(path, own) && tail.IsCopyName(path, own, false)
+	})
 }
 
 // includes reports whether a file with this path would be sent.

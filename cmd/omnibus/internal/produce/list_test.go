@@ -528,3 +528,21 @@ func TestResume_NamesTheRotatedFileOfALogThatIsEmptyOrMissing(t *testing.T) {
 	}
 	runLogs(t, map[string]func(*logs){"create": story("app.log.1", true), "nocreate": story("app.log.1", false), "renamed": story("app.bak", false)})
 }
+
+func TestResume_WarnsIfOnlyTheTextShowsWhatBecameOfAFile(t *testing.T) {
+	runLogs(t, map[string]func(*logs){
+		"emptied": func(l *logs) {
+			l.add("app.log", 600)
+			l.send("*.log", 0)
+			l.must(os.Truncate(l.path("app.log"), 0))
+			l.send("*.log", 0, "app.log no longer has the text that was read")
+		},
+		"compressed": func(l *logs) {
+			l.add("berlin.log", 600)
+			l.send("*.log", 0)
+			l.write("paris.log.gz", gzipped(l.t, l.read("berlin.log")))
+			l.remove("berlin.log")
+			l.send("paris*", 0, "and continues that file")
+		},
+	})
+}

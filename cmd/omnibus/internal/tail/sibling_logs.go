@@ -115,6 +115,15 @@ func IsCopyName(name, log string, truncated bool) bool {
 	return text != "" && !isInstanceNumber(text) && (behind || truncated)
 }
 
+// IsLaterName reports whether a rotation or a compression commonly gives a file this name in place of an earlier one: app.log or
+// app.log.1 become app.log.2.gz, but part-1.txt does not become part-2.txt.gz.
+func IsLaterName(name, earlier string) bool {
+	earlier = filepath.Base(earlier)
+	return slices.ContainsFunc(RotationSources(filepath.Base(name)), func(source RotationSource) bool {
+		return source.Name == earlier || source.Relation == Suffixed && filepath.Ext(source.Name) != "" && slices.Contains(RotationSources(earlier), source)
+	})
+}
+
 // isInstanceNumber reports whether a rotationSuffix may also number processes or separate files, like -2.
 func isInstanceNumber(suffix string) bool {
 	numbers := numbersInName(suffix)
