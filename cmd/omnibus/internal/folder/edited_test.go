@@ -199,3 +199,34 @@ func TestFiles_RotatedDeadLettersAreNoInput(t *testing.T) {
 	s.send("", "--on-bad-input", "dlq", "--dlq", s.path("bad.log"))
 	s.has("a1")
 }
+
+func TestLogs_WarnOfARotatedFileThatWasReplacedWithTheSameText(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "ok\n")
+	s.send("*.log", catchUp...)
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "")
+	s.send("*.log", catchUp...)
+	s.add("next", "ok\n")
+	s.rename("next", "app.log.1")
+	s.warns("its first 3 bytes are missing", "*.log", catchUp...)
+}
+
+func TestFiles_NameANumberedCompressedFileWithTheTextOfADeletedOne(t *testing.T) {
+	s := newSite(t)
+	s.add("orders.txt", "a1\n")
+	s.send("")
+	s.add("orders-1.txt.gz", gzipped("a1\n"))
+	s.remove("orders.txt")
+	s.warns("orders-1.txt.gz", "")
+}
+
+func TestLogs_ACompressedCopyIsExcludedOrNamed(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log")
+	s.addNow("before-upgrade.log.gz", gzipped("a1\n"))
+	s.send("*.log", "--exclude", "*.gz")
+	s.has("a1")
+	s.warns("if it is a copy, those lines are sent twice", "*.log")
+}

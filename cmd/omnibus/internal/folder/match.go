@@ -362,6 +362,9 @@ func (a *fileMatcher) findMissingLogs() {
 			err = a.withContent(files[i], func(text tail.File) { io.CopyN(io.Discard, text, headBytes); part = text.Position().SavedFile })
 		}
 		if err == nil && part.Bytes > 0 {
+			if text, found := a.findSentText(files[i]); found && text.path != log {
+				a.notifyOnce(tail.NotACopy(files[i].path, text.path, text.sum.Bytes))
+			}
 			if e := a.addEntry(progress{Path: log, Part: part, Modified: part.Since, Pending: true}); e != nil {
 				e.after, e.wake = probe.after, true
 			}
@@ -373,7 +376,7 @@ func (a *fileMatcher) findMissingLogs() {
 
 // isCompressedNewLog reports whether a file is the compressed form of a log that was never seen, under this name or another.
 func (a *fileMatcher) isCompressedNewLog(log string, f *file) bool {
-	return f.hasRelation(tail.CompressedForm, log) && len(a.family[log]) == 0 &&
+	return f.hasRelation(tail.CompressedForm, log) && len(a.family[log]) == 0 && !a.selection.excludes(f.path) &&
 		!slices.ContainsFunc(a.vanished, func(e *fileEntry) bool { return e.Modified.Unix() == f.time().Unix() && a.hasTextOf(f, e) })
 }
 

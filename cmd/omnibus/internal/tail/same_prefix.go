@@ -50,6 +50,8 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	switch {
 	case !hasCompressedSuffix(at.name) && (noLog != nil || f.wasRemovedAfterCopy(at, saved, candidates)):
 		return true
+	case noLog != nil && f.isNumbered(filepath.Base(at.name)), f.wasWrittenAfterRotation(at, saved):
+		return true
 	case saved.Bytes > headBytes:
 		return false
 	case noLog != nil:
@@ -60,6 +62,13 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	return at.name == f.Path || f.belongsToLog(at) && slices.ContainsFunc(candidates, func(other foundFile) bool {
 		return other.name != at.name && f.belongsToLog(other) && other.hasPrefix(&saved.Fingerprint)
 	})
+}
+
+// wasWrittenAfterRotation reports whether a file got its text after the saved file was rotated, and an empty log had followed. It may be
+// that log, with the same lines again.
+func (f *Follower) wasWrittenAfterRotation(at foundFile, saved *SavedFile) bool {
+	empty := f.finished.emptyLog
+	return empty != nil && !empty.Modified.Before(saved.Since) && at.info.ModTime().Sub(empty.Modified) > quietMin
 }
 
 // wasRemovedAfterCopy reports whether the saved file is gone, and its copy was made before the next log began. Then it may have got
