@@ -59,6 +59,9 @@ func (r *reader) checkCopies(text bool) error {
 		s.paused = false
 		return nil
 	}
+	if sum.Bytes == 0 && s.saved != nil && s.checked != nil { // Open has reported the earlier ones
+		r.reportUnreadFiles(foundFile{name: r.Path, info: info, part: s.saved})
+	}
 	r.searchErr = nil
 	copies := slices.DeleteFunc(r.rotatedSince(info), func(at foundFile) bool {
 		return containsFile(s.cleared, at) || r.isSeparate(at.name, sum.Bytes == 0)

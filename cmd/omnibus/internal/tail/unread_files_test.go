@@ -342,3 +342,19 @@ func TestFollow_NamesACopyOfALogThatWasEmpty(t *testing.T) {
 		}
 	}
 }
+
+func TestFollow_NamesACopyOfAnEmptyLogWhileItRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		p, err := start(f, []SavedFile{newCron(f).part})
+		f.must(err)
+		time.Sleep(time.Second + pollInterval/2)
+		f.tick()
+		f.must(os.WriteFile(f.path+".old", []byte("truncated\n"), 0o600))
+		f.write(1)
+		time.Sleep(3 * errorGracePeriod)
+		if p.kill(nil, nil); len(p.told) != 1 || !strings.Contains(p.told[0], "app.log.old") {
+			t.Errorf("got the messages %q", p.told)
+		}
+	})
+}
