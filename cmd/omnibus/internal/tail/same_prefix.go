@@ -72,7 +72,7 @@ func (f *Follower) wasWrittenAfterRotation(at foundFile, saved *SavedFile) bool 
 }
 
 // wasRemovedAfterCopy reports whether the saved file is gone, and its copy was made before the next log began. Then it may have got
-// further lines. logrotate's renamecopy creates the next log first.
+// further lines. logrotate's renamecopy with create begins the next log first.
 func (f *Follower) wasRemovedAfterCopy(copied foundFile, saved *SavedFile, candidates []foundFile) bool {
 	made := creationTime(copied.name)
 	if saved.End > 0 || !made.Before(creationTime(f.Path)) || creationTime(filepath.Dir(f.resolved)).After(saved.Born) { // or the folder is a copy
