@@ -77,8 +77,11 @@ func (f *File) startFollower() error {
 	var err error
 	f.follower, err = tail.Follow(f.tailConfig(), parts)
 	gone, ok := errors.AsType[*tail.FileGoneError](err)
+	if ok && !s.Settled {
+		gone.Expired = false // lines that were read may not have been sent
+	}
 	switch {
-	case ok && f.work.Follow.Resend:
+	case ok && (f.work.Follow.Resend || gone.Expired):
 		return f.resumeAfterDeletedFile(gone)
 	case ok:
 		return fmt.Errorf("%w%s; if it was moved to another folder, specify that with --olddir, and give it a rotated name if it has none; --on-doubt again continues with the next newer file, %s",

@@ -138,3 +138,41 @@ func TestFollow_WarnsOfTheBookmarkOfAnotherLog(t *testing.T) {
 		}
 	}
 }
+
+// logrotate also rotates empty logs, and so deletes the last file that had lines.
+func TestCronRecipe_ContinuesAfterTheLastFileOfAQuietLogIsDeleted(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		late, want string
+		code       int
+	}{
+		"quiet":                       {"", "a c", cli.ExitOK},
+		"the logger has not reopened": {"b\n", "a b", cli.ExitUsage},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("orders", 1))
+			line, path := cronRecipe(t, t.TempDir())
+			appendAndRun := func(path, text string) {
+				appended(t, path, text)
+				if r := follow(t, c, line).wait(); r.code != 0 || r.stderr != "" {
+					t.Fatalf("code %d: %s", r.code, r.stderr)
+				}
+			}
+			appendAndRun(path, "a\n")
+			if err := os.Rename(path, path+".1"); err != nil {
+				t.Fatal(err)
+			}
+			appendAndRun(path, "")
+			appendAndRun(path+".1", test.late)
+			if err := os.Rename(path, path+".1"); err != nil {
+				t.Fatal(err)
+			}
+			appended(t, path, "c\n")
+			r := follow(t, c, line).wait()
+			if got := valuesOf(c, "orders"); r.code != test.code || !strings.Contains(r.stderr, "missing") || !slices.Equal(got, strings.Fields(test.want)) {
+				t.Errorf("the topic has %q, want %q; code %d: %s", got, test.want, r.code, r.stderr)
+			}
+		})
+	}
+}

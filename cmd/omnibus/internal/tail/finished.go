@@ -36,6 +36,8 @@ type FinishedFile struct {
 	Size int64 `json:"size,omitempty"`
 	// Skipped is set for a file that was not read: see recordSkipped. Its Fingerprint has only its beginning.
 	Skipped bool `json:"skipped,omitempty"`
+	// PreviousBytes is set for an empty log: the length of the file before it when the log was first seen.
+	PreviousBytes int64 `json:"previous_bytes,omitempty"`
 
 	at      foundFile // where this process last saw it
 	ignored bool      // this process has reported it, or has not found it

@@ -38,7 +38,7 @@ func (f *Follower) identify(at foundFile) (saved SavedFile, err error) {
 	saved.LocationHints = f.hints(&fileIdentity{info: info, target: cmp.Or(at.target, f.linkTarget()), born: creationTimeOfOpen(file), since: info.ModTime()})
 	saved.RotationOrder = f.orderOf(info, f.last)
 	saved.Fingerprint, _, err = headFingerprintOf(decompress(file, at.name))
-	if saved.Bytes == 0 { // an empty file is identified by a time after the last change of all other files
+	if saved.Bytes == 0 && at.name == f.Path { // an empty log is identified by a time after the last change of all other files
 		for _, at := range f.listRotated() {
 			saved.Since = latest(saved.Since, at.info.ModTime())
 		}

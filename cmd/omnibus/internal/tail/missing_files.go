@@ -78,6 +78,7 @@ func (f *Follower) recordEmptyLog() {
 	if info, err := sysfile.Stat(f.Path); err == nil && info.Size() == 0 && !os.SameFile(info, f.last.info) {
 		f.finished.setEmptyLog(&FinishedFile{
 			LinkTarget: f.relativeTarget(f.linkTarget()), Inode: inode(info), Born: creationTime(f.Path), Modified: info.ModTime(),
+			PreviousBytes: f.last.sum.Bytes,
 		})
 	}
 }

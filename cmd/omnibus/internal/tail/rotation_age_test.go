@@ -1,6 +1,8 @@
 package tail
 
 import (
+	"bytes"
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
@@ -193,6 +195,31 @@ func TestFollowAfterGone_ReadsAFileThatBeginsLikeTheMissingOne(t *testing.T) {
 		}
 		if follower.CloseFromReader(); !strings.Contains(text.String(), "after the restore") {
 			t.Errorf("%d bytes were read without the line; %v", text.Len(), err)
+		}
+	})
+}
+
+// The process is killed when it has saved only an empty archive.
+func TestFirstSavedFile_OfAnEmptyArchiveLeadsToTheFilesAfterIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		job := newCron(f)
+		f.tick()
+		var empty bytes.Buffer
+		f.must(gzip.NewWriter(&empty).Close())
+		f.must(os.WriteFile(f.path+".2.gz", empty.Bytes(), 0o600))
+		f.tick()
+		f.must(os.WriteFile(f.path+".1", []byte("rotated\n"), 0o600))
+		f.tick()
+		f.must(os.WriteFile(f.path, []byte("current\n"), 0o600))
+		follower, err := FollowAfterGone(Config{Path: f.path, Notify: func(string) {}}, job.part)
+		f.must(err)
+		job.part, err = follower.FirstSavedFile()
+		f.must(err)
+		follower.Close()
+		if job.run(); job.text.String() != "rotated\ncurrent\n" {
+			t.Errorf("read %q", job.text.String())
 		}
 	})
 }

@@ -41,10 +41,17 @@ type FileGoneError struct {
 	SamePrefix string
 	// Denied is the error of a folder that may have the file, but may not be listed. It is nil if there is none.
 	Denied error
+	// Expired reports whether the file was read to its end after its rotation, was not seen to grow since, and is nowhere nearby.
+	// A rotation of empty logs deletes the last file with lines in this way.
+	Expired bool
 }
 
 // Error returns a message with the file and the position.
 func (e *FileGoneError) Error() string {
+	if e.Expired {
+		return fmt.Sprintf("a rotated file of %s was read to its end, and has since been deleted or moved away: if it got lines after its byte %d, "+
+			"or later files were removed with it, those are missing", e.Path, e.From)
+	}
 	if e.Unsupported != "" {
 		return fmt.Sprintf("the previous content of %s is not in any neighboring file that omnibus can read: "+
 			"the lines after its byte %d may be in %s: decompress that file, and start again", e.Path, e.From, e.Unsupported)

@@ -43,7 +43,7 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 		case err != nil && (saved.Done || saved.Bytes == 0):
 			lost = saved
 		case err != nil:
-			return &FileGoneError{f.Path, saved.Bytes, i, f.findUnsupportedArchive(saved), f.findSamePrefix(saved), f.denied}
+			return f.newFileGoneError(saved, i)
 		case saved.Done:
 			f.last = saved.identity()
 			f.last.info, f.last.target, f.last.born = at.info, cmp.Or(at.target, f.linkTarget()), at.born
@@ -57,6 +57,15 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 		return nil
 	}
 	return f.chooseFirstFile(lost)
+}
+
+func (f *Follower) newFileGoneError(saved *SavedFile, index int) *FileGoneError {
+	e := &FileGoneError{Path: f.Path, From: saved.Bytes, Part: index, Unsupported: f.findUnsupportedArchive(saved), SamePrefix: f.findSamePrefix(saved)}
+	e.Denied = f.denied // the searches above may set it
+	if empty := f.finished.emptyLog; e.Unsupported == "" && e.SamePrefix == "" && e.Denied == nil {
+		e.Expired = saved.End > 0 || empty != nil && empty.PreviousBytes == saved.Bytes
+	}
+	return e
 }
 
 // findSavedFileWithRetry is findSavedFile with several attempts.
