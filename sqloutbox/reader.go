@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
@@ -113,6 +114,9 @@ func (r *reader) read(places []outboxRowRef) error {
 	})
 	if err == nil && at > 0 {
 		err = r.queue.checkView(r.queue.ctx, places[at-1])
+	}
+	if err == nil && slices.ContainsFunc(r.ready, func(r row) bool { return r.record.Key == nil || r.record.Value == nil }) {
+		err = r.queue.lease.checkTextColumns(r.queue.ctx)
 	}
 	if err != nil {
 		r.ready = nil

@@ -94,7 +94,7 @@ func isFatal(err error) bool {
 	_, config := errors.AsType[*omnibus.ConfigError](err)
 	return config || slices.ContainsFunc([]error{
 		errCachedIDs, errOneConnection, errStaleView, errReusedIDs, errStatementPooling, errNamedStatements, errNoEffect, errHidden,
-		errVolatileView, errRepeatedID, errWrongView, errUnsupported,
+		errVolatileView, errRepeatedID, errWrongView, errTextNotMoved, errUnsupported,
 	}, func(wrong error) bool {
 		return errors.Is(err, wrong)
 	})

@@ -57,3 +57,20 @@ func TestCreateLeavesATableWithoutTextColumnsAsItIs(t *testing.T) {
 		t.Errorf("the table has %d columns, want 7", columns)
 	}
 }
+
+func TestText_InATableWithoutTheTriggerStopsTheRelay(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`drop trigger omnibus_text on omnibus_outbox`, `alter table omnibus_outbox drop constraint omnibus_text_or_bytes`,
+		`insert into omnibus_outbox (topic, key_text, value_text) values ('orders', '17', 'paid')`)
+	const addCheck = `alter table omnibus_outbox add constraint omnibus_text_or_bytes check (key_text is null and value_text is null) not valid`
+	o.wantEnd(o.db, addCheck)
+	o.exec(addCheck)
+	o.create()
+	o.exec(`update omnibus_outbox set topic = topic; alter table omnibus_outbox validate constraint omnibus_text_or_bytes`)
+	defer o.relay()()
+	if r := o.read("orders", 1)[0]; string(r.Key) != "17" || string(r.Value) != "paid" {
+		t.Errorf("the record has key %q and value %q, want 17 and paid", r.Key, r.Value)
+	}
+}
