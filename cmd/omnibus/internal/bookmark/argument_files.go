@@ -89,7 +89,7 @@ func (v *fileContent) open() (io.ReadCloser, error) {
 		return nil, err
 	}
 	if !v.unpacked {
-		return file, nil
+		return tail.AppendOnly(file), nil
 	}
 	return decompressingReader{text.NewDecodingReader(file, text.DecodingConfig{Binary: true}), file}, nil
 }

@@ -48,7 +48,7 @@ func (p *planner) reportUnlistedRotations() {
 			}
 			if file, err := p.work.inspectFile(name); err == nil && !file.info.ModTime().Before(bookmark.ModTime()) && file.hasText() {
 				p.warnings = append(p.warnings, fmt.Sprintf("%s looks like a rotated file, and was written since the last run, but is not sent: "+
-					"list it too; for logs that are rotated, use --follow --exit-at-end", name))
+					"list it too, in one run; after that, for logs that are rotated, use --follow --exit-at-end", name))
 			}
 		}
 	}

@@ -56,6 +56,7 @@ func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 	a.findMissingLogs()
 	a.reportOrphansInSubfolders()
 	a.reportSharedOlddir()
+	a.reportUnsentArchives()
 	for _, e := range r.byPath {
 		a.updateFromSnapshot(e)
 	}

@@ -159,10 +159,14 @@ func (s *readSession) reportSentByOtherEntry() {
 // reportGone says what is known about the end of a file that is gone, and could not be read once more.
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
+	moved := s.findMovedWithMoreText()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch e := s.entry; {
 	case s.stopped && (s.Resend || s.at.Lines == 0 && absent == nil): // it was corrected
+	case moved != "":
+		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
+		s.losses = append(s.losses, tail.DataLoss{File: moved, From: s.at.Part.Bytes, Why: "deleted before it was read"})
 	case s.at.Pending || absent != nil && e.hadUnreadText():
 		s.Notify(fmt.Sprintf("%s was deleted or overwritten before it was read to its end: its lines after line %d are not sent", s.at.Path, s.at.Lines))
 		s.losses = append(s.losses, tail.DataLoss{File: s.at.Path, From: s.at.Part.Bytes, Why: "deleted before it was read"})

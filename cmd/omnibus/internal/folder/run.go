@@ -157,6 +157,7 @@ type runner struct {
 	view        *folderSnapshot
 	folders     map[string]folderID
 	copies      map[fileStat]bool
+	archives    map[fileStat]bool // see reportUnsentArchives
 	waiting     map[string]*pendingFile
 	untracked   []*file // the matching files without an entry that may grow, such as rotated ones
 	problems    map[string]error

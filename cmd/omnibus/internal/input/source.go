@@ -64,7 +64,7 @@ func newSource(name string, stdin io.Reader, config text.DecodingConfig, follow 
 		return nil, 0, fmt.Errorf("%s is a directory: specify its files", name)
 	}
 	config.Name = name
-	s := &source{name: name, open: func() (io.ReadCloser, error) { return os.Open(name) }, content: config}
+	s := &source{name: name, open: func() (io.ReadCloser, error) { return openFile(name) }, content: config}
 	if !info.Mode().IsRegular() {
 		return s, -1, nil // opening and closing a named pipe here would end its writer
 	}
@@ -76,6 +76,14 @@ func newSource(name string, stdin io.Reader, config text.DecodingConfig, follow 
 		return nil, 0, errors.Join(fmt.Errorf("%s: %w", name, err), file.Close())
 	}
 	return s, info.Size(), file.Close()
+}
+
+func openFile(name string) (io.ReadCloser, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	return tail.AppendOnly(file), nil
 }
 
 // setOpener makes earlier open the source, which is the file with this index.

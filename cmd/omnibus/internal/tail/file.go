@@ -94,9 +94,9 @@ type staticFileReader struct {
 // OpenStatic returns the text of an open file from its beginning. If unpack is set, it is decompressed as its name says. Close closes
 // the file.
 func OpenStatic(file *os.File, unpack bool) File {
-	o := &staticFileReader{file: file, text: file}
+	o := &staticFileReader{file: file, text: AppendOnly(file)}
 	file.Seek(0, io.SeekStart)
-	if unpack {
+	if unpack && hasCompressedSuffix(file.Name()) {
 		o.text = decompress(file, file.Name())
 	}
 	if info, err := file.Stat(); err == nil {

@@ -121,6 +121,7 @@ func (f *Follower) checkLateWrites(last bool) {
 	f.finished.checked = time.Now()
 	f.recordEmptyLog()
 	f.watchEmptyLog()
+	f.reportUnsentFiles()
 	f.checkWatches() // they have the last files open, even if those were deleted
 	list := f.finished.get()
 	if !slices.ContainsFunc(list, FinishedFile.needsRecheck) || !f.locateFinished(list) {

@@ -169,6 +169,7 @@ func (f *Follower) reportSkipped(next foundFile) {
 }
 
 func (f *Follower) reportUnsupported(at foundFile) {
+	f.unsent.reported = append(f.unsent.reported, at)
 	f.reportLoss(DataLoss{File: at.name, Bytes: max(xzSize(at.name), 0), Why: "compressed in an unsupported format"},
 		fmt.Sprintf("%s has lines that are not sent, because omnibus does not support its compression format: decompress it, "+
 			"and send it in a separate run, without --follow and --resume", at.name))

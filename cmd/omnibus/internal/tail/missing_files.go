@@ -129,7 +129,7 @@ func (f *Follower) detectGapAfterEmptyLog(saved *SavedFile, next foundFile) stri
 		}
 	}
 	copied := hasCompressedSuffix(next.name) || len(list) > 0 && !creationTime(list[len(list)-1].name).Before(creationTime(f.Path))
-	if copied || saved.Born.IsZero() || creationTime(filepath.Dir(f.resolved)).After(saved.Born) { // then no file has kept its identity
+	if copied || saved.Born.IsZero() { // then no file has kept its identity
 		return ""
 	}
 	if slices.ContainsFunc(f.listNearby(time.Time{}), func(at foundFile) bool {

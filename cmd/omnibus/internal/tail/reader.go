@@ -66,7 +66,7 @@ func (f *Follower) open(at foundFile) (*reader, error) {
 	r.fileIdentity = fileIdentity{info: info, sum: new(Fingerprint), target: target, born: creationTimeOfOpen(file), since: info.ModTime(), archive: new(cachedCopy)}
 	r.search = copySearch{active: at.name == f.Path, known: &fileIdentity{since: r.since}, saved: at.part}
 	r.decompressed, r.editCheck = decompress(file, at.name), editCheck{at: time.Now(), info: info}
-	if at.part != nil {
+	if r.resumed = at.part != nil; r.resumed {
 		r.known, r.end, r.reread = at.part.Fingerprint, at.part.End, at.part.End > 0
 	}
 	if at.part != nil && !at.part.Since.IsZero() {

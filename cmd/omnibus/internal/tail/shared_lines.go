@@ -29,6 +29,9 @@ func (f *Follower) reportEditedWithBackup(log foundFile) {
 	if log.name != f.Path || log.part != nil || f.last == nil || f.last.info == nil {
 		return
 	}
+	if head, _ := log.headFingerprint(); head.IsDistinctive() && head.Head != f.last.sum.Head && slices.Contains(f.last.order.Older, head.Head) {
+		f.Notify(NotACopy(f.Path, "an earlier rotated file", headBytes))
+	}
 	files := slices.Concat(f.listRotated(), f.listSiblings(func(name string) bool { return name != filepath.Base(f.resolved) }))
 	if backup := nameAt(files, indexOfFile(files, *f.last)); backup != "" {
 		if message := EditedWithBackup(f.Config, backup); message != "" {

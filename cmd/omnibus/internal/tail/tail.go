@@ -105,6 +105,7 @@ type Follower struct {
 	watched         pathWatch
 	history         pathHistory
 	finished        finishedFiles
+	unsent          unsentCheck
 	copying         fileStabilityTracker // while a log has the temporary name of renamecopy
 	abandoned       []foundFile          // files with that name that were not copied
 	compressing     fileStabilityTracker
@@ -130,13 +131,14 @@ type Follower struct {
 
 // fileIdentity is what is known of an opened file. It finds the file even if it was renamed or compressed since.
 type fileIdentity struct {
-	info   os.FileInfo
-	sum    *Fingerprint
-	target string // the link's target when the path named this file
-	born   time.Time
-	since  time.Time // as in Hints
-	order  RotationOrder
-	reread bool // an earlier process read it to its end
+	info    os.FileInfo
+	sum     *Fingerprint
+	target  string // the link's target when the path named this file
+	born    time.Time
+	since   time.Time // as in Hints
+	order   RotationOrder
+	resumed bool // an earlier process opened it
+	reread  bool // an earlier process read it to its end
 
 	archive *cachedCopy // the file's copy or compressed form, once known
 	// earlierCopy is the rotated form of a deleted file, which may have grown since.

@@ -123,7 +123,7 @@ type rotationGap struct {
 func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	base, modified := filepath.Base(at.name), at.info.ModTime()
 	rotated := g.resemblesRotated(base) || IsBackupName(base, g.resolved) || g.shape != "" && g.nameShape(base) == g.shape
-	if at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) || g.isRotatedFileOfOtherLog(at.name) {
+	if at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) && !datedFolder.MatchString(stemOf(base)) || g.isRotatedFileOfOtherLog(at.name) {
 		return false
 	}
 	if g.copied && g.nameShape(base) == g.shape {

@@ -1,0 +1,92 @@
+//go:build linux
+
+package tail
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+func TestFollow_NamesFilesThatNoRotationLeadsTo(t *testing.T) {
+	for _, test := range []struct {
+		name, text string
+		want       bool
+	}{
+		{"app.log.1", "the logger continues here\n", true},
+		{"app.log.1.xz", "cannot be compared", true},
+		{"app.log.bak", "header\nbefore the truncation\n", true},
+		{"app.log.bak", "header\n", false},
+		{"app.log.pos", "42\n", false},
+		{"app-error.log", "header\nanother log\n", false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.appendTo(f.path, "header\n")
+			job := newCron(f)
+			job.run()
+			f.tick()
+			f.must(os.WriteFile(filepath.Join(filepath.Dir(f.path), test.name), []byte(test.text), 0o600))
+			f.write(600)
+			if _, told := job.run(); strings.Contains(strings.Join(told, ""), test.name) != test.want {
+				t.Errorf("%+v: got the messages %q", test, told)
+			}
+		})
+	}
+}
+
+func TestFollow_NamesTheTargetOfALinkThatWasSetBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		writeTo := func(target string) {
+			f.tick()
+			f.must(os.Remove(f.path))
+			f.must(os.Symlink(target, f.path))
+			f.reopen()
+			f.write(2)
+		}
+		writeTo("blue.log")
+		job := newCron(f)
+		job.run()
+		writeTo("green.log")
+		writeTo("blue.log")
+		if _, told := job.run(); len(told) != 1 || !strings.Contains(told[0], "green.log") {
+			t.Errorf("got the messages %q", told)
+		}
+	})
+}
+
+func TestFollow_WarnsIfTheFolderOfAnEmptyLogWasReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needs("creation times", !creationTime(f.path).IsZero())
+		job := newCron(f)
+		job.run()
+		f.write(2)
+		f.tick()
+		f.must(os.Rename(filepath.Dir(f.path), filepath.Join(t.TempDir(), "old")))
+		f.must(os.Mkdir(filepath.Dir(f.path), 0o700))
+		f.reopen()
+		f.write(2)
+		if _, told := job.run(); len(told) != 1 || !strings.Contains(told[0], "may be missing") {
+			t.Errorf("got the messages %q", told)
+		}
+	})
+}
+
+func TestFollow_WarnsOfALogThatWasRestoredFromAnEarlierRotation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(600)
+		job, backup := newCron(f), f.written.String()
+		f.nextLog()
+		job.run()
+		f.nextLog()
+		f.must(os.WriteFile(f.path, []byte(backup), 0o600))
+		if _, told := job.run(); len(told) != 1 || !strings.Contains(told[0], "sent twice") {
+			t.Errorf("got the messages %q", told)
+		}
+	})
+}
