@@ -35,7 +35,8 @@ func (l *lease) omittedRowWarning(ctx context.Context, on connection) (string, e
 }
 
 func (t *outboxTables) describeOmittedRow(id int64) string {
-	return fmt.Sprintf("the view omits row %d of %s, so later rows of its key are sent before it: correct the view, or delete the row", id, t.Table)
+	return fmt.Sprintf("the view omits row %d of %s, so later rows of its key are sent before it: correct the view, also if it still reads a renamed table, "+
+		"or delete the row", id, t.Table)
 }
 
 // reportOmittedInHoles warns of a committed row that a search of MySQL has passed because the view omits it. If it appears later, it

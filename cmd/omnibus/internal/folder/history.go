@@ -38,7 +38,7 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		}
 		// The follower skips the files of a log with this name, and one that is only renamed.
 		if text, found := a.findSentText(f); found && text.entry.Part.Inode != f.Inode &&
-			(filepath.Base(text.path) != filepath.Base(log.path) || text.entry.Closed && text.sum.IsDistinctive()) {
+			(filepath.Base(text.path) != filepath.Base(log.path) || text.entry.Closed) {
 			a.notifyOnce(tail.NotACopy(f.path, text.path, text.sum.Bytes))
 		}
 	}

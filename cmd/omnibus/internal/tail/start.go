@@ -31,6 +31,9 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 	var lost *SavedFile
 	for i := range savedFiles {
 		saved := &savedFiles[i]
+		if empty := f.finished.emptyLog; empty != nil && saved.Bytes > 0 && saved.Inode == empty.Inode && saved.Since.After(empty.Modified) {
+			f.finished.setEmptyLog(nil) // it got text, and a crash came before the finished files were saved again
+		}
 		at, err := f.findSavedFileWithRetry(saved)
 		f.reportUncertainMatch(at, saved)
 		switch {

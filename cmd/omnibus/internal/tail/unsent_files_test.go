@@ -90,3 +90,25 @@ func TestFollow_WarnsOfALogThatWasRestoredFromAnEarlierRotation(t *testing.T) {
 		}
 	})
 }
+
+// A folder's journal has the progress in the new log before the finished files are saved again.
+func TestFollow_IgnoresAnEmptyLogThatWasReadSince(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		job := newCron(f)
+		f.tick()
+		f.rename()
+		f.reopen()
+		job.run()
+		stale := job.finished
+		f.tick()
+		f.write(2)
+		job.run()
+		job.finished = stale
+		f.nextLog()
+		if _, told := job.run(); len(told) > 0 || job.text.String() != f.written.String() {
+			t.Errorf("read %q, with the messages %q", job.text.String(), told)
+		}
+	})
+}
