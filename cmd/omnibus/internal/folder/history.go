@@ -1,11 +1,13 @@
 package folder
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -33,12 +35,12 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		a.reportUnfollowedFiles(log, since)
 	}
 	for _, f := range a.rotated[log.path] {
-		if f.matched || f.time().Before(since) {
+		if f.time().Before(since) {
 			continue
 		}
-		// The follower skips the files of a log with this name, and one that is only renamed.
-		if text, found := a.findSentText(f); found && text.entry.Part.Inode != f.Inode &&
-			(filepath.Base(text.path) != filepath.Base(log.path) || text.entry.Closed) {
+		// The follower skips the files of a log with this name unless that was gone, and one that is only renamed.
+		if text, found := a.findSentText(f); found && !a.isEntryFile(text.entry, f) &&
+			(!f.matched && filepath.Base(text.path) != filepath.Base(log.path) || text.entry.Closed) {
 			a.notifyOnce(tail.NotACopy(f.path, text.path, text.sum.Bytes))
 		}
 	}
@@ -90,14 +92,21 @@ func seriesOf(path string) string {
 	return ""
 }
 
-// reportUnfollowedFiles names files like app.log.Mon and app.log.1.xz. Those that are newer than the log, such as its checksum, do not count.
+// numberOrBackup matches what a rotation may put in place of a log's ending.
+var numberOrBackup = regexp.MustCompile(`^[-._]([0-9][-._0-9T]*|bak|old)(\.(gz|zip|zst|bz2|xz))?$`)
+
+// reportUnfollowedFiles names files like app.log.Mon, app.bak and app.log.1.xz. Those that are newer than the log, such as its checksum, do not count.
 func (a *fileMatcher) reportUnfollowedFiles(log *file, since time.Time) {
-	folder, prefix := filepath.Dir(log.path), filepath.Base(log.path)+"."
+	folder, name := filepath.Dir(log.path), filepath.Base(log.path)
+	prefix := cmp.Or(strings.TrimSuffix(name, filepath.Ext(name)), name)
 	entries := a.folderSnapshot.listings[folder].Entries
 	first, _ := slices.BinarySearchFunc(entries, prefix, compareEntryName)
 	for _, entry := range entries[first:] {
 		if !strings.HasPrefix(entry.Name(), prefix) {
 			break
+		}
+		if !strings.HasPrefix(entry.Name(), name+".") && !numberOrBackup.MatchString(entry.Name()[len(prefix):]) {
+			continue
 		}
 		path := filepath.Join(folder, entry.Name())
 		rotated := slices.ContainsFunc(a.rotated[log.path], func(f *file) bool { return f.path == path })

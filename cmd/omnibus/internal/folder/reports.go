@@ -159,19 +159,22 @@ func (s *readSession) reportSentByOtherEntry() {
 // reportGone says what is known about the end of a file that is gone, and could not be read once more.
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
-	moved := s.findMovedWithMoreText()
+	moved, certain := tail.FindContinuation(s.config, s.at.Part, s.at.Modified)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch e := s.entry; {
 	case s.stopped && (s.Resend || s.at.Lines == 0 && absent == nil): // it was corrected
-	case moved != "":
+	case certain:
 		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
 		s.losses = append(s.losses, tail.DataLoss{File: moved, From: s.at.Part.Bytes, Why: "deleted before it was read"})
 	case s.at.Pending || absent != nil && e.hadUnreadText():
 		s.Notify(fmt.Sprintf("%s was deleted or overwritten before it was read to its end: its lines after line %d are not sent", s.at.Path, s.at.Lines))
 		s.losses = append(s.losses, tail.DataLoss{File: s.at.Path, From: s.at.Part.Bytes, Why: "deleted before it was read"})
+	case moved != "":
+		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
+		s.unchecked++
 	case e.replaced || s.at.Part.Bytes == 0 || e.Seen != pathState{} && e.Seen.Inode != s.at.Part.Inode: // it was finished under another name
-	case !s.single && (s.Follow || s.at.Modified.After(s.at.Part.Since)): // it was expected to grow, or has grown before
+	case !s.single && (s.Follow || len(e.Earlier) > 0 || s.at.Modified.After(s.at.Part.Since)): // it was expected to grow, or has grown before
 		s.Notify(fmt.Sprintf("%s was removed after it was last read: if it got lines after line %d meanwhile, they are missing", s.at.Path, s.at.Lines))
 		s.unchecked++
 	default:

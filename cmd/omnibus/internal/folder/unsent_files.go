@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
-	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A file that is compressed or moved keeps its name, but no longer matches. This file reports those with text that no entry has read.
@@ -78,38 +77,4 @@ func (a *fileMatcher) isCopyOfLog(log string, f *file, head []byte) bool {
 		return original != nil && original.Modified <= f.Modified
 	}
 	return bytes.HasPrefix(a.readFirstBytes(original), head)
-}
-
-// findMovedWithMoreText returns the session's file if it has grown, and is now in a subfolder or in --olddir. Otherwise it returns "".
-func (s *readSession) findMovedWithMoreText() string {
-	folder, name := filepath.Dir(s.at.Path), filepath.Base(s.at.Path)
-	var paths []string
-	if s.Olddir != "" {
-		paths = append(paths, filepath.Join(s.Olddir, name))
-	}
-	if listing, err := s.listings.Read(folder); err == nil {
-		for _, entry := range listing.Folders() {
-			paths = append(paths, filepath.Join(folder, entry.Name(), name))
-		}
-	}
-	for _, path := range paths {
-		if !s.selection.includes(path) && s.continuesIn(path) {
-			return path
-		}
-	}
-	return ""
-}
-
-// continuesIn reports whether a file begins with the text that the session has read, and is longer.
-func (s *readSession) continuesIn(path string) bool {
-	info, err := sysfile.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || info.Size() <= s.at.Part.Bytes || !info.ModTime().After(s.at.Modified) {
-		return false
-	}
-	file, err := sysfile.Open(path)
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-	return s.at.Part.IsPrefixOf(file)
 }

@@ -21,7 +21,7 @@ func TestLogs_NameAnArchiveOfTextThatWasNeverSeen(t *testing.T) {
 
 func TestFiles_ReportLinesOfAFileThatGrewAndWasMovedToASubfolder(t *testing.T) {
 	s := newSite(t)
-	s.add("grown.log", "g1\n")
+	s.add("grown.log", numbered("g"))
 	s.add("complete.log", "c1\n")
 	s.send("*.log")
 	s.add("grown.log", "g2\n")
@@ -34,12 +34,59 @@ func TestFiles_ReportLinesOfAFileThatGrewAndWasMovedToASubfolder(t *testing.T) {
 }
 
 func TestLogs_WarnOfALogThatReturnsCompressed(t *testing.T) {
+	for _, pattern := range []string{"*.log", ""} {
+		t.Run(pattern, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", numbered("a"))
+			s.send(pattern)
+			s.remove("app.log")
+			s.run(pattern)
+			s.addNow("app.log.1.gz", gzipped(numbered("a")+"more\n"))
+			s.addNow("app.log", "next\n")
+			s.warns("if it is a copy, those lines are sent twice", pattern)
+		})
+	}
+}
+
+func TestFiles_NameTheArchiveOfAFileThatGrew(t *testing.T) {
 	s := newSite(t)
-	s.add("app.log", numbered("a"))
+	s.add("job.log", "j1\n")
+	s.send("*.log")
+	s.remove("job.log")
+	s.addNow("2026/12/job.done.gz", gzipped("j1\nj2\n"))
+	s.warns("job.done.gz", "*.log")
+}
+
+func TestLogs_WarnIfALogWithEarlierRotationsIsRemoved(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log")
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "a2\n")
 	s.send("*.log")
 	s.remove("app.log")
-	s.run("*.log")
-	s.addNow("app.log.1.gz", gzipped(numbered("a")+"more\n"))
-	s.addNow("app.log", "next\n")
-	s.warns("if it is a copy, those lines are sent twice", "*.log")
+	s.warns("was removed after it was last read", "*.log")
+}
+
+func TestLogs_NameEarlierFilesOfANewLogThatLackItsEnding(t *testing.T) {
+	for _, name := range []string{"job.bak", "job.2026-01-31", "job-2026-01-31.0.gz"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", "a1\n")
+			s.send("*.log")
+			s.addNow(name, "j1\n")
+			s.addNow("job.log", "j2\n")
+			s.warns(name+" may have lines", "*.log")
+		})
+	}
+}
+
+func TestLogs_ANewLogHasNoRotatedFilesInAnExcludedFolder(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log", "--exclude", "other")
+	s.addNow("other/job.log.1", "excluded\n")
+	s.addNow("job.log", "j1\n")
+	s.run("*.log", "--exclude", "other")
+	s.has("a1", "j1")
 }

@@ -36,6 +36,8 @@ type FinishedFile struct {
 	Size int64 `json:"size,omitempty"`
 	// Skipped is set for a file that was not read: see recordSkipped. Its Fingerprint has only its beginning.
 	Skipped bool `json:"skipped,omitempty"`
+	// Waiting is set for a file that is yet to be read: see recordBacklog. Its Fingerprint has only its beginning.
+	Waiting bool `json:"waiting,omitempty"`
 	// PreviousBytes is set for an empty log: the length of the file before it when the log was first seen.
 	PreviousBytes int64 `json:"previous_bytes,omitempty"`
 
@@ -50,13 +52,15 @@ type finishedFiles struct {
 	checked time.Time
 	// emptyLog is the empty file that was seen at the path after the last file, or nil. It is stored as the end of the list.
 	emptyLog *FinishedFile
+	// waiting is the backlog. It is stored as the beginning of the list.
+	waiting []FinishedFile
 }
 
 // FinishedFiles returns Config.Finished for the next process. It is safe for concurrent use.
 func (f *Follower) FinishedFiles() []FinishedFile {
 	f.finished.mu.Lock()
 	defer f.finished.mu.Unlock()
-	list := slices.Clone(f.finished.list)
+	list := slices.Concat(f.finished.waiting, f.finished.list)
 	if f.finished.emptyLog != nil {
 		list = append(list, *f.finished.emptyLog)
 	}
@@ -65,6 +69,9 @@ func (f *Follower) FinishedFiles() []FinishedFile {
 
 // restore is the reverse of Follower.FinishedFiles.
 func (s *finishedFiles) restore(list []FinishedFile) {
+	for len(list) > 0 && list[0].Waiting {
+		s.waiting, list = append(s.waiting, list[0]), list[1:]
+	}
 	if s.list = list; len(list) > 0 && list[len(list)-1].Bytes == 0 && !list[len(list)-1].Skipped {
 		s.list, s.emptyLog = list[:len(list)-1], &list[len(list)-1]
 	}
@@ -121,6 +128,7 @@ func (f *Follower) checkLateWrites(last bool) {
 	f.finished.checked = time.Now()
 	f.recordEmptyLog()
 	f.watchEmptyLog()
+	f.reportLostBacklog()
 	f.reportUnsentFiles()
 	f.checkWatches() // they have the last files open, even if those were deleted
 	list := f.finished.get()

@@ -161,6 +161,7 @@ func (f *Follower) reportSkipped(next foundFile) {
 	})
 	for _, seen := range gone[:max(0, len(gone)-len(next.skipped))] { // the newest ones are those that cannot be read
 		size := seen.info.Size()
+		f.forgetWaiting(seen.info)
 		f.reportLoss(DataLoss{File: seen.name, Bytes: size, Why: "deleted before it was read"},
 			fmt.Sprintf("a log was deleted, or moved to a folder other than --olddir, before any of it was read: it was %s from %s to %s. "+
 				"Its %d bytes are not sent; the last data read ends at byte %d of the previous log", seen.name, seen.first.Format(time.RFC3339),
@@ -169,6 +170,7 @@ func (f *Follower) reportSkipped(next foundFile) {
 }
 
 func (f *Follower) reportUnsupported(at foundFile) {
+	f.forgetWaiting(at.info)
 	f.unsent.reported = append(f.unsent.reported, at)
 	f.reportLoss(DataLoss{File: at.name, Bytes: max(xzSize(at.name), 0), Why: "compressed in an unsupported format"},
 		fmt.Sprintf("%s has lines that are not sent, because omnibus does not support its compression format: decompress it, "+

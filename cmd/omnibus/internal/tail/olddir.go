@@ -60,6 +60,9 @@ func (f *Follower) guessOlddir(rotated []foundFile, read *Fingerprint, since tim
 		if _, err := sysfile.Lstat(filepath.Join(filepath.Dir(at.name), filepath.Base(f.resolved))); err == nil || !changed(at) {
 			return false
 		}
+		if read.Bytes == 0 && f.Neighbors != nil && f.Neighbors.Excludes(filepath.Dir(at.name)) {
+			return false
+		}
 		head, err := at.headFingerprint()
 		original := func(other foundFile) bool { return other.hasPrefix(&head) }
 		if err != nil || !hasCompressedSuffix(at.name) && at.info.Size() < read.Bytes || !at.hasPrefix(read) || slices.ContainsFunc(rotated, original) {

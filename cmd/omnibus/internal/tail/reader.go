@@ -33,6 +33,7 @@ type reader struct {
 
 	truncated bool   // the file must be read again from its beginning
 	deleted   bool   // see recordDeletion
+	head      []byte // see recordHead
 	recent    []byte // the last text read
 	quiet     time.Time
 
@@ -111,6 +112,7 @@ func (r *reader) Read(p []byte) (int, error) {
 // recordRead records that p was read.
 func (r *reader) recordRead(p []byte) {
 	r.sum.Add(p)
+	r.recordHead(p)
 	r.quiet = time.Time{}
 	for _, watch := range r.watches {
 		watch.startTimeout()

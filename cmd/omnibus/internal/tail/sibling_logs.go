@@ -203,9 +203,6 @@ func mtimeResolution(modified time.Time) time.Duration {
 	return 20 * time.Millisecond
 }
 
-// Folders returns the entries that are folders, or links to folders.
-func (l *DirListing) Folders() []os.DirEntry { return l.folders }
-
 // withPrefix returns the entries whose names have a prefix.
 func (l *DirListing) withPrefix(prefix string) []os.DirEntry {
 	from, _ := l.search(prefix)

@@ -87,8 +87,9 @@ func (f *Follower) findSavedFileWithRetry(saved *SavedFile) (foundFile, error) {
 }
 
 // openKnownFiles opens the known files now, because it may be long until they are read. An open file can be read to its end even if
-// it is deleted.
+// it is deleted. The files after them are only recorded.
 func (f *Follower) openKnownFiles() {
+	defer f.recordBacklog()
 	for i := range f.next {
 		if r, err := f.open(f.next[i]); err == nil { // on an error, Open tries again and reports it
 			f.next[i].held = r

@@ -123,7 +123,7 @@ type rotationGap struct {
 func (g *rotationGap) mayHaveHad(at foundFile) bool {
 	base, modified := filepath.Base(at.name), at.info.ModTime()
 	rotated := g.resemblesRotated(base) || IsBackupName(base, g.resolved) || g.shape != "" && g.nameShape(base) == g.shape
-	if at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) && !datedFolder.MatchString(stemOf(base)) || g.isRotatedFileOfOtherLog(at.name) {
+	if at.name == g.resolved || !rotated && !strings.Contains(base, g.stem()) && !g.isOnlyADate(base) || g.isRotatedFileOfOtherLog(at.name) {
 		return false
 	}
 	if g.copied && g.nameShape(base) == g.shape {
@@ -260,13 +260,18 @@ func (f *Follower) listNearby(since time.Time) []foundFile {
 	list := f.listSiblings(func(string) bool { return true })
 	for _, folder := range slices.Compact(folders) {
 		if info, err := sysfile.Stat(folder); err == nil && !info.ModTime().Before(since) {
-			list = append(list, f.listMatching(folder, func(name string) bool { return strings.Contains(name, f.stem()) })...)
+			list = append(list, f.listMatching(folder, func(name string) bool { return strings.Contains(name, f.stem()) || f.isOnlyADate(name) })...)
 		}
 	}
 	return withoutCompressedForms(list)
 }
 
 var datedFolder = regexp.MustCompile(`^[-._0-9]+$`)
+
+// isOnlyADate reports whether a name is like 2026-01-31.log or 2026-01-31.log.gz, with the log's ending.
+func (f *Follower) isOnlyADate(name string) bool {
+	return datedFolder.MatchString(strings.TrimSuffix(trimCompressedSuffix(name), filepath.Ext(f.resolved)))
+}
 
 // isKnownText reports whether a file has no text, or that of the last file or of one of known.
 func (f *Follower) isKnownText(at foundFile, known []foundFile) bool {

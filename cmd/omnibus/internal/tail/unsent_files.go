@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -26,9 +27,7 @@ func (f *Follower) reportUnsentFiles() {
 	if err != nil || f.last.order.Untimed || f.unsent.folder != nil && isFileUnchanged(f.unsent.folder, folder) {
 		return
 	}
-	search := newFollower(f.Config) // its errors must not change what is read
-	search.resolved, search.oldKind, search.last = f.resolved, f.oldKind, f.last
-	search.finished.set(f.finished.get())
+	search := f.silentCopy()
 	files, complete := search.findUnsentFiles()
 	if len(files) > 0 && !search.isStillAtEnd() || search.searchErr != nil {
 		return
@@ -45,13 +44,21 @@ func (f *Follower) reportUnsentFiles() {
 	}
 }
 
+// silentCopy returns a follower for searches that must not print anything, or change what is read.
+func (f *Follower) silentCopy() *Follower {
+	search := newFollower(f.Config)
+	search.Notify, search.resolved, search.oldKind, search.last = func(string) {}, f.resolved, f.oldKind, f.last
+	search.finished.set(f.finished.get())
+	return search
+}
+
 // findUnsentFiles returns the files for reportUnsentFiles. complete is false if the result may change although the folder does not.
 func (f *Follower) findUnsentFiles() (files []foundFile, complete bool) {
 	nearby := f.listNearby(f.last.since)
 	own := nameAt(nearby, indexOfFile(nearby, *f.last))
 	complete = true
 	for _, at := range nearby {
-		if at.name == own || at.name == f.resolved || !at.info.ModTime().After(f.last.since) || !f.mayHaveLinesOfLog(at) {
+		if at.name == own || at.name == f.resolved || !f.mayBeNew(at) || !f.mayHaveLinesOfLog(at) {
 			continue
 		}
 		switch head, err := at.headFingerprint(); {
@@ -70,13 +77,21 @@ func (f *Follower) findUnsentFiles() (files []foundFile, complete bool) {
 	return files, complete
 }
 
+// mayBeNew reports whether a file was written after the last one was opened, or is of those that RotationOrder.Older would have listed.
+func (f *Follower) mayBeNew(at foundFile) bool {
+	return at.info.ModTime().After(f.last.since) || f.last.resumed && f.last.order.Older != nil && !isUnsupportedArchive(at.name) &&
+		filepath.Dir(at.name) == filepath.Dir(f.resolved) && f.isRotated(filepath.Base(at.name)) && f.isAtPath(f.last)
+}
+
 // mayHaveLinesOfLog reports whether a file that nothing else sends belongs to the log by its name, its text or the log's link.
 func (f *Follower) mayHaveLinesOfLog(at foundFile) bool {
 	name, log := filepath.Base(at.name), filepath.Base(f.resolved)
 	switch _, behind := f.rotationSuffixOf(name); {
-	case at.name == f.Path+copySuffix, f.isOwnFile(at.name), f.Neighbors != nil && f.Neighbors.Selects(at.name):
+	case at.name == f.Path+copySuffix, f.isOwnFile(at.name), f.isSelected(at):
 		return false
 	case filepath.Dir(at.name) == filepath.Dir(f.resolved) && filepath.Ext(name) == filepath.Ext(log) && f.wasRelinkedAfter(at):
+		return true
+	case f.isOnlyADate(name) && f.wasEmptiedAfter(at):
 		return true
 	case name == log, !strings.Contains(name, f.stem()), f.isRotatedFileOfOtherLog(at.name):
 		return false
@@ -85,6 +100,10 @@ func (f *Follower) mayHaveLinesOfLog(at foundFile) bool {
 	}
 	isCopyName := IsBackupName(name, log) || mayNameCopy(strings.Replace(name, f.stem(), "", 1), filepath.Ext(log)) && !f.isNumbered(name)
 	return isCopyName && f.hasSameFirstLine(at)
+}
+
+func (f *Follower) isSelected(at foundFile) bool {
+	return f.Neighbors != nil && f.Neighbors.Selects(at.name)
 }
 
 // hasSameFirstLine reports whether a file has the log's first line. A logger that writes it after each truncation hides the truncation.
@@ -97,6 +116,11 @@ func (f *Follower) hasSameFirstLine(at foundFile) bool {
 		return nil
 	})
 	return line.Bytes > 0 && at.hasPrefix(&line)
+}
+
+func (f *Follower) wasEmptiedAfter(at foundFile) bool {
+	log, err := sysfile.Stat(f.Path)
+	return err == nil && log.Size() == 0 && !log.ModTime().Before(at.info.ModTime())
 }
 
 // wasRelinkedAfter reports whether the path is a link to the last file that was created after another file's last change.
@@ -118,10 +142,26 @@ func (f *Follower) isEarlierFile(at foundFile, head Fingerprint) bool {
 
 // isStillAtEnd reports whether the log was neither rotated nor truncated since it was read to its end.
 func (f *Follower) isStillAtEnd() bool {
-	f.Notify = func(string) {}
 	if _, found := f.findNextFile(*f.last); found {
 		return false
 	}
 	log, err := sysfile.Stat(f.Path)
 	return !f.isAtPath(f.last) || err == nil && isFileUnchanged(log, f.last.info) && log.Size() >= f.last.sum.Bytes
+}
+
+// FindContinuation returns a nearby file that is not selected, was modified after a time, and has more text after that of a file which is
+// gone. Otherwise it returns "". certain is false if it may be another file with the same beginning.
+func FindContinuation(config Config, gone SavedFile, modified time.Time) (name string, certain bool) {
+	f := newFollower(config)
+	f.resolved = f.Path
+	for _, at := range f.listNearby(modified) {
+		itself := gone.hasInodeOf(at) && !gone.Born.IsZero()
+		if gone.Bytes == 0 && !itself || !at.info.ModTime().After(modified) || f.isSelected(at) || !at.hasPrefix(&gone.Fingerprint) {
+			continue
+		}
+		if more, _ := at.bytesAfter(gone.Bytes); more > 0 {
+			return at.name, itself || gone.IsDistinctive()
+		}
+	}
+	return "", false
 }

@@ -1,0 +1,98 @@
+package tail
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// The files that wait at a start may be deleted or truncated before their turn. This file remembers their first text, also over
+// restarts, until it is read. What remains at the end of the log is reported. lost.go covers the files that begin later.
+
+// recordBacklog records the files after those that will be opened first.
+func (f *Follower) recordBacklog() {
+	if len(f.next) == 0 || f.next[len(f.next)-1].name == f.Path {
+		return
+	}
+	known := f.next[len(f.next)-1]
+	files := known.later
+	if known.part != nil {
+		of := known.part.identity()
+		of.info, of.born = known.info, known.born
+		files = f.silentCopy().rotatedSuccessors(*of)
+		if log, err := sysfile.Stat(f.Path); err == nil {
+			files = append(files, foundFile{name: f.Path, info: log})
+		}
+	}
+	for _, at := range files {
+		file := FinishedFile{Waiting: true, Inode: inode(at.info), Modified: at.info.ModTime(), Size: at.info.Size()}
+		at.withContent(func(text io.Reader) error { // a file that cannot be read is reported at its turn
+			head, _ := io.ReadAll(io.LimitReader(text, headBytes))
+			head, _, _ = bytes.Cut(head, []byte{0}) // the reader may skip NULs
+			file.Add(head)
+			return nil
+		})
+		if file.Bytes > 0 && !at.isSameFile(known) {
+			f.finished.removeWaiting(func(other FinishedFile) bool {
+				return other.Fingerprint == file.Fingerprint || other.Inode == file.Inode && at.hasPrefix(&other.Fingerprint)
+			})
+			f.finished.waiting = append(f.finished.waiting, file)
+		}
+	}
+}
+
+// removeWaiting removes files from the backlog, and returns them.
+func (s *finishedFiles) removeWaiting(remove func(FinishedFile) bool) (removed []FinishedFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting = slices.DeleteFunc(s.waiting, func(file FinishedFile) bool {
+		if !remove(file) {
+			return false
+		}
+		removed = append(removed, file)
+		return true
+	})
+	return removed
+}
+
+// recordHead removes the reader's file from the backlog. p is the text that was read last.
+func (r *reader) recordHead(p []byte) {
+	if len(r.finished.waiting) == 0 || len(r.head) == headBytes {
+		return
+	}
+	r.head = append(r.head, p[:min(len(p), headBytes-len(r.head))]...)
+	r.finished.removeWaiting(func(file FinishedFile) bool { return file.isPrefixOf(bytes.NewReader(r.head)) })
+}
+
+// reportLostBacklog must be called at the end of the log. Other checks name the files that are left out but still exist.
+func (f *Follower) reportLostBacklog() {
+	if len(f.finished.waiting) == 0 {
+		return
+	}
+	search := f.silentCopy()
+	nearby := search.listNearby(time.Time{})
+	if search.searchErr != nil || !search.isStillAtEnd() {
+		return
+	}
+	for _, file := range f.finished.removeWaiting(func(FinishedFile) bool { return true }) {
+		text := fmt.Sprintf("a file of %s had %d unread bytes at %s, and was deleted, moved or truncated before its turn: they are not sent",
+			f.Path, file.Size, file.Modified.Format(time.RFC3339))
+		switch {
+		case slices.ContainsFunc(nearby, func(at foundFile) bool { return at.hasPrefix(&file.Fingerprint) }):
+		case f.Neighbors != nil:
+			f.Notify(text + ", unless the file now has another matching name")
+		default:
+			f.reportLoss(DataLoss{File: f.Path, Bytes: file.Size, Why: "deleted before it was read"}, text)
+		}
+	}
+}
+
+// forgetWaiting removes a file from the backlog because its loss is reported in another way.
+func (f *Follower) forgetWaiting(info os.FileInfo) {
+	f.finished.removeWaiting(func(file FinishedFile) bool { return file.Inode == inode(info) || file.Modified.Equal(info.ModTime()) })
+}

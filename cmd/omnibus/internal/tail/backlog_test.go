@@ -1,0 +1,77 @@
+//go:build linux
+
+package tail
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestFollow_ReportsABacklogThatDisappears(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(f *folder)
+		losses int
+	}{
+		"a rotated file is deleted":    {func(f *folder) { f.must(os.Remove(f.path + ".1")) }, 1},
+		"a rotated file is emptied":    {func(f *folder) { f.must(os.Truncate(f.path+".1", 0)) }, 1},
+		"a rotated file is compressed": {func(f *folder) { f.gzip(f.path + ".1") }, 0},
+		"the log is deleted":           {func(f *folder) { f.must(os.Remove(f.path)) }, 1},
+		"the log is overwritten":       {func(f *folder) { f.must(os.Truncate(f.path, 0)); f.write(2) }, 1},
+		"the log is rotated":           {(*folder).nextLog, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFolder(t)
+				f.write(2)
+				job := newCron(f)
+				f.nextLog()
+				f.nextLog()
+				killed, err := Follow(Config{Path: f.path, Notify: func(string) {}}, []SavedFile{job.part})
+				f.must(err)
+				job.finished = killed.FinishedFiles()
+				killed.Close()
+				test.change(f)
+				for _, want := range []int{test.losses, 0} {
+					if losses, told := job.run(); len(losses) != want {
+						t.Errorf("got the losses %v, want %d; messages: %q", losses, want, told)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestFollow_NamesANewRotatedFileWithAnOldTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		job := newCron(f)
+		job.run()
+		f.must(os.WriteFile(f.path+"-20260131", []byte("put back\n"), 0o600))
+		f.must(os.Chtimes(f.path+"-20260131", time.Time{}, job.part.Since.Add(-time.Hour)))
+		if _, told := job.run(); len(told) != 1 || !strings.Contains(told[0], "-20260131") {
+			t.Errorf("got the messages %q", told)
+		}
+	})
+}
+
+func TestFollow_NamesADatedCopyOfALogThatIsEmptyAtEachRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		job := newCron(f)
+		job.run()
+		f.tick()
+		f.write(2)
+		copied := filepath.Join(filepath.Dir(f.path), "archive", "2026-01-31.log")
+		f.must(os.Mkdir(filepath.Dir(copied), 0o700))
+		f.must(os.WriteFile(copied, []byte(f.written.String()), 0o600))
+		f.must(os.Truncate(f.path, 0))
+		if _, told := job.run(); !strings.Contains(strings.Join(told, ""), copied) {
+			t.Errorf("got the messages %q", told)
+		}
+	})
+}
