@@ -57,6 +57,25 @@ func TestOpenFile_FailsIfTheFileWasReplaced(t *testing.T) {
 	}
 }
 
+func TestOpenFile_FailsIfTheFileWasShortenedBeforeItsTurn(t *testing.T) {
+	var warnings string
+	work := Job{Topic: "t", Files: []string{inputOf(t, strings.Repeat("a\n", 2*headBytes))}, Notify: func(text string) { warnings += text }}
+	f := open(t, work)
+	if err := os.Truncate(work.Files[0], 2*headBytes); err != nil {
+		t.Fatal(err)
+	}
+	if err := readFile(f, 0); !errors.Is(err, errReplaced) {
+		t.Errorf("got %v, want %v", err, errReplaced)
+	}
+	if err := f.Save(sentUpTo(2)); err != nil {
+		t.Fatal(err)
+	}
+	f.Close()
+	if open(t, work); !strings.Contains(warnings, "was shortened") {
+		t.Errorf("the next run has the warnings %q", warnings)
+	}
+}
+
 // inputOf writes a file and returns its name.
 func inputOf(t *testing.T, text string) string {
 	t.Helper()

@@ -69,6 +69,14 @@ func (in *inputFile) wasTouched(info os.FileInfo) bool {
 // hasFixedLength reports whether the input has a fixed length.
 func (in *inputFile) hasFixedLength() bool { return in.End > 0 || in.Complete }
 
+// expectedBytes returns the least length of the input's text.
+func (in *inputFile) expectedBytes() int64 {
+	if in.decompressed || in.hasFixedLength() {
+		return in.Bytes
+	}
+	return max(in.Bytes, in.Listed.Size)
+}
+
 // hasAmbiguousPrefix reports whether another file may begin with the same text by chance.
 func (in *inputFile) hasAmbiguousPrefix() bool { return in.Bytes < headBytes }
 

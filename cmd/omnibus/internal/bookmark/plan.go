@@ -213,6 +213,10 @@ func (p *planner) updateFileInfo() {
 		} else if p.latest[m.file] == in && in.Complete && in.wasTouched(m.file.info) {
 			p.warnings = append(p.warnings, tail.TouchedMessage(m.file.name))
 		}
+		if size := m.file.info.Size(); !in.hasFixedLength() && !m.view.unpacked && size < in.Listed.Size {
+			p.warnings = append(p.warnings, fmt.Sprintf("%s was shortened from %d to %d bytes before its end was read: the removed lines are not sent",
+				m.file.name, in.Listed.Size, size))
+		}
 		if in.Name != m.file.name { // another file may get the old name
 			p.resetDeadLetterOffset()
 		}

@@ -92,7 +92,7 @@ func (r *inputReader) Read(p []byte) (int, error) {
 	}
 	n, err := r.ReadCloser.Read(p)
 	r.packed = r.packed || r.read.Bytes == 0 && text.IsCompressed(p[:n])
-	if !r.updateChecksum(p[:n]) || errors.Is(err, io.EOF) && r.read.Bytes < known.Bytes {
+	if !r.updateChecksum(p[:n]) || errors.Is(err, io.EOF) && r.read.Bytes < known.expectedBytes() {
 		return 0, errReplaced
 	}
 	if known.hasFixedLength() || n == 0 && !errors.Is(err, io.EOF) {

@@ -12,7 +12,7 @@ import (
 )
 
 // The files that wait at a start may be deleted or truncated before their turn. This file remembers their first text, also over
-// restarts, until it is read. What remains at the end of the log is reported. lost.go covers the files that begin later.
+// restarts, until it is read. What remains at the end of the log is reported. lost.go observes the files that begin later.
 
 // recordBacklog records the files after those that will be opened first.
 func (f *Follower) recordBacklog() {
@@ -80,6 +80,7 @@ func (f *Follower) reportLostBacklog() {
 		return
 	}
 	for _, file := range f.finished.removeWaiting(func(FinishedFile) bool { return true }) {
+		f.history.forget(file)
 		text := fmt.Sprintf("a file of %s had %d unread bytes at %s, and was deleted, moved or truncated before its turn: they are not sent",
 			f.Path, file.Size, file.Modified.Format(time.RFC3339))
 		switch {
@@ -95,4 +96,44 @@ func (f *Follower) reportLostBacklog() {
 // forgetWaiting removes a file from the backlog because its loss is reported in another way.
 func (f *Follower) forgetWaiting(info os.FileInfo) {
 	f.finished.removeWaiting(func(file FinishedFile) bool { return file.Inode == inode(info) || file.Modified.Equal(info.ModTime()) })
+}
+
+// unreadFiles returns the observed files that are the backlog of the next process.
+func (s *pathHistory) unreadFiles() (files []FinishedFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, seen := range s.list {
+		if !seen.read && seen.head.Bytes > 0 {
+			files = append(files, FinishedFile{Fingerprint: seen.head, Waiting: true, Inode: inode(seen.info), Modified: seen.info.ModTime(), Size: seen.info.Size()})
+		}
+	}
+	return files
+}
+
+// forget removes the observation of a file that is reported as part of the backlog.
+func (s *pathHistory) forget(file FinishedFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.list = slices.DeleteFunc(s.list, func(seen pathObservation) bool { return !seen.read && seen.head == file.Fingerprint })
+}
+
+// recordLength records how much text a file has that is opened, after comparing that with what an earlier process saw.
+func (r *reader) recordLength(at foundFile) {
+	if !r.plain {
+		return
+	}
+	if at.part != nil && at.part.Bytes > 0 {
+		r.length = at.part.Length
+		r.reportShortened()
+	}
+	r.length = textEnd(r.file, r.info.Size())
+}
+
+// reportShortened reports a file that has lost unread text at its end. Read handles a truncation of text that was read.
+func (r *reader) reportShortened() {
+	if size := r.info.Size(); size < r.length && size > 0 && size >= r.longestFingerprint().Bytes {
+		r.reportLoss(DataLoss{r.file.Name(), size, r.length - size, "deleted before it was read"},
+			fmt.Sprintf("%s was shortened from %d to %d bytes before its end was read: the removed lines are not sent", r.file.Name(), r.length, size))
+		r.length = size
+	}
 }

@@ -3,6 +3,7 @@
 package tail
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -72,6 +73,49 @@ func TestFollow_NamesADatedCopyOfALogThatIsEmptyAtEachRun(t *testing.T) {
 		f.must(os.Truncate(f.path, 0))
 		if _, told := job.run(); !strings.Contains(strings.Join(told, ""), copied) {
 			t.Errorf("got the messages %q", told)
+		}
+	})
+}
+
+func TestFollow_ReportsALogThatAnEarlierProcessSawButDidNotRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		job := newCron(f)
+		stopped, err := Follow(Config{Path: f.path, Notify: func(string) {}}, []SavedFile{job.part})
+		f.must(err)
+		stopped.ObservePath()
+		f.nextLog()
+		stopped.ObservePath()
+		job.finished = stopped.FinishedFiles()
+		stopped.Close()
+		f.must(os.Remove(f.path))
+		if losses, told := job.run(); len(losses) != 1 {
+			t.Errorf("got the losses %v, want 1; messages: %q", losses, told)
+		}
+	})
+}
+
+func TestFollow_ReportsAnUnreadEndThatIsCutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2000)
+		job := newCron(f)
+		running, err := Follow(Config{Path: f.path, ExitAtEnd: true, Notify: func(string) {}}, []SavedFile{job.part})
+		f.must(err)
+		file, err := running.OpenFile()
+		f.must(err)
+		defer running.CloseFromReader()
+		defer file.Close()
+		job.part.LocationHints = running.Hints()
+		f.must(os.Truncate(f.path, 2*headBytes))
+		if io.Copy(io.Discard, file); len(running.Losses()) != 1 {
+			t.Errorf("the running follower has the losses %v, want 1", running.Losses())
+		}
+		for _, want := range []int{1, 0} {
+			if losses, _ := job.run(); len(losses) != want {
+				t.Errorf("a later run has the losses %v, want %d", losses, want)
+			}
 		}
 	})
 }

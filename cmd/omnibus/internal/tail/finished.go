@@ -58,9 +58,13 @@ type finishedFiles struct {
 
 // FinishedFiles returns Config.Finished for the next process. It is safe for concurrent use.
 func (f *Follower) FinishedFiles() []FinishedFile {
+	observed := f.history.unreadFiles()
 	f.finished.mu.Lock()
 	defer f.finished.mu.Unlock()
-	list := slices.Concat(f.finished.waiting, f.finished.list)
+	observed = slices.DeleteFunc(observed, func(file FinishedFile) bool {
+		return slices.ContainsFunc(f.finished.waiting, func(known FinishedFile) bool { return known.Fingerprint == file.Fingerprint })
+	})
+	list := slices.Concat(f.finished.waiting, observed, f.finished.list)
 	if f.finished.emptyLog != nil {
 		list = append(list, *f.finished.emptyLog)
 	}

@@ -110,7 +110,7 @@ func (s *pathObservation) isContinuedBy(file *os.File, info os.FileInfo, born ti
 	if !os.SameFile(s.info, info) || !s.born.Equal(born) || info.Size() < s.info.Size() {
 		return false
 	}
-	return !born.IsZero() || isFileUnchanged(s.info, info) || s.head.isPrefixOf(file)
+	return isFileUnchanged(s.info, info) || s.head.isPrefixOf(file)
 }
 
 // isSameFile reports whether at is the recorded file, even if that was renamed, copied or compressed.

@@ -149,7 +149,11 @@ func TextEnd(path string, size int64) int64 {
 		return 0
 	}
 	defer file.Close()
-	chunk := make([]byte, bufferBytes)
+	return textEnd(file, size)
+}
+
+func textEnd(file io.ReaderAt, size int64) int64 {
+	chunk := make([]byte, min(size, bufferBytes))
 	for end := size; end > 0; end -= bufferBytes {
 		begin := max(0, end-bufferBytes)
 		n, _ := file.ReadAt(chunk[:end-begin], begin)

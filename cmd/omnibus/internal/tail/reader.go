@@ -150,6 +150,7 @@ func (r *reader) checkRotated() bool {
 		if info, err := r.file.Stat(); err == nil {
 			r.info = info
 		}
+		r.reportShortened()
 		r.recordDeletion()
 	}
 	next, ok := r.findNextFile(r.fileIdentity)
@@ -309,7 +310,7 @@ func (r *reader) replaceOpenFile(other *reader) (old *os.File) {
 	r.search.active, r.search.checked, r.editCheck = other.search.active, nil, other.editCheck
 	r.deleted, r.earlierCopy = false, nil
 	if r.longestFingerprint().Bytes == 0 {
-		r.since = other.since
+		r.since, r.length = other.since, 0
 	}
 	r.rewind()
 	return old

@@ -25,6 +25,8 @@ type LocationHints struct {
 	// Inode and Born are the file's inode number and creation time. They are zero if unknown.
 	Inode uint64    `json:"inode,omitempty"`
 	Born  time.Time `json:"born,omitzero"`
+	// Length is the length of the text when the file was last opened, or 0 if unknown.
+	Length int64 `json:"length,omitempty"`
 	RotationOrder
 }
 

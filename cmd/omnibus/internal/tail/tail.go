@@ -136,6 +136,7 @@ type fileIdentity struct {
 	target  string // the link's target when the path named this file
 	born    time.Time
 	since   time.Time // as in Hints
+	length  int64     // as in Hints
 	order   RotationOrder
 	resumed bool // an earlier process opened it
 	reread  bool // an earlier process read it to its end
@@ -180,7 +181,7 @@ func (f *Follower) NextFileName() string { return f.next[0].name }
 func (f *Follower) Hints() LocationHints { return f.hints(f.last) }
 
 func (f *Follower) hints(of *fileIdentity) LocationHints {
-	return LocationHints{Since: of.since, LinkTarget: f.relativeTarget(of.target), Inode: inode(of.info), Born: of.born, RotationOrder: of.order}
+	return LocationHints{Since: of.since, LinkTarget: f.relativeTarget(of.target), Inode: inode(of.info), Born: of.born, Length: of.length, RotationOrder: of.order}
 }
 
 // Fingerprint returns Part.Sum of the file that was opened last.
@@ -233,6 +234,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				f.reportRepeatedText(f.next[0])
 				f.reportEditedWithBackup(f.next[0])
 				f.reportDroppedSuccessors(f.next[0])
+				r.recordLength(f.next[0])
 				f.recordFinished()
 				r.order = f.orderAtOpen(f.next[0], r.info)
 				f.recordSkipped(&r.fileIdentity)
