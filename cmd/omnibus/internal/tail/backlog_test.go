@@ -69,7 +69,7 @@ func TestFollow_NamesADatedCopyOfALogThatIsEmptyAtEachRun(t *testing.T) {
 		f.write(2)
 		copied := filepath.Join(filepath.Dir(f.path), "archive", "2026-01-31.log")
 		f.must(os.Mkdir(filepath.Dir(copied), 0o700))
-		f.must(os.WriteFile(copied, []byte(f.written.String()), 0o600))
+		f.must(os.WriteFile(copied, f.written.Bytes(), 0o600))
 		f.must(os.Truncate(f.path, 0))
 		if _, told := job.run(); !strings.Contains(strings.Join(told, ""), copied) {
 			t.Errorf("got the messages %q", told)
