@@ -73,7 +73,7 @@ func settingRows(t *testing.T) []settingRow {
 	for _, p := range (omnibus.Config{}).Properties() {
 		row := settingRow{id: p.Field, setting: p.Name, def: p.Default, values: wanted(p.Name), why: p.Why}
 		if p.Support == omnibus.Refused {
-			row.why = "**refused**: " + p.Why
+			row.why = "**rejected**: " + p.Why
 		}
 		if p.Field == "" {
 			row.id = p.Name

@@ -27,7 +27,7 @@ func TestThePageShowsWhatRuns(t *testing.T) {
 	tab := browser(t, "en-US")
 	tab.do(chromedp.Navigate(s.url))
 	tab.says("h1", `^[1-9][\d,]* records/s, p99 [\d.]+ m?s; .+\.$`)
-	tab.says(".way", `(?s)Waiting for memory.*Filling a batch.*Ready to leave.*On the way.*Acknowledged\s+[1-9][\d,]*/s`)
+	tab.says(".way", `(?s)Waiting for memory.*Filling a batch.*Ready to leave.*In flight.*Acknowledged\s+[1-9][\d,]*/s`)
 	tab.says(".brokers", `(?s)0 · 127\.0\.0\.1:\d+\s+connected.*1 · .*2 · `)
 	tab.says(".reasons", `(?s)batches/s, [\d,.]+ records each.*(full|linger\.ms is over)\s+\d+ %`)
 	tab.says(".partitions", `(?s)Records/s\s+(clicks|orders|payments)/\d.*\s[1-9][\d,]*\b`)

@@ -102,7 +102,7 @@ func (c *chart) draw(quick bool) {
 	c.printf(`<style>text{font:13px system-ui,-apple-system,"Segoe UI",sans-serif;fill:#57606a}.name{fill:#1f2328}.head{font-size:16px;font-weight:600;fill:#1f2328}` +
 		`.grid{stroke:#8b949e;stroke-opacity:.35}.ours{stroke:` + ourColor + `;stroke-width:3}` +
 		`@media(prefers-color-scheme:dark){text{fill:#9198a1}.name,.head{fill:#f0f6fc}}</style>`)
-	subtitle := "further to the right is dearer"
+	subtitle := "further to the left is better"
 	if quick {
 		subtitle += " (a quick look)"
 	}
