@@ -109,7 +109,7 @@ func (f *File) reportTouched() {
 func (f *File) tailConfig() tail.Config {
 	how := f.work.Follow
 	return tail.Config{
-		Path: f.work.Files[0], Delimiter: f.work.Delimiter, Written: []string{f.path, f.work.DeadLetterPath},
+		Path: f.work.Files[0], Delimiter: f.work.Delimiter, Written: []string{f.path, f.work.DeadLetterPath}, Inventory: f.state.Inventory,
 		Finished: f.state.Rotated, NULs: how.NULs, Olddir: how.Olddir, ExitAtEnd: how.ExitAtEnd, Notify: how.Notify, Interrupted: how.Interrupted,
 	}
 }

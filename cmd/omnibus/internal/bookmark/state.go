@@ -60,6 +60,8 @@ type state struct {
 	Sent uint64 `json:"sent,omitempty"`
 	// Rotated has the last followed files that were read to their ends, so that text added to them is reported.
 	Rotated []tail.FinishedFile `json:"rotated,omitempty"`
+	// Inventory has the texts near a followed file that need no warning.
+	Inventory tail.InventoryState `json:"inventory,omitzero"`
 	// Preambles has what the beginnings of followed files have shown.
 	Preambles preambles `json:"preambles,omitempty"`
 }
@@ -145,7 +147,7 @@ func (f *File) write() error {
 	}
 	f.mu.Unlock()
 	if f.follower != nil {
-		f.state.Rotated = f.follower.FinishedFiles()
+		f.state.Rotated, f.state.Inventory = f.follower.FinishedFiles(), f.follower.InventoryState()
 		f.recordFollowedStat()
 	}
 	text, err := json.Marshal(new(f.state.withPaths(tail.EscapePath)))

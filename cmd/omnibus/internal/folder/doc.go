@@ -8,6 +8,7 @@
 //	run.go                polls them, and starts a session for each file that has changed
 //	session.go            one file or log, from where its entry says; file_reader.go stores its records
 //	reports.go            what is said about files that are gone, or are sent again; history.go for new logs
+//	unsent_files.go       checks that no file which is named after a log was left out
 //	state.go              the notes, and the file that has what changed without a record
 //
 // A file that can grow is read by a tail.Follower, which knows its rotations. Invariants:

@@ -80,8 +80,8 @@ func TestLogs_NameANewLogThatWasRotatedToASubfolder(t *testing.T) {
 	for name, text := range map[string]string{"old/job.log.1": "j1\n", "web/access.log": "w2\n", "web/access.log.1": "w1\n"} {
 		s.addNow(name, text)
 	}
-	s.warns("job.log.1 looks like a rotated file of a log that was never seen", "*.log", catchUp...)
-	s.send("*.log", append([]string{"--exclude", "old"}, catchUp...)...)
+	s.warns("job.log.1 may have lines", "*.log", catchUp...)
+	s.send("*.log", catchUp...)
 	s.rename("old/job.log.1", "job.log.1")
 	s.send("*.log", catchUp...)
 	s.has("a1", "j1")

@@ -1,18 +1,13 @@
 package folder
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -31,9 +26,6 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 	}
 	since := a.rotatedFilesCutoff(e)
 	a.reportUnlistableSubfolders(filepath.Dir(log.path), since)
-	if e.Part.Bytes > 0 { // the follower of an empty log reports them
-		a.reportUnfollowedFiles(log, since)
-	}
 	for _, f := range a.rotated[log.path] {
 		if f.time().Before(since) {
 			continue
@@ -92,36 +84,6 @@ func seriesOf(path string) string {
 	return ""
 }
 
-// numberOrBackup matches what a rotation may put in place of a log's ending.
-var numberOrBackup = regexp.MustCompile(`^[-._]([0-9][-._0-9T]*|bak|old)(\.(gz|zip|zst|bz2|xz))?$`)
-
-// reportUnfollowedFiles names files like app.log.Mon, app.bak and app.log.1.xz. Those that are newer than the log, such as its checksum, do not count.
-func (a *fileMatcher) reportUnfollowedFiles(log *file, since time.Time) {
-	folder, name := filepath.Dir(log.path), filepath.Base(log.path)
-	prefix := cmp.Or(strings.TrimSuffix(name, filepath.Ext(name)), name)
-	entries := a.folderSnapshot.listings[folder].Entries
-	first, _ := slices.BinarySearchFunc(entries, prefix, compareEntryName)
-	for _, entry := range entries[first:] {
-		if !strings.HasPrefix(entry.Name(), prefix) {
-			break
-		}
-		if !strings.HasPrefix(entry.Name(), name+".") && !numberOrBackup.MatchString(entry.Name()[len(prefix):]) {
-			continue
-		}
-		path := filepath.Join(folder, entry.Name())
-		rotated := slices.ContainsFunc(a.rotated[log.path], func(f *file) bool { return f.path == path })
-		if rotated && !tail.IsUnsupportedArchive(path) || a.matches(path) || a.selection.excludes(path) || strings.Contains(entry.Name(), bookmark.Suffix) {
-			continue
-		}
-		info, err := sysfile.Stat(path)
-		if err != nil || !info.Mode().IsRegular() || info.Size() == 0 || info.ModTime().Before(since) || !rotated && info.ModTime().After(log.time()) {
-			continue
-		}
-		a.notifyOnce(fmt.Sprintf("%s may have lines of %s from before that was first seen, and is left out because of its name or format: "+
-			"if so, send it in a separate run, without --follow and --resume", path, log.path))
-	}
-}
-
 // reportUnlistableSubfolders names the subfolders that have changed since a time and cannot be listed. It checks a folder once.
 func (a *fileMatcher) reportUnlistableSubfolders(folder string, since time.Time) {
 	if a.checkedFolders[folder] {
@@ -155,54 +117,3 @@ func (a *fileMatcher) reportOrphans(log string, since time.Time) {
 		}
 	}
 }
-
-// reportOrphansInSubfolders is reportOrphans for the subfolders that the snapshot does not include.
-func (a *fileMatcher) reportOrphansInSubfolders() {
-	if a.Once || a.fromEnd {
-		return
-	}
-	since := a.since
-	if a.forgotten.After(since) {
-		since = a.forgotten
-	}
-	for folder := range a.segments {
-		for _, entry := range a.folderSnapshot.listings[folder].Entries {
-			if !entry.IsDir() {
-				continue
-			}
-			path := filepath.Join(folder, entry.Name())
-			if _, listed := a.folderSnapshot.listings[path]; listed || a.isOlddir(path) || a.selection.excludes(path) {
-				continue
-			}
-			if info, err := sysfile.Stat(path); err == nil && !info.ModTime().Before(since) {
-				a.reportOrphansIn(path, since)
-			}
-		}
-	}
-}
-
-func (a *fileMatcher) reportOrphansIn(subfolder string, since time.Time) {
-	listing, err := a.runner.listings.Read(subfolder)
-	if err != nil {
-		return // see reportUnlistableSubfolders
-	}
-	for _, entry := range listing.Entries {
-		orphan, explained := false, false
-		for _, o := range tail.RotationSources(entry.Name()) {
-			log := filepath.Join(filepath.Dir(subfolder), o.Name)
-			_, beside := slices.BinarySearchFunc(listing.Entries, o.Name, compareEntryName)
-			explained = explained || beside || len(a.family[log]) > 0
-			orphan = orphan || o.Relation == tail.Suffixed && a.matches(log) && !a.selection.excludes(log)
-		}
-		path := filepath.Join(subfolder, entry.Name())
-		if !orphan || explained || a.selection.excludes(path) {
-			continue
-		}
-		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !info.ModTime().Before(since) {
-			a.notifyOnce(fmt.Sprintf("%s looks like a rotated file of a log that was never seen, and is left out: if it is one, move it to %s; "+
-				"otherwise add --exclude %s", path, filepath.Dir(subfolder), filepath.Base(subfolder)))
-		}
-	}
-}
-
-func compareEntryName(entry os.DirEntry, name string) int { return strings.Compare(entry.Name(), name) }

@@ -423,5 +423,7 @@ func TestReports_ALogThatWasRenamedAndCompressed(t *testing.T) {
 	s.add("app.log", "later\n")
 	s.compress("app.log", "web.log.1.gz")
 	s.add("web.log", "new\n")
-	s.warns("web.log.1.gz", "*.log")
+	if result := s.run("*.log"); result.Code != 0 || !strings.Contains(result.Err, "web.log.1.gz begins with") {
+		t.Errorf("%+v", result)
+	}
 }

@@ -54,9 +54,7 @@ func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 		a.trackNewFile(f)
 	}
 	a.findMissingLogs()
-	a.reportOrphansInSubfolders()
 	a.reportSharedOlddir()
-	a.reportUnsentArchives()
 	for _, e := range r.byPath {
 		a.updateFromSnapshot(e)
 	}

@@ -11,6 +11,4 @@ func openFilesMax() int { return math.MaxInt32 }
 
 func statOpenFile(*os.File) (_ fileStat, exists bool) { return fileStat{}, false }
 
-func changeTime(os.FileInfo) int64 { return 0 }
-
 func duplicate(*os.File) *os.File { return nil }

@@ -149,7 +149,7 @@ func (a *fileMatcher) indexSentTexts() {
 func (s *readSession) reportSentByOtherEntry() {
 	for _, e := range s.entries {
 		returned := e.Closed && e.Part.Inode == s.at.Part.Inode && !e.Part.Born.IsZero() && e.Part.Born.Equal(s.at.Part.Born)
-		if e != s.entry && e.Lines > 0 && (returned || e.Part.Fingerprint == s.at.Part.Fingerprint && s.view.matched[e.Path] == nil) {
+		if e != s.entry && e.Lines > 0 && (returned || e.Part.Fingerprint == s.at.Part.Fingerprint && (e.Closed || s.view.matched[e.Path] == nil)) {
 			s.notifyOnce(fmt.Sprintf("a rotated file of %s was read as %s before that disappeared: up to %d lines are sent twice", s.at.Path, e.Path, e.Lines))
 			return
 		}
@@ -160,6 +160,7 @@ func (s *readSession) reportSentByOtherEntry() {
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
 	moved, certain := tail.FindContinuation(s.config, s.at.Part, s.at.Modified)
+	mayHaveGrown := s.Follow || tail.HasLogName(s.at.Path) && !tail.IsNearby(s.config, s.at.Part)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch e := s.entry; {
@@ -174,7 +175,7 @@ func (s *readSession) reportGone() {
 		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
 		s.unchecked++
 	case e.replaced || s.at.Part.Bytes == 0 || e.Seen != pathState{} && e.Seen.Inode != s.at.Part.Inode: // it was finished under another name
-	case !s.single && (s.Follow || len(e.Earlier) > 0 || s.at.Modified.After(s.at.Part.Since)): // it was expected to grow, or has grown before
+	case !s.single && (mayHaveGrown || len(e.Earlier) > 0 || s.at.Modified.After(s.at.Part.Since)): // it was expected to grow, or has grown before
 		s.Notify(fmt.Sprintf("%s was removed after it was last read: if it got lines after line %d meanwhile, they are missing", s.at.Path, s.at.Lines))
 		s.unchecked++
 	default:
@@ -185,7 +186,8 @@ func (s *readSession) reportGone() {
 // reportEmptyLogGone warns if a log that was empty has left its path without a rotation. It has no text by which it could be found.
 func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 	switch seen := e.Seen; {
-	case !a.Follow || e.running || e.single || seen.Inode == 0 || seen.Size > 0 || seen.Inode == e.now.Inode || seen.Rotated != e.now.Rotated:
+	case e.running || e.single || seen.Inode == 0 || seen.Size > 0 || seen.Inode == e.now.Inode || seen.Rotated != e.now.Rotated:
+	case !a.Follow && !tail.HasLogName(e.Path):
 	case seen.Inode == e.Part.Inode && (e.held != nil || e.renamed != ""): // it will be read
 	case seen.Inode != e.Part.Inode && e.now.Inode != 0: // the follower reports it
 	case a.matchesInode(seen.Inode): // it is sent under its new name

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -34,92 +32,13 @@ const (
 	reportedMax = 10_000
 )
 
-// Output takes the records. Only Sync and Note are called concurrently.
-type Output interface {
-	// Store is omnibus.Producer.EnqueueAll for the records of a file. It waits while the journal is full.
-	Store(ctx context.Context, path string, records []omnibus.Record, note omnibus.JournalNote) error
-	// Note is omnibus.Producer.Note.
-	Note(ctx context.Context, name string) (value []byte, found bool, err error)
-	// Sync waits until all that Store and Skip have got is on the disk.
-	Sync(ctx context.Context) error
-	// Skip gets bad input, unless Config.StopAtBadInput is set.
-	Skip(bad *input.BadInputError) error
-}
-
-// Config defines the files and how they become records.
-type Config struct {
-	// Patterns has patterns, folders and names of files. Exclude has patterns for the ends of the paths to leave out.
-	Patterns, Exclude []string
-	// Dir is the folder of the journal. Written has other files that the command writes.
-	Dir     string
-	Written []string
-	// Started is when the command began.
-	Started time.Time
-	// Reopened reports whether Dir had files before the journal was opened.
-	Reopened bool
-	// Fixed has the settings that must be the same in each run, by name.
-	Fixed map[string]string
-	// Follow, ExitAtEnd, Olddir, FromEnd, PathKey and PathHeader are the flags of these names.
-	Follow, ExitAtEnd, FromEnd, PathKey bool
-	Olddir, PathHeader                  string
-	// Once means that the format cannot be read while a file grows.
-	Once bool
-	// StopAtBadInput ends the reading of a file at bad input. Resend sends such a file from its beginning if it was edited.
-	StopAtBadInput, Resend bool
-
-	Topic          string
-	Input          *input.Options
-	RecordBytesMax int
-	// GroupMax limits the records of one call of Output.Store. 0 means no limit.
-	GroupMax int
-	Output   Output
-	// Notify is called with messages for the user. It must be safe for concurrent use.
-	Notify func(string)
-	// Recover is deferred in each goroutine.
-	Recover func()
-}
-
-func (c *Config) runsForever() bool { return c.Follow && !c.ExitAtEnd }
-
-// Check returns the mistakes that can be found before the journal is opened.
-func (c *Config) Check() error {
-	s, err := newPathSelector(c)
-	if err != nil {
-		return err
-	}
-	if info, err := os.Stat(c.Dir); err == nil && !info.IsDir() {
-		return fmt.Errorf("%s is a file, such as the bookmark of a list of files, but these files need a folder for a journal: "+
-			"choose another path with --resume=DIR; files that were sent are then sent again, unless you add --from-end", c.Dir)
-	}
-	for _, p := range s.patterns {
-		if _, err := os.ReadDir(p.root); err != nil {
-			return err
-		}
-		if s.absolute(p.root) == s.absolute(c.Dir) {
-			return fmt.Errorf("--resume is %s, which is also an input: choose another folder", c.Dir)
-		}
-	}
-	_, err = readState(c)
-	return err
-}
-
-// Result is what a run has found, besides records.
-type Result struct {
-	// Files is the number of matching files at the end.
-	Files int
-	// Failed has the files and folders that could not be read to their ends, sorted.
-	Failed []string
-	// Missing has the text that was lost before it was read.
-	Missing []tail.DataLoss
-	// Gone is the number of files that disappeared after all of their known text was read, but could not be checked for more.
-	Gone int
-}
-
 // runner is the state of Run.
 type runner struct {
 	Config
 	selection pathSelector
 	listings  tail.DirCache
+	inventory *tail.Inventory
+	unsent    unsentCheck
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
 	sessions  sync.WaitGroup
@@ -153,11 +72,9 @@ type runner struct {
 	limits      openFileLimits
 	descriptors int // how many more files may be held
 	since       time.Time
-	forgotten   time.Time
 	view        *folderSnapshot
 	folders     map[string]folderID
 	copies      map[fileStat]bool
-	archives    map[fileStat]bool // see reportUnsentArchives
 	waiting     map[string]*pendingFile
 	untracked   []*file // the matching files without an entry that may grow, such as rotated ones
 	problems    map[string]error
@@ -194,6 +111,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	reading, fail := context.WithCancelCause(ctx)
 	r.fail = fail
 	r.refreshSnapshot(first && r.FromEnd)
+	r.listRelatedFiles()
 	if first {
 		r.changes, r.urgent = r.changes+1, true
 		r.reportRotatedAtStart()
@@ -232,6 +150,7 @@ func (r *runner) loop(ctx context.Context) {
 		}
 		running := r.startSessions(ctx)
 		if running == 0 && !r.runsForever() && r.isFinished() {
+			r.compareRelatedFiles()
 			return
 		}
 		if garbage = garbage || running > sessionsMax/4; garbage && due && running == 0 {
@@ -248,7 +167,9 @@ func (r *runner) loop(ctx context.Context) {
 				relisted, garbage = time.Now(), true
 			}
 			r.scan(relist)
-			r.queueDueEntries()
+			if r.queueDueEntries(); r.runsForever() {
+				r.checkUnsentFiles()
+			}
 		}
 	}
 }

@@ -265,6 +265,7 @@ func (s *readSession) endFile(ctx context.Context) error {
 	}) {
 		e.Earlier = append(s.pruneDeletedRotations(e.Earlier), ended)
 	}
+	s.inventory.Record(tail.ReadText{Fingerprint: ended.Part.Fingerprint, Modified: ended.Modified})
 	s.reportSentByOtherEntry()
 	s.stale = true // a matching file that had the log's inode may have been left to this follower
 	e.Late = s.follower.FinishedFiles()

@@ -28,7 +28,7 @@ type fileStat struct {
 }
 
 func fileStatOf(info os.FileInfo) fileStat {
-	return fileStat{tail.Inode(info), info.Size(), info.ModTime().UnixNano(), changeTime(info)}
+	return fileStat{tail.Inode(info), info.Size(), info.ModTime().UnixNano(), tail.ChangeTime(info)}
 }
 
 func (s fileStat) time() time.Time { return time.Unix(0, s.Modified) }

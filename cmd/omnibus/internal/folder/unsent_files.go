@@ -1,80 +1,127 @@
 package folder
 
 import (
-	"bytes"
-	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
-// A file that is compressed or moved keeps its name, but no longer matches. This file reports those with text that no entry has read.
+// A file that is rotated, compressed or moved may no longer match. This file has a tail.Inventory check that such files were read. It
+// lists them, lets the sessions catch up, and then compares.
 
-// reportUnsentArchives checks the files like app.log.gz, and those like app.log in --olddir.
-func (a *fileMatcher) reportUnsentArchives() {
-	checked := make(map[fileStat]bool)
-	check := func(log string, f *file) {
-		if f.matched || f.Size == 0 || f.time().Before(a.since) || f.time().Before(a.forgotten) || a.selection.excludes(log) || a.selection.excludes(f.path) {
-			return
-		}
-		checked[f.fileStat] = a.archives[f.fileStat] || checked[f.fileStat] || a.checkArchive(log, f)
+// After a change of a folder, checks take at most one part in changedCheckShare of the time, and otherwise one in idleCheckShare.
+const (
+	changedCheckShare = 50
+	idleCheckShare    = 2000
+)
+
+// unsentCheck is the state of these checks. Only the goroutine of Run uses it.
+type unsentCheck struct {
+	files   []tail.RelatedFile // nil unless they wait for their comparison
+	listed  time.Time
+	view    *folderSnapshot // at that time; nil if the check was incomplete
+	elapsed time.Duration
+}
+
+// checkUnsentFiles does the next step of a check, if that is due.
+func (r *runner) checkUnsentFiles() {
+	c, share := &r.unsent, time.Duration(changedCheckShare)
+	if c.view == r.view {
+		share = idleCheckShare
 	}
-	for log, files := range a.rotated {
-		for _, f := range files {
-			if f.hasRelation(tail.CompressedForm, log) {
-				check(log, f)
+	if c.files != nil {
+		r.compareRelatedFiles()
+	} else if time.Since(c.listed) > share*c.elapsed {
+		r.listRelatedFiles()
+	}
+}
+
+func (r *runner) listRelatedFiles() {
+	began := time.Now()
+	var files []tail.RelatedFile
+	for _, folder := range r.logFolders() {
+		files = append(files, folder.RelatedFiles(&r.listings, r.Olddir)...)
+	}
+	r.inventory.Start(files)
+	r.unsent = unsentCheck{listed: time.Now(), view: r.view}
+	if r.inventory.HasUnchecked(files) {
+		r.mu.Lock()
+		r.unsent.files, r.stale = files, true
+		r.mu.Unlock()
+	} else {
+		r.inventory.Check(files, nil, nil) // it only removes old texts
+	}
+	r.unsent.elapsed = time.Since(began)
+}
+
+// logFolders returns the folders that the patterns name, and those to which matching links lead.
+func (r *runner) logFolders() map[string]*tail.LogFolder {
+	v, folders := r.view, make(map[string]*tail.LogFolder)
+	selects := func(path string) bool { return v.matches(path) && !r.selection.excludes(path) }
+	add := func(path string) *tail.LogFolder {
+		if folders[path] == nil {
+			folders[path] = &tail.LogFolder{Path: path, Logs: make(map[string]string), Selects: selects, Excludes: r.selection.excludes}
+		}
+		return folders[path]
+	}
+	for path := range v.segments {
+		add(path)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.entries {
+		if e.isFreeSlot() || e.dormant {
+			continue
+		}
+		add(filepath.Dir(e.Path)).Logs[filepath.Base(e.Path)] = e.Path
+		if !e.link {
+			continue
+		}
+		if target, err := filepath.EvalSymlinks(e.Path); err == nil {
+			folder, name := tail.LinkTargetName(target)
+			add(folder).Logs[name] = e.Path
+		}
+	}
+	return folders
+}
+
+// compareRelatedFiles completes the check, if files are waiting for that.
+func (r *runner) compareRelatedFiles() {
+	c := &r.unsent
+	if c.files == nil || r.view == c.view {
+		return
+	}
+	began := time.Now()
+	texts, unread := r.readTexts()
+	if !r.inventory.Check(c.files, texts, func(log string) bool { return !unread[filepath.Base(log)] }) {
+		c.view = nil
+	}
+	c.files, c.elapsed = nil, c.elapsed+time.Since(began)
+}
+
+// readTexts returns the texts of the entries, and the names of the logs that were not read to their ends since the listing. Names have
+// no folder, because the logs of several folders may share --olddir.
+func (r *runner) readTexts() (texts []tail.ReadText, unread map[string]bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.changes++
+	unread = make(map[string]bool)
+	for _, e := range r.entries {
+		for _, at := range append(slices.Clip(e.Earlier), e.progress) {
+			if at.Part.IsDistinctive() {
+				at.Part.Bytes = max(at.Part.Bytes, at.From)
+			}
+			texts = append(texts, tail.ReadText{Fingerprint: at.Part.Fingerprint, Modified: at.Modified})
+		}
+		busy := e.running || e.failure != "" || e.after != nil && !e.after.unblocksSuccessors() || !e.isAtPath() && !e.Closed
+		if !e.isFreeSlot() && !e.dormant && !e.caughtUp.After(r.unsent.listed) && (busy || r.needsSession(e)) {
+			unread[filepath.Base(e.Path)] = true
+			for _, source := range tail.RotationSources(filepath.Base(e.Path)) {
+				unread[source.Name] = true
 			}
 		}
 	}
-	if listing := a.folderSnapshot.listings[a.Olddir]; listing != nil && a.segments[a.Olddir] == nil {
-		for _, entry := range listing.Entries {
-			for folder := range a.segments {
-				if log := filepath.Join(folder, entry.Name()); a.matches(log) {
-					if f := a.statFile(filepath.Join(a.Olddir, entry.Name()), entry); f != nil {
-						check(log, f)
-					}
-				}
-			}
-		}
-	}
-	a.archives = checked
-}
-
-// checkArchive warns unless an entry has the text of a file that was named log. It returns false if that cannot be decided yet.
-func (a *fileMatcher) checkArchive(log string, f *file) (decided bool) {
-	if slices.ContainsFunc(tail.RotationSources(filepath.Base(log)), func(o tail.RotationSource) bool {
-		return a.byPath[filepath.Join(filepath.Dir(log), o.Name)] != nil
-	}) {
-		return false // it is a rotated file, which that log's follower reads or reports
-	}
-	head, unreadable := a.readFirstBytes(f), tail.IsUnsupportedArchive(f.path)
-	if len(head) == 0 && !unreadable || a.isCopyOfLog(log, f, head) {
-		return false
-	}
-	hasText := func(at progress) bool {
-		if unreadable {
-			return at.Modified.Equal(f.time())
-		}
-		return at.Part.Bytes > 0 && at.Part.LikelyPrefixOf(bytes.NewReader(head))
-	}
-	isSource := func(e *fileEntry) bool {
-		return hasText(e.progress) || slices.ContainsFunc(e.Earlier, hasText) || e.Path == log && e.held != nil && (unreadable || e.Part.Bytes == 0)
-	}
-	if !slices.ContainsFunc(a.family[log], isSource) && !slices.ContainsFunc(a.entries, func(e *fileEntry) bool {
-		return (e.Path == log || e.Part.IsDistinctive() || e.Modified.Unix() == f.time().Unix()) && isSource(e)
-	}) {
-		a.notifyOnce(fmt.Sprintf("%s may have lines that were written to %s between two scans, and is left out because it does not match: "+
-			"if so, send them in a separate run", f.path, log))
-	}
-	return true
-}
-
-// isCopyOfLog reports whether the log still has the text of its archive, as while it is being compressed.
-func (a *fileMatcher) isCopyOfLog(log string, f *file, head []byte) bool {
-	original := a.matched[log]
-	if original == nil || len(head) == 0 {
-		return original != nil && original.Modified <= f.Modified
-	}
-	return bytes.HasPrefix(a.readFirstBytes(original), head)
+	return texts, unread
 }

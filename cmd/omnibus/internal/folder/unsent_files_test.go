@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestLogs_NameAnArchiveOfTextThatWasNeverSeen(t *testing.T) {
@@ -74,7 +75,7 @@ func TestLogs_NameEarlierFilesOfANewLogThatLackItsEnding(t *testing.T) {
 			s := newSite(t)
 			s.add("app.log", "a1\n")
 			s.send("*.log")
-			s.addNow(name, "j1\n")
+			s.add(name, "j1\n")
 			s.addNow("job.log", "j2\n")
 			s.warns(name+" may have lines", "*.log")
 		})
@@ -89,4 +90,51 @@ func TestLogs_ANewLogHasNoRotatedFilesInAnExcludedFolder(t *testing.T) {
 	s.addNow("job.log", "j1\n")
 	s.run("*.log", "--exclude", "other")
 	s.has("a1", "j1")
+}
+
+func TestLogs_NameEachUnsentFileOnce(t *testing.T) {
+	for _, name := range []string{"job.log.1.old", "job.log.host", "job.log.1", "app.log.9", "old-app.log.gz", "done/2026/12/app.log"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", "a1\n")
+			s.send("*.log")
+			text := "lost\n"
+			if strings.HasSuffix(name, ".gz") {
+				text = gzipped(text)
+			}
+			s.addNow(name, text)
+			s.must(os.Chtimes(s.path(name), time.Time{}, time.Now().AddDate(-1, 0, 0)))
+			s.warns(s.path(name)+" may have lines", "*.log")
+			s.send("*.log")
+		})
+	}
+}
+
+func TestLogs_DoNotNameFilesWithKnownText(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log.bak", numbered("old"))
+	s.add("app.log", "a1\na2\n")
+	s.send("*.log")
+	s.remove("app.log.bak")
+	for name, text := range map[string]string{
+		"old/app.log.bak.gz": gzipped(numbered("old")), "app.log.orig": "a1\n", "app.log.pos": "6\n", "app.conf": "a=1\n", "next.log.part": "n1\n",
+	} {
+		s.add(name, text)
+	}
+	s.send("*.log")
+}
+
+func TestLogs_WarnIfALogIsRemovedAfterItsFirstRun(t *testing.T) {
+	for text, warning := range map[string]string{"a1\n": "was removed after it was last read", "": "was empty when it was last read"} {
+		t.Run(warning, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", text)
+			s.add("other.log", "o1\n")
+			s.add("batch-20260131.log", "b1\n")
+			s.send("*.log")
+			s.remove("app.log")
+			s.remove("batch-20260131.log")
+			s.warns(warning, "*.log")
+		})
+	}
 }

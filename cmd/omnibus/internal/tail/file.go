@@ -66,9 +66,6 @@ func Inode(info os.FileInfo) uint64 { return inode(info) }
 // HasCompressedName reports whether a name has the ending of a compression.
 func HasCompressedName(name string) bool { return hasCompressedSuffix(name) }
 
-// IsUnsupportedArchive reports whether a name has the ending of a compression that cannot be read.
-func IsUnsupportedArchive(name string) bool { return isUnsupportedArchive(name) }
-
 // IsCompressed reports whether a file has the name or the first bytes of a compressed one.
 func IsCompressed(name string) bool {
 	if hasCompressedSuffix(name) {

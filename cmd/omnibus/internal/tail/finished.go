@@ -102,6 +102,9 @@ func (s *finishedFiles) set(list []FinishedFile) {
 // recordFinished records the last file, when the next one is opened.
 func (f *Follower) recordFinished() {
 	last := f.last
+	if last != nil && f.unsent.inventory != nil {
+		f.unsent.inventory.Record(f.lastText())
+	}
 	if last == nil || last.sum.Bytes == 0 || f.isAtPath(last) { // at the path, it was truncated
 		return
 	}
@@ -130,10 +133,10 @@ func (f *Follower) checkLateWrites(last bool) {
 		return
 	}
 	f.finished.checked = time.Now()
+	defer f.reportUnsentFiles(last) // after the more exact messages
 	f.recordEmptyLog()
 	f.watchEmptyLog()
 	f.reportLostBacklog()
-	f.reportUnsentFiles()
 	f.checkWatches() // they have the last files open, even if those were deleted
 	list := f.finished.get()
 	if !slices.ContainsFunc(list, FinishedFile.needsRecheck) || !f.locateFinished(list) {
@@ -256,16 +259,23 @@ func (at *foundFile) bytesAfter(from int64) (more int64, err error) {
 		if err != nil {
 			return err
 		}
-		var read int64
-		return scanChunks(text, func(p []byte, nuls int64) bool {
-			if written := bytes.TrimRight(p, "\x00"); len(written) > 0 {
-				more = read + int64(len(written))
-			}
-			read += int64(len(p)) + nuls
-			return true
-		})
+		more, err = countText(text)
+		return err
 	})
 	return more, err
+}
+
+// countText returns the length of a text without the NULs at its end.
+func countText(text io.Reader) (length int64, err error) {
+	var read int64
+	err = scanChunks(text, func(p []byte, nuls int64) bool {
+		if written := bytes.TrimRight(p, "\x00"); len(written) > 0 {
+			length = read + int64(len(written))
+		}
+		read += int64(len(p)) + nuls
+		return true
+	})
+	return length, err
 }
 
 // markLateWriteReported records that a finished file, which ended at end, is reported up to its present size. It returns false if that

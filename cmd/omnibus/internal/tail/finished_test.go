@@ -15,9 +15,10 @@ import (
 // cron runs with ExitAtEnd, and keeps what a bookmark keeps.
 type cron struct {
 	*folder
-	part     SavedFile
-	finished []FinishedFile
-	text     strings.Builder // all that the runs have sent
+	part      SavedFile
+	finished  []FinishedFile
+	inventory InventoryState
+	text      strings.Builder // all that the runs have sent
 }
 
 func newCron(f *folder) *cron {
@@ -28,7 +29,7 @@ func newCron(f *folder) *cron {
 
 func (c *cron) run() (losses []DataLoss, told []string) {
 	c.Helper()
-	f, err := Follow(Config{Path: c.path, ExitAtEnd: true, Finished: c.finished, Notify: func(text string) { told = append(told, text) }}, []SavedFile{c.part})
+	f, err := Follow(Config{Path: c.path, ExitAtEnd: true, Finished: c.finished, Inventory: c.inventory, Notify: func(text string) { told = append(told, text) }}, []SavedFile{c.part})
 	c.must(err)
 	for sent := min(c.part.Bytes, int64(c.text.Len())); err == nil; {
 		var r io.ReadCloser
@@ -46,7 +47,7 @@ func (c *cron) run() (losses []DataLoss, told []string) {
 		c.Fatal(err)
 	}
 	f.closeWatches()
-	c.finished = nil
+	c.finished, c.inventory = nil, f.InventoryState()
 	for _, file := range f.FinishedFiles() {
 		file.at, file.ignored = foundFile{}, false
 		c.finished = append(c.finished, file)

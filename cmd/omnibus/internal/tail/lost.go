@@ -171,7 +171,6 @@ func (f *Follower) reportSkipped(next foundFile) {
 
 func (f *Follower) reportUnsupported(at foundFile) {
 	f.forgetWaiting(at.info)
-	f.unsent.reported = append(f.unsent.reported, at)
 	f.reportLoss(DataLoss{File: at.name, Bytes: max(xzSize(at.name), 0), Why: "compressed in an unsupported format"},
 		fmt.Sprintf("%s has lines that are not sent, because omnibus does not support its compression format: decompress it, "+
 			"and send it in a separate run, without --follow and --resume", at.name))

@@ -38,11 +38,7 @@ func (f *Follower) dirEntries(folder string) ([]os.DirEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	base := filepath.Base(f.resolved)
-	stem := base
-	if ending := filepath.Ext(base); !rotationSuffix.MatchString(ending) {
-		stem = strings.TrimSuffix(base, ending)
-	}
+	stem := trimEnding(filepath.Base(f.resolved))
 	list := slices.Clone(listing.folders)
 	add := func(entries []os.DirEntry) {
 		for _, entry := range entries {

@@ -20,6 +20,7 @@ func Follow(config Config, savedFiles []SavedFile) (*Follower, error) {
 	if hasCompressedSuffix(f.Path) {
 		return nil, fmt.Errorf("%s is compressed, so it cannot grow: remove --follow", f.Path)
 	}
+	f.startInventory()
 	if err := f.resume(f.detectResetMtimes(savedFiles...)); err != nil {
 		return nil, err
 	}
@@ -51,6 +52,7 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 			f.last = saved.identity()
 			f.last.info, f.last.target, f.last.born = at.info, cmp.Or(at.target, f.linkTarget()), at.born
 		default:
+			f.reportOrderByTimes(at, saved)
 			at.part = saved
 			f.next = append(f.next, at)
 		}
@@ -123,6 +125,7 @@ func (f *Follower) closeHeldFiles() {
 func FollowAfterGone(config Config, gone SavedFile) (*Follower, error) {
 	f := newFollower(config)
 	f.reportedGone = true
+	f.startInventory()
 	return f, f.chooseFirstFile(&f.detectResetMtimes(gone)[0])
 }
 

@@ -21,6 +21,7 @@
 //  4. Targets that a link had while no process followed it are found by their dates, between those of the last file and the
 //     present target. They are read if their dates agree with their modification times. Otherwise they are reported to the
 //     user.
+//  5. Rules 3 and 4 rely on names and times. An Inventory checks their result by the text alone.
 //
 // The package checks the file ten times a second, which costs two system calls. File system notifications (fsnotify) were
 // rejected: network drives and some containers do not send them, so polling would be necessary anyway.
@@ -79,6 +80,8 @@ type Config struct {
 	ShortCopy func(text Fingerprint, modified time.Time)
 	// Finished is what Follower.FinishedFiles returned in an earlier process.
 	Finished []FinishedFile
+	// Inventory is what Follower.InventoryState returned in an earlier process.
+	Inventory InventoryState
 	// Notify is called with messages for the user.
 	Notify func(string)
 	// Interrupted, if not nil, is called while Follow or FollowAfterGone waits. If it returns an error, they return it.

@@ -81,7 +81,7 @@ func TestRead_OtherNewFilesBesideAnEmptyLog(t *testing.T) {
 			f.write(2)
 			f.copyTo(f.path, f.path+".1")
 		}},
-		"the log of another process": {happens: func(f *folder) {
+		"the log of another process, or a copy": {notes: 1, happens: func(f *folder) {
 			other := strings.TrimSuffix(f.path, ".log") + "-1.log"
 			f.copyTo(f.path, other)
 			f.must(os.WriteFile(other, []byte("other\n"), 0o600))

@@ -29,6 +29,7 @@ func TestFollow_NamesFilesThatNoRotationLeadsTo(t *testing.T) {
 			job.run()
 			f.tick()
 			f.must(os.WriteFile(filepath.Join(filepath.Dir(f.path), test.name), []byte(test.text), 0o600))
+			f.tick()
 			f.write(600)
 			if _, told := job.run(); strings.Contains(strings.Join(told, ""), test.name) != test.want {
 				t.Errorf("%+v: got the messages %q", test, told)
@@ -109,6 +110,26 @@ func TestFollow_IgnoresAnEmptyLogThatWasReadSince(t *testing.T) {
 		f.nextLog()
 		if _, told := job.run(); len(told) > 0 || job.text.String() != f.written.String() {
 			t.Errorf("read %q, with the messages %q", job.text.String(), told)
+		}
+	})
+}
+
+func TestFollow_WarnsIfOnlyTouchedFilesShowTheOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		job := newCron(f)
+		job.run()
+		f.tick()
+		f.write(2)
+		f.nextLog()
+		f.nextLog()
+		for _, name := range []string{f.path + ".1", f.path + ".2"} { // as sed -i does
+			f.tick()
+			f.copyTo(name, name+"~")
+			f.must(os.Rename(name+"~", name))
+		}
+		if _, told := job.run(); !strings.Contains(strings.Join(told, ""), "may be out of order") {
+			t.Errorf("read %q, with the messages %q", &job.text, told)
 		}
 	})
 }

@@ -1,0 +1,93 @@
+package folder
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
+
+// Output takes the records. Only Sync and Note are called concurrently.
+type Output interface {
+	// Store is omnibus.Producer.EnqueueAll for the records of a file. It waits while the journal is full.
+	Store(ctx context.Context, path string, records []omnibus.Record, note omnibus.JournalNote) error
+	// Note is omnibus.Producer.Note.
+	Note(ctx context.Context, name string) (value []byte, found bool, err error)
+	// Sync waits until all that Store and Skip have got is on the disk.
+	Sync(ctx context.Context) error
+	// Skip gets bad input, unless Config.StopAtBadInput is set.
+	Skip(bad *input.BadInputError) error
+}
+
+// Config defines the files and how they become records.
+type Config struct {
+	// Patterns has patterns, folders and names of files. Exclude has patterns for the ends of the paths to leave out.
+	Patterns, Exclude []string
+	// Dir is the folder of the journal. Written has other files that the command writes.
+	Dir     string
+	Written []string
+	// Started is when the command began.
+	Started time.Time
+	// Reopened reports whether Dir had files before the journal was opened.
+	Reopened bool
+	// Fixed has the settings that must be the same in each run, by name.
+	Fixed map[string]string
+	// Follow, ExitAtEnd, Olddir, FromEnd, PathKey and PathHeader are the flags of these names.
+	Follow, ExitAtEnd, FromEnd, PathKey bool
+	Olddir, PathHeader                  string
+	// Once means that the format cannot be read while a file grows.
+	Once bool
+	// StopAtBadInput ends the reading of a file at bad input. Resend sends such a file from its beginning if it was edited.
+	StopAtBadInput, Resend bool
+
+	Topic          string
+	Input          *input.Options
+	RecordBytesMax int
+	// GroupMax limits the records of one call of Output.Store. 0 means no limit.
+	GroupMax int
+	Output   Output
+	// Notify is called with messages for the user. It must be safe for concurrent use.
+	Notify func(string)
+	// Recover is deferred in each goroutine.
+	Recover func()
+}
+
+func (c *Config) runsForever() bool { return c.Follow && !c.ExitAtEnd }
+
+// Check returns the mistakes that can be found before the journal is opened.
+func (c *Config) Check() error {
+	s, err := newPathSelector(c)
+	if err != nil {
+		return err
+	}
+	if info, err := os.Stat(c.Dir); err == nil && !info.IsDir() {
+		return fmt.Errorf("%s is a file, such as the bookmark of a list of files, but these files need a folder for a journal: "+
+			"choose another path with --resume=DIR; files that were sent are then sent again, unless you add --from-end", c.Dir)
+	}
+	for _, p := range s.patterns {
+		if _, err := os.ReadDir(p.root); err != nil {
+			return err
+		}
+		if s.absolute(p.root) == s.absolute(c.Dir) {
+			return fmt.Errorf("--resume is %s, which is also an input: choose another folder", c.Dir)
+		}
+	}
+	_, err = readState(c)
+	return err
+}
+
+// Result is what a run has found, besides records.
+type Result struct {
+	// Files is the number of matching files at the end.
+	Files int
+	// Failed has the files and folders that could not be read to their ends, sorted.
+	Failed []string
+	// Missing has the text that was lost before it was read.
+	Missing []tail.DataLoss
+	// Gone is the number of files that disappeared after all of their known text was read, but could not be checked for more.
+	Gone int
+}

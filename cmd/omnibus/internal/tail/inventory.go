@@ -1,0 +1,273 @@
+package tail
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+const (
+	// spareTexts is the least number of texts that are remembered although no file has them.
+	spareTexts = 32
+	// measuredBytesMax limits how much of a compressed file is read to find its length.
+	measuredBytesMax = 8 << 20
+	// reportInterval is the least time between two warnings about one name.
+	reportInterval = time.Hour
+	messagesMax    = 1000
+)
+
+// Inventory checks the result of following, without relying on the order of files or on their modification times. Its invariant: each
+// RelatedFile has text that was there at the first start, was read, or was reported. It is safe for concurrent use.
+type Inventory struct {
+	raw    bool // compressed files are sent as they are
+	notify func(string)
+
+	mu       sync.Mutex
+	state    InventoryState
+	messages []string             // since the last complete check
+	reported map[string]time.Time // by name
+}
+
+// InventoryState is what the next process needs of an Inventory. It is stored as JSON, and is zero before the first start.
+type InventoryState struct {
+	// Since is the time of the first start, in nanoseconds since 1970. A file whose inode has not changed since is an old one.
+	Since int64       `json:"since"`
+	Texts []knownText `json:"texts,omitempty"`
+	// Capacity is the number of texts that are kept. It never shrinks, because a folder may be absent for a while.
+	Capacity int `json:"capacity"`
+}
+
+// knownText is a text that needs no warning, and the file that had it.
+type knownText struct {
+	fileVersion
+	// Head is Fingerprint.Head. Bytes is the length of the text, or 0 if the file cannot be read.
+	Head  uint32 `json:"head,omitempty"`
+	Bytes int64  `json:"bytes,omitempty"`
+	// MayGrow means that further text in this file needs no warning either.
+	MayGrow bool `json:"may_grow,omitempty"`
+}
+
+// fileVersion identifies a file as long as it is only renamed.
+type fileVersion struct {
+	Inode    uint64 `json:"inode,omitempty"`
+	Size     int64  `json:"size,omitempty"`
+	Modified int64  `json:"modified"`
+}
+
+func versionOf(info os.FileInfo) fileVersion {
+	return fileVersion{inode(info), info.Size(), info.ModTime().UnixNano()}
+}
+
+// ReadText is the text that was read of a file, and the file's modification time.
+type ReadText struct {
+	Fingerprint
+	Modified time.Time
+}
+
+func (t ReadText) known() knownText {
+	return knownText{fileVersion: fileVersion{Modified: t.Modified.UnixNano()}, Head: t.Head, Bytes: t.Bytes}
+}
+
+// NewInventory continues with a stored state. With raw, it does not decompress files.
+func NewInventory(state InventoryState, raw bool, notify func(string)) *Inventory {
+	state.Texts = slices.Clone(state.Texts)
+	return &Inventory{raw: raw, notify: notify, state: state, reported: make(map[string]time.Time)}
+}
+
+// State returns the state to store.
+func (v *Inventory) State() InventoryState {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	state := v.state
+	state.Texts = slices.Clone(state.Texts)
+	return state
+}
+
+// Notify passes on a message. The next check does not warn of the files that it names.
+func (v *Inventory) Notify(message string) {
+	v.mu.Lock()
+	v.messages = append(v.messages[max(0, len(v.messages)-messagesMax):], message)
+	v.mu.Unlock()
+	v.notify(message)
+}
+
+// Record adds the text of a finished file.
+func (v *Inventory) Record(text ReadText) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if text.Bytes > 0 {
+		v.state.Texts = append(v.state.Texts, text.known())
+	}
+}
+
+// Start records the files of the first start. It does nothing at later starts.
+func (v *Inventory) Start(files []RelatedFile) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.state.Capacity > 0 {
+		return
+	}
+	v.state.Since, v.state.Capacity = time.Now().UnixNano(), spareTexts
+	for _, file := range files {
+		v.state.Texts = append(v.state.Texts, v.readOldFile(file))
+	}
+}
+
+func lastChange(info os.FileInfo) int64 {
+	if changed := ChangeTime(info); changed != 0 {
+		return changed
+	}
+	return info.ModTime().UnixNano()
+}
+
+// readOldFile returns the text of a file from before the first start. One like app-2.log may be another program's log.
+func (v *Inventory) readOldFile(file RelatedFile) knownText {
+	text, _, _ := v.read(file.foundFile, 0)
+	if hasCompressedSuffix(file.name) && text.Bytes >= headBytes {
+		text.Bytes = math.MaxInt64
+	}
+	text.MayGrow = !IsCopyName(file.name, file.Log, false) && !IsBackupName(filepath.Base(file.name), file.Log)
+	return text
+}
+
+// read returns the text of a file and its first bytes. Of a compressed file it counts at most limit further bytes.
+func (v *Inventory) read(at foundFile, limit int64) (text knownText, head []byte, err error) {
+	text.fileVersion = versionOf(at.info)
+	file, err := sysfile.Open(at.name)
+	if err != nil {
+		return text, nil, err
+	}
+	compressed := hasCompressedSuffix(at.name) && !v.raw
+	content := OpenStatic(file, compressed)
+	defer content.Close()
+	if head, err = io.ReadAll(io.LimitReader(content, headBytes)); err != nil {
+		return text, nil, err
+	}
+	if text.Bytes = int64(len(bytes.TrimRight(head, "\x00"))); !compressed {
+		text.Bytes = textEnd(file, at.info.Size())
+	} else if more, _ := countText(io.LimitReader(content, limit)); more > 0 {
+		text.Bytes = headBytes + more
+	}
+	text.Head = headOf(head, text.Bytes)
+	return text, head, nil
+}
+
+// headOf returns Fingerprint.Head of the first n bytes of a text.
+func headOf(text []byte, n int64) uint32 {
+	var sum Fingerprint
+	sum.Add(text[:min(int64(len(text)), n)])
+	return sum.Head
+}
+
+// HasUnchecked reports whether Check would have to read one of the files.
+func (v *Inventory) HasUnchecked(files []RelatedFile) bool {
+	index := indexTexts(v.State().Texts)
+	return slices.ContainsFunc(files, func(file RelatedFile) bool { return !index.versions[versionOf(file.info)] })
+}
+
+// Check warns of the files that break the invariant. reading has the texts that were read but not recorded. isRead reports whether a log
+// was read to its end after the files were listed. complete is false if some file must be checked again.
+func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(log string) bool) (complete bool) {
+	state := v.State()
+	index := indexTexts(state.Texts)
+	for _, text := range reading {
+		index.add(text.known())
+	}
+	var added []knownText
+	complete = true
+	for _, file := range files {
+		if index.versions[versionOf(file.info)] {
+			continue
+		}
+		text, decided := knownText{}, true
+		if lastChange(file.info) < state.Since {
+			text = v.readOldFile(file)
+		} else if text, decided = v.checkFile(file, files, index, isRead); !decided {
+			complete = false
+			continue
+		}
+		index.add(text)
+		added = append(added, text)
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if complete {
+		v.messages = nil
+	}
+	v.state.update(added, files)
+	return complete
+}
+
+// checkFile warns unless the text of a file is known.
+func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIndex, isRead func(log string) bool) (text knownText, decided bool) {
+	text, head, err := v.read(file.foundFile, measuredBytesMax)
+	if now, statErr := sysfile.Stat(file.name); statErr != nil || !os.SameFile(now, file.info) || now.Size() < text.Size {
+		return text, false
+	}
+	text.MayGrow = index.mayGrowTo(text, head)
+	switch {
+	case text.MayGrow, err == nil && index.covers(text, head), err != nil && index.hasSourceOf(file.foundFile):
+		return text, true
+	case err != nil && mayBeIncomplete(file.foundFile), !isRead(file.Log):
+		return text, false
+	case err == nil && isBeginningOfAnother(file, text, all):
+		return text, true
+	}
+	text.MayGrow = true
+	return text, v.report(file)
+}
+
+// mayBeIncomplete reports whether a file that cannot be read may be an archive that is being written.
+func mayBeIncomplete(at foundFile) bool {
+	_, err := sysfile.Lstat(trimCompressedSuffix(at.name))
+	return hasCompressedSuffix(at.name) && (err == nil || !isUnsupportedArchive(at.name)) && time.Since(at.info.ModTime()).Abs() < archiveQuietTime &&
+		xzSize(at.name) < 0
+}
+
+// isBeginningOfAnother reports whether a text that is too short for textIndex.covers begins the log, or a longer related file.
+func isBeginningOfAnother(file RelatedFile, text knownText, all []RelatedFile) bool {
+	sum := &Fingerprint{Bytes: text.Bytes, CRC: text.Head, Head: text.Head}
+	return !sum.IsDistinctive() && ((&foundFile{name: file.Log}).hasPrefix(sum) || slices.ContainsFunc(all, func(other RelatedFile) bool {
+		if other.Log != file.Log || !other.hasPrefix(sum) {
+			return false
+		}
+		head, _ := other.headFingerprint()
+		return head.Bytes > sum.Bytes
+	}))
+}
+
+// report warns of a file unless a recent message has named it. It returns false if the warning must wait.
+func (v *Inventory) report(file RelatedFile) bool {
+	v.mu.Lock()
+	named := slices.ContainsFunc(v.messages, func(message string) bool { return namesFile(message, file.name) })
+	due := !named && time.Since(v.reported[file.name]) > reportInterval
+	if due {
+		if len(v.reported) == messagesMax {
+			clear(v.reported)
+		}
+		v.reported[file.name] = time.Now()
+	}
+	v.mu.Unlock()
+	if due {
+		v.notify(unsentMessage(file.name, file.Log))
+	}
+	return named || due
+}
+
+func unsentMessage(name, log string) string {
+	return fmt.Sprintf("%s may have lines of %s, and is not sent, because no rotation leads to it: send those that the topic lacks "+
+		"in a separate run; if the logger continues in new files, use a pattern that matches all of them", name, log)
+}
+
+func namesFile(message, path string) bool {
+	return slices.ContainsFunc([]string{" ", ",", ":", ";"}, func(end string) bool { return strings.Contains(" "+message+" ", " "+filepath.Clean(path)+end) })
+}

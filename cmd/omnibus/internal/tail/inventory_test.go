@@ -1,0 +1,54 @@
+package tail
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestRelatedFiles(t *testing.T) {
+	want := map[string]string{
+		"app.log": "", "app.log.Mon": "app.log", "app.log~": "app.log", "app.gz": "app.log", "app1.log": "app.log",
+		"2026-Dec-31-app.log": "app.log", "2026-12-31.log": "app.log", "old/app.log": "app.log", "old/2026/12/app.bak": "app.log",
+		"new.csv.host": "new.csv", "old/new.csv.1": "new.csv", "new.csv": "", "incoming/next.csv": "",
+		"app": "", "app.conf": "", "apple.log.1": "", "app-error.log": "", "app.log.pid": "", "app.log.omnibus": "",
+		"app-2.log": "", "app-2.log.1": "", "web/app.log": "", "web/app.log.1": "", "old/web/app.log.1": "", "excluded/app.log.1": "",
+	}
+	dir := t.TempDir()
+	for name := range want {
+		path := filepath.Join(dir, name)
+		os.MkdirAll(filepath.Dir(path), 0o700)
+		if err := os.WriteFile(path, []byte("text"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	logs := LogFolder{
+		Path: dir, Logs: map[string]string{"app.log": filepath.Join(dir, "app.log")},
+		Selects:  func(path string) bool { return filepath.Dir(path) == dir && filepath.Ext(path) == ".csv" },
+		Excludes: func(path string) bool { return filepath.Base(path) == "excluded" },
+	}
+	got := make(map[string]string)
+	for _, file := range logs.RelatedFiles(new(DirCache), "") {
+		got[file.name] = filepath.Base(file.Log)
+	}
+	for name, log := range want {
+		if got := got[filepath.Join(dir, name)]; got != log {
+			t.Errorf("%s is related to %q, want %q", name, got, log)
+		}
+	}
+}
+
+func TestInventory_KeepsOnlyTheLastTextsThatNoFileHas(t *testing.T) {
+	inventory := NewInventory(InventoryState{}, false, nil)
+	inventory.Start(nil)
+	var text ReadText
+	for i := range 10 * spareTexts {
+		fmt.Fprintln(&text, i)
+		inventory.Record(text)
+		inventory.Check(nil, nil, nil)
+	}
+	if texts := inventory.State().Texts; len(texts) != spareTexts || texts[spareTexts-1] != text.known() {
+		t.Errorf("kept %v", texts)
+	}
+}

@@ -1,0 +1,164 @@
+package tail
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// This file finds the files that an Inventory checks. It takes many more names than a follower does, because a mistake costs only a
+// warning.
+
+// RelatedFile is a file that is named after a log, and is not sent as a file of its own.
+type RelatedFile struct {
+	foundFile
+	// Log is the path of that log. It need not exist.
+	Log string
+}
+
+// LogFolder describes the logs of one folder.
+type LogFolder struct {
+	Path string
+	// Logs has the paths of the known logs by their names in this folder. The two differ for a symbolic link.
+	Logs map[string]string
+	// Selects reports whether a file with this path would be sent. Excludes reports whether a file or folder is left out on purpose.
+	Selects, Excludes func(path string) bool
+}
+
+// rotationWords is an expression for the words that people and loggers add to the name of an old log.
+const rotationWords = `bak|bkp?|backup|old|orig|copy|saved?|prev(ious)?|last|yesterday|archived?|rotated|done|tar|tgz|[tzw]|utc|[ap]m|` +
+	`(mon|tues?|wed(nes)?|thu(rs)?|fri|sat(ur)?|sun)(day)?|` +
+	`jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(tember)?|oct(ober)?|nov(ember)?|dec(ember)?`
+
+var (
+	rotationWord = regexp.MustCompile(`^(?i:` + rotationWords + `|\pN+)$`)
+	nameWords    = regexp.MustCompile(`\pL+|\pN+`)
+	// auxiliaryEnding matches the names of locks, positions, checksums and incomplete uploads.
+	auxiliaryEnding = regexp.MustCompile(`(?i)\.(pid|lock|lck|sw[op]|pos|offset|idx|index|(md5|sha[0-9]*)(sum)?|crc|sig|asc|te?mp|(file)?part|partial|crdownload)$`)
+	dateInName      = regexp.MustCompile(`[-._]?[0-9]{4}[-._:TZ0-9]*[0-9]|[-._][0-9]+$`)
+)
+
+// LinkTargetName returns the folder of a link's target, and its name without a date, because the next target has another one.
+func LinkTargetName(target string) (folder, name string) {
+	return filepath.Dir(target), dateInName.ReplaceAllString(filepath.Base(target), "")
+}
+
+// RelatedFiles returns the related files in the folder, in olddir, and in the subfolders of both.
+func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFile {
+	s := relatedSearch{LogFolder: l, listings: listings, byStem: make(map[string]string), visited: make(map[string]bool)}
+	for name := range l.Logs {
+		s.byStem[stemOf(name)] = max(name, s.byStem[stemOf(name)])
+	}
+	if olddir != "" {
+		s.search(filepath.Clean(olddir), 0)
+	}
+	s.search(l.Path, 0)
+	return s.found
+}
+
+type relatedSearch struct {
+	*LogFolder
+	listings *DirCache
+	byStem   map[string]string // the names of Logs
+	visited  map[string]bool
+	found    []RelatedFile
+}
+
+func (s *relatedSearch) search(folder string, depth int) {
+	listing, err := s.listings.Read(folder)
+	if err != nil || s.visited[folder] { // see findDeniedFolder
+		return
+	}
+	s.visited[folder] = true
+	for _, entry := range listing.Entries {
+		name := entry.Name()
+		if entry.IsDir() || folder == s.Path && filepath.Base(s.Logs[name]) == name || auxiliaryEnding.MatchString(name) || stateName.MatchString(name) {
+			continue
+		}
+		path := filepath.Join(folder, name)
+		log := s.logOf(trimCompressedSuffix(name), hasCompressedSuffix(name), depth)
+		if log == "" || s.Selects(path) || s.Excludes(path) || s.belongsToUnsentLog(folder, name, listing) {
+			continue
+		}
+		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+			s.found = append(s.found, RelatedFile{foundFile{name: path, info: info}, log})
+		}
+	}
+	for _, entry := range listing.folders {
+		path := filepath.Join(folder, entry.Name())
+		if (depth == 0 || depth <= datedFolderDepth && hasOnlyRotationWords(entry.Name())) && !s.Excludes(path) && !stateName.MatchString(entry.Name()) {
+			s.search(path, depth+1)
+		}
+	}
+}
+
+// logOf returns the path of the log after which a file is named, or "". name has no ending of a compression.
+func (s *relatedSearch) logOf(name string, compressed bool, depth int) (unseen string) {
+	words := nameWords.FindAllStringIndex(name, -1)
+	for _, first := range slices.Insert(slices.Clone(words), 0, []int{0, 0}) {
+		for _, last := range slices.Backward(words) {
+			if last[1] <= first[0] {
+				break
+			}
+			part, rest := name[first[0]:last[1]], name[last[1]:]
+			if log, known := s.Logs[part]; known && (filepath.Ext(part) != "" || strings.HasPrefix(rest, ".") || hasOnlyRotationWords(rest)) {
+				return log
+			}
+			if log, known := s.byStem[part]; known && (part != name || compressed) && hasOnlyRotationWords(strings.Replace(rest, filepath.Ext(log), "", 1)) {
+				return s.Logs[log]
+			}
+			// A subfolder has other files than rotated ones, so there the name must show a rotation.
+			if path := filepath.Join(s.Path, part); unseen == "" && first[0] == 0 && isSeparated(rest) &&
+				(depth == 0 || (rest != "" || compressed) && hasOnlyRotationWords(rest)) && s.Selects(path) {
+				unseen = path
+			}
+		}
+		if !hasOnlyRotationWords(name[first[0]:first[1]]) {
+			break
+		}
+	}
+	if len(s.Logs) == 1 {
+		for log, path := range s.Logs {
+			if date, found := strings.CutSuffix(name, filepath.Ext(log)); found && datedFolder.MatchString(date) && dateInName.MatchString(date) {
+				return path
+			}
+		}
+	}
+	return unseen
+}
+
+func isSeparated(rest string) bool { return rest == "" || strings.ContainsAny(rest[:1], ".-_~ ") }
+
+func hasOnlyRotationWords(text string) bool {
+	return !slices.ContainsFunc(nameWords.FindAllString(text, -1), func(word string) bool { return !rotationWord.MatchString(word) })
+}
+
+// belongsToUnsentLog reports whether a file is one of a pair like app-2.log and app-2.log.1, which shows another log.
+func (s *relatedSearch) belongsToUnsentLog(folder, name string, listing *DirListing) bool {
+	isOtherLog := func(source RotationSource) bool {
+		_, own := s.Logs[source.Name]
+		if folder == s.Path && own || s.Selects(filepath.Join(folder, source.Name)) || !source.IsCertain() || rotationSuffix.MatchString(filepath.Ext(source.Name)) {
+			return false
+		}
+		_, err := sysfile.Lstat(filepath.Join(s.Path, source.Name))
+		return listing.entriesNamed(source.Name) != nil || !own && err == nil && !s.Selects(filepath.Join(s.Path, source.Name))
+	}
+	hasRotatedFile := slices.ContainsFunc([]string{".", "-", "_"}, func(separator string) bool {
+		return slices.ContainsFunc(listing.withPrefix(trimEnding(name)+separator), func(entry os.DirEntry) bool {
+			return slices.ContainsFunc(RotationSources(entry.Name()), func(source RotationSource) bool { return source.Name == name && isOtherLog(source) })
+		})
+	})
+	return hasRotatedFile || slices.ContainsFunc(RotationSources(name), isOtherLog)
+}
+
+// trimEnding returns app-2 for app-2.log, but app.log.2 as it is.
+func trimEnding(name string) string {
+	if rotationSuffix.MatchString(filepath.Ext(name)) {
+		return name
+	}
+	return strings.TrimSuffix(name, filepath.Ext(name))
+}
