@@ -184,15 +184,14 @@ func (f *File) convertToFollowMode() error {
 func (f *File) initState() error {
 	f.state = state{
 		Format: format, Version: formatVersion, OldestReader: 1, Topic: f.work.Topic, Options: f.work.Options, Marks: make(map[int32]checkpoint.PartitionCheckpoint),
-		LettersFrom: f.work.deadLetterFileSize(),
+		LettersFrom: f.work.deadLetterFileSize(), Inventory: f.state.Inventory,
 	}
 	if f.completes = false; f.work.Follow == nil {
 		return f.planInputs()
 	}
-	if _, err := statRegular(f.work.Files[0]); err != nil {
+	if err := f.chooseFirstInput(); err != nil {
 		return err
 	}
-	f.state.Inputs = []inputFile{{Name: f.work.Files[0]}}
 	if err := f.startFollower(); err != nil {
 		return err
 	}

@@ -1,10 +1,13 @@
 package bookmark
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	records "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -40,6 +43,34 @@ func (in *inputFile) isOtherLog(path string) bool {
 	given, givenErr := sysfile.Stat(path)
 	return err == nil && givenErr == nil && !os.SameFile(saved, given) && in.Inode != 0 && tail.Inode(saved) == in.Inode &&
 		filepath.Dir(canonicalPath(in.Name)) == filepath.Dir(canonicalPath(path))
+}
+
+// chooseFirstInput begins with the log, or with its oldest file since an earlier run that sent nothing. A run that does not find the
+// log counts as such a run.
+func (f *File) chooseFirstInput() error {
+	s, first := &f.state, inputFile{Name: f.work.Files[0]}
+	_, err := statRegular(first.Name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if s.Inventory.Since != 0 {
+		if oldest, err := tail.IdentifyOldestSince(f.tailConfig(), time.Unix(0, s.Inventory.Since)); err == nil {
+			first.SavedFile = oldest
+		}
+	}
+	if err != nil && first.Bytes == 0 {
+		s.Inventory = tail.StartInventory(f.tailConfig())
+		return cmp.Or(f.write(), err)
+	}
+	s.Inputs = []inputFile{first}
+	return nil
+}
+
+// ObservePath is tail.Follower.ObservePath. It saves a new backlog at once, because no checkpoint is saved during an outage.
+func (f *File) ObservePath() {
+	if f.follower.ObservePath() {
+		f.writeOrStopFollower()
+	}
 }
 
 // startFollower finds the files that the bookmark lists.
@@ -103,6 +134,8 @@ func (f *File) reportTouched() {
 	last, path := &f.state.Inputs[len(f.state.Inputs)-1], f.work.Files[0]
 	if info, err := sysfile.Stat(path); err == nil && info.Size() == last.Bytes && last.wasTouched(info) && last.checkUnchanged(path, f.work.delimiter()) == nil {
 		f.work.Follow.Notify(tail.TouchedMessage(path))
+	} else if err == nil && last.Bytes == 0 && !last.Modified.IsZero() && last.isSameInode(info, sysfile.CreationTime(path)) {
+		tail.ReportTruncatedEmptyLog(f.tailConfig(), last.Modified)
 	}
 }
 

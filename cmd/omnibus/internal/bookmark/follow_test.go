@@ -342,3 +342,17 @@ func TestTheEndsOfRotatedFilesAreSaved(t *testing.T) {
 		t.Errorf("after a restart the finished files are %+v, want one of 4 bytes", got)
 	}
 }
+
+func TestAWaitingFileIsSavedWithoutACheckpoint(t *testing.T) {
+	work, _ := followed(t, "a\nb\n")
+	f := open(t, work)
+	readOne(t, f, 4)
+	if err := errors.Join(os.Rename(work.Files[0], work.Files[0]+".1"), os.WriteFile(work.Files[0], []byte("c\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	f.ObservePath()
+	var saved state
+	if err := saved.read(f.path); err != nil || len(saved.Rotated) != 1 || !saved.Rotated[0].Waiting {
+		t.Errorf("saved %+v, %v", saved.Rotated, err)
+	}
+}

@@ -36,9 +36,12 @@ func (f *File) planInputs() error {
 	if err := p.dropMissingFiles(); err != nil {
 		return err
 	}
-	p.reportUnlistedRotations()
+	p.reportEmptiedFiles()
 	if err := p.checkFileIsNew(); err != nil {
 		return err
+	}
+	if f.work.Follow == nil { // otherwise the follower reads or reports them
+		p.reportUnlistedFiles()
 	}
 	p.updateFileInfo()
 	p.extendLastInput()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -34,8 +35,18 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		if text, found := a.findSentText(f); found && !a.isEntryFile(text.entry, f) &&
 			(!f.matched && filepath.Base(text.path) != filepath.Base(log.path) || text.entry.Closed) {
 			a.notifyOnce(tail.NotACopy(f.path, text.path, text.sum.Bytes))
+		} else if !f.matched && f.Size > 0 && f.hasRelation(tail.Suffixed, log.path) && processID.MatchString(f.path) {
+			a.notifyOnce(unmatchedMessage(f.path, log.path))
 		}
 	}
+}
+
+// processID matches a name like that of the shell's $name.$$.
+var processID = regexp.MustCompile(`\pL[-._][0-9]{3,7}$`)
+
+func unmatchedMessage(name, log string) string {
+	return fmt.Sprintf("%s does not match, but is sent because it may have been %s between two scans: "+
+		"if it is a copy or a temporary file, its lines may be sent twice, so give such files another name or folder", name, log)
 }
 
 // reportSkippedInSeries names the files that may have had the name of a file like app.log.0 since it was last seen, and now have one

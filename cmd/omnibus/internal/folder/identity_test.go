@@ -396,6 +396,7 @@ func TestReports_TheUnreadableHistoryOfANewLog(t *testing.T) {
 		t.Run(rotated, func(t *testing.T) {
 			s := newSite(t)
 			s.add("b.log.old", "from before the first start\n")
+			s.add("a.log", "")
 			s.send("*.log", catchUp...)
 			s.clock = time.Now()
 			s.add(rotated, "b1\n")

@@ -123,7 +123,7 @@ func TestRotation_ALogThatWasCreatedAndRotatedBetweenRuns(t *testing.T) {
 	s.add("app.log.1", "a2\n")
 	s.add("web.log.1", "w1\n")
 	s.add("web.log", "w2\n")
-	s.send("*.log")
+	s.warns("app.log.1 does not match, but is sent", "*.log")
 	s.add("app.log", "a3\n")
 	s.send("*.log")
 	s.has("a1 a2 a3", "w1 w2")

@@ -55,6 +55,7 @@ func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 	}
 	a.findMissingLogs()
 	a.reportSharedOlddir()
+	a.recordRemovedFiles()
 	for _, e := range r.byPath {
 		a.updateFromSnapshot(e)
 	}
@@ -363,6 +364,8 @@ func (a *fileMatcher) findMissingLogs() {
 		if err == nil && part.Bytes > 0 {
 			if text, found := a.findSentText(files[i]); found && text.path != log {
 				a.notifyOnce(tail.NotACopy(files[i].path, text.path, text.sum.Bytes))
+			} else {
+				a.notifyOnce(unmatchedMessage(files[i].path, log))
 			}
 			if e := a.addEntry(progress{Path: log, Part: part, Modified: part.Since, Pending: true}); e != nil {
 				e.after, e.wake = probe.after, true

@@ -25,7 +25,7 @@ type pattern struct {
 // hasWildcard reports whether a name has the syntax of a pattern. On Windows brackets are text, as in its shells.
 func hasWildcard(name string) bool {
 	name = name[len(filepath.VolumeName(name)):]
-	return strings.ContainsAny(name, "*?") || !windows && strings.Contains(name, "[")
+	return strings.ContainsAny(name, "*?") || !windows && strings.Contains(name, "[") || len(expandBraces(name)) > 1
 }
 
 // IsPattern reports whether an argument is a pattern, and not the name of a file that exists.
@@ -52,7 +52,7 @@ func parsePattern(argument string) (pattern, error) {
 	if IsFolder(argument) {
 		p.segments = []string{"*"}
 	}
-	for IsPattern(p.root) {
+	for IsPattern(p.root) || len(p.segments) > 0 && strings.Count(p.root, "{") > strings.Count(p.root, "}") && !IsFolder(p.root) {
 		p.segments = slices.Insert(p.segments, 0, filepath.Base(p.root))
 		p.root = filepath.Dir(p.root)
 	}
@@ -62,13 +62,15 @@ func parsePattern(argument string) (pattern, error) {
 	if p.segments[len(p.segments)-1] == anyFolders {
 		p.segments = append(p.segments, "*")
 	}
-	return p, checkSegments(argument, p.segments)
+	return p, convertSegments(argument, p.segments)
 }
 
-func checkSegments(argument string, segments []string) error {
-	for _, segment := range segments {
-		if _, err := filepath.Match(segment, "x"); err != nil && !windows {
-			return fmt.Errorf("%s is not a valid pattern: want *, ?, [a-z] and ** for any folders; a backslash escapes the next character", argument)
+// convertSegments converts segments to the syntax of filepath.Match.
+func convertSegments(argument string, segments []string) error {
+	for i := range segments {
+		segments[i] = convertNegation(segments[i])
+		if _, err := filepath.Match(segments[i], "x"); err != nil && !windows || unsupportedSyntax.MatchString(segments[i]) {
+			return fmt.Errorf("%s is not a valid pattern: want *, ?, [a-z], [!a-z], {a,b} and ** for any folders; a backslash escapes the next character", argument)
 		}
 	}
 	return nil
@@ -128,14 +130,22 @@ func newPathSelector(c *Config) (s pathSelector, err error) {
 		if err != nil {
 			return s, err
 		}
-		s.patterns = append(s.patterns, p)
+		if !IsPattern(argument) {
+			s.patterns = append(s.patterns, p)
+			continue
+		}
+		for _, choice := range expandBraces(filepath.Join(p.segments...)) {
+			s.patterns = append(s.patterns, pattern{p.root, splitPath(filepath.Clean(choice))})
+		}
 	}
 	for _, argument := range c.Exclude {
 		segments := splitPath(filepath.Clean(argument))
-		if err := checkSegments("--exclude "+argument, segments); err != nil {
+		if err := convertSegments("--exclude "+argument, segments); err != nil {
 			return s, err
 		}
-		s.excluded = append(s.excluded, slices.DeleteFunc(segments, func(segment string) bool { return segment == "" }))
+		for _, choice := range expandBraces(strings.Join(segments, "/")) {
+			s.excluded = append(s.excluded, slices.DeleteFunc(splitPath(choice), func(segment string) bool { return segment == "" }))
+		}
 	}
 	for _, path := range append([]string{c.Dir}, c.Written...) {
 		s.own = append(s.own, s.absolute(path))

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -207,6 +208,21 @@ func (r *runner) reportRotatedAtStart() {
 		f := slices.MaxFunc(v.rotated[log], func(a, b *file) int { return cmp.Compare(a.Modified, b.Modified) })
 		if e := r.byPath[log]; !f.matched && f.Size > 0 && f.time().Before(r.since) && f.Changed >= r.since.UnixNano() && (e == nil || e.Part.Inode != f.Inode) {
 			r.Notify(fmt.Sprintf("%s may have been rotated while the command started: if it is missing in the topic, send it with another command", f.path))
+		}
+	}
+}
+
+// reportNoMatch warns if no file has ever matched, although the folders have files.
+func (r *runner) reportNoMatch() {
+	if len(r.entries) > 0 {
+		return
+	}
+	for _, folder := range slices.Sorted(maps.Keys(r.view.listings)) {
+		for _, entry := range r.list(r.view, folder) {
+			if path := filepath.Join(folder, entry.Name()); entry.Type().IsRegular() && matchName("*", entry.Name()) && !r.selection.excludes(path) {
+				r.Notify(fmt.Sprintf("no file has matched %s so far: check the pattern if files like %s should be sent", strings.Join(r.Patterns, " "), path))
+				return
+			}
 		}
 	}
 }

@@ -49,3 +49,20 @@ func TestReportRotatedAtStart(t *testing.T) {
 		}
 	}
 }
+
+// The file waits for a log that is busy, which a test of the command cannot arrange.
+func TestReportRemovedFiles(t *testing.T) {
+	for read, want := range map[string]int{"line\n": 0, "other\n": 1} {
+		said, log, waiting := "", &fileEntry{running: true}, &pendingFile{log: "a"}
+		log.Path = "a"
+		waiting.head.Add([]byte("line\n"))
+		r := &runner{Config: Config{Notify: func(text string) { said += text }}, entries: []*fileEntry{log}, waiting: map[string]*pendingFile{"a.1": waiting}}
+		(&fileMatcher{runner: r, folderSnapshot: &folderSnapshot{taken: time.Now()}}).recordRemovedFiles()
+		r.reportRemovedFiles(false)
+		log.Part.Add([]byte(read))
+		log.caughtUp = time.Now().Add(time.Second)
+		if r.reportRemovedFiles(false); strings.Count(said, "a.1 was removed while it waited") != want {
+			t.Errorf("after %q: %q", read, said)
+		}
+	}
+}

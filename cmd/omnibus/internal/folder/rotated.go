@@ -35,6 +35,8 @@ var errChanged = errors.New("the file has changed")
 type pendingFile struct {
 	fileStat
 	first, changed time.Time
+	log            string
+	head           tail.Fingerprint
 	// passive means that only a change of the file or its log can end the wait.
 	passive bool
 }
@@ -50,13 +52,7 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 	if tail.HasInstanceNumber(filepath.Base(f.path)) && a.hasOwnRotatedFile(f.path) {
 		return false
 	}
-	c := a.runner.waiting[f.path]
-	if c == nil || c.Inode != f.Inode {
-		c = &pendingFile{first: a.taken}
-	}
-	if c.fileStat != f.fileStat {
-		c.fileStat, c.changed = f.fileStat, a.taken
-	}
+	c := a.updatePendingFile(f, logs[0].Path)
 	if c.passive = false; !a.isReadyToMatch(f, c, logs) {
 		a.waiting[f.path] = c
 		return true

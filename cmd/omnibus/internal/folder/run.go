@@ -39,6 +39,7 @@ type runner struct {
 	listings  tail.DirCache
 	inventory *tail.Inventory
 	unsent    unsentCheck
+	removed   []removedFile // only the goroutine of Run uses it
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
 	sessions  sync.WaitGroup
@@ -112,6 +113,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.fail = fail
 	r.refreshSnapshot(first && r.FromEnd)
 	r.listRelatedFiles()
+	r.reportNoMatch()
 	if first {
 		r.changes, r.urgent = r.changes+1, true
 		r.reportRotatedAtStart()
@@ -123,6 +125,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	fail(nil)
 	r.sessions.Wait()
 	r.closeWatches()
+	r.reportRemovedFiles(true)
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveInterval)
 	defer cancel()
 	if saved := r.save(last); err == nil {
@@ -169,6 +172,7 @@ func (r *runner) loop(ctx context.Context) {
 			r.scan(relist)
 			if r.queueDueEntries(); r.runsForever() {
 				r.checkUnsentFiles()
+				r.reportRemovedFiles(false)
 			}
 		}
 	}

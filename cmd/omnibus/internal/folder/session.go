@@ -23,8 +23,6 @@ const (
 	lingerBytes = 100 << 10
 	// lingeringBytesMin is the size from which a lingering session does not give way to queued files.
 	lingeringBytesMin = 256 << 10
-	// observeInterval is the interval of tail.Follower.ObservePath.
-	observeInterval = time.Second
 	// earlierSpare is the number of a log's earlier files that are remembered beyond those whose rotated forms are seen.
 	earlierSpare = 8
 )
@@ -58,7 +56,8 @@ type readSession struct {
 	// preallocated means that the log ends with unused space. A write to that through mmap may change neither its size nor its times.
 	preallocated bool
 
-	touchedAt uint64 // the entry's Seq if only the file's modification time had changed, or 0
+	touchedAt uint64    // the entry's Seq if only the file's modification time had changed, or 0
+	emptyAt   time.Time // the modification time of the file if it was empty at the last session
 
 	resident    bool   // it counts in runner.lingering
 	leavesAfter uint64 // the first line of the record that it waits for before it ends, or 0
@@ -75,6 +74,9 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 	}
 	if e.now.Inode == e.Seen.Inode && e.now.Size == e.Seen.Size && e.now.Modified != e.Seen.Modified && e.Lines > 0 && e.now.Size > 0 {
 		s.touchedAt = e.Seq
+	}
+	if e.Seen.Inode != 0 && e.now.Inode == e.Seen.Inode && e.Seen.Size == 0 {
+		s.emptyAt = e.Seen.time()
 	}
 	if r.Once {
 		r.reportUnfollowedRotation(e)
@@ -164,6 +166,9 @@ func (s *readSession) readHeldFile(ctx context.Context) error {
 // follow reads a log over its rotations.
 func (s *readSession) follow(ctx context.Context) (err error) {
 	s.identifyOpenFile()
+	if !s.emptyAt.IsZero() {
+		tail.ReportTruncatedEmptyLog(s.config, s.emptyAt)
+	}
 	s.config.Linger = func() bool { return s.waitForMoreLines(ctx) }
 	s.config.Interrupted = func() error { return context.Cause(ctx) }
 	if !s.single {
@@ -222,22 +227,6 @@ func (s *readSession) recordCopy(text tail.Fingerprint, modified time.Time) {
 func (s *readSession) identifyOpenFile() {
 	if s.at.Part.Bytes == 0 && s.held != nil && s.observed.Inode != s.at.Part.Inode {
 		io.Copy(&s.at.Part.Fingerprint, io.NewSectionReader(s.held, 0, headBytes))
-	}
-}
-
-// observePath lets the follower look at the path, and ends it with ctx.
-func (s *readSession) observePath(ctx context.Context) {
-	defer s.Recover()
-	looks := time.NewTicker(observeInterval)
-	defer looks.Stop()
-	for {
-		select {
-		case <-looks.C:
-			s.follower.ObservePath()
-		case <-ctx.Done():
-			s.follower.Fail(context.Cause(ctx))
-			return
-		}
 	}
 }
 

@@ -194,7 +194,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))
 	}
 	r.since, r.folders = s.Since, s.Folders
-	r.inventory = tail.NewInventory(s.Inventory, r.Input.NoDecompress, r.Notify)
+	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
 	for i, saved := range s.Slots {
 		r.restoreEntry(&fileEntry{savedFileState: *saved, index: i})

@@ -94,29 +94,31 @@ func (r *runner) compareRelatedFiles() {
 		return
 	}
 	began := time.Now()
-	texts, unread := r.readTexts()
+	texts, unread := r.readTexts(c.listed)
 	if !r.inventory.Check(c.files, texts, func(log string) bool { return !unread[filepath.Base(log)] }) {
 		c.view = nil
 	}
+	r.mu.Lock()
+	r.changes++
+	r.mu.Unlock()
 	c.files, c.elapsed = nil, c.elapsed+time.Since(began)
 }
 
-// readTexts returns the texts of the entries, and the names of the logs that were not read to their ends since the listing. Names have
+// readTexts returns the texts of the entries, and the names of the logs that were not read to their ends since a time. Names have
 // no folder, because the logs of several folders may share --olddir.
-func (r *runner) readTexts() (texts []tail.ReadText, unread map[string]bool) {
+func (r *runner) readTexts(since time.Time) (texts []tail.ReadText, unread map[string]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.changes++
 	unread = make(map[string]bool)
 	for _, e := range r.entries {
 		for _, at := range append(slices.Clip(e.Earlier), e.progress) {
-			if at.Part.IsDistinctive() {
-				at.Part.Bytes = max(at.Part.Bytes, at.From)
+			if at.Part.IsDistinctive() && at.From > at.Part.Bytes {
+				at.Part.Bytes, at.Part.CRC = at.From, 0
 			}
 			texts = append(texts, tail.ReadText{Fingerprint: at.Part.Fingerprint, Modified: at.Modified})
 		}
 		busy := e.running || e.failure != "" || e.after != nil && !e.after.unblocksSuccessors() || !e.isAtPath() && !e.Closed
-		if !e.isFreeSlot() && !e.dormant && !e.caughtUp.After(r.unsent.listed) && (busy || r.needsSession(e)) {
+		if !e.isFreeSlot() && !e.dormant && !e.caughtUp.After(since) && (busy || r.needsSession(e)) {
 			unread[filepath.Base(e.Path)] = true
 			for _, source := range tail.RotationSources(filepath.Base(e.Path)) {
 				unread[source.Name] = true

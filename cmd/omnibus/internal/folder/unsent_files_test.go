@@ -138,3 +138,30 @@ func TestLogs_WarnIfALogIsRemovedAfterItsFirstRun(t *testing.T) {
 		})
 	}
 }
+
+func TestLogs_NameAnExcludedArchiveOfUnreadText(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("", "--exclude", "*.gz")
+	s.add("job.log.gz", gzipped("j1\n"))
+	s.warns("job.log.gz may have lines", "", "--exclude", "*.gz")
+}
+
+func TestLogs_NameAFileThatIsSentAlthoughItDoesNotMatch(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log")
+	s.addNow("excerpt.log.gz", gzipped("e1\n"))
+	s.warns("excerpt.log.gz does not match, but is sent", "*.log")
+	s.addNow("job.log.48213", "j1\n")
+	s.addNow("job.log", "j2\n")
+	s.warns("job.log.48213 does not match, but is sent", "*.log")
+}
+
+func TestLogs_NameAFileThatHasOnlyTheBannerOfASentOne(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", numbered("banner")+"a1\n")
+	s.send("*.log")
+	s.add("app.log.bak", numbered("banner")+"a2\n")
+	s.warns("app.log.bak may have lines", "*.log")
+}

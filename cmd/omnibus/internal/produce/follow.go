@@ -31,7 +31,7 @@ func (j *job) watchRotations(ctx context.Context) {
 	looks := time.NewTicker(rotationPollInterval)
 	defer looks.Stop()
 	for {
-		j.resume.Follower().ObservePath()
+		j.resume.ObservePath()
 		select {
 		case <-looks.C:
 		case <-ctx.Done():

@@ -128,7 +128,7 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.send("*.log", 0)
 			l.must(os.WriteFile(l.path("a.log.1"), []byte("unlisted\n"), 0o600))
 			l.add("a.log", 5)
-			l.send("*.log", 0, "a.log.1 looks like a rotated file")
+			l.send("*.log", 0, "a.log.1 has text that no run has read")
 			l.send("*.log", 0)
 		},
 		"a file that was empty is rotated to a name with a further extension": func(l *logs) {
@@ -139,7 +139,7 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 				l.must(os.WriteFile(l.path(log+suffix), []byte(gzipped(l.t, "unlisted\n")), 0o600))
 				l.must(os.Chtimes(l.path(log+".state"), time.Time{}, time.Now().Add(-time.Minute)))
 				l.add(log, 5)
-				l.send(args, 0, log+suffix+" looks like a rotated file")
+				l.send(args, 0, log+suffix+" has text that no run has read")
 			}
 		},
 		"a file that was empty is rotated to a name with its extension": func(l *logs) {
@@ -147,14 +147,14 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.send("*.log", 0)
 			l.must(os.WriteFile(l.path("a-2026-01-31.log.gz"), []byte(gzipped(l.t, "unlisted\n")), 0o600))
 			l.add("a.log", 5)
-			l.send("*.log", 0, "a-2026-01-31.log.gz looks like a rotated file")
+			l.send("*.log", 0, "a-2026-01-31.log.gz has text that no run has read")
 		},
 		"a file that had only its header row is rotated": func(l *logs) {
 			l.write("a.log", "id\n", "id")
 			l.send("*.log", 0)
 			l.must(os.WriteFile(l.path("a.log.1"), []byte("id\nunlisted\n"), 0o600))
 			l.add("a.log", 5)
-			l.send("*.log", 0, "a.log.1 looks like a rotated file")
+			l.send("*.log", 0, "a.log.1 has text that no run has read")
 		},
 		"a short new file with the text and the time of a moved one": func(l *logs) {
 			archived := time.Now().Add(-time.Hour)
@@ -522,7 +522,7 @@ func TestResume_NamesTheRotatedFileOfALogThatIsEmptyOrMissing(t *testing.T) {
 			if create {
 				l.write("app.log", "")
 			}
-			l.send("*.log", 0, rotated+" looks like a rotated file")
+			l.send("*.log", 0, rotated+" has text that no run has read")
 			l.send("a*", 0)
 		}
 	}

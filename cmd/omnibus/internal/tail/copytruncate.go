@@ -1,7 +1,6 @@
 package tail
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -78,18 +77,10 @@ func (f *Follower) reportCopiedWithoutTruncation(copied foundFile) {
 
 // fingerprint returns the sum of the file's text, without room that was allocated ahead.
 func (at *foundFile) fingerprint() (all Fingerprint, err error) {
-	blank := int64(0)
-	err = at.withContent(func(text io.Reader) error {
-		return scanChunks(text, func(p []byte, nuls int64) (more bool) {
-			written := bytes.TrimRight(p, "\x00")
-			if len(written) > 0 {
-				all.addNULs(blank)
-				all.Add(written)
-				blank = 0
-			}
-			blank += int64(len(p)-len(written)) + nuls
-			return true
-		})
+	var blank int64
+	err = at.withContent(func(text io.Reader) (err error) {
+		all, blank, err = fingerprintOf(text)
+		return err
 	})
 	if blank < bomBytesMax { // the end of a UTF-16 character
 		all.addNULs(blank)

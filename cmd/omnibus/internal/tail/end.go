@@ -2,7 +2,11 @@ package tail
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
+	"path/filepath"
+	"strings"
+	"time"
 )
 
 // ErrEnd is returned by Open and Read at the end of the log, if Config.ExitAtEnd is set. Unlike io.EOF it does not end the
@@ -26,4 +30,28 @@ func (f *Follower) handleEndOfLog() {
 	if ends {
 		f.Fail(ErrEnd)
 	}
+}
+
+// A logger may keep half a line in its buffer, and create the next log only when it has a line. These are the times after which that is reported.
+const (
+	unterminatedMax = time.Hour
+	missingLogMax   = 24 * time.Hour
+)
+
+// reportStalled warns once if the last file has long been waiting for the end of a line, or for the next log.
+func (r *reader) reportStalled() {
+	idle := time.Since(r.info.ModTime())
+	switch {
+	case r.stalled || r.Neighbors != nil || r.searchErr != nil:
+		return
+	case idle > unterminatedMax && !r.buffer.keepNULs && !r.endsLine(nil):
+		r.Notify(fmt.Sprintf("the last line of %s is not terminated: it waits for its end, or for the next log's first line; "+
+			"if lines end in another way, set --delimiter", r.file.Name()))
+	case r.ExitAtEnd && r.missing.err != nil && (idle > missingLogMax || !strings.Contains(filepath.Base(r.file.Name()), r.stem())):
+		r.Notify(fmt.Sprintf("%s does not exist, and its last file is %s, from %s: check that the logger still uses this name",
+			r.Path, r.file.Name(), r.info.ModTime().Format(time.RFC3339)))
+	default:
+		return
+	}
+	r.stalled = true
 }

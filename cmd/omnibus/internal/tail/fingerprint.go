@@ -116,6 +116,21 @@ func headFingerprintOf(text io.Reader) (head Fingerprint, whole bool, err error)
 	return head, whole, err
 }
 
+// fingerprintOf returns the sum of a text without the NULs at its end, and their number.
+func fingerprintOf(text io.Reader) (all Fingerprint, blank int64, err error) {
+	err = scanChunks(text, func(p []byte, nuls int64) (more bool) {
+		written := bytes.TrimRight(p, "\x00")
+		if len(written) > 0 {
+			all.addNULs(blank)
+			all.Add(written)
+			blank = 0
+		}
+		blank += int64(len(p)-len(written)) + nuls
+		return true
+	})
+	return all, blank, err
+}
+
 // scanChunks calls take with pieces of the text until take returns false. For a hole in a file, take gets only the number of
 // NULs.
 func scanChunks(text io.Reader, take func(p []byte, nuls int64) (more bool)) error {

@@ -1,7 +1,6 @@
 package tail
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -259,23 +258,11 @@ func (at *foundFile) bytesAfter(from int64) (more int64, err error) {
 		if err != nil {
 			return err
 		}
-		more, err = countText(text)
+		rest, _, err := fingerprintOf(text)
+		more = rest.Bytes
 		return err
 	})
 	return more, err
-}
-
-// countText returns the length of a text without the NULs at its end.
-func countText(text io.Reader) (length int64, err error) {
-	var read int64
-	err = scanChunks(text, func(p []byte, nuls int64) bool {
-		if written := bytes.TrimRight(p, "\x00"); len(written) > 0 {
-			length = read + int64(len(written))
-		}
-		read += int64(len(p)) + nuls
-		return true
-	})
-	return length, err
 }
 
 // markLateWriteReported records that a finished file, which ended at end, is reported up to its present size. It returns false if that

@@ -1,10 +1,7 @@
 package tail
 
 import (
-	"bytes"
 	"fmt"
-	"io"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,8 +15,6 @@ import (
 const (
 	// spareTexts is the least number of texts that are remembered although no file has them.
 	spareTexts = 32
-	// measuredBytesMax limits how much of a compressed file is read to find its length.
-	measuredBytesMax = 8 << 20
 	// reportInterval is the least time between two warnings about one name.
 	reportInterval = time.Hour
 	messagesMax    = 1000
@@ -28,8 +23,9 @@ const (
 // Inventory checks the result of following, without relying on the order of files or on their modification times. Its invariant: each
 // RelatedFile has text that was there at the first start, was read, or was reported. It is safe for concurrent use.
 type Inventory struct {
-	raw    bool // compressed files are sent as they are
-	notify func(string)
+	// Warning returns the message about a file that is named after a log.
+	Warning func(name, log string) string
+	notify  func(string)
 
 	mu       sync.Mutex
 	state    InventoryState
@@ -46,27 +42,6 @@ type InventoryState struct {
 	Capacity int `json:"capacity"`
 }
 
-// knownText is a text that needs no warning, and the file that had it.
-type knownText struct {
-	fileVersion
-	// Head is Fingerprint.Head. Bytes is the length of the text, or 0 if the file cannot be read.
-	Head  uint32 `json:"head,omitempty"`
-	Bytes int64  `json:"bytes,omitempty"`
-	// MayGrow means that further text in this file needs no warning either.
-	MayGrow bool `json:"may_grow,omitempty"`
-}
-
-// fileVersion identifies a file as long as it is only renamed.
-type fileVersion struct {
-	Inode    uint64 `json:"inode,omitempty"`
-	Size     int64  `json:"size,omitempty"`
-	Modified int64  `json:"modified"`
-}
-
-func versionOf(info os.FileInfo) fileVersion {
-	return fileVersion{inode(info), info.Size(), info.ModTime().UnixNano()}
-}
-
 // ReadText is the text that was read of a file, and the file's modification time.
 type ReadText struct {
 	Fingerprint
@@ -74,13 +49,13 @@ type ReadText struct {
 }
 
 func (t ReadText) known() knownText {
-	return knownText{fileVersion: fileVersion{Modified: t.Modified.UnixNano()}, Head: t.Head, Bytes: t.Bytes}
+	return knownText{fileVersion: fileVersion{Modified: t.Modified.UnixNano()}, Fingerprint: t.Fingerprint}
 }
 
-// NewInventory continues with a stored state. With raw, it does not decompress files.
-func NewInventory(state InventoryState, raw bool, notify func(string)) *Inventory {
+// NewInventory continues with a stored state.
+func NewInventory(state InventoryState, notify func(string)) *Inventory {
 	state.Texts = slices.Clone(state.Texts)
-	return &Inventory{raw: raw, notify: notify, state: state, reported: make(map[string]time.Time)}
+	return &Inventory{Warning: unsentMessage, notify: notify, state: state, reported: make(map[string]time.Time)}
 }
 
 // State returns the state to store.
@@ -118,7 +93,7 @@ func (v *Inventory) Start(files []RelatedFile) {
 	}
 	v.state.Since, v.state.Capacity = time.Now().UnixNano(), spareTexts
 	for _, file := range files {
-		v.state.Texts = append(v.state.Texts, v.readOldFile(file))
+		v.state.Texts = append(v.state.Texts, readOldFile(file))
 	}
 }
 
@@ -130,42 +105,10 @@ func lastChange(info os.FileInfo) int64 {
 }
 
 // readOldFile returns the text of a file from before the first start. One like app-2.log may be another program's log.
-func (v *Inventory) readOldFile(file RelatedFile) knownText {
-	text, _, _ := v.read(file.foundFile, 0)
-	if hasCompressedSuffix(file.name) && text.Bytes >= headBytes {
-		text.Bytes = math.MaxInt64
-	}
-	text.MayGrow = !IsCopyName(file.name, file.Log, false) && !IsBackupName(filepath.Base(file.name), file.Log)
+func readOldFile(file RelatedFile) knownText {
+	text, _, _ := readText(file.foundFile, true, headBytes)
+	text.MayGrow = file.name != file.Log && !IsCopyName(file.name, file.Log, false) && !IsBackupName(filepath.Base(file.name), file.Log)
 	return text
-}
-
-// read returns the text of a file and its first bytes. Of a compressed file it counts at most limit further bytes.
-func (v *Inventory) read(at foundFile, limit int64) (text knownText, head []byte, err error) {
-	text.fileVersion = versionOf(at.info)
-	file, err := sysfile.Open(at.name)
-	if err != nil {
-		return text, nil, err
-	}
-	compressed := hasCompressedSuffix(at.name) && !v.raw
-	content := OpenStatic(file, compressed)
-	defer content.Close()
-	if head, err = io.ReadAll(io.LimitReader(content, headBytes)); err != nil {
-		return text, nil, err
-	}
-	if text.Bytes = int64(len(bytes.TrimRight(head, "\x00"))); !compressed {
-		text.Bytes = textEnd(file, at.info.Size())
-	} else if more, _ := countText(io.LimitReader(content, limit)); more > 0 {
-		text.Bytes = headBytes + more
-	}
-	text.Head = headOf(head, text.Bytes)
-	return text, head, nil
-}
-
-// headOf returns Fingerprint.Head of the first n bytes of a text.
-func headOf(text []byte, n int64) uint32 {
-	var sum Fingerprint
-	sum.Add(text[:min(int64(len(text)), n)])
-	return sum.Head
 }
 
 // HasUnchecked reports whether Check would have to read one of the files.
@@ -189,8 +132,8 @@ func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(l
 			continue
 		}
 		text, decided := knownText{}, true
-		if lastChange(file.info) < state.Since {
-			text = v.readOldFile(file)
+		if lastChange(file.info) < state.Since && file.name != file.Log {
+			text = readOldFile(file)
 		} else if text, decided = v.checkFile(file, files, index, isRead); !decided {
 			complete = false
 			continue
@@ -209,17 +152,17 @@ func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(l
 
 // checkFile warns unless the text of a file is known.
 func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIndex, isRead func(log string) bool) (text knownText, decided bool) {
-	text, head, err := v.read(file.foundFile, measuredBytesMax)
+	text, head, err := readText(file.foundFile, true, comparedBytesMax)
 	if now, statErr := sysfile.Stat(file.name); statErr != nil || !os.SameFile(now, file.info) || now.Size() < text.Size {
 		return text, false
 	}
 	text.MayGrow = index.mayGrowTo(text, head)
 	switch {
-	case text.MayGrow, err == nil && index.covers(text, head), err != nil && index.hasSourceOf(file.foundFile):
+	case text.MayGrow, err == nil && index.contains(text, head), err != nil && index.hasSourceOf(file.foundFile):
 		return text, true
 	case err != nil && mayBeIncomplete(file.foundFile), !isRead(file.Log):
 		return text, false
-	case err == nil && isBeginningOfAnother(file, text, all):
+	case err == nil && isBeginningOfAnother(file, text.Fingerprint, all), wasSentCompressed(file.foundFile, index):
 		return text, true
 	}
 	text.MayGrow = true
@@ -233,16 +176,27 @@ func mayBeIncomplete(at foundFile) bool {
 		xzSize(at.name) < 0
 }
 
-// isBeginningOfAnother reports whether a text that is too short for textIndex.covers begins the log, or a longer related file.
-func isBeginningOfAnother(file RelatedFile, text knownText, all []RelatedFile) bool {
-	sum := &Fingerprint{Bytes: text.Bytes, CRC: text.Head, Head: text.Head}
-	return !sum.IsDistinctive() && ((&foundFile{name: file.Log}).hasPrefix(sum) || slices.ContainsFunc(all, func(other RelatedFile) bool {
-		if other.Log != file.Log || !other.hasPrefix(sum) {
+// isBeginningOfAnother reports whether the text of a file begins the log, or a longer related file, as that of a copy does.
+func isBeginningOfAnother(file RelatedFile, text Fingerprint, all []RelatedFile) bool {
+	if text.CRC == 0 {
+		text, _ = file.fingerprint()
+	}
+	return file.name != file.Log && (&foundFile{name: file.Log}).hasPrefix(&text) || slices.ContainsFunc(all, func(other RelatedFile) bool {
+		if other.Log != file.Log || other.name == file.name || !other.hasPrefix(&text) {
 			return false
 		}
-		head, _ := other.headFingerprint()
-		return head.Bytes > sum.Bytes
-	}))
+		more, _ := other.bytesAfter(text.Bytes)
+		return more > 0
+	})
+}
+
+// wasSentCompressed reports whether the compressed bytes of a file are a known text.
+func wasSentCompressed(at foundFile, index *textIndex) bool {
+	if !hasCompressedSuffix(at.name) {
+		return false
+	}
+	text, head, err := readText(at, false, comparedBytesMax)
+	return err == nil && index.contains(text, head)
 }
 
 // report warns of a file unless a recent message has named it. It returns false if the warning must wait.
@@ -258,14 +212,14 @@ func (v *Inventory) report(file RelatedFile) bool {
 	}
 	v.mu.Unlock()
 	if due {
-		v.notify(unsentMessage(file.name, file.Log))
+		v.notify(v.Warning(file.name, file.Log))
 	}
 	return named || due
 }
 
 func unsentMessage(name, log string) string {
-	return fmt.Sprintf("%s may have lines of %s, and is not sent, because no rotation leads to it: send those that the topic lacks "+
-		"in a separate run; if the logger continues in new files, use a pattern that matches all of them", name, log)
+	return fmt.Sprintf("%s may have lines of %s, and is not sent, because no rotation leads to it: if the topic lacks them, move it elsewhere, "+
+		"and send it in a separate run; if the logger continues in new files, use a pattern that matches all of them", name, log)
 }
 
 func namesFile(message, path string) bool {

@@ -1,20 +1,90 @@
 package tail
 
 import (
+	"bytes"
+	"io"
+	"os"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
+
+// comparedBytesMax is the length from which texts are compared only by their heads and lengths.
+const comparedBytesMax = 8 << 20
+
+// knownText is a text that needs no warning, and the file that had it. Its Fingerprint is zero if the file cannot be read. If only its
+// beginning was read, CRC is 0, and the Bytes of a compressed file are a lower limit.
+type knownText struct {
+	fileVersion
+	Fingerprint
+	// MayGrow means that further text in this file needs no warning either.
+	MayGrow bool `json:"may_grow,omitempty"`
+}
+
+// fileVersion identifies a file as long as it is only renamed.
+type fileVersion struct {
+	Inode    uint64 `json:"inode,omitempty"`
+	Size     int64  `json:"size,omitempty"`
+	Modified int64  `json:"modified"`
+}
+
+func versionOf(info os.FileInfo) fileVersion {
+	return fileVersion{inode(info), info.Size(), info.ModTime().UnixNano()}
+}
+
+// hasTimeOf reports whether a file may have kept the modification time of another. Some compressors round it.
+func (v fileVersion) hasTimeOf(original fileVersion) bool {
+	own, other := time.Unix(0, v.Modified), time.Unix(0, original.Modified)
+	return own.UnixMicro() == other.UnixMicro() || own.Equal(other.Truncate(time.Second))
+}
+
+// readText returns the text of a file without the NULs at its end, and its first bytes. It reads at most limit bytes.
+func readText(at foundFile, unpack bool, limit int64) (text knownText, head []byte, err error) {
+	text.fileVersion = versionOf(at.info)
+	file, err := sysfile.Open(at.name)
+	if err != nil {
+		return text, nil, err
+	}
+	content := OpenStatic(file, unpack)
+	defer content.Close()
+	if head, err = io.ReadAll(io.LimitReader(content, headBytes)); err != nil {
+		return text, nil, err
+	}
+	length := limit
+	if !unpack || !hasCompressedSuffix(at.name) {
+		if length = textEnd(file, at.info.Size()); length >= limit {
+			text.Fingerprint = Fingerprint{Bytes: length, Head: headOf(head, headBytes)}
+			return text, head, nil
+		}
+	}
+	sum, nuls, err := fingerprintOf(io.LimitReader(io.MultiReader(bytes.NewReader(head), content), length))
+	if err != nil {
+		return text, nil, err
+	}
+	if text.Fingerprint = sum; sum.Bytes+nuls == limit {
+		text.CRC = 0
+	}
+	return text, head, nil
+}
+
+// headOf returns Fingerprint.Head of the first n bytes of a text.
+func headOf(text []byte, n int64) uint32 {
+	var sum Fingerprint
+	sum.Add(text[:min(int64(len(text)), n)])
+	return sum.Head
+}
 
 // textIndex finds known texts.
 type textIndex struct {
 	versions map[fileVersion]bool
-	longest  map[uint32]int64      // by head
+	byHead   map[uint32][]knownText
+	bySecond map[int64][]knownText // of the modification time
 	growing  map[uint64]knownText  // by inode
-	byTime   map[int64][]knownText // by the second of the modification time
 }
 
 func indexTexts(texts []knownText) *textIndex {
-	index := &textIndex{make(map[fileVersion]bool), make(map[uint32]int64), make(map[uint64]knownText), make(map[int64][]knownText)}
+	index := &textIndex{make(map[fileVersion]bool), make(map[uint32][]knownText), make(map[int64][]knownText), make(map[uint64]knownText)}
 	for _, text := range texts {
 		index.add(text)
 	}
@@ -22,18 +92,28 @@ func indexTexts(texts []knownText) *textIndex {
 }
 
 func (x *textIndex) add(text knownText) {
+	second := time.Unix(0, text.Modified).Unix()
 	x.versions[text.fileVersion] = true
-	x.longest[text.Head] = max(x.longest[text.Head], text.Bytes)
+	x.byHead[text.Head] = append(x.byHead[text.Head], text)
+	x.bySecond[second] = append(x.bySecond[second], text)
 	if text.MayGrow {
 		x.growing[text.Inode] = text
 	}
-	second := time.Unix(0, text.Modified).Unix()
-	x.byTime[second] = append(x.byTime[second], text)
 }
 
-// covers reports whether a known text has the same head, and is at least as long. NULs at the end of head may have been read as text.
-func (x *textIndex) covers(text knownText, head []byte) bool {
-	return max(x.longest[text.Head], x.longest[headOf(head, headBytes)]) >= text.Bytes
+// contains reports whether a text is empty or known. NULs at its end may have been read as text.
+func (x *textIndex) contains(text knownText, head []byte) bool {
+	return text.Bytes == 0 || slices.ContainsFunc(slices.Concat(x.byHead[text.Head], x.byHead[headOf(head, headBytes)]), func(known knownText) bool {
+		switch {
+		case known.CRC == 0 && text.hasTimeOf(known.fileVersion):
+			return true
+		case text.CRC == 0:
+			return known.Bytes >= text.Bytes
+		case known.CRC == 0:
+			return known.Bytes == text.Bytes
+		}
+		return known.Bytes >= text.Bytes && crcOfNULs(text.CRC, known.Bytes-text.Bytes) == known.CRC
+	})
 }
 
 // mayGrowTo reports whether a file was only appended to since it got knownText.MayGrow.
@@ -48,12 +128,8 @@ func (x *textIndex) hasSourceOf(at foundFile) bool {
 	if !hasCompressedSuffix(at.name) {
 		size = at.info.Size()
 	}
-	modified := at.info.ModTime()
-	return size == 0 || slices.ContainsFunc(x.byTime[modified.Unix()], func(text knownText) bool {
-		if size > 0 && text.Bytes > 0 {
-			return text.Bytes == size
-		}
-		return modified.Nanosecond() == 0 || modified.UnixMicro() == time.Unix(0, text.Modified).UnixMicro() // some compressors round it
+	return size == 0 || slices.ContainsFunc(x.bySecond[at.info.ModTime().Unix()], func(known knownText) bool {
+		return versionOf(at.info).hasTimeOf(known.fileVersion) && (size < 0 || known.CRC == 0 || known.Bytes == size)
 	})
 }
 
@@ -64,7 +140,9 @@ func (s *InventoryState) update(added []knownText, files []RelatedFile) {
 		present[versionOf(file.info)] = true
 	}
 	s.Texts = slices.DeleteFunc(s.Texts, func(text knownText) bool {
-		return !present[text.fileVersion] && text.Bytes > 0 && newer.longest[text.Head] >= text.Bytes
+		return !present[text.fileVersion] && text.Bytes > 0 && slices.ContainsFunc(newer.byHead[text.Head], func(other knownText) bool {
+			return other.Fingerprint == text.Fingerprint || other.MayGrow && other.Inode == text.Inode
+		})
 	})
 	s.Capacity = max(s.Capacity, 2*len(files)+spareTexts)
 	excess := len(s.Texts) + len(added) - s.Capacity

@@ -71,7 +71,12 @@ func (f *Follower) reportLoss(loss DataLoss, text string) {
 const observeGapMax = 1500 * time.Millisecond
 
 // ObservePath records which file the path names. It must be called every second, by another goroutine than the reading one.
-func (f *Follower) ObservePath() { f.history.observe(f.Path) }
+// It reports whether FinishedFiles has a further file that waits for its turn.
+func (f *Follower) ObservePath() (waiting bool) {
+	before := len(f.history.unreadFiles())
+	f.history.observe(f.Path)
+	return len(f.history.unreadFiles()) > before
+}
 
 func (s *pathHistory) observe(path string) {
 	s.mu.Lock()

@@ -32,6 +32,7 @@ type reader struct {
 	buffer       *readBuffer // nil before the first Read
 
 	truncated bool   // the file must be read again from its beginning
+	stalled   bool   // see reportStalled
 	deleted   bool   // see recordDeletion
 	head      []byte // see recordHead
 	recent    []byte // the last text read
@@ -156,6 +157,7 @@ func (r *reader) checkRotated() bool {
 	next, ok := r.findNextFile(r.fileIdentity)
 	if !ok {
 		r.quiet = time.Time{}
+		r.reportStalled()
 		r.handleEndOfLog()
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -38,7 +39,7 @@ var (
 	rotationWord = regexp.MustCompile(`^(?i:` + rotationWords + `|\pN+)$`)
 	nameWords    = regexp.MustCompile(`\pL+|\pN+`)
 	// auxiliaryEnding matches the names of locks, positions, checksums and incomplete uploads.
-	auxiliaryEnding = regexp.MustCompile(`(?i)\.(pid|lock|lck|sw[op]|pos|offset|idx|index|(md5|sha[0-9]*)(sum)?|crc|sig|asc|te?mp|(file)?part|partial|crdownload)$`)
+	auxiliaryEnding = regexp.MustCompile(`(?i)\.(pid|lock|lck|sw[op]|pos|offset|idx|index|(md5|sha[0-9]*)(sum)?|crc|sig|asc|te?mp|(file)?part|partial|crdownload|inprogress|uploading|_copying_)$`)
 	dateInName      = regexp.MustCompile(`[-._]?[0-9]{4}[-._:TZ0-9]*[0-9]|[-._][0-9]+$`)
 )
 
@@ -75,16 +76,19 @@ func (s *relatedSearch) search(folder string, depth int) {
 	}
 	s.visited[folder] = true
 	for _, entry := range listing.Entries {
-		name := entry.Name()
-		if entry.IsDir() || folder == s.Path && filepath.Base(s.Logs[name]) == name || auxiliaryEnding.MatchString(name) || stateName.MatchString(name) {
+		name, path := entry.Name(), filepath.Join(folder, entry.Name())
+		if entry.IsDir() || s.Selects(path) {
 			continue
 		}
-		path := filepath.Join(folder, name)
 		log := s.logOf(trimCompressedSuffix(name), hasCompressedSuffix(name), depth)
-		if log == "" || s.Selects(path) || s.Excludes(path) || s.belongsToUnsentLog(folder, name, listing) {
+		if log == "" || auxiliaryEnding.MatchString(name) || stateName.MatchString(name) {
 			continue
 		}
-		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+		// People exclude *.gz because they expect that its text was sent.
+		if s.Excludes(path) && (!hasCompressedSuffix(name) || !IsCopyName(name, log, false)) || s.belongsToUnsentLog(folder, name, listing) {
+			continue
+		}
+		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
 			s.found = append(s.found, RelatedFile{foundFile{name: path, info: info}, log})
 		}
 	}
@@ -129,6 +133,20 @@ func (s *relatedSearch) logOf(name string, compressed bool, depth int) (unseen s
 		}
 	}
 	return unseen
+}
+
+func isFileAt(info os.FileInfo, path string) bool {
+	other, err := sysfile.Stat(path)
+	return err == nil && os.SameFile(info, other)
+}
+
+// uploadPauseMax is how long an upload may be without progress.
+const uploadPauseMax = 10 * time.Minute
+
+// mayBeUpload reports whether a file like orders.csv.Xa3fQz may yet be renamed to orders.csv.
+func mayBeUpload(info os.FileInfo, log string) bool {
+	rest, found := strings.CutPrefix(info.Name(), filepath.Base(log))
+	return found && filepath.Ext(log) != ".log" && !hasCompressedSuffix(rest) && !hasOnlyRotationWords(rest) && time.Since(info.ModTime()).Abs() < uploadPauseMax
 }
 
 func isSeparated(rest string) bool { return rest == "" || strings.ContainsAny(rest[:1], ".-_~ ") }

@@ -29,9 +29,16 @@ func (f *Follower) startInventory() {
 		return
 	}
 	f.resolveSymlinks()
-	f.unsent.inventory = NewInventory(f.Inventory, false, f.Notify)
+	f.unsent.inventory = NewInventory(f.Inventory, f.Notify)
 	f.Notify = f.unsent.inventory.Notify
 	f.unsent.inventory.Start(f.relatedFiles())
+}
+
+// StartInventory returns Config.Inventory for a log that does not exist yet.
+func StartInventory(config Config) InventoryState {
+	f := newFollower(config)
+	f.startInventory()
+	return f.InventoryState()
 }
 
 // InventoryState returns Config.Inventory for the next process. It is safe for concurrent use.
@@ -42,7 +49,7 @@ func (f *Follower) relatedFiles() []RelatedFile {
 	if name != filepath.Base(f.Path) {
 		folder, name = LinkTargetName(f.resolved)
 	}
-	logs := LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Selects: func(path string) bool { return path == f.resolved }, Excludes: f.isOwnFile}
+	logs := LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Selects: func(path string) bool { return path == f.resolved || path == f.Path }, Excludes: f.isOwnFile}
 	return logs.RelatedFiles(&f.unsent.listings, f.Olddir)
 }
 

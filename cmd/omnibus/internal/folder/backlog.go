@@ -1,0 +1,36 @@
+package folder
+
+import (
+	"context"
+	"time"
+)
+
+// observeInterval is the interval of tail.Follower.ObservePath.
+const observeInterval = time.Second
+
+// observePath lets the follower look at the path, and ends it with ctx.
+func (s *readSession) observePath(ctx context.Context) {
+	defer s.Recover()
+	looks := time.NewTicker(observeInterval)
+	defer looks.Stop()
+	for {
+		select {
+		case <-looks.C:
+			if s.follower.ObservePath() {
+				s.saveBacklog(ctx)
+			}
+		case <-ctx.Done():
+			s.follower.Fail(context.Cause(ctx))
+			return
+		}
+	}
+}
+
+// saveBacklog has the files that wait saved soon, so that their deletion is reported after a crash too.
+func (s *readSession) saveBacklog(ctx context.Context) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() == nil { // otherwise the entry may have another session
+		s.entry.Late, s.changes, s.urgent = s.follower.FinishedFiles(), s.changes+1, true
+	}
+}

@@ -1,0 +1,70 @@
+package folder
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
+
+// A pendingFile has no entry that would report its deletion. It may also have been compressed, so this file compares its first text with
+// what was read, once its log has caught up.
+
+// removedFile is a file that disappeared while it waited.
+type removedFile struct {
+	*pendingFile
+	path    string
+	noticed time.Time
+}
+
+// updatePendingFile returns the state of a file that may have to wait for a log.
+func (a *fileMatcher) updatePendingFile(f *file, log string) *pendingFile {
+	c := a.runner.waiting[f.path]
+	if c != nil && c.fileStat == f.fileStat {
+		return c
+	}
+	head := a.readFirstBytes(f)
+	if c == nil || c.Inode != f.Inode || !c.head.IsPrefixOf(bytes.NewReader(head)) {
+		c = &pendingFile{first: a.taken, log: log}
+	}
+	c.fileStat, c.changed, c.head = f.fileStat, a.taken, tail.Fingerprint{}
+	c.head.Add(bytes.TrimRight(head, "\x00"))
+	return c
+}
+
+// recordRemovedFiles finds the files that waited at the last snapshot, and are not in this one.
+func (a *fileMatcher) recordRemovedFiles() {
+	for path, c := range a.runner.waiting {
+		if a.waiting[path] != c && c.head.Bytes > 0 && !a.hasFileWithHead(c) {
+			a.removed = append(a.removed, removedFile{c, path, a.taken})
+		}
+	}
+}
+
+// hasFileWithHead reports whether the text of a waiting file still begins its log, or one of that log's rotated files.
+func (a *fileMatcher) hasFileWithHead(c *pendingFile) bool {
+	files := append([]*file{a.matched[c.log]}, a.rotated[c.log]...)
+	return slices.ContainsFunc(files, func(f *file) bool { return f != nil && f.fileStat == c.fileStat }) ||
+		slices.ContainsFunc(files, func(f *file) bool { return f != nil && c.head.IsPrefixOf(bytes.NewReader(a.readFirstBytes(f))) })
+}
+
+// reportRemovedFiles warns of those whose text was not read. last means that no call follows.
+func (r *runner) reportRemovedFiles(last bool) {
+	if len(r.removed) == 0 {
+		return
+	}
+	texts, unread := r.readTexts(r.removed[len(r.removed)-1].noticed)
+	r.removed = slices.DeleteFunc(r.removed, func(f removedFile) bool {
+		switch {
+		case slices.ContainsFunc(texts, func(text tail.ReadText) bool { return text.Head == f.head.Head }):
+		case unread[filepath.Base(f.log)] && !last:
+			return false
+		default:
+			r.Notify(fmt.Sprintf("%s was removed while it waited for %s, because it has the name of its rotated file: its lines may be missing", f.path, f.log))
+		}
+		return true
+	})
+}

@@ -1,0 +1,72 @@
+package produce_test
+
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+func TestResume_CountsTheFirstRunAsTheFirstStart(t *testing.T) {
+	t.Parallel()
+	const catchUp = "{d}/a.txt --follow --exit-at-end"
+	rotate := func(l *logs) {
+		for i, name := range []string{"a.txt.2", "a.txt.1", "a.txt"} {
+			l.add(name, 3)
+			l.must(os.Chtimes(l.path(name), time.Time{}, time.Now().Add(time.Duration(i+1)*time.Second)))
+		}
+		l.send(catchUp, 0)
+	}
+	runLogs(t, map[string]func(l *logs){
+		"the log was missing": func(l *logs) {
+			l.send(catchUp, 1, "a.txt")
+			rotate(l)
+		},
+		"the log was empty and not followed": func(l *logs) {
+			l.write("a.txt", "")
+			l.send("{d}/a.txt", 0)
+			rotate(l)
+		},
+	})
+}
+
+func TestResume_WarnsOfLinesThatNoRunReads(t *testing.T) {
+	t.Parallel()
+	const catchUp = "{d}/a.txt --follow --exit-at-end"
+	age := func(l *logs) { l.must(os.Chtimes(l.path("a.txt"), time.Time{}, time.Now().AddDate(0, 0, -2))) }
+	runLogs(t, map[string]func(l *logs){
+		"a file grows and is no longer listed": func(l *logs) {
+			l.add("monday.log", 3)
+			l.send("monday.log --resume={d}/state", 0)
+			l.write("monday.log", "unlisted\n")
+			l.add("tuesday.log", 3)
+			l.send("tuesday.log --resume={d}/state", 0, "monday.log has text that no run has read")
+		},
+		"an empty log is truncated": func(l *logs) {
+			l.write("a.txt", "")
+			age(l)
+			l.send(catchUp, 0)
+			l.write("a.txt", "lost\n")
+			l.must(os.Truncate(l.path("a.txt"), 0))
+			l.send(catchUp, 0, "is still empty, but was truncated")
+			l.send(catchUp, 0)
+		},
+		"a line has no end": func(l *logs) {
+			l.write("a.txt", "one\rtwo\r")
+			age(l)
+			l.send(catchUp, 0, "is not terminated")
+		},
+		"the log gets another name": func(l *logs) {
+			l.add("a.txt", 3)
+			l.send(catchUp, 0)
+			l.rename("a.txt", "b.txt")
+			l.send(catchUp, 0, "a.txt does not exist")
+		},
+		"no next log comes": func(l *logs) {
+			l.add("a.txt", 3)
+			age(l)
+			l.send(catchUp, 0)
+			l.rename("a.txt", "a.txt.1")
+			l.send(catchUp, 0, "a.txt does not exist")
+		},
+	})
+}
