@@ -8,6 +8,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // This file adapts the inputs of a bookmark to the files that the command line lists now. The rules:
@@ -36,7 +37,7 @@ func (f *File) planInputs() error {
 	if err := p.dropMissingFiles(); err != nil {
 		return err
 	}
-	p.reportEmptiedFiles()
+	p.reportLostEnds()
 	if err := p.checkFileIsNew(); err != nil {
 		return err
 	}
@@ -215,6 +216,9 @@ func (p *planner) updateFileInfo() {
 				"to send it from its beginning, use another bookmark with --resume=FILE", m.file.name, in.Bytes, in.Name))
 		} else if p.latest[m.file] == in && in.Complete && in.wasTouched(m.file.info) {
 			p.warnings = append(p.warnings, tail.TouchedMessage(m.file.name))
+		} else if p.latest[m.file] == in && in.Name == m.file.name && in.Listed.Inode != 0 && p.mayHaveGrown(in) &&
+			!in.isSameInode(m.file.info, sysfile.CreationTime(in.Name)) {
+			p.warnings = append(p.warnings, tail.ReplacedMessage(in.Name, in.Bytes))
 		}
 		if size := m.file.info.Size(); !in.hasFixedLength() && !m.view.unpacked && size < in.Listed.Size {
 			p.warnings = append(p.warnings, fmt.Sprintf("%s was shortened from %d to %d bytes before its end was read: the removed lines are not sent",

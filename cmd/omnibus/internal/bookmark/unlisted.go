@@ -2,38 +2,67 @@ package bookmark
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 // Only the listed files are read. This file warns of lines that a rotation or a changed list may leave out.
 
-// reportEmptiedFiles must precede checkFileIsNew, which marks inputs as gone, and reports the files that have other text.
-func (p *planner) reportEmptiedFiles() {
-	unknown := make(map[string]bool)
+// reportLostEnds warns of inputs that were emptied or removed, and may have grown before that.
+// It must precede checkFileIsNew, which marks inputs as gone, and reports the files that have other text.
+func (p *planner) reportLostEnds() {
+	unknown, later := make(map[string]bool), make(map[string]bool)
 	for _, file := range p.files {
 		in := p.latest[file]
 		unknown[canonicalPath(file.name)] = in == nil || in.hasAmbiguousPrefix()
 	}
-	for _, in := range p.state.allInputs() {
-		if in.Bytes > 0 && !in.Gone && p.byInput[in] == nil && unknown[canonicalPath(in.Name)] && p.findArgumentByName(in.Name) == nil {
+	for _, in := range slices.Backward(p.state.allInputs()) {
+		switch {
+		case later[in.Name] || in.Bytes == 0 || in.Gone || p.byInput[in] != nil || p.findArgumentByName(in.Name) != nil:
+		case !exists(in.Name) && in.Complete && p.mayHaveGrown(in) && !tail.IsNearby(tail.Config{Path: in.Name}, in.lastListed()):
+			p.warnings = append(p.warnings, fmt.Sprintf("%s was removed after it was last read: if it got lines after line %d meanwhile, they are missing",
+				in.Name, in.Lines))
+		case unknown[canonicalPath(in.Name)]:
 			p.warnings = append(p.warnings, fmt.Sprintf("%s no longer has the text that was read: any lines that it had after byte %d are not sent; "+
 				"for logs that are rotated, use --follow --exit-at-end", in.Name, in.Bytes))
 		}
+		later[in.Name] = later[in.Name] || !in.Gone
 	}
+}
+
+// idleLogAge is the time after which a file that has grown before is no longer expected to.
+const idleLogAge = 24 * time.Hour
+
+// mayHaveGrown reports whether an input was a log at the last run, and not a finished file.
+func (p *planner) mayHaveGrown(in *inputFile) bool {
+	if tail.HasLogName(in.Name) {
+		return true
+	}
+	lastRun, err := os.Stat(p.path)
+	return in.Skip > 0 && err == nil && lastRun.ModTime().Sub(in.Modified) < idleLogAge
+}
+
+func (in *inputFile) lastListed() tail.SavedFile {
+	return tail.SavedFile{Fingerprint: in.Fingerprint, LocationHints: tail.LocationHints{Inode: in.Listed.Inode, Born: in.Listed.Born}}
 }
 
 // reportUnlistedFiles warns of unread text in the files that are named after a listed or an earlier one.
 func (p *planner) reportUnlistedFiles() {
 	listed, folders := make(map[string]bool), make(map[string]*tail.LogFolder)
-	add := func(name string) {
-		path := canonicalPath(name)
-		dir := filepath.Dir(path)
+	add := func(given string) {
+		path := canonicalPath(given)
+		dir, name := filepath.Dir(path), filepath.Base(path)
+		if target, err := filepath.EvalSymlinks(path); err == nil && filepath.Base(target) != name {
+			dir, name = tail.LinkTargetName(target)
+		}
 		if folders[dir] == nil {
 			folders[dir] = &tail.LogFolder{Path: dir, Logs: make(map[string]string), Selects: func(path string) bool { return listed[path] }, Excludes: p.hasOtherUse}
 		}
-		folders[dir].Logs[filepath.Base(path)] = path
+		folders[dir].Logs[name] = path
 	}
 	for _, file := range p.files {
 		listed[canonicalPath(file.name)] = true

@@ -41,6 +41,25 @@ func TestResume_WarnsOfLinesThatNoRunReads(t *testing.T) {
 			l.add("tuesday.log", 3)
 			l.send("tuesday.log --resume={d}/state", 0, "monday.log has text that no run has read")
 		},
+		"a log is replaced by its copy": func(l *logs) {
+			for name, flags := range map[string]string{"a.log": "", "b.log": " --follow --exit-at-end"} {
+				args := name + " --resume={d}/" + name + ".omnibus" + flags
+				l.add(name, 700)
+				l.send(args, 0)
+				l.write("copy", l.read(name))
+				l.rename("copy", name)
+				l.send(args, 0, name+" was replaced by a file with the same text")
+				l.send(args, 0)
+			}
+		},
+		"a listed log is removed": func(l *logs) {
+			l.add("a.log", 3)
+			l.add("b.log", 3)
+			l.send("*.log", 0)
+			l.remove("b.log")
+			l.send("*.log", 0, "b.log was removed after it was last read")
+			l.send("*.log", 0)
+		},
 		"an empty log is truncated": func(l *logs) {
 			l.write("a.txt", "")
 			age(l)

@@ -363,7 +363,7 @@ func TestResume_SendsAListThatChangedAfterAKillOnce(t *testing.T) {
 			l.add("b.log", 3)
 			l.add("c.log", 3)
 			l.add("d.log", 3)
-			l.send("*.log", 0)
+			l.send("*.log", 0, "a.log was removed")
 		},
 		"a file in the middle goes": func(l *logs) {
 			l.add("a.log", 3)
@@ -373,7 +373,7 @@ func TestResume_SendsAListThatChangedAfterAKillOnce(t *testing.T) {
 			l.killed("a.log.omnibus")
 			l.remove("b.log")
 			l.add("c.log", 3)
-			l.send("*.log", 0)
+			l.send("*.log", 0, "b.log was removed")
 		},
 		"half a line grows": func(l *logs) {
 			l.write("a.log", "tea\ncof", "tea", "cof")

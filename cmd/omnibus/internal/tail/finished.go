@@ -132,7 +132,10 @@ func (f *Follower) checkLateWrites(last bool) {
 		return
 	}
 	f.finished.checked = time.Now()
-	defer f.reportUnsentFiles(last) // after the more exact messages
+	if files, due := f.listRelatedFilesIfDue(last); due {
+		defer f.reportUnsentFiles(files) // after the more exact messages
+	}
+	f.reportRelinkedTargets()
 	f.recordEmptyLog()
 	f.watchEmptyLog()
 	f.reportLostBacklog()

@@ -30,6 +30,7 @@ type Inventory struct {
 	mu       sync.Mutex
 	state    InventoryState
 	messages []string             // since the last complete check
+	earlier  []string             // those before it, which may have followed its listing
 	reported map[string]time.Time // by name
 }
 
@@ -144,7 +145,7 @@ func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(l
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if complete {
-		v.messages = nil
+		v.earlier, v.messages = v.messages, nil
 	}
 	v.state.update(added, files)
 	return complete
@@ -202,7 +203,7 @@ func wasSentCompressed(at foundFile, index *textIndex) bool {
 // report warns of a file unless a recent message has named it. It returns false if the warning must wait.
 func (v *Inventory) report(file RelatedFile) bool {
 	v.mu.Lock()
-	named := slices.ContainsFunc(v.messages, func(message string) bool { return namesFile(message, file.name) })
+	named := slices.ContainsFunc(slices.Concat(v.earlier, v.messages), func(message string) bool { return namesFile(message, file.name) })
 	due := !named && time.Since(v.reported[file.name]) > reportInterval
 	if due {
 		if len(v.reported) == messagesMax {

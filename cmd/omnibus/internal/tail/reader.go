@@ -230,7 +230,7 @@ func (r *reader) switchIfReplaced(next foundFile) bool {
 		return false
 	}
 	r.addWatch(&LateWriteWatch{file: old, end: r.sum.Bytes})
-	r.Notify(fmt.Sprintf("%s was replaced by a file with the same text up to byte %d: continuing from there", r.Path, r.sum.Bytes))
+	r.Notify(ReplacedMessage(r.Path, r.sum.Bytes))
 	return true
 }
 

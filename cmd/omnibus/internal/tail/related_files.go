@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -43,9 +44,13 @@ var (
 	dateInName      = regexp.MustCompile(`[-._]?[0-9]{4}[-._:TZ0-9]*[0-9]|[-._][0-9]+$`)
 )
 
-// LinkTargetName returns the folder of a link's target, and its name without a date, because the next target has another one.
+// LinkTargetName returns the folder of a link's target, and its name without a date or number, because the next target has another one.
 func LinkTargetName(target string) (folder, name string) {
-	return filepath.Dir(target), dateInName.ReplaceAllString(filepath.Base(target), "")
+	folder, name = filepath.Dir(target), filepath.Base(target)
+	if dateInName.MatchString(name) {
+		return folder, dateInName.ReplaceAllString(name, "")
+	}
+	return folder, cmp.Or(strings.TrimRight(stemOf(name), "-_.0123456789"), stemOf(name)) + filepath.Ext(name)
 }
 
 // RelatedFiles returns the related files in the folder, in olddir, and in the subfolders of both.

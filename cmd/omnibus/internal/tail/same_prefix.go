@@ -88,7 +88,15 @@ func (f *Follower) reportUncertainMatch(at foundFile, saved *SavedFile) {
 	if at.guessed && !at.doubted {
 		f.Notify(fmt.Sprintf("%s begins with the %d bytes that were read from %s, so it is treated as the same log although it is a different "+
 			"file: if that is wrong, its first %[2]d bytes are missing, and any lines of that log after them", at.name, saved.Bytes, f.Path))
+	} else if at.name == f.Path && !at.deleted && saved.Bytes > 0 && saved.Inode != 0 && !saved.hasInodeOf(at) {
+		f.Notify(ReplacedMessage(f.Path, saved.Bytes))
 	}
+}
+
+// ReplacedMessage returns the warning for a log that is continued in a copy of itself, as after sed -i or a restore.
+func ReplacedMessage(path string, bytes int64) string {
+	return fmt.Sprintf("%s was replaced by a file with the same text up to byte %d: continuing from there; lines that only the old file "+
+		"has got are missing, so have the logger reopen it", path, bytes)
 }
 
 // findSamePrefix returns a file in the log's folder that begins with the saved file's text, or "".

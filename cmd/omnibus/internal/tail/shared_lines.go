@@ -29,7 +29,8 @@ func (f *Follower) reportEditedWithBackup(log foundFile) {
 	if log.name != f.Path || log.part != nil || f.last == nil || f.last.info == nil {
 		return
 	}
-	if head, _ := log.headFingerprint(); head.IsDistinctive() && head.Head != f.last.sum.Head && slices.Contains(f.last.order.Older, head.Head) {
+	head, _ := log.headFingerprint()
+	if head.IsDistinctive() && head.Head != f.last.sum.Head && slices.Contains(f.last.order.Older, head.Head) {
 		f.Notify(NotACopy(f.Path, "an earlier rotated file", headBytes))
 	}
 	files := slices.Concat(f.listRotated(), f.listSiblings(func(name string) bool { return name != filepath.Base(f.resolved) }))
@@ -37,6 +38,8 @@ func (f *Follower) reportEditedWithBackup(log foundFile) {
 		if message := EditedWithBackup(f.Config, backup); message != "" {
 			f.Notify(message)
 		}
+	} else if f.Neighbors == nil && f.last.sum.Bytes > 0 && !f.isAtPath(f.last) && (head.Head == f.last.sum.Head || log.hasPrefix(f.last.sum)) {
+		f.Notify(NotACopy(f.Path, "the previous file with that name", min(f.last.sum.Bytes, headBytes)))
 	}
 }
 

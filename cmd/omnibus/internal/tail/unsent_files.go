@@ -55,15 +55,19 @@ func (f *Follower) relatedFiles() []RelatedFile {
 
 func (f *Follower) lastText() ReadText { return ReadText{*f.last.sum, f.last.info.ModTime()} }
 
-// reportUnsentFiles must be called at the end of the log, with last set if no call follows.
-func (f *Follower) reportUnsentFiles(last bool) {
-	f.reportRelinkedTargets()
+// listRelatedFilesIfDue returns the argument for reportUnsentFiles. last means that no call follows.
+func (f *Follower) listRelatedFilesIfDue(last bool) (files []RelatedFile, due bool) {
 	began := time.Now()
 	if f.unsent.inventory == nil || began.Before(f.unsent.due) && !last {
-		return
+		return nil, false
 	}
-	files := f.relatedFiles()
+	files = f.relatedFiles()
 	f.unsent.due = began.Add(max(finishedCheckInterval, unsentCheckShare*time.Since(began)))
+	return files, true
+}
+
+// reportUnsentFiles must be called at the end of the log.
+func (f *Follower) reportUnsentFiles(files []RelatedFile) {
 	isAtEnd := sync.OnceValue(func() bool {
 		search := f.silentCopy()
 		return search.isStillAtEnd() && search.searchErr == nil
@@ -138,5 +142,5 @@ func IsNearby(config Config, gone SavedFile) bool {
 
 // HasLogName reports whether a name is like app.log or worker-2.log. Finished files have other endings, or a date or a long number.
 func HasLogName(path string) bool {
-	return filepath.Ext(path) == ".log" && !dateInName.MatchString(filepath.Base(path))
+	return filepath.Ext(path) == ".log" && !dateInName.MatchString(filepath.Base(path)) && !datedFolder.MatchString(stemOf(path))
 }
