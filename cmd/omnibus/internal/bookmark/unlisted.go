@@ -39,7 +39,7 @@ const idleLogAge = 24 * time.Hour
 
 // mayHaveGrown reports whether an input was a log at the last run, and not a finished file.
 func (p *planner) mayHaveGrown(in *inputFile) bool {
-	if tail.HasLogName(in.Name) {
+	if tail.MayBeActiveLog(in.Name, in.Modified) {
 		return true
 	}
 	lastRun, err := os.Stat(p.path)

@@ -484,7 +484,7 @@ func TestRecordStart_JoinsLines(t *testing.T) {
 		s.await(4)
 		stop()
 		s.add("app.log", "  late\nINFO end\n")
-		s.send("app.log", append(flags, catchUp...)...)
+		s.warns("continues an earlier record", "app.log", append(flags, catchUp...)...)
 		if !slices.Equal(s.values(), append(want, "  late", "INFO end")) {
 			t.Errorf("got %q", s.values())
 		}
@@ -557,4 +557,18 @@ func TestFollow_AnEmptyRotatedFileDoesNotContinueWithTheNextOneOfItsName(t *test
 	stop()
 	s.send("", catchUp...)
 	s.has("other", "a1 a2")
+}
+
+func TestRotation_AnEmptyFileDoesNotHideTheOrder(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "")
+	s.send("*.log")
+	s.clock = time.Now()
+	s.add("app.log", "a1\n")
+	s.rename("app.log", "app.3.log")
+	s.add("app.2.log", "")
+	s.add("app.1.log", "a2\n")
+	s.add("app.log", "a3\n")
+	s.run("*.log")
+	s.has("a1 a2 a3")
 }

@@ -3,7 +3,6 @@ package folder
 import (
 	"bytes"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -60,7 +59,7 @@ func (r *runner) reportRemovedFiles(last bool) {
 	r.removed = slices.DeleteFunc(r.removed, func(f removedFile) bool {
 		switch {
 		case slices.ContainsFunc(texts, func(text tail.ReadText) bool { return text.Head == f.head.Head }):
-		case unread[filepath.Base(f.log)] && !last:
+		case unread[firstWord(f.log)] && !last:
 			return false
 		default:
 			r.Notify(fmt.Sprintf("%s was removed while it waited for %s, because it has the name of its rotated file: its lines may be missing", f.path, f.log))

@@ -161,7 +161,7 @@ func (s *readSession) reportSentByOtherEntry() {
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
 	moved, certain := tail.FindContinuation(s.config, s.at.Part, s.at.Modified)
-	mayHaveGrown := s.Follow || tail.HasLogName(s.at.Path) && !tail.IsNearby(s.config, s.at.Part)
+	mayHaveGrown := s.Follow || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(s.config, s.at.Part)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch e := s.entry; {
@@ -188,7 +188,7 @@ func (s *readSession) reportGone() {
 func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 	switch seen := e.Seen; {
 	case e.running || e.single || seen.Inode == 0 || seen.Size > 0 || seen.Inode == e.now.Inode || seen.Rotated != e.now.Rotated:
-	case !a.Follow && !tail.HasLogName(e.Path):
+	case !a.Follow && !tail.MayBeActiveLog(e.Path, seen.time()):
 	case seen.Inode == e.Part.Inode && (e.held != nil || e.renamed != ""): // it will be read
 	case seen.Inode != e.Part.Inode && e.now.Inode != 0: // the follower reports it
 	case a.matchesInode(seen.Inode): // it is sent under its new name

@@ -2,6 +2,7 @@ package folder
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -95,7 +96,7 @@ func (r *runner) compareRelatedFiles() {
 	}
 	began := time.Now()
 	texts, unread := r.readTexts(c.listed)
-	if !r.inventory.Check(c.files, texts, func(log string) bool { return !unread[filepath.Base(log)] }) {
+	if !r.inventory.Check(c.files, texts, func(log string) bool { return !unread[firstWord(log)] }) {
 		c.view = nil
 	}
 	r.mu.Lock()
@@ -104,8 +105,12 @@ func (r *runner) compareRelatedFiles() {
 	c.files, c.elapsed = nil, c.elapsed+time.Since(began)
 }
 
-// readTexts returns the texts of the entries, and the names of the logs that were not read to their ends since a time. Names have
-// no folder, because the logs of several folders may share --olddir.
+var letters = regexp.MustCompile(`\pL+`)
+
+// firstWord returns what a log has in common with its rotated files in any folder, even if these seem to be other logs.
+func firstWord(path string) string { return letters.FindString(filepath.Base(path)) }
+
+// readTexts returns the texts of the entries, and the first words of the logs that were not read to their ends since a time.
 func (r *runner) readTexts(since time.Time) (texts []tail.ReadText, unread map[string]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -119,10 +124,7 @@ func (r *runner) readTexts(since time.Time) (texts []tail.ReadText, unread map[s
 		}
 		busy := e.running || e.failure != "" || e.after != nil && !e.after.unblocksSuccessors() || !e.isAtPath() && !e.Closed
 		if !e.isFreeSlot() && !e.dormant && !e.caughtUp.After(since) && (busy || r.needsSession(e)) {
-			unread[filepath.Base(e.Path)] = true
-			for _, source := range tail.RotationSources(filepath.Base(e.Path)) {
-				unread[source.Name] = true
-			}
+			unread[firstWord(e.Path)] = true
 		}
 	}
 	return texts, unread

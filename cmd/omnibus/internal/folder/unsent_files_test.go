@@ -130,10 +130,10 @@ func TestLogs_WarnIfALogIsRemovedAfterItsFirstRun(t *testing.T) {
 			s := newSite(t)
 			s.add("app.log", text)
 			s.add("other.log", "o1\n")
-			s.add("batch-20260131.log", "b1\n")
+			s.add("batch-00017.log", "b1\n")
 			s.send("*.log")
 			s.remove("app.log")
-			s.remove("batch-20260131.log")
+			s.remove("batch-00017.log")
 			s.warns(warning, "*.log")
 		})
 	}
@@ -164,4 +164,15 @@ func TestLogs_NameAFileThatHasOnlyTheBannerOfASentOne(t *testing.T) {
 	s.send("*.log")
 	s.add("app.log.bak", numbered("banner")+"a2\n")
 	s.warns("app.log.bak may have lines", "*.log")
+}
+
+func TestLogs_WarnIfARecentDailyLogIsRemoved(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app-2026-01-31.log", "a1\n")
+	s.clock = time.Now().AddDate(0, 0, -7)
+	s.add("app-2026-01-24.log", "b1\n")
+	s.send("*.log")
+	s.remove("app-2026-01-31.log")
+	s.remove("app-2026-01-24.log")
+	s.warns("app-2026-01-31.log was removed", "*.log")
 }

@@ -151,12 +151,17 @@ func (f *Follower) candidateOrders(list []foundFile) iter.Seq[[]foundFile] {
 	}
 }
 
-// countMtimeInversions returns the number of files that are certainly older than the file before them.
+// countMtimeInversions returns the number of files that are certainly older than the file before them. Empty files do not count.
 func countMtimeInversions(list []foundFile) (n int) {
-	for i := 1; i < len(list); i++ {
-		if list[i].info.Size() > 0 && list[i-1].info.Size() > 0 && isOlder(list[i], list[i-1]) {
+	var before foundFile
+	for _, at := range list {
+		if at.info.Size() == 0 {
+			continue
+		}
+		if before.info != nil && isOlder(at, before) {
 			n++
 		}
+		before = at
 	}
 	return n
 }

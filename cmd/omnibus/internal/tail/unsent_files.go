@@ -3,6 +3,7 @@ package tail
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -140,7 +141,16 @@ func IsNearby(config Config, gone SavedFile) bool {
 	})
 }
 
-// HasLogName reports whether a name is like app.log or worker-2.log. Finished files have other endings, or a date or a long number.
-func HasLogName(path string) bool {
+// dailyLogAge is how long after its last known line a log with a date in its name may have got more.
+const dailyLogAge = 48 * time.Hour
+
+var dailyLogName = regexp.MustCompile(`20[0-9]{2}([-._T]?[0-9]{2}){2,3}\.log$`)
+
+// MayBeActiveLog reports whether a file is like app.log, worker-2.log or a recent app-2026-01-31.log. Finished files have other endings,
+// or a time or a long number in their names.
+func MayBeActiveLog(path string, modified time.Time) bool {
+	if dailyLogName.MatchString(path) {
+		return time.Since(modified) < dailyLogAge
+	}
 	return filepath.Ext(path) == ".log" && !dateInName.MatchString(filepath.Base(path)) && !datedFolder.MatchString(stemOf(path))
 }
