@@ -45,20 +45,26 @@ func (in *inputFile) isOtherLog(path string) bool {
 		filepath.Dir(canonicalPath(in.Name)) == filepath.Dir(canonicalPath(path))
 }
 
-// chooseFirstInput begins with the log, or with its oldest file since an earlier run that sent nothing. A run that does not find the
+// chooseFirstInput begins with the log, or with its oldest file since an earlier run that sent nothing. A run that cannot read the
 // log counts as such a run.
 func (f *File) chooseFirstInput() error {
 	s, first := &f.state, inputFile{Name: f.work.Files[0]}
 	_, err := statRegular(first.Name)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err == nil {
+		first.SavedFile, err = tail.IdentifyByContent(f.tailConfig())
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 	if s.Inventory.Since != 0 {
-		if oldest, err := tail.IdentifyOldestSince(f.tailConfig(), time.Unix(0, s.Inventory.Since)); err == nil {
-			first.SavedFile = oldest
+		switch oldest, searchErr := tail.IdentifyOldestSince(f.tailConfig(), time.Unix(0, s.Inventory.Since)); {
+		case searchErr == nil:
+			first.SavedFile, err = oldest, nil
+		case errors.Is(searchErr, fs.ErrPermission):
+			err = searchErr
 		}
 	}
-	if err != nil && first.Bytes == 0 {
+	if err != nil {
 		s.Inventory = tail.StartInventory(f.tailConfig())
 		return cmp.Or(f.write(), err)
 	}

@@ -62,6 +62,7 @@ type planner struct {
 	// dropped has the inputs that this run does not read, each with the position after it, or 0 if it has no positions.
 	dropped  map[*inputFile]uint64
 	warnings []string
+	listings tail.DirCache
 }
 
 // dropMissingFiles finds the inputs without a file. It returns an error if one of them may have been sent in part.

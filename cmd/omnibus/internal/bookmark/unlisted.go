@@ -23,9 +23,8 @@ func (p *planner) reportLostEnds() {
 	for _, in := range slices.Backward(p.state.allInputs()) {
 		switch {
 		case later[in.Name] || in.Bytes == 0 || in.Gone || p.byInput[in] != nil || p.findArgumentByName(in.Name) != nil:
-		case !exists(in.Name) && in.Complete && p.mayHaveGrown(in) && !tail.IsNearby(tail.Config{Path: in.Name}, in.lastListed()):
-			p.warnings = append(p.warnings, fmt.Sprintf("%s was removed after it was last read: if it got lines after line %d meanwhile, they are missing",
-				in.Name, in.Lines))
+		case !exists(in.Name) && in.Complete && p.mayHaveGrown(in) && !tail.IsNearby(&p.listings, in.Name, "", in.lastListed()):
+			p.warnings = append(p.warnings, tail.RemovedMessage(in.Name, in.Lines))
 		case unknown[canonicalPath(in.Name)]:
 			p.warnings = append(p.warnings, fmt.Sprintf("%s no longer has the text that was read: any lines that it had after byte %d are not sent; "+
 				"for logs that are rotated, use --follow --exit-at-end", in.Name, in.Bytes))
@@ -75,12 +74,12 @@ func (p *planner) reportUnlistedFiles() {
 	}
 	var files []tail.RelatedFile
 	for _, folder := range folders {
-		files = append(files, folder.RelatedFiles(new(tail.DirCache), "")...)
+		files = append(files, folder.RelatedFiles(&p.listings, "")...)
 	}
 	inventory := tail.NewInventory(p.state.Inventory, func(text string) { p.warnings = append(p.warnings, text) })
 	inventory.Warning = func(name, _ string) string {
 		return name + " has text that no run has read, and is not among the files: if it should be sent, list it too; " +
-			"for logs that are rotated, use --follow --exit-at-end, or a pattern in quotes"
+			"for logs that are rotated, use --follow --exit-at-end with one file or a pattern in quotes"
 	}
 	inventory.Start(files)
 	inventory.Check(files, texts, func(string) bool { return true })

@@ -230,3 +230,34 @@ func TestLogs_ACompressedCopyIsExcludedOrNamed(t *testing.T) {
 	s.has("a1")
 	s.warns("if it is a copy, those lines are sent twice", "*.log")
 }
+
+func TestLogs_WarnOfARecordThatARotationSplits(t *testing.T) {
+	for warning, c := range map[string]struct {
+		old, next string
+		flags     []string
+	}{
+		"was incomplete when the file was rotated": {"hal", "f\n", nil},
+		"continues an earlier record":              {"E2\n", " at\n", []string{"--record-start", "^E"}},
+	} {
+		t.Run(warning, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", "E1\n")
+			s.send("*.log", c.flags...)
+			s.add("app.log", c.old)
+			s.rename("app.log", "app.log.1")
+			s.add("app.log", c.next)
+			s.warns(warning, "*.log", c.flags...)
+		})
+	}
+}
+
+func TestSpool_WarnsIfItsFolderWasReplaced(t *testing.T) {
+	s := newSite(t)
+	s.add("today/a.txt", "a1\n")
+	s.send("today")
+	s.add("today/b.txt", "late\n")
+	s.rename("today", "yesterday")
+	s.add("today/c.txt", "c1\n")
+	s.warns("is another folder than at the last scan", "today")
+	s.send("today")
+}

@@ -132,8 +132,11 @@ func (r *runner) freeDeletedSlots(v *folderSnapshot) {
 				gone = append(gone, e)
 			}
 		case e.isAtPath() && e.isAbandoned():
+			r.reportDeselected(e, true)
 			r.detachFromPath(e)
 			e.Closed = true
+		case e.isAtPath():
+			r.reportDeselected(e, false)
 		}
 	}
 	slices.SortFunc(gone, func(a, b *fileEntry) int { return a.Gone.Compare(b.Gone) })

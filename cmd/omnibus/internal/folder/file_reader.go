@@ -60,6 +60,9 @@ func (s *readSession) readFile(ctx context.Context, file tail.File, final bool) 
 		return err
 	case r.atEnd:
 		return tail.ErrEnd
+	case !s.Follow && s.follower != nil && s.at.Unended.Line > 0: // with Follow, the input.Reader reports it
+		s.notifyOnce(fmt.Sprintf("line %d of %s was incomplete when the file was rotated, and was sent as it is: the rest may be at the start "+
+			"of the next file", s.at.Lines, s.at.Path))
 	}
 	return nil
 }
@@ -72,7 +75,10 @@ func (r *fileReader) open() (*input.Reader, error) {
 	if r.PathHeader != "" {
 		options.Headers = append(slices.Clip(options.Headers), omnibus.Header{Key: r.PathHeader, Value: []byte(r.at.Path)})
 	}
-	sources := input.Sources{Stream: &input.Stream{Name: r.at.Path, Reader: r, Followed: !r.once, Final: !r.Follow}, RecordBytesMax: r.RecordBytesMax}
+	sources := input.Sources{
+		Stream:         &input.Stream{Name: r.at.Path, Reader: r, Followed: !r.once, Final: !r.Follow, Continues: r.continues},
+		RecordBytesMax: r.RecordBytesMax,
+	}
 	if sources.Stream.Followed {
 		sources.Preambles = []input.Preamble{r.at.Preamble}
 	}

@@ -2,6 +2,7 @@ package folder
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -100,6 +101,7 @@ func (r *runner) followMovedFolders(v *folderSnapshot) (done bool) {
 		}
 		r.changes++
 	}
+	r.reportReplacedFolder(v, moves)
 	r.recordFolders(v)
 	return true
 }
@@ -126,6 +128,19 @@ func (r *runner) findMovedFolders(v *folderSnapshot) map[string]string {
 		}
 	}
 	return moves
+}
+
+// reportReplacedFolder warns of the first name that leads to another folder now, if the previous one is no longer searched.
+func (r *runner) reportReplacedFolder(v *folderSnapshot, moves map[string]string) {
+	for _, folder := range slices.Sorted(maps.Keys(r.folders)) {
+		before := r.folders[folder]
+		now, searched := v.folders[folder]
+		if searched && (now.Inode != before.Inode || !before.Born.IsZero() && !now.equal(before)) && moves[folder] == "" {
+			r.Notify(fmt.Sprintf("%s is another folder than at the last scan: lines and files that the previous one has got since may be missing; "+
+				"if it still exists, use a pattern that matches both", folder))
+			return
+		}
+	}
 }
 
 // recordFolders remembers the folders of a snapshot, and the others that have entries.

@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"math"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -269,16 +268,6 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	a.reportHistory(e, f)
 	if a.fromEnd {
 		a.skipExistingText(e, f)
-	}
-}
-
-// skipExistingText makes an entry begin at the end of its file's text.
-func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
-	switch e.From, e.Seen = f.Size, e.now; {
-	case e.Compressed:
-		e.From = math.MaxInt64
-	case !a.Once && endsWithNULs(f.path):
-		e.From, e.Seen = tail.TextEnd(f.path, f.Size), e.now.preallocated()
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -161,7 +160,7 @@ func (s *readSession) reportSentByOtherEntry() {
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
 	moved, certain := tail.FindContinuation(s.config, s.at.Part, s.at.Modified)
-	mayHaveGrown := s.Follow || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(s.config, s.at.Part)
+	mayHaveGrown := s.Follow || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(&s.listings, s.at.Path, s.Olddir, s.at.Part)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch e := s.entry; {
@@ -177,7 +176,7 @@ func (s *readSession) reportGone() {
 		s.unchecked++
 	case e.replaced || s.at.Part.Bytes == 0 || e.Seen != pathState{} && e.Seen.Inode != s.at.Part.Inode: // it was finished under another name
 	case !s.single && (mayHaveGrown || len(e.Earlier) > 0 || s.at.Modified.After(s.at.Part.Since)): // it was expected to grow, or has grown before
-		s.Notify(fmt.Sprintf("%s was removed after it was last read: if it got lines after line %d meanwhile, they are missing", s.at.Path, s.at.Lines))
+		s.Notify(tail.RemovedMessage(s.at.Path, s.at.Lines))
 		s.unchecked++
 	default:
 		s.unchecked++
@@ -208,21 +207,6 @@ func (r *runner) reportRotatedAtStart() {
 		f := slices.MaxFunc(v.rotated[log], func(a, b *file) int { return cmp.Compare(a.Modified, b.Modified) })
 		if e := r.byPath[log]; !f.matched && f.Size > 0 && f.time().Before(r.since) && f.Changed >= r.since.UnixNano() && (e == nil || e.Part.Inode != f.Inode) {
 			r.Notify(fmt.Sprintf("%s may have been rotated while the command started: if it is missing in the topic, send it with another command", f.path))
-		}
-	}
-}
-
-// reportNoMatch warns if no file has ever matched, although the folders have files.
-func (r *runner) reportNoMatch() {
-	if len(r.entries) > 0 {
-		return
-	}
-	for _, folder := range slices.Sorted(maps.Keys(r.view.listings)) {
-		for _, entry := range r.list(r.view, folder) {
-			if path := filepath.Join(folder, entry.Name()); entry.Type().IsRegular() && matchName("*", entry.Name()) && !r.selection.excludes(path) {
-				r.Notify(fmt.Sprintf("no file has matched %s so far: check the pattern if files like %s should be sent", strings.Join(r.Patterns, " "), path))
-				return
-			}
 		}
 	}
 }

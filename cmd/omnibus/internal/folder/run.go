@@ -113,7 +113,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.fail = fail
 	r.refreshSnapshot(first && r.FromEnd)
 	r.listRelatedFiles()
-	r.reportNoMatch()
+	r.reportUnmatchedArguments(first)
 	if first {
 		r.changes, r.urgent = r.changes+1, true
 		r.reportRotatedAtStart()

@@ -49,6 +49,7 @@ type readSession struct {
 	observed   pathState // the state of the path at observedAt, before the last read
 	observedAt time.Time
 	follower   *tail.Follower // nil unless the file is followed
+	continues  bool           // the file is not the first of this session
 	reading    *fileReader    // nil between files
 	active     time.Time      // when the log last had new text
 	err        error          // why linger has ended the session
@@ -88,6 +89,7 @@ func (s *readSession) read(ctx context.Context) error {
 	if s.gone {
 		return s.finishRemovedFile(ctx)
 	}
+	s.reportChangedSkippedText()
 	file, err := sysfile.Open(s.at.Path)
 	switch {
 	case err == nil && s.once:
@@ -235,7 +237,7 @@ func (s *readSession) beginFile(file tail.File) error {
 	if s.belongsToOtherLog(s.at.Path, s.at.Path, file.Position().Inode) { // it was renamed to this path
 		return errFinished
 	}
-	s.at = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble}
+	s.at, s.continues = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble}, true
 	return nil
 }
 

@@ -44,3 +44,25 @@ func TestPatterns_WarnUntilAFileHasMatched(t *testing.T) {
 	s.remove("a.dat")
 	s.send("*.dat")
 }
+
+func TestLists_WarnOfFilesThatAreMissingOrNoLongerListed(t *testing.T) {
+	s := newSite(t)
+	and := func(names ...string) (args []string) {
+		for _, name := range names {
+			args = append(args, s.path(name))
+		}
+		return append(args, catchUp...)
+	}
+	for _, name := range []string{"a", "b", "c", "d"} {
+		s.add(name+".log", name+"1\n")
+	}
+	s.warns("check the name", "a.log", and("b.log", "c.log", "d.log", "typo")...)
+	s.add("b.log", "b2\n")
+	s.rename("b.log", "b.log.1")
+	s.warns("b.log.1 may have lines", "a.log", and("c.log", "d.log")...)
+	s.remove("c.log")
+	s.warns("c.log was removed", "a.log", and("d.log")...)
+	s.add("d.log", "d2\n")
+	s.warns("d.log has text that no run has read", "a.log", catchUp...)
+	s.send("a.log", catchUp...)
+}

@@ -161,12 +161,18 @@ func (r *runner) walk(v *folderSnapshot, folder string, segments []string) {
 		case r.selection.excludes(path):
 		case segments[0] == anyFolders && !link:
 			r.walk(v, path, segments)
-		case segments[0] == anyFolders && IsFolder(path):
+		case segments[0] == anyFolders && mayBeFolder(path):
 			v.folderLinks = append(v.folderLinks, path)
-		case segments[0] != anyFolders && (!link || IsFolder(path)):
+		case segments[0] != anyFolders && (!link || mayBeFolder(path)):
 			r.walk(v, path, segments[1:])
 		}
 	}
+}
+
+// mayBeFolder reports whether a link leads to a folder, or to a place that this user may not examine.
+func mayBeFolder(link string) bool {
+	info, err := os.Stat(link)
+	return err == nil && info.IsDir() || errors.Is(err, fs.ErrPermission)
 }
 
 // reportUnfollowedLinks names the links to folders that are not searched under any name.

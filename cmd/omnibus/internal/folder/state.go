@@ -43,8 +43,9 @@ type progress struct {
 	Lines uint64 `json:"lines,omitempty"`
 	// Unended is the last record if it had no end. It is sent again if it has grown.
 	Unended unterminatedRecord `json:"unended,omitzero"`
-	// From is the number of bytes that --from-end skips, until Lines counts them.
-	From int64 `json:"from,omitempty"`
+	// From is the number of bytes that --from-end skips, until Lines counts them. FromCRC is the checksum of their end.
+	From    int64  `json:"from,omitempty"`
+	FromCRC uint32 `json:"from_sum,omitempty"`
 	// Pending reports whether the file had further text.
 	Pending  bool           `json:"pending,omitempty"`
 	Preamble input.Preamble `json:"preamble,omitzero"`

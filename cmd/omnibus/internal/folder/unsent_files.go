@@ -73,7 +73,7 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range r.entries {
-		if e.isFreeSlot() || e.dormant {
+		if e.isFreeSlot() || e.dormant && !r.isDeselected(e) {
 			continue
 		}
 		add(filepath.Dir(e.Path)).Logs[filepath.Base(e.Path)] = e.Path

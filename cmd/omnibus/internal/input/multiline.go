@@ -89,8 +89,8 @@ func (j *multilineJoiner) Next(ctx context.Context) (text.Line, error) {
 			j.add(line)
 			return piece, nil
 		default:
-			if !j.hasPending() && line.Number > 1 && !j.matches(line) {
-				j.reader.warnAt(noteSplit, line.Seq, "the line at %s continues an earlier record, but came after a pause or the end of a run, "+
+			if !j.hasPending() && (line.Number > 1 || j.reader.continues) && !j.matches(line) {
+				j.reader.warnAt(noteSplit, line.Seq, "the line at %s continues an earlier record, but came after a pause, a rotation or the end of a run, "+
 					"so a new record begins there: raise --record-timeout, and use --follow for a file that is being written")
 			}
 			j.add(line)

@@ -111,6 +111,7 @@ type Reader struct {
 	hasJQ        bool                       // expressions give the key or headers
 	encoder      *schemaEncoder             // nil unless keys or values have a schema
 	ended        bool                       // the schema registry failed, or the follower has ended
+	continues    bool                       // Stream.Continues
 	followed     bool                       // the input is a log, whose lines lack an end only after a rotation
 	notes        warningSet
 	follow       *tail.Follower   // or nil
@@ -154,6 +155,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		keyed:        o.KeyPath != "",
 		hasJQ:        o.KeyPath != "" || len(o.HeaderPaths) > 0,
 		follow:       s.Follow,
+		continues:    s.Stream != nil && s.Stream.Continues,
 		followed:     s.isFollowMode() && (s.Stream == nil || !s.Stream.Final),
 		template:     omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},
 	}

@@ -18,6 +18,8 @@ type Stream struct {
 	Followed bool
 	// Final reports whether the end of its present text ends its last line, although the file may grow.
 	Final bool
+	// Continues reports whether the file has followed a rotated one.
+	Continues bool
 }
 
 // isFollowMode reports whether the input is a log, whose files continue each other.

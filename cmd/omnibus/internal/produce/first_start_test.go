@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 func TestResume_CountsTheFirstRunAsTheFirstStart(t *testing.T) {
@@ -79,6 +81,18 @@ func TestResume_WarnsOfLinesThatNoRunReads(t *testing.T) {
 			l.send(catchUp, 0)
 			l.rename("a.txt", "b.txt")
 			l.send(catchUp, 0, "a.txt does not exist")
+		},
+		"the logger does not reopen the log": func(l *logs) {
+			l.add("a.txt", 3)
+			l.send(catchUp, 0)
+			l.rename("a.txt", "a.txt.1")
+			l.write("a.txt", "")
+			if !sysfile.CreationTime(l.path("a.txt")).After(sysfile.CreationTime(l.path("a.txt.1"))) {
+				l.t.Skip("needs creation times")
+			}
+			l.add("a.txt.1", 3)
+			l.must(os.Chtimes(l.path("a.txt.1"), time.Time{}, time.Now().Add(time.Minute)))
+			l.send(catchUp, 0, "still writes to the rotated file")
 		},
 		"no next log comes": func(l *logs) {
 			l.add("a.txt", 3)

@@ -42,7 +42,12 @@ const (
 func (r *reader) reportStalled() {
 	idle := time.Since(r.info.ModTime())
 	switch {
-	case r.stalled || r.Neighbors != nil || r.searchErr != nil:
+	case r.stalled || r.searchErr != nil:
+		return
+	case r.isWrittenAfterRotation():
+		r.Notify(fmt.Sprintf("%s is empty, and its logger still writes to the rotated file: have it reopen the log, because its lines are lost "+
+			"once that file is compressed or deleted", r.Path))
+	case r.Neighbors != nil:
 		return
 	case idle > unterminatedMax && !r.buffer.keepNULs && !r.endsLine(nil):
 		r.Notify(fmt.Sprintf("the last line of %s is not terminated: it waits for its end, or for the next log's first line; "+
@@ -54,4 +59,11 @@ func (r *reader) reportStalled() {
 		return
 	}
 	r.stalled = true
+}
+
+// isWrittenAfterRotation reports whether this process has read text that the file got well after an empty log had taken its place.
+func (r *reader) isWrittenAfterRotation() bool {
+	empty := r.finished.emptyLog
+	return empty != nil && r.plain && r.sum.Bytes > r.known.Bytes && r.born.Before(empty.Born) &&
+		r.info.ModTime().Sub(latest(empty.Modified, empty.Born)) > errorGracePeriod
 }

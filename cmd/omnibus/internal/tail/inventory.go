@@ -219,6 +219,9 @@ func (v *Inventory) report(file RelatedFile) bool {
 }
 
 func unsentMessage(name, log string) string {
+	if name == log {
+		return name + " has text that no run has read, and is not among the files: if it should be sent, list it too, or use a pattern in quotes"
+	}
 	return fmt.Sprintf("%s may have lines of %s, and is not sent, because no rotation leads to it: if the topic lacks them, move it elsewhere, "+
 		"and send it in a separate run; if the logger continues in new files, use a pattern that matches all of them", name, log)
 }

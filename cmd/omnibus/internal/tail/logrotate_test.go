@@ -91,6 +91,7 @@ func (r *rotated) rotate() {
 	}
 	if !strings.HasPrefix(r.settings, "copy") {
 		r.reopen()
+		r.date()
 	}
 }
 

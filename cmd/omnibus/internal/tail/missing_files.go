@@ -56,7 +56,11 @@ func (f *Follower) findDeniedFolder(since time.Time) error {
 		if info, err := sysfile.Stat(folder); err != nil || info.ModTime().Before(since) {
 			continue
 		}
-		if _, err := f.dirEntries(folder); errors.Is(err, fs.ErrPermission) {
+		entries, err := f.dirEntries(folder)
+		if len(entries) > 0 { // its files need a further permission
+			_, err = sysfile.Lstat(filepath.Join(folder, entries[0].Name()))
+		}
+		if errors.Is(err, fs.ErrPermission) {
 			return err
 		}
 	}

@@ -157,8 +157,8 @@ func (r *reader) checkRotated() bool {
 	next, ok := r.findNextFile(r.fileIdentity)
 	if !ok {
 		r.quiet = time.Time{}
-		r.reportStalled()
 		r.handleEndOfLog()
+		r.reportStalled()
 		return false
 	}
 	first := r.quiet.IsZero()

@@ -31,14 +31,7 @@ type LogFolder struct {
 	Selects, Excludes func(path string) bool
 }
 
-// rotationWords is an expression for the words that people and loggers add to the name of an old log.
-const rotationWords = `bak|bkp?|backup|old|orig|copy|saved?|prev(ious)?|last|yesterday|archived?|rotated|done|tar|tgz|[tzw]|utc|[ap]m|` +
-	`(mon|tues?|wed(nes)?|thu(rs)?|fri|sat(ur)?|sun)(day)?|` +
-	`jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(tember)?|oct(ober)?|nov(ember)?|dec(ember)?`
-
 var (
-	rotationWord = regexp.MustCompile(`^(?i:` + rotationWords + `|\pN+)$`)
-	nameWords    = regexp.MustCompile(`\pL+|\pN+`)
 	// auxiliaryEnding matches the names of locks, positions, checksums and incomplete uploads.
 	auxiliaryEnding = regexp.MustCompile(`(?i)\.(pid|lock|lck|sw[op]|pos|offset|idx|index|(md5|sha[0-9]*)(sum)?|crc|sig|asc|te?mp|(file)?part|partial|crdownload|inprogress|uploading|_copying_)$`)
 	dateInName      = regexp.MustCompile(`[-._]?[0-9]{4}[-._:TZ0-9]*[0-9]|[-._][0-9]+$`)
@@ -56,6 +49,7 @@ func LinkTargetName(target string) (folder, name string) {
 // RelatedFiles returns the related files in the folder, in olddir, and in the subfolders of both.
 func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFile {
 	s := relatedSearch{LogFolder: l, listings: listings, byStem: make(map[string]string), visited: make(map[string]bool)}
+	s.prefix = strings.TrimSuffix(filepath.Join(l.Path, "x"), "x")
 	for name := range l.Logs {
 		s.byStem[stemOf(name)] = max(name, s.byStem[stemOf(name)])
 	}
@@ -68,6 +62,7 @@ func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFil
 
 type relatedSearch struct {
 	*LogFolder
+	prefix   string // of the paths in the folder
 	listings *DirCache
 	byStem   map[string]string // the names of Logs
 	visited  map[string]bool
@@ -107,13 +102,16 @@ func (s *relatedSearch) search(folder string, depth int) {
 
 // logOf returns the path of the log after which a file is named, or "". name has no ending of a compression.
 func (s *relatedSearch) logOf(name string, compressed bool, depth int) (unseen string) {
-	words := nameWords.FindAllStringIndex(name, -1)
-	for _, first := range slices.Insert(slices.Clone(words), 0, []int{0, 0}) {
+	words := appendWords(make([]wordSpan, 0, 16), name)
+	for i, first := range words {
+		if i == 0 { // a log's name may begin with a dot
+			first.from = 0
+		}
 		for _, last := range slices.Backward(words) {
-			if last[1] <= first[0] {
+			if last.to <= first.from {
 				break
 			}
-			part, rest := name[first[0]:last[1]], name[last[1]:]
+			part, rest := name[first.from:last.to], name[last.to:]
 			if log, known := s.Logs[part]; known && (filepath.Ext(part) != "" || strings.HasPrefix(rest, ".") || hasOnlyRotationWords(rest)) {
 				return log
 			}
@@ -121,12 +119,12 @@ func (s *relatedSearch) logOf(name string, compressed bool, depth int) (unseen s
 				return s.Logs[log]
 			}
 			// A subfolder has other files than rotated ones, so there the name must show a rotation.
-			if path := filepath.Join(s.Path, part); unseen == "" && first[0] == 0 && isSeparated(rest) &&
-				(depth == 0 || (rest != "" || compressed) && hasOnlyRotationWords(rest)) && s.Selects(path) {
-				unseen = path
+			if unseen == "" && i == 0 && isSeparated(rest) && (depth == 0 || (rest != "" || compressed) && hasOnlyRotationWords(rest)) &&
+				s.Selects(s.prefix+part) {
+				unseen = s.prefix + part
 			}
 		}
-		if !hasOnlyRotationWords(name[first[0]:first[1]]) {
+		if !hasOnlyRotationWords(name[first.from:first.to]) {
 			break
 		}
 	}
@@ -155,10 +153,6 @@ func mayBeUpload(info os.FileInfo, log string) bool {
 }
 
 func isSeparated(rest string) bool { return rest == "" || strings.ContainsAny(rest[:1], ".-_~ ") }
-
-func hasOnlyRotationWords(text string) bool {
-	return !slices.ContainsFunc(nameWords.FindAllString(text, -1), func(word string) bool { return !rotationWord.MatchString(word) })
-}
 
 // belongsToUnsentLog reports whether a file is one of a pair like app-2.log and app-2.log.1, which shows another log.
 func (s *relatedSearch) belongsToUnsentLog(folder, name string, listing *DirListing) bool {

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -32,7 +33,9 @@ func (f *Follower) startInventory() {
 	f.resolveSymlinks()
 	f.unsent.inventory = NewInventory(f.Inventory, f.Notify)
 	f.Notify = f.unsent.inventory.Notify
-	f.unsent.inventory.Start(f.relatedFiles())
+	if f.Inventory.Capacity == 0 {
+		f.unsent.inventory.Start(f.relatedFiles())
+	}
 }
 
 // StartInventory returns Config.Inventory for a log that does not exist yet.
@@ -133,12 +136,17 @@ func FindContinuation(config Config, gone SavedFile, modified time.Time) (name s
 }
 
 // IsNearby reports whether a file that is gone, or its compressed form, is in its folder or a subfolder.
-func IsNearby(config Config, gone SavedFile) bool {
-	f := newFollower(config)
+func IsNearby(listings *DirCache, path, olddir string, gone SavedFile) bool {
+	f := newFollower(Config{Path: path, Olddir: olddir, Neighbors: &SiblingLogs{Listings: listings, Foreign: func(string, os.FileInfo) bool { return false }}})
 	f.resolved = f.Path
 	return slices.ContainsFunc(f.listNearby(time.Time{}), func(at foundFile) bool {
 		return (gone.hasInodeOf(at) || hasCompressedSuffix(at.name)) && at.hasPrefix(&gone.Fingerprint)
 	})
+}
+
+// RemovedMessage returns the warning for a log that is gone, and was read up to a line.
+func RemovedMessage(path string, lines uint64) string {
+	return fmt.Sprintf("%s was removed after it was last read: if it got lines after line %d meanwhile, they are missing", path, lines)
 }
 
 // dailyLogAge is how long after its last known line a log with a date in its name may have got more.

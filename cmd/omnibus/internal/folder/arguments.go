@@ -1,0 +1,68 @@
+package folder
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// This file reports arguments that select no file, and known files that the arguments no longer select, as when a shell expands them.
+
+// reportUnmatchedArguments must follow the first snapshot of a run.
+func (r *runner) reportUnmatchedArguments(first bool) {
+	for _, argument := range r.Patterns {
+		if IsPattern(argument) || IsFolder(argument) {
+			if first || len(r.entries) == 0 { // later, a spool's files may have been forgotten
+				r.reportUnmatchedPattern(argument)
+			}
+		} else if _, err := sysfile.Stat(argument); err != nil && !r.hasEntryFor(filepath.Clean(argument)) {
+			r.Notify(fmt.Sprintf("%v: check the name; the file is sent once it exists", err))
+		}
+	}
+}
+
+// reportUnmatchedPattern warns if a pattern matches no file, although its folders have some.
+func (r *runner) reportUnmatchedPattern(argument string) {
+	own, _ := newPathSelector(&Config{Patterns: []string{argument}}) // it was parsed before
+	below, example := pattern{SearchRoot(argument), []string{anyFolders, "*"}}, ""
+	for _, folder := range slices.Sorted(maps.Keys(r.view.listings)) {
+		for _, entry := range r.list(r.view, folder) {
+			switch path := filepath.Join(folder, entry.Name()); {
+			case entry.IsDir():
+			case own.includes(path):
+				return
+			case example == "" && below.matches(path) && r.view.matched[path] == nil && !r.selection.excludes(path):
+				example = path
+			}
+		}
+	}
+	if example != "" {
+		r.Notify(fmt.Sprintf("no file has matched %s so far: check the pattern if files like %s should be sent", argument, example))
+	}
+}
+
+// isDeselected reports whether the arguments no longer select a known file, although --exclude does not name it.
+func (r *runner) isDeselected(e *fileEntry) bool {
+	for at := e.Path; e.dormant && at != filepath.Dir(at); at = filepath.Dir(at) {
+		if r.selection.excludes(at) {
+			return false
+		}
+	}
+	return e.dormant
+}
+
+// reportDeselected warns if such a file was not finished, or is gone. checkUnsentFiles finds the text that it has got since.
+func (r *runner) reportDeselected(e *fileEntry, gone bool) {
+	switch {
+	case !r.isDeselected(e):
+	case e.Pending:
+		r.notifyOnce(fmt.Sprintf("%s was sent only up to line %d, and is no longer among the files: name it again, or in --exclude; "+
+			"a pattern in quotes also follows its rotations", e.Path, e.Lines))
+	case gone && (r.Follow || tail.MayBeActiveLog(e.Path, e.Modified)) && !tail.IsNearby(&r.listings, e.Path, r.Olddir, e.Part):
+		r.Notify(tail.RemovedMessage(e.Path, e.Lines))
+	}
+}

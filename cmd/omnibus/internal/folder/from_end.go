@@ -1,0 +1,56 @@
+package folder
+
+import (
+	"fmt"
+	"hash/crc32"
+	"math"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// --from-end does not read the text that it skips until the file changes. It knows that text only by its beginning and its end.
+
+// skipExistingText makes an entry begin at the end of its file's text.
+func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
+	switch e.From, e.Seen = f.Size, e.now; {
+	case e.Compressed:
+		e.From = math.MaxInt64
+	case !a.Once && endsWithNULs(f.path):
+		e.From, e.Seen = tail.TextEnd(f.path, f.Size), e.now.preallocated()
+	}
+	e.FromCRC = checksumBefore(f.path, e.From)
+}
+
+// checksumBefore returns the checksum of the bytes just before a position, or before the end of a shorter file. It is 0 after an error.
+func checksumBefore(path string, position int64) uint32 {
+	file, err := sysfile.Open(path)
+	if err != nil {
+		return 0
+	}
+	defer file.Close()
+	if info, err := file.Stat(); err == nil {
+		position = min(position, info.Size())
+	}
+	text := make([]byte, min(position, headBytes))
+	n, _ := file.ReadAt(text, position-int64(len(text)))
+	return crc32.ChecksumIEEE(text[:n])
+}
+
+// reportChangedSkippedText warns if the text to skip has its old beginning, but another end.
+func (s *readSession) reportChangedSkippedText() {
+	if s.at.From == 0 || s.at.FromCRC == 0 || s.observed.Inode != s.at.Part.Inode || checksumBefore(s.at.Path, s.at.From) == s.at.FromCRC ||
+		tail.HasCompressedName(s.at.Path) && s.at.From != math.MaxInt64 { // it was compressed since
+		return
+	}
+	file, err := sysfile.Open(s.at.Path)
+	if err != nil {
+		return
+	}
+	text := tail.OpenStatic(file, !s.Input.NoDecompress)
+	defer text.Close()
+	if s.at.Part.LikelyPrefixOf(text) {
+		s.notifyOnce(fmt.Sprintf("%s was edited, or is compressed and has grown, since --from-end skipped its text: "+
+			"new lines that it has now may be skipped too", s.at.Path))
+	}
+}
