@@ -18,6 +18,8 @@ type inputMatches struct {
 	latest map[*argumentFile]*inputFile
 	// samePrefix has, for other files, an input whose text they begin with although they are not that file.
 	samePrefix map[*argumentFile]*inputFile
+	// changed has the files that lack the text of the last input with their name. Older inputs of that name have less of the same text.
+	changed map[*argumentFile]bool
 }
 
 // allInputs returns all inputs of the bookmark, the oldest first.
@@ -34,13 +36,14 @@ func (s *state) allInputs() []*inputFile {
 // matchInputs finds the file of each input.
 func (w *Job) matchInputs(s *state, files []*argumentFile) (*inputMatches, error) {
 	found := &inputMatches{byInput: make(map[*inputFile]*fileMatch), latest: make(map[*argumentFile]*inputFile), samePrefix: make(map[*argumentFile]*inputFile)}
+	found.changed = make(map[*argumentFile]bool)
 	byPath := make(map[string]*argumentFile)
 	for _, file := range files {
 		byPath[canonicalPath(file.name)] = file
 	}
 	var others []*inputFile
 	for _, in := range slices.Backward(s.allInputs()) {
-		if file := byPath[canonicalPath(in.Name)]; file != nil && !in.Gone {
+		if file := byPath[canonicalPath(in.Name)]; file != nil && !in.Gone && !found.changed[file] {
 			m, err := w.matchFile(in, file)
 			if err != nil {
 				return nil, err
@@ -50,7 +53,7 @@ func (w *Job) matchInputs(s *state, files []*argumentFile) (*inputMatches, error
 				found.byInput[in], found.latest[file] = m, in
 				continue
 			}
-			delete(byPath, canonicalPath(in.Name)) // older inputs of this name have less of the same text
+			found.changed[file] = true
 		}
 		if in.Bytes > 0 {
 			others = append(others, in)
@@ -84,7 +87,8 @@ func (u *argumentFile) replaces(in *inputFile) bool {
 func (w *Job) findRenamed(found *inputMatches, in *inputFile, files []*argumentFile, is func(*inputFile, *fileMatch) bool) error {
 	for _, file := range files {
 		other := found.latest[file]
-		if other != nil && (other.Name != in.Name || other.Gone != in.Gone) {
+		if other != nil && (other.Name != in.Name || other.Gone != in.Gone) ||
+			found.changed[file] && canonicalPath(file.name) == canonicalPath(in.Name) && !in.Gone {
 			continue
 		}
 		m, err := w.matchFile(in, file)

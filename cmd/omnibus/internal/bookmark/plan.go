@@ -81,6 +81,8 @@ func (p *planner) dropMissingFiles() error {
 			in.First > 0 && in.Lines > 0 && in.First+in.Lines <= s.firstUnfinishedPosition():
 			in.Complete, p.dropped[in] = true, s.positionAfter(in)
 		case !reached:
+			p.warnings = append(p.warnings, in.Name+" had lines that the last run did not reach, and is missing, changed or no longer listed: "+
+				"if they should be sent, list the file that has them")
 			p.dropped[in] = in.First
 		case !p.work.Resend && p.findArgumentByName(in.Name) != nil:
 			return p.fileChangedError(in.Name)

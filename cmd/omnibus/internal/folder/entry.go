@@ -147,6 +147,9 @@ func (r *runner) freeDeletedSlots(v *folderSnapshot) {
 		if len(e.Earlier) > 0 && e.Modified.After(r.since) { // its rotated files may be in a folder that is not searched
 			r.since = e.Modified.Add(1)
 		}
+		if e.Gone.After(r.forgotten) {
+			r.forgotten = e.Gone
+		}
 		r.closeIdleFile(e)
 		*e = fileEntry{savedFileState: savedFileState{progress: progress{Seq: e.Seq}}, index: e.index}
 		r.unused, r.changes = append(r.unused, e), r.changes+1

@@ -140,6 +140,9 @@ func newPathSelector(c *Config) (s pathSelector, err error) {
 	}
 	for _, argument := range c.Exclude {
 		segments := splitPath(filepath.Clean(argument))
+		if segments[len(segments)-1] == anyFolders {
+			segments = append(segments, "*")
+		}
 		if err := convertSegments("--exclude "+argument, segments); err != nil {
 			return s, err
 		}

@@ -66,3 +66,30 @@ func TestReportRemovedFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestIsSnapshotStale_WithoutANewModificationTime(t *testing.T) {
+	if windows {
+		t.Skip("needs links and change times")
+	}
+	dir, target, old := t.TempDir(), filepath.Join(t.TempDir(), "a"), time.Now().AddDate(0, 0, -1)
+	r := &runner{Config: Config{Patterns: []string{dir}}}
+	var err error
+	r.selection, err = newPathSelector(&r.Config)
+	if err := errors.Join(err, os.Symlink(target, filepath.Join(dir, "link")), os.Chtimes(dir, old, old)); err != nil {
+		t.Fatal(err)
+	}
+	for name, change := range map[string]func() error{
+		"a link gets its target": func() error { return os.WriteFile(target, nil, 0o600) },
+		"the time is set back": func() error {
+			return errors.Join(os.WriteFile(filepath.Join(dir, "b"), nil, 0o600), os.Chtimes(dir, old, old))
+		},
+	} {
+		v := r.takeSnapshot()
+		for r.isSnapshotStale(v) {
+			v = r.takeSnapshot()
+		}
+		if err := change(); err != nil || !r.isSnapshotStale(v) {
+			t.Errorf("%s: not stale, %v", name, err)
+		}
+	}
+}

@@ -73,6 +73,7 @@ type runner struct {
 	limits      openFileLimits
 	descriptors int // how many more files may be held
 	since       time.Time
+	forgotten   time.Time
 	view        *folderSnapshot
 	folders     map[string]folderID
 	copies      map[fileStat]bool

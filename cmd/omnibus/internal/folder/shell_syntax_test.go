@@ -9,7 +9,7 @@ import (
 func TestPatterns_MatchAsInAShell(t *testing.T) {
 	for command, want := range map[string]string{
 		"[!_]*.log": "a", "*.{log,txt}": "_ a b", "{a,b}.{log,txt}": "a b", "{x/y,z}/*.log": "c", "*.log{,.none}": "_ a",
-		"* --exclude *.{log,tmp}": "b", "* --exclude [!a]*": "a",
+		"* --exclude *.{log,tmp}": "b", "* --exclude [!a]*": "a", "**/*.log --exclude x/**": "_ a",
 	} {
 		t.Run("", func(t *testing.T) {
 			if runtime.GOOS == "windows" && strings.Contains(command, "[") {

@@ -89,6 +89,7 @@ type folderSnapshot struct {
 	inodes   map[uint64]string   // the names of the files that do not match; nil until it is needed
 
 	folderLinks []string // the links to folders that ** has not followed
+	dangling    []string // the links without a target, which may appear without a change of their folder
 }
 
 // takeSnapshot lists the folders.
@@ -133,11 +134,28 @@ func (r *runner) list(v *folderSnapshot, folder string) []os.DirEntry {
 			v.errors[folder] = err
 		}
 		v.listings[folder] = listing
+		v.recordDanglingLinks(folder, listing)
 	}
 	if listing == nil {
 		return nil
 	}
 	return listing.Entries
+}
+
+func (v *folderSnapshot) recordDanglingLinks(folder string, listing *tail.DirListing) {
+	if listing == nil {
+		return
+	}
+	for _, entry := range listing.Entries {
+		if entry.Type()&fs.ModeSymlink != 0 && !hasTarget(filepath.Join(folder, entry.Name())) {
+			v.dangling = append(v.dangling, filepath.Join(folder, entry.Name()))
+		}
+	}
+}
+
+func hasTarget(link string) bool {
+	_, err := os.Stat(link)
+	return err == nil
 }
 
 // walk finds the folders whose files may match. Like a shell's, ** does not follow links.
@@ -337,5 +355,5 @@ func (r *runner) isSnapshotStale(v *folderSnapshot) bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(v.dangling, hasTarget)
 }

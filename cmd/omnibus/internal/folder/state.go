@@ -100,8 +100,10 @@ type state struct {
 	// Settings is Config.Fixed of the first run.
 	Settings map[string]string `json:"settings"`
 	// Since is when the first run began. Rotated files that are older and do not match are not sent.
-	Since time.Time         `json:"since"`
-	Slots []*savedFileState `json:"files"`
+	Since time.Time `json:"since"`
+	// Forgotten is when the last file whose slot was freed was found to be gone. Older files may have been sent.
+	Forgotten time.Time         `json:"forgotten,omitzero"`
+	Slots     []*savedFileState `json:"files"`
 	// Folders identifies the folders of the files.
 	Folders map[string]folderID `json:"folders,omitempty"`
 	// Copies has the matching files whose text was sent under another name, so that they are not compared again.
@@ -194,7 +196,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	if rewound {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))
 	}
-	r.since, r.folders = s.Since, s.Folders
+	r.since, r.forgotten, r.folders = s.Since, s.Forgotten, s.Folders
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
 	for i, saved := range s.Slots {
@@ -245,7 +247,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := state{
-		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since,
+		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since, Forgotten: r.forgotten,
 		Folders: r.folders, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {

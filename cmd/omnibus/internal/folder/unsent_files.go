@@ -45,6 +45,7 @@ func (r *runner) listRelatedFiles() {
 	for _, folder := range r.logFolders() {
 		files = append(files, folder.RelatedFiles(&r.listings, r.Olddir)...)
 	}
+	files = r.withoutForgottenFiles(files)
 	r.inventory.Start(files)
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view}
 	if r.inventory.HasUnchecked(files) {
@@ -55,6 +56,17 @@ func (r *runner) listRelatedFiles() {
 		r.inventory.Check(files, nil, nil) // it only removes old texts
 	}
 	r.unsent.elapsed = time.Since(began)
+}
+
+// withoutForgottenFiles removes the files whose entries may have been freed, so that a spool's archive does not grow the inventory. It also
+// removes the archive of the time before the first start.
+func (r *runner) withoutForgottenFiles(files []tail.RelatedFile) []tail.RelatedFile {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(files, func(f tail.RelatedFile) bool {
+		return !slices.ContainsFunc(r.family[f.Log], func(e *fileEntry) bool { return e.Path == f.Log }) &&
+			(f.ModTime().Before(r.forgotten) || f.IsElsewhere() && f.ModTime().Before(r.since))
+	})
 }
 
 // logFolders returns the folders that the patterns name, and those to which matching links lead.

@@ -1,7 +1,9 @@
 package folder_test
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -175,4 +177,17 @@ func TestLogs_WarnIfARecentDailyLogIsRemoved(t *testing.T) {
 	s.remove("app-2026-01-31.log")
 	s.remove("app-2026-01-24.log")
 	s.warns("app-2026-01-31.log was removed", "*.log")
+}
+
+func TestSpool_DoesNotNameTheArchivesOfForgottenFiles(t *testing.T) {
+	s := newSite(t)
+	s.send("")
+	list := filepath.Join(s.state, "files.json")
+	text, err := os.ReadFile(list)
+	s.must(err)
+	s.clock = time.Now().Add(time.Hour)
+	s.must(os.WriteFile(list, fmt.Appendf(nil, `{"forgotten":%q,%s`, s.clock.Format(time.RFC3339), text[1:]), 0o600))
+	s.addNow("done/sent.txt.gz", gzipped("s1\n"))
+	s.add("done/unsent.txt", "u1\n")
+	s.warns("unsent.txt may have lines", "")
 }

@@ -54,6 +54,25 @@ func TestResume_WarnsOfLinesThatNoRunReads(t *testing.T) {
 				l.send(args, 0)
 			}
 		},
+		"a file is edited after the text of an earlier run": func(l *logs) {
+			for range 4 {
+				l.add("a.log", 700)
+				l.add("b.log", 1)
+				l.send("*.log", 0)
+			}
+			text := l.read("a.log")
+			l.must(os.WriteFile(l.path("a.log"), []byte(text[:len(text)-2]+"x\n"), 0o600))
+			l.send("*.log", 1, "a.log has changed")
+		},
+		"a file is removed before its turn": func(l *logs) {
+			l.write("1.log", "k=v\nbad\n", "v")
+			l.write("2.log", "k=w\n", "w")
+			l.write("3.log", "k=x\n", "x")
+			l.write("4.log", "k=lost\n")
+			l.send("*.log -K =", 4)
+			l.remove("4.log")
+			l.send("*.log -K = --on-bad-input skip", 4, "4.log had lines that the last run did not reach")
+		},
 		"a listed log is removed": func(l *logs) {
 			l.add("a.log", 3)
 			l.add("b.log", 3)

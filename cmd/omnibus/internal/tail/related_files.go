@@ -22,6 +22,12 @@ type RelatedFile struct {
 	Log string
 }
 
+// ModTime returns the file's modification time.
+func (f RelatedFile) ModTime() time.Time { return f.info.ModTime() }
+
+// IsElsewhere reports whether the file is in another folder than its log.
+func (f RelatedFile) IsElsewhere() bool { return filepath.Dir(f.name) != filepath.Dir(f.Log) }
+
 // LogFolder describes the logs of one folder.
 type LogFolder struct {
 	Path string
@@ -75,12 +81,13 @@ func (s *relatedSearch) search(folder string, depth int) {
 		return
 	}
 	s.visited[folder] = true
+	own := depth == 0 || hasOnlyRotationWords(filepath.Base(folder))
 	for _, entry := range listing.Entries {
 		name, path := entry.Name(), filepath.Join(folder, entry.Name())
 		if entry.IsDir() || s.Selects(path) {
 			continue
 		}
-		log := s.logOf(trimCompressedSuffix(name), hasCompressedSuffix(name), depth)
+		log := s.logOf(trimCompressedSuffix(name), hasCompressedSuffix(name), own)
 		if log == "" || auxiliaryEnding.MatchString(name) || stateName.MatchString(name) {
 			continue
 		}
@@ -100,8 +107,9 @@ func (s *relatedSearch) search(folder string, depth int) {
 	}
 }
 
-// logOf returns the path of the log after which a file is named, or "". name has no ending of a compression.
-func (s *relatedSearch) logOf(name string, compressed bool, depth int) (unseen string) {
+// logOf returns the path of the log after which a file is named, or "". name has no ending of a compression. own reports whether
+// its folder is that of the logs or of their archive.
+func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string) {
 	words := appendWords(make([]wordSpan, 0, 16), name)
 	for i, first := range words {
 		if i == 0 { // a log's name may begin with a dot
@@ -118,8 +126,8 @@ func (s *relatedSearch) logOf(name string, compressed bool, depth int) (unseen s
 			if log, known := s.byStem[part]; known && (part != name || compressed) && hasOnlyRotationWords(strings.Replace(rest, filepath.Ext(log), "", 1)) {
 				return s.Logs[log]
 			}
-			// A subfolder has other files than rotated ones, so there the name must show a rotation.
-			if unseen == "" && i == 0 && isSeparated(rest) && (depth == 0 || (rest != "" || compressed) && hasOnlyRotationWords(rest)) &&
+			// In any other folder, the name must show a rotation.
+			if unseen == "" && i == 0 && isSeparated(rest) && (own || (rest != "" || compressed) && hasOnlyRotationWords(rest)) &&
 				s.Selects(s.prefix+part) {
 				unseen = s.prefix + part
 			}

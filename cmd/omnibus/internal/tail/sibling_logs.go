@@ -153,14 +153,14 @@ func (l *DirCache) Read(folder string) (*DirListing, error) {
 	known := l.byFolder[folder]
 	l.mu.Unlock()
 	listing := &DirListing{info: info, first: time.Now()}
-	if known != nil && isFileUnchanged(known.info, info) {
+	if known != nil && isFileUnchanged(known.info, info) && ChangeTime(known.info) == ChangeTime(info) { // rsync and tar set the modification time back
 		if known.final {
 			return known, nil
 		}
 		listing.first = known.first
 	}
 	tick := mtimeResolution(info.ModTime())
-	listing.final = time.Since(listing.first) > tick || time.Since(info.ModTime()) > time.Hour
+	listing.final = time.Since(listing.first) > tick || time.Since(time.Unix(0, lastChange(info))) > time.Hour
 	if listing.Entries, err = os.ReadDir(folder); err != nil {
 		return nil, err
 	}
