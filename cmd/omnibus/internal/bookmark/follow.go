@@ -74,8 +74,14 @@ func (f *File) chooseFirstInput() error {
 
 // ObservePath is tail.Follower.ObservePath. It saves a new backlog at once, because no checkpoint is saved during an outage.
 func (f *File) ObservePath() {
-	if f.follower.ObservePath() {
-		f.writeOrStopFollower()
+	if !f.follower.ObservePath() {
+		return
+	}
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	if !f.closed { // it changes nothing else, because the run may still be reading its initial state
+		f.state.Rotated = f.follower.FinishedFiles()
+		f.replaceFile() // the next Save returns a lasting error
 	}
 }
 

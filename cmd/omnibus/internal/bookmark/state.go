@@ -114,7 +114,7 @@ func (f *File) writeOrStopFollower() {
 // errClosed is the error of a reader that continues after the end of its run.
 var errClosed = errors.New("the bookmark was closed")
 
-// write replaces the file.
+// write updates the state from what was read, and saves it.
 func (f *File) write() error {
 	if f.closed {
 		return errClosed
@@ -150,6 +150,10 @@ func (f *File) write() error {
 		f.state.Rotated, f.state.Inventory = f.follower.FinishedFiles(), f.follower.InventoryState()
 		f.recordFollowedStat()
 	}
+	return f.replaceFile()
+}
+
+func (f *File) replaceFile() error {
 	text, err := json.Marshal(new(f.state.withPaths(tail.EscapePath)))
 	if err != nil {
 		return err
