@@ -191,3 +191,13 @@ func TestSpool_DoesNotNameTheArchivesOfForgottenFiles(t *testing.T) {
 	s.add("done/unsent.txt", "u1\n")
 	s.warns("unsent.txt may have lines", "")
 }
+
+func TestLogs_ACopyInASubfolderBelongsToTheLogBesideIt(t *testing.T) {
+	s := newSite(t)
+	s.add("web/app.log", numbered("a"))
+	s.send("**/*.log")
+	for i := range 8 { // folders are checked in any order
+		s.addNow(fmt.Sprintf("web/app.log.%d.bak", i), numbered("a")[:10+i])
+		s.send("**/*.log")
+	}
+}

@@ -88,6 +88,9 @@ func (s *relatedSearch) search(folder string, depth int) {
 			continue
 		}
 		log := s.logOf(trimCompressedSuffix(name), hasCompressedSuffix(name), own)
+		if folder != s.Path && log != "" && s.isSelectedLog(filepath.Join(folder, filepath.Base(log))) {
+			continue // the search of that folder finds it
+		}
 		if log == "" || auxiliaryEnding.MatchString(name) || stateName.MatchString(name) {
 			continue
 		}
@@ -144,6 +147,14 @@ func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string)
 		}
 	}
 	return unseen
+}
+
+func (s *relatedSearch) isSelectedLog(path string) bool {
+	if !s.Selects(path) {
+		return false
+	}
+	_, err := sysfile.Lstat(path)
+	return err == nil
 }
 
 func isFileAt(info os.FileInfo, path string) bool {
