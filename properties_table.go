@@ -55,7 +55,7 @@ var javaProperties = []javaProperty{
 	numberProperty("LONG", lookupByteSetting("buffer.memory"), 1),
 	noEffectProperty("buffer.memory.allocation.strategy", "STRING", "full", "a batch always allocates buffers of 1, 4, 16 and 64 KiB as it grows"),
 	enumProperty("client.dns.lookup", "DNSLookup", dnsNames, func(c *Config) textEnum { return &c.DNSLookup }),
-	stringProperty("client.id", "ClientID", func(c *Config) *string { return &c.ClientID }),
+	withDefault(defaultClientID, stringProperty("client.id", "ClientID", func(c *Config) *string { return &c.ClientID })),
 	stringProperty("client.rack", "Rack", func(c *Config) *string { return &c.Rack }),
 	countProperty("compression.gzip.level"),
 	countProperty("compression.lz4.level"),

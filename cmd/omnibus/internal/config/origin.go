@@ -130,7 +130,7 @@ func newSettingRow(property omnibus.Property, said []connect.Setting, implied st
 		}
 		r.Over = append(r.Over, said[i].Origin)
 	}
-	if r.Origin == originDefault && r.Value != r.Default && r.Name != bootstrapServers && r.Name != "client.id" {
+	if r.Origin == originDefault && r.Value != r.Default && r.Name != bootstrapServers {
 		r.Origin = originImplied
 	}
 	if implied != "" {
