@@ -73,7 +73,9 @@ func (p *planner) reportUnlistedFiles() {
 		add(in.Name)
 	}
 	var files []tail.RelatedFile
+	unlinked := tail.FindUnlinkedFiles()
 	for _, folder := range folders {
+		folder.Unlinked = unlinked
 		files = append(files, folder.RelatedFiles(&p.listings, "")...)
 	}
 	inventory := tail.NewInventory(p.state.Inventory, func(text string) { p.warnings = append(p.warnings, text) })

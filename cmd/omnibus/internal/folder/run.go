@@ -39,6 +39,7 @@ type runner struct {
 	listings  tail.DirCache
 	inventory *tail.Inventory
 	unsent    unsentCheck
+	unlinked  []tail.UnlinkedFile
 	removed   []removedFile // only the goroutine of Run uses it
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
@@ -92,7 +93,7 @@ type runner struct {
 func Run(ctx context.Context, config Config) (Result, error) {
 	r := &runner{
 		Config: config, ended: make(chan struct{}, 1), byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool),
-		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()),
+		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()), unlinked: tail.FindUnlinkedFiles(),
 	}
 	r.descriptors = r.limits.idle
 	r.parsing.noted, r.reported.texts = make(map[string]bool), make(map[string]bool)

@@ -75,7 +75,7 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 	selects := func(path string) bool { return v.matches(path) && !r.selection.excludes(path) }
 	add := func(path string) *tail.LogFolder {
 		if folders[path] == nil {
-			folders[path] = &tail.LogFolder{Path: path, Logs: make(map[string]string), Selects: selects, Excludes: r.selection.excludes}
+			folders[path] = &tail.LogFolder{Path: path, Logs: make(map[string]string), Selects: selects, Excludes: r.selection.excludes, Unlinked: r.unlinked}
 		}
 		return folders[path]
 	}

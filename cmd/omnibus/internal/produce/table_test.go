@@ -153,6 +153,7 @@ type summary struct {
 	Read       uint64          `json:"read"`
 	Skipped    uint64          `json:"skipped"`
 	Accepted   uint64          `json:"accepted"`
+	Stored     uint64          `json:"stored"` // with a journal, in place of Accepted
 	Acked      uint64          `json:"acked"`
 	NotWritten uint64          `json:"not_written"`
 	Unknown    uint64          `json:"unknown"`
@@ -199,7 +200,7 @@ func executeEchoing(ctx context.Context, t *testing.T, env map[string]string, in
 		}
 		r.stdout = r.stdout[:begin]
 		s := r.summary
-		if s.Read != s.Accepted+s.Skipped || s.Accepted != s.Acked+s.NotWritten+s.Unknown {
+		if s.Read != s.Accepted+s.Stored+s.Skipped || s.Accepted != s.Acked+s.NotWritten+s.Unknown {
 			t.Errorf("the summary does not add up: %s", last)
 		}
 		if !slices.Contains(args, "--quiet") && !strings.Contains(r.stderr, fmt.Sprintf("%s on %s: ", s.Topic, s.Cluster)) {

@@ -157,7 +157,8 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	if now, statErr := sysfile.Stat(file.name); statErr != nil || !os.SameFile(now, file.info) || now.Size() < text.Size {
 		return text, false
 	}
-	text.MayGrow = index.mayGrowTo(text, head)
+	// The warning about an unlinked file is repeated, because its text is lost when its writer ends.
+	text.MayGrow = index.mayGrowTo(text, head) && (file.unlinked == nil || v.wasJustReported(file))
 	switch {
 	case text.MayGrow, err == nil && index.contains(text, head), err != nil && index.hasSourceOf(file.foundFile):
 		return text, true
@@ -204,18 +205,26 @@ func wasSentCompressed(at foundFile, index *textIndex) bool {
 func (v *Inventory) report(file RelatedFile) bool {
 	v.mu.Lock()
 	named := slices.ContainsFunc(slices.Concat(v.earlier, v.messages), func(message string) bool { return namesFile(message, file.name) })
-	due := !named && time.Since(v.reported[file.name]) > reportInterval
+	due := !named && time.Since(v.reported[file.lastPath()]) > reportInterval
 	if due {
 		if len(v.reported) == messagesMax {
 			clear(v.reported)
 		}
-		v.reported[file.name] = time.Now()
+		v.reported[file.lastPath()] = time.Now()
 	}
 	v.mu.Unlock()
-	if due {
+	if due && file.unlinked != nil {
+		v.notify(file.unlinked.warning(file.Log))
+	} else if due {
 		v.notify(v.Warning(file.name, file.Log))
 	}
 	return named || due
+}
+
+func (v *Inventory) wasJustReported(file RelatedFile) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return time.Since(v.reported[file.lastPath()]) <= reportInterval
 }
 
 func unsentMessage(name, log string) string {

@@ -19,14 +19,25 @@ import (
 type RelatedFile struct {
 	foundFile
 	// Log is the path of that log. It need not exist.
-	Log string
+	Log      string
+	unlinked *UnlinkedFile // nil if the file has a name
 }
 
 // ModTime returns the file's modification time.
 func (f RelatedFile) ModTime() time.Time { return f.info.ModTime() }
 
 // IsElsewhere reports whether the file is in another folder than its log.
-func (f RelatedFile) IsElsewhere() bool { return filepath.Dir(f.name) != filepath.Dir(f.Log) }
+func (f RelatedFile) IsElsewhere() bool {
+	return f.unlinked == nil && filepath.Dir(f.name) != filepath.Dir(f.Log)
+}
+
+// lastPath returns the path of the file, which is the same for all descriptors of an unlinked one.
+func (f RelatedFile) lastPath() string {
+	if f.unlinked != nil {
+		return f.unlinked.path
+	}
+	return f.name
+}
 
 // LogFolder describes the logs of one folder.
 type LogFolder struct {
@@ -35,6 +46,8 @@ type LogFolder struct {
 	Logs map[string]string
 	// Selects reports whether a file with this path would be sent. Excludes reports whether a file or folder is left out on purpose.
 	Selects, Excludes func(path string) bool
+	// Unlinked is the result of FindUnlinkedFiles before any log was opened.
+	Unlinked []UnlinkedFile
 }
 
 var (
@@ -99,9 +112,10 @@ func (s *relatedSearch) search(folder string, depth int) {
 			continue
 		}
 		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
-			s.found = append(s.found, RelatedFile{foundFile{name: path, info: info}, log})
+			s.found = append(s.found, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: log})
 		}
 	}
+	s.searchUnlinked(folder, own)
 	for _, entry := range listing.folders {
 		path := filepath.Join(folder, entry.Name())
 		if (depth == 0 || depth <= datedFolderDepth && hasOnlyRotationWords(entry.Name())) && !s.Excludes(path) && !stateName.MatchString(entry.Name()) {

@@ -21,6 +21,7 @@ const unsentCheckShare = 1000
 type unsentCheck struct {
 	inventory *Inventory // nil with Config.Neighbors, whose owner has one for all logs
 	listings  DirCache
+	unlinked  []UnlinkedFile
 	due       time.Time
 	relinked  bool // reportRelinkedTargets has run
 }
@@ -31,6 +32,7 @@ func (f *Follower) startInventory() {
 		return
 	}
 	f.resolveSymlinks()
+	f.unsent.unlinked = FindUnlinkedFiles()
 	f.unsent.inventory = NewInventory(f.Inventory, f.Notify)
 	f.Notify = f.unsent.inventory.Notify
 	if f.Inventory.Capacity == 0 {
@@ -53,7 +55,8 @@ func (f *Follower) relatedFiles() []RelatedFile {
 	if name != filepath.Base(f.Path) {
 		folder, name = LinkTargetName(f.resolved)
 	}
-	logs := LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Selects: func(path string) bool { return path == f.resolved || path == f.Path }, Excludes: f.isOwnFile}
+	logs := LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Unlinked: f.unsent.unlinked,
+		Selects: func(path string) bool { return path == f.resolved || path == f.Path }, Excludes: f.isOwnFile}
 	return logs.RelatedFiles(&f.unsent.listings, f.Olddir)
 }
 
