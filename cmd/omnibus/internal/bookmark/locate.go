@@ -6,6 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // DefaultPath returns the path that a new bookmark for these files gets by default.
@@ -43,7 +47,7 @@ func Locate(work Job) (string, error) {
 		}
 	}
 	if len(found) == 0 {
-		return usual, nil
+		return usual, work.checkNotFollowed(paths, files)
 	}
 	best := slices.MaxFunc(found, func(a, b *bookmarkCandidate) int {
 		if more := len(a.files) - len(b.files); more != 0 {
@@ -65,13 +69,12 @@ func Locate(work Job) (string, error) {
 	return best.path, nil
 }
 
-// nearbyBookmarks returns the bookmarks in the folders of the files, and the number of these folders.
+// nearbyBookmarks returns the bookmarks beside the files and the targets of links, and the number of the files' folders.
 func nearbyBookmarks(files []string) (paths []string, folders int) {
 	seen := make(map[string]bool)
-	for _, name := range files {
-		folder := filepath.Dir(name)
+	search := func(folder string) {
 		if seen[canonicalPath(folder)] {
-			continue
+			return
 		}
 		seen[canonicalPath(folder)] = true
 		entries, _ := os.ReadDir(folder) // a folder that cannot be listed may still have the usual bookmark
@@ -81,7 +84,54 @@ func nearbyBookmarks(files []string) (paths []string, folders int) {
 			}
 		}
 	}
-	return paths, len(seen)
+	for _, name := range files {
+		search(filepath.Dir(name))
+	}
+	folders = len(seen)
+	for _, name := range files {
+		if _, err := os.Readlink(name); err != nil {
+			continue
+		}
+		if target, err := filepath.EvalSymlinks(name); err == nil {
+			search(filepath.Dir(target))
+		}
+	}
+	return paths, folders
+}
+
+// checkNotFollowed returns an error if a bookmark has followed one of the files under another name. It warns of a file that only has the
+// name of a rotated file, which may be older than that bookmark.
+func (w *Job) checkNotFollowed(bookmarks []string, files []*argumentFile) error {
+	for _, path := range bookmarks {
+		var s state
+		if s.read(path) != nil || !s.Followed || s.Topic != w.Topic || !s.mayHaveSent() || len(s.Inputs) == 0 {
+			continue
+		}
+		log := s.Inputs[len(s.Inputs)-1].Name
+		for _, file := range files {
+			if s.hasFollowed(file) {
+				return fmt.Errorf("%s was followed as %s: continue with that log's present name and --follow --resume=%s; "+
+					"a new bookmark (--resume=FILE) sends the file again", file.name, log, path)
+			}
+			if slices.ContainsFunc(s.Earlier, func(in inputFile) bool { return file.hasIdentity(in.Listed.Inode, in.Listed.Born) }) {
+				return fmt.Errorf("%s was sent with the bookmark %s, which now follows %s: a new bookmark (--resume=FILE) sends the file again", file.name, path, log)
+			}
+			if tail.IsCopyName(file.name, log, false) {
+				w.Notify(fmt.Sprintf("%s may be a rotated file of %s, which has the bookmark %s: its lines may be sent twice", file.name, log, path))
+			}
+		}
+	}
+	return nil
+}
+
+// hasFollowed reports whether text was read from this very file. Equal text is no evidence, because separate logs may begin alike.
+func (s *state) hasFollowed(file *argumentFile) bool {
+	return slices.ContainsFunc(s.Inputs, func(in inputFile) bool { return in.Bytes > 0 && file.hasIdentity(in.Inode, in.Born) }) ||
+		slices.ContainsFunc(s.Rotated, func(f tail.FinishedFile) bool { return f.Bytes > 0 && !f.Skipped && file.hasIdentity(f.Inode, f.Born) })
+}
+
+func (u *argumentFile) hasIdentity(inode uint64, born time.Time) bool {
+	return inode == tail.Inode(u.info) && !born.IsZero() && born.Equal(sysfile.CreationTime(u.name))
 }
 
 // bookmarkCandidate is a bookmark, and the listed files that it knows.

@@ -148,7 +148,9 @@ func (p *planner) checkNotDecompressed() error {
 
 func (p *planner) fileChangedError(name string) error {
 	follow := ""
-	if s := &p.state; p.work.Follow == nil && len(p.files) == 1 && len(s.allInputs()) == 1 && s.Settled && s.Half == 0 {
+	if s := &p.state; p.work.Follow != nil {
+		follow = ", in one run without --follow"
+	} else if len(p.files) == 1 && len(s.allInputs()) == 1 && s.Settled && s.Half == 0 {
 		follow = ", or use --follow --exit-at-end"
 	}
 	return fmt.Errorf("%s has changed since it was read: if it was rotated, list the old file too%s; "+
