@@ -192,8 +192,7 @@ func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 	case seen.Inode != e.Part.Inode && e.now.Inode != 0: // the follower reports it
 	case a.matchesInode(seen.Inode): // it is sent under its new name
 	default:
-		a.notifyOnce(fmt.Sprintf("%s was empty when it was last read, and was then removed or moved away: if it got lines meanwhile, "+
-			"they may be missing", e.Path))
+		a.notifyOnce(tail.EmptyLogGoneMessage(e.Path))
 	}
 }
 

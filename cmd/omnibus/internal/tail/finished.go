@@ -39,6 +39,8 @@ type FinishedFile struct {
 	Waiting bool `json:"waiting,omitempty"`
 	// PreviousBytes is set for an empty log: the length of the file before it when the log was first seen.
 	PreviousBytes int64 `json:"previous_bytes,omitempty"`
+	// Newest is set for the empty log that was seen last: see checkNewestEmptyLog.
+	Newest bool `json:"newest,omitempty"`
 
 	at      foundFile // where this process last saw it
 	ignored bool      // this process has reported it, or has not found it
@@ -49,8 +51,10 @@ type finishedFiles struct {
 	mu      sync.Mutex
 	list    []FinishedFile
 	checked time.Time
-	// emptyLog is the empty file that was seen at the path after the last file, or nil. It is stored as the end of the list.
+	// emptyLog is the empty file that was seen at the path after the last file, or nil. It is stored after the list.
 	emptyLog *FinishedFile
+	// newestEmpty is a later empty file at the path, or nil. It is stored after emptyLog.
+	newestEmpty *FinishedFile
 	// waiting is the backlog. It is stored as the beginning of the list.
 	waiting []FinishedFile
 }
@@ -64,8 +68,10 @@ func (f *Follower) FinishedFiles() []FinishedFile {
 		return slices.ContainsFunc(f.finished.waiting, func(known FinishedFile) bool { return known.Fingerprint == file.Fingerprint })
 	})
 	list := slices.Concat(f.finished.waiting, observed, f.finished.list)
-	if f.finished.emptyLog != nil {
-		list = append(list, *f.finished.emptyLog)
+	for _, empty := range []*FinishedFile{f.finished.emptyLog, f.finished.newestEmpty} {
+		if empty != nil {
+			list = append(list, *empty)
+		}
 	}
 	return list
 }
@@ -74,6 +80,9 @@ func (f *Follower) FinishedFiles() []FinishedFile {
 func (s *finishedFiles) restore(list []FinishedFile) {
 	for len(list) > 0 && list[0].Waiting {
 		s.waiting, list = append(s.waiting, list[0]), list[1:]
+	}
+	if last := len(list) - 1; last >= 0 && list[last].Newest {
+		s.newestEmpty, list = &list[last], list[:last]
 	}
 	if s.list = list; len(list) > 0 && list[len(list)-1].Bytes == 0 && !list[len(list)-1].Skipped {
 		s.list, s.emptyLog = list[:len(list)-1], &list[len(list)-1]
@@ -137,6 +146,7 @@ func (f *Follower) checkLateWrites(last bool) {
 	}
 	f.reportRelinkedTargets()
 	f.recordEmptyLog()
+	f.checkNewestEmptyLog()
 	f.watchEmptyLog()
 	f.reportLostBacklog()
 	f.checkWatches() // they have the last files open, even if those were deleted

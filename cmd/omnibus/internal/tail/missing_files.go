@@ -42,6 +42,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
 		}
 	}
 	if f.reportedGone = false; sign != "" {
+		f.finished.setNewestEmpty(nil) // one warning is enough
 		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files", next.name, sign))
 	}
 }

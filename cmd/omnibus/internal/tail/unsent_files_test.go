@@ -133,3 +133,48 @@ func TestFollow_WarnsIfOnlyTouchedFilesShowTheOrder(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_WarnsIfALogIsGoneThatFollowedAnEmptyOne(t *testing.T) {
+	for _, test := range []struct {
+		firstLines int
+		end        string
+		warnings   int
+	}{{5, "deleted", 1}, {0, "deleted", 1}, {5, "rotated", 0}, {0, "rotated", 0}, {5, "compressed", 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.needs("creation times", !creationTime(f.path).IsZero())
+			f.write(test.firstLines)
+			job := newCron(f)
+			job.run()
+			rotate := func() {
+				f.tick()
+				f.shift(false)
+				f.rename()
+				f.reopen()
+				f.tick()
+			}
+			for range 3 {
+				rotate()
+				if _, told := job.run(); len(told) > 0 {
+					t.Errorf("%+v: an empty log was rotated: got the messages %q", test, told)
+				}
+			}
+			f.write(2)
+			switch test.end {
+			case "deleted":
+				f.must(os.Remove(f.path))
+				f.reopen()
+			case "compressed":
+				rotate()
+				f.gzip(f.path + ".1")
+			default:
+				rotate()
+			}
+			f.tick()
+			f.write(2)
+			if _, told := job.run(); len(told) != test.warnings {
+				t.Errorf("%+v: got the messages %q", test, told)
+			}
+		})
+	}
+}
