@@ -59,6 +59,11 @@ func (e *fileEntry) unblocksSuccessors() bool {
 func (e *fileEntry) isFreeSlot() bool { return e.Path == "" }
 func (e *fileEntry) isAtPath() bool   { return !e.isFreeSlot() && e.Gone.IsZero() }
 
+// isBeingDetached reports whether the path of a single entry has another file, and its session has yet to end.
+func (e *fileEntry) isBeingDetached() bool {
+	return e.single && e.running && e.now.Inode != e.Part.Inode
+}
+
 // isUnfollowable reports whether the entry's file cannot be read while it grows.
 func (r *runner) isUnfollowable(e *fileEntry) bool { return r.Once || e.Compressed }
 

@@ -130,7 +130,7 @@ func (r *fileReader) handleError(err error) error {
 
 // isUnsent reports whether a record must be sent.
 func (r *fileReader) isUnsent(tag uint64, key, value []byte) bool {
-	return r.at.From == 0 && (tag != r.at.Unended.Line || checksum(key, value) != r.at.Unended.CRC)
+	return r.at.From == 0 && (tag != r.at.Unended.Line || r.checksum(key, value) != r.at.Unended.CRC)
 }
 
 // skipRecord moves past the record that was returned last.
@@ -139,14 +139,17 @@ func (r *fileReader) skipRecord(tag uint64, key, value []byte) {
 	if r.records.UnterminatedLineTag() == 0 && r.Input.Format != "raw" {
 		return
 	}
-	r.at.Unended = unterminatedRecord{tag, checksum(key, value)}
+	r.at.Unended = unterminatedRecord{tag, r.checksum(key, value)}
 	if r.final && !r.once && !r.gone && r.at.From == 0 && time.Since(r.at.Modified) < time.Minute {
 		r.notifyOnce(fmt.Sprintf("%s was written just now, and its last line is not terminated: it counts as a record, but may be incomplete; "+
 			"--follow --exit-at-end sends only complete lines", r.at.Path))
 	}
 }
 
-func checksum(key, value []byte) uint32 {
+func (r *fileReader) checksum(key, value []byte) uint32 {
+	if r.PathKey { // a rename must not change the checksum
+		key = nil
+	}
 	return crc32.Update(crc32.ChecksumIEEE(key), crc32.IEEETable, value)
 }
 

@@ -410,7 +410,7 @@ func TestRotation_ColumnNamesHoldAfterATruncation(t *testing.T) {
 			s.send("*.log", flags...)
 			rotations["copytruncate"](s)
 			s.add("app.log", "3;4\n")
-			s.warns("no column names", "*.log", flags...)
+			s.warns("counts as data", "*.log", flags...)
 			s.add("app.log", "5;6\n")
 			s.run("*.log", flags...)
 			s.has(`{"a":"1","b":"2"} {"a":"3","b":"4"} {"a":"5","b":"6"}`)

@@ -92,7 +92,7 @@ func (a *fileMatcher) buildIndex() {
 				a.detachFromPath(e)
 			}
 		}
-		if !e.isAtPath() || f == nil {
+		if !e.isAtPath() || f == nil || e.isBeingDetached() {
 			a.vanished = append(a.vanished, e)
 		}
 	}

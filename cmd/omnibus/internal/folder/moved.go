@@ -40,9 +40,10 @@ func (a *fileMatcher) followRename(f *file) bool {
 // matchFinishedFile reports whether a new file is one that a log's follower had finished when it got an unrelated name. It adds an entry
 // for the file's further lines.
 func (a *fileMatcher) matchFinishedFile(f *file) bool {
+	var longest progress // it may have been read under several names
 	for _, e := range a.byInode[f.Inode] {
 		for _, text := range slices.Backward(slices.Clone(e.Earlier)) {
-			if text.Part.Inode != f.Inode || !text.Part.Born.Equal(sysfile.CreationTime(f.path)) {
+			if text.Part.Inode != f.Inode || text.Part.Bytes <= longest.Part.Bytes || !text.Part.Born.Equal(sysfile.CreationTime(f.path)) {
 				continue
 			}
 			switch verdict, err := a.compareContent(f, a.readFirstBytes(f), text.Part.Fingerprint); {
@@ -51,12 +52,28 @@ func (a *fileMatcher) matchFinishedFile(f *file) bool {
 				return true
 			case verdict != textDiffers:
 				a.requestPause(e) // its follower would report these lines as late
-				a.trackLateLines(f, text)
-				return true
+				longest = text
 			}
 		}
 	}
-	return false
+	if longest.Part.Bytes > 0 {
+		a.trackLateLines(f, longest)
+	}
+	return longest.Part.Bytes > 0
+}
+
+// wasReadUnderOtherName reports whether the next file is at the session's path, and another entry has read it. That entry may have
+// finished it since the last snapshot.
+func (s *readSession) wasReadUnderOtherName(next tail.LocationHints) bool {
+	isNext := func(at progress) bool { return at.Part.Inode == next.Inode && at.Part.Born.Equal(next.Born) }
+	if next.Born.IsZero() || isNext(s.at) || !next.Born.Equal(sysfile.CreationTime(s.at.Path)) {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.entries, func(e *fileEntry) bool {
+		return e != s.entry && !e.dormant && (isNext(e.progress) || slices.ContainsFunc(e.Earlier, isNext))
+	})
 }
 
 // moveEntry continues an entry in a file with its text, once neither has a session.
@@ -90,7 +107,7 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 	var head []byte
 	related := a.entriesWithRelatedNames(f)
 	for _, e := range a.vanished {
-		if e.Part.Bytes == 0 || a.matched[e.Path] != nil && e.isAtPath() {
+		if e.Part.Bytes == 0 || a.matched[e.Path] != nil && e.isAtPath() && !e.isBeingDetached() {
 			continue
 		}
 		recent := e.isAtPath() || !e.Closed

@@ -234,7 +234,7 @@ func (s *readSession) identifyOpenFile() {
 
 // beginFile begins the next file of the log. The entry keeps the previous one until this one has text.
 func (s *readSession) beginFile(file tail.File) error {
-	if s.belongsToOtherLog(s.at.Path, s.at.Path, file.Position().Inode) { // it was renamed to this path
+	if next := file.Position().LocationHints; s.belongsToOtherLog(s.at.Path, s.at.Path, next.Inode) || s.wasReadUnderOtherName(next) { // it was renamed to this path
 		return errFinished
 	}
 	s.at, s.continues = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble}, true

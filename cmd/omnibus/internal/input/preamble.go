@@ -84,6 +84,7 @@ func (r *Reader) recordTablePreamble(first uint64, learned *table.Preamble) {
 		p.Table = learned
 	})
 	if inherited {
-		r.notes.add(noteNamesKept, r.LocationOf(first), "the file has no column names after its rotation, at %s: using those of the previous file")
+		r.notes.add(noteNamesKept, r.LocationOf(first), "the first row at %s has none of the log's column names, so it counts as data: using those of the previous file; "+
+			"if it is another table, its records are wrong, so give each table its own file name")
 	}
 }

@@ -1,0 +1,65 @@
+package folder_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+func TestFollow_ALogThatGetsAnotherLogsNameIsSentOnce(t *testing.T) {
+	s := newSite(t)
+	if sysfile.CreationTime(s.dir).IsZero() {
+		t.Skip("the file system has no creation times")
+	}
+	const pairs = 8 // the followers of a pair notice the exchange in any order
+	var want []string
+	write := func(name, line string) {
+		s.addNow(name, line+"\n")
+		want = append(want, line)
+	}
+	for i := range pairs {
+		write(fmt.Sprintf("%c/blue.log", 'a'+i), fmt.Sprint("b", i))
+		write(fmt.Sprintf("%c/green.log", 'a'+i), fmt.Sprint("g", i))
+	}
+	stop := s.follow("*/*.log")
+	s.await(len(want))
+	for _, round := range "xyz" {
+		write(fmt.Sprintf("%c/new.log", round), string(round))
+		s.await(len(want)) // a scan has just ended, so the followers notice the exchange first
+		for i := range pairs {
+			folder := fmt.Sprintf("%c/", 'a'+i)
+			s.rename(folder+"blue.log", folder+"x")
+			s.rename(folder+"green.log", folder+"blue.log")
+			s.rename(folder+"x", folder+"green.log")
+		}
+	}
+	write("a/blue.log", "last")
+	s.await(len(want))
+	stop()
+	s.run("*/*.log")
+	s.has(want...)
+}
+
+func TestPathKey_ARenameDoesNotRepeatAnUnterminatedLine(t *testing.T) {
+	s := newSite(t)
+	s.add("orders.txt", "a1\na2")
+	s.send("", "--path-key")
+	s.rename("orders.txt", "sent.txt")
+	s.send("", "--path-key")
+	s.has("a1 a2")
+}
+
+func TestFollow_AnArchivedFileThatIsCompressedWhileItIsOpenIsSentOnce(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log.1", "a1\n")
+	stop := s.follow("")
+	s.await(1)
+	s.compress("app.log.1", "app.log.2.gz")
+	s.addNow("app.log.1", "") // the follower of the old file waits for its text
+	s.addNow("web.log", "w1\n")
+	s.await(2)
+	stop()
+	s.run("")
+	s.has("a1", "w1")
+}
