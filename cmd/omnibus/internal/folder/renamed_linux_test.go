@@ -2,7 +2,9 @@ package folder_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -62,4 +64,31 @@ func TestFollow_AnArchivedFileThatIsCompressedWhileItIsOpenIsSentOnce(t *testing
 	stop()
 	s.run("")
 	s.has("a1", "w1")
+}
+
+func TestLogs_AnArchiveIsNotTheLogThatHadOnlyItsHeader(t *testing.T) {
+	s := newSite(t)
+	s.clock = time.Now().Add(time.Minute) // the archive must be newer than the log's creation
+	s.add("app.log", "id\na1\n")
+	s.send("*.log")
+	s.remove("app.log")
+	s.add("app.log", "id\n")
+	s.add("app.log.1.gz", gzipped("id\na1\n"))
+	s.run("*.log")
+	s.add("app.log", "b1\n")
+	s.send("*.log")
+	s.has("id a1 id b1")
+}
+
+func TestLogs_WarnsIfALogIsCompressedAndMovedToAnotherFolder(t *testing.T) {
+	s := newSite(t)
+	s.add("x/app.log", numbered("a"))
+	s.send("*/*.log")
+	s.clock = time.Now()
+	s.add("y/app.log.1.gz", gzipped(numbered("a")+"more\n"))
+	s.add("y/app.log", "b1\n")
+	s.remove("x/app.log")
+	if result := s.run("*/*.log"); !strings.Contains(result.Err, "sent twice") {
+		t.Errorf("%+v, want a warning of duplicates", result)
+	}
 }

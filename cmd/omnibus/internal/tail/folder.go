@@ -78,7 +78,7 @@ func (f *Follower) findByFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 		rotated, _ = f.reorderRotated(rotated, "", saved.identity())
 	}
 	incomplete := f.searchErr == ErrRotating
-	candidates := f.withoutSeparate(f.candidateFiles(saved, rotated, log), saved, log)
+	candidates := f.withoutSeparate(f.candidateFiles(saved, f.withoutPredecessors(rotated, saved), log), saved, log)
 	for _, at := range candidates {
 		if isUnsupportedArchive(at.name) || cut != nil && os.SameFile(cut, at.info) || !hasCompressedSuffix(at.name) && at.info.Size() < sum.Bytes {
 			continue

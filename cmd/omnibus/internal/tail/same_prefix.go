@@ -125,6 +125,22 @@ func (at *foundFile) predates(born time.Time) bool {
 	return hasCompressedSuffix(at.name) || !created.IsZero() && created.Before(born)
 }
 
+// withoutPredecessors removes the rotated files whose text existed when a short saved file was opened. They begin with all of it if that
+// was only a header. A text that two files have stays, because the saved file may have got it too.
+func (f *Follower) withoutPredecessors(rotated []foundFile, saved *SavedFile) []foundFile {
+	if saved.Bytes == 0 || saved.Bytes >= headBytes || saved.Length > saved.Bytes || len(saved.Older) == 0 {
+		return rotated
+	}
+	heads, files := f.readFileHeads(rotated), make(map[uint32]int)
+	for _, at := range rotated {
+		files[heads[at.name].crc]++
+	}
+	return slices.DeleteFunc(rotated, func(at foundFile) bool {
+		crc := heads[at.name].crc
+		return crc != 0 && crc != saved.Head && files[crc] == 1 && slices.Contains(saved.Older, crc) && !saved.hasInodeOf(at)
+	})
+}
+
 // withoutSeparate removes the candidates for a part that are other files, and may be new ones. log is the file at the path.
 func (f *Follower) withoutSeparate(candidates []foundFile, saved *SavedFile, log foundFile) []foundFile {
 	if f.Neighbors == nil || saved.Bytes == 0 || saved.Inode == 0 {

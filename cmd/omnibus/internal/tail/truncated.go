@@ -118,6 +118,10 @@ func (r *reader) rotatedSince(own os.FileInfo) (list []foundFile) {
 	} else {
 		r.guessOlddir(r.listRotated(), r.longestFingerprint(), r.search.known.since)
 		list = slices.DeleteFunc(r.rotatedAfter(r.search.known), func(at foundFile) bool { return r.known.Bytes > 0 && at.predates(r.born) })
+		if saved := r.search.saved; saved != nil && len(list) > 0 {
+			later := r.withoutPredecessors(r.listRotated(), saved)
+			list = slices.DeleteFunc(list, func(at foundFile) bool { return !slices.ContainsFunc(later, at.isSameFile) && !at.wasMovedOrDeleted() })
+		}
 	}
 	if i := slices.IndexFunc(list, func(at foundFile) bool { return os.SameFile(at.info, own) }); i >= 0 {
 		list = list[:i]
