@@ -49,10 +49,11 @@ func ResendAdvice(path string) string {
 
 // File is an open bookmark. Checkpoint and Finished may only be called before the input is read.
 type File struct {
-	path  string
-	lock  *flock.Flock
-	work  Job
-	begun bool // an earlier run sent some of the input
+	path     string
+	lock     *flock.Flock
+	lockInfo os.FileInfo // nil if unknown
+	work     Job
+	begun    bool // an earlier run sent some of the input
 
 	completes bool
 	badLine   uint64 // see RecordBadLine
@@ -97,6 +98,7 @@ func Open(ctx context.Context, path string, work Job) (*File, error) {
 	case !locked:
 		return nil, fmt.Errorf("%s is in use: another omnibus produce is sending the same input", path)
 	}
+	f.lockInfo, _ = sysfile.Stat(f.lock.Path())
 	if err := f.load(); err != nil {
 		return nil, errors.Join(err, f.lock.Unlock())
 	}
@@ -110,9 +112,10 @@ func (f *File) load() error {
 		}
 	}
 	s := &f.state
-	if err := s.read(f.path); errors.Is(err, os.ErrNotExist) {
-		return f.initState()
-	} else if err != nil {
+	if err := s.read(f.path); err != nil {
+		if f.warnOfRotatedBookmark(); errors.Is(err, os.ErrNotExist) {
+			return f.initState()
+		}
 		return err
 	}
 	// A run that was killed while it replaced the file may have left that undone. A power failure would then bring the older one back.
@@ -131,6 +134,26 @@ func (f *File) load() error {
 		return f.initState()
 	}
 	return f.resume()
+}
+
+// warnOfRotatedBookmark names a file like app.log.omnibus.1, which logrotate leaves if its pattern matches the bookmark.
+func (f *File) warnOfRotatedBookmark() {
+	entries, _ := os.ReadDir(filepath.Dir(f.path))
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), filepath.Base(f.path)) && strings.HasSuffix(f.path, Suffix) && tail.IsCopyName(entry.Name(), f.path, false) {
+			f.work.Notify(fmt.Sprintf("the bookmark %s may have been rotated to %s: without it, unsent lines of rotated files are left out, "+
+				"and others may be sent twice; keep it in another folder with --resume=FILE", f.path, entry.Name()))
+			return
+		}
+	}
+}
+
+// checkLock returns an error if the lock file was deleted and created again. A second process may then have the lock too.
+func (f *File) checkLock() error {
+	if now, err := sysfile.Stat(f.lock.Path()); err == nil && f.lockInfo != nil && !os.SameFile(f.lockInfo, now) {
+		return fmt.Errorf("%s was replaced while it was locked: if another command has used the bookmark, lines may be duplicated", f.lock.Path())
+	}
+	return nil
 }
 
 // warnOfChangedInputs names the files whose text is gone since a run that stopped before it sent anything. They may have been corrected,

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	records "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
@@ -120,7 +121,7 @@ func (f *File) startFollower() error {
 	var err error
 	f.follower, err = tail.Follow(f.tailConfig(), parts)
 	gone, ok := errors.AsType[*tail.FileGoneError](err)
-	if ok && !s.Settled {
+	if ok && s.mayHaveUnsentLines(gone.Part) {
 		gone.Expired = false // lines that were read may not have been sent
 	}
 	switch {
@@ -159,14 +160,26 @@ func (f *File) tailConfig() tail.Config {
 	}
 }
 
-// describeSentLines returns a text with the number of lines of a missing file that were certainly sent. It returns "" if that is
-// unknown.
-func (f *File) describeSentLines(part int) string {
-	first := f.state.Inputs[part].First
-	if first == 0 || f.state.Sent == 0 {
-		return ""
+// mayHaveUnsentLines reports whether lines of an input may have been read and not sent. An input that was sent is removed once the next
+// one has begun.
+func (s *state) mayHaveUnsentLines(part int) bool {
+	return !s.Settled || s.ReadAhead || part < len(s.Inputs)-1 || s.firstUnfinishedInput() < part
+}
+
+func (s *state) firstUnfinishedInput() int {
+	return slices.IndexFunc(s.Inputs, func(in inputFile) bool { return in.Next == 0 })
+}
+
+// describeSentLines returns what is known about the lines that were read of a missing file, or "".
+func (f *File) describeSentLines(part int) (text string) {
+	s := &f.state
+	if s.mayHaveUnsentLines(part) {
+		text = "; the last run may not have sent the lines before that byte either"
 	}
-	return fmt.Sprintf(", and it is known to be sent only up to line %d", max(f.state.Sent, first)-first)
+	if first := s.Inputs[part].First; first > 0 && s.Sent > 0 {
+		text += fmt.Sprintf(", and the file is known to be sent only up to line %d", max(s.Sent, first)-first)
+	}
+	return text
 }
 
 func (in *inputFile) toSavedFile() tail.SavedFile {
@@ -183,28 +196,53 @@ func (in *inputFile) recordIdentity(config tail.Config) (err error) {
 	return err
 }
 
-// resumeAfterDeletedFile continues with the oldest file that is newer than the missing ones.
+// resumeAfterDeletedFile continues with the unsent lines before the missing file, and then with the oldest newer file.
 func (f *File) resumeAfterDeletedFile(gone *tail.FileGoneError) (err error) {
 	s := &f.state
-	if f.follower, err = tail.FollowAfterGone(f.tailConfig(), s.Inputs[gone.Part].toSavedFile()); err != nil {
-		return err
+	s.Rotated = slices.DeleteFunc(s.Rotated, func(file tail.FinishedFile) bool { // these were read, but must be read again
+		return slices.ContainsFunc(s.Inputs[gone.Part+1:], func(in inputFile) bool { return in.Bytes > 0 && in.Fingerprint == file.Fingerprint })
+	})
+	sent, first := f.describeSentLines(gone.Part), s.unusedPosition()
+	if earlier := s.Inputs[s.firstUnfinishedInput():gone.Part]; len(earlier) > 0 {
+		s.restartWith(earlier, first)
+		f.shift = 0
+		err = f.startFollower()
+	} else if f.follower, err = tail.FollowAfterGone(f.tailConfig(), s.Inputs[gone.Part].toSavedFile()); err == nil {
+		s.restartWith([]inputFile{{Name: f.work.Files[0]}}, first)
+		f.shift = 0
+		s.Inputs[0].SavedFile, err = f.follower.FirstSavedFile()
 	}
-	var last uint64
-	for _, in := range s.Inputs {
-		last = max(last, in.First)
-	}
-	for _, m := range s.Marks {
-		last = max(last, m.From)
-	}
-	topic := checkpoint.TopicCheckpoint{ByPartition: s.Marks}
-	topic.ResetToPosition(last + missingFileGap)
-	sent := f.describeSentLines(gone.Part)
-	s.Inputs, f.shift, s.Sent = []inputFile{{Name: f.work.Files[0], First: last + missingFileGap}}, 0, 0
-	if s.Inputs[0].SavedFile, err = f.follower.FirstSavedFile(); err != nil {
+	if err != nil {
 		return err
 	}
 	f.work.Follow.Notify(fmt.Sprintf("%v%s: continuing with %s, %s", gone, sent, f.follower.NextFileName(), duplicatesWarning))
 	return f.write()
+}
+
+// unusedPosition returns a position after all that a record may have had.
+func (s *state) unusedPosition() (position uint64) {
+	for _, in := range s.Inputs {
+		position = max(position, in.First)
+	}
+	for _, m := range s.Marks {
+		position = max(position, m.From)
+	}
+	return position + missingFileGap
+}
+
+// restartWith gives inputs new positions, because the checkpoints may cover those of a missing file. It skips only the lines that are
+// known to be sent.
+func (s *state) restartWith(inputs []inputFile, first uint64) {
+	from := first
+	if old := inputs[0].First; old > 0 && s.Sent > old {
+		from += s.Sent - old
+	}
+	for i := range inputs {
+		inputs[i].First = 0
+	}
+	s.Inputs, s.Sent, inputs[0].First = inputs, 0, first
+	topic := checkpoint.TopicCheckpoint{ByPartition: s.Marks}
+	topic.ResetToPosition(from)
 }
 
 // checkResumable returns nil if a file that was sent to its end can be continued there.

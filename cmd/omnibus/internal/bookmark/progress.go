@@ -89,7 +89,7 @@ func (f *File) Save(checkpoints checkpoint.Checkpoint) error {
 	if !f.begun { // otherwise the rule is saved already, or is a guess until ConfirmPartitioner
 		s.Rule = topic.Rule
 	}
-	s.Finished, s.Settled, s.Half = false, false, 0
+	s.Finished, s.Settled, s.ReadAhead, s.Half = false, false, false, 0
 	if s.Followed {
 		f.pruneFinished()
 	}

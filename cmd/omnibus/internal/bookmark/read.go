@@ -1,6 +1,7 @@
 package bookmark
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -64,13 +65,14 @@ func (f *File) OpenFile(file int) (_ io.ReadCloser, unpacked bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	return &inputReader{ReadCloser: from, bookmark: f, file: file, known: in}, in.decompressed, nil
+	return &inputReader{Closer: from, text: bufio.NewReaderSize(from, headBytes), bookmark: f, file: file, known: in}, in.decompressed, nil
 }
 
 // inputReader reads an input, and records what was read. It fails if the file is no longer the one that plan saw, because
 // positions would then skip lines of another text.
 type inputReader struct {
-	io.ReadCloser
+	io.Closer
+	text     *bufio.Reader
 	bookmark *File
 	file     int
 	known    inputFile
@@ -90,7 +92,12 @@ func (r *inputReader) Read(p []byte) (int, error) {
 	if known.hasFixedLength() {
 		p = p[:min(int64(len(p)), known.Bytes-r.read.Bytes)]
 	}
-	n, err := r.ReadCloser.Read(p)
+	if r.read.Bytes == 0 {
+		if err := r.checkHead(); err != nil {
+			return 0, err
+		}
+	}
+	n, err := r.text.Read(p)
 	r.packed = r.packed || r.read.Bytes == 0 && text.IsCompressed(p[:n])
 	if !r.updateChecksum(p[:n]) || errors.Is(err, io.EOF) && r.read.Bytes < known.expectedBytes() {
 		return 0, errReplaced
@@ -108,6 +115,15 @@ func (r *inputReader) Read(p []byte) (int, error) {
 		r.checkLastLineTerminated()
 	}
 	return n, err
+}
+
+// checkHead compares the beginning before any of it is sent. A shorter file would be noticed only at its end.
+func (r *inputReader) checkHead() error {
+	head, err := r.text.Peek(int(min(r.known.Bytes, headBytes)))
+	if probe := (inputReader{known: r.known}); err == io.EOF || err == nil && !probe.updateChecksum(head) {
+		return errReplaced
+	}
+	return err
 }
 
 // updateChecksum adds text to the checksum, and reports whether that still agrees with what is known.

@@ -52,6 +52,8 @@ type state struct {
 	// record if its delimiter was missing, else 0.
 	Settled bool   `json:"settled,omitempty"`
 	Half    uint64 `json:"half,omitempty"`
+	// ReadAhead is set if a followed file was read further since Settled was set. No checkpoint resets that during an outage.
+	ReadAhead bool `json:"read_ahead,omitempty"`
 	// BufferBytesMin is the buffer.memory that holds every record that was handed over since the bookmark was last settled.
 	BufferBytesMin int64 `json:"buffer_bytes_min,omitempty"`
 	// Followed reports whether the inputs are one file over its rotations.
@@ -129,6 +131,9 @@ func (f *File) write() error {
 			continue
 		}
 		if in := &f.state.Inputs[i]; read.Bytes >= in.Bytes {
+			if read.Bytes > in.Bytes && f.state.Followed && f.state.Settled {
+				f.state.ReadAhead = true
+			}
 			in.Fingerprint, in.End = read.Fingerprint, max(in.End, read.End)
 			if !read.Since.IsZero() {
 				in.LocationHints = read.LocationHints
@@ -154,6 +159,9 @@ func (f *File) write() error {
 }
 
 func (f *File) replaceFile() error {
+	if err := f.checkLock(); err != nil {
+		return err
+	}
 	text, err := json.Marshal(new(f.state.withPaths(tail.EscapePath)))
 	if err != nil {
 		return err

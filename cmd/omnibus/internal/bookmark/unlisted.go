@@ -81,7 +81,7 @@ func (p *planner) reportUnlistedFiles() {
 	inventory := tail.NewInventory(p.state.Inventory, func(text string) { p.warnings = append(p.warnings, text) })
 	inventory.Warning = func(name, _ string) string {
 		return name + " has text that no run has read, and is not among the files: if it should be sent, list it too; " +
-			"for logs that are rotated, use --follow --exit-at-end with one file or a pattern in quotes"
+			"for later rotations, use --follow --exit-at-end with one file or a pattern in quotes"
 	}
 	inventory.Start(files)
 	inventory.Check(files, texts, func(string) bool { return true })

@@ -1,0 +1,105 @@
+//go:build unix
+
+package bookmark
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+)
+
+func noError(t *testing.T, err error) {
+	if t.Helper(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// readDuringOutage sends the line "a". A second run reads "b" after it, and four further files, and ends without a checkpoint.
+func readDuringOutage(t *testing.T) Job {
+	work, _ := followed(t, "a\n")
+	work.Follow.ExitAtEnd = true
+	noError(t, os.Chtimes(work.Files[0], time.Time{}, time.Now().Add(-time.Hour)))
+	log, f := work.Files[0], open(t, work)
+	f.SetFirstPositionsFunc(func() []uint64 { return []uint64{1} })
+	f.SetSentPositionFunc(func(map[int32]checkpoint.PartitionCheckpoint) uint64 { return 2 })
+	readOne(t, f, 2)
+	noError(t, errors.Join(f.Save(sentUpTo(2)), f.MarkRunEnded(true, 0), f.Close()))
+	for i, text := range []string{"a\nb\n", "c\n", "d\n", "e\n"} {
+		noError(t, os.WriteFile(log, []byte(text), 0o600))
+		noError(t, os.Chtimes(log, time.Time{}, time.Now().Add(time.Duration(i-10)*time.Minute)))
+		noError(t, os.Rename(log, fmt.Sprint(log, ".", 4-i)))
+	}
+	noError(t, os.WriteFile(log, []byte("f\n"), 0o600))
+	f = open(t, work)
+	for _, size := range []int{5, 3, 3, 3, 2} {
+		readOne(t, f, size)
+	}
+	noError(t, f.Close())
+	return work
+}
+
+func TestAMissingFileCostsOnlyItsOwnLinesAfterAnOutage(t *testing.T) {
+	for suffix, want := range map[string]string{".4": "c d e f", ".3": "b d e f", ".1": "b c d f"} {
+		t.Run(suffix, func(t *testing.T) {
+			t.Parallel()
+			work := readDuringOutage(t)
+			noError(t, os.Remove(work.Files[0]+suffix))
+			if _, err := Open(t.Context(), DefaultPath(work.Files), work); err == nil || !strings.Contains(err.Error(), "before that byte") {
+				t.Fatalf("got %v, want a stop for the lines that were read", err)
+			}
+			work.Follow.Resend = true
+			f := open(t, work)
+			var text strings.Builder
+			for err := error(nil); err == nil; {
+				var file io.ReadCloser
+				if file, err = f.Follower().Open(); err == nil {
+					_, err = io.Copy(&text, file)
+					file.Close()
+				}
+			}
+			skipped := f.Checkpoint().Topics["t"].ByPartition[0].From - f.FirstPositions()[0]
+			if got := strings.Join(strings.Fields(text.String())[skipped:], " "); got != want {
+				t.Errorf("it sends %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestNothingIsReadOfAShortFileThatReplacedAnInput(t *testing.T) {
+	work := Job{Topic: "t", Files: []string{inputOf(t, strings.Repeat("old\n", 2000))}}
+	f := open(t, work)
+	noError(t, os.WriteFile(work.Files[0], []byte("new\n"), 0o600))
+	file, _, err := f.OpenFile(0)
+	noError(t, err)
+	defer file.Close()
+	if text, err := io.ReadAll(file); len(text) > 0 || !errors.Is(err, errReplaced) {
+		t.Errorf("got %q and %v", text, err)
+	}
+}
+
+func TestARunStopsIfAnotherOneHasReplacedItsLock(t *testing.T) {
+	work := Job{Topic: "t", Files: []string{inputOf(t, "a\n")}}
+	f := open(t, work)
+	noError(t, os.Remove(f.lock.Path()))
+	noError(t, f.Save(sentUpTo(1))) // a cleanup alone does no harm
+	open(t, work)
+	if err := f.Save(sentUpTo(2)); err == nil || !strings.Contains(err.Error(), "while it was locked") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestARotatedBookmarkIsNamed(t *testing.T) {
+	work, told := followed(t, "a\n")
+	work.Notify = work.Follow.Notify
+	f := open(t, work)
+	noError(t, errors.Join(f.Close(), os.Rename(f.path, f.path+".1")))
+	if open(t, work); len(*told) != 1 || !strings.Contains((*told)[0], Suffix+".1") {
+		t.Errorf("got the messages %q", *told)
+	}
+}
