@@ -210,7 +210,7 @@ func (r *run) restart() {
 	}
 }
 
-var namesRejection = regexp.MustCompile(`(?i)too.large|invalid.timestamp|(refused|rejected) in an earlier run`)
+var namesRejection = regexp.MustCompile(`(?i)too.large|invalid.timestamp|(refused|rejected) (in an earlier run|before the last restart)`)
 
 func (r *run) stoppedByRejection(p *process) bool {
 	return r.rejects && namesRejection.MatchString(p.said()) && (p.again || !namesAgain.MatchString(p.said()))
