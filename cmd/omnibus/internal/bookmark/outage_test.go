@@ -103,3 +103,17 @@ func TestARotatedBookmarkIsNamed(t *testing.T) {
 		t.Errorf("got the messages %q", *told)
 	}
 }
+
+func TestAFileThatWasOnlyReadDoesNotCountAsSent(t *testing.T) {
+	work, _ := followed(t, "a\n")
+	log, f := work.Files[0], open(t, work)
+	readOne(t, f, 2)
+	noError(t, errors.Join(f.Save(sentUpTo(2)), f.MarkRunEnded(true, 0), f.Close()))
+	noError(t, errors.Join(os.WriteFile(log, []byte("a\nb\n"), 0o600), os.Rename(log, log+".1"), os.WriteFile(log, []byte("c\n"), 0o600)))
+	f = open(t, work)
+	readOne(t, f, 5)
+	noError(t, errors.Join(f.Close(), os.Remove(log+".1")))
+	if _, err := Open(t.Context(), f.path, work); err == nil || !strings.Contains(err.Error(), "before that byte") {
+		t.Errorf("got %v, want a stop for the line that was read", err)
+	}
+}
