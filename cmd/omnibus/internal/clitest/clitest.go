@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -32,7 +33,7 @@ type Result struct {
 // interrupted as by a signal.
 func (c Command) Run(ctx context.Context, t testing.TB, args ...string) Result {
 	t.Helper()
-	var out, err bytes.Buffer
+	var out, err lockedBuffer
 	factory := &cli.Factory{
 		IO:      &cli.IO{In: strings.NewReader(c.Stdin), Out: &out, Err: cli.SyncWriter(&err)},
 		Getenv:  func(name string) string { return c.Env[name] },
@@ -46,4 +47,24 @@ func (c Command) Run(ctx context.Context, t testing.TB, args ...string) Result {
 func Run(t testing.TB, args ...string) Result {
 	t.Helper()
 	return Command{}.Run(t.Context(), t, args...)
+}
+
+// lockedBuffer may be written to while it is read, because a producer's log queue can outlive the command.
+type lockedBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+// Write implements io.Writer.
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+// String returns the text so far.
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
 }
