@@ -114,6 +114,7 @@ func (f *File) load() error {
 	s := &f.state
 	if err := s.read(f.path); err != nil {
 		if f.warnOfRotatedBookmark(); errors.Is(err, os.ErrNotExist) {
+			f.warnOfUnusedBookmark()
 			return f.initState()
 		}
 		return err

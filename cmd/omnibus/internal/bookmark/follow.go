@@ -199,9 +199,9 @@ func (in *inputFile) recordIdentity(config tail.Config) (err error) {
 // resumeAfterDeletedFile continues with the unsent lines before the missing file, and then with the oldest newer file.
 func (f *File) resumeAfterDeletedFile(gone *tail.FileGoneError) (err error) {
 	s := &f.state
-	s.Rotated = slices.DeleteFunc(s.Rotated, func(file tail.FinishedFile) bool { // these were read, but must be read again
-		return slices.ContainsFunc(s.Inputs[gone.Part+1:], func(in inputFile) bool { return in.Bytes > 0 && in.Fingerprint == file.Fingerprint })
-	})
+	for _, in := range s.Inputs[gone.Part+1:] {
+		s.Rotated = tail.AddToBacklog(s.Rotated, in.SavedFile)
+	}
 	sent, first := f.describeSentLines(gone.Part), s.unusedPosition()
 	if earlier := s.Inputs[s.firstUnfinishedInput():gone.Part]; len(earlier) > 0 {
 		s.restartWith(earlier, first)

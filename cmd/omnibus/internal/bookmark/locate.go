@@ -47,6 +47,7 @@ func Locate(work Job) (string, error) {
 		}
 	}
 	if len(found) == 0 {
+		work.warnOfAbandonedBookmarks(paths)
 		return usual, work.checkNotFollowed(paths, files)
 	}
 	best := slices.MaxFunc(found, func(a, b *bookmarkCandidate) int {
@@ -175,15 +176,4 @@ func (w *Job) loadCandidate(path string, files []*argumentFile) (*bookmarkCandid
 		return nil, nil
 	}
 	return c, nil
-}
-
-// warnOfUnfinishedBookmark reports a bookmark of other files if one of them is gone and was not sent to its end. No run opens it again.
-func (w *Job) warnOfUnfinishedBookmark(c *bookmarkCandidate) {
-	for _, in := range c.state.Inputs {
-		if !c.state.Followed && !c.state.Finished && !in.Complete && !exists(in.Name) {
-			w.Notify(fmt.Sprintf("%s was not sent completely, and is missing: list it again, under any name, or delete %s to skip the rest of it",
-				in.Name, c.path))
-			return
-		}
-	}
 }

@@ -44,6 +44,28 @@ func readDuringOutage(t *testing.T) Job {
 	return work
 }
 
+func readToEnd(f *File) string {
+	var text strings.Builder
+	for err := error(nil); err == nil; {
+		var file io.ReadCloser
+		if file, err = f.Follower().Open(); err == nil {
+			_, err = io.Copy(&text, file)
+			file.Close()
+		}
+	}
+	return text.String()
+}
+
+func TestASecondMissingFileIsReportedAfterAnOutage(t *testing.T) {
+	work := readDuringOutage(t)
+	noError(t, errors.Join(os.Remove(work.Files[0]+".4"), os.Remove(work.Files[0]+".3")))
+	work.Follow.Resend = true
+	f := open(t, work)
+	if text, losses := readToEnd(f), f.Follower().Losses(); text != "d\ne\nf\n" || len(losses) != 1 || losses[0].Bytes != 2 {
+		t.Errorf("got %q and the losses %v", text, losses)
+	}
+}
+
 func TestAMissingFileCostsOnlyItsOwnLinesAfterAnOutage(t *testing.T) {
 	for suffix, want := range map[string]string{".4": "c d e f", ".3": "b d e f", ".1": "b c d f"} {
 		t.Run(suffix, func(t *testing.T) {
@@ -55,17 +77,10 @@ func TestAMissingFileCostsOnlyItsOwnLinesAfterAnOutage(t *testing.T) {
 			}
 			work.Follow.Resend = true
 			f := open(t, work)
-			var text strings.Builder
-			for err := error(nil); err == nil; {
-				var file io.ReadCloser
-				if file, err = f.Follower().Open(); err == nil {
-					_, err = io.Copy(&text, file)
-					file.Close()
-				}
-			}
+			text := readToEnd(f)
 			skipped := f.Checkpoint().Topics["t"].ByPartition[0].From - f.FirstPositions()[0]
-			if got := strings.Join(strings.Fields(text.String())[skipped:], " "); got != want {
-				t.Errorf("it sends %q, want %q", got, want)
+			if got := strings.Join(strings.Fields(text)[skipped:], " "); got != want || len(f.Follower().Losses()) > 0 {
+				t.Errorf("it sends %q, want %q; further losses: %v", got, want, f.Follower().Losses())
 			}
 		})
 	}

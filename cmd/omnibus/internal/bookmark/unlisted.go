@@ -73,9 +73,9 @@ func (p *planner) reportUnlistedFiles() {
 		add(in.Name)
 	}
 	var files []tail.RelatedFile
-	unlinked := tail.FindUnlinkedFiles()
+	writers := tail.FindWriters()
 	for _, folder := range folders {
-		folder.Unlinked = unlinked
+		folder.Writers = writers
 		files = append(files, folder.RelatedFiles(&p.listings, "")...)
 	}
 	inventory := tail.NewInventory(p.state.Inventory, func(text string) { p.warnings = append(p.warnings, text) })
@@ -83,6 +83,9 @@ func (p *planner) reportUnlistedFiles() {
 		return name + " has text that no run has read, and is not among the files: if it should be sent, list it too; " +
 			"for later rotations, use --follow --exit-at-end with one file or a pattern in quotes"
 	}
+	files = inventory.WithMovedFiles(files, writers, func(inode uint64) bool {
+		return slices.ContainsFunc(p.files, func(file *argumentFile) bool { return tail.Inode(file.info) == inode })
+	})
 	inventory.Start(files)
 	inventory.Check(files, texts, func(string) bool { return true })
 	p.state.Inventory = inventory.State()

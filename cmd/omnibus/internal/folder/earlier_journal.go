@@ -28,8 +28,24 @@ func (c *Config) MatchingFiles() ([]string, error) {
 	return slices.Sorted(maps.Keys(r.takeSnapshot().matched)), nil
 }
 
-// CheckNotSent returns an error if one of the files is known to a journal with the default name, in the file's folder or above it.
+// CheckNotSent returns an error if findEarlierJournal finds one.
 func CheckNotSent(files []string, topic string) error {
+	if path, dir := findEarlierJournal(files, topic); path != "" {
+		return fmt.Errorf("%s was sent with the journal %s: add --resume=%[2]s to continue from there, or name another place "+
+			"with --resume=PATH to send everything again", path, dir)
+	}
+	return nil
+}
+
+// reportEarlierJournal must be called at the first start, before the state is saved.
+func (r *runner) reportEarlierJournal() {
+	if path, dir := findEarlierJournal(slices.Collect(maps.Keys(r.view.matched)), r.Topic); path != "" {
+		r.Notify(fmt.Sprintf("%s is a new journal, so the progress of %s in %s is ignored: lines may be sent twice or left out", r.Dir, path, dir))
+	}
+}
+
+// findEarlierJournal returns one of the files that is known to a journal with the default name, in the file's folder or above it.
+func findEarlierJournal(files []string, topic string) (file, journal string) {
 	inodes, folders := make(map[uint64]string), make(map[string]bool)
 	for _, path := range files {
 		if info, err := sysfile.Stat(path); err == nil { // reading the file reports the error
@@ -47,12 +63,11 @@ func CheckNotSent(files []string, topic string) error {
 		}
 		for _, slot := range s.Slots {
 			if path := slot.findAmong(inodes); path != "" {
-				return fmt.Errorf("%s was sent with the journal %s: add --resume=%[2]s to continue from there, or name another place "+
-					"with --resume=PATH to send everything again", path, dir)
+				return path, dir
 			}
 		}
 	}
-	return nil
+	return "", ""
 }
 
 // findAmong returns the path of the slot's file, or of the log that has followed it, or "".

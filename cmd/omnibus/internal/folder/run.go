@@ -39,7 +39,7 @@ type runner struct {
 	listings  tail.DirCache
 	inventory *tail.Inventory
 	unsent    unsentCheck
-	unlinked  []tail.UnlinkedFile
+	writers   []tail.Writer
 	removed   []removedFile // only the goroutine of Run uses it
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
@@ -93,7 +93,7 @@ type runner struct {
 func Run(ctx context.Context, config Config) (Result, error) {
 	r := &runner{
 		Config: config, ended: make(chan struct{}, 1), byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool),
-		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()), unlinked: tail.FindUnlinkedFiles(),
+		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()), writers: tail.FindWriters(),
 	}
 	r.descriptors = r.limits.idle
 	r.parsing.noted, r.reported.texts = make(map[string]bool), make(map[string]bool)
@@ -118,6 +118,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.reportUnmatchedArguments(first)
 	if first {
 		r.changes, r.urgent = r.changes+1, true
+		r.reportEarlierJournal()
 		r.reportRotatedAtStart()
 	}
 	r.loop(reading)

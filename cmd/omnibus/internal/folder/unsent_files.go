@@ -45,7 +45,7 @@ func (r *runner) listRelatedFiles() {
 	for _, folder := range r.logFolders() {
 		files = append(files, folder.RelatedFiles(&r.listings, r.Olddir)...)
 	}
-	files = r.withoutForgottenFiles(files)
+	files = r.inventory.WithMovedFiles(r.withoutForgottenFiles(files), r.writers, r.view.matchesInode)
 	r.inventory.Start(files)
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view}
 	if r.inventory.HasUnchecked(files) {
@@ -75,7 +75,7 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 	selects := func(path string) bool { return v.matches(path) && !r.selection.excludes(path) }
 	add := func(path string) *tail.LogFolder {
 		if folders[path] == nil {
-			folders[path] = &tail.LogFolder{Path: path, Logs: make(map[string]string), Selects: selects, Excludes: r.selection.excludes, Unlinked: r.unlinked}
+			folders[path] = &tail.LogFolder{Path: path, Logs: make(map[string]string), Selects: selects, Excludes: r.selection.excludes, Writers: r.writers}
 		}
 		return folders[path]
 	}

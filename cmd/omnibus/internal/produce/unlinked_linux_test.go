@@ -63,3 +63,26 @@ func TestResume_IgnoresUnrelatedDeletedFiles(t *testing.T) {
 		l.send("app.log", 0)
 	}})
 }
+
+func TestResume_WarnsOfLinesInARotatedFileThatWasMovedAway(t *testing.T) {
+	if info, _ := os.ReadFile("/proc/self/fdinfo/1"); !strings.Contains(string(info), "ino:") {
+		t.Skip("/proc shows no inode numbers")
+	}
+	story := func(args string) func(*logs) {
+		return func(l *logs) {
+			l.add("app.log", 5)
+			logger, _ := l.openInChild("app.log", os.O_WRONLY|os.O_APPEND)
+			l.send(args, 0)
+			l.rename("app.log", "app.log.1")
+			l.add("app.log", 1)
+			l.send(args, 0)
+			moved := l.t.TempDir() + "/kept"
+			l.must(os.Rename(l.path("app.log.1"), moved))
+			l.send(args, 0)
+			_, err := logger.WriteString("late\n")
+			l.must(err)
+			l.send(args, 0, "moved to "+moved)
+		}
+	}
+	runLogs(t, map[string]func(*logs){"one log": story("app.log --follow --exit-at-end"), "a pattern": story("{d}/*.lo?")})
+}

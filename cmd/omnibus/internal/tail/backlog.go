@@ -46,6 +46,15 @@ func (f *Follower) recordBacklog() {
 	}
 }
 
+// AddToBacklog returns Config.Finished with a file that was read, but must be read again.
+func AddToBacklog(finished []FinishedFile, file SavedFile) []FinishedFile {
+	if file.Bytes == 0 {
+		return finished
+	}
+	finished = slices.DeleteFunc(finished, func(known FinishedFile) bool { return known.Fingerprint == file.Fingerprint })
+	return slices.Insert(finished, 0, FinishedFile{Fingerprint: file.head(), Waiting: true, Inode: file.Inode, Modified: file.Since, Size: file.Bytes})
+}
+
 // removeWaiting removes files from the backlog, and returns them.
 func (s *finishedFiles) removeWaiting(remove func(FinishedFile) bool) (removed []FinishedFile) {
 	s.mu.Lock()

@@ -90,9 +90,14 @@ func (s *Fingerprint) isPrefixOf(text io.Reader) bool {
 // whole text if these bytes are all NULs.
 func (s *Fingerprint) likelyPrefixOf(text io.Reader) bool {
 	if s.Bytes > headBytes && s.Head != 0 && s.Head != crcOfNULs(0, headBytes) {
-		s = &Fingerprint{Bytes: headBytes, CRC: s.Head, Head: s.Head}
+		s = new(s.head())
 	}
 	return s.isPrefixOf(text)
+}
+
+// head returns the sum of the first 4096 bytes.
+func (s Fingerprint) head() Fingerprint {
+	return Fingerprint{Bytes: min(s.Bytes, headBytes), CRC: s.Head, Head: s.Head}
 }
 
 // headFingerprintOf returns the sum of about the first 4096 bytes of text in a file, and of the NULs before them. whole is false if

@@ -157,8 +157,8 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	if now, statErr := sysfile.Stat(file.name); statErr != nil || !os.SameFile(now, file.info) || now.Size() < text.Size {
 		return text, false
 	}
-	// The warning about an unlinked file is repeated, because its text is lost when its writer ends.
-	text.MayGrow = index.mayGrowTo(text, head) && (file.unlinked == nil || v.wasJustReported(file))
+	// The warning about an open file is repeated, because its text may be lost when its writer ends.
+	text.MayGrow = index.mayGrowTo(text, head) && (file.writer == nil || v.wasJustReported(file))
 	switch {
 	case text.MayGrow, err == nil && index.contains(text, head), err != nil && index.hasSourceOf(file.foundFile):
 		return text, true
@@ -213,8 +213,8 @@ func (v *Inventory) report(file RelatedFile) bool {
 		v.reported[file.lastPath()] = time.Now()
 	}
 	v.mu.Unlock()
-	if due && file.unlinked != nil {
-		v.notify(file.unlinked.warning(file.Log))
+	if due && file.writer != nil {
+		v.notify(file.writer.warning())
 	} else if due {
 		v.notify(v.Warning(file.name, file.Log))
 	}

@@ -18,9 +18,9 @@ import (
 // RelatedFile is a file that is named after a log, and is not sent as a file of its own.
 type RelatedFile struct {
 	foundFile
-	// Log is the path of that log. It need not exist.
-	Log      string
-	unlinked *UnlinkedFile // nil if the file has a name
+	// Log is the path of that log. It need not exist, and is empty for a file of WithMovedFiles.
+	Log    string
+	writer *Writer // nil if the file was found in a folder
 }
 
 // ModTime returns the file's modification time.
@@ -28,13 +28,13 @@ func (f RelatedFile) ModTime() time.Time { return f.info.ModTime() }
 
 // IsElsewhere reports whether the file is in another folder than its log.
 func (f RelatedFile) IsElsewhere() bool {
-	return f.unlinked == nil && filepath.Dir(f.name) != filepath.Dir(f.Log)
+	return f.writer == nil && filepath.Dir(f.name) != filepath.Dir(f.Log)
 }
 
-// lastPath returns the path of the file, which is the same for all descriptors of an unlinked one.
+// lastPath returns the path of the file, which is the same for all descriptors of an open one.
 func (f RelatedFile) lastPath() string {
-	if f.unlinked != nil {
-		return f.unlinked.path
+	if f.writer != nil {
+		return f.writer.path
 	}
 	return f.name
 }
@@ -46,8 +46,8 @@ type LogFolder struct {
 	Logs map[string]string
 	// Selects reports whether a file with this path would be sent. Excludes reports whether a file or folder is left out on purpose.
 	Selects, Excludes func(path string) bool
-	// Unlinked is the result of FindUnlinkedFiles before any log was opened.
-	Unlinked []UnlinkedFile
+	// Writers is the result of FindWriters before any log was opened.
+	Writers []Writer
 }
 
 var (
@@ -115,7 +115,7 @@ func (s *relatedSearch) search(folder string, depth int) {
 			s.found = append(s.found, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: log})
 		}
 	}
-	s.searchUnlinked(folder, own)
+	s.searchDeletedFiles(folder, own)
 	for _, entry := range listing.folders {
 		path := filepath.Join(folder, entry.Name())
 		if (depth == 0 || depth <= datedFolderDepth && hasOnlyRotationWords(entry.Name())) && !s.Excludes(path) && !stateName.MatchString(entry.Name()) {

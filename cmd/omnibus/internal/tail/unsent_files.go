@@ -21,7 +21,7 @@ const unsentCheckShare = 1000
 type unsentCheck struct {
 	inventory *Inventory // nil with Config.Neighbors, whose owner has one for all logs
 	listings  DirCache
-	unlinked  []UnlinkedFile
+	writers   []Writer
 	due       time.Time
 	relinked  bool // reportRelinkedTargets has run
 }
@@ -32,7 +32,7 @@ func (f *Follower) startInventory() {
 		return
 	}
 	f.resolveSymlinks()
-	f.unsent.unlinked = FindUnlinkedFiles()
+	f.unsent.writers = FindWriters()
 	f.unsent.inventory = NewInventory(f.Inventory, f.Notify)
 	f.Notify = f.unsent.inventory.Notify
 	if f.Inventory.Capacity == 0 {
@@ -55,9 +55,12 @@ func (f *Follower) relatedFiles() []RelatedFile {
 	if name != filepath.Base(f.Path) {
 		folder, name = LinkTargetName(f.resolved)
 	}
-	logs := LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Unlinked: f.unsent.unlinked,
+	logs := LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Writers: f.unsent.writers,
 		Selects: func(path string) bool { return path == f.resolved || path == f.Path }, Excludes: f.isOwnFile}
-	return logs.RelatedFiles(&f.unsent.listings, f.Olddir)
+	return f.unsent.inventory.WithMovedFiles(logs.RelatedFiles(&f.unsent.listings, f.Olddir), f.unsent.writers, func(number uint64) bool {
+		log, err := sysfile.Stat(f.Path)
+		return err == nil && inode(log) == number
+	})
 }
 
 func (f *Follower) lastText() ReadText { return ReadText{*f.last.sum, f.last.info.ModTime()} }

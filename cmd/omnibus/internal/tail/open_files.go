@@ -1,0 +1,103 @@
+package tail
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// A logger that does not reopen its log keeps writing to the old file, even after that is deleted or moved away. A follower watches the
+// files that it has opened itself. This file finds those that left before the process started, so that an Inventory can check them.
+
+// Writer is a descriptor with which another process can write to a file.
+type Writer struct {
+	pid        int
+	descriptor string // a path that opens the file
+	path       string // its last path, as that process sees it
+	deleted    bool
+	inode      uint64 // 0 if unknown
+	root       string // that process's root folder, which differs in a container
+}
+
+const deletedSuffix = " (deleted)"
+
+// searchDeletedFiles adds the related files that were deleted from a folder.
+func (s *relatedSearch) searchDeletedFiles(folder string, own bool) {
+	for i := range s.Writers {
+		w := &s.Writers[i]
+		if !w.deleted {
+			continue
+		}
+		if log := s.logOfOpenFile(w, folder, own); log != "" && w.wasIn(folder) {
+			if info := w.stat(); info != nil && isDeleted(info) {
+				s.found = append(s.found, RelatedFile{foundFile{name: w.descriptor, info: info}, log, w})
+			}
+		}
+	}
+}
+
+// logOfOpenFile returns the log after which a writer's file is named, or "".
+func (s *relatedSearch) logOfOpenFile(w *Writer, folder string, own bool) string {
+	name := filepath.Base(w.path)
+	log := s.logOf(name, false, own)
+	if log == "" || hasCompressedSuffix(name) || stateName.MatchString(name) || s.Excludes(filepath.Join(folder, name)) {
+		return ""
+	}
+	// renamecopy deletes the log under the name app.log.tmp.
+	if auxiliaryEnding.MatchString(name) && name != filepath.Base(log)+".tmp" {
+		return ""
+	}
+	return log
+}
+
+// WithMovedFiles adds the open files that were related files once, and are now elsewhere. isSent reports whether the file with an inode
+// number is still being sent.
+func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent func(inode uint64) bool) []RelatedFile {
+	known := make(map[uint64]knownText)
+	for _, text := range v.State().Texts {
+		known[text.Inode] = text
+	}
+	for _, file := range files {
+		delete(known, inode(file.info))
+	}
+	for i := range writers {
+		w := &writers[i]
+		text := known[w.inode]
+		if w.inode == 0 || text.Bytes == 0 || isSent(w.inode) {
+			continue
+		}
+		head := text.head()
+		if at := (foundFile{name: w.descriptor, info: w.stat()}); at.info != nil && at.hasPrefix(&head) {
+			files = append(files, RelatedFile{foundFile: at, writer: w})
+		}
+	}
+	return files
+}
+
+func (w *Writer) wasIn(folder string) bool {
+	parent, err := sysfile.Stat(filepath.Join(w.root, filepath.Dir(w.path)))
+	return err == nil && isFileAt(parent, folder)
+}
+
+// stat returns the state of the file if it is still open, and is not empty. Otherwise it returns nil.
+func (w *Writer) stat() os.FileInfo {
+	if target, _ := os.Readlink(w.descriptor); strings.TrimSuffix(target, deletedSuffix) != w.path {
+		return nil
+	}
+	info, err := sysfile.Stat(w.descriptor)
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return nil
+	}
+	return info
+}
+
+func (w *Writer) warning() string {
+	const advice = "have the process reopen its log, and send the lines that the topic lacks in a separate run"
+	if w.deleted {
+		return fmt.Sprintf("process %d writes to the deleted file %s, whose last lines are not sent: copy %s to another folder, %s", w.pid, w.path, w.descriptor, advice)
+	}
+	return fmt.Sprintf("process %d writes to a rotated file that was moved to %s, whose last lines are not sent: %s", w.pid, w.path, advice)
+}
