@@ -60,6 +60,7 @@ type File struct {
 
 	writing sync.Mutex
 	state   state
+	written time.Time
 	closed  bool
 	// shift is the index in state of the first file that this process reads. It becomes negative when that file is removed
 	// from state.
@@ -227,6 +228,7 @@ func (f *File) initState() error {
 func (f *File) Close() error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
+	err := f.saveUnsentText()
 	f.closed = true
-	return f.lock.Unlock()
+	return errors.Join(err, f.lock.Unlock())
 }

@@ -57,7 +57,9 @@ func (f *File) chooseFirstInput() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	if s.Inventory.Since != 0 {
+	if s.Inventory.Since == 0 {
+		tail.ReportOldFiles(f.tailConfig())
+	} else {
 		switch oldest, searchErr := tail.IdentifyOldestSince(f.tailConfig(), time.Unix(0, s.Inventory.Since)); {
 		case searchErr == nil:
 			first.SavedFile, err = oldest, nil
@@ -73,17 +75,37 @@ func (f *File) chooseFirstInput() error {
 	return nil
 }
 
-// ObservePath is tail.Follower.ObservePath. It saves a new backlog at once, because no checkpoint is saved during an outage.
+// ObservePath is tail.Follower.ObservePath. It saves what was read or seen, because no checkpoint is saved during an outage.
 func (f *File) ObservePath() {
-	if !f.follower.ObservePath() {
-		return
-	}
+	waiting := f.follower.ObservePath()
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	if !f.closed { // it changes nothing else, because the run may still be reading its initial state
-		f.state.Rotated = f.follower.FinishedFiles()
-		f.replaceFile() // the next Save returns a lasting error
+	if waiting || time.Since(f.written) > saveIntervalMin {
+		f.saveUnsentText() // the next Save returns a lasting error
 	}
+}
+
+// saveIntervalMin keeps ObservePath from saving while checkpoints do.
+const saveIntervalMin = 900 * time.Millisecond
+
+// saveUnsentText saves the state if it lacks text that the follower knows, so that the next run can report its loss.
+func (f *File) saveUnsentText() error {
+	if f.closed || f.follower == nil {
+		return nil
+	}
+	f.mu.Lock()
+	last := len(f.mu.read) - 1
+	read, i := f.mu.read[last].Bytes, last+f.shift
+	f.mu.Unlock()
+	if read > 0 && i >= 0 && (i >= len(f.state.Inputs) || read > f.state.Inputs[i].Bytes) {
+		return f.write()
+	}
+	files := f.follower.FinishedFiles()
+	if slices.EqualFunc(files, f.state.Rotated, func(a, b tail.FinishedFile) bool { return a.Fingerprint == b.Fingerprint && a.Inode == b.Inode }) {
+		return nil
+	}
+	f.state.Rotated = files // nothing else, because the run may still be reading its initial state
+	return f.replaceFile()
 }
 
 // startFollower finds the files that the bookmark lists.

@@ -132,3 +132,33 @@ func TestAFileThatWasOnlyReadDoesNotCountAsSent(t *testing.T) {
 		t.Errorf("got %v, want a stop for the line that was read", err)
 	}
 }
+
+func TestTextThatWasReadDuringAnOutageIsSaved(t *testing.T) {
+	work, _ := followed(t, "")
+	log, f := work.Files[0], open(t, work)
+	noError(t, os.WriteFile(log, []byte("a\n"), 0o600))
+	readOne(t, f, 2)
+	f.written = time.Time{}
+	f.ObservePath()
+	f.closed = true // as by a kill
+	noError(t, errors.Join(f.Close(), os.WriteFile(log, []byte("b\n"), 0o600)))
+	if _, err := Open(t.Context(), f.path, work); err == nil || !strings.Contains(err.Error(), "before that byte") {
+		t.Errorf("got %v, want a stop for the line that was read", err)
+	}
+}
+
+func TestTextThatWasSeenAfterTheEndOfReadingIsReadOrReported(t *testing.T) {
+	for next, losses := range map[string]int{"a\nb\n": 0, "b\n": 1} {
+		work, _ := followed(t, "")
+		work.Follow.ExitAtEnd = true
+		log, f := work.Files[0], open(t, work)
+		readToEnd(f)
+		noError(t, os.WriteFile(log, []byte("a\n"), 0o600))
+		f.ObservePath()
+		noError(t, errors.Join(f.Close(), os.WriteFile(log, []byte(next), 0o600)))
+		f = open(t, work)
+		if text := readToEnd(f); text != next || len(f.Follower().Losses()) != losses {
+			t.Errorf("got %q and the losses %v, want %q and %d", text, f.Follower().Losses(), next, losses)
+		}
+	}
+}

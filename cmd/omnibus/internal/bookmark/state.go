@@ -166,6 +166,7 @@ func (f *File) replaceFile() error {
 	if err != nil {
 		return err
 	}
+	f.written = time.Now()
 	next := f.path + nextSuffix
 	if err := writeSynced(next, append(text, '\n')); err != nil {
 		return err

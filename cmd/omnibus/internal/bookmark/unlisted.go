@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -78,6 +79,7 @@ func (p *planner) reportUnlistedFiles() {
 		folder.Writers = writers
 		files = append(files, folder.RelatedFiles(&p.listings, "")...)
 	}
+	files = append(files, p.earlierDays(listed)...)
 	inventory := tail.NewInventory(p.state.Inventory, func(text string) { p.warnings = append(p.warnings, text) })
 	inventory.Warning = func(name, _ string) string {
 		return name + " has text that no run has read, and is not among the files: if it should be sent, list it too; " +
@@ -89,6 +91,26 @@ func (p *planner) reportUnlistedFiles() {
 	inventory.Start(files)
 	inventory.Check(files, texts, func(string) bool { return true })
 	p.state.Inventory = inventory.State()
+}
+
+var dateInName = regexp.MustCompile(`20[0-9]{2}[-._]?[01][0-9][-._]?[0-3][0-9]`)
+
+// earlierDays returns the unlisted files that have the name of the last listed one with an earlier date. A command with $(date) in its
+// arguments misses the days on which it fails.
+func (p *planner) earlierDays(listed map[string]bool) []tail.RelatedFile {
+	if len(p.files) == 0 {
+		return nil
+	}
+	last := canonicalPath(p.files[len(p.files)-1].name)
+	if !dateInName.MatchString(filepath.Base(last)) {
+		return nil
+	}
+	dir, name := tail.LinkTargetName(last)
+	folder := tail.LogFolder{Path: dir, Logs: map[string]string{name: last}, Selects: func(path string) bool { return listed[path] }}
+	folder.Excludes = func(path string) bool {
+		return path > last || dateInName.ReplaceAllString(uncompressedPath(path), "") != dateInName.ReplaceAllString(uncompressedPath(last), "") || p.hasOtherUse(path)
+	}
+	return folder.RelatedFiles(&p.listings, "")
 }
 
 // hasOtherUse reports whether this command writes a file, or another one sends it.

@@ -27,6 +27,7 @@ type fileReader struct {
 	final bool
 	atEnd bool   // it has done so
 	lines uint64 // the number of lines that are in the batch, stored or skipped
+	head  []byte // the first text, until a line is stored
 }
 
 // readFile stores the lines of a file after those of s.at. It returns nil at the end of a file that another may follow.
@@ -167,6 +168,10 @@ func (r *fileReader) Read(p []byte) (n int, err error) {
 		}
 	}
 	n, err = r.readWithLockReleased(p)
+	if n > 0 && r.at.Lines == 0 && len(r.head) < headBytes {
+		r.head = append(r.head, p[:min(n, headBytes)]...)
+		r.reportReturnedText(r.head)
+	}
 	if n > 0 && skipped <= 0 {
 		r.at.From = 0
 	}
@@ -309,10 +314,12 @@ func (s *readSession) commitProgress() {
 	}
 }
 
-// reportWarnings prints the first warning of each class about the input.
+// reportWarnings prints the first warning of each class about the input, and those about each log's rotations.
 func (r *fileReader) reportWarnings() {
 	for _, note := range r.records.Warnings() {
-		if !r.parsing.noted[note.Class] {
+		if note.IsAboutRotation() {
+			r.notifyOnce(note.Text)
+		} else if !r.parsing.noted[note.Class] {
 			r.parsing.noted[note.Class] = true
 			r.Notify(note.Text)
 		}

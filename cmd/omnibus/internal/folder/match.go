@@ -254,7 +254,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	if !a.fromEnd && (a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {
 		return
 	}
-	e := a.addEntry(progress{Path: f.path, Modified: f.time(), Pending: f.Size > 0 && !a.fromEnd})
+	e := a.addEntry(progress{Path: f.path, Modified: f.time(), Pending: f.Size > 0 && !a.fromEnd, Preamble: a.inheritedPreamble(f.path)})
 	if e == nil {
 		return
 	}
@@ -356,7 +356,7 @@ func (a *fileMatcher) findMissingLogs() {
 			} else {
 				a.notifyOnce(unmatchedMessage(files[i].path, log))
 			}
-			if e := a.addEntry(progress{Path: log, Part: part, Modified: part.Since, Pending: true}); e != nil {
+			if e := a.addEntry(progress{Path: log, Part: part, Modified: part.Since, Pending: true, Preamble: a.inheritedPreamble(log)}); e != nil {
 				e.after, e.wake = probe.after, true
 			}
 		} else {

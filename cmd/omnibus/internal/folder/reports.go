@@ -2,9 +2,7 @@ package folder
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +45,9 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		if e.replaced = true; message == "" && !(e.Stopped && a.Resend) {
 			message = fmt.Sprintf("%s no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice; "+
 				"any lines that it had after line %d before may be missing; if it was rotated to another folder, send these lines from there, and add --olddir for later rotations", f.path, e.Lines)
+			if table := e.Preamble.Table; table != nil && table.Names != nil && a.inheritedPreamble(f.path).Table == nil {
+				message += "; its first row counts as the column names"
+			}
 		}
 	}
 	for _, e := range a.family[f.path] {
@@ -144,12 +145,12 @@ func (a *fileMatcher) indexSentTexts() {
 	}
 }
 
-// reportSentByOtherEntry warns if a log's finished file is one that was gone, or has its text. logback renames a log to a temporary
+// reportSentByOtherEntry warns if a log's finished file was sent under another path, or has such a file's text. logback renames a log to a temporary
 // name, which may match, before it compresses it. It must be called with runner.mu held.
 func (s *readSession) reportSentByOtherEntry() {
 	for _, e := range s.entries {
 		returned := e.Closed && e.Part.Inode == s.at.Part.Inode && !e.Part.Born.IsZero() && e.Part.Born.Equal(s.at.Part.Born)
-		if e != s.entry && e.Lines > 0 && (returned || e.Part.Fingerprint == s.at.Part.Fingerprint && (e.Closed || s.view.matched[e.Path] == nil)) {
+		if e.Path != s.at.Path && e.Lines > 0 && (returned || e.Part.Fingerprint == s.at.Part.Fingerprint && (e.Closed || s.view.matched[e.Path] == nil)) {
 			s.notifyOnce(fmt.Sprintf("a rotated file of %s was read as %s before that disappeared: up to %d lines are sent twice", s.at.Path, e.Path, e.Lines))
 			return
 		}
@@ -167,10 +168,10 @@ func (s *readSession) reportGone() {
 	case s.stopped && (s.Resend || s.at.Lines == 0 && absent == nil): // it was corrected
 	case certain:
 		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
-		s.losses = append(s.losses, tail.DataLoss{File: moved, From: s.at.Part.Bytes, Why: "deleted before it was read"})
+		s.losses = append(s.losses, tail.DataLoss{File: moved, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
 	case s.at.Pending || absent != nil && e.hadUnreadText():
 		s.Notify(fmt.Sprintf("%s was deleted or overwritten before it was read to its end: its lines after line %d are not sent", s.at.Path, s.at.Lines))
-		s.losses = append(s.losses, tail.DataLoss{File: s.at.Path, From: s.at.Part.Bytes, Why: "deleted before it was read"})
+		s.losses = append(s.losses, tail.DataLoss{File: s.at.Path, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
 	case moved != "":
 		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
 		s.unchecked++
@@ -180,6 +181,18 @@ func (s *readSession) reportGone() {
 		s.unchecked++
 	default:
 		s.unchecked++
+	}
+}
+
+// reportUnsavedRemovals names the files that were removed since the last save, because the next run may not know them.
+func (r *runner) reportUnsavedRemovals() {
+	for _, e := range r.entries {
+		if e.isFreeSlot() || e.dormant || e.Part.Bytes == 0 {
+			continue
+		}
+		if _, err := sysfile.Lstat(e.Path); e.isAtPath() && err != nil || e.Gone.After(r.saving.at) {
+			r.Notify(e.Path + " was removed or renamed while the progress could not be saved: its lines may be missing")
+		}
 	}
 }
 
@@ -196,17 +209,14 @@ func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 	}
 }
 
-// reportRotatedAtStart names the files that were rotated between the beginning of the first run and its first scan, and are not sent.
-func (r *runner) reportRotatedAtStart() {
-	if r.FromEnd {
-		return
-	}
-	v := r.takeSnapshot()
-	for _, log := range slices.Sorted(maps.Keys(v.rotated)) {
-		f := slices.MaxFunc(v.rotated[log], func(a, b *file) int { return cmp.Compare(a.Modified, b.Modified) })
-		if e := r.byPath[log]; !f.matched && f.Size > 0 && f.time().Before(r.since) && f.Changed >= r.since.UnixNano() && (e == nil || e.Part.Inode != f.Inode) {
-			r.Notify(fmt.Sprintf("%s may have been rotated while the command started: if it is missing in the topic, send it with another command", f.path))
-		}
+// reportOldFiles names the rotated files of the first start that do not match.
+func (r *runner) reportOldFiles() {
+	files := slices.DeleteFunc(r.relatedFiles(), func(f tail.RelatedFile) bool {
+		e := r.byPath[f.Log]
+		return !f.ModTime().Before(r.since) || e != nil && e.Part.Bytes > 0 && !f.ModTime().Before(e.Part.Since) // these are sent
+	})
+	if message := tail.OldFilesMessage(files); message != "" && !r.FromEnd {
+		r.Notify(message)
 	}
 }
 

@@ -27,29 +27,6 @@ func TestReportGone_TextThatWasSeenButNotReadIsLost(t *testing.T) {
 	}
 }
 
-// The log is renamed between the start and the first scan, which a test of the command cannot arrange.
-func TestReportRotatedAtStart(t *testing.T) {
-	if windows {
-		t.Skip("Windows has no change times")
-	}
-	dir := t.TempDir()
-	rotated := filepath.Join(dir, "app.log.1")
-	if err := errors.Join(os.WriteFile(rotated, []byte("line\n"), 0o600), os.Chtimes(rotated, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
-		t.Fatal(err)
-	}
-	for started, want := range map[time.Duration]int{-time.Minute: 1, time.Minute: 0} {
-		said := ""
-		r := &runner{Config: Config{Patterns: []string{filepath.Join(dir, "*.log")}, Notify: func(text string) { said += text }}, since: time.Now().Add(started)}
-		var err error
-		if r.selection, err = newPathSelector(&r.Config); err != nil {
-			t.Fatal(err)
-		}
-		if r.reportRotatedAtStart(); strings.Count(said, "app.log.1 may have been rotated while the command started") != want {
-			t.Errorf("started %v after the rename: %q", started, said)
-		}
-	}
-}
-
 // The file waits for a log that is busy, which a test of the command cannot arrange.
 func TestReportRemovedFiles(t *testing.T) {
 	for read, want := range map[string]int{"line\n": 0, "other\n": 1} {

@@ -185,7 +185,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 				}
 			}
 		}
-		found = found || slices.ContainsFunc(append(slices.Clone(e.Earlier), e.progress), func(text progress) bool { // the original is gone
+		found = found || slices.ContainsFunc(e.texts(), func(text progress) bool { // the original is gone
 			return sum.IsDistinctive() && sum.Bytes < text.Part.Bytes && text.Part.LikelyPrefixOf(bytes.NewReader(head))
 		})
 		if found {

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,6 +56,7 @@ type runner struct {
 	saving struct {
 		sync.Mutex
 		changes uint64
+		at      time.Time // when the saved state was current
 	}
 	reported struct {
 		sync.Mutex
@@ -95,7 +97,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		Config: config, ended: make(chan struct{}, 1), byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool),
 		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()), writers: tail.FindWriters(),
 	}
-	r.descriptors = r.limits.idle
+	r.descriptors, r.saving.at = r.limits.idle, time.Now()
 	r.parsing.noted, r.reported.texts = make(map[string]bool), make(map[string]bool)
 	var err error
 	if r.selection, err = newPathSelector(&config); err != nil {
@@ -119,7 +121,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	if first {
 		r.changes, r.urgent = r.changes+1, true
 		r.reportEarlierJournal()
-		r.reportRotatedAtStart()
+		r.reportOldFiles()
 	}
 	r.loop(reading)
 	if err = context.Cause(reading); err == context.Cause(ctx) {
@@ -131,8 +133,9 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.reportRemovedFiles(true)
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveInterval)
 	defer cancel()
-	if saved := r.save(last); err == nil {
-		err = saved
+	if saveErr := r.save(last); saveErr != nil {
+		r.reportUnsavedRemovals()
+		err = cmp.Or(err, saveErr)
 	}
 	return r.result(), err
 }

@@ -180,7 +180,7 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 	s.follower, err = tail.Follow(s.config, []tail.SavedFile{s.at.Part})
 	if gone, ok := errors.AsType[*tail.FileGoneError](err); ok {
 		if gone.Unsupported != "" {
-			s.notifyOnce(fmt.Sprintf("the lines of %s after line %d may be in %s, whose compression omnibus cannot read: decompress it, and "+
+			s.notifyOnce(fmt.Sprintf("the lines of %s after line %d may be in %s, whose compression omnibus cannot read: decompress it outside the log's folder, and "+
 				"send these lines and those of later rotated files in a separate run, without --resume", gone.Path, s.at.Lines, gone.Unsupported))
 		} else if gone.Denied != nil && s.held == nil {
 			s.notifyOnce(fmt.Sprintf("%v: if the rotated files of %s are there, give this user read access", gone.Denied, gone.Path))

@@ -229,6 +229,7 @@ func (r *runner) save(ctx context.Context) error {
 	if r.saving.changes >= wanted {
 		return nil
 	}
+	began := time.Now()
 	text, changes, err := r.encode()
 	if err == nil {
 		err = r.Output.Sync(ctx)
@@ -239,7 +240,7 @@ func (r *runner) save(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("save the progress: %w", err)
 	}
-	r.saving.changes = changes
+	r.saving.changes, r.saving.at = changes, began
 	return nil
 }
 

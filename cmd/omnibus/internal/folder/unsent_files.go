@@ -39,13 +39,16 @@ func (r *runner) checkUnsentFiles() {
 	}
 }
 
-func (r *runner) listRelatedFiles() {
-	began := time.Now()
-	var files []tail.RelatedFile
+func (r *runner) relatedFiles() (files []tail.RelatedFile) {
 	for _, folder := range r.logFolders() {
 		files = append(files, folder.RelatedFiles(&r.listings, r.Olddir)...)
 	}
-	files = r.inventory.WithMovedFiles(r.withoutForgottenFiles(files), r.writers, r.view.matchesInode)
+	return files
+}
+
+func (r *runner) listRelatedFiles() {
+	began := time.Now()
+	files := r.inventory.WithMovedFiles(r.withoutForgottenFiles(r.relatedFiles()), r.writers, r.view.matchesInode)
 	r.inventory.Start(files)
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view}
 	if r.inventory.HasUnchecked(files) {
@@ -128,7 +131,7 @@ func (r *runner) readTexts(since time.Time) (texts []tail.ReadText, unread map[s
 	defer r.mu.Unlock()
 	unread = make(map[string]bool)
 	for _, e := range r.entries {
-		for _, at := range append(slices.Clip(e.Earlier), e.progress) {
+		for _, at := range e.texts() {
 			if at.Part.IsDistinctive() && at.From > at.Part.Bytes {
 				at.Part.Bytes, at.Part.CRC = at.From, 0
 			}

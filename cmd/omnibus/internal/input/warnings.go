@@ -55,6 +55,9 @@ type Warning struct {
 	Text string `json:"text"`
 }
 
+// IsAboutRotation reports whether the cause is one rotation, and not a flag or a format that other files share.
+func (w Warning) IsAboutRotation() bool { return w.Class == noteNamesKept || w.Class == noteTorn }
+
 // warningSet collects the warnings of two goroutines: one reads ahead, the other makes records. Only the first warning of each class
 // is kept.
 type warningSet struct {

@@ -39,11 +39,28 @@ func (f *Follower) recordBacklog() {
 		})
 		if file.Bytes > 0 && !at.isSameFile(known) {
 			f.finished.removeWaiting(func(other FinishedFile) bool {
-				return other.Fingerprint == file.Fingerprint || other.Inode == file.Inode && at.hasPrefix(&other.Fingerprint)
+				return other.Fingerprint == file.Fingerprint || other.Bytes > 0 && other.Inode == file.Inode && at.hasPrefix(&other.Fingerprint)
 			})
 			f.finished.waiting = append(f.finished.waiting, file)
 		}
 	}
+}
+
+// recordUnreadable adds a file that cannot be opened to the backlog. It has no Fingerprint.
+func (s *finishedFiles) recordUnreadable(at foundFile) {
+	if s.forgetUnreadable(at); at.info.Size() > 0 {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.waiting = append(s.waiting, FinishedFile{Waiting: true, Inode: inode(at.info), Born: creationTime(at.name), Modified: at.info.ModTime(), Size: at.info.Size()})
+	}
+}
+
+// forgetUnreadable removes what recordUnreadable has added for a file, or for its uncompressed form.
+func (s *finishedFiles) forgetUnreadable(at foundFile) {
+	s.removeWaiting(func(file FinishedFile) bool {
+		return file.Bytes == 0 && (file.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)}) ||
+			versionOf(at.info).hasTimeOf(fileVersion{Modified: file.Modified.UnixNano()}))
+	})
 }
 
 // AddToBacklog returns Config.Finished with a file that was read, but must be read again.
@@ -75,7 +92,7 @@ func (r *reader) recordHead(p []byte) {
 		return
 	}
 	r.head = append(r.head, p[:min(len(p), headBytes-len(r.head))]...)
-	r.finished.removeWaiting(func(file FinishedFile) bool { return file.isPrefixOf(bytes.NewReader(r.head)) })
+	r.finished.removeWaiting(func(file FinishedFile) bool { return file.Bytes > 0 && file.isPrefixOf(bytes.NewReader(r.head)) })
 }
 
 // reportLostBacklog must be called at the end of the log. Other checks name the files that are left out but still exist.
@@ -93,6 +110,9 @@ func (f *Follower) reportLostBacklog() {
 		text := fmt.Sprintf("a file of %s had %d unread bytes at %s, and was deleted, moved or truncated before its turn: they are not sent",
 			f.Path, file.Size, file.Modified.Format(time.RFC3339))
 		switch {
+		case file.Bytes == 0:
+			f.Notify(fmt.Sprintf("a file of %s had %d bytes at %s, could not be read, and is gone: its lines may be missing",
+				f.Path, file.Size, file.Modified.Format(time.RFC3339)))
 		case slices.ContainsFunc(nearby, func(at foundFile) bool { return at.hasPrefix(&file.Fingerprint) }):
 		case f.Neighbors != nil:
 			f.Notify(text + ", unless the file now has another matching name")
@@ -141,7 +161,7 @@ func (r *reader) recordLength(at foundFile) {
 // reportShortened reports a file that has lost unread text at its end. Read handles a truncation of text that was read.
 func (r *reader) reportShortened() {
 	if size := r.info.Size(); size < r.length && size > 0 && size >= r.longestFingerprint().Bytes {
-		r.reportLoss(DataLoss{r.file.Name(), size, r.length - size, "deleted before it was read"},
+		r.reportLoss(DataLoss{File: r.file.Name(), From: size, Bytes: r.length - size, Why: "deleted before it was read"},
 			fmt.Sprintf("%s was shortened from %d to %d bytes before its end was read: the removed lines are not sent", r.file.Name(), r.length, size))
 		r.length = size
 	}

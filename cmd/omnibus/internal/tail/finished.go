@@ -41,6 +41,8 @@ type FinishedFile struct {
 	PreviousBytes int64 `json:"previous_bytes,omitempty"`
 	// Newest is set for the empty log that was seen last: see checkNewestEmptyLog.
 	Newest bool `json:"newest,omitempty"`
+	// LastRotation is the latest modification time of that log and its rotated files. It is zero if it had none.
+	LastRotation time.Time `json:"last_rotation,omitzero"`
 
 	at      foundFile // where this process last saw it
 	ignored bool      // this process has reported it, or has not found it
@@ -298,6 +300,6 @@ func (f *Follower) reportLateWrite(name string, from, more int64) {
 			"unless the file is deleted or stops matching the patterns first", more, name, from))
 		return
 	}
-	f.reportLoss(DataLoss{name, from, more, "written after the next file had begun"},
+	f.reportLoss(DataLoss{File: name, From: from, Bytes: more, Why: "written after the next file had begun"},
 		fmt.Sprintf("%d bytes were appended to %s after byte %d when the next file had already begun: they are not sent", more, name, from))
 }

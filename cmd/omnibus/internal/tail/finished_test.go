@@ -114,7 +114,7 @@ func TestLateLinesAreReportedOnceByALaterRun(t *testing.T) {
 					file += ".gz"
 				}
 				losses, told := job.run()
-				want := DataLoss{file, 14, 5, "written after the next file had begun"}
+				want := DataLoss{File: file, From: 14, Bytes: 5, Why: "written after the next file had begun"}
 				if c.lost && (len(losses) != 1 || losses[0] != want) || !c.lost && len(told) > 0 {
 					t.Errorf("lost %+v, told %q", losses, told)
 				}

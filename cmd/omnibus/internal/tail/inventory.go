@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -68,13 +69,17 @@ func (v *Inventory) State() InventoryState {
 	return state
 }
 
-// Notify passes on a message. The next check does not warn of the files that it names.
+// Notify passes on a message. The next check does not warn of the files that it names as unsent.
 func (v *Inventory) Notify(message string) {
-	v.mu.Lock()
-	v.messages = append(v.messages[max(0, len(v.messages)-messagesMax):], message)
-	v.mu.Unlock()
+	if saysUnsent.MatchString(message) {
+		v.mu.Lock()
+		v.messages = append(v.messages[max(0, len(v.messages)-messagesMax):], message)
+		v.mu.Unlock()
+	}
 	v.notify(message)
 }
+
+var saysUnsent = regexp.MustCompile(`not sent|left out|separate run`)
 
 // Record adds the text of a finished file.
 func (v *Inventory) Record(text ReadText) {

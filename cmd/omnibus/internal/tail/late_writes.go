@@ -60,7 +60,7 @@ func (l *LateWriteWatch) Inode() uint64 {
 func (l *LateWriteWatch) CheckDeleted() (loss DataLoss, more bool) {
 	name := l.file.Name()
 	if grown := l.poll(); grown != nil && isDeleted(grown) {
-		loss = DataLoss{name, l.end, grown.Size() - l.end, "written after the file was deleted"}
+		loss = DataLoss{File: name, From: l.end, Bytes: grown.Size() - l.end, Why: "written after the file was deleted"}
 	}
 	return loss, l.file != nil
 }

@@ -23,6 +23,8 @@ type DataLoss struct {
 	// end.
 	From  int64 `json:"from_byte"`
 	Bytes int64 `json:"bytes,omitempty"`
+	// FromLine is the first line that was not sent, or 0 if unknown. It precedes From if a run was interrupted.
+	FromLine uint64 `json:"from_line,omitempty"`
 	// Why is the reason.
 	Why string `json:"why"`
 }
@@ -74,11 +76,12 @@ const observeGapMax = 1500 * time.Millisecond
 // It reports whether FinishedFiles has a further file that waits for its turn.
 func (f *Follower) ObservePath() (waiting bool) {
 	before := len(f.history.unreadFiles())
-	f.history.observe(f.Path)
+	f.history.observe(f.Path, f.isClosed())
 	return len(f.history.unreadFiles()) > before
 }
 
-func (s *pathHistory) observe(path string) {
+// observe records the file at a path. ended means that no further text is read.
+func (s *pathHistory) observe(path string, ended bool) {
 	s.mu.Lock()
 	s.paused, s.looked = s.paused || time.Since(s.looked) > observeGapMax, time.Now()
 	s.mu.Unlock()
@@ -103,6 +106,9 @@ func (s *pathHistory) observe(path string) {
 		at++
 	}
 	seen := &s.list[at]
+	if ended && seen.read && info.Size() > seen.info.Size() { // a run may wait for Kafka long after the end of the log
+		seen.read = false
+	}
 	seen.info, seen.last, s.paused = info, now, false
 	if !seen.whole {
 		file.Seek(0, io.SeekStart)
@@ -177,8 +183,8 @@ func (f *Follower) reportSkipped(next foundFile) {
 func (f *Follower) reportUnsupported(at foundFile) {
 	f.forgetWaiting(at.info)
 	f.reportLoss(DataLoss{File: at.name, Bytes: max(xzSize(at.name), 0), Why: "compressed in an unsupported format"},
-		fmt.Sprintf("%s has lines that are not sent, because omnibus does not support its compression format: decompress it, "+
-			"and send it in a separate run, without --follow and --resume", at.name))
+		fmt.Sprintf("%s has lines that are not sent, because omnibus does not support its compression format: decompress it outside the log's folder, "+
+			"and send what the topic lacks in a separate run, without --follow and --resume", at.name))
 }
 
 // bytesRead returns the number of bytes read of the last file.

@@ -70,8 +70,8 @@ func (f *Follower) findDeniedFolder(since time.Time) error {
 
 func (f *Follower) reportDeniedFolder(next foundFile, denied error) {
 	if denied != nil {
-		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %v: if rotated files are there, give this user read access, and send "+
-			"them in a separate run, without --follow and --resume", next.name, denied))
+		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %v: if rotated files are there, move them out of the log's folder, send "+
+			"what the topic lacks in a separate run, without --follow and --resume, and give this user read access", next.name, denied))
 	}
 }
 

@@ -17,24 +17,37 @@ func (f *Follower) checkNewestEmptyLog() {
 	if info, err := sysfile.Stat(f.Path); err == nil {
 		log = FinishedFile{Newest: true, Inode: inode(info), Born: creationTime(f.Path), Modified: info.ModTime(), Size: info.Size()}
 	}
-	if known := f.finished.newestEmpty; known != nil && !f.isTracked(known) {
-		if known.hasIdentityOf(log) {
-			return
-		}
-		search := f.silentCopy()
-		found := search.hasTraceOf(known)
-		if search.searchErr != nil {
-			return
-		}
-		if !found {
-			f.Notify(EmptyLogGoneMessage(f.Path))
-		}
+	known := f.finished.newestEmpty
+	if known == nil && (log.Size > 0 || !log.Newest) || known != nil && known.hasIdentityOf(log) && known.Modified.Equal(log.Modified) {
+		return
 	}
-	if log.Born.IsZero() || log.Size > 0 || f.isTracked(&log) {
-		f.finished.setNewestEmpty(nil)
-	} else {
+	search := f.silentCopy()
+	rotated := search.listRotated()
+	gone := known != nil && !known.Born.IsZero() && !known.hasIdentityOf(log) && !f.isTracked(known) && !search.hasTraceOf(known)
+	switch {
+	case search.searchErr != nil:
+		return
+	case gone:
+		f.Notify(EmptyLogGoneMessage(f.Path))
+	case known != nil && known.mayHaveExpired(rotated):
+		f.Notify(f.Path + " was empty when it was last read, and all rotated files of that time are gone: if it got lines, they may have been " +
+			"deleted too; configure the logger to keep more files")
+	}
+	for _, at := range rotated {
+		log.LastRotation = latest(log.LastRotation, latest(log.Modified, at.info.ModTime()))
+	}
+	if log.Newest && log.Size == 0 {
 		f.finished.setNewestEmpty(&log)
+	} else {
+		f.finished.setNewestEmpty(nil)
 	}
+}
+
+// mayHaveExpired reports whether there were several rotations since an empty log was seen, and no file shows that its text was kept.
+func (file *FinishedFile) mayHaveExpired(rotated []foundFile) bool {
+	return !file.LastRotation.IsZero() && len(rotated) > 1 && !slices.ContainsFunc(rotated, func(at foundFile) bool {
+		return !at.info.ModTime().After(file.LastRotation) || file.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)})
+	})
 }
 
 func (s *finishedFiles) setNewestEmpty(file *FinishedFile) {

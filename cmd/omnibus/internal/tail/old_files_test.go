@@ -74,3 +74,43 @@ func TestFollow_NamesTheCopyOfALogThatWasAlwaysEmpty(t *testing.T) {
 		})
 	}
 }
+
+func TestFollow_WarnsOfAGuessedOrderInACopiedFolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		job := newCron(f)
+		job.run()
+		f.copyFolder(false)
+		for _, hour := range []string{".00", ".01"} {
+			f.reopen()
+			f.tick()
+			f.write(2)
+			f.must(os.Rename(f.path, f.path+hour))
+		}
+		f.reopen()
+		if _, told := job.run(); job.text.String() != f.written.String() && !strings.Contains(strings.Join(told, ""), "out of order") {
+			t.Errorf("read %q, told %q", &job.text, told)
+		}
+	})
+}
+
+func TestFollow_WarnsOfARestoredFileThatIsSentAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		job := newCron(f)
+		for _, number := range []string{".1", ".2"} {
+			f.tick()
+			f.write(2)
+			job.run()
+			f.must(os.Rename(f.path, f.path+number))
+			f.reopen()
+		}
+		job.run()
+		f.copyTo(f.path+".1", f.path+".new")
+		f.must(os.Rename(f.path+".new", f.path+".1"))
+		f.write(2)
+		if _, told := job.run(); job.text.String() != f.written.String() && !strings.Contains(strings.Join(told, ""), "sent twice") {
+			t.Errorf("read %q, told %q", &job.text, told)
+		}
+	})
+}

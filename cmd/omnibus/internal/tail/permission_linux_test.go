@@ -1,13 +1,16 @@
 package tail
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -102,6 +105,41 @@ func TestFollower_NamesWhatItMayNotReadAfterAnEmptyLog(t *testing.T) {
 			}
 			if got := fmt.Sprint(err, &messages); !strings.Contains(got, denied+": permission denied") {
 				t.Errorf("got %q", got)
+			}
+		})
+	}
+}
+
+func TestAFileThatCouldNotBeReadIsReadOrReported(t *testing.T) {
+	for _, deleted := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.write(1)
+			begun, err := IdentifyByContent(Config{Path: f.path})
+			f.must(err)
+			var messages strings.Builder
+			run := func(finished []FinishedFile) []FinishedFile {
+				config := Config{Path: f.path, ExitAtEnd: true, Finished: finished, Notify: func(text string) { messages.WriteString(text) }}
+				follower, err := Follow(config, []SavedFile{begun})
+				f.must(err)
+				defer follower.CloseFromReader()
+				for file, err := follower.Open(); err == nil; file, err = follower.Open() {
+					io.Copy(io.Discard, file)
+					file.Close()
+				}
+				return follower.FinishedFiles()
+			}
+			f.nextLog()
+			f.nextLog()
+			f.must(errors.Join(os.Chmod(f.path+".2", 0o644), os.Chmod(f.path+".1", 0)))
+			restore := f.dropPrivileges()
+			finished := run(nil)
+			restore()
+			if f.must(os.Chmod(f.path+".1", 0o600)); deleted {
+				f.must(os.Rename(f.path+".2", f.path+".1"))
+			}
+			if run(finished); strings.Contains(messages.String(), "could not be read, and is gone") != deleted {
+				t.Errorf("deleted %v: got %q", deleted, &messages)
 			}
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -46,9 +47,13 @@ type reader struct {
 // open opens a file at its beginning.
 func (f *Follower) open(at foundFile) (*reader, error) {
 	file, err := f.openFile(at)
+	if errors.Is(err, fs.ErrPermission) {
+		f.finished.recordUnreadable(at)
+	}
 	if err != nil {
 		return nil, err
 	}
+	f.finished.forgetUnreadable(at)
 	info, err := file.Stat()
 	if err == nil && !at.isStillSameFile(info, func() time.Time { return creationTimeOfOpen(file) }) {
 		err = errMoved

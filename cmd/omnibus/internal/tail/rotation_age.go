@@ -185,6 +185,17 @@ func (f *Follower) reportContradictingTimes(successors []foundFile) {
 	}
 }
 
+// reportOlderSuccessor checks the order once more when a rotated file is opened.
+func (f *Follower) reportOlderSuccessor(next foundFile) {
+	if f.bytesRead() == 0 || next.part != nil || next.name == f.Path || f.last.order.Untimed && len(f.last.order.Older) > 0 {
+		return
+	}
+	list := f.silentCopy().listRotated()
+	if i := indexOfFile(list, *f.last); i >= 0 && !next.isEmpty() {
+		f.reportContradictingTimes([]foundFile{list[i], next})
+	}
+}
+
 // reportOrderByTimes warns if no text is known that would show the order of the rotated files, and only modification times from
 // after their rotation put them in an unusual one. first is the file that is read first.
 func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {

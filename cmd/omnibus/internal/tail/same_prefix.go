@@ -181,6 +181,9 @@ func (f *Follower) reportRepeatedText(at foundFile) {
 			return
 		}
 	}
+	if f.last != nil && slices.Contains(f.last.order.Older, head.Head) && head.Head != crcOfNULs(0, headBytes) && !containsFile(f.reportedOrder, at) {
+		f.Notify(at.name + " begins like an older file, but counts as a newer one: if it was touched or restored, its lines are sent twice")
+	}
 }
 
 // reportEdited warns if the file at the path was replaced, and no rotated file has its text.

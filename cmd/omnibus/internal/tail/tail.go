@@ -235,6 +235,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 					return nil, f.cause
 				}
 				f.reportRepeatedText(f.next[0])
+				f.reportOlderSuccessor(f.next[0])
 				f.reportEditedWithBackup(f.next[0])
 				f.reportDroppedSuccessors(f.next[0])
 				r.recordLength(f.next[0])

@@ -47,17 +47,40 @@ func StartInventory(config Config) InventoryState {
 	return f.InventoryState()
 }
 
+// ReportOldFiles names the rotated files of a log at its first start.
+func ReportOldFiles(config Config) {
+	f := newFollower(config)
+	f.resolveSymlinks()
+	if message := OldFilesMessage(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir)); message != "" {
+		f.Notify(message)
+	}
+}
+
+// OldFilesMessage returns the warning about the rotated files of a first start, or "". It is needed because earlier starts may have left
+// no state, or that may have been deleted.
+func OldFilesMessage(files []RelatedFile) string {
+	files = slices.DeleteFunc(slices.Clone(files), func(file RelatedFile) bool { return !IsCopyName(file.name, file.Log, true) || file.isEmpty() })
+	if len(files) == 0 {
+		return ""
+	}
+	newest := slices.MaxFunc(files, func(a, b RelatedFile) int { return a.ModTime().Compare(b.ModTime()) })
+	return fmt.Sprintf("no earlier run is known, so files that were rotated before this one are not sent: found %d, the newest is %s", len(files), newest.name)
+}
+
 // InventoryState returns Config.Inventory for the next process. It is safe for concurrent use.
 func (f *Follower) InventoryState() InventoryState { return f.unsent.inventory.State() }
 
-func (f *Follower) relatedFiles() []RelatedFile {
+func (f *Follower) logFolder() *LogFolder {
 	folder, name := filepath.Dir(f.resolved), filepath.Base(f.resolved)
 	if name != filepath.Base(f.Path) {
 		folder, name = LinkTargetName(f.resolved)
 	}
-	logs := LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Writers: f.unsent.writers,
+	return &LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Writers: f.unsent.writers,
 		Selects: func(path string) bool { return path == f.resolved || path == f.Path }, Excludes: f.isOwnFile}
-	return f.unsent.inventory.WithMovedFiles(logs.RelatedFiles(&f.unsent.listings, f.Olddir), f.unsent.writers, func(number uint64) bool {
+}
+
+func (f *Follower) relatedFiles() []RelatedFile {
+	return f.unsent.inventory.WithMovedFiles(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), f.unsent.writers, func(number uint64) bool {
 		log, err := sysfile.Stat(f.Path)
 		return err == nil && inode(log) == number
 	})

@@ -1,0 +1,50 @@
+package folder
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+)
+
+// A log gets a new entry when its last text is gone, as after some rotations without a line. This file connects it with the earlier ones.
+
+// inheritedPreamble returns the column names and the encoding for a new file, if it continues a log. A spool may reuse a name for another table.
+func (a *fileMatcher) inheritedPreamble(path string) input.Preamble {
+	var last *fileEntry
+	for _, e := range a.family[path] {
+		if e.Path == path && !e.isAtPath() && (last == nil || e.Gone.After(last.Gone)) {
+			last = e
+		}
+	}
+	if last == nil {
+		return input.Preamble{}
+	}
+	emptied := !last.Closed && a.matched[path] != nil && a.matched[path].Size == 0
+	rotated := len(last.Earlier) > 0 || last.Seen != pathState{} && last.Seen.Size == 0 || a.hasSuffixRotatedFile(path)
+	if table := last.Preamble.Table; emptied || rotated || table != nil && table.Inherited {
+		return last.Preamble
+	}
+	return input.Preamble{}
+}
+
+// reportReturnedText warns if a rotated file begins with the text of an earlier entry of its log. head is the first text that was read.
+// reportRepeated checks the file at the path.
+func (r *fileReader) reportReturnedText(head []byte) {
+	if r.follower == nil || r.file.Position().Inode == r.observed.Inode {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.family[r.at.Path] {
+		if e == r.entry || e.Path != r.at.Path {
+			continue
+		}
+		for _, text := range e.texts() {
+			if text.Lines > 0 && text.Part.LikelyPrefixOf(bytes.NewReader(head)) {
+				r.notifyOnce(fmt.Sprintf("a rotated file of %s begins like one that had disappeared: if it was restored or decompressed, "+
+					"up to %d lines are sent twice", e.Path, text.Lines))
+			}
+		}
+	}
+}

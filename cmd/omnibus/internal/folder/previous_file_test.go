@@ -1,0 +1,48 @@
+package folder_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestColumnNamesOutliveTheLastTextOfAQuietLog(t *testing.T) {
+	s := newSite(t)
+	csv := []string{"--format", "csv", "--value-json"}
+	for _, name := range []string{"a", "b"} {
+		s.add(name+".log", "user,action\n"+name+",login\n")
+	}
+	s.send("*.log", csv...)
+	s.must(os.Truncate(s.path("a.log"), 0))
+	s.must(os.Truncate(s.path("b.log"), 0))
+	s.run("*.log", csv...)
+	s.addNow("a.log", "a,logout\n")
+	s.addNow("b.log", "b,logout\n")
+	if r := s.run("*.log", csv...); strings.Count(r.Err, "counts as data") != 2 {
+		t.Errorf("want a warning for each log: %s", r.Err)
+	}
+	s.has(`{"user":"a","action":"login"} {"user":"a","action":"logout"}`, `{"user":"b","action":"login"} {"user":"b","action":"logout"}`)
+}
+
+func TestARestoredRotatedFileIsNamedWhenItIsSentAgain(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", numbered("a"))
+	s.send("*.log")
+	s.must(os.Truncate(s.path("a.log"), 0))
+	s.run("*.log")
+	s.addNow("a.log.1", numbered("a"))
+	s.warns("sent twice", "*.log")
+}
+
+func TestAFileIsNamedThatIsRemovedWhileTheProgressCannotBeSaved(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", "a1\n")
+	state := t.TempDir()
+	stop := s.follow("*.log", "--resume="+state)
+	s.await(1)
+	s.must(os.Mkdir(state+"/files.json.next", 0o700))
+	s.remove("a.log")
+	if r := stop(); !strings.Contains(r.Err, "a.log was removed or renamed while") {
+		t.Errorf("got %s", r.Err)
+	}
+}
