@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -116,6 +117,9 @@ func (r *runner) attachToPath(e *fileEntry, path string) {
 	}
 	if before := r.byPath[path]; before != nil {
 		r.detachFromPath(before)
+	}
+	if r.PathKey && e.Lines > 0 && e.Path != path {
+		e.PreviousKey = cmp.Or(e.PreviousKey, tail.EscapePath(e.Path))
 	}
 	e.Path, e.Gone, e.Closed, e.dormant, e.ran, e.replaced, e.failure = path, time.Time{}, false, false, false, false, ""
 	r.byPath[path] = e

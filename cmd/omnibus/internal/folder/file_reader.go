@@ -291,6 +291,7 @@ func (r *fileReader) hasReachedEnd() bool { return r.follower != nil && r.follow
 
 // enqueue stores records that end with a line.
 func (r *fileReader) enqueue(records []omnibus.Record, lines uint64, last unterminatedRecord) error {
+	r.reportChangedKey()
 	next := r.at
 	next.Seq, next.Lines, next.Unended = next.Seq+1, lines, last
 	value, err := json.Marshal(new(next.withPaths(tail.EscapePath)))

@@ -92,3 +92,15 @@ func TestLogs_WarnsIfALogIsCompressedAndMovedToAnotherFolder(t *testing.T) {
 		t.Errorf("%+v, want a warning of duplicates", result)
 	}
 }
+
+func TestPathKey_WarnsOnceIfTheLinesOfAFileGetAnotherKey(t *testing.T) {
+	s := newSite(t)
+	s.add("blue.log", "a1\n")
+	s.send("", "--path-key")
+	s.rename("blue.log", "green.log")
+	s.send("", "--path-key")
+	s.add("green.log", "a2\n")
+	s.warns("after line 1 have another key", "", "--path-key")
+	s.add("green.log", "a3\n")
+	s.send("", "--path-key")
+}

@@ -220,6 +220,14 @@ func (r *runner) reportOldFiles() {
 	}
 }
 
+// reportChangedKey must be called before lines are stored.
+func (s *readSession) reportChangedKey() {
+	if key := tail.UnescapePath(s.at.PreviousKey); key != "" && key != s.at.Path {
+		s.notifyOnce(fmt.Sprintf("%s was %s, so its lines after line %d have another key: consumers may get them out of order", s.at.Path, key, s.at.Lines))
+	}
+	s.at.PreviousKey = ""
+}
+
 // reportTouched warns if a file may have been overwritten with the same text.
 func (s *readSession) reportTouched() {
 	if s.touchedAt > 0 && s.touchedAt == s.at.Seq {

@@ -237,7 +237,7 @@ func (s *readSession) beginFile(file tail.File) error {
 	if next := file.Position().LocationHints; s.belongsToOtherLog(s.at.Path, s.at.Path, next.Inode) || s.wasReadUnderOtherName(next) { // it was renamed to this path
 		return errFinished
 	}
-	s.at, s.continues = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble}, true
+	s.at, s.continues = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble, PreviousKey: s.at.PreviousKey}, true
 	return nil
 }
 
@@ -402,7 +402,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 		_, bad := errors.AsType[*input.BadInputError](err)
 		_, unreadable := errors.AsType[*text.ReadError](err)
 		if e.Stopped = bad; bad {
-			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq continues", err)
+			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq continues; do not edit a file that was sent in part", err)
 		}
 		s.failFile(err, bad || unreadable && !errors.As(err, new(*fs.PathError)))
 	}
