@@ -164,6 +164,8 @@ func (f *File) warnOfChangedInputs() {
 	for _, in := range f.state.Inputs {
 		if !f.state.Finished && in.Bytes > 0 && in.checkUnchanged(in.Name, f.work.delimiter()) != nil {
 			f.work.Notify(in.Name + " is missing or has changed since the last run, which sent none of it: if it was rotated, send the old file too")
+		} else if info, err := sysfile.Stat(in.Name); err == nil && in.Listed.Inode != 0 && !in.isSameInode(info, sysfile.CreationTime(in.Name)) {
+			f.work.Notify(in.Name + " was replaced since the last run: if the old file has got records, they are not sent")
 		}
 	}
 }
@@ -209,7 +211,7 @@ func (f *File) convertToFollowMode() error {
 func (f *File) initState() error {
 	f.state = state{
 		Format: format, Version: formatVersion, OldestReader: 1, Topic: f.work.Topic, Options: f.work.Options, Marks: make(map[int32]checkpoint.PartitionCheckpoint),
-		LettersFrom: f.work.deadLetterFileSize(), Inventory: f.state.Inventory,
+		LettersFrom: f.work.deadLetterFileSize(), Inventory: f.state.Inventory, Empty: f.state.Empty,
 	}
 	if f.completes = false; f.work.Follow == nil {
 		return f.planInputs()

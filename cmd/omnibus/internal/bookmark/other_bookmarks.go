@@ -25,34 +25,54 @@ func (w *Job) warnOfUnfinishedBookmark(c *bookmarkCandidate) {
 // abandonedAgeMax is how long after its last run a bookmark may still be the predecessor of a new one.
 const abandonedAgeMax = 48 * time.Hour
 
-// warnOfAbandonedBookmarks names the logs of other bookmarks that have unsent lines, as yesterday's app-$(date +%F).log does.
+// warnOfAbandonedBookmarks names the logs of other bookmarks that have unsent lines, as yesterday's app-$(date +%a).log does.
 func (w *Job) warnOfAbandonedBookmarks(paths []string) {
 	for _, path := range paths {
 		var s state
 		if info, err := os.Stat(path); err != nil || time.Since(info.ModTime()) > abandonedAgeMax || s.read(path) != nil || s.Topic != w.Topic {
 			continue
 		}
-		name := s.logWithUnsentLines()
-		if name != "" && !slices.ContainsFunc(w.Files, func(file string) bool { return canonicalPath(file) == canonicalPath(name) }) {
-			w.Notify(fmt.Sprintf("%s may have lines that were not sent with its bookmark %s: unless another command sends it, run this one for it too; "+
-				"if the log's name changes, use a pattern in quotes", name, path))
+		seen := make(map[string]bool)
+		for _, file := range w.Files {
+			seen[canonicalPath(file)] = true
+		}
+		for _, in := range slices.Backward(s.allInputs()) {
+			if !seen[canonicalPath(in.Name)] && !in.Gone && s.mayBeUnsent(in) {
+				w.Notify(fmt.Sprintf("%s may have lines that were not sent with its bookmark %s: unless another command sends it, run this one for it too; "+
+					"if the log's name changes, use a pattern in quotes", in.Name, path))
+			}
+			seen[canonicalPath(in.Name)] = true
 		}
 	}
 }
 
-// logWithUnsentLines returns the name of the last input if it has text that is not known to be sent, or is a log that is gone.
-func (s *state) logWithUnsentLines() string {
-	if len(s.Inputs) == 0 {
-		return ""
+// mayBeUnsent reports whether an input's file has text that is not known to be sent, or is a log that is gone. The caller of SentTexts
+// checks the files with dates.
+func (s *state) mayBeUnsent(in *inputFile) bool {
+	info, err := os.Stat(in.Name)
+	if err != nil {
+		return s.Followed || tail.MayBeActiveLog(in.Name, in.Modified)
 	}
-	in := &s.Inputs[len(s.Inputs)-1]
-	switch info, err := os.Stat(in.Name); {
-	case err != nil && (s.Followed || tail.MayBeActiveLog(in.Name, in.Modified)):
-	case err == nil && (info.Size() != in.Listed.Size || info.Size() > 0 && (!s.Settled || s.ReadAhead || !s.Followed && !in.Complete)):
-	default:
-		return ""
+	return tail.DateOf(in.Name) == "" && info.Size() > 0 && (info.Size() != in.Bytes || !s.isSent(in))
+}
+
+// isSent reports whether all text that was read of an input has its outcome.
+func (s *state) isSent(in *inputFile) bool {
+	return in.Complete || s.Followed && s.Settled && !s.ReadAhead
+}
+
+// SentTexts returns the texts that a bookmark has sent. found is false unless it is one for the topic.
+func SentTexts(path, topic string) (texts []tail.ReadText, found bool) {
+	var s state
+	if s.read(path) != nil || s.Topic != topic {
+		return nil, false
 	}
-	return in.Name
+	for _, in := range s.allInputs() {
+		if s.isSent(in) {
+			texts = append(texts, tail.ReadText{Fingerprint: in.Fingerprint, Modified: in.Modified})
+		}
+	}
+	return texts, true
 }
 
 // warnOfUnusedBookmark reports the default bookmark of a file that gets a new one.

@@ -43,6 +43,7 @@ func (f *File) planInputs() error {
 	}
 	if f.work.Follow == nil { // otherwise the follower reads or reports them
 		p.reportUnlistedFiles()
+		p.reportEmptyLogs()
 	}
 	p.updateFileInfo()
 	p.extendLastInput()

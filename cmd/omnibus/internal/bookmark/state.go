@@ -37,6 +37,8 @@ type state struct {
 	// get.
 	Earlier []inputFile `json:"earlier,omitempty"`
 	Start   uint64      `json:"start,omitempty"`
+	// Empty has the listed logs that had no text.
+	Empty []inputFile `json:"empty,omitempty"`
 	// LettersFrom is the offset in the dead-letter file before which no dead letter is about a line that may be read again. Lettered is
 	// set once a dead letter was written.
 	LettersFrom int64 `json:"letters_from,omitempty"`
@@ -87,7 +89,8 @@ func (s *state) read(path string) error {
 // withPaths returns a copy whose paths have passed through convert.
 func (s state) withPaths(convert func(string) string) state {
 	s.Inputs, s.Earlier, s.Rotated = slices.Clone(s.Inputs), slices.Clone(s.Earlier), tail.ConvertPaths(s.Rotated, convert)
-	for _, inputs := range [][]inputFile{s.Inputs, s.Earlier} {
+	s.Empty = slices.Clone(s.Empty)
+	for _, inputs := range [][]inputFile{s.Inputs, s.Earlier, s.Empty} {
 		for i := range inputs {
 			inputs[i].Name, inputs[i].LinkTarget = convert(inputs[i].Name), convert(inputs[i].LinkTarget)
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 
@@ -73,13 +72,18 @@ func (p *planner) reportUnlistedFiles() {
 		texts = append(texts, tail.ReadText{Fingerprint: in.Fingerprint, Modified: in.Modified})
 		add(in.Name)
 	}
+	for _, in := range p.state.Empty {
+		add(in.Name)
+	}
 	var files []tail.RelatedFile
 	writers := tail.FindWriters()
 	for _, folder := range folders {
 		folder.Writers = writers
 		files = append(files, folder.RelatedFiles(&p.listings, "")...)
 	}
-	files = append(files, p.earlierDays(listed)...)
+	files = append(files, tail.EarlierFiles(p.work.Files, func(name string) bool {
+		return listed[canonicalPath(name)] || p.hasOtherUse(canonicalPath(name))
+	})...)
 	inventory := tail.NewInventory(p.state.Inventory, func(text string) { p.warnings = append(p.warnings, text) })
 	inventory.Warning = func(name, _ string) string {
 		return name + " has text that no run has read, and is not among the files: if it should be sent, list it too; " +
@@ -93,24 +97,23 @@ func (p *planner) reportUnlistedFiles() {
 	p.state.Inventory = inventory.State()
 }
 
-var dateInName = regexp.MustCompile(`20[0-9]{2}[-._]?[01][0-9][-._]?[0-3][0-9]`)
-
-// earlierDays returns the unlisted files that have the name of the last listed one with an earlier date. A command with $(date) in its
-// arguments misses the days on which it fails.
-func (p *planner) earlierDays(listed map[string]bool) []tail.RelatedFile {
-	if len(p.files) == 0 {
-		return nil
+// reportEmptyLogs warns of the logs that were empty at the last run, and have left without a rotated file that could be checked. It records
+// the present ones.
+func (p *planner) reportEmptyLogs() {
+	for _, in := range p.state.Empty {
+		isLog := func(file *argumentFile) bool { return file.hasIdentity(in.Listed.Inode, in.Listed.Born) }
+		if !slices.ContainsFunc(p.files, isLog) && !tail.IsNearby(&p.listings, in.Name, "", in.lastListed()) {
+			p.warnings = append(p.warnings, tail.EmptyLogGoneMessage(in.Name))
+		}
 	}
-	last := canonicalPath(p.files[len(p.files)-1].name)
-	if !dateInName.MatchString(filepath.Base(last)) {
-		return nil
+	p.state.Empty = nil
+	for _, file := range p.files {
+		if file.info.Size() == 0 && tail.MayBeActiveLog(file.name, file.info.ModTime()) {
+			in := inputFile{Name: file.name}
+			in.recordStat(file.name, file.info)
+			p.state.Empty = append(p.state.Empty, in)
+		}
 	}
-	dir, name := tail.LinkTargetName(last)
-	folder := tail.LogFolder{Path: dir, Logs: map[string]string{name: last}, Selects: func(path string) bool { return listed[path] }}
-	folder.Excludes = func(path string) bool {
-		return path > last || dateInName.ReplaceAllString(uncompressedPath(path), "") != dateInName.ReplaceAllString(uncompressedPath(last), "") || p.hasOtherUse(path)
-	}
-	return folder.RelatedFiles(&p.listings, "")
 }
 
 // hasOtherUse reports whether this command writes a file, or another one sends it.

@@ -58,6 +58,9 @@ type Config struct {
 
 func (c *Config) runsForever() bool { return c.Follow && !c.ExitAtEnd }
 
+// TopicSetting is the key of the topic in Config.Fixed.
+const TopicSetting = "the topic"
+
 // Check returns the mistakes that can be found before the journal is opened.
 func (c *Config) Check() error {
 	s, err := newPathSelector(c)
@@ -66,7 +69,7 @@ func (c *Config) Check() error {
 	}
 	if info, err := os.Stat(c.Dir); err == nil && !info.IsDir() {
 		return fmt.Errorf("%s is a file, such as the bookmark of a list of files, but these files need a folder for a journal: "+
-			"choose another path with --resume=DIR; files that were sent are then sent again, unless you add --from-end", c.Dir)
+			"choose another path with --resume=DIR; files that were sent are then sent again, unless you add --from-end, which skips their unsent lines too", c.Dir)
 	}
 	for _, p := range s.patterns {
 		if _, err := os.ReadDir(p.root); err != nil {

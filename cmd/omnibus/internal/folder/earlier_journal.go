@@ -28,6 +28,36 @@ func (c *Config) MatchingFiles() ([]string, error) {
 	return slices.Sorted(maps.Keys(r.takeSnapshot().matched)), nil
 }
 
+// EarlierFiles returns the files that the patterns had with earlier dates, from a tail.DateOf on.
+func (c *Config) EarlierFiles(from string) []tail.RelatedFile {
+	if !slices.ContainsFunc(c.Patterns, func(pattern string) bool { return tail.DateOf(pattern) != "" }) {
+		return nil
+	}
+	selection, err := newPathSelector(c)
+	if err != nil {
+		return nil
+	}
+	return tail.EarlierFiles(c.Patterns, func(path string) bool {
+		return tail.DateOf(path) < from || selection.includes(path) || selection.excludes(path)
+	})
+}
+
+// SentTexts returns the texts that a journal has stored. found is false unless it is one for the topic.
+func SentTexts(dir, topic string) (texts []tail.ReadText, found bool) {
+	s, _ := readState(&Config{Dir: dir, Fixed: map[string]string{TopicSetting: topic}})
+	if s == nil {
+		return nil, false
+	}
+	for _, slot := range s.Slots {
+		for _, at := range slot.texts() {
+			if !at.Pending {
+				texts = append(texts, tail.ReadText{Fingerprint: at.Part.Fingerprint, Modified: at.Modified})
+			}
+		}
+	}
+	return texts, true
+}
+
 // CheckNotSent returns an error if findEarlierJournal finds one.
 func CheckNotSent(files []string, topic string) error {
 	if path, dir := findEarlierJournal(files, topic); path != "" {

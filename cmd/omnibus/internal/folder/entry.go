@@ -60,9 +60,6 @@ func (e *fileEntry) unblocksSuccessors() bool {
 func (e *fileEntry) isFreeSlot() bool { return e.Path == "" }
 func (e *fileEntry) isAtPath() bool   { return !e.isFreeSlot() && e.Gone.IsZero() }
 
-// texts returns what was read of each of the entry's files.
-func (e *fileEntry) texts() []progress { return append(slices.Clip(e.Earlier), e.progress) }
-
 // isBeingDetached reports whether the path of a single entry has another file, and its session has yet to end.
 func (e *fileEntry) isBeingDetached() bool {
 	return e.single && e.running && e.now.Inode != e.Part.Inode

@@ -82,6 +82,9 @@ type savedFileState struct {
 	Late    []tail.FinishedFile `json:"late,omitempty"`
 }
 
+// texts returns what was read of each of the log's files.
+func (s *savedFileState) texts() []progress { return append(slices.Clip(s.Earlier), s.progress) }
+
 // pathState is the state of a path and of its rotated files.
 type pathState struct {
 	fileStat

@@ -48,7 +48,8 @@ func (r *runner) relatedFiles() (files []tail.RelatedFile) {
 
 func (r *runner) listRelatedFiles() {
 	began := time.Now()
-	files := r.inventory.WithMovedFiles(r.withoutForgottenFiles(r.relatedFiles()), r.writers, r.view.matchesInode)
+	files := append(r.withoutForgottenFiles(r.relatedFiles()), r.EarlierFiles("")...)
+	files = r.inventory.WithMovedFiles(files, r.writers, r.view.matchesInode)
 	r.inventory.Start(files)
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view}
 	if r.inventory.HasUnchecked(files) {

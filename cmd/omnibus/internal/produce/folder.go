@@ -87,7 +87,7 @@ func (w *options) folderConfig() folder.Config {
 		Once: w.Input.Format == "raw" || w.Input.CheckFollow() != nil, StopAtBadInput: w.Flags.OnBadInput == onBadFail, Resend: w.resendsInDoubt(),
 		Exclude: append(bookmark.Patterns(), w.Folder.exclude...), // other commands may have left some
 		Fixed: map[string]string{ // the flags that decide where a line or a field ends
-			"the topic": w.Topic, "--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter),
+			folder.TopicSetting: w.Topic, "--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter),
 			"--no-decompress": strconv.FormatBool(w.Input.NoDecompress), "--field-separator": string(w.Input.FieldSeparator), "--quotes": w.Input.Quotes,
 		},
 	}
@@ -128,7 +128,7 @@ func (w *options) checkNoEarlierProgress(root string) error {
 	entries, _ := os.ReadDir(root) // Config.Check reports the error
 	if i := slices.IndexFunc(entries, func(entry os.DirEntry) bool { return strings.HasSuffix(entry.Name(), ".omnibus") }); i >= 0 {
 		return fmt.Errorf("%s is the bookmark of an earlier command, but this command needs a journal, which does not know what was already sent: "+
-			"add --from-end to skip the text that the files have now, or --resume=DIR to send all of it", filepath.Join(root, entries[i].Name()))
+			"add --from-end to skip the text that the files have now, sent or not, or --resume=DIR to send all of it", filepath.Join(root, entries[i].Name()))
 	}
 	config := w.folderConfig()
 	files, err := config.MatchingFiles()

@@ -272,7 +272,7 @@ func (s *journalSummary) text(r *journalRun) string {
 		text += "; Kafka has acknowledged all"
 	}
 	if s.LostByKafka {
-		text += "; Kafka has lost records after it acknowledged them, as logged above"
+		text += lostByKafkaText
 	}
 	if r.queue.incomplete {
 		text += "; records of earlier runs are missing from the journal"

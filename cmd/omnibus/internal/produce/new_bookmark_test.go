@@ -1,7 +1,10 @@
 package produce_test
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,22 +54,68 @@ func TestResume_TheFirstRunNamesOlderRotatedFiles(t *testing.T) {
 	runLogs(t, map[string]func(*logs){"one log": story("app.log --follow --exit-at-end"), "a pattern": story("{d}/*.lo?")})
 }
 
-func TestResume_NamesADayThatWasNeverListed(t *testing.T) {
+func TestResume_NamesWhatEarlierDaysHaveLeftUnsent(t *testing.T) {
 	t.Parallel()
-	runLogs(t, map[string]func(*logs){"dated": func(l *logs) {
-		const state = " --resume={d}/state"
-		for _, day := range []string{"01", "02"} {
-			l.add("app-2026-01-"+day+".log", 3)
-			l.send("app-2026-01-"+day+".log"+state, 0)
+	stories := make(map[string]func(*logs))
+	for i, files := range []string{"app-@.log", "app-@.log err-@.log", "@/app.log"} {
+		for j, mode := range []string{"", " --follow --exit-at-end", " --path-key"} {
+			for k, state := range []string{"", " --resume={d}/state", " --resume={d}/state-@"} {
+				stories[fmt.Sprint("days ", i, j, k)] = func(l *logs) { sendDays(l, files, mode+state) }
+			}
 		}
-		l.add("app-2026-01-03.log", 3)
-		l.add("app-2026-01-04.log", 3)
-		l.write("app-2026-01-05.log", "later\n")
-		if r := l.send("app-2026-01-04.log"+state, 0, "app-2026-01-03.log has text"); strings.Contains(r.stderr, "01-05") {
-			l.t.Errorf("a later day is named: %s", r.stderr)
+	}
+	delete(stories, "days 2 1 1") // it stops, because the followed file is gone
+	runLogs(t, stories)
+}
+
+// sendDays runs a command that has the date in place of each @.
+func sendDays(l *logs, files, flags string) {
+	on := func(day int, text string) string { return strings.ReplaceAll(text, "@", fmt.Sprint("2026-01-0", day)) }
+	first := filepath.FromSlash(strings.Fields(files)[0])
+	for day := 1; day <= 4; day++ {
+		l.must(os.MkdirAll(filepath.Dir(l.path(on(day, first))), 0o700))
+		if day == 3 {
+			l.write(on(2, first), "after the last run\n")
+			l.write(on(3, first), "without a run\n")
+			continue
 		}
-		l.send("app-2026-01-03.log"+state, 0)
-	}})
+		for name := range strings.FieldsSeq(on(day, files)) {
+			l.add(name, 3)
+		}
+		r := l.send(on(day, files+flags), 0, "")
+		if day < 3 && strings.Contains(r.stderr, "has text") {
+			l.t.Errorf("day %d: %s", day, r.stderr)
+		}
+		for line, name := range map[string]string{"after the last run": on(2, first), "without a run": on(3, first)} {
+			if day == 4 && slices.Contains(valuesOf(l.cluster, l.topic), line) {
+				l.want = append(l.want, line)
+			} else if day == 4 && !strings.Contains(r.stderr, name+" has") && !strings.Contains(r.stderr, name+"\n") {
+				l.t.Errorf("%s is neither sent nor named: %s", name, r.stderr)
+			}
+		}
+	}
+}
+
+func TestResume_WarnsOfAListedLogThatWasMovedAwayBeforeItsFirstRecord(t *testing.T) {
+	t.Parallel()
+	runLogs(t, map[string]func(*logs){
+		"empty": func(l *logs) {
+			l.write("app.log", "")
+			l.send("app.log", 0)
+			l.send("app.log", 0)
+			l.must(os.Rename(l.path("app.log"), l.t.TempDir()+"/old"))
+			l.add("app.log", 1)
+			l.send("app.log", 0, "was empty when")
+		},
+		"header": func(l *logs) {
+			const args = "{d}/o.csv --format csv --csv-header --value-column 1"
+			l.write("o.csv", "name\n")
+			l.send(args, 0, "")
+			l.must(os.Rename(l.path("o.csv"), l.t.TempDir()+"/old"))
+			l.write("o.csv", "name\nal\n", "al")
+			l.send(args, 0, "o.csv was replaced")
+		},
+	})
 }
 
 func TestResume_WarnsIfAQuietLogsFilesHaveAllExpired(t *testing.T) {

@@ -183,7 +183,7 @@ func (j *job) finishResume(s *Summary) error {
 	if j.Follow {
 		j.missing = append(j.missing, r.Follower().Losses()...)
 	}
-	s.Missing, s.Doubts = j.missing, j.doubts
+	s.Missing, s.Doubts, s.LostByKafka = j.missing, j.doubts, j.producer.Stats().DataLosses > 0
 	unsaved := j.dlq.Sync() != nil
 	if s.Unknown == 0 && !unsaved {
 		if r.checkpointer.MarkFinished(); s.Complete && r.checkpointer.UnconfirmedRecords() == 0 {

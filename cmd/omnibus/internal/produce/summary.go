@@ -54,6 +54,8 @@ type Summary struct {
 	Doubts []InDoubtPartition `json:"sent_again,omitempty"`
 	// Missing lists followed logs of which a part was deleted or unreadable before it was sent.
 	Missing []tail.DataLoss `json:"missing,omitempty"`
+	// LostByKafka is set if a run with --resume found acknowledged records to be missing.
+	LostByKafka bool `json:"lost_by_kafka,omitempty"`
 
 	sentOnly  bool  // acks=0: the Acked records were only sent
 	connsLost int64 // connections lost
@@ -164,10 +166,13 @@ func (s *Summary) exitCode() int {
 		cli.ExitCodeIf(s.status.interrupted, cli.ExitInterrupted),
 		cli.ExitCodeIf(s.status.fatal || s.NotWritten > 0 && s.Acked == 0 && s.Unknown == 0, cli.ExitFatal),
 		cli.ExitCodeIf(s.Unknown > 0 && !s.status.followed || s.status.leftOut > 0, cli.ExitUnknown), // if followed, the next run finds out
+		cli.ExitCodeIf(s.LostByKafka, cli.ExitUnknown),
 		cli.ExitCodeIf(s.NotWritten > 0, cli.ExitNotWritten),
 		cli.ExitCodeIf(s.status.badInput || len(s.Missing) > 0, cli.ExitBadInput),
 	)
 }
+
+const lostByKafkaText = "; Kafka has lost records after it acknowledged them, as logged above"
 
 // text returns the summary as one sentence.
 func (s *Summary) text() string {
@@ -204,6 +209,9 @@ func (s *Summary) text() string {
 	}
 	b.WriteString(s.status.text(s.Acked > 0))
 	b.WriteString(formatResent(s.Doubts))
+	if s.LostByKafka {
+		b.WriteString(lostByKafkaText)
+	}
 	if len(s.Missing) > 0 {
 		b.WriteString("; lines of the log were not sent because they are gone or cannot be read, as reported above")
 	}

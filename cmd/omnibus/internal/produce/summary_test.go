@@ -31,6 +31,7 @@ func TestExitCodeOfASummary(t *testing.T) {
 		{"none known to be written", Summary{NotWritten: 4, Unknown: 1}, cli.ExitUnknown},
 		{"some unknown", Summary{Acked: 3, NotWritten: 1, Unknown: 1, status: runStatus{badInput: true}}, cli.ExitUnknown},
 		{"some left out in doubt", Summary{Acked: 3, Skipped: 1, status: runStatus{leftOut: 1, badInput: true}}, cli.ExitUnknown},
+		{"lost by Kafka while following", Summary{Acked: 3, LostByKafka: true, status: runStatus{followed: true}}, cli.ExitUnknown},
 		{"bad input", Summary{Acked: 3, Skipped: 1, status: runStatus{badInput: true}}, cli.ExitBadInput},
 		{"nothing but bad input", Summary{Skipped: 1, status: runStatus{badInput: true}}, cli.ExitBadInput},
 		{"bad input and not written", Summary{Acked: 3, NotWritten: 1, status: runStatus{badInput: true}}, cli.ExitNotWritten},

@@ -218,9 +218,13 @@ func (v *Inventory) report(file RelatedFile) bool {
 		v.reported[file.lastPath()] = time.Now()
 	}
 	v.mu.Unlock()
-	if due && file.writer != nil {
+	switch {
+	case !due:
+	case file.writer != nil:
 		v.notify(file.writer.warning())
-	} else if due {
+	case file.earlier:
+		v.notify(EarlierFileMessage(file.name))
+	default:
 		v.notify(v.Warning(file.name, file.Log))
 	}
 	return named || due

@@ -33,7 +33,7 @@ func (s *relatedSearch) searchDeletedFiles(folder string, own bool) {
 		}
 		if log := s.logOfOpenFile(w, folder, own); log != "" && w.wasIn(folder) {
 			if info := w.stat(); info != nil && isDeleted(info) {
-				s.found = append(s.found, RelatedFile{foundFile{name: w.descriptor, info: info}, log, w})
+				s.found = append(s.found, RelatedFile{foundFile: foundFile{name: w.descriptor, info: info}, Log: log, writer: w})
 			}
 		}
 	}

@@ -19,8 +19,29 @@ import (
 type RelatedFile struct {
 	foundFile
 	// Log is the path of that log. It need not exist, and is empty for a file of WithMovedFiles.
-	Log    string
-	writer *Writer // nil if the file was found in a folder
+	Log     string
+	writer  *Writer // nil if the file was found in a folder
+	earlier bool    // it is one of EarlierFiles
+}
+
+// Name returns the file's path.
+func (f RelatedFile) Name() string { return f.name }
+
+// HasOneOf reports whether the file has the length and beginning of one of the texts. For a compressed file its time is enough.
+func (f RelatedFile) HasOneOf(texts []ReadText) bool {
+	return slices.ContainsFunc(texts, func(text ReadText) bool {
+		if !hasCompressedSuffix(f.name) {
+			return f.info.Size() == text.Bytes && f.hasPrefix(new(text.head()))
+		}
+		if versionOf(f.info).hasTimeOf(text.known().fileVersion) {
+			return true
+		}
+		if !f.hasPrefix(new(text.head())) {
+			return false
+		}
+		more, err := f.bytesAfter(text.Bytes)
+		return err == nil && more == 0
+	})
 }
 
 // ModTime returns the file's modification time.

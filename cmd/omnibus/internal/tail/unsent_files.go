@@ -80,7 +80,8 @@ func (f *Follower) logFolder() *LogFolder {
 }
 
 func (f *Follower) relatedFiles() []RelatedFile {
-	return f.unsent.inventory.WithMovedFiles(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), f.unsent.writers, func(number uint64) bool {
+	files := append(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), EarlierFiles([]string{f.Path}, f.isOwnFile)...)
+	return f.unsent.inventory.WithMovedFiles(files, f.unsent.writers, func(number uint64) bool {
 		log, err := sysfile.Stat(f.Path)
 		return err == nil && inode(log) == number
 	})

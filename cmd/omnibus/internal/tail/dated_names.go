@@ -1,0 +1,72 @@
+package tail
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// A command with $(date) in its arguments misses the lines after each day's last run, and the days on which it fails. This file finds the
+// files that such a command had on earlier days.
+
+// datedArgumentsMax is the length from which a list counts as the expansion of a pattern.
+const datedArgumentsMax = 100
+
+// dateInPath matches a month, a day or an hour. Its parts may be folders.
+var dateInPath = regexp.MustCompile(`(?:^|\D)(20\d\d[-._/]?[01]\d(?:[-._/]?[0-3]\d(?:[-._T/]?[0-2]\d)?)?)(?:\D|$)`)
+
+// DateOf returns the digits of the last date in a path, or "".
+func DateOf(path string) (date string) {
+	for _, match := range dateInPath.FindAllStringSubmatch(filepath.ToSlash(path), -1) {
+		date = strings.Join(digits.FindAllString(match[1], -1), "")
+	}
+	return date
+}
+
+// EarlierPaths returns the paths that match a pattern if its date is replaced by an earlier one, and their compressed forms, the oldest first.
+func EarlierPaths(pattern string) []string {
+	date := DateOf(pattern)
+	if date == "" {
+		return nil
+	}
+	anyDate := filepath.FromSlash(dateInPath.ReplaceAllStringFunc(filepath.ToSlash(filepath.Clean(pattern)), func(text string) string {
+		return digits.ReplaceAllStringFunc(text, func(number string) string { return strings.Repeat("[0-9]", len(number)) })
+	}))
+	paths, _ := filepath.Glob(anyDate + "*") // a name that is no valid pattern has none
+	return slices.DeleteFunc(paths, func(path string) bool {
+		matches, _ := filepath.Match(trimCompressedSuffix(anyDate), trimCompressedSuffix(path))
+		return !matches || DateOf(path) >= date
+	})
+}
+
+// EarlierFiles returns the files that arguments had on earlier days, except the empty ones and those for which skip returns true.
+func EarlierFiles(arguments []string, skip func(path string) bool) (files []RelatedFile) {
+	if len(arguments) > datedArgumentsMax {
+		return nil
+	}
+	seen := make(map[string]bool)
+	for _, pattern := range arguments {
+		if info, err := sysfile.Stat(pattern); err == nil && info.IsDir() {
+			pattern = filepath.Join(pattern, "*")
+		}
+		for _, path := range EarlierPaths(pattern) {
+			if name := filepath.Base(path); seen[path] || name[0] == '.' || stateName.MatchString(name) || skip(path) {
+				continue
+			}
+			seen[path] = true
+			if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+				files = append(files, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: pattern, earlier: true})
+			}
+		}
+	}
+	return files
+}
+
+// EarlierFileMessage returns the warning for a file of EarlierFiles that was not sent.
+func EarlierFileMessage(name string) string {
+	return name + " has text that may not have been sent: if the command gets the date from the shell, run it for that date too; " +
+		"a pattern in quotes, with * for the date, avoids this"
+}
