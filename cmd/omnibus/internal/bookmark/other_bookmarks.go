@@ -61,6 +61,13 @@ func (s *state) isSent(in *inputFile) bool {
 	return in.Complete || s.Followed && s.Settled && !s.ReadAhead
 }
 
+// HasInput reports whether path is a bookmark for the topic and one of the names.
+func HasInput(path, topic string, names []string) bool {
+	var s state
+	return s.read(path) == nil && s.Topic == topic &&
+		slices.ContainsFunc(s.allInputs(), func(in *inputFile) bool { return slices.Contains(names, in.Name) })
+}
+
 // SentTexts returns the texts that a bookmark has sent. found is false unless it is one for the topic.
 func SentTexts(path, topic string) (texts []tail.ReadText, found bool) {
 	var s state

@@ -32,8 +32,6 @@ type Config struct {
 	Written []string
 	// Started is when the command began.
 	Started time.Time
-	// Reopened reports whether Dir had files before the journal was opened.
-	Reopened bool
 	// Fixed has the settings that must be the same in each run, by name.
 	Fixed map[string]string
 	// Follow, ExitAtEnd, Olddir, FromEnd, PathKey and PathHeader are the flags of these names.

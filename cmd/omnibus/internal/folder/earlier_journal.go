@@ -42,6 +42,16 @@ func (c *Config) EarlierFiles(from string) []tail.RelatedFile {
 	})
 }
 
+// MatchesJournal reports whether dir is a journal with these settings, and the patterns match the name of one of its files.
+func (c *Config) MatchesJournal(dir string) bool {
+	s, _ := readState(&Config{Dir: dir, Fixed: c.Fixed})
+	if s == nil {
+		return false
+	}
+	selection, err := newPathSelector(c)
+	return err == nil && slices.ContainsFunc(s.Slots, func(slot *savedFileState) bool { return slot.Path != "" && selection.includes(slot.Path) })
+}
+
 // SentTexts returns the texts that a journal has stored. found is false unless it is one for the topic.
 func SentTexts(dir, topic string) (texts []tail.ReadText, found bool) {
 	s, _ := readState(&Config{Dir: dir, Fixed: map[string]string{TopicSetting: topic}})
@@ -81,8 +91,14 @@ func findEarlierJournal(files []string, topic string) (file, journal string) {
 		if info, err := sysfile.Stat(path); err == nil { // reading the file reports the error
 			inodes[tail.Inode(info)] = path
 		}
-		for folder, _ := filepath.Abs(filepath.Dir(path)); !folders[folder]; folder = filepath.Dir(folder) {
-			folders[folder] = true
+		target := path
+		if _, err := os.Readlink(path); err == nil {
+			target, _ = filepath.EvalSymlinks(path)
+		}
+		for _, name := range []string{path, target} {
+			for folder, _ := filepath.Abs(filepath.Dir(name)); !folders[folder]; folder = filepath.Dir(folder) {
+				folders[folder] = true
+			}
 		}
 	}
 	for _, folder := range slices.Sorted(maps.Keys(folders)) {

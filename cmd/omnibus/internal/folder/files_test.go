@@ -214,7 +214,7 @@ func TestFlags_FromEndAppliesToTheFirstRun(t *testing.T) {
 	s.add("a.log", numbered("old")+"hal")
 	s.add("b.gz", gzipped("old\n"))
 	flags := []string{"--from-end", "--follow", "--exit-at-end"}
-	s.send("", flags...)
+	s.warns("--from-end skips", "", flags...)
 	s.add("a.log", "f\na1\n")
 	s.compress("a.log.1", "a.log.2.gz")
 	s.rename("a.log", "a.log.1")
@@ -306,7 +306,7 @@ func TestState_ABookmarkIsNeitherIgnoredNorSent(t *testing.T) {
 	if result := s.run("", "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "--from-end") {
 		t.Fatalf("%+v", result)
 	}
-	s.send("", "--resume", "--from-end")
+	s.warns("--from-end skips", "", "--resume", "--from-end")
 	s.add("a.log", "a2\n")
 	s.add("b.log.omnibus", "{}\n")
 	s.send("", "--resume")
@@ -397,7 +397,7 @@ func TestFlags_FromEndBeginsBeforePreallocatedSpace(t *testing.T) {
 			s := newSite(t)
 			s.add("app.log", old+strings.Repeat("\x00", 200<<10))
 			flags := append([]string{"--from-end"}, catchUp...)
-			s.send("*.log", flags...)
+			s.warns("--from-end skips", "*.log", flags...)
 			file, err := os.OpenFile(s.path("app.log"), os.O_WRONLY, 0)
 			s.must(err)
 			_, err = file.WriteAt([]byte("a1\na2\n"), int64(len(old)))

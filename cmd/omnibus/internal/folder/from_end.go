@@ -22,6 +22,17 @@ func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
 	e.FromCRC = checksumBefore(f.path, e.From)
 }
 
+// reportSkippedText must be called after the first scan. Earlier runs may have failed, or their state may be gone.
+func (r *runner) reportSkippedText() {
+	var bytes int64
+	for _, f := range r.view.matched {
+		bytes += f.Size
+	}
+	if r.FromEnd && bytes > 0 {
+		r.Notify(fmt.Sprintf("%s knows no earlier run, so --from-end skips the %d bytes that the files have now", r.Dir, bytes))
+	}
+}
+
 // checksumBefore returns the checksum of the bytes just before a position, or before the end of a shorter file. It is 0 after an error.
 func checksumBefore(path string, position int64) uint32 {
 	file, err := sysfile.Open(path)

@@ -9,7 +9,7 @@ func TestFromEnd_WarnsIfTheSkippedTextHasAnotherEnd(t *testing.T) {
 	s := newSite(t)
 	s.add("a.log", numbered("a")+"old\n")
 	s.add("b.gz", gzipped("old\n"))
-	s.send("", "--from-end")
+	s.warns("--from-end skips", "", "--from-end")
 	s.must(os.WriteFile(s.path("a.log"), []byte(numbered("a")+"new\nmore\n"), 0o600))
 	s.warns("a.log was edited", "", "--from-end")
 	s.add("b.gz", gzipped("new\n"))

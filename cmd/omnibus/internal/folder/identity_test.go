@@ -259,9 +259,9 @@ func TestFiles_ALinkedFolderThatIsNotSearchedIsNamed(t *testing.T) {
 func TestFiles_FromEndWarnsIfTheStateWasDeleted(t *testing.T) {
 	s := newSite(t)
 	s.add("a.log", "a1\n")
-	s.send("", "--from-end")
+	s.warns("--from-end skips", "", "--from-end")
 	s.must(os.Remove(filepath.Join(s.state, "files.json")))
-	s.warns("--from-end applies again", "", "--from-end")
+	s.warns("--from-end skips", "", "--from-end")
 }
 
 func TestLogs_AFileThatWasRenamedLikeTheLastOneIsNamed(t *testing.T) {
@@ -342,7 +342,7 @@ func TestReports_AFileWithABookmark(t *testing.T) {
 func TestReports_ASkippedFileThatWasReplaced(t *testing.T) {
 	s := newSite(t)
 	s.add("a", "a1\na2\n")
-	s.send("", "--from-end")
+	s.warns("--from-end skips", "", "--from-end")
 	s.replace("a", "a", "a1\nx\n")
 	s.warns("is sent from the beginning", "", "--from-end")
 }
@@ -410,7 +410,7 @@ func TestReports_TheUnreadableHistoryOfANewLog(t *testing.T) {
 func TestReports_TheDecompressedFormOfASkippedFile(t *testing.T) {
 	s := newSite(t)
 	s.add("app.log.1.gz", gzipped("old\n"))
-	s.send("*", "--from-end")
+	s.warns("--from-end skips", "*", "--from-end")
 	s.remove("app.log.1.gz")
 	s.add("app.log.1", "old\n")
 	s.warns("which --from-end has skipped", "*", "--from-end")

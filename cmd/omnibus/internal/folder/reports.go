@@ -215,7 +215,7 @@ func (r *runner) reportOldFiles() {
 		e := r.byPath[f.Log]
 		return !f.ModTime().Before(r.since) || e != nil && e.Part.Bytes > 0 && !f.ModTime().Before(e.Part.Since) // these are sent
 	})
-	if message := tail.OldFilesMessage(files); message != "" && !r.FromEnd {
+	if message := tail.OldFilesMessage(files); message != "" {
 		r.Notify(message)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -110,9 +109,6 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if first && r.FromEnd && r.Reopened {
-		r.Notify(fmt.Sprintf("%s has a journal, but no %s: --from-end applies again, so lines added since its first run are not sent", r.Dir, stateName))
-	}
 	reading, fail := context.WithCancelCause(ctx)
 	r.fail = fail
 	r.refreshSnapshot(first && r.FromEnd)
@@ -122,6 +118,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		r.changes, r.urgent = r.changes+1, true
 		r.reportEarlierJournal()
 		r.reportOldFiles()
+		r.reportSkippedText()
 	}
 	r.loop(reading)
 	if err = context.Cause(reading); err == context.Cause(ctx) {

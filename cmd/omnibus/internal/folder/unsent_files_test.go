@@ -201,3 +201,12 @@ func TestLogs_ACopyInASubfolderBelongsToTheLogBesideIt(t *testing.T) {
 		s.send("**/*.log")
 	}
 }
+
+func TestLogs_NameAnUnsentRotatedFileInAnExcludedArchive(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", "a1\n")
+	s.send("**/*.log", "--exclude", "old")
+	s.addNow("old/b.log.1", "b1\n")
+	s.addNow("b.log", "b2\n")
+	s.warns("b.log.1 may have lines", "**/*.log", "--exclude", "old")
+}

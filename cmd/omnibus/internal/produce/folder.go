@@ -174,7 +174,6 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 			return cli.UsageError(fmt.Errorf("--dlq: %w: choose a file in an existing, writable folder", err))
 		}
 	}
-	existing, _ := os.ReadDir(r.dir) // open reports an error
 	if err := r.open(ctx, target); err != nil {
 		return err
 	}
@@ -189,7 +188,6 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 	config := j.folderConfig()
 	config.Output, config.Notify, config.Recover = r, j.errors.printLine, j.factory.Recover
 	config.RecordBytesMax, config.GroupMax = int(admin.IntSetting(j.config, "max.request.size")), j.limiter.maxBurstRecords()
-	config.Reopened = len(existing) > 0
 	result, err := folder.Run(ctx, config)
 	if err = cmp.Or(err, j.dlq.Close()); err != nil && ctx.Err() == nil {
 		j.errors.printLine("stopped: " + err.Error())

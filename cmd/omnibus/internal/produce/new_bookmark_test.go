@@ -138,3 +138,20 @@ func TestResume_WarnsIfAQuietLogsFilesHaveAllExpired(t *testing.T) {
 	}
 	runLogs(t, map[string]func(*logs){"one log": story("app.log --follow --exit-at-end"), "a pattern": story("{d}/*.lo?")})
 }
+
+func TestResume_NamesTheProgressInAReplacedFolder(t *testing.T) {
+	t.Parallel()
+	story := func(args string) func(*logs) {
+		return func(l *logs) {
+			l.must(os.MkdirAll(l.path("app/logs"), 0o700))
+			l.add("app/logs/a.log", 1)
+			l.send(args, 0)
+			l.rename("app", "previous")
+			l.must(os.MkdirAll(l.path("app/logs"), 0o700))
+			l.add("app/logs/a.log", 1)
+			l.send(args, 0, "previous", "has progress for the same names")
+			l.send(args, 0)
+		}
+	}
+	runLogs(t, map[string]func(*logs){"bookmark": story("app/logs/a.log"), "journal": story("{d}/app/logs")})
+}

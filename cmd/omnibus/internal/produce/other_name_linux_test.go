@@ -1,6 +1,7 @@
 package produce_test
 
 import (
+	"errors"
 	"os"
 	"testing"
 
@@ -37,6 +38,12 @@ func TestResume_FindsTheBookmarkOfAFileUnderAnotherName(t *testing.T) {
 			l.must(os.Mkdir(l.path("links"), 0o700))
 			l.must(os.Symlink("../a.log", l.path("links/b.log")))
 			l.send("links/b.log"+cron, cli.ExitUsage, "--resume=a.log.omnibus")
+		},
+		"linked to the file of a journal": func(l *logs) {
+			l.must(errors.Join(os.Mkdir(l.path("logs"), 0o700), os.Mkdir(l.path("links"), 0o700), os.Symlink("../logs/a.log", l.path("links/b.log"))))
+			l.add("logs/a.log", 3)
+			l.send("{d}/logs", 0)
+			l.send("{d}/links", cli.ExitUsage, "was sent with the journal")
 		},
 		"listed with a file that is now followed": func(l *logs) {
 			l.add("a.log", 3)

@@ -248,6 +248,7 @@ func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 			return cli.UsageError(err)
 		}
 	}
+	w.reportMovedState(f.IO.Err)
 	w.reportEarlierDays(f.IO.Err)
 	w.Schema.InstallEncoders(f, &w.Connect, &w.Input)
 	return w.runAll(ctx, f)

@@ -128,8 +128,8 @@ func (s *relatedSearch) search(folder string, depth int) {
 		if log == "" || auxiliaryEnding.MatchString(name) || stateName.MatchString(name) {
 			continue
 		}
-		// People exclude *.gz because they expect that its text was sent.
-		if s.Excludes(path) && (!hasCompressedSuffix(name) || !IsCopyName(name, log, false)) || s.belongsToUnsentLog(folder, name, listing) {
+		// People exclude rotated files because they expect that their text was sent.
+		if s.Excludes(path) && !IsCopyName(name, log, false) || s.belongsToUnsentLog(folder, name, listing) {
 			continue
 		}
 		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
@@ -139,7 +139,7 @@ func (s *relatedSearch) search(folder string, depth int) {
 	s.searchDeletedFiles(folder, own)
 	for _, entry := range listing.folders {
 		path := filepath.Join(folder, entry.Name())
-		if (depth == 0 || depth <= datedFolderDepth && hasOnlyRotationWords(entry.Name())) && !s.Excludes(path) && !stateName.MatchString(entry.Name()) {
+		if (depth == 0 && !s.Excludes(path) || depth <= datedFolderDepth && hasOnlyRotationWords(entry.Name())) && !stateName.MatchString(entry.Name()) {
 			s.search(path, depth+1)
 		}
 	}
