@@ -37,6 +37,8 @@ type inputFile struct {
 	Listed   fileStat  `json:"listed,omitzero"`
 	// Gone is set if Name is no longer the name of this file.
 	Gone bool `json:"gone,omitempty"`
+	// Emptied is set if the last run found the file without this text.
+	Emptied bool `json:"emptied,omitempty"`
 
 	decompressed bool // the file was compressed after it was read
 	// finishedOnce is set if a version before 3 finished a run. That does not prove the last input complete: the flag stayed

@@ -49,7 +49,7 @@ func (w *Job) matchInputs(s *state, files []*argumentFile) (*inputMatches, error
 				return nil, err
 			}
 			if m != nil {
-				m.byText = in.Bytes > 0 && in.hasAmbiguousPrefix() && file.replaces(in)
+				m.byText = in.Emptied || in.Bytes > 0 && in.hasAmbiguousPrefix() && file.replaces(in)
 				found.byInput[in], found.latest[file] = m, in
 				continue
 			}

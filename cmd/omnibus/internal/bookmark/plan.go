@@ -151,7 +151,7 @@ func (p *planner) fileChangedError(name string) error {
 	follow := ""
 	if s := &p.state; p.work.Follow != nil {
 		follow = ", in one run without --follow"
-	} else if len(p.files) == 1 && len(s.allInputs()) == 1 && s.Settled && s.Half == 0 {
+	} else if len(p.files) == 1 && len(s.allInputs()) == 1 && s.Settled && s.Half == 0 && !tail.HasCompressedName(name) {
 		follow = ", or use --follow --exit-at-end"
 	}
 	return fmt.Errorf("%s has changed since it was read: if it was rotated, list the old file too%s; "+
@@ -233,7 +233,7 @@ func (p *planner) updateFileInfo() {
 		if in.Name != m.file.name { // another file may get the old name
 			p.resetDeadLetterOffset()
 		}
-		in.Name, in.Gone, in.decompressed = m.file.name, false, m.view.unpacked
+		in.Name, in.Gone, in.Emptied, in.decompressed = m.file.name, false, false, m.view.unpacked
 		in.recordStat(m.file.name, m.file.info)
 		if in.Bytes == 0 {
 			in.Fingerprint = checksumOf(m.view.head)

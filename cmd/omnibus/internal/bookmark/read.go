@@ -56,6 +56,14 @@ func (f *File) SetLineCount(file int, lines uint64) {
 	}
 }
 
+// SwapColumnNames is input.Sources.SwapColumnNames.
+func (f *File) SwapColumnNames(names []string) (last []string) {
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	last, f.state.Columns = f.state.Columns, names
+	return last
+}
+
 // OpenFile opens a file that is not followed. unpacked reports whether the reader decompresses it.
 func (f *File) OpenFile(file int) (_ io.ReadCloser, unpacked bool, err error) {
 	f.writing.Lock()

@@ -39,6 +39,8 @@ type state struct {
 	Start   uint64      `json:"start,omitempty"`
 	// Empty has the listed logs that had no text.
 	Empty []inputFile `json:"empty,omitempty"`
+	// Columns has the column names of the last table of a list.
+	Columns []string `json:"columns,omitempty"`
 	// LettersFrom is the offset in the dead-letter file before which no dead letter is about a line that may be read again. Lettered is
 	// set once a dead letter was written.
 	LettersFrom int64 `json:"letters_from,omitempty"`

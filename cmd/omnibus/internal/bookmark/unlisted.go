@@ -26,6 +26,7 @@ func (p *planner) reportLostEnds() {
 		case !exists(in.Name) && in.Complete && p.mayHaveGrown(in) && !tail.IsNearby(&p.listings, in.Name, "", in.lastListed()):
 			p.warnings = append(p.warnings, tail.RemovedMessage(in.Name, in.Lines))
 		case unknown[canonicalPath(in.Name)]:
+			in.Emptied = true
 			p.warnings = append(p.warnings, fmt.Sprintf("%s no longer has the text that was read: any lines that it had after byte %d are not sent; "+
 				"for logs that are rotated, use --follow --exit-at-end", in.Name, in.Bytes))
 		}

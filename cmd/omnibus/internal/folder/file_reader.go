@@ -77,8 +77,9 @@ func (r *fileReader) open() (*input.Reader, error) {
 		options.Headers = append(slices.Clip(options.Headers), omnibus.Header{Key: r.PathHeader, Value: []byte(r.at.Path)})
 	}
 	sources := input.Sources{
-		Stream:         &input.Stream{Name: r.at.Path, Reader: r, Followed: !r.once, Final: !r.Follow, Continues: r.continues},
-		RecordBytesMax: r.RecordBytesMax,
+		Stream:          &input.Stream{Name: r.at.Path, Reader: r, Followed: !r.once, Final: !r.Follow, Continues: r.continues},
+		RecordBytesMax:  r.RecordBytesMax,
+		SwapColumnNames: r.swapColumnNames,
 	}
 	if sources.Stream.Followed {
 		sources.Preambles = []input.Preamble{r.at.Preamble}
@@ -205,7 +206,9 @@ func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 	if r.records.HasPendingMultiline() && quiet < cmp.Or(r.Input.RecordTimeout, input.RecordTimeoutDefault) {
 		return true, nil
 	}
-	if r.records.HasPartialLine() && quiet > lingerMin-2*scanIntervalFinite && r.at.From == 0 && r.at.Unended.Line == 0 {
+	r.unreportedLine = r.records.HasPartialLine() && r.at.From == 0 && r.at.Unended.Line == 0
+	if r.unreportedLine && quiet > lingerMin-2*scanIntervalFinite {
+		r.unreportedLine = false
 		r.notifyOnce(fmt.Sprintf("the last line of %s is not terminated: waiting for the rest; without --follow it is sent as it is", r.at.Path))
 	}
 	if !r.records.HasPendingMultiline() && r.at.Pending == r.records.HasPartialLine() {
@@ -315,10 +318,10 @@ func (s *readSession) commitProgress() {
 	}
 }
 
-// reportWarnings prints the first warning of each class about the input, and those about each log's rotations.
+// reportWarnings prints the first warning of each class about the input, and all that concern only one file.
 func (r *fileReader) reportWarnings() {
 	for _, note := range r.records.Warnings() {
-		if note.IsAboutRotation() {
+		if note.IsAboutOneFile() {
 			r.notifyOnce(note.Text)
 		} else if !r.parsing.noted[note.Class] {
 			r.parsing.noted[note.Class] = true

@@ -93,7 +93,9 @@ func TestSpool_SendsAnOverwrittenFileFromItsBeginning(t *testing.T) {
 	s.send("", "--format", "csv", "--value-json")
 	s.must(os.Truncate(s.path("a.csv"), 0))
 	s.add("a.csv", "price;sku\n2;milk\n3;salt\n")
-	s.warns("is sent from the beginning", "", "--format", "csv", "--value-json")
+	if r := s.run("", "--format", "csv", "--value-json"); r.Code != 0 || !strings.Contains(r.Err, "is sent from the beginning") {
+		t.Fatalf("%+v", r)
+	}
 	s.has(`{"id":"1","item":"tea"} {"price":"2","sku":"milk"} {"price":"3","sku":"salt"}`)
 }
 

@@ -3,6 +3,7 @@ package folder
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
@@ -47,4 +48,22 @@ func (r *fileReader) reportReturnedText(head []byte) {
 			}
 		}
 	}
+}
+
+// tablesMax is the number of different rows of column names that are remembered.
+const tablesMax = 100
+
+// swapColumnNames is input.Sources.SwapColumnNames. A folder may have several tables, so it returns nil for names that are known.
+func (r *fileReader) swapColumnNames(names []string) (last []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, known := range r.columns {
+		if slices.Equal(known, names) {
+			return nil
+		} else if len(known) == len(names) {
+			last = known
+		}
+	}
+	r.columns = append(r.columns[max(0, len(r.columns)+1-tablesMax):], names)
+	return last
 }

@@ -2,8 +2,11 @@ package folder_test
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestColumnNamesOutliveTheLastTextOfAQuietLog(t *testing.T) {
@@ -44,5 +47,38 @@ func TestAFileIsNamedThatIsRemovedWhileTheProgressCannotBeSaved(t *testing.T) {
 	s.remove("a.log")
 	if r := stop(); !strings.Contains(r.Err, "a.log was removed or renamed while") {
 		t.Errorf("got %s", r.Err)
+	}
+}
+
+func TestAnArchiveWithOtherTextIsSentWithAWarning(t *testing.T) {
+	lines := strings.SplitAfter(numbered("a"), "\n")
+	for name, kept := range map[string][]string{"another end": lines[:len(lines)-5], "another beginning": lines[1:]} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("a.log", numbered("a"))
+			s.send("")
+			s.compress("a.log", "a.log.gz")
+			s.send("")
+			s.remove("a.log.gz")
+			s.addNow("a.log.gz", gzipped(strings.Join(kept, "")+"new\n"))
+			if r := s.run(""); !strings.Contains(r.Err, "sent twice") || !slices.Contains(s.values(), "new") {
+				t.Errorf("got %d records and %q", len(s.values()), r.Err)
+			}
+		})
+	}
+}
+
+func TestALaterRunWarnsOfALineThatStillHasNoEnd(t *testing.T) {
+	s := newSite(t)
+	s.addNow("a.log", "a1\nhalf")
+	testutil.Eventually(t, "a run warns", func() bool { return strings.Contains(s.run("", catchUp...).Err, "is not terminated") })
+	s.send("", catchUp...)
+}
+
+func TestAListedFileCannotBeTheDeadLetterFile(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", "a1\n")
+	if r := s.run("a.log", "--path-key", "--dlq", s.path("a.log")); !strings.Contains(r.Err, "also an input") {
+		t.Errorf("got %+v", r)
 	}
 }

@@ -45,9 +45,6 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		if e.replaced = true; message == "" && !(e.Stopped && a.Resend) {
 			message = fmt.Sprintf("%s no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice; "+
 				"any lines that it had after line %d before may be missing; if it was rotated to another folder, send these lines from there, and add --olddir for later rotations", f.path, e.Lines)
-			if table := e.Preamble.Table; table != nil && table.Names != nil && a.inheritedPreamble(f.path).Table == nil {
-				message += "; its first row counts as the column names"
-			}
 		}
 	}
 	for _, e := range a.family[f.path] {
@@ -56,7 +53,8 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		}
 	}
 	for _, e := range a.candidateLogsFor(f) {
-		if message == "" && len(e.Earlier) > 0 && f.hasRelation(tail.Suffixed, e.Path) && len(a.readFirstBytes(f)) > 0 {
+		named := len(e.Earlier) > 0 && f.hasRelation(tail.Suffixed, e.Path) || e.Lines > 0 && f.hasRelation(tail.CompressedForm, e.Path)
+		if message == "" && named && len(a.readFirstBytes(f)) > 0 {
 			message = fmt.Sprintf("%s has the name of a rotated file of %s, but other text than was sent, so it is sent from its beginning: "+
 				"if it was edited, lines are sent twice", f.path, e.Path)
 		}
@@ -78,12 +76,12 @@ func (a *fileMatcher) reportRepeated(f *file) {
 
 // sameHeadWarning returns a warning if a file begins with the same headBytes as one that was sent, and else "". It must follow findSentText.
 func (a *fileMatcher) sameHeadWarning(f *file) string {
-	if len(a.sent) == 0 || f.Size < headBytes {
+	if len(a.sent) == 0 || f.Size < headBytes && !tail.HasCompressedName(f.path) {
 		return ""
 	}
 	var sum tail.Fingerprint
 	sum.Add(a.readFirstBytes(f))
-	if texts := a.sent[headOfSum(sum)]; len(texts) > 0 {
+	if texts := a.sent[headOfSum(sum)]; len(texts) > 0 && sum.IsDistinctive() {
 		return tail.NotACopy(f.path, texts[len(texts)-1].path, sum.Bytes)
 	}
 	return ""

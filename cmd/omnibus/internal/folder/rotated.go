@@ -185,12 +185,17 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 				}
 			}
 		}
-		found = found || slices.ContainsFunc(e.texts(), func(text progress) bool { // the original is gone
-			return sum.IsDistinctive() && sum.Bytes < text.Part.Bytes && text.Part.LikelyPrefixOf(bytes.NewReader(head))
+		assumed := !found && slices.ContainsFunc(e.texts(), func(text progress) bool { // the original is gone
+			return sum.IsDistinctive() && sum.Bytes < text.Part.Bytes && text.Part.LikelyPrefixOf(bytes.NewReader(head)) &&
+				f.time().Sub(text.Modified) < settleTime
 		})
-		if found {
-			a.copies[f.copyKey()] = true
+		if assumed {
+			a.notifyOnce(fmt.Sprintf("%s begins like a longer file of %s that is gone, so it counts as its copy: if it has other lines, they are not sent", f.path, e.Path))
+		} else if found {
 			a.reportAssumedCopy(f, e)
+		}
+		if found || assumed {
+			a.copies[f.copyKey()] = true
 			e.Earlier = append(e.Earlier, progress{Part: tail.SavedFile{Fingerprint: sum}, Modified: f.time()})
 			return true, nil
 		}

@@ -76,6 +76,7 @@ type runner struct {
 	descriptors int // how many more files may be held
 	since       time.Time
 	forgotten   time.Time
+	columns     [][]string
 	view        *folderSnapshot
 	folders     map[string]folderID
 	copies      map[fileStat]bool

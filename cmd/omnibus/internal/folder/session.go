@@ -56,6 +56,8 @@ type readSession struct {
 
 	// preallocated means that the log ends with unused space. A write to that through mmap may change neither its size nor its times.
 	preallocated bool
+	// unreportedLine means that the last line has no end, and is too recent for a warning. The next run must check it again.
+	unreportedLine bool
 
 	touchedAt uint64    // the entry's Seq if only the file's modification time had changed, or 0
 	emptyAt   time.Time // the modification time of the file if it was empty at the last session
@@ -313,7 +315,7 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 
 // seen returns the state of the path whose lines are all stored.
 func (s *readSession) seen() pathState {
-	if s.preallocated {
+	if s.preallocated || s.unreportedLine && s.ExitAtEnd {
 		return s.observed.preallocated()
 	}
 	return s.observed

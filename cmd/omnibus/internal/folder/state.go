@@ -113,6 +113,8 @@ type state struct {
 	Folders map[string]folderID `json:"folders,omitempty"`
 	// Copies has the matching files whose text was sent under another name, so that they are not compared again.
 	Copies []fileStat `json:"copies,omitempty"`
+	// Columns has the column names of the tables so far.
+	Columns [][]string `json:"columns,omitempty"`
 	// Inventory has the texts of files that do not match, and need no warning.
 	Inventory tail.InventoryState `json:"inventory,omitzero"`
 }
@@ -201,7 +203,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	if rewound {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))
 	}
-	r.since, r.forgotten, r.folders = s.Since, s.Forgotten, s.Folders
+	r.since, r.forgotten, r.folders, r.columns = s.Since, s.Forgotten, s.Folders, s.Columns
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
 	for i, saved := range s.Slots {
@@ -254,7 +256,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	defer r.mu.Unlock()
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since, Forgotten: r.forgotten,
-		Folders: r.folders, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
+		Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {
 		s.Slots = append(s.Slots, &e.savedFileState)

@@ -195,15 +195,23 @@ func (t *csvParser) checkHeaderRow() {
 		}
 		t.note(noteOneColumn, t.row.Seq, "the table at %s has one column, "+escapePercent(names.String()+": "+advice))
 	}
-	if t.lastNames != nil && len(names) == len(t.lastNames) && !slices.ContainsFunc(names, func(name string) bool { return slices.Contains(t.lastNames, name) }) {
+	if last := t.swapNames(names); len(names) == len(last) && !slices.ContainsFunc(names, func(name string) bool { return slices.Contains(last, name) }) {
 		t.note(noteOtherNames, t.row.Seq, "the row at %s counts as column names, but has none of the previous file's: "+
 			"if the files are parts of one table, join them with cat")
 	}
-	t.lastNames = names
 	if o.Key != nil && slices.Contains(names, string(o.Key)) {
 		t.note(noteFixedKey, t.row.Seq, "every row of the table at %s gets the same key, "+escapePercent(fmt.Sprintf("%q", o.Key))+
 			": --key-column takes the key from the column of that name")
 	}
+}
+
+// swapNames records the column names of a file, and returns those of the previous one.
+func (t *csvParser) swapNames(names table.ColumnNames) (last table.ColumnNames) {
+	if t.sharedNames != nil {
+		return t.sharedNames(names)
+	}
+	last, t.lastNames = t.lastNames, names
+	return last
 }
 
 // shellQuote returns a text as an argument for a flag that takes escapes.

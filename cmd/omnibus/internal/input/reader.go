@@ -45,6 +45,9 @@ type Sources struct {
 	// Earlier, if not nil, opens the files unless they are followed, and knows which of their lines Next skips. Files may be empty
 	// then.
 	Earlier ResumeSource
+	// SwapColumnNames, if not nil, is called with the column names of each table. It returns those of the previous one, which another
+	// Reader may have read.
+	SwapColumnNames func([]string) []string
 	// RecordBytesMax is the maximum size of a record (max.request.size). A longer line is bad input and is never held in
 	// memory. Lines of envelope, csv and tsv may be longer, because these formats need more bytes for the same record.
 	RecordBytesMax int

@@ -29,7 +29,7 @@ func (s *lineSplitter) Next(ctx context.Context) (_ *text.Line, err error) {
 func (r *Reader) chooseSplitter(o *Options, s Sources, bytesMax int, earlier *table.Preamble) {
 	r.splitter = &lineSplitter{next: r.lines.Next}
 	if tables, ok := r.parser.(*csvParser); ok {
-		tables.note = r.warnAt
+		tables.note, tables.sharedNames = r.warnAt, s.SwapColumnNames
 		var follow *table.FollowConfig
 		if s.isFollowMode() {
 			follow = &table.FollowConfig{Preamble: earlier, IsNames: tables.isConsumeExport, OnPreamble: r.recordTablePreamble}

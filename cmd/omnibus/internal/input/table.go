@@ -22,7 +22,8 @@ type csvParser struct {
 	row     *table.Row // the last row
 	note    func(class string, seq uint64, format string)
 	// lastNames are the column names of the last source that had some.
-	lastNames table.ColumnNames
+	lastNames   table.ColumnNames
+	sharedNames func([]string) []string // Sources.SwapColumnNames
 
 	// These fields are for the current source.
 	base              uint64              // Seq before the source's first line

@@ -55,8 +55,10 @@ type Warning struct {
 	Text string `json:"text"`
 }
 
-// IsAboutRotation reports whether the cause is one rotation, and not a flag or a format that other files share.
-func (w Warning) IsAboutRotation() bool { return w.Class == noteNamesKept || w.Class == noteTorn }
+// IsAboutOneFile reports whether the cause is in one file, and is not a flag or a format that other files share.
+func (w Warning) IsAboutOneFile() bool {
+	return w.Class == noteNamesKept || w.Class == noteOtherNames || w.Class == noteTorn
+}
 
 // warningSet collects the warnings of two goroutines: one reads ahead, the other makes records. Only the first warning of each class
 // is kept.

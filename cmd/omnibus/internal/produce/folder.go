@@ -169,10 +169,8 @@ const groupsMax = 1024
 // runFolder stores the lines of the files, and waits until the journal is empty. The error carries the exit code.
 func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error) {
 	r := &folderRun{journalRun: &journalRun{job: j, dir: j.Resume}, groups: make(chan unsyncedGroup, groupsMax)}
-	if j.Flags.DLQ != "" {
-		if j.dlq, err = openDLQFile(j.Flags.DLQ); err != nil {
-			return cli.UsageError(fmt.Errorf("--dlq: %w: choose a file in an existing, writable folder", err))
-		}
+	if err := j.openDLQ(); err != nil {
+		return cli.UsageError(err)
 	}
 	if err := r.open(ctx, target); err != nil {
 		return err
@@ -195,7 +193,29 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 	}
 	close(r.groups)
 	confirming.Wait()
-	return r.finish(ctx, result, j.producer.Shutdown(grace))
+	closed := make(chan error, 1)
+	go func() { closed <- j.producer.Shutdown(grace) }()
+	return r.finish(ctx, result, awaitShutdown(closed, func() int64 { return j.producer.Stats().JournalRecords }, j.errors.printLine))
+}
+
+// stallWarningAfter is how long a run that has read its files may wait without progress before it says so.
+const stallWarningAfter = 10 * time.Second
+
+// awaitShutdown returns the result of the producer's Shutdown. It warns once if the number of waiting records stops falling.
+func awaitShutdown(closed <-chan error, waiting func() int64, notify func(string)) error {
+	for {
+		before := waiting()
+		select {
+		case err := <-closed:
+			return err
+		case <-time.After(stallWarningAfter):
+		}
+		if before > 0 && waiting() >= before {
+			notify("this run waits for Kafka and reads no further lines: those of files that are deleted or truncated meanwhile are missing; " +
+				"--follow without --exit-at-end keeps reading")
+			return <-closed
+		}
+	}
 }
 
 // Store implements folder.Output.

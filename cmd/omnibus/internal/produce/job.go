@@ -58,6 +58,7 @@ type job struct {
 	stallTimeout  time.Duration           // how long records may time out without any acknowledgement before the run is given up
 	config        omnibus.Config          // the producer's configuration
 	cluster       string                  // the cluster's name for messages
+	delays        delayCheck
 	startupLog    *startupLogFilter
 	tooLargeTopic atomic.Pointer[string] // a topic that has rejected a record for its size
 

@@ -155,3 +155,43 @@ func TestResume_NamesTheProgressInAReplacedFolder(t *testing.T) {
 	}
 	runLogs(t, map[string]func(*logs){"bookmark": story("app/logs/a.log"), "journal": story("{d}/app/logs")})
 }
+
+func TestResume_ComparesColumnNamesWithThoseOfAnEarlierRun(t *testing.T) {
+	t.Parallel()
+	story := func(files string) func(*logs) {
+		return func(l *logs) {
+			args := files + " --format csv --csv-header --value-column 1"
+			l.write("xaa", "name,city\nann,rome\n", "ann")
+			l.send(args, 0)
+			l.write("xab", "bob,paris\ncy,oslo\n", "cy")
+			l.send(args, 0, "xab:1 counts as column names")
+		}
+	}
+	runLogs(t, map[string]func(*logs){"list": story("x*"), "pattern": story("{d}/xa?")})
+}
+
+func TestResume_ReportsWhatATruncationMayHaveCost(t *testing.T) {
+	t.Parallel()
+	runLogs(t, map[string]func(*logs){
+		"the same text again": func(l *logs) {
+			l.write("app.log", "tea\n", "tea")
+			l.send("app.log", 0)
+			l.must(os.Truncate(l.path("app.log"), 0))
+			l.send("app.log", 0, "no longer has")
+			l.write("app.log", "tea\nmilk\n", "milk")
+			l.send("app.log", 0, "continues that file")
+			l.send("app.log", 0)
+		},
+		"empty again": func(l *logs) {
+			const args = "app.log --follow --exit-at-end"
+			l.add("app.log", 1)
+			l.send(args, 0)
+			l.rename("app.log", "app.log.1")
+			l.write("app.log", "")
+			for minutes, parts := range [][]string{nil, {"is still empty, but was truncated"}} {
+				l.must(os.Chtimes(l.path("app.log"), time.Time{}, time.Now().Add(time.Duration(minutes+1)*time.Minute)))
+				l.send(args, 0, parts...)
+			}
+		},
+	})
+}

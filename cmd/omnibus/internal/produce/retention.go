@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -44,6 +45,9 @@ func (j *job) checkRetention(ctx context.Context, r *omnibus.Record) {
 		kept = new(retentionCheck)
 		j.own.retentions[topic] = kept
 	}
+	if kept.expired == 0 && j.runsUntilSignal() { // the count at the end would come too late
+		defer j.printExpiredCounts()
+	}
 	if !kept.known && kept.attempts < retentionAttemptsMax {
 		kept.attempts++
 		kept.ages = append(kept.ages, age)
@@ -62,6 +66,34 @@ func (r *retentionCheck) count(age time.Duration) {
 	if r.period > 0 && age > r.period && (r.ageMax == 0 || age <= r.ageMax) {
 		r.expired++
 	}
+}
+
+// delayCheck is the state of checkDelay.
+type delayCheck struct {
+	requests sync.WaitGroup
+	mu       sync.Mutex
+	at       time.Time
+	age      time.Duration
+}
+
+// checkDelay reports a batch that has waited longer than its topic's retention, because its records keep their timestamps. It does not block.
+func (j *job) checkDelay(b omnibus.BatchOutcome) {
+	if b.Err != nil || b.Age <= retentionCheckAge {
+		return
+	}
+	c, topic, age := &j.delays, b.Topic, b.Age
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.at) < retentionCheckAge && age < c.age+retentionCheckAge { // a batch of the same outage was checked
+		return
+	}
+	c.at, c.age = time.Now(), age
+	c.requests.Go(func() {
+		if period := timestamp.Retention(describeTopicConfig(context.Background(), j.config, topic)); period > 0 && age > period {
+			j.config.Logger.Error("records have waited longer than the retention of their topic: the brokers may delete them soon",
+				"topic", topic, "waited", age.Round(time.Second), "retention", period)
+		}
+	})
 }
 
 // describeTopicConfig requests the topic's settings from the cluster. It returns nil if it gets none.

@@ -172,6 +172,8 @@ func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error)
 		sources.Files, sources.First, sources.Earlier = j.resume.Files(), j.resume.FirstPositions(), j.resume.File
 		if j.Follow {
 			sources.Seen, sources.Follow = j.resume.RecordRead, j.resume.Follower()
+		} else {
+			sources.SwapColumnNames = j.resume.SwapColumnNames
 		}
 	}
 	sources.RecordBytesMax = int(admin.IntSetting(*config, "max.request.size"))
@@ -182,6 +184,11 @@ func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error)
 		j.resume.SetFirstPositionsFunc(j.source.FirstTagPerFile)
 		j.resume.SetPreamblesFunc(j.source.Preambles)
 	}
+	return j.openDLQ()
+}
+
+// openDLQ opens the dead-letter file, if there is one.
+func (j *job) openDLQ() (err error) {
 	if j.Flags.DLQ == "" {
 		return nil
 	}
@@ -227,7 +234,11 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	j.config, j.cluster = target.Config, target.Cluster
 	j.startupLog = &startupLogFilter{Handler: j.config.Logger.Handler()}
 	j.config.Logger = slog.New(j.startupLog)
-	j.config.Trace, j.config.OnFailure = &omnibus.Trace{BatchDone: j.outcomes.addBatch}, j.onFailure
+	j.config.OnFailure = j.onFailure
+	j.config.Trace = &omnibus.Trace{BatchDone: func(b omnibus.BatchOutcome) {
+		j.checkDelay(b)
+		j.outcomes.addBatch(b)
+	}}
 	if _, total := j.source.Progress(); total >= bulkBytes && !j.Follow && j.limiter == nil {
 		tuneForLargeFiles(&j.config)
 	}
@@ -265,6 +276,7 @@ func (j *job) report(summary *Summary) error {
 			return err
 		}
 	}
+	j.delays.requests.Wait()
 	j.errors.close()
 	j.printExpiredCounts()
 	j.warnPartialLines()

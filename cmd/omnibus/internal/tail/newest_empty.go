@@ -32,6 +32,8 @@ func (f *Follower) checkNewestEmptyLog() {
 	case known != nil && known.mayHaveExpired(rotated):
 		f.Notify(f.Path + " was empty when it was last read, and all rotated files of that time are gone: if it got lines, they may have been " +
 			"deleted too; configure the logger to keep more files")
+	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && f.bytesRead() > 0: // the caller checks the other cases
+		ReportTruncatedEmptyLog(f.Config, known.Modified)
 	}
 	for _, at := range rotated {
 		log.LastRotation = latest(log.LastRotation, latest(log.Modified, at.info.ModTime()))
