@@ -162,3 +162,27 @@ func TestTextThatWasSeenAfterTheEndOfReadingIsReadOrReported(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileThatGrowsAfterItWasReadIsNamed(t *testing.T) {
+	work := Job{Topic: "t", Files: []string{inputOf(t, "a\n")}}
+	f := open(t, work)
+	file, _, err := f.OpenFile(0)
+	noError(t, err)
+	_, err = io.Copy(io.Discard, file)
+	before := f.GrownFiles()
+	noError(t, errors.Join(err, file.Close(), os.WriteFile(work.Files[0], []byte("a\nb\n"), 0o600)))
+	if after := f.GrownFiles(); len(before) != 0 || len(after) != 1 {
+		t.Errorf("got %q, and then %q", before, after)
+	}
+}
+
+func TestAFollowedLogWithUnreadLinesIsNamed(t *testing.T) {
+	work, _ := followed(t, "a\n")
+	f := open(t, work)
+	readOne(t, f, 2)
+	before := f.GrownFiles()
+	noError(t, os.WriteFile(work.Files[0], []byte("a\nb\n"), 0o600))
+	if after := f.GrownFiles(); len(before) != 0 || len(after) != 1 {
+		t.Errorf("got %q, and then %q", before, after)
+	}
+}

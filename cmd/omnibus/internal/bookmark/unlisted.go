@@ -88,7 +88,7 @@ func (p *planner) reportUnlistedFiles() {
 	inventory := tail.NewInventory(p.state.Inventory, func(text string) { p.warnings = append(p.warnings, text) })
 	inventory.Warning = func(name, _ string) string {
 		return name + " has text that no run has read, and is not among the files: if it should be sent, list it too; " +
-			"for later rotations, use --follow --exit-at-end with one file or a pattern in quotes"
+			"for later rotations, use --follow --exit-at-end with one file or a pattern in quotes, which needs a new --resume"
 	}
 	files = inventory.WithMovedFiles(files, writers, func(inode uint64) bool {
 		return slices.ContainsFunc(p.files, func(file *argumentFile) bool { return tail.Inode(file.info) == inode })
@@ -103,7 +103,9 @@ func (p *planner) reportUnlistedFiles() {
 func (p *planner) reportEmptyLogs() {
 	for _, in := range p.state.Empty {
 		isLog := func(file *argumentFile) bool { return file.hasIdentity(in.Listed.Inode, in.Listed.Born) }
-		if !slices.ContainsFunc(p.files, isLog) && !tail.IsNearby(&p.listings, in.Name, "", in.lastListed()) {
+		if slices.ContainsFunc(p.files, isLog) {
+			tail.ReportTruncatedEmptyLog(tail.Config{Path: in.Name, Notify: p.work.Notify}, in.Modified)
+		} else if !tail.IsNearby(&p.listings, in.Name, "", in.lastListed()) {
 			p.warnings = append(p.warnings, tail.EmptyLogGoneMessage(in.Name))
 		}
 	}

@@ -104,3 +104,13 @@ func TestPathKey_WarnsOnceIfTheLinesOfAFileGetAnotherKey(t *testing.T) {
 	s.add("green.log", "a3\n")
 	s.send("", "--path-key")
 }
+
+func TestLogs_WarnOfTheOrderInAFolderThatWasCopiedWithoutTimes(t *testing.T) {
+	s := newSite(t)
+	s.addNow("a.log", "a4\n")
+	s.clock = time.Now()
+	s.add("a.log.1", "a3\n")
+	s.add("a.log.2.gz", gzipped("a2\n"))
+	s.add("a.log.3.gz", gzipped("a1\n"))
+	s.warns("may be out of order", "")
+}

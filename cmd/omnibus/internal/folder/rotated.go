@@ -190,7 +190,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 				f.time().Sub(text.Modified) < settleTime
 		})
 		if assumed {
-			a.notifyOnce(fmt.Sprintf("%s begins like a longer file of %s that is gone, so it counts as its copy: if it has other lines, they are not sent", f.path, e.Path))
+			a.notifyOnce(fmt.Sprintf("%s begins like a longer file of %s that is gone, so it counts as its copy: if it has other lines, they are missing", f.path, e.Path))
 		} else if found {
 			a.reportAssumedCopy(f, e)
 		}

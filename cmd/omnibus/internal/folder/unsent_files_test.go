@@ -210,3 +210,17 @@ func TestLogs_NameAnUnsentRotatedFileInAnExcludedArchive(t *testing.T) {
 	s.addNow("b.log", "b2\n")
 	s.warns("b.log.1 may have lines", "**/*.log", "--exclude", "old")
 }
+
+func TestLogs_NameTheEarlierFileOfANewLog(t *testing.T) {
+	for log, earlier := range map[string]string{"current": "@400000006955112233aabbcc.s.gz", "b.log.1": "b.log.2.gz"} {
+		t.Run(log, func(t *testing.T) {
+			s := newSite(t)
+			flags := []string{"--exclude", "b*.gz"}
+			s.add("a.log", "a1\n")
+			s.send("{a,b,c}*", flags...)
+			s.addNow(earlier, gzipped("b1\n"))
+			s.addNow(log, "b2\n")
+			s.warns(earlier+" may have lines", "{a,b,c}*", flags...)
+		})
+	}
+}

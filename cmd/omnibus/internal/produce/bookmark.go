@@ -68,3 +68,10 @@ func (j *job) warnPartialLines() {
 			"but may be incomplete; --follow --exit-at-end sends only complete lines\n", name)
 	}
 }
+
+// warnGrownFiles names the files that must not be deleted yet, although the run may succeed.
+func (j *job) warnGrownFiles() {
+	for _, name := range j.resume.GrownFiles() {
+		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s has grown since it was read: keep it for the next run, which sends the rest\n", name)
+	}
+}

@@ -103,6 +103,8 @@ func TestResume_WarnsOfAListedLogThatWasMovedAwayBeforeItsFirstRecord(t *testing
 			l.write("app.log", "")
 			l.send("app.log", 0)
 			l.send("app.log", 0)
+			l.must(os.Chtimes(l.path("app.log"), time.Time{}, time.Now().Add(time.Minute)))
+			l.send("app.log", 0, "is still empty, but was truncated")
 			l.must(os.Rename(l.path("app.log"), l.t.TempDir()+"/old"))
 			l.add("app.log", 1)
 			l.send("app.log", 0, "was empty when")

@@ -275,6 +275,7 @@ func (j *job) report(summary *Summary) error {
 		if err := j.finishResume(summary); err != nil {
 			return err
 		}
+		j.warnGrownFiles()
 	}
 	j.delays.requests.Wait()
 	j.errors.close()

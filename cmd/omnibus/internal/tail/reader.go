@@ -266,7 +266,8 @@ func (r *reader) switchToCopy() error {
 	if r.editCheck.edited {
 		r.Notify(editedMessage(r.Path))
 	} else {
-		r.Notify(fmt.Sprintf("%s was truncated, and is read again from the beginning: lines written after byte %d before the truncation may be missing",
+		r.Notify(fmt.Sprintf("%s was truncated, and is read again from the beginning: lines written after byte %d before the truncation may be missing, "+
+			"and any that it has kept are sent twice",
 			r.Path, sum.Bytes))
 	}
 	r.truncated, r.next = true, []foundFile{{name: r.Path, info: r.info}}

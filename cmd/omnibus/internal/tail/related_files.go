@@ -74,7 +74,9 @@ type LogFolder struct {
 var (
 	// auxiliaryEnding matches the names of locks, positions, checksums and incomplete uploads.
 	auxiliaryEnding = regexp.MustCompile(`(?i)\.(pid|lock|lck|sw[op]|pos|offset|idx|index|(md5|sha[0-9]*)(sum)?|crc|sig|asc|te?mp|(file)?part|partial|crdownload|inprogress|uploading|_copying_)$`)
-	dateInName      = regexp.MustCompile(`[-._]?[0-9]{4}[-._:TZ0-9]*[0-9]|[-._][0-9]+$`)
+	// tai64Name matches the names that svlogd, multilog and s6-log give their file current.
+	tai64Name  = regexp.MustCompile(`^@[0-9a-f]{24}\.[su]$`)
+	dateInName = regexp.MustCompile(`[-._]?[0-9]{4}[-._:TZ0-9]*[0-9]|[-._][0-9]+$`)
 )
 
 // LinkTargetName returns the folder of a link's target, and its name without a date or number, because the next target has another one.
@@ -129,7 +131,8 @@ func (s *relatedSearch) search(folder string, depth int) {
 			continue
 		}
 		// People exclude rotated files because they expect that their text was sent.
-		if s.Excludes(path) && !IsCopyName(name, log, false) || s.belongsToUnsentLog(folder, name, listing) {
+		if s.Excludes(path) && !IsCopyName(name, log, false) && (!hasCompressedSuffix(name) || !IsLaterName(name, log)) ||
+			s.belongsToUnsentLog(folder, name, listing) {
 			continue
 		}
 		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
@@ -148,6 +151,9 @@ func (s *relatedSearch) search(folder string, depth int) {
 // logOf returns the path of the log after which a file is named, or "". name has no ending of a compression. own reports whether
 // its folder is that of the logs or of their archive.
 func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string) {
+	if tai64Name.MatchString(name) {
+		return s.Logs["current"]
+	}
 	words := appendWords(make([]wordSpan, 0, 16), name)
 	for i, first := range words {
 		if i == 0 { // a log's name may begin with a dot

@@ -199,14 +199,14 @@ func (f *Follower) reportOlderSuccessor(next foundFile) {
 // reportOrderByTimes warns if no text is known that would show the order of the rotated files, and only modification times from
 // after their rotation put them in an unusual one. first is the file that is read first.
 func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {
-	if saved.Bytes > 0 || len(saved.Older) > 0 || first.name == f.Path || !first.info.ModTime().After(creationTime(f.Path)) {
+	if saved.Length > 0 || len(saved.Older) > 0 || first.name == f.Path || !first.info.ModTime().After(creationTime(f.Path)) {
 		return
 	}
 	list := f.namedLike(first.name, f.silentCopy().listRotated())
 	for usual := range f.candidateOrders(list) {
 		if !sameFiles(usual, list) {
 			f.Notify(fmt.Sprintf("%s is sent first because of its modification time, although its name may be that of a later file: "+
-				"if the rotated files were edited or touched, their lines may be out of order", first.name))
+				"if the rotated files were copied, edited or touched, their lines may be out of order", first.name))
 		}
 		return
 	}
