@@ -208,7 +208,7 @@ func (f *File) GrownFiles() (names []string) {
 		if in.End == 0 || in.Skip > 0 || in.decompressed || in.Listed.Size > in.End {
 			continue
 		}
-		if info, err := sysfile.Stat(in.Name); err == nil && info.Size() > in.End {
+		if info, err := sysfile.Stat(in.Name); err == nil && (info.Size() > in.End || tail.Inode(info) != in.Listed.Inode) {
 			names = append(names, in.Name)
 		}
 	}

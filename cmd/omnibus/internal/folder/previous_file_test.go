@@ -82,3 +82,13 @@ func TestAListedFileCannotBeTheDeadLetterFile(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 }
+
+func TestASignalNamesAFileWithUnreadLines(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", numbered("a"))
+	stop := s.follow("", "--rate", "1/s")
+	s.await(1)
+	if r := stop(); r.Code != 0 || !strings.Contains(r.Err, "unread lines are left") {
+		t.Errorf("got %+v", r)
+	}
+}

@@ -129,6 +129,9 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.sessions.Wait()
 	r.closeWatches()
 	r.reportRemovedFiles(true)
+	if r.runsForever() {
+		r.reportUnreadFiles()
+	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveInterval)
 	defer cancel()
 	if saveErr := r.save(last); saveErr != nil {

@@ -72,6 +72,6 @@ func (j *job) warnPartialLines() {
 // warnGrownFiles names the files that must not be deleted yet, although the run may succeed.
 func (j *job) warnGrownFiles() {
 	for _, name := range j.resume.GrownFiles() {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s has grown since it was read: keep it for the next run, which sends the rest\n", name)
+		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s has grown or was replaced since it was read: keep it for the next run\n", name)
 	}
 }
