@@ -55,6 +55,7 @@ type File struct {
 	work     Job
 	begun    bool // an earlier run sent some of the input
 
+	listed    []*argumentFile // as they were at the start
 	completes bool
 	badLine   uint64 // see RecordBadLine
 

@@ -163,16 +163,18 @@ func TestTextThatWasSeenAfterTheEndOfReadingIsReadOrReported(t *testing.T) {
 	}
 }
 
-func TestAFileThatGrowsAfterItWasReadIsNamed(t *testing.T) {
-	work := Job{Topic: "t", Files: []string{inputOf(t, "a\n")}}
-	f := open(t, work)
-	file, _, err := f.OpenFile(0)
-	noError(t, err)
-	_, err = io.Copy(io.Discard, file)
-	before := f.GrownFiles()
-	noError(t, errors.Join(err, file.Close(), os.WriteFile(work.Files[0], []byte("a\nb\n"), 0o600)))
-	if after := f.GrownFiles(); len(before) != 0 || len(after) != 1 {
-		t.Errorf("got %q, and then %q", before, after)
+func TestAFileThatChangesDuringARunIsNamed(t *testing.T) {
+	for _, c := range []struct{ listed, later string }{{"a\n", "a\nb\n"}, {"a\n", "b\n"}, {"a\nb\n", "a\n"}, {"", "a\n"}, {"a\n", "removed"}} {
+		name := inputOf(t, c.listed)
+		noError(t, os.Chtimes(name, time.Time{}, time.Now().Add(-time.Hour)))
+		f := open(t, Job{Topic: "t", Files: []string{name}})
+		before := f.ChangedFiles()
+		if noError(t, os.WriteFile(name, []byte(c.later), 0o600)); c.later == "removed" {
+			noError(t, os.Remove(name))
+		}
+		if after := f.ChangedFiles(); len(before) != 0 || len(after) != 1 {
+			t.Errorf("%q: got %q, and then %q", c, before, after)
+		}
 	}
 }
 
@@ -180,9 +182,9 @@ func TestAFollowedLogWithUnreadLinesIsNamed(t *testing.T) {
 	work, _ := followed(t, "a\n")
 	f := open(t, work)
 	readOne(t, f, 2)
-	before := f.GrownFiles()
+	before := f.ChangedFiles()
 	noError(t, os.WriteFile(work.Files[0], []byte("a\nb\n"), 0o600))
-	if after := f.GrownFiles(); len(before) != 0 || len(after) != 1 {
+	if after := f.ChangedFiles(); len(before) != 0 || len(after) != 1 {
 		t.Errorf("got %q, and then %q", before, after)
 	}
 }

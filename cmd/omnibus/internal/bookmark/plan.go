@@ -51,7 +51,7 @@ func (f *File) planInputs() error {
 	for _, text := range p.warnings {
 		f.work.Notify(text)
 	}
-	f.mu.read = make([]inputFile, len(s.Inputs))
+	f.listed, f.mu.read = files, make([]inputFile, len(s.Inputs))
 	return f.write()
 }
 

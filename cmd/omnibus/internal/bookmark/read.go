@@ -12,7 +12,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
-	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Files returns the names of the files that this run reads, in the order of their positions. They may be fewer than the job has,
@@ -186,31 +185,4 @@ func (f *File) UnterminatedFiles() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.mu.unended
-}
-
-// GrownFiles returns the files with unread text that a script may take for finished: new files that have grown since this run read them,
-// and a log whose following was ended by a signal.
-func (f *File) GrownFiles() (names []string) {
-	f.writing.Lock()
-	defer f.writing.Unlock()
-	if follow := f.work.Follow; follow != nil {
-		log, last := f.work.Files[0], f.state.Inputs[len(f.state.Inputs)-1]
-		info, err := sysfile.Stat(log)
-		if follow.ExitAtEnd || err != nil {
-			return nil
-		}
-		if end := tail.TextEnd(log, info.Size()); end > last.Bytes || end > 0 && info.Size() < last.Bytes {
-			names = append(names, log)
-		}
-		return names
-	}
-	for _, in := range f.state.Inputs {
-		if in.End == 0 || in.Skip > 0 || in.decompressed || in.Listed.Size > in.End {
-			continue
-		}
-		if info, err := sysfile.Stat(in.Name); err == nil && (info.Size() > in.End || tail.Inode(info) != in.Listed.Inode) {
-			names = append(names, in.Name)
-		}
-	}
-	return names
 }

@@ -69,9 +69,9 @@ func (j *job) warnPartialLines() {
 	}
 }
 
-// warnGrownFiles names the files that must not be deleted yet, although the run may succeed.
-func (j *job) warnGrownFiles() {
-	for _, name := range j.resume.GrownFiles() {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s has grown or was replaced since it was read: keep it for the next run\n", name)
+// warnChangedFiles names the files that must not be deleted yet, although the run may succeed.
+func (j *job) warnChangedFiles() {
+	for _, name := range j.resume.ChangedFiles() {
+		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s was changed or moved during this run, and may have unread lines: keep it for the next run\n", name)
 	}
 }

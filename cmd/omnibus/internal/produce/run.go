@@ -275,7 +275,7 @@ func (j *job) report(summary *Summary) error {
 		if err := j.finishResume(summary); err != nil {
 			return err
 		}
-		j.warnGrownFiles()
+		j.warnChangedFiles()
 	}
 	j.delays.requests.Wait()
 	j.errors.close()

@@ -133,7 +133,8 @@ func (f *Follower) detectGapAfterEmptyLog(saved *SavedFile, next foundFile) stri
 			return sign
 		}
 	}
-	copied := hasCompressedSuffix(next.name) || len(list) > 0 && !creationTime(list[len(list)-1].name).Before(creationTime(f.Path))
+	born := creationTime(f.Path) // zero without a log, which shows no copy
+	copied := hasCompressedSuffix(next.name) || len(list) > 0 && !born.IsZero() && !creationTime(list[len(list)-1].name).Before(born)
 	if copied || saved.Born.IsZero() { // then no file has kept its identity
 		return ""
 	}

@@ -114,3 +114,19 @@ func TestFollow_WarnsOfARestoredFileThatIsSentAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_WarnsOfAnEmptyLogThatIsGoneWhileThePathHasNoFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needsUnixRemoval()
+		f.needs("creation times", !creationTime(f.path).IsZero())
+		job := newCron(f)
+		job.run()
+		f.write(2)
+		f.nextLog()
+		f.rename() // it replaces the first file
+		if _, told := job.run(); !strings.Contains(strings.Join(told, ""), "may be missing") {
+			t.Errorf("read %q, told %q", &job.text, told)
+		}
+	})
+}
