@@ -36,11 +36,13 @@ type offline struct {
 	*intake.Store
 	producer *omnibus.Producer
 	disk     *disk.Disk
+	queue    stored.Queue
 }
 
 func (o *offline) Validate() error { return nil }
-func (o *offline) Open() (stored.Queue, error) {
-	return stored.Open("journal", stored.Options{Files: o.disk})
+func (o *offline) Open() (_ stored.Queue, err error) {
+	o.queue, err = stored.Open("journal", stored.Options{Files: o.disk})
+	return o.queue, err
 }
 
 func openOffline(t testing.TB) *offline {
@@ -61,7 +63,8 @@ func openOffline(t testing.TB) *offline {
 	return o
 }
 
-func (o *offline) records() int64 { return o.producer.Stats().JournalRecords }
+// records does not use Stats, which may miscount records that the forwarder is just reading.
+func (o *offline) records() int64 { return o.queue.Count(0) }
 
 // dialKafka returns a connection to the Kafka listener.
 func (o *offline) dialKafka(t *testing.T) net.Conn {
