@@ -31,7 +31,10 @@ type statx struct {
 }
 
 // CreationTime returns the creation time of a file, or zero if the file system has none.
-func CreationTime(path string) time.Time { return creationTimeAt(atFDCWD, path, 0) }
+func CreationTime(path string) time.Time {
+	TestHookAccess(path)
+	return creationTimeAt(atFDCWD, path, 0)
+}
 
 // CreationTimeOfOpen returns the creation time of an open file, even if the file was renamed.
 func CreationTimeOfOpen(file *os.File) time.Time {

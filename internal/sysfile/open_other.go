@@ -13,10 +13,16 @@ func OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
 }
 
 // Stat is os.Stat.
-func Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }
+func Stat(name string) (fs.FileInfo, error) {
+	TestHookAccess(name)
+	return os.Stat(name)
+}
 
 // Lstat is os.Lstat.
-func Lstat(name string) (fs.FileInfo, error) { return os.Lstat(name) }
+func Lstat(name string) (fs.FileInfo, error) {
+	TestHookAccess(name)
+	return os.Lstat(name)
+}
 
 func openForSync(dir string) (*os.File, error) { return os.Open(dir) }
 

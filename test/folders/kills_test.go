@@ -62,7 +62,7 @@ func TestFolders_DeliverOnceOverRotationsAndKills(t *testing.T) {
 
 var (
 	falseAlarm = regexp.MustCompile(`.*(are not sent|is not sent|internal error).*`)
-	expected   = regexp.MustCompile(`.*(counts as not truncated|level=WARN).*\n`)
+	expected   = regexp.MustCompile(`.*(assumed not to be truncated|so they are sent once|level=WARN).*\n`)
 )
 
 // world is a folder of logs, the command that follows them, and its topic.
@@ -118,6 +118,9 @@ func (w *world) play(kills int, breakBroker bool) (faults []string) {
 			w.awaitProgress()
 		}
 		time.Sleep(time.Duration(random.IntN([]int{50, 200, 1000, 4000}[random.IntN(4)])) * time.Millisecond)
+		if random.IntN(100) < number(t, "OMNIBUS_TEST_PAUSED", 10) {
+			w.pauseRepeatedly(random)
+		}
 		if code := w.follower.end(syscall.SIGKILL); code >= 0 {
 			faults = append(faults, fmt.Sprintf("exit code %d before kill %d", code, kill))
 		}
@@ -138,6 +141,16 @@ func (w *world) play(kills int, breakBroker bool) (faults []string) {
 		t.Error("no killed process has stored a line, so the kills prove nothing")
 	}
 	return append(w.judge(), faults...)
+}
+
+// pauseRepeatedly stops the process at arbitrary instructions, as an overloaded machine does, while its files change.
+func (w *world) pauseRepeatedly(random *rand.Rand) {
+	for range 20 {
+		must(w.t, w.follower.process.Process.Signal(syscall.SIGSTOP))
+		time.Sleep(time.Duration(random.IntN([]int{50, 300, 2000}[random.IntN(3)])) * time.Millisecond)
+		must(w.t, w.follower.process.Process.Signal(syscall.SIGCONT))
+		time.Sleep(time.Duration(random.IntN([]int{2, 20, 400}[random.IntN(3)]*1000)) * time.Microsecond)
+	}
 }
 
 // awaitProgress waits until the process has stored a line. Otherwise all kills would hit its start on a busy machine. The wait is
@@ -228,7 +241,7 @@ func (w *world) judge() (faults []string) {
 			steps[strings.Fields(step)[3]]++
 		}
 		if got, want := ranges(lines[l]), fmt.Sprint("1-", l.written); got != want && (got != "" || l.written > 0) {
-			messages := regexp.MustCompile(`.*\b`+l.name+`\b.*`).FindAllString(w.follower.said(), 30)
+			messages := regexp.MustCompile(`.*/`+l.name+`\..*`).FindAllString(expected.ReplaceAllString(w.follower.said(), ""), 30)
 			faults = append(faults, fmt.Sprintf("%s (%s) has lines %s, want %s\n%s\n%s", l.path, l.mode, got, want, strings.Join(l.steps, "; "),
 				strings.Join(messages, "\n")))
 		}

@@ -74,7 +74,7 @@ type follower struct {
 }
 
 func newFollower(t *testing.T, command ...string) *follower {
-	f := &follower{t: t, command: command, stderr: filepath.Join(t.TempDir(), "stderr")}
+	f := &follower{t: t, command: command, stderr: filepath.Join(t.ArtifactDir(), "stderr")}
 	t.Cleanup(func() {
 		if f.process != nil {
 			f.end(syscall.SIGKILL)

@@ -225,14 +225,14 @@ func (f *File) resumeAfterDeletedFile(gone *tail.FileGoneError) (err error) {
 		s.Rotated = tail.AddToBacklog(s.Rotated, in.SavedFile)
 	}
 	sent, first := f.describeSentLines(gone.Part), s.unusedPosition()
+	var next tail.SavedFile
 	if earlier := s.Inputs[s.firstUnfinishedInput():gone.Part]; len(earlier) > 0 {
 		s.restartWith(earlier, first)
 		f.shift = 0
 		err = f.startFollower()
-	} else if f.follower, err = tail.FollowAfterGone(f.tailConfig(), s.Inputs[gone.Part].toSavedFile()); err == nil {
-		s.restartWith([]inputFile{{Name: f.work.Files[0]}}, first)
+	} else if f.follower, next, err = tail.FollowAfterGone(f.tailConfig(), s.Inputs[gone.Part].toSavedFile()); err == nil {
+		s.restartWith([]inputFile{{Name: f.work.Files[0], SavedFile: next}}, first)
 		f.shift = 0
-		s.Inputs[0].SavedFile, err = f.follower.FirstSavedFile()
 	}
 	if err != nil {
 		return err

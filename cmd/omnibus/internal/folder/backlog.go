@@ -8,7 +8,7 @@ import (
 // observeInterval is the interval of tail.Follower.ObservePath.
 const observeInterval = time.Second
 
-// observePath lets the follower look at the path, and ends it with ctx.
+// observePath lets the follower look at the path until ctx ends.
 func (s *readSession) observePath(ctx context.Context) {
 	defer s.Recover()
 	looks := time.NewTicker(observeInterval)
@@ -20,7 +20,6 @@ func (s *readSession) observePath(ctx context.Context) {
 				s.saveBacklog(ctx)
 			}
 		case <-ctx.Done():
-			s.follower.Fail(context.Cause(ctx))
 			return
 		}
 	}

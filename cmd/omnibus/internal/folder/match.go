@@ -49,7 +49,7 @@ func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 	others = slices.DeleteFunc(others, func(f *file) bool { return r.byPath[f.path] != nil })
 	// A log's entry must know the separate files with names like its rotated ones, and its true rotated files must know the log.
 	slices.SortStableFunc(others, func(f, g *file) int { return a.newFileRank(f) - a.newFileRank(g) })
-	for _, f := range others {
+	for _, f := range oldestRotatedFirst(others) {
 		a.trackNewFile(f)
 	}
 	a.findMissingLogs()
@@ -198,7 +198,7 @@ func (a *fileMatcher) withContent(f *file, use func(tail.File)) error {
 	}
 	text := tail.OpenStatic(open, !a.Input.NoDecompress)
 	defer text.Close()
-	if text.Position().Inode != f.Inode {
+	if now := text.Position(); f.isReplacedBy(now.Info, now.Born) {
 		return errChanged
 	}
 	use(text)
@@ -254,15 +254,18 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	if !a.fromEnd && (a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {
 		return
 	}
-	e := a.addEntry(progress{Path: f.path, Modified: f.time(), Pending: f.Size > 0 && !a.fromEnd, Preamble: a.inheritedPreamble(f.path)})
+	identified := a.identifyNewFile(f)
+	if identified == nil || a.followsMissedFile(f) && !a.fromEnd {
+		a.recordMissedFile(f)
+		a.stale = true
+		return
+	}
+	e := a.addEntry(identified.progress)
 	if e == nil {
 		return
 	}
-	if !a.looksRotated(f.path) { // orderNewFiles orders those
-		e.after = a.movedFrom[f.path]
-	}
+	e.after = identified.after
 	a.updateFromSnapshot(e)
-	a.recordIdentity(e, f)
 	a.indexEntry(e)
 	a.reportRepeated(f)
 	a.reportHistory(e, f)
@@ -271,23 +274,33 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	}
 }
 
-// recordIdentity records the first text of a new entry's file, because that may be rotated before any of it is stored.
-func (a *fileMatcher) recordIdentity(e *fileEntry, f *file) {
-	e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: sysfile.CreationTime(f.path)}
-	if e.single {
-		var part tail.SavedFile
-		if a.withContent(f, func(text tail.File) { io.CopyN(io.Discard, text, headBytes); part = text.Position().SavedFile }) == nil {
-			e.Part, e.Pending = part, e.Pending && part.Bytes > 0
+// identifyNewFile returns an entry without a slot. That has the file's first text, because the file may be rotated before any of it is
+// stored. It returns nil if this has happened since the snapshot.
+func (a *fileMatcher) identifyNewFile(f *file) *fileEntry {
+	e := new(fileEntry)
+	e.progress = progress{Path: f.path, Modified: f.time(), Pending: f.Size > 0 && !a.fromEnd, Preamble: a.inheritedPreamble(f.path)}
+	e.Part.LocationHints, _ = f.locate()
+	if !a.looksRotated(f.path) { // orderNewFiles orders those
+		e.after = a.movedFrom[f.path]
+	}
+	if a.updateFromSnapshot(e); e.single {
+		err := a.withContent(f, func(text tail.File) {
+			io.CopyN(io.Discard, text, headBytes)
+			e.Part = text.Position().SavedFile
+			e.Pending = e.Pending && e.Part.Bytes > 0
+		})
+		if err == errChanged && len(f.origins) > 0 && !a.fromEnd {
+			return nil
 		}
-		return
+		return e
 	}
 	since := a.rotatedFilesCutoff(e)
-	if since.Before(e.Part.Since) { // before oldestFileModifiedSince, during which a session may save this entry
-		e.Part.Since, e.Modified = since, since
-	}
 	if part, err := a.oldestFileModifiedSince(e.Path, since); err == nil {
 		e.Part, e.Modified = part, part.Since
+	} else if since.Before(e.Part.Since) {
+		e.Part.Since, e.Modified = since, since
 	}
+	return e
 }
 
 // oldestFileModifiedSince returns the oldest file of a log that has changed since a time.

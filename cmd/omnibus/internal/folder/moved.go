@@ -78,6 +78,11 @@ func (s *readSession) wasReadUnderOtherName(next tail.LocationHints) bool {
 
 // moveEntry continues an entry in a file with its text, once neither has a session.
 func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
+	location, found := f.locate()
+	if !found {
+		a.stale = true
+		return
+	}
 	other := a.byPath[f.path]
 	if ready := a.requestPause(e); other != nil && !a.requestPause(other) || !ready {
 		return
@@ -88,8 +93,8 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 			a.indexEntry(left)
 		}
 	}
-	if born := sysfile.CreationTime(f.path); e.Part.Inode != f.Inode || !born.IsZero() && !e.Part.Born.Equal(born) {
-		e.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: born}
+	if e.Part.Inode != f.Inode || !location.Born.IsZero() && !e.Part.Born.Equal(location.Born) {
+		e.Part.LocationHints = location
 	}
 	e.Part.LinkTarget, e.Compressed = "", tail.IsCompressed(f.path)
 	if !e.Compressed && f.Size > e.Seen.Size { // a log of which it is now a rotated file must wait for its rest

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A pendingFile has no entry that would report its deletion. It may also have been compressed, so this file compares its first text with
@@ -25,9 +26,9 @@ func (a *fileMatcher) updatePendingFile(f *file, log string) *pendingFile {
 	if c != nil && c.fileStat == f.fileStat {
 		return c
 	}
-	head := a.readFirstBytes(f)
-	if c == nil || c.Inode != f.Inode || !c.head.IsPrefixOf(bytes.NewReader(head)) {
-		c = &pendingFile{first: a.taken, log: log}
+	head, born := a.readFirstBytes(f), sysfile.CreationTime(f.path)
+	if c == nil || c.Size == 0 || c.Inode != f.Inode || !c.born.Equal(born) || !c.head.IsPrefixOf(bytes.NewReader(head)) {
+		c = &pendingFile{born: born, first: a.taken, log: log}
 	}
 	c.fileStat, c.changed, c.head = f.fileStat, a.taken, tail.Fingerprint{}
 	c.head.Add(bytes.TrimRight(head, "\x00"))

@@ -34,6 +34,7 @@ var errChanged = errors.New("the file has changed")
 // pendingFile is a file that waits for a decision.
 type pendingFile struct {
 	fileStat
+	born           time.Time
 	first, changed time.Time
 	log            string
 	head           tail.Fingerprint
@@ -57,12 +58,26 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		a.waiting[f.path] = c
 		return true
 	}
+	if !a.Once && a.isEmptyArchive(f) {
+		a.copies[f.copyKey()] = true
+		return true
+	}
 	known, err := a.matchByContent(f, logs)
 	if err == errChanged || err != nil && a.isBeingCompressed(f) {
 		c.passive, a.waiting[f.path] = err != errChanged, c
 		return true
 	}
 	return known
+}
+
+func (a *fileMatcher) isEmptyArchive(f *file) (empty bool) {
+	if tail.HasCompressedName(f.path) {
+		a.withContent(f, func(text tail.File) {
+			_, err := io.CopyN(io.Discard, text, 1)
+			empty = err == io.EOF
+		})
+	}
+	return empty
 }
 
 // mayBeBeingCopied reports whether a file like app.log.tmp may be a new log that logrotate's renamecopy is about to replace by a copy.
@@ -138,6 +153,8 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 			case err != nil:
 				return false, err
 			case text.Part.Bytes == 0:
+			case verdict == textEqual && f.hasChanged():
+				return false, errChanged
 			case !itself && relation != tail.Temporary && !tail.IsCopyName(f.path, e.Path, truncated) && !text.Modified.Equal(f.time()):
 			case verdict == textEqual && (!text.Pending || e.isAtPath()):
 				a.copies[f.copyKey()] = true
@@ -158,8 +175,12 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 
 // trackLateLines adds an entry for the lines that a rotated file got after it was finished.
 func (a *fileMatcher) trackLateLines(f *file, text progress) {
-	text.Path, text.Part.End = f.path, 0
-	text.Part.LocationHints = tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: sysfile.CreationTime(f.path)}
+	location, found := f.locate()
+	if !found {
+		a.stale = true
+		return
+	}
+	text.Path, text.Part.End, text.Part.LocationHints = f.path, 0, location
 	if e := a.addEntry(text); e != nil {
 		e.Compressed = tail.IsCompressed(f.path)
 		a.indexEntry(e)

@@ -339,7 +339,7 @@ func (r *runner) belongsToOtherLog(log, name string, inode uint64) bool {
 		case e.Path == log || e.Part.Inode != inode || e.isFreeSlot() || e.Closed:
 			return false
 		case e.Path == name && e.isAtPath():
-			return !e.dormant || r.isLiveInstance(e.progress)
+			return (!e.dormant || r.isLiveInstance(e.progress)) && e.Part.IsSameFile(tail.LocationHints{Inode: inode, Born: sysfile.CreationTime(name)})
 		case e.dormant: // it may be this log under another spelling
 			return false
 		}

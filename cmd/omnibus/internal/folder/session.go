@@ -115,7 +115,7 @@ func (s *readSession) read(ctx context.Context) error {
 func (s *readSession) identifySingleFile(file *os.File) error {
 	text := tail.OpenStatic(file, false)
 	defer text.Close()
-	if text.Position().Inode != s.at.Part.Inode {
+	if !text.Position().IsSameFile(s.at.Part.LocationHints) {
 		return errReassign
 	}
 	_, err := io.Copy(&s.at.Part.Fingerprint, io.LimitReader(text, headBytes))
@@ -125,7 +125,7 @@ func (s *readSession) identifySingleFile(file *os.File) error {
 // readToEOF reads an open file to its end, if it still has the text that was read. It closes the file.
 func (s *readSession) readToEOF(ctx context.Context, file *os.File) error {
 	check := tail.OpenStatic(file, !s.Input.NoDecompress)
-	if !s.gone && check.Position().Inode != s.at.Part.Inode {
+	if !s.gone && !check.Position().IsSameFile(s.at.Part.LocationHints) {
 		check.Close()
 		return errReassign
 	}
@@ -196,7 +196,10 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 	defer s.follower.CloseFromReader()
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
-	go s.observePath(watching)
+	context.AfterFunc(watching, func() { s.follower.Fail(context.Cause(watching)) })
+	if !s.single { // otherwise the path's later files have their own entries
+		go s.observePath(watching)
+	}
 	for first := true; ; first = false {
 		file, err := s.follower.OpenFile()
 		if err != nil {

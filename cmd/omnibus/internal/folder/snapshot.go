@@ -48,6 +48,18 @@ func (f *file) hasChanged() bool {
 	return err != nil || fileStatOf(info) != f.fileStat
 }
 
+// isReplacedBy reports whether a file with this state and creation time is another one. Inode numbers are reused.
+func (f *file) isReplacedBy(now os.FileInfo, born time.Time) bool {
+	return now == nil || tail.Inode(now) != f.Inode || fileStatOf(now) != f.fileStat && born.After(time.Unix(0, f.Changed))
+}
+
+// locate returns what identifies the file. It returns false if the path has another one by now.
+func (f *file) locate() (_ tail.LocationHints, found bool) {
+	born := sysfile.CreationTime(f.path)
+	now, _ := sysfile.Stat(f.path)
+	return tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: born}, !f.isReplacedBy(now, born)
+}
+
 // copyKey identifies a file in runner.copies. It has the creation time for the change time, which each rotation's rename sets.
 func (f *file) copyKey() fileStat {
 	key := f.fileStat
@@ -83,6 +95,7 @@ type folderSnapshot struct {
 	matched  map[string]*file
 	rotated  map[string][]*file // by the path of their log, which need not exist
 	errors   map[string]error   // of the folders and files that cannot be examined
+	missed   map[string]int64   // by log: the modification time of its oldest file that the snapshot lacks
 
 	segments map[string][]string // for the files of each folder
 	folders  map[string]folderID // those in segments
@@ -96,7 +109,7 @@ type folderSnapshot struct {
 func (r *runner) takeSnapshot() *folderSnapshot {
 	v := &folderSnapshot{
 		taken: time.Now(), listings: make(map[string]*tail.DirListing), matched: make(map[string]*file), rotated: make(map[string][]*file),
-		errors: make(map[string]error), segments: make(map[string][]string), folders: make(map[string]folderID),
+		errors: make(map[string]error), segments: make(map[string][]string), folders: make(map[string]folderID), missed: make(map[string]int64),
 	}
 	for _, p := range r.selection.patterns {
 		if _, err := sysfile.Stat(p.root); err != nil {
@@ -116,6 +129,9 @@ func (r *runner) takeSnapshot() *folderSnapshot {
 				}
 			}
 		}
+	}
+	for folder := range v.segments {
+		r.findMissedFiles(v, folder)
 	}
 	r.dropDuplicateLinks(v)
 	for folder, listing := range v.listings {

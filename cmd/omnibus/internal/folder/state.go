@@ -186,6 +186,9 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		if err != nil {
 			return false, err
 		}
+		if !found && i >= len(s.Slots) {
+			continue
+		}
 		var note progress
 		if found {
 			if err := json.Unmarshal(value, &note); err != nil {
@@ -195,10 +198,8 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 				s.Slots = append(s.Slots, new(savedFileState))
 			}
 		}
-		if i < len(s.Slots) {
-			rewound = rewound || note.Seq < s.Slots[i].Seq
-			s.Slots[i].applyProgressNote(note.withPaths(tail.UnescapePath))
-		}
+		rewound = rewound || note.Seq < s.Slots[i].Seq
+		s.Slots[i].applyProgressNote(note.withPaths(tail.UnescapePath))
 	}
 	if rewound {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))

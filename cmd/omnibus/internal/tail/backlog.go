@@ -155,12 +155,14 @@ func (r *reader) recordLength(at foundFile) {
 		r.length = at.part.Length
 		r.reportShortened()
 	}
-	r.length = textEnd(r.file, r.info.Size())
+	if r.isLastReadUnchanged() { // otherwise it has been truncated, and its length is that of a later log
+		r.length = textEnd(r.file, r.info.Size())
+	}
 }
 
 // reportShortened reports a file that has lost unread text at its end. Read handles a truncation of text that was read.
 func (r *reader) reportShortened() {
-	if size := r.info.Size(); size < r.length && size > 0 && size >= r.longestFingerprint().Bytes {
+	if size := r.info.Size(); size < r.length && size > 0 && size >= r.longestFingerprint().Bytes && r.isLastReadUnchanged() {
 		r.reportLoss(DataLoss{File: r.file.Name(), From: size, Bytes: r.length - size, Why: "deleted before it was read"},
 			fmt.Sprintf("%s was shortened from %d to %d bytes before its end was read: the removed lines are not sent", r.file.Name(), r.length, size))
 		r.length = size

@@ -59,17 +59,18 @@ func (at *foundFile) mayBeCompressedFormOf(plain foundFile) bool {
 	head, err := at.headFingerprint()
 	if err != nil { // it is incomplete, or cannot be compared
 		size := xzSize(at.name)
-		return !at.isOlderThan(plain.info) && (size < 0 || size == plain.info.Size())
+		return !at.isOlderThan(plain.info.ModTime()) && (size < 0 || size == plain.info.Size())
 	}
 	return plain.hasPrefix(&head) || plain.wasMovedOrDeleted()
 }
 
-// isOlderThan reports whether a compressed file was last changed before another file. Some compressors keep only whole seconds.
-func (at *foundFile) isOlderThan(other os.FileInfo) bool {
-	if at.info.ModTime().Nanosecond() == 0 {
-		return at.info.ModTime().Unix() < other.ModTime().Unix()
+// isOlderThan reports whether a file was last changed before a time. A copy or an archive may keep only whole seconds or milliseconds.
+func (at *foundFile) isOlderThan(other time.Time) bool {
+	modified, unit := at.info.ModTime(), time.Second
+	for unit > time.Microsecond && !modified.Truncate(unit).Equal(modified) {
+		unit /= 1000
 	}
-	return at.info.ModTime().UnixMicro() < other.ModTime().UnixMicro()
+	return modified.Before(other.Truncate(unit))
 }
 
 // emptyArchiveBytesMax is more than the size of an empty file in any compression.
@@ -166,7 +167,7 @@ func (f *Follower) checkCompressionInProgress() bool {
 	if next.part == nil || !hasCompressedSuffix(next.name) {
 		return false
 	}
-	if info, err := sysfile.Stat(next.name); err == nil && os.SameFile(info, next.info) {
+	if info, err := sysfile.Stat(next.name); err == nil && !next.wasMovedOrDeleted() {
 		next.info = info
 	}
 	return f.compressing.checkIncomplete(f.next[:1])
@@ -185,15 +186,30 @@ func (at *foundFile) isCopy(of fileIdentity) bool {
 	if of.earlierCopy != nil && isFileUnchanged(of.earlierCopy, at.info) {
 		return true
 	}
-	if isUnsupportedArchive(at.name) || at.info.ModTime().Before(of.info.ModTime().Truncate(time.Second)) {
+	if isUnsupportedArchive(at.name) || at.isOlderThan(of.info.ModTime()) {
 		return false
 	}
 	if known := of.archive; known.info != nil && known.sum == *of.sum && isFileUnchanged(known.info, at.info) {
 		return true
 	}
-	if !at.matchesFingerprint(of.sum) {
+	if !at.matchesFingerprint(of.sum) || at.isLongerThanDeleted(of) {
 		return false
 	}
 	*of.archive = cachedCopy{at.info, *of.sum}
 	return true
+}
+
+// isLongerThanDeleted reports whether a file has more text than a short one that was deleted while it was open. It is then a later log
+// with the same header.
+func (at *foundFile) isLongerThanDeleted(of fileIdentity) bool {
+	info, err := of.file.Stat()
+	if err != nil || !isDeleted(info) || of.sum.IsDistinctive() {
+		return false
+	}
+	size := info.Size()
+	if hasCompressedSuffix(info.Name()) {
+		size = of.sum.Bytes
+	}
+	more, _ := at.bytesAfter(size)
+	return more > 0
 }

@@ -97,6 +97,33 @@ func (f *Follower) resolveCopy(copied foundFile, newest os.FileInfo) foundFile {
 	return copied
 }
 
+// wasTruncatedAfter reports whether a later copy has text that the log lacks. The log may still begin with all of the earlier copy, if
+// that has only a header.
+func (f *Follower) wasTruncatedAfter(copied foundFile, rotated []foundFile, log foundFile) bool {
+	rotated = f.namedLike(copied.name, rotated)
+	i := indexOfName(rotated, copied.name)
+	return i >= 0 && slices.ContainsFunc(rotated[i+1:], func(at foundFile) bool {
+		if !at.info.ModTime().After(copied.info.ModTime()) {
+			return false
+		}
+		head, err := at.headFingerprint()
+		return err == nil && !log.hasPrefix(&head)
+	})
+}
+
+// withoutCopiesOfNewLog removes the last successors of a file if they are copies of a log that was created after it, and not truncated.
+func (f *Follower) withoutCopiesOfNewLog(successors []foundFile, of fileIdentity, log os.FileInfo) []foundFile {
+	if len(successors) == 0 || creationTime(f.Path).Before(of.info.ModTime()) {
+		return successors
+	}
+	for i, at := range slices.Backward(successors) {
+		if !at.isEmpty() && f.resolveCopy(at, log).name != f.Path {
+			return successors[:i+1]
+		}
+	}
+	return nil
+}
+
 // resolveBackup returns the file that continues a copy, if that is the saved file under a rotated name or its compressed form. Otherwise
 // it returns copied. Such a copy is a backup that was made before the rotation.
 func resolveBackup(copied, log foundFile, saved *SavedFile, candidates []foundFile) foundFile {

@@ -30,20 +30,26 @@ func (f *Follower) findDeletedOriginal(saved *SavedFile) (at foundFile, found bo
 	return at, saved.isPrefixOf(io.NewSectionReader(file, 0, info.Size()))
 }
 
-// findCopyOfDeleted returns the newest rotated file with which a deleted file begins, or the zero value. since is as in LocationHints.
-func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) foundFile {
-	for _, at := range slices.Backward(f.listRotated()) {
-		if at.info.ModTime().Unix() < since.Unix() {
-			continue
-		}
-		if head, err := at.headFingerprint(); err == nil && head.Bytes > 0 && head.isPrefixOf(io.NewSectionReader(file, 0, head.Bytes)) {
-			if f.ShortCopy != nil && !head.IsDistinctive() {
-				f.ShortCopy(head, at.info.ModTime())
+// findCopyOfDeleted returns the rotated file with which a deleted file begins, or the zero value. It prefers one that has more than a
+// header, and then the newest. since is as in LocationHints.
+func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) (copied foundFile) {
+	var common Fingerprint
+	f.untilUndisturbed(func() error {
+		copied, common = foundFile{}, Fingerprint{}
+		for _, at := range slices.Backward(f.listRotated()) {
+			if common.IsDistinctive() || at.info.ModTime().Unix() < since.Unix() {
+				continue
 			}
-			return at
+			if head, err := at.headFingerprint(); err == nil && head.Bytes > common.Bytes && head.isPrefixOf(io.NewSectionReader(file, 0, head.Bytes)) {
+				copied, common = at, head
+			}
 		}
+		return nil
+	})
+	if copied.info != nil && f.ShortCopy != nil && !common.IsDistinctive() {
+		f.ShortCopy(common, copied.info.ModTime())
 	}
-	return foundFile{}
+	return copied
 }
 
 // recordDeletion records the copy of the open file, once that is deleted.

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"cmp"
 	"io"
 	"os"
 	"time"
@@ -36,8 +37,8 @@ func (f *Follower) OpenFile() (File, error) {
 
 // Position implements File.
 func (r *reader) Position() Position {
-	info, _ := r.file.Stat()
-	return Position{SavedFile{Fingerprint: *r.sum, LocationHints: r.hints(&r.fileIdentity)}, info, r.plain && info != nil && info.Size() > r.sum.Bytes}
+	info := r.stat()
+	return Position{SavedFile{Fingerprint: *r.sum, LocationHints: r.hints(&r.fileIdentity)}, info, r.plain && cmp.Or(info, r.info).Size() > r.sum.Bytes}
 }
 
 // CloseFromReader is Close for the reading goroutine, after its last file was closed. It also closes the file that is checked for late text.
@@ -49,11 +50,9 @@ func (f *Follower) CloseFromReader() {
 // IdentifyOldestSince is like IdentifyByContent, but returns the Part of the log's oldest file that has changed since a time.
 func IdentifyOldestSince(config Config, since time.Time) (SavedFile, error) {
 	f := newFollower(config)
-	at, err := f.findSavedFile(&SavedFile{LocationHints: LocationHints{Since: since}})
-	if err != nil {
-		return SavedFile{}, err
-	}
-	saved, err := f.identify(at)
+	saved, err := f.identifyResult(func() (foundFile, error) {
+		return f.findSavedFile(&SavedFile{LocationHints: LocationHints{Since: since}})
+	})
 	if saved.Bytes == 0 && since.Before(saved.Since) { // it may have been filled and rotated meanwhile
 		saved.Since = since
 	}

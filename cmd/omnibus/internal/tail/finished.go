@@ -195,6 +195,8 @@ func (f *Follower) locateFinished(list []FinishedFile) bool {
 	search := newFollower(f.Config) // what it learns about folders must not change what is read
 	search.oldKind = f.oldKind
 	search.resolveSymlinks()
+	reads := search.newReadSet()
+	search.reads = reads
 	newest := &list[len(list)-1]
 	if !slices.ContainsFunc(search.listRotated(), newest.matches) {
 		search.findOlddir(newest.matches)
@@ -225,7 +227,8 @@ func (f *Follower) locateFinished(list []FinishedFile) bool {
 			before = before[:j]
 		}
 	}
-	return search.searchErr == nil
+	_, rotated := f.silentCopy().findNextFile(*f.last)
+	return !rotated && search.isCurrent(reads) && search.searchErr == nil
 }
 
 // linkTargetCandidates returns a link's former target, compressed or not.
@@ -252,7 +255,7 @@ func (file *FinishedFile) isSameFile(at foundFile) bool {
 
 // matches reports whether at may be the file, its copy or its compressed form.
 func (file *FinishedFile) matches(at foundFile) (matches bool) {
-	if at.info.ModTime().Before(file.Modified.Truncate(time.Second)) {
+	if at.isOlderThan(file.Modified) {
 		return false
 	}
 	at.withContent(func(text io.Reader) error {

@@ -19,11 +19,20 @@ import (
 // IdentifyByContent returns a Part that identifies the file at the path by its first text, before any of it is sent.
 func IdentifyByContent(config Config) (saved SavedFile, err error) {
 	f := newFollower(config)
-	return f.identify(foundFile{name: f.Path})
+	return f.identifyResult(func() (foundFile, error) { return foundFile{name: f.Path}, nil })
 }
 
-// FirstSavedFile returns the Part of the file that will be opened first.
-func (f *Follower) FirstSavedFile() (saved SavedFile, err error) { return f.identify(f.next[0]) }
+// identifyResult identifies the file that a search returns, and repeats both if a rotation disturbs them.
+func (f *Follower) identifyResult(search func() (foundFile, error)) (saved SavedFile, err error) {
+	err = f.untilUndisturbed(func() error {
+		at, err := search()
+		if err == nil {
+			saved, err = f.identify(at)
+		}
+		return err
+	})
+	return saved, err
+}
 
 func (f *Follower) identify(at foundFile) (saved SavedFile, err error) {
 	file, err := sysfile.Open(at.name)
@@ -62,7 +71,14 @@ var errNotFound = errors.New("the file does not exist")
 //
 // It returns ErrRotating if a rotation may have hidden the right file, which would then be taken for gone, or for another one
 // with the same text.
-func (f *Follower) findByFingerprint(saved *SavedFile, cut os.FileInfo) (foundFile, error) {
+func (f *Follower) findByFingerprint(saved *SavedFile, cut os.FileInfo) (at foundFile, err error) {
+	if err := f.atomically(func() error { at, err = f.searchFingerprint(saved, cut); return err }); err != nil {
+		return foundFile{}, err
+	}
+	return at, nil
+}
+
+func (f *Follower) searchFingerprint(saved *SavedFile, cut os.FileInfo) (foundFile, error) {
 	sum := &saved.Fingerprint
 	f.searchErr = nil
 	newest, _ := sysfile.Stat(f.Path)
@@ -78,7 +94,7 @@ func (f *Follower) findByFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 		rotated, _ = f.reorderRotated(rotated, "", saved.identity())
 	}
 	incomplete := f.searchErr == ErrRotating
-	candidates := f.withoutSeparate(f.candidateFiles(saved, f.withoutPredecessors(rotated, saved), log), saved, log)
+	candidates := f.withoutSeparate(f.candidateFiles(saved, f.withoutPredecessors(slices.Clone(rotated), saved), log), saved, log)
 	for _, at := range candidates {
 		if isUnsupportedArchive(at.name) || cut != nil && os.SameFile(cut, at.info) || !hasCompressedSuffix(at.name) && at.info.Size() < sum.Bytes {
 			continue
@@ -93,7 +109,9 @@ func (f *Follower) findByFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 				continue
 			}
 			if cut == nil && saved.End == 0 { // the log does not continue a file that has ended
-				at = f.resolveCopy(resolveBackup(at, log, saved, candidates), newest)
+				if at = resolveBackup(at, log, saved, candidates); !f.wasTruncatedAfter(at, rotated, log) {
+					at = f.resolveCopy(at, newest)
+				}
 			}
 			at.guessed = f.isUncertainMatch(at, saved, candidates)
 			return at, nil
@@ -212,18 +230,23 @@ var errCompressing = errors.New("a rotated file is being compressed or copied")
 // identified yet, it sets f.searchErr.
 func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 	f.searchErr = nil
-	newest, err := sysfile.Stat(f.Path)
+	reads := f.newReadSet()
+	newest, err := reads.log.info, reads.missing
 	f.trackError(&f.missing, err)
-	same := err == nil && hasInodeAndBirthTime(foundFile{name: f.Path, info: newest}, of.info, of.born)
+	same := err == nil && os.SameFile(newest, of.info) && (of.born.IsZero() || of.born.Equal(reads.log.born))
 	f.watched.record(same)
 	if same {
 		return foundFile{}, false
 	}
-	copying := f.hasTempCopyFile(of)
-	list := f.rotatedSuccessors(of) // after os.Stat: a file renamed in between is in at least one of the results
-	if err == nil {
-		list = slices.Concat(f.missedLinkTargets(of, newest, list), list, []foundFile{{name: f.Path, info: newest}})
-	}
+	var list []foundFile
+	var copying bool
+	f.continueSearch(reads, func() error { // errors are in f.searchErr
+		copying, list = f.hasTempCopyFile(of), f.rotatedSuccessors(of)
+		if err == nil {
+			list = slices.Concat(f.missedLinkTargets(of, newest, list), f.withoutCopiesOfNewLog(list, of, newest), []foundFile{reads.log})
+		}
+		return nil
+	})
 	if f.trackError(&f.unlisted, f.searchErr); f.searchErr != nil {
 		return foundFile{}, false
 	}
@@ -231,16 +254,16 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 		f.searchErr = errCompressing
 		return foundFile{}, false
 	}
-	list = slices.DeleteFunc(list, func(at foundFile) bool { return at.info.Size() == 0 })
+	list = slices.DeleteFunc(list, f.isEmpty)
 	i := slices.IndexFunc(list, func(at foundFile) bool { return !isUnsupportedArchive(at.name) })
 	if i < 0 {
-		return foundFile{}, false
+		return foundFile{reads: reads}, false
 	}
 	if f.compressing.checkIncomplete(list[:i+1]) {
 		f.searchErr = errCompressing
 		return foundFile{}, false
 	}
-	list[i].skipped, list[i].later = list[:i], list[i+1:]
+	list[i].skipped, list[i].later, list[i].reads = list[:i], list[i+1:], reads
 	return list[i], true
 }
 
@@ -293,6 +316,9 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 		if f.searchErr == nil {
 			f.sought = of.sum
 		}
+	}
+	if f.hasChangedSubfolder(of.info.ModTime()) && f.guessOlddir(list, new(Fingerprint), of.info.ModTime()) {
+		return f.rotatedSuccessors(of)
 	}
 	return slices.DeleteFunc(list, func(at foundFile) bool {
 		return !at.info.ModTime().After(of.info.ModTime()) || f.ranBeside(at, of.since) || f.mayBeSelectedLog(at) || f.skipExcludedLog(at, of.since)
@@ -355,8 +381,13 @@ func (f *Follower) listRotated() []foundFile {
 }
 
 func (f *Follower) listRotatedIn(folder string) []foundFile {
-	list := f.excludeOtherLogs(f.listMatching(folder, func(string) bool { return true }))
+	list := f.listRotatedNames(folder)
+	f.reads.record(folder, list)
 	return f.sortRotated(withoutCompressedForms(list))
+}
+
+func (f *Follower) listRotatedNames(folder string) []foundFile {
+	return f.excludeOtherLogs(f.listMatching(folder, func(string) bool { return true }))
 }
 
 // listSiblings returns the files in the log's folder with a wanted name.

@@ -81,7 +81,7 @@ func TestAfterALostFileTheOldestNewerOneIsRead(t *testing.T) {
 				if c.before != nil {
 					c.before(f)
 				}
-				follower, err := FollowAfterGone(Config{Path: f.path, Notify: func(string) {}}, parts[0])
+				follower, _, err := FollowAfterGone(Config{Path: f.path, Notify: func(string) {}}, parts[0])
 				f.must(err)
 				if c.after != nil {
 					follower.next[0].held.file.Close()
@@ -105,19 +105,14 @@ func TestAFileIsNotGoneWhileRotationsMoveIt(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f, parts, _ := behind(t)
 			parts[0].Done = true
-			follower, calls, oldest := newFollower(Config{Path: f.path}), 0, 3
+			follower, oldest := newFollower(Config{Path: f.path}), 3
+			var disturbed *readSet // each search once, after it has listed the rotated files
 			follower.readDir = func(name string) ([]os.DirEntry, error) {
-				// A search begins with two listings of the rotated files. They are renamed while it lists all files.
-				switch calls++; {
-				case calls > 4*rotations:
-				case calls%4 == 3:
+				if follower.reads != nil && len(follower.reads.folders) > 0 && follower.reads != disturbed && oldest-3 < rotations {
 					for n := oldest; n > oldest-3; n-- {
 						f.must(os.Rename(fmt.Sprint(f.path, ".", n), fmt.Sprint(f.path, ".", n+1)))
 					}
-					oldest++
-					return nil, nil
-				case calls%4 == 0:
-					return nil, nil
+					disturbed, oldest = follower.reads, oldest+1
 				}
 				return os.ReadDir(name)
 			}

@@ -159,7 +159,7 @@ func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(l
 // checkFile warns unless the text of a file is known.
 func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIndex, isRead func(log string) bool) (text knownText, decided bool) {
 	text, head, err := readText(file.foundFile, true, comparedBytesMax)
-	if now, statErr := sysfile.Stat(file.name); statErr != nil || !os.SameFile(now, file.info) || now.Size() < text.Size {
+	if now, statErr := sysfile.Stat(file.name); statErr != nil || file.wasMovedOrDeleted() || now.Size() < text.Size {
 		return text, false
 	}
 	// The warning about an open file is repeated, because its text may be lost when its writer ends.

@@ -89,10 +89,14 @@ func (l *LateWriteWatch) poll() (grown os.FileInfo) {
 
 // skipCopiedText makes the watch of an empty log that was deleted begin after the text of its rotated form, which a follower reads.
 func (l *LateWriteWatch) skipCopiedText() {
-	if copied := newFollower(*l.emptyLog).findCopyOfDeleted(l.file, creationTimeOfOpen(l.file)); copied.info != nil {
-		text, _ := copied.fingerprint()
-		l.end = text.Bytes
-	}
+	f := newFollower(*l.emptyLog)
+	f.untilUndisturbed(func() error {
+		if copied := f.findCopyOfDeleted(l.file, creationTimeOfOpen(l.file)); copied.info != nil {
+			text, _ := copied.fingerprint()
+			l.end = text.Bytes
+		}
+		return nil
+	})
 	l.emptyLog = nil
 	l.startTimeout()
 }

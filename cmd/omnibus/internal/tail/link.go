@@ -64,15 +64,21 @@ func (f *Follower) absoluteTarget(name string) string {
 }
 
 // findSavedFile finds the file that an earlier process read, whatever its name is now.
-func (f *Follower) findSavedFile(saved *SavedFile) (foundFile, error) {
-	at, err := f.findByLinkTarget(f.absoluteTarget(saved.LinkTarget), saved, nil)
-	if original, found := f.findDeletedOriginal(saved); found { // after the search, during which it may have been deleted
-		return original, nil
+func (f *Follower) findSavedFile(saved *SavedFile) (at foundFile, err error) {
+	err = f.atomically(func() (err error) {
+		at, err = f.findByLinkTarget(f.absoluteTarget(saved.LinkTarget), saved, nil)
+		if original, found := f.findDeletedOriginal(saved); found {
+			at, err = original, nil
+		}
+		return err
+	})
+	if err != nil {
+		return foundFile{}, err
 	}
-	if err == nil && saved.LinkTarget == "" && at.name != f.Path && f.isLink() && !f.isRotated(filepath.Base(at.name)) {
+	if saved.LinkTarget == "" && at.name != f.Path && f.isLink() && !f.isRotated(filepath.Base(at.name)) {
 		at.target = trimCompressedSuffix(at.name) // the bookmark is from an older version, without LinkTarget
 	}
-	return at, err
+	return at, nil
 }
 
 // findByLinkTarget finds a file that was read through the link when its target was this one. It looks at that target first, and

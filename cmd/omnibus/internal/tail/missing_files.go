@@ -92,8 +92,9 @@ func (f *Follower) recordEmptyLog() {
 // Close: then nothing more is read, and the next process sees the sign.
 func (f *Follower) confirmMissingFiles(check func() string) string {
 	for since := time.Now(); ; {
-		sign := check()
-		if sign == "" || time.Since(since) >= errorGracePeriod {
+		var sign string
+		rotated := f.atomically(func() error { sign = check(); return nil })
+		if sign == "" && rotated == nil || time.Since(since) >= errorGracePeriod {
 			return sign
 		}
 		select {

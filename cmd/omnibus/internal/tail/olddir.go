@@ -2,6 +2,7 @@ package tail
 
 import (
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -37,7 +38,16 @@ func (f *Follower) subfolders() map[string][]string {
 			kinds[kind] = append(kinds[kind], filepath.Join(filepath.Dir(f.resolved), entry.Name()))
 		}
 	}
+	f.reads.recordSubfolders(kinds)
 	return kinds
+}
+
+// hasChangedSubfolder reports whether a subfolder may have got a file since a time. It lists none of them.
+func (f *Follower) hasChangedSubfolder(since time.Time) bool {
+	return slices.ContainsFunc(slices.Concat(slices.Collect(maps.Values(f.subfolders()))...), func(folder string) bool {
+		info, err := sysfile.Stat(folder)
+		return err == nil && !info.ModTime().Before(since)
+	})
 }
 
 // isFolder reports whether an entry of a folder is a folder, or a link to one.

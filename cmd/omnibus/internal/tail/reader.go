@@ -25,7 +25,6 @@ var errMoved = errors.New("the file was replaced during every attempt to open it
 type reader struct {
 	*Follower
 	fileIdentity
-	file         *os.File
 	plain        bool
 	decompressed io.Reader   // the decompressed text
 	known        Fingerprint // the text that an earlier process read
@@ -69,8 +68,10 @@ func (f *Follower) open(at foundFile) (*reader, error) {
 			return nil, errMoved
 		}
 	}
-	r := &reader{Follower: f, file: file, plain: !hasCompressedSuffix(at.name), inCopy: at.doubted}
-	r.fileIdentity = fileIdentity{info: info, sum: new(Fingerprint), target: target, born: creationTimeOfOpen(file), since: info.ModTime(), archive: new(cachedCopy)}
+	r := &reader{Follower: f, plain: !hasCompressedSuffix(at.name), inCopy: at.doubted}
+	r.fileIdentity = fileIdentity{
+		file: file, info: info, sum: new(Fingerprint), target: target, born: creationTimeOfOpen(file), since: info.ModTime(), archive: new(cachedCopy),
+	}
 	r.search = copySearch{active: at.name == f.Path, known: &fileIdentity{since: r.since}, saved: at.part}
 	r.decompressed, r.editCheck = decompress(file, at.name), editCheck{at: time.Now(), info: info}
 	if r.resumed = at.part != nil; r.resumed {
@@ -150,12 +151,19 @@ func (r *reader) isLastReadUnchanged() bool {
 	return bytes.Equal(now, r.recent)
 }
 
+// stat returns the state of the file. It returns nil after a truncation, because the size and time are then those of a later log.
+func (r *reader) stat() os.FileInfo {
+	info, err := r.file.Stat()
+	if err != nil || !isFileUnchanged(info, r.info) && !r.isLastReadUnchanged() {
+		return nil
+	}
+	return info
+}
+
 // checkRotated reports whether the next file has begun and this one no longer grows.
 func (r *reader) checkRotated() bool {
 	if r.plain {
-		if info, err := r.file.Stat(); err == nil {
-			r.info = info
-		}
+		r.info = cmp.Or(r.stat(), r.info)
 		r.reportShortened()
 		r.recordDeletion()
 	}
@@ -263,6 +271,13 @@ func (r *reader) switchToCopy() error {
 	case err == ErrRotating || err == nil && at.wasMovedOrDeleted():
 		return ErrRotating
 	}
+	var later []foundFile
+	if err := r.atomically(func() error {
+		later = slices.DeleteFunc(r.rotatedSuccessors(r.fileIdentity), func(at foundFile) bool { return isUnsupportedArchive(at.name) || at.isEmpty() })
+		return nil
+	}); err != nil {
+		return err
+	}
 	if r.editCheck.edited {
 		r.Notify(editedMessage(r.Path))
 	} else {
@@ -271,7 +286,6 @@ func (r *reader) switchToCopy() error {
 			r.Path, sum.Bytes))
 	}
 	r.truncated, r.next = true, []foundFile{{name: r.Path, info: r.info}}
-	later := slices.DeleteFunc(r.rotatedSuccessors(r.fileIdentity), func(at foundFile) bool { return isUnsupportedArchive(at.name) || at.info.Size() == 0 })
 	if len(later) > 0 { // the file was copied and cut again since
 		r.next = later[:1]
 	}

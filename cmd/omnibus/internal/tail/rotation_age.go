@@ -30,6 +30,7 @@ type fileHead struct {
 	crc    uint32 // 0 if the file is empty or cannot be read
 	failed bool   // it could not be read
 	whole  bool   // it has headBytes
+	empty  bool
 }
 
 // readFileHeads returns the heads of files by their names. It reads only those that have changed since the last call.
@@ -40,7 +41,7 @@ func (f *Follower) readFileHeads(list []foundFile) map[string]fileHead {
 		if h.info == nil || h.failed || !isFileUnchanged(h.info, at.info) {
 			h = fileHead{info: at.info, failed: true}
 			if sum, err := at.headFingerprint(); err == nil {
-				h = fileHead{info: at.info, crc: sum.Head, whole: sum.Bytes >= headBytes}
+				h = fileHead{info: at.info, crc: sum.Head, whole: sum.Bytes >= headBytes, empty: sum.Bytes == 0}
 			}
 		}
 		heads[at.name] = h
@@ -49,24 +50,20 @@ func (f *Follower) readFileHeads(list []foundFile) map[string]fileHead {
 	return heads
 }
 
+// isEmpty is foundFile.isEmpty, but does not read an archive again.
+func (f *Follower) isEmpty(at foundFile) bool {
+	if h := f.heads[at.name]; h.info != nil && !h.failed && isFileUnchanged(h.info, at.info) && hasCompressedSuffix(at.name) {
+		return h.empty
+	}
+	return at.isEmpty()
+}
+
 // RotationOrder is what is known about the rotated files before a file.
 type RotationOrder struct {
 	// Older has their Fingerprint.Head. It is nil if they are unknown.
 	Older []uint32 `json:"older,omitzero"`
 	// Untimed reports whether the modification times of the rotated files were found to be wrong.
 	Untimed bool `json:"untimed,omitempty"`
-}
-
-// orderAtOpen returns the RotationOrder for the file that is opened next.
-func (f *Follower) orderAtOpen(at foundFile, file os.FileInfo) RotationOrder {
-	switch saved := at.part; {
-	case saved == nil:
-		return f.orderOf(file, f.last)
-	case saved.Older == nil && at.name == f.Path:
-		return f.orderOf(file, nil)
-	default:
-		return saved.RotationOrder
-	}
 }
 
 // identity returns what is known of the saved file without looking at it.

@@ -184,7 +184,7 @@ func TestFollowAfterGone_ReadsAFileThatBeginsLikeTheMissingOne(t *testing.T) {
 		f.tick()
 		f.appendTo(f.path, "after the restore\n")
 		f.nextLog()
-		follower, err := FollowAfterGone(Config{Path: f.path, ExitAtEnd: true, Notify: func(string) {}}, job.part)
+		follower, _, err := FollowAfterGone(Config{Path: f.path, ExitAtEnd: true, Notify: func(string) {}}, job.part)
 		var text strings.Builder
 		for err == nil {
 			var r io.ReadCloser
@@ -200,7 +200,7 @@ func TestFollowAfterGone_ReadsAFileThatBeginsLikeTheMissingOne(t *testing.T) {
 }
 
 // The process is killed when it has saved only an empty archive.
-func TestFirstSavedFile_OfAnEmptyArchiveLeadsToTheFilesAfterIt(t *testing.T) {
+func TestFollowAfterGone_AnEmptyArchiveLeadsToTheFilesAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t)
 		f.write(2)
@@ -213,10 +213,9 @@ func TestFirstSavedFile_OfAnEmptyArchiveLeadsToTheFilesAfterIt(t *testing.T) {
 		f.must(os.WriteFile(f.path+".1", []byte("rotated\n"), 0o600))
 		f.tick()
 		f.must(os.WriteFile(f.path, []byte("current\n"), 0o600))
-		follower, err := FollowAfterGone(Config{Path: f.path, Notify: func(string) {}}, job.part)
+		follower, first, err := FollowAfterGone(Config{Path: f.path, Notify: func(string) {}}, job.part)
 		f.must(err)
-		job.part, err = follower.FirstSavedFile()
-		f.must(err)
+		job.part = first
 		follower.Close()
 		if job.run(); job.text.String() != "rotated\ncurrent\n" {
 			t.Errorf("read %q", job.text.String())

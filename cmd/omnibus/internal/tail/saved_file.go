@@ -30,6 +30,11 @@ type LocationHints struct {
 	RotationOrder
 }
 
+// IsSameFile reports whether other has the same inode, and not only its reused number.
+func (h LocationHints) IsSameFile(other LocationHints) bool {
+	return h.Inode == other.Inode && (h.Born.IsZero() || other.Born.IsZero() || h.Born.Equal(other.Born))
+}
+
 // FileGoneError is returned for a file that disappeared before it was read to its end.
 type FileGoneError struct {
 	Path string

@@ -22,6 +22,7 @@ func Follow(config Config, savedFiles []SavedFile) (*Follower, error) {
 	}
 	f.startInventory()
 	if err := f.resume(f.detectResetMtimes(savedFiles...)); err != nil {
+		f.Close()
 		return nil, err
 	}
 	return f, nil
@@ -53,12 +54,14 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 			f.last.info, f.last.target, f.last.born = at.info, cmp.Or(at.target, f.linkTarget()), at.born
 		default:
 			f.reportOrderByTimes(at, saved)
-			at.part = saved
+			f.finished.removeWaiting(func(file FinishedFile) bool { // a crash came before the backlog was saved again
+				return file.Bytes > 0 && file.Size <= saved.Bytes && at.hasPrefix(&file.Fingerprint)
+			})
 			f.next = append(f.next, at)
 		}
 	}
 	if len(f.next) > 0 || f.last != nil {
-		f.openKnownFiles()
+		f.recordBacklog()
 		return nil
 	}
 	return f.chooseFirstFile(lost)
@@ -73,10 +76,13 @@ func (f *Follower) newFileGoneError(saved *SavedFile, index int) *FileGoneError 
 	return e
 }
 
-// findSavedFileWithRetry is findSavedFile with several attempts.
+// findSavedFileWithRetry is findSavedFile with several attempts. It opens a file that is not finished.
 func (f *Follower) findSavedFileWithRetry(saved *SavedFile) (foundFile, error) {
 	for looks, disturbed := 0, 0; ; time.Sleep(pollInterval / 2) {
 		at, err := f.findSavedFile(saved)
+		if at.part = saved; err == nil && !saved.Done && !f.hold(&at) {
+			at, err = foundFile{}, ErrRotating
+		}
 		if err == ErrRotating {
 			disturbed++
 		} else {
@@ -88,23 +94,22 @@ func (f *Follower) findSavedFileWithRetry(saved *SavedFile) (foundFile, error) {
 	}
 }
 
-// openKnownFiles opens the known files now, because it may be long until they are read. An open file can be read to its end even if
-// it is deleted. The files after them are only recorded.
-func (f *Follower) openKnownFiles() {
-	defer f.recordBacklog()
-	for i := range f.next {
-		if r, err := f.open(f.next[i]); err == nil { // on an error, Open tries again and reports it
-			f.next[i].held = r
-			f.held.Store(r.file, nil)
-		}
+// hold opens a file now, because it may be long until it is read. An open file can be read to its end even if it is deleted. It returns
+// false if the file was rotated since it was found. After any error, Open tries again and reports it.
+func (f *Follower) hold(at *foundFile) (unmoved bool) {
+	r, err := f.openInOrder(*at)
+	if err == nil {
+		at.held = r
+		f.held.Store(r.file, nil)
 	}
+	return err != errMoved && err != ErrRotating && !errors.Is(err, fs.ErrNotExist)
 }
 
 // openNext returns the reader of the next file.
 func (f *Follower) openNext() (*reader, error) {
 	r := f.next[0].held
 	if r == nil {
-		return f.open(f.next[0])
+		return f.openInOrder(f.next[0])
 	}
 	if _, open := f.held.LoadAndDelete(r.file); !open {
 		return nil, errClosed
@@ -112,7 +117,31 @@ func (f *Follower) openNext() (*reader, error) {
 	return r, nil
 }
 
-// closeHeldFiles closes the files that openKnownFiles has opened and Open has not returned.
+// openInOrder opens a file, and records which files precede it.
+func (f *Follower) openInOrder(at foundFile) (r *reader, err error) {
+	if saved := at.part; saved != nil && (saved.Older != nil || at.name != f.Path) {
+		if r, err = f.open(at); err == nil {
+			r.order = saved.RotationOrder
+		}
+		return r, err
+	}
+	previous := f.last
+	if at.part != nil {
+		previous = nil
+	}
+	err = f.continueSearch(cmp.Or(at.reads, f.newReadSet()), func() (err error) {
+		if r, err = f.open(at); err == nil {
+			r.order = f.orderOf(r.info, previous)
+		}
+		return err
+	})
+	if err != nil && r != nil {
+		r.file.Close()
+	}
+	return r, err
+}
+
+// closeHeldFiles closes the files that hold has opened and Open has not returned.
 func (f *Follower) closeHeldFiles() {
 	for file := range f.held.Range {
 		if _, open := f.held.LoadAndDelete(file); open {
@@ -121,12 +150,26 @@ func (f *Follower) closeHeldFiles() {
 	}
 }
 
-// FollowAfterGone continues after a FileGoneError. It starts with the file that followed the missing one.
-func FollowAfterGone(config Config, gone SavedFile) (*Follower, error) {
-	f := newFollower(config)
-	f.reportedGone = true
-	f.startInventory()
-	return f, f.chooseFirstFile(&f.detectResetMtimes(gone)[0])
+// FollowAfterGone continues after a FileGoneError. It starts with the file that followed the missing one, which first identifies.
+func FollowAfterGone(config Config, gone SavedFile) (f *Follower, first SavedFile, err error) {
+	for range extraFindAttempts {
+		f = newFollower(config)
+		f.reportedGone = true
+		f.startInventory()
+		if err = f.chooseFirstFile(&f.detectResetMtimes(gone)[0]); err == nil {
+			err = f.continueSearch(f.next[0].reads, func() (err error) {
+				first, err = f.identify(f.next[0])
+				return err
+			})
+		}
+		if err == nil {
+			return f, first, nil
+		}
+		if f.Close(); err != ErrRotating {
+			break
+		}
+	}
+	return nil, first, err
 }
 
 // chooseFirstFile starts with the file at the path, or with a rotated file that followed the lost part.
@@ -150,10 +193,14 @@ func (f *Follower) chooseFirstFile(lost *SavedFile) error {
 			return fmt.Errorf("cannot determine the next file in %s: %w", filepath.Dir(f.Path), f.searchErr)
 		}
 	}
-	if ok {
-		f.next[0] = next
+	if !ok { // the log is empty
+		if next.name, next.info = f.Path, next.reads.log.info; next.info == nil {
+			return next.reads.missing
+		}
 	}
-	f.openKnownFiles()
+	f.next[0] = next
+	f.hold(&f.next[0])
+	f.recordBacklog()
 	return nil
 }
 

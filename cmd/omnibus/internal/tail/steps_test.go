@@ -43,7 +43,9 @@ func (s *stepper) note(event string) {
 
 // touch gives a file a later time than all others, which the file system's clock is too coarse for.
 func (s *stepper) touch(name string) {
-	s.clock = latest(s.clock.Add(time.Microsecond), time.Now())
+	info, err := os.Stat(name)
+	s.must(err)
+	s.clock = latest(s.clock.Add(time.Microsecond), info.ModTime())
 	s.must(os.Chtimes(name, time.Time{}, s.clock))
 }
 

@@ -22,6 +22,7 @@
 //     present target. They are read if their dates agree with their modification times. Otherwise they are reported to the
 //     user.
 //  5. Rules 3 and 4 rely on names and times. An Inventory checks their result by the text alone.
+//  6. A search counts only if the log was not rotated during it; see read_set.go.
 //
 // The package checks the file ten times a second, which costs two system calls. File system notifications (fsnotify) were
 // rejected: network drives and some containers do not send them, so polling would be necessary anyway.
@@ -95,9 +96,9 @@ var errClosed = errors.New("following has stopped")
 // returns.
 type Follower struct {
 	Config
-	resolved string       // the path without symbolic links, when it last existed
-	oldKind  string       // kind of the subfolders with rotated files; empty for none
-	sought   *Fingerprint // the file for which rotatedSuccessors last searched in other folders
+	resolved string   // the path without symbolic links, when it last existed
+	reads    *readSet // of the search that is in progress, or nil
+	searchState
 
 	next     []foundFile       // files to open, in this order
 	last     *fileIdentity     // the file opened last
@@ -105,17 +106,13 @@ type Follower struct {
 	watches  []*LateWriteWatch // the files before it, and an empty one after it
 	held     sync.Map          // the set of the open files in next, which Close may close from another goroutine
 
-	watched         pathWatch
-	history         pathHistory
-	finished        finishedFiles
-	unsent          unsentCheck
-	copying         fileStabilityTracker // while a log has the temporary name of renamecopy
-	abandoned       []foundFile          // files with that name that were not copied
-	compressing     fileStabilityTracker
-	reportedTargets targetChange        // in the last message of reportUncertainSuccessor
-	reportedOlder   targetChange        // the same for reportLinkToOlderFile
-	heads           map[string]fileHead // of rotated files, by name
-	reportedOrder   []foundFile
+	watched     pathWatch
+	history     pathHistory
+	finished    finishedFiles
+	unsent      unsentCheck
+	copying     fileStabilityTracker // while a log has the temporary name of renamecopy
+	compressing fileStabilityTracker
+	heads       map[string]fileHead // of rotated files, by name
 
 	missing, unopenable, unlisted transientError                           // no file at the path; the file cannot be opened; its folder cannot be listed
 	searchErr                     error                                    // why the last search may have missed a file
@@ -123,7 +120,6 @@ type Follower struct {
 	readDir                       func(name string) ([]os.DirEntry, error) // os.ReadDir, except in tests
 	reportedNULs                  bool
 	reportedGone                  bool // the caller has reported that the last file is missing
-	reportedContinued             bool
 	keepNULs                      bool
 	caughtUp                      bool
 
@@ -132,8 +128,21 @@ type Follower struct {
 	cause  error // set before closed is closed
 }
 
+// searchState is what searches have found out or reported. It is restored after one that a rotation has disturbed.
+type searchState struct {
+	oldKind   string       // kind of the subfolders with rotated files; empty for none
+	sought    *Fingerprint // the file for which rotatedSuccessors last searched in other folders
+	abandoned []foundFile  // files with the temporary name of renamecopy that were not copied
+
+	reportedTargets   targetChange // in the last message of reportUncertainSuccessor
+	reportedOlder     targetChange // the same for reportLinkToOlderFile
+	reportedOrder     []foundFile
+	reportedContinued bool
+}
+
 // fileIdentity is what is known of an opened file. It finds the file even if it was renamed or compressed since.
 type fileIdentity struct {
+	file    *os.File // nil or closed unless it is being read
 	info    os.FileInfo
 	sum     *Fingerprint
 	target  string // the link's target when the path named this file
@@ -158,6 +167,7 @@ type foundFile struct {
 	target  string      // as in fileIdentity, if the path is now a link to another file
 	skipped []foundFile // skipped files before it
 	later   []foundFile // the files that were to follow it when it was found
+	reads   *readSet    // of the search that has chosen it as the next file, or nil
 	held    *reader     // its open reader, or nil
 	deleted bool        // only Config.Reopen can open it
 	guessed bool        // it may be another file with the same text
@@ -240,7 +250,6 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				f.reportDroppedSuccessors(f.next[0])
 				r.recordLength(f.next[0])
 				f.recordFinished()
-				r.order = f.orderAtOpen(f.next[0], r.info)
 				f.recordSkipped(&r.fileIdentity)
 				r.search.before, r.search.reported = f.last, f.next[0].skipped
 				f.next, f.last = f.next[1:], &r.fileIdentity

@@ -59,15 +59,19 @@ func (r *reader) checkCopies(text bool) error {
 		s.paused = false
 		return nil
 	}
-	if sum.Bytes == 0 && s.saved != nil && s.checked != nil { // Open has reported the earlier ones
-		r.reportUnreadFiles(foundFile{name: r.Path, info: info, part: s.saved})
-	}
 	r.searchErr = nil
-	copies := slices.DeleteFunc(r.rotatedSince(info), func(at foundFile) bool {
-		return containsFile(s.cleared, at) || r.isSeparate(at.name, sum.Bytes == 0)
+	var copies []foundFile
+	r.atomically(func() error { // errors are in r.searchErr
+		copies = slices.DeleteFunc(r.rotatedSince(info), func(at foundFile) bool {
+			return containsFile(s.cleared, at) || r.isSeparate(at.name, sum.Bytes == 0)
+		})
+		return nil
 	})
 	if r.trackError(&r.unlisted, r.searchErr); r.searchErr != nil || len(copies) > 0 && r.compressing.checkIncomplete(copies) {
 		return errWriteInProgress
+	}
+	if sum.Bytes == 0 && s.saved != nil && s.checked != nil { // Open has reported the earlier ones
+		r.reportUnreadFiles(foundFile{name: r.Path, info: info, part: s.saved})
 	}
 	for _, at := range copies {
 		switch {

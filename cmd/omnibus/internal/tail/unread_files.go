@@ -84,7 +84,7 @@ func (f *Follower) findCopiesOfEmptyLog(next foundFile) (names []string) {
 		case !strings.HasPrefix(at.name, f.resolved+".") && (!gap.mayHaveHad(at) || hasRotatedFileIn(nearby, at)):
 		case at.info.ModTime().Before(next.part.Since), at.isSameFile(next), at.name == f.Path+copySuffix, f.isOwnFile(at.name):
 		case f.Neighbors != nil && f.Neighbors.Selects(at.name):
-		case !at.isPrefixOfAny([]foundFile{next, {name: f.Path}}):
+		case !at.isEmpty() && !at.isPrefixOfAny([]foundFile{next, {name: f.Path}}):
 			names = append(names, at.name)
 		}
 	}

@@ -139,9 +139,12 @@ func (f *Follower) isSelected(at foundFile) bool {
 	return f.Neighbors != nil && f.Neighbors.Selects(at.name)
 }
 
-// isStillAtEnd reports whether the log was neither rotated nor truncated since it was read to its end.
+// isStillAtEnd reports whether the log was not written to, rotated or truncated since it was read to its end.
 func (f *Follower) isStillAtEnd() bool {
 	if _, found := f.findNextFile(*f.last); found {
+		return false
+	}
+	if now, err := f.last.file.Stat(); err == nil && !hasCompressedSuffix(now.Name()) && textEnd(f.last.file, now.Size()) > f.last.sum.Bytes {
 		return false
 	}
 	log, err := sysfile.Stat(f.Path)

@@ -15,7 +15,7 @@ func (at *foundFile) isArchiveOf(of fileIdentity) bool {
 		return false
 	}
 	if size := xzSize(at.name); size >= 0 && of.sum != nil {
-		return size == of.sum.Bytes && !at.isOlderThan(of.info)
+		return size == of.sum.Bytes && !at.isOlderThan(of.info.ModTime())
 	}
 	return at.info.ModTime().Sub(of.info.ModTime()).Abs() < time.Second
 }

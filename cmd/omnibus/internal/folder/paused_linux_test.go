@@ -1,0 +1,102 @@
+package folder_test
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/logtest"
+)
+
+var errKilled = errors.New("killed")
+
+// memoryJournal is a folder.Output. After a kill it accepts nothing, so the state is not saved either.
+type memoryJournal struct {
+	log *logtest.Log
+
+	mu     sync.Mutex
+	notes  map[string][]byte
+	killed error
+}
+
+func (j *memoryJournal) Store(_ context.Context, _ string, records []omnibus.Record, note omnibus.JournalNote) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.killed == nil {
+		var lines []string
+		for _, record := range records {
+			lines = append(lines, string(record.Value))
+		}
+		j.notes[note.Name] = note.Value
+		j.log.Receive(lines)
+	}
+	return j.killed
+}
+
+func (j *memoryJournal) Note(_ context.Context, name string) ([]byte, bool, error) {
+	value, found := j.notes[name]
+	return value, found, nil
+}
+
+func (j *memoryJournal) Sync(context.Context) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.killed
+}
+
+func (j *memoryJournal) Skip(bad *input.BadInputError) error { return bad }
+
+func (j *memoryJournal) setKilled(err error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.killed = err
+}
+
+func (j *memoryJournal) notify(text string) {
+	if j.Sync(context.Background()) == nil {
+		j.log.Record("omnibus: " + text)
+	}
+}
+
+func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
+	t.Parallel()
+	logtest.RunSeeds(t, "0-179", func(t *testing.T, log *logtest.Log, random *rand.Rand) {
+		journal := &memoryJournal{log: log, notes: make(map[string][]byte)}
+		pattern := []string{"**", "**/*.log"}[random.IntN(2)]
+		config := folder.Config{
+			Patterns: []string{filepath.Join(filepath.Dir(log.Path), pattern)}, Dir: t.TempDir(), Started: log.Started, Follow: true,
+			Input: &input.Options{}, RecordBytesMax: 1000, Output: journal, Notify: journal.notify, Recover: func() {},
+		}
+		run := func(ctx context.Context) {
+			log.Record("start " + pattern)
+			if result, err := folder.Run(ctx, config); journal.Sync(ctx) == nil && (err != nil || len(result.Failed)+len(result.Missing) > 0) {
+				t.Errorf("%+v, %v", result, err)
+			}
+		}
+		for range 3 {
+			ctx, cancel := context.WithCancel(t.Context())
+			var running sync.WaitGroup
+			running.Go(func() { run(ctx) })
+			log.ActForAWhile(random)
+			journal.setKilled(errKilled)
+			cancel()
+			running.Wait()
+			journal.setKilled(nil)
+			log.ActAtAccess(random.IntN(300))
+		}
+		log.ActAtAccess(0)
+		config.ExitAtEnd = true
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		if run(ctx); ctx.Err() != nil {
+			t.Error("the last run does not end")
+		}
+	})
+}

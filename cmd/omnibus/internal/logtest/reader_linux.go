@@ -1,0 +1,159 @@
+package logtest
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// logs has each *Log by its folder.
+var logs sync.Map
+
+func init() {
+	sysfile.TestHookAccess = func(name string) {
+		for range 3 {
+			if l, found := logs.Load(name); found {
+				l.(*Log).countAccess()
+			}
+			name = filepath.Dir(name)
+		}
+	}
+}
+
+func (l *Log) register() {
+	logs.Store(filepath.Dir(l.Path), l)
+	l.t.Cleanup(func() { logs.Delete(filepath.Dir(l.Path)) })
+}
+
+// RunSeeds calls test in simulated time for each seed of OMNIBUS_TEST_PAUSES, or else of a range like "0-99". Then it checks what the
+// log has received.
+func RunSeeds(t *testing.T, seeds string, test func(t *testing.T, log *Log, random *rand.Rand)) {
+	if sysfile.CreationTime(t.TempDir()).IsZero() {
+		t.Skip("without creation times, reused inode numbers are not recognized")
+	}
+	var first, last uint64
+	if _, err := fmt.Sscanf(cmp.Or(os.Getenv("OMNIBUS_TEST_PAUSES"), seeds), "%d-%d", &first, &last); err != nil {
+		t.Fatalf("OMNIBUS_TEST_PAUSES: %v", err)
+	}
+	var running sync.WaitGroup
+	slots := make(chan struct{}, 16) // most of the time is spent in awaitClockTick
+	for seed := first; seed <= last; seed++ {
+		mode := modes[seed%uint64(len(modes))]
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			t.Run(fmt.Sprint(seed, " ", mode), func(t *testing.T) {
+				log, random := newLog(t, mode, seed), rand.New(rand.NewPCG(seed, 2))
+				defer log.verify()
+				synctest.Test(t, func(t *testing.T) {
+					if random.IntN(2) == 0 { // files then look old, and otherwise recent
+						time.Sleep(time.Until(log.Started) + time.Minute)
+					}
+					test(t, log, random)
+				})
+			})
+		})
+	}
+	running.Wait()
+}
+
+// ActForAWhile acts during some seconds, both while the reader is idle and between its system calls.
+func (l *Log) ActForAWhile(random *rand.Rand) {
+	for range 1 + random.IntN(3) {
+		time.Sleep(time.Duration(random.IntN([]int{1000, 8000}[random.IntN(2)]))*time.Millisecond + time.Microsecond)
+		l.Act()
+		l.ActAtAccess(random.IntN([]int{30, 200, 1000}[random.IntN(3)]))
+	}
+	time.Sleep(time.Duration(random.IntN(5000)) * time.Millisecond)
+}
+
+// ActAtAccess calls Act before the reader's nth next access to the folder. 0 cancels that.
+func (l *Log) ActAtAccess(n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.countdown = n
+}
+
+func (l *Log) countAccess() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.countdown--; l.countdown == 0 {
+		l.history = append(l.history, "paused in "+callers())
+		l.act()
+	}
+}
+
+var readerFunction = regexp.MustCompile(`/(?:tail|folder|bookmark)\.(?:\S+\)\.)?(\w+)$`)
+
+func callers() string {
+	var names []string
+	counters := make([]uintptr, 32)
+	for frames, more := runtime.CallersFrames(counters[:runtime.Callers(0, counters)]), true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		if name := readerFunction.FindStringSubmatch(frame.Function); name != nil {
+			names = append(names, fmt.Sprint(name[1], ":", frame.Line))
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+// Record adds an event to the history that a failure prints.
+func (l *Log) Record(event string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.history = append(l.history, strings.ReplaceAll(event, filepath.Dir(l.Path)+"/", ""))
+}
+
+// Receive records lines that the reader has delivered.
+func (l *Log) Receive(lines []string) {
+	if lines = slices.DeleteFunc(lines, func(line string) bool { return l.header != "" && line == l.header }); len(lines) == 0 {
+		return
+	}
+	numbers := make([]int, len(lines))
+	for i, line := range lines {
+		if number, padding, _ := strings.Cut(line, " "); len(padding) >= 20 && strings.Trim(padding, "x") == "" {
+			numbers[i], _ = strconv.Atoi(number)
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.received, l.history = append(l.received, numbers...), append(l.history, "received "+ranges(numbers))
+}
+
+// verify checks that each line was received once and in order, and that no event claims a loss. Files that have only a header may be
+// named as left out.
+func (l *Log) verify() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	history := strings.Join(l.history, "\n")
+	if got, want := ranges(l.received), fmt.Sprint("1-", l.written); got != want && (got != "" || l.written > 0) {
+		l.t.Errorf("received lines %s, want %s\n%s", got, want, history)
+	} else if strings.Contains(history, "not sent") && l.header == "" || l.t.Failed() {
+		l.t.Errorf("a false report:\n%s", history)
+	}
+}
+
+// ranges returns numbers in the form "1-20 15-30".
+func ranges(numbers []int) string {
+	var list []string
+	for from, i := 0, 1; i <= len(numbers); i++ {
+		if i == len(numbers) || numbers[i] != numbers[i-1]+1 {
+			list, from = append(list, fmt.Sprint(numbers[from], "-", numbers[i-1])), i
+		}
+	}
+	return strings.Join(list, " ")
+}
