@@ -252,6 +252,9 @@ func (a *fileMatcher) trackNewFile(f *file) {
 		return
 	}
 	if !a.fromEnd && (a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {
+		if c := a.waiting[f.path]; c != nil && !c.passive {
+			a.recordMissedFile(f)
+		}
 		return
 	}
 	identified := a.identifyNewFile(f)

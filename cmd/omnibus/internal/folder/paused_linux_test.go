@@ -76,8 +76,15 @@ func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
 		}
 		run := func(ctx context.Context) {
 			log.Record("start " + pattern)
-			if result, err := folder.Run(ctx, config); journal.Sync(ctx) == nil && (err != nil || len(result.Failed)+len(result.Missing) > 0) {
+			result, err := folder.Run(ctx, config)
+			if journal.Sync(ctx) != nil {
+				return
+			}
+			if err != nil || len(result.Failed) > 0 {
 				t.Errorf("%+v, %v", result, err)
+			}
+			for _, loss := range result.Missing {
+				log.ReportLoss(loss)
 			}
 		}
 		for range 3 {
@@ -91,7 +98,7 @@ func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
 			journal.setKilled(nil)
 			log.ActAtAccess(random.IntN(300))
 		}
-		log.ActAtAccess(0)
+		log.Finish()
 		config.ExitAtEnd = true
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()

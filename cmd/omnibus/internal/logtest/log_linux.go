@@ -1,8 +1,6 @@
 package logtest
 
 import (
-	"bytes"
-	"compress/gzip"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -40,16 +38,16 @@ type Log struct {
 	written   int
 	received  []int
 	rotations int
-	countdown int // the number of the reader's accesses until the next actions, or 0
+	steps     []step // the rest of a rotation
+	slow      bool   // a rotation may stop for a moment between two steps
+	countdown int    // the number of the reader's accesses until the next actions, or 0
 	history   []string
 }
 
 // newLog returns a log that does not exist yet.
 func newLog(t *testing.T, mode string, seed uint64) *Log {
 	l := &Log{Path: filepath.Join(t.TempDir(), "app.log"), t: t, mode: strings.Fields(mode), random: rand.New(rand.NewPCG(seed, 1))}
-	if l.Started, l.Deletes = time.Now(), l.random.IntN(3) > 0; !l.Deletes { // after a deletion, a header may be taken for the old file's text
-		l.header = "id"
-	}
+	l.Started, l.Deletes, l.header = time.Now(), l.random.IntN(3) > 0, []string{"", "id"}[l.random.IntN(2)]
 	l.register()
 	awaitClockTick()
 	return l
@@ -70,8 +68,10 @@ func (l *Log) Act() {
 	l.act()
 }
 
-// Write makes sure that the log exists, and may add lines.
-func (l *Log) Write() {
+// Finish ends all changes, and makes sure that the log exists.
+func (l *Log) Finish() {
+	l.ActAtAccess(0)
+	l.finishRotation()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	awaitClockTick()
@@ -81,6 +81,7 @@ func (l *Log) Write() {
 func (l *Log) act() {
 	var actions []string
 	for range 1 + l.random.IntN([]int{2, 7}[l.random.IntN(2)]) {
+		l.takeSteps(len(l.steps))
 		awaitClockTick()
 		switch choice := l.random.IntN(10); {
 		case choice < 3 && l.Deletes && l.written > 0 && len(l.received) >= l.written:
@@ -89,11 +90,28 @@ func (l *Log) act() {
 			l.write(l.Path)
 			actions = append(actions, fmt.Sprint("write to ", l.written))
 		default:
-			l.rotate()
+			l.planRotation()
 			actions = append(actions, fmt.Sprint("rotate at ", l.written))
 		}
 	}
+	if l.slow && len(l.steps) > 0 && len(l.received) > 0 { // the rotated files of a log that was never seen count as separate ones
+		l.takeSteps(max(0, len(l.steps)-1-l.random.IntN(10)))
+		actions = append(actions, "stop before "+l.steps[0].name)
+		time.AfterFunc(time.Duration(l.random.IntN(900))*time.Millisecond+time.Microsecond, l.finishRotation)
+	} else {
+		l.takeSteps(len(l.steps))
+	}
 	l.history = append(l.history, strings.Join(actions, ", "))
+}
+
+func (l *Log) finishRotation() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.steps) > 0 {
+		awaitClockTick()
+		l.takeSteps(len(l.steps))
+		l.history = append(l.history, "finish the rotation")
+	}
 }
 
 // awaitClockTick waits in real time, because the creation time of a file cannot be set.
@@ -127,71 +145,6 @@ func (l *Log) read(name string) []byte {
 	text, err := os.ReadFile(name)
 	l.check(err)
 	return text
-}
-
-// rotatedName returns the name of the nth newest rotated file, without the ending of a compression.
-func (l *Log) rotatedName(n int) string {
-	switch {
-	case l.has("dateext"):
-		return fmt.Sprint(l.Path, "-20260131-", 1769817600+l.rotations-n)
-	case l.has("extension"):
-		return fmt.Sprint(strings.TrimSuffix(l.Path, "log"), n, ".log")
-	case l.has("olddir"):
-		return fmt.Sprint(filepath.Dir(l.Path), "/old/app.log.", n)
-	}
-	return fmt.Sprint(l.Path, ".", n)
-}
-
-func (l *Log) rotate() {
-	l.append(l.Path, nil)
-	awaitClockTick()
-	l.rotations++
-	to := l.rotatedName(1)
-	l.check(os.MkdirAll(filepath.Dir(to), 0o700))
-	if l.has("delaycompress") {
-		l.compress(to)
-	}
-	for n := l.rotations - 1; n > 0 && !l.has("dateext"); n-- {
-		for _, ending := range []string{"", ".gz"} {
-			os.Rename(l.rotatedName(n)+ending, l.rotatedName(n+1)+ending) // it may not exist
-		}
-	}
-	switch l.mode[0] {
-	case "copy":
-		l.append(to, l.read(l.Path))
-	case "copytruncate":
-		l.append(to, l.read(l.Path))
-		l.check(os.Truncate(l.Path, 0))
-	case "renamecopy":
-		l.append(to, l.read(l.Path))
-		l.check(os.Remove(l.Path))
-	default:
-		if l.check(os.Rename(l.Path, to)); l.has("create") {
-			l.append(l.Path, nil)
-		}
-		if !l.has("compress") && l.random.IntN(2) == 0 { // the logger has yet to reopen its log
-			awaitClockTick()
-			l.write(to)
-		}
-	}
-	if l.has("compress") && !l.has("delaycompress") {
-		l.compress(to)
-	}
-}
-
-// compress replaces a file as gzip does, if it exists.
-func (l *Log) compress(name string) {
-	info, err := os.Stat(name)
-	if err != nil {
-		return
-	}
-	var compressed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&compressed, gzip.HuffmanOnly)
-	w.Write(l.read(name))
-	l.check(w.Close())
-	l.append(name+".gz", compressed.Bytes())
-	l.check(os.Chtimes(name+".gz", time.Time{}, info.ModTime()))
-	l.check(os.Remove(name))
 }
 
 func (l *Log) remove() (what string) {

@@ -59,7 +59,7 @@ func RunSeeds(t *testing.T, seeds string, test func(t *testing.T, log *Log, rand
 				log, random := newLog(t, mode, seed), rand.New(rand.NewPCG(seed, 2))
 				defer log.verify()
 				synctest.Test(t, func(t *testing.T) {
-					if random.IntN(2) == 0 { // files then look old, and otherwise recent
+					if log.slow = random.IntN(2) == 0; !log.slow { // files then look old, and otherwise recent
 						time.Sleep(time.Until(log.Started) + time.Minute)
 					}
 					test(t, log, random)
@@ -132,6 +132,13 @@ func (l *Log) Receive(lines []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.received, l.history = append(l.received, numbers...), append(l.history, "received "+ranges(numbers))
+}
+
+// ReportLoss fails the test, unless a file may have been deleted with a header that was not read.
+func (l *Log) ReportLoss(loss any) {
+	if l.header == "" || !l.Deletes {
+		l.t.Errorf("a reported loss: %+v", loss)
+	}
 }
 
 // verify checks that each line was received once and in order, and that no event claims a loss. Files that have only a header may be

@@ -186,29 +186,32 @@ func (at *foundFile) isCopy(of fileIdentity) bool {
 	if of.earlierCopy != nil && isFileUnchanged(of.earlierCopy, at.info) {
 		return true
 	}
-	if isUnsupportedArchive(at.name) || at.isOlderThan(of.info.ModTime()) {
+	if of.gone || isUnsupportedArchive(at.name) || at.isOlderThan(of.info.ModTime()) {
 		return false
 	}
 	if known := of.archive; known.info != nil && known.sum == *of.sum && isFileUnchanged(known.info, at.info) {
 		return true
 	}
-	if !at.matchesFingerprint(of.sum) || at.isLongerThanDeleted(of) {
+	if !at.matchesFingerprint(of.sum) || at.isLongerThan(of) {
 		return false
 	}
 	*of.archive = cachedCopy{at.info, *of.sum}
 	return true
 }
 
-// isLongerThanDeleted reports whether a file has more text than a short one that was deleted while it was open. It is then a later log
-// with the same header.
-func (at *foundFile) isLongerThanDeleted(of fileIdentity) bool {
-	info, err := of.file.Stat()
-	if err != nil || !isDeleted(info) || of.sum.IsDistinctive() {
+// isLongerThan reports whether a file has more text than a short one whose final length is known. It is then a later log with the same
+// header.
+func (at *foundFile) isLongerThan(of fileIdentity) bool {
+	if of.file == nil || of.sum.IsDistinctive() {
 		return false
 	}
-	size := info.Size()
-	if hasCompressedSuffix(info.Name()) {
-		size = of.sum.Bytes
+	size := of.sum.Bytes
+	if !hasCompressedSuffix(of.file.Name()) {
+		info, err := of.file.Stat()
+		if err != nil || !isDeleted(info) {
+			return false
+		}
+		size = info.Size()
 	}
 	more, _ := at.bytesAfter(size)
 	return more > 0

@@ -68,6 +68,26 @@ func (at *foundFile) matchesFingerprint(sum *Fingerprint) bool {
 	return err == nil && head == *sum
 }
 
+// followsLaterLog reports whether another log came between a file and what seems to be its copy. Logs that are empty, or have only a
+// header, all look alike.
+func followsLaterLog(copied foundFile, list []foundFile, of fileIdentity) bool {
+	if of.order.Untimed || of.order.Older == nil || of.sum.IsDistinctive() && of.earlierCopy == nil {
+		return false
+	}
+	return slices.ContainsFunc(list, func(at foundFile) bool {
+		if modified := at.info.ModTime(); !modified.After(of.info.ModTime()) || !modified.Before(copied.info.ModTime()) || !isSameSeries(at, copied) {
+			return false
+		}
+		head, err := at.headFingerprint()
+		return err == nil && !copied.hasPrefix(&head) && !slices.Contains(of.order.Older, head.Head)
+	})
+}
+
+// isSameSeries reports whether two names differ only in their numbers and their compression.
+func isSameSeries(a, b foundFile) bool {
+	return digits.ReplaceAllString(trimCompressedSuffix(a.name), "0") == digits.ReplaceAllString(trimCompressedSuffix(b.name), "0")
+}
+
 func (at *foundFile) headFingerprint() (head Fingerprint, err error) {
 	err = at.withContent(func(text io.Reader) error {
 		head, _, err = headFingerprintOf(text)

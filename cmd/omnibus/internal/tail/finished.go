@@ -215,6 +215,8 @@ func (f *Follower) locateFinished(list []FinishedFile) bool {
 		files := slices.Concat(all, targets)
 		if own := slices.IndexFunc(files, file.isSameFile); own >= 0 {
 			file.at = files[own]
+		} else if archive := slices.IndexFunc(before, file.isUnchangedIn); archive >= 0 {
+			file.at = before[archive]
 		} else if file.Bytes > 0 {
 			for _, at := range slices.Backward(slices.Concat(targets, before)) {
 				if at.name != f.linkTarget() && file.matches(at) {
@@ -251,6 +253,16 @@ func linkTargetCandidates(target string) (list []foundFile) {
 // isSameFile reports whether at is the file itself.
 func (file *FinishedFile) isSameFile(at foundFile) bool {
 	return !file.Born.IsZero() && inode(at.info) == file.Inode && creationTime(at.name).Equal(file.Born) && file.matches(at)
+}
+
+// isUnchangedIn reports whether an archive has the file's text and modification time.
+func (file *FinishedFile) isUnchangedIn(at foundFile) bool {
+	return file.Bytes > 0 && at.info.ModTime().Equal(file.Modified) && file.matches(at)
+}
+
+// mayHaveBecome is like matches, but false if the file's text is a header that others of a list have too.
+func (file *FinishedFile) mayHaveBecome(at foundFile, list []foundFile) bool {
+	return file.matches(at) && (file.IsDistinctive() || file.Bytes > 0 && !slices.ContainsFunc(withoutName(list, at.name), file.matches))
 }
 
 // matches reports whether at may be the file, its copy or its compressed form.

@@ -359,7 +359,7 @@ func indexOfFile(list []foundFile, of fileIdentity) int {
 	if i := slices.IndexFunc(list, func(at foundFile) bool { return at.matchesIdentity(of.info, of.born, of.sum) }); i >= 0 {
 		return i
 	}
-	if i := slices.IndexFunc(list, func(at foundFile) bool { return at.isCopy(of) }); i >= 0 {
+	if i := slices.IndexFunc(list, func(at foundFile) bool { return at.isCopy(of) }); i >= 0 && !followsLaterLog(list[i], list, of) {
 		return i
 	}
 	return slices.IndexFunc(list, func(at foundFile) bool { return at.isArchiveOf(of) })

@@ -165,7 +165,7 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	// The warning about an open file is repeated, because its text may be lost when its writer ends.
 	text.MayGrow = index.mayGrowTo(text, head) && (file.writer == nil || v.wasJustReported(file))
 	switch {
-	case text.MayGrow, err == nil && index.contains(text, head), err != nil && index.hasSourceOf(file.foundFile):
+	case text.MayGrow, err == nil && index.contains(text, head), err != nil && (index.hasSourceOf(file.foundFile) || isBeingCompressed(file.foundFile)):
 		return text, true
 	case err != nil && mayBeIncomplete(file.foundFile), !isRead(file.Log):
 		return text, false
@@ -174,6 +174,12 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	}
 	text.MayGrow = true
 	return text, v.report(file)
+}
+
+// isBeingCompressed reports whether an archive's original still exists, and is checked in its place.
+func isBeingCompressed(at foundFile) bool {
+	original, err := sysfile.Lstat(trimCompressedSuffix(at.name))
+	return err == nil && hasCompressedSuffix(at.name) && !isUnsupportedArchive(at.name) && !at.isOlderThan(original.ModTime())
 }
 
 // mayBeIncomplete reports whether a file that cannot be read may be an archive that is being written.

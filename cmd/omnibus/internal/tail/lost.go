@@ -141,7 +141,7 @@ func (f *Follower) advanceHistory(next foundFile) (unread []pathObservation, wat
 func (s *pathHistory) advanceTo(next foundFile) (unread []pathObservation, watched bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := slices.IndexFunc(s.list, func(seen pathObservation) bool { return seen.isSameFile(next) })
+	i := s.indexOf(next)
 	if i < 0 {
 		return nil, false
 	}
@@ -150,6 +150,20 @@ func (s *pathHistory) advanceTo(next foundFile) (unread []pathObservation, watch
 	s.list = slices.Clone(s.list[i:])
 	s.list[0].read = true
 	return unread, watched
+}
+
+// indexOf returns the observation of a file, or -1. One that has only a header matches later logs too, so the longest text decides.
+func (s *pathHistory) indexOf(at foundFile) int {
+	best := -1
+	for i, seen := range s.list {
+		if !seen.cut && at.matchesIdentity(seen.info, seen.born, &seen.head) {
+			return i
+		}
+		if seen.head.Bytes > 0 && (best < 0 || seen.head.Bytes > s.list[best].head.Bytes) && at.hasPrefix(&seen.head) {
+			best = i
+		}
+	}
+	return best
 }
 
 // reportSkipped reports the files that should have been read before next: files that cannot be read here, and deleted files.

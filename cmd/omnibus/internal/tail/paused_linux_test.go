@@ -48,8 +48,8 @@ func (r *resumer) readAll(f *Follower) {
 	}
 	f.CloseFromReader()
 	r.config.Finished, r.config.Inventory = f.FinishedFiles(), f.InventoryState()
-	if losses := f.Losses(); len(losses) > 0 {
-		r.Errorf("losses: %+v", losses)
+	for _, loss := range f.Losses() {
+		r.log.ReportLoss(loss)
 	}
 }
 
@@ -106,12 +106,12 @@ func TestFollow_ALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
 			finished := random.IntN(len(r.files))
 			if log.Deletes {
 				finished = len(r.files) - 1
+				r.files[finished].End = 0
 			}
 			r.files, r.sent = r.files[finished:], r.sent[finished:]
 			log.Act()
 		}
-		log.ActAtAccess(0)
-		log.Write()
+		log.Finish()
 		r.config.ExitAtEnd = true
 		f := r.start()
 		defer time.AfterFunc(5*time.Minute, f.Close).Stop()

@@ -31,12 +31,11 @@ type reader struct {
 	end          int64       // where the earlier process ended the file; 0 if it did not
 	buffer       *readBuffer // nil before the first Read
 
-	truncated bool   // the file must be read again from its beginning
-	stalled   bool   // see reportStalled
-	deleted   bool   // see recordDeletion
-	head      []byte // see recordHead
-	recent    []byte // the last text read
-	quiet     time.Time
+	stalled bool   // see reportStalled
+	deleted bool   // see recordDeletion
+	head    []byte // see recordHead
+	recent  []byte // the last text read
+	quiet   time.Time
 
 	editCheck editCheck
 	search    copySearch
@@ -238,6 +237,9 @@ func (r *reader) switchIfReplaced(next foundFile) bool {
 		r.Notify(NotACopy(r.Path, "the previous file with that name", r.sum.Bytes))
 		return false
 	}
+	if !r.search.active && r.born.After(creationTime(r.Path)) { // it is a copy of the log, and may be incomplete
+		return r.switchTo(at) == nil
+	}
 	old, err := r.exchangeFile(at)
 	if err != nil {
 		return false
@@ -272,8 +274,10 @@ func (r *reader) switchToCopy() error {
 		return ErrRotating
 	}
 	var later []foundFile
+	truncated := r.fileIdentity
+	truncated.gone = true
 	if err := r.atomically(func() error {
-		later = slices.DeleteFunc(r.rotatedSuccessors(r.fileIdentity), func(at foundFile) bool { return isUnsupportedArchive(at.name) || at.isEmpty() })
+		later = slices.DeleteFunc(r.rotatedSuccessors(truncated), func(at foundFile) bool { return isUnsupportedArchive(at.name) || at.isEmpty() })
 		return nil
 	}); err != nil {
 		return err
@@ -285,7 +289,7 @@ func (r *reader) switchToCopy() error {
 			"and any that it has kept are sent twice",
 			r.Path, sum.Bytes))
 	}
-	r.truncated, r.next = true, []foundFile{{name: r.Path, info: r.info}}
+	r.gone, r.next = true, []foundFile{{name: r.Path, info: r.info}}
 	if len(later) > 0 { // the file was copied and cut again since
 		r.next = later[:1]
 	}
@@ -340,7 +344,7 @@ func (r *reader) replaceOpenFile(other *reader) (old *os.File) {
 
 // Close closes the file. If more text may arrive, the Follower checks the file for some time before it closes it.
 func (r *reader) Close() error {
-	if !r.plain || r.end > 0 || r.truncated {
+	if !r.plain || r.end > 0 || r.gone {
 		return r.file.Close()
 	}
 	r.addWatch(&LateWriteWatch{file: r.file, end: r.sum.Bytes})

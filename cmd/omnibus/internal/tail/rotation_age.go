@@ -298,7 +298,7 @@ func (f *Follower) relativeAges(list []foundFile, own string, of *fileIdentity) 
 			ages[at.name] = ageUnknown
 		case slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.isSameFile(at) }):
 			ages[at.name] = ageOlder
-		case !of.order.Untimed && slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.matches(at) }):
+		case !of.order.Untimed && slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.mayHaveBecome(at, list) }):
 			ages[at.name] = ageFinished
 		case !of.order.Untimed && !at.info.ModTime().After(of.since):
 			ages[at.name] = ageUnlisted

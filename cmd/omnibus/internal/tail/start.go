@@ -183,6 +183,7 @@ func (f *Follower) chooseFirstFile(lost *SavedFile) error {
 		return nil
 	}
 	f.last = lost.identity()
+	f.last.gone = true
 	f.last.info, f.last.target = deletedFileInfo{since: lost.Since}, cmp.Or(f.absoluteTarget(lost.LinkTarget), f.linkTarget())
 	next, ok := f.findNextFile(*f.last)
 	for since := time.Now(); f.searchErr != nil; next, ok = f.findNextFile(*f.last) {

@@ -152,6 +152,7 @@ type fileIdentity struct {
 	order   RotationOrder
 	resumed bool // an earlier process opened it
 	reread  bool // an earlier process read it to its end
+	gone    bool // no file had its text, so one that gets it is a later log
 
 	archive *cachedCopy // the file's copy or compressed form, once known
 	// earlierCopy is the rotated form of a deleted file, which may have grown since.
@@ -255,6 +256,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				f.next, f.last = f.next[1:], &r.fileIdentity
 				f.watched, f.denied = pathWatch{}, nil
 				f.trackError(&f.unopenable, nil)
+				f.checkWatches()
 				return r, nil
 			}
 			f.searchAgain(err)
