@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // unloggedWarning returns a warning if Postgres resets the outbox, its sequence, a partition of it or one of the relay's tables after a crash.
@@ -41,4 +42,20 @@ func (l *lease) subscriberWarning(ctx context.Context, on connection) (string, e
 		return "", err
 	}
 	return "a subscription copies rows into the outbox, and their source keeps them: run a relay on one side only", nil
+}
+
+// hiddenTableWarning returns a warning if the outbox hides a table of its name in a later schema of search_path.
+func (l *lease) hiddenTableWarning(ctx context.Context, on connection) (string, error) {
+	if !l.isPostgres() || strings.Contains(string(l.Table), ".") {
+		return "", nil
+	}
+	table := ""
+	err := l.queryRow(ctx, on, []any{&table}, `select coalesce(min(hidden.oid::regclass::text), '')
+		from pg_class own join pg_class hidden using (relname) join pg_namespace n on n.oid = hidden.relnamespace
+		where own.oid = {regclass} and hidden.oid <> own.oid and hidden.relkind in ('r', 'p') and nspname = any (current_schemas(false))`)
+	if err != nil || table == "" {
+		return "", err
+	}
+	return fmt.Sprintf("the outbox hides %s in search_path, and this relay does not send that table's rows: "+
+		"move them, or give each relay its table with the schema", table), nil
 }

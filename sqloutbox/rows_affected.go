@@ -158,6 +158,10 @@ func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
 		risk = "rows may be sent twice"
 		warning, err = q.lease.subscriberWarning(ctx, on)
 	}
+	if err == nil && warning == "" {
+		risk = "rows may remain unsent"
+		warning, err = q.lease.hiddenTableWarning(ctx, on)
+	}
 	if err != nil {
 		return err
 	}

@@ -147,6 +147,15 @@ func TestRelay_WarnsOfAnUnloggedSequence(t *testing.T) {
 	o.awaitTrouble("omnibus_outbox_id_seq is unlogged")
 }
 
+func TestRelay_WarnsOfATableThatItsOutboxHides(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`create schema authorization current_user`, sqloutbox.DefaultTable.Schema(sqloutbox.LayoutRecord))
+	defer o.relay()()
+	o.awaitTrouble("the outbox hides public.omnibus_outbox")
+}
+
 func TestRelay_WarnsOfASubscription(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
