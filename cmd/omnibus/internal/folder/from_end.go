@@ -13,6 +13,9 @@ import (
 
 // skipExistingText makes an entry begin at the end of its file's text.
 func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
+	if now, err := sysfile.Stat(f.path); err == nil && tail.Inode(now) == e.Part.Inode && (f.isReplacedBy(now, e.Part.Born) || now.Size() < f.Size) {
+		return // it was rotated since the snapshot, so the entry's file has only new text
+	}
 	switch e.From, e.Seen = f.Size, e.now; {
 	case e.Compressed:
 		e.From = math.MaxInt64

@@ -144,9 +144,33 @@ func TestRotation_AnEmptyCompressedFileHidesNoLaterOne(t *testing.T) {
 			s.add("app.log.2.gz", gzipped(""))
 			s.add("app.log.1.gz", gzipped("a1\n"))
 			s.add("app.log", "a3\n")
+			if known { // an archive before these may have expired
+				s.warns("all rotated files of that time are gone", "*.log")
+			}
 			s.send("*.log")
 			s.has("a1 a2 a3")
 		})
+	}
+}
+
+func TestRotation_ADeletedLogKeepsItsKeyIfOnlyItsRotatedFilesAreSeen(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*", "--path-key")
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "a2\n")
+	s.send("*", "--path-key")
+	s.remove("app.log")
+	s.warns("was removed", "*", "--path-key")
+	s.rename("app.log.1", "app.log.3")
+	s.add("app.log.2", "a3\n")
+	s.add("app.log.1", "a4\n")
+	s.send("*", "--path-key")
+	s.has("a1 a2 a3 a4")
+	for _, record := range s.cluster.Records("t")[0] {
+		if string(record.Key) != s.path("app.log") {
+			t.Errorf("%s has the key %s", record.Value, record.Key)
+		}
 	}
 }
 

@@ -372,13 +372,21 @@ func (a *fileMatcher) findMissingLogs() {
 			} else {
 				a.notifyOnce(unmatchedMessage(files[i].path, log))
 			}
-			if e := a.addEntry(progress{Path: log, Part: part, Modified: part.Since, Pending: true, Preamble: a.inheritedPreamble(log)}); e != nil {
-				e.after, e.wake = probe.after, true
-			}
+			a.addMissingLog(probe, part)
 		} else {
 			a.reportOrphans(log, since)
 		}
 	}
+}
+
+// addMissingLog adds the entry of a log whose path has no file. probe has passed through rotatedFilesCutoff.
+func (a *fileMatcher) addMissingLog(probe *fileEntry, first tail.SavedFile) (added bool) {
+	e := a.addEntry(progress{Path: probe.Path, Part: first, Modified: first.Since, Pending: true, Preamble: a.inheritedPreamble(probe.Path)})
+	if e != nil {
+		e.after, e.wake = probe.after, true
+		a.indexEntry(e)
+	}
+	return e != nil
 }
 
 // isCompressedNewLog reports whether a file is the compressed form of a log that was never seen, under this name or another.

@@ -72,7 +72,7 @@ func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
 		pattern := []string{"**", "**/*.log"}[random.IntN(2)]
 		config := folder.Config{
 			Patterns: []string{filepath.Join(filepath.Dir(log.Path), pattern)}, Dir: t.TempDir(), Started: log.Started, Follow: true,
-			Input: &input.Options{}, RecordBytesMax: 1000, Output: journal, Notify: journal.notify, Recover: func() {},
+			Input: &input.Options{}, RecordBytesMax: 10_000, Output: journal, Notify: journal.notify, Recover: func() {},
 		}
 		run := func(ctx context.Context) {
 			log.Record("start " + pattern)

@@ -67,7 +67,37 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		c.passive, a.waiting[f.path] = err != errChanged, c
 		return true
 	}
+	if !known && err == nil && a.trackRecreatedLog(f, logs) {
+		a.waiting[f.path] = c
+		return true
+	}
 	return known
+}
+
+// trackRecreatedLog adds an entry for a log that was deleted, if a file shows that it was since created and rotated between two scans.
+// Its lines then keep their path and their order.
+func (a *fileMatcher) trackRecreatedLog(f *file, logs []*fileEntry) (added bool) {
+	i := slices.IndexFunc(logs, func(e *fileEntry) bool { return len(e.Earlier) > 0 && f.hasRelation(tail.Suffixed, e.Path) })
+	if i < 0 || a.Once || a.byPath[logs[i].Path] != nil || a.matched[logs[i].Path] != nil || logs[i].dormant {
+		return false
+	}
+	probe := &fileEntry{savedFileState: savedFileState{progress: progress{Path: logs[i].Path}}}
+	since := a.rotatedFilesCutoff(probe)
+	if _, repeats := a.findSentText(f); repeats || f.time().Before(since) {
+		return false
+	}
+	part, err := a.oldestFileModifiedSince(probe.Path, since)
+	if err != nil || part.Bytes == 0 || wasRead(part, logs) {
+		return false
+	}
+	return a.addMissingLog(probe, part)
+}
+
+// wasRead reports whether a file of the logs had the same beginning.
+func wasRead(part tail.SavedFile, logs []*fileEntry) bool {
+	return slices.ContainsFunc(logs, func(e *fileEntry) bool {
+		return slices.ContainsFunc(e.texts(), func(text progress) bool { return text.Part.Head == part.Head })
+	})
 }
 
 func (a *fileMatcher) isEmptyArchive(f *file) (empty bool) {
@@ -138,6 +168,7 @@ func (a *fileMatcher) isBeingCompressed(f *file) bool {
 
 // matchByContent reports whether a file has the text of a file of the logs. If it has more, it gets an entry for the rest.
 func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, err error) {
+	var continued progress // the longest one, because another may have only a header
 	head := a.readFirstBytes(f)
 	for _, e := range logs {
 		relation, _ := f.relationTo(e.Path)
@@ -164,11 +195,14 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 					a.reportAssumedCopy(f, e)
 				}
 				return true, nil
-			case verdict == textLonger && text.Part.End > 0 && (itself || text.Part.IsDistinctive()):
-				a.trackLateLines(f, text)
-				return true, nil
+			case verdict == textLonger && text.Part.End > continued.Part.End && (itself || text.Part.IsDistinctive()):
+				continued = text
 			}
 		}
+	}
+	if continued.Part.End > 0 {
+		a.trackLateLines(f, continued)
+		return true, nil
 	}
 	return a.matchCopyOfLog(f, head, logs)
 }
@@ -208,7 +242,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 		}
 		assumed := !found && slices.ContainsFunc(e.texts(), func(text progress) bool { // the original is gone
 			return sum.IsDistinctive() && sum.Bytes < text.Part.Bytes && text.Part.LikelyPrefixOf(bytes.NewReader(head)) &&
-				f.time().Sub(text.Modified) < settleTime
+				!f.time().After(text.Modified)
 		})
 		if assumed {
 			a.notifyOnce(fmt.Sprintf("%s begins like a longer file of %s that is gone, so it counts as its copy: if it has other lines, they are missing", f.path, e.Path))

@@ -402,7 +402,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 			s.closeIdleFile(e)
 		}
 	case err == errReassign || errors.Is(err, tail.ErrRotating):
-		s.stale, e.wake = true, true
+		s.stale, e.wake, e.ran = true, true, false // newer files must still wait for it
 	default:
 		_, bad := errors.AsType[*input.BadInputError](err)
 		_, unreadable := errors.AsType[*text.ReadError](err)

@@ -47,7 +47,7 @@ type Log struct {
 // newLog returns a log that does not exist yet.
 func newLog(t *testing.T, mode string, seed uint64) *Log {
 	l := &Log{Path: filepath.Join(t.TempDir(), "app.log"), t: t, mode: strings.Fields(mode), random: rand.New(rand.NewPCG(seed, 1))}
-	l.Started, l.Deletes, l.header = time.Now(), l.random.IntN(3) > 0, []string{"", "id"}[l.random.IntN(2)]
+	l.Started, l.Deletes, l.header = time.Now(), l.random.IntN(3) > 0, []string{"", "", "id", strings.Repeat("column,", 700)}[l.random.IntN(4)]
 	l.register()
 	awaitClockTick()
 	return l

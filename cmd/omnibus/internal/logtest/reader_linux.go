@@ -38,15 +38,15 @@ func (l *Log) register() {
 	l.t.Cleanup(func() { logs.Delete(filepath.Dir(l.Path)) })
 }
 
-// RunSeeds calls test in simulated time for each seed of OMNIBUS_TEST_PAUSES, or else of a range like "0-99". Then it checks what the
+// RunSeeds calls test in simulated time for each seed of OMNIBUS_TEST_ROTATIONS, or else of a range like "0-99". Then it checks what the
 // log has received.
 func RunSeeds(t *testing.T, seeds string, test func(t *testing.T, log *Log, random *rand.Rand)) {
 	if sysfile.CreationTime(t.TempDir()).IsZero() {
 		t.Skip("without creation times, reused inode numbers are not recognized")
 	}
 	var first, last uint64
-	if _, err := fmt.Sscanf(cmp.Or(os.Getenv("OMNIBUS_TEST_PAUSES"), seeds), "%d-%d", &first, &last); err != nil {
-		t.Fatalf("OMNIBUS_TEST_PAUSES: %v", err)
+	if _, err := fmt.Sscanf(cmp.Or(os.Getenv("OMNIBUS_TEST_ROTATIONS"), seeds), "%d-%d", &first, &last); err != nil {
+		t.Fatalf("OMNIBUS_TEST_ROTATIONS: %v", err)
 	}
 	var running sync.WaitGroup
 	slots := make(chan struct{}, 16) // most of the time is spent in awaitClockTick

@@ -202,7 +202,7 @@ func (at *foundFile) isCopy(of fileIdentity) bool {
 // isLongerThan reports whether a file has more text than a short one whose final length is known. It is then a later log with the same
 // header.
 func (at *foundFile) isLongerThan(of fileIdentity) bool {
-	if of.file == nil || of.sum.IsDistinctive() {
+	if of.file == nil || !of.sum.mayBeHeader() {
 		return false
 	}
 	size := of.sum.Bytes

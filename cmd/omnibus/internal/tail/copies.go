@@ -61,17 +61,13 @@ func (f *Follower) isCopyPending(files []foundFile) bool {
 // of a table, may begin several files, so the file must then have no further text. A compressed file may have more, because
 // only complete logs are compressed.
 func (at *foundFile) matchesFingerprint(sum *Fingerprint) bool {
-	if sum.Bytes > headBytes || hasCompressedSuffix(at.name) {
-		return at.hasPrefix(sum)
-	}
-	head, err := at.headFingerprint()
-	return err == nil && head == *sum
+	return at.hasPrefix(sum) && (!sum.mayBeHeader() || hasCompressedSuffix(at.name) || TextEnd(at.name, at.info.Size()) <= sum.Bytes)
 }
 
 // followsLaterLog reports whether another log came between a file and what seems to be its copy. Logs that are empty, or have only a
 // header, all look alike.
 func followsLaterLog(copied foundFile, list []foundFile, of fileIdentity) bool {
-	if of.order.Untimed || of.order.Older == nil || of.sum.IsDistinctive() && of.earlierCopy == nil {
+	if of.order.Untimed || of.order.Older == nil || !of.sum.mayBeHeader() && of.earlierCopy == nil {
 		return false
 	}
 	return slices.ContainsFunc(list, func(at foundFile) bool {
@@ -79,7 +75,7 @@ func followsLaterLog(copied foundFile, list []foundFile, of fileIdentity) bool {
 			return false
 		}
 		head, err := at.headFingerprint()
-		return err == nil && !copied.hasPrefix(&head) && !slices.Contains(of.order.Older, head.Head)
+		return err == nil && (head.Head == of.sum.Head || !slices.Contains(of.order.Older, head.Head)) && !at.isPrefixOfAny([]foundFile{copied})
 	})
 }
 
@@ -94,6 +90,18 @@ func (at *foundFile) headFingerprint() (head Fingerprint, err error) {
 		return err
 	})
 	return head, err
+}
+
+// leadingFingerprint is like headFingerprint, but covers more than any header.
+func (at *foundFile) leadingFingerprint() (sum Fingerprint, err error) {
+	err = at.withContent(func(text io.Reader) error {
+		sum, _, err = fingerprintOf(io.LimitReader(text, headerBytesMax+headBytes))
+		return err
+	})
+	if err == nil && sum.Bytes == 0 { // it may begin with more NULs
+		return at.headFingerprint()
+	}
+	return sum, err
 }
 
 // resolveCopy returns the file at the path if copied is a copy of its earlier content, and else copied. The copy must be the
@@ -126,8 +134,8 @@ func (f *Follower) wasTruncatedAfter(copied foundFile, rotated []foundFile, log 
 		if !at.info.ModTime().After(copied.info.ModTime()) {
 			return false
 		}
-		head, err := at.headFingerprint()
-		return err == nil && !log.hasPrefix(&head)
+		text, err := at.leadingFingerprint()
+		return err == nil && !log.hasPrefix(&text)
 	})
 }
 

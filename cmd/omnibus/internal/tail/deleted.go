@@ -37,10 +37,10 @@ func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) (copied fou
 	f.untilUndisturbed(func() error {
 		copied, common = foundFile{}, Fingerprint{}
 		for _, at := range slices.Backward(f.listRotated()) {
-			if common.IsDistinctive() || at.info.ModTime().Unix() < since.Unix() {
+			if !common.mayBeHeader() || at.info.ModTime().Unix() < since.Unix() {
 				continue
 			}
-			if head, err := at.headFingerprint(); err == nil && head.Bytes > common.Bytes && head.isPrefixOf(io.NewSectionReader(file, 0, head.Bytes)) {
+			if head, err := at.leadingFingerprint(); err == nil && head.Bytes > common.Bytes && head.isPrefixOf(io.NewSectionReader(file, 0, head.Bytes)) {
 				copied, common = at, head
 			}
 		}

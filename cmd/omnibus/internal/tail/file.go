@@ -131,3 +131,9 @@ func (s *Fingerprint) LikelyPrefixOf(text io.Reader) bool { return s.likelyPrefi
 
 // IsDistinctive reports whether the text is too long to begin another file by chance.
 func (s *Fingerprint) IsDistinctive() bool { return s.Bytes >= headBytes }
+
+// headerBytesMax is the length up to which a whole text may be the header of a wide table, or the banner of a program.
+const headerBytesMax = 64 << 10
+
+// mayBeHeader reports whether the other files of the same log may begin with all of the text.
+func (s *Fingerprint) mayBeHeader() bool { return s.Bytes <= headerBytesMax }

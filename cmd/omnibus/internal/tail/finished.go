@@ -41,7 +41,7 @@ type FinishedFile struct {
 	PreviousBytes int64 `json:"previous_bytes,omitempty"`
 	// Newest is set for the empty log that was seen last: see checkNewestEmptyLog.
 	Newest bool `json:"newest,omitempty"`
-	// LastRotation is the latest modification time of that log and its rotated files. It is zero if it had none.
+	// LastRotation is the latest modification time of that log and its rotated files.
 	LastRotation time.Time `json:"last_rotation,omitzero"`
 
 	at      foundFile // where this process last saw it
@@ -260,9 +260,9 @@ func (file *FinishedFile) isUnchangedIn(at foundFile) bool {
 	return file.Bytes > 0 && at.info.ModTime().Equal(file.Modified) && file.matches(at)
 }
 
-// mayHaveBecome is like matches, but false if the file's text is a header that others of a list have too.
+// mayHaveBecome is like matches, but false if other files of a list begin in the same way.
 func (file *FinishedFile) mayHaveBecome(at foundFile, list []foundFile) bool {
-	return file.matches(at) && (file.IsDistinctive() || file.Bytes > 0 && !slices.ContainsFunc(withoutName(list, at.name), file.matches))
+	return file.matches(at) && file.Bytes > 0 && !slices.ContainsFunc(withoutName(list, at.name), file.matches)
 }
 
 // matches reports whether at may be the file, its copy or its compressed form.

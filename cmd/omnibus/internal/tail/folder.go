@@ -87,7 +87,7 @@ func (f *Follower) searchFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 		return log, nil
 	}
 	rotated := f.listRotated()
-	if sum.Bytes <= headBytes { // several files may begin with the text
+	if sum.mayBeHeader() { // several files may begin with the text
 		if f.guessOlddir(rotated, sum, saved.Since) {
 			rotated = f.listRotated()
 		}

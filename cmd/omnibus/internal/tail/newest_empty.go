@@ -35,8 +35,9 @@ func (f *Follower) checkNewestEmptyLog() {
 	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && f.bytesRead() > 0: // the caller checks the other cases
 		ReportTruncatedEmptyLog(f.Config, known.Modified)
 	}
+	log.LastRotation = log.Modified
 	for _, at := range rotated {
-		log.LastRotation = latest(log.LastRotation, latest(log.Modified, at.info.ModTime()))
+		log.LastRotation = latest(log.LastRotation, at.info.ModTime())
 	}
 	if log.Newest && log.Size == 0 {
 		f.finished.setNewestEmpty(&log)

@@ -19,7 +19,7 @@ func (f *Follower) wasSentBefore(at, own foundFile, of fileIdentity) bool {
 	if of.order.Untimed || at.info.Size() == 0 || !sameState && !at.info.ModTime().Before(own.info.ModTime()) {
 		return false
 	}
-	head, err := at.headFingerprint()
+	head, err := at.leadingFingerprint()
 	copied := err == nil && head.Bytes > 0 && own.hasPrefix(&head)
 	if copied && !containsFile(f.reportedOrder, at) {
 		f.reportedOrder = append(f.reportedOrder, at)

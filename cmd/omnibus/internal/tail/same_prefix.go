@@ -128,7 +128,7 @@ func (at *foundFile) predates(born time.Time) bool {
 // withoutPredecessors removes the rotated files whose text existed when a short saved file was opened. They begin with all of it if that
 // was only a header. A text that two files have stays, because the saved file may have got it too.
 func (f *Follower) withoutPredecessors(rotated []foundFile, saved *SavedFile) []foundFile {
-	if saved.Bytes == 0 || saved.Bytes >= headBytes || saved.Length > saved.Bytes || len(saved.Older) == 0 {
+	if saved.Bytes == 0 || !saved.mayBeHeader() || saved.Length > saved.Bytes || len(saved.Older) == 0 {
 		return rotated
 	}
 	heads, files := f.readFileHeads(rotated), make(map[uint32]int)
@@ -137,7 +137,8 @@ func (f *Follower) withoutPredecessors(rotated []foundFile, saved *SavedFile) []
 	}
 	return slices.DeleteFunc(rotated, func(at foundFile) bool {
 		crc := heads[at.name].crc
-		return crc != 0 && crc != saved.Head && files[crc] == 1 && slices.Contains(saved.Older, crc) && !saved.hasInodeOf(at)
+		earlier := crc != saved.Head && files[crc] == 1 || saved.IsDistinctive() && !saved.Untimed && at.isOlderThan(saved.Since)
+		return crc != 0 && earlier && slices.Contains(saved.Older, crc) && !saved.hasInodeOf(at)
 	})
 }
 

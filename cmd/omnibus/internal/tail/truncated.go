@@ -36,7 +36,7 @@ type copySearch struct {
 func (r *reader) isCopySearchDue() bool {
 	s := &r.search
 	s.paused, s.read = s.paused || time.Since(s.read) >= linkCheckGapMax, time.Now()
-	if r.longestFingerprint().Bytes <= headBytes {
+	if r.longestFingerprint().mayBeHeader() {
 		return true
 	}
 	if s.repetitive == nil {
