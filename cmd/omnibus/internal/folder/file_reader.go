@@ -45,7 +45,7 @@ func (s *readSession) readFile(ctx context.Context, file tail.File, final bool) 
 		err = r.handleReadResult(r.records.Next(ctx))
 	}
 	_, isFatal := errors.AsType[fatalError](err)
-	if isFatal || ctx.Err() != nil || s.err != nil {
+	if isFatal || ctx.Err() != nil || s.err != nil || errors.Is(err, errNoteTooLong) {
 		s.parsing.reset()
 		return err
 	}
@@ -232,6 +232,9 @@ func (r *fileReader) storeBatch(drained bool) error {
 	defer b.reset()
 	for from := 0; from < len(b.records); {
 		err := r.enqueue(b.records[from:], r.lines, r.at.Unended)
+		if errors.Is(err, errNoteTooLong) {
+			return err
+		}
 		refused, ok := errors.AsType[*omnibus.RecordError](err)
 		if !ok || !errors.Is(err, omnibus.ErrInvalidRecord) && !errors.Is(err, omnibus.ErrRecordTooLarge) {
 			return fatal(err)
@@ -292,6 +295,11 @@ func (r *fileReader) updateProgress(drained bool) {
 
 func (r *fileReader) hasReachedEnd() bool { return r.follower != nil && r.follower.CaughtUp() }
 
+// noteBytesMax is the limit of omnibus.JournalNote.Value.
+const noteBytesMax = 64 << 10
+
+var errNoteTooLong = errors.New("its column names and the checksums of its rotated files do not fit into the journal's note")
+
 // enqueue stores records that end with a line.
 func (r *fileReader) enqueue(records []omnibus.Record, lines uint64, last unterminatedRecord) error {
 	r.reportChangedKey()
@@ -300,6 +308,9 @@ func (r *fileReader) enqueue(records []omnibus.Record, lines uint64, last unterm
 	value, err := json.Marshal(new(next.withPaths(tail.EscapePath)))
 	if err != nil {
 		return err
+	}
+	if len(value) > noteBytesMax {
+		return fmt.Errorf("%s: %w: they take %d bytes, want at most %d; send this file by itself, without a pattern", next.Path, errNoteTooLong, len(value), noteBytesMax)
 	}
 	if err := r.Output.Store(r.ctx, next.Path, records, omnibus.JournalNote{Name: journalNoteName(r.entry.index), Value: value}); err != nil {
 		return err

@@ -1,11 +1,13 @@
 package folder_test
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
@@ -91,4 +93,21 @@ func TestASignalNamesAFileWithUnreadLines(t *testing.T) {
 	if r := stop(); r.Code != 0 || !strings.Contains(r.Err, "unread lines are left") {
 		t.Errorf("got %+v", r)
 	}
+}
+
+func TestTheRowsOfATableWithTooManyColumnsAreNotSkippedAsBadInput(t *testing.T) {
+	s := newSite(t)
+	header := "id"
+	for i := range 3000 {
+		header += fmt.Sprintf(",a_long_name_of_the_column_%d", i)
+	}
+	s.add("wide.csv", header+"\n1"+strings.Repeat(",0", 3000)+"\n")
+	s.add("narrow.csv", "id,n\n2,0\n")
+	for range 2 {
+		result := s.run("*.csv", "--format", "csv", "--value-json", "--on-bad-input", "skip")
+		if result.Code != cli.ExitBadInput || !strings.Contains(result.Err, "send this file by itself") {
+			t.Fatalf("%.1000v", result)
+		}
+	}
+	s.has(`{"id":"2","n":"0"}`)
 }

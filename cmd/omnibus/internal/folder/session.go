@@ -409,7 +409,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 		if e.Stopped = bad; bad {
 			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq continues; do not edit a file that was sent in part", err)
 		}
-		s.failFile(err, bad || unreadable && !errors.As(err, new(*fs.PathError)))
+		s.failFile(err, bad || errors.Is(err, errNoteTooLong) || unreadable && !errors.As(err, new(*fs.PathError)))
 	}
 }
 

@@ -12,8 +12,9 @@ import (
 // A rotation that compresses a log at once deletes a file to which the program may still write. Those lines are in no copy, so the
 // deleted file is read in place of its copy.
 
-// findDeletedOriginal returns the saved file itself, if it is deleted, Config.Reopen has it, and it was rotated.
-func (f *Follower) findDeletedOriginal(saved *SavedFile) (at foundFile, found bool) {
+// findDeletedOriginal returns the saved file itself, if it is deleted, Config.Reopen has it, and it was rotated. matched means that a
+// rotated file begins with the saved text, which may be only a header.
+func (f *Follower) findDeletedOriginal(saved *SavedFile, matched bool) (at foundFile, found bool) {
 	if f.Reopen == nil || saved.End > 0 {
 		return at, false
 	}
@@ -23,7 +24,7 @@ func (f *Follower) findDeletedOriginal(saved *SavedFile) (at foundFile, found bo
 	}
 	defer file.Close()
 	info, err := file.Stat()
-	if err != nil || !isDeleted(info) || inode(info) != saved.Inode || f.findCopyOfDeleted(file, saved.Since).info == nil {
+	if err != nil || !isDeleted(info) || inode(info) != saved.Inode || f.findCopyOfDeleted(file, saved.Since).info == nil && !matched {
 		return at, false
 	}
 	at = foundFile{name: f.Path, info: info, born: saved.Born, target: f.absoluteTarget(saved.LinkTarget), deleted: true}
@@ -54,8 +55,20 @@ func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) (copied fou
 
 // recordDeletion records the copy of the open file, once that is deleted.
 func (r *reader) recordDeletion() {
-	if !r.deleted && isDeleted(r.info) {
-		r.deleted, r.earlierCopy = true, r.findCopyOfDeleted(r.file, r.since).info
+	if r.deleted || !isDeleted(r.info) {
+		return
+	}
+	copied := r.findCopyOfDeleted(r.file, r.since)
+	if r.deleted, r.earlierCopy = true, copied.info; copied.info == nil || r.sum.IsDistinctive() {
+		return
+	}
+	// A rotation keeps the modification time, or makes its copy after it has created the next log.
+	written := copied.info.ModTime()
+	if hasCompressedSuffix(copied.name) && !written.Before(copied.born) { // it is the time of the compression
+		return
+	}
+	if written.After(r.info.ModTime()) && !written.After(creationTime(r.Path)) {
+		r.Notify(guessedMatchMessage(copied.name, r.Path, r.sum.Bytes))
 	}
 }
 

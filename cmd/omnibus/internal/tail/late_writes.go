@@ -172,8 +172,12 @@ func (f *Follower) checkFilledLog(l *LateWriteWatch) bool {
 	if opened || f.relativeTarget(f.last.target) != "" { // the earlier targets of a link are found by their names
 		return true
 	}
-	near := slices.Concat(f.listSiblings(func(string) bool { return true }), f.listRotated())
-	if f.searchErr == nil && !slices.ContainsFunc(near, (&foundFile{info: info}).isSameFile) && stillExists(l.file) {
+	search, near := f.silentCopy(), false
+	search.untilUndisturbed(func() error {
+		near = slices.ContainsFunc(slices.Concat(search.listSiblings(func(string) bool { return true }), search.listRotated()), (&foundFile{info: info}).isSameFile)
+		return nil
+	})
+	if !near && stillExists(l.file) {
 		f.Notify(f.Path + " was moved to another folder before its first lines were read: they may be missing; name the folder of rotated files with --olddir")
 	}
 	return true

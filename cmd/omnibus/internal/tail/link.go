@@ -67,7 +67,7 @@ func (f *Follower) absoluteTarget(name string) string {
 func (f *Follower) findSavedFile(saved *SavedFile) (at foundFile, err error) {
 	err = f.atomically(func() (err error) {
 		at, err = f.findByLinkTarget(f.absoluteTarget(saved.LinkTarget), saved, nil)
-		if original, found := f.findDeletedOriginal(saved); found {
+		if original, found := f.findDeletedOriginal(saved, err == nil && saved.Bytes > 0 && f.isRotated(filepath.Base(at.name))); found {
 			at, err = original, nil
 		}
 		return err

@@ -145,7 +145,7 @@ func (s *pathHistory) advanceTo(next foundFile) (unread []pathObservation, watch
 	if i < 0 {
 		return nil, false
 	}
-	watched = s.list[0].read && !slices.ContainsFunc(s.list[1:i+1], func(seen pathObservation) bool { return seen.pause })
+	watched = i > 0 && s.list[0].read && !slices.ContainsFunc(s.list[1:i+1], func(seen pathObservation) bool { return seen.pause })
 	unread = slices.DeleteFunc(slices.Clone(s.list[:i]), func(seen pathObservation) bool { return seen.read || seen.info.Size() == 0 })
 	s.list = slices.Clone(s.list[i:])
 	s.list[0].read = true

@@ -22,10 +22,11 @@ func (f *Follower) checkNewestEmptyLog() {
 		return
 	}
 	search := f.silentCopy()
+	search.reads = search.newReadSet()
 	rotated := search.listRotated()
 	gone := known != nil && !known.Born.IsZero() && !known.hasIdentityOf(log) && !f.isTracked(known) && !search.hasTraceOf(known)
 	switch {
-	case search.searchErr != nil:
+	case !search.isCurrent(search.reads) || search.searchErr != nil:
 		return
 	case gone:
 		f.Notify(EmptyLogGoneMessage(f.Path))
@@ -68,21 +69,21 @@ func (file *FinishedFile) hasIdentityOf(other FinishedFile) bool {
 	return file.Inode == other.Inode && file.Born.Equal(other.Born)
 }
 
-// isTracked reports whether text was read from a file, or it is the first empty log.
+// isTracked reports whether text was read from a file.
 func (f *Follower) isTracked(file *FinishedFile) bool {
-	first := f.finished.emptyLog
-	return f.bytesRead() > 0 && file.Born.Equal(f.last.born) && file.Inode == f.Hints().Inode ||
-		first != nil && file.hasIdentityOf(*first) || slices.ContainsFunc(f.finished.get(), file.hasIdentityOf)
+	return f.bytesRead() > 0 && file.Born.Equal(f.last.born) && file.Inode == f.Hints().Inode || slices.ContainsFunc(f.finished.get(), file.hasIdentityOf)
 }
 
 // hasTraceOf reports whether a log that was empty is still empty or is sent under another name, or a rotated file may have its text.
-func (f *Follower) hasTraceOf(log *FinishedFile) bool {
-	return slices.ContainsFunc(slices.Concat(f.listRotated(), f.listNearby(time.Time{})), func(at foundFile) bool {
+func (f *Follower) hasTraceOf(log *FinishedFile) (found bool) {
+	next := creationTime(f.Path)
+	for _, at := range slices.Concat(f.listRotated(), f.listNearby(time.Time{})) {
 		born, rotated := creationTime(at.name), f.isRotated(filepath.Base(at.name))
 		if log.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: born}) {
 			return rotated || at.info.Size() == 0 || f.isSelected(at)
 		}
-		modified := at.info.ModTime()
-		return rotated && born.After(log.Born) && (!modified.Before(log.Modified) || versionOf(at.info).hasTimeOf(fileVersion{Modified: log.Modified.UnixNano()}))
-	})
+		copied := hasCompressedSuffix(at.name) || !born.Before(next) // a renamed log is older than the next one
+		found = found || rotated && copied && born.After(log.Born) && !at.isOlderThan(log.Modified)
+	}
+	return found
 }

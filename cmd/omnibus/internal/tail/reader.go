@@ -260,7 +260,7 @@ func (r *reader) switchToCopy() error {
 			return ErrRotating
 		}
 		r.inCopy = at.doubted
-		r.reportTruncatedAndRefilled(*at)
+		r.reportUncertainMatch(*at, &SavedFile{Fingerprint: *r.longestFingerprint()})
 		return nil
 	}
 	sum := r.longestFingerprint()

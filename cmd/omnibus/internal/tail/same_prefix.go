@@ -52,7 +52,7 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return true
 	case noLog != nil && f.isNumbered(filepath.Base(at.name)), f.wasWrittenAfterRotation(at, saved):
 		return true
-	case saved.Bytes > headBytes:
+	case !saved.mayBeHeader(), saved.Bytes > headBytes && at.name == f.Path:
 		return false
 	case noLog != nil:
 		if head, err := at.headFingerprint(); err == nil && head.Bytes > saved.Bytes {
@@ -86,11 +86,15 @@ func (f *Follower) wasRemovedAfterCopy(copied foundFile, saved *SavedFile, candi
 func (f *Follower) reportUncertainMatch(at foundFile, saved *SavedFile) {
 	f.reportTruncatedAndRefilled(at)
 	if at.guessed && !at.doubted {
-		f.Notify(fmt.Sprintf("%s begins with the %d bytes that were read from %s, so it is treated as the same log although it is a different "+
-			"file: if that is wrong, its first %[2]d bytes are missing, and any lines of that log after them", at.name, saved.Bytes, f.Path))
+		f.Notify(guessedMatchMessage(at.name, f.Path, saved.Bytes))
 	} else if at.name == f.Path && !at.deleted && saved.Bytes > 0 && saved.Inode != 0 && !saved.hasInodeOf(at) {
 		f.Notify(ReplacedMessage(f.Path, saved.Bytes))
 	}
+}
+
+func guessedMatchMessage(name, log string, bytes int64) string {
+	return fmt.Sprintf("%s begins with the %d bytes that were read from %s, so it is treated as the same log although it is a different "+
+		"file: if that is wrong, its first %[2]d bytes are missing, and any lines of that log after them", name, bytes, log)
 }
 
 // ReplacedMessage returns the warning for a log that is continued in a copy of itself, as after sed -i or a restore.

@@ -174,13 +174,10 @@ func FollowAfterGone(config Config, gone SavedFile) (f *Follower, first SavedFil
 
 // chooseFirstFile starts with the file at the path, or with a rotated file that followed the lost part.
 func (f *Follower) chooseFirstFile(lost *SavedFile) error {
-	info, err := sysfile.Stat(f.Path)
-	if err != nil {
-		return err
-	}
-	f.next = []foundFile{{name: f.Path, info: info}}
 	if lost == nil {
-		return nil
+		info, err := sysfile.Stat(f.Path)
+		f.next = []foundFile{{name: f.Path, info: info}}
+		return err
 	}
 	f.last = lost.identity()
 	f.last.gone = true
@@ -194,12 +191,12 @@ func (f *Follower) chooseFirstFile(lost *SavedFile) error {
 			return fmt.Errorf("cannot determine the next file in %s: %w", filepath.Dir(f.Path), f.searchErr)
 		}
 	}
-	if !ok { // the log is empty
+	if !ok { // the log is empty or missing
 		if next.name, next.info = f.Path, next.reads.log.info; next.info == nil {
 			return next.reads.missing
 		}
 	}
-	f.next[0] = next
+	f.next = []foundFile{next}
 	f.hold(&f.next[0])
 	f.recordBacklog()
 	return nil

@@ -111,6 +111,9 @@ func (r *reader) checkCopy(at foundFile, own os.FileInfo) error {
 		}
 		at.doubted = verdict == logInDoubt
 	}
+	if rotated := r.listRotated(); r.longestFingerprint().Bytes > 0 && indexOfName(rotated, at.name) == 0 {
+		at.guessed = len(rotated) > 1 || len(r.order.Older) > 0 // an earlier copy with the same header may have expired
+	}
 	s.copy = &at
 	return errTruncated
 }

@@ -1,0 +1,70 @@
+package folder_test
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// transcript is a folder.Output that keeps values and messages.
+type transcript struct {
+	memoryJournal
+	values, messages []string
+}
+
+func (o *transcript) Store(_ context.Context, _ string, records []omnibus.Record, _ omnibus.JournalNote) error {
+	for _, record := range records {
+		o.values = append(o.values, string(record.Value))
+	}
+	return nil
+}
+
+func (o *transcript) notify(text string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.messages = append(o.messages, text)
+}
+
+func TestALogThatIsDeletedAndRotatedBetweenTwoScansGetsAWarning(t *testing.T) {
+	for name, c := range map[string]struct{ before, added, archive, values, message string }{
+		"empty":         {"", "1\n", "3\n", "1 3 4", "keep more files"},
+		"only a header": {"id\n", "1\n", "id\n3\n", "id 1 id 3 4", "keep more files"},
+		"the same text": {"ok\n", "", "ok\n", "ok 4", "treated as the same log"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, out := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now().Add(-time.Minute)}, new(transcript)
+			if sysfile.CreationTime(s.dir).IsZero() {
+				t.Skip("it needs creation times")
+			}
+			config := folder.Config{
+				Patterns: []string{filepath.Join(s.dir, "*.log")}, Dir: s.state, Started: s.clock, Follow: true, Input: &input.Options{},
+				RecordBytesMax: 100, Output: out, Notify: out.notify, Recover: func() {},
+			}
+			s.add("app.log", c.before)
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				var running sync.WaitGroup
+				defer running.Wait()
+				running.Go(func() { folder.Run(ctx, config) })
+				time.Sleep(20*time.Second + time.Microsecond)
+				s.add("app.log", c.added)
+				s.remove("app.log")
+				s.add("app.log.1.gz", gzipped(c.archive))
+				s.add("app.log", "4\n")
+			})
+			if strings.Join(out.values, " ") != c.values || !strings.Contains(strings.Join(out.messages, "\n"), c.message) {
+				t.Errorf("stored %q with the messages %q, want %s with %q", out.values, out.messages, c.values, c.message)
+			}
+		})
+	}
+}

@@ -1,0 +1,104 @@
+package tail
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func (f *folder) wantMessage(messages []string, want string) {
+	if f.Helper(); !strings.Contains(strings.Join(messages, "\n"), want) {
+		f.Errorf("the messages are %q, want %q", messages, want)
+	}
+}
+
+func TestALaterRotationDoesNotHideThatAnEmptyLogIsGone(t *testing.T) {
+	for name, remove := range map[string]func(log string) error{
+		"deleted": os.Remove,
+		"renamed": func(log string) error { return os.Rename(log, filepath.Join(filepath.Dir(log), "incident.log")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFolder(t)
+				f.needs("creation times", !creationTime(f.path).IsZero())
+				f.write(1)
+				job := newCron(f)
+				f.tick()
+				f.rename()
+				f.reopen()
+				job.run()
+				f.write(3)
+				f.must(remove(f.path))
+				f.tick()
+				f.reopen()
+				f.nextLog()
+				_, messages := job.run()
+				f.wantMessage(messages, "was then removed or moved away")
+			})
+		})
+	}
+}
+
+func TestAnEmptyLogThatIsMovedAwayIsReportedDuringACompression(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second + time.Millisecond)
+		f.rename()
+		f.reopen()
+		time.Sleep(3 * time.Second)
+		f.write(3)
+		f.must(os.Rename(f.path, filepath.Join(t.TempDir(), "saved")))
+		f.reopen()
+		f.write(1)
+		f.nextLog()
+		f.gzip(f.path + ".1")
+		time.Sleep(10 * time.Second)
+		p.kill(nil, nil)
+		f.wantMessage(p.told, "was moved to another folder")
+	})
+}
+
+func TestAHeaderDoesNotHideThatACopyHasExpired(t *testing.T) {
+	for _, header := range []string{"id\n", strings.Repeat("column,", 1000) + "\n"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.appendTo(f.path, header)
+			p, err := start(f, nil)
+			f.must(err)
+			time.Sleep(time.Second + time.Millisecond)
+			for range 3 {
+				f.tick()
+				f.write(1)
+				f.shift(false)
+				f.copyAndCut()
+				f.appendTo(f.path, header)
+			}
+			f.must(os.Remove(f.path + ".3"))
+			time.Sleep(10 * time.Second)
+			p.kill(nil, nil)
+			f.wantMessage(p.told, "treated as the same log")
+		})
+	}
+}
+
+func TestFollowAfterGone_NeedsOnlyRotatedFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1)
+		job := newCron(f)
+		f.nextLog()
+		f.rename()
+		follower, _, err := FollowAfterGone(Config{Path: f.path, Notify: func(string) {}}, job.part)
+		f.must(err)
+		defer follower.Close()
+		if name := follower.NextFileName(); name != f.path+".1" {
+			t.Errorf("it continues with %s", name)
+		}
+	})
+}
