@@ -25,9 +25,6 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		a.reportSkippedInSeries(e, log)
 		return
 	}
-	if e.Part.Inode != log.Inode {
-		a.reportGapAfterGoneFile(log.path)
-	}
 	since := a.rotatedFilesCutoff(e)
 	a.reportUnlistableSubfolders(filepath.Dir(log.path), since)
 	for _, f := range a.rotated[log.path] {
@@ -41,17 +38,6 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		} else if !f.matched && f.Size > 0 && f.hasRelation(tail.Suffixed, log.path) && processID.MatchString(f.path) {
 			a.notifyOnce(unmatchedMessage(f.path, log.path))
 		}
-	}
-}
-
-// reportGapAfterGoneFile must be called for a log that continues with a rotated file. If the file before that has just gone, others may
-// have expired with it.
-func (a *fileMatcher) reportGapAfterGoneFile(log string) {
-	if slices.ContainsFunc(a.family[log], func(e *fileEntry) bool {
-		return e.Path == log && !e.isAtPath() && e.ran && !e.replaced && (!e.Closed || time.Since(e.Gone) < 2*growingMax)
-	}) {
-		a.Notify(log + " was rotated while omnibus was not watching, and the file that was seen last is gone: later ones may be missing too; " +
-			"configure the logger to keep more files")
 	}
 }
 

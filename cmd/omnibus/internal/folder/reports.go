@@ -36,13 +36,17 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		if earlier == f.path {
 			earlier = "the previous file with that name"
 		}
-		message, text.entry.replaced = tail.NotACopy(f.path, earlier, text.sum.Bytes), text.gone
+		if message = tail.NotACopy(f.path, earlier, text.sum.Bytes); text.gone {
+			text.entry.replaced, message = true, message+missingEnd(text.entry)
+		}
 	}
 	for _, e := range a.family[f.path] {
 		if e.Path != f.path || e.isAtPath() || e.Closed || e.replaced || e.Lines == 0 && e.From == 0 {
 			continue
 		}
-		if e.replaced = true; message == "" && !(e.Stopped && a.Resend) {
+		if e.replaced = true; message != "" {
+			message += missingEnd(e)
+		} else if !e.Stopped || !a.Resend {
 			message = fmt.Sprintf("%s no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice; "+
 				"any lines that it had after line %d before may be missing; if it was rotated to another folder, send these lines from there, and add --olddir for later rotations", f.path, e.Lines)
 		}
@@ -72,6 +76,11 @@ func (a *fileMatcher) reportRepeated(f *file) {
 	if message != "" {
 		a.Notify(message)
 	}
+}
+
+// missingEnd is the end of a message that replaces the one about a file that is gone.
+func missingEnd(gone *fileEntry) string {
+	return fmt.Sprintf("; any lines after line %d of the file that is gone may be missing", gone.Lines)
 }
 
 // sameHeadWarning returns a warning if a file begins with the same headBytes as one that was sent, and else "". It must follow findSentText.
@@ -174,11 +183,24 @@ func (s *readSession) reportGone() {
 		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
 		s.unchecked++
 	case e.replaced || s.at.Part.Bytes == 0 || e.Seen != pathState{} && e.Seen.Inode != s.at.Part.Inode: // it was finished under another name
+		s.reportLaterRotations()
 	case !s.single && (mayHaveGrown || len(e.Earlier) > 0 || s.at.Modified.After(s.at.Part.Since)): // it was expected to grow, or has grown before
 		s.Notify(tail.RemovedMessage(s.at.Path, s.at.Lines))
 		s.unchecked++
 	default:
+		s.reportLaterRotations()
 		s.unchecked++
+	}
+}
+
+// reportLaterRotations warns if a log was rotated after its file that is gone, because further files may have expired with that. It
+// must be called with runner.mu held.
+func (s *readSession) reportLaterRotations() {
+	if !s.entry.replaced && slices.ContainsFunc(s.view.rotated[s.at.Path], func(f *file) bool {
+		return f.time().After(s.at.Modified) && tail.IsCopyName(f.path, s.at.Path, true)
+	}) {
+		s.Notify(s.at.Path + " was rotated since it was last read, and the file of that time is gone: later ones may be missing too; " +
+			"configure the logger to keep more files")
 	}
 }
 

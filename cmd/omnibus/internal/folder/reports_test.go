@@ -15,7 +15,7 @@ import (
 func TestReportGone_TextThatWasSeenButNotReadIsLost(t *testing.T) {
 	for size, lost := range map[int64]int{3: 0, 6: 1} {
 		said := ""
-		r := &runner{Config: Config{Notify: func(text string) { said += text }}}
+		r := &runner{view: new(folderSnapshot), Config: Config{Notify: func(text string) { said += text }}}
 		e := &fileEntry{savedFileState: savedFileState{progress: progress{Path: filepath.Join(t.TempDir(), "a"), Lines: 1}, Seen: pathState{fileStat: fileStat{7, 3, 1, 1}}}}
 		e.Part = tail.SavedFile{Fingerprint: tail.Fingerprint{Bytes: 3}, LocationHints: tail.LocationHints{Inode: 7}}
 		e.recordPathState(pathState{fileStat: fileStat{7, size, 2, 2}})

@@ -90,7 +90,6 @@ func (a *fileMatcher) trackRecreatedLog(f *file, logs []*fileEntry) (added bool)
 	if err != nil || part.Bytes == 0 || wasRead(part, logs) {
 		return false
 	}
-	a.reportGapAfterGoneFile(probe.Path)
 	return a.addMissingLog(probe, part)
 }
 

@@ -164,6 +164,7 @@ func (s *readSession) readHeldFile(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.addWatch(tail.WatchLateWrites(file, s.at.Part.Bytes))
+	s.reportLaterRotations()
 	return nil
 }
 
@@ -386,6 +387,9 @@ func (s *readSession) end(ctx context.Context, err error) {
 	case s.gone:
 		e.Closed = true
 		s.closeIdleFile(e)
+		if next := s.byPath[e.Path]; next != nil && next.now.Inode == e.Part.Inode { // it was truncated, and may get the same header again
+			e.Part.Inode = 0
+		}
 	case err == nil || errors.Is(err, tail.ErrEnd):
 		e.Seen, e.caughtUp, e.Stopped = s.seen(), s.observedAt, false
 		s.stale = s.stale || failed

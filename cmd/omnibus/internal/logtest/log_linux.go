@@ -25,29 +25,34 @@ type Log struct {
 	Path string
 	// Started is the real time before its first file.
 	Started time.Time
-	// Deletes allows the deletion of files whose lines were all received.
+	// Deletes reports whether files expire, or are deleted when all their lines were received.
 	Deletes bool
 	// header is the first line of each file, or empty.
 	header string
 
 	t    *testing.T
 	mode []string
+	keep int // if not 0, older rotated files expire, whether or not they were read
 
-	mu        sync.Mutex
-	random    *rand.Rand
-	written   int
-	received  []int
-	rotations int
-	steps     []step // the rest of a rotation
-	slow      bool   // a rotation may stop for a moment between two steps
-	countdown int    // the number of the reader's accesses until the next actions, or 0
-	history   []string
+	mu         sync.Mutex
+	random     *rand.Rand
+	written    int
+	received   []int
+	reportedAt int // the value of written at the last report of a loss
+	rotations  int
+	steps      []step // the rest of a rotation
+	slow       bool   // a rotation may stop for a moment between two steps
+	countdown  int    // the number of the reader's accesses until the next actions, or 0
+	history    []string
 }
 
 // newLog returns a log that does not exist yet.
 func newLog(t *testing.T, mode string, seed uint64) *Log {
 	l := &Log{Path: filepath.Join(t.TempDir(), "app.log"), t: t, mode: strings.Fields(mode), random: rand.New(rand.NewPCG(seed, 1))}
 	l.Started, l.Deletes, l.header = time.Now(), l.random.IntN(3) > 0, []string{"", "", "id", strings.Repeat("column,", 700)}[l.random.IntN(4)]
+	if l.Deletes && l.random.IntN(3) == 0 {
+		l.keep = 2 + l.random.IntN(2)
+	}
 	l.register()
 	awaitClockTick()
 	return l
@@ -84,7 +89,7 @@ func (l *Log) act() {
 		l.takeSteps(len(l.steps))
 		awaitClockTick()
 		switch choice := l.random.IntN(10); {
-		case choice < 3 && l.Deletes && l.written > 0 && len(l.received) >= l.written:
+		case choice < 3 && l.Deletes && l.keep == 0 && l.written > 0 && len(l.received) >= l.written:
 			actions = append(actions, "delete "+l.remove())
 		case choice < 6:
 			l.write(l.Path)

@@ -115,6 +115,9 @@ func callers() string {
 func (l *Log) Record(event string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if lossReport.MatchString(event) {
+		l.reportedAt = l.written
+	}
 	l.history = append(l.history, strings.ReplaceAll(event, filepath.Dir(l.Path)+"/", ""))
 }
 
@@ -134,9 +137,9 @@ func (l *Log) Receive(lines []string) {
 	l.received, l.history = append(l.received, numbers...), append(l.history, "received "+ranges(numbers))
 }
 
-// ReportLoss fails the test, unless a file may have been deleted with a header that was not read.
+// ReportLoss fails the test, unless a file may have expired, or been deleted with a header that was not read.
 func (l *Log) ReportLoss(loss any) {
-	if l.header == "" || !l.Deletes {
+	if l.keep == 0 && (l.header == "" || !l.Deletes) {
 		l.t.Errorf("a reported loss: %+v", loss)
 	}
 }
@@ -147,11 +150,32 @@ func (l *Log) verify() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	history := strings.Join(l.history, "\n")
-	if got, want := ranges(l.received), fmt.Sprint("1-", l.written); got != want && (got != "" || l.written > 0) {
+	if l.keep > 0 {
+		if fault := l.findSilentFault(); fault != "" || l.t.Failed() {
+			l.t.Errorf("received lines %s of %d: %s\n%s", ranges(l.received), l.written, fault, history)
+		}
+	} else if got, want := ranges(l.received), fmt.Sprint("1-", l.written); got != want && (got != "" || l.written > 0) {
 		l.t.Errorf("received lines %s, want %s\n%s", got, want, history)
 	} else if strings.Contains(history, "not sent") && l.header == "" || l.t.Failed() {
 		l.t.Errorf("a false report:\n%s", history)
 	}
+}
+
+var lossReport = regexp.MustCompile(`missing|not sent|\bgone\b`)
+
+// findSilentFault accepts a gap in the lines if a loss was reported after the first of them was written.
+func (l *Log) findSilentFault() string {
+	last := 0
+	for _, line := range append(l.received, l.written+1) {
+		if line <= last {
+			return fmt.Sprint("line ", line, " is duplicated or late")
+		}
+		if line > last+1 && l.reportedAt <= last {
+			return fmt.Sprint("line ", last+1, " is lost without a report")
+		}
+		last = line
+	}
+	return ""
 }
 
 // ranges returns numbers in the form "1-20 15-30".

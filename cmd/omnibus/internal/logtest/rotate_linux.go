@@ -75,6 +75,14 @@ func (l *Log) planRotation() {
 	if l.has("compress") && !l.has("delaycompress") {
 		l.planCompression(to)
 	}
+	if l.keep > 0 && len(l.received) > 0 {
+		l.plan("expiring", func() {
+			for n := l.keep + 1; n <= l.rotations; n++ {
+				os.Remove(l.rotatedName(n))
+				os.Remove(l.rotatedName(n) + ".gz")
+			}
+		})
+	}
 }
 
 // planCopy plans the creation of a file and two writes.

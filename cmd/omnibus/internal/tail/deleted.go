@@ -59,7 +59,7 @@ func (r *reader) recordDeletion() {
 		return
 	}
 	copied := r.findCopyOfDeleted(r.file, r.since)
-	if r.deleted, r.earlierCopy = true, copied.info; copied.info == nil || r.sum.IsDistinctive() {
+	if r.deleted, r.earlierCopy = true, copied.info; copied.info == nil || copied.info.Size() > headerBytesMax {
 		return
 	}
 	// A rotation keeps the modification time, or makes its copy after it has created the next log.

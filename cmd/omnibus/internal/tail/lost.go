@@ -173,7 +173,7 @@ func (f *Follower) reportSkipped(next foundFile) {
 	}
 	f.reportUnreadFiles(next)
 	unread, watched := f.advanceHistory(next)
-	f.reportMissingFiles(next, watched)
+	f.reportMissingFiles(next, watched, len(unread) > 0)
 	if next.part == nil && !f.isClosed() {
 		f.finished.setEmptyLog(nil)
 	}

@@ -86,7 +86,11 @@ func TestALogThatRetentionDeletedUnreadIsTold(t *testing.T) {
 				lines := strings.SplitAfter(f.written.String(), "\n")
 				want := strings.Join(slices.Concat(lines[:2], lines[2+2*c.lost:]), "")
 				losses := follower.Losses()
-				if text != want || len(losses) != c.lost || len(*told) != c.lost {
+				messages := c.lost
+				if c.keep == 3 { // a further file may have existed between two observations
+					messages = 1
+				}
+				if text != want || len(losses) != c.lost || len(*told) != messages {
 					t.Errorf("read %q, want %q; lost %+v, told %q", text, want, losses, *told)
 				}
 				for _, loss := range losses {

@@ -18,9 +18,9 @@ import (
 // counterMax is the limit of numbers in names that count rotations. Higher ones may be times.
 const counterMax = 1000
 
-// reportMissingFiles warns if files may be missing between the last file and next. If the path was watched, that can only be a log
-// that was empty when it was last seen.
-func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
+// reportMissingFiles warns if files may be missing between the last file and next. watched means that the path was observed without
+// a pause, and reported that the caller reports observed files as lost.
+func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 	defer func(unsure error) { f.searchErr = unsure }(f.searchErr)
 	var sign string
 	switch saved := next.part; {
@@ -33,7 +33,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
 			denied = f.denied // the last file may be there
 		}
 		f.reportDeniedFolder(next, denied)
-		if !watched {
+		if !watched || !reported && f.hasExpired(f.last) { // a log that existed for less than a second is not observed
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
 		}
 		if empty := f.finished.emptyLog; sign == "" && empty != nil {
@@ -45,6 +45,12 @@ func (f *Follower) reportMissingFiles(next foundFile, watched bool) {
 		f.finished.setNewestEmpty(nil) // one warning is enough
 		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files", next.name, sign))
 	}
+}
+
+// hasExpired reports whether there are rotated files, and all are newer than a file.
+func (f *Follower) hasExpired(of *fileIdentity) bool {
+	list := f.listRotated()
+	return len(list) > 0 && list[0].info.ModTime().After(of.info.ModTime()) && indexOfFile(list, *of) < 0
 }
 
 // findDeniedFolder returns the error of a folder that may not be listed, if it could have got a rotated file since a time.
@@ -115,7 +121,7 @@ func (f *Follower) detectGapAfterLast(next foundFile) string {
 	case f.searchErr != nil || renamed:
 		return ""
 	case own == "":
-		return fmt.Sprintf("the log that was read up to byte %d was deleted or moved away while omnibus was not watching, and later ones may have been too", f.bytesRead())
+		return fmt.Sprintf("the log that was read up to byte %d was deleted or moved away, and later ones may have been too", f.bytesRead())
 	}
 	list, _ = f.reorderRotated(list, own, f.last)
 	return f.describeMissingRotation(list, indexOfName(list, own), next)

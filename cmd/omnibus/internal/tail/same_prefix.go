@@ -54,6 +54,8 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return true
 	case !saved.mayBeHeader(), saved.Bytes > headBytes && at.name == f.Path:
 		return false
+	case f.followsExpiredFiles(at, saved.RotationOrder):
+		return true
 	case noLog != nil:
 		if head, err := at.headFingerprint(); err == nil && head.Bytes > saved.Bytes {
 			return true
@@ -62,6 +64,13 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	return at.name == f.Path || f.belongsToLog(at) && slices.ContainsFunc(candidates, func(other foundFile) bool {
 		return other.name != at.name && f.belongsToLog(other) && other.hasPrefix(&saved.Fingerprint)
 	})
+}
+
+// followsExpiredFiles reports whether a file is the oldest of several rotated ones, although there were older ones. The saved file may
+// have expired too.
+func (f *Follower) followsExpiredFiles(at foundFile, known RotationOrder) bool {
+	rotated := f.listRotated()
+	return len(known.Older) > 0 && len(rotated) > 1 && rotated[0].name == at.name
 }
 
 // wasWrittenAfterRotation reports whether a file got its text after the saved file was rotated, and an empty log had followed. It may be
