@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
@@ -110,4 +111,33 @@ func TestTheRowsOfATableWithTooManyColumnsAreNotSkippedAsBadInput(t *testing.T) 
 		}
 	}
 	s.has(`{"id":"2","n":"0"}`)
+}
+
+func TestATruncatedLogIsNotResumedAtItsOldHeader(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "id\n")
+	s.send("*.log")
+	s.must(os.Truncate(s.path("app.log"), 0))
+	s.run("*.log")
+	s.clock = time.Now().Add(time.Second)
+	s.add("app.log", "id\n1\n")
+	s.run("*.log")
+	s.add("app.log.1", "id\n1\n2\n")
+	s.must(os.Truncate(s.path("app.log"), 0))
+	s.run("*.log")
+	s.add("app.log", "id\n3\n")
+	s.run("*.log")
+	s.has("id id 1 2 id 3")
+}
+
+func TestAWarningOfARepeatedHeaderAlsoNamesTheFileThatIsGone(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", numbered("column"))
+	s.send("*.log")
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", numbered("column")+"1\n")
+	s.run("*.log")
+	s.remove("app.log")
+	s.add("app.log", numbered("column")+"3\n")
+	s.warns("after line 601 of the file that is gone may be missing", "*.log")
 }

@@ -35,10 +35,11 @@ func (f *Follower) findDeletedOriginal(saved *SavedFile, matched bool) (at found
 // header, and then the newest. since is as in LocationHints.
 func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) (copied foundFile) {
 	var common Fingerprint
+	born := creationTimeOfOpen(file)
 	f.untilUndisturbed(func() error {
 		copied, common = foundFile{}, Fingerprint{}
 		for _, at := range slices.Backward(f.listRotated()) {
-			if !common.mayBeHeader() || at.info.ModTime().Unix() < since.Unix() {
+			if !common.mayBeHeader() || at.info.ModTime().Unix() < since.Unix() || at.isOlderThan(since) && at.isOlderThan(born) {
 				continue
 			}
 			if head, err := at.leadingFingerprint(); err == nil && head.Bytes > common.Bytes && head.isPrefixOf(io.NewSectionReader(file, 0, head.Bytes)) {

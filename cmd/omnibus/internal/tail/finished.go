@@ -255,9 +255,13 @@ func (file *FinishedFile) isSameFile(at foundFile) bool {
 	return !file.Born.IsZero() && inode(at.info) == file.Inode && creationTime(at.name).Equal(file.Born) && file.matches(at)
 }
 
-// isUnchangedIn reports whether an archive has the file's text and modification time.
+// isUnchangedIn reports whether an archive has the text and the modification time of a short file.
 func (file *FinishedFile) isUnchangedIn(at foundFile) bool {
-	return file.Bytes > 0 && at.info.ModTime().Equal(file.Modified) && file.matches(at)
+	if file.Bytes == 0 || !file.mayBeHeader() || !at.info.ModTime().Equal(file.Modified) {
+		return false
+	}
+	text, err := at.leadingFingerprint()
+	return err == nil && text == file.Fingerprint
 }
 
 // mayHaveBecome is like matches, but false if other files of a list begin in the same way.

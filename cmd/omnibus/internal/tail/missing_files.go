@@ -33,8 +33,10 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 			denied = f.denied // the last file may be there
 		}
 		f.reportDeniedFolder(next, denied)
-		if !watched || !reported && f.hasExpired(f.last) { // a log that existed for less than a second is not observed
+		if !watched {
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
+		} else if !reported && next.name != f.Path && f.hasExpired(f.last) { // a log that existed for less than a second is not observed
+			f.untilUndisturbed(func() error { sign = f.detectGapAfterLast(next); return nil })
 		}
 		if empty := f.finished.emptyLog; sign == "" && empty != nil {
 			saved := &SavedFile{LocationHints: LocationHints{LinkTarget: empty.LinkTarget, Inode: empty.Inode, Born: empty.Born}}

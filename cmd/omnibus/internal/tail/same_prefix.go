@@ -54,7 +54,7 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return true
 	case !saved.mayBeHeader(), saved.Bytes > headBytes && at.name == f.Path:
 		return false
-	case f.followsExpiredFiles(at, saved.RotationOrder):
+	case f.followsExpiredFiles(at, saved):
 		return true
 	case noLog != nil:
 		if head, err := at.headFingerprint(); err == nil && head.Bytes > saved.Bytes {
@@ -66,11 +66,12 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	})
 }
 
-// followsExpiredFiles reports whether a file is the oldest of several rotated ones, although there were older ones. The saved file may
-// have expired too.
-func (f *Follower) followsExpiredFiles(at foundFile, known RotationOrder) bool {
+// followsExpiredFiles reports whether there are several rotated files, and those that preceded the saved file are gone. That may have
+// expired too, so that at is a later one.
+func (f *Follower) followsExpiredFiles(at foundFile, saved *SavedFile) bool {
 	rotated := f.listRotated()
-	return len(known.Older) > 0 && len(rotated) > 1 && rotated[0].name == at.name
+	oldest := slices.IndexFunc(rotated, func(other foundFile) bool { return other.isOlderThan(saved.Since) || !other.isEmpty() })
+	return len(saved.Older) > 0 && len(rotated) > 1 && nameAt(rotated, oldest) == at.name
 }
 
 // wasWrittenAfterRotation reports whether a file got its text after the saved file was rotated, and an empty log had followed. It may be
