@@ -102,3 +102,37 @@ func TestFollowAfterGone_NeedsOnlyRotatedFiles(t *testing.T) {
 		}
 	})
 }
+
+func TestAGapBeforeTheOnlyRotatedFileIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1)
+		job := newCron(f)
+		job.run()
+		f.nextLog()
+		f.nextLog()
+		f.must(os.Remove(f.path + ".1"))
+		_, messages := job.run()
+		f.wantMessage(messages, "there is no file with the number 1")
+	})
+}
+
+func TestALoggerMayKeepOnlyOneFileAndWriteJustBeforeItRotates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needs("creation times", !creationTime(f.path).IsZero())
+		p, err := start(f, nil)
+		f.must(err)
+		for range 5 {
+			time.Sleep(2*time.Second + time.Millisecond)
+			f.tick()
+			f.write(2)
+			f.rename()
+			f.reopen()
+		}
+		time.Sleep(2 * time.Second)
+		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() || len(p.told) > 0 {
+			t.Errorf("read %q, with the messages %q", texts, p.told)
+		}
+	})
+}

@@ -35,7 +35,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 		f.reportDeniedFolder(next, denied)
 		if !watched {
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
-		} else if !reported && next.name != f.Path && f.hasExpired(f.last) { // a log that existed for less than a second is not observed
+		} else if !reported && next.name != f.Path && !f.wasEmptyLog(next) && f.hasExpired(f.last) { // a log that existed for less than a second is not observed
 			f.untilUndisturbed(func() error { sign = f.detectGapAfterLast(next); return nil })
 		}
 		if empty := f.finished.emptyLog; sign == "" && empty != nil {
@@ -47,6 +47,12 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 		f.finished.setNewestEmpty(nil) // one warning is enough
 		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files", next.name, sign))
 	}
+}
+
+// wasEmptyLog reports whether a file was seen at the path directly after the last one.
+func (f *Follower) wasEmptyLog(at foundFile) bool {
+	empty := f.finished.emptyLog
+	return empty != nil && empty.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)})
 }
 
 // hasExpired reports whether there are rotated files, and all are newer than a file.
@@ -171,7 +177,9 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 	}
 	to := slices.IndexFunc(list, next.isSameFile)
 	if log, err := sysfile.Stat(f.Path); to < 0 && err == nil && os.SameFile(log, next.info) {
-		if to = len(list) - 1; to > 0 && numbers[to-1] > numbers[to] && numbers[to] > 1 { // they count down to 1 or 0
+		to = len(list) - 1
+		first := to == 0 && f.last != nil && f.last.order.Older != nil && len(f.last.order.Older) == 0 // so numbers that count up would be 1 or 0
+		if numbers[to] > 1 && (first || to > 0 && numbers[to-1] > numbers[to]) {                       // they count down to 1 or 0
 			numbers, list, to = append(numbers, 0), append(list, next), to+1
 		}
 	}

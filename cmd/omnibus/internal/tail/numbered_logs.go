@@ -114,8 +114,7 @@ func (f *Follower) ranBeside(at foundFile, when time.Time) bool {
 		return false
 	}
 	born := creationTime(at.name)
-	wasLog := f.finished.emptyLog != nil && f.finished.emptyLog.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: born})
-	return !born.IsZero() && born.Before(when) && !wasLog
+	return !born.IsZero() && born.Before(when) && !f.wasEmptyLog(at)
 }
 
 // ranBesideEmptyLog is ranBeside for a saved file without text. Its time is just after the last change of all files.
