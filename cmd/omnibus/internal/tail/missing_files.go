@@ -177,9 +177,8 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 	}
 	to := slices.IndexFunc(list, next.isSameFile)
 	if log, err := sysfile.Stat(f.Path); to < 0 && err == nil && os.SameFile(log, next.info) {
-		to = len(list) - 1
-		first := to == 0 && f.last != nil && f.last.order.Older != nil && len(f.last.order.Older) == 0 // so numbers that count up would be 1 or 0
-		if numbers[to] > 1 && (first || to > 0 && numbers[to-1] > numbers[to]) {                       // they count down to 1 or 0
+		// They count down to 1 or 0. Numbers that count up leave a single 2 at most once.
+		if to = len(list) - 1; to == 0 && numbers[to] == 2 || to > 0 && numbers[to-1] > numbers[to] && numbers[to] > 1 {
 			numbers, list, to = append(numbers, 0), append(list, next), to+1
 		}
 	}
