@@ -79,6 +79,7 @@ func (f *Follower) continueSearch(reads *readSet, search func() error) error {
 
 // isCurrent reports whether no file of a read set was renamed, replaced or truncated, and none was added. They may have grown.
 func (f *Follower) isCurrent(reads *readSet) bool {
+	defer func(err error) { f.searchErr = err }(f.searchErr) // the search has decided which errors count
 	if reads.subfolders != nil {
 		for kind, folders := range f.subfolders() {
 			for _, folder := range folders {

@@ -244,7 +244,11 @@ func TestFollow_ReportsARotatedFileThatWasConvertedOrReplacedByALink(t *testing.
 				} else {
 					f.must(os.WriteFile(second+c.ending, []byte("\x01\x02\x03"), 0o600))
 				}
-				if _, told := job.run(); len(told) != 1 || !strings.HasSuffix(told[0], "--resume: "+second+c.ending) {
+				messages := 1
+				if c.first == "app.log.2" { // the numbers have a gap too
+					messages = 2
+				}
+				if _, told := job.run(); len(told) != messages || !strings.HasSuffix(told[0], "--resume: "+second+c.ending) {
 					t.Errorf("told %q", told)
 				}
 			})
