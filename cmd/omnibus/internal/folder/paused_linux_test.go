@@ -66,7 +66,6 @@ func (j *memoryJournal) notify(text string) {
 }
 
 func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
-	t.Parallel()
 	logtest.RunSeeds(t, "0-71", func(t *testing.T, log *logtest.Log, random *rand.Rand) {
 		journal := &memoryJournal{log: log, notes: make(map[string][]byte)}
 		pattern := []string{"**", "**/*.log"}[random.IntN(2)]

@@ -39,7 +39,7 @@ func (l *Log) register() {
 }
 
 // RunSeeds calls test in simulated time for each seed of OMNIBUS_TEST_ROTATIONS, or else of a range like "0-99". Then it checks what the
-// log has received.
+// log has received. It uses all processors, so t must not be parallel.
 func RunSeeds(t *testing.T, seeds string, test func(t *testing.T, log *Log, random *rand.Rand)) {
 	if sysfile.CreationTime(t.TempDir()).IsZero() {
 		t.Skip("without creation times, reused inode numbers are not recognized")

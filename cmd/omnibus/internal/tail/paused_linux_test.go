@@ -83,7 +83,6 @@ func (r *resumer) readFile(f *Follower, i int) error {
 }
 
 func TestFollow_ALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
-	t.Parallel()
 	logtest.RunSeeds(t, "0-53", func(t *testing.T, log *logtest.Log, random *rand.Rand) {
 		r := &resumer{T: t, log: log, config: Config{Path: log.Path, Notify: func(text string) { log.Record("omnibus: " + text) }}}
 		if err := os.WriteFile(log.Path, nil, 0o600); err != nil {

@@ -151,6 +151,7 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 		for _, at := range best[:max(0, indexOfName(best, own))] {
 			switch age := ages[at.name]; {
 			case f.heads[at.name].crc == 0 && !f.heads[at.name].failed: // it has no text
+			case age == ageUnlisted && filepath.Dir(at.name) != filepath.Dir(f.resolved) && precedesOlderFile(at, best, ages):
 			case age == ageNewer && (listed || f.mayFollow(folder, at.name, own)), age == ageUnlisted && listed,
 				listed && !of.order.Untimed && f.heads[at.name].failed && at.info.ModTime().After(best[indexOfName(best, own)].info.ModTime()),
 				age != ageOlder && indexOfName(folder, at.name) > indexOfName(folder, own):
@@ -159,6 +160,14 @@ func (f *Follower) reorderRotated(list []foundFile, own string, of *fileIdentity
 		}
 	}
 	return arranged, guessed
+}
+
+// precedesOlderFile reports whether both its name and its time place a file before one that is known to be older. RotationOrder.Older may
+// have only the last files of a subfolder.
+func precedesOlderFile(at foundFile, sorted []foundFile, ages map[string]relativeAge) bool {
+	return slices.ContainsFunc(sorted[indexOfName(sorted, at.name)+1:], func(later foundFile) bool {
+		return ages[later.name] == ageOlder && !later.info.ModTime().Before(at.info.ModTime())
+	})
 }
 
 // countsDownUnusually reports whether the numbers of files descend although such names usually ascend. Hours that wrap look like that.
