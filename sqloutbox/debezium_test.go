@@ -27,6 +27,7 @@ func TestATableOfDebeziumIsRelayedAsItsRouterDid(t *testing.T) {
 		"aggregateid uuid":  {primary, "uuid", "text", key},
 		"aggregateid int8":  {primary, "bigint", "text", "17"},
 		"aggregateid bytea": {primary, "bytea", "text", "17"},
+		"aggregateid char":  {primary, "char(4)", "text", "17  "},
 		"partitioned":       {parts, "uuid", "jsonb", key},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -2,7 +2,6 @@ package sqloutbox
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,22 +20,24 @@ func (l *lease) checkIDsMonotonic(ctx context.Context, hasView bool) error {
 	if hasView {
 		column = "omnibus_id"
 	}
-	// The sequence belongs to the column, or its default value names it.
-	sequence := ""
-	err := l.queryRow(ctx, l.db, []any{&sequence}, `select seqrelid::regclass::text
-		from pg_attribute a join pg_sequence on seqcache > 1 and seqrelid in (
+	sequence, err := l.findIDSequence(ctx, l.db, "seqcache > 1 and attname = $1", column)
+	if err != nil || sequence == "" {
+		return err
+	}
+	return fmt.Errorf("%w: execute `alter sequence %s cache 1`, and reconnect all sessions that insert into the outbox", errCachedIDs, sequence)
+}
+
+// findIDSequence returns a sequence that belongs to a column of the outbox, or that its default value names, or "". The condition is
+// about pg_sequence and pg_attribute.
+func (l *lease) findIDSequence(ctx context.Context, on connection, condition string, args ...any) (sequence string, err error) {
+	err = l.queryRow(ctx, on, []any{&sequence}, `select coalesce(min(seqrelid::regclass::text), '')
+		from pg_attribute a join pg_sequence on seqrelid in (
 			select objid from pg_depend where classid = 'pg_class'::regclass and refclassid = 'pg_class'::regclass
 				and refobjid = a.attrelid and refobjsubid = a.attnum
 			union all select refobjid from pg_attrdef d join pg_depend on classid = 'pg_attrdef'::regclass and objid = d.oid
 				where adrelid = a.attrelid and adnum = a.attnum and refclassid = 'pg_class'::regclass)
-		where attrelid = {regclass} and attname = $1 limit 1`, column)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return fmt.Errorf("%w: execute `alter sequence %s cache 1`, and reconnect all sessions that insert into the outbox", errCachedIDs, sequence)
+		where attrelid = {regclass} and `+condition, args...)
+	return sequence, err
 }
 
 // reportOutOfOrderRows warns of new rows that only a search from the first id could find, and reports whether there are any. Their ids

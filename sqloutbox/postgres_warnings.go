@@ -59,3 +59,15 @@ func (l *lease) hiddenTableWarning(ctx context.Context, on connection) (string, 
 	return fmt.Sprintf("the outbox hides %s in search_path, and this relay does not send that table's rows: "+
 		"move them, or give each relay its table with the schema", table), nil
 }
+
+// cyclingIDsWarning returns a warning if a sequence of the outbox starts again after its last value.
+func (l *lease) cyclingIDsWarning(ctx context.Context, on connection) (string, error) {
+	if !l.isPostgres() {
+		return "", nil
+	}
+	sequence, err := l.findIDSequence(ctx, on, "seqcycle and attname in ('id', 'omnibus_id')")
+	if err != nil || sequence == "" {
+		return "", err
+	}
+	return fmt.Sprintf("%s cycles, and new rows then overtake waiting ones: use bigint ids, and execute `alter sequence %[1]s no cycle`", sequence), nil
+}

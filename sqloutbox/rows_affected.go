@@ -141,29 +141,27 @@ func (q *queue) stopIfFatal(err error) {
 
 // watchRowSecurity logs a new warning about the tables or the server's settings, and keeps it for the status.
 func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
-	check, risk := q.lease.rowSecurityWarning, "rows may remain unsent"
-	if q.lease.isMySQL() {
-		check, risk = q.lease.checkMySQLSettings, "rows may be sent twice"
+	type check struct {
+		run  func(context.Context, connection) (string, error)
+		risk string
 	}
-	warning, err := check(ctx, on)
-	if err == nil && warning == "" {
-		risk = "rows may remain unsent"
-		warning, err = q.lease.omittedRowWarning(ctx, on)
+	const unsent, twice = "rows may remain unsent", "rows may be sent twice"
+	l, first := q.lease, check{q.lease.rowSecurityWarning, unsent}
+	if l.isMySQL() {
+		first = check{l.checkMySQLSettings, twice}
 	}
-	if err == nil && warning == "" {
-		risk = "rows may be lost or sent twice"
-		warning, err = q.lease.unloggedWarning(ctx, on)
-	}
-	if err == nil && warning == "" {
-		risk = "rows may be sent twice"
-		warning, err = q.lease.subscriberWarning(ctx, on)
-	}
-	if err == nil && warning == "" {
-		risk = "rows may remain unsent"
-		warning, err = q.lease.hiddenTableWarning(ctx, on)
-	}
-	if err != nil {
-		return err
+	var warning, risk string
+	for _, c := range []check{
+		first, {l.omittedRowWarning, unsent}, {l.unloggedWarning, "rows may be lost or sent twice"}, {l.subscriberWarning, twice},
+		{l.hiddenTableWarning, unsent}, {l.cyclingIDsWarning, "rows may be sent out of order"},
+	} {
+		text, err := c.run(ctx, on)
+		if err != nil {
+			return err
+		}
+		if warning, risk = text, c.risk; warning != "" {
+			break
+		}
 	}
 	if before := q.warning.Swap(&warning); warning != "" && (before == nil || *before != warning) {
 		q.log.Warn(risk, "error", warning)

@@ -156,6 +156,15 @@ func TestRelay_WarnsOfATableThatItsOutboxHides(t *testing.T) {
 	o.awaitTrouble("the outbox hides public.omnibus_outbox")
 }
 
+func TestRelay_WarnsOfIDsThatCycle(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`alter table omnibus_outbox alter id set cycle`)
+	defer o.relay()()
+	o.awaitTrouble("omnibus_outbox_id_seq cycles")
+}
+
 func TestRelay_WarnsOfASubscription(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)

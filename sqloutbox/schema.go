@@ -92,6 +92,7 @@ do $do$ begin
     omnibus_id as id,
     'outbox.event.' || aggregatetype as topic,
     case pg_typeof(coalesce(aggregateid, null))::text when 'bytea' then aggregateid::text::bytea
+      when 'character' then convert_to(nullif(concat(aggregateid), ''), 'UTF8') -- a cast would remove the padding
       else convert_to(aggregateid::text, 'UTF8') end as key,
     case pg_typeof(coalesce(payload, null))::text when 'bytea' then payload::text::bytea
       else convert_to(payload::text, 'UTF8') end as value,
