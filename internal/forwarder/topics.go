@@ -10,6 +10,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
 // topicState is a topic that has records in the queue.
@@ -71,7 +72,8 @@ func (r *queueReader) checkPartitionCounts() error {
 // usePartitions distributes the records from a position on over count partitions. Earlier records keep their partitions, because they
 // may have been sent.
 func (s *session) usePartitions(topic string, cursor *checkpoint.Cursor, from uint64, count int32) error {
-	s.Logger.Info("partitions were added to the topic; new records will use them", "topic", topic, "partitions", count, "before", cursor.PartitionCount())
+	s.Logger.WarnContext(ratelog.Unlimited(), "partitions were added to the topic: keys move to other partitions, and lose their order across this change",
+		"topic", topic, "partitions", count, "before", cursor.PartitionCount())
 	cursor.UsePartitions(from, count)
 	return s.checkpointer.Sync()
 }

@@ -222,9 +222,11 @@ func TestJournal_UsesAddedPartitionsWithFewRecords(t *testing.T) {
 			r.send(keyed)
 			r.producer.Close()
 			r.cluster.AddPartitions("t", 6)
+			log := new(logged)
+			config.Logger = log.logger()
 			r.producer = r.open(config)
-			if got := r.send(keyed).Partition; got != want {
-				r.Errorf("partition %d, want %d", got, want)
+			if got := r.send(keyed).Partition; got != want || !strings.Contains(log.String(), `WARN msg="partitions were added`) {
+				r.Errorf("partition %d, want %d and a warning in %s", got, want, log.String())
 			}
 		})
 	})
