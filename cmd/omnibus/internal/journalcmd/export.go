@@ -56,18 +56,21 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 	out := bufio.NewWriterSize(f.IO.Out, 64<<10)
 	deadLetter := envelope.DeadLetter{File: dir}
 	checkpoints, _ := checkpoint.Parse(contents.Checkpoint) // if the checkpoints are invalid, no record counts as sent
-	states := newRecordStates(&checkpoints, contents.Checkpoint == nil)
+	states := newRecordStates(&checkpoints, contents.Checkpoint == nil || contents.Copied)
 	var line []byte
 	var words cli.ErrorRewriter
 	sent, partitioned := uint64(0), false
 	err = readRecords(ctx, contents, func(position uint64, r *journal.Record) error {
-		state, _ := states.stateOf(position, r)
+		state, partition := states.stateOf(position, r)
 		if !all && state == checkpoint.Finished {
 			sent++
 			return nil
 		}
-		deadLetter.Line, partitioned = position, partitioned || r.Partition >= 0
-		fillDeadLetter(&deadLetter, r, state)
+		if r.Key == nil || r.Partition >= 0 { // a key keeps its partition, because replay may have another partitioner
+			partition = r.Partition
+		}
+		deadLetter.Line, partitioned = position, partitioned || partition >= 0
+		fillDeadLetter(&deadLetter, r, state, partition)
 		deadLetter.Error = words.Rewrite(deadLetter.Error)
 		if r.Topic == moving { // the journal may still have it
 			deadLetter.Class, deadLetter.InDoubt = "in_doubt", true
@@ -89,12 +92,12 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 }
 
 // fillDeadLetter converts a record of the journal to a dead letter.
-func fillDeadLetter(deadLetter *envelope.DeadLetter, r *journal.Record, state checkpoint.RecordState) {
+func fillDeadLetter(deadLetter *envelope.DeadLetter, r *journal.Record, state checkpoint.RecordState, partition int32) {
 	record := &deadLetter.Record
 	record.Topic, record.Key, record.Value, record.Timestamp = r.Topic, r.Key, r.Value, time.UnixMilli(r.Timestamp)
 	record.Partition = omnibus.Partition{}
-	if r.Partition >= 0 {
-		record.Partition = omnibus.At(r.Partition)
+	if partition >= 0 {
+		record.Partition = omnibus.At(partition)
 	}
 	reason, headers := r.RejectReason()
 	switch {

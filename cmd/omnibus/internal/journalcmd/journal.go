@@ -66,9 +66,10 @@ type recordStates struct {
 	unknown bool
 }
 
-// newRecordStates returns the states according to checkpoints. They are unknown if the checkpoints are missing or not a producer's.
-func newRecordStates(checkpoints *checkpoint.Checkpoint, missing bool) *recordStates {
-	return &recordStates{checkpoint: checkpoints, saved: checkpoint.NewSavedView(checkpoints), unknown: missing || checkpoints.Done == 0}
+// newRecordStates returns the states according to checkpoints. They are unknown if the checkpoints are not a producer's, or are
+// outdated: missing, or those of a copy.
+func newRecordStates(checkpoints *checkpoint.Checkpoint, outdated bool) *recordStates {
+	return &recordStates{checkpoint: checkpoints, saved: checkpoint.NewSavedView(checkpoints), unknown: outdated || checkpoints.Done == 0}
 }
 
 // stateOf returns the state of a record, and its partition or -1.

@@ -1,6 +1,7 @@
 package journalcmd_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -114,6 +115,56 @@ func TestNothingWaitsInTheJournalOfAProducerThatWasClosed(t *testing.T) {
 	}
 	if got := clitest.Run(t, "journal", "show", dir); !strings.Contains(got.Out, "4 sent, 0 waiting\n") {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestAnExportKeepsThePartitionsOfKeys(t *testing.T) {
+	cluster, dir := kafkatest.Start(t, kafkatest.Topic("orders", 7)), t.TempDir()
+	file, journalDir := filepath.Join(dir, "records"), filepath.Join(dir, "journal")
+	run := func(args ...string) string {
+		got := clitest.Run(t, args...)
+		if got.Code != cli.ExitOK {
+			t.Fatalf("%+v", got)
+		}
+		return got.Out
+	}
+	write := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("a:1\nb:1\nc:1\nd:1\n")
+	run("produce", "orders", file+"*", "-b", cluster.Brokers()[0], "--resume="+journalDir, "-K:", "--partitioner", "consistent_random")
+	write(run("journal", "export", journalDir, "--all"))
+	run("replay", file, "-b", cluster.Brokers()[0], "--in-doubt", "--keep-partition")
+	for partition, records := range cluster.Records("orders") {
+		counts := make(map[string]int)
+		for _, r := range records {
+			counts[string(r.Key)]++
+		}
+		if len(records) != 2*len(counts) {
+			t.Errorf("partition %d has the keys %v, want each twice", partition, counts)
+		}
+	}
+}
+
+func TestTheExportOfACopyIsInDoubt(t *testing.T) {
+	dir, log := begun(t)
+	text, err := (&checkpoint.Checkpoint{Done: 1}).Encode()
+	copied := t.TempDir()
+	if err := errors.Join(err, log.Save(text, 1), log.Close(), os.CopyFS(copied, os.DirFS(dir))); err != nil {
+		t.Fatal(err)
+	}
+	files, _ := filepath.Glob(filepath.Join(copied, "*"))
+	for _, name := range files { // the file system's clock may not have advanced
+		if err := os.Chtimes(name, time.Time{}, time.Now().Add(time.Minute)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for dir, want := range map[string]int{dir: 0, copied: 3} {
+		if got := clitest.Run(t, "journal", "export", dir); strings.Count(got.Out, `"in_doubt":true`) != want {
+			t.Errorf("%+v, want %d records in doubt", got, want)
+		}
 	}
 }
 

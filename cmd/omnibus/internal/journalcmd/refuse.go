@@ -170,7 +170,8 @@ func rejectPendingRecords(ctx context.Context, log *journal.Log, topic string) (
 	if err != nil {
 		return 0, 0, fmt.Errorf("the journal's checkpoint: %w", err)
 	}
-	if moved, inDoubt, err = copyPendingToDeadLetters(ctx, log, newRecordStates(&checkpoints, log.Checkpoint() == nil), topic); err != nil || moved == 0 {
+	states := newRecordStates(&checkpoints, log.Checkpoint() == nil || log.WasCopied())
+	if moved, inDoubt, err = copyPendingToDeadLetters(ctx, log, states, topic); err != nil || moved == 0 {
 		return 0, 0, err
 	}
 	// The checkpoints count the records of each partition, so they must be past the records before these are dropped.
