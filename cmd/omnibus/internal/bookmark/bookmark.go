@@ -125,6 +125,7 @@ func (f *File) load() error {
 	if err := sysfile.SyncDir(filepath.Dir(f.path)); err != nil {
 		return err
 	}
+	f.warnIfCopied()
 	f.checkDeadLetters()
 	switch f.begun = s.mayHaveSent(); {
 	case f.begun:
@@ -137,6 +138,14 @@ func (f *File) load() error {
 		return f.initState()
 	}
 	return f.resume()
+}
+
+// warnIfCopied warns if the bookmark is not the file that was written. It cannot know what its original has sent since.
+func (f *File) warnIfCopied() {
+	if created := sysfile.CreationTime(f.path); !created.IsZero() && !f.state.Created.IsZero() && !created.Equal(f.state.Created) {
+		f.work.Notify(fmt.Sprintf("the bookmark %s was copied or restored: if its original was used after %s, lines may be duplicated",
+			f.path, f.state.Created.Format(time.RFC3339)))
+	}
 }
 
 // warnOfRotatedBookmark names a file like app.log.omnibus.1, which logrotate leaves if its pattern matches the bookmark.

@@ -63,6 +63,7 @@ func (f *File) chooseFirstInput() error {
 		switch oldest, searchErr := tail.IdentifyOldestSince(f.tailConfig(), time.Unix(0, s.Inventory.Since)); {
 		case searchErr == nil:
 			first.SavedFile, err = oldest, nil
+			tail.ReportUnseenRotations(f.tailConfig(), time.Unix(0, s.Inventory.Since))
 		case errors.Is(searchErr, fs.ErrPermission):
 			err = searchErr
 		}

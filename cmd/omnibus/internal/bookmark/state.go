@@ -50,6 +50,8 @@ type state struct {
 	// Schemas are the schemas that keys and values were written with, by position.
 	Schemas map[string][]schemaAtPosition `json:"schemas,omitempty"`
 	SavedAt time.Time                     `json:"saved_at"`
+	// Created is the creation time of the file that this state was written to, or zero. A copy has another one.
+	Created time.Time `json:"created,omitzero"`
 	// Finished is set when all of the input is in the topic or was rejected.
 	Finished bool `json:"finished"`
 	// Settled is set when each record handed over is in the topic or was rejected. Half is then the position of the last
@@ -167,13 +169,9 @@ func (f *File) replaceFile() error {
 	if err := f.checkLock(); err != nil {
 		return err
 	}
-	text, err := json.Marshal(new(f.state.withPaths(tail.EscapePath)))
-	if err != nil {
-		return err
-	}
 	f.written = time.Now()
 	next := f.path + nextSuffix
-	if err := writeSynced(next, append(text, '\n')); err != nil {
+	if err := writeSynced(next, f.state.withPaths(tail.EscapePath)); err != nil {
 		return err
 	}
 	if err := sysfile.Rename(next, f.path); err != nil {
@@ -182,11 +180,12 @@ func (f *File) replaceFile() error {
 	return sysfile.SyncDir(filepath.Dir(f.path))
 }
 
-func writeSynced(path string, text []byte) error {
+func writeSynced(path string, s state) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(text)
+	s.Created = sysfile.CreationTimeOfOpen(file)
+	err = json.NewEncoder(file).Encode(&s)
 	return errors.Join(err, file.Sync(), file.Close())
 }

@@ -79,7 +79,7 @@ func (p *planner) reportUnlistedFiles() {
 	var files []tail.RelatedFile
 	writers := tail.FindWriters()
 	for _, folder := range folders {
-		folder.Writers = writers
+		folder.Writers, folder.Since = writers, p.state.Inventory.Since
 		files = append(files, folder.RelatedFiles(&p.listings, "")...)
 	}
 	files = append(files, tail.EarlierFiles(p.work.Files, func(name string) bool {

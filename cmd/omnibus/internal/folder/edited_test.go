@@ -83,7 +83,7 @@ func TestLogs_NameANewLogThatWasRotatedToASubfolder(t *testing.T) {
 	s.warns("job.log.1 may have lines", "*.log", catchUp...)
 	s.send("*.log", catchUp...)
 	s.rename("old/job.log.1", "job.log.1")
-	s.warns("job.log.1 does not match, but is sent", "*.log", catchUp...)
+	s.warns("job.log.1 does not match, but is sent\n"+rotatedUnseen, "*.log", catchUp...)
 	s.has("a1", "j1")
 }
 

@@ -107,13 +107,17 @@ func (s *site) send(pattern string, flags ...string) {
 	}
 }
 
-// warns runs the command, and checks that it succeeds with one message.
-func (s *site) warns(message, pattern string, flags ...string) {
+// warns runs the command, and checks that it succeeds with one message for each line of messages.
+func (s *site) warns(messages, pattern string, flags ...string) {
 	s.Helper()
-	if result := s.run(pattern, flags...); result.Code != cli.ExitOK || !strings.Contains(result.Err, message) || strings.Count(result.Err, "\n") != 1 {
-		s.Fatalf("%+v, want %q", result, message)
+	result, want := s.run(pattern, flags...), strings.Split(messages, "\n")
+	if result.Code != cli.ExitOK || strings.Count(result.Err, "\n") != len(want) ||
+		slices.ContainsFunc(want, func(message string) bool { return !strings.Contains(result.Err, message) }) {
+		s.Fatalf("%+v, want %q", result, want)
 	}
 }
+
+const rotatedUnseen = "was rotated before it was first read"
 
 // follow starts the command with --follow. stop ends it as a signal does.
 func (s *site) follow(pattern string, flags ...string) (stop func() clitest.Result) {

@@ -39,6 +39,17 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 			a.notifyOnce(unmatchedMessage(f.path, log.path))
 		}
 	}
+	a.reportUnseenRotations(e.Path)
+}
+
+// reportUnseenRotations must be called when a log has got an entry.
+func (a *fileMatcher) reportUnseenRotations(log string) {
+	if len(a.rotated[log]) > 0 && len(a.family[log]) == 1 {
+		config, started := a.tailConfig(log, ""), a.since
+		a.mu.Unlock()
+		defer a.mu.Lock()
+		tail.ReportUnseenRotations(config, started)
+	}
 }
 
 // processID matches a name like that of the shell's $name.$$.

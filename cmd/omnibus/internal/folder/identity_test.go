@@ -392,7 +392,7 @@ func TestIdentity_NamesThatAreNotUTF8(t *testing.T) {
 }
 
 func TestReports_TheUnreadableHistoryOfANewLog(t *testing.T) {
-	for _, rotated := range []string{"b.log.1.xz", "b.log.Mon"} {
+	for rotated, other := range map[string]string{"b.log.1.xz": "\n" + rotatedUnseen, "b.log.Mon": ""} {
 		t.Run(rotated, func(t *testing.T) {
 			s := newSite(t)
 			s.add("b.log.old", "from before the first start\n")
@@ -402,7 +402,7 @@ func TestReports_TheUnreadableHistoryOfANewLog(t *testing.T) {
 			s.add(rotated, "b1\n")
 			s.add("b.log", "b2\n")
 			s.add("b.log.md5", "a checksum\n")
-			s.warns(rotated+" may have lines of", "*.log")
+			s.warns(rotated+" may have lines of"+other, "*.log")
 		})
 	}
 }

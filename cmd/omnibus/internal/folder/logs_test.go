@@ -125,7 +125,7 @@ func TestRotation_ALogThatWasCreatedAndRotatedBetweenRuns(t *testing.T) {
 	s.add("app.log.1", "a2\n")
 	s.add("web.log.1", "w1\n")
 	s.add("web.log", "w2\n")
-	s.warns("app.log.1 does not match, but is sent", "*.log")
+	s.warns("app.log.1 does not match, but is sent\napp.log "+rotatedUnseen+"\nweb.log "+rotatedUnseen, "*.log")
 	s.add("app.log", "a3\n")
 	s.send("*.log")
 	s.has("a1 a2 a3", "w1 w2")
@@ -146,6 +146,8 @@ func TestRotation_AnEmptyCompressedFileHidesNoLaterOne(t *testing.T) {
 			s.add("app.log", "a3\n")
 			if known { // an archive before these may have expired
 				s.warns("all rotated files of that time are gone", "*.log")
+			} else {
+				s.warns(rotatedUnseen, "*.log")
 			}
 			s.send("*.log")
 			s.has("a1 a2 a3")
@@ -313,7 +315,7 @@ func TestRotation_ANewNumberedLogThatIsEmptyAfterItsRotation(t *testing.T) {
 	s.clock = time.Now()
 	s.add("app-2.log.1", "b1\n")
 	s.add("app-2.log", "")
-	s.send("*.log")
+	s.warns(rotatedUnseen, "*.log")
 	s.has("a1", "b1")
 }
 

@@ -59,6 +59,7 @@ func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
 		a.updateFromSnapshot(e)
 	}
 	a.keepRenamedFilesOpen()
+	a.orderAfterRenamedLogs(others)
 	a.orderNewFiles()
 	if r.urgent || !maps.Equal(r.copies, a.copies) { // a save meanwhile may have had incomplete entries
 		r.changes++
@@ -373,6 +374,7 @@ func (a *fileMatcher) findMissingLogs() {
 				a.notifyOnce(unmatchedMessage(files[i].path, log))
 			}
 			a.addMissingLog(probe, part)
+			a.reportUnseenRotations(log)
 		} else {
 			a.reportOrphans(log, since)
 		}

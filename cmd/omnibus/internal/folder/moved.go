@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -103,6 +104,37 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 	a.movedFrom[e.Path] = e
 	a.attachToPath(e, f.path)
 	a.indexEntry(e)
+}
+
+// orderAfterRenamedLogs orders the files of a log whose rotation gives names like app.log.Mon or 2026-01-31.log, which no follower
+// knows: the renamed file, the new files with such names by their times, and then the log.
+func (a *fileMatcher) orderAfterRenamedLogs(added []*file) {
+	if len(a.movedFrom) == 0 {
+		return
+	}
+	series := make(map[string][]*file)
+	for _, f := range added {
+		if e := a.byPath[f.path]; e != nil && e.Lines == 0 && a.movedFrom[f.path] == nil && !a.looksRotated(f.path) {
+			name := tail.SeriesName(f.path)
+			series[name] = append(series[name], f)
+		}
+	}
+	for log, last := range a.movedFrom {
+		renamed, name := a.matched[last.Path], tail.SeriesName(last.Path)
+		if renamed == nil || a.matched[log] == nil && !tail.MayBeActiveLog(log, renamed.time()) {
+			continue
+		}
+		next, first := a.byPath[log], last
+		slices.SortStableFunc(series[name], func(f, g *file) int { return cmp.Compare(f.Modified, g.Modified) })
+		for _, f := range series[name] {
+			if e := a.byPath[f.path]; f.Modified > renamed.Modified && e.after == nil {
+				e.after, last = last, e
+			}
+		}
+		if delete(series, name); next != nil && next.after == first {
+			next.after = last
+		}
+	}
 }
 
 // matchMovedFile reports whether a new file is one that has vanished: its compressed form, or a copy with its name and modification

@@ -112,5 +112,5 @@ func TestLogs_WarnOfTheOrderInAFolderThatWasCopiedWithoutTimes(t *testing.T) {
 	s.add("a.log.1", "a3\n")
 	s.add("a.log.2.gz", gzipped("a2\n"))
 	s.add("a.log.3.gz", gzipped("a1\n"))
-	s.warns("may be out of order", "")
+	s.warns("may be out of order\n"+rotatedUnseen, "")
 }

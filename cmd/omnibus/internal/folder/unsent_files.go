@@ -40,7 +40,9 @@ func (r *runner) checkUnsentFiles() {
 }
 
 func (r *runner) relatedFiles() (files []tail.RelatedFile) {
+	since := r.inventory.State().Since
 	for _, folder := range r.logFolders() {
+		folder.Since = since
 		files = append(files, folder.RelatedFiles(&r.listings, r.Olddir)...)
 	}
 	return files

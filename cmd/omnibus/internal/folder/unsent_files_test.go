@@ -157,7 +157,7 @@ func TestLogs_NameAFileThatIsSentAlthoughItDoesNotMatch(t *testing.T) {
 	s.warns("excerpt.log.gz does not match, but is sent", "*.log")
 	s.addNow("job.log.48213", "j1\n")
 	s.addNow("job.log", "j2\n")
-	s.warns("job.log.48213 does not match, but is sent", "*.log")
+	s.warns("job.log.48213 does not match, but is sent\n"+rotatedUnseen, "*.log")
 }
 
 func TestLogs_NameAFileThatHasOnlyTheBannerOfASentOne(t *testing.T) {

@@ -16,7 +16,7 @@ func TestResume_CountsTheFirstRunAsTheFirstStart(t *testing.T) {
 			l.add(name, 3)
 			l.must(os.Chtimes(l.path(name), time.Time{}, time.Now().Add(time.Duration(i+1)*time.Second)))
 		}
-		l.send(catchUp, 0)
+		l.send(catchUp, 0, "a.txt was rotated before it was first read")
 	}
 	runLogs(t, map[string]func(l *logs){
 		"the log was missing": func(l *logs) {

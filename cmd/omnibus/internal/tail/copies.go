@@ -159,7 +159,8 @@ func resolveBackup(copied, log foundFile, saved *SavedFile, candidates []foundFi
 		return copied
 	}
 	for _, at := range candidates {
-		if at.name == copied.name || !saved.hasInodeOf(at) && !(saved.IsDistinctive() && hasCompressedSuffix(at.name)) ||
+		laterLog := saved.mayBeHeader() && isSameSeries(at, copied) // it may only have the same banner
+		if at.name == copied.name || !saved.hasInodeOf(at) && (!saved.IsDistinctive() || !hasCompressedSuffix(at.name) || laterLog) ||
 			at.info.ModTime().Before(copied.info.ModTime()) || !at.hasPrefix(&saved.Fingerprint) {
 			continue
 		}

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,7 +27,10 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 	switch saved := next.part; {
 	case saved != nil && saved.Bytes == 0 && !watched:
 		f.reportDeniedFolder(next, f.findDeniedFolder(saved.Since))
-		sign = f.confirmMissingFiles(func() string { return f.detectGapAfterEmptyLog(saved, next) })
+		sign = f.confirmMissingFiles(func() string {
+			later := slices.DeleteFunc(f.listRotated(), func(at foundFile) bool { return !at.info.ModTime().After(saved.Since) })
+			return cmp.Or(f.detectGapAfterEmptyLog(saved, next), f.describeEmptiedFile(later, next))
+		})
 	case saved == nil && f.last != nil && !f.reportedGone && f.last.target == f.linkTarget() && !f.isAtPath(f.last):
 		denied := f.findDeniedFolder(f.last.info.ModTime())
 		if f.denied != nil && indexOfFile(slices.Concat(f.listRotated(), f.listSiblings(func(string) bool { return true })), *f.last) < 0 {
@@ -132,7 +136,32 @@ func (f *Follower) detectGapAfterLast(next foundFile) string {
 		return fmt.Sprintf("the log that was read up to byte %d was deleted or moved away, and later ones may have been too", f.bytesRead())
 	}
 	list, _ = f.reorderRotated(list, own, f.last)
-	return f.describeMissingRotation(list, indexOfName(list, own), next)
+	from := indexOfName(list, own)
+	return cmp.Or(f.describeMissingRotation(list, from, next), f.describeEmptiedFile(list[from+1:], next))
+}
+
+// creationDelay is the time in which a program creates an empty copy.
+const creationDelay = 20 * time.Millisecond
+
+// describeEmptiedFile returns a text if one of the empty files before next was modified, so that it may have had lines, and else "".
+func (f *Follower) describeEmptiedFile(list []foundFile, next foundFile) string {
+	for _, at := range list {
+		if at.isSameFile(next) {
+			break
+		}
+		born := creationTime(at.name)
+		if at.info.Size() > 0 || born.IsZero() {
+			continue
+		}
+		emptyUntil := latest(born.Add(creationDelay), creationTime(f.Path)) // a logger may truncate a new log when it opens it
+		if known := f.finished.newestEmpty; known != nil && known.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: born}) {
+			emptyUntil = known.Modified
+		}
+		if at.info.ModTime().After(emptyUntil) {
+			return at.name + " is empty, but was truncated or touched before it was read"
+		}
+	}
+	return ""
 }
 
 // detectGapAfterEmptyLog returns the sign of a gap after a log that was empty when an earlier process saw it, or "".
@@ -210,5 +239,16 @@ func ReportTruncatedEmptyLog(config Config, modified time.Time) {
 	}) {
 		f.Notify(f.Path + " is still empty, but was truncated or touched since it was last read: if it had lines meanwhile, they are missing; " +
 			"if it is copied to another folder, name that with --olddir")
+	}
+}
+
+// ReportUnseenRotations warns if a log that did not exist at some time has rotated files, and none from before that time. Nothing
+// shows then that the oldest one was its first.
+func ReportUnseenRotations(config Config, absent time.Time) {
+	f := newFollower(config)
+	list := slices.DeleteFunc(f.listRotated(), func(at foundFile) bool { return !IsCopyName(at.name, f.resolved, true) })
+	if len(list) > 0 && !slices.ContainsFunc(list, func(at foundFile) bool { return at.isOlderThan(absent) }) {
+		f.Notify(fmt.Sprintf("%s was rotated before it was first read: if the logger has deleted files older than %s, their lines are missing",
+			f.Path, list[0].name))
 	}
 }

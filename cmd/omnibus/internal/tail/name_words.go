@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode"
@@ -41,4 +42,15 @@ func hasOnlyRotationWords(text string) bool {
 		_, found := slices.BinarySearch(rotationWords, strings.ToLower(text[word.from:word.to]))
 		return !found
 	})
+}
+
+// SeriesName returns what the names that one rotation gives have in common: the path without its numbers, weekdays and compression.
+func SeriesName(path string) string {
+	folder, name := filepath.Split(trimCompressedSuffix(path))
+	for _, word := range slices.Backward(appendWords(nil, name)) {
+		if hasOnlyRotationWords(name[word.from:word.to]) {
+			name = name[:word.from] + "*" + name[word.to:]
+		}
+	}
+	return folder + name
 }

@@ -63,6 +63,10 @@ func (f RelatedFile) lastPath() string {
 // LogFolder describes the logs of one folder.
 type LogFolder struct {
 	Path string
+	// Alias is the path that the user has given, if Path has its symbolic links resolved.
+	Alias string
+	// Since is InventoryState.Since.
+	Since int64
 	// Logs has the paths of the known logs by their names in this folder. The two differ for a symbolic link.
 	Logs map[string]string
 	// Selects reports whether a file with this path would be sent. Excludes reports whether a file or folder is left out on purpose.
@@ -99,6 +103,7 @@ func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFil
 		s.search(filepath.Clean(olddir), 0)
 	}
 	s.search(l.Path, 0)
+	s.searchFormerTargets()
 	return s.found
 }
 

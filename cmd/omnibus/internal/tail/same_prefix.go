@@ -45,6 +45,8 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return true
 	case saved.Inode == 0:
 		return false
+	case saved.outlived(at):
+		return true
 	}
 	_, noLog := sysfile.Stat(f.Path) // without a new log, nothing shows a rotation
 	switch {
@@ -64,6 +66,34 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	return at.name == f.Path || f.belongsToLog(at) && slices.ContainsFunc(candidates, func(other foundFile) bool {
 		return other.name != at.name && f.belongsToLog(other) && other.hasPrefix(&saved.Fingerprint)
 	})
+}
+
+// outlived reports whether the saved file was still the log after its copy was complete, so that it may have got further lines.
+func (p *SavedFile) outlived(copied foundFile) bool {
+	written := copied.lastWrite()
+	return p.End == 0 && !written.IsZero() && !written.After(p.LastRotation)
+}
+
+// lastWrite returns when a file got its text, even if it has the modification time of its original. It returns zero if that is unknown.
+func (at *foundFile) lastWrite() time.Time {
+	born, modified := creationTime(at.name), at.info.ModTime()
+	if born.IsZero() || modified.UnixNano() > lastChange(at.info) { // that time was set
+		return born
+	}
+	return latest(born, modified)
+}
+
+// recordLastRotation sets LocationHints.LastRotation for a log that was read before.
+func (r *reader) recordLastRotation() {
+	if !r.search.active || r.known.Bytes == 0 || r.born.IsZero() {
+		return
+	}
+	for _, at := range r.silentCopy().listRotated() {
+		r.rotated = latest(r.rotated, at.lastWrite())
+	}
+	if !r.isAtPath(&r.fileIdentity) || !r.isLastReadUnchanged() { // it was rotated meanwhile
+		r.rotated = time.Time{}
+	}
 }
 
 // followsExpiredFiles reports whether there are several rotated files, and those that preceded the saved file are gone. That may have

@@ -27,6 +27,8 @@ type LocationHints struct {
 	Born  time.Time `json:"born,omitzero"`
 	// Length is the length of the text when the file was last opened, or 0 if unknown.
 	Length int64 `json:"length,omitempty"`
+	// LastRotation is when a rotated file had last been created or written, if this file was still the log when it was last opened.
+	LastRotation time.Time `json:"last_rotation,omitzero"`
 	RotationOrder
 }
 

@@ -149,6 +149,7 @@ type fileIdentity struct {
 	born    time.Time
 	since   time.Time // as in Hints
 	length  int64     // as in Hints
+	rotated time.Time // LastRotation of Hints
 	order   RotationOrder
 	resumed bool // an earlier process opened it
 	reread  bool // an earlier process read it to its end
@@ -195,7 +196,10 @@ func (f *Follower) NextFileName() string { return f.next[0].name }
 func (f *Follower) Hints() LocationHints { return f.hints(f.last) }
 
 func (f *Follower) hints(of *fileIdentity) LocationHints {
-	return LocationHints{Since: of.since, LinkTarget: f.relativeTarget(of.target), Inode: inode(of.info), Born: of.born, Length: of.length, RotationOrder: of.order}
+	return LocationHints{
+		Since: of.since, LinkTarget: f.relativeTarget(of.target), Inode: inode(of.info), Born: of.born, Length: of.length,
+		LastRotation: of.rotated, RotationOrder: of.order,
+	}
 }
 
 // Fingerprint returns Part.Sum of the file that was opened last.
@@ -250,6 +254,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				f.reportEditedWithBackup(f.next[0])
 				f.reportDroppedSuccessors(f.next[0])
 				r.recordLength(f.next[0])
+				r.recordLastRotation()
 				f.recordFinished()
 				f.recordSkipped(&r.fileIdentity)
 				r.search.before, r.search.reported = f.last, f.next[0].skipped

@@ -75,7 +75,7 @@ func (f *Follower) logFolder() *LogFolder {
 	if name != filepath.Base(f.Path) {
 		folder, name = LinkTargetName(f.resolved)
 	}
-	return &LogFolder{Path: folder, Logs: map[string]string{name: f.Path}, Writers: f.unsent.writers,
+	return &LogFolder{Path: folder, Alias: filepath.Dir(f.Path), Since: f.Inventory.Since, Logs: map[string]string{name: f.Path}, Writers: f.unsent.writers,
 		Selects: func(path string) bool { return path == f.resolved || path == f.Path }, Excludes: f.isOwnFile}
 }
 

@@ -1,0 +1,132 @@
+package folder_test
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// forFileAndPattern runs a test with a bookmark and with a journal.
+func forFileAndPattern(t *testing.T, test func(s *site, argument string)) {
+	t.Parallel()
+	for name, argument := range map[string]string{"file": "app.log", "pattern": "*.log"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			if sysfile.CreationTime(s.dir).IsZero() {
+				t.Skip("it needs creation times")
+			}
+			test(s, argument)
+		})
+	}
+}
+
+// addLater appends to a file after a pause in real time, because creation times cannot be set.
+func (s *site) addLater(name, text string) {
+	time.Sleep(40 * time.Millisecond)
+	s.addNow(name, text)
+}
+
+func TestBetweenRuns_ARotatedFileIsEmptied(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.2")
+		s.addLater("app.log.1", "2\n")
+		s.addLater("app.log", "3\n")
+		s.addLater("app.log", "4\n")
+		s.must(os.Truncate(s.path("app.log.1"), 0))
+		s.warns("app.log.1 is empty, but was truncated", argument, catchUp...)
+		s.send(argument, catchUp...)
+		s.has("1 3 4")
+	})
+}
+
+func TestBetweenRuns_ALogIsTruncatedLongAfterItsCopy(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.addLater("app.log.1", "1\n")
+		s.send(argument, catchUp...)
+		s.addLater("app.log", "2\n")
+		s.must(os.Truncate(s.path("app.log"), 0))
+		s.addLater("app.log", "3\n")
+		s.warns("any lines of that log after them", argument, catchUp...)
+		s.has("1 3")
+	})
+}
+
+func TestBetweenRuns_ANewLogIsRotated(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.run(argument, catchUp...)
+		s.addLater("app.log.1", "2\n")
+		s.addLater("app.log", "3\n")
+		s.warns(rotatedUnseen, argument, catchUp...)
+		s.send(argument, catchUp...)
+		s.has("2 3")
+	})
+}
+
+func TestBetweenRuns_ADeploymentIsRolledBack(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		argument = "current/log/" + argument
+		s.addNow("releases/0/log/app.log", "0\n")
+		s.addNow("releases/1/log/app.log", "1\n")
+		s.must(os.Symlink("releases/1", s.path("current")))
+		s.send(argument, catchUp...)
+		s.addLater("releases/2/log/app.log", "2\n")
+		s.remove("current")
+		s.must(os.Symlink("releases/1", s.path("current")))
+		s.warns("releases/2/log/app.log may have lines", argument, catchUp...)
+		s.send(argument, catchUp...)
+	})
+}
+
+func TestBetweenRuns_TheBookmarkIsRestored(t *testing.T) {
+	s := newSite(t)
+	if sysfile.CreationTime(s.dir).IsZero() {
+		t.Skip("it needs creation times")
+	}
+	s.addNow("app.log", "1\n")
+	s.send("app.log")
+	backup, err := os.ReadFile(s.state)
+	s.must(err)
+	s.addLater("app.log", "2\n")
+	s.send("app.log")
+	s.must(os.WriteFile(s.state, backup, 0o600))
+	s.warns("was copied or restored", "app.log")
+	s.send("app.log")
+}
+
+func TestBetweenRuns_LogsHaveTheSameLongBanner(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		banner := numbered("setting")
+		s.addNow("app.log", banner)
+		s.send(argument, catchUp...)
+		s.compress("app.log", "app.log.2.gz")
+		s.addLater("app.log", banner+"1\n")
+		s.compress("app.log", "app.log.1.gz")
+		s.addLater("app.log", "2\n")
+		s.run(argument, catchUp...)
+		s.has(banner + banner + "1 2")
+	})
+}
+
+func TestBetweenRuns_ALogGetsMatchingNamesThatNoFollowerKnows(t *testing.T) {
+	for _, names := range [][]string{{"app.log.Wed", "app.log.Thu", "app.log.Fri"}, {"2026-01-31-9.log", "2026-01-31-10.log", "2026-02-01-1.log"}} {
+		t.Run(names[0], func(t *testing.T) {
+			s, want := newSite(t), "first\n"
+			s.add("app.log", want)
+			s.send("")
+			for _, name := range names {
+				s.add("app.log", numbered(name))
+				s.rename("app.log", name)
+				want += numbered(name)
+			}
+			s.add("app.log", "last\n")
+			s.send("")
+			s.has(want + "last")
+		})
+	}
+}
