@@ -68,6 +68,18 @@ func TestBetweenRuns_ANewLogIsRotated(t *testing.T) {
 	})
 }
 
+func TestBetweenRuns_ARemovedLogReturnsAndIsRotated(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log", "1\n")
+	s.send("*.log")
+	s.remove("app.log")
+	s.warns("was removed", "*.log")
+	s.addLater("app.log.1", "3\n")
+	s.addLater("app.log", "4\n")
+	s.warns(rotatedUnseen, "*.log")
+	s.has("1 3 4")
+}
+
 func TestBetweenRuns_ADeploymentIsRolledBack(t *testing.T) {
 	forFileAndPattern(t, func(s *site, argument string) {
 		argument = "current/log/" + argument

@@ -39,16 +39,25 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 			a.notifyOnce(unmatchedMessage(f.path, log.path))
 		}
 	}
-	a.reportUnseenRotations(e.Path)
+	a.reportUnseenRotations(e)
 }
 
-// reportUnseenRotations must be called when a log has got an entry.
-func (a *fileMatcher) reportUnseenRotations(log string) {
-	if len(a.rotated[log]) > 0 && len(a.family[log]) == 1 {
-		config, started := a.tailConfig(log, ""), a.since
+// reportUnseenRotations must be called for the new entry of a log. If the previous one is not closed yet, reportGone warns.
+func (a *fileMatcher) reportUnseenRotations(e *fileEntry) {
+	absent := a.since
+	for _, other := range a.family[e.Path] {
+		if other != e && other.Path == e.Path && !other.Closed {
+			return
+		}
+		if other != e && other.Modified.After(absent) {
+			absent = other.Modified.Add(1)
+		}
+	}
+	if len(a.rotated[e.Path]) > 0 {
+		config := a.tailConfig(e.Path, "")
 		a.mu.Unlock()
 		defer a.mu.Lock()
-		tail.ReportUnseenRotations(config, started)
+		tail.ReportUnseenRotations(config, absent)
 	}
 }
 

@@ -374,7 +374,6 @@ func (a *fileMatcher) findMissingLogs() {
 				a.notifyOnce(unmatchedMessage(files[i].path, log))
 			}
 			a.addMissingLog(probe, part)
-			a.reportUnseenRotations(log)
 		} else {
 			a.reportOrphans(log, since)
 		}
@@ -387,6 +386,7 @@ func (a *fileMatcher) addMissingLog(probe *fileEntry, first tail.SavedFile) (add
 	if e != nil {
 		e.after, e.wake = probe.after, true
 		a.indexEntry(e)
+		a.reportUnseenRotations(e)
 	}
 	return e != nil
 }

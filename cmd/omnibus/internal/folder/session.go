@@ -208,7 +208,7 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 		}
 		s.follower.KeepNULs(s.at.Preamble.Form.HasNULs())
 		if !first {
-			err = s.beginFile(file)
+			err = s.beginFile(ctx, file)
 		}
 		if err == nil {
 			err = s.readFile(ctx, file, !s.Follow)
@@ -216,7 +216,7 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 		if file.Close(); err != nil {
 			return err
 		}
-		if err := s.endFile(ctx); err != nil {
+		if err := s.endFile(); err != nil {
 			return err
 		}
 	}
@@ -238,23 +238,28 @@ func (s *readSession) identifyOpenFile() {
 	}
 }
 
-// beginFile begins the next file of the log. The entry keeps the previous one until this one has text.
-func (s *readSession) beginFile(file tail.File) error {
+// beginFile begins the next file of the log. The entry keeps the previous one until this one has text. The finished
+// files are saved before a note names it.
+func (s *readSession) beginFile(ctx context.Context, file tail.File) error {
 	if next := file.Position().LocationHints; s.belongsToOtherLog(s.at.Path, s.at.Path, next.Inode) || s.wasReadUnderOtherName(next) { // it was renamed to this path
 		return errFinished
 	}
 	s.at, s.continues = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble, PreviousKey: s.at.PreviousKey}, true
-	return nil
+	s.mu.Lock()
+	s.entry.Late = s.follower.FinishedFiles()
+	s.changes++
+	s.mu.Unlock()
+	return fatal(s.save(ctx))
 }
 
-// endFile records that a file of the log is finished, before a note names the next one.
-func (s *readSession) endFile(ctx context.Context) error {
+// endFile records that a file of the log is finished.
+func (s *readSession) endFile() error {
 	ended := s.at
 	ended.Seq, ended.Path, ended.Part.End, ended.Part.RotationOrder = 0, "", ended.Part.Bytes, tail.RotationOrder{}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	e := s.entry
 	if s.single = s.single && e.single && !s.isLiveInstance(s.at); s.single {
-		s.mu.Unlock()
 		return errFinished
 	}
 	if ended.Part.Bytes > 0 && !slices.ContainsFunc(e.Earlier, func(known progress) bool {
@@ -265,10 +270,8 @@ func (s *readSession) endFile(ctx context.Context) error {
 	s.inventory.Record(tail.ReadText{Fingerprint: ended.Part.Fingerprint, Modified: ended.Modified})
 	s.reportSentByOtherEntry()
 	s.stale = true // a matching file that had the log's inode may have been left to this follower
-	e.Late = s.follower.FinishedFiles()
 	s.changes++
-	s.mu.Unlock()
-	return fatal(s.save(ctx))
+	return nil
 }
 
 // pruneDeletedRotations removes the earlier files whose rotated forms are deleted, or do not match.

@@ -46,7 +46,7 @@ func TestLogs_WarnOfALogThatReturnsCompressed(t *testing.T) {
 			s.run(pattern)
 			s.addNow("app.log.1.gz", gzipped(numbered("a")+"more\n"))
 			s.addNow("app.log", "next\n")
-			s.warns("lines are sent twice", pattern)
+			s.warns("lines are sent twice\n"+rotatedUnseen, pattern)
 		})
 	}
 }

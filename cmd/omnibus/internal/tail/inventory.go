@@ -172,8 +172,21 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	case err == nil && isBeginningOfAnother(file, text.Fingerprint, all), wasSentCompressed(file.foundFile, index):
 		return text, true
 	}
+	if hasGrownToKnownText(file.foundFile, index) {
+		return text, false
+	}
 	text.MayGrow = true
 	return text, v.report(file)
+}
+
+// hasGrownToKnownText reports whether a file was an incomplete copy when it was listed.
+func hasGrownToKnownText(at foundFile, index *textIndex) bool {
+	now, err := sysfile.Stat(at.name)
+	if err != nil || now.Size() <= at.info.Size() {
+		return false
+	}
+	text, head, err := readText(foundFile{name: at.name, info: now}, true, comparedBytesMax)
+	return err == nil && index.contains(text, head)
 }
 
 // isBeingCompressed reports whether an archive's original still exists, and is checked in its place.

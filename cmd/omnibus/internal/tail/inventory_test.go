@@ -54,3 +54,15 @@ func TestInventory_KeepsOnlyTheLastTextsThatNoFileHas(t *testing.T) {
 		t.Errorf("kept %v", texts)
 	}
 }
+
+func TestInventory_ACopyMayBeIncompleteWhenItIsListed(t *testing.T) {
+	f := newFolder(t)
+	f.must(os.WriteFile(f.path+".1", []byte("1\n"), 0o600))
+	info, err := os.Stat(f.path + ".1")
+	f.must(err)
+	f.appendTo(f.path+".1", "2\n")
+	var read ReadText
+	read.Add([]byte("1\n2\n"))
+	inventory := NewInventory(InventoryState{}, func(text string) { t.Error(text) })
+	inventory.Check([]RelatedFile{{foundFile: foundFile{name: f.path + ".1", info: info}, Log: f.path}}, []ReadText{read}, func(string) bool { return true })
+}
