@@ -108,7 +108,7 @@ func detectDialect(ctx context.Context, db *sql.DB) (*dialect, error) {
 	case err == nil && strings.HasPrefix(version, "PostgreSQL"):
 		return postgresDialect(), nil
 	case err == nil && supportedMySQL(version):
-		return mysqlDialect(serialColumn{}), checkCompletionType(ctx, db)
+		return mysqlDialect(serialColumn{}), checkSessionModes(ctx, db)
 	case err == nil:
 		return nil, fmt.Errorf("%w, but this is %.60q", errUnknownDatabase, version)
 	case db.QueryRowContext(ctx, `select sqlite_version()`).Scan(&version) == nil:

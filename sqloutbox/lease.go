@@ -95,7 +95,7 @@ func (l *lease) loadTables(ctx context.Context, t Table) error {
 	}
 	s, err := l.findSerialColumn(ctx)
 	if err == nil && s.column == "" {
-		err = fmt.Errorf("%w (%s): run omnibus relay init", errNoSerial, t)
+		err = l.noSerialError()
 	}
 	l.outboxTables = t.forDialect(mysqlDialect(s), false, "")
 	return err

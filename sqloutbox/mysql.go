@@ -1,6 +1,7 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -139,7 +140,7 @@ func (l *lease) readRowsMySQL(ctx context.Context, wanted []outboxRowRef, each f
 		if err != nil {
 			return err
 		}
-		return l.checkNoTruncatedValues(ctx, tx)
+		return l.checkWarnings(ctx, tx)
 	})
 	if err != nil {
 		return err
@@ -154,17 +155,21 @@ func (l *lease) readRowsMySQL(ctx context.Context, wanted []outboxRowRef, each f
 	return nil
 }
 
-// checkNoTruncatedValues returns an error if the last statement has dropped a value. MySQL only warns if the text of a JSON column, or the
-// result of a function in a view, exceeds a limit of the server.
-func (l *lease) checkNoTruncatedValues(ctx context.Context, tx querier) error {
-	limits := map[int]string{1260: "group_concat_max_len", 1301: "max_allowed_packet"} // by the code of the warning
-	code, message := 0, ""
+// harmlessWarnings are the codes of warnings about deprecated syntax, and about the plan of a query.
+var harmlessWarnings = []int{1287, 1681, 1739, 3170, 3719, 3720, 3778}
+
+// checkWarnings returns an error if the last statement may have changed a value. Where a function of a view fails, or a text exceeds a
+// limit of the server, MySQL returns null or a part, and only warns.
+func (l *lease) checkWarnings(ctx context.Context, tx querier) error {
+	remedies := map[int]string{1260: "raise group_concat_max_len", 1301: "raise max_allowed_packet"}
+	level, code, message := "", 0, ""
 	return l.query(ctx, tx, func() error {
-		if limit := limits[code]; limit != "" {
-			return fmt.Errorf("%w: it cannot return a row completely (%s): raise %s, or delete the row", errUnsupported, message, limit)
+		if level == "Note" || slices.Contains(harmlessWarnings, code) {
+			return nil
 		}
-		return nil
-	}, []any{new(string), &code, &message}, `show warnings`)
+		return fmt.Errorf("%w: it cannot return a row completely (%s): %s, or delete the row",
+			errUnsupported, message, cmp.Or(remedies[code], "correct the row or the view"))
+	}, []any{&level, &code, &message}, `show warnings`)
 }
 
 // deleteUnchangedMySQL is deleteUnchanged. It locks the rows in the table, because a view takes no index hint.

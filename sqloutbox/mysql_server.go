@@ -71,6 +71,11 @@ func (l *lease) findSerialColumn(ctx context.Context) (s serialColumn, err error
 	return s, err
 }
 
+func (l *lease) noSerialError() error {
+	return fmt.Errorf("%w: %w (%s): run omnibus relay init; if a migration has changed that column, make it `bigint not null auto_increment` again",
+		errUnsupported, errNoSerial, l.Table)
+}
+
 // checkMySQLSettings returns errUnsupported if the settings of the server or the engines of the tables break the relay's promise. It returns
 // a warning instead if commits are not durable and that was accepted, or if the server is a replica.
 func (l *lease) checkMySQLSettings(ctx context.Context, on connection) (warning string, err error) {
@@ -84,6 +89,11 @@ func (l *lease) checkMySQLSettings(ctx context.Context, on connection) (warning 
 			if err != nil {
 				return err
 			}
+		}
+		err := l.query(ctx, tx, l.noSerialError, []any{new(int)}, `select 1 from information_schema.columns where `+tableCondition+
+			` and column_name = $3 and extra not like '%auto_increment%'`, append(l.schemaArgs(""), strings.Trim(l.dialect.serial, "`"))...)
+		if err != nil {
+			return err
 		}
 		if replica, err = l.isReplicating(ctx, tx); err != nil {
 			return err
@@ -104,13 +114,18 @@ func (l *lease) checkMySQLSettings(ctx context.Context, on connection) (warning 
 	return warning, err
 }
 
-// checkCompletionType must precede all transactions that set their isolation level.
-func checkCompletionType(ctx context.Context, db *sql.DB) error {
-	completion := ""
-	if err := db.QueryRowContext(ctx, `select @@completion_type limit 1`).Scan(&completion); err != nil || completion != "CHAIN" {
+// checkSessionModes must precede all transactions that set their isolation level.
+func checkSessionModes(ctx context.Context, db *sql.DB) error {
+	completion, modes := "", ""
+	switch err := db.QueryRowContext(ctx, `select @@completion_type, concat(',', @@sql_mode) limit 1`).Scan(&completion, &modes); {
+	case err != nil:
 		return err
+	case completion == "CHAIN":
+		return fmt.Errorf("%w: it has completion_type=CHAIN, so a commit begins another transaction: set it to NO_CHAIN", errUnsupported)
+	case strings.Contains(modes, ",EMPTY_STRING_IS_NULL"):
+		return fmt.Errorf("%w: remove EMPTY_STRING_IS_NULL from its sql_mode", errUnsupported)
 	}
-	return fmt.Errorf("%w: it has completion_type=CHAIN, so a commit begins another transaction: set it to NO_CHAIN", errUnsupported)
+	return nil
 }
 
 func checkSettings(settings map[string]string, relaxed bool) (warning string, err error) {

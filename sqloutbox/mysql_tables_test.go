@@ -277,9 +277,48 @@ func TestMySQLSettings(t *testing.T) {
 		o.wantValues("1", "2", "3")
 
 		newMyOutbox(t, o.server).testReplica()
+		newMyOutbox(t, o.server).testCascade()
+		newMyOutbox(t, o.server).testLostAutoIncrement()
+		newMyOutbox(t, o.server).testFailingView()
 		newMyOutbox(t, o.server).testAboveGroupConcatSize()
 		newMyOutbox(t, o.server).testAbovePacketSize()
 	})
+}
+
+func (o *myOutbox) testCascade() {
+	o.create()
+	o.exec(`alter table omnibus_outbox add parent bigint, add constraint cause foreign key (parent) references omnibus_outbox (id) on delete cascade`)
+	o.exec(fmt.Sprintf(`revoke all on %s.* from %[1]s@localhost`, o.name))
+	for _, ending := range []string{"", "_relay", "_order", "_refused"} {
+		o.exec(fmt.Sprintf(`grant select, insert, update, delete on omnibus_outbox%s to %s@localhost`, ending, o.name))
+	}
+	o.rejects(&sqloutbox.Relay{}, "foreign key `cause` would delete")
+	if o.server.IsMariaDB() {
+		db := o.account(func(c *mysql.Config) { c.Params = map[string]string{"sql_mode": "'EMPTY_STRING_IS_NULL'"} })
+		o.rejects(&sqloutbox.Relay{DB: db}, "remove EMPTY_STRING_IS_NULL")
+	}
+}
+
+func (o *myOutbox) testLostAutoIncrement() {
+	const insert = `insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', '', '1')`
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.exec(insert)
+	ended, _ := o.start(&sqloutbox.Relay{})
+	o.awaitRows(0)
+	o.exec(`alter table omnibus_outbox modify omnibus_id bigint`, insert)
+	o.awaitError(ended, "make it `bigint not null auto_increment` again")
+	o.exec(`alter table omnibus_outbox modify omnibus_id bigint not null auto_increment`)
+	_, end := o.start(&sqloutbox.Relay{})
+	defer end()
+	o.read("outbox.event.order", 2)
+}
+
+func (o *myOutbox) testFailingView() {
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.exec("create or replace view omnibus_outbox_rows as select omnibus_id as id, 'orders' as topic, aggregateid as `key`, "+
+		"convert(unhex(type) using utf8mb4) as value, null as headers, null as `partition`, null as created_at from omnibus_outbox",
+		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', 'ff', '1')`)
+	o.rejects(&sqloutbox.Relay{}, "correct the row or the view")
 }
 
 func (o *myOutbox) testAboveGroupConcatSize() {

@@ -156,7 +156,7 @@ func (l *lease) copyToDeadLetters(ctx context.Context, tx querier, query string,
 	if _, err := l.execRowsAffected(ctx, tx, insert, args...); err != nil {
 		return nil, err
 	}
-	if err := l.checkNoTruncatedValues(ctx, tx); err != nil {
+	if err := l.checkWarnings(ctx, tx); err != nil {
 		return nil, err
 	}
 	copied, err := l.queryIDs(ctx, tx, listed, args[0])

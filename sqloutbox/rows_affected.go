@@ -141,6 +141,9 @@ func (q *queue) stopIfFatal(err error) {
 
 // watchRowSecurity logs a new warning about the tables or the server's settings, and keeps it for the status.
 func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
+	if err := q.lease.checkNoCascade(ctx, on); err != nil {
+		return err
+	}
 	type check struct {
 		run  func(context.Context, connection) (string, error)
 		risk string

@@ -156,6 +156,14 @@ func TestRelay_WarnsOfATableThatItsOutboxHides(t *testing.T) {
 	o.awaitTrouble("the outbox hides public.omnibus_outbox")
 }
 
+func TestRelay_RejectsAForeignKeyThatDeletesUnsentRows(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	o.exec(`alter table omnibus_outbox add parent bigint references omnibus_outbox on delete cascade`)
+	o.wantEnd(o.asRelay(), "would delete unsent rows")
+}
+
 func TestRelay_WarnsOfIDsThatCycle(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
