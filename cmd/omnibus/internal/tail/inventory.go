@@ -207,7 +207,8 @@ func isBeginningOfAnother(file RelatedFile, text Fingerprint, all []RelatedFile)
 	if text.CRC == 0 {
 		text, _ = file.fingerprint()
 	}
-	return file.name != file.Log && (&foundFile{name: file.Log}).hasPrefix(&text) || slices.ContainsFunc(all, func(other RelatedFile) bool {
+	begins := func(name string) bool { return file.name != name && (&foundFile{name: name}).hasPrefix(&text) }
+	return begins(file.Log) || begins(file.Log+copySuffix) || slices.ContainsFunc(all, func(other RelatedFile) bool {
 		if other.Log != file.Log || other.name == file.name || !other.hasPrefix(&text) {
 			return false
 		}

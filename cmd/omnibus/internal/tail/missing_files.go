@@ -39,7 +39,8 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 		f.reportDeniedFolder(next, denied)
 		if !watched {
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
-		} else if !reported && next.name != f.Path && !f.wasEmptyLog(next) && f.hasExpired(f.last) { // a log that existed for less than a second is not observed
+		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil) && !f.wasEmptyLog(next) && f.hasExpired(f.last) {
+			// A log that existed for less than a second is not observed. checkNewestEmptyLog covers a quiet one.
 			f.untilUndisturbed(func() error { sign = f.detectGapAfterLast(next); return nil })
 		}
 		if empty := f.finished.emptyLog; sign == "" && empty != nil {
