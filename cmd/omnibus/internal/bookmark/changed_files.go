@@ -10,7 +10,7 @@ func (f *File) ChangedFiles() (names []string) {
 	f.writing.Lock()
 	defer f.writing.Unlock()
 	if follow := f.work.Follow; follow != nil {
-		if !follow.ExitAtEnd && f.state.Inputs[len(f.state.Inputs)-1].hasOtherLength(f.work.Files[0]) {
+		if !follow.ExitAtEnd && f.state.Inputs[len(f.state.Inputs)-1].differsFrom(f.work.Files[0]) {
 			return f.work.Files
 		}
 		return nil
@@ -27,14 +27,24 @@ func (f *File) ChangedFiles() (names []string) {
 	return names
 }
 
-// hasOtherLength reports whether a log has text, and more or less of it than was read.
-func (in *inputFile) hasOtherLength(log string) bool {
+// differsFrom reports whether a log has text, and other text than was read.
+func (in *inputFile) differsFrom(log string) bool {
 	info, err := sysfile.Stat(log)
 	if err != nil {
 		return false
 	}
 	end := tail.TextEnd(log, info.Size())
-	return end > in.Bytes || end > 0 && info.Size() < in.Bytes
+	return end > in.Bytes || end > 0 && (info.Size() < in.Bytes || !in.begins(log))
+}
+
+// begins reports whether a file has the first text of the input.
+func (in *inputFile) begins(name string) bool {
+	file, err := sysfile.Open(name)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	return in.LikelyPrefixOf(file)
 }
 
 // hasChanged reports whether a file differs from when it was listed. Added text does not count if it was read, or if the file has grown
@@ -49,10 +59,5 @@ func (u *argumentFile) hasChanged(in *inputFile) bool {
 	case in == nil || info.Size() < in.Bytes || in.Skip == 0 && info.Size() > in.Bytes:
 		return true
 	}
-	file, err := sysfile.Open(u.name)
-	if err != nil {
-		return true
-	}
-	defer file.Close()
-	return !in.LikelyPrefixOf(file)
+	return !in.begins(u.name)
 }

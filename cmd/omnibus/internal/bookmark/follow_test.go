@@ -356,3 +356,15 @@ func TestAWaitingFileIsSavedWithoutACheckpoint(t *testing.T) {
 		t.Errorf("saved %+v, %v", saved.Rotated, err)
 	}
 }
+
+func TestAnUnreadLogOfTheSameLengthIsNamedAtTheEnd(t *testing.T) {
+	work, _ := followed(t, "a\n")
+	f := open(t, work)
+	readOne(t, f, 2)
+	if err := errors.Join(f.Save(sentUpTo(2)), os.WriteFile(work.Files[0], []byte("b\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if got := f.ChangedFiles(); !slices.Equal(got, work.Files) {
+		t.Errorf("got %q, want the log", got)
+	}
+}

@@ -80,7 +80,11 @@ func (w *Job) matchInputs(s *state, files []*argumentFile) (*inputMatches, error
 
 // replaces reports whether a file with the name of an input is known to be a newer file.
 func (u *argumentFile) replaces(in *inputFile) bool {
-	return !in.Modified.IsZero() && !u.info.ModTime().Equal(in.Modified) && sysfile.CreationTime(u.name).After(in.Modified)
+	born := sysfile.CreationTime(u.name)
+	if !born.IsZero() && !in.Listed.Born.IsZero() && born.After(in.Listed.Born) {
+		return true
+	}
+	return !in.Modified.IsZero() && !u.info.ModTime().Equal(in.Modified) && born.After(in.Modified)
 }
 
 // findRenamed looks for the file of an input under another name. is decides about each file that begins with its text.

@@ -2,6 +2,7 @@ package folder_test
 
 import (
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -141,4 +142,31 @@ func TestBetweenRuns_ALogGetsMatchingNamesThatNoFollowerKnows(t *testing.T) {
 			s.has(want + "last")
 		})
 	}
+}
+
+func TestBetweenRuns_TheLinkOfALogIsSetBack(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("releases/1/log/blue.txt", "1\n")
+		s.must(os.Symlink("releases/1/log/blue.txt", s.path("app.log")))
+		s.send(argument, catchUp...)
+		for _, other := range []string{"releases/1/log/green.txt", "releases/2/log/blue.txt"} {
+			s.addLater(other, "2\n")
+			s.remove("app.log")
+			s.must(os.Symlink("releases/1/log/blue.txt", s.path("app.log")))
+			s.addLater("app.log", other+"\n")
+			s.warns(other+" may have lines", argument, catchUp...)
+		}
+	})
+}
+
+func TestBetweenRuns_AFileIsRecreatedWithItsTextAndTime(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		argument = strings.Replace(argument, ".log", ".txt", 1)
+		s.add("app.txt", "1\n")
+		s.send(argument)
+		s.remove("app.txt")
+		s.addLater("app.txt", "1\n")
+		s.must(os.Chtimes(s.path("app.txt"), time.Time{}, s.clock))
+		s.warns("app.txt", argument)
+	})
 }

@@ -146,7 +146,6 @@ func (f *Follower) checkLateWrites(last bool) {
 	if files, due := f.listRelatedFilesIfDue(last); due {
 		defer f.reportUnsentFiles(files) // after the more exact messages
 	}
-	f.reportRelinkedTargets()
 	f.recordEmptyLog()
 	f.checkNewestEmptyLog()
 	f.watchEmptyLog()

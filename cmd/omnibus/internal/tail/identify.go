@@ -35,7 +35,7 @@ func (f *Follower) identify(at foundFile) (saved SavedFile, err error) {
 		return saved, err
 	}
 	saved.LocationHints = f.hints(&fileIdentity{info: info, target: cmp.Or(at.target, f.linkTarget()), born: creationTimeOfOpen(file), since: info.ModTime()})
-	saved.RotationOrder = f.orderOf(info, f.last)
+	saved.Linked, saved.RotationOrder = linkTime(f.Path), f.orderOf(info, f.last)
 	saved.Fingerprint, _, err = headFingerprintOf(decompress(file, at.name))
 	if saved.Bytes == 0 && at.name == f.Path { // an empty log is identified by a time after the last change of all other files
 		for _, at := range f.listRotated() {

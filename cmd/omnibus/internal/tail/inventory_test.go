@@ -12,7 +12,7 @@ func TestRelatedFiles(t *testing.T) {
 		"app.log": "", "app.log.Mon": "app.log", "app.log~": "app.log", "app.gz": "app.log", "app1.log": "app.log",
 		"2026-Dec-31-app.log": "app.log", "2026-12-31.log": "app.log", "old/app.log": "app.log", "old/2026/12/app.bak": "app.log",
 		"new.csv.old": "new.csv", "new.csv.Xa3fQz": "", "old/new.csv.1": "new.csv", "new.csv": "", "incoming/next.csv": "", "done/next.csv": "next.csv",
-		"app": "", "app.conf": "", "apple.log.1": "", "app-error.log": "", "app.log.pid": "", "app.log.omnibus": "",
+		"backup-app.txt": "app.log", "app": "", "app.conf": "", "apple.log.1": "", "app-error.log": "", "app.log.pid": "", "app.log.omnibus": "",
 		"app-2.log": "", "app-2.log.1": "", "web/app.log": "", "web/app.log.1": "", "old/web/app.log.1": "", "excluded/app.log.1": "",
 	}
 	dir := t.TempDir()

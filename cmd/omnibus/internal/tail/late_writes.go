@@ -148,7 +148,8 @@ func (f *Follower) checkWatches() {
 			return l.file == nil
 		}
 		opened := l.file.Name()
-		if info := l.poll(); info != nil && f.markLateWriteReported(info, l.end) {
+		// A file that is at the path again is read as a new log.
+		if info := l.poll(); info != nil && !isFileAt(info, f.Path) && f.markLateWriteReported(info, l.end) {
 			rotated := f.listRotated()
 			name := nameAt(rotated, slices.IndexFunc(rotated, (&foundFile{info: info}).isSameFile))
 			f.reportLateWrite(cmp.Or(name, opened), l.end, info.Size()-l.end)

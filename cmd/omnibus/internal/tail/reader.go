@@ -69,7 +69,8 @@ func (f *Follower) open(at foundFile) (*reader, error) {
 	}
 	r := &reader{Follower: f, plain: !hasCompressedSuffix(at.name), inCopy: at.doubted}
 	r.fileIdentity = fileIdentity{
-		file: file, info: info, sum: new(Fingerprint), target: target, born: creationTimeOfOpen(file), since: info.ModTime(), archive: new(cachedCopy),
+		file: file, info: info, sum: new(Fingerprint), target: target, linked: linkTime(f.Path), born: creationTimeOfOpen(file),
+		since: info.ModTime(), archive: new(cachedCopy),
 	}
 	r.search = copySearch{active: at.name == f.Path, known: &fileIdentity{since: r.since}, saved: at.part}
 	r.decompressed, r.editCheck = decompress(file, at.name), editCheck{at: time.Now(), info: info}
@@ -334,7 +335,7 @@ func (r *reader) replaceOpenFile(other *reader) (old *os.File) {
 	old = r.file
 	r.file, r.info, r.target, r.born, r.plain, r.decompressed = other.file, other.info, other.target, other.born, other.plain, other.decompressed
 	r.search.active, r.search.checked, r.editCheck = other.search.active, nil, other.editCheck
-	r.deleted, r.earlierCopy = false, nil
+	r.deleted, r.earlierCopy, r.linked = false, nil, other.linked
 	if r.longestFingerprint().Bytes == 0 {
 		r.since, r.length = other.since, 0
 	}

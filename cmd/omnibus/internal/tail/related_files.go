@@ -172,7 +172,8 @@ func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string)
 			if log, known := s.Logs[part]; known && (filepath.Ext(part) != "" || strings.HasPrefix(rest, ".") || hasOnlyRotationWords(rest)) {
 				return log
 			}
-			if log, known := s.byStem[part]; known && (part != name || compressed) && hasOnlyRotationWords(strings.Replace(rest, filepath.Ext(log), "", 1)) {
+			if log, known := s.byStem[part]; known && (part != name || compressed) &&
+				(hasOnlyRotationWords(strings.Replace(rest, filepath.Ext(log), "", 1)) || strings.HasSuffix(rest, ".txt") && IsBackupName(name, log)) {
 				return s.Logs[log]
 			}
 			// In any other folder, the name must show a rotation.

@@ -22,6 +22,8 @@ type LocationHints struct {
 	Since time.Time `json:"since,omitzero"`
 	// LinkTarget is the file to which the path was a link, relative to the path's folder. It is empty if the path was not a link.
 	LinkTarget string `json:"led,omitempty"`
+	// Linked is when that link was made.
+	Linked time.Time `json:"linked,omitzero"`
 	// Inode and Born are the file's inode number and creation time. They are zero if unknown.
 	Inode uint64    `json:"inode,omitempty"`
 	Born  time.Time `json:"born,omitzero"`

@@ -149,6 +149,7 @@ type fileIdentity struct {
 	born    time.Time
 	since   time.Time // as in Hints
 	length  int64     // as in Hints
+	linked  time.Time // as in Hints
 	rotated time.Time // LastRotation of Hints
 	order   RotationOrder
 	resumed bool // an earlier process opened it
@@ -198,7 +199,7 @@ func (f *Follower) Hints() LocationHints { return f.hints(f.last) }
 func (f *Follower) hints(of *fileIdentity) LocationHints {
 	return LocationHints{
 		Since: of.since, LinkTarget: f.relativeTarget(of.target), Inode: inode(of.info), Born: of.born, Length: of.length,
-		LastRotation: of.rotated, RotationOrder: of.order,
+		Linked: of.linked, LastRotation: of.rotated, RotationOrder: of.order,
 	}
 }
 

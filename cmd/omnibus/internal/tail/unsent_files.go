@@ -23,7 +23,6 @@ type unsentCheck struct {
 	listings  DirCache
 	writers   []Writer
 	due       time.Time
-	relinked  bool // reportRelinkedTargets has run
 }
 
 // startInventory must be called before a file is opened.
@@ -107,24 +106,6 @@ func (f *Follower) reportUnsentFiles(files []RelatedFile) {
 		return search.isStillAtEnd() && search.searchErr == nil
 	})
 	f.unsent.inventory.Check(files, []ReadText{f.lastText()}, func(string) bool { return isAtEnd() })
-}
-
-// reportRelinkedTargets names the files to which a link may have led while no process followed it, if it now has its old target again.
-func (f *Follower) reportRelinkedTargets() {
-	if f.unsent.relinked {
-		return
-	}
-	f.unsent.relinked = true
-	link, err := sysfile.Lstat(f.Path)
-	if err != nil || link.Mode()&os.ModeSymlink == 0 || !f.last.resumed || f.last.order.Untimed || !f.isAtPath(f.last) {
-		return
-	}
-	for _, at := range f.silentCopy().listSiblings(func(name string) bool { return filepath.Ext(name) == filepath.Ext(f.resolved) }) {
-		if modified := at.info.ModTime(); modified.After(f.last.since) && !modified.After(link.ModTime()) && at.name != f.resolved &&
-			!f.isSelected(at) && !f.isOwnFile(at.name) && !f.isKnownText(at, []foundFile{{name: f.Path}}) {
-			f.Notify(unsentMessage(at.name, f.Path))
-		}
-	}
 }
 
 // silentCopy returns a follower for searches that must not print anything, or change what is read.

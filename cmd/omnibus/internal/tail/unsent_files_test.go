@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestFollow_NamesFilesThatNoRotationLeadsTo(t *testing.T) {
@@ -55,6 +56,26 @@ func TestFollow_NamesTheTargetOfALinkThatWasSetBack(t *testing.T) {
 		writeTo("blue.log")
 		if _, told := job.run(); len(told) != 1 || !strings.Contains(told[0], "green.log") {
 			t.Errorf("got the messages %q", told)
+		}
+	})
+}
+
+func TestFollow_ReportsNoLossForALinkThatIsSetBackWhileItRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		p, err := start(f, nil)
+		f.must(err)
+		for _, target := range []string{"blue.log", "green.log", "blue.log"} {
+			time.Sleep(3*time.Second + time.Millisecond)
+			f.tick()
+			f.must(os.Remove(f.path))
+			f.must(os.Symlink(target, f.path))
+			f.reopen()
+			f.write(2)
+		}
+		time.Sleep(10 * time.Second)
+		if p.kill(nil, nil); strings.Contains(strings.Join(p.told, "\n"), "not sent") {
+			t.Errorf("got the messages %q", p.told)
 		}
 	})
 }
