@@ -125,6 +125,13 @@ func (l *lease) deleteUnchanged(ctx context.Context, tx querier, rows []outboxRo
 		}
 		return l.execRowsAffected(ctx, tx, `delete from {rows} where id {listed}`, l.idListArgument(rows))
 	}
+	// After a wait for an update, the delete would compare the new row, but the subquery of eventExpression would still read the old one.
+	if len(l.dialect.eventColumns) > 0 {
+		lock := `select count(*) from (select from {table} where ` + l.dialect.serial + ` {listed} for update) locked`
+		if _, err := l.execRowsAffected(ctx, tx, lock, l.idListArgument(rows)); err != nil {
+			return 0, err
+		}
+	}
 	sums := make([]int64, len(rows))
 	for i, r := range rows {
 		sums[i] = int64(r.sum)

@@ -283,6 +283,29 @@ func TestARowThatIsUpdatedOnItsWayIsSentAgainAsItIsNow(t *testing.T) {
 	}
 }
 
+func TestView_APayloadThatIsUpdatedWhileItsDeletionWaitsIsSent(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.exec(sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium),
+		`insert into omnibus_outbox (aggregatetype, aggregateid, type, payload) values ('order', 'k', '', '1')`)
+	tx, err := o.db.BeginTx(t.Context(), nil)
+	if err == nil {
+		_, err = tx.Exec(`update omnibus_outbox set payload = '2'`)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer o.relay()()
+	testutil.Eventually(t, "the relay waits for the row", func() bool { return o.count("pg_locks where not granted") > 0 })
+	if err := tx.Commit(); err != nil {
+		t.Fatal(err)
+	}
+	o.awaitEmpty()
+	if got := o.read("outbox.event.order", 2)[1].Value; string(got) != "2" {
+		t.Errorf("the second record is %s, want 2", got)
+	}
+}
+
 // replaceView returns a statement that gives the view of Debezium's layout other expressions.
 func replaceView(topic, key, headers string) string {
 	return fmt.Sprintf(`create or replace view omnibus_outbox_rows as select omnibus_id as id, %s as topic, convert_to(%s, 'UTF8') as key,
