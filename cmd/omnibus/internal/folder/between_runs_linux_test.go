@@ -1,11 +1,14 @@
 package folder_test
 
 import (
+	"io"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -168,5 +171,21 @@ func TestBetweenRuns_AFileIsRecreatedWithItsTextAndTime(t *testing.T) {
 		s.addLater("app.txt", "1\n")
 		s.must(os.Chtimes(s.path("app.txt"), time.Time{}, s.clock))
 		s.warns("app.txt", argument)
+	})
+}
+
+func TestAWarningOnAFullDiskSetsTheExitCode(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
+		s.must(err)
+		defer full.Close()
+		s.add("app.log.1", "from before the first start\n")
+		s.add("app.log", "1\n")
+		for _, want := range []int{cli.ExitFatal, cli.ExitOK} {
+			factory := &cli.Factory{IO: &cli.IO{Out: io.Discard, Err: full}, Getenv: func(string) string { return "" }}
+			if code := root.Execute(s.Context(), factory, s.args(argument, catchUp)); code != want {
+				s.Errorf("exit code %d, want %d", code, want)
+			}
+		}
 	})
 }

@@ -37,6 +37,10 @@ type Config struct {
 	// Follow, ExitAtEnd, Olddir, FromEnd, PathKey and PathHeader are the flags of these names.
 	Follow, ExitAtEnd, FromEnd, PathKey bool
 	Olddir, PathHeader                  string
+	// Ordered means that records of several files may have the same key or partition.
+	Ordered bool
+	// KeyFlags are the flags that define the keys. A change gets a warning.
+	KeyFlags string
 	// Once means that the format cannot be read while a file grows.
 	Once bool
 	// StopAtBadInput ends the reading of a file at bad input. Resend sends such a file from its beginning if it was edited.

@@ -327,6 +327,9 @@ func (s *readSession) commitProgress() {
 	if s.at.Part.Bytes > 0 || s.at.Seq != s.entry.Seq {
 		s.entry.progress = s.at
 	}
+	if !s.once && (s.continues || s.at.Part.Bytes > s.observed.Size+turnBytesSpare) {
+		s.endTurn()
+	}
 }
 
 // reportWarnings prints the first warning of each class about the input, and all that concern only one file.

@@ -335,7 +335,7 @@ func TestRotation_ANewNumberedLogIsFollowedBeforeItsFirstRotation(t *testing.T) 
 func TestRotation_ANewNumberedLogThatWasRotatedToASearchedSubfolder(t *testing.T) {
 	s := newSite(t)
 	s.add("app.log", "a1\n")
-	s.send("**/*.log")
+	s.send("**/*.log", "--path-key")
 	s.clock = time.Now()
 	s.add("app.log", "a2\n")
 	s.add("old/app-2.log.1", "b1\n")

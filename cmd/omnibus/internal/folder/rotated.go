@@ -143,6 +143,8 @@ func (a *fileMatcher) isReadyToMatch(f *file, c *pendingFile, logs []*fileEntry)
 		case f.Size == 0 && !a.Once, e.failure != "" && relation == tail.Suffixed:
 			c.passive = true
 			return false
+		case !e.isAtPath() && !e.Gone.Before(a.taken): // the file may be a copy of the next log, which has no entry yet
+			ready, a.stale = false, true
 		case !e.isAtPath() || e.dormant || e.failure != "" || e.caughtUp.After(since):
 		case e.running || e.wake || e.Seen != e.now:
 			e.wake, ready = e.wake || !e.running, false

@@ -70,6 +70,7 @@ type runner struct {
 	// family has the entries with a path, also those that are gone, and those with the name of one of its rotated files.
 	family      map[string][]*fileEntry
 	queue       []*fileEntry
+	turn        *readSession // the one for which other files wait, or nil
 	running     int
 	lingering   int
 	limits      openFileLimits
@@ -237,6 +238,7 @@ func (r *runner) refreshSnapshot(fromEnd bool) {
 func (r *runner) queueDueEntries() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	queued := len(r.queue)
 	for _, e := range r.entries {
 		if e.isFreeSlot() || e.dormant {
 			continue
@@ -247,6 +249,9 @@ func (r *runner) queueDueEntries() {
 		if !e.queued && !e.running && r.needsSession(e) {
 			e.queued, r.queue = true, append(r.queue, e)
 		}
+	}
+	if r.Ordered && len(r.queue) > queued {
+		r.sortQueue()
 	}
 }
 
@@ -291,23 +296,32 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 	defer r.mu.Unlock()
 	for len(r.queue) > 0 && r.running-r.lingering < r.limits.sessions && ctx.Err() == nil {
 		e := r.queue[0]
+		if r.turn != nil && r.takesTurn(e) {
+			break
+		}
 		r.queue = r.queue[1:]
 		if e.queued = false; e.isFreeSlot() || !r.needsSession(e) {
 			continue
 		}
 		s := r.newSession(e)
 		e.running, e.wake, e.mustExit, e.after = true, false, false, nil
-		r.running++
+		if r.running++; r.takesTurn(e) {
+			r.turn = s
+		}
 		r.sessions.Go(func() {
 			defer r.Recover()
 			s.end(ctx, s.read(ctx))
-			select {
-			case r.ended <- struct{}{}:
-			default:
-			}
+			r.wakeLoop()
 		})
 	}
 	return r.running
+}
+
+func (r *runner) wakeLoop() {
+	select {
+	case r.ended <- struct{}{}:
+	default:
+	}
 }
 
 // tailConfig returns the configuration for following a log.

@@ -305,6 +305,7 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 		e.Seen = s.seen()
 	}
 	if s.shouldWaitForLines() {
+		s.endTurn()
 		s.observed, s.observedAt, s.leavesAfter = e.now, time.Now(), 0
 		return true
 	}
@@ -376,6 +377,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 	e, failed := s.entry, s.entry.failure != ""
 	e.running, e.ran, e.failure = false, true, ""
 	s.running, s.changes = s.running-1, s.changes+1
+	s.endTurn()
 	if s.resident {
 		s.lingering--
 	}

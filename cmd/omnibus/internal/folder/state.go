@@ -104,6 +104,8 @@ type state struct {
 	OldestReader int    `json:"oldest_reader"`
 	// Settings is Config.Fixed of the first run.
 	Settings map[string]string `json:"settings"`
+	// KeyFlags is Config.KeyFlags of the last run.
+	KeyFlags string `json:"key_flags,omitempty"`
 	// Since is when the first run began. Rotated files that are older and do not match are not sent.
 	Since time.Time `json:"since"`
 	// Forgotten is when the last file whose slot was freed was found to be gone. Older files may have been sent.
@@ -204,6 +206,11 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	if rewound {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))
 	}
+	if s.KeyFlags != r.KeyFlags {
+		if r.changes++; s.KeyFlags != "" {
+			r.Notify(fmt.Sprintf("the last run had %s, and this one has %s: further lines get other keys, and may overtake earlier ones", s.KeyFlags, r.KeyFlags))
+		}
+	}
 	r.since, r.forgotten, r.folders, r.columns = s.Since, s.Forgotten, s.Folders, s.Columns
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
@@ -257,7 +264,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	defer r.mu.Unlock()
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since, Forgotten: r.forgotten,
-		Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
+		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {
 		s.Slots = append(s.Slots, &e.savedFileState)

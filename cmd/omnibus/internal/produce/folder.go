@@ -94,7 +94,23 @@ func (w *options) folderConfig() folder.Config {
 	if w.Flags.DLQ != "" {
 		c.Written = []string{w.Flags.DLQ}
 	}
+	keys := w.keyFlags()
+	c.KeyFlags, c.Ordered = cmp.Or(keys, "no flag for keys"), !c.PathKey && (keys != "" || w.Input.Format != "lines")
 	return c
+}
+
+// keyFlags returns the given flags that define the keys or partitions of records.
+func (w *options) keyFlags() string {
+	var flags []string
+	for _, name := range []string{"--fixed-key", "--key", "--key-column", "--key-separator", "--partition"} {
+		if value, given := w.inputFlags[name]; given {
+			flags = append(flags, name+"="+value)
+		}
+	}
+	if w.Folder.pathKey {
+		flags = append(flags, "--path-key")
+	}
+	return strings.Join(flags, " ")
 }
 
 // prepareFolder chooses the journal's folder, and checks it and the patterns.

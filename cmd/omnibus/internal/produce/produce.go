@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -227,6 +228,11 @@ var jqPath = regexp.MustCompile(`^\.[A-Za-z_"\[]`)
 
 // produce sends the input. The error carries the exit code.
 func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
+	if w.Resume != "" {
+		stderr := &checkedStderr{Writer: f.IO.Err}
+		f.IO.Err = stderr
+		defer func() { err = cmp.Or(err, stderr.err()) }()
+	}
 	if w.observer, err = w.Observe.Listen(f.IO.Err); err != nil {
 		return cli.UsageError(err)
 	}

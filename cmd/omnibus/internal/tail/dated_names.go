@@ -33,12 +33,13 @@ func EarlierPaths(pattern string) []string {
 		return nil
 	}
 	anyDate := filepath.FromSlash(dateInPath.ReplaceAllStringFunc(filepath.ToSlash(filepath.Clean(pattern)), func(text string) string {
-		return digits.ReplaceAllStringFunc(text, func(number string) string { return strings.Repeat("[0-9]", len(number)) })
+		before, rest, _ := strings.Cut(text, "20")
+		return before + "20" + digits.ReplaceAllStringFunc(rest, func(number string) string { return strings.Repeat("[0-9]", len(number)) })
 	}))
 	paths, _ := filepath.Glob(anyDate + "*") // a name that is no valid pattern has none
 	return slices.DeleteFunc(paths, func(path string) bool {
 		matches, _ := filepath.Match(trimCompressedSuffix(anyDate), trimCompressedSuffix(path))
-		return !matches || DateOf(path) >= date
+		return !matches || DateOf(path) == "" || DateOf(path) >= date
 	})
 }
 
