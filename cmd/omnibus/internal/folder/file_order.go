@@ -2,40 +2,102 @@ package folder
 
 import (
 	"cmp"
+	"math"
 	"slices"
+	"time"
 )
 
 // A key may have records in several files. With Config.Ordered, the files that wait are therefore read one at a time, the oldest first.
-// Rotated logs do not take part: they are written at the same time, and their followers may have to wait.
+// Rotated logs take no turns: they are written at the same time, and their followers may have to wait. The methods here need runner.mu.
 
-// turnBytesSpare is how much a file may grow during its turn. A log that grows faster than it is read must not block the others.
-const turnBytesSpare = 1 << 20
+const (
+	// turnBytesSpare is how much a file may grow during its turn. A log that grows faster than it is read must not block the others.
+	turnBytesSpare = 1 << 20
+	// barrierWaitMax is how long files wait for an older one that takes no turn, or is not ready for it.
+	barrierWaitMax = 10 * time.Second
+	never          = math.MaxInt64
+)
 
-// takesTurn reports whether an entry must wait for the older files. This and the following methods need runner.mu.
+// fileOrder decides which file is next.
+type fileOrder struct {
+	turn *readSession // the one for which other files wait, or nil
+	// barrier is the least unreadSince of the files that are not queued for a turn. blocked is since when it holds up the queue.
+	barrier int64
+	blocked time.Time
+}
+
+// takesTurn reports whether an entry must wait for the older files. One that has left its path is first searched for without a turn.
 func (r *runner) takesTurn(e *fileEntry) bool {
-	return r.Ordered && e.isAtPath() && e.now.Size > 0 && e.now.Rotated == 0
-}
-
-// sortQueue puts the entries that need not wait first. With equal times, part-9 precedes part-10.
-func (r *runner) sortQueue() {
-	turn := func(e *fileEntry) int64 {
-		if r.takesTurn(e) {
-			return e.now.Modified
-		}
-		return -1
+	if !e.isAtPath() {
+		return r.Ordered && e.Pending && e.held != nil
 	}
-	slices.SortStableFunc(r.queue, func(a, b *fileEntry) int {
-		if turn(a) < 0 && turn(b) < 0 {
-			return 0
-		}
-		return cmp.Or(cmp.Compare(turn(a), turn(b)), len(a.Path)-len(b.Path), cmp.Compare(a.Path, b.Path))
-	})
+	return r.Ordered && e.now.Size > 0 && e.now.Rotated == 0 && e.now.Inode == e.Part.Inode
 }
 
-// endTurn lets the next file begin.
+// unreadSince returns the modification time of the entry's oldest file that may have unread text, or never.
+func (e *fileEntry) unreadSince() int64 {
+	switch {
+	case e.isFreeSlot() || e.dormant || e.Closed || e.failure != "":
+		return never
+	case e.isAtPath() && e.Seen.Inode == e.now.Inode && e.Seen.Size == e.now.Size && e.Seen.Modified == e.now.Modified && !e.queued:
+		return never
+	case e.now.Inode != e.Part.Inode && (e.Pending || e.now.Rotated != 0):
+		return e.Modified.UnixNano()
+	case e.now.Size > 0:
+		return e.now.Modified
+	}
+	return never
+}
+
+// orderQueue puts the entries that take no turns first, and sets the barrier. With equal times, part-9 precedes part-10.
+func (r *runner) orderQueue() {
+	var first, turns []*fileEntry
+	for _, e := range r.queue {
+		if r.takesTurn(e) {
+			turns = append(turns, e)
+		} else {
+			first = append(first, e)
+		}
+	}
+	slices.SortFunc(turns, func(a, b *fileEntry) int {
+		return cmp.Or(cmp.Compare(a.unreadSince(), b.unreadSince()), len(a.Path)-len(b.Path), cmp.Compare(a.Path, b.Path))
+	})
+	o := &r.order
+	r.queue, o.barrier = append(first, turns...), never
+	if len(turns) == 0 {
+		o.blocked = time.Time{}
+	}
+	for _, e := range r.entries {
+		finished := !r.runsForever() && e.ran && e.isAtPath() && !e.running && !e.queued
+		if !finished && !(e.queued && r.takesTurn(e)) && (o.turn == nil || o.turn.entry != e) && (e.after == nil || !e.after.queued || !e.after.isAtPath()) {
+			o.barrier = min(o.barrier, e.unreadSince())
+		}
+	}
+	for _, c := range r.waiting {
+		if !c.passive {
+			o.barrier = min(o.barrier, c.Modified)
+		}
+	}
+}
+
+// mayBegin reports whether the entry that is next may have its turn.
+func (o *fileOrder) mayBegin(e *fileEntry) bool {
+	switch {
+	case o.turn != nil:
+		return false
+	case e.unreadSince() <= o.barrier:
+		o.blocked = time.Time{}
+		return true
+	case o.blocked.IsZero():
+		o.blocked = time.Now()
+	}
+	return time.Since(o.blocked) > barrierWaitMax
+}
+
+// endTurn lets the next file begin, unless this one still has older text.
 func (s *readSession) endTurn() {
-	if s.turn == s {
-		s.turn = nil
+	if o := &s.order; o.turn == s {
+		o.turn, o.barrier = nil, min(o.barrier, s.entry.unreadSince())
 		s.wakeLoop()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestKeys_KeepTheirOrderOverFiles(t *testing.T) {
@@ -35,4 +36,26 @@ func TestKeys_ChangedFlagsGetOneWarning(t *testing.T) {
 	s.send("", "-K:")
 	s.warns(`the last run had --key-separator=":", and this one has no flag for keys`, "")
 	s.send("")
+}
+
+func TestKeys_WaitForAnOlderFileThatIsNotReady(t *testing.T) {
+	t.Run("its name was used before", func(t *testing.T) {
+		s := newSite(t)
+		s.add("a.txt", "1\n")
+		s.send("", "-k", "k")
+		s.remove("a.txt")
+		s.add("a.txt", "2\n")
+		s.add("b.txt", "3\n")
+		s.warns("a.txt no longer has the text", "", "-k", "k")
+		s.has("1 2 3")
+	})
+	t.Run("it is a new archive", func(t *testing.T) {
+		s := newSite(t)
+		s.clock = time.Now().Add(time.Hour) // so that it must settle, however late the command starts
+		s.add("a.txt.gz", gzipped("1\n"))
+		s.add("b.txt", "2\n")
+		defer s.follow("", "-k", "k")()
+		s.await(2)
+		s.has("1 2")
+	})
 }

@@ -68,3 +68,42 @@ func TestALogThatIsDeletedAndRotatedBetweenTwoScansGetsAWarning(t *testing.T) {
 		})
 	}
 }
+
+// fullJournal is a transcript that stores nothing until its channel is closed.
+type fullJournal struct {
+	transcript
+	freed chan struct{}
+}
+
+func (o *fullJournal) Store(ctx context.Context, path string, records []omnibus.Record, note omnibus.JournalNote) error {
+	<-o.freed
+	return o.transcript.Store(ctx, path, records, note)
+}
+
+func TestEachVersionOfAFileThatWaitsIsSentOrReported(t *testing.T) {
+	const versions = 5
+	s, out := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now().Add(-time.Minute)}, new(fullJournal)
+	config := folder.Config{
+		Patterns: []string{s.dir}, Dir: s.state, Started: s.clock, Follow: true, Ordered: true, Input: &input.Options{},
+		RecordBytesMax: 100, Output: out, Notify: out.notify, Recover: func() {},
+	}
+	s.add("a.txt", "first\n")
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		out.freed = make(chan struct{})
+		var running sync.WaitGroup
+		defer running.Wait()
+		running.Go(func() { folder.Run(ctx, config) })
+		for i := range versions {
+			time.Sleep(3*time.Second + time.Microsecond)
+			s.add(".new", strings.Repeat("x", i+1)+"\n")
+			s.rename(".new", "b.txt")
+		}
+		time.Sleep(3 * time.Second)
+		close(out.freed)
+	})
+	if reported := strings.Count(strings.Join(out.messages, "\n"), "while it waited"); len(out.values)+reported != 1+versions {
+		t.Errorf("stored %q with the messages %q", out.values, out.messages)
+	}
+}

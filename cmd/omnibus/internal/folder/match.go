@@ -122,6 +122,7 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 			e.Compressed = tail.IsCompressed(f.path)
 		}
 	}
+	a.reportUnreadVersion(e, now)
 	e.recordPathState(now)
 	e.single = a.isUnfollowable(e) || a.looksRotated(e.Path) && !a.isLiveInstance(e.progress) && !a.hasOwnRotatedFile(e.Path)
 	if e.renamed = ""; !e.single && e.Part.Inode != now.Inode && e.Seen != now {
@@ -310,6 +311,7 @@ func (a *fileMatcher) identifyNewFile(f *file) *fileEntry {
 // oldestFileModifiedSince returns the oldest file of a log that has changed since a time.
 func (a *fileMatcher) oldestFileModifiedSince(log string, since time.Time) (tail.SavedFile, error) {
 	config := a.tailConfig(log, "")
+	config.Neighbors.Snapshot = a.listingWhileUnchanged(log)
 	a.mu.Unlock()
 	defer a.mu.Lock()
 	return tail.IdentifyOldestSince(config, since)

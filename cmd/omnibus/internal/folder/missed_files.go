@@ -14,7 +14,7 @@ import (
 // findMissedFiles records the files that got their names after the folder was listed.
 func (r *runner) findMissedFiles(v *folderSnapshot, folder string) {
 	now, err := r.listings.Read(folder)
-	if err != nil || now == v.listings[folder] {
+	if v.relisted[folder] = now; err != nil || now == v.listings[folder] {
 		return
 	}
 	for _, entry := range now.Entries {

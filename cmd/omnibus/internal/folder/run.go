@@ -70,7 +70,7 @@ type runner struct {
 	// family has the entries with a path, also those that are gone, and those with the name of one of its rotated files.
 	family      map[string][]*fileEntry
 	queue       []*fileEntry
-	turn        *readSession // the one for which other files wait, or nil
+	order       fileOrder
 	running     int
 	lingering   int
 	limits      openFileLimits
@@ -238,7 +238,6 @@ func (r *runner) refreshSnapshot(fromEnd bool) {
 func (r *runner) queueDueEntries() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	queued := len(r.queue)
 	for _, e := range r.entries {
 		if e.isFreeSlot() || e.dormant {
 			continue
@@ -250,8 +249,8 @@ func (r *runner) queueDueEntries() {
 			e.queued, r.queue = true, append(r.queue, e)
 		}
 	}
-	if r.Ordered && len(r.queue) > queued {
-		r.sortQueue()
+	if r.Ordered {
+		r.orderQueue()
 	}
 }
 
@@ -296,7 +295,7 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 	defer r.mu.Unlock()
 	for len(r.queue) > 0 && r.running-r.lingering < r.limits.sessions && ctx.Err() == nil {
 		e := r.queue[0]
-		if r.turn != nil && r.takesTurn(e) {
+		if r.takesTurn(e) && !r.order.mayBegin(e) {
 			break
 		}
 		r.queue = r.queue[1:]
@@ -306,7 +305,7 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 		s := r.newSession(e)
 		e.running, e.wake, e.mustExit, e.after = true, false, false, nil
 		if r.running++; r.takesTurn(e) {
-			r.turn = s
+			r.order.turn = s
 		}
 		r.sessions.Go(func() {
 			defer r.Recover()

@@ -72,6 +72,7 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 		runner: r, entry: e, gone: !e.isAtPath(), once: r.isUnfollowable(e), single: e.single, stopped: e.Stopped, held: e.held,
 		config: r.tailConfig(e.Path, e.renamed), at: e.progress, observed: e.now, observedAt: time.Now(), active: e.now.time(),
 	}
+	s.config.Neighbors.Snapshot = r.view.listingWhileUnchanged(e.Path)
 	if s.config.Finished = e.Late; s.active.After(s.observedAt) {
 		s.active = s.observedAt
 	}
@@ -377,7 +378,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 	e, failed := s.entry, s.entry.failure != ""
 	e.running, e.ran, e.failure = false, true, ""
 	s.running, s.changes = s.running-1, s.changes+1
-	s.endTurn()
+	defer s.endTurn()
 	if s.resident {
 		s.lingering--
 	}

@@ -91,6 +91,7 @@ func (f *file) hasRelation(relation tail.RotationKind, log string) bool {
 // folderSnapshot is what the folders had at one time.
 type folderSnapshot struct {
 	taken    time.Time
+	relisted map[string]*tail.DirListing // after their files were examined
 	listings map[string]*tail.DirListing // of all folders that were searched; nil for one that cannot be listed
 	matched  map[string]*file
 	rotated  map[string][]*file // by the path of their log, which need not exist
@@ -110,6 +111,7 @@ func (r *runner) takeSnapshot() *folderSnapshot {
 	v := &folderSnapshot{
 		taken: time.Now(), listings: make(map[string]*tail.DirListing), matched: make(map[string]*file), rotated: make(map[string][]*file),
 		errors: make(map[string]error), segments: make(map[string][]string), folders: make(map[string]folderID), missed: make(map[string]int64),
+		relisted: make(map[string]*tail.DirListing),
 	}
 	for _, p := range r.selection.patterns {
 		if _, err := sysfile.Stat(p.root); err != nil {
@@ -372,4 +374,18 @@ func (r *runner) isSnapshotStale(v *folderSnapshot) bool {
 		}
 	}
 	return slices.ContainsFunc(v.dangling, hasTarget)
+}
+
+// listingWhileUnchanged returns tail.SiblingLogs.Snapshot for a file without rotated ones, and else nil.
+func (v *folderSnapshot) listingWhileUnchanged(path string) func() *tail.DirListing {
+	f, listing := v.matched[path], v.relisted[filepath.Dir(path)]
+	if len(v.rotated[path]) > 0 || f != nil && f.link {
+		return nil
+	}
+	return func() *tail.DirListing {
+		if info, err := sysfile.Lstat(path); f == nil && errors.Is(err, fs.ErrNotExist) || f != nil && err == nil && fileStatOf(info) == f.fileStat {
+			return listing
+		}
+		return nil
+	}
 }

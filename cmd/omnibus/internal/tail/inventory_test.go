@@ -66,3 +66,19 @@ func TestInventory_ACopyMayBeIncompleteWhenItIsListed(t *testing.T) {
 	inventory := NewInventory(InventoryState{}, func(text string) { t.Error(text) })
 	inventory.Check([]RelatedFile{{foundFile: foundFile{name: f.path + ".1", info: info}, Log: f.path}}, []ReadText{read}, func(string) bool { return true })
 }
+
+func TestSiblingLogs_ASnapshotReplacesListingsUnlessItHasRotatedFiles(t *testing.T) {
+	f := newFolder(t)
+	f.write(1)
+	for listings, other := range []string{"other.log", "app.log.1"} {
+		f.must(os.WriteFile(filepath.Join(filepath.Dir(f.path), other), nil, 0o600))
+		snapshot, err := new(DirCache).Read(filepath.Dir(f.path))
+		f.must(err)
+		follower := newFollower(Config{Path: f.path, Neighbors: &SiblingLogs{Listings: new(DirCache), Snapshot: func() *DirListing { return snapshot }}})
+		follower.resolved = f.path
+		_, err = follower.dirEntries(filepath.Dir(f.path))
+		if got := len(follower.Neighbors.Listings.byFolder); got != listings || err != nil {
+			t.Errorf("beside %s: %d listings, want %d (%v)", other, got, listings, err)
+		}
+	}
+}

@@ -27,6 +27,9 @@ type SiblingLogs struct {
 	Tracks func(name string) bool
 	// Renamed, if not empty, is the unrelated name in the log's folder that the file which was read last has now.
 	Renamed string
+	// Snapshot, if not nil, returns a listing of the log's folder if the log has not changed since, and else nil. A rotation would have
+	// changed it. Without this, each search would list a busy spool folder many times.
+	Snapshot func() *DirListing
 }
 
 // dirEntries returns the entries of a folder that may belong to the log, and its folders.
@@ -34,10 +37,26 @@ func (f *Follower) dirEntries(folder string) ([]os.DirEntry, error) {
 	if f.Neighbors == nil {
 		return f.readDir(folder)
 	}
-	listing, err := f.Neighbors.Listings.Read(folder)
+	listing, err := f.listFolder(folder)
 	if err != nil {
 		return nil, err
 	}
+	return f.relatedEntries(folder, listing), nil
+}
+
+// listFolder returns SiblingLogs.Snapshot if that has no file whose name could be outdated.
+func (f *Follower) listFolder(folder string) (*DirListing, error) {
+	if f.Neighbors.Snapshot != nil && folder == filepath.Dir(f.resolved) {
+		if listing := f.Neighbors.Snapshot(); listing != nil && !slices.ContainsFunc(f.relatedEntries(folder, listing), func(entry os.DirEntry) bool {
+			return !entry.IsDir() && entry.Name() != filepath.Base(f.resolved)
+		}) {
+			return listing, nil
+		}
+	}
+	return f.Neighbors.Listings.Read(folder)
+}
+
+func (f *Follower) relatedEntries(folder string, listing *DirListing) []os.DirEntry {
 	stem := trimEnding(filepath.Base(f.resolved))
 	list := slices.Clone(listing.folders)
 	add := func(entries []os.DirEntry) {
@@ -62,7 +81,7 @@ func (f *Follower) dirEntries(folder string) ([]os.DirEntry, error) {
 			}
 		}
 	}
-	return list, nil
+	return list
 }
 
 func (f *Follower) belongsToOtherLog(name string, info os.FileInfo) bool {
