@@ -136,3 +136,26 @@ func TestALoggerMayKeepOnlyOneFileAndWriteJustBeforeItRotates(t *testing.T) {
 		}
 	})
 }
+
+func TestLogsThatLeaveBetweenTwoPollsAreReported(t *testing.T) {
+	for message, remove := range map[string]func(log string) error{
+		"and later ones may have been too":          func(log string) error { return os.Rename(log, filepath.Join(t.TempDir(), "app.log")) },
+		"only for a moment after it may be missing": os.Remove,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.write(1)
+			p, err := start(f, nil)
+			f.must(err)
+			time.Sleep(3*time.Second + time.Millisecond)
+			for range 2 {
+				f.must(remove(f.path))
+				f.reopen()
+				f.write(2)
+			}
+			time.Sleep(10 * time.Second)
+			p.kill(nil, nil)
+			f.wantMessage(p.told, message)
+		})
+	}
+}

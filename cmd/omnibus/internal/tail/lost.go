@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -187,11 +188,30 @@ func (f *Follower) reportSkipped(next foundFile) {
 	for _, seen := range gone[:max(0, len(gone)-len(next.skipped))] { // the newest ones are those that cannot be read
 		size := seen.info.Size()
 		f.forgetWaiting(seen.info)
+		if name := f.findSelectedName(&seen); name != "" {
+			f.Notify(fmt.Sprintf("%s was %s during a backlog, and is sent as a file of its own: its lines may be out of order", name, seen.name))
+			continue
+		}
 		f.reportLoss(DataLoss{File: seen.name, Bytes: size, Why: "deleted before it was read"},
 			fmt.Sprintf("a log was deleted, or moved to a folder other than --olddir, before any of it was read: it was %s from %s to %s. "+
 				"Its %d bytes are not sent; the last data read ends at byte %d of the previous log", seen.name, seen.first.Format(time.RFC3339),
 				seen.last.Format(time.RFC3339), size, f.bytesRead()))
 	}
+}
+
+// findSelectedName returns the name under which the caller sends an observed file, or "".
+func (f *Follower) findSelectedName(seen *pathObservation) string {
+	entries, _ := f.readDir(filepath.Dir(f.Path))
+	for _, entry := range entries {
+		at := foundFile{name: filepath.Join(filepath.Dir(f.Path), entry.Name())}
+		if at.name == f.Path || !f.isSelected(at) {
+			continue
+		}
+		if at.info, _ = sysfile.Stat(at.name); !seen.cut && at.matchesIdentity(seen.info, seen.born, &seen.head) {
+			return at.name
+		}
+	}
+	return ""
 }
 
 func (f *Follower) reportUnsupported(at foundFile) {

@@ -39,7 +39,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 		f.reportDeniedFolder(next, denied)
 		if !watched {
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
-		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil) && !f.wasEmptyLog(next) && f.hasExpired(f.last) {
+		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil) && !f.wasEmptyLog(next) && f.hasLeft(f.last) {
 			// A log that existed for less than a second is not observed. checkNewestEmptyLog covers a quiet one.
 			f.untilUndisturbed(func() error { sign = f.detectGapAfterLast(next); return nil })
 		}
@@ -60,10 +60,12 @@ func (f *Follower) wasEmptyLog(at foundFile) bool {
 	return empty != nil && empty.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)})
 }
 
-// hasExpired reports whether there are rotated files, and all are newer than a file.
-func (f *Follower) hasExpired(of *fileIdentity) bool {
+// hasLeft reports whether a file has expired, because all rotated files are newer, or was moved to a folder that is not searched.
+func (f *Follower) hasLeft(of *fileIdentity) bool {
 	list := f.listRotated()
-	return len(list) > 0 && list[0].info.ModTime().After(of.info.ModTime()) && indexOfFile(list, *of) < 0
+	expired := len(list) > 0 && list[0].info.ModTime().After(of.info.ModTime())
+	moved := slices.ContainsFunc(f.watches, func(l *LateWriteWatch) bool { return l.file == of.file && stillExists(l.file) })
+	return (expired || moved) && indexOfFile(list, *of) < 0
 }
 
 // findDeniedFolder returns the error of a folder that may not be listed, if it could have got a rotated file since a time.
