@@ -186,6 +186,9 @@ func writeSynced(path string, s state) error {
 		return err
 	}
 	s.Created = sysfile.CreationTimeOfOpen(file)
-	err = json.NewEncoder(file).Encode(&s)
+	text, err := json.Marshal(&s)
+	if err == nil {
+		_, err = file.Write(append(text, '\n'))
+	}
 	return errors.Join(err, file.Sync(), file.Close())
 }

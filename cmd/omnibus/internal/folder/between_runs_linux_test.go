@@ -189,3 +189,10 @@ func TestAWarningOnAFullDiskSetsTheExitCode(t *testing.T) {
 		}
 	})
 }
+
+func TestALinkWithoutATargetGetsAWarning(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	s.must(os.Symlink("elsewhere/b.txt", s.path("b.txt")))
+	s.warns("b.txt is a symbolic link without a target", "")
+}

@@ -70,7 +70,7 @@ func TestSpool_SendsAFileWithSeveralNamesOnce(t *testing.T) {
 	s.send("")
 	s.add("b", "b2\n")
 	s.remove("b")
-	s.send("")
+	s.warns("a is a symbolic link without a target", "")
 	s.has("b1 b2")
 }
 

@@ -20,7 +20,7 @@ func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
 	case e.Compressed:
 		e.From = math.MaxInt64
 	case !a.Once && endsWithNULs(f.path):
-		e.From, e.Seen = tail.TextEnd(f.path, f.Size), e.now.preallocated()
+		e.From, e.Seen = tail.TextEnd(f.path, f.Size), e.now.unverified()
 	}
 	e.FromCRC = checksumBefore(f.path, e.From)
 }

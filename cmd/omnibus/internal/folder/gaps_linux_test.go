@@ -2,7 +2,9 @@ package folder_test
 
 import (
 	"context"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -105,5 +107,45 @@ func TestEachVersionOfAFileThatWaitsIsSentOrReported(t *testing.T) {
 	})
 	if reported := strings.Count(strings.Join(out.messages, "\n"), "while it waited"); len(out.values)+reported != 1+versions {
 		t.Errorf("stored %q with the messages %q", out.values, out.messages)
+	}
+}
+
+// lastNote is a transcript of one file that keeps its note.
+type lastNote struct {
+	transcript
+	note omnibus.JournalNote
+}
+
+func (o *lastNote) Store(ctx context.Context, path string, records []omnibus.Record, note omnibus.JournalNote) error {
+	o.note = note
+	return o.transcript.Store(ctx, path, records, note)
+}
+
+func (o *lastNote) Note(_ context.Context, name string) ([]byte, bool, error) {
+	return o.note.Value, name == o.note.Name, nil
+}
+
+func TestAnEditJustBeforeASignalIsFoundByTheNextRun(t *testing.T) {
+	s, out := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now().Add(-time.Minute)}, new(lastNote)
+	config := folder.Config{
+		Patterns: []string{s.dir}, Dir: s.state, Started: s.clock, Follow: true, Input: &input.Options{},
+		RecordBytesMax: 100, Output: out, Notify: out.notify, Recover: func() {},
+	}
+	half := strings.Repeat(strings.Repeat("x", 90)+"\n", 5000)
+	s.add("a.txt", half+"old\n"+half)
+	synctest.Test(t, func(t *testing.T) {
+		time.AfterFunc(time.Second+time.Microsecond, func() {
+			if err := os.WriteFile(s.path("a.txt"), []byte(half+"new\n"+half), 0o600); err != nil {
+				t.Error(err)
+			}
+		})
+		for range 2 {
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			folder.Run(ctx, config)
+			cancel()
+		}
+	})
+	if !slices.Contains(out.values, "new") {
+		t.Errorf("the new line was not stored; the messages are %q", out.messages)
 	}
 }

@@ -303,3 +303,12 @@ func (a *fileMatcher) reportUnreadVersion(e *fileEntry, now pathState) {
 			e.Path, old.Size, old.time().Format(time.RFC3339)))
 	}
 }
+
+// reportDanglingLinks names the matching links that have never had a target. It must be called with runner.mu held.
+func (r *runner) reportDanglingLinks(v *folderSnapshot) {
+	for _, link := range v.dangling {
+		if v.matches(link) && !r.selection.excludes(link) && v.errors[link] == nil && len(r.family[link]) == 0 {
+			r.notifyOnce(link + " is a symbolic link without a target: nothing is sent for it until that exists")
+		}
+	}
+}

@@ -224,6 +224,7 @@ func (r *runner) refreshSnapshot(fromEnd bool) {
 		return
 	}
 	r.matchFiles(v, fromEnd)
+	r.reportDanglingLinks(v)
 	for _, e := range r.byPath {
 		if e.held != nil && e.heldStamp.Inode == e.now.Inode {
 			e.heldStamp = e.now.fileStat

@@ -56,6 +56,8 @@ type readSession struct {
 
 	// preallocated means that the log ends with unused space. A write to that through mmap may change neither its size nor its times.
 	preallocated bool
+	// modified means that the file was written to during the session. A follower compares the earlier text only now and then.
+	modified bool
 	// unreportedLine means that the last line has no end, and is too recent for a warning. The next run must check it again.
 	unreportedLine bool
 
@@ -307,6 +309,7 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 	}
 	if s.shouldWaitForLines() {
 		s.endTurn()
+		s.modified = s.modified || e.now.Inode == s.observed.Inode && e.now.Modified != s.observed.Modified
 		s.observed, s.observedAt, s.leavesAfter = e.now, time.Now(), 0
 		return true
 	}
@@ -324,8 +327,8 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 
 // seen returns the state of the path whose lines are all stored.
 func (s *readSession) seen() pathState {
-	if s.preallocated || s.unreportedLine && s.ExitAtEnd {
-		return s.observed.preallocated()
+	if s.preallocated || s.modified || s.unreportedLine && s.ExitAtEnd {
+		return s.observed.unverified()
 	}
 	return s.observed
 }

@@ -91,8 +91,8 @@ type pathState struct {
 	Rotated uint64 `json:"rotated,omitempty"`
 }
 
-// preallocated returns the state for a preallocated log. It differs from every real one, so that the log never counts as idle.
-func (s pathState) preallocated() pathState {
+// unverified returns a state that differs from every real one, so that the log gets another session, which compares its text.
+func (s pathState) unverified() pathState {
 	s.Changed = -1
 	return s
 }

@@ -52,3 +52,7 @@ func TouchedMessage(path string) string {
 func editedMessage(path string) string {
 	return path + " no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice"
 }
+
+func editedOrDeletedMessage(path string) string {
+	return editedMessage(path) + "; if it was deleted, a log that existed only for a moment after it may be missing"
+}

@@ -148,7 +148,7 @@ func TestFollower_WarnsOfALogThatAnEditorReplacedWithOtherText(t *testing.T) {
 		f.must(os.WriteFile(f.path+"-new", edited, 0o600))
 		f.must(os.Rename(f.path+"-new", f.path))
 		time.Sleep(2 * errorGracePeriod)
-		if _, texts := p.kill(nil, nil); len(texts) != 2 || !slices.Equal(p.told, []string{editedMessage(f.path)}) {
+		if _, texts := p.kill(nil, nil); len(texts) != 2 || !slices.Equal(p.told, []string{editedOrDeletedMessage(f.path)}) {
 			t.Errorf("read %q, with the messages %q", texts, p.told)
 		}
 	})
@@ -156,5 +156,5 @@ func TestFollower_WarnsOfALogThatAnEditorReplacedWithOtherText(t *testing.T) {
 
 // toldBesidesEdits returns the messages without the one for an edited log. A log that was deleted and created again gets that too.
 func (p *process) toldBesidesEdits() []string {
-	return slices.DeleteFunc(slices.Clone(p.told), func(text string) bool { return text == editedMessage(p.follower.Path) })
+	return slices.DeleteFunc(slices.Clone(p.told), func(text string) bool { return text == editedOrDeletedMessage(p.follower.Path) })
 }

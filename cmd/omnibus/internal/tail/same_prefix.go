@@ -237,6 +237,6 @@ func (r *reader) reportEdited() {
 		return
 	}
 	if _, err := r.findByFingerprint(&SavedFile{Fingerprint: *r.sum, LocationHints: LocationHints{Since: r.info.ModTime()}}, nil); err == errNotFound {
-		r.Notify(editedMessage(r.Path) + "; if it was deleted, a log that existed only for a moment after it may be missing")
+		r.Notify(editedOrDeletedMessage(r.Path))
 	}
 }

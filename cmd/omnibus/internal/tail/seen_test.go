@@ -71,7 +71,7 @@ func TestLogsDeletedBeforeTheFirstIsOpenedAreTold(t *testing.T) {
 			r.Close()
 		}
 		losses := follower.Losses()
-		if text != "line 0\nline 1\nline 6\nline 7\n" || len(losses) != 2 || len(told) != 3 || told[0] != editedMessage(f.path) {
+		if text != "line 0\nline 1\nline 6\nline 7\n" || len(losses) != 2 || len(told) != 3 || told[0] != editedOrDeletedMessage(f.path) {
 			t.Errorf("read %q, lost %+v, told %q", text, losses, told)
 		}
 	})
