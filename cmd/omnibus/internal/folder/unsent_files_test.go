@@ -16,7 +16,8 @@ func TestLogs_NameAnArchiveOfTextThatWasNeverSeen(t *testing.T) {
 			s.add("app.log", "a1\n")
 			s.send("*.log", "--olddir", s.path("old"))
 			s.addNow(name, text)
-			s.addNow("job.log", "j2\n")
+			s.clock = time.Now()
+			s.add("job.log", "j2\n") // an unreadable archive with the same time would count as its compressed form
 			s.warns(s.path(name)+" may have lines", "*.log", "--olddir", s.path("old"))
 		})
 	}
