@@ -254,7 +254,7 @@ func TestFailures_HoldUpNoOtherFile(t *testing.T) {
 	if s.has("b1 b2", "g1", "l1 l2"); result.Code != cli.ExitBadInput || strings.Count(s.read("letters"), "\n") != 2 {
 		t.Errorf("%+v, %s", result, s.read("letters"))
 	}
-	s.warns("picture was sent only up to line 0", "*.txt", flags...)
+	s.warns("picture was sent only up to line 0\ncut.gz has text that no run has read", "*.txt", flags...)
 	s.send("*.txt", append(flags, "--exclude", "picture")...)
 }
 

@@ -392,7 +392,7 @@ func TestIdentity_NamesThatAreNotUTF8(t *testing.T) {
 }
 
 func TestReports_TheUnreadableHistoryOfANewLog(t *testing.T) {
-	for rotated, other := range map[string]string{"b.log.1.xz": "\n" + rotatedUnseen, "b.log.Mon": ""} {
+	for rotated, other := range map[string]string{"b.log.1.Z": "\n" + rotatedUnseen, "b.log.Mon": ""} {
 		t.Run(rotated, func(t *testing.T) {
 			s := newSite(t)
 			s.add("b.log.old", "from before the first start\n")

@@ -10,14 +10,16 @@ import (
 )
 
 func TestLogs_NameAnArchiveOfTextThatWasNeverSeen(t *testing.T) {
-	for name, text := range map[string]string{"job.log.gz": gzipped("j1\n"), "other.log.xz": "cannot be read", "old/other.log": "o1\n"} {
+	for name, text := range map[string]string{"job.log.gz": gzipped("j1\n"), "other.log.Z": "cannot be read", "old/other.log": "o1\n"} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
 			s.add("app.log", "a1\n")
 			s.send("*.log", "--olddir", s.path("old"))
 			s.addNow(name, text)
-			s.clock = time.Now()
-			s.add("job.log", "j2\n") // an unreadable archive with the same time would count as its compressed form
+			s.addNow("job.log", "j2\n")
+			same := time.Now()
+			s.must(os.Chtimes(s.path(name), same, same))
+			s.must(os.Chtimes(s.path("job.log"), same, same))
 			s.warns(s.path(name)+" may have lines", "*.log", "--olddir", s.path("old"))
 		})
 	}

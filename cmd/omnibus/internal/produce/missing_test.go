@@ -23,13 +23,13 @@ func TestLinesOfALogThatCannotBeSentAreInTheSummary(t *testing.T) {
 	if err := os.Rename(path, path+".2"); err != nil {
 		t.Fatal(err)
 	}
-	appended(t, path+".1.xz", "rum\n")
+	appended(t, path+".1.Z", "rum\n")
 	appended(t, path, "gin\n")
 	run = follow(t, c, line)
 	awaitValues(t, c, "drinks", 2)
 	r := run.interrupt(t)
-	if r.code != cli.ExitBadInput || !strings.Contains(r.stderr, path+".1.xz has lines that are not sent") ||
-		len(r.summary.Missing) != 1 || r.summary.Missing[0].File != path+".1.xz" {
+	if r.code != cli.ExitBadInput || !strings.Contains(r.stderr, path+".1.Z has lines that are not sent") ||
+		len(r.summary.Missing) != 1 || r.summary.Missing[0].File != path+".1.Z" {
 		t.Errorf("code %d: %s\n%+v", r.code, r.stderr, r.summary)
 	}
 }

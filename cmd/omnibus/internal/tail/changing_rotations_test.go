@@ -27,7 +27,7 @@ type changingLog struct {
 	history []string
 }
 
-var compressors = map[string]string{".gz": "gzip", ".xz": "xz"}
+var compressors = map[string]string{".gz": "gzip", ".lzma": "lzma"}
 
 func (c *changingLog) pick(choices ...string) string { return choices[c.dice.IntN(len(choices))] }
 
@@ -55,7 +55,7 @@ func (c *changingLog) rotate() {
 	other := c.pick("app.log"+date, "app"+date+".log", "app.log.bak", "app.bak", "old/app.log"+date, fmt.Sprint("app.", len(c.history), ".log"))
 	to := c.pick(c.path+".1", filepath.Join(filepath.Dir(c.path), other))
 	c.must(os.MkdirAll(filepath.Dir(to), 0o700))
-	ending, how := c.pick("", "", ".gz", ".gz", ".xz"), c.pick("rename", "rename", "copytruncate", "copytruncate", "copy")
+	ending, how := c.pick("", "", ".gz", ".gz", ".lzma"), c.pick("rename", "rename", "copytruncate", "copytruncate", "copy")
 	if c.exists(to) && (to != c.path+".1" || ending != "") {
 		return
 	}
@@ -120,7 +120,7 @@ func (c *changingLog) addLines(kind int) {
 
 func TestFollow_ReadsOrNamesEachFileWhileTheRotationChanges(t *testing.T) {
 	testutil.RequireProgram(t, "gzip")
-	testutil.RequireProgram(t, "xz")
+	testutil.RequireProgram(t, "lzma")
 	seeds := []uint64{60, 68, 104, 192, 202, 391, 1028, 1117} // these have lost files
 	for seed := range *changingSeeds {
 		seeds = append(seeds, seed)

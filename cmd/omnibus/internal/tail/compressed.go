@@ -1,30 +1,14 @@
 package tail
 
 import (
-	"archive/zip"
-	"bufio"
-	"compress/bzip2"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/pierrec/lz4/v4"
-
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
-
-// decompressors has a decompressor for each ending that logrotate, log4j2 and logback use. It is nil for formats that are not
-// supported. Files of those formats are reported to the user when it would be their turn.
-var decompressors = map[string]func(*os.File) io.Reader{
-	".gz": decompressByMagic, ".zst": decompressByMagic, ".zip": decompressZip, ".xz": nil, ".lzma": nil, ".Z": nil,
-	".bz2": func(file *os.File) io.Reader { return bzip2.NewReader(bufio.NewReader(file)) },
-	".lz4": func(file *os.File) io.Reader { return lz4.NewReader(file) },
-}
 
 func hasCompressedSuffix(name string) bool { return trimCompressedSuffix(name) != name }
 
@@ -58,8 +42,7 @@ func withoutCompressedForms(list []foundFile) []foundFile {
 func (at *foundFile) mayBeCompressedFormOf(plain foundFile) bool {
 	head, err := at.headFingerprint()
 	if err != nil { // it is incomplete, or cannot be compared
-		size := xzSize(at.name)
-		return !at.isOlderThan(plain.info.ModTime()) && (size < 0 || size == plain.info.Size())
+		return !at.isOlderThan(plain.info.ModTime())
 	}
 	return plain.hasPrefix(&head) || plain.wasMovedOrDeleted()
 }
@@ -84,46 +67,6 @@ func (at *foundFile) isEmpty() bool {
 	head, err := at.headFingerprint()
 	return err == nil && head.Bytes == 0
 }
-
-// decompress returns the decompressed text of the file.
-func decompress(file *os.File, name string) io.Reader {
-	switch {
-	case isUnsupportedArchive(name):
-		return errReader{fmt.Errorf("%s has an unsupported compression format: decompress it", name)}
-	case hasCompressedSuffix(name):
-		return decompressors[filepath.Ext(name)](file)
-	}
-	return file
-}
-
-func decompressByMagic(file *os.File) io.Reader {
-	return text.NewDecodingReader(file, text.DecodingConfig{Name: file.Name(), Binary: true})
-}
-
-// decompressZip reads a zip archive with one file.
-func decompressZip(file *os.File) io.Reader {
-	info, err := file.Stat()
-	if err != nil {
-		return errReader{err}
-	}
-	archive, err := zip.NewReader(file, info.Size())
-	if err == nil && len(archive.File) != 1 {
-		err = fmt.Errorf("it contains %d files, want one", len(archive.File))
-	}
-	if err == nil {
-		var text io.Reader
-		if text, err = archive.File[0].Open(); err == nil {
-			return text
-		}
-	}
-	return errReader{fmt.Errorf("%s: %w", file.Name(), err)}
-}
-
-// errReader is a reader that always fails.
-type errReader struct{ err error }
-
-// Read returns the error.
-func (f errReader) Read([]byte) (int, error) { return 0, f.err }
 
 const (
 	// archiveCompleteAge is the age from which a compressed file counts as complete without further checks.

@@ -165,7 +165,7 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	// The warning about an open file is repeated, because its text may be lost when its writer ends.
 	text.MayGrow = index.mayGrowTo(text, head) && (file.writer == nil || v.wasJustReported(file))
 	switch {
-	case text.MayGrow, err == nil && index.contains(text, head), err != nil && (index.hasSourceOf(file.foundFile) || isBeingCompressed(file.foundFile)):
+	case text.MayGrow, err == nil && index.contains(text, head), err != nil && (index.hasVersionOf(file.foundFile) || isBeingCompressed(file.foundFile)):
 		return text, true
 	case err != nil && mayBeIncomplete(file.foundFile), !isRead(file.Log):
 		return text, false
@@ -198,8 +198,7 @@ func isBeingCompressed(at foundFile) bool {
 // mayBeIncomplete reports whether a file that cannot be read may be an archive that is being written.
 func mayBeIncomplete(at foundFile) bool {
 	_, err := sysfile.Lstat(trimCompressedSuffix(at.name))
-	return hasCompressedSuffix(at.name) && (err == nil || !isUnsupportedArchive(at.name)) && time.Since(at.info.ModTime()).Abs() < archiveQuietTime &&
-		xzSize(at.name) < 0
+	return hasCompressedSuffix(at.name) && (err == nil || !isUnsupportedArchive(at.name)) && time.Since(at.info.ModTime()).Abs() < archiveQuietTime
 }
 
 // isBeginningOfAnother reports whether the text of a file begins the log, or a longer related file, as that of a copy does.

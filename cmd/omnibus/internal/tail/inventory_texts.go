@@ -122,15 +122,13 @@ func (x *textIndex) mayGrowTo(text knownText, head []byte) bool {
 	return found && known.Size <= text.Size && known.Bytes > 0 && headOf(head, known.Bytes) == known.Head
 }
 
-// hasSourceOf reports whether a file that cannot be read has the modification time of a known text, and its length if that can be seen.
-func (x *textIndex) hasSourceOf(at foundFile) bool {
-	size := xzSize(at.name)
-	if !hasCompressedSuffix(at.name) {
-		size = at.info.Size()
-	}
-	return size == 0 || slices.ContainsFunc(x.bySecond[at.info.ModTime().Unix()], func(known knownText) bool {
-		return versionOf(at.info).hasTimeOf(known.fileVersion) && (size < 0 || known.CRC == 0 || known.Bytes == size)
-	})
+// hasVersionOf reports whether a file that cannot be read has the modification time and length of a known text. An archive does not show
+// the length of its text.
+func (x *textIndex) hasVersionOf(at foundFile) bool {
+	own := versionOf(at.info)
+	return !hasCompressedSuffix(at.name) && (own.Size == 0 || slices.ContainsFunc(x.bySecond[at.info.ModTime().Unix()], func(known knownText) bool {
+		return known.Modified == own.Modified && known.Bytes == own.Size
+	}))
 }
 
 // update adds texts, and removes those that they replace. Beyond the capacity it also removes the oldest ones that no file has.

@@ -216,7 +216,7 @@ func (f *Follower) findSelectedName(seen *pathObservation) string {
 
 func (f *Follower) reportUnsupported(at foundFile) {
 	f.forgetWaiting(at.info)
-	f.reportLoss(DataLoss{File: at.name, Bytes: max(xzSize(at.name), 0), Why: "compressed in an unsupported format"},
+	f.reportLoss(DataLoss{File: at.name, Why: "compressed in an unsupported format"},
 		fmt.Sprintf("%s has lines that are not sent, because omnibus does not support its compression format: decompress it outside the log's folder, "+
 			"and send what the topic lacks in a separate run, without --follow and --resume", at.name))
 }

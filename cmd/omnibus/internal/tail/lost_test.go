@@ -154,7 +154,7 @@ func (f *folder) pack(program, ending, name, packed string) {
 }
 
 func TestRotatedLogsAreReadWhateverCompressedThem(t *testing.T) {
-	for program, ending := range map[string]string{"gzip": ".gz", "bzip2": ".bz2", "zstd": ".zst", "lz4": ".lz4", "zip": ".zip", "xz": ".xz"} {
+	for program, ending := range map[string]string{"gzip": ".gz", "bzip2": ".bz2", "zstd": ".zst", "lz4": ".lz4", "zip": ".zip", "xz": ".xz", "lzma": ".lzma"} {
 		t.Run(program, func(t *testing.T) {
 			if _, err := exec.LookPath(program); err != nil {
 				testutil.Skip(t, program+" is not installed")
@@ -170,8 +170,8 @@ func TestRotatedLogsAreReadWhateverCompressedThem(t *testing.T) {
 			}
 			synctest.Test(t, func(t *testing.T) {
 				p, err := start(f, []SavedFile{begun})
-				if ending == ".xz" {
-					if err == nil || !strings.Contains(err.Error(), "may be in "+f.path+".2.xz") {
+				if ending == ".lzma" {
+					if err == nil || !strings.Contains(err.Error(), "may be in "+f.path+".2.lzma") {
 						t.Errorf("got %v, want the name of the file", err)
 					}
 					return
@@ -187,11 +187,9 @@ func TestRotatedLogsAreReadWhateverCompressedThem(t *testing.T) {
 }
 
 // TestLinesInAFileThatCannotBeReadAreTold rotates the log three times while the reader is blocked. The first file is read
-// completely, because it is open.
+// completely, because it is open, but its archive cannot be compared.
 func TestLinesInAFileThatCannotBeReadAreTold(t *testing.T) {
-	if _, err := exec.LookPath("xz"); err != nil {
-		testutil.Skip(t, "xz is not installed")
-	}
+	testutil.RequireProgram(t, "lzma")
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t)
 		f.write(2)
@@ -200,18 +198,18 @@ func TestLinesInAFileThatCannotBeReadAreTold(t *testing.T) {
 			time.Sleep(time.Minute)
 			changed := time.Now().Add(time.Duration(i) * time.Minute)
 			f.must(os.Chtimes(f.path, changed, changed))
-			f.pack("xz", ".xz", f.path, f.path+number)
+			f.pack("lzma", ".lzma", f.path, f.path+number)
 			f.reopen()
 			f.write(2)
 		}
 		time.Sleep(time.Minute)
 		text, losses := goOn(), follower.Losses()
-		if text != "line 0\nline 1\nline 6\nline 7\n" || len(losses) != 2 || len(*told) != 2 {
+		if text != "line 0\nline 1\nline 6\nline 7\n" || len(losses) != 2 || len(*told) != 3 || !strings.Contains((*told)[2], ".3.lzma") {
 			t.Fatalf("read %q, lost %+v, told %q", text, losses, *told)
 		}
-		for i, number := range []string{".2.xz", ".1.xz"} {
-			if losses[i].File != f.path+number || losses[i].Bytes != 14 {
-				t.Errorf("lost %+v, want the 14 bytes of %s", losses[i], number)
+		for i, number := range []string{".2.lzma", ".1.lzma"} {
+			if losses[i].File != f.path+number {
+				t.Errorf("lost %+v, want %s", losses[i], number)
 			}
 		}
 	})

@@ -3,9 +3,7 @@ package tail
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/binary"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -109,26 +107,6 @@ func TestAnArchiveThatIsBeingWrittenAtTheStartIsAwaited(t *testing.T) {
 			t.Errorf("read %d bytes, want %d; told %q", len(strings.Join(texts, "")), f.written.Len(), p.told)
 		}
 	})
-}
-
-// TestABrokenIndexOfXZIsNoSize has a file whose index claims an impossibly large number of blocks.
-func TestABrokenIndexOfXZIsNoSize(t *testing.T) {
-	index := binary.AppendUvarint([]byte{0}, 1<<27)
-	index = append(index, 1, 2, 0x80, 0x80, 0x80)
-	for len(index)%4 > 0 {
-		index = append(index, 0x80)
-	}
-	text := append(make([]byte, xzFooterBytes), index...)
-	text = append(text, 0, 0, 0, 0)
-	text = binary.LittleEndian.AppendUint32(text, uint32(len(index)/4-1))
-	text = append(text, 0, 0, 'Y', 'Z')
-	name := filepath.Join(t.TempDir(), "app.log.1.xz")
-	if err := os.WriteFile(name, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if size := xzSize(name); size != -1 {
-		t.Errorf("it has %d bytes", size)
-	}
 }
 
 // TestAnArchiveIsUnpackedOnceToKnowIt reads and compresses a log, and then writes nothing for a while. The archive is

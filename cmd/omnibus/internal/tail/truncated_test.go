@@ -87,7 +87,7 @@ func TestRead_OtherNewFilesBesideAnEmptyLog(t *testing.T) {
 			f.must(os.WriteFile(other, []byte("other\n"), 0o600))
 		}},
 		"a copy that cannot be read": {notes: 1, happens: func(f *folder) {
-			f.must(os.WriteFile(f.path+".1.xz", []byte("xz"), 0o600))
+			f.must(os.WriteFile(f.path+".1.Z", []byte("unreadable"), 0o600))
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -17,7 +17,7 @@ func TestFollow_NamesFilesThatNoRotationLeadsTo(t *testing.T) {
 		want       bool
 	}{
 		{"app.log.1", "the logger continues here\n", true},
-		{"app.log.1.xz", "cannot be compared", true},
+		{"app.log.1.Z", "cannot be compared", true},
 		{"app.log.bak", "header\nbefore the truncation\n", true},
 		{"app.log.bak", "header\n", false},
 		{"app.log.pos", "42\n", false},
