@@ -12,14 +12,15 @@ import (
 // A logger that does not reopen its log keeps writing to the old file, even after that is deleted or moved away. A follower watches the
 // files that it has opened itself. This file finds those that left before the process started, so that an Inventory can check them.
 
-// Writer is a descriptor with which another process can write to a file.
+// Writer is a descriptor with which another process may write to a file.
 type Writer struct {
 	pid        int
 	descriptor string // a path that opens the file
 	path       string // its last path, as that process sees it
 	deleted    bool
-	inode      uint64 // 0 if unknown
 	root       string // that process's root folder, which differs in a container
+	// details takes further system calls, so it is called only when needed. inode is 0 if unknown.
+	details func() (inode uint64, writable bool)
 }
 
 const deletedSuffix = " (deleted)"
@@ -58,15 +59,21 @@ func (s *relatedSearch) logOfOpenFile(w *Writer, folder string, own bool) string
 func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent func(inode uint64) bool) []RelatedFile {
 	known := make(map[uint64]knownText)
 	for _, text := range v.State().Texts {
-		known[text.Inode] = text
+		if text.Inode != 0 && text.Bytes > 0 {
+			known[text.Inode] = text
+		}
 	}
 	for _, file := range files {
 		delete(known, inode(file.info))
 	}
+	if len(known) == 0 {
+		return files
+	}
 	for i := range writers {
 		w := &writers[i]
-		text := known[w.inode]
-		if w.inode == 0 || text.Bytes == 0 || isSent(w.inode) {
+		number, _ := w.details()
+		text, found := known[number]
+		if !found || isSent(number) {
 			continue
 		}
 		head := text.head()
@@ -82,8 +89,11 @@ func (w *Writer) wasIn(folder string) bool {
 	return err == nil && isFileAt(parent, folder)
 }
 
-// stat returns the state of the file if it is still open, and is not empty. Otherwise it returns nil.
+// stat returns the state of the file if it is still open for writing, and is not empty. Otherwise it returns nil.
 func (w *Writer) stat() os.FileInfo {
+	if _, writable := w.details(); !writable {
+		return nil
+	}
 	if target, _ := os.Readlink(w.descriptor); strings.TrimSuffix(target, deletedSuffix) != w.path {
 		return nil
 	}

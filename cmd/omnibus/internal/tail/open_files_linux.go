@@ -5,11 +5,12 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
 
-// FindWriters returns the writers among the processes that this user may inspect; see proc_pid_fd(5). It does not access the
+// FindWriters returns the open files of the processes that this user may inspect; see proc_pid_fd(5). It does not access the
 // files, because their file systems may not respond.
 func FindWriters() (writers []Writer) {
 	processes, _ := os.ReadDir("/proc")
@@ -37,10 +38,8 @@ func writersOf(pid int) (writers []Writer) {
 		if !mayBeLog(path) {
 			continue
 		}
-		info := readDescriptorInfo(dir, name, buffer)
-		if infoField(info, "flags")&unix.O_ACCMODE != unix.O_RDONLY { // ino is missing before Linux 5.14
-			writers = append(writers, Writer{pid: pid, descriptor: process + "/fd/" + name, path: path, deleted: deleted, inode: infoField(info, "ino"), root: root})
-		}
+		writers = append(writers, Writer{pid: pid, descriptor: process + "/fd/" + name, path: path, deleted: deleted, root: root,
+			details: sync.OnceValues(func() (uint64, bool) { return readDescriptorInfo(process + "/fdinfo/" + name) })})
 	}
 	return writers
 }
@@ -50,18 +49,20 @@ func mayBeLog(target string) bool {
 	return filepath.IsAbs(target) && !strings.HasPrefix(target, "/memfd:") && !strings.HasPrefix(filepath.Base(target), "#")
 }
 
-// readDescriptorInfo returns the text that proc_pid_fdinfo(5) describes, or "".
-func readDescriptorInfo(dir int, name string, buffer []byte) string {
-	file, err := unix.Openat(dir, "../fdinfo/"+name, unix.O_RDONLY|unix.O_CLOEXEC, 0)
+// readDescriptorInfo reads the file that proc_pid_fdinfo(5) describes. It has no inode before Linux 5.14.
+func readDescriptorInfo(path string) (inode uint64, writable bool) {
+	file, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
-		return ""
+		return 0, false
 	}
 	defer unix.Close(file)
-	n, _ := unix.Read(file, buffer)
-	return string(buffer[:max(n, 0)])
+	var buffer [256]byte
+	n, _ := unix.Read(file, buffer[:])
+	info := string(buffer[:max(n, 0)])
+	return infoField(info, "ino"), infoField(info, "flags")&unix.O_ACCMODE != unix.O_RDONLY
 }
 
-// infoField returns a decimal or octal number of that text, or 0.
+// infoField returns a decimal or octal number of that file, or 0.
 func infoField(info, name string) uint64 {
 	_, value, _ := strings.Cut(info, "\n"+name+":\t")
 	value, _, _ = strings.Cut(value, "\n")
