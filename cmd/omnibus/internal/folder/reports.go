@@ -204,23 +204,6 @@ func (s *readSession) reportLaterRotations() {
 	}
 }
 
-// reportUnreadFiles must be called after all sessions have ended. A signal counts as a normal end, but no run may follow.
-func (r *runner) reportUnreadFiles() {
-	var paths []string
-	for path, e := range r.byPath {
-		info, err := sysfile.Stat(path)
-		if err != nil || e.dormant || e.failure != "" || info.Size() == e.Seen.Size && tail.Inode(info) == e.Seen.Inode {
-			continue
-		}
-		if e.Pending || info.Size() > 0 && !e.Compressed && (tail.Inode(info) != e.Part.Inode || tail.TextEnd(path, info.Size()) > e.Part.Bytes) {
-			paths = append(paths, path)
-		}
-	}
-	if len(paths) > 0 {
-		r.Notify(fmt.Sprintf("files with unread lines are left for the next run: found %d, such as %s", len(paths), slices.Min(paths)))
-	}
-}
-
 // reportUnsavedRemovals names the files that were removed since the last save, because the next run may not know them.
 func (r *runner) reportUnsavedRemovals() {
 	for _, e := range r.entries {

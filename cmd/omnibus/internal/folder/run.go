@@ -128,11 +128,11 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	fail(nil)
 	r.sessions.Wait()
-	r.closeWatches()
-	r.reportRemovedFiles(true)
 	if r.runsForever() {
 		r.reportUnreadFiles()
 	}
+	r.closeWatches()
+	r.reportRemovedFiles(true)
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveInterval)
 	defer cancel()
 	if saveErr := r.save(last); saveErr != nil {
