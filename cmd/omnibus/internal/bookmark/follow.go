@@ -102,7 +102,9 @@ func (f *File) saveUnsentText() error {
 		return f.write()
 	}
 	files := f.follower.FinishedFiles()
-	if slices.EqualFunc(files, f.state.Rotated, func(a, b tail.FinishedFile) bool { return a.Fingerprint == b.Fingerprint && a.Inode == b.Inode }) {
+	if slices.EqualFunc(files, f.state.Rotated, func(a, b tail.FinishedFile) bool {
+		return a.Fingerprint == b.Fingerprint && a.Inode == b.Inode && a.Length == b.Length
+	}) {
 		return nil
 	}
 	f.state.Rotated = files // nothing else, because the run may still be reading its initial state

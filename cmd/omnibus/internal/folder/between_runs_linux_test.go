@@ -56,7 +56,7 @@ func TestBetweenRuns_ALogIsTruncatedLongAfterItsCopy(t *testing.T) {
 		s.addLater("app.log", "2\n")
 		s.must(os.Truncate(s.path("app.log"), 0))
 		s.addLater("app.log", "3\n")
-		s.warns("any lines of that log after them", argument, catchUp...)
+		s.warns(truncatedAfterCopy+"\nany lines of that log after them", argument, catchUp...)
 		s.has("1 3")
 	})
 }
@@ -195,4 +195,30 @@ func TestALinkWithoutATargetGetsAWarning(t *testing.T) {
 	s.add("a.txt", "1\n")
 	s.must(os.Symlink("elsewhere/b.txt", s.path("b.txt")))
 	s.warns("b.txt is a symbolic link without a target", "")
+}
+
+func TestBetweenRuns_EachTruncationGetsOneWarning(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		for _, day := range []string{"2", "3"} { // the second run finds an empty log
+			s.addLater("app.log", day+"\n")
+			s.addLater("app.log-2026010"+day, s.read("app.log"))
+			s.must(os.Truncate(s.path("app.log"), 0))
+			s.warns(truncatedAfterCopy, argument, catchUp...)
+			s.send(argument, catchUp...)
+		}
+		s.has("1 2 3")
+	})
+}
+
+func TestBetweenRuns_ADatedFileHidesNoGapInTheNumbers(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.2")
+		s.addLater("app.log-20260131", "3\n")
+		s.addLater("app.log", "4\n")
+		s.warns("no file with the number 1", argument, catchUp...)
+	})
 }

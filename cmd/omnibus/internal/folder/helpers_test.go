@@ -117,7 +117,10 @@ func (s *site) warns(messages, pattern string, flags ...string) {
 	}
 }
 
-const rotatedUnseen = "was rotated before it was first read"
+const (
+	rotatedUnseen      = "was rotated before it was first read"
+	truncatedAfterCopy = "was truncated after its copy"
+)
 
 // follow starts the command with --follow. stop ends it as a signal does.
 func (s *site) follow(pattern string, flags ...string) (stop func() clitest.Result) {

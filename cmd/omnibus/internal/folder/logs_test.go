@@ -68,10 +68,14 @@ func TestRotation_EachLineOnceWhetherRotatedFilesMatchOrNot(t *testing.T) {
 				write(numbered("b"))
 				rotate(s)
 				write("c1\n")
-				s.send(pattern, catchUp...)
+				sendRotated := s.send
+				if strings.HasPrefix(name, "copytruncate") {
+					sendRotated = func(pattern string, flags ...string) { s.warns(truncatedAfterCopy, pattern, flags...) }
+				}
+				sendRotated(pattern, catchUp...)
 				s.has(all)
 				rotate(s)
-				s.send(pattern, catchUp...)
+				sendRotated(pattern, catchUp...)
 				write("d1\n")
 				s.send(pattern)
 				s.has(all)
@@ -145,7 +149,7 @@ func TestRotation_AnEmptyCompressedFileHidesNoLaterOne(t *testing.T) {
 			s.add("app.log.1.gz", gzipped("a1\n"))
 			s.add("app.log", "a3\n")
 			if known { // an archive before these may have expired
-				s.warns("all rotated files of that time are gone", "*.log")
+				s.warns(truncatedAfterCopy+"\nall rotated files of that time are gone", "*.log")
 			} else {
 				s.warns(rotatedUnseen, "*.log")
 			}
@@ -438,7 +442,7 @@ func TestRotation_ColumnNamesHoldAfterATruncation(t *testing.T) {
 			s.send("*.log", flags...)
 			rotations["copytruncate"](s)
 			s.add("app.log", "3;4\n")
-			s.warns("counts as data", "*.log", flags...)
+			s.warns(truncatedAfterCopy+"\ncounts as data", "*.log", flags...)
 			s.add("app.log", "5;6\n")
 			s.run("*.log", flags...)
 			s.has(`{"a":"1","b":"2"} {"a":"3","b":"4"} {"a":"5","b":"6"}`)

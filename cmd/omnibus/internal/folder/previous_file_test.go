@@ -37,7 +37,7 @@ func TestARestoredRotatedFileIsNamedWhenItIsSentAgain(t *testing.T) {
 	s.must(os.Truncate(s.path("a.log"), 0))
 	s.run("*.log")
 	s.addNow("a.log.1", numbered("a"))
-	s.warns("sent twice", "*.log")
+	s.warns(truncatedAfterCopy+"\nsent twice", "*.log")
 }
 
 func TestAFileIsNamedThatIsRemovedWhileTheProgressCannotBeSaved(t *testing.T) {

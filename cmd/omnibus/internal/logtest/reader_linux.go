@@ -161,6 +161,7 @@ func (l *Log) verify() {
 	}
 }
 
+// lossReport must not match the warning that every copytruncate gets.
 var lossReport = regexp.MustCompile(`missing|not sent|\bgone\b`)
 
 // findSilentFault accepts a gap in the lines if a loss was reported after the first of them was written.

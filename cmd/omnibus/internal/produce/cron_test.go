@@ -67,7 +67,8 @@ func TestCronRecipe_SendsCompleteLinesOverRotations(t *testing.T) {
 	} {
 		step.happens()
 		r := follow(t, c, line).wait()
-		if got := valuesOf(c, "orders"); r.code != 0 || r.stderr != "" || !slices.Equal(got, strings.Fields(step.want)) {
+		truncated := strings.HasSuffix(step.want, "g") // only that gets a warning
+		if got := valuesOf(c, "orders"); r.code != 0 || (r.stderr != "") != truncated || !slices.Equal(got, strings.Fields(step.want)) {
 			t.Fatalf("run %d: the topic has %q, want %q; code %d: %s", i, got, step.want, r.code, r.stderr)
 		}
 	}

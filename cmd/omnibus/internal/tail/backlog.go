@@ -42,6 +42,7 @@ func (f *Follower) recordBacklog() {
 				return other.Fingerprint == file.Fingerprint || other.Bytes > 0 && other.Inode == file.Inode && at.hasPrefix(&other.Fingerprint)
 			})
 			f.finished.waiting = append(f.finished.waiting, file)
+			f.history.recordEnd(at)
 		}
 	}
 }
@@ -163,8 +164,13 @@ func (r *reader) recordLength(at foundFile) {
 // reportShortened reports a file that has lost unread text at its end. Read handles a truncation of text that was read.
 func (r *reader) reportShortened() {
 	if size := r.info.Size(); size < r.length && size > 0 && size >= r.longestFingerprint().Bytes && r.isLastReadUnchanged() {
-		r.reportLoss(DataLoss{File: r.file.Name(), From: size, Bytes: r.length - size, Why: "deleted before it was read"},
-			fmt.Sprintf("%s was shortened from %d to %d bytes before its end was read: the removed lines are not sent", r.file.Name(), r.length, size))
-		r.length = size
+		r.reportShortenedTo(size, r.length)
 	}
+}
+
+func (r *reader) reportShortenedTo(size, length int64) {
+	r.reportLoss(DataLoss{File: r.file.Name(), From: size, Bytes: length - size, Why: "deleted before it was read"},
+		fmt.Sprintf("%s was shortened from %d to %d bytes before its end was read: the removed lines are not sent", r.file.Name(), length, size))
+	r.length = size
+	r.history.forgetEnds(r.longestFingerprint())
 }

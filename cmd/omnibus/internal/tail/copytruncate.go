@@ -66,6 +66,27 @@ func (f *Follower) reportTruncatedAndRefilled(at foundFile) {
 	}
 }
 
+// reportTruncation warns that a copy has taken the log's place. No reader can know what the log got between the copy and the truncation.
+func (f *Follower) reportTruncation(copied foundFile) {
+	f.Notify(fmt.Sprintf("%s was truncated after its copy %s of %s: any lines that it got in between are lost; to rule that out, rotate by renaming",
+		f.Path, copied.name, copied.info.ModTime().Format(time.RFC3339)))
+}
+
+// reportCopyOfSavedFile calls reportTruncation if the saved file is still the log, and another file has its text.
+func (f *Follower) reportCopyOfSavedFile(at foundFile, saved *SavedFile) {
+	if log, err := sysfile.Stat(f.Path); err == nil && saved.End == 0 && !os.SameFile(log, at.info) &&
+		saved.IsSameFile(LocationHints{Inode: inode(log), Born: creationTime(f.Path)}) {
+		f.reportTruncation(at)
+	}
+}
+
+// reportCopyOfEmptyLog is reportCopyOfSavedFile for the empty log that has followed the last file.
+func (f *Follower) reportCopyOfEmptyLog(next foundFile) {
+	if empty := f.finished.emptyLog; empty != nil && next.part == nil {
+		f.reportCopyOfSavedFile(next, &SavedFile{LocationHints: LocationHints{Inode: empty.Inode, Born: empty.Born}})
+	}
+}
+
 // reportCopiedWithoutTruncation reports, once in a process, that lines are skipped because a copy has them.
 func (f *Follower) reportCopiedWithoutTruncation(copied foundFile) {
 	if !f.reportedContinued {

@@ -37,6 +37,9 @@ type FinishedFile struct {
 	Skipped bool `json:"skipped,omitempty"`
 	// Waiting is set for a file that is yet to be read: see recordBacklog. Its Fingerprint has only its beginning.
 	Waiting bool `json:"waiting,omitempty"`
+	// Length is set for the end of a text that is yet to be reached: see checkEnds. LastCRC is the checksum of the bytes before it.
+	Length  int64  `json:"length,omitempty"`
+	LastCRC uint32 `json:"last_crc,omitempty"`
 	// PreviousBytes is set for an empty log: the length of the file before it when the log was first seen.
 	PreviousBytes int64 `json:"previous_bytes,omitempty"`
 	// Newest is set for the empty log that was seen last: see checkNewestEmptyLog.
@@ -63,13 +66,13 @@ type finishedFiles struct {
 
 // FinishedFiles returns Config.Finished for the next process. It is safe for concurrent use.
 func (f *Follower) FinishedFiles() []FinishedFile {
-	observed := f.history.unreadFiles()
+	ends, observed := f.history.unreachedEnds(), f.history.unreadFiles()
 	f.finished.mu.Lock()
 	defer f.finished.mu.Unlock()
 	observed = slices.DeleteFunc(observed, func(file FinishedFile) bool {
 		return slices.ContainsFunc(f.finished.waiting, func(known FinishedFile) bool { return known.Fingerprint == file.Fingerprint })
 	})
-	list := slices.Concat(f.finished.waiting, observed, f.finished.list)
+	list := slices.Concat(ends, f.finished.waiting, observed, f.finished.list)
 	for _, empty := range []*FinishedFile{f.finished.emptyLog, f.finished.newestEmpty} {
 		if empty != nil {
 			list = append(list, *empty)
@@ -78,8 +81,12 @@ func (f *Follower) FinishedFiles() []FinishedFile {
 	return list
 }
 
-// restore is the reverse of Follower.FinishedFiles.
-func (s *finishedFiles) restore(list []FinishedFile) {
+// restoreFinished is the reverse of FinishedFiles.
+func (f *Follower) restoreFinished(list []FinishedFile) {
+	for len(list) > 0 && list[0].Length > 0 {
+		f.history.ends, list = append(f.history.ends, list[0]), list[1:]
+	}
+	s := &f.finished
 	for len(list) > 0 && list[0].Waiting {
 		s.waiting, list = append(s.waiting, list[0]), list[1:]
 	}

@@ -29,7 +29,7 @@ func newCron(f *folder) *cron {
 
 func (c *cron) run() (losses []DataLoss, told []string) {
 	c.Helper()
-	f, err := Follow(Config{Path: c.path, ExitAtEnd: true, Finished: c.finished, Inventory: c.inventory, Notify: func(text string) { told = append(told, text) }}, []SavedFile{c.part})
+	f, err := Follow(Config{Path: c.path, ExitAtEnd: true, Finished: c.finished, Inventory: c.inventory, Notify: collect(&told)}, []SavedFile{c.part})
 	c.must(err)
 	for sent := min(c.part.Bytes, int64(c.text.Len())); err == nil; {
 		var r io.ReadCloser

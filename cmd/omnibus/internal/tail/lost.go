@@ -52,6 +52,10 @@ type pathHistory struct {
 	looked time.Time // also if the path named no file
 	paused bool      // there was a pause since a file was last seen
 
+	// logEnd is the end of the file at the path, or zero once that was reached. ends has those of other files. See checkEnds.
+	logEnd FinishedFile
+	ends   []FinishedFile
+
 	losses []DataLoss
 }
 
@@ -105,15 +109,24 @@ func (s *pathHistory) observe(path string, ended bool) {
 		}
 		s.list = append(s.list, pathObservation{name: targetOf(path), born: begun, first: now, pause: s.paused})
 		at++
+		s.addEnd(s.logEnd)
+		s.logEnd = FinishedFile{}
 	}
 	seen := &s.list[at]
 	if ended && seen.read && info.Size() > seen.info.Size() { // a run may wait for Kafka long after the end of the log
 		seen.read = false
 	}
+	changed := seen.info == nil || !isFileUnchanged(seen.info, info)
+	seen.pause = seen.pause || s.paused && changed && !seen.whole // so little text does not show a truncation
 	seen.info, seen.last, s.paused = info, now, false
 	if !seen.whole {
 		file.Seek(0, io.SeekStart)
 		seen.head, seen.whole, _ = headFingerprintOf(file)
+	}
+	if changed {
+		if end := endOfText(file, info.Size(), seen.head); end.Length > s.logEnd.Length {
+			s.logEnd = end
+		}
 	}
 }
 
@@ -127,7 +140,16 @@ func (s *pathObservation) isContinuedBy(file *os.File, info os.FileInfo, born ti
 
 // isSameFile reports whether at is the recorded file, even if that was renamed, copied or compressed.
 func (s *pathObservation) isSameFile(at foundFile) bool {
-	return !s.cut && at.matchesIdentity(s.info, s.born, &s.head) || s.head.Bytes > 0 && at.hasPrefix(&s.head)
+	return s.isRenamedTo(at) || s.head.Bytes > 0 && at.hasPrefix(&s.head)
+}
+
+// isRenamedTo reports whether at is the recorded file itself, and has not lost its first text.
+func (s *pathObservation) isRenamedTo(at foundFile) bool {
+	return s.hasIdentityOf(at) && at.matchesIdentity(s.info, time.Time{}, &s.head)
+}
+
+func (s *pathObservation) hasIdentityOf(at foundFile) bool {
+	return !s.cut && at.matchesIdentity(s.info, s.born, &s.head)
 }
 
 // advanceHistory records that next is being read. It returns the files before it that were not read, and whether the path was
@@ -157,7 +179,7 @@ func (s *pathHistory) advanceTo(next foundFile) (unread []pathObservation, watch
 func (s *pathHistory) indexOf(at foundFile) int {
 	best := -1
 	for i, seen := range s.list {
-		if !seen.cut && at.matchesIdentity(seen.info, seen.born, &seen.head) {
+		if seen.isRenamedTo(at) {
 			return i
 		}
 		if seen.head.Bytes > 0 && (best < 0 || seen.head.Bytes > s.list[best].head.Bytes) && at.hasPrefix(&seen.head) {
@@ -183,7 +205,8 @@ func (f *Follower) reportSkipped(next foundFile) {
 	}
 	there := append(f.listSiblings(func(string) bool { return true }), f.listRotated()...)
 	gone := slices.DeleteFunc(unread, func(seen pathObservation) bool { // it was opened before it was seen, or will be read later
-		return f.last != nil && os.SameFile(f.last.info, seen.info) && f.last.born.Equal(seen.born) || slices.ContainsFunc(there, seen.isSameFile)
+		wasLast := f.last != nil && os.SameFile(f.last.info, seen.info) && f.last.born.Equal(seen.born)
+		return wasLast && !slices.ContainsFunc(there, seen.hasIdentityOf) || slices.ContainsFunc(there, seen.isSameFile)
 	})
 	for _, seen := range gone[:max(0, len(gone)-len(next.skipped))] { // the newest ones are those that cannot be read
 		size := seen.info.Size()
@@ -193,7 +216,7 @@ func (f *Follower) reportSkipped(next foundFile) {
 			continue
 		}
 		f.reportLoss(DataLoss{File: seen.name, Bytes: size, Why: "deleted before it was read"},
-			fmt.Sprintf("a log was deleted, or moved to a folder other than --olddir, before any of it was read: it was %s from %s to %s. "+
+			fmt.Sprintf("a log was deleted, overwritten, or moved to a folder other than --olddir, before any of it was read: it was %s from %s to %s. "+
 				"Its %d bytes are not sent; the last data read ends at byte %d of the previous log", seen.name, seen.first.Format(time.RFC3339),
 				seen.last.Format(time.RFC3339), size, f.bytesRead()))
 	}
@@ -207,7 +230,7 @@ func (f *Follower) findSelectedName(seen *pathObservation) string {
 		if at.name == f.Path || !f.isSelected(at) {
 			continue
 		}
-		if at.info, _ = sysfile.Stat(at.name); !seen.cut && at.matchesIdentity(seen.info, seen.born, &seen.head) {
+		if at.info, _ = sysfile.Stat(at.name); seen.isRenamedTo(at) {
 			return at.name
 		}
 	}

@@ -20,7 +20,7 @@ import (
 func stalled(f *folder) (follower *Follower, told *[]string, goOn func() string) {
 	f.Helper()
 	told = new([]string)
-	follower, err := Follow(Config{Path: f.path, Notify: func(text string) { *told = append(*told, text) }}, nil)
+	follower, err := Follow(Config{Path: f.path, Notify: collect(told)}, nil)
 	f.must(err)
 	go look(follower)
 	avoidPollTimes()

@@ -209,12 +209,13 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 	}
 	to := slices.IndexFunc(list, next.isSameFile)
 	if log, err := sysfile.Stat(f.Path); to < 0 && err == nil && os.SameFile(log, next.info) {
-		// They count down to 1 or 0. Numbers that count up leave a single 2 at most once.
-		if to = len(list) - 1; to == 0 && numbers[to] == 2 || to > 0 && numbers[to-1] > numbers[to] && numbers[to] > 1 {
-			numbers, list, to = append(numbers, 0), append(list, next), to+1
-		}
+		numbers, list, to = append(numbers, -1), append(list, next), len(list)
 	}
 	for i := from; i < to; i++ {
+		// They count down to 1 or 0. Numbers that count up leave a single 2 at most once.
+		if numbers[i+1] < 0 && (i == 0 && numbers[i] == 2 || i > 0 && numbers[i-1] > numbers[i] && numbers[i] > 1) {
+			numbers[i+1] = 0
+		}
 		if low := min(numbers[i], numbers[i+1]); low >= 0 && max(numbers[i], numbers[i+1]) > low+1 && !slices.Contains(numbers, low+1) &&
 			!f.hasSeparateFile(filepath.Dir(list[i].name), low+1) {
 			return fmt.Sprintf("there is no file with the number %d between %s and %s", low+1, list[i].name, list[i+1].name)

@@ -59,7 +59,7 @@ func TestADeletedLogIsASignOnlyAfterAPause(t *testing.T) {
 			f.write(2)
 			p := &process{ended: make(chan struct{})}
 			var err error
-			p.follower, err = Follow(Config{Path: f.path, Notify: func(text string) { p.told = append(p.told, text) }}, nil)
+			p.follower, err = Follow(Config{Path: f.path, Notify: collect(&p.told)}, nil)
 			f.must(err)
 			go p.run()
 			time.Sleep(pause)

@@ -127,6 +127,9 @@ func (r *reader) fillBuffer() error {
 		return err
 	}
 	b.preallocated = r.plain && bytes.IndexByte(free[:n], 0) >= 0 && r.endsInNULs()
+	if n == len(free) && !b.preallocated {
+		r.recordOwnEnd()
+	}
 	return nil
 }
 

@@ -37,6 +37,9 @@ type reader struct {
 	recent  []byte // the last text read
 	quiet   time.Time
 
+	ownEnd     FinishedFile // see recordOwnEnd
+	endChecked time.Time
+
 	editCheck editCheck
 	search    copySearch
 	inCopy    bool // the file is the copy of a log that counts as truncated
@@ -162,6 +165,7 @@ func (r *reader) stat() os.FileInfo {
 
 // checkRotated reports whether the next file has begun and this one no longer grows.
 func (r *reader) checkRotated() bool {
+	r.checkEnds()
 	if r.plain {
 		r.info = cmp.Or(r.stat(), r.info)
 		r.reportShortened()
@@ -262,6 +266,7 @@ func (r *reader) switchToCopy() error {
 		}
 		r.inCopy = at.doubted
 		r.reportUncertainMatch(*at, &SavedFile{Fingerprint: *r.longestFingerprint()})
+		r.reportTruncation(*at)
 		return nil
 	}
 	sum := r.longestFingerprint()
@@ -270,6 +275,7 @@ func (r *reader) switchToCopy() error {
 	case err == nil && r.switchTo(at) == nil:
 		r.inCopy = true
 		r.reportUncertainMatch(at, saved)
+		r.reportTruncation(at)
 		return nil
 	case err == ErrRotating || err == nil && at.wasMovedOrDeleted():
 		return ErrRotating
@@ -290,6 +296,7 @@ func (r *reader) switchToCopy() error {
 			"and any that it has kept are sent twice",
 			r.Path, sum.Bytes))
 	}
+	r.history.forgetEnds(sum)
 	r.gone, r.next = true, []foundFile{{name: r.Path, info: r.info}}
 	if len(later) > 0 { // the file was copied and cut again since
 		r.next = later[:1]

@@ -44,7 +44,7 @@ func TestLogsDeletedBeforeTheFirstIsOpenedAreTold(t *testing.T) {
 		begun, err := IdentifyByContent(Config{Path: f.path})
 		f.must(err)
 		var told []string
-		follower, err := Follow(Config{Path: f.path, Notify: func(text string) { told = append(told, text) }}, []SavedFile{begun})
+		follower, err := Follow(Config{Path: f.path, Notify: collect(&told)}, []SavedFile{begun})
 		f.must(err)
 		go look(follower)
 		for range 3 {

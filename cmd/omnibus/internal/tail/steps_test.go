@@ -152,7 +152,7 @@ func (s *stepper) step(count int) {
 func (s *stepper) run(parts []SavedFile, seed uint64) *process {
 	s.note("START")
 	p := &process{ended: make(chan struct{})}
-	p.follower = newFollower(Config{Path: s.path, Notify: func(text string) { p.told = append(p.told, text) }})
+	p.follower = newFollower(Config{Path: s.path, Notify: collect(&p.told)})
 	dice := rand.New(rand.NewPCG(seed, 4))
 	p.follower.readDir = func(name string) ([]os.DirEntry, error) {
 		if seed > 0 && dice.IntN(20) == 0 {

@@ -186,7 +186,7 @@ func newFollower(config Config) *Follower {
 		config.Interrupted = func() error { return nil }
 	}
 	f := &Follower{Config: config, readDir: os.ReadDir, closed: make(chan struct{})}
-	f.finished.restore(config.Finished)
+	f.restoreFinished(config.Finished)
 	return f
 }
 
@@ -246,6 +246,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				return nil, f.cause
 			}
 			if err == nil {
+				f.reportCopyOfEmptyLog(f.next[0])
 				if f.reportSkipped(f.next[0]); f.isClosed() {
 					r.file.Close()
 					return nil, f.cause

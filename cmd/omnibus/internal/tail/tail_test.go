@@ -161,13 +161,25 @@ func avoidPollTimes() {
 	}
 }
 
+// truncatedAfterCopy is in the warning that every copytruncate gets.
+const truncatedAfterCopy = "was truncated after its copy"
+
+// collect returns a Config.Notify that appends all other messages to a list.
+func collect(messages *[]string) func(string) {
+	return func(text string) {
+		if !strings.Contains(text, truncatedAfterCopy) {
+			*messages = append(*messages, text)
+		}
+	}
+}
+
 // hold starts a process that does not read yet.
 func hold(f *folder, parts []SavedFile) (*process, error) {
 	p := &process{ended: make(chan struct{})}
 	follower, err := Follow(Config{Path: f.path, Delimiter: []byte(f.delimiter), Olddir: f.olddir, Notify: func(text string) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.told = append(p.told, text)
+		collect(&p.told)(text)
 	}}, parts)
 	if err != nil {
 		return nil, err
