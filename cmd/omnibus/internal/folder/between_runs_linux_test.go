@@ -222,3 +222,25 @@ func TestBetweenRuns_ADatedFileHidesNoGapInTheNumbers(t *testing.T) {
 		s.warns("no file with the number 1", argument, catchUp...)
 	})
 }
+
+func TestBetweenRuns_ALogRepeatsTheBannerOfItsArchive(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.2")
+		ended := time.Now().Add(10 * time.Millisecond)
+		s.addLater("app.log", "started\n2\n")
+		s.addLater("app.log.1.gz", gzipped("started\n"))
+		s.must(os.Chtimes(s.path("app.log.1.gz"), ended, ended))
+		s.run(argument, catchUp...)
+		s.has("1 started started 2")
+	})
+}
+
+func TestBetweenRuns_ThePaddingOfADeletedLogIsNoLoss(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "1\n"+string(make([]byte, 5000)))
+	s.send("*.log", catchUp...)
+	s.remove("app.log")
+	s.warns("was removed after it was last read", "*.log", catchUp...)
+}

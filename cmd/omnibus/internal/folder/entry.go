@@ -251,3 +251,9 @@ func (e *fileEntry) recordPathState(now pathState) {
 func (e *fileEntry) hadUnreadText() bool {
 	return !e.Compressed && e.last.Inode == e.Part.Inode && e.last.Size > max(e.Part.Bytes, e.Seen.Size)
 }
+
+// willBeFinished reports whether the entry's file has unread lines, and is still open although another one has its path.
+func (e *fileEntry) willBeFinished() bool {
+	now, err := sysfile.Stat(e.Path)
+	return e.Pending && !e.Stopped && e.held != nil && err == nil && tail.Inode(now) != e.heldStamp.Inode
+}

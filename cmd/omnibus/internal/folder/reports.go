@@ -41,11 +41,13 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		}
 	}
 	for _, e := range a.family[f.path] {
-		if e.Path != f.path || e.isAtPath() || e.Closed || e.replaced || e.Lines == 0 && e.From == 0 {
+		if e.Path != f.path || e.isAtPath() || e.Closed || e.replaced || e.Lines == 0 && e.From == 0 && !e.willBeFinished() {
 			continue
 		}
 		if e.replaced = true; message != "" {
 			message += missingEnd(e)
+		} else if e.willBeFinished() {
+			message = f.path + " was replaced before it was read to its end, and both files are sent: if it was edited, lines are sent twice"
 		} else if !e.Stopped || !a.Resend {
 			message = fmt.Sprintf("%s no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice; "+
 				"any lines that it had after line %d before may be missing; if it was rotated to another folder, send these lines from there, and add --olddir for later rotations", f.path, e.Lines)
@@ -168,6 +170,7 @@ func (s *readSession) reportSentByOtherEntry() {
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
 	moved, certain := tail.FindContinuation(s.config, s.at.Part, s.at.Modified)
+	updated := s.at.Pending && s.at.Part.Bytes > 0 && s.at.Part.BeginsFile(s.at.Path)
 	mayHaveGrown := s.Follow || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(&s.listings, s.at.Path, s.Olddir, s.at.Part)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -176,6 +179,9 @@ func (s *readSession) reportGone() {
 	case certain:
 		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
 		s.losses = append(s.losses, tail.DataLoss{File: moved, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
+	case updated:
+		s.Notify(s.at.Path + " was replaced before it was read to its end, by a file with the same beginning: lines that only the old file had are missing")
+		s.unchecked++
 	case s.at.Pending || absent != nil && e.hadUnreadText():
 		s.Notify(fmt.Sprintf("%s was deleted or overwritten before it was read to its end: its lines after line %d are not sent", s.at.Path, s.at.Lines))
 		s.losses = append(s.losses, tail.DataLoss{File: s.at.Path, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
@@ -251,7 +257,7 @@ func (s *readSession) reportChangedKey() {
 // reportTouched warns if a file may have been overwritten with the same text.
 func (s *readSession) reportTouched() {
 	if s.touchedAt > 0 && s.touchedAt == s.at.Seq {
-		s.notifyOnce(tail.TouchedMessage(s.at.Path))
+		s.Notify(tail.TouchedMessage(s.at.Path))
 	}
 }
 

@@ -138,6 +138,9 @@ func (s *readSession) readToEOF(ctx context.Context, file *os.File) error {
 	}
 	text := tail.OpenStatic(file, !s.Input.NoDecompress)
 	defer text.Close()
+	if !s.once && !s.Input.AllowsNULs() && !s.at.Preamble.Form.HasNULs() && !tail.HasCompressedName(file.Name()) {
+		text = tail.WithoutPadding(text, file)
+	}
 	return s.readFile(ctx, text, true)
 }
 
@@ -352,7 +355,7 @@ func (s *readSession) shouldWaitForLines() bool {
 	if !s.runsForever() || s.entry.mustExit || time.Since(s.active) >= s.lingerTime() && !s.preallocated {
 		return false
 	}
-	if now := s.entry.now; now.Changed != s.observed.Changed && now.Size == s.observed.Size && now.Modified == s.observed.Modified {
+	if now := s.entry.now; now.Changed != s.observed.Changed && now.Size == s.observed.Size && (now.Modified == s.observed.Modified || !s.preallocated) {
 		return false // the follower would not notice new text; the next session compares it
 	}
 	if !s.resident && len(s.queue) > 0 && s.at.Part.Bytes >= lingeringBytesMin && s.lingering < s.limits.lingering {

@@ -44,6 +44,9 @@ func (at *foundFile) mayBeCompressedFormOf(plain foundFile) bool {
 	if err != nil { // it is incomplete, or cannot be compared
 		return !at.isOlderThan(plain.info.ModTime())
 	}
+	if head.Bytes == 0 && at.info.Size() > 0 && TextEnd(plain.name, plain.info.Size()) > 0 { // every file begins with no text
+		return false
+	}
 	return plain.hasPrefix(&head) || plain.wasMovedOrDeleted()
 }
 

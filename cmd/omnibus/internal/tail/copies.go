@@ -116,6 +116,9 @@ func (f *Follower) resolveCopy(copied foundFile, newest os.FileInfo) foundFile {
 	if err != nil || !at.hasPrefix(&head) { // a cheap check before reading the whole copy
 		return copied
 	}
+	if hasCompressedSuffix(copied.name) && !head.IsDistinctive() && copied.isOlderThan(begun) && !newest.ModTime().Before(begun) {
+		return copied // it had ended when the log was created, so they only have the same banner
+	}
 	verdict := f.compareWithPath(copied)
 	if verdict == logContinued {
 		f.reportCopiedWithoutTruncation(copied)

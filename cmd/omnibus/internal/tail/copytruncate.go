@@ -87,12 +87,12 @@ func (f *Follower) reportCopyOfEmptyLog(next foundFile) {
 	}
 }
 
-// reportCopiedWithoutTruncation reports, once in a process, that lines are skipped because a copy has them.
+// reportCopiedWithoutTruncation reports that lines are skipped because a copy has them, unless it has done so for this copy or a later one.
 func (f *Follower) reportCopiedWithoutTruncation(copied foundFile) {
-	if !f.reportedContinued {
-		f.reportedContinued = true
-		f.Notify(fmt.Sprintf("%s begins with all the text of its copy %s, and is assumed not to be truncated: those lines are sent once. "+
-			"If it was truncated and got the same lines again, send the copy in a separate run", f.Path, copied.name))
+	if made := copied.info.ModTime().Truncate(time.Second); made.After(f.reportedContinued) {
+		f.reportedContinued = made
+		f.Notify(fmt.Sprintf("%s begins with all the text of its copy %s of %s, and is assumed not to be truncated: those lines are sent once. "+
+			"If it was truncated and got the same lines again, send the copy in a separate run", f.Path, copied.name, made.Format(time.RFC3339)))
 	}
 }
 

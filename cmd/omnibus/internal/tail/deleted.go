@@ -59,6 +59,7 @@ func (r *reader) recordDeletion() {
 	if r.deleted || !isDeleted(r.info) {
 		return
 	}
+	r.reportLateEdit()
 	copied := r.findCopyOfDeleted(r.file, r.since)
 	if r.deleted, r.earlierCopy = true, copied.info; copied.info == nil || copied.info.Size() > headerBytesMax {
 		return

@@ -44,6 +44,17 @@ func (r *reader) wasEdited() bool {
 	return c.edited
 }
 
+// reportLateEdit is the last check of a file that has left the path, and can no longer be read again as the log.
+func (r *reader) reportLateEdit() {
+	c := &r.editCheck
+	if !r.plain || isFileUnchanged(r.info, c.info) {
+		return
+	}
+	if c.info = r.info; !r.sum.isPrefixOf(io.NewSectionReader(r.file, 0, r.sum.Bytes)) && r.isLastReadUnchanged() {
+		r.Notify(r.file.Name() + " was edited after it was read, and then rotated or deleted: the changed lines may be missing")
+	}
+}
+
 // TouchedMessage returns the warning for a file of which only the modification time has changed.
 func TouchedMessage(path string) string {
 	return path + " was touched, or overwritten with the same text, which is not sent again: give new records a new file, or a time in each line"

@@ -158,3 +158,22 @@ func TestFollower_WarnsOfALogThatAnEditorReplacedWithOtherText(t *testing.T) {
 func (p *process) toldBesidesEdits() []string {
 	return slices.DeleteFunc(slices.Clone(p.told), func(text string) bool { return text == editedOrDeletedMessage(p.follower.Path) })
 }
+
+func TestFollower_WarnsOfAnEditJustBeforeARotation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(600)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(5*time.Second + time.Millisecond)
+		f.must(os.WriteFile(f.path, bytes.Replace(f.written.Bytes(), []byte("line 500"), []byte("LINE 500"), 1), 0o600))
+		f.write(1)
+		f.rename()
+		f.reopen()
+		f.write(1)
+		time.Sleep(5 * time.Second)
+		if p.kill(nil, nil); !strings.Contains(strings.Join(p.told, "\n"), "was edited after it was read") {
+			t.Errorf("got the messages %q", p.told)
+		}
+	})
+}

@@ -38,7 +38,9 @@ func (f *Follower) OpenFile() (File, error) {
 // Position implements File.
 func (r *reader) Position() Position {
 	info := r.stat()
-	return Position{SavedFile{Fingerprint: *r.sum, LocationHints: r.hints(&r.fileIdentity)}, info, r.plain && cmp.Or(info, r.info).Size() > r.sum.Bytes}
+	atPadding := r.buffer != nil && r.buffer.preallocated && r.buffer.text == 0
+	more := r.plain && cmp.Or(info, r.info).Size() > r.sum.Bytes && !atPadding
+	return Position{SavedFile{Fingerprint: *r.sum, LocationHints: r.hints(&r.fileIdentity)}, info, more}
 }
 
 // CloseFromReader is Close for the reading goroutine, after its last file was closed. It also closes the file that is checked for late text.
@@ -123,8 +125,31 @@ func (o *staticFileReader) Close() error {
 	return o.file.Close()
 }
 
+// WithoutPadding returns the text of a file without the NULs of preallocation at its end.
+func WithoutPadding(text File, file *os.File) File {
+	info, err := file.Stat()
+	if err != nil {
+		return text
+	}
+	if end := textEnd(file, info.Size()); info.Size()-end >= bomBytesMax {
+		return limitedFile{text, io.LimitReader(text, end)}
+	}
+	return text
+}
+
+type limitedFile struct {
+	File
+	text io.Reader
+}
+
+// Read reads up to the limit.
+func (f limitedFile) Read(p []byte) (int, error) { return f.text.Read(p) }
+
 // IsPrefixOf reports whether text begins with the text of the sum.
 func (s *Fingerprint) IsPrefixOf(text io.Reader) bool { return s.isPrefixOf(text) }
+
+// BeginsFile is IsPrefixOf for the decompressed text of a file.
+func (s *Fingerprint) BeginsFile(name string) bool { return (&foundFile{name: name}).hasPrefix(s) }
 
 // LikelyPrefixOf is like IsPrefixOf, but compares only the first 4096 bytes.
 func (s *Fingerprint) LikelyPrefixOf(text io.Reader) bool { return s.likelyPrefixOf(text) }

@@ -159,3 +159,19 @@ func TestLogsThatLeaveBetweenTwoPollsAreReported(t *testing.T) {
 		})
 	}
 }
+
+func TestARunningFollowerWarnsOfAGapInTheNumbers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(1)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(3*time.Second + time.Millisecond)
+		f.must(os.Rename(f.path, f.path+".2"))
+		f.reopen()
+		f.write(1)
+		time.Sleep(10 * time.Second)
+		p.kill(nil, nil)
+		f.wantMessage(p.told, "no file with the number 1")
+	})
+}

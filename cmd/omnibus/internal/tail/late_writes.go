@@ -2,6 +2,8 @@ package tail
 
 import (
 	"cmp"
+	"io"
+	"math"
 	"os"
 	"runtime"
 	"slices"
@@ -87,12 +89,15 @@ func (l *LateWriteWatch) poll() (grown os.FileInfo) {
 	return grown
 }
 
-// skipCopiedText makes the watch of an empty log that was deleted begin after the text of its rotated form, which a follower reads.
+// skipCopiedText makes the watch of an empty log that was deleted begin after the text of its rotated form or its replacement, which
+// a follower reads.
 func (l *LateWriteWatch) skipCopiedText() {
 	f := newFollower(*l.emptyLog)
 	f.untilUndisturbed(func() error {
 		if copied := f.findCopyOfDeleted(l.file, creationTimeOfOpen(l.file)); copied.info != nil {
 			text, _ := copied.fingerprint()
+			l.end = text.Bytes
+		} else if text, _, err := fingerprintOf(io.NewSectionReader(l.file, 0, math.MaxInt64)); err == nil && text.BeginsFile(f.Path) {
 			l.end = text.Bytes
 		}
 		return nil

@@ -42,6 +42,8 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil) && !f.wasEmptyLog(next) && f.hasLeft(f.last) {
 			// A log that existed for less than a second is not observed. checkNewestEmptyLog covers a quiet one.
 			f.untilUndisturbed(func() error { sign = f.detectGapAfterLast(next); return nil })
+		} else if !reported && f.bytesRead() > 0 && indexOfFile(f.listRotated(), *f.last) >= 0 {
+			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
 		}
 		if empty := f.finished.emptyLog; sign == "" && empty != nil {
 			saved := &SavedFile{LocationHints: LocationHints{LinkTarget: empty.LinkTarget, Inode: empty.Inode, Born: empty.Born}}
@@ -153,12 +155,18 @@ func (f *Follower) describeEmptiedFile(list []foundFile, next foundFile) string 
 			break
 		}
 		born := creationTime(at.name)
-		if at.info.Size() > 0 || born.IsZero() {
+		if !at.isEmpty() || born.IsZero() {
 			continue
 		}
 		emptyUntil := latest(born.Add(creationDelay), creationTime(f.Path)) // a logger may truncate a new log when it opens it
 		if known := f.finished.newestEmpty; known != nil && known.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: born}) {
 			emptyUntil = known.Modified
+		} else if at.info.Size() > 0 { // an archive may have the modification time of a log that ended when the next one was created
+			ended := creationTime(next.name)
+			if f.last == nil || ended.Before(f.last.info.ModTime()) || !at.info.ModTime().Before(born) {
+				continue
+			}
+			emptyUntil = ended.Add(time.Second)
 		}
 		if at.info.ModTime().After(emptyUntil) {
 			return at.name + " is empty, but was truncated or touched before it was read"

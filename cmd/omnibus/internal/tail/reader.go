@@ -206,6 +206,7 @@ func (r *reader) checkRotated() bool {
 	if r.switchIfReplaced(next) {
 		return false
 	}
+	r.reportLateEdit()
 	return true // Open finds the next file again: this one may be deleted by then, and its inode number reused
 }
 

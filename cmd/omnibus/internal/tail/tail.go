@@ -137,7 +137,7 @@ type searchState struct {
 	reportedTargets   targetChange // in the last message of reportUncertainSuccessor
 	reportedOlder     targetChange // the same for reportLinkToOlderFile
 	reportedOrder     []foundFile
-	reportedContinued bool
+	reportedContinued time.Time
 }
 
 // fileIdentity is what is known of an opened file. It finds the file even if it was renamed or compressed since.

@@ -1,0 +1,77 @@
+package folder_test
+
+import (
+	"context"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+)
+
+// followSimulated follows a folder for a minute of simulated time. Nothing is stored until operate calls free.
+func followSimulated(t *testing.T, operate func(s *site, free func())) (values, messages string) {
+	out := new(fullJournal)
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now()}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		out.freed = make(chan struct{})
+		var running sync.WaitGroup
+		defer running.Wait()
+		running.Go(func() {
+			folder.Run(ctx, folder.Config{
+				Patterns: []string{s.dir}, Dir: s.state, Started: time.Now(), Follow: true, Ordered: true, Input: &input.Options{},
+				RecordBytesMax: 10_000, Output: out, Notify: out.notify, Recover: func() {},
+			})
+		})
+		time.Sleep(time.Millisecond)
+		operate(s, func() { close(out.freed) })
+	})
+	return strings.Join(out.values, " "), strings.Join(out.messages, "\n")
+}
+
+func TestFollow_WarnsEachTimeThatAFileGetsItsTextAgain(t *testing.T) {
+	_, messages := followSimulated(t, func(s *site, free func()) {
+		free()
+		s.add("a.txt", "1\n")
+		for range 4 {
+			time.Sleep(2400 * time.Millisecond)
+			s.must(os.Chtimes(s.path("a.txt"), time.Now(), time.Now()))
+		}
+	})
+	if strings.Count(messages, "was touched") < 4 {
+		t.Errorf("the messages are %q", messages)
+	}
+}
+
+func TestFollow_WarnsOfAFileThatIsReplacedWhileItWaits(t *testing.T) {
+	values, messages := followSimulated(t, func(s *site, free func()) {
+		s.add("a.txt", "a\n")
+		s.add("b.txt", "1\n")
+		time.Sleep(5 * time.Second)
+		s.remove("b.txt")
+		s.add("b.txt", "1\n2\n")
+		time.Sleep(5 * time.Second)
+		free()
+	})
+	if values != "a 1 1 2" || !strings.Contains(messages, "sent twice") {
+		t.Errorf("stored %q with the messages %q", values, messages)
+	}
+}
+
+func TestFollow_DoesNotSendThePaddingOfADeletedLog(t *testing.T) {
+	values, messages := followSimulated(t, func(s *site, free func()) {
+		free()
+		s.add("app.log", "1\n"+string(make([]byte, 5000)))
+		time.Sleep(5 * time.Second)
+		s.remove("app.log")
+	})
+	if values != "1" {
+		t.Errorf("stored %.20q with the messages %q", values, messages)
+	}
+}
