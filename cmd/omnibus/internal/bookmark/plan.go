@@ -232,6 +232,9 @@ func (p *planner) updateFileInfo() {
 		}
 		if in.Name != m.file.name { // another file may get the old name
 			p.resetDeadLetterOffset()
+			if p.latest[m.file] == in && tail.IsCopyName(m.file.name, in.Name, true) && exists(in.Name) {
+				p.reportRotation(in)
+			}
 		}
 		in.Name, in.Gone, in.Emptied, in.decompressed = m.file.name, false, false, m.view.unpacked
 		in.recordStat(m.file.name, m.file.info)

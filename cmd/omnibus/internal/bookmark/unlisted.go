@@ -102,6 +102,7 @@ func (p *planner) reportUnlistedFiles() {
 // the present ones.
 func (p *planner) reportEmptyLogs() {
 	for _, in := range p.state.Empty {
+		p.reportRotation(&in)
 		isLog := func(file *argumentFile) bool { return file.hasIdentity(in.Listed.Inode, in.Listed.Born) }
 		if slices.ContainsFunc(p.files, isLog) {
 			tail.ReportTruncatedEmptyLog(tail.Config{Path: in.Name, Notify: p.work.Notify}, in.Modified)
@@ -117,6 +118,10 @@ func (p *planner) reportEmptyLogs() {
 			p.state.Empty = append(p.state.Empty, in)
 		}
 	}
+}
+
+func (p *planner) reportRotation(in *inputFile) {
+	tail.ReportListedRotation(tail.Config{Path: in.Name, Notify: func(text string) { p.warnings = append(p.warnings, text) }}, in.lastListed(), in.Modified)
 }
 
 // hasOtherUse reports whether this command writes a file, or another one sends it.

@@ -244,3 +244,38 @@ func TestBetweenRuns_ThePaddingOfADeletedLogIsNoLoss(t *testing.T) {
 	s.remove("app.log")
 	s.warns("was removed after it was last read", "*.log", catchUp...)
 }
+
+func TestBetweenRuns_TheFileWithTheNumberZeroIsDeleted(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.0")
+		s.addLater("app.log", "2\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log.0", "app.log.2")
+		s.rename("app.log", "app.log.1")
+		s.addLater("app.log", "4\n")
+		s.warns("no file with the number 0", argument, catchUp...)
+	})
+}
+
+func TestBetweenRuns_AnEmptyLogIsFollowedByASingleArchive(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "")
+		s.send(argument, catchUp...)
+		s.remove("app.log")
+		s.addLater("app.log.1.gz", gzipped("2\n"))
+		s.addLater("app.log", "3\n")
+		s.warns("keep more files", argument, catchUp...)
+	})
+}
+
+func TestBetweenRuns_AListedLogIsTruncatedAndLosesACopy(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log", numbered("a"))
+	s.send("app.log")
+	s.addLater("app.log.2", s.read("app.log"))
+	s.must(os.WriteFile(s.path("app.log"), []byte("c\n"), 0o600))
+	s.warns(truncatedAfterCopy+"\nno file with the number 1", "app.log", s.path("app.log.2"))
+	s.send("app.log", s.path("app.log.2"))
+}

@@ -52,7 +52,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 	}
 	if f.reportedGone = false; sign != "" {
 		f.finished.setNewestEmpty(nil) // one warning is enough
-		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files", next.name, sign))
+		f.Notify(missingFilesMessage(next.name, sign))
 	}
 }
 
@@ -220,6 +220,10 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 		numbers, list, to = append(numbers, -1), append(list, next), len(list)
 	}
 	for i := from; i < to; i++ {
+		if numbers[i] == 1 && numbers[i+1] < 0 && f.last != nil && f.last.order.FromZero && !slices.Contains(numbers, 0) &&
+			!f.hasSeparateFile(filepath.Dir(list[i].name), 0) {
+			return "there is no file with the number 0 after " + list[i].name
+		}
 		// They count down to 1 or 0. Numbers that count up leave a single 2 at most once.
 		if numbers[i+1] < 0 && (i == 0 && numbers[i] == 2 || i > 0 && numbers[i-1] > numbers[i] && numbers[i] > 1) {
 			numbers[i+1] = 0
@@ -252,6 +256,30 @@ func ReportTruncatedEmptyLog(config Config, modified time.Time) {
 		f.Notify(f.Path + " is still empty, but was truncated or touched since it was last read: if it had lines meanwhile, they are missing; " +
 			"if it is copied to another folder, name that with --olddir")
 	}
+}
+
+// ReportListedRotation warns of a truncation, or a gap in the numbers, for a log that is not followed. saved is the log when it had a
+// modification time, and has been rotated or was empty.
+func ReportListedRotation(config Config, saved SavedFile, modified time.Time) {
+	f := newFollower(config)
+	list := f.listRotated()
+	first := slices.IndexFunc(list, func(at foundFile) bool {
+		return saved.hasInodeOf(at) || !at.isOlderThan(modified) && !at.isEmpty() && (saved.Bytes > 0 || creationTime(at.name).After(modified))
+	})
+	log, err := sysfile.Stat(f.Path)
+	if first < 0 || err != nil {
+		return
+	}
+	if f.compareWithPath(list[first]) != logContinued {
+		f.reportCopyOfSavedFile(list[first], &saved)
+	}
+	if sign := f.describeMissingRotation(list, first, foundFile{name: f.Path, info: log}); sign != "" {
+		f.Notify(missingFilesMessage(f.Path, sign))
+	}
+}
+
+func missingFilesMessage(next, sign string) string {
+	return fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files", next, sign)
 }
 
 // ReportUnseenRotations warns if a log that did not exist at some time has rotated files, and none from before that time. Nothing

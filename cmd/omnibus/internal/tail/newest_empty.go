@@ -30,7 +30,7 @@ func (f *Follower) checkNewestEmptyLog() {
 		return
 	case gone:
 		f.Notify(EmptyLogGoneMessage(f.Path))
-	case known != nil && known.mayHaveExpired(rotated):
+	case known != nil && known.mayHaveExpired(rotated) && (len(rotated) > 1 || !f.isTracked(known) && !known.hasIdentityOf(log)):
 		f.Notify(f.Path + " was empty when it was last read, and all rotated files of that time are gone: if it got lines, they may have been " +
 			"deleted too; configure the logger to keep more files")
 	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && f.bytesRead() > 0: // the caller checks the other cases
@@ -47,9 +47,9 @@ func (f *Follower) checkNewestEmptyLog() {
 	}
 }
 
-// mayHaveExpired reports whether there were several rotations since an empty log was seen, and no file shows that its text was kept.
+// mayHaveExpired reports whether there were rotations since an empty log was seen, and no file shows that its text was kept.
 func (file *FinishedFile) mayHaveExpired(rotated []foundFile) bool {
-	return !file.LastRotation.IsZero() && len(rotated) > 1 && !slices.ContainsFunc(rotated, func(at foundFile) bool {
+	return !file.LastRotation.IsZero() && len(rotated) > 0 && !slices.ContainsFunc(rotated, func(at foundFile) bool {
 		return !at.info.ModTime().After(file.LastRotation) || file.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)})
 	})
 }

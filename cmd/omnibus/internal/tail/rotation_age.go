@@ -64,6 +64,8 @@ type RotationOrder struct {
 	Older []uint32 `json:"older,omitzero"`
 	// Untimed reports whether the modification times of the rotated files were found to be wrong.
 	Untimed bool `json:"untimed,omitempty"`
+	// FromZero reports whether the newest rotated file had the number 0, as with savelog.
+	FromZero bool `json:"from_zero,omitempty"`
 }
 
 // identity returns what is known of the saved file without looking at it.
@@ -74,6 +76,7 @@ func (p *SavedFile) identity() *fileIdentity {
 // orderOf returns the RotationOrder for a file. known is the file before it, or nil.
 func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder {
 	all := f.listRotated()
+	newest, _ := f.rotationSuffixOf(filepath.Base(nameAt(all, len(all)-1)))
 	list := f.namedLike(nameAt(all, slices.IndexFunc(all, (&foundFile{info: file}).isSameFile)), all) // other names have no place in its order
 	others := slices.DeleteFunc(all, func(at foundFile) bool {
 		return indexOfName(list, at.name) >= 0 || at.info.ModTime().After(file.ModTime())
@@ -100,7 +103,8 @@ func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder 
 	}
 	older = append(older, f.foreignHeads()...)
 	slices.Sort(older)
-	return RotationOrder{slices.DeleteFunc(slices.Compact(older), func(crc uint32) bool { return crc == 0 }), untimed}
+	fromZero := newest == ".0" || known != nil && known.order.FromZero && !isFileAt(file, f.Path)
+	return RotationOrder{slices.DeleteFunc(slices.Compact(older), func(crc uint32) bool { return crc == 0 }), untimed, fromZero}
 }
 
 func nameAt(list []foundFile, i int) string {
