@@ -195,9 +195,9 @@ func (t *csvParser) checkHeaderRow() {
 		}
 		t.note(noteOneColumn, t.row.Seq, "the table at %s has one column, "+escapePercent(names.String()+": "+advice))
 	}
-	if last := t.swapNames(names); len(names) == len(last) && !slices.ContainsFunc(names, func(name string) bool { return slices.Contains(last, name) }) {
-		t.note(noteOtherNames, t.row.Seq, "the row at %s counts as column names, but has none of the previous file's: "+
-			"if the files are parts of one table, join them with cat")
+	if last := t.swapNames(names); len(names) == len(last) && slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(last, name) }) {
+		t.note(noteOtherNames, t.row.Seq, "the row at %s counts as column names, but differs from the previous file's: "+
+			"if the files are parts of one table, each loses its first row, so join them with cat")
 	}
 	if o.Key != nil && slices.Contains(names, string(o.Key)) {
 		t.note(noteFixedKey, t.row.Seq, "every row of the table at %s gets the same key, "+escapePercent(fmt.Sprintf("%q", o.Key))+

@@ -44,6 +44,11 @@ func (r *Reader) LastTag() uint64 {
 	return r.lines.Count()
 }
 
+// Discard drops the text that was read and has not become records, and reports whether there was any. Next must not be called afterwards.
+func (r *Reader) Discard() bool {
+	return r.lines.Discard() || r.lines.HasPartialLine() || r.HasPendingMultiline()
+}
+
 // HasPartialLine reports whether a part of a line was read that belongs to no record yet.
 func (r *Reader) HasPartialLine() bool {
 	return r.lines.HasPartialLine() || r.lines.Count() == 0 && r.done.Load() > 0

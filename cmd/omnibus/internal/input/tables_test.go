@@ -99,7 +99,7 @@ func TestReader_NotesAFileWhoseLinesAreAllSkipped(t *testing.T) {
 }
 
 func TestReader_NotesAPartWithoutTheNamesOfItsTable(t *testing.T) {
-	for second, noted := range map[string]bool{"Cy,Oslo\nDi,Graz\n": true, "town,name\nGraz,Di\n": false} {
+	for second, noted := range map[string]bool{"Cy,Oslo\nDi,Graz\n": true, "Cy,city\nDi,Graz\n": true, "city,name\nGraz,Di\n": false} {
 		dir := t.TempDir()
 		files := []string{filepath.Join(dir, "xaa"), filepath.Join(dir, "xab")}
 		if err := errors.Join(os.WriteFile(files[0], []byte("name,city\nAnn,Rome\n"), 0o600), os.WriteFile(files[1], []byte(second), 0o600)); err != nil {

@@ -70,7 +70,11 @@ func (j *job) warnPartialLines() {
 }
 
 // warnChangedFiles names the files that must not be deleted yet, although the run may succeed.
-func (j *job) warnChangedFiles() {
+func (j *job) warnChangedFiles(s *Summary) {
+	if j.runsUntilSignal() && (j.source.Discard() || j.own.interrupted || s.Unknown > 0 || j.resume.checkpointer.UnconfirmedRecords() > 0) {
+		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s may have lines that were read but not sent: keep it for the next run\n", j.Files[0])
+		return
+	}
 	for _, name := range j.resume.ChangedFiles() {
 		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s was changed or moved during this run, and may have unread lines: keep it for the next run\n", name)
 	}

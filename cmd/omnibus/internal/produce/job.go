@@ -75,6 +75,7 @@ type job struct {
 		lastBad     badInputPlace
 		badInput    bool
 		stopped     bool // at bad input
+		interrupted bool // a signal came while a record waited to be enqueued
 		hungUp      bool // the terminal was closed
 		unread      bool // some input was not read: the rest of a file, or all after the record at which --sync stopped
 		fatal       bool
@@ -336,7 +337,7 @@ func (j *job) handleEnqueueError(ctx context.Context, r *omnibus.Record, err err
 	j.own.skipped++
 	switch {
 	case cli.Interrupted(ctx):
-		letter.Error, letter.Class = errInterrupted.Error(), classInterrupted
+		letter.Error, letter.Class, j.own.interrupted = errInterrupted.Error(), classInterrupted, true
 	case ctx.Err() != nil: // abort was called, and its cause was printed
 		letter.Error, letter.Class = context.Cause(ctx).Error(), classGivenUp
 		j.errors.printLine(fmt.Sprintf("%s: stopped reading here", origin))

@@ -167,6 +167,8 @@ func TestResume_ComparesColumnNamesWithThoseOfAnEarlierRun(t *testing.T) {
 			l.send(args, 0)
 			l.write("xab", "bob,paris\ncy,oslo\n", "cy")
 			l.send(args, 0, "xab:1 counts as column names")
+			l.write("xac", "dee,paris\ned,bern\n", "ed")
+			l.send(args, 0, "xac:1 counts as column names")
 		}
 	}
 	runLogs(t, map[string]func(*logs){"list": story("x*"), "pattern": story("{d}/xa?")})

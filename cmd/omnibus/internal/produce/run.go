@@ -275,7 +275,7 @@ func (j *job) report(summary *Summary) error {
 		if err := j.finishResume(summary); err != nil {
 			return err
 		}
-		j.warnChangedFiles()
+		j.warnChangedFiles(summary)
 	}
 	j.delays.requests.Wait()
 	j.errors.close()

@@ -418,6 +418,14 @@ func (r *Reader) IsUnterminated() bool {
 	return r.unterminatedSeq > 0 && r.unterminatedSeq == r.seq && !r.config.Whole
 }
 
+// Discard drops the text that was read ahead, and reports whether there was any. Next must not be called afterwards.
+func (r *Reader) Discard() (found bool) {
+	for range len(r.prefetcher.full) {
+		found = len((<-r.prefetcher.full).bytes) > 0 || found
+	}
+	return found || r.at < len(r.chunk.bytes)
+}
+
 // HasPartialLine reports whether a part of a line was read that Next has not returned.
 func (r *Reader) HasPartialLine() bool { return r.begun }
 
