@@ -279,3 +279,26 @@ func TestBetweenRuns_AListedLogIsTruncatedAndLosesACopy(t *testing.T) {
 	s.warns(truncatedAfterCopy+"\nno file with the number 1", "app.log", s.path("app.log.2"))
 	s.send("app.log", s.path("app.log.2"))
 }
+
+func TestBetweenRuns_AnUploadWithAnOldTimeIsMovedAway(t *testing.T) {
+	s := newSite(t)
+	if sysfile.CreationTime(s.dir).IsZero() {
+		t.Skip("it needs creation times")
+	}
+	s.add("a.txt", "1\n")
+	s.send("*.txt")
+	s.addLater("done/b.txt", "2\n")
+	s.must(os.Chtimes(s.path("done/b.txt"), time.Time{}, time.Now().Add(-time.Hour)))
+	s.warns("b.txt", "*.txt")
+}
+
+func TestBetweenRuns_LateLinesGetAnotherKey(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", numbered("a"))
+	s.send("", "--path-key")
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "b\n")
+	s.send("", "--path-key")
+	s.add("app.log.1", "late\n")
+	s.warns("they are sent late\nhave another key", "", "--path-key")
+}

@@ -75,3 +75,19 @@ func TestFollow_DoesNotSendThePaddingOfADeletedLog(t *testing.T) {
 		t.Errorf("stored %.20q with the messages %q", values, messages)
 	}
 }
+
+func TestFollow_KeepsTheOrderOfFilesThatAreCompressedWhileTheyWait(t *testing.T) {
+	values, messages := followSimulated(t, func(s *site, free func()) {
+		for _, name := range []string{"a", "b", "c"} {
+			s.add(name+".txt", name+"\n")
+		}
+		time.Sleep(5 * time.Second)
+		s.add("c.txt.gz", gzipped("c\n"))
+		s.remove("c.txt")
+		time.Sleep(5 * time.Second)
+		free()
+	})
+	if values != "a b c" {
+		t.Errorf("stored %q with the messages %q", values, messages)
+	}
+}

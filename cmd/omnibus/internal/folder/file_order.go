@@ -31,6 +31,9 @@ func (r *runner) takesTurn(e *fileEntry) bool {
 	if !e.isAtPath() {
 		return r.Ordered && e.Pending && e.held != nil
 	}
+	if e.now.Inode == 0 && e.now.Rotated != 0 { // it was compressed or renamed while it waited
+		return r.Ordered && e.Pending && len(e.Earlier) == 0
+	}
 	return r.Ordered && e.now.Size > 0 && e.now.Rotated == 0 && e.now.Inode == e.Part.Inode
 }
 

@@ -272,6 +272,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	e.after = identified.after
 	a.updateFromSnapshot(e)
 	a.indexEntry(e)
+	a.reportChangeDuringScan(e, f)
 	a.reportRepeated(f)
 	a.reportHistory(e, f)
 	if a.fromEnd {

@@ -54,6 +54,7 @@ func (a *fileMatcher) matchFinishedFile(f *file) bool {
 			case verdict != textDiffers:
 				a.requestPause(e) // its follower would report these lines as late
 				longest = text
+				longest.Path = e.Path
 			}
 		}
 	}

@@ -301,3 +301,14 @@ func (r *runner) reportDanglingLinks(v *folderSnapshot) {
 		}
 	}
 }
+
+// reportChangeDuringScan warns if a new file has lost its text between the snapshot and its identification.
+func (a *fileMatcher) reportChangeDuringScan(e *fileEntry, f *file) {
+	now, err := sysfile.Stat(f.path)
+	if err != nil || f.Size == 0 || a.fromEnd || tail.Inode(now) == f.Inode && now.Size() >= f.Size {
+		return
+	}
+	if e.Part.Inode == tail.Inode(now) && (e.Part.Bytes == 0 || e.Part.BeginsFile(f.path)) {
+		a.Notify(fmt.Sprintf("%s had %d bytes, and was truncated or replaced before it was opened: they may be missing", f.path, f.Size))
+	}
+}

@@ -199,6 +199,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 				return true, nil
 			case verdict == textLonger && text.Part.End > continued.Part.End && (itself || text.Part.IsDistinctive()):
 				continued = text
+				continued.Path = e.Path
 			}
 		}
 	}
@@ -215,6 +216,9 @@ func (a *fileMatcher) trackLateLines(f *file, text progress) {
 	if !found {
 		a.stale = true
 		return
+	}
+	if a.PathKey {
+		text.PreviousKey = tail.EscapePath(text.Path)
 	}
 	text.Path, text.Part.End, text.Part.LocationHints = f.path, 0, location
 	if e := a.addEntry(text); e != nil {

@@ -71,7 +71,7 @@ func (r *runner) withoutForgottenFiles(files []tail.RelatedFile) []tail.RelatedF
 	defer r.mu.Unlock()
 	return slices.DeleteFunc(files, func(f tail.RelatedFile) bool {
 		return !slices.ContainsFunc(r.family[f.Log], func(e *fileEntry) bool { return e.Path == f.Log }) &&
-			(f.ModTime().Before(r.forgotten) || f.IsElsewhere() && f.ModTime().Before(r.since))
+			(f.ArrivedBefore(r.forgotten) || f.IsElsewhere() && f.ArrivedBefore(r.since))
 	})
 }
 

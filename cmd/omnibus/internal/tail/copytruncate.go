@@ -74,7 +74,7 @@ func (f *Follower) reportTruncation(copied foundFile) {
 
 // reportCopyOfSavedFile calls reportTruncation if the saved file is still the log, and another file has its text.
 func (f *Follower) reportCopyOfSavedFile(at foundFile, saved *SavedFile) {
-	if log, err := sysfile.Stat(f.Path); err == nil && saved.End == 0 && !os.SameFile(log, at.info) &&
+	if log, err := sysfile.Stat(f.Path); err == nil && saved.End == 0 && !os.SameFile(log, at.info) && !creationTime(at.name).Before(saved.Born) &&
 		saved.IsSameFile(LocationHints{Inode: inode(log), Born: creationTime(f.Path)}) {
 		f.reportTruncation(at)
 	}

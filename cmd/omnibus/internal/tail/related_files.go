@@ -47,6 +47,12 @@ func (f RelatedFile) HasOneOf(texts []ReadText) bool {
 // ModTime returns the file's modification time.
 func (f RelatedFile) ModTime() time.Time { return f.info.ModTime() }
 
+// ArrivedBefore reports whether the file had its text before a time. An upload may keep an old modification time. So does an archive,
+// whose creation time says nothing about its text.
+func (f RelatedFile) ArrivedBefore(t time.Time) bool {
+	return f.ModTime().Before(t) && (lastChange(f.info) < t.UnixNano() || hasCompressedSuffix(f.name) || creationTime(f.name).Before(t))
+}
+
 // IsElsewhere reports whether the file is in another folder than its log.
 func (f RelatedFile) IsElsewhere() bool {
 	return f.writer == nil && filepath.Dir(f.name) != filepath.Dir(f.Log)

@@ -11,7 +11,7 @@ import (
 func TestBacklog_ReportsTextThatWasSeenAndIsGone(t *testing.T) {
 	const kept = 100_000 // more than the reader has buffered
 	writeAndWait := func(f *folder) { f.write(15_000); time.Sleep(2 * time.Second) }
-	rotate := func(f *folder) { f.rename(); f.reopen(); writeAndWait(f) }
+	rotate := func(f *folder) { f.shift(false); f.rename(); f.reopen(); writeAndWait(f) }
 	for name, c := range map[string]struct {
 		change  func(f *folder)
 		message string
