@@ -206,6 +206,9 @@ func (f *Follower) reportSkipped(next foundFile) {
 	there := append(f.listSiblings(func(string) bool { return true }), f.listRotated()...)
 	gone := slices.DeleteFunc(unread, func(seen pathObservation) bool { // it was opened before it was seen, or will be read later
 		wasLast := f.last != nil && os.SameFile(f.last.info, seen.info) && f.last.born.Equal(seen.born)
+		if wasLast && seen.born.IsZero() && !seen.cut && seen.whole && f.bytesRead() > 0 { // only the text identifies it
+			wasLast = seen.head.Head == f.last.sum.Head
+		}
 		return wasLast && !slices.ContainsFunc(there, seen.hasIdentityOf) || slices.ContainsFunc(there, seen.isSameFile)
 	})
 	for _, seen := range gone[:max(0, len(gone)-len(next.skipped))] { // the newest ones are those that cannot be read
