@@ -4,14 +4,12 @@ import (
 	"io"
 	"os"
 	"testing"
-
-	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestDecompress_FailsIfTruncationHasRemovedText(t *testing.T) {
 	for program, ending := range map[string]string{"gzip": ".gz", "bzip2": ".bz2", "zstd": ".zst", "lz4": ".lz4", "zip": ".zip", "xz": ".xz"} {
 		t.Run(program, func(t *testing.T) {
-			testutil.RequireProgram(t, program)
+			requireCompressor(t, program)
 			f := newFolder(t)
 			f.write(20)
 			f.pack(program, ending, f.path, f.path+".1")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -153,12 +154,18 @@ func (f *folder) pack(program, ending, name, packed string) {
 	f.must(os.Rename(name+ending, packed+ending))
 }
 
+func requireCompressor(t *testing.T, program string) {
+	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("CI installs no compressors for Windows")
+	}
+	testutil.RequireProgram(t, program)
+}
+
 func TestRotatedLogsAreReadWhateverCompressedThem(t *testing.T) {
 	for program, ending := range map[string]string{"gzip": ".gz", "bzip2": ".bz2", "zstd": ".zst", "lz4": ".lz4", "zip": ".zip", "xz": ".xz", "lzma": ".lzma"} {
 		t.Run(program, func(t *testing.T) {
-			if _, err := exec.LookPath(program); err != nil {
-				testutil.Skip(t, program+" is not installed")
-			}
+			requireCompressor(t, program)
 			f := newFolder(t)
 			f.write(2)
 			begun, err := IdentifyByContent(Config{Path: f.path})
@@ -189,7 +196,7 @@ func TestRotatedLogsAreReadWhateverCompressedThem(t *testing.T) {
 // TestLinesInAFileThatCannotBeReadAreTold rotates the log three times while the reader is blocked. The first file is read
 // completely, because it is open, but its archive cannot be compared.
 func TestLinesInAFileThatCannotBeReadAreTold(t *testing.T) {
-	testutil.RequireProgram(t, "lzma")
+	requireCompressor(t, "lzma")
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t)
 		f.write(2)
