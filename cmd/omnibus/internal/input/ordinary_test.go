@@ -158,6 +158,8 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{"--format tsv", "1\t\"two\nlines\"\n", "1=two\nlines", ""},
 		{"--format tsv", "1\t\"a, b\"\n" + late + "2\t\"Weird\n3\tplain\n4\tdisc 12\"\n", "2=Weird\n3\tplain\n4\tdisc 12", "quotes_removed rows_joined"},
 		{"--format tsv", "0\tx\n1\t\"Heroes\n\n3\tvinyl 12\"\n", "1=Heroes\n\n3\tvinyl 12", "rows_joined"},
+		{"--format csv", "0,x\n1,\"cut\n2,monitor 24\"\n", "1=cut\n2,monitor 24", "rows_joined"},
+		{"--format csv", "0,x\n1,\"two\nlines\"\n", "1=two\nlines", ""},
 		{"--format tsv --quotes double", "0\tx\n1\t\"a\nb\tc\"\n", "1=a\nb\tc", ""},
 		{"--format tsv", "0\tx\n1\t\"first line\nsecond\tpart\"\n", `second=part"`, "quotes_kept"},
 		{"--format csv --quotes none", "\"a,b\"\n", `"a=b"`, ""},

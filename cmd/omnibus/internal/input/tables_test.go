@@ -113,3 +113,22 @@ func TestReader_NotesAPartWithoutTheNamesOfItsTable(t *testing.T) {
 		}
 	}
 }
+
+func TestReader_NamesEachPartThatLosesItsFirstRow(t *testing.T) {
+	var files, named []string
+	for _, text := range []string{"name,city\nAnn,Rome\n", "Cy,Oslo\nDi,Graz\n", "Ed,Bern\nFay,Lund\n"} {
+		files = append(files, filepath.Join(t.TempDir(), "part"))
+		if err := os.WriteFile(files[len(files)-1], []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := open(t, Sources{Files: files}, strings.Fields(objects)...)
+	for _, err := r.Next(t.Context()); err == nil; _, err = r.Next(t.Context()) {
+	}
+	for _, note := range r.Warnings() {
+		named = append(named, note.File)
+	}
+	if !slices.Equal(named, files[1:]) {
+		t.Errorf("got %v", r.Warnings())
+	}
+}

@@ -60,8 +60,11 @@ func (w Warning) IsAboutOneFile() bool {
 	return w.Class == noteNamesKept || w.Class == noteOtherNames || w.Class == noteTorn
 }
 
+// warningsMax limits the warnings that repeat a class.
+const warningsMax = 1000
+
 // warningSet collects the warnings of two goroutines: one reads ahead, the other makes records. Only the first warning of each class
-// is kept.
+// is kept, except for those about one file.
 type warningSet struct {
 	mu struct {
 		sync.Mutex
@@ -70,11 +73,13 @@ type warningSet struct {
 	}
 }
 
-// add adds a warning with its place in the text, unless there is one of this class.
+// add adds a warning with its place in the text, unless it repeats one.
 func (n *warningSet) add(class string, at RecordLocation, format string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if slices.ContainsFunc(n.mu.list, func(note Warning) bool { return note.Class == class }) {
+	if slices.ContainsFunc(n.mu.list, func(note Warning) bool {
+		return note.Class == class && (!note.IsAboutOneFile() || note.File == at.File && note.Line == at.Line || len(n.mu.list) >= warningsMax)
+	}) {
 		return
 	}
 	n.mu.list = append(n.mu.list, Warning{class, at.File, at.Line, fmt.Sprintf(format, at)})
@@ -102,7 +107,7 @@ func (n *warningSet) encodingHintFor(file string) string {
 func (r *Reader) Warnings() []Warning {
 	r.notes.mu.Lock()
 	defer r.notes.mu.Unlock()
-	return append([]Warning(nil), r.notes.mu.list...)
+	return slices.Clip(r.notes.mu.list) // only appended to
 }
 
 // contentConfig returns the configuration for reading the content of a source.

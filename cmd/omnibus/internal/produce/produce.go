@@ -257,6 +257,9 @@ func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 	w.reportMovedState(f.IO.Err)
 	w.reportEarlierDays(f.IO.Err)
 	w.Schema.InstallEncoders(f, &w.Connect, &w.Input)
+	if w.runsUntilSignal() {
+		defer watchWorkingFolder(w.Files, f.IO.Err)()
+	}
 	return w.runAll(ctx, f)
 }
 

@@ -189,9 +189,9 @@ func (r *Reader) quoteClosesOnLaterLine() bool {
 	}
 }
 
-// checkJoinedRows adds a note if quotes that were only detected have joined two lines of tsv that are complete rows by themselves.
+// checkJoinedRows adds a note if quotes that no flag has chosen have joined two lines that are complete rows by themselves.
 func (r *Reader) checkJoinedRows(first, last []byte) {
-	if r.config.Tabs && r.config.Quotes == "" && !r.config.Escapes && r.width > 1 && r.countFields(first) == r.width && r.countFields(last) == r.width {
+	if r.config.Quotes == "" && !r.config.Escapes && r.width > 1 && r.countFields(first) == r.width && r.countFields(last) == r.width {
 		r.warn(noteJoined, "several lines became one row, because a quote at %s is closed on a later line: if they are separate rows, "+
 			"add --quotes none; --quotes double silences this note")
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 )
 
 func TestRelatedFiles(t *testing.T) {
@@ -65,6 +66,25 @@ func TestInventory_ACopyMayBeIncompleteWhenItIsListed(t *testing.T) {
 	read.Add([]byte("1\n2\n"))
 	inventory := NewInventory(InventoryState{}, func(text string) { t.Error(text) })
 	inventory.Check([]RelatedFile{{foundFile: foundFile{name: f.path + ".1", info: info}, Log: f.path}}, []ReadText{read}, func(string) bool { return true })
+}
+
+func TestInventory_NamesAnArchiveWithoutBytesOnce(t *testing.T) {
+	f := newFolder(t)
+	archive, old := f.path+".1.gz", time.Now().Add(-time.Hour)
+	f.must(os.WriteFile(archive, nil, 0o600))
+	f.must(os.Chtimes(archive, old, old))
+	none := func(string) bool { return false }
+	logs := LogFolder{Path: filepath.Dir(f.path), Logs: map[string]string{filepath.Base(f.path): f.path}, Selects: none, Excludes: none}
+	var warnings []string
+	var state InventoryState
+	for range 2 {
+		inventory := NewInventory(state, func(text string) { warnings = append(warnings, text) })
+		inventory.Check(logs.RelatedFiles(new(DirCache), ""), nil, func(string) bool { return true })
+		state = inventory.State()
+	}
+	if len(warnings) != 1 || !namesFile(warnings[0], archive) {
+		t.Errorf("got %q", warnings)
+	}
 }
 
 func TestSiblingLogs_ASnapshotReplacesListingsUnlessItHasRotatedFiles(t *testing.T) {

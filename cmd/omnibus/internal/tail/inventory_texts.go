@@ -42,6 +42,9 @@ func (v fileVersion) hasTimeOf(original fileVersion) bool {
 // readText returns the text of a file without the NULs at its end, and its first bytes. It reads at most limit bytes.
 func readText(at foundFile, unpack bool, limit int64) (text knownText, head []byte, err error) {
 	text.fileVersion = versionOf(at.info)
+	if text.Size == 0 && hasCompressedSuffix(at.name) { // even the archive of an empty file has a header
+		return text, nil, io.ErrUnexpectedEOF
+	}
 	file, err := sysfile.Open(at.name)
 	if err != nil {
 		return text, nil, err

@@ -146,7 +146,8 @@ func (s *relatedSearch) search(folder string, depth int) {
 			s.belongsToUnsentLog(folder, name, listing) {
 			continue
 		}
-		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 && !mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
+		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && (info.Size() > 0 || hasCompressedSuffix(name)) &&
+			!mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
 			s.found = append(s.found, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: log})
 		}
 	}
