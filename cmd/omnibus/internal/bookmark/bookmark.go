@@ -56,6 +56,7 @@ type File struct {
 	begun    bool // an earlier run sent some of the input
 
 	listed    []*argumentFile // as they were at the start
+	losses    []tail.DataLoss // found at the start
 	completes bool
 	badLine   uint64 // see RecordBadLine
 

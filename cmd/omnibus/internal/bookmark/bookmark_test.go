@@ -71,8 +71,8 @@ func TestOpenFile_FailsIfTheFileWasShortenedBeforeItsTurn(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.Close()
-	if open(t, work); !strings.Contains(warnings, "was shortened") {
-		t.Errorf("the next run has the warnings %q", warnings)
+	if lost := open(t, work).Losses(); !strings.Contains(warnings, "was shortened") || len(lost) != 1 || lost[0].Bytes != 2*headBytes {
+		t.Errorf("the next run has the warnings %q and the losses %v", warnings, lost)
 	}
 }
 

@@ -286,6 +286,14 @@ func (in *inputFile) checkResumable(delimiter []byte) error {
 // Follower returns the follower that opens the files.
 func (f *File) Follower() *tail.Follower { return f.follower }
 
+// Losses returns the text that is known to be lost.
+func (f *File) Losses() []tail.DataLoss {
+	if f.follower == nil {
+		return f.losses
+	}
+	return slices.Concat(f.losses, f.follower.Losses())
+}
+
 type preambles = []records.Preamble
 
 // Preambles returns the saved preambles. It may only be called before the input is read.

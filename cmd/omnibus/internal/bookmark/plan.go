@@ -229,6 +229,7 @@ func (p *planner) updateFileInfo() {
 		if size := m.file.info.Size(); !in.hasFixedLength() && !m.view.unpacked && size < in.Listed.Size {
 			p.warnings = append(p.warnings, fmt.Sprintf("%s was shortened from %d to %d bytes before its end was read: the removed lines are not sent",
 				m.file.name, in.Listed.Size, size))
+			p.losses = append(p.losses, tail.DataLoss{File: m.file.name, From: size, Bytes: in.Listed.Size - size, Why: "deleted before it was read"})
 		}
 		if in.Name != m.file.name { // another file may get the old name
 			p.resetDeadLetterOffset()

@@ -66,7 +66,7 @@ func (j *memoryJournal) notify(text string) {
 }
 
 func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
-	logtest.RunSeeds(t, "0-71", func(t *testing.T, log *logtest.Log, random *rand.Rand) {
+	logtest.RunSeeds(t, "0-71,41504-41504", func(t *testing.T, log *logtest.Log, random *rand.Rand) {
 		journal := &memoryJournal{log: log, notes: make(map[string][]byte)}
 		pattern := []string{"**", "**/*.log"}[random.IntN(2)]
 		config := folder.Config{

@@ -38,19 +38,28 @@ func (l *Log) register() {
 	l.t.Cleanup(func() { logs.Delete(filepath.Dir(l.Path)) })
 }
 
-// RunSeeds calls test in simulated time for each seed of OMNIBUS_TEST_ROTATIONS, or else of a range like "0-99". Then it checks what the
+func parseSeeds(t *testing.T, ranges string) (seeds []uint64) {
+	for text := range strings.SplitSeq(ranges, ",") {
+		var first, last uint64
+		if _, err := fmt.Sscanf(text, "%d-%d", &first, &last); err != nil {
+			t.Fatalf("OMNIBUS_TEST_ROTATIONS: %v", err)
+		}
+		for seed := first; seed <= last; seed++ {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
+}
+
+// RunSeeds calls test in simulated time for each seed of OMNIBUS_TEST_ROTATIONS, or else of ranges like "0-9,50-59". Then it checks what the
 // log has received. It uses all processors, so t must not be parallel.
 func RunSeeds(t *testing.T, seeds string, test func(t *testing.T, log *Log, random *rand.Rand)) {
 	if sysfile.CreationTime(t.TempDir()).IsZero() {
 		t.Skip("without creation times, reused inode numbers are not recognized")
 	}
-	var first, last uint64
-	if _, err := fmt.Sscanf(cmp.Or(os.Getenv("OMNIBUS_TEST_ROTATIONS"), seeds), "%d-%d", &first, &last); err != nil {
-		t.Fatalf("OMNIBUS_TEST_ROTATIONS: %v", err)
-	}
 	var running sync.WaitGroup
 	slots := make(chan struct{}, 16) // most of the time is spent in awaitClockTick
-	for seed := first; seed <= last; seed++ {
+	for _, seed := range parseSeeds(t, cmp.Or(os.Getenv("OMNIBUS_TEST_ROTATIONS"), seeds)) {
 		mode := modes[seed%uint64(len(modes))]
 		slots <- struct{}{}
 		running.Go(func() {

@@ -180,9 +180,7 @@ func (r *resumeState) checkpointerStopped() bool { return r.checkpointer.Err() !
 // follow at once.
 func (j *job) finishResume(s *Summary) error {
 	r := j.resume
-	if j.Follow {
-		j.missing = append(j.missing, r.Follower().Losses()...)
-	}
+	j.missing = append(j.missing, r.Losses()...)
 	s.Missing, s.Doubts, s.LostByKafka = j.missing, j.doubts, j.producer.Stats().DataLosses > 0
 	unsaved := j.dlq.Sync() != nil
 	if s.Unknown == 0 && !unsaved {

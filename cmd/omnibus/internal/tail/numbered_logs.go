@@ -109,12 +109,13 @@ func (f *Follower) namedLike(own string, list []foundFile) []foundFile {
 }
 
 // ranBeside reports whether a numbered file existed at a time when another file was the log, and so cannot be its copy or successor.
+// Known successors are excepted, because a logger may write to the old file after the next one was created.
 func (f *Follower) ranBeside(at foundFile, when time.Time) bool {
 	if !f.isNumbered(filepath.Base(at.name)) {
 		return false
 	}
 	born := creationTime(at.name)
-	return !born.IsZero() && born.Before(when) && !f.wasEmptyLog(at)
+	return !born.IsZero() && born.Before(when) && !f.wasEmptyLog(at) && !slices.ContainsFunc(f.expected, at.isSameFile)
 }
 
 // ranBesideEmptyLog is ranBeside for a saved file without text. Its time is just after the last change of all files.
