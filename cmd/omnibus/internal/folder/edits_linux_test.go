@@ -91,3 +91,18 @@ func TestFollow_KeepsTheOrderOfFilesThatAreCompressedWhileTheyWait(t *testing.T)
 		t.Errorf("stored %q with the messages %q", values, messages)
 	}
 }
+
+func TestFollow_ReportsTheLinesOfAQuietLogThatWasMovedAway(t *testing.T) {
+	_, messages := followSimulated(t, func(s *site, free func()) {
+		free()
+		s.add("app.log", "1\n")
+		s.must(os.Mkdir(s.path("backup"), 0o700))
+		time.Sleep(10 * time.Second)
+		s.rename("app.log", "backup/incident")
+		time.Sleep(10 * time.Second)
+		s.add("backup/incident", "2\n")
+	})
+	if !strings.Contains(messages, "was moved away after line 1") || !strings.Contains(messages, "its lines after byte 2 are not sent") {
+		t.Errorf("the messages are %q", messages)
+	}
+}

@@ -3,6 +3,7 @@ package folder
 import (
 	"cmp"
 	"math"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -34,7 +35,20 @@ func (r *runner) takesTurn(e *fileEntry) bool {
 	if e.now.Inode == 0 && e.now.Rotated != 0 { // it was compressed or renamed while it waited
 		return r.Ordered && e.Pending && len(e.Earlier) == 0
 	}
-	return r.Ordered && e.now.Size > 0 && e.now.Rotated == 0 && e.now.Inode == e.Part.Inode
+	return r.Ordered && e.now.Size > 0 && (e.now.Rotated == 0 || e.mayBeSpoolFile()) && e.now.Inode == e.Part.Inode
+}
+
+// mayBeSpoolFile reports whether only other names suggest that a file is a log, as orders-2.json does for orders.json.
+func (e *fileEntry) mayBeSpoolFile() bool {
+	return len(e.Earlier) == 0 && filepath.Ext(e.Path) != ".log"
+}
+
+// barrierTime is unreadSince, but does not hold up the file for which the entry waits.
+func (e *fileEntry) barrierTime() int64 {
+	if e.after == nil || e.after.unblocksSuccessors() || !e.after.isAtPath() || e.after.unreadSince() == never {
+		return e.unreadSince()
+	}
+	return max(e.unreadSince(), e.after.unreadSince())
 }
 
 // unreadSince returns the modification time of the entry's oldest file that may have unread text, or never.
@@ -72,8 +86,8 @@ func (r *runner) orderQueue() {
 	}
 	for _, e := range r.entries {
 		finished := !r.runsForever() && e.ran && e.isAtPath() && !e.running && !e.queued
-		if !finished && !(e.queued && r.takesTurn(e)) && (o.turn == nil || o.turn.entry != e) && (e.after == nil || !e.after.queued || !e.after.isAtPath()) {
-			o.barrier = min(o.barrier, e.unreadSince())
+		if !finished && !(e.queued && r.takesTurn(e)) && (o.turn == nil || o.turn.entry != e) {
+			o.barrier = min(o.barrier, e.barrierTime())
 		}
 	}
 	for _, c := range r.waiting {

@@ -59,3 +59,16 @@ func TestKeys_WaitForAnOlderFileThatIsNotReady(t *testing.T) {
 		s.has("1 2")
 	})
 }
+
+func TestKeys_KeepTheirOrderIfNamesLookRotated(t *testing.T) {
+	for _, names := range []string{"z.txt a.txt a-2.txt b.txt", "a-1.txt a.txt b.txt c.txt", "a.txt b.txt a_1.txt c.txt", "a-1.log a.log b.log c.log"} {
+		t.Run(names, func(t *testing.T) {
+			s := newSite(t)
+			for name := range strings.FieldsSeq(names) {
+				s.add(name, name+"\n")
+			}
+			s.send("", "-k", "k")
+			s.has(names)
+		})
+	}
+}

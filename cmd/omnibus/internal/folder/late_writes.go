@@ -1,14 +1,13 @@
 package folder
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
-// A program may write to a deleted file after its last session. These methods report that. They are called with runner.mu held.
+// A program may write to a deleted or moved file after its last session. These methods report that. They are called with runner.mu held.
 
 // addWatch checks a file at each scan, unless it has a watch.
 func (r *runner) addWatch(watch *tail.LateWriteWatch) {
@@ -38,14 +37,13 @@ func (r *runner) watchHeldFile(e *fileEntry) {
 	}
 }
 
-// checkWatches reports deleted files that have grown, and removes the watches that have ended.
+// checkWatches reports such files that have grown, and removes the watches that have ended.
 func (r *runner) checkWatches() {
 	maps.DeleteFunc(r.watches, func(_ watchKey, watch *tail.LateWriteWatch) bool {
-		loss, more := watch.CheckDeleted()
+		loss, more := watch.CheckRemoved(func(inode uint64) bool { return r.view.matchesInode(inode) || r.view.nameOfInode(inode) != "" })
 		if loss.Bytes > 0 {
 			r.losses = append(r.losses, loss)
-			r.Notify(fmt.Sprintf("a program still writes to the file that was %s, which is deleted: its lines after byte %d are not sent; "+
-				"make the program reopen its log", loss.File, loss.From))
+			r.Notify(tail.RemovedFileMessage(loss))
 		}
 		if !more {
 			r.descriptors++

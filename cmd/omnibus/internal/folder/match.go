@@ -215,9 +215,10 @@ func (a *fileMatcher) orderNewFiles() {
 		if len(family) < 2 || log != nil && (log.unblocksSuccessors() || log.single) {
 			continue
 		}
+		infixed := log != nil && !(a.takesTurn(log) && log.mayBeSpoolFile()) // the turns order those
 		files := slices.DeleteFunc(slices.Clone(family), func(e *fileEntry) bool {
 			return e.isFreeSlot() || e.Path == path || e.dormant || e.unblocksSuccessors() ||
-				!(log != nil && a.hasRotationRelation(e.Path, path, tail.Infixed) || filepath.Ext(path) != "" && a.hasRotationRelation(e.Path, path, tail.Suffixed))
+				!(infixed && a.hasRotationRelation(e.Path, path, tail.Infixed) || filepath.Ext(path) != "" && a.hasRotationRelation(e.Path, path, tail.Suffixed))
 		})
 		slices.SortFunc(files, func(e, other *fileEntry) int { return cmp.Or(e.Modified.Compare(other.Modified), e.index-other.index) })
 		if files = slices.Compact(files); log != nil {

@@ -174,6 +174,9 @@ func (s *readSession) reportGone() {
 	mayHaveGrown := s.Follow || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(&s.listings, s.at.Path, s.Olddir, s.at.Part)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if mayHaveGrown && !s.single {
+		s.inventory.RecordGone(s.at.Part)
+	}
 	switch e := s.entry; {
 	case s.stopped && (s.Resend || s.at.Lines == 0 && absent == nil): // it was corrected
 	case certain:

@@ -96,7 +96,7 @@ func (r *reader) recordHead(p []byte) {
 	r.finished.removeWaiting(func(file FinishedFile) bool { return file.Bytes > 0 && file.isPrefixOf(bytes.NewReader(r.head)) })
 }
 
-// reportLostBacklog must be called at the end of the log. Other checks name the files that are left out but still exist.
+// reportLostBacklog must be called at the end of the log.
 func (f *Follower) reportLostBacklog() {
 	if len(f.finished.waiting) == 0 {
 		return
@@ -110,11 +110,14 @@ func (f *Follower) reportLostBacklog() {
 		f.history.forget(file)
 		text := fmt.Sprintf("a file of %s had %d unread bytes at %s, and was deleted, moved or truncated before its turn: they are not sent",
 			f.Path, file.Size, file.Modified.Format(time.RFC3339))
-		switch {
+		hasText := func(at foundFile) bool { return at.hasPrefix(&file.Fingerprint) }
+		switch i := slices.IndexFunc(nearby, hasText); {
 		case file.Bytes == 0:
 			f.Notify(fmt.Sprintf("a file of %s had %d bytes at %s, could not be read, and is gone: its lines may be missing",
 				f.Path, file.Size, file.Modified.Format(time.RFC3339)))
-		case slices.ContainsFunc(nearby, func(at foundFile) bool { return at.hasPrefix(&file.Fingerprint) }):
+		case slices.ContainsFunc(search.checkedFiles(nearby), hasText):
+		case i >= 0:
+			f.reportUnrelatedName(nearby[i], file.Size)
 		case f.Neighbors != nil:
 			f.Notify(text + ", unless the file now has another matching name")
 		default:

@@ -80,11 +80,26 @@ func (f *Follower) reportCopyOfSavedFile(at foundFile, saved *SavedFile) {
 	}
 }
 
-// reportCopyOfEmptyLog is reportCopyOfSavedFile for the empty log that has followed the last file.
-func (f *Follower) reportCopyOfEmptyLog(next foundFile) {
-	if empty := f.finished.emptyLog; empty != nil && next.part == nil {
+// reportCopyOfUnreadLog is reportCopyOfSavedFile for a log that was created after the last file.
+func (f *Follower) reportCopyOfUnreadLog(next foundFile) {
+	if next.part != nil || f.last == nil || isFileAt(next.info, f.Path) {
+		return
+	}
+	born := creationTime(f.Path)
+	outlived := !hasCompressedSuffix(next.name) && creationTime(next.name).Sub(born) > overlapMax && next.info.ModTime().Sub(born) > overlapMax
+	if born.After(f.last.born) && (outlived || f.history.wasTruncated(next)) {
+		f.reportTruncation(next)
+	} else if empty := f.finished.emptyLog; empty != nil {
 		f.reportCopyOfSavedFile(next, &SavedFile{LocationHints: LocationHints{Inode: empty.Inode, Born: empty.Born}})
 	}
+}
+
+// wasTruncated reports whether the log was seen with the text of a copy, and then as the same file without it.
+func (s *pathHistory) wasTruncated(copied foundFile) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := s.indexOf(copied)
+	return i >= 0 && i+1 < len(s.list) && os.SameFile(s.list[i].info, s.list[i+1].info) && s.list[i].born.Equal(s.list[i+1].born)
 }
 
 // reportCopiedWithoutTruncation reports that lines are skipped because a copy has them, unless it has done so for this copy or a later one.

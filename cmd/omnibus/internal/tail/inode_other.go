@@ -7,3 +7,5 @@ import "os"
 func inode(os.FileInfo) uint64 { return 0 }
 
 func isDeleted(os.FileInfo) bool { return false }
+
+func hasSeveralNames(os.FileInfo) bool { return false }

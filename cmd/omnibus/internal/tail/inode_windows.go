@@ -20,3 +20,5 @@ func inode(info os.FileInfo) uint64 {
 }
 
 func isDeleted(os.FileInfo) bool { return false }
+
+func hasSeveralNames(os.FileInfo) bool { return false }

@@ -90,6 +90,15 @@ func (v *Inventory) Record(text ReadText) {
 	}
 }
 
+// RecordGone adds the text of a log that may have been moved away, so that WithMovedFiles finds it.
+func (v *Inventory) RecordGone(log SavedFile) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if log.Bytes > 0 {
+		v.state.Texts = append(v.state.Texts, knownText{fileVersion: fileVersion{Inode: log.Inode}, Fingerprint: log.Fingerprint})
+	}
+}
+
 // Start records the files of the first start. It does nothing at later starts.
 func (v *Inventory) Start(files []RelatedFile) {
 	v.mu.Lock()

@@ -2,6 +2,7 @@ package tail
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"math"
 	"os"
@@ -17,8 +18,8 @@ type LateWriteWatch struct {
 	file  *os.File
 	end   int64
 	until time.Time // zero while the program has not written to the next file
-	// emptyLog is set while the file is an empty log that still has a name. It is the configuration for finding its rotated form.
-	emptyLog *Config
+	// unread is set while the file is a log that was not opened for reading, and still has a name. It is the configuration for finding its rotated form.
+	unread *Config
 }
 
 const (
@@ -40,7 +41,7 @@ func WatchLateWrites(file *os.File, end int64) *LateWriteWatch {
 }
 
 func (l *LateWriteWatch) startTimeout() {
-	if l.until.IsZero() && l.emptyLog == nil {
+	if l.until.IsZero() && l.unread == nil {
 		l.until = time.Now().Add(lateWatchDuration)
 	}
 }
@@ -57,14 +58,20 @@ func (l *LateWriteWatch) Inode() uint64 {
 	return inode(info)
 }
 
-// CheckDeleted returns a loss if the file has grown and is deleted. Followers find the other files by their names. The watch has
-// ended unless more is true.
-func (l *LateWriteWatch) CheckDeleted() (loss DataLoss, more bool) {
+// CheckRemoved returns a loss if the file has grown, and is deleted or moved away. isListed reports whether a follower can find an inode
+// by its name. The watch has ended unless more is true.
+func (l *LateWriteWatch) CheckRemoved(isListed func(inode uint64) bool) (loss DataLoss, more bool) {
 	name := l.file.Name()
-	if grown := l.poll(); grown != nil && isDeleted(grown) {
+	if grown := l.poll(); grown != nil && (isDeleted(grown) || !isListed(inode(grown))) {
 		loss = DataLoss{File: name, From: l.end, Bytes: grown.Size() - l.end, Why: "written after the file was deleted"}
 	}
 	return loss, l.file != nil
+}
+
+// RemovedFileMessage returns the message for a loss that CheckRemoved has returned.
+func RemovedFileMessage(loss DataLoss) string {
+	return fmt.Sprintf("a program still writes to the file that was %s, which is deleted or moved away: its lines after byte %d are not sent; "+
+		"make the program reopen its log", loss.File, loss.From)
 }
 
 // poll returns the file's state if it has got text that nobody reads. It ends the watch then, or after the timeout.
@@ -74,7 +81,7 @@ func (l *LateWriteWatch) poll() (grown os.FileInfo) {
 		expired, l.until = false, time.Now().Add(lateWatchDuration)
 	}
 	info, err := l.file.Stat()
-	if err == nil && l.emptyLog != nil && isDeleted(info) {
+	if err == nil && l.unread != nil && isDeleted(info) {
 		l.skipCopiedText()
 	}
 	if err == nil && info.Size() > l.end && l.hasText() {
@@ -83,16 +90,16 @@ func (l *LateWriteWatch) poll() (grown os.FileInfo) {
 	if grown != nil || err != nil || expired {
 		l.Close()
 	}
-	if l.emptyLog != nil { // a follower reads it, or finds it among the skipped files
+	if l.unread != nil { // a follower reads it, or finds it among the skipped files
 		return nil
 	}
 	return grown
 }
 
-// skipCopiedText makes the watch of an empty log that was deleted begin after the text of its rotated form or its replacement, which
+// skipCopiedText makes the watch of an unread log that was deleted begin after the text of its rotated form or its replacement, which
 // a follower reads.
 func (l *LateWriteWatch) skipCopiedText() {
-	f := newFollower(*l.emptyLog)
+	f := newFollower(*l.unread)
 	f.untilUndisturbed(func() error {
 		if copied := f.findCopyOfDeleted(l.file, creationTimeOfOpen(l.file)); copied.info != nil {
 			text, _ := copied.fingerprint()
@@ -102,7 +109,7 @@ func (l *LateWriteWatch) skipCopiedText() {
 		}
 		return nil
 	})
-	l.emptyLog = nil
+	l.unread = nil
 	l.startTimeout()
 }
 
@@ -142,14 +149,15 @@ func (f *Follower) watchEmptyLog() {
 		return
 	}
 	if file, err := sysfile.Open(f.Path); err == nil {
-		f.addWatch(&LateWriteWatch{file: file, emptyLog: &Config{Path: f.Path, Olddir: cmp.Or(append(f.olddirs(), "")...)}})
+		f.waiting.release(info)
+		f.addWatch(&LateWriteWatch{file: file, unread: &Config{Path: f.Path, Olddir: cmp.Or(append(f.olddirs(), "")...)}})
 	}
 }
 
 // checkWatches reports text that was added to the watched files.
 func (f *Follower) checkWatches() {
 	f.watches = slices.DeleteFunc(f.watches, func(l *LateWriteWatch) bool {
-		if l.emptyLog != nil && f.checkFilledLog(l) {
+		if l.unread != nil && f.checkFilledLog(l) {
 			return l.file == nil
 		}
 		opened := l.file.Name()
@@ -197,7 +205,7 @@ func stillExists(file *os.File) bool {
 // TakeWatches returns the watches for a caller that outlives the follower. Only the reading goroutine may call it.
 func (f *Follower) TakeWatches() []*LateWriteWatch {
 	f.watchEmptyLog()
-	watches := f.watches
+	watches := append(f.watches, f.waiting.take()...)
 	for _, l := range watches {
 		l.startTimeout()
 	}

@@ -82,6 +82,7 @@ const observeGapMax = 1500 * time.Millisecond
 func (f *Follower) ObservePath() (waiting bool) {
 	before := len(f.history.unreadFiles())
 	f.history.observe(f.Path, f.isClosed())
+	f.watchWaitingFiles()
 	return len(f.history.unreadFiles()) > before
 }
 
@@ -124,6 +125,9 @@ func (s *pathHistory) observe(path string, ended bool) {
 		seen.head, seen.whole, _ = headFingerprintOf(file)
 	}
 	if changed {
+		if last, err := checksumBefore(file, s.logEnd.Length); err == nil && last != s.logEnd.LastCRC { // overwritten
+			s.addEnd(s.logEnd)
+		}
 		if end := endOfText(file, info.Size(), seen.head); end.Length > s.logEnd.Length {
 			s.logEnd = end
 		}
@@ -156,7 +160,7 @@ func (s *pathObservation) hasIdentityOf(at foundFile) bool {
 // watched all the time from the last file to next.
 func (f *Follower) advanceHistory(next foundFile) (unread []pathObservation, watched bool) {
 	if next.name == f.Path { // next may be newer than the last look, and would count as unread later
-		f.ObservePath()
+		f.history.observe(f.Path, f.isClosed())
 	}
 	return f.history.advanceTo(next)
 }
@@ -204,12 +208,13 @@ func (f *Follower) reportSkipped(next foundFile) {
 		return
 	}
 	there := append(f.listSiblings(func(string) bool { return true }), f.listRotated()...)
+	checked := f.checkedFiles(there)
 	gone := slices.DeleteFunc(unread, func(seen pathObservation) bool { // it was opened before it was seen, or will be read later
 		wasLast := f.last != nil && os.SameFile(f.last.info, seen.info) && f.last.born.Equal(seen.born)
 		if wasLast && seen.born.IsZero() && !seen.cut && seen.whole && f.bytesRead() > 0 { // only the text identifies it
 			wasLast = seen.head.Head == f.last.sum.Head
 		}
-		return wasLast && !slices.ContainsFunc(there, seen.hasIdentityOf) || slices.ContainsFunc(there, seen.isSameFile)
+		return wasLast && !slices.ContainsFunc(there, seen.hasIdentityOf) || slices.ContainsFunc(checked, seen.isSameFile)
 	})
 	for _, seen := range gone[:max(0, len(gone)-len(next.skipped))] { // the newest ones are those that cannot be read
 		size := seen.info.Size()
@@ -218,11 +223,32 @@ func (f *Follower) reportSkipped(next foundFile) {
 			f.Notify(fmt.Sprintf("%s was %s during a backlog, and is sent as a file of its own: its lines may be out of order", name, seen.name))
 			continue
 		}
+		if i := slices.IndexFunc(there, seen.isSameFile); i >= 0 {
+			f.reportUnrelatedName(there[i], size)
+			continue
+		}
 		f.reportLoss(DataLoss{File: seen.name, Bytes: size, Why: "deleted before it was read"},
 			fmt.Sprintf("a log was deleted, overwritten, or moved to a folder other than --olddir, before any of it was read: it was %s from %s to %s. "+
 				"Its %d bytes are not sent; the last data read ends at byte %d of the previous log", seen.name, seen.first.Format(time.RFC3339),
 				seen.last.Format(time.RFC3339), size, f.bytesRead()))
 	}
+}
+
+// checkedFiles returns those of the files that are read, or that an Inventory names if they are not.
+func (f *Follower) checkedFiles(files []foundFile) []foundFile {
+	known := f.listRotated()
+	for _, file := range f.logFolder().RelatedFiles(new(DirCache), f.Olddir) {
+		known = append(known, file.foundFile)
+	}
+	return slices.DeleteFunc(slices.Clone(files), func(at foundFile) bool {
+		read := at.name == f.resolved || at.name == f.Path+copySuffix || f.isSelected(at) || f.last != nil && os.SameFile(at.info, f.last.info)
+		return !read && !f.isRotated(filepath.Base(at.name)) && !slices.ContainsFunc(known, at.isSameFile)
+	})
+}
+
+func (f *Follower) reportUnrelatedName(at foundFile, size int64) {
+	f.reportLoss(DataLoss{File: at.name, Bytes: size, Why: "deleted before it was read"},
+		fmt.Sprintf("%s has lines of %s that are not sent, because it has no name of a rotated file: send it in a separate run", at.name, f.Path))
 }
 
 // findSelectedName returns the name under which the caller sends an observed file, or "".

@@ -70,6 +70,7 @@ func (f *Follower) open(at foundFile) (*reader, error) {
 			return nil, errMoved
 		}
 	}
+	f.waiting.release(info)
 	r := &reader{Follower: f, plain: !hasCompressedSuffix(at.name), inCopy: at.doubted}
 	r.fileIdentity = fileIdentity{
 		file: file, info: info, sum: new(Fingerprint), target: target, linked: linkTime(f.Path), born: creationTimeOfOpen(file),

@@ -100,6 +100,7 @@ func LinkTargetName(target string) (folder, name string) {
 
 // RelatedFiles returns the related files in the folder, in olddir, and in the subfolders of both.
 func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFile {
+	l = l.withHardLinks(listings)
 	s := relatedSearch{LogFolder: l, listings: listings, byStem: make(map[string]string), visited: make(map[string]bool)}
 	s.prefix = strings.TrimSuffix(filepath.Join(l.Path, "x"), "x")
 	for name := range l.Logs {
@@ -110,6 +111,7 @@ func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFil
 	}
 	s.search(l.Path, 0)
 	s.searchFormerTargets()
+	s.searchLaterFolders()
 	return s.found
 }
 

@@ -157,7 +157,9 @@ func FollowAfterGone(config Config, gone SavedFile) (f *Follower, first SavedFil
 	for range extraFindAttempts {
 		f = newFollower(config)
 		f.reportedGone = true
-		f.startInventory()
+		if f.startInventory(); f.unsent.inventory != nil {
+			f.unsent.inventory.RecordGone(gone)
+		}
 		if err = f.chooseFirstFile(&f.detectResetMtimes(gone)[0]); err == nil {
 			err = f.continueSearch(f.next[0].reads, func() (err error) {
 				first, err = f.identify(f.next[0])

@@ -106,6 +106,7 @@ type Follower struct {
 	watches  []*LateWriteWatch // the files before it, and an empty one after it
 	held     sync.Map          // the set of the open files in next, which Close may close from another goroutine
 
+	waiting     waitingWatches
 	watched     pathWatch
 	history     pathHistory
 	finished    finishedFiles
@@ -215,6 +216,9 @@ func (f *Follower) Fail(cause error) {
 		f.cause = cause
 		close(f.closed)
 		f.closeHeldFiles()
+		for _, l := range f.waiting.take() {
+			l.Close()
+		}
 	})
 }
 
@@ -246,7 +250,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				return nil, f.cause
 			}
 			if err == nil {
-				f.reportCopyOfEmptyLog(f.next[0])
+				f.reportCopyOfUnreadLog(f.next[0])
 				if f.reportSkipped(f.next[0]); f.isClosed() {
 					r.file.Close()
 					return nil, f.cause

@@ -131,7 +131,7 @@ func (r *reader) reportMissingEnd(end FinishedFile) bool {
 	search, found := r.silentCopy(), false
 	search.untilUndisturbed(func() error { // errors are in searchErr
 		search.searchErr = nil
-		found = slices.ContainsFunc(append(search.listRotated(), search.listNearby(time.Time{})...), end.isEndOf)
+		found = slices.ContainsFunc(append(search.listRotated(), search.checkedFiles(search.listNearby(time.Time{}))...), end.isEndOf)
 		return nil
 	})
 	switch {

@@ -24,7 +24,7 @@ func TestWatch_LastsWhileAProgramHasTheFileOpen(t *testing.T) {
 			f.needs("leases", errors.Is(err, unix.EAGAIN))
 			for range 3 {
 				time.Sleep(2 * lateWatchDuration)
-				if _, more := watch.CheckDeleted(); !more {
+				if _, more := watch.CheckRemoved(func(uint64) bool { return true }); !more {
 					t.Fatal("the watch ended while the program had the file open")
 				}
 			}
@@ -33,7 +33,7 @@ func TestWatch_LastsWhileAProgramHasTheFileOpen(t *testing.T) {
 			}
 			f.must(f.file.Close())
 			time.Sleep(2 * lateWatchDuration)
-			if loss, more := watch.CheckDeleted(); more || (loss.Bytes > 0) != writes {
+			if loss, more := watch.CheckRemoved(func(uint64) bool { return true }); more || (loss.Bytes > 0) != writes {
 				t.Errorf("writes is %v: got the loss %+v, and more is %v", writes, loss, more)
 			}
 		})

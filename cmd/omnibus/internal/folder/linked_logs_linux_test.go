@@ -1,0 +1,33 @@
+package folder_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestLinks_TheSkippedFileOfARingIsNamed(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("ring", "1\n")
+		s.must(os.Link(s.path("ring"), s.path("app.log")))
+		s.send(argument, catchUp...)
+		s.addLater("ring.1", "2\n")
+		s.addLater("ring.2", "3\n")
+		s.remove("app.log")
+		s.must(os.Link(s.path("ring.2"), s.path("app.log")))
+		if result := s.run(argument, catchUp...); !strings.Contains(result.Err, "ring.1 may have lines") {
+			s.Errorf("got %q", result.Err)
+		}
+	})
+}
+
+func TestLinks_ALogInALaterFolderIsNamed(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("2026/12/31/app.log", "1\n")
+		s.must(os.Symlink("2026/12/31/app.log", s.path("app.log")))
+		s.send(argument, catchUp...)
+		s.addLater("2027/01/01/app.log", "2\n")
+		s.warns("2027/01/01/app.log may have lines", argument, catchUp...)
+		s.send(argument, catchUp...)
+	})
+}

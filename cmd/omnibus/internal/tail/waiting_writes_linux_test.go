@@ -1,0 +1,67 @@
+package tail
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// duringBacklog calls change while the reader is blocked in the first file, and the second one has been the log for some time.
+func duringBacklog(t *testing.T, lines int, change func(f *folder)) (losses []DataLoss, messages string) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		follower, _, resume := stalled(f)
+		follower.Notify = func(text string) { messages += text + "\n" }
+		time.Sleep(5 * time.Second)
+		f.tick()
+		f.must(os.Rename(f.path, f.path+".2"))
+		f.reopen()
+		f.write(lines)
+		time.Sleep(5 * time.Second)
+		f.tick()
+		change(f)
+		f.tick()
+		f.reopen()
+		f.write(1)
+		time.Sleep(5 * time.Second)
+		resume()
+		losses = follower.Losses()
+	})
+	return losses, messages
+}
+
+func TestBacklog_LinesAfterTheCompressionAreReported(t *testing.T) {
+	for late := range 2 {
+		losses, messages := duringBacklog(t, 2, func(f *folder) {
+			f.rename()
+			f.gzip(f.path + ".1")
+			f.write(late)
+		})
+		if len(losses) != late || late > 0 && (losses[0].From != 14 || losses[0].Bytes != 7) {
+			t.Errorf("%d late lines: got the losses %+v and the messages %q", late, losses, messages)
+		}
+	}
+}
+
+func TestBacklog_AFileWithAnUnrelatedNameIsReported(t *testing.T) {
+	losses, messages := duringBacklog(t, 2, func(f *folder) { f.must(os.Rename(f.path, filepath.Join(filepath.Dir(f.path), "incident.txt"))) })
+	if len(losses) != 1 || filepath.Base(losses[0].File) != "incident.txt" {
+		t.Errorf("got the losses %+v and the messages %q", losses, messages)
+	}
+}
+
+func TestBacklog_ATruncationGetsAWarning(t *testing.T) {
+	if _, messages := duringBacklog(t, 2, (*folder).copyAndCut); !strings.Contains(messages, truncatedAfterCopy) {
+		t.Errorf("with a copy: got %q", messages)
+	}
+	if _, messages := duringBacklog(t, 1000, func(f *folder) {
+		f.must(os.Truncate(f.path, 2*headBytes))
+		f.write(1000)
+	}); !strings.Contains(messages, "has changed since it was first seen") {
+		t.Errorf("with more text than before: got %q", messages)
+	}
+}
