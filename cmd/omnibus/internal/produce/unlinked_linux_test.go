@@ -64,7 +64,7 @@ func TestResume_IgnoresUnrelatedDeletedFiles(t *testing.T) {
 	}})
 }
 
-func TestResume_WarnsOfLinesInARotatedFileThatWasMovedAway(t *testing.T) {
+func TestResume_WarnsOfLinesInAFileThatWasMovedAway(t *testing.T) {
 	if info, _ := os.ReadFile("/proc/self/fdinfo/1"); !strings.Contains(string(info), "ino:") {
 		t.Skip("/proc shows no inode numbers")
 	}
@@ -84,5 +84,22 @@ func TestResume_WarnsOfLinesInARotatedFileThatWasMovedAway(t *testing.T) {
 			l.send(args, 0, "moved to "+moved)
 		}
 	}
-	runLogs(t, map[string]func(*logs){"one log": story("app.log --follow --exit-at-end"), "a pattern": story("{d}/*.lo?")})
+	withoutRotation := func(args string) func(*logs) {
+		return func(l *logs) {
+			l.add("app.log", 5)
+			logger, _ := l.openInChild("app.log", os.O_WRONLY|os.O_APPEND)
+			l.send(args, 0)
+			moved := l.t.TempDir() + "/kept"
+			l.must(os.Rename(l.path("app.log"), moved))
+			l.add("app.log", 1)
+			l.send(args, 0, "missing")
+			_, err := logger.WriteString("late\n")
+			l.must(err)
+			l.send(args, 0, "moved to "+moved)
+		}
+	}
+	runLogs(t, map[string]func(*logs){
+		"one log": story("app.log --follow --exit-at-end"), "a pattern": story("{d}/*.lo?"),
+		"one log without rotation": withoutRotation("app.log --follow --exit-at-end --on-doubt again"), "a pattern without rotation": withoutRotation("{d}/*.lo?"),
+	})
 }
