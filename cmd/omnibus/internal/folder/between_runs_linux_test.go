@@ -302,3 +302,35 @@ func TestBetweenRuns_LateLinesGetAnotherKey(t *testing.T) {
 	s.add("app.log.1", "late\n")
 	s.warns("they are sent late\nhave another key", "", "--path-key")
 }
+
+func TestBetweenRuns_AFileIsEmptiedBeforeAFurtherRotation(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.3")
+		s.addLater("app.log.2", "2\n")
+		s.addLater("app.log.1", "3\n")
+		time.Sleep(40 * time.Millisecond)
+		s.must(os.Truncate(s.path("app.log.2"), 0))
+		s.addLater("app.log.1", "4\n")
+		s.addLater("app.log", "5\n")
+		s.warns("app.log.2 is empty, but was truncated", argument, catchUp...)
+	})
+}
+
+func TestBetweenRuns_AnEmptyLogIsFilledEmptiedAndCompressed(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.1")
+		s.addLater("app.log", "")
+		s.send(argument, catchUp...)
+		s.addLater("app.log", "2\n")
+		s.must(os.Truncate(s.path("app.log"), 0))
+		time.Sleep(40 * time.Millisecond)
+		s.rename("app.log.1", "app.log.2")
+		s.compress("app.log", "app.log.1.gz")
+		s.addLater("app.log", "3\n")
+		s.warns("truncated or touched", argument, catchUp...)
+	})
+}

@@ -81,7 +81,9 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 	selects := func(path string) bool { return v.matches(path) && !r.selection.excludes(path) }
 	add := func(path string) *tail.LogFolder {
 		if folders[path] == nil {
-			folders[path] = &tail.LogFolder{Path: path, Logs: make(map[string]string), Selects: selects, Excludes: r.selection.excludes, Writers: r.writers}
+			folders[path] = &tail.LogFolder{
+				Path: path, Logs: make(map[string]string), Removed: make(map[int64]string), Selects: selects, Excludes: r.selection.excludes, Writers: r.writers,
+			}
 		}
 		return folders[path]
 	}
@@ -95,6 +97,9 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 			continue
 		}
 		add(filepath.Dir(e.Path)).Logs[filepath.Base(e.Path)] = e.Path
+		if !e.isAtPath() || v.matched[e.Path] == nil {
+			add(filepath.Dir(e.Path)).Removed[e.Modified.UnixMicro()] = filepath.Base(e.Path)
+		}
 		if !e.link {
 			continue
 		}

@@ -83,12 +83,13 @@ func (f *Follower) FinishedFiles() []FinishedFile {
 
 // restoreFinished is the reverse of FinishedFiles.
 func (f *Follower) restoreFinished(list []FinishedFile) {
-	for len(list) > 0 && list[0].Length > 0 {
-		f.history.ends, list = append(f.history.ends, list[0]), list[1:]
-	}
 	s := &f.finished
-	for len(list) > 0 && list[0].Waiting {
-		s.waiting, list = append(s.waiting, list[0]), list[1:]
+	for ; len(list) > 0 && (list[0].Length > 0 || list[0].Waiting); list = list[1:] { // AddToBacklog mixes the two kinds
+		if list[0].Waiting {
+			s.waiting = append(s.waiting, list[0])
+		} else {
+			f.history.ends = append(f.history.ends, list[0])
+		}
 	}
 	if last := len(list) - 1; last >= 0 && list[last].Newest {
 		s.newestEmpty, list = &list[last], list[:last]

@@ -14,6 +14,7 @@ func TestRelatedFiles(t *testing.T) {
 		"2026-Dec-31-app.log": "app.log", "2026-12-31.log": "app.log", "old/app.log": "app.log", "old/2026/12/app.bak": "app.log",
 		"new.csv.old": "new.csv", "new.csv.Xa3fQz": "", "old/new.csv.1": "new.csv", "new.csv": "", "incoming/next.csv": "", "done/next.csv": "next.csv",
 		"backup-app.txt": "app.log", "app": "", "app.conf": "", "apple.log.1": "", "app-error.log": "", "app.log.pid": "", "app.log.omnibus": "",
+		"processed/next.csv": "next.csv", "old/app/app.log.1": "app.log",
 		"app-2.log": "", "app-2.log.1": "", "web/app.log": "", "web/app.log.1": "", "old/web/app.log.1": "", "excluded/app.log.1": "",
 	}
 	dir := t.TempDir()

@@ -158,7 +158,8 @@ func (f *Follower) describeEmptiedFile(list []foundFile, next foundFile) string 
 		if !at.isEmpty() || born.IsZero() {
 			continue
 		}
-		emptyUntil := latest(born.Add(creationDelay), creationTime(f.Path)) // a logger may truncate a new log when it opens it
+		rotated := slices.MinFunc([]time.Time{creationTime(next.name), creationTime(f.Path)}, time.Time.Compare)
+		emptyUntil := latest(born.Add(creationDelay), rotated) // a logger may truncate a new log when it opens it
 		if known := f.finished.newestEmpty; known != nil && known.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: born}) {
 			emptyUntil = known.Modified
 		} else if at.info.Size() > 0 { // an archive may have the modification time of a log that ended when the next one was created
@@ -267,13 +268,17 @@ func ReportListedRotation(config Config, saved SavedFile, modified time.Time) {
 		return saved.hasInodeOf(at) || !at.isOlderThan(modified) && !at.isEmpty() && (saved.Bytes > 0 || creationTime(at.name).After(modified))
 	})
 	log, err := sysfile.Stat(f.Path)
+	if err == nil && saved.Bytes == 0 && !saved.hasInodeOf(foundFile{name: f.Path, info: log}) && wasEmptiedAgain(list, modified) {
+		f.Notify(emptiedAgainMessage(f.Path))
+	}
 	if first < 0 || err != nil {
 		return
 	}
 	if f.compareWithPath(list[first]) != logContinued {
 		f.reportCopyOfSavedFile(list[first], &saved)
 	}
-	if sign := f.describeMissingRotation(list, first, foundFile{name: f.Path, info: log}); sign != "" {
+	next := foundFile{name: f.Path, info: log}
+	if sign := cmp.Or(f.describeMissingRotation(list, first, next), f.describeEmptiedFile(list[first+1:], next)); sign != "" {
 		f.Notify(missingFilesMessage(f.Path, sign))
 	}
 }

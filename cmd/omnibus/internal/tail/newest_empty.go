@@ -33,6 +33,8 @@ func (f *Follower) checkNewestEmptyLog() {
 	case known != nil && known.mayHaveExpired(rotated) && (len(rotated) > 1 || !f.isTracked(known) && !known.hasIdentityOf(log)):
 		f.Notify(f.Path + " was empty when it was last read, and all rotated files of that time are gone: if it got lines, they may have been " +
 			"deleted too; configure the logger to keep more files")
+	case known != nil && !known.hasIdentityOf(log) && !f.isTracked(known) && wasEmptiedAgain(rotated, known.Modified):
+		f.Notify(emptiedAgainMessage(f.Path))
 	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && f.bytesRead() > 0: // the caller checks the other cases
 		ReportTruncatedEmptyLog(f.Config, known.Modified)
 	}
@@ -45,6 +47,20 @@ func (f *Follower) checkNewestEmptyLog() {
 	} else {
 		f.finished.setNewestEmpty(nil)
 	}
+}
+
+// wasEmptiedAgain reports whether a log that was empty at a modification time has a rotated file that is empty with a later one.
+func wasEmptiedAgain(rotated []foundFile, modified time.Time) bool {
+	i := slices.IndexFunc(rotated, func(at foundFile) bool { return !at.isOlderThan(modified) })
+	if i < 0 || !rotated[i].isEmpty() {
+		return false
+	}
+	now, born := rotated[i].info.ModTime(), creationTime(rotated[i].name)
+	return now.After(modified) && !born.IsZero() && now.Sub(born).Abs() > creationDelay // a copy may have the time of its creation
+}
+
+func emptiedAgainMessage(path string) string {
+	return path + " was empty when it was last read, and was then truncated or touched, and rotated: if it had lines meanwhile, they are missing"
 }
 
 // mayHaveExpired reports whether there were rotations since an empty log was seen, and no file shows that its text was kept.

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -75,6 +76,8 @@ type LogFolder struct {
 	Since int64
 	// Logs has the paths of the known logs by their names in this folder. The two differ for a symbolic link.
 	Logs map[string]string
+	// Removed has the names of the files that have left the folder, by their modification times in microseconds since 1970.
+	Removed map[int64]string
 	// Selects reports whether a file with this path would be sent. Excludes reports whether a file or folder is left out on purpose.
 	Selects, Excludes func(path string) bool
 	// Writers is the result of FindWriters before any log was opened.
@@ -130,13 +133,17 @@ func (s *relatedSearch) search(folder string, depth int) {
 		return
 	}
 	s.visited[folder] = true
-	own := depth == 0 || hasOnlyRotationWords(filepath.Base(folder))
+	own := depth == 0 || hasOnlyRotationWords(filepath.Base(folder)) || archiveFolder.MatchString(filepath.Base(folder))
+	renamings := sync.OnceValue(func() []renaming { return s.findRenamings(folder, listing) })
 	for _, entry := range listing.Entries {
 		name, path := entry.Name(), filepath.Join(folder, entry.Name())
 		if entry.IsDir() || s.Selects(path) {
 			continue
 		}
 		log := s.logOf(trimCompressedSuffix(name), hasCompressedSuffix(name), own)
+		if log == "" {
+			log = s.pathBefore(trimCompressedSuffix(name), renamings())
+		}
 		if folder != s.Path && log != "" && s.isSelectedLog(filepath.Join(folder, filepath.Base(log))) {
 			continue // the search of that folder finds it
 		}
@@ -156,7 +163,8 @@ func (s *relatedSearch) search(folder string, depth int) {
 	s.searchDeletedFiles(folder, own)
 	for _, entry := range listing.folders {
 		path := filepath.Join(folder, entry.Name())
-		if (depth == 0 && !s.Excludes(path) || depth <= datedFolderDepth && hasOnlyRotationWords(entry.Name())) && !stateName.MatchString(entry.Name()) {
+		archive := hasOnlyRotationWords(entry.Name()) || depth > 0 && own && s.byStem[entry.Name()] != ""
+		if (depth == 0 && !s.Excludes(path) || depth <= datedFolderDepth && archive) && !stateName.MatchString(entry.Name()) {
 			s.search(path, depth+1)
 		}
 	}

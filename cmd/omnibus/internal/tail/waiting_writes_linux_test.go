@@ -16,7 +16,7 @@ func duringBacklog(t *testing.T, lines int, change func(f *folder)) (losses []Da
 		f.write(2)
 		follower, _, resume := stalled(f)
 		follower.Notify = func(text string) { messages += text + "\n" }
-		time.Sleep(5 * time.Second)
+		time.Sleep(5500 * time.Millisecond) // between two observations
 		f.tick()
 		f.must(os.Rename(f.path, f.path+".2"))
 		f.reopen()
@@ -63,5 +63,13 @@ func TestBacklog_ATruncationGetsAWarning(t *testing.T) {
 		f.write(1000)
 	}); !strings.Contains(messages, "has changed since it was first seen") {
 		t.Errorf("with more text than before: got %q", messages)
+	}
+}
+
+func TestAddToBacklog_KeepsTheFilesThatAlreadyWait(t *testing.T) {
+	stored := []FinishedFile{{Fingerprint: Fingerprint{Bytes: 1}, Length: 1}, {Fingerprint: Fingerprint{Bytes: 2}, Waiting: true}}
+	f := newFollower(Config{Finished: AddToBacklog(stored, SavedFile{Fingerprint: Fingerprint{Bytes: 3}})})
+	if len(f.finished.waiting) != 2 || len(f.history.ends) != 1 {
+		t.Errorf("got the backlog %v and the ends %v", f.finished.waiting, f.history.ends)
 	}
 }
