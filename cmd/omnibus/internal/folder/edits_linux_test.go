@@ -2,6 +2,7 @@ package folder_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"strings"
 	"sync"
@@ -104,5 +105,18 @@ func TestFollow_ReportsTheLinesOfAQuietLogThatWasMovedAway(t *testing.T) {
 	})
 	if !strings.Contains(messages, "was moved away after line 1") || !strings.Contains(messages, "its lines after byte 2 are not sent") {
 		t.Errorf("the messages are %q", messages)
+	}
+}
+
+func TestFollow_FilesThatWaitForEachOtherDoNotWaitForScans(t *testing.T) {
+	const files = 100 // more than there are scans
+	values, messages := followSimulated(t, func(s *site, free func()) {
+		free()
+		for i := range files {
+			s.add(fmt.Sprint("orders.txt.", 1700000000+i), fmt.Sprintln(i))
+		}
+	})
+	if len(strings.Fields(values)) != files {
+		t.Errorf("stored %q with the messages %q", values, messages)
 	}
 }

@@ -45,6 +45,7 @@ type fileEntry struct {
 	mustExit bool       // the session must not linger
 	ran      bool       // a session has ended in this process
 	replaced bool       // it was reported that another file is sent in its place
+	awaited  bool       // it is the after of another entry
 	after    *fileEntry // the file that must be read first, or nil
 
 	failure string // why the last session failed

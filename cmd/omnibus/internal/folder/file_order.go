@@ -113,6 +113,11 @@ func (o *fileOrder) mayBegin(e *fileEntry) bool {
 
 // endTurn lets the next file begin, unless this one still has older text.
 func (s *readSession) endTurn() {
+	if e := s.entry; e.awaited && e.unblocksSuccessors() {
+		e.awaited = false
+		s.unblocked.Store(true)
+		s.wakeLoop()
+	}
 	if o := &s.order; o.turn == s {
 		o.turn, o.barrier = nil, min(o.barrier, s.entry.unreadSince())
 		s.wakeLoop()

@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -43,6 +44,7 @@ type runner struct {
 	removed   []removedFile // only the goroutine of Run uses it
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
+	unblocked atomic.Bool   // an entry no longer waits for its after
 	sessions  sync.WaitGroup
 
 	// parsing is held by a session except while it reads or waits. So parsers, encoders and Output need no locks, and all sessions
@@ -171,6 +173,9 @@ func (r *runner) loop(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-r.ended:
+			if r.unblocked.Swap(false) {
+				r.queueDueEntries()
+			}
 		case <-ticks.C:
 			relist := r.runsForever() && time.Since(relisted) > relistInterval
 			if relist {
@@ -245,6 +250,9 @@ func (r *runner) queueDueEntries() {
 		}
 		if e.isAtPath() {
 			r.keepFileOpen(e)
+		}
+		if e.after != nil && !e.after.unblocksSuccessors() {
+			e.after.awaited = true
 		}
 		if !e.queued && !e.running && r.needsSession(e) {
 			e.queued, r.queue = true, append(r.queue, e)

@@ -146,6 +146,7 @@ func (s *readSession) readToEOF(ctx context.Context, file *os.File) error {
 
 // finishRemovedFile sends the rest of a file that is no longer at its path, or reports it.
 func (s *readSession) finishRemovedFile(ctx context.Context) error {
+	tail.ReportLostBacklog(s.config, s.at.Part)
 	err := errGone
 	if s.held != nil {
 		err = s.readHeldFile(ctx)

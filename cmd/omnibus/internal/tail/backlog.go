@@ -30,7 +30,7 @@ func (f *Follower) recordBacklog() {
 		}
 	}
 	for _, at := range files {
-		file := FinishedFile{Waiting: true, Inode: inode(at.info), Modified: at.info.ModTime(), Size: at.info.Size()}
+		file := FinishedFile{Waiting: true, Inode: inode(at.info), Born: creationTime(at.name), Modified: at.info.ModTime(), Size: at.info.Size()}
 		at.withContent(func(text io.Reader) error { // a file that cannot be read is reported at its turn
 			head, _ := io.ReadAll(io.LimitReader(text, headBytes))
 			head, _, _ = bytes.Cut(head, []byte{0}) // the reader may skip NULs
@@ -38,11 +38,22 @@ func (f *Follower) recordBacklog() {
 			return nil
 		})
 		if file.Bytes > 0 && !at.isSameFile(known) {
+			f.reportCopyOfWaitingLog(at)
 			f.finished.removeWaiting(func(other FinishedFile) bool {
 				return other.Fingerprint == file.Fingerprint || other.Bytes > 0 && other.Inode == file.Inode && at.hasPrefix(&other.Fingerprint)
 			})
 			f.finished.waiting = append(f.finished.waiting, file)
 			f.history.recordEnd(at)
+		}
+	}
+}
+
+// reportCopyOfWaitingLog calls reportTruncation if a file has the text with which the log waited in an earlier process.
+func (f *Follower) reportCopyOfWaitingLog(at foundFile) {
+	born := creationTime(f.Path)
+	for _, log := range f.finished.waiting {
+		if !born.IsZero() && log.Born.Equal(born) && at.hasPrefix(&log.Fingerprint) && !log.BeginsFile(f.Path) {
+			f.reportCopyOfSavedFile(at, &SavedFile{LocationHints: LocationHints{Inode: log.Inode, Born: log.Born}})
 		}
 	}
 }
@@ -106,6 +117,24 @@ func (f *Follower) reportLostBacklog() {
 	if search.searchErr != nil || !search.isStillAtEnd() {
 		return
 	}
+	f.reportWaitingFiles(nearby, search.checkedFiles(nearby))
+}
+
+// ReportLostBacklog is for a log that no follower can continue, because its saved file is gone. It reports the files of Config.Finished that
+// waited, and are gone too.
+func ReportLostBacklog(config Config, gone SavedFile) {
+	f := newFollower(config)
+	f.finished.removeWaiting(func(file FinishedFile) bool { return file.Head == gone.Head })
+	if len(f.finished.waiting) == 0 {
+		return
+	}
+	f.resolved = f.Path
+	nearby := f.listNearby(time.Time{})
+	f.reportWaitingFiles(nearby, f.checkedFiles(nearby))
+}
+
+// reportWaitingFiles empties the backlog, and reports the texts that none of the checkedFiles has.
+func (f *Follower) reportWaitingFiles(nearby, checked []foundFile) {
 	for _, file := range f.finished.removeWaiting(func(FinishedFile) bool { return true }) {
 		f.history.forget(file)
 		text := fmt.Sprintf("a file of %s had %d unread bytes at %s, and was deleted, moved or truncated before its turn: they are not sent",
@@ -115,7 +144,7 @@ func (f *Follower) reportLostBacklog() {
 		case file.Bytes == 0:
 			f.Notify(fmt.Sprintf("a file of %s had %d bytes at %s, could not be read, and is gone: its lines may be missing",
 				f.Path, file.Size, file.Modified.Format(time.RFC3339)))
-		case slices.ContainsFunc(search.checkedFiles(nearby), hasText):
+		case slices.ContainsFunc(checked, hasText):
 		case i >= 0:
 			f.reportUnrelatedName(nearby[i], file.Size)
 		case f.Neighbors != nil:
@@ -137,7 +166,9 @@ func (s *pathHistory) unreadFiles() (files []FinishedFile) {
 	defer s.mu.Unlock()
 	for _, seen := range s.list {
 		if !seen.read && seen.head.Bytes > 0 {
-			files = append(files, FinishedFile{Fingerprint: seen.head, Waiting: true, Inode: inode(seen.info), Modified: seen.info.ModTime(), Size: seen.info.Size()})
+			files = append(files, FinishedFile{
+				Fingerprint: seen.head, Waiting: true, Inode: inode(seen.info), Born: seen.born, Modified: seen.info.ModTime(), Size: seen.info.Size(),
+			})
 		}
 	}
 	return files

@@ -117,8 +117,7 @@ func (f *Follower) findAtOriginalPath(sum *Fingerprint) (at foundFile, err error
 	return at, nil
 }
 
-// linkCheckGapMax is the longest interval between two checks of a link after which its new target still counts as the direct
-// successor.
+// linkCheckGapMax is the longest interval between two checks of a link that does not count as a pause.
 const linkCheckGapMax = time.Second
 
 // pathWatch records what the path named since the last file was opened.
@@ -136,7 +135,7 @@ func (w *pathWatch) record(same bool) {
 	}
 }
 
-// sawChange reports whether the checks were frequent enough to know that the path named no third file in between.
+// sawChange reports whether the checks were frequent enough to know that the path named no older file in between.
 func (w *pathWatch) sawChange() bool {
 	return !w.same.IsZero() && w.other.Sub(w.same) <= linkCheckGapMax
 }
@@ -168,10 +167,26 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 	if sure {
 		return append(next, between...)
 	}
-	if !f.watched.sawChange() {
-		f.reportUncertainSuccessor(last.target, target, between)
+	observed := f.history.unreadAmong(s.files(), last.born)
+	f.reportUncertainSuccessor(last.target, target, slices.DeleteFunc(between, func(at foundFile) bool {
+		older := !at.info.ModTime().After(last.info.ModTime()) || creationTime(at.name).Before(last.born)
+		return slices.ContainsFunc(observed, at.isSameFile) || older && f.watched.sawChange()
+	}))
+	return append(next, observed...)
+}
+
+// unreadAmong returns those of the files that were created after a time and seen at the path, in that order.
+func (s *pathHistory) unreadAmong(files []foundFile, after time.Time) (unread []foundFile) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, seen := range s.list {
+		if !seen.read && seen.born.After(after) {
+			if i := slices.IndexFunc(files, seen.isRenamedTo); i >= 0 {
+				unread = append(unread, files[i])
+			}
+		}
 	}
-	return next
+	return unread
 }
 
 // filesRenamedSince handles loggers that also rename a dated file when it is full. If the last file was renamed, next has the

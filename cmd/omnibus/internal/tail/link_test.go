@@ -148,13 +148,17 @@ func (l *linked) check(files, beside, told []string, read int) {
 	}
 }
 
-func TestALinkThatIsSeenToChangeLeavesNoDoubt(t *testing.T) {
+func TestALinkThatIsSeenToChangeLeavesNoDoubtAboutOlderLogs(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		l := &linked{T: t, dir: dir, path: filepath.Join(dir, "app.log"), now: time.Now()}
+		f := &folder{T: t, path: l.path}
+		f.needs("creation times", !creationTime(dir).IsZero())
+		l.day("app-errors.log", 0)
+		f.tick()
 		l.day("app-Mon.log", 0)
 		l.leadTo("app-Mon.log")
-		p, err := start(&folder{T: t, path: l.path}, nil)
+		p, err := start(f, nil)
 		l.must(err)
 		time.Sleep(time.Second)
 		for _, name := range []string{"app-errors.log", "app-Tue.log"} {

@@ -118,7 +118,6 @@ func (s *pathHistory) observe(path string, ended bool) {
 		seen.read = false
 	}
 	changed := seen.info == nil || !isFileUnchanged(seen.info, info)
-	grown := seen.info != nil && info.Size() > seen.info.Size() // preallocated space may be filled in any order
 	seen.pause = seen.pause || s.paused && changed && !seen.whole // so little text does not show a truncation
 	seen.info, seen.last, s.paused = info, now, false
 	if !seen.whole {
@@ -126,7 +125,7 @@ func (s *pathHistory) observe(path string, ended bool) {
 		seen.head, seen.whole, _ = headFingerprintOf(file)
 	}
 	if changed {
-		if last, err := checksumBefore(file, s.logEnd.Length); err == nil && grown && last != s.logEnd.LastCRC { // overwritten
+		if last, err := checksumBefore(file, s.logEnd.Length); err == nil && last != s.logEnd.LastCRC { // overwritten
 			s.addEnd(s.logEnd)
 		}
 		if end := endOfText(file, info.Size(), seen.head); end.Length > s.logEnd.Length {

@@ -87,7 +87,7 @@ func (s *datedSeries) files() (list []foundFile) {
 		if plain == trimCompressedSuffix(s.from) || plain == trimCompressedSuffix(s.to) || !s.name.MatchString(plain) {
 			continue
 		}
-		if info, err := sysfile.Stat(name); err == nil && info.Mode().IsRegular() {
+		if info, err := sysfile.Stat(name); err == nil && info.Mode().IsRegular() && !isFileAt(info, s.to) { // the link may match too
 			list = append(list, foundFile{name: name, info: info, target: plain})
 		}
 	}
@@ -104,7 +104,7 @@ func (s *datedSeries) between(since, until time.Time, known []foundFile) (list [
 		case slices.ContainsFunc(known, func(other foundFile) bool { return other.name == at.name }):
 		case s.compare(s.from, at.name) < 0 && s.compare(at.name, s.to) < 0:
 			list = append(list, at)
-		case at.info.ModTime().After(since) && at.info.ModTime().Before(until):
+		case at.info.ModTime().After(since) && !at.info.ModTime().After(until):
 			others = append(others, at)
 		}
 	}

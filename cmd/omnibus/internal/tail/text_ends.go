@@ -15,6 +15,12 @@ import (
 // endOfText returns the end of a file that begins with head. It is zero if the file has no text, or has just been truncated.
 func endOfText(file *os.File, size int64, head Fingerprint) FinishedFile {
 	length := textEnd(file, size)
+	if size-length >= bomBytesMax { // a line may be copied to preallocated space in any order
+		text := make([]byte, min(length, recentBytes))
+		if n, _ := file.ReadAt(text, length-int64(len(text))); slices.Contains(text[:n], 0) {
+			return FinishedFile{}
+		}
+	}
 	last, err := checksumBefore(file, length)
 	if err != nil || head.Bytes == 0 || !head.isPrefixOf(io.NewSectionReader(file, 0, length)) {
 		return FinishedFile{}

@@ -73,3 +73,32 @@ func TestAddToBacklog_KeepsTheFilesThatAlreadyWait(t *testing.T) {
 		t.Errorf("got the backlog %v and the ends %v", f.finished.waiting, f.history.ends)
 	}
 }
+
+func TestBacklog_ChangesDuringARestartAreReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needs("creation times", !creationTime(f.path).IsZero())
+		var messages []string
+		config := Config{Path: f.path, Notify: func(text string) { messages = append(messages, text) }}
+		f.write(1)
+		first, err := IdentifyByContent(config)
+		f.must(err)
+		restart := func() {
+			follower, err := Follow(config, []SavedFile{first})
+			f.must(err)
+			config.Finished = follower.FinishedFiles()
+			follower.Close()
+		}
+		f.nextLog()
+		restart()
+		f.tick()
+		f.shift(false)
+		f.copyAndCut()
+		restart()
+		f.wantMessage(messages, truncatedAfterCopy)
+		f.must(os.Remove(f.path + ".2"))
+		f.must(os.Remove(f.path + ".1"))
+		ReportLostBacklog(config, first)
+		f.wantMessage(messages, "before its turn")
+	})
+}
