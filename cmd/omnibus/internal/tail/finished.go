@@ -136,7 +136,15 @@ func (f *Follower) recordFinished() {
 	}) {
 		return
 	}
-	f.finished.set(append(list[max(0, len(list)+1-finishedMax):], file))
+	f.finished.set(f.trimFinished(append(list, file)))
+}
+
+// trimFinished returns the last finishedMax files, and the older ones that have had late writes and may get more.
+func (f *Follower) trimFinished(list []FinishedFile) []FinishedFile {
+	old := max(0, len(list)-finishedMax)
+	return append(slices.DeleteFunc(slices.Clone(list[:old]), func(file FinishedFile) bool {
+		return file.Reported <= file.Bytes || !slices.ContainsFunc(f.silentCopy().listRotated(), file.isSameFile)
+	}), list[old:]...)
 }
 
 func (f *Follower) isAtPath(of *fileIdentity) bool {
@@ -327,5 +335,5 @@ func (f *Follower) reportLateWrite(name string, from, more int64) {
 		return
 	}
 	f.reportLoss(DataLoss{File: name, From: from, Bytes: more, Why: "written after the next file had begun"},
-		fmt.Sprintf("%d bytes were appended to %s after byte %d when the next file had already begun: they are not sent", more, name, from))
+		fmt.Sprintf("%d bytes were appended to %s after byte %d when the next file had already begun: they are not sent, nor are any further ones", more, name, from))
 }

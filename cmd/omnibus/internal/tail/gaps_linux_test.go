@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -174,4 +175,32 @@ func TestARunningFollowerWarnsOfAGapInTheNumbers(t *testing.T) {
 		p.kill(nil, nil)
 		f.wantMessage(p.told, "no file with the number 1")
 	})
+}
+
+func TestLateLinesInAnOldShortFileAreReportedAndNothingIsReadTwice(t *testing.T) {
+	for _, lateFrom := range []int{1, finishedMax + 2} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.needs("creation times", !creationTime(f.path).IsZero())
+			f.write(1)
+			job := newCron(f)
+			job.run()
+			for n := 1; n <= finishedMax+2; n++ {
+				f.nextLog()
+				if n == 1 {
+					job.run()
+				}
+				old := fmt.Sprint(f.path, ".", n)
+				if f.tick(); n >= lateFrom {
+					f.appendTo(old, "late\n")
+				}
+				if _, messages := job.run(); n >= lateFrom {
+					f.wantMessage(messages, old)
+				}
+			}
+			if job.text.String() != f.written.String() {
+				t.Errorf("read %q, want %q", &job.text, &f.written)
+			}
+		})
+	}
 }

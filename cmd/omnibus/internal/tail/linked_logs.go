@@ -12,39 +12,28 @@ import (
 
 // withHardLinks returns the folder with the further names of its logs, such as access_log for rotatelogs -L current.
 func (l *LogFolder) withHardLinks(listings *DirCache) *LogFolder {
+	byInode := make(map[uint64]string)
+	for _, path := range l.Logs {
+		if info, err := sysfile.Stat(path); err == nil && hasSeveralNames(info) {
+			byInode[inode(info)] = path
+		}
+	}
 	listing, err := listings.Read(l.Path)
-	if err != nil {
+	if err != nil || len(byInode) == 0 {
 		return l
 	}
 	linked := *l
 	linked.Logs = maps.Clone(l.Logs)
-	var byInode map[uint64]string
 	for _, entry := range listing.Entries {
-		if _, known := l.Logs[entry.Name()]; known {
-			continue
-		}
 		info, err := sysfile.Lstat(filepath.Join(l.Path, entry.Name()))
-		if err != nil || !info.Mode().IsRegular() || !hasSeveralNames(info) {
+		if err != nil || byInode[inode(info)] == "" || l.Logs[entry.Name()] != "" {
 			continue
 		}
-		if byInode == nil {
-			byInode = l.logsByInode()
-		}
-		if _, name := LinkTargetName(entry.Name()); byInode[inode(info)] != "" && l.Logs[name] == "" {
+		if _, name := LinkTargetName(entry.Name()); l.Logs[name] == "" {
 			linked.Logs[name] = byInode[inode(info)]
 		}
 	}
 	return &linked
-}
-
-func (l *LogFolder) logsByInode() map[uint64]string {
-	logs := make(map[uint64]string)
-	for _, path := range l.Logs {
-		if info, err := sysfile.Stat(path); err == nil {
-			logs[inode(info)] = path
-		}
-	}
-	return logs
 }
 
 // datedPath matches the end of a path like logs/2026/12/31 or logs/2026-12.

@@ -1,7 +1,9 @@
 package tail
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -93,7 +95,7 @@ func (f *Follower) orderOf(file os.FileInfo, known *fileIdentity) RotationOrder 
 	if i := slices.IndexFunc(list, func(at foundFile) bool { return os.SameFile(at.info, file) }); i >= 0 {
 		list = slices.DeleteFunc(list[:i], func(at foundFile) bool { // its name alone must not make an unread file an older one
 			return known != nil && known.order.Older != nil && !untimed && at.info.ModTime().After(file.ModTime()) &&
-				!slices.Contains(known.order.Older, heads[at.name].crc)
+				!slices.Contains(known.order.Older, heads[at.name].crc) && !known.hasGrownPredecessor(at)
 		})
 	} else {
 		untimed = false // the files that follow it will have true times
@@ -309,7 +311,8 @@ func (f *Follower) relativeAges(list []foundFile, own string, of *fileIdentity) 
 			ages[at.name] = ageOlder
 		case h.crc == 0 || listed(h.crc):
 			ages[at.name] = ageUnknown
-		case slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.isSameFile(at) }):
+		case slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.isSameFile(at) }),
+			of.hasGrownPredecessor(at):
 			ages[at.name] = ageOlder
 		case !of.order.Untimed && slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.mayHaveBecome(at, list) }):
 			ages[at.name] = ageFinished
@@ -320,6 +323,23 @@ func (f *Follower) relativeAges(list []foundFile, own string, of *fileIdentity) 
 		}
 	}
 	return ages
+}
+
+// hasGrownPredecessor reports whether at is one of the older files, whose head has changed because it was short and got late lines.
+func (of *fileIdentity) hasGrownPredecessor(at foundFile) (grown bool) {
+	if begun := creationTime(at.name); begun.IsZero() || !begun.Before(of.born) || !begun.Before(of.since) {
+		return false
+	}
+	at.withContent(func(text io.Reader) error { // a file that cannot be read is not recognized
+		var sum Fingerprint
+		head, _ := io.ReadAll(io.LimitReader(text, headBytes))
+		for line := range bytes.Lines(head) {
+			sum.Add(line)
+			grown = grown || slices.Contains(of.order.Older, sum.Head)
+		}
+		return nil
+	})
+	return grown
 }
 
 // countInversions returns the number of pairs of files in which the newer one comes first.
