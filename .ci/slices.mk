@@ -81,10 +81,10 @@ platforms.paths := .ci/platforms %_windows.go $(addprefix internal/,syserr/% sys
 slice-platforms:
 	@.ci/platforms
 
-# Under wine, each file operation is a request to its server. These tests keep one core busy for ten minutes.
+# Under wine, each file operation is a request to its server. These tests keep one core busy for 20 minutes, and take twice as long beside the others.
 windows-logs.paths := .ci/platforms internal/sysfile/% cmd/omnibus/internal/tail/%
 slice-windows-logs:
-	@.ci/platforms test -vet=off -short -timeout 45m ./cmd/omnibus/internal/tail
+	@.ci/platforms test -vet=off -short -timeout 70m ./cmd/omnibus/internal/tail
 
 # Compiles the command for the other platforms into Go's cache.
 platforms-packages:

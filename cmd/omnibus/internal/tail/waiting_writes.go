@@ -22,6 +22,9 @@ type waitingWatches struct {
 
 // watchWaitingFiles watches the file at the path, and reports the earlier ones that have grown after their deletion.
 func (f *Follower) watchWaitingFiles() {
+	if !keepsRotatedOpen {
+		return
+	}
 	for _, loss := range f.waiting.check(f) {
 		f.reportLoss(loss, RemovedFileMessage(loss))
 	}
@@ -45,7 +48,7 @@ func (w *waitingWatches) check(f *Follower) (losses []DataLoss) {
 		}
 		return !more
 	})
-	if unwatched && keepsRotatedOpen && !f.isClosed() {
+	if unwatched && !f.isClosed() {
 		w.add(Config{Path: f.Path, Olddir: f.Olddir})
 	}
 	return losses
