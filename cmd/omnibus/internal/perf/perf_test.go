@@ -135,7 +135,7 @@ func TestExitCodeTellsWhatBecameOfTheRecords(t *testing.T) {
 		code  int
 	}{
 		{"nothing delivered", "", func(c *kafkatest.Cluster) { c.Fail(kafkatest.Produce, refused, kafkatest.Always) }, cli.ExitFatal},
-		{"some not written", " --throughput 200", func(c *kafkatest.Cluster) { c.Fail(kafkatest.Produce, refused, 1) }, cli.ExitNotWritten},
+		{"some not written", " -X batch.size=1000 -X max.request.size=2000", func(c *kafkatest.Cluster) { c.Fail(kafkatest.Produce, refused, 1) }, cli.ExitNotWritten},
 		{"nobody answers", " -X max.block.ms=500", func(c *kafkatest.Cluster) { c.Swallow(kafkatest.Any, kafkatest.Always) }, cli.ExitFatal},
 		{"refused without acks", " -X acks=0", func(c *kafkatest.Cluster) { c.Disconnect(kafkatest.Produce, kafkatest.Always) }, cli.ExitUnknown},
 		{"no such file", " --payload-file no/such/file", func(*kafkatest.Cluster) {}, cli.ExitUsage},
