@@ -39,14 +39,15 @@ type fileEntry struct {
 	heldStamp   fileStat
 	heldDeleted bool
 
-	wake     bool // a session is due, whatever now is
-	queued   bool
-	running  bool
-	mustExit bool       // the session must not linger
-	ran      bool       // a session has ended in this process
-	replaced bool       // it was reported that another file is sent in its place
-	awaited  bool       // it is the after of another entry
-	after    *fileEntry // the file that must be read first, or nil
+	wake      bool // a session is due, whatever now is
+	queued    bool
+	running   bool
+	mustExit  bool       // the session must not linger
+	ran       bool       // a session has ended in this process
+	replaced  bool       // it was reported that another file is sent in its place
+	unmatched bool       // a session has detached it, and no snapshot has been matched since
+	awaited   bool       // it is the after of another entry
+	after     *fileEntry // the file that must be read first, or nil
 
 	failure string // why the last session failed
 	tried   pathState

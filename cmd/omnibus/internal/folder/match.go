@@ -79,7 +79,7 @@ func (a *fileMatcher) buildIndex() {
 		a.compresses[log] = slices.ContainsFunc(files, func(f *file) bool { return f.hasRelation(tail.Infixed, log) && tail.HasCompressedName(f.path) })
 	}
 	for _, e := range a.entries {
-		if !e.isFreeSlot() {
+		if e.unmatched = false; !e.isFreeSlot() {
 			a.indexEntry(e)
 		}
 	}

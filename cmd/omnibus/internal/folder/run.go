@@ -267,7 +267,7 @@ func (r *runner) needsSession(e *fileEntry) bool {
 	switch {
 	case !e.isAtPath(): // before a loss is reported, a later view may show the file under another name
 		gone := time.Since(e.Gone)
-		return !e.Closed && (e.held != nil || !e.Pending || gone > settleTime && !r.hasActiveCandidates() || gone > 2*growingMax)
+		return !e.Closed && !e.unmatched && (e.held != nil || !e.Pending || gone > settleTime && !r.hasActiveCandidates() || gone > 2*growingMax)
 	case e.after != nil && !e.after.unblocksSuccessors(), r.view.mayBeIncompleteFor(e.Path):
 		return false
 	case e.failure != "":

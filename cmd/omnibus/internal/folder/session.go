@@ -419,7 +419,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 			e.Part.Fingerprint = s.at.Part.Fingerprint
 		}
 		s.detachFromPath(e)
-		if s.stale, e.Closed = true, err == errFinished; e.Closed {
+		if s.stale, e.unmatched, e.Closed = true, true, err == errFinished; e.Closed {
 			s.closeIdleFile(e)
 		}
 	case err == errReassign || errors.Is(err, tail.ErrRotating):

@@ -66,12 +66,12 @@ func (f *Follower) Losses() []DataLoss {
 	return slices.Clone(f.history.losses)
 }
 
-// reportLoss records and reports a loss.
+// reportLoss records and reports a loss. It is safe for concurrent use.
 func (f *Follower) reportLoss(loss DataLoss, text string) {
 	f.history.mu.Lock()
 	f.history.losses = append(f.history.losses, loss)
 	f.history.mu.Unlock()
-	f.Notify(text)
+	f.Config.Notify(text)
 }
 
 // observeGapMax is the time between two checks above which the path counts as not watched.

@@ -64,17 +64,26 @@ func (f *Follower) untilUndisturbed(search func() error) (err error) {
 // continueSearch is atomically for a step that relies on an earlier search.
 func (f *Follower) continueSearch(reads *readSet, search func() error) error {
 	var messages []string
-	notify, reported := f.Notify, f.searchState
-	f.reads, f.Notify = reads, func(text string) { messages = append(messages, text) }
+	outer, reported := f.pending, f.searchState
+	f.reads, f.pending = reads, &messages
 	err := search()
-	if f.reads, f.Notify = nil, notify; !f.isCurrent(reads) {
+	if f.reads, f.pending = nil, outer; !f.isCurrent(reads) {
 		f.searchState, f.searchErr = reported, ErrRotating
 		return ErrRotating
 	}
 	for _, text := range messages {
-		notify(text)
+		f.Notify(text)
 	}
 	return err
+}
+
+// Notify calls Config.Notify, or defers that until the present search has succeeded. Only the reading goroutine may call it.
+func (f *Follower) Notify(text string) {
+	if f.pending != nil {
+		*f.pending = append(*f.pending, text)
+		return
+	}
+	f.Config.Notify(text)
 }
 
 // isCurrent reports whether no file of a read set was renamed, replaced or truncated, and none was added. They may have grown.

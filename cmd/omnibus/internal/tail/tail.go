@@ -83,7 +83,7 @@ type Config struct {
 	Finished []FinishedFile
 	// Inventory is what Follower.InventoryState returned in an earlier process.
 	Inventory InventoryState
-	// Notify is called with messages for the user.
+	// Notify is called with messages for the user, also by the goroutine that calls ObservePath.
 	Notify func(string)
 	// Interrupted, if not nil, is called while Follow or FollowAfterGone waits. If it returns an error, they return it.
 	Interrupted func() error
@@ -96,8 +96,9 @@ var errClosed = errors.New("following has stopped")
 // returns.
 type Follower struct {
 	Config
-	resolved string   // the path without symbolic links, when it last existed
-	reads    *readSet // of the search that is in progress, or nil
+	resolved string    // the path without symbolic links, when it last existed
+	reads    *readSet  // of the search that is in progress, or nil
+	pending  *[]string // its messages
 	searchState
 
 	next     []foundFile       // files to open, in this order

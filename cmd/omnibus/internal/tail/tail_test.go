@@ -166,7 +166,10 @@ const truncatedAfterCopy = "was truncated after its copy"
 
 // collect returns a Config.Notify that appends all other messages to a list.
 func collect(messages *[]string) func(string) {
+	var mu sync.Mutex
 	return func(text string) {
+		mu.Lock()
+		defer mu.Unlock()
 		if !strings.Contains(text, truncatedAfterCopy) {
 			*messages = append(*messages, text)
 		}

@@ -32,8 +32,8 @@ func (f *Follower) startInventory() {
 	}
 	f.resolveSymlinks()
 	f.unsent.writers = FindWriters()
-	f.unsent.inventory = NewInventory(f.Inventory, f.Notify)
-	f.Notify = f.unsent.inventory.Notify
+	f.unsent.inventory = NewInventory(f.Inventory, f.Config.Notify)
+	f.Config.Notify = f.unsent.inventory.Notify
 	if f.Inventory.Capacity == 0 {
 		f.unsent.inventory.Start(f.relatedFiles())
 	}
@@ -111,7 +111,7 @@ func (f *Follower) reportUnsentFiles(files []RelatedFile) {
 // silentCopy returns a follower for searches that must not print anything, or change what is read.
 func (f *Follower) silentCopy() *Follower {
 	search := newFollower(f.Config)
-	search.Notify, search.resolved, search.oldKind, search.last = func(string) {}, f.resolved, f.oldKind, f.last
+	search.Config.Notify, search.resolved, search.oldKind, search.last = func(string) {}, f.resolved, f.oldKind, f.last
 	search.finished.set(f.finished.get())
 	return search
 }

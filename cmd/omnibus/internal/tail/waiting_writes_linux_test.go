@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,7 +16,13 @@ func duringBacklog(t *testing.T, lines int, change func(f *folder)) (losses []Da
 		f := newFolder(t)
 		f.write(2)
 		follower, _, resume := stalled(f)
-		follower.Notify = func(text string) { messages += text + "\n" }
+		var mu sync.Mutex
+		follower.Config.Notify = func(text string) {
+			mu.Lock()
+			defer mu.Unlock()
+			messages += text + "\n"
+		}
+		follower.Losses() // its lock publishes the change to the observing goroutine
 		time.Sleep(5500 * time.Millisecond) // between two observations
 		f.tick()
 		f.must(os.Rename(f.path, f.path+".2"))
@@ -29,6 +36,7 @@ func duringBacklog(t *testing.T, lines int, change func(f *folder)) (losses []Da
 		f.write(1)
 		time.Sleep(5 * time.Second)
 		resume()
+		synctest.Wait()
 		losses = follower.Losses()
 	})
 	return losses, messages
@@ -101,4 +109,24 @@ func TestBacklog_ChangesDuringARestartAreReported(t *testing.T) {
 		ReportLostBacklog(config, first)
 		f.wantMessage(messages, "before its turn")
 	})
+}
+
+func TestObservePath_ReportsALossDuringASearchThatIsDiscarded(t *testing.T) {
+	f := newFolder(t)
+	f.write(2)
+	var messages []string
+	follower := newFollower(Config{Path: f.path, Notify: collect(&messages)})
+	defer follower.Close()
+	follower.ObservePath()
+	err := follower.atomically(func() error {
+		f.rename()
+		f.gzip(f.path + ".1")
+		f.write(1)
+		follower.ObservePath()
+		return nil
+	})
+	if err != ErrRotating {
+		t.Fatalf("got %v, want ErrRotating", err)
+	}
+	f.wantMessage(messages, "a program still writes")
 }
