@@ -121,7 +121,11 @@ func (p *planner) reportEmptyLogs() {
 }
 
 func (p *planner) reportRotation(in *inputFile) {
-	tail.ReportListedRotation(tail.Config{Path: in.Name, Notify: func(text string) { p.warnings = append(p.warnings, text) }}, in.lastListed(), in.Modified)
+	config := tail.Config{Path: in.Name, Notify: func(text string) { p.warnings = append(p.warnings, text) }}
+	tail.ReportListedRotation(config, in.lastListed(), in.Modified, func(name string) bool {
+		path := canonicalPath(name)
+		return p.hasOtherUse(path) || slices.ContainsFunc(p.files, func(file *argumentFile) bool { return canonicalPath(file.name) == path })
+	})
 }
 
 // hasOtherUse reports whether this command writes a file, or another one sends it.

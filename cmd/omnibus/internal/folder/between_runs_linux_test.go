@@ -18,11 +18,15 @@ func forFileAndPattern(t *testing.T, test func(s *site, argument string)) {
 	for name, argument := range map[string]string{"file": "app.log", "pattern": "*.log"} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
-			if sysfile.CreationTime(s.dir).IsZero() {
-				t.Skip("it needs creation times")
-			}
+			s.needsCreationTimes()
 			test(s, argument)
 		})
+	}
+}
+
+func (s *site) needsCreationTimes() {
+	if sysfile.CreationTime(s.dir).IsZero() {
+		s.Skip("it needs creation times")
 	}
 }
 

@@ -149,3 +149,49 @@ func TestAnEditJustBeforeASignalIsFoundByTheNextRun(t *testing.T) {
 		t.Errorf("the new line was not stored; the messages are %q", out.messages)
 	}
 }
+
+func TestTheArchivesOfLatestLogAreItsRotatedFiles(t *testing.T) {
+	for _, argument := range []string{"latest.log", "*.log", ""} {
+		t.Run(argument, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("latest.log", "1\n")
+			s.send(argument, catchUp...)
+			for _, n := range []string{"9", "10"} {
+				s.addLater("latest.log", n+"\n")
+				s.compress("latest.log", "2026-01-31-"+n+".log.gz")
+			}
+			s.addLater("latest.log", "11\n")
+			s.send(argument, catchUp...)
+			s.has("1 9 10 11")
+		})
+	}
+}
+
+func TestARotatedFileThatWasChangedBeforeItWasReadGetsAWarning(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.2")
+		s.addLater("app.log.1", "2\n")
+		s.addLater("app.log", "3\n")
+		s.clock = time.Now().Add(time.Minute)
+		s.add("app.log.1", "")
+		s.add("app.log", "")
+		if result := s.run(argument, catchUp...); !strings.Contains(result.Err, "was changed after its rotation") {
+			s.Errorf("got %q", result.Err)
+		}
+		s.has("1 2 3")
+	})
+}
+
+func TestAListNamesACopyOfALogThatWasEmpty(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.add("other.log", "1\n")
+	s.addNow("app.log", "")
+	s.send("other.log", s.path("app.log"))
+	s.addLater("app_crash.log", "2\n")
+	s.addLater("app.log", "3\n")
+	s.warns("app_crash.log is not sent", "other.log", s.path("app.log"))
+	s.send("other.log", s.path("app.log"))
+}

@@ -31,3 +31,23 @@ func TestLinks_ALogInALaterFolderIsNamed(t *testing.T) {
 		s.send(argument, catchUp...)
 	})
 }
+
+func TestLinks_ALogContinuesAfterTheRollbackOfItsFolder(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	deploy := func(release, line string) {
+		s.must(os.MkdirAll(s.path(release), 0o700))
+		s.must(os.Symlink(release, s.path("next")))
+		s.rename("next", "current")
+		s.addLater("current/app.log", line)
+	}
+	deploy("blue", "1\n")
+	stop := s.follow("current/*.log")
+	s.await(1)
+	deploy("green", "2\n")
+	s.await(2)
+	deploy("blue", "3\n")
+	s.await(3)
+	stop()
+	s.has("1 2 3")
+}

@@ -202,7 +202,6 @@ func (r *runner) takeRescanRequest() (urgent bool) {
 func (r *runner) scan(relist bool) {
 	stale := relist || r.runsForever() && r.isSnapshotStale(r.view)
 	r.mu.Lock()
-	r.checkWatches()
 	stale = stale || r.stale || r.runsForever() && slices.ContainsFunc(r.untracked, (*file).hasChanged)
 	for path, c := range r.waiting {
 		info, err := os.Stat(path)
@@ -217,6 +216,9 @@ func (r *runner) scan(relist bool) {
 	if stale {
 		r.refreshSnapshot(false)
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.checkWatches() // a watched file may match again
 }
 
 // refreshSnapshot takes a new snapshot.

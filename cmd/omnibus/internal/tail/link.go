@@ -216,7 +216,7 @@ func (f *Follower) reportLinkToOlderFile(from, to string) {
 		return
 	}
 	f.reportedOlder = targetChange{from, to}
-	f.Notify(fmt.Sprintf("%s now points to %s, which is older than its previous target %s: all of it is sent, including lines that were sent before", f.Path, to, from))
+	f.Notify(fmt.Sprintf("%s now points to %s, which is older than its previous target %s: all of it may be sent, including lines that were sent before", f.Path, to, from))
 }
 
 // targetOf returns the path with symbolic links resolved.

@@ -142,7 +142,19 @@ func (f *Follower) detectGapAfterLast(next foundFile) string {
 	}
 	list, _ = f.reorderRotated(list, own, f.last)
 	from := indexOfName(list, own)
-	return cmp.Or(f.describeMissingRotation(list, from, next), f.describeEmptiedFile(list[from+1:], next))
+	return cmp.Or(f.describeMissingRotation(list, from, next), f.describeEmptiedFile(list[from+1:], next), f.describeChangedFile(next))
+}
+
+// describeChangedFile returns a text if a rotated file was modified well after the next log had been created, and else "". A compression
+// may set the time too.
+func (f *Follower) describeChangedFile(at foundFile) string {
+	if len(at.later) == 0 || hasCompressedSuffix(at.name) {
+		return ""
+	}
+	if rotated := creationTime(at.later[0].name); rotated.After(f.last.info.ModTime()) && at.info.ModTime().Sub(rotated) > errorGracePeriod {
+		return "that file was changed after its rotation, and before it was read"
+	}
+	return ""
 }
 
 // creationDelay is the time in which a program creates an empty copy.
@@ -261,7 +273,7 @@ func ReportTruncatedEmptyLog(config Config, modified time.Time) {
 
 // ReportListedRotation warns of a truncation, or a gap in the numbers, for a log that is not followed. saved is the log when it had a
 // modification time, and has been rotated or was empty.
-func ReportListedRotation(config Config, saved SavedFile, modified time.Time) {
+func ReportListedRotation(config Config, saved SavedFile, modified time.Time, isListed func(name string) bool) {
 	f := newFollower(config)
 	list := f.listRotated()
 	first := slices.IndexFunc(list, func(at foundFile) bool {
@@ -271,13 +283,23 @@ func ReportListedRotation(config Config, saved SavedFile, modified time.Time) {
 	if err == nil && saved.Bytes == 0 && !saved.hasInodeOf(foundFile{name: f.Path, info: log}) && wasEmptiedAgain(list, modified) {
 		f.Notify(emptiedAgainMessage(f.Path))
 	}
-	if first < 0 || err != nil {
+	if err != nil {
+		return
+	}
+	next := foundFile{name: f.Path, info: log, part: &SavedFile{LocationHints: LocationHints{Since: modified}}}
+	if saved.Bytes == 0 {
+		for _, name := range f.findCopiesOfEmptyLog(next) {
+			if !isListed(name) && indexOfName(f.checkedFiles(f.listNearby(modified)), name) < 0 {
+				f.Notify(fmt.Sprintf("%s is not sent, but may have lines that %s got since the last run: if so, list it too", name, f.Path))
+			}
+		}
+	}
+	if first < 0 {
 		return
 	}
 	if f.compareWithPath(list[first]) != logContinued {
 		f.reportCopyOfSavedFile(list[first], &saved)
 	}
-	next := foundFile{name: f.Path, info: log}
 	if sign := cmp.Or(f.describeMissingRotation(list, first, next), f.describeEmptiedFile(list[first+1:], next)); sign != "" {
 		f.Notify(missingFilesMessage(f.Path, sign))
 	}

@@ -16,6 +16,11 @@ import (
 // rotationSuffix matches the number or time that a rotation adds to a name.
 var rotationSuffix = regexp.MustCompile(`^[-._][-._:TZ0-9]*[0-9]Z?$`)
 
+// A common configuration of log4j2 rotates latestLog to a name like 2026-01-31-1.log.
+const latestLog = "latest.log"
+
+var rotatedLatestLog = regexp.MustCompile(`^2[0-9]{3}-[0-9]{2}-[0-9]{2}-[0-9]+\.log$`)
+
 // rotationSuffixOf returns the text that a rotation added to the log's name, either after the whole name or before its ending. It
 // returns "" if the name does not belong to the log.
 func (f *Follower) rotationSuffixOf(name string) (text string, behind bool) {
@@ -25,6 +30,9 @@ func (f *Follower) rotationSuffixOf(name string) (text string, behind bool) {
 		return text, true
 	}
 	ending := filepath.Ext(base)
+	if base == latestLog && rotatedLatestLog.MatchString(name) {
+		return "-" + strings.TrimSuffix(name, ending), false
+	}
 	text, ok := strings.CutPrefix(name, strings.TrimSuffix(base, ending))
 	text, same := strings.CutSuffix(text, ending)
 	if ok && same && ending != "" && rotationSuffix.MatchString(text) {

@@ -70,6 +70,9 @@ func (f *Follower) relatedEntries(folder string, listing *DirListing) []os.DirEn
 	for _, separator := range []string{"-", ".", "_", "~"} {
 		add(listing.withPrefix(stem + separator))
 	}
+	if filepath.Base(f.resolved) == latestLog {
+		add(listing.withPrefix("2"))
+	}
 	listed := func(name string) bool {
 		return slices.ContainsFunc(list, func(entry os.DirEntry) bool { return entry.Name() == name })
 	}
@@ -279,6 +282,9 @@ func RotationSources(name string) (list []RotationSource) {
 	add(plain, "", Suffixed)
 	if ending := filepath.Ext(plain); ending != "" && !rotationSuffix.MatchString(ending) {
 		add(strings.TrimSuffix(plain, ending), ending, Infixed)
+	}
+	if rotatedLatestLog.MatchString(plain) {
+		list = append(list, RotationSource{latestLog, Infixed})
 	}
 	return list
 }

@@ -143,7 +143,7 @@ func (g *rotationGap) mayHaveHad(at foundFile) bool {
 // endFor returns the latest time at which a file with this name can have got the log's text. If it is a copy, the next file may have been
 // truncated at any time since its creation.
 func (g *rotationGap) endFor(name string) time.Time {
-	if mayNameCopy(strings.Replace(name, g.stem(), "", 1), filepath.Ext(g.resolved)) && !g.isNumbered(name) {
+	if !slices.Contains(runtimeEndings, filepath.Ext(name)) && !g.isNumbered(name) {
 		return g.next.info.ModTime()
 	}
 	return creationTime(g.next.name)
@@ -158,12 +158,6 @@ var (
 func IsBackupName(name, log string) bool {
 	before, after, found := strings.Cut(name, stemOf(log))
 	return found && backupWord.MatchString(before+"."+after)
-}
-
-// mayNameCopy reports whether a name, without the stem of a log that has an ending, may be that of its copy. app-error.log and app.pid are not.
-func mayNameCopy(rest, ending string) bool {
-	own := filepath.Ext(rest)
-	return !slices.Contains(runtimeEndings, own) && (own != ending || digits.MatchString(rest))
 }
 
 // isConverted reports whether a file has replaced a rotated file under a further ending, such as app.log.1.enc.

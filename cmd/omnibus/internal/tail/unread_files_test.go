@@ -321,7 +321,7 @@ func TestFollow_ReportsARotatedFileThatWasMovedBack(t *testing.T) {
 
 func TestFollow_NamesACopyOfALogThatWasEmpty(t *testing.T) {
 	for name, want := range map[string]bool{
-		"app.bak": true, "20260131-app.log": true, "app-20260131.tar": true, "app-old.log": true, "app-error.log": false, "app.pid": false,
+		"app.bak": true, "20260131-app.log": true, "app-20260131.tar": true, "app-old.log": true, "app_crash.log": true, "app.pid": false,
 		"2026-01-31.log": true,
 	} {
 		for _, rotated := range []bool{false, true} {
