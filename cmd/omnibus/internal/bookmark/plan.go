@@ -1,6 +1,7 @@
 package bookmark
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -160,7 +161,7 @@ func (p *planner) fileChangedError(name string) error {
 
 // checkFileIsNew returns an error for a file that seems new, but may have lines that were sent: a changed file, or a copy.
 func (p *planner) checkFileIsNew() error {
-	if err := p.checkNotDecompressed(); err != nil {
+	if err := cmp.Or(p.checkNotRotating(), p.checkNotDecompressed()); err != nil {
 		return err
 	}
 	for _, in := range p.state.allInputs() {

@@ -195,3 +195,29 @@ func TestAListNamesACopyOfALogThatWasEmpty(t *testing.T) {
 	s.warns("app_crash.log is not sent", "other.log", s.path("app.log"))
 	s.send("other.log", s.path("app.log"))
 }
+
+func TestAWiderPatternWarnsOfOldRotatedFiles(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log.1", "1\n")
+	s.add("app.log", "2\n")
+	s.add("db.log", "3\n")
+	s.send("db*.log")
+	s.warns("its rotated files from before", "*.log")
+	s.send("*.log")
+}
+
+func TestAListThatIsExpandedDuringARotationIsRejected(t *testing.T) {
+	for copied, text := range map[string]string{"app.log.1": numbered("a"), "app.log.gz": gzipped(numbered("a"))} {
+		t.Run(copied, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", numbered("a"))
+			s.addNow(copied, text)
+			if result := s.run("app.log", s.path(copied)); result.Code != 1 || !strings.Contains(result.Err, "is being rotated") {
+				t.Errorf("got %+v", result)
+			}
+			s.must(os.Truncate(s.path("app.log"), 0))
+			s.run("app.log", s.path(copied))
+			s.has(numbered("a"))
+		})
+	}
+}

@@ -29,6 +29,7 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 	a.reportUnlistableSubfolders(filepath.Dir(log.path), since)
 	for _, f := range a.rotated[log.path] {
 		if f.time().Before(since) {
+			a.reportOldFile(e, f)
 			continue
 		}
 		// The follower skips the files of a log with this name unless that was gone, and one that is only renamed.
@@ -40,6 +41,14 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		}
 	}
 	a.reportUnseenRotations(e)
+}
+
+// reportOldFile is reportOldFiles for a log that matches only after the first start. It warns once for each folder.
+func (a *fileMatcher) reportOldFile(e *fileEntry, f *file) {
+	if !a.firstScan && !f.matched && f.Size > 0 && len(a.family[e.Path]) == 1 && tail.IsCopyName(f.path, e.Path, true) {
+		a.notifyOnce(fmt.Sprintf("%s has a log that no earlier run knows: its rotated files from before %s are not sent",
+			filepath.Dir(e.Path), a.since.Format(time.RFC3339)))
+	}
 }
 
 // reportUnseenRotations must be called for the new entry of a log. If the previous one is not closed yet, reportGone warns.

@@ -51,3 +51,47 @@ func TestLinks_ALogContinuesAfterTheRollbackOfItsFolder(t *testing.T) {
 	stop()
 	s.has("1 2 3")
 }
+
+// linkTo makes app.log a link to a new file.
+func (s *site) linkTo(target string) {
+	s.addLater(target, "1\n")
+	s.must(os.Symlink(target, s.path("app.log")))
+}
+
+func TestLinks_TheLogOfABrokenLinkIsSent(t *testing.T) {
+	const target = "pods/web/0.log"
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo(target)
+		s.send(argument, catchUp...)
+		s.rename(target, target+".2")
+		s.addLater(target+".1", "2\n")
+		s.run(argument, catchUp...)
+		s.has("1 2")
+		s.addLater(target, "3\n")
+		s.remove("app.log")
+		for range 2 {
+			s.run(argument, catchUp...)
+			s.has("1 2 3")
+		}
+	})
+}
+
+func TestLinks_TheLaterTargetOfARemovedLinkIsNamed(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo("data/web/access-2026-12-30.log")
+		s.send(argument, catchUp...)
+		s.addLater("data/web/access-2026-12-31.log", "2\n")
+		s.remove("app.log")
+		if result := s.run(argument, catchUp...); !strings.Contains(result.Err, "access-2026-12-31.log may have lines") {
+			s.Errorf("got %q", result.Err)
+		}
+	})
+}
+
+func TestLinks_TheFirstStartNamesOldRotatedFiles(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.add("pods/web/0.log.1", "0\n")
+		s.linkTo("pods/web/0.log")
+		s.warns("rotated before this one are not sent", argument, catchUp...)
+	})
+}

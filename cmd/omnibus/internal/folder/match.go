@@ -19,8 +19,9 @@ import (
 type fileMatcher struct {
 	*runner
 	*folderSnapshot
-	fromEnd  bool
-	vanished []*fileEntry // the entries whose files are not at their paths
+	firstScan bool         // of the first start
+	fromEnd   bool         // new files begin at their ends
+	vanished  []*fileEntry // the entries whose files are not at their paths
 	// compresses has the logs with a compressed file like app-1.log.gz, which shows that such names are those of rotated files.
 	compresses map[string]bool
 	copies     map[fileStat]bool
@@ -32,9 +33,10 @@ type fileMatcher struct {
 	movedFrom      map[string]*fileEntry // the entries that have got other paths, by their old ones
 }
 
-// matchFiles updates the entries for a snapshot. With fromEnd, new files begin at their ends.
-func (r *runner) matchFiles(v *folderSnapshot, fromEnd bool) {
-	a := &fileMatcher{runner: r, folderSnapshot: v, fromEnd: fromEnd, copies: make(map[fileStat]bool), waiting: make(map[string]*pendingFile)}
+// matchFiles updates the entries for a snapshot.
+func (r *runner) matchFiles(v *folderSnapshot, firstScan bool) {
+	a := &fileMatcher{runner: r, folderSnapshot: v, firstScan: firstScan, fromEnd: firstScan && r.FromEnd}
+	a.copies, a.waiting = make(map[fileStat]bool), make(map[string]*pendingFile)
 	a.checkedFolders, a.movedFrom = make(map[string]bool), make(map[string]*fileEntry)
 	r.problems, r.stale = v.errors, false
 	a.buildIndex()

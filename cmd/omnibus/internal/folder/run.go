@@ -115,7 +115,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	reading, fail := context.WithCancelCause(ctx)
 	r.fail = fail
-	r.refreshSnapshot(first && r.FromEnd)
+	r.refreshSnapshot(first)
 	r.listRelatedFiles()
 	r.reportUnmatchedArguments(first)
 	if first {
@@ -222,7 +222,7 @@ func (r *runner) scan(relist bool) {
 }
 
 // refreshSnapshot takes a new snapshot.
-func (r *runner) refreshSnapshot(fromEnd bool) {
+func (r *runner) refreshSnapshot(firstScan bool) {
 	v := r.takeSnapshot()
 	r.reportUnfollowedLinks(v)
 	r.mu.Lock()
@@ -230,7 +230,7 @@ func (r *runner) refreshSnapshot(fromEnd bool) {
 	if !r.followMovedFolders(v) {
 		return
 	}
-	r.matchFiles(v, fromEnd)
+	r.matchFiles(v, firstScan)
 	r.reportDanglingLinks(v)
 	for _, e := range r.byPath {
 		if e.held != nil && e.heldStamp.Inode == e.now.Inode {

@@ -100,10 +100,10 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 		if !e.isAtPath() || v.matched[e.Path] == nil {
 			add(filepath.Dir(e.Path)).Removed[e.Modified.UnixMicro()] = filepath.Base(e.Path)
 		}
-		if !e.link {
+		if !e.link && (e.Part.LinkTarget == "" || v.matched[e.Path] != nil) {
 			continue
 		}
-		if target, err := filepath.EvalSymlinks(e.Path); err == nil {
+		if target := tail.TargetOf(e.Path, e.Part); target != "" {
 			folder, name := tail.LinkTargetName(target)
 			add(folder).Logs[name] = e.Path
 		}

@@ -134,7 +134,7 @@ func TestRead_CopyThatIsOpenedBeforeItsLog(t *testing.T) {
 		s.add("third\n")
 		p, err := start(s.folder, []SavedFile{part})
 		s.must(err)
-		time.Sleep(time.Minute)
+		time.Sleep(catchUpTime)
 		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != s.written.String() {
 			t.Errorf("read %q; told %q", texts, p.told)
 		}

@@ -208,7 +208,7 @@ func (file FinishedFile) needsRecheck() bool {
 // locateFinished sets where each file is now. It returns false if that cannot be determined at the moment.
 func (f *Follower) locateFinished(list []FinishedFile) bool {
 	search := newFollower(f.Config) // what it learns about folders must not change what is read
-	search.oldKind = f.oldKind
+	search.oldKind, search.resolved = f.oldKind, f.resolved
 	search.resolveSymlinks()
 	reads := search.newReadSet()
 	search.reads = reads

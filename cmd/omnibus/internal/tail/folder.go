@@ -203,6 +203,8 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 		copying, list = f.hasTempCopyFile(of), f.rotatedSuccessors(of)
 		if err == nil {
 			list = slices.Concat(f.missedLinkTargets(of, newest, list), f.withoutCopiesOfNewLog(list, of, newest), []foundFile{reads.log})
+		} else if errors.Is(err, fs.ErrNotExist) {
+			list = append(list, f.successorAtLastTarget(of)...)
 		}
 		return nil
 	})
@@ -400,16 +402,6 @@ func (f *Follower) listMatching(folder string, wanted func(name string) bool) (l
 
 func sameFiles(a, b []foundFile) bool {
 	return slices.EqualFunc(a, b, func(a, b foundFile) bool { return a.name == b.name && os.SameFile(a.info, b.info) })
-}
-
-// resolveSymlinks follows the symbolic links in the path. The logs of containers are read through such links.
-func (f *Follower) resolveSymlinks() {
-	target, err := filepath.EvalSymlinks(f.Path)
-	if err == nil {
-		f.resolved = target
-	} else if f.resolved == "" {
-		f.resolved = f.Path
-	}
 }
 
 var digits = regexp.MustCompile(`[0-9]+`)

@@ -90,7 +90,7 @@ func TestAfterALostFileTheOldestNewerOneIsRead(t *testing.T) {
 				}
 				p := &process{follower: follower, ended: make(chan struct{})}
 				go p.run()
-				time.Sleep(time.Minute)
+				time.Sleep(catchUpTime)
 				if _, texts := p.kill(nil, nil); fmt.Sprint(texts) != fmt.Sprint([]string{"line 2\n", "line 3\n", "line 4\n"}) {
 					t.Errorf("read %q", texts)
 				}
@@ -169,7 +169,7 @@ func TestTheCopyOfACutFileIsFoundThoughItMovesDuringTheSearch(t *testing.T) {
 		f.write(1)
 		f.copyAndCut()
 		f.write(1)
-		time.Sleep(time.Minute)
+		time.Sleep(catchUpTime)
 		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() {
 			t.Errorf("read %q, want %q", texts, f.written.String())
 		}

@@ -84,7 +84,7 @@ func (f *Follower) findSavedFile(saved *SavedFile) (at foundFile, err error) {
 // findByLinkTarget finds a file that was read through the link when its target was this one. It looks at that target first, and
 // then calls findByFingerprint.
 func (f *Follower) findByLinkTarget(target string, saved *SavedFile, cut os.FileInfo) (foundFile, error) {
-	if target != "" && target != f.linkTarget() {
+	if target != "" && (target != f.linkTarget() || f.isMissing()) {
 		there := newFollower(Config{Path: target, Olddir: f.Olddir})
 		at, err := there.findAtOriginalPath(&saved.Fingerprint)
 		if err != nil {

@@ -200,10 +200,15 @@ func (f *Follower) reportSkipped(next foundFile) {
 	}
 	f.reportUnreadFiles(next)
 	unread, watched := f.advanceHistory(next)
+	f.reportUnreadObservations(unread, next) // first, because the next check may wait until Close
 	f.reportMissingFiles(next, watched, len(unread) > 0)
 	if next.part == nil && !f.isClosed() {
 		f.finished.setEmptyLog(nil)
 	}
+}
+
+// reportUnreadObservations reports those of the files before next that will not be read.
+func (f *Follower) reportUnreadObservations(unread []pathObservation, next foundFile) {
 	if len(unread) == 0 {
 		return
 	}

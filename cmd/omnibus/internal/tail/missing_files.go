@@ -38,7 +38,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 		}
 		f.reportDeniedFolder(next, denied)
 		if !watched {
-			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterLast(next) })
+			sign = f.confirmMissingFiles(func() string { return cmp.Or(f.detectGapAfterLast(next), f.describeChangedFile(next)) })
 		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil) && !f.wasEmptyLog(next) && f.hasLeft(f.last) {
 			// A log that existed for less than a second is not observed. checkNewestEmptyLog covers a quiet one.
 			f.untilUndisturbed(func() error { sign = f.detectGapAfterLast(next); return nil })
@@ -142,7 +142,7 @@ func (f *Follower) detectGapAfterLast(next foundFile) string {
 	}
 	list, _ = f.reorderRotated(list, own, f.last)
 	from := indexOfName(list, own)
-	return cmp.Or(f.describeMissingRotation(list, from, next), f.describeEmptiedFile(list[from+1:], next), f.describeChangedFile(next))
+	return cmp.Or(f.describeMissingRotation(list, from, next), f.describeEmptiedFile(list[from+1:], next))
 }
 
 // describeChangedFile returns a text if a rotated file was modified well after the next log had been created, and else "". A compression

@@ -294,9 +294,7 @@ func (r *reader) switchToCopy() error {
 	if r.editCheck.edited {
 		r.Notify(editedMessage(r.Path))
 	} else {
-		r.Notify(fmt.Sprintf("%s was truncated, and is read again from the beginning: lines written after byte %d before the truncation may be missing, "+
-			"and any that it has kept are sent twice",
-			r.Path, r.sum.Bytes)) // not what is known of the file, which may not have been sent
+		r.reportTruncationWithoutCopy()
 	}
 	r.history.forgetEnds(sum)
 	r.gone, r.next = true, []foundFile{{name: r.Path, info: r.info}}

@@ -62,7 +62,7 @@ func TestResume_FolderCopiedWithoutTimes(t *testing.T) {
 						for range 2 { // the first process is killed in the second file
 							p, err := start(f, parts)
 							f.must(err)
-							time.Sleep(time.Minute)
+							time.Sleep(catchUpTime)
 							all, texts := p.kill(nil, nil)
 							if got == "" {
 								got, parts = texts[0], all[1:2]
@@ -128,7 +128,7 @@ func TestResume_UncompressedFilesCopiedWithoutTimes(t *testing.T) {
 		}
 		p, err := start(f, []SavedFile{part})
 		f.must(err)
-		time.Sleep(time.Minute)
+		time.Sleep(catchUpTime)
 		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() {
 			t.Errorf("read %d bytes in %d files, want %d in 4", len(strings.Join(texts, "")), len(texts), f.written.Len())
 		}
@@ -141,7 +141,7 @@ func TestResume_ReportsFilesThatAGuessedOrderLeavesOut(t *testing.T) {
 		parts[0].Older = nil // as an earlier version saved it
 		p, err := start(f, parts)
 		f.must(err)
-		time.Sleep(time.Minute)
+		time.Sleep(catchUpTime)
 		p.kill(nil, nil)
 		if len(p.told) != 1 || !strings.HasSuffix(p.told[0], f.path+".4.gz") {
 			t.Errorf("told %q", p.told)
@@ -161,7 +161,7 @@ func TestResume_ShortLogThatRecursIsNotTakenForTheOldOne(t *testing.T) {
 		f.reopen()
 		p, err := start(f, []SavedFile{part})
 		f.must(err)
-		time.Sleep(time.Minute)
+		time.Sleep(catchUpTime)
 		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != "line 0\nidle\n" {
 			t.Errorf("read %q", texts)
 		}

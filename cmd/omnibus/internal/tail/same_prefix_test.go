@@ -55,7 +55,7 @@ func TestResume_FilesThatBeginAlike(t *testing.T) {
 					return
 				}
 				f.must(err)
-				time.Sleep(time.Minute)
+				time.Sleep(catchUpTime)
 				_, texts := p.kill(nil, nil)
 				if told := strings.Join(p.told, ""); strings.Join(texts, "") != c.want || (told == "") != (c.told == "") || !strings.Contains(told, c.told) {
 					t.Errorf("read %q, want %q; told %q, want %q", texts, c.want, told, c.told)

@@ -27,7 +27,7 @@ func TestLogsThatWereReadAreNotToldAsDeleted(t *testing.T) {
 			f.write(1)
 			time.Sleep(time.Second - at*time.Millisecond)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(catchUpTime)
 		p.kill(nil, nil)
 		if losses := p.follower.Losses(); len(losses) > 0 {
 			t.Errorf("told %q", p.told)
@@ -160,7 +160,7 @@ func TestALogThatAnEditorSavesIsNotToldAsDeleted(t *testing.T) {
 		f.rename()
 		f.reopen()
 		f.write(1)
-		time.Sleep(time.Minute)
+		time.Sleep(catchUpTime)
 		_, texts := p.kill(nil, nil)
 		if losses := p.follower.Losses(); len(losses) > 0 || strings.Join(texts, "") != f.written.String() {
 			t.Errorf("read %q, told %q", texts, p.told)

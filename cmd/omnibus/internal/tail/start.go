@@ -20,6 +20,9 @@ func Follow(config Config, savedFiles []SavedFile) (*Follower, error) {
 	if hasCompressedSuffix(f.Path) {
 		return nil, fmt.Errorf("%s is compressed, so it cannot grow: remove --follow", f.Path)
 	}
+	for _, saved := range savedFiles {
+		f.restoreTarget(saved)
+	}
 	f.startInventory()
 	if err := f.resume(f.detectResetMtimes(savedFiles...)); err != nil {
 		f.Close()
@@ -157,6 +160,7 @@ func FollowAfterGone(config Config, gone SavedFile) (f *Follower, first SavedFil
 	for range extraFindAttempts {
 		f = newFollower(config)
 		f.reportedGone = true
+		f.restoreTarget(gone)
 		if f.startInventory(); f.unsent.inventory != nil {
 			f.unsent.inventory.RecordGone(gone)
 		}

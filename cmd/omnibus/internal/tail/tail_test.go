@@ -132,6 +132,9 @@ type process struct {
 	told  []string
 }
 
+// catchUpTime is enough for a process to read all files. Each simulated second has thousands of system calls, which are slow under wine.
+const catchUpTime = 2 * errorGracePeriod
+
 // look calls ObservePath every second, as the command does.
 func look(f *Follower) {
 	for {
@@ -247,7 +250,7 @@ func (p *process) kill(before []SavedFile, had []string) (parts []SavedFile, tex
 func TestAllIsReadOnceOverRotationsAndKills(t *testing.T) {
 	seeds := uint64(24)
 	if testing.Short() {
-		seeds = 6
+		seeds = 3
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

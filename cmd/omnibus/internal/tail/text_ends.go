@@ -171,3 +171,23 @@ func (s *pathHistory) forgetEnds(text *Fingerprint) {
 		}
 	}
 }
+
+// reportTruncationWithoutCopy reports a loss if the file had more unread text than it has room for now. Otherwise it only warns.
+func (r *reader) reportTruncationWithoutCopy() {
+	text, length := r.longestFingerprint(), r.length
+	for _, end := range r.history.unreachedEnds() {
+		if end.Head == text.Head && !text.mayBeHeader() {
+			length = max(length, end.Length)
+		}
+	}
+	from := r.sum.Bytes // not what is known of the file, which may not have been sent
+	if now, err := r.file.Stat(); err == nil && now.Size() < length-text.Bytes &&
+		!slices.ContainsFunc(r.silentCopy().listNearby(time.Time{}), func(at foundFile) bool { return at.hasPrefix(text) }) {
+		r.reportLoss(DataLoss{File: r.file.Name(), From: from, Bytes: length - from, Why: "deleted before it was read"},
+			fmt.Sprintf("%s was truncated when %d of its %d bytes were read: the removed lines after those are not sent, and a record may be "+
+				"incomplete; lines that it has kept may be sent twice", r.file.Name(), from, length))
+		return
+	}
+	r.Notify(fmt.Sprintf("%s was truncated, and is read again from the beginning: lines written after byte %d before the truncation may be missing, "+
+		"and any that it has kept are sent twice", r.Path, from))
+}

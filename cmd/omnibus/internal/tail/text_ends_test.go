@@ -73,3 +73,16 @@ func TestBacklog_RemembersTheEndOfAWaitingFileOverARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestBacklog_TheTruncationOfTheOpenFileIsALoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(15_000)
+		follower, messages, resume := stalled(f)
+		f.must(os.Truncate(f.path, 0))
+		read := int64(len(resume()))
+		if lost := follower.Losses(); len(lost) != 1 || lost[0].From != read || read+lost[0].Bytes != int64(f.written.Len()) {
+			t.Errorf("read %d bytes, and lost %+v with the messages %q", read, lost, *messages)
+		}
+	})
+}

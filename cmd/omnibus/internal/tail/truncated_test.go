@@ -65,7 +65,7 @@ func copiesBetweenReads(f *folder, header string, rotatedBefore bool, then strin
 		p, err = start(f, parts)
 		f.must(err)
 	}
-	time.Sleep(time.Minute)
+	time.Sleep(catchUpTime)
 	_, texts := p.kill(nil, nil)
 	if got := strings.Join(texts, ""); got != f.written.String() || len(p.follower.Losses()) > 0 {
 		f.Errorf("read %q, want %q; told %q", texts, f.written.String(), p.told)
@@ -99,7 +99,7 @@ func TestRead_OtherNewFilesBesideAnEmptyLog(t *testing.T) {
 				time.Sleep(time.Second + pollInterval/2)
 				c.happens(f)
 				f.write(1)
-				time.Sleep(time.Minute)
+				time.Sleep(catchUpTime)
 				if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() || len(p.told) != c.notes {
 					t.Errorf("read %q, want %q; told %q", texts, f.written.String(), p.told)
 				}

@@ -136,6 +136,9 @@ func TestFollow_SendsEachFileOnceThoughTheNamesGoBack(t *testing.T) {
 	} {
 		for _, lines := range []int{0, 1000} {
 			for every := 1; every <= 3; every++ {
+				if testing.Short() && every != 2 {
+					continue
+				}
 				synctest.Test(t, func(t *testing.T) {
 					f := newFolder(t)
 					f.write(2)

@@ -58,7 +58,9 @@ func ReportOldFiles(config Config) {
 // OldFilesMessage returns the warning about the rotated files of a first start, or "". It is needed because earlier starts may have left
 // no state, or that may have been deleted.
 func OldFilesMessage(files []RelatedFile) string {
-	files = slices.DeleteFunc(slices.Clone(files), func(file RelatedFile) bool { return !IsCopyName(file.name, file.Log, true) || file.isEmpty() })
+	files = slices.DeleteFunc(slices.Clone(files), func(file RelatedFile) bool {
+		return !IsCopyName(file.name, file.Log, true) && !IsCopyName(file.name, targetOf(file.Log), true) || file.isEmpty()
+	})
 	if len(files) == 0 {
 		return ""
 	}

@@ -22,7 +22,7 @@ func duringBacklog(t *testing.T, lines int, change func(f *folder)) (losses []Da
 			defer mu.Unlock()
 			messages += text + "\n"
 		}
-		follower.Losses() // its lock publishes the change to the observing goroutine
+		follower.Losses()                   // its lock publishes the change to the observing goroutine
 		time.Sleep(5500 * time.Millisecond) // between two observations
 		f.tick()
 		f.must(os.Rename(f.path, f.path+".2"))
