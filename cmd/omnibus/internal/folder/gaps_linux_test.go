@@ -221,3 +221,26 @@ func TestAListThatIsExpandedDuringARotationIsRejected(t *testing.T) {
 		})
 	}
 }
+
+func TestAListWarnsIfALogThatWasEmptyMayHaveExpired(t *testing.T) {
+	s := newSite(t)
+	s.add("other.log", "1\n")
+	s.addNow("app.log", "")
+	s.send("other.log", s.path("app.log"))
+	s.addLater("app.log.2.gz", gzipped("3\n"))
+	s.addLater("app.log.1.gz", gzipped("4\n"))
+	if result := s.run("other.log", s.path("app.log.2.gz"), s.path("app.log.1.gz"), s.path("app.log")); !strings.Contains(result.Err, "of that time are gone") {
+		t.Errorf("got %+v", result)
+	}
+}
+
+func TestSpool_NamesAnOldUploadThatWasArchivedUnread(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.add("first.txt", "1\n")
+	s.send("*.txt")
+	s.addLater("done/upload.txt.gz", gzipped("2\n"))
+	s.add("done/upload.txt.gz", "")
+	s.warns("upload.txt.gz may have lines", "*.txt")
+	s.send("*.txt")
+}

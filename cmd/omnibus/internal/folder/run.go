@@ -92,6 +92,8 @@ type runner struct {
 	changes     uint64 // counts the changes of the state
 	urgent      bool   // the state must be saved before a session starts
 	stale       bool   // the next scan needs a new snapshot
+
+	allCompressed time.Time // as in state
 }
 
 // Run sends the files until ctx ends, or without Follow until they are sent. The error is one that concerns all files.

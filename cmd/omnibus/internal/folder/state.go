@@ -109,8 +109,10 @@ type state struct {
 	// Since is when the first run began. Rotated files that are older and do not match are not sent.
 	Since time.Time `json:"since"`
 	// Forgotten is when the last file whose slot was freed was found to be gone. Older files may have been sent.
-	Forgotten time.Time         `json:"forgotten,omitzero"`
-	Slots     []*savedFileState `json:"files"`
+	Forgotten time.Time `json:"forgotten,omitzero"`
+	// AllCompressed is the time of the last check for unsent files, if all those in other folders were compressed. Otherwise it is zero.
+	AllCompressed time.Time         `json:"all_compressed,omitzero"`
+	Slots         []*savedFileState `json:"files"`
 	// Folders identifies the folders of the files.
 	Folders map[string]folderID `json:"folders,omitempty"`
 	// Copies has the matching files whose text was sent under another name, so that they are not compared again.
@@ -211,7 +213,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 			r.Notify(fmt.Sprintf("the last run had %s, and this one has %s: further lines get other keys, and may overtake earlier ones", s.KeyFlags, r.KeyFlags))
 		}
 	}
-	r.since, r.forgotten, r.folders, r.columns = s.Since, s.Forgotten, s.Folders, s.Columns
+	r.since, r.forgotten, r.allCompressed, r.folders, r.columns = s.Since, s.Forgotten, s.AllCompressed, s.Folders, s.Columns
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
 	for i, saved := range s.Slots {
@@ -264,7 +266,8 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	defer r.mu.Unlock()
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since, Forgotten: r.forgotten,
-		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
+		AllCompressed: r.allCompressed,
+		KeyFlags:      r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {
 		s.Slots = append(s.Slots, &e.savedFileState)

@@ -24,6 +24,8 @@ type unsentCheck struct {
 	listed  time.Time
 	view    *folderSnapshot // at that time; nil if the check was incomplete
 	elapsed time.Duration
+	// allCompressed is state.AllCompressed once the check is complete.
+	allCompressed time.Time
 }
 
 // checkUnsentFiles does the next step of a check, if that is due.
@@ -50,18 +52,32 @@ func (r *runner) relatedFiles() (files []tail.RelatedFile) {
 
 func (r *runner) listRelatedFiles() {
 	began := time.Now()
-	files := append(r.withoutForgottenFiles(r.relatedFiles()), r.EarlierFiles("")...)
+	files, allCompressed := r.relatedFiles(), began
+	if slices.ContainsFunc(files, func(f tail.RelatedFile) bool { return f.IsElsewhere() && !tail.HasCompressedName(f.Name()) }) {
+		allCompressed = time.Time{}
+	}
+	files = append(r.withoutForgottenFiles(files), r.EarlierFiles("")...)
 	files = r.inventory.WithMovedFiles(files, r.writers, r.view.matchesInode)
 	r.inventory.Start(files)
-	r.unsent = unsentCheck{listed: time.Now(), view: r.view}
+	r.unsent = unsentCheck{listed: time.Now(), view: r.view, allCompressed: allCompressed}
 	if r.inventory.HasUnchecked(files) {
 		r.mu.Lock()
 		r.unsent.files, r.stale = files, true
 		r.mu.Unlock()
 	} else {
 		r.inventory.Check(files, nil, nil) // it only removes old texts
+		r.completeUnsentCheck()
 	}
 	r.unsent.elapsed = time.Since(began)
+}
+
+func (r *runner) completeUnsentCheck() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.allCompressed.IsZero() != r.unsent.allCompressed.IsZero() {
+		r.changes++
+	}
+	r.allCompressed = r.unsent.allCompressed
 }
 
 // withoutForgottenFiles removes the files whose entries may have been freed, so that a spool's archive does not grow the inventory. It also
@@ -70,6 +86,9 @@ func (r *runner) withoutForgottenFiles(files []tail.RelatedFile) []tail.RelatedF
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.DeleteFunc(files, func(f tail.RelatedFile) bool {
+		if !r.allCompressed.IsZero() && f.IsElsewhere() && f.CreatedAfter(r.allCompressed) { // it is not an old file that was compressed late
+			return false
+		}
 		return !slices.ContainsFunc(r.family[f.Log], func(e *fileEntry) bool { return e.Path == f.Log }) &&
 			(f.ArrivedBefore(r.forgotten) || f.IsElsewhere() && f.ArrivedBefore(r.since))
 	})
@@ -121,6 +140,8 @@ func (r *runner) compareRelatedFiles() {
 	texts, unread := r.readTexts(c.listed)
 	if !r.inventory.Check(c.files, texts, func(log string) bool { return !unread[firstWord(log)] }) {
 		c.view = nil
+	} else {
+		r.completeUnsentCheck()
 	}
 	r.mu.Lock()
 	r.changes++

@@ -184,7 +184,9 @@ func TestLogs_WarnIfARecentDailyLogIsRemoved(t *testing.T) {
 
 func TestSpool_DoesNotNameTheArchivesOfForgottenFiles(t *testing.T) {
 	s := newSite(t)
+	s.add("done/sent.txt", "s1\n")
 	s.send("")
+	s.remove("done/sent.txt")
 	list := filepath.Join(s.state, "files.json")
 	text, err := os.ReadFile(list)
 	s.must(err)

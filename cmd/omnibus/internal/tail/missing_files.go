@@ -280,19 +280,13 @@ func ReportListedRotation(config Config, saved SavedFile, modified time.Time, is
 		return saved.hasInodeOf(at) || !at.isOlderThan(modified) && !at.isEmpty() && (saved.Bytes > 0 || creationTime(at.name).After(modified))
 	})
 	log, err := sysfile.Stat(f.Path)
-	if err == nil && saved.Bytes == 0 && !saved.hasInodeOf(foundFile{name: f.Path, info: log}) && wasEmptiedAgain(list, modified) {
-		f.Notify(emptiedAgainMessage(f.Path))
-	}
 	if err != nil {
 		return
 	}
-	next := foundFile{name: f.Path, info: log, part: &SavedFile{LocationHints: LocationHints{Since: modified}}}
+	next := foundFile{name: f.Path, info: log}
 	if saved.Bytes == 0 {
-		for _, name := range f.findCopiesOfEmptyLog(next) {
-			if !isListed(name) && indexOfName(f.checkedFiles(f.listNearby(modified)), name) < 0 {
-				f.Notify(fmt.Sprintf("%s is not sent, but may have lines that %s got since the last run: if so, list it too", name, f.Path))
-			}
-		}
+		saved.Since = modified
+		f.reportListedEmptyLog(foundFile{name: f.Path, info: log, part: &saved}, list, isListed)
 	}
 	if first < 0 {
 		return
@@ -302,6 +296,22 @@ func ReportListedRotation(config Config, saved SavedFile, modified time.Time, is
 	}
 	if sign := cmp.Or(f.describeMissingRotation(list, first, next), f.describeEmptiedFile(list[first+1:], next)); sign != "" {
 		f.Notify(missingFilesMessage(f.Path, sign))
+	}
+}
+
+// reportListedEmptyLog warns of the signs that a log has got lines and lost them since it was empty. log.part is the log of that time.
+func (f *Follower) reportListedEmptyLog(log foundFile, rotated []foundFile, isListed func(name string) bool) {
+	saved := log.part
+	empty := FinishedFile{Inode: saved.Inode, Born: saved.Born, LastRotation: saved.Since}
+	if !saved.hasInodeOf(log) && wasEmptiedAgain(rotated, saved.Since) {
+		f.Notify(emptiedAgainMessage(f.Path))
+	} else if len(rotated) > 1 && empty.mayHaveExpired(rotated) {
+		f.Notify(expiredMessage(f.Path))
+	}
+	for _, name := range f.findCopiesOfEmptyLog(log) {
+		if !isListed(name) && indexOfName(f.checkedFiles(f.listNearby(saved.Since)), name) < 0 {
+			f.Notify(fmt.Sprintf("%s is not sent, but may have lines that %s got since the last run: if so, list it too", name, f.Path))
+		}
 	}
 }
 

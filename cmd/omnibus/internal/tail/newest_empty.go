@@ -31,8 +31,7 @@ func (f *Follower) checkNewestEmptyLog() {
 	case gone:
 		f.Notify(EmptyLogGoneMessage(f.Path))
 	case known != nil && known.mayHaveExpired(rotated) && (len(rotated) > 1 || !f.isTracked(known) && !known.hasIdentityOf(log)):
-		f.Notify(f.Path + " was empty when it was last read, and all rotated files of that time are gone: if it got lines, they may have been " +
-			"deleted too; configure the logger to keep more files")
+		f.Notify(expiredMessage(f.Path))
 	case known != nil && !known.hasIdentityOf(log) && !f.isTracked(known) && wasEmptiedAgain(rotated, known.Modified):
 		f.Notify(emptiedAgainMessage(f.Path))
 	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && f.bytesRead() > 0: // the caller checks the other cases
@@ -57,6 +56,11 @@ func wasEmptiedAgain(rotated []foundFile, modified time.Time) bool {
 	}
 	now, born := rotated[i].info.ModTime(), creationTime(rotated[i].name)
 	return now.After(modified) && !born.IsZero() && now.Sub(born).Abs() > creationDelay // a copy may have the time of its creation
+}
+
+func expiredMessage(path string) string {
+	return path + " was empty when it was last read, and all rotated files of that time are gone: if it got lines, they may have been " +
+		"deleted too; configure the logger to keep more files"
 }
 
 func emptiedAgainMessage(path string) string {
