@@ -257,7 +257,7 @@ func (p *planner) extendLastInput() {
 	}
 	in := &s.Inputs[len(s.Inputs)-1]
 	m := p.byInput[in]
-	if m == nil || !m.grown || in.First > 0 && s.Start > in.First || m.partial && (!s.Settled || s.Half < max(in.First, 1)) {
+	if m == nil || !m.grown || in.First > 0 && s.Start > in.First || m.partial && (!s.Settled || s.Half < max(in.First, 1)) || p.followsNewCopy(m) {
 		return
 	}
 	if in.Complete {
@@ -305,7 +305,11 @@ func (p *planner) newInputs() []inputFile {
 			p.completes = true
 			p.resetDeadLetterOffset()
 		}
-		grown = append(grown, next)
+		if p.followsNewCopy(m) {
+			fresh = append(fresh, next)
+		} else {
+			grown = append(grown, next)
+		}
 	}
 	return append(grown, fresh...)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -54,4 +55,11 @@ func (f *argumentFile) isCopyOf(original *argumentFile) bool {
 	var sum tail.Fingerprint
 	io.Copy(&sum, text) // an archive may be incomplete
 	return sum.BeginsFile(original.name)
+}
+
+// followsNewCopy reports whether a known log is listed after a new rotated file of it. The known text may be a header that was written again.
+func (p *planner) followsNewCopy(m *fileMatch) bool {
+	return !m.partial && slices.ContainsFunc(p.files[:slices.Index(p.files, m.file)], func(file *argumentFile) bool {
+		return p.latest[file] == nil && file.info.Size() > 0 && tail.IsCopyName(file.name, m.file.name, true)
+	})
 }

@@ -244,3 +244,13 @@ func TestSpool_NamesAnOldUploadThatWasArchivedUnread(t *testing.T) {
 	s.warns("upload.txt.gz may have lines", "*.txt")
 	s.send("*.txt")
 }
+
+func TestAListSendsANewCopyBeforeALogThatRepeatsItsHeader(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "id\n")
+	s.send("app.log")
+	s.add("app.log.1", "id\n1\n")
+	s.add("app.log", "2\n")
+	s.run("app.log.1", s.path("app.log"))
+	s.has("id id 1 2")
+}

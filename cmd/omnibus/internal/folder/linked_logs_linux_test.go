@@ -95,3 +95,92 @@ func TestLinks_TheFirstStartNamesOldRotatedFiles(t *testing.T) {
 		s.warns("rotated before this one are not sent", argument, catchUp...)
 	})
 }
+
+// relink makes app.log a link to another file, and appends to that.
+func (s *site) relink(target, text string) {
+	s.addLater(target, text)
+	s.remove("app.log")
+	s.must(os.Symlink(target, s.path("app.log")))
+}
+
+func TestLinks_UnreadFilesNearAnyTargetAreNamed(t *testing.T) {
+	for _, c := range []struct{ first, unread, last string }{
+		{"r/v1.9/a.log", "r/v1.10-rc1/a.log", "r/v1.10/a.log"},
+		{"r/2027/01/01/a.log", "r/2027/01/02/old/a.log.1", "r/2027/01/03/a.log"},
+		{"r/x/a.log", "app.log.1", "r/x/a.log"},
+		{"r/x/a-20270101.log", "archive/a-20270102.log", "r/x/a-20270103.log"},
+		{"r/x/2.log", "r/x/1.log", "r/x/2.log"},
+	} {
+		t.Run(c.unread, func(t *testing.T) {
+			forFileAndPattern(t, func(s *site, argument string) {
+				s.linkTo(c.first)
+				s.send(argument, catchUp...)
+				s.addLater(c.unread, "2\n")
+				if s.addLater(c.last, "3\n"); c.last != c.first {
+					s.relink(c.last, "")
+				}
+				if result := s.run(argument, catchUp...); !strings.Contains(result.Err, c.unread) {
+					s.Errorf("got %q", result.Err)
+				}
+			})
+		})
+	}
+}
+
+func TestLinks_LateLinesOfAFormerTargetAreReported(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo("r/x/a-2027-01-01.log")
+		s.send(argument, catchUp...)
+		s.relink("r/x/a-2027-01-02.log", "2\n")
+		s.send(argument, catchUp...)
+		s.addLater("r/x/a-2027-01-01.log", "3\n")
+		if result := s.run(argument, catchUp...); !strings.Contains(result.Err, "a-2027-01-01.log") {
+			s.Errorf("got %q", result.Err)
+		}
+	})
+}
+
+func TestLinks_AFormerTargetMayHaveBeenRotatedToASubfolder(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo("r/1/a.log")
+		s.send(argument, catchUp...)
+		s.must(os.Mkdir(s.path("r/1/old"), 0o700))
+		s.rename("r/1/a.log", "r/1/old/a.log.1")
+		s.addLater("r/1/a.log", "2\n")
+		s.addLater("r/2/a.log", "3\n")
+		s.relink("r/3/a.log", "4\n")
+		s.warns("r/2/a.log is sent because its number", argument, catchUp...)
+		s.has("1 2 3 4")
+	})
+}
+
+func TestLinks_TheirTargetsAreNoFurtherLog(t *testing.T) {
+	for name, link := range map[string]func(target, name string) error{"symbolic": os.Symlink, "hard": os.Link} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.needsCreationTimes()
+			s.run("*.log", catchUp...)
+			for _, day := range []string{"1", "2", "3"} {
+				s.addLater("access.log.2027010"+day, day+"\n")
+				s.must(link(s.path("access.log.2027010"+day), s.path("next")))
+				s.rename("next", "current.log")
+				if result := s.run("*.log", catchUp...); strings.Contains(result.Err, "never seen") {
+					t.Errorf("got %q", result.Err)
+				}
+			}
+			s.has("1 2 3")
+		})
+	}
+}
+
+func TestLinks_ARenamedLinkKeepsItsProgress(t *testing.T) {
+	s := newSite(t)
+	s.run("*.log")
+	s.linkTo("r/x/a.log")
+	s.send("*.log")
+	s.compress("r/x/a.log", "r/x/a.log.1.gz")
+	s.addLater("r/x/a.log", "2\n")
+	s.rename("app.log", "web.log")
+	s.send("*.log")
+	s.has("1 2")
+}

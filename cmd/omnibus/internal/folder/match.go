@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -256,7 +257,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 		a.copies[key] = true
 		return
 	}
-	if !a.fromEnd && (a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {
+	if !a.fromEnd && (a.followRenamedLink(f) || a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {
 		if c := a.waiting[f.path]; c != nil && !c.passive {
 			a.recordMissedFile(f)
 		}
@@ -355,8 +356,9 @@ func (a *fileMatcher) hasRotationRelation(path, log string, relation tail.Rotati
 
 // findMissingLogs adds the logs that were created and rotated or compressed between two scans, if the patterns do not match the rotated files.
 func (a *fileMatcher) findMissingLogs() {
+	linked := sync.OnceValue(a.linkedLogs)
 	for log, files := range a.rotated {
-		if a.Once || a.fromEnd || a.byPath[log] != nil || a.matched[log] != nil || a.selection.excludes(log) {
+		if a.Once || a.fromEnd || a.byPath[log] != nil || a.matched[log] != nil || a.selection.excludes(log) || len(linked()) > 0 && linked()[a.canonical(log)] {
 			continue
 		}
 		probe := &fileEntry{savedFileState: savedFileState{progress: progress{Path: log}}}

@@ -119,12 +119,12 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 		if !e.isAtPath() || v.matched[e.Path] == nil {
 			add(filepath.Dir(e.Path)).Removed[e.Modified.UnixMicro()] = filepath.Base(e.Path)
 		}
-		if !e.link && (e.Part.LinkTarget == "" || v.matched[e.Path] != nil) {
-			continue
-		}
-		if target := tail.TargetOf(e.Path, e.Part); target != "" {
+		for _, target := range e.linkTargets() {
 			folder, name := tail.LinkTargetName(target)
 			add(folder).Logs[name] = e.Path
+			if beside := add(filepath.Dir(e.Path)).Logs; beside[name] == "" { // the targets may be archived there
+				beside[name] = e.Path
+			}
 		}
 	}
 	return folders

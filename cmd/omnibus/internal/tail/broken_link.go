@@ -27,12 +27,13 @@ func (f *Follower) restoreTarget(saved SavedFile) {
 	}
 }
 
-// TargetOf returns the file to which a link leads, or else the one to which it led when a file was saved, or "".
-func TargetOf(link string, saved SavedFile) string {
+// Targets returns the file to which a link led when a file was saved, and the one to which it leads now, as far as these are known.
+func Targets(link string, saved SavedFile) []string {
+	targets := FormerTargets(link, []FinishedFile{{LinkTarget: saved.LinkTarget}})
 	if target, err := filepath.EvalSymlinks(link); err == nil {
-		return target
+		targets = append(targets, target)
 	}
-	return newFollower(Config{Path: link}).absoluteTarget(saved.LinkTarget)
+	return targets
 }
 
 func (f *Follower) isMissing() bool {

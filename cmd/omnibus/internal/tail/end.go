@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -66,4 +67,25 @@ func (r *reader) isWrittenAfterRotation() bool {
 	empty := r.finished.emptyLog
 	return empty != nil && r.plain && r.sum.Bytes > r.known.Bytes && r.born.Before(empty.Born) &&
 		r.info.ModTime().Sub(latest(empty.Modified, empty.Born)) > errorGracePeriod
+}
+
+// findReturnedLog returns the file at the path if that is the last one, which has ended, and has unread text. A rotation or the change of
+// a link may be undone before the next file is opened.
+func (f *Follower) findReturnedLog() (log foundFile, found bool) {
+	log = f.newReadSet().log
+	if log.info == nil || !os.SameFile(log.info, f.last.info) || !f.isAtPath(f.last) {
+		return log, false
+	}
+	head := f.last.sum.head()
+	if end := TextEnd(f.Path, log.info.Size()); end == 0 || end == f.bytesRead() && log.hasPrefix(&head) {
+		return log, false
+	}
+	if log.hasPrefix(&head) {
+		f.Notify(movedBackMessage(f.Path, f.bytesRead()))
+	}
+	return log, true
+}
+
+func movedBackMessage(path string, sent int64) string {
+	return fmt.Sprintf("%s is a rotated file that was moved back: it counts as a new log, so its first %d bytes are sent twice", path, sent)
 }

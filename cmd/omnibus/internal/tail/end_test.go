@@ -23,3 +23,21 @@ func TestExitAtEnd_FailsIfTheNextFileCannotBeFound(t *testing.T) {
 		}
 	})
 }
+
+func TestOpen_ContinuesIfARotationIsUndoneAfterTheEndOfAFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		job := newCron(f)
+		job.run()
+		job.part.End = job.part.Bytes
+		f.write(1)
+		_, messages := job.run()
+		f.wantMessage(messages, "moved back")
+		f.write(1)
+		job.run()
+		if want := "line 0\nline 1\n" + f.written.String(); job.text.String() != want {
+			t.Errorf("read %q, want %q", job.text.String(), want)
+		}
+	})
+}

@@ -178,7 +178,7 @@ func (f *Follower) checkLateWrites(last bool) {
 		}
 		if file.isSameFile(foundFile{name: f.Path, info: f.last.info}) && f.isAtPath(f.last) {
 			if f.reportedOlder.to != f.last.target { // otherwise the user knows it
-				f.Notify(fmt.Sprintf("%s is a rotated file that was moved back: it counts as a new log, so its first %d bytes are sent twice", f.Path, file.Bytes))
+				f.Notify(movedBackMessage(f.Path, file.Bytes))
 			}
 			f.finished.set(slices.Delete(list, i, i+1))
 			return

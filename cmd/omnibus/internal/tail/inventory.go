@@ -149,6 +149,7 @@ func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(l
 		text, decided := knownText{}, true
 		if lastChange(file.info) < state.Since && file.name != file.Log {
 			text = readOldFile(file)
+			text.MayGrow = text.MayGrow && len(index.byHead[text.Head]) == 0 // a file that was read is no other log
 		} else if text, decided = v.checkFile(file, files, index, isRead); !decided {
 			complete = false
 			continue

@@ -164,7 +164,14 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 		f.reportLinkToOlderFile(last.target, target) // a copy of the folder has such times too, so there may be files between
 	}
 	between, sure := s.between(last.info.ModTime(), newest.ModTime(), known)
+	between = slices.DeleteFunc(between, func(at foundFile) bool { return !s.hasDates() && f.belongsToOtherLog(at.name, at.info) })
 	if sure {
+		f.reportUncertainSuccessor(last.target, target, s.variants(last.info.ModTime()))
+		if change := (targetChange{last.target, target}); len(between) > 0 && !s.hasDates() && f.reportedNumbered != change {
+			f.reportedNumbered = change
+			f.Notify(fmt.Sprintf("%s is sent because its number is between those of two targets of %s: if it is another log, give that another name",
+				between[0].name, f.Path))
+		}
 		return append(next, between...)
 	}
 	observed := f.history.unreadAmong(s.files(), last.born)
@@ -194,8 +201,12 @@ func (s *pathHistory) unreadAmong(files []foundFile, after time.Time) (unread []
 func (f *Follower) filesRenamedSince(last fileIdentity) (next, all []foundFile) {
 	info, err := sysfile.Stat(f.Path)
 	all = f.listRotated()
+	if indexOfFile(all, last) < 0 && !f.isAtPath(&last) &&
+		f.findOlddir(func(at foundFile) bool { return hasInodeAndBirthTime(at, last.info, last.born) || at.isCopy(last) }) {
+		all = f.listRotated()
+	}
 	i := indexOfFile(all, last)
-	if i < 0 || err == nil && os.SameFile(info, last.info) {
+	if i < 0 || f.isAtPath(&last) {
 		return nil, slices.DeleteFunc(all, func(at foundFile) bool { return !isOlder(at, foundFile{name: f.Path, info: last.info}) })
 	}
 	if err == nil {

@@ -160,11 +160,10 @@ func TestALinkThatIsSeenToChangeLeavesNoDoubtAboutOlderLogs(t *testing.T) {
 		l.leadTo("app-Mon.log")
 		p, err := start(f, nil)
 		l.must(err)
-		time.Sleep(time.Second)
 		for _, name := range []string{"app-errors.log", "app-Tue.log"} {
+			time.Sleep(time.Second + time.Millisecond) // between two checks
 			l.now = time.Now()
 			l.day(name, 0)
-			time.Sleep(time.Second)
 		}
 		l.leadTo("app-Tue.log")
 		time.Sleep(time.Second)
@@ -203,8 +202,9 @@ func TestALinkThatLeadsBackToAnOlderLogIsTold(t *testing.T) {
 // TestWhatIsSentAnywayIsNotNamedAsLeftOut has a container with rotated logs that was restarted while no process followed
 // them.
 func TestWhatIsSentAnywayIsNotNamedAsLeftOut(t *testing.T) {
-	dir := t.TempDir()
+	dir, now := t.TempDir(), time.Now()
 	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(now) + time.Hour) // the files are from before the first start
 		l := &linked{T: t, dir: dir, path: filepath.Join(dir, "app.log"), now: time.Now()}
 		l.day("0.log.20261210-070000.gz", 5)
 		l.day("0.log.20261211-070000", 4)

@@ -4,6 +4,9 @@ import (
 	"maps"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -39,8 +42,12 @@ func (l *LogFolder) withHardLinks(listings *DirCache) *LogFolder {
 // datedPath matches the end of a path like logs/2026/12/31 or logs/2026-12.
 var datedPath = regexp.MustCompile(`(?:^|[/\\])20[0-9]{2}(?:[-._/\\]?[0-9]{2}){0,3}$`)
 
-// searchLaterFolders searches the dated folders after that of a symbolic link's target, because the logger may not update the link.
-func (s *relatedSearch) searchLaterFolders() {
+// earlierFoldersMax limits the dated folders before that of a link's target that are searched.
+const earlierFoldersMax = 31
+
+// searchDatedFolders searches the other dated folders of a symbolic link's target: the earlier ones that have changed since the first
+// start, and the later ones, because the logger may not update the link.
+func (s *relatedSearch) searchDatedFolders() {
 	date := datedPath.FindStringIndex(s.Path)
 	if date == nil {
 		return
@@ -50,11 +57,35 @@ func (s *relatedSearch) searchLaterFolders() {
 			continue
 		}
 		folders, _ := filepath.Glob(escapeGlob(s.Path[:date[0]]) + digits.ReplaceAllString(s.Path[date[0]:], "[0-9]*")) // valid because of escapeGlob
-		for _, folder := range folders {
-			if folder > s.Path {
+		own, _ := slices.BinarySearch(folders, s.Path)
+		for _, folder := range folders[max(0, own-earlierFoldersMax):] {
+			if info, err := sysfile.Stat(folder); folder > s.Path || err == nil && s.Since > 0 && lastChange(info) >= s.Since {
 				s.search(folder, datedFolderDepth)
 			}
 		}
 		return
 	}
+}
+
+// FormerTargets returns the files to which a link led when the finished files were read.
+func FormerTargets(link string, finished []FinishedFile) (targets []string) {
+	for _, file := range finished {
+		if file.LinkTarget != "" {
+			targets = append(targets, newFollower(Config{Path: link}).absoluteTarget(file.LinkTarget))
+		}
+	}
+	return slices.Compact(targets)
+}
+
+// logAfterRestart returns the link to a file like 2.log for the name 1.log, or "". kubelet numbers the restarts of a container in this way.
+func (s *relatedSearch) logAfterRestart(name string) (link string) {
+	const restartsMax = 100
+	number, err := strconv.Atoi(strings.TrimSuffix(name, ".log"))
+	for i := 1; err == nil && i <= restartsMax && link == ""; i++ {
+		link = s.Logs[strconv.Itoa(number+i)+".log"]
+	}
+	if link == "" || filepath.Dir(link) == s.Path {
+		return ""
+	}
+	return link
 }

@@ -119,7 +119,7 @@ func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFil
 	}
 	s.search(l.Path, 0)
 	s.searchFormerTargets()
-	s.searchLaterFolders()
+	s.searchDatedFolders()
 	return s.found
 }
 
@@ -215,7 +215,7 @@ func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string)
 			}
 		}
 	}
-	return unseen
+	return cmp.Or(unseen, s.logAfterRestart(name))
 }
 
 func (s *relatedSearch) isSelectedLog(path string) bool {

@@ -80,11 +80,29 @@ func escapeGlob(text string) string {
 }
 
 // files returns the files of the series, without the two given ones.
-func (s *datedSeries) files() (list []foundFile) {
+func (s *datedSeries) files() []foundFile { return s.filesNamed(s.name.MatchString) }
+
+// variants returns the files like app-2026-12-21-part2.log that began after a time, and ended before the second given file began.
+func (s *datedSeries) variants(since time.Time) []foundFile {
+	list := s.filesNamed(func(name string) bool {
+		return !s.name.MatchString(name) && dateAtStart.MatchString(name[min(s.head, len(name)):])
+	})
+	return slices.DeleteFunc(list, func(at foundFile) bool {
+		return creationTime(at.name).Before(since) || !at.info.ModTime().After(since) || at.info.ModTime().After(creationTime(s.to))
+	})
+}
+
+// hasDates reports whether the names have more than a number, which may be a port or a process id.
+func (s *datedSeries) hasDates() bool {
+	numbers := numbersInName(s.to[s.head:])
+	return len(numbers) > 1 || len(numbers) == 1 && numbers[0] >= dateMin || datedPath.MatchString(filepath.Dir(s.to[:s.head]))
+}
+
+func (s *datedSeries) filesNamed(wanted func(uncompressed string) bool) (list []foundFile) {
 	names, _ := filepath.Glob(s.glob) // the pattern is valid because of escapeGlob
 	for _, name := range names {
 		plain := trimCompressedSuffix(name)
-		if plain == trimCompressedSuffix(s.from) || plain == trimCompressedSuffix(s.to) || !s.name.MatchString(plain) {
+		if plain == trimCompressedSuffix(s.from) || plain == trimCompressedSuffix(s.to) || !wanted(plain) {
 			continue
 		}
 		if info, err := sysfile.Stat(name); err == nil && info.Mode().IsRegular() && !isFileAt(info, s.to) { // the link may match too

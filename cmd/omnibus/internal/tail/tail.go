@@ -138,6 +138,7 @@ type searchState struct {
 
 	reportedTargets   targetChange // in the last message of reportUncertainSuccessor
 	reportedOlder     targetChange // the same for reportLinkToOlderFile
+	reportedNumbered  targetChange // the same for a file that is sent because of its number
 	reportedOrder     []foundFile
 	reportedContinued time.Time
 }
@@ -240,6 +241,8 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 		}
 		if len(f.next) == 0 {
 			if next, ok := f.findNextFile(*f.last); ok {
+				f.next = []foundFile{next}
+			} else if next, ok := f.findReturnedLog(); ok {
 				f.next = []foundFile{next}
 			} else {
 				f.handleEndOfLog()

@@ -2,6 +2,7 @@ package tail
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -71,10 +72,12 @@ func OldFilesMessage(files []RelatedFile) string {
 // InventoryState returns Config.Inventory for the next process. It is safe for concurrent use.
 func (f *Follower) InventoryState() InventoryState { return f.unsent.inventory.State() }
 
-func (f *Follower) logFolder() *LogFolder {
-	folder, name := filepath.Dir(f.resolved), filepath.Base(f.resolved)
+func (f *Follower) logFolder() *LogFolder { return f.folderOfTarget(f.resolved) }
+
+func (f *Follower) folderOfTarget(target string) *LogFolder {
+	folder, name := filepath.Dir(target), filepath.Base(target)
 	if name != filepath.Base(f.Path) {
-		folder, name = LinkTargetName(f.resolved)
+		folder, name = LinkTargetName(target)
 	}
 	return &LogFolder{Path: folder, Alias: filepath.Dir(f.Path), Since: f.Inventory.Since, Logs: map[string]string{name: f.Path}, Writers: f.unsent.writers,
 		Selects: func(path string) bool { return path == f.resolved || path == f.Path }, Excludes: f.isOwnFile}
@@ -82,6 +85,13 @@ func (f *Follower) logFolder() *LogFolder {
 
 func (f *Follower) relatedFiles() []RelatedFile {
 	files := append(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), EarlierFiles([]string{f.Path}, f.isOwnFile)...)
+	for _, target := range append(FormerTargets(f.Path, f.finished.get()), filepath.Join(f.folder(), filepath.Base(f.Path))) {
+		if target != f.resolved {
+			folder := f.folderOfTarget(target)
+			maps.Copy(folder.Logs, f.logFolder().Logs)
+			files = append(files, folder.RelatedFiles(&f.unsent.listings, "")...)
+		}
+	}
 	return f.unsent.inventory.WithMovedFiles(files, f.unsent.writers, func(number uint64) bool {
 		log, err := sysfile.Stat(f.Path)
 		return err == nil && inode(log) == number
