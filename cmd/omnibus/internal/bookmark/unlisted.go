@@ -53,16 +53,22 @@ func (in *inputFile) lastListed() tail.SavedFile {
 // reportUnlistedFiles warns of unread text in the files that are named after a listed or an earlier one.
 func (p *planner) reportUnlistedFiles() {
 	listed, folders := make(map[string]bool), make(map[string]*tail.LogFolder)
-	add := func(given string) {
-		path := canonicalPath(given)
-		dir, name := filepath.Dir(path), filepath.Base(path)
-		if target, err := filepath.EvalSymlinks(path); err == nil && filepath.Base(target) != name {
-			dir, name = tail.LinkTargetName(target)
-		}
+	folder := func(dir string) *tail.LogFolder {
 		if folders[dir] == nil {
 			folders[dir] = &tail.LogFolder{Path: dir, Logs: make(map[string]string), Selects: func(path string) bool { return listed[path] }, Excludes: p.hasOtherUse}
 		}
-		folders[dir].Logs[name] = path
+		return folders[dir]
+	}
+	add := func(given string) {
+		path := canonicalPath(given)
+		folder(filepath.Dir(path)).Logs[filepath.Base(path)] = path
+		if _, err := os.Readlink(path); err != nil {
+			return
+		}
+		if target, err := filepath.EvalSymlinks(path); err == nil {
+			dir, name := tail.LinkTargetName(target)
+			folder(dir).Logs[name] = path
+		}
 	}
 	for _, file := range p.files {
 		listed[canonicalPath(file.name)] = true

@@ -98,7 +98,9 @@ func TestBetweenRuns_ADeploymentIsRolledBack(t *testing.T) {
 		s.addLater("releases/2/log/app.log", "2\n")
 		s.remove("current")
 		s.must(os.Symlink("releases/1", s.path("current")))
-		s.warns("releases/2/log/app.log may have lines", argument, catchUp...)
+		if result := s.run(argument, catchUp...); result.Code != 0 || !strings.Contains(result.Err, "releases/2/log/app.log may have lines") {
+			s.Errorf("got %+v", result)
+		}
 		s.send(argument, catchUp...)
 	})
 }

@@ -14,7 +14,7 @@ import (
 const (
 	// turnBytesSpare is how much a file may grow during its turn. A log that grows faster than it is read must not block the others.
 	turnBytesSpare = 1 << 20
-	// barrierWaitMax is how long files wait for an older one that takes no turn, or is not ready for it.
+	// barrierWaitMax is how long files wait for an older one that is not being read.
 	barrierWaitMax = 10 * time.Second
 	never          = math.MaxInt64
 )
@@ -36,6 +36,13 @@ func (r *runner) takesTurn(e *fileEntry) bool {
 		return r.Ordered && e.Pending && len(e.Earlier) == 0
 	}
 	return r.Ordered && e.now.Size > 0 && (e.now.Rotated == 0 || e.mayBeSpoolFile()) && e.now.Inode == e.Part.Inode
+}
+
+// wouldTakeTurn reports whether an entry takes no turn only because its file is empty.
+func (r *runner) wouldTakeTurn(e *fileEntry) bool {
+	filled := *e
+	filled.now.Size++
+	return e.Part.Bytes == 0 && !r.takesTurn(e) && r.takesTurn(&filled)
 }
 
 // mayBeSpoolFile reports whether only other names suggest that a file is a log, as orders-2.json does for orders.json.
@@ -88,6 +95,9 @@ func (r *runner) orderQueue() {
 		finished := !r.runsForever() && e.ran && e.isAtPath() && !e.running && !e.queued
 		if !finished && !(e.queued && r.takesTurn(e)) && (o.turn == nil || o.turn.entry != e) {
 			o.barrier = min(o.barrier, e.barrierTime())
+			if e.running && len(turns) > 0 && e.barrierTime() < turns[0].unreadSince() { // its backlog has an end
+				o.blocked = time.Time{}
+			}
 		}
 	}
 	for _, c := range r.waiting {

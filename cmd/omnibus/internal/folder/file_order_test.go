@@ -72,3 +72,15 @@ func TestKeys_KeepTheirOrderIfNamesLookRotated(t *testing.T) {
 		})
 	}
 }
+
+func TestAFileThatWasEmptyWaitsForAnOlderOne(t *testing.T) {
+	s := newSite(t)
+	s.addNow("b.txt", "")
+	s.add("a.txt", numbered("a"))
+	stop := s.follow("", "--fixed-key", "k", "--rate", "300/s")
+	s.await(1)
+	s.addNow("b.txt", "b\n")
+	s.await(601)
+	stop()
+	s.has(numbered("a") + "b")
+}

@@ -169,11 +169,16 @@ func (r *fileReader) Read(p []byte) (n int, err error) {
 		}
 	}
 	n, err = r.readWithLockReleased(p)
+	if n > 0 && r.needsTurn && r.file.Position().Inode == r.observed.Inode {
+		r.at.Part, r.at.Pending, r.err = r.file.Position().SavedFile, true, errReassign
+		r.commitProgress()
+		return 0, r.err
+	}
 	if n > 0 && r.at.Lines == 0 && len(r.head) < headBytes {
 		r.head = append(r.head, p[:min(n, headBytes)]...)
 		r.reportReturnedText(r.head)
 	}
-	if n > 0 && skipped <= 0 {
+	if r.needsTurn = r.needsTurn && n == 0; n > 0 && skipped <= 0 {
 		r.at.From = 0
 	}
 	if r.final && errors.Is(err, tail.ErrEnd) {

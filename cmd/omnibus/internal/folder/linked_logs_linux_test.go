@@ -35,18 +35,12 @@ func TestLinks_ALogInALaterFolderIsNamed(t *testing.T) {
 func TestLinks_ALogContinuesAfterTheRollbackOfItsFolder(t *testing.T) {
 	s := newSite(t)
 	s.needsCreationTimes()
-	deploy := func(release, line string) {
-		s.must(os.MkdirAll(s.path(release), 0o700))
-		s.must(os.Symlink(release, s.path("next")))
-		s.rename("next", "current")
-		s.addLater("current/app.log", line)
-	}
-	deploy("blue", "1\n")
+	s.deploy("blue", "1\n")
 	stop := s.follow("current/*.log")
 	s.await(1)
-	deploy("green", "2\n")
+	s.deploy("green", "2\n")
 	s.await(2)
-	deploy("blue", "3\n")
+	s.deploy("blue", "3\n")
 	s.await(3)
 	stop()
 	s.has("1 2 3")
@@ -109,6 +103,8 @@ func TestLinks_UnreadFilesNearAnyTargetAreNamed(t *testing.T) {
 		{"r/2027/01/01/a.log", "r/2027/01/02/old/a.log.1", "r/2027/01/03/a.log"},
 		{"r/x/a.log", "app.log.1", "r/x/a.log"},
 		{"r/x/a-20270101.log", "archive/a-20270102.log", "r/x/a-20270103.log"},
+		{"r/2026/12/30.log", "r/2026/12/31.log", "r/2026/12/30.log"},
+		{"r/2026/Dec/31/a.log", "r/2027/Jan/01/a.log", "r/2026/Dec/31/a.log"},
 		{"r/x/2.log", "r/x/1.log", "r/x/2.log"},
 	} {
 		t.Run(c.unread, func(t *testing.T) {
@@ -183,4 +179,48 @@ func TestLinks_ARenamedLinkKeepsItsProgress(t *testing.T) {
 	s.rename("app.log", "web.log")
 	s.send("*.log")
 	s.has("1 2")
+}
+
+// deploy makes current a link to a folder, and appends to the log there.
+func (s *site) deploy(release, text string) {
+	s.must(os.MkdirAll(s.path(release), 0o700))
+	s.must(os.Symlink(release, s.path("next")))
+	s.rename("next", "current")
+	s.addLater("current/app.log", text)
+}
+
+func TestLinks_TheLogOfThePreviousReleaseIsFinished(t *testing.T) {
+	s := newSite(t)
+	s.deploy("r/blue", "1\n")
+	s.send("current/app.log", catchUp...)
+	s.addLater("current/app.log", "2\n")
+	s.deploy("r/green", "3\n")
+	s.send("current/app.log", catchUp...)
+	s.has("1 2 3")
+}
+
+func TestLinks_TheRollbackOfAnInnerLinkIsReported(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.deploy("r/blue", "1\n")
+		s.must(os.Symlink("current/app.log", s.path("app.log")))
+		s.send(argument, catchUp...)
+		s.deploy("r/green", "2\n")
+		s.compress("r/green/app.log", "r/green/app.log.1.gz")
+		s.deploy("r/blue", "3\n")
+		s.warns("was recreated\ngreen/app.log.1.gz may have lines", argument, catchUp...)
+		s.send(argument, catchUp...)
+	})
+}
+
+func TestLinks_ATargetIsFinishedInItsArchive(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo("r/x/a-20270101.log")
+		s.send(argument, catchUp...)
+		s.addLater("app.log", "2\n")
+		s.relink("r/x/a-20270102.log", "3\n")
+		s.must(os.Mkdir(s.path("r/x/archive"), 0o700))
+		s.rename("r/x/a-20270101.log", "r/x/archive/a-20270101.log")
+		s.send(argument, catchUp...)
+		s.has("1 2 3")
+	})
 }

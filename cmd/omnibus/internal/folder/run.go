@@ -316,6 +316,7 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 			continue
 		}
 		s := r.newSession(e)
+		s.needsTurn = r.wouldTakeTurn(e)
 		e.running, e.wake, e.mustExit, e.after = true, false, false, nil
 		if r.running++; r.takesTurn(e) {
 			r.order.turn = s

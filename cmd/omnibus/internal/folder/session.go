@@ -32,7 +32,7 @@ var (
 	errGone = errors.New("the file is gone")
 	// errFinished means that the file is finished, and that the next one is not this entry's.
 	errFinished = errors.New("the file is finished")
-	// errReassign means that the path has another file than the last snapshot showed.
+	// errReassign means that the last snapshot is outdated for this path.
 	errReassign = errors.New("the path now refers to another file")
 )
 
@@ -64,6 +64,7 @@ type readSession struct {
 	touchedAt uint64    // the entry's Seq if only the file's modification time had changed, or 0
 	emptyAt   time.Time // the modification time of the file if it was empty at the last session
 
+	needsTurn   bool   // the file was empty, and its first text must wait for the older files
 	resident    bool   // it counts in runner.lingering
 	leavesAfter uint64 // the first line of the record that it waits for before it ends, or 0
 }

@@ -1,6 +1,9 @@
 package folder
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // The path's next entry inherits column names only from one that is not closed yet.
 func TestEnd_AFileThatIsGoneIsFinishedOnlyAfterTheNextScan(t *testing.T) {
@@ -12,5 +15,18 @@ func TestEnd_AFileThatIsGoneIsFinishedOnlyAfterTheNextScan(t *testing.T) {
 	}
 	if r.matchFiles(new(folderSnapshot), false); !r.needsSession(e) {
 		t.Error("no session is due after the scan")
+	}
+}
+
+func TestMayBegin_WaitsAsLongAsAnOlderFileIsBeingRead(t *testing.T) {
+	for _, running := range []bool{false, true} {
+		r := &runner{Config: Config{Ordered: true, Follow: true}, byPath: make(map[string]*fileEntry)}
+		older, newer := r.addEntry(progress{Path: "a.txt"}), r.addEntry(progress{Path: "b.txt"})
+		older.now.fileStat, older.running = fileStat{Size: 1, Modified: 1}, running
+		newer.now.fileStat, newer.queued = fileStat{Size: 1, Modified: 2}, true
+		r.queue, r.order.blocked = []*fileEntry{newer}, time.Now().Add(-2*barrierWaitMax)
+		if r.orderQueue(); r.order.mayBegin(newer) == running {
+			t.Errorf("the older file is being read: %v; the newer one may begin: %[1]v", running)
+		}
 	}
 }

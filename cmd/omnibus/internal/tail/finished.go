@@ -165,6 +165,7 @@ func (f *Follower) checkLateWrites(last bool) {
 	f.recordEmptyLog()
 	f.checkNewestEmptyLog()
 	f.watchEmptyLog()
+	f.reportInterimFiles()
 	f.reportLostBacklog()
 	f.checkWatches() // they have the last files open, even if those were deleted
 	list := f.finished.get()

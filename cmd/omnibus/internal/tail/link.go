@@ -67,6 +67,9 @@ func (f *Follower) absoluteTarget(name string) string {
 func (f *Follower) findSavedFile(saved *SavedFile) (at foundFile, err error) {
 	err = f.atomically(func() (err error) {
 		at, err = f.findByLinkTarget(f.absoluteTarget(saved.LinkTarget), saved, nil)
+		if err == errNotFound && saved.Bytes > 0 {
+			at, err = f.findFormerTarget(saved)
+		}
 		if original, found := f.findDeletedOriginal(saved, err == nil && saved.Bytes > 0 && f.isRotated(filepath.Base(at.name))); found {
 			at, err = original, nil
 		}
@@ -75,7 +78,7 @@ func (f *Follower) findSavedFile(saved *SavedFile) (at foundFile, err error) {
 	if err != nil {
 		return foundFile{}, err
 	}
-	if saved.LinkTarget == "" && at.name != f.Path && f.isLink() && !f.isRotated(filepath.Base(at.name)) {
+	if saved.LinkTarget == "" && at.target == "" && at.name != f.Path && f.isLink() && !f.isRotated(filepath.Base(at.name)) {
 		at.target = trimCompressedSuffix(at.name) // the bookmark is from an older version, without LinkTarget
 	}
 	return at, nil

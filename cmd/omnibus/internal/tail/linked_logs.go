@@ -39,8 +39,13 @@ func (l *LogFolder) withHardLinks(listings *DirCache) *LogFolder {
 	return &linked
 }
 
-// datedPath matches the end of a path like logs/2026/12/31 or logs/2026-12.
-var datedPath = regexp.MustCompile(`(?:^|[/\\])20[0-9]{2}(?:[-._/\\]?[0-9]{2}){0,3}$`)
+const monthNames = `Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec`
+
+var (
+	// datedPath matches the end of a path like logs/2026/12/31, logs/2026/Dec or logs/2026-12.
+	datedPath = regexp.MustCompile(`(?:^|[/\\])20[0-9]{2}(?:[-._/\\]?(?:[0-9]{2}|` + monthNames + `)){0,5}$`)
+	monthName = regexp.MustCompile(monthNames)
+)
 
 // earlierFoldersMax limits the dated folders before that of a link's target that are searched.
 const earlierFoldersMax = 31
@@ -56,7 +61,8 @@ func (s *relatedSearch) searchDatedFolders() {
 		if filepath.Dir(log) == s.Path || linkTime(log).IsZero() {
 			continue
 		}
-		folders, _ := filepath.Glob(escapeGlob(s.Path[:date[0]]) + digits.ReplaceAllString(s.Path[date[0]:], "[0-9]*")) // valid because of escapeGlob
+		anyDate := monthName.ReplaceAllString(digits.ReplaceAllString(s.Path[date[0]:], "[0-9]*"), "???")
+		folders, _ := filepath.Glob(escapeGlob(s.Path[:date[0]]) + anyDate) // valid because of escapeGlob
 		own, _ := slices.BinarySearch(folders, s.Path)
 		for _, folder := range folders[max(0, own-earlierFoldersMax):] {
 			if info, err := sysfile.Stat(folder); folder > s.Path || err == nil && s.Since > 0 && lastChange(info) >= s.Since {

@@ -210,7 +210,8 @@ func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string)
 	}
 	if len(s.Logs) == 1 {
 		for log, path := range s.Logs {
-			if date, found := strings.CutSuffix(name, filepath.Ext(log)); found && datedFolder.MatchString(date) && dateInName.MatchString(date) {
+			if date, found := strings.CutSuffix(name, filepath.Ext(log)); found && datedFolder.MatchString(date) &&
+				(dateInName.MatchString(date) || filepath.Dir(path) != s.Path && datedPath.MatchString(s.Path)) {
 				return path
 			}
 		}

@@ -22,7 +22,9 @@ type LocationHints struct {
 	Since time.Time `json:"since,omitzero"`
 	// LinkTarget is the file to which the path was a link, relative to the path's folder. It is empty if the path was not a link.
 	LinkTarget string `json:"led,omitempty"`
-	// Linked is when that link was made.
+	// Folder is the target of the path's folder, if that has a symbolic link.
+	Folder string `json:"folder,omitempty"`
+	// Linked is when the last link on the way to the file was made.
 	Linked time.Time `json:"linked,omitzero"`
 	// Inode and Born are the file's inode number and creation time. They are zero if unknown.
 	Inode uint64    `json:"inode,omitempty"`

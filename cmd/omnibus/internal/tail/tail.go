@@ -202,7 +202,7 @@ func (f *Follower) Hints() LocationHints { return f.hints(f.last) }
 func (f *Follower) hints(of *fileIdentity) LocationHints {
 	return LocationHints{
 		Since: of.since, LinkTarget: f.relativeTarget(of.target), Inode: inode(of.info), Born: of.born, Length: of.length,
-		Linked: of.linked, LastRotation: of.rotated, RotationOrder: of.order,
+		Folder: f.linkedFolder(), Linked: of.linked, LastRotation: of.rotated, RotationOrder: of.order,
 	}
 }
 

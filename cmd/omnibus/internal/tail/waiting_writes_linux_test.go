@@ -130,3 +130,11 @@ func TestObservePath_ReportsALossDuringASearchThatIsDiscarded(t *testing.T) {
 	}
 	f.wantMessage(messages, "a program still writes")
 }
+
+func TestBacklog_ALogBeforeTheReturnOfTheOpenFileIsReported(t *testing.T) {
+	newFolder(t).needs("creation times", !creationTime(t.TempDir()).IsZero())
+	losses, messages := duringBacklog(t, 2, func(f *folder) { f.must(os.Rename(f.path+".2", f.path)) })
+	if len(losses) != 1 || losses[0].Bytes != 14 {
+		t.Errorf("got the losses %+v and the messages %q", losses, messages)
+	}
+}
