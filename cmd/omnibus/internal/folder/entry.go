@@ -45,6 +45,7 @@ type fileEntry struct {
 	mustExit  bool       // the session must not linger
 	ran       bool       // a session has ended in this process
 	replaced  bool       // it was reported that another file is sent in its place
+	stalled   bool       // its session waits for the end of a record that keeps growing
 	unmatched bool       // a session has detached it, and no snapshot has been matched since
 	awaited   bool       // it is the after of another entry
 	after     *fileEntry // the file that must be read first, or nil

@@ -35,7 +35,8 @@ func (r *runner) takesTurn(e *fileEntry) bool {
 	if e.now.Inode == 0 && e.now.Rotated != 0 { // it was compressed or renamed while it waited
 		return r.Ordered && e.Pending && len(e.Earlier) == 0
 	}
-	return r.Ordered && e.now.Size > 0 && (e.now.Rotated == 0 || e.mayBeSpoolFile()) && e.now.Inode == e.Part.Inode
+	unread := e.mayBeSpoolFile() && e.Pending && e.Lines == 0 // it may begin with a file like orders.json.1
+	return r.Ordered && e.now.Size > 0 && (e.now.Rotated == 0 || e.mayBeSpoolFile()) && (e.now.Inode == e.Part.Inode || unread)
 }
 
 // wouldTakeTurn reports whether an entry takes no turn only because its file is empty.
@@ -61,7 +62,7 @@ func (e *fileEntry) barrierTime() int64 {
 // unreadSince returns the modification time of the entry's oldest file that may have unread text, or never.
 func (e *fileEntry) unreadSince() int64 {
 	switch {
-	case e.isFreeSlot() || e.dormant || e.Closed || e.failure != "":
+	case e.isFreeSlot() || e.dormant || e.Closed || e.failure != "" || e.running && e.stalled:
 		return never
 	case e.isAtPath() && e.Seen.Inode == e.now.Inode && e.Seen.Size == e.now.Size && e.Seen.Modified == e.now.Modified && !e.queued:
 		return never

@@ -84,3 +84,12 @@ func TestAFileThatWasEmptyWaitsForAnOlderOne(t *testing.T) {
 	stop()
 	s.has(numbered("a") + "b")
 }
+
+func TestAFileWithANumberedNamesakeWaitsForAnOlderOne(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", numbered("a"))
+	s.add("b.txt.1", "b1\n")
+	s.add("b.txt", "b2\n")
+	s.run("", "--fixed-key", "k", "--rate", "600/s")
+	s.has(numbered("a") + "b1 b2")
+}

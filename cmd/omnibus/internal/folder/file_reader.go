@@ -28,6 +28,8 @@ type fileReader struct {
 	atEnd bool   // it has done so
 	lines uint64 // the number of lines that are in the batch, stored or skipped
 	head  []byte // the first text, until a line is stored
+	// joining is when the record that waits for further lines was first at the end of the log, or zero.
+	joining time.Time
 }
 
 // readFile stores the lines of a file after those of s.at. It returns nil at the end of a file that another may follow.
@@ -137,7 +139,7 @@ func (r *fileReader) isUnsent(tag uint64, key, value []byte) bool {
 
 // skipRecord moves past the record that was returned last.
 func (r *fileReader) skipRecord(tag uint64, key, value []byte) {
-	r.lines, r.at.Unended = r.records.LastTag(), unterminatedRecord{}
+	r.lines, r.at.Unended, r.joining = r.records.LastTag(), unterminatedRecord{}, time.Time{}
 	if r.records.UnterminatedLineTag() == 0 && r.Input.Format != "raw" {
 		return
 	}
@@ -209,6 +211,7 @@ func (r *fileReader) flushMultilineRecord() error {
 func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 	quiet := time.Since(r.active)
 	if r.records.HasPendingMultiline() && quiet < cmp.Or(r.Input.RecordTimeout, input.RecordTimeoutDefault) {
+		r.checkGrowingRecord()
 		return true, nil
 	}
 	r.unreportedLine = r.records.HasPartialLine() && r.at.From == 0 && r.at.Unended.Line == 0
@@ -227,6 +230,17 @@ func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 	r.at.Pending = r.records.HasPartialLine() // and not the NULs of preallocation
 	r.commitProgress()
 	return false, nil
+}
+
+// checkGrowingRecord warns of a record that gets lines for a long time, and keeps it from blocking other files.
+func (r *fileReader) checkGrowingRecord() {
+	r.joining = cmp.Or(r.joining, time.Now())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.entry.stalled = r.active.Sub(r.joining) > barrierWaitMax; r.entry.stalled {
+		r.notifyOnce(r.at.Path + " keeps getting lines that --record-start does not match: they wait, and are sent as one record")
+		r.endTurn()
+	}
 }
 
 // storeBatch stores the batch with the progress. drained reports whether all text that was read has become records.

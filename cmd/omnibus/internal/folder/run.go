@@ -317,7 +317,7 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 		}
 		s := r.newSession(e)
 		s.needsTurn = r.wouldTakeTurn(e)
-		e.running, e.wake, e.mustExit, e.after = true, false, false, nil
+		e.running, e.wake, e.mustExit, e.stalled, e.after = true, false, false, false, nil
 		if r.running++; r.takesTurn(e) {
 			r.order.turn = s
 		}

@@ -30,3 +30,16 @@ func TestMayBegin_WaitsAsLongAsAnOlderFileIsBeingRead(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckGrowingRecord_EndsTheTurn(t *testing.T) {
+	r, warnings := new(runner), 0
+	r.Notify, r.reported.texts = func(string) { warnings++ }, make(map[string]bool)
+	file := &fileReader{readSession: &readSession{runner: r, entry: new(fileEntry)}}
+	r.order.turn = file.readSession
+	for want, growing := range []time.Duration{0, 2 * barrierWaitMax} {
+		file.active = time.Now().Add(growing)
+		if file.checkGrowingRecord(); warnings != want || (r.order.turn == nil) != (want == 1) {
+			t.Errorf("after %v: %d warnings, and the turn is %p", growing, warnings, r.order.turn)
+		}
+	}
+}

@@ -179,8 +179,9 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 	}
 	observed := f.history.unreadAmong(s.files(), last.born)
 	f.reportUncertainSuccessor(last.target, target, slices.DeleteFunc(between, func(at foundFile) bool {
-		older := !at.info.ModTime().After(last.info.ModTime()) || creationTime(at.name).Before(last.born)
-		return slices.ContainsFunc(observed, at.isSameFile) || older && f.watched.sawChange()
+		older := !at.info.ModTime().After(last.info.ModTime()) || creationTime(at.name).Before(last.born) && !weekdayInName.MatchString(filepath.Base(at.name))
+		sent := slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.Bytes == at.info.Size() && file.isSameFile(at) })
+		return sent || slices.ContainsFunc(observed, at.isSameFile) || older && f.watched.sawChange()
 	}))
 	return append(next, observed...)
 }
@@ -258,6 +259,6 @@ func (f *Follower) reportUncertainSuccessor(from, to string, files []foundFile) 
 		names, more = names[:doubtfulNamesMax], fmt.Sprintf(" and %d more", len(names)-doubtfulNamesMax)
 	}
 	f.Notify(fmt.Sprintf("%s now points to %s, and previously pointed to %s: file names and times do not show whether it pointed to other "+
-		"files in between. These files are not sent; if they belong to the log, send them in a separate run, without --follow and --resume: %s%s",
+		"files in between. These files are not sent; if they belong to the log, send what the topic lacks in a separate run, without --follow and --resume: %s%s",
 		f.Path, to, from, strings.Join(names, " "), more))
 }

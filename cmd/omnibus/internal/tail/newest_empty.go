@@ -17,7 +17,8 @@ func (f *Follower) checkNewestEmptyLog() {
 	if info, err := sysfile.Stat(f.Path); err == nil {
 		log = FinishedFile{Newest: true, Inode: inode(info), Born: creationTime(f.Path), Modified: info.ModTime(), Size: info.Size()}
 	}
-	known := f.finished.newestEmpty
+	known, repeated := f.finished.newestEmpty, f.checkedEmptyLog
+	f.checkedEmptyLog = true
 	if known == nil && (log.Size > 0 || !log.Newest) || known != nil && known.hasIdentityOf(log) && known.Modified.Equal(log.Modified) {
 		return
 	}
@@ -34,7 +35,7 @@ func (f *Follower) checkNewestEmptyLog() {
 		f.Notify(expiredMessage(f.Path))
 	case known != nil && !known.hasIdentityOf(log) && !f.isTracked(known) && wasEmptiedAgain(rotated, known.Modified):
 		f.Notify(emptiedAgainMessage(f.Path))
-	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && f.bytesRead() > 0: // the caller checks the other cases
+	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && (f.bytesRead() > 0 || repeated): // the caller checks the other cases
 		ReportTruncatedEmptyLog(f.Config, known.Modified)
 	}
 	log.LastRotation = log.Modified

@@ -93,14 +93,15 @@ var (
 	// auxiliaryEnding matches the names of locks, positions, checksums and incomplete uploads.
 	auxiliaryEnding = regexp.MustCompile(`(?i)\.(pid|lock|lck|sw[op]|pos|offset|idx|index|(md5|sha[0-9]*)(sum)?|crc|sig|asc|te?mp|(file)?part|partial|crdownload|inprogress|uploading|_copying_)$`)
 	// tai64Name matches the names that svlogd, multilog and s6-log give their file current.
-	tai64Name  = regexp.MustCompile(`^@[0-9a-f]{24}\.[su]$`)
-	dateInName = regexp.MustCompile(`[-._]?[0-9]{4}[-._:TZ0-9]*[0-9]|[-._][0-9]+$`)
+	tai64Name     = regexp.MustCompile(`^@[0-9a-f]{24}\.[su]$`)
+	weekdayInName = regexp.MustCompile(`(?i)[-._](mon|tues?|wed(nes)?|thu(rs)?|fri|sat(ur)?|sun)(day)?\b`)
+	dateInName    = regexp.MustCompile(`[-._]?[0-9]{4}[-._:TZ0-9]*[0-9]|[-._][0-9]+$`)
 )
 
 // LinkTargetName returns the folder of a link's target, and its name without a date or number, because the next target has another one.
 func LinkTargetName(target string) (folder, name string) {
 	folder, name = filepath.Dir(target), filepath.Base(target)
-	if dateInName.MatchString(name) {
+	if name = weekdayInName.ReplaceAllString(name, ""); dateInName.MatchString(name) {
 		return folder, dateInName.ReplaceAllString(name, "")
 	}
 	return folder, cmp.Or(strings.TrimRight(stemOf(name), "-_.0123456789"), stemOf(name)) + filepath.Ext(name)

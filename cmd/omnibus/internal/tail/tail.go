@@ -123,6 +123,7 @@ type Follower struct {
 	reportedNULs                  bool
 	reportedGone                  bool // the caller has reported that the last file is missing
 	keepNULs                      bool
+	checkedEmptyLog               bool
 	caughtUp                      bool
 
 	closed chan struct{}

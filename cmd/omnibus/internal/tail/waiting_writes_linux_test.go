@@ -138,3 +138,18 @@ func TestBacklog_ALogBeforeTheReturnOfTheOpenFileIsReported(t *testing.T) {
 		t.Errorf("got the losses %+v and the messages %q", losses, messages)
 	}
 }
+
+func TestFollow_WarnsIfALogIsEmptiedBeforeItsFirstLineIsRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second + pollInterval/2)
+		f.tick()
+		f.write(1)
+		f.must(os.Truncate(f.path, 0))
+		time.Sleep(catchUpTime)
+		p.kill(nil, nil)
+		f.wantMessage(p.told, "is still empty")
+	})
+}
