@@ -76,11 +76,11 @@ func (f *Follower) findReturnedLog() (log foundFile, found bool) {
 	if log.info == nil || !os.SameFile(log.info, f.last.info) || !f.isAtPath(f.last) {
 		return log, false
 	}
-	head := f.last.sum.head()
-	if end := TextEnd(f.Path, log.info.Size()); end == 0 || end == f.bytesRead() && log.hasPrefix(&head) {
+	same := (&FinishedFile{Fingerprint: *f.last.sum}).matches(log)
+	if end := TextEnd(f.Path, log.info.Size()); end == 0 || end == f.bytesRead() && same {
 		return log, false
 	}
-	if log.hasPrefix(&head) {
+	if same {
 		f.Notify(movedBackMessage(f.Path, f.bytesRead()))
 	}
 	return log, true

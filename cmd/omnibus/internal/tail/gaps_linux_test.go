@@ -10,12 +10,6 @@ import (
 	"time"
 )
 
-func (f *folder) wantMessage(messages []string, want string) {
-	if f.Helper(); !strings.Contains(strings.Join(messages, "\n"), want) {
-		f.Errorf("the messages are %q, want %q", messages, want)
-	}
-}
-
 func TestALaterRotationDoesNotHideThatAnEmptyLogIsGone(t *testing.T) {
 	for name, remove := range map[string]func(log string) error{
 		"deleted": os.Remove,

@@ -64,6 +64,12 @@ func (f *folder) must(err error) {
 	}
 }
 
+func (f *folder) wantMessage(messages []string, want string) {
+	if f.Helper(); !strings.Contains(strings.Join(messages, "\n"), want) {
+		f.Errorf("the messages are %q, want %q", messages, want)
+	}
+}
+
 // reopen makes the program write to the file that the path names now.
 func (f *folder) reopen() {
 	f.Helper()
