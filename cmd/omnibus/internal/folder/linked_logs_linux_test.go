@@ -106,6 +106,7 @@ func TestLinks_UnreadFilesNearAnyTargetAreNamed(t *testing.T) {
 		{"r/2026/12/30.log", "r/2026/12/31.log", "r/2026/12/30.log"},
 		{"r/2026/Dec/31/a.log", "r/2027/Jan/01/a.log", "r/2026/Dec/31/a.log"},
 		{"r/x/pg-Mon.log", "r/x/pg-Tue.log", "r/x/pg-Mon.log"},
+		{"r/x/a-20270101-8081.log", "r/x/a-20270101-8082.log", "r/x/a-20270102-8081.log"},
 		{"r/x/2.log", "r/x/1.log", "r/x/2.log"},
 	} {
 		t.Run(c.unread, func(t *testing.T) {

@@ -167,10 +167,10 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 		f.reportLinkToOlderFile(last.target, target) // a copy of the folder has such times too, so there may be files between
 	}
 	between, sure := s.between(last.info.ModTime(), newest.ModTime(), known)
-	between = slices.DeleteFunc(between, func(at foundFile) bool { return !s.hasDates() && f.belongsToOtherLog(at.name, at.info) })
+	between = slices.DeleteFunc(between, func(at foundFile) bool { return s.mayBeOtherLog(at) && f.belongsToOtherLog(at.name, at.info) })
 	if sure {
 		f.reportUncertainSuccessor(last.target, target, s.variants(last.info.ModTime()))
-		if change := (targetChange{last.target, target}); len(between) > 0 && !s.hasDates() && f.reportedNumbered != change {
+		if change := (targetChange{last.target, target}); len(between) > 0 && s.mayBeOtherLog(between[0]) && f.reportedNumbered != change {
 			f.reportedNumbered = change
 			f.Notify(fmt.Sprintf("%s is sent because its number is between those of two targets of %s: if it is another log, give that another name",
 				between[0].name, f.Path))

@@ -31,6 +31,8 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 			later := slices.DeleteFunc(f.listRotated(), func(at foundFile) bool { return !at.info.ModTime().After(saved.Since) })
 			return cmp.Or(f.detectGapAfterEmptyLog(saved, next), f.describeEmptiedFile(later, next))
 		})
+	case saved == nil && f.last != nil && f.last.target != "" && f.last.target != f.linkTarget():
+		f.reportDeniedFolder(next, newDatedSeries(f.last.target, f.linkTarget()).findDeniedFolder(f.last.since))
 	case saved == nil && f.last != nil && !f.reportedGone && f.last.target == f.linkTarget() && !f.isAtPath(f.last):
 		denied := f.findDeniedFolder(f.last.info.ModTime())
 		if f.denied != nil && indexOfFile(slices.Concat(f.listRotated(), f.listSiblings(func(string) bool { return true })), *f.last) < 0 {

@@ -144,3 +144,23 @@ func TestAFileThatCouldNotBeReadIsReadOrReported(t *testing.T) {
 		})
 	}
 }
+
+func TestFollower_NamesAFolderBetweenTwoTargetsThatItMayNotList(t *testing.T) {
+	dir := t.TempDir()
+	l := &linked{T: t, dir: dir, path: filepath.Join(dir, "app.log"), now: time.Now()}
+	l.day("2026/12/01/a.log", 2)
+	l.leadTo("2026/12/01/a.log")
+	f := &folder{T: t, path: l.path}
+	job := newCron(f)
+	job.run()
+	l.day("2026/12/02/a.log", 1)
+	l.day("2026/12/03/a.log", 0)
+	l.leadTo("2026/12/03/a.log")
+	f.must(filepath.WalkDir(dir, func(path string, _ os.DirEntry, _ error) error { return os.Chmod(path, 0o755) }))
+	denied := filepath.Join(dir, "2026/12/02")
+	f.must(os.Chmod(denied, 0))
+	defer os.Chmod(denied, 0o700)
+	defer f.dropPrivileges()()
+	_, messages := job.run()
+	f.wantMessage(messages, denied+": permission denied")
+}

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -92,10 +93,34 @@ func (s *datedSeries) variants(since time.Time) []foundFile {
 	})
 }
 
+// findDeniedFolder returns the error of a folder that may have got files of the series since a time, and may not be listed.
+func (s *datedSeries) findDeniedFolder(since time.Time) error {
+	for pattern := s.glob; strings.Contains(pattern, "*"); pattern = filepath.Dir(pattern) {
+		folders, _ := filepath.Glob(filepath.Dir(pattern)) // it ignores such errors
+		for _, folder := range folders {
+			if info, err := sysfile.Stat(folder); err != nil || !info.IsDir() || info.ModTime().Before(since) {
+				continue
+			}
+			if _, err := os.ReadDir(folder); os.IsPermission(err) {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // hasDates reports whether the names have more than a number, which may be a port or a process id.
 func (s *datedSeries) hasDates() bool {
 	numbers := numbersInName(s.to[s.head:])
 	return len(numbers) > 1 || len(numbers) == 1 && numbers[0] >= dateMin || datedPath.MatchString(filepath.Dir(s.to[:s.head]))
+}
+
+var upToDate = regexp.MustCompile(`^.*20\d\d\D?\d\d\D?\d\d\D`)
+
+// mayBeOtherLog reports whether only a number places a file in the series, as for app-20260130-8082.log between two names with 8081.
+func (s *datedSeries) mayBeOtherLog(at foundFile) bool {
+	afterDate := func(name string) string { return upToDate.ReplaceAllString(name, "") }
+	return !s.hasDates() || afterDate(s.from) == afterDate(s.to) && !strings.HasPrefix(afterDate(at.name), counterSuffix.ReplaceAllString(afterDate(s.to), ""))
 }
 
 func (s *datedSeries) filesNamed(wanted func(uncompressed string) bool) (list []foundFile) {
