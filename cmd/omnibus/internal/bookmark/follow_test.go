@@ -191,7 +191,7 @@ func TestWhatALinkLedToSinceFollowsAlsoIfTheLastFileIsGone(t *testing.T) {
 		work.Follow.Resend = gone
 		folder := filepath.Dir(work.Files[0])
 		link := filepath.Join(folder, "app.log")
-		days := []string{"app-2026-12-18.log", "app-2026-12-19.log", "app-2026-12-22.log"}
+		days := []string{"app-2026-12-18.log", "app-2026-12-19.log", "app-2026-12-20.log"}
 		lead := func(name string) {
 			os.Remove(link)
 			testutil.Symlink(t, name, link)

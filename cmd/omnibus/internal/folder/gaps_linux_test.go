@@ -2,6 +2,7 @@ package folder_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -204,6 +205,19 @@ func TestAWiderPatternWarnsOfOldRotatedFiles(t *testing.T) {
 	s.send("db*.log")
 	s.warns("its rotated files from before", "*.log")
 	s.send("*.log")
+}
+
+func TestAWiderPatternDoesNotResendRotatedFiles(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "0\n")
+	s.send("*.log")
+	for day := range 12 {
+		s.rename("app.log", fmt.Sprint("app.log-", 20270101+day))
+		s.add("app.log", fmt.Sprintln(day+1))
+	}
+	s.send("*.log")
+	s.send("*.log*")
+	s.has("0 1 2 3 4 5 6 7 8 9 10 11 12")
 }
 
 func TestAListThatIsExpandedDuringARotationIsRejected(t *testing.T) {

@@ -108,6 +108,7 @@ func TestLinks_UnreadFilesNearAnyTargetAreNamed(t *testing.T) {
 		{"r/x/pg-Mon.log", "r/x/pg-Tue.log", "r/x/pg-Mon.log"},
 		{"r/x/a-20270101-8081.log", "r/x/a-20270101-8082.log", "r/x/a-20270102-8081.log"},
 		{"r/x/2.log", "r/x/1.log", "r/x/2.log"},
+		{"r/x/2.log", "r/x/3.log", "r/x/2.log"},
 	} {
 		t.Run(c.unread, func(t *testing.T) {
 			forFileAndPattern(t, func(s *site, argument string) {
@@ -147,7 +148,7 @@ func TestLinks_AFormerTargetMayHaveBeenRotatedToASubfolder(t *testing.T) {
 		s.addLater("r/1/a.log", "2\n")
 		s.addLater("r/2/a.log", "3\n")
 		s.relink("r/3/a.log", "4\n")
-		s.warns("r/2/a.log is sent because its number", argument, catchUp...)
+		s.warns("r/2/a.log is sent because its number\n"+linkChanged+"\n"+linkChanged, argument, catchUp...)
 		s.has("1 2 3 4")
 	})
 }
@@ -197,7 +198,7 @@ func TestLinks_TheLogOfThePreviousReleaseIsFinished(t *testing.T) {
 	s.send("current/app.log", catchUp...)
 	s.addLater("current/app.log", "2\n")
 	s.deploy("r/green", "3\n")
-	s.send("current/app.log", catchUp...)
+	s.warns(linkChanged, "current/app.log", catchUp...)
 	s.has("1 2 3")
 }
 
@@ -224,5 +225,69 @@ func TestLinks_ATargetIsFinishedInItsArchive(t *testing.T) {
 		s.rename("r/x/a-20270101.log", "r/x/archive/a-20270101.log")
 		s.send(argument, catchUp...)
 		s.has("1 2 3")
+	})
+}
+
+func TestLinks_AnUnobservedChangeIsReportedOnce(t *testing.T) {
+	for _, c := range []struct{ first, last string }{
+		{"r/main/41/a.log", "r/main/42/a.log"},
+		{"var/app/a.log", "data/logs/a.log"},
+		{"r/x/a-2027-01-01.log", "r/x/a-2027-01-03.log"},
+	} {
+		t.Run(c.last, func(t *testing.T) {
+			forFileAndPattern(t, func(s *site, argument string) {
+				s.linkTo(c.first)
+				s.send(argument, catchUp...)
+				s.relink(c.last, "2\n")
+				s.warns(linkChanged, argument, catchUp...)
+				s.send(argument, catchUp...)
+				s.has("1 2")
+			})
+		})
+	}
+}
+
+const linkChanged = "if it led to another file in between"
+
+func TestLinks_AGapAtAFormerTargetIsReported(t *testing.T) {
+	const first = "r/2027-01-01/a.log"
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo(first)
+		s.send(argument, catchUp...)
+		s.rename(first, first+".3")
+		s.addLater(first+".1", "2\n")
+		s.relink("r/2027-01-02/a.log", "3\n")
+		s.warns("no file with the number 2", argument, catchUp...)
+	})
+}
+
+func TestLinks_TheFirstStartNamesEarlierTargets(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.add("2026/12/30/a.log", "0\n")
+		s.linkTo("2026/12/31/a.log")
+		s.warns("rotated before this one are not sent: found 1", argument, catchUp...)
+	})
+}
+
+func TestLinks_TheLogOfAnotherPortCanBeExcluded(t *testing.T) {
+	s := newSite(t)
+	s.linkTo("r/x/a-20270101-8081.log")
+	s.send("*.log", "--exclude", "*8082.log")
+	s.addLater("r/x/a-20270101-8082.log", "other\n")
+	s.relink("r/x/a-20270102-8081.log", "2\n")
+	s.run("*.log", "--exclude", "*8082.log")
+	s.has("1 2")
+}
+
+func TestBetweenRuns_AFolderIsReplacedAndMovedBack(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("web/log/app.log", "1\n")
+		s.send("web/log/"+argument, catchUp...)
+		s.rename("web", "web.old")
+		s.addLater("web/log/app.log", "2\n")
+		s.addLater("web-admin/log/app.log", "other\n")
+		s.rename("web", "web.failed")
+		s.rename("web.old", "web")
+		s.warns("web.failed/log/app.log may have lines", "web/log/"+argument, catchUp...)
 	})
 }

@@ -244,7 +244,13 @@ func (r *runner) reportOldFiles() {
 		e := r.byPath[f.Log]
 		return !f.ModTime().Before(r.since) || e != nil && e.Part.Bytes > 0 && !f.ModTime().Before(e.Part.Since) // these are sent
 	})
-	if message := tail.OldFilesMessage(files); message != "" {
+	var links []string
+	for path, e := range r.byPath {
+		if e.link {
+			links = append(links, path)
+		}
+	}
+	if message := tail.OldFilesMessage(files, r.selection.includes, links...); message != "" {
 		r.Notify(message)
 	}
 }

@@ -288,11 +288,11 @@ func (s *readSession) endFile() error {
 	return nil
 }
 
-// pruneDeletedRotations removes the earlier files whose rotated forms are deleted, or do not match.
+// pruneDeletedRotations removes the earlier files whose rotated forms are deleted. A wider pattern may match the others later.
 func (s *readSession) pruneDeletedRotations(earlier []progress) []progress {
 	oldest := time.Now()
 	for _, f := range s.view.rotated[s.at.Path] {
-		if f.matched && f.time().Before(oldest) {
+		if f.time().Before(oldest) {
 			oldest = f.time()
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -24,6 +25,24 @@ func DateOf(path string) (date string) {
 		date = strings.Join(digits.FindAllString(match[1], -1), "")
 	}
 	return date
+}
+
+// dateDistance returns the months, days or hours from the date in one path to that in another, or 0 if it is unknown. It uses the
+// largest unit that gives a whole number.
+func dateDistance(from, to string) int {
+	const layout = "2006010215"
+	parse := func(path string) (time.Time, error) { return time.Parse(layout[:len(DateOf(path))], DateOf(path)) }
+	a, errA := parse(from)
+	b, errB := parse(to)
+	switch {
+	case errA != nil || errB != nil || len(DateOf(from)) != len(DateOf(to)):
+		return 0
+	case a.Hour() != b.Hour():
+		return int(b.Sub(a).Hours())
+	case a.Day() != b.Day():
+		return int(b.Sub(a).Hours()) / 24
+	}
+	return 12*(b.Year()-a.Year()) + int(b.Month()-a.Month())
 }
 
 // EarlierPaths returns the paths that match a pattern if its date is replaced by an earlier one, and their compressed forms, the oldest first.

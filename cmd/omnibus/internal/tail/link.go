@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -82,6 +83,24 @@ func (f *Follower) findSavedFile(saved *SavedFile) (at foundFile, err error) {
 		at.target = trimCompressedSuffix(at.name) // the bookmark is from an older version, without LinkTarget
 	}
 	return at, nil
+}
+
+// findFormerTarget finds a saved file if its folder's link has changed, or if it was a link's target and was moved to an archive.
+func (f *Follower) findFormerTarget(saved *SavedFile) (foundFile, error) {
+	if saved.Folder != "" && saved.Folder != f.folder() && !filepath.IsAbs(saved.LinkTarget) {
+		return f.findByLinkTarget(filepath.Join(saved.Folder, cmp.Or(saved.LinkTarget, filepath.Base(f.Path))), saved, nil)
+	}
+	if target := f.absoluteTarget(saved.LinkTarget); target != "" && target != f.linkTarget() {
+		there := newFollower(Config{Path: target, Olddir: f.Olddir})
+		there.resolved = target
+		for _, at := range there.listNearby(time.Time{}) {
+			if trimCompressedSuffix(filepath.Base(at.name)) == filepath.Base(target) && at.hasPrefix(&saved.Fingerprint) {
+				at.target = target
+				return at, nil
+			}
+		}
+	}
+	return foundFile{}, errNotFound
 }
 
 // findByLinkTarget finds a file that was read through the link when its target was this one. It looks at that target first, and
@@ -167,12 +186,14 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 		f.reportLinkToOlderFile(last.target, target) // a copy of the folder has such times too, so there may be files between
 	}
 	between, sure := s.between(last.info.ModTime(), newest.ModTime(), known)
-	between = slices.DeleteFunc(between, func(at foundFile) bool { return s.mayBeOtherLog(at) && f.belongsToOtherLog(at.name, at.info) })
+	between = slices.DeleteFunc(between, func(at foundFile) bool {
+		return s.mayBeOtherLog(at) && (f.belongsToOtherLog(at.name, at.info) || f.isExcludedUnlike(at.target, target))
+	})
 	if sure {
 		f.reportUncertainSuccessor(last.target, target, s.variants(last.info.ModTime()))
 		if change := (targetChange{last.target, target}); len(between) > 0 && s.mayBeOtherLog(between[0]) && f.reportedNumbered != change {
 			f.reportedNumbered = change
-			f.Notify(fmt.Sprintf("%s is sent because its number is between those of two targets of %s: if it is another log, give that another name",
+			f.Notify(fmt.Sprintf("%s is sent because its number is between those of two targets of %s: if it is another log, rename or --exclude it",
 				between[0].name, f.Path))
 		}
 		return append(next, between...)
@@ -184,6 +205,11 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 		return sent || slices.ContainsFunc(observed, at.isSameFile) || older && f.watched.sawChange()
 	}))
 	return append(next, observed...)
+}
+
+// isExcludedUnlike reports whether the user has excluded a name, but not all targets of the link.
+func (f *Follower) isExcludedUnlike(name, target string) bool {
+	return f.Neighbors != nil && f.Neighbors.Excludes(name) && !f.Neighbors.Excludes(target)
 }
 
 // unreadAmong returns those of the files that were created after a time and seen at the path, in that order.

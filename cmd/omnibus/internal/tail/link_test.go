@@ -68,11 +68,11 @@ func TestAllThatALinkLedToMeanwhileIsReadOrTold(t *testing.T) {
 		later  bool // the files were modified long after they were created
 	}{
 		"a date": {
-			files: []string{"app-2026-11-30.log", "app-2026-12-01.log.gz", "app-2026-12-02.log", "app-2026-12-04.log"},
+			files: []string{"app-2026-11-30.log", "app-2026-12-01.log.gz", "app-2026-12-02.log", "app-2026-12-03.log"},
 			// Older files, and files of other logs.
 			beside: []string{"app-2026-11-29.log", "app-error-2026-12-01.log", "other-2026-12-01.log"},
 		},
-		"a time, in folders":          {files: []string{"2025/12/31/access.log", "2026/01/01/access.log", "2026/01/02/access.log.gz", "2026/02/01/access.log"}},
+		"a time, in folders":          {files: []string{"2025/12/31/access.log", "2026/01/01/access.log", "2026/01/02/access.log.gz", "2026/01/03/access.log"}},
 		"seconds since 1970":          {files: []string{"access.1766361600", "access.1766448000", "access.1766534400"}},
 		"a hard link":                 {files: []string{"access.1766361600", "access.1766448000", "access.1766534400"}, hard: true},
 		"a hard link, named alike":    {files: []string{"app.log.1766361600", "app.log.1766448000", "app.log.1766534400"}, hard: true},
@@ -219,7 +219,8 @@ func TestWhatIsSentAnywayIsNotNamedAsLeftOut(t *testing.T) {
 		l.must(err)
 		time.Sleep(5 * time.Second)
 		_, texts := p.kill(nil, nil)
-		if want := []string{"id\n0.log\n", "id\n1.log.20261213-070000\n", "id\n1.log\n"}; !slices.Equal(texts, want) || len(p.told) > 0 {
+		if want := []string{"id\n0.log\n", "id\n1.log.20261213-070000\n", "id\n1.log\n"}; !slices.Equal(texts, want) ||
+			slices.ContainsFunc(p.told, saysUnsent.MatchString) {
 			t.Errorf("read %q, want %q; told %q", texts, want, p.told)
 		}
 	})

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"cmp"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -73,6 +74,22 @@ func (s *relatedSearch) searchDatedFolders() {
 	}
 }
 
+// earlierTargets returns the files that differ from a link's dated target only in the numbers from its date on, and precede it.
+func earlierTargets(link string, skip func(path string) bool) (files []RelatedFile) {
+	target := targetOf(link)
+	date := dateInPath.FindStringIndex(filepath.ToSlash(target))
+	if date == nil || DateOf(target) == DateOf(link) {
+		return nil
+	}
+	paths, _ := filepath.Glob(escapeGlob(target[:date[0]]) + digits.ReplaceAllString(escapeGlob(target[date[0]:]), "[0-9]*") + "*") // valid because of escapeGlob
+	for _, path := range paths {
+		if info, err := sysfile.Stat(path); err == nil && path < target && info.Mode().IsRegular() && info.Size() > 0 && !skip(path) {
+			files = append(files, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: link})
+		}
+	}
+	return files
+}
+
 // FormerTargets returns the files to which a link led when the finished files were read.
 func FormerTargets(link string, finished []FinishedFile) (targets []string) {
 	for _, file := range finished {
@@ -83,12 +100,12 @@ func FormerTargets(link string, finished []FinishedFile) (targets []string) {
 	return slices.Compact(targets)
 }
 
-// logAfterRestart returns the link to a file like 2.log for the name 1.log, or "". kubelet numbers the restarts of a container in this way.
-func (s *relatedSearch) logAfterRestart(name string) (link string) {
+// logOfOtherRestart returns the link to a file like 2.log for the name 1.log or 3.log, or "". kubelet numbers restarts in this way.
+func (s *relatedSearch) logOfOtherRestart(name string) (link string) {
 	const restartsMax = 100
 	number, err := strconv.Atoi(strings.TrimSuffix(name, ".log"))
 	for i := 1; err == nil && i <= restartsMax && link == ""; i++ {
-		link = s.Logs[strconv.Itoa(number+i)+".log"]
+		link = cmp.Or(s.Logs[strconv.Itoa(number+i)+".log"], s.Logs[strconv.Itoa(number-i)+".log"])
 	}
 	if link == "" || filepath.Dir(link) == s.Path {
 		return ""

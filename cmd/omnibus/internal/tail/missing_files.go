@@ -32,7 +32,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 			return cmp.Or(f.detectGapAfterEmptyLog(saved, next), f.describeEmptiedFile(later, next))
 		})
 	case saved == nil && f.last != nil && f.last.target != "" && f.last.target != f.linkTarget():
-		f.reportDeniedFolder(next, newDatedSeries(f.last.target, f.linkTarget()).findDeniedFolder(f.last.since))
+		sign = f.reportLinkChange(next, watched)
 	case saved == nil && f.last != nil && !f.reportedGone && f.last.target == f.linkTarget() && !f.isAtPath(f.last):
 		denied := f.findDeniedFolder(f.last.info.ModTime())
 		if f.denied != nil && indexOfFile(slices.Concat(f.listRotated(), f.listSiblings(func(string) bool { return true })), *f.last) < 0 {
@@ -40,7 +40,9 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 		}
 		f.reportDeniedFolder(next, denied)
 		if !watched {
-			sign = f.confirmMissingFiles(func() string { return cmp.Or(f.detectGapAfterLast(next), f.describeChangedFile(next)) })
+			sign = f.confirmMissingFiles(func() string {
+				return cmp.Or(f.detectGapAfterLast(next), f.describeMissingDate(next), f.describeChangedFile(next))
+			})
 		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil) && !f.wasEmptyLog(next) && f.hasLeft(f.last) {
 			// A log that existed for less than a second is not observed. checkNewestEmptyLog covers a quiet one.
 			f.untilUndisturbed(func() error { sign = f.detectGapAfterLast(next); return nil })
@@ -246,6 +248,25 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 		if low := min(numbers[i], numbers[i+1]); low >= 0 && max(numbers[i], numbers[i+1]) > low+1 && !slices.Contains(numbers, low+1) &&
 			!f.hasSeparateFile(filepath.Dir(list[i].name), low+1) {
 			return fmt.Sprintf("there is no file with the number %d between %s and %s", low+1, list[i].name, list[i+1].name)
+		}
+	}
+	return ""
+}
+
+// describeMissingDate returns a text if the dates of the rotated files have a gap between the last file and next, and else "". The least
+// distance of the others counts as the period of the rotation.
+func (f *Follower) describeMissingDate(next foundFile) string {
+	list := f.listRotated()
+	from, to := indexOfFile(list, *f.last), slices.IndexFunc(list, next.isSameFile)
+	for i := from; i >= 0 && i < to; i++ {
+		period := 0
+		for j := range len(list) - 1 {
+			if n := dateDistance(list[j].name, list[j+1].name); j != i && n > 0 {
+				period = min(n, cmp.Or(period, n))
+			}
+		}
+		if dateDistance(list[i].name, list[i+1].name) >= 2*max(period, 1) {
+			return fmt.Sprintf("there is no file with a date between those of %s and %s", list[i].name, list[i+1].name)
 		}
 	}
 	return ""

@@ -165,3 +165,30 @@ func TestFollow_WarnsOfALogThatWasRemovedAfterItsCopy(t *testing.T) {
 		}
 	})
 }
+
+func TestAGapAmongDatesIsReported(t *testing.T) {
+	for dates, want := range map[string]int{
+		"20261230 20261231 20270101":       0,
+		"20261218 20261225 20270101":       0,
+		"20261101 20261201 20270101":       0,
+		"20261229 20261231 20270101":       1,
+		"20261211 20261225 20270101":       1,
+		"2026123122 2026123123 2027010101": 1,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.write(2)
+			job := newCron(f)
+			job.run()
+			for date := range strings.FieldsSeq(dates) {
+				f.tick()
+				f.must(os.Rename(f.path, f.path+"-"+date))
+				f.reopen()
+				f.write(2)
+			}
+			if _, told := job.run(); len(told) != want || want > 0 && !strings.Contains(told[0], "no file with a date between") {
+				t.Errorf("%s: told %q", dates, told)
+			}
+		})
+	}
+}

@@ -119,7 +119,10 @@ func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFil
 		s.search(filepath.Clean(olddir), 0)
 	}
 	s.search(l.Path, 0)
-	s.searchFormerTargets()
+	if l.Since > 0 {
+		s.searchFormerTargets()
+		s.searchRenamedFolders()
+	}
 	s.searchDatedFolders()
 	return s.found
 }
@@ -217,7 +220,7 @@ func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string)
 			}
 		}
 	}
-	return cmp.Or(unseen, s.logAfterRestart(name))
+	return cmp.Or(unseen, s.logOfOtherRestart(name))
 }
 
 func (s *relatedSearch) isSelectedLog(path string) bool {

@@ -115,6 +115,18 @@ func (s *datedSeries) hasDates() bool {
 	return len(numbers) > 1 || len(numbers) == 1 && numbers[0] >= dateMin || datedPath.MatchString(filepath.Dir(s.to[:s.head]))
 }
 
+// isConsecutive reports whether the two names have dates, and no date between them lacks a file. Exact times count as consecutive.
+func (s *datedSeries) isConsecutive() bool {
+	if !s.dated || s.compare(s.from, s.to) >= 0 {
+		return false
+	}
+	if DateOf(s.to) == "" {
+		return slices.ContainsFunc(numbersInName(s.to[s.head:]), func(n int) bool { return n >= dateMin })
+	}
+	between, _ := s.between(time.Time{}, time.Time{}, nil)
+	return dateDistance(s.from, s.to) <= len(between)+1
+}
+
 var upToDate = regexp.MustCompile(`^.*20\d\d\D?\d\d\D?\d\d\D`)
 
 // mayBeOtherLog reports whether only a number places a file in the series, as for app-20260130-8082.log between two names with 8081.

@@ -57,7 +57,7 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 			f.last.info, f.last.target, f.last.born = at.info, cmp.Or(at.target, f.linkTarget()), at.born
 		default:
 			f.reportOrderByTimes(at, saved)
-			f.reportFormerTargets(saved)
+			f.reportFormerTargets(at, saved)
 			f.reportCopyOfSavedFile(at, saved)
 			f.finished.removeWaiting(func(file FinishedFile) bool { // a crash came before the backlog was saved again
 				return file.Bytes > 0 && file.Size <= saved.Bytes && at.hasPrefix(&file.Fingerprint)

@@ -51,17 +51,22 @@ func StartInventory(config Config) InventoryState {
 func ReportOldFiles(config Config) {
 	f := newFollower(config)
 	f.resolveSymlinks()
-	if message := OldFilesMessage(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir)); message != "" {
+	if message := OldFilesMessage(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), f.isOwnFile, f.Path); message != "" {
 		f.Notify(message)
 	}
 }
 
 // OldFilesMessage returns the warning about the rotated files of a first start, or "". It is needed because earlier starts may have left
-// no state, or that may have been deleted.
-func OldFilesMessage(files []RelatedFile) string {
+// no state, or that may have been deleted. The earlier targets of links count too, unless skip returns true.
+func OldFilesMessage(files []RelatedFile, skip func(path string) bool, links ...string) string {
 	files = slices.DeleteFunc(slices.Clone(files), func(file RelatedFile) bool {
 		return !IsCopyName(file.name, file.Log, true) && !IsCopyName(file.name, targetOf(file.Log), true) || file.isEmpty()
 	})
+	for _, link := range links[:min(len(links), datedArgumentsMax)] {
+		if len(files) == 0 {
+			files = earlierTargets(link, skip)
+		}
+	}
 	if len(files) == 0 {
 		return ""
 	}
