@@ -29,6 +29,7 @@ func Locate(work Job) (string, error) {
 		work.Notify("the files are in several folders, so the bookmark is found only if the list includes a file from its folder: " +
 			"specify it with --resume=FILE")
 	}
+	work.warnOfLinkedFile(paths)
 	if !slices.ContainsFunc(paths, func(path string) bool { return path != filepath.Clean(usual) }) {
 		return usual, nil
 	}
@@ -70,6 +71,21 @@ func Locate(work Job) (string, error) {
 	return best.path, nil
 }
 
+// warnOfLinkedFile warns if the first bookmark of a folder is created beside a link to another folder.
+func (w *Job) warnOfLinkedFile(bookmarks []string) {
+	link := w.Files[0]
+	target, err := filepath.EvalSymlinks(link)
+	if err == nil && len(bookmarks) == 0 && canonicalPath(filepath.Dir(target)) != canonicalPath(filepath.Dir(link)) && isLink(link) {
+		w.Notify(fmt.Sprintf("the bookmark is created beside the link %s: a command for %s sends the file again, unless it has --resume=%s",
+			link, target, DefaultPath(w.Files)))
+	}
+}
+
+func isLink(path string) bool {
+	_, err := os.Readlink(path)
+	return err == nil
+}
+
 // nearbyBookmarks returns the bookmarks beside the files and the targets of links, and the number of the files' folders.
 func nearbyBookmarks(files []string) (paths []string, folders int) {
 	seen := make(map[string]bool)
@@ -90,7 +106,7 @@ func nearbyBookmarks(files []string) (paths []string, folders int) {
 	}
 	folders = len(seen)
 	for _, name := range files {
-		if _, err := os.Readlink(name); err != nil {
+		if !isLink(name) {
 			continue
 		}
 		if target, err := filepath.EvalSymlinks(name); err == nil {

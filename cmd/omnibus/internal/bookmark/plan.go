@@ -219,7 +219,7 @@ func (p *planner) updateFileInfo() {
 			continue
 		}
 		if m.byText {
-			p.warnings = append(p.warnings, fmt.Sprintf("%s begins with the %d bytes that were read of %s, and continues that file; "+
+			p.warnings = append(p.warnings, fmt.Sprintf("%s begins with the %d bytes that were read of %s, and continues that file, whose own later lines are not sent; "+
 				"to send it from its beginning, use another bookmark with --resume=FILE", m.file.name, in.Bytes, in.Name))
 		} else if p.latest[m.file] == in && in.Complete && in.wasTouched(m.file.info) {
 			p.warnings = append(p.warnings, tail.TouchedMessage(m.file.name))

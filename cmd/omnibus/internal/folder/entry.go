@@ -29,6 +29,9 @@ type fileEntry struct {
 	single  bool
 	renamed string // tail.SiblingLogs.Renamed
 
+	date      string // see dateOfLog
+	timeLimit int64  // see limitTimesByDates; 0 for none
+
 	now      pathState
 	changed  time.Time // when now last changed
 	changing time.Time // since when it has changed without a pause of settleTime
@@ -73,7 +76,10 @@ func (r *runner) isUnfollowable(e *fileEntry) bool { return r.Once || e.Compress
 
 // restoreEntry adds an entry of the state.
 func (r *runner) restoreEntry(e *fileEntry) {
-	r.entries = append(r.entries, e)
+	r.entries, e.date = append(r.entries, e), dateOfLog(e.Path)
+	if e.Lines > 0 && len(e.Earlier) == 0 && (!e.Compressed || e.date == "") {
+		r.order.check.record(&e.progress)
+	}
 	switch e.dormant = !e.isFreeSlot() && !r.selection.includes(e.Path); {
 	case e.isFreeSlot():
 		r.unused = append(r.unused, e)
@@ -122,7 +128,7 @@ func (r *runner) attachToPath(e *fileEntry, path string) {
 		e.PreviousKey = cmp.Or(e.PreviousKey, tail.EscapePath(e.Path))
 	}
 	e.Path, e.Gone, e.Closed, e.dormant, e.ran, e.replaced, e.failure = path, time.Time{}, false, false, false, false, ""
-	r.byPath[path] = e
+	r.byPath[path], e.date, e.timeLimit = e, dateOfLog(path), 0
 	r.changes, r.urgent = r.changes+1, true
 }
 

@@ -9,7 +9,8 @@ import (
 )
 
 // A key may have records in several files. With Config.Ordered, the files that wait are therefore read one at a time, the oldest first.
-// Rotated logs take no turns: they are written at the same time, and their followers may have to wait. The methods here need runner.mu.
+// Rotated logs without a date take no turns: they are written at the same time, and their followers may have to wait. The methods here need
+// runner.mu.
 
 const (
 	// turnBytesSpare is how much a file may grow during its turn. A log that grows faster than it is read must not block the others.
@@ -25,12 +26,16 @@ type fileOrder struct {
 	// barrier is the least unreadSince of the files that are not queued for a turn. blocked is since when it holds up the queue.
 	barrier int64
 	blocked time.Time
+	check   orderCheck
 }
 
 // takesTurn reports whether an entry must wait for the older files. One that has left its path is first searched for without a turn.
 func (r *runner) takesTurn(e *fileEntry) bool {
 	if !e.isAtPath() {
 		return r.Ordered && e.Pending && e.held != nil
+	}
+	if e.date != "" && e.now.Rotated != 0 {
+		return r.Ordered
 	}
 	if e.now.Inode == 0 && e.now.Rotated != 0 { // it was compressed or renamed while it waited
 		return r.Ordered && e.Pending && len(e.Earlier) == 0
@@ -48,7 +53,7 @@ func (r *runner) wouldTakeTurn(e *fileEntry) bool {
 
 // mayBeSpoolFile reports whether only other names suggest that a file is a log, as orders-2.json does for orders.json.
 func (e *fileEntry) mayBeSpoolFile() bool {
-	return len(e.Earlier) == 0 && filepath.Ext(e.Path) != ".log"
+	return len(e.Earlier) == 0 && (filepath.Ext(e.Path) != ".log" || e.date != "")
 }
 
 // barrierTime is unreadSince, but does not hold up the file for which the entry waits.
@@ -59,8 +64,17 @@ func (e *fileEntry) barrierTime() int64 {
 	return max(e.unreadSince(), e.after.unreadSince())
 }
 
-// unreadSince returns the modification time of the entry's oldest file that may have unread text, or never.
+// unreadSince returns the time by which the entry's unread text is ordered, or never.
 func (e *fileEntry) unreadSince() int64 {
+	since := e.oldestUnreadTime()
+	if since != never && e.timeLimit != 0 {
+		return min(since, e.timeLimit)
+	}
+	return since
+}
+
+// oldestUnreadTime returns the modification time of the entry's oldest file that may have unread text, or never.
+func (e *fileEntry) oldestUnreadTime() int64 {
 	switch {
 	case e.isFreeSlot() || e.dormant || e.Closed || e.failure != "" || e.running && e.stalled:
 		return never
@@ -68,7 +82,7 @@ func (e *fileEntry) unreadSince() int64 {
 		return never
 	case e.now.Inode != e.Part.Inode && (e.Pending || e.now.Rotated != 0):
 		return e.Modified.UnixNano()
-	case e.now.Size > 0:
+	case e.now.Size > 0, e.date != "" && e.now.Rotated != 0:
 		return e.now.Modified
 	}
 	return never
@@ -76,6 +90,7 @@ func (e *fileEntry) unreadSince() int64 {
 
 // orderQueue puts the entries that take no turns first, and sets the barrier. With equal times, part-9 precedes part-10.
 func (r *runner) orderQueue() {
+	r.limitTimesByDates()
 	var first, turns []*fileEntry
 	for _, e := range r.queue {
 		if r.takesTurn(e) {

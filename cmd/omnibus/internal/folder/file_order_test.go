@@ -93,3 +93,32 @@ func TestAFileWithANumberedNamesakeWaitsForAnOlderOne(t *testing.T) {
 	s.run("", "--fixed-key", "k", "--rate", "600/s")
 	s.has(numbered("a") + "b1 b2")
 }
+
+func TestKeys_ALogThatWasCompressedLateIsOrderedByItsDate(t *testing.T) {
+	s := newSite(t)
+	s.add("app-2026-12-31.log", "2\n")
+	s.add("app-2026-12-30.log.gz", gzipped("1\n"))
+	s.send("", "-k", "k")
+	s.has("1 2")
+}
+
+func TestKeys_AFileThatArrivesAfterANewerOneIsReported(t *testing.T) {
+	s := newSite(t)
+	s.add("a.part", "1\n")
+	s.add("b.txt", "2\n")
+	s.send("*.txt", "-k", "k")
+	s.rename("a.part", "a.txt")
+	s.warns("b.txt, although it is older", "*.txt", "-k", "k")
+	s.has("2 1")
+}
+
+func TestKeys_ALogThatIsOlderThanItsNumberedFilesIsReported(t *testing.T) {
+	for _, numbered := range []string{"app-1.log", "app.log.1"} {
+		t.Run(numbered, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", "1\n")
+			s.add(numbered, "2\n")
+			s.warns("although it is older", "", "-k", "k")
+		})
+	}
+}

@@ -321,7 +321,9 @@ var errNoteTooLong = errors.New("its column names and the checksums of its rotat
 
 // enqueue stores records that end with a line.
 func (r *fileReader) enqueue(records []omnibus.Record, lines uint64, last unterminatedRecord) error {
-	r.reportChangedKey()
+	if r.reportChangedKey(); records[0].Key != nil {
+		r.checkOrder()
+	}
 	next := r.at
 	next.Seq, next.Lines, next.Unended = next.Seq+1, lines, last
 	value, err := json.Marshal(new(next.withPaths(tail.EscapePath)))

@@ -18,7 +18,7 @@ import (
 
 // reportHistory checks the files that a new log may have had before it was first seen.
 func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
-	if a.fromEnd {
+	if a.fromEnd || a.continuesInNumberedFiles(log) {
 		return
 	}
 	if e.single {

@@ -40,7 +40,7 @@ func (r *runner) watchHeldFile(e *fileEntry) {
 // checkWatches reports such files that have grown, and removes the watches that have ended.
 func (r *runner) checkWatches() {
 	maps.DeleteFunc(r.watches, func(_ watchKey, watch *tail.LateWriteWatch) bool {
-		loss, more := watch.CheckRemoved(func(inode uint64) bool { return r.view.matchesInode(inode) || r.view.nameOfInode(inode) != "" })
+		loss, more := watch.CheckRemoved(func(inode uint64) bool { return r.view.matchesInode(inode) || r.view.unmatchedPathOf(inode) != "" })
 		if loss.Bytes > 0 {
 			r.losses = append(r.losses, loss)
 			r.Notify(tail.RemovedFileMessage(loss))

@@ -107,6 +107,8 @@ func TestLinks_UnreadFilesNearAnyTargetAreNamed(t *testing.T) {
 		{"r/2026/Dec/31/a.log", "r/2027/Jan/01/a.log", "r/2026/Dec/31/a.log"},
 		{"r/x/pg-Mon.log", "r/x/pg-Tue.log", "r/x/pg-Mon.log"},
 		{"r/x/a-20270101-8081.log", "r/x/a-20270101-8082.log", "r/x/a-20270102-8081.log"},
+		{"r/x/a-20270101.log", "r/x/a-debug-20270101.log", "r/x/a-20270102.log"},
+		{"r/x/a.svc.20270101-100001.41", "r/x/a.root.20270101-100203.50", "r/x/a.svc.20270101-110000.97"},
 		{"r/x/2.log", "r/x/1.log", "r/x/2.log"},
 		{"r/x/2.log", "r/x/3.log", "r/x/2.log"},
 	} {
@@ -247,6 +249,19 @@ func TestLinks_AnUnobservedChangeIsReportedOnce(t *testing.T) {
 	}
 }
 
+func TestLinks_TheRotatedFilesOfEachTargetAreSentWithoutAWarning(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo("r/2027-01-01/a.log")
+		s.send(argument, catchUp...)
+		s.rename("r/2027-01-01/a.log", "r/2027-01-01/a.log.1")
+		s.addLater("r/2027-01-01/a.log", "2\n")
+		s.addLater("r/2027-01-02/a.log.1", "3\n")
+		s.relink("r/2027-01-02/a.log", "4\n")
+		s.send(argument, catchUp...)
+		s.has("1 2 3 4")
+	})
+}
+
 const linkChanged = "if it led to another file in between"
 
 func TestLinks_AGapAtAFormerTargetIsReported(t *testing.T) {
@@ -290,4 +305,11 @@ func TestBetweenRuns_AFolderIsReplacedAndMovedBack(t *testing.T) {
 		s.rename("web.old", "web")
 		s.warns("web.failed/log/app.log may have lines", "web/log/"+argument, catchUp...)
 	})
+}
+
+func TestLinks_ADefaultBookmarkBesideALinkGetsOneWarning(t *testing.T) {
+	s := newSite(t)
+	s.linkTo("r/x/a.log")
+	s.warns("the bookmark is created beside the link", "app.log", "--resume")
+	s.send("app.log", "--resume")
 }

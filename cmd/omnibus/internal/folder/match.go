@@ -129,7 +129,7 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 	e.recordPathState(now)
 	e.single = a.isUnfollowable(e) || a.looksRotated(e.Path) && !a.isLiveInstance(e.progress) && !a.hasOwnRotatedFile(e.Path)
 	if e.renamed = ""; !e.single && e.Part.Inode != now.Inode && e.Seen != now {
-		e.renamed = a.folderSnapshot.nameOfInode(e.Part.Inode)
+		e.renamed = a.unmatchedNameOf(e.Part.LocationHints)
 	}
 	a.reportEmptyLogGone(e)
 }
@@ -293,7 +293,7 @@ func (a *fileMatcher) identifyNewFile(f *file) *fileEntry {
 	if !a.looksRotated(f.path) { // orderNewFiles orders those
 		e.after = a.movedFrom[f.path]
 	}
-	if a.updateFromSnapshot(e); e.single {
+	if a.updateFromSnapshot(e); e.single || a.continuesInNumberedFiles(f) {
 		err := a.withContent(f, func(text tail.File) {
 			io.CopyN(io.Discard, text, headBytes)
 			e.Part = text.Position().SavedFile

@@ -2,30 +2,47 @@ package folder
 
 import (
 	"cmp"
+	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
-// The rotated files of a log that was never seen get entries of their own, the oldest first. A rotation during the scan may hide one
-// of them. The newer ones then wait for the next scan.
+// A listing may have a file that arrived during it, and lack an earlier one. A second listing has all of those. A missed rotated file makes
+// the newer ones of its log wait for the next scan. Any other one is added, if a newer file would overtake it.
 
-// findMissedFiles records the files that got their names after the folder was listed.
-func (r *runner) findMissedFiles(v *folderSnapshot, folder string) {
-	now, err := r.listings.Read(folder)
-	if v.relisted[folder] = now; err != nil || now == v.listings[folder] {
-		return
-	}
-	for _, entry := range now.Entries {
-		path := filepath.Join(folder, entry.Name())
-		if v.matched[path] != nil || seriesOf(path) == "" || !v.matches(path) || r.selection.excludes(path) {
+// findMissedFiles handles the files that got their names after the listing had begun. It returns the added ones by folder.
+func (r *runner) findMissedFiles(v *folderSnapshot) map[string][]os.DirEntry {
+	added, isOvertaken := make(map[string][]os.DirEntry), sync.OnceValue(v.overtakes)
+	for folder := range v.segments {
+		now, err := r.listings.Read(folder)
+		if v.relisted[folder] = now; err != nil || now == v.listings[folder] {
 			continue
 		}
-		if f := v.statFile(path, entry); f != nil {
-			v.recordMissedFile(f)
+		for _, entry := range now.Entries {
+			path := filepath.Join(folder, entry.Name())
+			if v.matched[path] != nil || !v.matches(path) || r.selection.excludes(path) {
+				continue
+			}
+			if f := v.statFile(path, entry); f != nil && orderedLogsOf(f) != nil {
+				v.recordMissedFile(f)
+			} else if f != nil && r.Ordered && isOvertaken()(f) {
+				f.matched, v.matched[path], added[folder] = true, f, append(added[folder], entry)
+			}
 		}
 	}
+	return added
+}
+
+// overtakes returns a function that reports whether the snapshot has a newer file than a missed one, and not that file under its old name.
+func (v *folderSnapshot) overtakes() func(missed *file) bool {
+	newest, inodes := int64(0), make(map[uint64]bool, len(v.matched))
+	for _, f := range v.matched {
+		newest, inodes[f.Inode] = max(newest, f.Modified), true
+	}
+	return func(missed *file) bool { return missed.Modified <= newest && !inodes[missed.Inode] }
 }
 
 func (v *folderSnapshot) recordMissedFile(f *file) {

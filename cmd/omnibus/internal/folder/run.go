@@ -58,6 +58,7 @@ type runner struct {
 		sync.Mutex
 		changes uint64
 		at      time.Time // when the saved state was current
+		next    time.Time // see encodeShare
 	}
 	reported struct {
 		sync.Mutex
@@ -316,7 +317,7 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 			continue
 		}
 		s := r.newSession(e)
-		s.needsTurn = r.wouldTakeTurn(e)
+		s.needsTurn, s.orderCheck = r.wouldTakeTurn(e), r.orderCheckFor(e)
 		e.running, e.wake, e.mustExit, e.stalled, e.after = true, false, false, false, nil
 		if r.running++; r.takesTurn(e) {
 			r.order.turn = s

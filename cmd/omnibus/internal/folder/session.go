@@ -64,9 +64,10 @@ type readSession struct {
 	touchedAt uint64    // the entry's Seq if only the file's modification time had changed, or 0
 	emptyAt   time.Time // the modification time of the file if it was empty at the last session
 
-	needsTurn   bool   // the file was empty, and its first text must wait for the older files
-	resident    bool   // it counts in runner.lingering
-	leavesAfter uint64 // the first line of the record that it waits for before it ends, or 0
+	orderCheck  *orderCheck // guarded by runner.mu
+	needsTurn   bool        // the file was empty, and its first text must wait for the older files
+	resident    bool        // it counts in runner.lingering
+	leavesAfter uint64      // the first line of the record that it waits for before it ends, or 0
 }
 
 // newSession must be called with r.mu held.

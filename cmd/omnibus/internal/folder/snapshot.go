@@ -100,7 +100,7 @@ type folderSnapshot struct {
 
 	segments map[string][]string // for the files of each folder
 	folders  map[string]folderID // those in segments
-	inodes   map[uint64]string   // the names of the files that do not match; nil until it is needed
+	inodes   map[uint64]string   // the paths of the files that do not match; nil until it is needed
 
 	folderLinks []string // the links to folders that ** has not followed
 	dangling    []string // the links without a target, which may appear without a change of their folder
@@ -132,13 +132,11 @@ func (r *runner) takeSnapshot() *folderSnapshot {
 			}
 		}
 	}
-	for folder := range v.segments {
-		r.findMissedFiles(v, folder)
-	}
+	added := r.findMissedFiles(v)
 	r.dropDuplicateLinks(v)
 	for folder, listing := range v.listings {
 		if listing != nil && (v.segments[folder] != nil || folder == r.Olddir) {
-			r.findRotated(v, folder, listing)
+			r.findRotated(v, folder, append(slices.Clip(listing.Entries), added[folder]...))
 		}
 	}
 	return v
@@ -281,12 +279,12 @@ func sameFile(a, b string) bool {
 }
 
 // findRotated finds the files of a folder that have the name of a rotated file of a log that would be sent.
-func (r *runner) findRotated(v *folderSnapshot, folder string, listing *tail.DirListing) {
+func (r *runner) findRotated(v *folderSnapshot, folder string, entries []os.DirEntry) {
 	logFolders := []string{folder, filepath.Dir(folder)}
 	if r.isOlddir(folder) {
 		logFolders = slices.Collect(maps.Keys(v.segments))
 	}
-	for _, entry := range listing.Entries {
+	for _, entry := range entries {
 		var origins []rotationSource
 		for _, o := range tail.RotationSources(entry.Name()) {
 			for _, logFolder := range logFolders {
@@ -336,15 +334,25 @@ func (v *folderSnapshot) matchesInode(inode uint64) bool {
 	return false
 }
 
-// nameOfInode returns the name of a file with this inode number that does not match, or "".
-func (v *folderSnapshot) nameOfInode(inode uint64) string {
+// unmatchedNameOf returns the name of a file if that does not match, or "". The archive of another log often reuses its inode number.
+func (v *folderSnapshot) unmatchedNameOf(file tail.LocationHints) string {
+	path := v.unmatchedPathOf(file.Inode)
+	if path == "" || !file.IsSameFile(tail.LocationHints{Inode: file.Inode, Born: sysfile.CreationTime(path)}) ||
+		file.Born.IsZero() && tail.HasCompressedName(path) {
+		return ""
+	}
+	return filepath.Base(path)
+}
+
+// unmatchedPathOf returns the path of a file with this inode number that does not match, or "".
+func (v *folderSnapshot) unmatchedPathOf(inode uint64) string {
 	if v.inodes == nil {
 		v.inodes = make(map[uint64]string)
 		for folder := range v.segments {
 			for _, entry := range v.listings[folder].Entries {
 				if path := filepath.Join(folder, entry.Name()); entry.Type().IsRegular() && v.matched[path] == nil {
 					if info, err := sysfile.Stat(path); err == nil {
-						v.inodes[tail.Inode(info)] = entry.Name()
+						v.inodes[tail.Inode(info)] = path
 					}
 				}
 			}

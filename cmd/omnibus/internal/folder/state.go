@@ -236,18 +236,25 @@ func (s *savedFileState) applyProgressNote(note progress) {
 	}
 }
 
+// While many sessions run, encoding the state takes one part in encodeShare of the time, so that more of them share a save.
+const encodeShare = 8
+
 // save writes the state, unless a concurrent call has written all changes so far. The caller must not hold r.mu.
 func (r *runner) save(ctx context.Context) error {
 	r.mu.Lock()
-	wanted := r.changes
+	wanted, shared := r.changes, r.running > encodeShare
 	r.mu.Unlock()
 	r.saving.Lock()
 	defer r.saving.Unlock()
 	if r.saving.changes >= wanted {
 		return nil
 	}
+	if shared {
+		time.Sleep(time.Until(r.saving.next))
+	}
 	began := time.Now()
 	text, changes, err := r.encode()
+	r.saving.next = began.Add(min(encodeShare*time.Since(began), scanInterval))
 	if err == nil {
 		err = r.Output.Sync(ctx)
 	}

@@ -69,7 +69,9 @@ func (r *reader) recordDeletion() {
 	if hasCompressedSuffix(copied.name) && !written.Before(copied.born) { // it is the time of the compression
 		return
 	}
-	if written.After(r.info.ModTime()) && !written.After(creationTime(r.Path)) {
+	// A true copy that lacks the last lines was written before them.
+	laterLog := written.After(r.info.ModTime()) && !copied.hasPrefix(r.sum)
+	if laterLog || written.After(r.info.ModTime()) && !written.After(creationTime(r.Path)) {
 		r.Notify(guessedMatchMessage(copied.name, r.Path, r.sum.Bytes))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -20,7 +21,7 @@ import (
 func (f *Follower) linkTarget() string {
 	f.resolveSymlinks()
 	info, err := sysfile.Lstat(f.Path)
-	if err != nil || !info.Mode().IsRegular() {
+	if err != nil || !info.Mode().IsRegular() || runtime.GOOS != "windows" && !hasSeveralNames(info) {
 		return f.resolved
 	}
 	for _, at := range f.listSiblings(func(name string) bool {
@@ -62,6 +63,14 @@ func (f *Follower) absoluteTarget(name string) string {
 		return name
 	}
 	return filepath.Join(f.folder(), name)
+}
+
+// atTarget returns a follower for the files at a former target of the link, or f for "" and the present one.
+func (f *Follower) atTarget(target string) *Follower {
+	if target == "" || target == f.linkTarget() {
+		return f
+	}
+	return newFollower(Config{Path: target, Olddir: f.Olddir, Notify: f.Notify})
 }
 
 // findSavedFile finds the file that an earlier process read, whatever its name is now.

@@ -77,11 +77,13 @@ func (s *relatedSearch) searchDatedFolders() {
 // earlierTargets returns the files that differ from a link's dated target only in the numbers from its date on, and precede it.
 func earlierTargets(link string, skip func(path string) bool) (files []RelatedFile) {
 	target := targetOf(link)
-	date := dateInPath.FindStringIndex(filepath.ToSlash(target))
+	shared, _ := filepath.Split(commonPrefix(link, target))
+	date := dateInPath.FindStringIndex(filepath.ToSlash(target[len(shared):]))
 	if date == nil || DateOf(target) == DateOf(link) {
 		return nil
 	}
-	paths, _ := filepath.Glob(escapeGlob(target[:date[0]]) + digits.ReplaceAllString(escapeGlob(target[date[0]:]), "[0-9]*") + "*") // valid because of escapeGlob
+	fixed := len(shared) + date[0]
+	paths, _ := filepath.Glob(escapeGlob(target[:fixed]) + digits.ReplaceAllString(escapeGlob(target[fixed:]), "[0-9]*") + "*") // valid because of escapeGlob
 	for _, path := range paths {
 		if info, err := sysfile.Stat(path); err == nil && path < target && info.Mode().IsRegular() && info.Size() > 0 && !skip(path) {
 			files = append(files, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: link})

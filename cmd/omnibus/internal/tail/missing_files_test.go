@@ -192,3 +192,28 @@ func TestAGapAmongDatesIsReported(t *testing.T) {
 		})
 	}
 }
+
+func TestALaterLogWithOnlyAHeaderDoesNotHideExpiredFiles(t *testing.T) {
+	if !keepsRotatedOpen {
+		t.Skip("deleted files are not recognized")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		write := func(name, text string) {
+			f.must(os.WriteFile(name, []byte(text), 0o600))
+			f.must(os.Chtimes(name, time.Now(), time.Now()))
+		}
+		write(f.path, "id\n1\n")
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second + pollInterval/2)
+		write(f.path+".1", "id\n")
+		f.must(os.Remove(f.path))
+		time.Sleep(time.Second)
+		write(f.path, "id\n3\n")
+		time.Sleep(2 * errorGracePeriod)
+		if p.kill(nil, nil); !strings.Contains(strings.Join(p.told, ""), "missing") {
+			t.Errorf("told %q", p.told)
+		}
+	})
+}

@@ -83,10 +83,16 @@ func escapeGlob(text string) string {
 // files returns the files of the series, without the two given ones.
 func (s *datedSeries) files() []foundFile { return s.filesNamed(s.name.MatchString) }
 
-// variants returns the files like app-2026-12-21-part2.log that began after a time, and ended before the second given file began.
+var firstWord = regexp.MustCompile(`^\pL*`)
+
+// variants returns the files like app-2026-12-21-part2.log or app-debug.log that began after a time, and ended before the second given
+// file began.
 func (s *datedSeries) variants(since time.Time) []foundFile {
-	list := s.filesNamed(func(name string) bool {
-		return !s.name.MatchString(name) && dateAtStart.MatchString(name[min(s.head, len(name)):])
+	wider := *s
+	folder, name := filepath.Split(s.glob)
+	wider.glob = folder + firstWord.FindString(name) + "*"
+	list := wider.filesNamed(func(name string) bool {
+		return !s.name.MatchString(name) && !stateName.MatchString(filepath.Base(name)) && !auxiliaryEnding.MatchString(name)
 	})
 	return slices.DeleteFunc(list, func(at foundFile) bool {
 		return creationTime(at.name).Before(since) || !at.info.ModTime().After(since) || at.info.ModTime().After(creationTime(s.to))
@@ -120,7 +126,7 @@ func (s *datedSeries) isConsecutive() bool {
 	if !s.dated || s.compare(s.from, s.to) >= 0 {
 		return false
 	}
-	if DateOf(s.to) == "" {
+	if DateOf(s.to) == DateOf(filepath.Dir(s.to[:s.head])) && !datedPath.MatchString(filepath.Dir(s.to[:s.head])) {
 		return slices.ContainsFunc(numbersInName(s.to[s.head:]), func(n int) bool { return n >= dateMin })
 	}
 	between, _ := s.between(time.Time{}, time.Time{}, nil)

@@ -136,7 +136,7 @@ func (f *Follower) openInOrder(at foundFile) (r *reader, err error) {
 	}
 	err = f.continueSearch(cmp.Or(at.reads, f.newReadSet()), func() (err error) {
 		if r, err = f.open(at); err == nil {
-			r.order = f.orderOf(r.info, previous)
+			r.order = f.atTarget(at.target).orderOf(r.info, previous)
 		}
 		return err
 	})

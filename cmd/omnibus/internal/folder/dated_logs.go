@@ -1,0 +1,63 @@
+package folder
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// Files like app-2026-01-31.log are separate files, but one logger has written them one after the other.
+
+// dateOfLog returns the digits of the date that ends in such a name or its folder, or "".
+func dateOfLog(path string) string {
+	if !strings.Contains(filepath.Base(path), ".log") {
+		return ""
+	}
+	if date := tail.DateOf(path); date != "" && date != tail.DateOf(filepath.Dir(filepath.Dir(path))) {
+		return date
+	}
+	return ""
+}
+
+// withoutDate returns what the paths of one logger have in common.
+func withoutDate(path string) string {
+	return strings.Join(strings.FieldsFunc(path[:strings.LastIndex(path, ".log")], func(r rune) bool { return !unicode.IsLetter(r) }), "")
+}
+
+// limitTimesByDates orders a compressed or rotated log before the waiting ones with later dates, because it may have the modification
+// time of its rotation. It needs runner.mu.
+func (r *runner) limitTimesByDates() {
+	series := make(map[string][]*fileEntry)
+	for _, e := range r.entries {
+		if e.timeLimit = 0; e.date != "" && e.oldestUnreadTime() != never {
+			name := withoutDate(e.Path)
+			series[name] = append(series[name], e)
+		}
+	}
+	for _, logs := range series {
+		slices.SortFunc(logs, func(a, b *fileEntry) int {
+			return cmp.Or(cmp.Compare(b.date, a.date), cmp.Compare(b.oldestUnreadTime(), a.oldestUnreadTime()))
+		})
+		limit := int64(never)
+		for _, e := range logs {
+			if (e.Compressed || e.now.Rotated != 0) && e.date != logs[0].date {
+				e.timeLimit = limit - 1
+			}
+			limit = min(limit, e.unreadSince())
+		}
+	}
+}
+
+// continuesInNumberedFiles reports whether all files like app-2026-01-31.log.1 match, and were begun after a dated log had ended, as
+// with winston. They are not its rotated files then.
+func (a *fileMatcher) continuesInNumberedFiles(log *file) bool {
+	numbered := a.rotated[log.path]
+	return len(numbered) > 0 && log.Size > 0 && dateOfLog(log.path) != "" && !slices.ContainsFunc(numbered, func(f *file) bool {
+		return !f.matched || tail.HasCompressedName(f.path) || f.Modified <= log.Modified || sysfile.CreationTime(f.path).Add(settleTime).Before(log.time())
+	})
+}

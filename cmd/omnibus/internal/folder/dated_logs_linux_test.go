@@ -1,0 +1,25 @@
+package folder_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestKeys_KeepTheirOrderOverDatedLogs(t *testing.T) {
+	for _, names := range []string{
+		"29.log 30.log 31.log 31.log.1",
+		"30.log.1 30.log 31.log.1 31.log",
+		"30.log 30.log.1 30.log.2 31.log 31.log.1",
+		"30.log 30_001.log 30_002.log 31.log",
+	} {
+		t.Run(names, func(t *testing.T) {
+			s := newSite(t)
+			s.needsCreationTimes()
+			for name := range strings.FieldsSeq(names) {
+				s.addLater("app-202612"+name, name+"\n")
+			}
+			s.send("", "-k", "k")
+			s.has(names)
+		})
+	}
+}

@@ -1,0 +1,59 @@
+package folder
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// snapshotOf creates files, the oldest first, in the working folder, and takes a snapshot for *.txt.
+func snapshotOf(t *testing.T, names ...string) (*runner, *folderSnapshot) {
+	t.Chdir(t.TempDir())
+	for i, name := range names {
+		if err := os.WriteFile(name, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Chtimes(name, time.Time{}, time.Now().Add(time.Duration(i-len(names))*time.Minute)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := &runner{Config: Config{Patterns: []string{"*.txt"}, Ordered: true}}
+	var err error
+	if r.selection, err = newPathSelector(&r.Config); err != nil {
+		t.Fatal(err)
+	}
+	return r, r.takeSnapshot()
+}
+
+func TestFindMissedFiles_AddsThoseThatWouldBeOvertaken(t *testing.T) {
+	r, v := snapshotOf(t, "a.txt", "b.txt", "c.txt")
+	delete(v.matched, "a.txt")
+	delete(v.matched, "c.txt")
+	r.listings.Clear()
+	r.findMissedFiles(v)
+	if got := slices.Sorted(maps.Keys(v.matched)); !slices.Equal(got, []string{"a.txt", "b.txt"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestUnmatchedNameOf_IgnoresAReusedInodeNumber(t *testing.T) {
+	_, v := snapshotOf(t, "other.old")
+	info, err := sysfile.Stat("other.old")
+	if err != nil {
+		t.Fatal(err)
+	}
+	born := sysfile.CreationTime("other.old")
+	if born.IsZero() {
+		t.Skip("it needs creation times")
+	}
+	for want, born := range map[string]time.Time{"other.old": born, "": born.Add(-time.Hour)} {
+		if got := v.unmatchedNameOf(tail.LocationHints{Inode: tail.Inode(info), Born: born}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
