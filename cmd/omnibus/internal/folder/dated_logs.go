@@ -13,9 +13,11 @@ import (
 
 // Files like app-2026-01-31.log are separate files, but one logger has written them one after the other.
 
+func hasLogName(path string) bool { return strings.Contains(filepath.Base(path), ".log") }
+
 // dateOfLog returns the digits of the date that ends in such a name or its folder, or "".
 func dateOfLog(path string) string {
-	if !strings.Contains(filepath.Base(path), ".log") {
+	if !hasLogName(path) {
 		return ""
 	}
 	if date := tail.DateOf(path); date != "" && date != tail.DateOf(filepath.Dir(filepath.Dir(path))) {
@@ -29,12 +31,12 @@ func withoutDate(path string) string {
 	return strings.Join(strings.FieldsFunc(path[:strings.LastIndex(path, ".log")], func(r rune) bool { return !unicode.IsLetter(r) }), "")
 }
 
-// limitTimesByDates orders a compressed or rotated log before the waiting ones with later dates, because it may have the modification
-// time of its rotation. It needs runner.mu.
+// limitTimesByDates orders a compressed or rotated log before the waiting ones with later dates, and before the one that is being
+// written, because it may have the modification time of its rotation. It needs runner.mu.
 func (r *runner) limitTimesByDates() {
 	series := make(map[string][]*fileEntry)
 	for _, e := range r.entries {
-		if e.timeLimit = 0; e.date != "" && e.oldestUnreadTime() != never {
+		if e.timeLimit = 0; e.oldestUnreadTime() != never && hasLogName(e.Path) {
 			name := withoutDate(e.Path)
 			series[name] = append(series[name], e)
 		}
@@ -44,14 +46,20 @@ func (r *runner) limitTimesByDates() {
 			return cmp.Or(cmp.Compare(b.date, a.date), cmp.Compare(b.oldestUnreadTime(), a.oldestUnreadTime()))
 		})
 		limit := int64(never)
+		if i := slices.IndexFunc(logs, func(e *fileEntry) bool { return !e.Compressed }); i >= 0 && logs[i].date == logs[0].date {
+			limit = logs[i].oldestUnreadTime()
+		}
 		for _, e := range logs {
-			if (e.Compressed || e.now.Rotated != 0) && e.date != logs[0].date {
+			if (e.Compressed || e.now.Rotated != 0) && e.date != logs[0].date || e.Compressed && e.hasTimeOfCompression() {
 				e.timeLimit = limit - 1
 			}
 			limit = min(limit, e.unreadSince())
 		}
 	}
 }
+
+// hasTimeOfCompression reports whether an archive may not have kept the modification time of its text.
+func (p *progress) hasTimeOfCompression() bool { return !p.Modified.Before(p.Part.Born) }
 
 // continuesInNumberedFiles reports whether all files like app-2026-01-31.log.1 match, and were begun after a dated log had ended, as
 // with winston. They are not its rotated files then.

@@ -23,3 +23,16 @@ func TestKeys_KeepTheirOrderOverDatedLogs(t *testing.T) {
 		})
 	}
 }
+
+func TestKeys_AnArchivePrecedesTheLogThatIsBeingWritten(t *testing.T) {
+	for _, prefix := range []string{"app-", "app-2027-01-01-", "app-01-01-2027-"} {
+		t.Run(prefix, func(t *testing.T) {
+			s := newSite(t)
+			s.addLater(prefix+"7.log", "1\n")
+			s.addLater(prefix+"10.log", "3\n")
+			s.addLater(prefix+"9.log.gz", gzipped("2\n"))
+			s.send("", "-k", "k")
+			s.has("1 2 3")
+		})
+	}
+}

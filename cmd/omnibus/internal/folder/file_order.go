@@ -29,6 +29,16 @@ type fileOrder struct {
 	check   orderCheck
 }
 
+// turnKey is the place of a file in the order. With equal times, part-9 precedes part-10.
+type turnKey struct {
+	time int64
+	path string
+}
+
+func (k turnKey) compare(other turnKey) int {
+	return cmp.Or(cmp.Compare(k.time, other.time), len(k.path)-len(other.path), cmp.Compare(k.path, other.path))
+}
+
 // takesTurn reports whether an entry must wait for the older files. One that has left its path is first searched for without a turn.
 func (r *runner) takesTurn(e *fileEntry) bool {
 	if !e.isAtPath() {
@@ -88,7 +98,7 @@ func (e *fileEntry) oldestUnreadTime() int64 {
 	return never
 }
 
-// orderQueue puts the entries that take no turns first, and sets the barrier. With equal times, part-9 precedes part-10.
+// orderQueue puts the entries that take no turns first, and sets the barrier.
 func (r *runner) orderQueue() {
 	r.limitTimesByDates()
 	var first, turns []*fileEntry
@@ -100,7 +110,7 @@ func (r *runner) orderQueue() {
 		}
 	}
 	slices.SortFunc(turns, func(a, b *fileEntry) int {
-		return cmp.Or(cmp.Compare(a.unreadSince(), b.unreadSince()), len(a.Path)-len(b.Path), cmp.Compare(a.Path, b.Path))
+		return turnKey{a.unreadSince(), a.Path}.compare(turnKey{b.unreadSince(), b.Path})
 	})
 	o := &r.order
 	r.queue, o.barrier = append(first, turns...), never

@@ -2,6 +2,7 @@ package folder_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -103,13 +104,19 @@ func TestKeys_ALogThatWasCompressedLateIsOrderedByItsDate(t *testing.T) {
 }
 
 func TestKeys_AFileThatArrivesAfterANewerOneIsReported(t *testing.T) {
-	s := newSite(t)
-	s.add("a.part", "1\n")
-	s.add("b.txt", "2\n")
-	s.send("*.txt", "-k", "k")
-	s.rename("a.part", "a.txt")
-	s.warns("b.txt, although it is older", "*.txt", "-k", "k")
-	s.has("2 1")
+	for name, hours := range map[string][2]time.Duration{"past": {-2, -1}, "equal": {-1, -1}, "future": {1, 2}} {
+		t.Run(name, func(t *testing.T) {
+			s, now := newSite(t), time.Now()
+			for i, file := range []string{"a.part", "b.txt"} {
+				s.add(file, fmt.Sprintln(i))
+				s.must(os.Chtimes(s.path(file), now, now.Add(hours[i]*time.Hour)))
+			}
+			s.send("*.txt", "-k", "k")
+			s.rename("a.part", "a.txt")
+			s.warns("b.txt, although it is older", "*.txt", "-k", "k")
+			s.has("1 0")
+		})
+	}
 }
 
 func TestKeys_ALogThatIsOlderThanItsNumberedFilesIsReported(t *testing.T) {

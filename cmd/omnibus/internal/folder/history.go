@@ -34,7 +34,7 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		}
 		// The follower skips the files of a log with this name unless that was gone, and one that is only renamed.
 		if text, found := a.findSentText(f); found && !a.isEntryFile(text.entry, f) &&
-			(!f.matched && filepath.Base(text.path) != filepath.Base(log.path) || (text.entry.Closed || text.gone || a.matched[text.path] == nil) && text.path != log.path) {
+			(a.byPath[f.path] == nil && filepath.Base(text.path) != filepath.Base(log.path) || (text.entry.Closed || text.gone || a.matched[text.path] == nil) && text.path != log.path) {
 			a.notifyOnce(tail.NotACopy(f.path, text.path, text.sum.Bytes))
 		} else if !f.matched && f.Size > 0 && f.hasRelation(tail.Suffixed, log.path) && processID.MatchString(f.path) {
 			a.notifyOnce(unmatchedMessage(f.path, log.path))

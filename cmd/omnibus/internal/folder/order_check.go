@@ -12,33 +12,38 @@ const orderReportInterval = time.Hour
 
 // orderCheck checks the result of ordering files, whatever has gone wrong: no file is sent after one that was begun after it had ended.
 type orderCheck struct {
-	newest   string // the path of the sent file that was begun last
-	begun    time.Time
-	reported time.Time
+	begun, modified turnKey // the greatest of the sent files
+	reported        time.Time
 }
 
 // record records that lines of a file were stored.
 func (c *orderCheck) record(at *progress) {
-	begun := at.Modified
-	if born := at.Part.Born; !born.IsZero() && born.Before(begun) {
-		begun = born
+	key := turnKey{at.Modified.UnixNano(), at.Path}
+	if key.compare(c.modified) > 0 {
+		c.modified = key
 	}
-	if begun.After(c.begun) {
-		c.newest, c.begun = at.Path, begun
+	if !at.Part.Born.IsZero() {
+		key.time = min(key.time, at.Part.Born.UnixNano())
+	}
+	if key.compare(c.begun) > 0 {
+		c.begun = key
 	}
 }
 
-// isLate reports whether a warning is due for lines of a file.
-func (c *orderCheck) isLate(at *progress) bool {
-	ended := at.Modified
-	if ended.Nanosecond() == 0 { // some compressors round it
-		ended = ended.Add(time.Second)
+// findNewer returns the path of a sent file that should have followed one, or "". A new file with an equal or future time is
+// compared with modification times, because creation times do not place it.
+func (c *orderCheck) findNewer(at *progress) string {
+	key := turnKey{at.Modified.UnixNano(), at.Path}
+	if at.Lines == 0 && (at.Modified.After(time.Now()) || key.time == c.modified.time) && key.compare(c.modified) < 0 && key.path != c.modified.path {
+		return c.modified.path
 	}
-	if !ended.Before(c.begun) || time.Since(c.reported) < orderReportInterval {
-		return false
+	if at.Modified.Nanosecond() == 0 { // some compressors round it
+		key.time += int64(time.Second - 1)
 	}
-	c.reported = time.Now()
-	return true
+	if key.time < c.begun.time {
+		return c.begun.path
+	}
+	return ""
 }
 
 // orderCheckFor returns the check for an entry's next session. A log that waits for no other file is compared only with its own files.
@@ -54,16 +59,17 @@ func (r *fileReader) checkOrder() {
 	info := r.file.Position().Info
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c := r.orderCheck; c.isLate(&r.at) {
-		newer := c.newest
+	c := r.orderCheck
+	if newer := c.findNewer(&r.at); newer != "" && time.Since(c.reported) > orderReportInterval {
+		c.reported = time.Now()
 		if newer == r.at.Path {
 			newer = "another file of this log"
 		}
-		r.Notify(fmt.Sprintf("%s is sent after %s, although it is older by its modification time: records with the same key may be out of order",
+		r.Notify(fmt.Sprintf("%s is sent after %s, although it is older by its modification time or name: records with the same key may be out of order",
 			r.at.Path, newer))
 	}
-	isLog := r.follower != nil || r.entry.date != ""
+	isLog := r.follower != nil || hasLogName(r.at.Path)
 	if info != nil && !(isLog && tail.HasCompressedName(info.Name())) { // that may have the time of its compression
-		r.orderCheck.record(&r.at)
+		c.record(&r.at)
 	}
 }

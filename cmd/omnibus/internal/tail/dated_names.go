@@ -19,9 +19,12 @@ const datedArgumentsMax = 100
 // dateInPath matches a month, a day or an hour. Its parts may be folders.
 var dateInPath = regexp.MustCompile(`(?:^|\D)(20\d\d[-._/]?[01]\d(?:[-._/]?[0-3]\d(?:[-._T/]?[0-2]\d)?)?)(?:\D|$)`)
 
+// counterAfterYear matches the end of app-01-31-2026-10.log, where 10 is no month.
+var counterAfterYear = regexp.MustCompile(`\d\d-\d\d-20\d\d-\d+\.\D+$`)
+
 // DateOf returns the digits of the last date in a path, or "".
 func DateOf(path string) (date string) {
-	for _, match := range dateInPath.FindAllStringSubmatch(filepath.ToSlash(path), -1) {
+	for _, match := range dateInPath.FindAllStringSubmatch(counterAfterYear.ReplaceAllString(filepath.ToSlash(path), ""), -1) {
 		date = strings.Join(digits.FindAllString(match[1], -1), "")
 	}
 	return date
