@@ -77,7 +77,9 @@ type state struct {
 // read reads the state from a file.
 func (s *state) read(path string) error {
 	text, err := os.ReadFile(path)
-	if err != nil {
+	if os.IsPermission(err) {
+		return fmt.Errorf("%w: if another user has run the command, chown the bookmark", err)
+	} else if err != nil {
 		return err
 	}
 	if err := json.Unmarshal(text, s); err != nil || s.Format != format {

@@ -99,6 +99,11 @@ func (p *planner) reportUnlistedFiles() {
 	files = inventory.WithMovedFiles(files, writers, func(inode uint64) bool {
 		return slices.ContainsFunc(p.files, func(file *argumentFile) bool { return tail.Inode(file.info) == inode })
 	})
+	if p.state.Inventory.Since == 0 {
+		if message := tail.OldFilesMessage(files, nil); message != "" {
+			p.warnings = append(p.warnings, message)
+		}
+	}
 	inventory.Start(files)
 	inventory.Check(files, texts, func(string) bool { return true })
 	p.state.Inventory = inventory.State()
@@ -110,9 +115,13 @@ func (p *planner) reportEmptyLogs() {
 	for _, in := range p.state.Empty {
 		p.reportRotation(&in)
 		isLog := func(file *argumentFile) bool { return file.hasIdentity(in.Listed.Inode, in.Listed.Born) }
+		gone := in.lastListed()
+		if lastRun, err := os.Stat(p.path); err == nil {
+			gone.Since = lastRun.ModTime()
+		}
 		if slices.ContainsFunc(p.files, isLog) {
 			tail.ReportTruncatedEmptyLog(tail.Config{Path: in.Name, Notify: p.work.Notify}, in.Modified)
-		} else if !tail.IsNearby(&p.listings, in.Name, "", in.lastListed()) {
+		} else if !tail.IsNearby(&p.listings, in.Name, "", gone) {
 			p.warnings = append(p.warnings, tail.EmptyLogGoneMessage(in.Name))
 		}
 	}

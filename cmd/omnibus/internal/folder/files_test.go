@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
@@ -265,6 +266,7 @@ func TestFailures_AnEditedOrDeletedFileWithUnsentLinesIsReported(t *testing.T) {
 	s.add("c", "bad\n")
 	s.run("", "-K", ":")
 	s.must(os.WriteFile(s.path("c"), []byte("k:c1\n"), 0o600))
+	s.must(os.Chtimes(s.path("c"), s.clock, s.clock.Add(time.Second)))
 	s.must(os.WriteFile(s.path("a"), []byte("k:a1\nk:a2\n"), 0o600))
 	s.remove("b")
 	result := s.run("", "-K", ":")

@@ -268,3 +268,35 @@ func TestAListSendsANewCopyBeforeALogThatRepeatsItsHeader(t *testing.T) {
 	s.run("app.log.1", s.path("app.log"))
 	s.has("id id 1 2")
 }
+
+func TestAListWarnsOfALogThatWasEmptyBesideAnArchive(t *testing.T) {
+	for want, later := range map[string][]string{"was then removed": nil, "no file with the number 2": {"app.log.1.gz"}} {
+		t.Run(want, func(t *testing.T) {
+			s := newSite(t)
+			s.needsCreationTimes()
+			s.addLater("app.log.1.gz", gzipped("1\n"))
+			s.addLater("app.log", "")
+			s.send("app.log", s.path("app.log.1.gz"))
+			s.rename("app.log.1.gz", "app.log.3.gz")
+			s.remove("app.log")
+			list := []string{s.path("app.log.3.gz")}
+			for _, name := range later {
+				s.addLater(name, gzipped("3\n"))
+				list = append(list, s.path(name))
+			}
+			s.addLater("app.log", "4\n")
+			s.warns(want, "app.log", list...)
+		})
+	}
+}
+
+func TestAListWarnsOfOldFilesAndOfAGapAmongDates(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log-20261228", "0\n")
+	s.add("app.log", "1\n")
+	s.warns("rotated before this one are not sent", "app.log")
+	s.rename("app.log", "app.log-20261229")
+	s.add("app.log-20261231", "3\n")
+	s.add("app.log", "4\n")
+	s.warns("no file with a date between", "app.log-20261229", s.path("app.log-20261231"), s.path("app.log"))
+}

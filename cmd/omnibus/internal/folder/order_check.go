@@ -54,13 +54,15 @@ func (r *runner) orderCheckFor(e *fileEntry) *orderCheck {
 	return new(orderCheck)
 }
 
-// checkOrder must be called before records with keys are stored.
+// checkOrder must be called before records with keys are stored. A rotated log has no order among other logs.
 func (r *fileReader) checkOrder() {
 	info := r.file.Position().Info
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.orderCheck
-	if newer := c.findNewer(&r.at); newer != "" && time.Since(c.reported) > orderReportInterval {
+	newer := c.findNewer(&r.at)
+	separate := r.observed.Rotated != 0 && hasLogName(r.at.Path) && hasLogName(newer) && withoutDate(newer) != withoutDate(r.at.Path)
+	if newer != "" && !separate && time.Since(c.reported) > orderReportInterval {
 		c.reported = time.Now()
 		if newer == r.at.Path {
 			newer = "another file of this log"

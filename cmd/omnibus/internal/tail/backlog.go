@@ -67,11 +67,11 @@ func (s *finishedFiles) recordUnreadable(at foundFile) {
 	}
 }
 
-// forgetUnreadable removes what recordUnreadable has added for a file, or for its uncompressed form.
+// forgetUnreadable removes what recordUnreadable has added for a file, or for its uncompressed form, unless it was truncated since.
 func (s *finishedFiles) forgetUnreadable(at foundFile) {
 	s.removeWaiting(func(file FinishedFile) bool {
-		return file.Bytes == 0 && (file.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)}) ||
-			versionOf(at.info).hasTimeOf(fileVersion{Modified: file.Modified.UnixNano()}))
+		grown := file.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)}) && at.info.Size() > file.Size
+		return file.Bytes == 0 && (grown || versionOf(at.info).hasTimeOf(fileVersion{Modified: file.Modified.UnixNano()}))
 	})
 }
 
@@ -124,7 +124,10 @@ func (f *Follower) reportLostBacklog() {
 // waited, and are gone too.
 func ReportLostBacklog(config Config, gone SavedFile) {
 	f := newFollower(config)
-	f.finished.removeWaiting(func(file FinishedFile) bool { return file.Head == gone.Head })
+	f.finished.removeWaiting(func(file FinishedFile) bool { // it may have grown before its turn
+		itself := !file.Born.IsZero() && file.hasIdentityOf(FinishedFile{Inode: gone.Inode, Born: gone.Born}) && !file.Modified.After(gone.Since)
+		return file.Head == gone.Head || (itself || file.Modified.Equal(gone.Since)) && file.Size <= gone.Bytes
+	})
 	if len(f.finished.waiting) == 0 {
 		return
 	}
@@ -142,7 +145,7 @@ func (f *Follower) reportWaitingFiles(nearby, checked []foundFile) {
 		hasText := func(at foundFile) bool { return at.hasPrefix(&file.Fingerprint) }
 		switch i := slices.IndexFunc(nearby, hasText); {
 		case file.Bytes == 0:
-			f.Notify(fmt.Sprintf("a file of %s had %d bytes at %s, could not be read, and is gone: its lines may be missing",
+			f.Notify(fmt.Sprintf("a file of %s had %d bytes at %s, could not be read, and is gone or truncated: its lines may be missing",
 				f.Path, file.Size, file.Modified.Format(time.RFC3339)))
 		case slices.ContainsFunc(checked, hasText):
 		case i >= 0:

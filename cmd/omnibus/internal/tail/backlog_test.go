@@ -3,6 +3,7 @@
 package tail
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -118,4 +119,39 @@ func TestFollow_ReportsAnUnreadEndThatIsCutOff(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAnUnreadableFileIsForgottenUnlessItWasTruncated(t *testing.T) {
+	for text, want := range map[string]int{"1\n2\n3\n": 0, "3\n4\n": 1, "3\n": 1} {
+		name, modified := t.TempDir()+"/app.log", time.Now()
+		write := func(text string) foundFile {
+			modified = modified.Add(time.Minute)
+			err := errors.Join(os.WriteFile(name, []byte(text), 0o600), os.Chtimes(name, modified, modified))
+			info, statErr := os.Stat(name)
+			if err != nil || statErr != nil {
+				t.Fatal(err, statErr)
+			}
+			return foundFile{name: name, info: info}
+		}
+		var files finishedFiles
+		files.recordUnreadable(write("1\n2\n"))
+		if files.forgetUnreadable(write(text)); len(files.waiting) != want {
+			t.Errorf("with %q: %+v", text, files.waiting)
+		}
+	}
+}
+
+func TestReportLostBacklog_LeavesOutTheFileThatWasRead(t *testing.T) {
+	opened := time.Now()
+	gone := SavedFile{LocationHints: LocationHints{Inode: 7, Born: opened.Add(-time.Hour), Since: opened}}
+	gone.Add([]byte("1\n2\n"))
+	for after, want := range map[time.Duration]int{-time.Second: 0, time.Second: 1} { // the later one follows a truncation
+		waiting := FinishedFile{Waiting: true, Inode: gone.Inode, Born: gone.Born, Modified: opened.Add(after), Size: 2}
+		waiting.Add([]byte("1\n"))
+		var told []string
+		ReportLostBacklog(Config{Path: t.TempDir() + "/app.log", Finished: []FinishedFile{waiting}, Notify: collect(&told)}, gone)
+		if len(told) != want {
+			t.Errorf("seen %v after it was opened: told %q", after, told)
+		}
+	}
 }

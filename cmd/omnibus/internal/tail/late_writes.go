@@ -164,6 +164,9 @@ func (f *Follower) checkWatches() {
 		// A file that is at the path again is read as a new log.
 		if info := l.poll(); info != nil && !isFileAt(info, f.Path) && f.markLateWriteReported(info, l.end) {
 			rotated := f.listRotated()
+			for _, target := range FormerTargets(f.Path, f.finished.get()) {
+				rotated = append(rotated, linkTargetCandidates(target)...)
+			}
 			name := nameAt(rotated, slices.IndexFunc(rotated, (&foundFile{info: info}).isSameFile))
 			f.reportLateWrite(cmp.Or(name, opened), l.end, info.Size()-l.end)
 		}

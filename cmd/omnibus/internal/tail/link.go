@@ -65,14 +65,6 @@ func (f *Follower) absoluteTarget(name string) string {
 	return filepath.Join(f.folder(), name)
 }
 
-// atTarget returns a follower for the files at a former target of the link, or f for "" and the present one.
-func (f *Follower) atTarget(target string) *Follower {
-	if target == "" || target == f.linkTarget() {
-		return f
-	}
-	return newFollower(Config{Path: target, Olddir: f.Olddir, Notify: f.Notify})
-}
-
 // findSavedFile finds the file that an earlier process read, whatever its name is now.
 func (f *Follower) findSavedFile(saved *SavedFile) (at foundFile, err error) {
 	err = f.atomically(func() (err error) {

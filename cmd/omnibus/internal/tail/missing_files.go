@@ -41,7 +41,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 		f.reportDeniedFolder(next, denied)
 		if !watched {
 			sign = f.confirmMissingFiles(func() string {
-				return cmp.Or(f.detectGapAfterLast(next), f.describeMissingDate(next), f.describeChangedFile(next))
+				return cmp.Or(f.detectGapAfterLast(next), f.detectMissingDate(next), f.describeChangedFile(next))
 			})
 		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil) && !f.wasEmptyLog(next) && f.hasLeft(f.last) {
 			// A log that existed for less than a second is not observed. checkNewestEmptyLog covers a quiet one.
@@ -253,11 +253,15 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 	return ""
 }
 
-// describeMissingDate returns a text if the dates of the rotated files have a gap between the last file and next, and else "". The least
-// distance of the others counts as the period of the rotation.
-func (f *Follower) describeMissingDate(next foundFile) string {
+// detectMissingDate is describeMissingDate between the last file and next.
+func (f *Follower) detectMissingDate(next foundFile) string {
 	list := f.listRotated()
-	from, to := indexOfFile(list, *f.last), slices.IndexFunc(list, next.isSameFile)
+	return describeMissingDate(list, indexOfFile(list, *f.last), slices.IndexFunc(list, next.isSameFile))
+}
+
+// describeMissingDate returns a text if the dates of the rotated files have a gap between two of them, and else "". The least distance of
+// the others counts as the period of the rotation.
+func describeMissingDate(list []foundFile, from, to int) string {
 	for i := from; i >= 0 && i < to; i++ {
 		period := 0
 		for j := range len(list) - 1 {
@@ -317,7 +321,12 @@ func ReportListedRotation(config Config, saved SavedFile, modified time.Time, is
 	if f.compareWithPath(list[first]) != logContinued {
 		f.reportCopyOfSavedFile(list[first], &saved)
 	}
-	if sign := cmp.Or(f.describeMissingRotation(list, first, next), f.describeEmptiedFile(list[first+1:], next)); sign != "" {
+	from := first
+	if saved.Bytes == 0 && !saved.hasInodeOf(list[first]) { // it may be a later log
+		from = max(0, first-1)
+	}
+	sign := cmp.Or(f.describeMissingRotation(list, from, next), describeMissingDate(list, first, len(list)-1), f.describeEmptiedFile(list[first+1:], next))
+	if sign != "" {
 		f.Notify(missingFilesMessage(f.Path, sign))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -135,8 +136,12 @@ func (f *Follower) openInOrder(at foundFile) (r *reader, err error) {
 		previous = nil
 	}
 	err = f.continueSearch(cmp.Or(at.reads, f.newReadSet()), func() (err error) {
-		if r, err = f.open(at); err == nil {
-			r.order = f.atTarget(at.target).orderOf(r.info, previous)
+		switch r, err = f.open(at); {
+		case err != nil:
+		case previous != nil && at.target != "" && at.target != f.linkTarget(): // the rotated files of the present target are newer
+			r.order.Older = append(slices.Clip(previous.order.Older), previous.sum.Head)
+		default:
+			r.order = f.orderOf(r.info, previous)
 		}
 		return err
 	})

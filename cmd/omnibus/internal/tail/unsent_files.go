@@ -171,7 +171,9 @@ func IsNearby(listings *DirCache, path, olddir string, gone SavedFile) bool {
 	f := newFollower(Config{Path: path, Olddir: olddir, Neighbors: &SiblingLogs{Listings: listings, Foreign: func(string, os.FileInfo) bool { return false }}})
 	f.resolved = f.Path
 	return slices.ContainsFunc(f.listNearby(time.Time{}), func(at foundFile) bool {
-		return (gone.hasInodeOf(at) || hasCompressedSuffix(at.name)) && at.hasPrefix(&gone.Fingerprint)
+		// Every archive begins with an empty text, so its times must fit.
+		fits := gone.Bytes > 0 || !at.isOlderThan(gone.Born) && (gone.Born.IsZero() || creationTime(at.name).After(gone.Since))
+		return (gone.hasInodeOf(at) || hasCompressedSuffix(at.name) && fits) && at.hasPrefix(&gone.Fingerprint)
 	})
 }
 
