@@ -30,6 +30,7 @@ type fileReader struct {
 	head  []byte // the first text, until a line is stored
 	// joining is when the record that waits for further lines was first at the end of the log, or zero.
 	joining time.Time
+	warned  int // the number of the warnings of records that were handled
 }
 
 // readFile stores the lines of a file after those of s.at. It returns nil at the end of a file that another may follow.
@@ -353,13 +354,18 @@ func (s *readSession) commitProgress() {
 	}
 }
 
-// reportWarnings prints the first warning of each class about the input, and all that concern only one file.
+// reportWarnings prints the warnings about the input. Each class is repeated after reportInterval, or for another file if it concerns only one.
 func (r *fileReader) reportWarnings() {
-	for _, note := range r.records.Warnings() {
+	for _, note := range r.records.Warnings()[r.warned:] {
+		key := note.Class
 		if note.IsAboutOneFile() {
-			r.notifyOnce(note.Text)
-		} else if !r.parsing.noted[note.Class] {
-			r.parsing.noted[note.Class] = true
+			key = note.Text
+		}
+		if r.warned++; len(r.parsing.noted) == reportedMax {
+			clear(r.parsing.noted)
+		}
+		if time.Since(r.parsing.noted[key]) > reportInterval {
+			r.parsing.noted[key] = time.Now()
 			r.Notify(note.Text)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // transcript is a folder.Output that keeps values and messages.
@@ -299,4 +300,38 @@ func TestAListWarnsOfOldFilesAndOfAGapAmongDates(t *testing.T) {
 	s.add("app.log-20261231", "3\n")
 	s.add("app.log", "4\n")
 	s.warns("no file with a date between", "app.log-20261229", s.path("app.log-20261231"), s.path("app.log"))
+}
+
+func TestAFileThatIsReplacedAfterItsFirstRecordFailedIsReported(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "bad\nk:1\n")
+	s.run("", "-K:")
+	s.remove("a.txt")
+	s.add("a.txt", "k:2\n")
+	s.warns("unless the new file is its correction", "", "-K:")
+}
+
+func TestEachFileWithoutARecordStartIsNamed(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n2\n")
+	s.add("b.txt", "3\n4\n")
+	s.warns("a.txt\nb.txt", "", "--record-start", "^x")
+}
+
+func TestALogThatWasEmptyDuringABacklogIsRemembered(t *testing.T) {
+	s := newSite(t)
+	s.add("big.log", numbered("a"))
+	stop := s.follow("*.log", "--rate", "1/s")
+	s.await(1)
+	s.addNow("job.log", "")
+	testutil.Eventually(t, "the entry of job.log", func() bool {
+		state, _ := os.ReadFile(s.state + "/files.json")
+		return strings.Contains(string(state), "job.log")
+	})
+	s.addNow("job.log", "1\n")
+	stop()
+	s.remove("job.log")
+	if result := s.run("*.log", catchUp...); !strings.Contains(result.Err, "job.log") {
+		t.Errorf("got %+v", result)
+	}
 }

@@ -107,7 +107,7 @@ func TestLinks_UnreadFilesNearAnyTargetAreNamed(t *testing.T) {
 		{"r/2026/Dec/31/a.log", "r/2027/Jan/01/a.log", "r/2026/Dec/31/a.log"},
 		{"r/x/pg-Mon.log", "r/x/pg-Tue.log", "r/x/pg-Mon.log"},
 		{"r/x/a-20270101-8081.log", "r/x/a-20270101-8082.log", "r/x/a-20270102-8081.log"},
-		{"r/x/a-20270101.log", "r/x/a-debug-20270101.log", "r/x/a-20270102.log"},
+		{"r/x/a-20270101.log", "r/x/debug.log", "r/x/a-20270102.log"},
 		{"r/x/a.svc.20270101-100001.41", "r/x/a.root.20270101-100203.50", "r/x/a.svc.20270101-110000.97"},
 		{"r/x/2.log", "r/x/1.log", "r/x/2.log"},
 		{"r/x/2.log", "r/x/3.log", "r/x/2.log"},

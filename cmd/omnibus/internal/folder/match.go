@@ -275,6 +275,9 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	}
 	e.after = identified.after
 	a.updateFromSnapshot(e)
+	if f.Size == 0 && e.now.Rotated == 0 && e.Part.Bytes == 0 { // it may get lines and lose them before its first session
+		e.Seen = e.now.unverified()
+	}
 	a.indexEntry(e)
 	a.reportChangeDuringScan(e, f)
 	a.reportRepeated(f)

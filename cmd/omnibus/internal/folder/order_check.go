@@ -7,9 +7,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
-// orderReportInterval is the least time between two warnings of an orderCheck.
-const orderReportInterval = time.Hour
-
 // orderCheck checks the result of ordering files, whatever has gone wrong: no file is sent after one that was begun after it had ended.
 type orderCheck struct {
 	begun, modified turnKey // the greatest of the sent files
@@ -62,7 +59,7 @@ func (r *fileReader) checkOrder() {
 	c := r.orderCheck
 	newer := c.findNewer(&r.at)
 	separate := r.observed.Rotated != 0 && hasLogName(r.at.Path) && hasLogName(newer) && withoutDate(newer) != withoutDate(r.at.Path)
-	if newer != "" && !separate && time.Since(c.reported) > orderReportInterval {
+	if newer != "" && !separate && time.Since(c.reported) > reportInterval {
 		c.reported = time.Now()
 		if newer == r.at.Path {
 			newer = "another file of this log"

@@ -178,7 +178,10 @@ func (s *readSession) reportGone() {
 		s.inventory.RecordGone(s.at.Part)
 	}
 	switch e := s.entry; {
-	case s.stopped && (s.Resend || s.at.Lines == 0 && absent == nil): // it was corrected
+	case s.stopped && s.Resend: // it was corrected
+	case s.stopped && s.at.Lines == 0 && absent == nil:
+		s.Notify(s.at.Path + " was replaced after it had stopped at its first record: unless the new file is its correction, its lines are missing")
+		s.unchecked++
 	case certain:
 		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
 		s.losses = append(s.losses, tail.DataLoss{File: moved, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
@@ -228,7 +231,7 @@ func (r *runner) reportUnsavedRemovals() {
 // reportEmptyLogGone warns if a log that was empty has left its path without a rotation. It has no text by which it could be found.
 func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 	switch seen := e.Seen; {
-	case e.running || e.single || seen.Inode == 0 || seen.Size > 0 || seen.Inode == e.now.Inode || seen.Rotated != e.now.Rotated:
+	case e.running || e.single && !a.Once || seen.Inode == 0 || seen.Size > 0 || seen.Inode == e.now.Inode || seen.Rotated != e.now.Rotated:
 	case !a.Follow && !tail.MayBeActiveLog(e.Path, seen.time()):
 	case seen.Inode == e.Part.Inode && (e.held != nil || e.renamed != ""): // it will be read
 	case seen.Inode != e.Part.Inode && e.now.Inode != 0: // the follower reports it

@@ -31,6 +31,8 @@ const (
 	lingeringMax = 2000
 	// reportedMax limits the messages that are remembered, so that each is printed once.
 	reportedMax = 10_000
+	// reportInterval is the least time between two warnings of one kind about the input or its order.
+	reportInterval = time.Hour
 )
 
 // runner is the state of Run.
@@ -52,7 +54,7 @@ type runner struct {
 	parsing struct {
 		sync.Mutex
 		batch
-		noted map[string]bool // classes of input.Warning
+		noted map[string]time.Time // see reportWarnings
 	}
 	saving struct {
 		sync.Mutex
@@ -104,7 +106,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()), writers: tail.FindWriters(),
 	}
 	r.descriptors, r.saving.at = r.limits.idle, time.Now()
-	r.parsing.noted, r.reported.texts = make(map[string]bool), make(map[string]bool)
+	r.parsing.noted, r.reported.texts = make(map[string]time.Time), make(map[string]bool)
 	var err error
 	if r.selection, err = newPathSelector(&config); err != nil {
 		return Result{}, err

@@ -57,7 +57,7 @@ type Warning struct {
 
 // IsAboutOneFile reports whether the cause is in one file, and is not a flag or a format that other files share.
 func (w Warning) IsAboutOneFile() bool {
-	return w.Class == noteNamesKept || w.Class == noteOtherNames || w.Class == noteTorn
+	return w.Class == noteNamesKept || w.Class == noteOtherNames || w.Class == noteTorn || w.Class == noteSplit || w.Class == noteNoStart
 }
 
 // warningsMax limits the warnings that repeat a class.

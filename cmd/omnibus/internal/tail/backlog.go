@@ -7,8 +7,6 @@ import (
 	"os"
 	"slices"
 	"time"
-
-	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // The files that wait at a start may be deleted or truncated before their turn. This file remembers their first text, also over
@@ -22,12 +20,7 @@ func (f *Follower) recordBacklog() {
 	known := f.next[len(f.next)-1]
 	files := known.later
 	if known.part != nil {
-		of := known.part.identity()
-		of.info, of.born = known.info, known.born
-		files = f.silentCopy().rotatedSuccessors(*of)
-		if log, err := sysfile.Stat(f.Path); err == nil {
-			files = append(files, foundFile{name: f.Path, info: log})
-		}
+		files = f.filesAfter(known)
 	}
 	for _, at := range files {
 		file := FinishedFile{Waiting: true, Inode: inode(at.info), Born: creationTime(at.name), Modified: at.info.ModTime(), Size: at.info.Size()}
@@ -46,6 +39,23 @@ func (f *Follower) recordBacklog() {
 			f.history.recordEnd(at)
 		}
 	}
+}
+
+// filesAfter returns the files that follow a saved one: those that will be read, and those that will only be named.
+func (f *Follower) filesAfter(known foundFile) []foundFile {
+	search, of := f.silentCopy(), known.part.identity()
+	of.info, of.born, of.target, search.last = known.info, known.born, known.target, of
+	files, log := search.rotatedSuccessors(*of), search.newReadSet().log
+	if log.info == nil {
+		return files
+	}
+	files = append(search.missedLinkTargets(*of, log.info, files), files...)
+	if names := search.findUnreadFiles(append(files, log)[0]); len(names) > 0 {
+		files = append(files, slices.DeleteFunc(search.checkedFiles(search.listNearby(time.Time{})), func(at foundFile) bool {
+			return !slices.Contains(names, at.name)
+		})...)
+	}
+	return append(files, log)
 }
 
 // reportCopyOfWaitingLog calls reportTruncation if a file has the text with which the log waited in an earlier process.
@@ -98,6 +108,18 @@ func (s *finishedFiles) removeWaiting(remove func(FinishedFile) bool) (removed [
 	return removed
 }
 
+// markOpened gives a file of the backlog the time by which its SavedFile is known. It may have grown or been copied while it waited, and
+// a crash may come before the backlog is saved without it.
+func (r *reader) markOpened(at foundFile) {
+	for i, file := range r.finished.waiting {
+		if file.Bytes > 0 && !file.Modified.After(r.since) && at.hasPrefix(&file.Fingerprint) {
+			r.finished.mu.Lock()
+			r.finished.waiting[i].Modified = r.since
+			r.finished.mu.Unlock()
+		}
+	}
+}
+
 // recordHead removes the reader's file from the backlog. p is the text that was read last.
 func (r *reader) recordHead(p []byte) {
 	if len(r.finished.waiting) == 0 || len(r.head) == headBytes {
@@ -124,9 +146,8 @@ func (f *Follower) reportLostBacklog() {
 // waited, and are gone too.
 func ReportLostBacklog(config Config, gone SavedFile) {
 	f := newFollower(config)
-	f.finished.removeWaiting(func(file FinishedFile) bool { // it may have grown before its turn
-		itself := !file.Born.IsZero() && file.hasIdentityOf(FinishedFile{Inode: gone.Inode, Born: gone.Born}) && !file.Modified.After(gone.Since)
-		return file.Head == gone.Head || (itself || file.Modified.Equal(gone.Since)) && file.Size <= gone.Bytes
+	f.finished.removeWaiting(func(file FinishedFile) bool { // see markOpened
+		return file.Head == gone.Head || file.Modified.Equal(gone.Since) && file.Bytes <= gone.Bytes
 	})
 	if len(f.finished.waiting) == 0 {
 		return

@@ -141,17 +141,31 @@ func TestAnUnreadableFileIsForgottenUnlessItWasTruncated(t *testing.T) {
 	}
 }
 
-func TestReportLostBacklog_LeavesOutTheFileThatWasRead(t *testing.T) {
-	opened := time.Now()
-	gone := SavedFile{LocationHints: LocationHints{Inode: 7, Born: opened.Add(-time.Hour), Since: opened}}
-	gone.Add([]byte("1\n2\n"))
-	for after, want := range map[time.Duration]int{-time.Second: 0, time.Second: 1} { // the later one follows a truncation
-		waiting := FinishedFile{Waiting: true, Inode: gone.Inode, Born: gone.Born, Modified: opened.Add(after), Size: 2}
-		waiting.Add([]byte("1\n"))
-		var told []string
-		ReportLostBacklog(Config{Path: t.TempDir() + "/app.log", Finished: []FinishedFile{waiting}, Notify: collect(&told)}, gone)
-		if len(told) != want {
-			t.Errorf("seen %v after it was opened: told %q", after, told)
+func TestReportLostBacklog_LeavesOutAFileThatGrewBeforeItWasRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, told := newFolder(t), []string(nil)
+		f.write(2)
+		config := Config{Path: f.path, ExitAtEnd: true, Notify: func(string) {}}
+		saved, err := IdentifyByContent(config)
+		f.must(err)
+		f.nextLog()
+		follower, err := Follow(config, []SavedFile{saved})
+		f.must(err)
+		f.tick()
+		f.write(2)
+		for range 2 {
+			file, err := follower.OpenFile()
+			f.must(err)
+			config.Finished = follower.FinishedFiles()
+			io.Copy(io.Discard, file)
+			saved = file.Position().SavedFile
+			file.Close()
 		}
-	}
+		follower.CloseFromReader()
+		f.must(os.Truncate(f.path, 0))
+		config.Notify = collect(&told)
+		if ReportLostBacklog(config, saved); len(told) > 0 {
+			t.Errorf("told %q", told)
+		}
+	})
 }

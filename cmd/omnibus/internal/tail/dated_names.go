@@ -30,10 +30,14 @@ func DateOf(path string) (date string) {
 	return date
 }
 
+// fullHour matches a time whose minutes and seconds are zero.
+var fullHour = regexp.MustCompile(`(20\d\d-?\d\d-?\d\d[-._T]?\d\d)(?:00){1,2}(\D|$)`)
+
 // dateDistance returns the months, days or hours from the date in one path to that in another, or 0 if it is unknown. It uses the
 // largest unit that gives a whole number.
 func dateDistance(from, to string) int {
 	const layout = "2006010215"
+	from, to = fullHour.ReplaceAllString(from, "$1$2"), fullHour.ReplaceAllString(to, "$1$2")
 	parse := func(path string) (time.Time, error) { return time.Parse(layout[:len(DateOf(path))], DateOf(path)) }
 	a, errA := parse(from)
 	b, errB := parse(to)

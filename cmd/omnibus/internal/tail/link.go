@@ -191,7 +191,7 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 		return s.mayBeOtherLog(at) && (f.belongsToOtherLog(at.name, at.info) || f.isExcludedUnlike(at.target, target))
 	})
 	if sure {
-		f.reportUncertainSuccessor(last.target, target, s.variants(last.info.ModTime()))
+		f.reportUncertainSuccessor(last.target, target, slices.DeleteFunc(s.variants(last.info.ModTime()), f.isSelected))
 		if change := (targetChange{last.target, target}); len(between) > 0 && s.mayBeOtherLog(between[0]) && f.reportedNumbered != change {
 			f.reportedNumbered = change
 			f.Notify(fmt.Sprintf("%s is sent because its number is between those of two targets of %s: if it is another log, rename or --exclude it",

@@ -85,17 +85,18 @@ func (s *datedSeries) files() []foundFile { return s.filesNamed(s.name.MatchStri
 
 var firstWord = regexp.MustCompile(`^\pL*`)
 
-// variants returns the files like app-2026-12-21-part2.log or app-debug.log that began after a time, and ended before the second given
+// variants returns the files like app-2026-12-21-part2.log or debug.log that began after a time, and ended before the second given
 // file began.
 func (s *datedSeries) variants(since time.Time) []foundFile {
 	wider := *s
-	folder, name := filepath.Split(s.glob)
-	wider.glob = folder + firstWord.FindString(name) + "*"
+	wider.glob = filepath.Join(filepath.Dir(s.glob), "*")
+	word := firstWord.FindString(filepath.Base(s.to))
 	list := wider.filesNamed(func(name string) bool {
-		return !s.name.MatchString(name) && !stateName.MatchString(filepath.Base(name)) && !auxiliaryEnding.MatchString(name)
+		similar := strings.HasPrefix(filepath.Base(name), word) || filepath.Ext(name) == ".log"
+		return similar && !s.name.MatchString(name) && !stateName.MatchString(filepath.Base(name)) && !auxiliaryEnding.MatchString(name)
 	})
 	return slices.DeleteFunc(list, func(at foundFile) bool {
-		return creationTime(at.name).Before(since) || !at.info.ModTime().After(since) || at.info.ModTime().After(creationTime(s.to))
+		return at.info.Size() == 0 || creationTime(at.name).Before(since) || !at.info.ModTime().After(since) || at.info.ModTime().After(creationTime(s.to))
 	})
 }
 
