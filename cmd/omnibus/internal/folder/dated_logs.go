@@ -43,7 +43,7 @@ func (r *runner) limitTimesByDates() {
 	}
 	for _, logs := range series {
 		slices.SortFunc(logs, func(a, b *fileEntry) int {
-			return cmp.Or(cmp.Compare(b.date, a.date), cmp.Compare(b.oldestUnreadTime(), a.oldestUnreadTime()))
+			return cmp.Or(cmp.Compare(b.date, a.date), turnKey{b.oldestUnreadTime(), b.Path}.compare(turnKey{a.oldestUnreadTime(), a.Path}))
 		})
 		limit := int64(never)
 		if i := slices.IndexFunc(logs, func(e *fileEntry) bool { return !e.Compressed }); i >= 0 && logs[i].date == logs[0].date {

@@ -129,3 +129,13 @@ func TestKeys_ALogThatIsOlderThanItsNumberedFilesIsReported(t *testing.T) {
 		})
 	}
 }
+
+func TestKeys_ArchivesOfALogWithEqualTimesAreOrderedByName(t *testing.T) {
+	s, compressed := newSite(t), time.Now().Add(time.Hour)
+	for _, number := range []string{"1", "2", "3"} {
+		s.add("app-"+number+".log.gz", gzipped(number+"\n"))
+		s.must(os.Chtimes(s.path("app-"+number+".log.gz"), compressed, compressed))
+	}
+	s.send("", "-k", "k")
+	s.has("1 2 3")
+}

@@ -33,9 +33,11 @@ func (f *Follower) reportLinkChange(next foundFile, watched bool) (sign string) 
 	if !series.isConsecutive() && f.reportedTargets != (targetChange{from, to}) {
 		f.Notify(fmt.Sprintf("%s has changed from %s to %s since it was last read: if it led to another file in between, its lines may be missing",
 			f.Path, from, to))
+	} else if series.isConsecutive() {
+		sign = series.detectMissingDate()
 	}
 	skipped, _ := series.between(f.last.info.ModTime(), next.info.ModTime(), nil)
-	return f.describeEmptiedFile(skipped, next)
+	return cmp.Or(sign, f.describeEmptiedFile(skipped, next))
 }
 
 // reportFormerTargets warns if a new link leads to the saved file. It names the files to which an earlier one may have led, if their paths

@@ -253,29 +253,6 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 	return ""
 }
 
-// detectMissingDate is describeMissingDate between the last file and next.
-func (f *Follower) detectMissingDate(next foundFile) string {
-	list := f.listRotated()
-	return describeMissingDate(list, indexOfFile(list, *f.last), slices.IndexFunc(list, next.isSameFile))
-}
-
-// describeMissingDate returns a text if the dates of the rotated files have a gap between two of them, and else "". The least distance of
-// the others counts as the period of the rotation.
-func describeMissingDate(list []foundFile, from, to int) string {
-	for i := from; i >= 0 && i < to; i++ {
-		period := 0
-		for j := range len(list) - 1 {
-			if n := dateDistance(list[j].name, list[j+1].name); j != i && n > 0 {
-				period = min(n, cmp.Or(period, n))
-			}
-		}
-		if dateDistance(list[i].name, list[i+1].name) >= 2*max(period, 1) {
-			return fmt.Sprintf("there is no file with a date between those of %s and %s", list[i].name, list[i+1].name)
-		}
-	}
-	return ""
-}
-
 // hasSeparateFile reports whether a rotated file with this number is sent as a file of its own, so that listRotated lacks it.
 func (f *Follower) hasSeparateFile(folder string, number int) bool {
 	entries, _ := f.dirEntries(folder)
@@ -356,7 +333,7 @@ func missingFilesMessage(next, sign string) string {
 func ReportUnseenRotations(config Config, absent time.Time) {
 	f := newFollower(config)
 	list := slices.DeleteFunc(f.listRotated(), func(at foundFile) bool { return !IsCopyName(at.name, f.resolved, true) })
-	if len(list) > 0 && !slices.ContainsFunc(list, func(at foundFile) bool { return at.isOlderThan(absent) }) {
+	if len(list) > 0 && !slices.ContainsFunc(withoutStrays(list), func(at foundFile) bool { return at.isOlderThan(absent) }) {
 		f.Notify(fmt.Sprintf("%s was rotated before it was first read: if the logger has deleted files older than %s, their lines are missing",
 			f.Path, list[0].name))
 	}

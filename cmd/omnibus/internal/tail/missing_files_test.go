@@ -172,6 +172,12 @@ func TestAGapAmongDatesIsReported(t *testing.T) {
 		"20261218 20261225 20270101":                      0,
 		"20261101 20261201 20270101":                      0,
 		"20270101-100000 20270101-110000 20270101-130000": 1,
+		"20270101.0 20270101.1 20270101.3":                1,
+		"20261231.1 20261231.2 20270101.1":                0,
+		"12-21-2026 12-22-2026 12-24-2026":                1,
+		"1798761600 1798765200 1798768800 1798776000":     1,
+		"1798761600 1798761717 1798768800 1798776003":     0,
+		"20261231.0 20261231.1 20270101.1":                1,
 		"20261229 20261231 20270101":                      1,
 		"20261211 20261225 20270101":                      1,
 		"2026123122 2026123123 2027010101":                1,
@@ -217,4 +223,16 @@ func TestALaterLogWithOnlyAHeaderDoesNotHideExpiredFiles(t *testing.T) {
 			t.Errorf("told %q", p.told)
 		}
 	})
+}
+
+func TestAStrayFileDoesNotShowThatNoneHasExpired(t *testing.T) {
+	empty := FinishedFile{Inode: 1, LastRotation: time.Now().Add(-time.Hour)}
+	for old, want := range map[string]bool{"app.log.2.gz": false, "app.log.2": true, "app.log-20260101.gz": true} {
+		l := &linked{T: t, dir: t.TempDir(), now: time.Now()}
+		l.day(old, 300)
+		l.day("app.log.1.gz", 0)
+		if got := empty.mayHaveExpired(newFollower(Config{Path: filepath.Join(l.dir, "app.log")}).listRotated()); got != want {
+			t.Errorf("beside %s: got %v", old, got)
+		}
+	}
 }

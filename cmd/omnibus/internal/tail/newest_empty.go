@@ -70,9 +70,30 @@ func emptiedAgainMessage(path string) string {
 
 // mayHaveExpired reports whether there were rotations since an empty log was seen, and no file shows that its text was kept.
 func (file *FinishedFile) mayHaveExpired(rotated []foundFile) bool {
+	expiring := withoutStrays(rotated)
 	return !file.LastRotation.IsZero() && len(rotated) > 0 && !slices.ContainsFunc(rotated, func(at foundFile) bool {
-		return !at.info.ModTime().After(file.LastRotation) || file.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)})
+		return !at.info.ModTime().After(file.LastRotation) && indexOfName(expiring, at.name) >= 0 ||
+			file.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)})
 	})
+}
+
+// withoutStrays returns the rotated files that the present rotation deletes in their turn. Others are named unlike the newest one, or are
+// not compressed although a later one is.
+func withoutStrays(rotated []foundFile) (list []foundFile) {
+	shape := func(at foundFile) string {
+		return digits.ReplaceAllString(filepath.Base(trimCompressedSuffix(at.name)), "0")
+	}
+	newestFirst := slices.SortedStableFunc(slices.Values(rotated), func(a, b foundFile) int { return b.info.ModTime().Compare(a.info.ModTime()) })
+	var compressed time.Time
+	for _, at := range newestFirst {
+		if hasCompressedSuffix(at.name) {
+			compressed = at.info.ModTime()
+		}
+		if shape(at) == shape(newestFirst[0]) && !at.info.ModTime().Before(compressed) {
+			list = append(list, at)
+		}
+	}
+	return list
 }
 
 func (s *finishedFiles) setNewestEmpty(file *FinishedFile) {

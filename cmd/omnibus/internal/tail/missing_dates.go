@@ -1,0 +1,95 @@
+package tail
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+// detectMissingDate is describeMissingDate between the last file and next.
+func (f *Follower) detectMissingDate(next foundFile) string {
+	list := f.listRotated()
+	return describeMissingDate(list, indexOfFile(list, *f.last), slices.IndexFunc(list, next.isSameFile))
+}
+
+// detectMissingDate is describeMissingDate between the two given files.
+func (s *datedSeries) detectMissingDate() string {
+	list := append(s.files(), foundFile{name: s.from}, foundFile{name: s.to})
+	slices.SortFunc(list, func(a, b foundFile) int { return s.compare(a.name, b.name) })
+	return describeMissingDate(list, indexOfName(list, s.from), indexOfName(list, s.to))
+}
+
+// describeMissingDate returns a text if dated names have a gap between two of them, and else "". The least distance of the others counts
+// as the period of the rotation.
+func describeMissingDate(list []foundFile, from, to int) string {
+	if from < 0 || from >= to {
+		return ""
+	}
+	steps := make([]nameStep, len(list)-1)
+	for i := range steps {
+		steps[i] = stepBetween(list[i].name, list[i+1].name)
+	}
+	for i := from; i < to; i++ {
+		period, regular := 0, 0
+		for j, other := range steps {
+			if j != i && other.size > 0 && other.field == steps[i].field {
+				if other.size == period {
+					regular++
+				}
+				period = min(other.size, cmp.Or(period, other.size))
+			}
+		}
+		if step := steps[i]; step.size >= 2*max(period, 1) && (!step.exact || regular > 0 && period > 1 && step.size%period == 0) || lacksFirstOfDay(list, i+1) {
+			return fmt.Sprintf("there is no file with a date between those of %s and %s, or with a number between theirs", list[i].name, list[i+1].name)
+		}
+	}
+	return ""
+}
+
+// dayCounter matches a name like app-2026-01-31.2.log.
+var dayCounter = regexp.MustCompile(`20\d\d-?\d\d-?\d\d[-._](\d)(?:\.\D[^/\\]*)?$`)
+
+// lacksFirstOfDay reports whether a file begins a day with a higher number than another one has, and does not continue the previous day's.
+func lacksFirstOfDay(list []foundFile, i int) bool {
+	counter := func(at foundFile) int {
+		if match := dayCounter.FindStringSubmatch(at.name); match != nil {
+			return int(match[1][0] - '0')
+		}
+		return -1
+	}
+	own := counter(list[i])
+	return DateOf(list[i-1].name) != DateOf(list[i].name) && own != counter(list[i-1])+1 && (i+1 == len(list) || counter(list[i+1]) != own-1) &&
+		slices.ContainsFunc(list, func(at foundFile) bool { return counter(at) >= 0 && counter(at) < own })
+}
+
+// nameStep is the difference between two names. It is zero if unknown.
+type nameStep struct {
+	size  int
+	field int  // the position of the number that differs, or 0 for a date
+	exact bool // the number may be an exact time, whose steps need not be regular
+}
+
+// datedNumbersMax is the count of the numbers in 2026-01-31-23.1. Names with more have an exact time.
+const datedNumbersMax = 5
+
+// stepBetween returns the distance of two dates, or of the only number in which two dated names differ.
+func stepBetween(from, to string) (step nameStep) {
+	if size := dateDistance(from, to); size > 0 {
+		return nameStep{size: size}
+	}
+	a, b := numbersInName(filepath.Base(trimCompressedSuffix(from))), numbersInName(filepath.Base(trimCompressedSuffix(to)))
+	date := slices.IndexFunc(a, func(n int) bool { return n >= dateMin || isYear(n) })
+	if len(a) != len(b) || date < 0 {
+		return nameStep{}
+	}
+	for i := range a {
+		if a[i] != b[i] && step.size > 0 {
+			return nameStep{}
+		} else if a[i] != b[i] {
+			step = nameStep{max(a[i]-b[i], b[i]-a[i]), i + 1, b[i] >= counterMax || len(a)-date > datedNumbersMax}
+		}
+	}
+	return step
+}
