@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"time"
 )
 
 // detectMissingDate is describeMissingDate between the last file and next.
@@ -79,8 +80,8 @@ func stepBetween(from, to string) (step nameStep) {
 	if size := dateDistance(from, to); size > 0 {
 		return nameStep{size: size}
 	}
-	a, b := numbersInName(filepath.Base(trimCompressedSuffix(from))), numbersInName(filepath.Base(trimCompressedSuffix(to)))
-	date := slices.IndexFunc(a, func(n int) bool { return n >= dateMin || isYear(n) })
+	a, b := stepNumbers(from), stepNumbers(to)
+	date := slices.IndexFunc(a, isDateNumber)
 	if len(a) != len(b) || date < 0 {
 		return nameStep{}
 	}
@@ -93,3 +94,18 @@ func stepBetween(from, to string) (step nameStep) {
 	}
 	return step
 }
+
+// stepNumbers returns the numbers of a name. A time like 0245 or 024500 after a date becomes seconds, above counterMax.
+func stepNumbers(path string) []int {
+	name := filepath.Base(trimCompressedSuffix(path))
+	numbers := numbersInName(name)
+	for i, text := range digits.FindAllString(name, -1) {
+		clock, err := time.Parse("150405", (text + "00")[:min(len(text)+2, 6)])
+		if err == nil && len(text) <= 6 && slices.ContainsFunc(numbers[:i], isDateNumber) {
+			numbers[i] = counterMax + clock.Hour()*3600 + clock.Minute()*60 + clock.Second()
+		}
+	}
+	return numbers
+}
+
+func isDateNumber(n int) bool { return n >= dateMin || isYear(n) }

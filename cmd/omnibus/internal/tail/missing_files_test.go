@@ -228,7 +228,7 @@ func TestALaterLogWithOnlyAHeaderDoesNotHideExpiredFiles(t *testing.T) {
 func TestAStrayFileDoesNotShowThatNoneHasExpired(t *testing.T) {
 	empty := FinishedFile{Inode: 1, LastRotation: time.Now().Add(-time.Hour)}
 	for old, want := range map[string]bool{"app.log.2.gz": false, "app.log.2": true, "app.log-20260101.gz": true} {
-		l := &linked{T: t, dir: t.TempDir(), now: time.Now()}
+		l := &linked{T: t, dir: t.TempDir(), now: time.Now().Add(time.Hour)}
 		l.day(old, 300)
 		l.day("app.log.1.gz", 0)
 		if got := empty.mayHaveExpired(newFollower(Config{Path: filepath.Join(l.dir, "app.log")}).listRotated()); got != want {

@@ -77,8 +77,8 @@ func (file *FinishedFile) mayHaveExpired(rotated []foundFile) bool {
 	})
 }
 
-// withoutStrays returns the rotated files that the present rotation deletes in their turn. Others are named unlike the newest one, or are
-// not compressed although a later one is.
+// withoutStrays returns the rotated files that the present rotation deletes in their turn. Others are named unlike the newest one, or were
+// neither compressed nor renamed when a later one was compressed.
 func withoutStrays(rotated []foundFile) (list []foundFile) {
 	shape := func(at foundFile) string {
 		return digits.ReplaceAllString(filepath.Base(trimCompressedSuffix(at.name)), "0")
@@ -89,7 +89,7 @@ func withoutStrays(rotated []foundFile) (list []foundFile) {
 		if hasCompressedSuffix(at.name) {
 			compressed = at.info.ModTime()
 		}
-		if shape(at) == shape(newestFirst[0]) && !at.info.ModTime().Before(compressed) {
+		if shape(at) == shape(newestFirst[0]) && !latest(at.info.ModTime(), time.Unix(0, lastChange(at.info))).Before(compressed) {
 			list = append(list, at)
 		}
 	}
