@@ -73,6 +73,7 @@ func (p *planner) reportUnlistedFiles() {
 	for _, file := range p.files {
 		listed[canonicalPath(file.name)] = true
 		add(file.name)
+		p.reportRecreatedLink(file)
 	}
 	var texts []tail.ReadText
 	for _, in := range p.state.allInputs() {
@@ -107,6 +108,18 @@ func (p *planner) reportUnlistedFiles() {
 	inventory.Start(files)
 	inventory.Check(files, texts, func(string) bool { return true })
 	p.state.Inventory = inventory.State()
+}
+
+// reportRecreatedLink warns if a known log is a link that may have led elsewhere since the last run.
+func (p *planner) reportRecreatedLink(file *argumentFile) {
+	if in := p.latest[file]; in == nil || !isLink(file.name) || !p.mayHaveGrown(in) {
+		return
+	}
+	if lastRun, err := os.Stat(p.path); err == nil {
+		if message := tail.RecreatedLinkMessage(file.name, lastRun.ModTime()); message != "" {
+			p.warnings = append(p.warnings, message)
+		}
+	}
 }
 
 // reportEmptyLogs warns of the logs that were empty at the last run, and have left without a rotated file that could be checked. It records

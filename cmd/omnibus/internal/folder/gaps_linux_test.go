@@ -335,3 +335,17 @@ func TestALogThatWasEmptyDuringABacklogIsRemembered(t *testing.T) {
 		t.Errorf("got %+v", result)
 	}
 }
+
+func TestTheRenumberedArchivesOfALaterDayAreASignOfExpiry(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app-2026-12-31-1.log")
+		s.addLater("app-2027-01-01-2.log.gz", gzipped("3\n"))
+		s.addLater("app-2027-01-01-3.log.gz", gzipped("4\n"))
+		s.addLater("app.log", "5\n")
+		s.rename("app-2027-01-01-2.log.gz", "app-2027-01-01-1.log.gz")
+		s.rename("app-2027-01-01-3.log.gz", "app-2027-01-01-2.log.gz")
+		s.warns("app-2027-01-01-1.log.gz may be missing", argument, catchUp...)
+	})
+}

@@ -182,7 +182,7 @@ func TestLinks_ARenamedLinkKeepsItsProgress(t *testing.T) {
 	s.compress("r/x/a.log", "r/x/a.log.1.gz")
 	s.addLater("r/x/a.log", "2\n")
 	s.rename("app.log", "web.log")
-	s.send("*.log")
+	s.warns("was recreated or renamed", "*.log")
 	s.has("1 2")
 }
 
@@ -249,7 +249,7 @@ func TestLinks_AnUnobservedChangeIsReportedOnce(t *testing.T) {
 	}
 }
 
-func TestLinks_TheRotatedFilesOfEachTargetAreSentWithoutAWarning(t *testing.T) {
+func TestLinks_TheRotatedFilesOfEachTargetAreSentWithOneWarning(t *testing.T) {
 	forFileAndPattern(t, func(s *site, argument string) {
 		s.linkTo("r/2027-01-01/a.log")
 		s.send(argument, catchUp...)
@@ -257,7 +257,7 @@ func TestLinks_TheRotatedFilesOfEachTargetAreSentWithoutAWarning(t *testing.T) {
 		s.addLater("r/2027-01-01/a.log", "2\n")
 		s.addLater("r/2027-01-02/a.log.1", "3\n")
 		s.relink("r/2027-01-02/a.log", "4\n")
-		s.send(argument, catchUp...)
+		s.warns("was also rotated", argument, catchUp...)
 		s.has("1 2 3 4")
 	})
 }
@@ -272,7 +272,7 @@ func TestLinks_AGapAtAFormerTargetIsReported(t *testing.T) {
 		s.rename(first, first+".3")
 		s.addLater(first+".1", "2\n")
 		s.relink("r/2027-01-02/a.log", "3\n")
-		s.warns("no file with the number 2", argument, catchUp...)
+		s.warns("no file with the number 2\nwas also rotated", argument, catchUp...)
 	})
 }
 
@@ -312,4 +312,27 @@ func TestLinks_ADefaultBookmarkBesideALinkGetsOneWarning(t *testing.T) {
 	s.linkTo("r/x/a.log")
 	s.warns("the bookmark is created beside the link", "app.log", "--resume")
 	s.send("app.log", "--resume")
+}
+
+func TestLinks_ALinkThatWasMovedAsideAndBackIsReported(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.deploy("r/blue", "1\n")
+		s.send("current/"+argument, catchUp...)
+		s.rename("current", "previous")
+		s.deploy("r/green", "2\n")
+		s.rename("previous", "current")
+		if result := s.run("current/"+argument, catchUp...); !strings.Contains(result.Err, "green/app.log may have lines") {
+			s.Errorf("got %q", result.Err)
+		}
+	})
+}
+
+func TestLinks_AListedLinkThatWasSetBackIsReportedOnce(t *testing.T) {
+	s := newSite(t)
+	s.linkTo("r/blue/a.log")
+	s.send("app.log")
+	s.relink("r/green/a.log", "2\n")
+	s.relink("r/blue/a.log", "3\n")
+	s.warns("was recreated", "app.log")
+	s.send("app.log")
 }

@@ -25,12 +25,12 @@ func (s *relatedSearch) searchFormerTargets() {
 		}
 	}
 	for _, link := range links {
-		if link.info.ModTime().UnixNano() < s.Since {
+		if lastChange(link.info) < s.Since {
 			continue
 		}
 		others, _ := filepath.Glob(filepath.Join(escapeGlob(filepath.Dir(targetOf(link.path))), "*", escapeGlob(link.rest))) // valid because of escapeGlob
 		for _, other := range others {
-			s.searchFormerFolder(other, link.info.ModTime())
+			s.searchFormerFolder(other, time.Unix(0, lastChange(link.info)))
 		}
 	}
 }

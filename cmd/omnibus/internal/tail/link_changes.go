@@ -34,10 +34,20 @@ func (f *Follower) reportLinkChange(next foundFile, watched bool) (sign string) 
 		f.Notify(fmt.Sprintf("%s has changed from %s to %s since it was last read: if it led to another file in between, its lines may be missing",
 			f.Path, from, to))
 	} else if series.isConsecutive() {
-		sign = series.detectMissingDate()
+		if sign = series.detectMissingDate(); counterSuffix.ReplaceAllString(to, "") != from { // otherwise such files are later targets
+			sign = cmp.Or(sign, f.describeRotatedTarget(from), f.describeRotatedTarget(to))
+		}
 	}
 	skipped, _ := series.between(f.last.info.ModTime(), next.info.ModTime(), nil)
 	return cmp.Or(sign, f.describeEmptiedFile(skipped, next))
+}
+
+// describeRotatedTarget returns a text if a target has rotated files. They are not checked for truncation and expiry across a change.
+func (f *Follower) describeRotatedTarget(target string) string {
+	if len(newFollower(Config{Path: target, Olddir: f.Olddir}).listRotated()) == 0 {
+		return ""
+	}
+	return "the link has changed, and its target " + target + " was also rotated, which may have truncated or deleted unread text"
 }
 
 // reportFormerTargets warns if a new link leads to the saved file. It names the files to which an earlier one may have led, if their paths
@@ -70,9 +80,21 @@ func (f *Follower) reportFormerTargets(at foundFile, saved *SavedFile) {
 		}
 	}
 	if !named {
-		f.Notify(fmt.Sprintf("a link on the way to %s was recreated at %s: if it led to another file before that, its lines may be missing",
-			f.Path, linked.Format(time.RFC3339)))
+		f.Notify(recreatedLinkMessage(f.Path, linked))
 	}
+}
+
+// RecreatedLinkMessage returns the warning for a path with a link that was made or renamed after a time, and else "".
+func RecreatedLinkMessage(path string, since time.Time) string {
+	if linked := linkTime(path); linked.After(since) {
+		return recreatedLinkMessage(path, linked)
+	}
+	return ""
+}
+
+func recreatedLinkMessage(path string, linked time.Time) string {
+	return fmt.Sprintf("a link on the way to %s was recreated or renamed at %s: if it led to another file before that, its lines may be missing",
+		path, linked.Format(time.RFC3339))
 }
 
 // reportInterimFiles reports the files that were at the path for a while, before the open one returned to it. It must be called at the

@@ -53,6 +53,7 @@ func describeMissingDate(list []foundFile, from, to int) string {
 var dayCounter = regexp.MustCompile(`20\d\d-?\d\d-?\d\d[-._](\d)(?:\.\D[^/\\]*)?$`)
 
 // lacksFirstOfDay reports whether a file begins a day with a higher number than another one has, and does not continue the previous day's.
+// log4j2 leaves no such gap: it renames the other files when it deletes the first.
 func lacksFirstOfDay(list []foundFile, i int) bool {
 	counter := func(at foundFile) int {
 		if match := dayCounter.FindStringSubmatch(at.name); match != nil {
@@ -61,7 +62,16 @@ func lacksFirstOfDay(list []foundFile, i int) bool {
 		return -1
 	}
 	own := counter(list[i])
-	return DateOf(list[i-1].name) != DateOf(list[i].name) && own != counter(list[i-1])+1 && (i+1 == len(list) || counter(list[i+1]) != own-1) &&
+	if own < 0 || DateOf(list[i-1].name) == DateOf(list[i].name) {
+		return false
+	}
+	if i+1 < len(list) && counter(list[i+1]) == own+1 && list[i].info != nil {
+		next := creationTime(list[i+1].name)
+		if hasCompressedSuffix(list[i].name) && !next.IsZero() && lastChange(list[i].info) > next.UnixNano() {
+			return true
+		}
+	}
+	return (own == 1 || own != counter(list[i-1])+1) && (i+1 == len(list) || counter(list[i+1]) != own-1) &&
 		slices.ContainsFunc(list, func(at foundFile) bool { return counter(at) >= 0 && counter(at) < own })
 }
 

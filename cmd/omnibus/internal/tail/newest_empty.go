@@ -89,7 +89,7 @@ func withoutStrays(rotated []foundFile) (list []foundFile) {
 		if hasCompressedSuffix(at.name) {
 			compressed = at.info.ModTime()
 		}
-		if shape(at) == shape(newestFirst[0]) && !latest(at.info.ModTime(), time.Unix(0, lastChange(at.info))).Before(compressed) {
+		if shape(at) == shape(newestFirst[0]) && !latest(at.info.ModTime(), time.Unix(0, lastChange(at.info)).Add(overlapMax)).Before(compressed) {
 			list = append(list, at)
 		}
 	}

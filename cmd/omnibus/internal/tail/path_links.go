@@ -34,10 +34,10 @@ func linksTo(path string) (links []pathLink) {
 	return links
 }
 
-// linkTime returns when the last symbolic link on the way to a file was made, or zero if there is none.
+// linkTime returns when the last symbolic link on the way to a file was made or renamed, or zero if there is none.
 func linkTime(path string) (made time.Time) {
 	for _, link := range linksTo(path) {
-		made = latest(made, link.info.ModTime())
+		made = latest(made, time.Unix(0, lastChange(link.info)))
 	}
 	return made
 }
