@@ -194,7 +194,8 @@ func (f *Follower) missedLinkTargets(last fileIdentity, newest os.FileInfo, foll
 		f.reportUncertainSuccessor(last.target, target, slices.DeleteFunc(s.variants(last.info.ModTime()), f.isSelected))
 		if change := (targetChange{last.target, target}); len(between) > 0 && s.mayBeOtherLog(between[0]) && f.reportedNumbered != change {
 			f.reportedNumbered = change
-			f.Notify(fmt.Sprintf("%s is sent because its number is between those of two targets of %s: if it is another log, rename or --exclude it",
+			f.Notify(fmt.Sprintf("%s is sent because its number is between those of two targets of %s: if it is another log, rename it; "+
+				"with a pattern, --exclude works too",
 				between[0].name, f.Path))
 		}
 		return append(next, between...)

@@ -30,10 +30,10 @@ func (f *Follower) reportLinkChange(next foundFile, watched bool) (sign string) 
 		there.filesRenamedSince(*f.last) // it finds their folder
 		return there.detectGapAfterLast(next)
 	}
-	if !series.isConsecutive() && f.reportedTargets != (targetChange{from, to}) {
+	if consecutive := series.isConsecutive(); !consecutive && f.reportedTargets != (targetChange{from, to}) {
 		f.Notify(fmt.Sprintf("%s has changed from %s to %s since it was last read: if it led to another file in between, its lines may be missing",
 			f.Path, from, to))
-	} else if series.isConsecutive() {
+	} else if consecutive {
 		if sign = series.detectMissingDate(); counterSuffix.ReplaceAllString(to, "") != from { // otherwise such files are later targets
 			sign = cmp.Or(sign, f.describeRotatedTarget(from), f.describeRotatedTarget(to))
 		}
