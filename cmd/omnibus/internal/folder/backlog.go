@@ -3,6 +3,8 @@ package folder
 import (
 	"context"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 // observeInterval is the interval of tail.Follower.ObservePath.
@@ -32,4 +34,13 @@ func (s *readSession) saveBacklog(ctx context.Context) {
 	if ctx.Err() == nil { // otherwise the entry may have another session
 		s.entry.Late, s.changes, s.urgent = s.follower.FinishedFiles(), s.changes+1, true
 	}
+}
+
+// finishedFiles returns what the next session must know of the log's other files. A single entry has none: the later files at its path
+// have their own entries.
+func (s *readSession) finishedFiles() []tail.FinishedFile {
+	if s.single {
+		return nil
+	}
+	return s.follower.FinishedFiles()
 }

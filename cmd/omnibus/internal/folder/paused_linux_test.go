@@ -3,10 +3,14 @@ package folder_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -105,4 +109,36 @@ func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
 			t.Error("the last run does not end")
 		}
 	})
+}
+
+func TestALaterFileAtARotatedNameIsNotReportedAsLost(t *testing.T) {
+	t.Parallel()
+	for access := range int32(60) {
+		synctest.Test(t, func(t *testing.T) {
+			s, out, files := &site{T: t, dir: t.TempDir(), clock: time.Now()}, new(transcript), 0
+			rotate := func() {
+				for i := files; i > 0; i-- {
+					s.rename(fmt.Sprint("app.log.", i), fmt.Sprint("app.log.", i+1))
+				}
+				files++
+				s.add("app.log.1", fmt.Sprintln(files))
+			}
+			rotate()
+			var accesses atomic.Int32
+			logtest.OnAccess(t, s.dir, func() {
+				if accesses.Add(1) == access+1 {
+					rotate()
+				}
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			folder.Run(ctx, folder.Config{
+				Patterns: []string{s.dir}, Dir: t.TempDir(), Started: time.Now(), Follow: true, Input: &input.Options{},
+				RecordBytesMax: 100, Output: out, Notify: out.notify, Recover: func() {},
+			})
+			if len(out.values) != 2 || strings.Contains(strings.Join(out.messages, "\n"), "not sent") {
+				t.Errorf("rotated at access %d: stored %q with the messages %q", access, out.values, out.messages)
+			}
+		})
+	}
 }

@@ -398,7 +398,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 		s.lingering--
 	}
 	if s.follower != nil {
-		e.Late, s.losses = s.follower.FinishedFiles(), append(s.losses, s.follower.Losses()...)
+		e.Late, s.losses = s.finishedFiles(), append(s.losses, s.follower.Losses()...)
 	}
 	switch {
 	case ctx.Err() != nil:

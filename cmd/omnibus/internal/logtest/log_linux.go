@@ -53,7 +53,7 @@ func newLog(t *testing.T, mode string, seed uint64) *Log {
 	if l.Deletes && l.random.IntN(3) == 0 {
 		l.keep = 2 + l.random.IntN(2)
 	}
-	l.register()
+	OnAccess(t, filepath.Dir(l.Path), l.countAccess)
 	awaitClockTick()
 	return l
 }

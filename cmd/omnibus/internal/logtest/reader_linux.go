@@ -19,23 +19,24 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// logs has each *Log by its folder.
-var logs sync.Map
+// accessHooks has the functions of OnAccess by their folders.
+var accessHooks sync.Map
 
 func init() {
 	sysfile.TestHookAccess = func(name string) {
 		for range 3 {
-			if l, found := logs.Load(name); found {
-				l.(*Log).countAccess()
+			if hook, found := accessHooks.Load(name); found {
+				hook.(func())()
 			}
 			name = filepath.Dir(name)
 		}
 	}
 }
 
-func (l *Log) register() {
-	logs.Store(filepath.Dir(l.Path), l)
-	l.t.Cleanup(func() { logs.Delete(filepath.Dir(l.Path)) })
+// OnAccess calls hook before each access of the reader to a folder or its files, until the test ends.
+func OnAccess(t testing.TB, dir string, hook func()) {
+	accessHooks.Store(dir, hook)
+	t.Cleanup(func() { accessHooks.Delete(dir) })
 }
 
 func parseSeeds(t *testing.T, ranges string) (seeds []uint64) {
