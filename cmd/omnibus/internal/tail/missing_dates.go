@@ -87,7 +87,7 @@ const datedNumbersMax = 5
 
 // stepBetween returns the distance of two dates, or of the only number in which two dated names differ.
 func stepBetween(from, to string) (step nameStep) {
-	if size := dateDistance(from, to); size > 0 {
+	if size := cmp.Or(yearLastDistance(from, to), dateDistance(from, to)); size > 0 {
 		return nameStep{size: size}
 	}
 	a, b := stepNumbers(from), stepNumbers(to)
@@ -103,6 +103,23 @@ func stepBetween(from, to string) (step nameStep) {
 		}
 	}
 	return step
+}
+
+// yearLastDate matches a date like 01-31-2026 or 31.01.2026.
+var yearLastDate = regexp.MustCompile(`(?:^|\D)(\d\d)[-._]?(\d\d)[-._]?(20\d\d)(?:\D|$)`)
+
+// yearLastDistance is dateDistance for such dates. If either number may be the month, the smaller distance counts.
+func yearLastDistance(from, to string) (least int) {
+	a, b := yearLastDate.FindStringSubmatch(filepath.Base(from)), yearLastDate.FindStringSubmatch(filepath.Base(to))
+	if a == nil || b == nil {
+		return 0
+	}
+	for _, size := range []int{dateDistance(a[3]+a[1]+a[2], b[3]+b[1]+b[2]), dateDistance(a[3]+a[2]+a[1], b[3]+b[2]+b[1])} {
+		if size > 0 {
+			least = min(size, cmp.Or(least, size))
+		}
+	}
+	return least
 }
 
 // stepNumbers returns the numbers of a name. A time like 0245 or 024500 after a date becomes seconds, above counterMax.
