@@ -349,3 +349,29 @@ func TestTheRenumberedArchivesOfALaterDayAreASignOfExpiry(t *testing.T) {
 		s.warns("app-2027-01-01-1.log.gz may be missing", argument, catchUp...)
 	})
 }
+
+func TestALogThatIsEmptiedBeforeAnyRunHasSeenItGetsAWarning(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		emptied := func(name string) {
+			s.addLater(name, "lost\n")
+			time.Sleep(1100 * time.Millisecond) // creation times cannot be set
+			s.must(os.Truncate(s.path(name), 0))
+		}
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.2")
+		emptied("app.log")
+		s.rename("app.log", "app.log.1")
+		s.addLater("app.log", "2\n")
+		s.warns("app.log.1 is empty, but was truncated", argument, catchUp...)
+		s.rename("app.log", "app.log.0")
+		emptied("app.log")
+		s.warns("app.log is still empty, but was truncated", argument, catchUp...)
+		if argument != "app.log" {
+			emptied("new.log")
+			s.warns("new.log is still empty, but was truncated", argument, catchUp...)
+		}
+		s.send(argument, catchUp...)
+		s.has("1 2")
+	})
+}

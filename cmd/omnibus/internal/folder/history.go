@@ -25,6 +25,9 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		a.reportSkippedInSeries(e, log)
 		return
 	}
+	if log.Size == 0 && tail.MayBeActiveLog(log.path, log.time()) {
+		a.reportTruncatedNewLog(log.path)
+	}
 	since := a.rotatedFilesCutoff(e)
 	a.reportUnlistableSubfolders(filepath.Dir(log.path), since)
 	for _, f := range a.rotated[log.path] {
@@ -156,4 +159,11 @@ func (a *fileMatcher) reportOrphans(log string, since time.Time) {
 				"create the log as an empty file", f.path))
 		}
 	}
+}
+
+func (a *fileMatcher) reportTruncatedNewLog(path string) {
+	config, since := a.tailConfig(path, ""), a.since
+	a.mu.Unlock()
+	defer a.mu.Lock()
+	tail.ReportTruncatedNewLog(config, since)
 }

@@ -318,7 +318,7 @@ func TestRotation_ANewNumberedLogThatIsEmptyAfterItsRotation(t *testing.T) {
 	s.send("*.log")
 	s.clock = time.Now()
 	s.add("app-2.log.1", "b1\n")
-	s.add("app-2.log", "")
+	s.addNow("app-2.log", "")
 	s.warns(rotatedUnseen, "*.log")
 	s.has("a1", "b1")
 }

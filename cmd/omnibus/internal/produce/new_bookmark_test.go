@@ -191,9 +191,10 @@ func TestResume_ReportsWhatATruncationMayHaveCost(t *testing.T) {
 			l.add("app.log", 1)
 			l.send(args, 0)
 			l.rename("app.log", "app.log.1")
+			created := time.Now().Add(100 * time.Millisecond) // after the rename by any clock
 			l.write("app.log", "")
 			for minutes, parts := range [][]string{nil, {"is still empty, but was truncated"}} {
-				l.must(os.Chtimes(l.path("app.log"), time.Time{}, time.Now().Add(time.Duration(minutes+1)*time.Minute)))
+				l.must(os.Chtimes(l.path("app.log"), time.Time{}, created.Add(time.Duration(minutes)*time.Minute)))
 				l.send(args, 0, parts...)
 			}
 		},

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -31,13 +32,23 @@ func DateOf(path string) (date string) {
 }
 
 // fullHour matches a time whose minutes and seconds are zero.
-var fullHour = regexp.MustCompile(`(20\d\d-?\d\d-?\d\d[-._T]?\d\d)(?:00){1,2}(\D|$)`)
+var fullHour = regexp.MustCompile(`(20\d\d-?\d\d-?\d\d[-._T]?\d\d)(?:[-:]?00){1,2}(\D|$)`)
+
+// shortenFullHours writes the times in a path that are full hours without minutes and seconds, also those in seconds since 1970.
+func shortenFullHours(path string) string {
+	return digits.ReplaceAllStringFunc(fullHour.ReplaceAllString(path, "$1$2"), func(number string) string {
+		if seconds, _ := strconv.ParseInt(number, 10, 64); seconds/1e9 == 1 && seconds%3600 == 0 {
+			return time.Unix(seconds, 0).UTC().Format("2006010215")
+		}
+		return number
+	})
+}
 
 // dateDistance returns the months, days or hours from the date in one path to that in another, or 0 if it is unknown. It uses the
 // largest unit that gives a whole number.
 func dateDistance(from, to string) int {
 	const layout = "2006010215"
-	from, to = fullHour.ReplaceAllString(from, "$1$2"), fullHour.ReplaceAllString(to, "$1$2")
+	from, to = shortenFullHours(from), shortenFullHours(to)
 	parse := func(path string) (time.Time, error) { return time.Parse(layout[:len(DateOf(path))], DateOf(path)) }
 	a, errA := parse(from)
 	b, errB := parse(to)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -42,7 +43,7 @@ func describeMissingDate(list []foundFile, from, to int) string {
 				period = min(other.size, cmp.Or(period, other.size))
 			}
 		}
-		if step := steps[i]; step.size >= 2*max(period, 1) && (!step.exact || regular > 0 && period > 1 && step.size%period == 0) || lacksFirstOfDay(list, i+1) {
+		if step := steps[i]; step.size >= 2*max(period, 1) && (!step.exact || period > 1 && (regular > 0 || period%60 == 0) && step.size%period == 0) || lacksFirstOfDay(list, i+1) {
 			return fmt.Sprintf("there is no file with a date between those of %s and %s, or with a number between theirs", list[i].name, list[i+1].name)
 		}
 	}
@@ -78,7 +79,7 @@ func lacksFirstOfDay(list []foundFile, i int) bool {
 // nameStep is the difference between two names. It is zero if unknown.
 type nameStep struct {
 	size  int
-	field int  // the position of the number that differs, or 0 for a date
+	field int  // the position of the number that differs, 0 for a date, or -1 for a time
 	exact bool // the number may be an exact time, whose steps need not be regular
 }
 
@@ -87,10 +88,13 @@ const datedNumbersMax = 5
 
 // stepBetween returns the distance of two dates, or of the only number in which two dated names differ.
 func stepBetween(from, to string) (step nameStep) {
+	if size := timeDistance(from, to); size > 0 {
+		return nameStep{size: size, field: -1, exact: true}
+	}
 	if size := cmp.Or(yearLastDistance(from, to), dateDistance(from, to)); size > 0 {
 		return nameStep{size: size}
 	}
-	a, b := stepNumbers(from), stepNumbers(to)
+	a, b := numbersInName(filepath.Base(trimCompressedSuffix(from))), numbersInName(filepath.Base(trimCompressedSuffix(to)))
 	date := slices.IndexFunc(a, isDateNumber)
 	if len(a) != len(b) || date < 0 {
 		return nameStep{}
@@ -122,17 +126,26 @@ func yearLastDistance(from, to string) (least int) {
 	return least
 }
 
-// stepNumbers returns the numbers of a name. A time like 0245 or 024500 after a date becomes seconds, above counterMax.
-func stepNumbers(path string) []int {
-	name := filepath.Base(trimCompressedSuffix(path))
-	numbers := numbersInName(name)
-	for i, text := range digits.FindAllString(name, -1) {
-		clock, err := time.Parse("150405", (text + "00")[:min(len(text)+2, 6)])
-		if err == nil && len(text) <= 6 && slices.ContainsFunc(numbers[:i], isDateNumber) {
-			numbers[i] = counterMax + clock.Hour()*3600 + clock.Minute()*60 + clock.Second()
+// timeInName matches a date with hours, minutes and perhaps seconds.
+var timeInName = regexp.MustCompile(`(20\d\d)-?(\d\d)-?(\d\d)[-._T]?(\d\d)[-:]?(\d\d)(?:[-:]?(\d\d))?(?:\D|$)`)
+
+// timeDistance returns the seconds between the times in two names. It returns 0 if one has none, or if both are full hours.
+func timeDistance(from, to string) int {
+	var times [2]time.Time
+	for i, path := range []string{from, to} {
+		match := timeInName.FindStringSubmatch(filepath.Base(path))
+		if match == nil {
+			return 0
+		}
+		text := strings.Join(match[1:], "")
+		if times[i], _ = time.Parse("20060102150405"[:len(text)], text); times[i].IsZero() {
+			return 0
 		}
 	}
-	return numbers
+	if times[0].Unix()%3600 == 0 && times[1].Unix()%3600 == 0 {
+		return 0
+	}
+	return int(times[1].Sub(times[0]).Seconds())
 }
 
 func isDateNumber(n int) bool { return n >= dateMin || isYear(n) }

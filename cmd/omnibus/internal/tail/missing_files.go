@@ -161,8 +161,12 @@ func (f *Follower) describeChangedFile(at foundFile) string {
 	return ""
 }
 
-// creationDelay is the time in which a program creates an empty copy.
-const creationDelay = 20 * time.Millisecond
+const (
+	// creationDelay is the time in which a program creates an empty copy.
+	creationDelay = 20 * time.Millisecond
+	// reopenDelay is the time in which a logger opens a new log. It may truncate it then.
+	reopenDelay = time.Second
+)
 
 // describeEmptiedFile returns a text if one of the empty files before next was modified, so that it may have had lines, and else "".
 func (f *Follower) describeEmptiedFile(list []foundFile, next foundFile) string {
@@ -174,8 +178,8 @@ func (f *Follower) describeEmptiedFile(list []foundFile, next foundFile) string 
 		if !at.isEmpty() || born.IsZero() {
 			continue
 		}
-		rotated := slices.MinFunc([]time.Time{creationTime(next.name), creationTime(f.Path)}, time.Time.Compare)
-		emptyUntil := latest(born.Add(creationDelay), rotated) // a logger may truncate a new log when it opens it
+		opened := slices.MinFunc([]time.Time{born.Add(reopenDelay), creationTime(next.name), creationTime(f.Path)}, time.Time.Compare)
+		emptyUntil := latest(born.Add(creationDelay), opened)
 		if known := f.finished.newestEmpty; known != nil && known.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: born}) {
 			emptyUntil = known.Modified
 		} else if at.info.Size() > 0 { // an archive may have the modification time of a log that ended when the next one was created
@@ -226,7 +230,7 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 	for i, at := range list {
 		text, _ := f.rotationSuffixOf(filepath.Base(at.name))
 		n := numbersInName(text)
-		if len(n) != 1 || text[0] != '.' || n[0] >= counterMax {
+		if len(n) != 1 || n[0] >= counterMax {
 			numbers[i] = -1
 			continue
 		}
@@ -240,6 +244,9 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 		if numbers[i] == 1 && numbers[i+1] < 0 && f.last != nil && f.last.order.FromZero && !slices.Contains(numbers, 0) &&
 			!f.hasSeparateFile(filepath.Dir(list[i].name), 0) {
 			return "there is no file with the number 0 after " + list[i].name
+		}
+		if text, _ := f.rotationSuffixOf(filepath.Base(list[i+1].name)); numbers[i] == 23 && digits.FindString(text) == "00" { // hours
+			continue
 		}
 		// They count down to 1 or 0. Numbers that count up leave a single 2 at most once.
 		if numbers[i+1] < 0 && (i == 0 && numbers[i] == 2 || i > 0 && numbers[i-1] > numbers[i] && numbers[i] > 1) {
@@ -275,6 +282,13 @@ func ReportTruncatedEmptyLog(config Config, modified time.Time) {
 	}
 }
 
+// ReportTruncatedNewLog is ReportTruncatedEmptyLog for a log that is seen for the first time, if it was created since a time.
+func ReportTruncatedNewLog(config Config, since time.Time) {
+	if born := creationTime(config.Path); !born.IsZero() && !born.Before(since) {
+		ReportTruncatedEmptyLog(config, born.Add(reopenDelay))
+	}
+}
+
 // ReportListedRotation warns of a truncation, or a gap in the numbers, for a log that is not followed. saved is the log when it had a
 // modification time, and has been rotated or was empty.
 func ReportListedRotation(config Config, saved SavedFile, modified time.Time, isListed func(name string) bool) {
@@ -292,7 +306,7 @@ func ReportListedRotation(config Config, saved SavedFile, modified time.Time, is
 		saved.Since = modified
 		f.reportListedEmptyLog(foundFile{name: f.Path, info: log, part: &saved}, list, isListed)
 	}
-	if first < 0 {
+	if ReportTruncatedNewLog(config, latest(saved.Born.Add(1), modified)); first < 0 {
 		return
 	}
 	if f.compareWithPath(list[first]) != logContinued {

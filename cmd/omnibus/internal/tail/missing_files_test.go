@@ -2,6 +2,7 @@ package tail
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -168,24 +169,27 @@ func TestFollow_WarnsOfALogThatWasRemovedAfterItsCopy(t *testing.T) {
 
 func TestAGapAmongDatesIsReported(t *testing.T) {
 	for dates, want := range map[string]int{
-		"20261230 20261231 20270101":                      0,
-		"20261218 20261225 20270101":                      0,
-		"20261101 20261201 20270101":                      0,
-		"20270101-100000 20270101-110000 20270101-130000": 1,
-		"20270101.0 20270101.1 20270101.3":                1,
-		"20261231.1 20261231.2 20270101.1":                0,
-		"12-21-2026 12-22-2026 12-24-2026":                1,
-		"12-29-2026 12-30-2026 01-01-2027":                1,
-		"29.11.2026 30.11.2026 02.12.2026":                1,
-		"12-30-2026 12-31-2026 01-01-2027":                0,
-		"31-01-2027 01-02-2027 02-02-2027":                0,
-		"1798761600 1798765200 1798768800 1798776000":     1,
-		"1798761600 1798761717 1798768800 1798776003":     0,
-		"20261231.0 20261231.1 20270101.1":                1,
-		"20261231.0 20270101.1":                           1,
-		"20261229 20261231 20270101":                      1,
-		"20261211 20261225 20270101":                      1,
-		"2026123122 2026123123 2027010101":                1,
+		"20261230 20261231 20270101":                         0,
+		"20261218 20261225 20270101":                         0,
+		"20261101 20261201 20270101":                         0,
+		"20270101-100000 20270101-110000 20270101-130000":    1,
+		"20270101.0 20270101.1 20270101.3":                   1,
+		"20261231.1 20261231.2 20270101.1":                   0,
+		"12-21-2026 12-22-2026 12-24-2026":                   1,
+		"2027-01-01_10-15 2027-01-01_10-30 2027-01-01_11-00": 1,
+		"2027-01-01_10-30 2027-01-01_10-45 2027-01-01_11-00": 0,
+		"1798416000 1798588800":                              1,
+		"12-29-2026 12-30-2026 01-01-2027":                   1,
+		"29.11.2026 30.11.2026 02.12.2026":                   1,
+		"12-30-2026 12-31-2026 01-01-2027":                   0,
+		"31-01-2027 01-02-2027 02-02-2027":                   0,
+		"1798761600 1798765200 1798768800 1798776000":        1,
+		"1798761600 1798761717 1798768800 1798776003":        0,
+		"20261231.0 20261231.1 20270101.1":                   1,
+		"20261231.0 20270101.1":                              1,
+		"20261229 20261231 20270101":                         1,
+		"20261211 20261225 20270101":                         1,
+		"2026123122 2026123123 2027010101":                   1,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFolder(t)
@@ -238,6 +242,40 @@ func TestAStrayFileDoesNotShowThatNoneHasExpired(t *testing.T) {
 		l.day("app.log.1.gz", 0)
 		if got := empty.mayHaveExpired(newFollower(Config{Path: filepath.Join(l.dir, "app.log")}).listRotated()); got != want {
 			t.Errorf("beside %s: got %v", old, got)
+		}
+	}
+}
+
+func TestAGapAmongNumbersIsReportedWithAnySeparator(t *testing.T) {
+	for _, format := range []string{"app.log.%d", "app.log-%d", "app-%d.log", "app_%d.log"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.write(2)
+			job := newCron(f)
+			job.run()
+			for _, number := range []int{1, 2, 4} {
+				f.moveLogTo(fmt.Sprintf(format, number))
+			}
+			if _, told := job.run(); len(told) != 1 || !strings.Contains(told[0], "no file with the number 3") {
+				t.Errorf("%s: told %q", format, told)
+			}
+		})
+	}
+}
+
+func TestOnlyDatesAndFullHoursAreConsecutiveTargets(t *testing.T) {
+	for names, want := range map[string]bool{
+		"app-2026-12-31.log app-2027-01-01.log":                   true,
+		"app-2026-12-31_10-00-00.log app-2026-12-31_11-00-00.log": true,
+		"app-2026-12-31_10-12-13.log app-2026-12-31_11-14-15.log": false,
+		"20270101101010/app.log 20270101121415/app.log":           false,
+		"app.1798416000 app.1798502400":                           true,
+		"app.1798416000 app.1798588800":                           false,
+		"app.1798416007 app.1798416009":                           false,
+	} {
+		from, to, _ := strings.Cut(names, " ")
+		if got := newDatedSeries(filepath.Join("logs", from), filepath.Join("logs", to)).isConsecutive(); got != want {
+			t.Errorf("%s: got %v", names, got)
 		}
 	}
 }

@@ -37,6 +37,8 @@ func (f *Follower) checkNewestEmptyLog() {
 		f.Notify(emptiedAgainMessage(f.Path))
 	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && (f.bytesRead() > 0 || repeated): // the caller checks the other cases
 		ReportTruncatedEmptyLog(f.Config, known.Modified)
+	case (known == nil || !known.hasIdentityOf(log)) && f.last != nil && !f.isAtPath(f.last):
+		ReportTruncatedNewLog(f.Config, f.last.since)
 	}
 	log.LastRotation = log.Modified
 	for _, at := range rotated {

@@ -122,13 +122,12 @@ func (s *datedSeries) hasDates() bool {
 	return len(numbers) > 1 || len(numbers) == 1 && numbers[0] >= dateMin || datedPath.MatchString(filepath.Dir(s.to[:s.head]))
 }
 
-// isConsecutive reports whether the two names have dates, and no date between them lacks a file. Exact times count as consecutive.
+// isConsecutive reports whether the two names have dates, and no date between them lacks a file. Exact times always leave room for one.
 func (s *datedSeries) isConsecutive() bool {
-	if !s.dated || s.compare(s.from, s.to) >= 0 {
+	folder := filepath.Dir(s.to[:s.head])
+	to := shortenFullHours(s.to[len(folder):])
+	if !s.dated || s.compare(s.from, s.to) >= 0 || DateOf(to) == "" && !datedPath.MatchString(folder) || timeInName.MatchString(to) {
 		return false
-	}
-	if DateOf(s.to) == DateOf(filepath.Dir(s.to[:s.head])) && !datedPath.MatchString(filepath.Dir(s.to[:s.head])) {
-		return slices.ContainsFunc(numbersInName(s.to[s.head:]), func(n int) bool { return n >= dateMin })
 	}
 	between, _ := s.between(time.Time{}, time.Time{}, nil)
 	return dateDistance(s.from, s.to) <= len(between)+1
