@@ -120,3 +120,57 @@ func TestFollow_FilesThatWaitForEachOtherDoNotWaitForScans(t *testing.T) {
 		t.Errorf("stored %q with the messages %q", values, messages)
 	}
 }
+
+func TestFollow_NamesEachFileWhoseLastLineWaits(t *testing.T) {
+	for _, ahead := range []time.Duration{0, time.Hour} {
+		_, messages := followSimulated(t, func(s *site, free func()) {
+			free()
+			for i := range 5 {
+				s.clock = time.Now().Add(ahead - time.Second)
+				s.add(fmt.Sprint(i, ".txt"), fmt.Sprint(i))
+			}
+		})
+		if strings.Count(messages, "is not terminated") != 5 {
+			t.Errorf("with a clock that is %v ahead, the messages are %q", ahead, messages)
+		}
+	}
+}
+
+func TestFollow_ReportsAWaitingLineAtASignalAndInTheNextRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, out := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now()}, new(lastNote)
+		s.add("a.txt", "1\n2")
+		for run, want := range []string{"left for the next run", "is not terminated"} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(1+10*run)*time.Second)
+			folder.Run(ctx, folder.Config{
+				Patterns: []string{s.dir}, Dir: s.state, Started: time.Now(), Follow: true, Input: &input.Options{},
+				RecordBytesMax: 100, Output: out, Notify: out.notify, Recover: func() {},
+			})
+			if cancel(); len(out.messages) != run+1 || !strings.Contains(out.messages[run], want) {
+				t.Errorf("the messages are %q, want %q", out.messages, want)
+			}
+		}
+	})
+}
+
+func TestFilesWithEqualTimesAreSentByName(t *testing.T) {
+	for _, names := range []string{
+		"o-001.txt.gz o-002.txt o-003.txt.gz o-004.ndjson o-005.txt", "1-customers.txt 2.txt 10-a.txt", "added.txt b.txt", "part9 part10",
+		"09.txt 0a.txt 9f.txt a1.txt ab.txt", "o.txt o(1).txt", "data.9 data.10",
+	} {
+		values, _ := followSimulated(t, func(s *site, free func()) {
+			free()
+			for name := range strings.FieldsSeq(names) {
+				text := name + "\n"
+				if strings.HasSuffix(name, ".gz") {
+					text = gzipped(text)
+				}
+				s.clock = time.Now().Add(-time.Hour)
+				s.add(name, text)
+			}
+		})
+		if values != names {
+			t.Errorf("stored %s, want %s", values, names)
+		}
+	}
+}

@@ -29,14 +29,17 @@ type fileOrder struct {
 	check   orderCheck
 }
 
-// turnKey is the place of a file in the order. With equal times, part-9 precedes part-10.
+// turnKey is the place of a file in the order.
 type turnKey struct {
 	time int64
 	path string
 }
 
 func (k turnKey) compare(other turnKey) int {
-	return cmp.Or(cmp.Compare(k.time, other.time), len(k.path)-len(other.path), cmp.Compare(k.path, other.path))
+	if k.time != other.time || k.path == other.path {
+		return cmp.Compare(k.time, other.time)
+	}
+	return compareNames(k.path, other.path)
 }
 
 // takesTurn reports whether an entry must wait for the older files. One that has left its path is first searched for without a turn.

@@ -218,7 +218,11 @@ func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 	r.unreportedLine = r.records.HasPartialLine() && r.at.From == 0 && r.at.Unended.Line == 0
 	if r.unreportedLine && quiet > lingerMin-2*scanIntervalFinite {
 		r.unreportedLine = false
-		r.notifyOnce(fmt.Sprintf("the last line of %s is not terminated: waiting for the rest; without --follow it is sent as it is", r.at.Path))
+		if r.records.HasPartialRow() {
+			r.notifyOnce(fmt.Sprintf("%s has an unclosed quote: its lines after line %d wait for the closing one", r.at.Path, r.lines))
+		} else {
+			r.notifyOnce(fmt.Sprintf("the last line of %s is not terminated: waiting for the rest; without --follow it is sent as it is", r.at.Path))
+		}
 	}
 	if !r.records.HasPendingMultiline() && r.at.Pending == r.records.HasPartialLine() {
 		return false, nil

@@ -28,6 +28,8 @@ type memoryJournal struct {
 	mu     sync.Mutex
 	notes  map[string][]byte
 	killed error
+	// storesLeft is the number of stores until a kill, which then comes before the state is saved again. 0 means no limit.
+	storesLeft int
 }
 
 func (j *memoryJournal) Store(_ context.Context, _ string, records []omnibus.Record, note omnibus.JournalNote) error {
@@ -40,6 +42,9 @@ func (j *memoryJournal) Store(_ context.Context, _ string, records []omnibus.Rec
 		}
 		j.notes[note.Name] = note.Value
 		j.log.Receive(lines)
+		if j.storesLeft--; j.storesLeft == 0 {
+			j.killed = errKilled
+		}
 	}
 	return j.killed
 }
@@ -91,6 +96,7 @@ func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
 			}
 		}
 		for range 3 {
+			journal.storesLeft = random.IntN(8)
 			ctx, cancel := context.WithCancel(t.Context())
 			var running sync.WaitGroup
 			running.Go(func() { run(ctx) })
@@ -102,7 +108,7 @@ func TestALogMayChangeBetweenAnyTwoSystemCalls(t *testing.T) {
 			log.ActAtAccess(random.IntN(300))
 		}
 		log.Finish()
-		config.ExitAtEnd = true
+		config.ExitAtEnd, journal.storesLeft = true, 0
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
 		if run(ctx); ctx.Err() != nil {

@@ -141,3 +141,17 @@ func TestAWarningOfARepeatedHeaderAlsoNamesTheFileThatIsGone(t *testing.T) {
 	s.add("app.log", numbered("column")+"3\n")
 	s.warns("after line 601 of the file that is gone may be missing", "*.log")
 }
+
+func TestRowsAfterAnUnclosedQuoteCountAsUnread(t *testing.T) {
+	s, flags := newSite(t), append([]string{"--format", "csv", "--csv-header", "--value-column", "v"}, catchUp...)
+	s.add("a.csv", "k,v\na,1\nb,\"2\n")
+	s.add("b.csv", "k,v\na,3\nb,\"4\nc,5\n")
+	if result := s.run("", flags...); strings.Count(result.Err, "its lines after line 2 wait") != 2 {
+		t.Errorf("%+v", result)
+	}
+	s.remove("b.csv")
+	if result := s.run("", flags...); result.Code == 0 || !strings.Contains(result.Err, "its lines after line 2 are not sent") {
+		t.Errorf("%+v", result)
+	}
+	s.has("1", "3")
+}

@@ -58,7 +58,7 @@ type readSession struct {
 	preallocated bool
 	// modified means that the file was written to during the session. A follower compares the earlier text only now and then.
 	modified bool
-	// unreportedLine means that the last line has no end, and is too recent for a warning. The next run must check it again.
+	// unreportedLine means that the last line has no end, and is too recent for a warning. The next session must check it again.
 	unreportedLine bool
 
 	touchedAt uint64    // the entry's Seq if only the file's modification time had changed, or 0
@@ -80,7 +80,7 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 		s.config.Neighbors.Snapshot = r.view.listingWhileUnchanged(e.Path)
 	}
 	if s.config.Finished = e.Late; s.active.After(s.observedAt) {
-		s.active = s.observedAt
+		s.active = e.changed
 	}
 	if e.now.Inode == e.Seen.Inode && e.now.Size == e.Seen.Size && e.now.Modified != e.Seen.Modified && e.Lines > 0 && e.now.Size > 0 {
 		s.touchedAt = e.Seq
@@ -150,7 +150,7 @@ func (s *readSession) readToEOF(ctx context.Context, file *os.File) error {
 
 // finishRemovedFile sends the rest of a file that is no longer at its path, or reports it.
 func (s *readSession) finishRemovedFile(ctx context.Context) error {
-	tail.ReportLostBacklog(s.config, s.at.Part)
+	tail.ReportLostBacklog(s.config, s.at.Part, s.at.Modified)
 	err := errGone
 	if s.held != nil {
 		err = s.readHeldFile(ctx)
@@ -339,7 +339,7 @@ func (s *readSession) waitForMoreLines(ctx context.Context) bool {
 
 // seen returns the state of the path whose lines are all stored.
 func (s *readSession) seen() pathState {
-	if s.preallocated || s.modified || s.unreportedLine && s.ExitAtEnd {
+	if s.preallocated || s.modified || s.unreportedLine {
 		return s.observed.unverified()
 	}
 	return s.observed

@@ -44,7 +44,7 @@ func (e *fileEntry) hasUnreadLines() bool {
 		return e.Pending || err == nil && e.isAtPath() && info.Size() > 0 ||
 			heldErr == nil && !e.Compressed && tail.Inode(held) == e.Part.Inode && held.Size() > e.Part.Bytes
 	case info.Size() == e.Seen.Size && tail.Inode(info) == e.Seen.Inode:
-		return false
+		return e.Pending
 	}
 	return e.Pending || info.Size() > 0 && !e.Compressed && (info.Size() < e.Part.Bytes || tail.TextEnd(e.Path, info.Size()) > e.Part.Bytes)
 }

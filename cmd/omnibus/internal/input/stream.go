@@ -49,9 +49,15 @@ func (r *Reader) Discard() bool {
 	return r.lines.Discard() || r.lines.HasPartialLine() || r.HasPendingMultiline()
 }
 
-// HasPartialLine reports whether a part of a line was read that belongs to no record yet.
+// HasPartialLine reports whether a part of a line or row was read that belongs to no record yet.
 func (r *Reader) HasPartialLine() bool {
-	return r.lines.HasPartialLine() || r.lines.Count() == 0 && r.done.Load() > 0
+	return r.lines.HasPartialLine() || r.lines.Count() == 0 && r.done.Load() > 0 || r.HasPartialRow()
+}
+
+// HasPartialRow reports whether a table's row waits for a closing quote. Only a Stream's Read may call it.
+func (r *Reader) HasPartialRow() bool {
+	tables, ok := r.parser.(*csvParser)
+	return ok && tables.rows.HasPartialRow()
 }
 
 // HasPendingMultiline reports whether a record of --record-start waits for further lines.

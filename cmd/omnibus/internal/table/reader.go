@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -91,9 +92,10 @@ type Reader struct {
 	ended       bool   // the source has no text after that which was read ahead
 	inQuotes    bool   // state of endsInsideEscapedField
 
-	joining bool // readContinuation waits for a line
-	long    longRow
-	head    firstRows
+	joining       bool      // readContinuation waits for a line
+	quoteDeadline time.Time // when that wait is reported; zero until the row has had to wait
+	long          longRow
+	head          firstRows
 
 	row    Row
 	joined []byte      // a row with several lines
@@ -348,17 +350,16 @@ func (r *Reader) readContinuation(ctx context.Context) error {
 	}
 	r.joined = append(r.joined[:0], r.row.Bytes...)
 	end, firstLine := r.row.End, len(r.joined)
-	r.row.Bytes = nil
+	r.row.Bytes, r.quoteDeadline = nil, time.Time{}
 	for {
-		r.joining = true
-		next, err := r.source.Next(ctx)
-		switch r.joining = false; {
+		next, err := r.nextInQuotes(ctx)
+		switch {
 		case next.Number == 1, errors.Is(err, io.EOF):
 			r.ahead, r.row.Bytes = &lineResult{next, err}, r.joined
 			return errUnclosedQuote()
 		case err != nil:
 			if r.config.Follow != nil && len(r.joined) > firstLine {
-				r.warn(noteOpenQuote, "the row at %s has an unclosed quote, so the lines after it are not sent until a closing quote is written")
+				r.reportOpenQuote()
 			}
 			return err
 		case len(r.joined)+len(next.Bytes) >= r.config.BytesMax:

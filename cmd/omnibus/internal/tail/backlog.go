@@ -10,7 +10,7 @@ import (
 )
 
 // The files that wait at a start may be deleted or truncated before their turn. This file remembers their first text, also over
-// restarts, until it is read. What remains at the end of the log is reported. lost.go observes the files that begin later.
+// restarts, until it is read. lost_backlog.go reports what remains. lost.go observes the files that begin later.
 
 // recordBacklog records the files after those that will be opened first.
 func (f *Follower) recordBacklog() {
@@ -108,18 +108,6 @@ func (s *finishedFiles) removeWaiting(remove func(FinishedFile) bool) (removed [
 	return removed
 }
 
-// markOpened gives a file of the backlog the time by which its SavedFile is known. It may have grown or been copied while it waited, and
-// a crash may come before the backlog is saved without it.
-func (r *reader) markOpened(at foundFile) {
-	for i, file := range r.finished.waiting {
-		if file.Bytes > 0 && !file.Modified.After(r.since) && at.hasPrefix(&file.Fingerprint) {
-			r.finished.mu.Lock()
-			r.finished.waiting[i].Modified = r.since
-			r.finished.mu.Unlock()
-		}
-	}
-}
-
 // recordHead removes the reader's file from the backlog. p is the text that was read last.
 func (r *reader) recordHead(p []byte) {
 	if len(r.finished.waiting) == 0 || len(r.head) == headBytes {
@@ -127,56 +115,6 @@ func (r *reader) recordHead(p []byte) {
 	}
 	r.head = append(r.head, p[:min(len(p), headBytes-len(r.head))]...)
 	r.finished.removeWaiting(func(file FinishedFile) bool { return file.Bytes > 0 && file.isPrefixOf(bytes.NewReader(r.head)) })
-}
-
-// reportLostBacklog must be called at the end of the log.
-func (f *Follower) reportLostBacklog() {
-	if len(f.finished.waiting) == 0 {
-		return
-	}
-	search := f.silentCopy()
-	nearby := search.listNearby(time.Time{})
-	if search.searchErr != nil || !search.isStillAtEnd() {
-		return
-	}
-	f.reportWaitingFiles(nearby, search.checkedFiles(nearby))
-}
-
-// ReportLostBacklog is for a log that no follower can continue, because its saved file is gone. It reports the files of Config.Finished that
-// waited, and are gone too.
-func ReportLostBacklog(config Config, gone SavedFile) {
-	f := newFollower(config)
-	f.finished.removeWaiting(func(file FinishedFile) bool { // see markOpened
-		return file.Head == gone.Head || file.Modified.Equal(gone.Since) && file.Bytes <= gone.Bytes
-	})
-	if len(f.finished.waiting) == 0 {
-		return
-	}
-	f.resolved = f.Path
-	nearby := f.listNearby(time.Time{})
-	f.reportWaitingFiles(nearby, f.checkedFiles(nearby))
-}
-
-// reportWaitingFiles empties the backlog, and reports the texts that none of the checkedFiles has.
-func (f *Follower) reportWaitingFiles(nearby, checked []foundFile) {
-	for _, file := range f.finished.removeWaiting(func(FinishedFile) bool { return true }) {
-		f.history.forget(file)
-		text := fmt.Sprintf("a file of %s had %d unread bytes at %s, and was deleted, moved or truncated before its turn: they are not sent",
-			f.Path, file.Size, file.Modified.Format(time.RFC3339))
-		hasText := func(at foundFile) bool { return at.hasPrefix(&file.Fingerprint) }
-		switch i := slices.IndexFunc(nearby, hasText); {
-		case file.Bytes == 0:
-			f.Notify(fmt.Sprintf("a file of %s had %d bytes at %s, could not be read, and is gone or truncated: its lines may be missing",
-				f.Path, file.Size, file.Modified.Format(time.RFC3339)))
-		case slices.ContainsFunc(checked, hasText):
-		case i >= 0:
-			f.reportUnrelatedName(nearby[i], file.Size)
-		case f.Neighbors != nil:
-			f.Notify(text + ", unless the file now has another matching name")
-		default:
-			f.reportLoss(DataLoss{File: f.Path, Bytes: file.Size, Why: "deleted before it was read"}, text)
-		}
-	}
 }
 
 // forgetWaiting removes a file from the backlog because its loss is reported in another way.

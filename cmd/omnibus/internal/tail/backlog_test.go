@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/logtest"
 )
 
 func TestFollow_ReportsABacklogThatDisappears(t *testing.T) {
@@ -141,7 +143,7 @@ func TestAnUnreadableFileIsForgottenUnlessItWasTruncated(t *testing.T) {
 	}
 }
 
-func TestReportLostBacklog_LeavesOutAFileThatGrewBeforeItWasRead(t *testing.T) {
+func TestReportLostBacklog_ClaimsNoLossOfAFileThatGrewBeforeItWasRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, told := newFolder(t), []string(nil)
 		f.write(2)
@@ -164,8 +166,28 @@ func TestReportLostBacklog_LeavesOutAFileThatGrewBeforeItWasRead(t *testing.T) {
 		follower.CloseFromReader()
 		f.must(os.Truncate(f.path, 0))
 		config.Notify = collect(&told)
-		if ReportLostBacklog(config, saved); len(told) > 0 {
+		if ReportLostBacklog(config, saved, saved.Since); len(told) != 1 || !strings.Contains(told[0], "unless it is the one that was read last") {
 			t.Errorf("told %q", told)
 		}
 	})
+}
+
+func TestReportLostBacklog_FindsAFileThatIsRotatedDuringTheSearch(t *testing.T) {
+	for access, done := 0, false; !done; access++ {
+		f, told := newFolder(t), []string(nil)
+		f.write(2)
+		waiting, err := IdentifyByContent(Config{Path: f.path})
+		f.must(err)
+		f.nextLog()
+		left := access
+		logtest.OnAccess(t, filepath.Dir(f.path), func() {
+			if left--; left == -1 {
+				f.nextLog()
+			}
+		})
+		ReportLostBacklog(Config{Path: f.path, Finished: AddToBacklog(nil, waiting), Notify: collect(&told)}, SavedFile{}, time.Time{})
+		if done = left >= 0; len(told) > 0 {
+			t.Errorf("rotated at access %d: told %q", access, told)
+		}
+	}
 }

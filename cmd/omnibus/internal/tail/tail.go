@@ -265,7 +265,6 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				f.reportEditedWithBackup(f.next[0])
 				f.reportDroppedSuccessors(f.next[0])
 				r.recordLength(f.next[0])
-				r.markOpened(f.next[0])
 				r.recordLastRotation()
 				f.recordFinished()
 				f.recordSkipped(&r.fileIdentity)

@@ -106,7 +106,7 @@ func TestBacklog_ChangesDuringARestartAreReported(t *testing.T) {
 		f.wantMessage(messages, truncatedAfterCopy)
 		f.must(os.Remove(f.path + ".2"))
 		f.must(os.Remove(f.path + ".1"))
-		ReportLostBacklog(config, first)
+		ReportLostBacklog(config, first, first.Since.Add(-time.Second))
 		f.wantMessage(messages, "before its turn")
 	})
 }

@@ -8,7 +8,10 @@ import (
 
 // receiveChunk waits for the next chunk.
 func (r *Reader) receiveChunk(ctx context.Context) (chunk, error) {
-	r.prefetcher.readOnDemand()
+	done := ctx.Done()
+	if r.prefetcher.readOnDemand(); r.config.Direct {
+		done = nil // the chunk must be used before the source is read again
+	}
 	select {
 	case next, ok := <-r.prefetcher.full:
 		if !ok {
@@ -19,7 +22,7 @@ func (r *Reader) receiveChunk(ctx context.Context) (chunk, error) {
 		}
 		r.sawInvalid, r.text.newline, r.text.cr = r.sawInvalid || next.sawInvalid, -1, -1
 		return next, nil
-	case <-ctx.Done():
+	case <-done:
 		return chunk{}, context.Cause(ctx)
 	}
 }

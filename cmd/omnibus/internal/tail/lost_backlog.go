@@ -1,0 +1,82 @@
+package tail
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// reportLostBacklog must be called at the end of the log.
+func (f *Follower) reportLostBacklog() {
+	if len(f.finished.waiting) == 0 {
+		return
+	}
+	search := f.silentCopy()
+	lost := search.findLostFiles(f.finished.waiting)
+	if search.searchErr != nil || !search.isStillAtEnd() {
+		return
+	}
+	for _, file := range f.finished.removeWaiting(func(FinishedFile) bool { return true }) {
+		f.history.forget(file)
+	}
+	for _, file := range lost {
+		f.reportLostFile(file)
+	}
+}
+
+// ReportLostBacklog is for a log that no follower can continue, because its saved file is gone, which had a modification time when it was last
+// read. It reports the files of Config.Finished that waited, and are gone too.
+func ReportLostBacklog(config Config, gone SavedFile, modified time.Time) {
+	f := newFollower(config)
+	f.resolved = f.Path
+	// After a crash, the backlog may still have the saved file. If that has grown since, their checksums cannot be compared.
+	f.finished.removeWaiting(func(file FinishedFile) bool { return file.Head == gone.Head })
+	for _, file := range f.findLostFiles(f.finished.waiting) {
+		if file.Bytes > 0 && file.Bytes < min(gone.Bytes, headBytes) && file.Modified.Unix() <= modified.Unix() && file.at.name == "" {
+			f.Notify(fmt.Sprintf("a file of %s had %d unread bytes at %s, and is gone: unless it is the one that was read last, they are missing",
+				f.Path, file.Size, file.Modified.Format(time.RFC3339)))
+		} else {
+			f.reportLostFile(file)
+		}
+	}
+}
+
+// findLostFiles returns the waiting files whose text none of the checkedFiles has. It sets their at if another file has it. A rotation can hide
+// a file, so it searches until the folders have not changed meanwhile.
+func (f *Follower) findLostFiles(waiting []FinishedFile) []FinishedFile {
+	var before []foundFile
+	for attempt := 0; len(waiting) > 0 && attempt < extraFindAttempts; attempt++ {
+		nearby := f.listNearby(time.Time{})
+		checked := f.checkedFiles(nearby)
+		var lost []FinishedFile
+		for _, file := range waiting {
+			hasText := func(at foundFile) bool { return file.Bytes > 0 && at.hasPrefix(&file.Fingerprint) }
+			if !slices.ContainsFunc(checked, hasText) {
+				file.at = foundFile{name: nameAt(nearby, slices.IndexFunc(nearby, hasText))}
+				lost = append(lost, file)
+			}
+		}
+		nearby = slices.DeleteFunc(nearby, func(at foundFile) bool { return !f.belongsToLog(at) })
+		if attempt > 0 && slices.EqualFunc(before, nearby, func(a, b foundFile) bool { return a.name == b.name && a.isSameFile(b) }) {
+			return lost
+		}
+		waiting, before = lost, nearby
+	}
+	return waiting
+}
+
+func (f *Follower) reportLostFile(file FinishedFile) {
+	text := fmt.Sprintf("a file of %s had %d unread bytes at %s, and was deleted, moved or truncated before its turn: they are not sent",
+		f.Path, file.Size, file.Modified.Format(time.RFC3339))
+	switch {
+	case file.Bytes == 0:
+		f.Notify(fmt.Sprintf("a file of %s had %d bytes at %s, could not be read, and is gone or truncated: its lines may be missing",
+			f.Path, file.Size, file.Modified.Format(time.RFC3339)))
+	case file.at.name != "":
+		f.reportUnrelatedName(file.at, file.Size)
+	case f.Neighbors != nil:
+		f.Notify(text + ", unless the file now has another matching name")
+	default:
+		f.reportLoss(DataLoss{File: f.Path, Bytes: file.Size, Why: "deleted before it was read"}, text)
+	}
+}
