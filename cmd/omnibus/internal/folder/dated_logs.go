@@ -46,17 +46,20 @@ func (r *runner) limitTimesByDates() {
 			return cmp.Or(cmp.Compare(b.date, a.date), turnKey{b.oldestUnreadTime(), b.Path}.compare(turnKey{a.oldestUnreadTime(), a.Path}))
 		})
 		limit := int64(never)
-		if i := slices.IndexFunc(logs, func(e *fileEntry) bool { return !e.Compressed }); i >= 0 && logs[i].date == logs[0].date {
+		if i := slices.IndexFunc(logs, func(e *fileEntry) bool { return !e.isArchived() }); i >= 0 && logs[i].date == logs[0].date {
 			limit = logs[i].oldestUnreadTime()
 		}
 		for _, e := range logs {
-			if (e.Compressed || e.now.Rotated != 0) && e.date != logs[0].date || e.Compressed && e.hasTimeOfCompression() {
+			if (e.Compressed || e.now.Rotated != 0) && e.date != logs[0].date || e.isArchived() && e.hasTimeOfCompression() {
 				e.timeLimit = limit - 1
 			}
 			limit = min(limit, e.unreadSince())
 		}
 	}
 }
+
+// isArchived reports whether the entry's text is only in compressed or rotated files.
+func (e *fileEntry) isArchived() bool { return e.Compressed || e.now.Inode == 0 && e.now.Rotated != 0 }
 
 // hasTimeOfCompression reports whether an archive may not have kept the modification time of its text.
 func (p *progress) hasTimeOfCompression() bool { return !p.Modified.Before(p.Part.Born) }

@@ -91,7 +91,7 @@ func (e *fileEntry) oldestUnreadTime() int64 {
 	switch {
 	case e.isFreeSlot() || e.dormant || e.Closed || e.failure != "" || e.running && e.stalled:
 		return never
-	case e.isAtPath() && e.Seen.Inode == e.now.Inode && e.Seen.Size == e.now.Size && e.Seen.Modified == e.now.Modified && !e.queued:
+	case e.isAtPath() && e.isUpToDate() && !e.queued:
 		return never
 	case e.now.Inode != e.Part.Inode && (e.Pending || e.now.Rotated != 0):
 		return e.Modified.UnixNano()
@@ -99,6 +99,14 @@ func (e *fileEntry) oldestUnreadTime() int64 {
 		return e.now.Modified
 	}
 	return never
+}
+
+// isUpToDate reports whether all text at the entry's path is stored. Without a file there, only the rotated files can show that.
+func (e *fileEntry) isUpToDate() bool {
+	if e.now.fileStat == (fileStat{}) {
+		return e.Seen == e.now && !(e.running && e.Pending)
+	}
+	return e.Seen.Inode == e.now.Inode && e.Seen.Size == e.now.Size && e.Seen.Modified == e.now.Modified
 }
 
 // orderQueue puts the entries that take no turns first, and sets the barrier.

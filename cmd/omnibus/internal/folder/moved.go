@@ -150,6 +150,9 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		}
 		recent := e.isAtPath() || !e.Closed
 		byName, isRelated := related[e]
+		if date := tail.DateOf(filepath.Base(e.Path)); date != "" && !tail.IsLaterName(f.path, e.Path) { // a rotation changes no date
+			byName = byName && date == tail.DateOf(filepath.Base(f.path))
+		}
 		packed := isRelated && !e.Compressed && (byName && recent || e.Modified.Unix() == f.time().Unix())
 		copied := e.Modified.Equal(f.time()) && (e.Path == f.path || recent && filepath.Base(e.Path) == filepath.Base(f.path))
 		if onlyPacked && (!packed || e.isAtPath() || len(e.Earlier) > 0) || !packed && !copied {
@@ -164,8 +167,8 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		if !packed && !e.running {
 			a.notifyOnce(fmt.Sprintf("%s has the name, modification time and text of the earlier %s, so it is treated as the same file: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
-		} else if !e.running && !byName && !tail.IsLaterName(f.path, e.Path) {
-			a.notifyOnce(fmt.Sprintf("%s has the modification time and text of the earlier %s, so it is treated as its compressed form: "+
+		} else if !e.running && !(byName && e.Modified.Unix() == f.time().Unix()) && !tail.IsLaterName(f.path, e.Path) {
+			a.notifyOnce(fmt.Sprintf("%s has a similar name and the text of the earlier %s, so it is treated as its compressed form: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
 		}
 		a.moveEntry(e, f)

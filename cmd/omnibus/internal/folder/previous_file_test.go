@@ -155,3 +155,14 @@ func TestRowsAfterAnUnclosedQuoteCountAsUnread(t *testing.T) {
 	}
 	s.has("1", "3")
 }
+
+func TestAnArchiveWithAnotherDateDoesNotContinueADeletedFile(t *testing.T) {
+	s := newSite(t)
+	s.add("stock-20270101.txt", numbered("sku"))
+	s.add("stock.txt", "other\n")
+	s.send("")
+	s.remove("stock-20270101.txt")
+	s.add("stock-20270102.txt.gz", gzipped(numbered("sku")+"more\n"))
+	s.run("")
+	s.has(numbered("sku")+numbered("sku")+"more", "other")
+}

@@ -191,3 +191,27 @@ func TestReportLostBacklog_FindsAFileThatIsRotatedDuringTheSearch(t *testing.T) 
 		}
 	}
 }
+
+func TestAFinishedFileThatMayBeInAnUnlistableFolderGetsAWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, told := newFolder(t), []string(nil)
+		f.write(2)
+		old := filepath.Join(filepath.Dir(f.path), "old")
+		f.must(os.Mkdir(old, 0o700))
+		moved := FinishedFile{Fingerprint: Fingerprint{Bytes: 1}}
+		follower, err := Follow(Config{Path: f.path, ExitAtEnd: true, Finished: []FinishedFile{moved}, Notify: collect(&told)}, nil)
+		f.must(err)
+		defer follower.CloseFromReader()
+		follower.readDir = func(name string) ([]os.DirEntry, error) {
+			if name == old {
+				return nil, os.ErrPermission
+			}
+			return os.ReadDir(name)
+		}
+		file, err := follower.Open()
+		f.must(err)
+		defer file.Close()
+		io.Copy(io.Discard, file)
+		f.wantMessage(told, "late lines in it are missing")
+	})
+}

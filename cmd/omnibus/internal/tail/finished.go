@@ -174,6 +174,11 @@ func (f *Follower) checkLateWrites(last bool) {
 	}
 	for i := range list {
 		file := &list[i]
+		if !file.ignored && file.at.info == nil {
+			if denied := f.findDeniedFolder(file.Modified); denied != nil {
+				f.Notify(fmt.Sprintf("%v: if a finished file of %s was moved there, any late lines in it are missing; give this user read access", denied, f.Path))
+			}
+		}
 		if file.ignored = file.ignored || file.at.info == nil; file.ignored || file.at.info.Size() == file.Size {
 			continue
 		}

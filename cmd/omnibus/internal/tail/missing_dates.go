@@ -72,7 +72,8 @@ func lacksFirstOfDay(list []foundFile, i int) bool {
 			return true
 		}
 	}
-	return (own == 1 || own != counter(list[i-1])+1) && (i+1 == len(list) || counter(list[i+1]) != own-1) &&
+	continues := own > 2 && own == counter(list[i-1])+1 && (i < 2 || counter(list[i-2]) < own-1)
+	return !continues && (i+1 == len(list) || counter(list[i+1]) != own-1) &&
 		slices.ContainsFunc(list, func(at foundFile) bool { return counter(at) >= 0 && counter(at) < own })
 }
 
