@@ -110,9 +110,9 @@ func (p *planner) reportUnlistedFiles() {
 	p.state.Inventory = inventory.State()
 }
 
-// reportRecreatedLink warns if a known log is a link that may have led elsewhere since the last run.
+// reportRecreatedLink warns if a known file is a link that may have led elsewhere since the last run.
 func (p *planner) reportRecreatedLink(file *argumentFile) {
-	if in := p.latest[file]; in == nil || !isLink(file.name) || !p.mayHaveGrown(in) {
+	if p.latest[file] == nil || !isLink(file.name) {
 		return
 	}
 	if lastRun, err := os.Stat(p.path); err == nil {

@@ -163,7 +163,7 @@ func TestBetweenRuns_TheLinkOfALogIsSetBack(t *testing.T) {
 			s.remove("app.log")
 			s.must(os.Symlink("releases/1/log/blue.txt", s.path("app.log")))
 			s.addLater("app.log", other+"\n")
-			s.warns(other+" may have lines", argument, catchUp...)
+			s.warns(other, argument, catchUp...)
 		}
 	})
 }

@@ -336,3 +336,20 @@ func TestLinks_AListedLinkThatWasSetBackIsReportedOnce(t *testing.T) {
 	s.warns("was recreated", "app.log")
 	s.send("app.log")
 }
+
+func TestLinks_ARecreatedLinkGetsItsWarningWithAnyNameAndNeighbor(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string][]string{"once": nil, "followed": catchUp} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("d/orders.txt", "1\n")
+			s.must(os.Symlink("d/orders.txt", s.path("orders.txt")))
+			s.send("orders.txt", flags...)
+			s.addLater("d/other.txt", "x\n")
+			s.addLater("d/orders.txt", "2\n")
+			s.remove("orders.txt")
+			s.must(os.Symlink("d/orders.txt", s.path("orders.txt")))
+			s.warns("was recreated or renamed", "orders.txt", flags...)
+		})
+	}
+}

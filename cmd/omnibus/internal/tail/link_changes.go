@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -57,7 +58,7 @@ func (f *Follower) reportFormerTargets(at foundFile, saved *SavedFile) {
 	if saved.Linked.IsZero() || !linked.After(saved.Linked) || saved.Untimed || cmp.Or(at.target, target) != target {
 		return
 	}
-	named := false
+	var names []string
 	folder, name := filepath.Split(escapeGlob(target))
 	for pattern, until := range map[string]time.Time{
 		filepath.Join(folder, "*"+filepath.Ext(name)):                       linked,
@@ -74,13 +75,22 @@ func (f *Follower) reportFormerTargets(at foundFile, saved *SavedFile) {
 				continue
 			}
 			if at := (foundFile{name: path, info: info}); !f.isSelected(at) && !f.isOwnFile(path) && !at.isPrefixOfAny([]foundFile{{name: f.Path}}) {
-				f.Notify(unsentMessage(path, f.Path))
-				named = true
+				names = append(names, path)
 			}
 		}
 	}
-	if !named {
-		f.Notify(recreatedLinkMessage(f.Path, linked))
+	message := recreatedLinkMessage(f.Path, linked)
+	if slices.Sort(names); len(names) > 0 {
+		names = slices.Compact(names)
+		message += "; these nearby files were written meanwhile: " + strings.Join(names[:min(len(names), doubtfulNamesMax)], " ")
+	}
+	f.Notify(message)
+}
+
+// reportRecreatedLink must be called when a file follows another one, because only the link time of the later one is saved.
+func (f *Follower) reportRecreatedLink(last, next *fileIdentity) {
+	if last != nil && !last.linked.IsZero() && next.linked.After(last.linked) && last.target == f.linkTarget() {
+		f.Notify(recreatedLinkMessage(f.Path, next.linked))
 	}
 }
 

@@ -339,6 +339,7 @@ func (r *reader) exchangeFile(at foundFile) (old *os.File, err error) {
 
 // replaceOpenFile replaces the open file by another one that is at the same position, and returns the old one.
 func (r *reader) replaceOpenFile(other *reader) (old *os.File) {
+	r.reportRecreatedLink(&r.fileIdentity, &other.fileIdentity)
 	old = r.file
 	r.file, r.info, r.target, r.born, r.plain, r.decompressed = other.file, other.info, other.target, other.born, other.plain, other.decompressed
 	r.search.active, r.search.checked, r.editCheck = other.search.active, nil, other.editCheck

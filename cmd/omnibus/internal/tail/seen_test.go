@@ -117,7 +117,7 @@ func TestAnArchiveIsUnpackedOnceToKnowIt(t *testing.T) {
 		f.write(1000)
 		p, err := start(f, nil)
 		f.must(err)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second + pollInterval/2) // no check may run while the archive has another time
 		var packed bytes.Buffer
 		w := gzip.NewWriter(&packed)
 		w.Write(f.written.Bytes())

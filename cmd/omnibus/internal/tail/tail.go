@@ -264,6 +264,7 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 				f.reportOlderSuccessor(f.next[0])
 				f.reportEditedWithBackup(f.next[0])
 				f.reportDroppedSuccessors(f.next[0])
+				f.reportRecreatedLink(f.last, &r.fileIdentity)
 				r.recordLength(f.next[0])
 				r.recordLastRotation()
 				f.recordFinished()
