@@ -165,7 +165,8 @@ func liveWithLogrotate(t *testing.T, r *rotated, seed uint64) {
 	// Without create, renamecopy leaves the same files as a log that was copied, written to and removed.
 	uncertain := strings.HasPrefix(r.settings, "renamecopy") && !slices.Contains(strings.Split(r.settings, ", "), "create")
 	told = slices.DeleteFunc(told, func(text string) bool {
-		return strings.Contains(text, "NULs") || uncertain && strings.Contains(text, "treated as the same log")
+		touched := strings.Contains(text, "is still empty, but was truncated or touched") // by date
+		return touched || strings.Contains(text, "NULs") || uncertain && strings.Contains(text, "treated as the same log")
 	})
 	if got := strings.Join(slices.Concat(done, texts), ""); got != r.written.String() || len(told) > 0 {
 		t.Errorf("%d bytes were read, want %d; told %q", len(got), r.written.Len(), told)
