@@ -2,10 +2,12 @@ package folder_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/logtest"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -54,15 +56,22 @@ func TestPathKey_ARenameDoesNotRepeatAnUnterminatedLine(t *testing.T) {
 
 func TestFollow_AnArchivedFileThatIsCompressedWhileItIsOpenIsSentOnce(t *testing.T) {
 	s := newSite(t)
-	s.addNow("app.log.1", "a1\n")
-	stop := s.follow("")
+	s.addNow("app/app.log.1", "a1\n")
+	stop := s.follow("*/*")
 	s.await(1)
-	s.compress("app.log.1", "app.log.2.gz")
-	s.addNow("app.log.1", "") // the follower of the old file waits for its text
-	s.addNow("web.log", "w1\n")
+	// The old file's session tries to end while the scan identifies the new log.
+	logtest.OnAccess(t, s.path("web"), func() { time.Sleep(50 * time.Millisecond) })
+	info, err := os.Stat(s.path("app/app.log.1"))
+	s.must(err)
+	s.addNow("archive", gzipped("a1\n"))
+	s.must(os.Chtimes(s.path("archive"), time.Time{}, info.ModTime()))
+	s.remove("app/app.log.1")
+	s.rename("archive", "app/app.log.2.gz")
+	s.addNow("app/app.log.1", "") // the follower of the old file waits for its text
+	s.addNow("web/web.log", "w1\n")
 	s.await(2)
 	stop()
-	s.run("")
+	s.run("*/*")
 	s.has("a1", "w1")
 }
 

@@ -48,6 +48,9 @@ type runner struct {
 	ended     chan struct{} // has a value after a session has ended
 	unblocked atomic.Bool   // an entry no longer waits for its after
 	sessions  sync.WaitGroup
+	// matching is a semaphore that keeps sessions from ending while a snapshot is matched. The matcher releases mu to read files,
+	// and relies on which entries are running and at their paths. It is taken before mu.
+	matching chan struct{}
 
 	// parsing is held by a session except while it reads or waits. So parsers, encoders and Output need no locks, and all sessions
 	// share one batch.
@@ -102,7 +105,8 @@ type runner struct {
 // Run sends the files until ctx ends, or without Follow until they are sent. The error is one that concerns all files.
 func Run(ctx context.Context, config Config) (Result, error) {
 	r := &runner{
-		Config: config, ended: make(chan struct{}, 1), byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool),
+		Config: config, ended: make(chan struct{}, 1), matching: make(chan struct{}, 1),
+		byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool),
 		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()), writers: tail.FindWriters(),
 	}
 	r.descriptors, r.saving.at = r.limits.idle, time.Now()
@@ -230,6 +234,8 @@ func (r *runner) scan(relist bool) {
 func (r *runner) refreshSnapshot(firstScan bool) {
 	v := r.takeSnapshot()
 	r.reportUnfollowedLinks(v)
+	r.matching <- struct{}{}
+	defer func() { <-r.matching }()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.followMovedFolders(v) {

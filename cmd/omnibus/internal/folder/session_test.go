@@ -7,7 +7,7 @@ import (
 
 // The path's next entry inherits column names only from one that is not closed yet.
 func TestEnd_AFileThatIsGoneIsFinishedOnlyAfterTheNextScan(t *testing.T) {
-	r := &runner{byPath: make(map[string]*fileEntry)}
+	r := &runner{matching: make(chan struct{}, 1), byPath: make(map[string]*fileEntry)}
 	e := r.addEntry(progress{Path: "app.log"})
 	(&readSession{runner: r, entry: e}).end(t.Context(), errGone)
 	if r.needsSession(e) {
