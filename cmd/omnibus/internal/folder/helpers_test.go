@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,6 +25,8 @@ type site struct {
 	dir, state string
 	cluster    *kafkatest.Cluster
 	clock      time.Time // the modification time of the last write
+
+	keepsLateCreation bool
 }
 
 func newSite(t *testing.T) *site {
@@ -96,8 +99,15 @@ func (s *site) run(pattern string, flags ...string) clitest.Result {
 	s.Helper()
 	ctx, cancel := context.WithTimeoutCause(s.Context(), testutil.Timeout, cli.ErrInterrupted)
 	defer cancel()
-	return clitest.Command{}.Run(ctx, s, s.args(pattern, flags)...)
+	result := clitest.Command{}.Run(ctx, s, s.args(pattern, flags)...)
+	if !s.keepsLateCreation {
+		result.Err = lateCreation.ReplaceAllString(result.Err, "")
+	}
+	return result
 }
+
+// lateCreation matches the warning that a slow run causes, if it is between a rotation and the next log.
+var lateCreation = regexp.MustCompile(`.*if another log existed in between.*\n`)
 
 // send runs the command, and checks that it succeeds without a message.
 func (s *site) send(pattern string, flags ...string) {

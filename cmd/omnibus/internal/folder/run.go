@@ -21,6 +21,8 @@ const (
 	// scanInterval is the polling interval of idle files and of folders. A run that ends by itself polls at scanIntervalFinite.
 	scanInterval       = 800 * time.Millisecond
 	scanIntervalFinite = 100 * time.Millisecond
+	// scanPauseMin is the time between two scans from which the process counts as paused.
+	scanPauseMin = 5 * time.Second
 	// relistInterval is how often folders are listed although they seem unchanged.
 	relistInterval = 5 * time.Minute
 	// saveInterval is how often changes are saved that a restart could find again.
@@ -100,6 +102,8 @@ type runner struct {
 	stale       bool   // the next scan needs a new snapshot
 
 	allCompressed time.Time // as in state
+	scanned       time.Time // when the last scan began
+	observedSince time.Time // since when there were scans without a pause
 }
 
 // Run sends the files until ctx ends, or without Follow until they are sent. The error is one that concerns all files.
@@ -110,6 +114,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()), writers: tail.FindWriters(),
 	}
 	r.descriptors, r.saving.at = r.limits.idle, time.Now()
+	r.scanned, r.observedSince = time.Now(), time.Now()
 	r.parsing.noted, r.reported.texts = make(map[string]time.Time), make(map[string]bool)
 	var err error
 	if r.selection, err = newPathSelector(&config); err != nil {
@@ -211,6 +216,10 @@ func (r *runner) takeRescanRequest() (urgent bool) {
 func (r *runner) scan(relist bool) {
 	stale := relist || r.runsForever() && r.isSnapshotStale(r.view)
 	r.mu.Lock()
+	if time.Since(r.scanned) > scanPauseMin {
+		r.observedSince = time.Now()
+	}
+	r.scanned = time.Now()
 	stale = stale || r.stale || r.runsForever() && slices.ContainsFunc(r.untracked, (*file).hasChanged)
 	for path, c := range r.waiting {
 		info, err := os.Stat(path)

@@ -57,6 +57,8 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 	if f.reportedGone = false; sign != "" {
 		f.finished.setNewestEmpty(nil) // one warning is enough
 		f.Notify(missingFilesMessage(next.name, sign))
+	} else if !watched && !reported {
+		f.checkCreationTimes(next)
 	}
 }
 
@@ -319,6 +321,8 @@ func ReportListedRotation(config Config, saved SavedFile, modified time.Time, is
 	sign := cmp.Or(f.describeMissingRotation(list, from, next), describeMissingDate(list, first, len(list)-1), f.describeEmptiedFile(list[first+1:], next))
 	if sign != "" {
 		f.Notify(missingFilesMessage(f.Path, sign))
+	} else {
+		f.reportLateCreation(list, first, next)
 	}
 }
 

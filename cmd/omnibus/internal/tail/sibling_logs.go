@@ -27,6 +27,8 @@ type SiblingLogs struct {
 	Tracks func(name string) bool
 	// Renamed, if not empty, is the unrelated name in the log's folder that the file which was read last has now.
 	Renamed string
+	// ObservedSince is the time since which the caller has polled the path without a pause.
+	ObservedSince time.Time
 	// Snapshot, if not nil, returns a listing of the log's folder if the log has not changed since, and else nil. A rotation would have
 	// changed it. Without this, each search would list a busy spool folder many times.
 	Snapshot func() *DirListing
