@@ -63,6 +63,7 @@ func TestADeletedLogIsASignOnlyAfterAPause(t *testing.T) {
 			p.follower, err = Follow(Config{Path: f.path, Notify: collect(&p.told)}, nil)
 			f.must(err)
 			go p.run()
+			avoidPollTimes()
 			time.Sleep(pause)
 			f.nextLog()
 			f.must(os.Remove(f.path + ".1"))

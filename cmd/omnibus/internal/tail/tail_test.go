@@ -162,13 +162,9 @@ func start(f *folder, parts []SavedFile) (*process, error) {
 	return p, err
 }
 
-// avoidPollTimes keeps the test's later steps on Windows from running at the same time as the follower's checks. Under wine, a file
-// can have another volume number while it is renamed.
-func avoidPollTimes() {
-	if runtime.GOOS == "windows" {
-		time.Sleep(time.Microsecond)
-	}
-}
+// avoidPollTimes keeps the test's later steps from running at the same time as the follower's checks. A truncation changes the size
+// before the time, and under wine a file can have another volume number while it is renamed. Package logtest interleaves the two.
+func avoidPollTimes() { time.Sleep(time.Microsecond) }
 
 // truncatedAfterCopy is in the warning that every copytruncate gets.
 const truncatedAfterCopy = "was truncated after its copy"
