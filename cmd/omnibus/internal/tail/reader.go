@@ -36,6 +36,7 @@ type reader struct {
 	head    []byte // see recordHead
 	recent  []byte // the last text read
 	quiet   time.Time
+	overlap time.Duration // see waitsForOldWriter
 
 	ownEnd     FinishedFile // see recordOwnEnd
 	endChecked time.Time
@@ -201,7 +202,7 @@ func (r *reader) checkRotated() bool {
 		}
 		return false
 	}
-	if r.plain && (first || time.Since(r.quiet) < quietMin) && !r.rotatedLongAgo(next) {
+	if r.plain && (first || time.Since(r.quiet) < quietMin) && !r.rotatedLongAgo(next) && r.waitsForOldWriter(next) {
 		return false
 	}
 	if r.switchIfReplaced(next) {
@@ -209,6 +210,18 @@ func (r *reader) checkRotated() bool {
 	}
 	r.reportLateEdit()
 	return true // Open finds the next file again: this one may be deleted by then, and its inode number reused
+}
+
+// oldWriterWaitMax is how long a rotated file that keeps growing may delay the next one.
+const oldWriterWaitMax = time.Minute
+
+// waitsForOldWriter reports whether the next file may wait for a further pollInterval. It counts the polls, because the time between them may
+// be that of an outage. Lines that come after the wait are reported as late writes.
+func (r *reader) waitsForOldWriter(next foundFile) bool {
+	if r.overlap += pollInterval; r.overlap == errorGracePeriod {
+		r.Notify(fmt.Sprintf("a program still writes to the rotated file of %s, so the new log waits for up to a minute: have it reopen the log", r.Path))
+	}
+	return r.overlap <= errorGracePeriod || r.overlap < oldWriterWaitMax && next.name == r.Path
 }
 
 // rotatedLongAgo reports whether the next file was rotated too, and this one is read to its end and has not changed for a while.
