@@ -340,3 +340,42 @@ func TestBetweenRuns_AnEmptyLogIsFilledEmptiedAndCompressed(t *testing.T) {
 		s.warns("truncated or touched", argument, catchUp...)
 	})
 }
+
+func TestBetweenRuns_AnUnreadRotatedFileIsRotatedAgain(t *testing.T) {
+	t.Parallel()
+	for _, names := range [][2]string{{"app-2026-01-30.log", "app-2026-01-31.log"}, {"app-1.log", "app-2.log"}, {"app-old.log", "app-bak.log"}} {
+		t.Run(names[1], func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("app.log", "1\n")
+			s.send("app.log", catchUp...)
+			s.rename("app.log", names[0])
+			s.addLater(names[1]+".1", "2\n")
+			s.addLater("app.log", "3\n")
+			s.addLater(names[1], "")
+			s.warns(names[1]+".1", "app.log", catchUp...)
+		})
+	}
+}
+
+func TestBetweenRuns_AnotherLogGetsNoWarningWhileItIsEmpty(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log", "1\n")
+	s.send("app.log", catchUp...)
+	s.addLater("app-2.log.1", "a\n")
+	s.addLater("app-2.log", "b\n")
+	s.send("app.log", catchUp...)
+	s.compress("app-2.log.1", "app-2.log.2.gz")
+	s.compress("app-2.log", "app-2.log.1.gz")
+	s.addNow("app-2.log", "")
+	s.send("app.log", catchUp...)
+	s.has("1")
+}
+
+func TestBetweenRuns_NameANumberedFileThatIsSentWithANewOne(t *testing.T) {
+	s := newSite(t)
+	s.run("*/result.txt")
+	s.addLater("job/result-1.txt", "1\n")
+	s.addLater("job/result.txt", "2\n")
+	s.warns("result-1.txt does not match, but is sent", "*/result.txt")
+	s.has("1 2")
+}

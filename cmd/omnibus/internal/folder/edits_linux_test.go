@@ -174,3 +174,18 @@ func TestFilesWithEqualTimesAreSentByName(t *testing.T) {
 		}
 	}
 }
+
+func TestFollow_WarnsOfARecordThatKeepsGrowingWithoutAnEnd(t *testing.T) {
+	for text, want := range map[string]bool{"a\r": true, "a\nb": false} {
+		_, messages := followSimulated(t, func(s *site, free func()) {
+			free()
+			for range 61 {
+				s.addNow("a.txt", text)
+				time.Sleep(time.Second)
+			}
+		})
+		if strings.Contains(messages, "is not terminated") != want {
+			t.Errorf("for %q, the messages are %q", text, messages)
+		}
+	}
+}

@@ -53,6 +53,9 @@ type fileEntry struct {
 	awaited   bool       // it is the after of another entry
 	after     *fileEntry // the file that must be read first, or nil
 
+	partialLine  uint64 // where the incomplete record at its end begins, or 0
+	partialSince time.Time
+
 	failure string // why the last session failed
 	tried   pathState
 	retry   time.Time

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -216,7 +217,7 @@ func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 		return true, nil
 	}
 	r.unreportedLine = r.records.HasPartialLine() && r.at.From == 0 && r.at.Unended.Line == 0
-	if r.unreportedLine && quiet > lingerMin-2*scanIntervalFinite {
+	if waited := r.trackPartialRecord(); r.unreportedLine && (quiet > lingerMin-2*scanIntervalFinite || waited > partialRecordMax) {
 		r.unreportedLine = false
 		if r.records.HasPartialRow() {
 			r.notifyOnce(fmt.Sprintf("%s has an unclosed quote: its lines after line %d wait for the closing one", r.at.Path, r.lines))
@@ -235,6 +236,22 @@ func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 	r.at.Pending = r.records.HasPartialLine() // and not the NULs of preallocation
 	r.commitProgress()
 	return false, nil
+}
+
+// partialRecordMax is how long a line or row may grow without an end before that is reported.
+const partialRecordMax = 10 * time.Second
+
+// trackPartialRecord returns how long the log has ended with the same incomplete record, also in earlier sessions.
+func (r *fileReader) trackPartialRecord() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e := r.entry
+	if !r.unreportedLine {
+		e.partialLine = 0
+	} else if e.partialLine != r.lines+1 {
+		e.partialLine, e.partialSince = r.lines+1, time.Now()
+	}
+	return time.Since(e.partialSince)
 }
 
 // checkGrowingRecord warns of a record that gets lines for a long time, and keeps it from blocking other files.
@@ -312,7 +329,8 @@ func (r *fileReader) updateProgress(drained bool) {
 	if r.at.Pending = (!drained || now.More) && now.Bytes > 0; now.Info != nil && now.Bytes > 0 {
 		r.at.Modified = now.Info.ModTime()
 	}
-	if preambles := r.records.Preambles(); len(preambles) > 0 {
+	partialHeader := r.atEnd && r.lines == 0 && !bytes.ContainsAny(r.head, "\r\n") // the next session reads it again
+	if preambles := r.records.Preambles(); len(preambles) > 0 && !partialHeader {
 		r.at.Preamble = preambles[len(preambles)-1]
 	}
 }

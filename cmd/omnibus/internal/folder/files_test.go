@@ -411,3 +411,12 @@ func TestFlags_FromEndBeginsBeforePreallocatedSpace(t *testing.T) {
 		})
 	}
 }
+
+func TestSpool_AnIncompleteHeaderGivesNoColumnNames(t *testing.T) {
+	s := newSite(t)
+	s.add("a.csv", "id,na")
+	s.send("", "--format", "csv", "--value-json")
+	s.add("a.csv", "me\n1,x\n")
+	s.warns("counts as column names", "", "--format", "csv", "--value-json")
+	s.has(`{"id":"1","name":"x"}`)
+}

@@ -39,7 +39,7 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 		if text, found := a.findSentText(f); found && !a.isEntryFile(text.entry, f) &&
 			(a.byPath[f.path] == nil && filepath.Base(text.path) != filepath.Base(log.path) || (text.entry.Closed || text.gone || a.matched[text.path] == nil) && text.path != log.path) {
 			a.notifyOnce(tail.NotACopy(f.path, text.path, text.sum.Bytes))
-		} else if !f.matched && f.Size > 0 && f.hasRelation(tail.Suffixed, log.path) && processID.MatchString(f.path) {
+		} else if !f.matched && f.Size > 0 && (f.hasRelation(tail.Suffixed, log.path) && processID.MatchString(f.path) || e.beginsInNumberedFile(f)) {
 			a.notifyOnce(unmatchedMessage(f.path, log.path))
 		}
 	}
@@ -71,6 +71,11 @@ func (a *fileMatcher) reportUnseenRotations(e *fileEntry) {
 		defer a.mu.Lock()
 		tail.ReportUnseenRotations(config, absent)
 	}
+}
+
+// beginsInNumberedFile reports whether a new log begins in a file like app-1.log, which may be a separate one.
+func (e *fileEntry) beginsInNumberedFile(f *file) bool {
+	return e.Part.Inode == f.Inode && !tail.IsCopyName(f.path, e.Path, true)
 }
 
 // processID matches a name like that of the shell's $name.$$.

@@ -147,7 +147,10 @@ func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(l
 			continue
 		}
 		text, decided := knownText{}, true
-		if lastChange(file.info) < state.Since && file.name != file.Log {
+		if file.otherLog {
+			text = readOldFile(file)
+			text.MayGrow = true
+		} else if lastChange(file.info) < state.Since && file.name != file.Log {
 			text = readOldFile(file)
 			text.MayGrow = text.MayGrow && len(index.byHead[text.Head]) == 0 // a file that was read is no other log
 		} else if text, decided = v.checkFile(file, files, index, isRead); !decided {

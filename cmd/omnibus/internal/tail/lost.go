@@ -243,7 +243,9 @@ func (f *Follower) reportUnreadObservations(unread []pathObservation, next found
 func (f *Follower) checkedFiles(files []foundFile) []foundFile {
 	known := f.listRotated()
 	for _, file := range f.logFolder().RelatedFiles(new(DirCache), f.Olddir) {
-		known = append(known, file.foundFile)
+		if !file.otherLog {
+			known = append(known, file.foundFile)
+		}
 	}
 	return slices.DeleteFunc(slices.Clone(files), func(at foundFile) bool {
 		read := at.name == f.resolved || at.name == f.Path+copySuffix || f.isSelected(at) || f.last != nil && os.SameFile(at.info, f.last.info)

@@ -23,6 +23,8 @@ type RelatedFile struct {
 	Log     string
 	writer  *Writer // nil if the file was found in a folder
 	earlier bool    // it is one of EarlierFiles
+	// otherLog means that it belongs to another log. Its text is recorded, because that may not be apparent after the next rotation.
+	otherLog bool
 }
 
 // Name returns the file's path.
@@ -160,14 +162,10 @@ func (s *relatedSearch) search(folder string, depth int) {
 			continue
 		}
 		// People exclude rotated files because they expect that their text was sent.
-		if s.Excludes(path) && !IsCopyName(name, log, false) && (!hasCompressedSuffix(name) || !IsLaterName(name, log)) ||
-			s.belongsToUnsentLog(folder, name, listing) {
+		if s.Excludes(path) && !IsCopyName(name, log, false) && (!hasCompressedSuffix(name) || !IsLaterName(name, log)) {
 			continue
 		}
-		if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && (info.Size() > 0 || hasCompressedSuffix(name)) &&
-			!mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
-			s.found = append(s.found, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: log})
-		}
+		s.add(path, log, listing)
 	}
 	s.searchDeletedFiles(folder, own)
 	for _, entry := range listing.folders {
@@ -176,6 +174,25 @@ func (s *relatedSearch) search(folder string, depth int) {
 		if (depth == 0 && !s.Excludes(path) || depth <= datedFolderDepth && archive) && !stateName.MatchString(entry.Name()) {
 			s.search(path, depth+1)
 		}
+	}
+}
+
+// add adds a file that is named after a log, unless it cannot have lines of it.
+func (s *relatedSearch) add(path, log string, listing *DirListing) {
+	// logrotate's *.log also matches the files that a logger has rotated. So such a name is another log's only if both are written to.
+	hasOtherName := func(other os.FileInfo) bool {
+		return !IsLaterName(other.Name(), log) && !IsLaterName(other.Name(), targetOf(log)) && !IsBackupName(other.Name(), log)
+	}
+	isActive := func(other os.FileInfo) bool {
+		return other.Size() > 0 && other.ModTime().After(creationTime(log)) && DateOf(other.Name()) == "" // a dated copy is newer too
+	}
+	folder, name := filepath.Dir(path), filepath.Base(path)
+	if s.belongsToUnsentLog(folder, name, listing, hasOtherName) {
+		return
+	}
+	if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && (info.Size() > 0 || hasCompressedSuffix(name)) &&
+		!mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
+		s.found = append(s.found, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: log, otherLog: s.belongsToUnsentLog(folder, name, listing, isActive)})
 	}
 }
 
@@ -247,15 +264,18 @@ func mayBeUpload(info os.FileInfo, log string) bool {
 
 func isSeparated(rest string) bool { return rest == "" || strings.ContainsAny(rest[:1], ".-_~ ") }
 
-// belongsToUnsentLog reports whether a file is one of a pair like app-2.log and app-2.log.1, which shows another log.
-func (s *relatedSearch) belongsToUnsentLog(folder, name string, listing *DirListing) bool {
+// belongsToUnsentLog reports whether a file is one of a pair like app-2.log and app-2.log.1, and isLog accepts the first of them.
+func (s *relatedSearch) belongsToUnsentLog(folder, name string, listing *DirListing, isLog func(os.FileInfo) bool) bool {
+	isUnsentLog := func(path string) bool {
+		info, err := sysfile.Lstat(path)
+		return err == nil && !s.Selects(path) && isLog(info)
+	}
 	isOtherLog := func(source RotationSource) bool {
 		_, own := s.Logs[source.Name]
 		if folder == s.Path && own || s.Selects(filepath.Join(folder, source.Name)) || !source.IsCertain() || rotationSuffix.MatchString(filepath.Ext(source.Name)) {
 			return false
 		}
-		_, err := sysfile.Lstat(filepath.Join(s.Path, source.Name))
-		return listing.entriesNamed(source.Name) != nil || !own && err == nil && !s.Selects(filepath.Join(s.Path, source.Name))
+		return isUnsentLog(filepath.Join(folder, source.Name)) || !own && isUnsentLog(filepath.Join(s.Path, source.Name))
 	}
 	hasRotatedFile := slices.ContainsFunc([]string{".", "-", "_"}, func(separator string) bool {
 		return slices.ContainsFunc(listing.withPrefix(trimEnding(name)+separator), func(entry os.DirEntry) bool {

@@ -60,7 +60,7 @@ func ReportOldFiles(config Config) {
 // no state, or that may have been deleted. The earlier targets of links count too, unless skip returns true.
 func OldFilesMessage(files []RelatedFile, skip func(path string) bool, links ...string) string {
 	files = slices.DeleteFunc(slices.Clone(files), func(file RelatedFile) bool {
-		return !IsCopyName(file.name, file.Log, true) && !IsCopyName(file.name, targetOf(file.Log), true) || file.isEmpty()
+		return !IsCopyName(file.name, file.Log, true) && !IsCopyName(file.name, targetOf(file.Log), true) || file.otherLog || file.isEmpty()
 	})
 	for _, link := range links[:min(len(links), datedArgumentsMax)] {
 		if len(files) == 0 {
