@@ -379,3 +379,21 @@ func TestBetweenRuns_NameANumberedFileThatIsSentWithANewOne(t *testing.T) {
 	s.warns("result-1.txt does not match, but is sent", "*/result.txt")
 	s.has("1 2")
 }
+
+func TestBetweenRuns_NameADatedArchiveThatContinuesADeletedSpoolFile(t *testing.T) {
+	s := newSite(t)
+	text := strings.Repeat(numbered("a"), 20)
+	s.addNow("stock.txt", text)
+	s.send("")
+	s.remove("stock.txt")
+	s.addLater("stock-20260131.txt.gz", gzipped(text+"b\n"))
+	s.warns("treated as the same log", "")
+}
+
+func TestTheFirstStartNamesARotatedFileWithALaterTimeThanItsLog(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "2\n")
+	s.add("app.log.1", "1\n")
+	s.warns("no earlier run is known", "*.log")
+	s.has("2")
+}

@@ -353,3 +353,43 @@ func TestLinks_ARecreatedLinkGetsItsWarningWithAnyNameAndNeighbor(t *testing.T) 
 		})
 	}
 }
+
+func TestAnArchiveWithALaterTimeDoesNotFollowARemovedLogOrLink(t *testing.T) {
+	t.Parallel()
+	for _, log := range []string{"app.log", "pods/app.log"} {
+		t.Run(log, func(t *testing.T) {
+			s := newSite(t)
+			if log == "app.log" {
+				s.addLater(log, "1\n")
+			} else {
+				s.linkTo(log)
+			}
+			s.send("*.log")
+			s.rename(log, log+".1")
+			s.addLater(log, "2\n")
+			s.addLater(log+".1.gz", gzipped("1\n"))
+			s.remove(log + ".1")
+			s.run("*.log")
+			s.remove("app.log")
+			s.run("*.log")
+			s.has("1 2")
+		})
+	}
+}
+
+func TestLinks_NameAFileInWhichADatedTargetContinues(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo("days/web-2026-01-31.log")
+		s.send(argument, catchUp...)
+		s.addLater("days/web-2026-01-31.log.1", "2\n")
+		s.warns("web-2026-01-31.log.1 may have lines", argument, catchUp...)
+	})
+}
+
+func TestLinks_WarnOfAHardLinkToAnotherFolder(t *testing.T) {
+	s := newSite(t)
+	s.addNow("pods/0.log", "1\n")
+	s.must(os.Link(s.path("pods/0.log"), s.path("app.log")))
+	s.warns("has a hard link in another folder", "app.log", catchUp...)
+	s.send("app.log", catchUp...)
+}

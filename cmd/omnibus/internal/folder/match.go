@@ -338,8 +338,8 @@ func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 		if other == e || other.isFreeSlot() || other.Path != e.Path && (!a.hasRotationRelation(other.Path, e.Path, kind) || a.isLiveInstance(other.progress)) {
 			continue
 		}
-		if !known || !other.Modified.Before(since) {
-			since, known = other.Modified.Add(1), true
+		if read := a.readUntil(other); !known || !read.Before(since) {
+			since, known = read.Add(1), true
 		}
 		if other.Path == e.Path && !other.Closed {
 			e.after = other
@@ -351,6 +351,19 @@ func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 		}
 	}
 	return since
+}
+
+// readUntil returns the latest modification time of an entry's files. An archive may have a later one than the log after it.
+func (a *fileMatcher) readUntil(e *fileEntry) time.Time {
+	until := e.Modified
+	if e.Seen.Rotated == a.rotatedDigest(e.Path) {
+		for _, f := range a.rotated[e.Path] {
+			if f.time().After(until) && f.time().Before(a.taken) && tail.IsCopyName(f.path, e.Path, false) {
+				until = f.time()
+			}
+		}
+	}
+	return until
 }
 
 func (a *fileMatcher) hasRotationRelation(path, log string, relation tail.RotationKind) bool {

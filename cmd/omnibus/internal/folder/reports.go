@@ -245,7 +245,7 @@ func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 func (r *runner) reportOldFiles() {
 	files := slices.DeleteFunc(r.relatedFiles(), func(f tail.RelatedFile) bool {
 		e := r.byPath[f.Log]
-		return !f.ModTime().Before(r.since) || e != nil && e.Part.Bytes > 0 && !f.ModTime().Before(e.Part.Since) // these are sent
+		return !f.ModTime().Before(r.since) || e != nil && e.Part.Bytes > 0 && e.Part.Inode != e.now.Inode && !f.ModTime().Before(e.Part.Since) // these are sent
 	})
 	var links []string
 	for path, e := range r.byPath {

@@ -41,6 +41,15 @@ func (f *Follower) isMissing() bool {
 	return os.IsNotExist(err)
 }
 
+// isAtLastTarget reports whether a file is still at the target of a removed link. No rotated file follows it then, whatever its time.
+func (f *Follower) isAtLastTarget(of fileIdentity) bool {
+	if f.relativeTarget(f.resolved) == "" {
+		return false
+	}
+	info, err := sysfile.Stat(f.resolved)
+	return err == nil && os.SameFile(info, of.info) && of.born.Equal(creationTime(f.resolved))
+}
+
 // successorAtLastTarget returns the file at the target of a removed link, if it follows another one that was read through that link.
 func (f *Follower) successorAtLastTarget(of fileIdentity) []foundFile {
 	if of.target != f.resolved || f.relativeTarget(of.target) == "" {

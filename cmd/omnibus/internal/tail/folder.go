@@ -194,7 +194,7 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 	f.trackError(&f.missing, err)
 	same := err == nil && os.SameFile(newest, of.info) && (of.born.IsZero() || of.born.Equal(reads.log.born))
 	f.watched.record(same)
-	if same {
+	if same || err != nil && f.isAtLastTarget(of) {
 		return foundFile{}, false
 	}
 	var list []foundFile
@@ -282,7 +282,8 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 		return f.rotatedSuccessors(of)
 	}
 	return slices.DeleteFunc(list, func(at foundFile) bool {
-		return !at.info.ModTime().After(of.info.ModTime()) || f.ranBeside(at, of.since) || f.mayBeSelectedLog(at) || f.skipExcludedLog(at, of.since)
+		return !at.info.ModTime().After(of.info.ModTime()) || f.ranBeside(at, of.since) || f.mayBeSelectedLog(at) || f.skipExcludedLog(at, of.since) ||
+			f.isArchiveOfFinished(at, of)
 	})
 }
 

@@ -282,3 +282,22 @@ func TestOnlyDatesAndFullHoursAreConsecutiveTargets(t *testing.T) {
 		}
 	}
 }
+
+func TestAFinishedFileWithALaterTimeDoesNotFollowADeletedLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needs("the deletion of open files", keepsRotatedOpen)
+		f.write(1000)
+		p, err := start(f, nil)
+		f.must(err)
+		f.nextLog()
+		time.Sleep(time.Second)
+		f.tick()
+		text, err := os.ReadFile(f.path + ".1")
+		f.must(errors.Join(err, os.WriteFile(f.path+".2", text, 0o600), os.Remove(f.path+".1"), os.Remove(f.path)))
+		time.Sleep(3 * errorGracePeriod)
+		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() {
+			t.Errorf("read %d files, want 2; told %q", len(texts), p.told)
+		}
+	})
+}

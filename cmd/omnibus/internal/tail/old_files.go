@@ -29,6 +29,24 @@ func (f *Follower) wasSentBefore(at, own foundFile, of fileIdentity) bool {
 	return copied
 }
 
+// isArchiveOfFinished reports whether a file has exactly the text of one that was finished before another. It may have the time of its
+// compression.
+func (f *Follower) isArchiveOfFinished(at foundFile, of fileIdentity) bool {
+	head := f.heads[at.name]
+	if of.reread || !head.whole || !isFileUnchanged(head.info, at.info) || head.crc == of.sum.Head || !slices.Contains(of.order.Older, head.crc) {
+		return false
+	}
+	if head.text.Bytes == 0 {
+		text, err := at.fingerprint()
+		if err != nil {
+			return false
+		}
+		head.text = text
+		f.heads[at.name] = head
+	}
+	return slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return !file.Skipped && file.Fingerprint == head.text })
+}
+
 // reportContradictingNames warns once of each successor of list[own] that its name may place before that file, if the text of an older
 // file is gone. If older files confirm the order of the list, the names are no evidence against it.
 func (f *Follower) reportContradictingNames(list []foundFile, own int, successors []foundFile, of fileIdentity) {

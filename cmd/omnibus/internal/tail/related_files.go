@@ -180,11 +180,15 @@ func (s *relatedSearch) search(folder string, depth int) {
 // add adds a file that is named after a log, unless it cannot have lines of it.
 func (s *relatedSearch) add(path, log string, listing *DirListing) {
 	// logrotate's *.log also matches the files that a logger has rotated. So such a name is another log's only if both are written to.
+	mayBeLog := func(other os.FileInfo) bool { return DateOf(other.Name()) == "" && !isFileAt(other, log) }
 	hasOtherName := func(other os.FileInfo) bool {
-		return !IsLaterName(other.Name(), log) && !IsLaterName(other.Name(), targetOf(log)) && !IsBackupName(other.Name(), log)
+		_, series := LinkTargetName(targetOf(log))
+		return mayBeLog(other) && !slices.ContainsFunc([]string{log, targetOf(log), series}, func(own string) bool {
+			return IsLaterName(other.Name(), own) || IsBackupName(other.Name(), own)
+		})
 	}
 	isActive := func(other os.FileInfo) bool {
-		return other.Size() > 0 && other.ModTime().After(creationTime(log)) && DateOf(other.Name()) == "" // a dated copy is newer too
+		return mayBeLog(other) && other.Size() > 0 && other.ModTime().After(creationTime(log))
 	}
 	folder, name := filepath.Dir(path), filepath.Base(path)
 	if s.belongsToUnsentLog(folder, name, listing, hasOtherName) {

@@ -33,6 +33,7 @@ type fileHead struct {
 	failed bool   // it could not be read
 	whole  bool   // it has headBytes
 	empty  bool
+	text   Fingerprint // of all its text; zero until isArchiveOfFinished needs it
 }
 
 // readFileHeads returns the heads of files by their names. It reads only those that have changed since the last call.

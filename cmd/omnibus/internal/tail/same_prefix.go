@@ -54,6 +54,8 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return true
 	case noLog != nil && f.isNumbered(filepath.Base(at.name)), f.wasWrittenAfterRotation(at, saved):
 		return true
+	case noLog != nil && filepath.Ext(f.Path) != ".log" && f.namingSchemeOf(at.name).hasDate: // it may be a spool's next export
+		return true
 	case !saved.mayBeHeader(), saved.Bytes > headBytes && at.name == f.Path:
 		return false
 	case f.followsExpiredFiles(at, saved):

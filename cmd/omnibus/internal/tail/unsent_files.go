@@ -47,13 +47,14 @@ func StartInventory(config Config) InventoryState {
 	return f.InventoryState()
 }
 
-// ReportOldFiles names the rotated files of a log at its first start.
+// ReportOldFiles names the rotated files of a log at its first start, and warns if later ones may not be found.
 func ReportOldFiles(config Config) {
 	f := newFollower(config)
 	f.resolveSymlinks()
 	if message := OldFilesMessage(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), f.isOwnFile, f.Path); message != "" {
 		f.Notify(message)
 	}
+	f.reportHardLinkElsewhere()
 }
 
 // OldFilesMessage returns the warning about the rotated files of a first start, or "". It is needed because earlier starts may have left
