@@ -314,15 +314,15 @@ func (f *File) SetSentPositionFunc(sent func(checkpoints map[int32]checkpoint.Pa
 }
 
 // pruneFinished marks the files that need not be read again. It removes them once a later file in the list shows where to
-// continue.
-func (f *File) pruneFinished() {
+// continue. All lines before the position confirmed are sent, even if this run has had no record.
+func (f *File) pruneFinished(confirmed uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.mu.first == nil || f.mu.sent == nil {
 		return
 	}
 	s := &f.state
-	first, sent := f.mu.first(), f.mu.sent(s.Marks)
+	first, sent := f.mu.first(), max(confirmed, f.mu.sent(s.Marks))
 	s.Sent = max(s.Sent, sent)
 	for i := 1; i < len(first); i++ {
 		if at := i - 1 + f.shift; at >= 0 && at < len(s.Inputs) && s.Inputs[at].End > 0 && first[i] <= sent {

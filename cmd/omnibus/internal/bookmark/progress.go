@@ -91,7 +91,7 @@ func (f *File) Save(checkpoints checkpoint.Checkpoint) error {
 	}
 	s.Finished, s.Settled, s.ReadAhead, s.Half = false, false, false, 0
 	if s.Followed {
-		f.pruneFinished()
+		f.pruneFinished(0)
 	}
 	return f.write()
 }
@@ -104,6 +104,9 @@ func (f *File) MarkRunEnded(finished bool, half uint64) error {
 	s := &f.state
 	s.Finished, s.Settled, s.Half = finished, true, half
 	f.skipBadLines()
+	if finished && s.Followed { // a run without records has not called Save
+		f.pruneFinished(s.Sent)
+	}
 	if f.checkDeadLetters(); finished && !s.Followed {
 		for i := range s.Inputs {
 			s.Inputs[i].Complete = true

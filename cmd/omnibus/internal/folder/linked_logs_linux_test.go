@@ -393,3 +393,17 @@ func TestLinks_WarnOfAHardLinkToAnotherFolder(t *testing.T) {
 	s.warns("has a hard link in another folder", "app.log", catchUp...)
 	s.send("app.log", catchUp...)
 }
+
+func TestLinks_WarnIfTheNextTargetIsACopy(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.linkTo("small/app.log")
+		s.addNow("app.log", numbered("a"))
+		s.send(argument, catchUp...)
+		s.addLater("large/app.log", s.read("app.log"))
+		s.remove("app.log")
+		s.linkTo("large/app.log")
+		if result := s.run(argument, catchUp...); !strings.Contains(result.Err, "if it is a copy, those lines are sent twice") {
+			s.Errorf("%+v", result)
+		}
+	})
+}

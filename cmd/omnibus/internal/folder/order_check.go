@@ -34,6 +34,9 @@ func (c *orderCheck) findNewer(at *progress) string {
 	if at.Lines == 0 && (at.Modified.After(time.Now()) || key.time == c.modified.time) && key.compare(c.modified) < 0 && key.path != c.modified.path {
 		return c.modified.path
 	}
+	if at.Lines == 0 && hasEarlierDate(at.Path, c.modified.path) {
+		return c.modified.path
+	}
 	if at.Modified.Nanosecond() == 0 { // some compressors round it
 		key.time += int64(time.Second - 1)
 	}
@@ -41,6 +44,12 @@ func (c *orderCheck) findNewer(at *progress) string {
 		return c.begun.path
 	}
 	return ""
+}
+
+// hasEarlierDate reports whether two paths differ only in their numbers, and the first has the earlier date.
+func hasEarlierDate(path, other string) bool {
+	date := tail.DateOf(path)
+	return date != "" && date < tail.DateOf(other) && tail.SeriesName(path) == tail.SeriesName(other)
 }
 
 // orderCheckFor returns the check for an entry's next session. A log that waits for no other file is compared only with its own files.

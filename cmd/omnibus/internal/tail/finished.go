@@ -240,7 +240,7 @@ func (f *Follower) locateFinished(list []FinishedFile) bool {
 			file.at = before[archive]
 		} else if file.Bytes > 0 {
 			for _, at := range slices.Backward(slices.Concat(targets, before)) {
-				if at.name != f.linkTarget() && file.matches(at) {
+				if !isFileAt(at.info, f.linkTarget()) && file.matches(at) {
 					file.at = at
 					break
 				}

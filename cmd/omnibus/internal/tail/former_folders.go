@@ -39,11 +39,11 @@ func (s *relatedSearch) searchFormerTargets() {
 const renamedLevelsMax = 3
 
 // searchRenamedFolders checks folders like app.failed/log for app/log, if they were renamed since the first start. A rename changes a
-// folder's inode, but not its modification time.
+// folder's inode, but not its modification time. A copy that keeps the times looks the same.
 func (s *relatedSearch) searchRenamedFolders() {
 	for level, path, rest := 0, s.Path, ""; level < renamedLevelsMax && path != filepath.Dir(path); level++ {
 		parent, name := filepath.Dir(path), filepath.Base(path)
-		if own, err := sysfile.Stat(path); err == nil && lastChange(own) >= s.Since {
+		if own, err := sysfile.Stat(path); err == nil && (level == 0 || lastChange(own) >= s.Since) {
 			for _, other := range s.foldersNamedAfter(parent, name) {
 				if info, err := sysfile.Stat(other); err == nil && lastChange(info) > max(s.Since, info.ModTime().UnixNano()) {
 					s.searchFormerFolder(filepath.Join(other, rest), time.Unix(0, lastChange(info)))

@@ -43,6 +43,15 @@ func (f *Follower) reportLinkChange(next foundFile, watched bool) (sign string) 
 	return cmp.Or(sign, f.describeEmptiedFile(skipped, next))
 }
 
+// reportCopiedTarget warns if the next file is at another target than the last one, and begins with all its text or its first 4 KiB.
+func (f *Follower) reportCopiedTarget(next foundFile) (reported bool) {
+	if f.bytesRead() == 0 || f.last.target == cmp.Or(next.target, f.linkTarget()) || !next.hasPrefix(new(f.last.sum.head())) {
+		return false
+	}
+	f.Notify(next.name + " begins like the previous file of this log, but is sent from its beginning: if it is a copy, those lines are sent twice")
+	return true
+}
+
 // describeRotatedTarget returns a text if a target has rotated files. They are not checked for truncation and expiry across a change.
 func (f *Follower) describeRotatedTarget(target string) string {
 	if len(newFollower(Config{Path: target, Olddir: f.Olddir}).listRotated()) == 0 {

@@ -148,6 +148,17 @@ func (f *Follower) skipExcludedLog(at foundFile, when time.Time) bool {
 	return true
 }
 
+// reportDistantNumber warns if the next rotated file has a number that is more likely a port or a process id.
+func (f *Follower) reportDistantNumber(last, next foundFile) {
+	numbersOf := func(at foundFile) []int {
+		text, _ := f.rotationSuffixOf(filepath.Base(at.name))
+		return numbersInName(text)
+	}
+	if from, to := numbersOf(last), numbersOf(next); len(from) == 1 && len(to) == 1 && from[0] < counterMax && to[0] > from[0]+counterMax && DateOf(filepath.Base(next.name)) == "" {
+		f.Notify(fmt.Sprintf("%s is sent as the rotated file after %s: if it is another log, rename it", next.name, last.name))
+	}
+}
+
 // HasInstanceNumber reports whether a name is like app-2.log, which is more often a log than a rotated file.
 func HasInstanceNumber(name string) bool {
 	return !hasCompressedSuffix(name) && slices.ContainsFunc(RotationSources(name), func(source RotationSource) bool {

@@ -206,6 +206,7 @@ func (f *Follower) reportOlderSuccessor(next foundFile) {
 	list := f.silentCopy().listRotated()
 	if i := indexOfFile(list, *f.last); i >= 0 && !next.isEmpty() {
 		f.reportContradictingTimes([]foundFile{list[i], next})
+		f.reportDistantNumber(list[i], next)
 	}
 }
 

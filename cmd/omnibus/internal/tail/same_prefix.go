@@ -208,7 +208,7 @@ func NotACopy(name, earlier string, bytes int64) string {
 // reportRepeatedText warns if a rotated file that is read from its beginning may be a copy: it begins with all of an earlier one, or with
 // the same 4 KiB, or that one begins with all of it.
 func (f *Follower) reportRepeatedText(at foundFile) {
-	if at.name == f.Path || at.part != nil {
+	if at.part != nil || f.reportCopiedTarget(at) || at.name == f.Path {
 		return
 	}
 	head, err := at.headFingerprint()
