@@ -46,3 +46,15 @@ func TestKeys_AnEarlierDateWithALaterTimeGetsAWarning(t *testing.T) {
 	s.add("orders-2026-01-30.txt", "1\n")
 	s.warns("although it is older", "", "-k", "k")
 }
+
+func TestAFolderThatWasRenamedAndPutBackGetsOneWarning(t *testing.T) {
+	s := newSite(t)
+	s.addNow("logs/app.log", "1\n")
+	s.send("logs/app.log", catchUp...)
+	s.rename("logs", "previous")
+	s.addLater("logs/app.log", "2\n")
+	s.rename("logs", "failed")
+	s.rename("previous", "logs")
+	s.warns("if another folder had its name meanwhile", "logs/app.log", catchUp...)
+	s.send("logs/app.log", catchUp...)
+}

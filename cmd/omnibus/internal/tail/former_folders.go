@@ -88,3 +88,16 @@ func (s *relatedSearch) searchFormerFolder(folder string, until time.Time) {
 		}
 	}
 }
+
+// reportRenamedFolder warns once if the log's own folder may have been renamed and put back since the first start. A change of its
+// permissions looks the same.
+func (f *Follower) reportRenamedFolder() {
+	folder := filepath.Dir(f.resolved)
+	info, err := sysfile.Stat(folder)
+	if err != nil || ChangeTime(info) <= info.ModTime().Add(creationDelay).UnixNano() {
+		return
+	}
+	if f.unsent.inventory.recordChange(info, creationTime(folder)) {
+		f.Notify("the folder " + folder + " was renamed or got other attributes: if another folder had its name meanwhile, the lines there may be missing")
+	}
+}

@@ -99,6 +99,18 @@ func (v *Inventory) RecordGone(log SavedFile) {
 	}
 }
 
+// recordChange reports whether a folder that existed at the first start has a later change time, which was not recorded yet.
+func (v *Inventory) recordChange(folder os.FileInfo, born time.Time) (isNew bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	change := knownText{fileVersion: fileVersion{Inode: inode(folder), Modified: ChangeTime(folder)}}
+	isNew = !born.IsZero() && born.Before(time.Unix(0, v.state.Since)) && change.Modified > v.state.Since && !slices.Contains(v.state.Texts, change)
+	if isNew {
+		v.state.Texts = append(v.state.Texts, change)
+	}
+	return isNew
+}
+
 // Start records the files of the first start. It does nothing at later starts.
 func (v *Inventory) Start(files []RelatedFile) {
 	v.mu.Lock()

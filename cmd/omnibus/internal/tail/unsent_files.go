@@ -38,6 +38,7 @@ func (f *Follower) startInventory() {
 	if f.Inventory.Capacity == 0 {
 		f.unsent.inventory.Start(f.relatedFiles())
 	}
+	f.reportRenamedFolder() // before a bookmark in that folder changes its times
 }
 
 // StartInventory returns Config.Inventory for a log that does not exist yet.
@@ -119,6 +120,7 @@ func (f *Follower) listRelatedFilesIfDue(last bool) (files []RelatedFile, due bo
 
 // reportUnsentFiles must be called at the end of the log.
 func (f *Follower) reportUnsentFiles(files []RelatedFile) {
+	f.reportRenamedFolder()
 	isAtEnd := sync.OnceValue(func() bool {
 		search := f.silentCopy()
 		return search.isStillAtEnd() && search.searchErr == nil
