@@ -215,3 +215,27 @@ func TestAFinishedFileThatMayBeInAnUnlistableFolderGetsAWarning(t *testing.T) {
 		f.wantMessage(told, "late lines in it are missing")
 	})
 }
+
+func TestAnUnlistableFolderGetsAWarningIfTheLogHadOnlyOneLine(t *testing.T) {
+	for lines, want := range map[int]int{1: 1, 2: 0} {
+		f, told := newFolder(t), []string(nil)
+		f.write(lines)
+		saved := new(SavedFile)
+		saved.Add([]byte(f.written.String()))
+		f.write(1)
+		follower := newFollower(Config{Path: f.path, Notify: collect(&told)})
+		follower.resolveSymlinks()
+		follower.readDir = func(string) ([]os.DirEntry, error) { return nil, os.ErrPermission }
+		log := follower.newReadSet().log
+		log.part = saved
+		if follower.reportMissingFiles(log, false, false); len(told) != want {
+			t.Errorf("after %d lines: told %q", lines, told)
+		}
+	}
+}
+
+func TestTheFirstStartNamesAMissingOlddir(t *testing.T) {
+	f, told := newFolder(t), []string(nil)
+	ReportOldFiles(Config{Path: f.path, Olddir: f.path + "-old", Notify: collect(&told)})
+	f.wantMessage(told, "does not exist yet")
+}

@@ -1,9 +1,11 @@
 package tail
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,6 +33,8 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 			later := slices.DeleteFunc(f.listRotated(), func(at foundFile) bool { return !at.info.ModTime().After(saved.Since) })
 			return cmp.Or(f.detectGapAfterEmptyLog(saved, next), f.describeEmptiedFile(later, next))
 		})
+	case saved != nil && saved.hadOnlyFirstLineOf(next): // a truncation does not show if the logger repeats its header
+		f.reportDeniedFolder(next, f.findDeniedFolder(saved.Since))
 	case saved == nil && f.last != nil && f.last.target != "" && f.last.target != f.linkTarget():
 		sign = f.reportLinkChange(next, watched)
 	case saved == nil && f.last != nil && !f.reportedGone && f.last.target == f.linkTarget() && !f.isAtPath(f.last):
@@ -60,6 +64,18 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 	} else if !watched && !reported {
 		f.checkCreationTimes(next)
 	}
+}
+
+// hadOnlyFirstLineOf reports whether a file has grown since it was saved with one line.
+func (p *SavedFile) hadOnlyFirstLineOf(at foundFile) bool {
+	var text []byte
+	if p.Bytes > 0 && p.mayBeHeader() && at.info != nil && at.info.Size() > p.Bytes {
+		at.withContent(func(content io.Reader) (err error) {
+			text, err = io.ReadAll(io.LimitReader(content, p.Bytes))
+			return err
+		})
+	}
+	return bytes.Count(text, []byte("\n")) == 1
 }
 
 // wasEmptyLog reports whether a file was seen at the path directly after the last one.
@@ -354,5 +370,7 @@ func ReportUnseenRotations(config Config, absent time.Time) {
 	if len(list) > 0 && !slices.ContainsFunc(withoutStrays(list), func(at foundFile) bool { return at.isOlderThan(absent) }) {
 		f.Notify(fmt.Sprintf("%s was rotated before it was first read: if the logger has deleted files older than %s, their lines are missing",
 			f.Path, list[0].name))
+	} else if f.Neighbors == nil { // otherwise the caller checks the folders
+		f.reportDeniedFolder(foundFile{name: f.Path}, f.findDeniedFolder(absent))
 	}
 }

@@ -56,6 +56,9 @@ func ReportOldFiles(config Config) {
 		f.Notify(message)
 	}
 	f.reportHardLinkElsewhere()
+	if _, err := os.Stat(f.Olddir); f.Olddir != "" && os.IsNotExist(err) {
+		f.Notify(fmt.Sprintf("--olddir %s does not exist yet: if it is misspelt, rotated files are not found", f.Olddir))
+	}
 }
 
 // OldFilesMessage returns the warning about the rotated files of a first start, or "". It is needed because earlier starts may have left
