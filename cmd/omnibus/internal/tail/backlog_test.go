@@ -221,7 +221,7 @@ func TestAnUnlistableFolderGetsAWarningIfTheLogHadOnlyOneLine(t *testing.T) {
 		f, told := newFolder(t), []string(nil)
 		f.write(lines)
 		saved := new(SavedFile)
-		saved.Add([]byte(f.written.String()))
+		saved.Add(f.written.Bytes())
 		f.write(1)
 		follower := newFollower(Config{Path: f.path, Notify: collect(&told)})
 		follower.resolveSymlinks()
