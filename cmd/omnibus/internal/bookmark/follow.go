@@ -58,7 +58,7 @@ func (f *File) chooseFirstInput() error {
 		return err
 	}
 	if s.Inventory.Since == 0 {
-		tail.ReportOldFiles(f.tailConfig())
+		tail.ReportFirstStart(f.tailConfig())
 	} else {
 		switch oldest, searchErr := tail.IdentifyOldestSince(f.tailConfig(), time.Unix(0, s.Inventory.Since)); {
 		case searchErr == nil:
@@ -292,6 +292,14 @@ func (f *File) Losses() []tail.DataLoss {
 		return f.losses
 	}
 	return slices.Concat(f.losses, f.follower.Losses())
+}
+
+// FindOtherHeader is input.Sources.FindOtherHeader.
+func (f *File) FindOtherHeader() string {
+	f.writing.Lock()
+	config, first := f.tailConfig(), f.state.Inputs[0].SavedFile
+	f.writing.Unlock()
+	return tail.FindOtherHeader(config, first)
 }
 
 type preambles = []records.Preamble

@@ -397,3 +397,21 @@ func TestTheFirstStartNamesARotatedFileWithALaterTimeThanItsLog(t *testing.T) {
 	s.warns("no earlier run is known", "*.log")
 	s.has("2")
 }
+
+func TestBetweenRuns_ADecompressedArchiveHidesNoGap(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		info, err := os.Stat(s.path("app.log"))
+		s.must(err)
+		s.addLater("app.log.2", "1\n")
+		s.must(os.Chtimes(s.path("app.log.2"), time.Time{}, info.ModTime()))
+		s.remove("app.log")
+		s.addLater("app.log", "3\n") // the log with 2 has expired
+		s.compress("app.log", "app.log.1.gz")
+		s.addLater("app.log", "4\n")
+		s.warns("app.log.2 was decompressed", argument, catchUp...)
+		s.send(argument, catchUp...)
+		s.has("1 3 4")
+	})
+}

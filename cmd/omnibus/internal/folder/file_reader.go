@@ -87,6 +87,7 @@ func (r *fileReader) open() (*input.Reader, error) {
 	}
 	if sources.Stream.Followed {
 		sources.Preambles = []input.Preamble{r.at.Preamble}
+		sources.FindOtherHeader = func() string { return tail.FindOtherHeader(r.config, r.file.Position().SavedFile) }
 	}
 	records, err := options.Open(sources)
 	if err == nil {

@@ -386,14 +386,6 @@ func TestLinks_NameAFileInWhichADatedTargetContinues(t *testing.T) {
 	})
 }
 
-func TestLinks_WarnOfAHardLinkToAnotherFolder(t *testing.T) {
-	s := newSite(t)
-	s.addNow("pods/0.log", "1\n")
-	s.must(os.Link(s.path("pods/0.log"), s.path("app.log")))
-	s.warns("has a hard link in another folder", "app.log", catchUp...)
-	s.send("app.log", catchUp...)
-}
-
 func TestLinks_WarnIfTheNextTargetIsACopy(t *testing.T) {
 	forFileAndPattern(t, func(s *site, argument string) {
 		s.linkTo("small/app.log")

@@ -273,6 +273,9 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	if e == nil {
 		return
 	}
+	if tail.MayBeActiveLog(f.path, f.time()) {
+		tail.ReportHardLinkElsewhere(tail.Config{Path: f.path, Notify: a.notifyOnce})
+	}
 	e.after = identified.after
 	a.updateFromSnapshot(e)
 	if f.Size == 0 && e.now.Rotated == 0 && e.Part.Bytes == 0 { // it may get lines and lose them before its first session

@@ -48,13 +48,15 @@ func TestKeys_AnEarlierDateWithALaterTimeGetsAWarning(t *testing.T) {
 }
 
 func TestAFolderThatWasRenamedAndPutBackGetsOneWarning(t *testing.T) {
-	s := newSite(t)
-	s.addNow("logs/app.log", "1\n")
-	s.send("logs/app.log", catchUp...)
-	s.rename("logs", "previous")
-	s.addLater("logs/app.log", "2\n")
-	s.rename("logs", "failed")
-	s.rename("previous", "logs")
-	s.warns("if another folder had its name meanwhile", "logs/app.log", catchUp...)
-	s.send("logs/app.log", catchUp...)
+	forFileAndPattern(t, func(s *site, argument string) {
+		argument = "logs/" + argument
+		s.addNow("logs/app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.rename("logs", "previous")
+		s.addLater("logs/app.log", "2\n")
+		s.rename("logs", "failed")
+		s.rename("previous", "logs")
+		s.warns("if another folder had its name meanwhile", argument, catchUp...)
+		s.send(argument, catchUp...)
+	})
 }

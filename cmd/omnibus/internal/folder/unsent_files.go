@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -59,6 +60,7 @@ func (r *runner) listRelatedFiles() {
 	files = append(r.withoutForgottenFiles(files), r.EarlierFiles("")...)
 	files = r.inventory.WithMovedFiles(files, r.writers, r.view.matchesInode)
 	r.inventory.Start(files)
+	r.checkRenamedFolders()
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view, allCompressed: allCompressed}
 	if r.inventory.HasUnchecked(files) {
 		r.mu.Lock()
@@ -69,6 +71,21 @@ func (r *runner) listRelatedFiles() {
 		r.completeUnsentCheck()
 	}
 	r.unsent.elapsed = time.Since(began)
+}
+
+// checkRenamedFolders checks the folders of logs. Programs like rsync set the times of a spool's folder at each run.
+func (r *runner) checkRenamedFolders() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	folders := make(map[string]bool)
+	for path, e := range r.byPath {
+		if folder := filepath.Dir(path); !folders[folder] && e.Seen.Inode != 0 && tail.MayBeActiveLog(path, e.Modified) {
+			folders[folder] = true
+		}
+	}
+	if r.inventory.CheckFolders(slices.Sorted(maps.Keys(folders))...) {
+		r.changes++
+	}
 }
 
 func (r *runner) completeUnsentCheck() {

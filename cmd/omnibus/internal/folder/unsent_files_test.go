@@ -14,6 +14,7 @@ func TestLogs_NameAnArchiveOfTextThatWasNeverSeen(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
 			s.add("app.log", "a1\n")
+			s.must(os.Mkdir(s.path("old"), 0o700))
 			s.send("*.log", "--olddir", s.path("old"))
 			s.addNow(name, text)
 			s.addNow("job.log", "j2\n")

@@ -78,11 +78,18 @@ func (r *Reader) recordEncoding(first uint64, form text.UnicodeForm) {
 }
 
 func (r *Reader) recordTablePreamble(first uint64, learned *table.Preamble) {
-	inherited := false
+	var inherited, firstNames bool
 	r.preambles.update(first, func(p *Preamble) {
 		inherited = learned.Inherited && p.Table != nil && !p.Table.Inherited
+		firstNames = learned.Names != nil && p.Table == nil
 		p.Table = learned
 	})
+	if firstNames && r.otherHeader != nil {
+		if name := r.otherHeader(); name != "" {
+			r.notes.add(noteOtherNames, r.LocationOf(first), "the row at %s counts as column names, but "+escapePercent(name)+" begins with another one: "+
+				"if the rotation has removed the header, that row is not sent and the records have wrong names, so give the log a header and a new --resume path")
+		}
+	}
 	if inherited {
 		r.notes.add(noteNamesKept, r.LocationOf(first), "the first row at %s has none of the log's column names, so it counts as data: using those of the previous file; "+
 			"if it is another table, its records are wrong, so give each table its own file name")

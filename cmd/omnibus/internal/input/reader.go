@@ -48,6 +48,8 @@ type Sources struct {
 	// SwapColumnNames, if not nil, is called with the column names of each table. It returns those of the previous one, which another
 	// Reader may have read.
 	SwapColumnNames func([]string) []string
+	// FindOtherHeader, if not nil, is called at the first column names of a followed log. See tail.FindOtherHeader.
+	FindOtherHeader func() string
 	// RecordBytesMax is the maximum size of a record (max.request.size). A longer line is bad input and is never held in
 	// memory. Lines of envelope, csv and tsv may be longer, because these formats need more bytes for the same record.
 	RecordBytesMax int
@@ -99,6 +101,7 @@ type Reader struct {
 	follow       *tail.Follower   // or nil
 	joiner       *multilineJoiner // nil without --record-start
 	preambles    preambleList
+	otherHeader  func() string // Sources.FindOtherHeader
 	done         atomic.Int64
 	total        int64 // bytes to read; -1 if unknown
 
@@ -137,6 +140,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		keyed:        o.KeyPath != "",
 		hasJQ:        o.KeyPath != "" || len(o.HeaderPaths) > 0,
 		follow:       s.Follow,
+		otherHeader:  s.FindOtherHeader,
 		continues:    s.Stream != nil && s.Stream.Continues,
 		followed:     s.isFollowMode() && (s.Stream == nil || !s.Stream.Final),
 		template:     omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},

@@ -171,7 +171,7 @@ func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error)
 		}
 		sources.Files, sources.First, sources.Earlier = j.resume.Files(), j.resume.FirstPositions(), j.resume.File
 		if j.Follow {
-			sources.Seen, sources.Follow = j.resume.RecordRead, j.resume.Follower()
+			sources.Seen, sources.Follow, sources.FindOtherHeader = j.resume.RecordRead, j.resume.Follower(), j.resume.FindOtherHeader
 		} else {
 			sources.SwapColumnNames = j.resume.SwapColumnNames
 		}

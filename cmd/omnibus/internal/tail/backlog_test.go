@@ -236,6 +236,6 @@ func TestAnUnlistableFolderGetsAWarningIfTheLogHadOnlyOneLine(t *testing.T) {
 
 func TestTheFirstStartNamesAMissingOlddir(t *testing.T) {
 	f, told := newFolder(t), []string(nil)
-	ReportOldFiles(Config{Path: f.path, Olddir: f.path + "-old", Notify: collect(&told)})
+	ReportFirstStart(Config{Path: f.path, Olddir: f.path + "-old", Notify: collect(&told)})
 	f.wantMessage(told, "does not exist yet")
 }

@@ -48,6 +48,14 @@ func (r *reader) reportStalled() {
 	case r.isWrittenAfterRotation():
 		r.Notify(fmt.Sprintf("%s is empty, and its logger still writes to the rotated file: have it reopen the log, because its lines are lost "+
 			"once that file is compressed or deleted", r.Path))
+	case r.mayHaveHiddenWriter():
+		r.Notify(fmt.Sprintf("%s has had no line since its last file was compressed: if its logger has not reopened it, lines are missing; "+
+			"logrotate's delaycompress lets omnibus check that, as does running it as the logger's user on Linux", r.Path))
+		if empty := r.finished.emptyLog; empty != nil {
+			reported := *empty
+			reported.Reported = r.sum.Bytes
+			r.finished.setEmptyLog(&reported)
+		}
 	case r.Neighbors != nil:
 		return
 	case idle > unterminatedMax && !r.buffer.keepNULs && !r.endsLine(nil):
@@ -67,6 +75,19 @@ func (r *reader) isWrittenAfterRotation() bool {
 	empty := r.finished.emptyLog
 	return empty != nil && r.plain && r.sum.Bytes > r.known.Bytes && r.born.Before(empty.Born) &&
 		r.info.ModTime().Sub(latest(empty.Modified, empty.Born)) > errorGracePeriod
+}
+
+// mayHaveHiddenWriter reports whether the logger may still write to the file that a compression has deleted, without that being noticed.
+// It is true once for each empty log that follows the file directly.
+func (r *reader) mayHaveHiddenWriter() bool {
+	empty := r.finished.emptyLog
+	if r.plain || !keepsRotatedOpen || r.findsWriters(r.info) {
+		return false
+	}
+	if empty == nil {
+		return r.missing.err != nil
+	}
+	return empty.Reported == 0 && empty.Born.Equal(creationTime(r.Path))
 }
 
 // findReturnedLog returns the file at the path if that is the last one, which has ended, and has unread text. A rotation or the change of

@@ -41,3 +41,29 @@ func TestOpen_ContinuesIfARotationIsUndoneAfterTheEndOfAFile(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_WarnsOnceIfAnotherUserMayWriteToADeletedLog(t *testing.T) {
+	for _, reopened := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.needsUnixRemoval()
+			f.write(2)
+			job := newCron(f)
+			job.otherUser = true
+			job.run()
+			f.tick()
+			f.rename()
+			f.reopen()
+			f.gzip(f.path + ".1")
+			if reopened {
+				f.write(1)
+			} else {
+				_, told := job.run()
+				f.wantMessage(told, "has had no line since its last file was compressed")
+			}
+			if _, told := job.run(); len(told) > 0 {
+				t.Errorf("reopened is %v: got %q", reopened, told)
+			}
+		})
+	}
+}

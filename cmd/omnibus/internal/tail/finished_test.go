@@ -18,6 +18,7 @@ type cron struct {
 	part      SavedFile
 	finished  []FinishedFile
 	inventory InventoryState
+	otherUser bool            // the logger runs as another user
 	text      strings.Builder // all that the runs have sent
 }
 
@@ -31,6 +32,7 @@ func (c *cron) run() (losses []DataLoss, told []string) {
 	c.Helper()
 	f, err := Follow(Config{Path: c.path, ExitAtEnd: true, Finished: c.finished, Inventory: c.inventory, Notify: collect(&told)}, []SavedFile{c.part})
 	c.must(err)
+	f.findsWriters = func(os.FileInfo) bool { return !c.otherUser }
 	for sent := min(c.part.Bytes, int64(c.text.Len())); err == nil; {
 		var r io.ReadCloser
 		if r, err = f.Open(); err != nil {

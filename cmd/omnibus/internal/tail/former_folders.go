@@ -89,15 +89,30 @@ func (s *relatedSearch) searchFormerFolder(folder string, until time.Time) {
 	}
 }
 
-// reportRenamedFolder warns once if the log's own folder may have been renamed and put back since the first start. A change of its
-// permissions looks the same.
-func (f *Follower) reportRenamedFolder() {
-	folder := filepath.Dir(f.resolved)
-	info, err := sysfile.Stat(folder)
-	if err != nil || ChangeTime(info) <= info.ModTime().Add(creationDelay).UnixNano() {
-		return
+// CheckFolders warns once if folders of logs may have been renamed and put back since the first start. A change of their permissions
+// looks the same. It reports whether the state has changed.
+func (v *Inventory) CheckFolders(folders ...string) bool {
+	v.mu.Lock()
+	since, reported := v.state.Since, max(v.state.Since, v.state.FolderChanged)
+	v.mu.Unlock()
+	var changed []string
+	newest := reported
+	for _, folder := range folders {
+		info, err := sysfile.Stat(folder)
+		if err != nil || ChangeTime(info) <= max(reported, info.ModTime().Add(creationDelay).UnixNano()) {
+			continue
+		}
+		if born := creationTime(folder); !born.IsZero() && born.UnixNano() < since {
+			changed, newest = append(changed, folder), max(newest, ChangeTime(info))
+		}
 	}
-	if f.unsent.inventory.recordChange(info, creationTime(folder)) {
-		f.Notify("the folder " + folder + " was renamed or got other attributes: if another folder had its name meanwhile, the lines there may be missing")
+	for _, folder := range changed {
+		v.notify("the folder " + folder + " was renamed or got other attributes: if another folder had its name meanwhile, the lines there may be missing")
 	}
+	if len(changed) > 0 {
+		v.mu.Lock()
+		v.state.FolderChanged = newest
+		v.mu.Unlock()
+	}
+	return len(changed) > 0
 }

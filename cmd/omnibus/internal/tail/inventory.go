@@ -42,6 +42,8 @@ type InventoryState struct {
 	Texts []knownText `json:"texts,omitempty"`
 	// Capacity is the number of texts that are kept. It never shrinks, because a folder may be absent for a while.
 	Capacity int `json:"capacity"`
+	// FolderChanged is the latest change time that CheckFolders has reported.
+	FolderChanged int64 `json:"folder_changed,omitempty"`
 }
 
 // ReadText is the text that was read of a file, and the file's modification time.
@@ -97,18 +99,6 @@ func (v *Inventory) RecordGone(log SavedFile) {
 	if log.Bytes > 0 {
 		v.state.Texts = append(v.state.Texts, knownText{fileVersion: fileVersion{Inode: log.Inode}, Fingerprint: log.Fingerprint})
 	}
-}
-
-// recordChange reports whether a folder that existed at the first start has a later change time, which was not recorded yet.
-func (v *Inventory) recordChange(folder os.FileInfo, born time.Time) (isNew bool) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	change := knownText{fileVersion: fileVersion{Inode: inode(folder), Modified: ChangeTime(folder)}}
-	isNew = !born.IsZero() && born.Before(time.Unix(0, v.state.Since)) && change.Modified > v.state.Since && !slices.Contains(v.state.Texts, change)
-	if isNew {
-		v.state.Texts = append(v.state.Texts, change)
-	}
-	return isNew
 }
 
 // Start records the files of the first start. It does nothing at later starts.

@@ -40,12 +40,14 @@ func (l *LogFolder) withHardLinks(listings *DirCache) *LogFolder {
 	return &linked
 }
 
-// reportHardLinkElsewhere warns if the logger may use another name for the log. Its rotation would leave the old file at the path.
-func (f *Follower) reportHardLinkElsewhere() {
-	info, err := sysfile.Stat(f.Path)
+// ReportHardLinkElsewhere warns if the logger may use another name for the log. Its rotation would leave the old file at the path.
+func ReportHardLinkElsewhere(config Config) {
+	info, err := sysfile.Stat(config.Path)
 	if err != nil || !hasSeveralNames(info) {
 		return
 	}
+	f := newFollower(config)
+	f.resolveSymlinks()
 	siblings := f.listSiblings(func(name string) bool { return name != filepath.Base(f.resolved) })
 	if !slices.ContainsFunc(siblings, (&foundFile{info: info}).isSameFile) {
 		f.Notify(f.Path + " has a hard link in another folder: if it is rotated only there, later lines are missing; use a symbolic link")

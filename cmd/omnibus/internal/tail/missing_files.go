@@ -248,11 +248,14 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 	for i, at := range list {
 		text, _ := f.rotationSuffixOf(filepath.Base(at.name))
 		n := numbersInName(text)
-		if len(n) != 1 || n[0] >= counterMax {
+		if len(n) != 1 || n[0] >= counterMax || i < from && hasStaleNumber(list, i) {
 			numbers[i] = -1
 			continue
 		}
 		numbers[i] = n[0]
+	}
+	if from >= 0 && numbers[from] >= 0 && hasStaleNumber(list, from) && !hasArchiveBefore(list, from) {
+		return list[from].name + " was decompressed, so its number does not show how many rotations have followed, and no older archive is left"
 	}
 	to := slices.IndexFunc(list, next.isSameFile)
 	if log, err := sysfile.Stat(f.Path); to < 0 && err == nil && os.SameFile(log, next.info) {
@@ -276,6 +279,21 @@ func (f *Follower) describeMissingRotation(list []foundFile, from int, next foun
 		}
 	}
 	return ""
+}
+
+// hasStaleNumber reports whether list[i] was decompressed before a later rotation. logrotate renames and deletes only the archives.
+func hasStaleNumber(list []foundFile, i int) bool {
+	at := list[i]
+	return !hasCompressedSuffix(at.name) && creationTime(at.name).After(at.info.ModTime()) && slices.ContainsFunc(list[i+1:], func(later foundFile) bool {
+		return hasCompressedSuffix(later.name) && later.info.ModTime().UnixNano() > lastChange(at.info)
+	})
+}
+
+// hasArchiveBefore reports whether an archive is at least as old as list[i]. Then no later one has expired.
+func hasArchiveBefore(list []foundFile, i int) bool {
+	return slices.ContainsFunc(list, func(at foundFile) bool {
+		return hasCompressedSuffix(at.name) && !at.info.ModTime().After(list[i].info.ModTime())
+	})
 }
 
 // hasSeparateFile reports whether a rotated file with this number is sent as a file of its own, so that listRotated lacks it.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -20,6 +21,12 @@ func FindWriters() (writers []Writer) {
 		}
 	}
 	return writers
+}
+
+// findsWritersOf reports whether FindWriters may inspect the processes of a file's owner.
+func findsWritersOf(info os.FileInfo) bool {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	return os.Geteuid() == 0 || ok && int(stat.Uid) == os.Geteuid()
 }
 
 // writersOf uses few system calls, because a server may have many thousands of descriptors.

@@ -120,6 +120,7 @@ type Follower struct {
 	searchErr                     error                                    // why the last search may have missed a file
 	denied                        error                                    // of a folder that may not be listed, since the last file was opened
 	readDir                       func(name string) ([]os.DirEntry, error) // os.ReadDir, except in tests
+	findsWriters                  func(os.FileInfo) bool                   // findsWritersOf, except in tests
 	reportedNULs                  bool
 	reportedGone                  bool // the caller has reported that the last file is missing
 	keepNULs                      bool
@@ -189,7 +190,7 @@ func newFollower(config Config) *Follower {
 	if config.Interrupted == nil {
 		config.Interrupted = func() error { return nil }
 	}
-	f := &Follower{Config: config, readDir: os.ReadDir, closed: make(chan struct{})}
+	f := &Follower{Config: config, readDir: os.ReadDir, findsWriters: findsWritersOf, closed: make(chan struct{})}
 	f.restoreFinished(config.Finished)
 	return f
 }

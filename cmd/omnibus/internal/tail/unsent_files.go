@@ -38,7 +38,7 @@ func (f *Follower) startInventory() {
 	if f.Inventory.Capacity == 0 {
 		f.unsent.inventory.Start(f.relatedFiles())
 	}
-	f.reportRenamedFolder() // before a bookmark in that folder changes its times
+	f.unsent.inventory.CheckFolders(filepath.Dir(f.resolved)) // before a bookmark in that folder changes its times
 }
 
 // StartInventory returns Config.Inventory for a log that does not exist yet.
@@ -46,19 +46,6 @@ func StartInventory(config Config) InventoryState {
 	f := newFollower(config)
 	f.startInventory()
 	return f.InventoryState()
-}
-
-// ReportOldFiles names the rotated files of a log at its first start, and warns if later ones may not be found.
-func ReportOldFiles(config Config) {
-	f := newFollower(config)
-	f.resolveSymlinks()
-	if message := OldFilesMessage(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), f.isOwnFile, f.Path); message != "" {
-		f.Notify(message)
-	}
-	f.reportHardLinkElsewhere()
-	if _, err := os.Stat(f.Olddir); f.Olddir != "" && os.IsNotExist(err) {
-		f.Notify(fmt.Sprintf("--olddir %s does not exist yet: if it is misspelt, rotated files are not found", f.Olddir))
-	}
 }
 
 // OldFilesMessage returns the warning about the rotated files of a first start, or "". It is needed because earlier starts may have left
@@ -123,7 +110,7 @@ func (f *Follower) listRelatedFilesIfDue(last bool) (files []RelatedFile, due bo
 
 // reportUnsentFiles must be called at the end of the log.
 func (f *Follower) reportUnsentFiles(files []RelatedFile) {
-	f.reportRenamedFolder()
+	f.unsent.inventory.CheckFolders(filepath.Dir(f.resolved))
 	isAtEnd := sync.OnceValue(func() bool {
 		search := f.silentCopy()
 		return search.isStillAtEnd() && search.searchErr == nil

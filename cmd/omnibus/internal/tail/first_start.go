@@ -1,0 +1,56 @@
+package tail
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+)
+
+// ReportFirstStart names the rotated files of a log at its first start, and warns if later ones may not be found.
+func ReportFirstStart(config Config) {
+	f := newFollower(config)
+	f.resolveSymlinks()
+	if message := OldFilesMessage(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), f.isOwnFile, f.Path); message != "" {
+		f.Notify(message)
+	}
+	ReportHardLinkElsewhere(config)
+	ReportMissingOlddir(f.Olddir, f.Notify)
+}
+
+// ReportMissingOlddir warns if olddir is set and does not exist.
+func ReportMissingOlddir(olddir string, notify func(string)) {
+	if _, err := os.Stat(olddir); olddir != "" && os.IsNotExist(err) {
+		notify(fmt.Sprintf("--olddir %s does not exist yet: if it is misspelt, rotated files are not found", olddir))
+	}
+}
+
+// FindOtherHeader returns the name of the rotated file before first if their first lines differ, and else "". first is the first file
+// that is read of a log.
+func FindOtherHeader(config Config, first SavedFile) (name string) {
+	config.Notify = func(string) {}
+	f := newFollower(config)
+	f.resolveSymlinks()
+	f.untilUndisturbed(func() error {
+		files := slices.DeleteFunc(f.listRotated(), func(at foundFile) bool { return !IsCopyName(at.name, f.resolved, true) || at.isEmpty() })
+		files = append(files, foundFile{name: f.Path})
+		i := slices.IndexFunc(files, func(at foundFile) bool {
+			return at.name == f.Path || at.hasPrefix(new(first.head())) && (first.Bytes > 0 || at.info.ModTime().After(first.Since))
+		})
+		if name = ""; i > 0 && files[i-1].firstLine() != files[i].firstLine() {
+			name = files[i-1].name
+		}
+		return nil
+	})
+	return name
+}
+
+// firstLine returns up to headBytes of the first line, or "" if that cannot be read.
+func (at *foundFile) firstLine() (line string) {
+	at.withContent(func(text io.Reader) error {
+		line, _ = bufio.NewReader(io.LimitReader(text, headBytes)).ReadString('\n')
+		return nil
+	})
+	return line
+}
