@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -103,8 +104,14 @@ func (s *site) run(pattern string, flags ...string) clitest.Result {
 	if !s.keepsLateCreation {
 		result.Err = lateCreation.ReplaceAllString(result.Err, "")
 	}
+	if runtime.GOOS != "linux" {
+		result.Err = hiddenWriter.ReplaceAllString(result.Err, "")
+	}
 	return result
 }
+
+// hiddenWriter matches the warning of systems on which the writers of a deleted file cannot be found.
+var hiddenWriter = regexp.MustCompile(`.*has had no line since.*\n`)
 
 // lateCreation matches the warning that a slow run causes, if it is between a rotation and the next log.
 var lateCreation = regexp.MustCompile(`.*if another log existed in between.*\n`)

@@ -84,8 +84,8 @@ func (r *reader) mayHaveHiddenWriter() bool {
 	if r.plain || !keepsRotatedOpen || r.findsWriters(r.info) {
 		return false
 	}
-	if empty == nil {
-		return r.missing.err != nil
+	if empty == nil { // a spool's file may be compressed when it is complete
+		return r.missing.err != nil && (r.Neighbors == nil || MayBeActiveLog(r.Path, r.info.ModTime()))
 	}
 	return empty.Reported == 0 && empty.Born.Equal(creationTime(r.Path))
 }

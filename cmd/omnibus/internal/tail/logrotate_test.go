@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -166,7 +167,8 @@ func liveWithLogrotate(t *testing.T, r *rotated, seed uint64) {
 	uncertain := strings.HasPrefix(r.settings, "renamecopy") && !slices.Contains(strings.Split(r.settings, ", "), "create")
 	told = slices.DeleteFunc(told, func(text string) bool {
 		touched := strings.Contains(text, "is still empty, but was truncated or touched") // by date
-		return touched || strings.Contains(text, "NULs") || uncertain && strings.Contains(text, "treated as the same log")
+		hiddenWriter := runtime.GOOS != "linux" && strings.Contains(text, "has had no line since")
+		return touched || hiddenWriter || strings.Contains(text, "NULs") || uncertain && strings.Contains(text, "treated as the same log")
 	})
 	if got := strings.Join(slices.Concat(done, texts), ""); got != r.written.String() || len(told) > 0 {
 		t.Errorf("%d bytes were read, want %d; told %q", len(got), r.written.Len(), told)
