@@ -40,6 +40,24 @@ type pendingFile struct {
 	head           tail.Fingerprint
 	// passive means that only a change of the file or its log can end the wait.
 	passive bool
+	// unreadable is the error of an archive that waits because its original may still be being compressed.
+	unreadable error
+}
+
+// hasFailed reports whether the file is an unreadable archive that is no longer being written.
+func (c *pendingFile) hasFailed() bool {
+	return c.unreadable != nil && max(time.Since(c.changed), time.Since(c.time())) > unsettledMax
+}
+
+// reportFailedArchives returns the paths of such files. They get no entry, which might send a part of the original again.
+func (r *runner) reportFailedArchives() (paths []string) {
+	for path, c := range r.waiting {
+		if c.hasFailed() {
+			paths = append(paths, path)
+			r.notifyOnce(fmt.Sprintf("%s is not sent: %v; if an interrupted compression has left it, delete it", path, c.unreadable))
+		}
+	}
+	return paths
 }
 
 // matchRotatedFile reports whether a file needs no entry of its own, or none yet.
@@ -54,7 +72,7 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		return false
 	}
 	c := a.updatePendingFile(f, logs[0].Path)
-	if c.passive = false; !a.isReadyToMatch(f, c, logs) {
+	if c.passive, c.unreadable = false, nil; !a.isReadyToMatch(f, c, logs) {
 		a.waiting[f.path] = c
 		return true
 	}
@@ -64,7 +82,9 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 	}
 	known, err := a.matchByContent(f, logs)
 	if err == errChanged || err != nil && a.isBeingCompressed(f) {
-		c.passive, a.waiting[f.path] = err != errChanged, c
+		if a.waiting[f.path] = c; err != errChanged {
+			c.passive, c.unreadable = true, err
+		}
 		return true
 	}
 	if !known && err == nil && a.trackRecreatedLog(f, logs) {

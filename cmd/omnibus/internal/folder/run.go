@@ -237,6 +237,7 @@ func (r *runner) scan(relist bool) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.reportFailedArchives()
 	r.checkWatches() // a watched file may match again
 }
 
@@ -305,7 +306,7 @@ func (r *runner) needsSession(e *fileEntry) bool {
 
 func (r *runner) hasActiveCandidates() bool {
 	for _, c := range r.waiting {
-		if !c.passive {
+		if !c.passive || c.unreadable != nil && !c.hasFailed() {
 			return true
 		}
 	}
@@ -407,7 +408,7 @@ func (r *runner) notifyOnce(text string) {
 }
 
 func (r *runner) result() Result {
-	result := Result{Files: len(r.view.matched), Failed: slices.Collect(maps.Keys(r.problems)), Missing: r.losses, Gone: r.unchecked}
+	result := Result{Files: len(r.view.matched), Failed: slices.AppendSeq(r.reportFailedArchives(), maps.Keys(r.problems)), Missing: r.losses, Gone: r.unchecked}
 	for _, e := range r.entries {
 		if r.closeIdleFile(e); e.failure != "" {
 			result.Failed = append(result.Failed, e.Path)

@@ -3,6 +3,7 @@ package folder_test
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 )
@@ -23,4 +24,17 @@ func TestSpool_NamesAnUnreadFileThatWasMovedWithTheSentOnes(t *testing.T) {
 			s.send("order*.txt")
 		})
 	}
+}
+
+func TestSpool_AnUnreadableArchiveBesideAFileOfItsNameFails(t *testing.T) {
+	s := newSite(t)
+	s.add("orders.txt", "1\n")
+	packed := gzipped(numbered("a"))
+	s.add("orders.txt.gz", packed[:len(packed)/2])
+	if result := s.run(""); result.Code != 4 || !strings.Contains(result.Err, "orders.txt.gz is not sent") {
+		t.Errorf("%+v", result)
+	}
+	s.remove("orders.txt.gz")
+	s.send("")
+	s.has("1")
 }
