@@ -61,7 +61,7 @@ func TestFlagsOfDeliveryHoldOrAreRefused(t *testing.T) {
 func TestTheStrongerOfTwoSourcesOfSettingsHolds(t *testing.T) {
 	t.Parallel()
 	in, all := "a\n", []string{`-="a"`}
-	reach := map[string]string{"reach": "bootstrap.servers={b}\n", "wrong": "bootstrap.servers=127.0.0.1:1\nmax.block.ms=200\n"}
+	reach := map[string]string{"reach": "bootstrap.servers={b}\n", "wrong": "bootstrap.servers=127.0.0.1:1\n"}
 	runTable(t, []row{
 		{name: "no cluster", line: "produce {t}", in: in, code: 1, stderr: []string{"--brokers", "OMNIBUS_BROKERS", "--config", "--embedded", "-X"}},
 		{name: "brokers", line: "produce {t} --brokers {b}", in: in, want: all},
