@@ -189,3 +189,20 @@ func TestFollow_WarnsOfARecordThatKeepsGrowingWithoutAnEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestFollow_ReportsNoLossForDeletedLogsThatItHasFinished(t *testing.T) {
+	values, messages := followSimulated(t, func(s *site, free func()) {
+		free()
+		s.addNow("app.log", "w\n")
+		time.Sleep(time.Second)
+		for _, line := range []string{"x\n", "y\n", "z\n"} {
+			s.addNow("app.log", line)
+			s.remove("app.log")
+			s.addNow("app.log", "")
+			time.Sleep(8 * time.Second)
+		}
+	})
+	if !strings.Contains(values, "x y z") || strings.Contains(messages, "are not sent") {
+		t.Errorf("sent %q, and said %q", values, messages)
+	}
+}

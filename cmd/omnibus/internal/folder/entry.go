@@ -214,6 +214,7 @@ func (r *runner) keepFileOpen(e *fileEntry) {
 	}
 	e.held, e.heldStamp = file, fileStatOf(info)
 	r.descriptors--
+	r.removeWatch(watchKey{e.Path, e.Part.Inode}) // it would report the lines that this entry sends
 }
 
 func (r *runner) closeIdleFile(e *fileEntry) {

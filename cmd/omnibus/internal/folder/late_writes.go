@@ -19,6 +19,14 @@ func (r *runner) addWatch(watch *tail.LateWriteWatch) {
 	r.watches[key], r.descriptors = watch, r.descriptors-1
 }
 
+func (r *runner) removeWatch(key watchKey) {
+	if watch := r.watches[key]; watch != nil {
+		watch.Close()
+		delete(r.watches, key)
+		r.descriptors++
+	}
+}
+
 // watchKey identifies a watched file. Its inode number is not reused while it is open.
 type watchKey struct {
 	name  string
