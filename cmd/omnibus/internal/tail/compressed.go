@@ -119,6 +119,15 @@ func (f *Follower) checkCompressionInProgress() bool {
 	return f.compressing.checkIncomplete(f.next[:1])
 }
 
+// wasIncompleteArchive reports whether a successor is an archive that has grown since it was opened.
+func (r *reader) wasIncompleteArchive() bool {
+	if r.plain || r.resumed || r.bytesRead() == 0 || r.last.gone {
+		return false
+	}
+	now, err := r.file.Stat()
+	return err == nil && now.Size() > r.info.Size()
+}
+
 // cachedCopy is the copy or compressed form of a file. It is remembered, because reading it again at each check would keep a
 // processor busy.
 type cachedCopy struct {

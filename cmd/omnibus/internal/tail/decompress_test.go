@@ -3,7 +3,10 @@ package tail
 import (
 	"io"
 	"os"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestDecompress_FailsIfTruncationHasRemovedText(t *testing.T) {
@@ -28,4 +31,29 @@ func TestDecompress_FailsIfTruncationHasRemovedText(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFollow_DoesNotResendAnArchiveThatWasIncompleteAtFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.needsUnixRemoval()
+		f.write(3000)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(time.Second)
+		f.tick()
+		f.rename()
+		f.gzip(f.path + ".1")
+		archive, err := os.ReadFile(f.path + ".1.gz")
+		f.must(err)
+		f.must(os.WriteFile(f.path+".1.gz", archive[:len(archive)/2], 0o600))
+		f.reopen()
+		f.write(1)
+		time.Sleep(2 * time.Second)
+		f.must(os.WriteFile(f.path+".1.gz", archive, 0o600))
+		time.Sleep(2 * errorGracePeriod)
+		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() || len(p.told) > 0 {
+			t.Errorf("read %d files, and told %q", len(texts), p.told)
+		}
+	})
 }

@@ -261,6 +261,11 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 					r.file.Close()
 					return nil, f.cause
 				}
+				if r.wasIncompleteArchive() { // it may now be recognized as the last file
+					r.file.Close()
+					f.next = f.next[1:]
+					continue
+				}
 				f.reportRepeatedText(f.next[0])
 				f.reportOlderSuccessor(f.next[0])
 				f.reportEditedWithBackup(f.next[0])
