@@ -151,10 +151,13 @@ func (f *File) startFollower() error {
 	}
 	switch {
 	case ok && (f.work.Follow.Resend || gone.Expired):
-		return f.resumeAfterDeletedFile(gone)
+		err = f.resumeAfterDeletedFile(gone)
 	case ok:
-		return fmt.Errorf("%w%s; if it was moved to another folder, specify that with --olddir, and give it a rotated name if it has none; --on-doubt again continues with the next newer file, %s",
+		err = fmt.Errorf("%w%s; if it was moved to another folder, specify that with --olddir, and give it a rotated name if it has none; --on-doubt again continues with the next newer file, %s",
 			err, f.describeSentLines(gone.Part), duplicatesWarning)
+	}
+	if ok && err != nil && gone.Writer != "" { // a follower would report it
+		f.work.Follow.Notify(gone.Writer)
 	}
 	return err
 }

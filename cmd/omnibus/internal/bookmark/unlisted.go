@@ -104,6 +104,8 @@ func (p *planner) reportUnlistedFiles() {
 		if message := tail.OldFilesMessage(files, nil); message != "" {
 			p.warnings = append(p.warnings, message)
 		}
+		logs := slices.DeleteFunc(slices.Clone(p.work.Files), func(name string) bool { return !tail.MayBeActiveLog(name, time.Now()) })
+		tail.ReportOtherOwner(logs, inventory.Notify)
 	}
 	inventory.Start(files)
 	inventory.Check(files, texts, func(string) bool { return true })

@@ -3,6 +3,7 @@ package folder
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -256,6 +257,17 @@ func (r *runner) reportOldFiles() {
 	if message := tail.OldFilesMessage(files, r.selection.includes, links...); message != "" {
 		r.Notify(message)
 	}
+}
+
+// reportOtherOwner checks the logs of a first run that ends by itself.
+func (r *runner) reportOtherOwner() {
+	if r.runsForever() {
+		return
+	}
+	logs := slices.DeleteFunc(slices.Sorted(maps.Keys(r.byPath)), func(path string) bool {
+		return !r.Follow && !tail.MayBeActiveLog(path, r.byPath[path].now.time())
+	})
+	tail.ReportOtherOwner(logs, r.Notify)
 }
 
 // reportChangedKey must be called before lines are stored.

@@ -136,6 +136,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		r.changes, r.urgent = r.changes+1, true
 		r.reportEarlierJournal()
 		r.reportOldFiles()
+		r.reportOtherOwner()
 		tail.ReportMissingOlddir(r.Olddir, r.Notify)
 		r.reportSkippedText()
 	}

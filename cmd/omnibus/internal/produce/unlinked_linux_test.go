@@ -103,3 +103,17 @@ func TestResume_WarnsOfLinesInAFileThatWasMovedAway(t *testing.T) {
 		"one log without rotation": withoutRotation("app.log --follow --exit-at-end --on-doubt again"), "a pattern without rotation": withoutRotation("{d}/*.lo?"),
 	})
 }
+
+func TestResume_NamesTheWriterOfADeletedLogWhenItStops(t *testing.T) {
+	runLogs(t, map[string]func(*logs){"deleted": func(l *logs) {
+		const args = "app.log --follow --exit-at-end"
+		l.add("app.log", 5)
+		logger, descriptor := l.openInChild("app.log", os.O_WRONLY|os.O_APPEND)
+		l.send(args, 0)
+		l.remove("app.log")
+		_, err := logger.WriteString("late\n")
+		l.must(err)
+		l.write("app.log", "")
+		l.send(args, 1, descriptor)
+	}})
+}

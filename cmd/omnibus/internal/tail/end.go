@@ -50,7 +50,7 @@ func (r *reader) reportStalled() {
 			"once that file is compressed or deleted", r.Path))
 	case r.mayHaveHiddenWriter():
 		r.Notify(fmt.Sprintf("%s has had no line since its last file was compressed: if its logger has not reopened it, lines are missing; "+
-			"logrotate's delaycompress lets omnibus check that, as does running it as the logger's user on Linux", r.Path))
+			hiddenWriterAdvice, r.Path))
 		if empty := r.finished.emptyLog; empty != nil {
 			reported := *empty
 			reported.Reported = r.sum.Bytes
@@ -78,7 +78,7 @@ func (r *reader) isWrittenAfterRotation() bool {
 }
 
 // mayHaveHiddenWriter reports whether the logger may still write to the file that a compression has deleted, without that being noticed.
-// It is true once for each empty log that follows the file directly.
+// If an empty log follows the file, it is true only once.
 func (r *reader) mayHaveHiddenWriter() bool {
 	empty := r.finished.emptyLog
 	if r.plain || !keepsRotatedOpen || r.findsWriters(r.info) {
@@ -87,7 +87,7 @@ func (r *reader) mayHaveHiddenWriter() bool {
 	if empty == nil { // a spool's file may be compressed when it is complete
 		return r.missing.err != nil && (r.Neighbors == nil || MayBeActiveLog(r.Path, r.info.ModTime()))
 	}
-	return empty.Reported == 0 && empty.Born.Equal(creationTime(r.Path))
+	return empty.Reported == 0
 }
 
 // findReturnedLog returns the file at the path if that is the last one, which has ended, and has unread text. A rotation or the change of

@@ -54,7 +54,12 @@ func TestFollow_WarnsOnceIfAnotherUserMayWriteToADeletedLog(t *testing.T) {
 			f.tick()
 			f.rename()
 			f.reopen()
-			f.gzip(f.path + ".1")
+			job.run()
+			f.tick()
+			f.shift(false) // as with delaycompress
+			f.rename()
+			f.reopen()
+			f.gzip(f.path + ".2")
 			if reopened {
 				f.write(1)
 			} else {

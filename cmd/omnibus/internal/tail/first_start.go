@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // ReportFirstStart names the rotated files of a log at its first start, and warns if later ones may not be found.
@@ -17,6 +20,22 @@ func ReportFirstStart(config Config) {
 	}
 	ReportHardLinkElsewhere(config)
 	ReportMissingOlddir(f.Olddir, f.Notify)
+	if f.ExitAtEnd {
+		ReportOtherOwner([]string{f.Path}, f.Notify)
+	}
+}
+
+const hiddenWriterAdvice = "to have that noticed, keep --follow running, or run omnibus as the logger's user on Linux"
+
+// ReportOtherOwner warns if one of the logs belongs to a user whose open files a later run cannot inspect.
+func ReportOtherOwner(logs []string, notify func(string)) {
+	for _, path := range logs {
+		if info, err := sysfile.Stat(path); runtime.GOOS == "linux" && err == nil && !findsWritersOf(info) {
+			notify(path + " belongs to another user: if its logger ever keeps writing to a deleted file, lines may be missing without a further warning; " +
+				hiddenWriterAdvice)
+			return
+		}
+	}
 }
 
 // ReportMissingOlddir warns if olddir is set and does not exist.

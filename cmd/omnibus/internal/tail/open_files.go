@@ -84,6 +84,19 @@ func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent
 	return files
 }
 
+// describeWriterOf returns the warning about a process that has added text to a file that is gone, or "".
+func (f *Follower) describeWriterOf(gone *SavedFile) string {
+	for _, w := range f.unsent.writers {
+		if number, _ := w.details(); number != gone.Inode && !w.deleted {
+			continue
+		}
+		if at := (foundFile{name: w.descriptor, info: w.stat()}); at.info != nil && at.info.Size() > gone.Bytes && at.hasPrefix(&gone.Fingerprint) {
+			return w.warning()
+		}
+	}
+	return ""
+}
+
 func (w *Writer) wasIn(folder string) bool {
 	parent, err := sysfile.Stat(filepath.Join(w.root, filepath.Dir(w.path)))
 	return err == nil && isFileAt(parent, folder)

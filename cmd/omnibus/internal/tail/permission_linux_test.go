@@ -164,3 +164,17 @@ func TestFollower_NamesAFolderBetweenTwoTargetsThatItMayNotList(t *testing.T) {
 	_, messages := job.run()
 	f.wantMessage(messages, denied+": permission denied")
 }
+
+func TestReportOtherOwner(t *testing.T) {
+	f := newFolder(t)
+	var told []string
+	if ReportOtherOwner([]string{f.path}, collect(&told)); len(told) > 0 {
+		t.Errorf("the owner got %q", told)
+	}
+	if os.Geteuid() == 0 {
+		f.must(syscall.Seteuid(65534))
+		defer syscall.Seteuid(0)
+	}
+	ReportOtherOwner([]string{"/"}, collect(&told))
+	f.wantMessage(told, "belongs to another user")
+}

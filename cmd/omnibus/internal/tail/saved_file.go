@@ -54,6 +54,8 @@ type FileGoneError struct {
 	SamePrefix string
 	// Denied is the error of a folder that may have the file, but may not be listed. It is nil if there is none.
 	Denied error
+	// Writer is the warning about a process that still writes to the file. It is empty if none is known.
+	Writer string
 	// Expired reports whether the file was read to its end after its rotation, was not seen to grow since, and is nowhere nearby.
 	// A rotation of empty logs deletes the last file with lines in this way.
 	Expired bool

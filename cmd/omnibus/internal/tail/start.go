@@ -76,6 +76,7 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 func (f *Follower) newFileGoneError(saved *SavedFile, index int) *FileGoneError {
 	e := &FileGoneError{Path: f.Path, From: saved.Bytes, Part: index, Unsupported: f.findUnsupportedArchive(saved), SamePrefix: f.findSamePrefix(saved)}
 	e.Denied = f.denied // the searches above may set it
+	e.Writer = f.describeWriterOf(saved)
 	if empty := f.finished.emptyLog; e.Unsupported == "" && e.SamePrefix == "" && e.Denied == nil {
 		e.Expired = saved.End > 0 || empty != nil && empty.PreviousBytes == saved.Bytes
 	}
