@@ -206,3 +206,21 @@ func TestFollow_ReportsNoLossForDeletedLogsThatItHasFinished(t *testing.T) {
 		t.Errorf("sent %q, and said %q", values, messages)
 	}
 }
+
+func TestFollow_WarnsOfEachWaitingVersionWithTheSameInode(t *testing.T) {
+	values, messages := followSimulated(t, func(s *site, free func()) {
+		s.add("a.txt", "a\n")
+		s.add("b.txt", "1\n")
+		time.Sleep(5 * time.Second)
+		s.remove("b.txt")
+		for _, text := range []string{"2\n", "3\n", "4\n"} {
+			s.must(os.WriteFile(s.path("b.txt"), nil, 0o600))
+			s.add("b.txt", text)
+			time.Sleep(2 * time.Second)
+		}
+		free()
+	})
+	if values != "a 1 4" || strings.Count(messages, "while it waited") != 2 {
+		t.Errorf("stored %q with the messages %q", values, messages)
+	}
+}

@@ -33,10 +33,11 @@ type fileEntry struct {
 	timeLimit int64  // see limitTimesByDates; 0 for none
 
 	now      pathState
-	changed  time.Time // when now last changed
-	changing time.Time // since when it has changed without a pause of settleTime
-	last     fileStat  // the last now that had a file
-	caughtUp time.Time // all that the log had at this time is stored
+	changed  time.Time      // when now last changed
+	changing time.Time      // since when it has changed without a pause of settleTime
+	last     fileStat       // the last now that had a file
+	version  *unreadVersion // of now, or nil
+	caughtUp time.Time      // all that the log had at this time is stored
 	// held is the open file, so that it can be finished if it is deleted. It is nil on Windows, and if descriptors are scarce.
 	held        *os.File
 	heldStamp   fileStat
@@ -239,7 +240,7 @@ func (e *fileEntry) pollPath() (same bool) {
 		now = e.heldStamp
 	} else if now != (fileStat{}) {
 		info, err := sysfile.Stat(e.Path)
-		if err != nil || tail.Inode(info) != now.Inode {
+		if err != nil || tail.Inode(info) != now.Inode || e.hasUnreadVersion() && fileStatOf(info) != now {
 			return false
 		}
 		now = fileStatOf(info)

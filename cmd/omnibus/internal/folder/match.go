@@ -125,7 +125,7 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 			e.Compressed = tail.IsCompressed(f.path)
 		}
 	}
-	a.reportUnreadVersion(e, now)
+	a.trackUnreadVersion(e, now)
 	e.recordPathState(now)
 	e.single = a.isUnfollowable(e) || a.looksRotated(e.Path) && !a.isLiveInstance(e.progress) && !a.hasOwnRotatedFile(e.Path)
 	if e.renamed = ""; !e.single && e.Part.Inode != now.Inode && e.Seen != now {

@@ -308,15 +308,6 @@ func (r *runner) isSettled(e *fileEntry) bool {
 	return settled
 }
 
-// reportUnreadVersion warns if a path loses a file while an earlier one still waits for its session. No follower has seen it.
-func (a *fileMatcher) reportUnreadVersion(e *fileEntry, now pathState) {
-	if old := e.now; !e.running && old.Size > 0 && old.Inode != e.Part.Inode && old.Inode != now.Inode && old.fileStat != e.Seen.fileStat &&
-		old.Rotated == now.Rotated && a.byPath[e.Path] == e && (e.queued || e.after != nil) && !a.matchesInode(old.Inode) {
-		a.Notify(fmt.Sprintf("%s had %d unread bytes at %s, and was replaced or removed while it waited: they may be missing",
-			e.Path, old.Size, old.time().Format(time.RFC3339)))
-	}
-}
-
 // reportDanglingLinks names the matching links that have never had a target. It must be called with runner.mu held.
 func (r *runner) reportDanglingLinks(v *folderSnapshot) {
 	for _, link := range v.dangling {

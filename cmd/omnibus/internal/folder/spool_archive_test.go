@@ -1,6 +1,7 @@
 package folder_test
 
 import (
+	"archive/zip"
 	"fmt"
 	"os"
 	"strings"
@@ -35,6 +36,21 @@ func TestSpool_AnUnreadableArchiveBesideAFileOfItsNameFails(t *testing.T) {
 		t.Errorf("%+v", result)
 	}
 	s.remove("orders.txt.gz")
+	s.send("")
+	s.has("1")
+}
+
+func TestSpool_ASentZipFileMayBeDeleted(t *testing.T) {
+	s := newSite(t)
+	var packed strings.Builder
+	archive := zip.NewWriter(&packed)
+	file, err := archive.Create("orders.txt")
+	s.must(err)
+	fmt.Fprintln(file, "1")
+	s.must(archive.Close())
+	s.add("orders.zip", packed.String())
+	s.send("")
+	s.remove("orders.zip")
 	s.send("")
 	s.has("1")
 }

@@ -84,9 +84,10 @@ func IsCompressed(name string) bool {
 
 // staticFileReader is a file that is read to its end, without regard to rotations.
 type staticFileReader struct {
-	file *os.File
-	text io.Reader
-	part SavedFile
+	file            *os.File
+	text            io.Reader
+	part            SavedFile
+	unpacked, ended bool
 }
 
 // OpenStatic returns the text of an open file from its beginning. If unpack is set, it is decompressed as its name says. Close closes
@@ -95,7 +96,7 @@ func OpenStatic(file *os.File, unpack bool) File {
 	o := &staticFileReader{file: file, text: AppendOnly(file)}
 	file.Seek(0, io.SeekStart)
 	if unpack && hasCompressedSuffix(file.Name()) {
-		o.text = decompress(file, file.Name())
+		o.text, o.unpacked = decompress(file, file.Name()), true
 	}
 	if info, err := file.Stat(); err == nil {
 		o.part.LocationHints = LocationHints{Since: info.ModTime(), Inode: inode(info), Born: creationTimeOfOpen(file)}
@@ -107,6 +108,7 @@ func OpenStatic(file *os.File, unpack bool) File {
 func (o *staticFileReader) Read(p []byte) (int, error) {
 	n, err := o.text.Read(p)
 	o.part.Add(p[:n])
+	o.ended = o.unpacked && err == io.EOF // package zip does not move the offset
 	return n, err
 }
 
@@ -114,7 +116,7 @@ func (o *staticFileReader) Read(p []byte) (int, error) {
 func (o *staticFileReader) Position() Position {
 	info, _ := o.file.Stat()
 	at, _ := o.file.Seek(0, io.SeekCurrent)
-	return Position{o.part, info, info != nil && info.Size() > at}
+	return Position{o.part, info, info != nil && info.Size() > at && !o.ended}
 }
 
 // Close closes the file and its decompressor.
