@@ -39,6 +39,7 @@ func (f *File) planInputs() error {
 		return err
 	}
 	p.reportLostEnds()
+	p.reportQuietLogs()
 	if err := p.checkFileIsNew(); err != nil {
 		return err
 	}

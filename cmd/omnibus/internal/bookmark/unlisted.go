@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Only the listed files are read. This file warns of lines that a rotation or a changed list may leave out.
@@ -150,8 +151,49 @@ func (p *planner) reportEmptyLogs() {
 	}
 }
 
+// reportQuietLogs checks the rotations of the listed logs that were empty, absent or only a header at the last run. Like
+// reportLostEnds, it must precede checkFileIsNew.
+func (p *planner) reportQuietLogs() {
+	lastRun, err := os.Stat(p.path)
+	if err != nil || p.work.Follow != nil {
+		return
+	}
+	lines, rotated := make(map[string]uint64), make(map[string]time.Time)
+	for _, in := range p.state.allInputs() {
+		if in.Gone {
+			continue
+		}
+		lines[in.Name] = in.Lines
+		for _, source := range tail.RotationSources(filepath.Base(in.Name)) {
+			if log := filepath.Join(filepath.Dir(in.Name), source.Name); in.Modified.After(rotated[log]) && tail.IsCopyName(in.Name, log, true) {
+				rotated[log] = in.Modified
+			}
+		}
+	}
+	for _, file := range p.files {
+		count, known := lines[file.name]
+		if count > 1 || !file.info.ModTime().After(lastRun.ModTime()) {
+			continue
+		}
+		born, lastRotation := sysfile.CreationTime(file.name), rotated[filepath.Clean(file.name)]
+		if !known && lastRotation.IsZero() && (born.IsZero() || born.After(lastRun.ModTime())) { // a new file of a spool
+			continue
+		}
+		config := tail.Config{Path: file.name, Notify: p.warnOnce}
+		if tail.ReportGapSince(config, lastRun.ModTime(), !born.IsZero() && lastRotation.After(born)); !known {
+			tail.ReportLateCreation(config, lastRun.ModTime())
+		}
+	}
+}
+
+func (p *planner) warnOnce(text string) {
+	if !slices.Contains(p.warnings, text) {
+		p.warnings = append(p.warnings, text)
+	}
+}
+
 func (p *planner) reportRotation(in *inputFile) {
-	config := tail.Config{Path: in.Name, Notify: func(text string) { p.warnings = append(p.warnings, text) }}
+	config := tail.Config{Path: in.Name, Notify: p.warnOnce}
 	tail.ReportListedRotation(config, in.lastListed(), in.Modified, func(name string) bool {
 		path := canonicalPath(name)
 		return p.hasOtherUse(path) || slices.ContainsFunc(p.files, func(file *argumentFile) bool { return canonicalPath(file.name) == path })

@@ -46,6 +46,8 @@ type FinishedFile struct {
 	Newest bool `json:"newest,omitempty"`
 	// LastRotation is the latest modification time of that log and its rotated files.
 	LastRotation time.Time `json:"last_rotation,omitzero"`
+	// HadCopies is set if one of those was written after the log's creation, as with copytruncate.
+	HadCopies bool `json:"had_copies,omitempty"`
 
 	at      foundFile // where this process last saw it
 	ignored bool      // this process has reported it, or has not found it

@@ -27,6 +27,16 @@ func (f *Follower) checkCreationTimes(next foundFile) {
 	})
 }
 
+// ReportLateCreation is checkCreationTimes for a log that is not followed, and was absent at a time.
+func ReportLateCreation(config Config, absent time.Time) {
+	f := newFollower(config)
+	list := f.listRotated()
+	older := slices.DeleteFunc(slices.Clone(list), func(at foundFile) bool { return at.info.ModTime().After(absent) })
+	if creationTime(f.Path).After(absent) {
+		f.reportLateCreation(list, len(older)-1, foundFile{name: f.Path})
+	}
+}
+
 // reportLateCreation warns if next, or a file between list[from] and it, was created long after the rotation of its predecessor.
 func (f *Follower) reportLateCreation(list []foundFile, from int, next foundFile) {
 	if to := slices.IndexFunc(list, next.isSameFile); to >= 0 {

@@ -97,7 +97,7 @@ func stepBetween(from, to string) (step nameStep) {
 	}
 	a, b := numbersInName(filepath.Base(trimCompressedSuffix(from))), numbersInName(filepath.Base(trimCompressedSuffix(to)))
 	date := slices.IndexFunc(a, isDateNumber)
-	if len(a) != len(b) || date < 0 {
+	if len(a) != len(b) || date < 0 || !isDateNumber(b[date]) {
 		return nameStep{}
 	}
 	for i := range a {

@@ -47,7 +47,7 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 			sign = f.confirmMissingFiles(func() string {
 				return cmp.Or(f.detectGapAfterLast(next), f.detectMissingDate(next), f.describeChangedFile(next))
 			})
-		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil) && !f.wasEmptyLog(next) && f.hasLeft(f.last) {
+		} else if !reported && (next.name != f.Path || f.finished.newestEmpty == nil || f.finished.newestEmpty.Size > 0) && !f.wasEmptyLog(next) && f.hasLeft(f.last) {
 			// A log that existed for less than a second is not observed. checkNewestEmptyLog covers a quiet one.
 			f.untilUndisturbed(func() error { sign = f.detectGapAfterLast(next); return nil })
 		} else if !reported && f.bytesRead() > 0 && indexOfFile(f.listRotated(), *f.last) >= 0 {
@@ -58,8 +58,10 @@ func (f *Follower) reportMissingFiles(next foundFile, watched, reported bool) {
 			sign = f.confirmMissingFiles(func() string { return f.detectGapAfterEmptyLog(saved, next) })
 		}
 	}
-	if f.reportedGone = false; sign != "" {
+	if sign != "" || f.reportedGone || reported {
 		f.finished.setNewestEmpty(nil) // one warning is enough
+	}
+	if f.reportedGone = false; sign != "" {
 		f.Notify(missingFilesMessage(next.name, sign))
 	} else if !watched && !reported {
 		f.checkCreationTimes(next)
@@ -115,6 +117,7 @@ func (f *Follower) findDeniedFolder(since time.Time) error {
 
 func (f *Follower) reportDeniedFolder(next foundFile, denied error) {
 	if denied != nil {
+		f.finished.setNewestEmpty(nil)
 		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %v: if rotated files are there, move them out of the log's folder, send "+
 			"what the topic lacks in a separate run, without --follow and --resume, and give this user read access", next.name, denied))
 	}

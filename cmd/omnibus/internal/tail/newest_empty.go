@@ -9,7 +9,7 @@ import (
 )
 
 // A quiet log is rotated while it is empty. reportMissingFiles checks the first empty file, which follows the last text. This file checks
-// the newest one, which is the one that gets the next lines.
+// the newest one, which is the one that gets the next lines. It may also have a header.
 
 // checkNewestEmptyLog warns if that file is gone without a rotation, and records the present one. It must be called at the end of the log.
 func (f *Follower) checkNewestEmptyLog() {
@@ -19,32 +19,50 @@ func (f *Follower) checkNewestEmptyLog() {
 	}
 	known, repeated := f.finished.newestEmpty, f.checkedEmptyLog
 	f.checkedEmptyLog = true
-	if known == nil && (log.Size > 0 || !log.Newest) || known != nil && known.hasIdentityOf(log) && known.Modified.Equal(log.Modified) {
+	if known != nil && known.hasIdentityOf(log) && known.Modified.Equal(log.Modified) {
+		return
+	}
+	quiet := log.Newest && (log.Size == 0 || f.hasOnlyHeader(log.Size))
+	if known == nil && !quiet {
 		return
 	}
 	search := f.silentCopy()
 	search.reads = search.newReadSet()
 	rotated := search.listRotated()
-	gone := known != nil && !known.Born.IsZero() && !known.hasIdentityOf(log) && !f.isTracked(known) && !search.hasTraceOf(known)
-	switch {
-	case !search.isCurrent(search.reads) || search.searchErr != nil:
+	empty := known
+	if known != nil && known.Size > 0 { // its text shows what has become of it
+		empty = nil
+	}
+	gone := empty != nil && !empty.Born.IsZero() && !empty.hasIdentityOf(log) && !f.isTracked(empty) && !search.hasTraceOf(empty)
+	if !search.isCurrent(search.reads) || search.searchErr != nil {
 		return
+	}
+	config, warned := f.Config, false
+	config.Notify = func(text string) { f.Notify(text); warned = true }
+	switch {
 	case gone:
-		f.Notify(EmptyLogGoneMessage(f.Path))
-	case known != nil && known.mayHaveExpired(rotated) && (len(rotated) > 1 || !f.isTracked(known) && !known.hasIdentityOf(log)):
-		f.Notify(expiredMessage(f.Path))
-	case known != nil && !known.hasIdentityOf(log) && !f.isTracked(known) && wasEmptiedAgain(rotated, known.Modified):
-		f.Notify(emptiedAgainMessage(f.Path))
-	case known != nil && known.hasIdentityOf(log) && f.Neighbors == nil && (f.bytesRead() > 0 || repeated): // the caller checks the other cases
-		ReportTruncatedEmptyLog(f.Config, known.Modified)
-	case (known == nil || !known.hasIdentityOf(log)) && f.last != nil && !f.isAtPath(f.last):
-		ReportTruncatedNewLog(f.Config, f.last.since)
+		config.Notify(EmptyLogGoneMessage(f.Path))
+	case empty != nil && empty.mayHaveExpired(rotated) && (len(rotated) > 1 || !f.isTracked(empty) && !empty.hasIdentityOf(log)):
+		config.Notify(expiredMessage(f.Path))
+	case empty != nil && !empty.hasIdentityOf(log) && !f.isTracked(empty) && wasEmptiedAgain(rotated, empty.Modified):
+		config.Notify(emptiedAgainMessage(f.Path))
+	case empty != nil && empty.hasIdentityOf(log) && f.Neighbors == nil && (f.bytesRead() > 0 || repeated): // the caller checks the other cases
+		ReportTruncatedEmptyLog(config, empty.Modified)
+	case (empty == nil || !empty.hasIdentityOf(log)) && f.last != nil && !f.isAtPath(f.last):
+		ReportTruncatedNewLog(config, f.last.since)
+	}
+	if known != nil && !warned && !known.LastRotation.IsZero() {
+		search.reads = nil
+		if f.reportGapSince(search, known.LastRotation, known.HadCopies); f.isClosed() {
+			return
+		}
 	}
 	log.LastRotation = log.Modified
 	for _, at := range rotated {
 		log.LastRotation = latest(log.LastRotation, at.info.ModTime())
+		log.HadCopies = log.HadCopies || !log.Born.IsZero() && at.info.ModTime().After(log.Born)
 	}
-	if log.Newest && log.Size == 0 {
+	if quiet && (log.Size == 0 || f.Neighbors == nil || len(rotated) > 0) { // a spool may have many files of one line
 		f.finished.setNewestEmpty(&log)
 	} else {
 		f.finished.setNewestEmpty(nil)

@@ -90,7 +90,8 @@ func (f *Follower) describeWriterOf(gone *SavedFile) string {
 		if number, _ := w.details(); number != gone.Inode && !w.deleted {
 			continue
 		}
-		if at := (foundFile{name: w.descriptor, info: w.stat()}); at.info != nil && at.info.Size() > gone.Bytes && at.hasPrefix(&gone.Fingerprint) {
+		at := foundFile{name: w.descriptor, info: w.stat()}
+		if at.info != nil && gone.hasInodeOf(at) && at.info.Size() > gone.Bytes && at.hasPrefix(&gone.Fingerprint) {
 			return w.warning()
 		}
 	}

@@ -1,0 +1,68 @@
+package tail
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// A quiet log is empty, absent or only a header. It has no text from which later rotations could be counted, so this file counts them
+// from the rotated files of that time.
+
+// hasOnlyHeader reports whether the log is the last file, and has one line that was read.
+func (f *Follower) hasOnlyHeader(size int64) bool {
+	if size == 0 || size != f.bytesRead() || !f.last.sum.mayBeHeader() || !f.isAtPath(f.last) {
+		return false
+	}
+	text, _ := io.ReadAll(io.NewSectionReader(f.last.file, 0, size))
+	return bytes.Count(text, []byte("\n")) == 1
+}
+
+// detectGapSince returns the sign that a file was removed or emptied since a time at which the log was quiet, or "". hadCopies is
+// as in FinishedFile.
+func (f *Follower) detectGapSince(quiet time.Time, hadCopies bool) string {
+	list := f.listRotated()
+	info, err := sysfile.Stat(f.Path)
+	switch {
+	case err != nil || !info.ModTime().After(quiet):
+		return ""
+	case len(list) == 0 && hadCopies && !f.hasRotatedName():
+		return "all its rotated files were removed, and a new one may have been among them"
+	}
+	first := slices.IndexFunc(list, func(at foundFile) bool { return at.info.ModTime().After(quiet) })
+	if first < 0 {
+		if first = len(list); first == 0 || lastChange(list[first-1].info) <= quiet.UnixNano() {
+			return ""
+		}
+	}
+	log, from := foundFile{name: f.Path, info: info}, max(0, first-1)
+	return cmp.Or(f.describeMissingRotation(list, from, log), describeMissingDate(list, from, len(list)-1), f.describeEmptiedFile(list[first:], log))
+}
+
+// hasRotatedName also counts the files that have turned out to be other logs.
+func (f *Follower) hasRotatedName() bool {
+	entries, _ := f.dirEntries(filepath.Dir(f.resolved))
+	return slices.ContainsFunc(entries, func(entry os.DirEntry) bool { return f.isRotated(entry.Name()) })
+}
+
+// reportGapSince warns of such a sign, and of a folder that may hide a rotated file. search makes the listings.
+func (f *Follower) reportGapSince(search *Follower, quiet time.Time, hadCopies bool) {
+	if denied := search.findDeniedFolder(quiet.Add(1)); denied != nil {
+		f.reportDeniedFolder(foundFile{name: f.Path}, denied)
+	} else if sign := f.confirmMissingFiles(func() string { return search.detectGapSince(quiet, hadCopies) }); sign != "" {
+		f.Notify(missingFilesMessage(f.Path, sign))
+	}
+}
+
+// ReportGapSince checks a log that is not followed, and was quiet at a time.
+func ReportGapSince(config Config, quiet time.Time, hadCopies bool) {
+	f := newFollower(config)
+	f.resolveSymlinks()
+	f.reportGapSince(f, quiet, hadCopies)
+}
