@@ -415,3 +415,27 @@ func TestBetweenRuns_ADecompressedArchiveHidesNoGap(t *testing.T) {
 		s.has("1 3 4")
 	})
 }
+
+func TestBetweenRuns_AnEditOfEveryLineWithABackupGetsAWarning(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", numbered("a"))
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.bak")
+		s.addLater("app.log", numbered("b"))
+		s.warns("if it was edited", argument, catchUp...)
+	})
+}
+
+func TestBetweenRuns_ReorderedColumnsHoldAfterARotation(t *testing.T) {
+	flags := append([]string{"--format", "csv", "--value-json", "--on-bad-input", "skip"}, catchUp...)
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "qty,price\n1,10\nprice,qty\n")
+		s.run(argument, flags...)
+		s.rename("app.log", "app.log.1")
+		for _, row := range []string{"20,2\n", "30,3\n"} {
+			s.addLater("app.log", row)
+			s.run(argument, flags...)
+		}
+		s.has(`{"qty":"1","price":"10"} {"price":"20","qty":"2"} {"price":"30","qty":"3"}`)
+	})
+}

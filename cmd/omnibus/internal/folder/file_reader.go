@@ -333,6 +333,7 @@ func (r *fileReader) updateProgress(drained bool) {
 	partialHeader := r.atEnd && r.lines == 0 && !bytes.ContainsAny(r.head, "\r\n") // the next session reads it again
 	if preambles := r.records.Preambles(); len(preambles) > 0 && !partialHeader {
 		r.at.Preamble = preambles[len(preambles)-1]
+		r.at.Preamble.From = min(r.at.Preamble.From, 1) // the tags of each file begin at 1
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // Preamble is what the beginning of a followed file has shown. It holds for the files after it until one shows otherwise.
 // Package bookmark stores it as JSON.
 type Preamble struct {
-	// From is the tag of the file's first line.
+	// From is the tag of the file's first line, or of a later row with other column names.
 	From uint64 `json:"from"`
 	// Form is the encoding that a byte order mark or the text has shown.
 	Form text.UnicodeForm `json:"encoding,omitempty"`

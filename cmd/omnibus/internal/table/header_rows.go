@@ -171,6 +171,7 @@ func (r *Reader) checkRepeatedHeader() (skip bool, err error) {
 	case len(names) > 1 && (slices.Equal(names.lowercaseSorted(), r.names.lowercaseSorted()) || r.hadBOM && cellTypePatternOf(r.row.Fields).allOfKind("w")):
 		r.sourceErr = cli.BadInput(fmt.Sprintf("another table begins at line %d, with the columns %s", r.row.Number, names),
 			"pass the files as arguments instead of concatenating them")
+		r.saveLaterNames()
 	case len(names) > 1:
 		r.checkOtherHeader(names)
 	}

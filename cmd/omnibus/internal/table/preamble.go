@@ -33,7 +33,7 @@ type FollowConfig struct {
 	Preamble *Preamble
 	// IsNames reports whether a first row has names although ReaderConfig.Header is not set.
 	IsNames func(first []Field) bool
-	// OnPreamble is called with the Preamble of each source, and the Seq of its first line.
+	// OnPreamble is called with the Preamble of each source, and the Seq of the line from which it holds.
 	OnPreamble func(first uint64, p *Preamble)
 }
 
@@ -67,6 +67,20 @@ func (r *Reader) saveQuoteMode() {
 	p.Quotes, p.Literal, p.Bare = r.dialect.quotes, r.dialect.literal, r.dialect.bare
 	r.earlier = &p
 	r.config.Follow.OnPreamble(r.baseSeq+1, &p)
+}
+
+// saveLaterNames makes the current row the names of later files that have none.
+func (r *Reader) saveLaterNames() {
+	if r.earlier == nil {
+		return
+	}
+	p := *r.earlier
+	p.Names, p.Inherited = nil, false
+	for _, field := range r.row.Fields {
+		p.Names = append(p.Names, bytes.Clone(field.Text))
+	}
+	r.earlier = &p
+	r.config.Follow.OnPreamble(r.row.Seq, &p)
 }
 
 // inheritPreamble applies the preamble of the earlier source to the first row of the next one, which begins with line. If that row

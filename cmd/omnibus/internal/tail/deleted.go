@@ -54,6 +54,26 @@ func (f *Follower) findCopyOfDeleted(file *os.File, since time.Time) (copied fou
 	return copied
 }
 
+// switchToRotatedReplacement is switchIfReplaced for a replacement that has grown and was rotated before it was seen.
+func (r *reader) switchToRotatedReplacement() bool {
+	if r.deleted || !isDeleted(r.info) || r.info.Size() != r.sum.Bytes || !r.sum.IsDistinctive() {
+		return false
+	}
+	var replacement foundFile
+	r.untilUndisturbed(func() error {
+		list := r.listRotated()
+		replacement = foundFile{}
+		i := slices.IndexFunc(list, func(at foundFile) bool { return !at.isOlderThan(r.info.ModTime()) })
+		if i >= 0 && list[i].info.ModTime().After(r.info.ModTime()) {
+			if more, _ := list[i].bytesAfter(r.sum.Bytes); more > 0 && list[i].hasPrefix(r.sum) {
+				replacement = list[i]
+			}
+		}
+		return nil
+	})
+	return replacement.info != nil && r.continueInReplacement(replacement)
+}
+
 // recordDeletion records the copy of the open file, once that is deleted.
 func (r *reader) recordDeletion() {
 	if r.deleted || !isDeleted(r.info) {

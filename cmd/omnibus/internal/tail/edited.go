@@ -57,7 +57,8 @@ func (r *reader) reportLateEdit() {
 
 // TouchedMessage returns the warning for a file of which only the modification time has changed.
 func TouchedMessage(path string) string {
-	return path + " was touched, or overwritten with the same text, which is not sent again: give new records a new file, or a time in each line"
+	return path + " was touched, or overwritten with the same text, which is not sent again: give new records a new file, or a time in each line; " +
+		"if it had other lines meanwhile, as with copytruncate to a folder that --olddir does not name, they are missing"
 }
 
 func editedMessage(path string) string {

@@ -177,3 +177,26 @@ func TestFollower_WarnsOfAnEditJustBeforeARotation(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_ContinuesInAReplacementThatWasRotatedUnseen(t *testing.T) {
+	for _, lines := range []int{1000, 10_000} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.needsUnixRemoval()
+			f.write(lines)
+			p, err := start(f, nil)
+			f.must(err)
+			time.Sleep(time.Second)
+			f.tick()
+			f.copyTo(f.path, f.path+"~")
+			f.must(os.Rename(f.path+"~", f.path))
+			f.reopen()
+			f.write(2)
+			f.nextLog()
+			time.Sleep(2 * errorGracePeriod)
+			if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() {
+				t.Errorf("%d lines: read %d files, and told %q", lines, len(texts), p.told)
+			}
+		})
+	}
+}

@@ -170,7 +170,9 @@ func (r *reader) checkRotated() bool {
 	r.checkEnds()
 	if r.plain {
 		r.info = cmp.Or(r.stat(), r.info)
-		r.reportShortened()
+		if r.reportShortened(); r.switchToRotatedReplacement() {
+			return false
+		}
 		r.recordDeletion()
 	}
 	next, ok := r.findNextFile(r.fileIdentity)
@@ -260,6 +262,11 @@ func (r *reader) switchIfReplaced(next foundFile) bool {
 	if !r.search.active && r.born.After(creationTime(r.Path)) { // it is a copy of the log, and may be incomplete
 		return r.switchTo(at) == nil
 	}
+	return r.continueInReplacement(at)
+}
+
+// continueInReplacement keeps watching the old file, because its logger may still have it open.
+func (r *reader) continueInReplacement(at foundFile) bool {
 	old, err := r.exchangeFile(at)
 	if err != nil {
 		return false

@@ -43,16 +43,28 @@ func (f *Follower) reportEditedWithBackup(log foundFile) {
 	}
 }
 
-// EditedWithBackup returns a warning if a new log has most of the first lines of the previous one, or begins with its last lines.
-// Otherwise it returns "". backup has the text of the previous log.
+// EditedWithBackup returns a warning if a new log has most of the first lines of the previous one, begins with its last lines, or may be
+// its rewritten form. Otherwise it returns "". backup has the text of the previous log.
 func EditedWithBackup(config Config, backup string) string {
 	f := newFollower(config)
 	f.resolveSymlinks()
-	if lines := firstLines(f.Path, f.Delimiter); !f.sharesFirstLines(lines, backup) && !f.keepsLastLines(lines, backup) {
+	switch lines := firstLines(f.Path, f.Delimiter); {
+	case f.sharesFirstLines(lines, backup), f.keepsLastLines(lines, backup):
+	case len(lines) >= sharedLinesMin && f.mayBeRewrittenFrom(backup):
+		return fmt.Sprintf("%s has taken the place of %s, and is sent from its beginning: if it was edited, its records are sent twice", f.Path, backup)
+	default:
 		return ""
 	}
 	return fmt.Sprintf("%s has lines that were sent from %s, but may be a new log, so it is sent from its beginning: "+
 		"if it was edited or restored, lines are sent twice", f.Path, backup)
+}
+
+// mayBeRewrittenFrom reports whether the log is at least half as long as a file like app.log.bak. An edit may change every line.
+func (f *Follower) mayBeRewrittenFrom(backup string) bool {
+	log, err := sysfile.Stat(f.Path)
+	old, oldErr := sysfile.Stat(backup)
+	name := filepath.Base(backup)
+	return err == nil && oldErr == nil && 2*log.Size() >= old.Size() && !f.isRotated(name) && IsBackupName(name, f.resolved)
 }
 
 func (f *Follower) sharesFirstLines(lines []string, backup string) bool {

@@ -207,7 +207,7 @@ func (f *Follower) chooseFirstFile(lost *SavedFile) error {
 	}
 	if !ok { // the log is empty or missing
 		if next.name, next.info = f.Path, next.reads.log.info; next.info == nil {
-			return next.reads.missing
+			return fmt.Errorf("%w: start again once the log exists", next.reads.missing)
 		}
 	}
 	f.next = []foundFile{next}
