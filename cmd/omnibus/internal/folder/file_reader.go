@@ -87,6 +87,8 @@ func (r *fileReader) open() (*input.Reader, error) {
 	}
 	if sources.Stream.Followed {
 		sources.Preambles = []input.Preamble{r.at.Preamble}
+	}
+	if r.observed.Rotated != 0 {
 		sources.FindOtherHeader = func() string { return tail.FindOtherHeader(r.config, r.file.Position().SavedFile) }
 	}
 	records, err := options.Open(sources)

@@ -32,6 +32,8 @@ type fileMatcher struct {
 	checkedFolders map[string]bool       // see reportUnlistableSubfolders
 	series         map[string][]*file    // see unmatchedSeries; nil until it is needed
 	movedFrom      map[string]*fileEntry // the entries that have got other paths, by their old ones
+
+	sawHardLink bool
 }
 
 // matchFiles updates the entries for a snapshot.
@@ -273,8 +275,8 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	if e == nil {
 		return
 	}
-	if tail.MayBeActiveLog(f.path, f.time()) {
-		tail.ReportHardLinkElsewhere(tail.Config{Path: f.path, Notify: a.notifyOnce})
+	if !a.sawHardLink && tail.MayBeActiveLog(f.path, f.time()) { // a backup may have linked thousands
+		a.sawHardLink = tail.ReportHardLinkElsewhere(tail.Config{Path: f.path, Notify: a.notifyOnce})
 	}
 	e.after = identified.after
 	a.updateFromSnapshot(e)

@@ -55,6 +55,10 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		}
 	}
 	for _, e := range a.family[f.path] {
+		if message == "" && e.Path == f.path && e.Closed && e.Stopped && e.Lines > 0 && !a.Resend {
+			e.Stopped = false
+			message = fmt.Sprintf("an earlier %s had stopped at bad input: if this is its correction, up to %d lines are sent twice", f.path, e.Lines)
+		}
 		if message == "" && e.From > 0 && a.hasRotationRelation(e.Path, f.path, tail.CompressedForm) {
 			message = fmt.Sprintf("%s may be the decompressed form of %s, which --from-end has skipped: it is sent from its beginning", f.path, e.Path)
 		}

@@ -42,7 +42,7 @@ func (a *fileMatcher) trackUnreadVersion(e *fileEntry, now pathState) {
 func (a *fileMatcher) hasVersion(e *fileEntry) bool {
 	isVersion := func(f *file) bool {
 		return f != nil && f.Inode == e.now.Inode &&
-			(e.version == nil || e.version.born.Equal(sysfile.CreationTime(f.path)) && e.version.head.BeginsFile(f.path))
+			(e.version == nil || e.version.born.Equal(sysfile.CreationTime(f.path)) && e.version.head.BeginsFile(f.path) || f.hasChanged())
 	}
 	if isVersion(a.matched[e.Path]) {
 		return true

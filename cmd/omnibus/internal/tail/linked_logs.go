@@ -41,10 +41,11 @@ func (l *LogFolder) withHardLinks(listings *DirCache) *LogFolder {
 }
 
 // ReportHardLinkElsewhere warns if the logger may use another name for the log. Its rotation would leave the old file at the path.
-func ReportHardLinkElsewhere(config Config) {
+// It reports whether it had to list the folder.
+func ReportHardLinkElsewhere(config Config) (listed bool) {
 	info, err := sysfile.Stat(config.Path)
 	if err != nil || !hasSeveralNames(info) {
-		return
+		return false
 	}
 	f := newFollower(config)
 	f.resolveSymlinks()
@@ -52,6 +53,7 @@ func ReportHardLinkElsewhere(config Config) {
 	if !slices.ContainsFunc(siblings, (&foundFile{info: info}).isSameFile) {
 		f.Notify(f.Path + " has a hard link in another folder: if it is rotated only there, later lines are missing; use a symbolic link")
 	}
+	return true
 }
 
 const monthNames = `Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec`

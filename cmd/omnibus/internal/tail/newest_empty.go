@@ -62,7 +62,7 @@ func (f *Follower) checkNewestEmptyLog() {
 		log.LastRotation = latest(log.LastRotation, at.info.ModTime())
 		log.HadCopies = log.HadCopies || !log.Born.IsZero() && at.info.ModTime().After(log.Born)
 	}
-	if quiet && (log.Size == 0 || f.Neighbors == nil || len(rotated) > 0) { // a spool may have many files of one line
+	if quiet {
 		f.finished.setNewestEmpty(&log)
 	} else {
 		f.finished.setNewestEmpty(nil)

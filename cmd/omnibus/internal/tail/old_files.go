@@ -48,7 +48,8 @@ func (f *Follower) isArchiveOfFinished(at foundFile, of fileIdentity) bool {
 }
 
 // reportContradictingNames warns once of each successor of list[own] that its name may place before that file, if the text of an older
-// file is gone. If older files confirm the order of the list, the names are no evidence against it.
+// file is gone, or the successor existed before that file was rotated. If older files confirm the order of the list, the names are no
+// evidence against it.
 func (f *Follower) reportContradictingNames(list []foundFile, own int, successors []foundFile, of fileIdentity) {
 	if len(successors) == 0 {
 		return
@@ -57,7 +58,11 @@ func (f *Follower) reportContradictingNames(list []foundFile, own int, successor
 	if !slices.ContainsFunc(of.order.Older, func(crc uint32) bool {
 		return !slices.ContainsFunc(list, func(at foundFile) bool { return heads[at.name].crc == crc })
 	}) {
-		return
+		successors = slices.DeleteFunc(slices.Clone(successors), func(at foundFile) bool {
+			copiedIn := own > 0 && !hasCompressedSuffix(at.name) && !creationTime(at.name).IsZero() &&
+				creationTime(at.name).Add(creationDelay).UnixNano() < lastChange(list[own].info)
+			return !copiedIn && !at.isOlderThan(list[own].info.ModTime())
+		})
 	}
 	var usual []foundFile
 	for sorted := range f.candidateOrders(list) {
@@ -72,7 +77,7 @@ func (f *Follower) reportContradictingNames(list []foundFile, own int, successor
 		if indexOfName(usual, at.name) < indexOfName(usual, list[own].name) && !containsFile(f.reportedOrder, at) {
 			f.reportedOrder = append(f.reportedOrder, at)
 			f.Notify(fmt.Sprintf("%s is sent after %s because it has new text, although its name may be that of an older file: "+
-				"if it was edited, its lines are sent twice", at.name, list[own].name))
+				"if it was edited or restored, its lines are sent twice", at.name, list[own].name))
 		}
 	}
 }

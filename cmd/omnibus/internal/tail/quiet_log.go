@@ -17,7 +17,10 @@ import (
 
 // hasOnlyHeader reports whether the log is the last file, and has one line that was read.
 func (f *Follower) hasOnlyHeader(size int64) bool {
-	if size == 0 || size != f.bytesRead() || !f.last.sum.mayBeHeader() || !f.isAtPath(f.last) {
+	if size == 0 || size != f.bytesRead() || !f.last.sum.mayBeHeader() {
+		return false
+	}
+	if inSpool := f.Neighbors != nil && len(f.last.order.Older) == 0; inSpool || !f.isAtPath(f.last) { // a spool may have many such files
 		return false
 	}
 	text, _ := io.ReadAll(io.NewSectionReader(f.last.file, 0, size))

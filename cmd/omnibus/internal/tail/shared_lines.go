@@ -38,9 +38,14 @@ func (f *Follower) reportEditedWithBackup(log foundFile) {
 		if message := EditedWithBackup(f.Config, backup); message != "" {
 			f.Notify(message)
 		}
-	} else if f.Neighbors == nil && f.last.sum.Bytes > 0 && !f.isAtPath(f.last) && (head.Head == f.last.sum.Head || log.hasPrefix(f.last.sum)) {
+	} else if (f.Neighbors == nil || log.isRestoredFrom(f.last)) && f.last.sum.Bytes > 0 && !f.isAtPath(f.last) && (head.Head == f.last.sum.Head || log.hasPrefix(f.last.sum)) {
 		f.Notify(NotACopy(f.Path, "the previous file with that name", min(f.last.sum.Bytes, headBytes)))
 	}
+}
+
+// isRestoredFrom reports whether a file has the length and modification time of one that was read, as after gzip and gunzip.
+func (at *foundFile) isRestoredFrom(of *fileIdentity) bool {
+	return at.info.Size() == of.sum.Bytes && at.info.ModTime().Equal(of.info.ModTime())
 }
 
 // EditedWithBackup returns a warning if a new log has most of the first lines of the previous one, begins with its last lines, or may be
