@@ -177,6 +177,7 @@ func (f *File) reportTouched() {
 		f.work.Follow.Notify(tail.TouchedMessage(path))
 	} else if err == nil && last.Bytes == 0 && !last.Modified.IsZero() && last.isSameInode(info, sysfile.CreationTime(path)) {
 		tail.ReportTruncatedEmptyLog(f.tailConfig(), last.Modified)
+		tail.ReportRefilledLog(f.tailConfig(), last.Modified)
 	}
 }
 

@@ -136,7 +136,9 @@ func (p *planner) reportEmptyLogs() {
 			gone.Since = lastRun.ModTime()
 		}
 		if slices.ContainsFunc(p.files, isLog) {
-			tail.ReportTruncatedEmptyLog(tail.Config{Path: in.Name, Notify: p.work.Notify}, in.Modified)
+			config := tail.Config{Path: in.Name, Notify: p.work.Notify}
+			tail.ReportTruncatedEmptyLog(config, in.Modified)
+			tail.ReportRefilledLog(config, in.Modified)
 		} else if !tail.IsNearby(&p.listings, in.Name, "", gone) {
 			p.warnings = append(p.warnings, tail.EmptyLogGoneMessage(in.Name))
 		}

@@ -194,7 +194,7 @@ func TestAListNamesACopyOfALogThatWasEmpty(t *testing.T) {
 	s.send("other.log", s.path("app.log"))
 	s.addLater("app_crash.log", "2\n")
 	s.addLater("app.log", "3\n")
-	s.warns("app_crash.log is not sent", "other.log", s.path("app.log"))
+	s.warns(refilled+"\napp_crash.log is not sent", "other.log", s.path("app.log"))
 	s.send("other.log", s.path("app.log"))
 }
 

@@ -135,6 +135,7 @@ func (s *site) warns(messages, pattern string, flags ...string) {
 }
 
 const (
+	refilled           = "a truncation since then would not show"
 	rotatedUnseen      = "was rotated before it was first read"
 	truncatedAfterCopy = "was truncated after its copy"
 )

@@ -172,3 +172,13 @@ func (a *fileMatcher) reportTruncatedNewLog(path string) {
 	defer a.mu.Lock()
 	tail.ReportTruncatedNewLog(config, since)
 }
+
+// reportRefilledLogs checks the logs that the last process left empty. It must be called before any session starts.
+func (r *runner) reportRefilledLogs() {
+	for _, e := range r.entries {
+		refilled := e.isAtPath() && e.Part.Bytes == 0 && e.Seen.Size == 0 && e.now.Size > 0 && e.Seen.Inode == e.now.Inode
+		if refilled && !e.single && (r.Follow || tail.MayBeActiveLog(e.Path, e.now.time())) {
+			tail.ReportRefilledLog(r.tailConfig(e.Path, ""), e.Seen.time())
+		}
+	}
+}

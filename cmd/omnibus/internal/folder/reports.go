@@ -2,8 +2,10 @@ package folder
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -74,7 +76,7 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		message = tail.EditedWithBackup(a.tailConfig(f.path, ""), renamed.Path)
 	}
 	if message == "" {
-		message = a.sameHeadWarning(f)
+		message = cmp.Or(a.sameHeadWarning(f), a.backupNameWarning(f))
 	}
 	if _, err := sysfile.Lstat(f.path + bookmark.Suffix); err == nil && message == "" && !a.fromEnd {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
@@ -99,6 +101,20 @@ func (a *fileMatcher) sameHeadWarning(f *file) string {
 	sum.Add(a.readFirstBytes(f))
 	if texts := a.sent[headOfSum(sum)]; len(texts) > 0 && sum.IsDistinctive() {
 		return tail.NotACopy(f.path, texts[len(texts)-1].path, sum.Bytes)
+	}
+	return ""
+}
+
+// backupNameWarning returns a warning if a new file like app.log.old may belong to a log that was read. logrotate gives such a name to a
+// log that the logger has recreated during a rotation.
+func (a *fileMatcher) backupNameWarning(f *file) string {
+	folder, name := filepath.Split(f.path)
+	for end := len(name) - 1; f.Size > 0 && end > 0; end-- {
+		log := a.byPath[f.path[:len(folder)+end]]
+		if log != nil && (log.Lines > 0 || len(log.Earlier) > 0) && tail.IsBackupName(name, name[:end]) {
+			return fmt.Sprintf("%s is named after %s, but is sent as a separate file, with its own path: if it has lines of that file, "+
+				"they may be out of order or sent twice; exclude such names if they are copies", f.path, log.Path)
+		}
 	}
 	return ""
 }

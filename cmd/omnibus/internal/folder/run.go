@@ -132,6 +132,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.refreshSnapshot(first)
 	r.listRelatedFiles()
 	r.reportUnmatchedArguments(first)
+	r.reportRefilledLogs()
 	if first {
 		r.changes, r.urgent = r.changes+1, true
 		r.reportEarlierJournal()

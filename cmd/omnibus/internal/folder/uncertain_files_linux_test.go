@@ -37,7 +37,7 @@ func TestUnreadLinesInACopyOfTheFolderGetAWarning(t *testing.T) {
 	s.addLater("logs.1/app.log", "1\n")
 	s.must(os.Chtimes(s.path("logs.1"), time.Time{}, s.clock))
 	s.addLater("logs/app.log", "2\n")
-	s.warns("logs.1/app.log may have lines", "logs/app.log", catchUp...)
+	s.warns(refilled+"\nlogs.1/app.log may have lines", "logs/app.log", catchUp...)
 }
 
 func TestKeys_AnEarlierDateWithALaterTimeGetsAWarning(t *testing.T) {

@@ -67,8 +67,8 @@ func TestCronRecipe_SendsCompleteLinesOverRotations(t *testing.T) {
 	} {
 		step.happens()
 		r := follow(t, c, line).wait()
-		truncated := strings.HasSuffix(step.want, "g") // only that gets a warning
-		if got := valuesOf(c, "orders"); r.code != 0 || (r.stderr != "") != truncated || !slices.Equal(got, strings.Fields(step.want)) {
+		warns := i == 1 || strings.HasSuffix(step.want, "g") // after a possible and a certain truncation
+		if got := valuesOf(c, "orders"); r.code != 0 || (r.stderr != "") != warns || !slices.Equal(got, strings.Fields(step.want)) {
 			t.Fatalf("run %d: the topic has %q, want %q; code %d: %s", i, got, step.want, r.code, r.stderr)
 		}
 	}

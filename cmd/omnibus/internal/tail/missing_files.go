@@ -313,9 +313,7 @@ func ReportTruncatedEmptyLog(config Config, modified time.Time) {
 	f := newFollower(config)
 	f.resolveSymlinks()
 	log, err := sysfile.Stat(f.Path)
-	if err == nil && log.Size() == 0 && log.ModTime().After(modified) && !slices.ContainsFunc(f.listNearby(modified), func(at foundFile) bool {
-		return at.name != f.resolved && f.isRotated(filepath.Base(at.name)) && lastChange(at.info) > modified.UnixNano()
-	}) {
+	if err == nil && log.Size() == 0 && log.ModTime().After(modified) && !f.wasRotatedSince(modified) {
 		f.Notify(f.Path + " is still empty, but was truncated or touched since it was last read: if it had lines meanwhile, they are missing; " +
 			"if it is copied to another folder, name that with --olddir")
 	}

@@ -69,3 +69,27 @@ func ReportGapSince(config Config, quiet time.Time, hadCopies bool) {
 	f.resolveSymlinks()
 	f.reportGapSince(f, quiet, hadCopies)
 }
+
+// copyTimeMax is the time from the last change of a rotated file until its rotation has emptied the log.
+const copyTimeMax = time.Minute
+
+// ReportRefilledLog warns if a log that an earlier process left empty at a modification time has text, and nothing shows where its
+// rotation puts the files. A copy and a truncation meanwhile would then have left no trace. A dated log needs no rotation.
+func ReportRefilledLog(config Config, modified time.Time) {
+	f := newFollower(config)
+	f.resolveSymlinks()
+	if log, err := sysfile.Stat(f.Path); err != nil || log.Size() == 0 || f.Olddir != "" || DateOf(filepath.Base(f.resolved)) != "" {
+		return
+	}
+	if !f.wasRotatedSince(modified.Add(-copyTimeMax)) {
+		f.Notify(f.Path + " was empty when it was last read, so a truncation since then would not show: if copytruncate has copied it to " +
+			"another folder, those lines are not sent: send the copy separately, and name its folder with --olddir")
+	}
+}
+
+// wasRotatedSince reports whether a rotated file nearby was written or renamed after a time.
+func (f *Follower) wasRotatedSince(t time.Time) bool {
+	return slices.ContainsFunc(f.listNearby(t), func(at foundFile) bool {
+		return at.name != f.resolved && f.isRotated(filepath.Base(at.name)) && lastChange(at.info) > t.UnixNano()
+	})
+}
