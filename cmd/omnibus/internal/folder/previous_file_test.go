@@ -12,6 +12,16 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
+func TestOtherColumnNamesAfterARotationGetOneWarning(t *testing.T) {
+	s := newSite(t)
+	csv := []string{"--format", "csv", "--value-json"}
+	s.add("app.log", "id,user\n1,a\n")
+	s.send("*.log", csv...)
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "nr,text\n2,b\n3,c\n")
+	s.warns("counts as data", "*.log", csv...)
+}
+
 func TestColumnNamesOutliveTheLastTextOfAQuietLog(t *testing.T) {
 	s := newSite(t)
 	csv := []string{"--format", "csv", "--value-json"}

@@ -114,6 +114,7 @@ func (r *Reader) reportFirstRows() {
 	for i, word := range h.words {
 		switch {
 		case h.valuesBelow[i] < 2 || !r.mayNameValues(word) || r.config.HeaderGiven:
+		case r.config.Header && h.number == 1: // the names are those of the log's previous file, which has its own note
 		case r.config.Header:
 			r.warnHeaderBelow(h.seq, h.number)
 		default:
