@@ -215,6 +215,11 @@ func (f *File) convertToFollowMode() error {
 		return fmt.Errorf("the last run with %s did not finish: run it again without --follow first", f.path)
 	}
 	s.Inputs[0].Complete, s.Inputs[0].Lines = false, 0
+	inventory := tail.NewInventory(s.Inventory, f.work.Notify) // the follower must not report the other files of the list as unsent
+	for _, in := range s.Earlier {
+		inventory.Record(tail.ReadText{Fingerprint: in.Fingerprint, Modified: in.Modified})
+	}
+	s.Inventory = inventory.State()
 	return nil
 }
 

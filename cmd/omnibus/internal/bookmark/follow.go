@@ -126,7 +126,8 @@ func (f *File) startFollower() error {
 		case errors.Is(err, errPartialRecord):
 			return fmt.Errorf("the last record of %s was sent, but has no delimiter yet: add one before using --follow", s.Inputs[0].Name)
 		case err != nil && (!s.Settled || s.Half > 0): // otherwise the follower looks for the text among the rotated files
-			return err
+			return fmt.Errorf("%w: if it was rotated, first finish that run without --follow: list the rotated file, any later ones and the log, "+
+				"oldest first", err)
 		}
 		s.Inputs[0].End = 0
 	}

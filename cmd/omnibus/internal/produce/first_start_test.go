@@ -90,6 +90,18 @@ func TestResume_WarnsOfLinesThatNoRunReads(t *testing.T) {
 			l.send(catchUp, 0, "is still empty, but was truncated")
 			l.send(catchUp, 0)
 		},
+		"a log is rotated between a kill and its first follower": func(l *logs) {
+			l.add("a.txt", 3)
+			l.send("{d}/a.txt", 0)
+			l.killed("a.txt.omnibus")
+			l.add("a.txt", 1)
+			l.rename("a.txt", "a.txt.1")
+			l.add("a.txt", 1)
+			l.send("{d}/a.txt --follow --exit-at-end", 1, "first finish that run without --follow")
+			l.send("{d}/a.txt.1 {d}/a.txt", 0)
+			l.add("a.txt", 1)
+			l.send("{d}/a.txt --follow --exit-at-end", 0)
+		},
 		"a line has no end": func(l *logs) {
 			l.write("a.txt", "one\rtwo\r")
 			age(l)
