@@ -187,7 +187,13 @@ func TestPreamble_OutlivesRotationAndRestart(t *testing.T) {
 					if !slices.EqualFunc(got, c.want, func(got, want string) bool { return strings.Contains(got+"\x00", want) }) {
 						t.Errorf("run %d: got %q, want %q", run, got, c.want)
 					}
-					if notes := r.Warnings(); (len(notes) > 0) != (c.noted && run == 0) {
+					want := 0 // one for each file without names whose first row is returned
+					if c.noted && run == 0 {
+						want = len(c.files) - 1
+					} else if c.noted {
+						want = 1
+					}
+					if notes := r.Warnings(); len(notes) != want {
 						t.Errorf("run %d: notes %v", run, notes)
 					}
 				}

@@ -22,6 +22,8 @@ type Preamble struct {
 
 // preambleList has the preambles of a followed log where they change, ordered by From.
 type preambleList struct {
+	checked uint64 // the tag of the last table preamble; only the reading goroutine uses it
+
 	mu struct {
 		sync.Mutex
 		list []Preamble
@@ -78,9 +80,8 @@ func (r *Reader) recordEncoding(first uint64, form text.UnicodeForm) {
 }
 
 func (r *Reader) recordTablePreamble(first uint64, learned *table.Preamble) {
-	var inherited, firstNames bool
+	var firstNames bool
 	r.preambles.update(first, func(p *Preamble) {
-		inherited = learned.Inherited && p.Table != nil && !p.Table.Inherited
 		firstNames = learned.Names != nil && p.Table == nil
 		p.Table = learned
 	})
@@ -90,8 +91,9 @@ func (r *Reader) recordTablePreamble(first uint64, learned *table.Preamble) {
 				"if the rotation has removed the header, that row is not sent and the records have wrong names, so give the log a header and a new --resume path")
 		}
 	}
-	if inherited {
-		r.notes.add(noteNamesKept, r.LocationOf(first), "the first row at %s has none of the log's column names, so it counts as data: using those of the previous file; "+
+	isNewFile := first > r.preambles.checked && first >= r.from
+	if r.preambles.checked = first; learned.Inherited && isNewFile {
+		r.notes.addAgain(noteNamesKept, r.LocationOf(first), "the first row at %s has none of the log's column names, so it counts as data: using those of the previous file; "+
 			"if it is another table, its records are wrong, so give each table its own file name")
 	}
 }

@@ -85,6 +85,15 @@ func (n *warningSet) add(class string, at RecordLocation, format string) {
 	n.mu.list = append(n.mu.list, Warning{class, at.File, at.Line, fmt.Sprintf(format, at)})
 }
 
+// addAgain adds a warning even if that location has had it, because the files of a log share their name.
+func (n *warningSet) addAgain(class string, at RecordLocation, format string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(n.mu.list) < warningsMax {
+		n.mu.list = append(n.mu.list, Warning{class, at.File, at.Line, fmt.Sprintf(format, at)})
+	}
+}
+
 // addEncodingWarning adds a warning about a file that does not fit the encoding in which it is read.
 func (n *warningSet) addEncodingWarning(file, encoding, advice string) {
 	n.add(noteEncoding, RecordLocation{File: file}, "%s does not look like "+escapePercent(encoding+", and may be sent garbled: "+advice))
