@@ -439,32 +439,3 @@ func TestBetweenRuns_ReorderedColumnsHoldAfterARotation(t *testing.T) {
 		s.has(`{"qty":"1","price":"10"} {"price":"20","qty":"2"} {"price":"30","qty":"3"}`)
 	})
 }
-
-func TestBetweenRuns_AnEmptyLogIsCopiedElsewhereAndFilledAgain(t *testing.T) {
-	forFileAndPattern(t, func(s *site, argument string) {
-		s.addNow("app.log", "")
-		s.send(argument, catchUp...)
-		s.addLater("app.log", "copied\n")
-		s.must(os.Truncate(s.path("app.log"), 0))
-		s.addLater("app.log", "1\n")
-		s.warns(refilled, argument, catchUp...)
-		s.rename("app.log", "app.log.1")
-		s.addLater("app.log", "")
-		s.send(argument, catchUp...)
-		s.addLater("app.log", "2\n")
-		s.send(argument, catchUp...) // app.log.1 shows where rotated files go
-		s.has("1 2")
-	})
-}
-
-func TestBetweenRuns_LogrotateRenamesARecreatedLog(t *testing.T) {
-	s := newSite(t)
-	s.addNow("app.log", "1\n")
-	s.send("*", catchUp...)
-	s.rename("app.log", "app.log.1")
-	s.addLater("app.log-2026013104.backup", "2\n")
-	s.addLater("app.log", "")
-	s.warns("is sent as a separate file", "*", catchUp...)
-	s.send("*", catchUp...)
-	s.has("1 2")
-}

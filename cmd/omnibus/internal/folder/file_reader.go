@@ -149,7 +149,7 @@ func (r *fileReader) skipRecord(tag uint64, key, value []byte) {
 		return
 	}
 	r.at.Unended = unterminatedRecord{tag, r.checksum(key, value)}
-	if r.final && !r.once && !r.gone && r.at.From == 0 && time.Since(r.at.Modified) < time.Minute {
+	if !r.Follow && !r.once && !r.gone && r.at.From == 0 && time.Since(r.at.Modified) < time.Minute {
 		r.notifyOnce(fmt.Sprintf("%s was written just now, and its last line is not terminated: it counts as a record, but may be incomplete; "+
 			"--follow --exit-at-end sends only complete lines", r.at.Path))
 	}
@@ -219,7 +219,7 @@ func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 		r.checkGrowingRecord()
 		return true, nil
 	}
-	r.unreportedLine = r.records.HasPartialLine() && r.at.From == 0 && r.at.Unended.Line == 0
+	r.unreportedLine = !r.final && r.records.HasPartialLine() && r.at.From == 0 && r.at.Unended.Line == 0
 	if waited := r.trackPartialRecord(); r.unreportedLine && (quiet > lingerMin-2*scanIntervalFinite || waited > partialRecordMax) {
 		r.unreportedLine = false
 		if r.records.HasPartialRow() {

@@ -225,7 +225,7 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 			err = s.beginFile(ctx, file)
 		}
 		if err == nil {
-			err = s.readFile(ctx, file, !s.Follow)
+			err = s.readFile(ctx, file, !s.Follow || isArchive(file))
 		}
 		if file.Close(); err != nil {
 			return err
@@ -234,6 +234,12 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 			return err
 		}
 	}
+}
+
+// isArchive reports whether a follower's file is compressed, so that its last line cannot grow.
+func isArchive(file tail.File) bool {
+	info := file.Position().Info
+	return info != nil && tail.HasCompressedName(info.Name())
 }
 
 // recordCopy records that a rotated file with this text is a copy of the log's beginning.

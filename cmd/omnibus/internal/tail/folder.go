@@ -111,6 +111,9 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 		return saved.hasInodeOf(at) && !os.SameFile(at.info, log.info) && (!saved.Born.IsZero() || at.name == f.Path+copySuffix) // inode numbers are reused
 	})
 	exists := renamed >= 0 || slices.ContainsFunc(own, saved.hasInodeOf)
+	if !exists && saved.Bytes == 0 && saved.Inode != 0 {
+		renamed = slices.IndexFunc(others, func(at foundFile) bool { return f.isArchiveOfEmptyLog(at, saved) })
+	}
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
 		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, saved) ||
 			saved.Bytes == 0 && !saved.hasInodeOf(at) && (f.mayBeSelectedLog(at) || f.skipExcludedLog(at, saved.Since)) ||

@@ -93,3 +93,10 @@ func (f *Follower) wasRotatedSince(t time.Time) bool {
 		return at.name != f.resolved && f.isRotated(filepath.Base(at.name)) && lastChange(at.info) > t.UnixNano()
 	})
 }
+
+// isArchiveOfEmptyLog reports whether a file is like app.log.gz, and has text from after the log was saved empty. It leaves
+// out those that the caller selects or excludes.
+func (f *Follower) isArchiveOfEmptyLog(at foundFile, saved *SavedFile) bool {
+	decided := f.Neighbors != nil && (f.Neighbors.Selects(at.name) || f.Neighbors.Excludes(at.name))
+	return trimCompressedSuffix(at.name) == f.resolved && !decided && at.info.ModTime().After(latest(saved.Since, saved.Born)) && !at.isEmpty()
+}
