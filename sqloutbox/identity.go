@@ -163,7 +163,8 @@ func (q *queue) compareWithReplacedTable(ctx context.Context) (continued bool, e
 // reportReplacedTable logs that the outbox is not the saved one. It fails if the view still shows that.
 func (q *queue) reportReplacedTable(ctx context.Context, tx querier, noted *lease) error {
 	if q.lease.identity().comparable {
-		q.log.Warn("the outbox was emptied or recreated, or its row -1 was deleted or changed: all new rows are sent")
+		q.log.Warn("the outbox was emptied or recreated, or its row -1 was deleted or changed: all new rows are sent; " +
+			"if you copy rows from the old table, those that were sent and not yet deleted are sent twice")
 		return nil
 	}
 	q.log.Warn("the outbox was recreated or restored from a dump, or its ids restarted: sending all of its rows, " +
@@ -177,7 +178,8 @@ func (q *queue) reportReplacedTable(ctx context.Context, tx querier, noted *leas
 	case err == nil && shown:
 		return fmt.Errorf("%w (it refers to %s)", errStaleView, name)
 	case err == nil:
-		q.log.Warn("rows remaining in the old outbox are not sent: insert them into this one", "earlier", name)
+		q.log.Warn("rows remaining in the old outbox are not sent: insert them into this one; "+
+			"unless the relay was stopped first, some were sent already and are then sent twice", "earlier", name)
 	case !errors.Is(err, sql.ErrNoRows):
 		return err
 	}
