@@ -34,6 +34,7 @@ type fileHead struct {
 	whole  bool   // it has headBytes
 	empty  bool
 	text   Fingerprint // of all its text; zero until isArchiveOfFinished needs it
+	first  []byte      // up to headBytes of its text; nil until mayBeginWith needs them
 }
 
 // readFileHeads returns the heads of files by their names. It reads only those that have changed since the last call.
@@ -59,6 +60,22 @@ func (f *Follower) isEmpty(at foundFile) bool {
 		return h.empty
 	}
 	return at.isEmpty()
+}
+
+// mayBeginWith is false if a file of the last readFileHeads does not begin with a text. It reads the file only once, because each
+// archive of a backlog is compared again after each finished one.
+func (f *Follower) mayBeginWith(at foundFile, text Fingerprint) bool {
+	h := f.heads[at.name]
+	if h.first == nil {
+		if err := at.withContent(func(content io.Reader) (err error) {
+			h.first, err = io.ReadAll(io.LimitReader(content, headBytes))
+			return err
+		}); err != nil {
+			return true
+		}
+		f.heads[at.name] = h
+	}
+	return text.Head == 0 || new(text.head()).isPrefixOf(bytes.NewReader(h.first))
 }
 
 // RotationOrder is what is known about the rotated files before a file.
@@ -316,7 +333,9 @@ func (f *Follower) relativeAges(list []foundFile, own string, of *fileIdentity) 
 		case slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.isSameFile(at) }),
 			of.hasGrownPredecessor(at):
 			ages[at.name] = ageOlder
-		case !of.order.Untimed && slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool { return file.mayHaveBecome(at, list) }):
+		case !of.order.Untimed && slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool {
+			return f.mayBeginWith(at, file.Fingerprint) && file.mayHaveBecome(at, list)
+		}):
 			ages[at.name] = ageFinished
 		case !of.order.Untimed && !at.info.ModTime().After(of.since):
 			ages[at.name] = ageUnlisted
