@@ -2,6 +2,7 @@ package folder_test
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -74,4 +75,17 @@ func TestBetweenRuns_EachFileWithoutColumnNamesGetsAWarning(t *testing.T) {
 			s.send(argument, flags...)
 		}
 	})
+}
+
+func TestBetweenRuns_TheJournalIsNoFormerFolderOfALink(t *testing.T) {
+	s := newSite(t)
+	s.state = s.path("state")
+	s.addNow("logs/app.log", "1\n")
+	s.send("logs", catchUp...)
+	s.rename("logs", "moved")
+	s.must(os.Symlink("moved", s.path("logs")))
+	if r := s.run("logs", catchUp...); strings.Contains(r.Err, s.state) {
+		t.Errorf("a warning names the journal: %s", r.Err)
+	}
+	s.has("1")
 }

@@ -70,7 +70,7 @@ func (s *relatedSearch) foldersNamedAfter(parent, name string) (paths []string) 
 // searchFormerFolder adds the files of a folder that would be sent if it had the log's path, and ended when it lost that or before.
 func (s *relatedSearch) searchFormerFolder(folder string, until time.Time) {
 	listing, err := s.listings.Read(folder)
-	if err != nil || isFileAt(listing.info, s.Path) || s.visited[folder] {
+	if err != nil || isFileAt(listing.info, s.Path) || s.visited[folder] || s.Excludes(folder) {
 		return
 	}
 	s.visited[folder] = true
