@@ -59,5 +59,9 @@ func (p *Picker) Partition(key []byte, position uint64) int32 {
 			return n
 		}
 	}
-	return int32(position / keylessRun % uint64(p.partitions))
+	run := position / keylessRun
+	if run>>32 != 0 { // too large for the divisor
+		run %= uint64(p.partitions)
+	}
+	return p.divisor.Remainder(uint32(run))
 }

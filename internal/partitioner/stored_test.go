@@ -24,6 +24,8 @@ func TestAStoredRecordStaysInItsPartition(t *testing.T) {
 		{SavedPartitioner{Scheme: SchemeSarama}, 9, "customer-17", 5, SaramaPartition([]byte("customer-17"), 9)},
 		{SavedPartitioner{Scheme: SchemeConsistent}, 9, "-", 5000, 0},
 		{SavedPartitioner{Scheme: SchemeConsistentRandom}, 9, "", 5000, 5},
+		{SavedPartitioner{}, 7, "-", 1000<<32 - 1, (1<<32 - 1) % 7},
+		{SavedPartitioner{}, 7, "-", 1000 << 32, 1 << 32 % 7},
 	} {
 		var key []byte
 		if c.key != "-" {
