@@ -83,7 +83,7 @@ func ReportRefilledLog(config Config, modified time.Time) {
 	}
 	if !f.wasRotatedSince(modified.Add(-copyTimeMax)) {
 		f.Notify(f.Path + " was empty when it was last read, so a truncation since then would not show: if copytruncate has copied it to " +
-			"another folder, those lines are not sent: send the copy separately, and name its folder with --olddir")
+			"another folder, lines may be missing: send the copy separately, and name its folder with --olddir")
 	}
 }
 
