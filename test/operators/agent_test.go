@@ -108,7 +108,7 @@ func (a *agent) post(p *process, records []*record) (status int) {
 // startOver follows the advice for notes that are older than the marks.
 func (a *agent) startOver(said string) bool {
 	if !strings.Contains(said, "replace it with an empty file") {
-		return false
+		return a.journaled.startOver(said)
 	}
 	a.step("empty the file notes")
 	a.must(os.WriteFile(filepath.Join(a.folder(a.site), "notes"), nil, 0o600))

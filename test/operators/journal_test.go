@@ -161,6 +161,16 @@ func (j *journaled) copy(from, to *site, what part, how manner) {
 	})
 }
 
+// startOver follows the advice for a folder in which a restore has left only the marks.
+func (j *journaled) startOver(said string) bool {
+	if !strings.Contains(said, "give the journal a folder of its own") {
+		return false
+	}
+	j.must(os.RemoveAll(j.folder(j.site)))
+	j.must(os.Mkdir(j.folder(j.site), 0o700))
+	return true
+}
+
 func (j *journaled) deadLetters() []byte {
 	text, _ := exec.Command(j.program, "journal", "export", filepath.Join(j.folder(j.site), "refused")).Output() // fails until there are some
 	return text
