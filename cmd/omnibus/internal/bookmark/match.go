@@ -78,11 +78,11 @@ func (w *Job) matchInputs(s *state, files []*argumentFile) (*inputMatches, error
 	return found, nil
 }
 
-// replaces reports whether a file with the name of an input is known to be a newer file.
+// replaces reports whether a file with the name of an input is known to be another file.
 func (u *argumentFile) replaces(in *inputFile) bool {
 	born := sysfile.CreationTime(u.name)
-	if !born.IsZero() && !in.Listed.Born.IsZero() && born.After(in.Listed.Born) {
-		return true
+	if !born.IsZero() && !in.Listed.Born.IsZero() {
+		return !born.Equal(in.Listed.Born)
 	}
 	return !in.Modified.IsZero() && !u.info.ModTime().Equal(in.Modified) && born.After(in.Modified)
 }
