@@ -59,7 +59,7 @@ func TestOpenFile_FailsIfTheFileWasReplaced(t *testing.T) {
 
 func TestOpenFile_FailsIfTheFileWasShortenedBeforeItsTurn(t *testing.T) {
 	var warnings string
-	work := Job{Topic: "t", Files: []string{inputOf(t, strings.Repeat("a\n", 2*headBytes))}, Notify: func(text string) { warnings += text }}
+	work := Job{Topic: "t", Files: []string{inputOf(t, strings.Repeat("a\n", 2*headBytes))}, Notify: exceptScopeWarning(func(text string) { warnings += text })}
 	f := open(t, work)
 	if err := os.Truncate(work.Files[0], 2*headBytes); err != nil {
 		t.Fatal(err)
@@ -88,6 +88,9 @@ func inputOf(t *testing.T, text string) string {
 
 func open(t *testing.T, work Job) *File {
 	t.Helper()
+	if work.Notify == nil {
+		work.Notify = exceptScopeWarning(func(text string) { t.Error(text) })
+	}
 	f, err := Open(t.Context(), DefaultPath(work.Files), work)
 	if err != nil {
 		t.Fatal(err)
@@ -165,6 +168,7 @@ func TestAnInputThatIsAnotherIsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			work := Job{Topic: "t", Files: []string{inputOf(t, c.begun)}, Options: map[string]string{"--key": ".id", "--header": c.header}}
+			work.Notify = func(text string) { t.Log(text) }
 			f := open(t, work)
 			readAll(t, f, work.Files...)
 			if err := f.Save(marks); err != nil {
@@ -218,7 +222,7 @@ func opens(t *testing.T, version string) {
 	work.Notify = func(text string) { t.Log(text) } // the file is newer than the sample says
 	t.Chdir(filepath.Dir(file))                     // the samples have relative names
 	if version == "format-2.json" {
-		work.Follow = &FollowOptions{Notify: func(text string) { t.Error(text) }}
+		work.Follow = &FollowOptions{Notify: exceptScopeWarning(func(text string) { t.Error(text) })}
 	}
 	f := open(t, work)
 	if got := f.Checkpoint(); !reflect.DeepEqual(got, marks) {

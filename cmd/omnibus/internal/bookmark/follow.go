@@ -69,6 +69,7 @@ func (f *File) chooseFirstInput() error {
 		}
 	}
 	if err != nil {
+		s.Inventory.ReportScope(f.work.Follow.Notify)
 		s.Inventory = tail.StartInventory(f.tailConfig())
 		return cmp.Or(f.write(), err)
 	}
@@ -132,6 +133,7 @@ func (f *File) startFollower() error {
 		s.Inputs[0].End = 0
 	}
 	f.reportTouched()
+	s.Inventory.ReportScope(f.work.Follow.Notify)
 	s.Followed, s.OldestReader, s.Version = true, formatVersion, formatVersion
 	if err := s.Inputs[0].recordIdentity(f.tailConfig()); err != nil {
 		return err

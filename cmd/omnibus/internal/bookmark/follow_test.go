@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
@@ -17,7 +18,16 @@ import (
 // followed returns work on a followed log. Messages for the user are added to told.
 func followed(t *testing.T, text string) (work Job, told *[]string) {
 	told = new([]string)
-	return Job{Topic: "t", Files: []string{inputOf(t, text)}, Follow: &FollowOptions{Notify: func(text string) { *told = append(*told, text) }}}, told
+	notify := exceptScopeWarning(func(text string) { *told = append(*told, text) })
+	return Job{Topic: "t", Files: []string{inputOf(t, text)}, Follow: &FollowOptions{Notify: notify}}, told
+}
+
+func exceptScopeWarning(notify func(string)) func(string) {
+	return func(text string) {
+		if text != tail.ScopeWarning {
+			notify(text)
+		}
+	}
 }
 
 // readOne reads size bytes of the next file, as a run does. If the file is shorter, it also reads the end.

@@ -44,6 +44,7 @@ func (f *File) planInputs() error {
 		return err
 	}
 	if f.work.Follow == nil { // otherwise the follower reads or reports them
+		p.reportScope()
 		p.reportUnlistedFiles()
 		p.reportEmptyLogs()
 	}

@@ -13,6 +13,16 @@ import (
 
 // Only the listed files are read. This file warns of lines that a rotation or a changed list may leave out.
 
+// reportScope warns once, unless the list is of finished files: none is named like a log, is empty, or has changed since the first start.
+func (p *planner) reportScope() {
+	started := p.state.Inventory.Since
+	if slices.ContainsFunc(p.files, func(file *argumentFile) bool {
+		return tail.MayBeActiveLog(file.name, time.Now()) || file.info.Size() == 0 || started > 0 && file.info.ModTime().UnixNano() > started
+	}) {
+		p.state.Inventory.ReportScope(p.warnOnce)
+	}
+}
+
 // reportLostEnds warns of inputs that were emptied or removed, and may have grown before that.
 // It must precede checkFileIsNew, which marks inputs as gone, and reports the files that have other text.
 func (p *planner) reportLostEnds() {

@@ -5,12 +5,14 @@ package clitest
 import (
 	"bytes"
 	"context"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 // Command is a command line's environment. The zero value has no environment variables and an empty standard input.
@@ -48,6 +50,11 @@ func Run(t testing.TB, args ...string) Result {
 	t.Helper()
 	return Command{}.Run(t.Context(), t, args...)
 }
+
+var scopeWarning = regexp.MustCompile(`.*` + regexp.QuoteMeta(tail.ScopeWarning) + `\n`)
+
+// WithoutScopeWarning removes the line with tail.ScopeWarning from standard error.
+func WithoutScopeWarning(stderr string) string { return scopeWarning.ReplaceAllString(stderr, "") }
 
 // lockedBuffer may be written to while it is read, because a producer's log queue can outlive the command.
 type lockedBuffer struct {

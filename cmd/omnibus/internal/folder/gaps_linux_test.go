@@ -15,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
@@ -35,7 +36,9 @@ func (o *transcript) Store(_ context.Context, _ string, records []omnibus.Record
 func (o *transcript) notify(text string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.messages = append(o.messages, text)
+	if text != tail.ScopeWarning {
+		o.messages = append(o.messages, text)
+	}
 }
 
 func TestALogThatIsDeletedAndRotatedBetweenTwoScansGetsAWarning(t *testing.T) {

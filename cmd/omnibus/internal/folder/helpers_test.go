@@ -27,7 +27,7 @@ type site struct {
 	cluster    *kafkatest.Cluster
 	clock      time.Time // the modification time of the last write
 
-	keepsLateCreation bool
+	keepsLateCreation, keepsScopeWarning bool
 }
 
 func newSite(t *testing.T) *site {
@@ -96,11 +96,20 @@ func (s *site) args(pattern string, flags []string) []string {
 	return append([]string{"produce", "t", s.path(pattern), "-b", s.cluster.Brokers()[0], "--resume=" + s.state, "--quiet"}, flags...)
 }
 
+// execute removes the warning of each first start, which must not pass for the report that a test expects.
+func (s *site) execute(ctx context.Context, pattern string, flags []string) clitest.Result {
+	result := clitest.Command{}.Run(ctx, s, s.args(pattern, flags)...)
+	if !s.keepsScopeWarning {
+		result.Err = clitest.WithoutScopeWarning(result.Err)
+	}
+	return result
+}
+
 func (s *site) run(pattern string, flags ...string) clitest.Result {
 	s.Helper()
 	ctx, cancel := context.WithTimeoutCause(s.Context(), testutil.Timeout, cli.ErrInterrupted)
 	defer cancel()
-	result := clitest.Command{}.Run(ctx, s, s.args(pattern, flags)...)
+	result := s.execute(ctx, pattern, flags)
 	if !s.keepsLateCreation {
 		result.Err = lateCreation.ReplaceAllString(result.Err, "")
 	}
@@ -144,7 +153,7 @@ const (
 func (s *site) follow(pattern string, flags ...string) (stop func() clitest.Result) {
 	ctx, cancel := context.WithCancelCause(s.Context())
 	results := make(chan clitest.Result, 1)
-	go func() { results <- clitest.Command{}.Run(ctx, s, s.args(pattern, append(flags, "--follow"))...) }()
+	go func() { results <- s.execute(ctx, pattern, append(flags, "--follow")) }()
 	return func() clitest.Result {
 		cancel(cli.ErrInterrupted)
 		return <-results

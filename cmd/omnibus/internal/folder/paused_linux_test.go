@@ -17,6 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/logtest"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 var errKilled = errors.New("killed")
@@ -69,7 +70,7 @@ func (j *memoryJournal) setKilled(err error) {
 }
 
 func (j *memoryJournal) notify(text string) {
-	if j.Sync(context.Background()) == nil {
+	if text != tail.ScopeWarning && j.Sync(context.Background()) == nil {
 		j.log.Record("omnibus: " + text)
 	}
 }

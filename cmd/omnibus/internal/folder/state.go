@@ -214,6 +214,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		}
 	}
 	r.since, r.forgotten, r.allCompressed, r.folders, r.columns = s.Since, s.Forgotten, s.AllCompressed, s.Folders, s.Columns
+	s.Inventory.ReportScope(r.Notify)
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
 	for i, saved := range s.Slots {

@@ -55,7 +55,7 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	flags.Lookup("resume").NoOptDefVal = defaultBookmarkPath
 	flags.BoolVar(&w.Follow, "follow", false, "with --resume: keep reading the file as it grows, across rotations, until a signal arrives")
 	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that exist now, including those in rotated files, and exit")
-	flags.StringVar(&w.Olddir, "olddir", "", "with --follow: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")
+	flags.StringVar(&w.Olddir, "olddir", "", "with --follow or a pattern: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")
 	flags.StringVar(&w.Journal, "journal", "", "store each line of standard input in this `directory` first, then send it exactly once, "+
 		"even across outages; -o prints when the line is on disk")
 	flags.StringVar(&w.OnDoubt, "on-doubt", onDoubtStop,
@@ -145,7 +145,7 @@ func (w *options) parseArgs(args []string, given func(flag string) bool) error {
 	for _, flag := range folderFlagNames {
 		m.AddIf(given(flag) && !w.inFolder, "--%s requires --resume with files%s", flag, fixedFlagHints[flag])
 	}
-	m.AddIf(w.Olddir != "" && !w.Follow && !w.inFolder, "--olddir requires --follow")
+	m.AddIf(w.Olddir != "" && !w.Follow && !w.inFolder, "--olddir requires --follow, or --resume with a folder or a pattern in quotes")
 	m.AddIf(w.ExitAtEnd && !w.Follow, "--exit-at-end requires --follow")
 	if w.Schema.Value != "" {
 		w.Input.EnableValueSchema()

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
@@ -191,7 +192,7 @@ func executeEchoing(ctx context.Context, t *testing.T, env map[string]string, in
 		Getenv: func(name string) string { return env[name] },
 	}
 	r := result{code: root.Execute(ctx, f, args)}
-	r.stdout, r.stderr = stdout.String(), stderr.String()
+	r.stdout, r.stderr = stdout.String(), clitest.WithoutScopeWarning(stderr.String())
 	if begin := strings.LastIndex(r.stdout, `{"read":`); begin >= 0 {
 		last := r.stdout[begin:]
 		r.summary = &summary{}

@@ -44,6 +44,20 @@ type InventoryState struct {
 	Capacity int `json:"capacity"`
 	// FolderChanged is the latest change time that CheckFolders has reported.
 	FolderChanged int64 `json:"folder_changed,omitempty"`
+	// ScopeReported is true after ReportScope.
+	ScopeReported bool `json:"scope_reported,omitempty"`
+}
+
+// ScopeWarning describes the losses that may leave no trace, so that no check can report them afterwards.
+const ScopeWarning = "lines that are deleted or moved to another folder before they are read, as between two runs, may get no further warning: " +
+	"if files are rotated to another folder, name it with --olddir, which needs --follow or a pattern in quotes"
+
+// ReportScope gives ScopeWarning once for each bookmark or journal.
+func (s *InventoryState) ReportScope(notify func(string)) {
+	if !s.ScopeReported {
+		notify(ScopeWarning)
+		s.ScopeReported = true
+	}
 }
 
 // ReadText is the text that was read of a file, and the file's modification time.

@@ -1,0 +1,105 @@
+package folder_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
+
+// quietLog is a log without text by which a later run could notice a rotation.
+type quietLog struct {
+	name, header    string
+	absent, rotated bool
+	copied          bool // copytruncate
+}
+
+var quietLogs = map[string]quietLog{
+	"empty and copied":   {name: "app.log", copied: true},
+	"empty and moved":    {name: "app.log"},
+	"dated and copied":   {name: "app-2026-01-31.log", copied: true},
+	"header and copied":  {name: "app.log", header: "header\n", copied: true},
+	"absent and copied":  {name: "app.log", absent: true, copied: true},
+	"absent and moved":   {name: "app.log", absent: true},
+	"rotated and copied": {name: "app.log", rotated: true, copied: true},
+}
+
+// rotateUnseen calls run while the log is quiet, and again after its line "moved" was rotated to a folder.
+func (l quietLog) rotateUnseen(s *site, folder string, run func()) {
+	if l.rotated {
+		s.addNow(l.name, "earlier\n")
+		run()
+		s.rename(l.name, l.name+".1")
+	}
+	if !l.absent {
+		s.addLater(l.name, l.header)
+	}
+	run()
+	s.addLater(l.name, "moved\n")
+	if rotated := filepath.Join(folder, l.name+".1"); l.copied {
+		s.must(os.WriteFile(rotated, []byte(s.read(l.name)), 0o600))
+		s.must(os.Truncate(s.path(l.name), 0))
+	} else {
+		s.must(os.Rename(s.path(l.name), rotated))
+	}
+	s.addLater(l.name, l.header+"later\n")
+	run()
+}
+
+func forQuietLogs(t *testing.T, test func(s *site, log quietLog, argument, folder string)) {
+	t.Parallel()
+	for name, log := range quietLogs {
+		for kind, argument := range map[string]string{"file": log.name, "pattern": "*.log"} {
+			t.Run(name+"/"+kind, func(t *testing.T) { test(newSite(t), log, argument, t.TempDir()) })
+		}
+	}
+}
+
+func TestOtherFolder_OlddirSendsTheLinesOfAQuietLog(t *testing.T) {
+	forQuietLogs(t, func(s *site, log quietLog, argument, folder string) {
+		var stderr string
+		log.rotateUnseen(s, folder, func() { stderr += s.run(argument, append([]string{"--olddir", folder}, catchUp...)...).Err })
+		got := slices.DeleteFunc(s.values(), func(value string) bool { return value == "header" || value == "earlier" })
+		if !slices.Equal(got, []string{"moved", "later"}) {
+			s.Errorf("the topic has %q: %s", s.values(), stderr)
+		}
+	})
+}
+
+func TestOtherFolder_TheFirstRunWarnsAndALateOlddirFindsTheLines(t *testing.T) {
+	forQuietLogs(t, func(s *site, log quietLog, argument, folder string) {
+		s.keepsScopeWarning = true
+		first := true
+		log.rotateUnseen(s, folder, func() {
+			if result := s.run(argument, catchUp...); strings.Contains(result.Err, tail.ScopeWarning) != first {
+				s.Errorf("first run %t: %+v", first, result)
+			}
+			first = false
+		})
+		result := s.run(argument, append([]string{"--olddir", folder}, catchUp...)...)
+		if !slices.Contains(s.values(), "moved") && !strings.Contains(result.Err, filepath.Join(folder, log.name+".1")) {
+			s.Errorf("the topic has %q: %+v", s.values(), result)
+		}
+	})
+}
+
+func TestOtherFolder_AListWarnsUnlessItsFilesAreFinished(t *testing.T) {
+	t.Parallel()
+	for name, text := range map[string]string{"app.log": "1\n", "empty": "", "orders.txt": "1\n"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.keepsScopeWarning = true
+			if s.add(name, text); name == "orders.txt" {
+				s.send(name)
+				s.send(name)
+				s.addLater(name, "2\n")
+			}
+			s.warns(tail.ScopeWarning, name)
+			s.addLater(name, "3\n")
+			s.send(name)
+		})
+	}
+}
