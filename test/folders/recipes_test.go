@@ -109,14 +109,16 @@ func (m *machine) followLogs() {
 // sendSpool runs the job as cron would: in a shell. Any output would become a mail.
 func (m *machine) sendSpool() {
 	job := m.recipe(`(?m)^\* \* \* \* \* (.*)$`)
+	output := regexp.MustCompile(`^.*may get no further warning.*\n$`) // of the first start
 	run := func(want ...string) {
-		if out, err := exec.Command("sh", "-c", job).CombinedOutput(); err != nil || len(out) > 0 || !slices.Equal(m.records("orders"), want) {
+		if out, err := exec.Command("sh", "-c", job).CombinedOutput(); err != nil || !output.Match(out) || !slices.Equal(m.records("orders"), want) {
 			m.t.Fatalf("%v: %s; records %q, want %q", err, out, m.records("orders"), want)
 		}
 	}
 	m.add("var/spool/orders/1.ndjson", "1\n")
 	m.add("var/spool/orders/2.ndjson.part", "2")
 	run("=1")
+	output = regexp.MustCompile(`^$`)
 	m.add("var/spool/orders/2.ndjson.part", "\n3\n")
 	m.rename("var/spool/orders/2.ndjson.part", "var/spool/orders/2.ndjson")
 	must(m.t, os.Remove(filepath.Join(m.root, "var/spool/orders/1.ndjson")))
