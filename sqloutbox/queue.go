@@ -194,7 +194,7 @@ func (q *queue) WaitReadable(ctx context.Context, position uint64) error {
 }
 
 func (q *queue) ReadFrom(position uint64) journal.QueueReader {
-	return &reader{queue: q, number: q.readers.Add(1), next: position}
+	return &reader{queue: q, number: q.readers.Add(1), next: position, limit: readFirst}
 }
 
 func (q *queue) Count(from uint64) int64 {

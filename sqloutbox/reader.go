@@ -14,9 +14,10 @@ const (
 	// readMax and readBytesMax bound what one statement reads. A single row may be larger.
 	readMax      = pageMax
 	readBytesMax = 1 << 20
-	// readMin is the number of rows that the first statement asks for. Later ones ask for as many as are likely to fit, because
-	// the database looks up even the rows that do not.
-	readMin = 500
+	// The first statement asks for readFirst rows. Later ones ask for as many as are likely to fit, and at most readGrowth times as many as
+	// the last: the database looks up even the rows that do not fit, and MySQL reads their values.
+	readFirst  = 32
+	readGrowth = 4
 )
 
 // reader reads rows by their positions. It implements journal.QueueReader.
@@ -26,7 +27,7 @@ type reader struct {
 	next   uint64
 	ready  []row
 	last   row // returned by the last TryNext
-	fit    int // number of rows of the last statement's size that fit into readBytesMax
+	limit  int // number of rows that the next statement asks for
 }
 
 // row is a record with its position.
@@ -37,7 +38,7 @@ type row struct {
 
 // Seek implements journal.QueueReader, like TryNext.
 func (r *reader) Seek(position uint64) {
-	r.next, r.ready, r.fit = position, nil, 0
+	r.next, r.ready, r.limit = position, nil, readFirst
 	r.markReturned(0)
 }
 
@@ -60,7 +61,7 @@ func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, er
 	for {
 		for len(r.ready) == 0 {
 			r.markReturned(0)
-			places := r.queue.rowsFrom(r.next, min(max(r.fit, readMin), readMax))
+			places := r.queue.rowsFrom(r.next, r.limit)
 			if len(places) == 0 {
 				return nil, 0, false, nil
 			}
@@ -130,7 +131,8 @@ func (r *reader) read(places []outboxRowRef) error {
 		r.ready = nil
 		return err
 	}
-	r.next, r.fit = places[at-1].position+1, readBytesMax/((bytes+others)/at+1)
+	fit := readBytesMax / ((bytes+others)/at + 1)
+	r.next, r.limit = places[at-1].position+1, min(fit+1, readGrowth*r.limit, readMax)
 	r.queue.markReadUpTo(r.next)
 	for position, err := range broken {
 		if err := r.queue.Reject(position, err.Error()); err != nil {
