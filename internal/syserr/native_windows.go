@@ -5,6 +5,8 @@ import "syscall"
 // From Microsoft's "System Error Codes". Package syscall has only some of them, and the library does not depend on x/sys.
 const (
 	errorInvalidFunction    syscall.Errno = 1
+	errorTooManyOpenFiles   syscall.Errno = 4
+	errorNotEnoughMemory    syscall.Errno = 8
 	errorWriteProtect       syscall.Errno = 19
 	errorSharingViolation   syscall.Errno = 32
 	errorHandleDiskFull     syscall.Errno = 39
@@ -18,6 +20,7 @@ const (
 	errorHostUnreachable    syscall.Errno = 1232
 	errorConnectionAborted  syscall.Errno = 1236
 	errorDiskQuotaExceeded  syscall.Errno = 1295
+	errorNoSystemResources  syscall.Errno = 1450
 	wsaeAddrNotAvail        syscall.Errno = 10049
 	wsaeNetUnreach          syscall.Errno = 10051
 	wsaeShutdown            syscall.Errno = 10058
@@ -36,5 +39,6 @@ var native = [classes][]syscall.Errno{
 	readOnly:    {errorWriteProtect},
 	hardware:    {errorIODevice},
 	unsupported: {errorInvalidFunction, errorNotSupported},
+	exhausted:   {errorTooManyOpenFiles, errorNotEnoughMemory, errorNoSystemResources},
 	inUse:       {errorSharingViolation, syscall.ERROR_ACCESS_DENIED}, // the latter if a rename would replace an open file
 }

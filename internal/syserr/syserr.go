@@ -24,6 +24,7 @@ const (
 	hardware
 	unsupported
 	inUse
+	exhausted
 	classes
 )
 
@@ -38,6 +39,7 @@ var posix = [classes][]syscall.Errno{
 	readOnly:    {syscall.EROFS},
 	hardware:    {syscall.EIO},
 	unsupported: {syscall.EINVAL, syscall.ENOTSUP},
+	exhausted:   {syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM},
 }
 
 func (c class) has(err error) bool {
@@ -74,3 +76,6 @@ func IsUnsupported(err error) bool { return unsupported.has(err) }
 
 // IsFileInUse reports whether an operation may have failed because another program has the file open. Only Windows has such errors.
 func IsFileInUse(err error) bool { return inUse.has(err) }
+
+// IsOutOfResources reports whether descriptors or memory have run out, which says nothing about the file.
+func IsOutOfResources(err error) bool { return exhausted.has(err) }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -85,15 +86,15 @@ func (f *Follower) searchFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 	if sum.Bytes > 0 && f.findOlddir(func(at foundFile) bool { return at.hasPrefix(sum) }) {
 		return f.findByFingerprint(saved, cut)
 	}
-	if f.searchErr == ErrRotating {
-		return foundFile{}, ErrRotating
+	if f.searchErr == ErrRotating || syserr.IsOutOfResources(f.searchErr) {
+		return foundFile{}, f.searchErr
 	}
-	for _, at := range candidates { // it may be one that this user cannot read
+	for _, at := range candidates { // it may be one that cannot be read
 		if !f.belongsToLog(at) {
 			continue
 		}
 		file, err := sysfile.Open(at.name)
-		if errors.Is(err, fs.ErrPermission) {
+		if errors.Is(err, fs.ErrPermission) || syserr.IsOutOfResources(err) {
 			return foundFile{}, err
 		}
 		file.Close()

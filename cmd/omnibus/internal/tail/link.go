@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -113,7 +114,7 @@ func (f *Follower) findByLinkTarget(target string, saved *SavedFile, cut os.File
 		if err != nil {
 			at, err = there.findByFingerprint(saved, cut)
 		}
-		if err == nil || err == ErrRotating {
+		if err == nil || err == ErrRotating || syserr.IsOutOfResources(err) {
 			at.target = target
 			return at, err
 		}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -248,7 +249,7 @@ func (r *reader) switchIfReplaced(next foundFile) bool {
 		return false
 	}
 	at, err := r.findByFingerprint(&SavedFile{Fingerprint: *r.sum, LocationHints: LocationHints{Since: r.info.ModTime()}}, nil)
-	if err == ErrRotating {
+	if err == ErrRotating || syserr.IsOutOfResources(err) {
 		return true
 	}
 	r.reportTruncatedAndRefilled(at)
@@ -293,13 +294,22 @@ func (r *reader) switchToCopy() error {
 	}
 	sum := r.longestFingerprint()
 	saved := &SavedFile{Fingerprint: *sum, LocationHints: r.hints(&r.fileIdentity)}
-	switch at, err := r.findByLinkTarget(r.target, saved, r.info); {
-	case err == nil && r.switchTo(at) == nil:
+	at, err := r.findByLinkTarget(r.target, saved, r.info)
+	found := err == nil
+	if found {
+		err = r.switchTo(at)
+	}
+	if syserr.IsOutOfResources(err) {
+		r.trackError(&r.unopenable, err)
+		return ErrRotating
+	}
+	switch r.trackError(&r.unopenable, nil); {
+	case err == nil:
 		r.inCopy = true
 		r.reportUncertainMatch(at, saved)
 		r.reportTruncation(at)
 		return nil
-	case err == ErrRotating || err == nil && at.wasMovedOrDeleted():
+	case err == ErrRotating || found && at.wasMovedOrDeleted():
 		return ErrRotating
 	}
 	var later []foundFile
