@@ -133,6 +133,7 @@ func (f *File) startFollower() error {
 		s.Inputs[0].End = 0
 	}
 	f.reportTouched()
+	tail.ReportMissingOlddir(f.work.Follow.Olddir, f.work.Follow.Notify)
 	s.Inventory.ReportScope(f.work.Follow.Notify)
 	s.Followed, s.OldestReader, s.Version = true, formatVersion, formatVersion
 	if err := s.Inputs[0].recordIdentity(f.tailConfig()); err != nil {
@@ -178,10 +179,17 @@ func (f *File) reportTouched() {
 	last, path := &f.state.Inputs[len(f.state.Inputs)-1], f.work.Files[0]
 	if info, err := sysfile.Stat(path); err == nil && info.Size() == last.Bytes && last.wasTouched(info) && last.checkUnchanged(path, f.work.delimiter()) == nil {
 		f.work.Follow.Notify(tail.TouchedMessage(path))
-	} else if err == nil && last.Bytes == 0 && !last.Modified.IsZero() && last.isSameInode(info, sysfile.CreationTime(path)) {
-		tail.ReportTruncatedEmptyLog(f.tailConfig(), last.Modified)
+	} else if err == nil && f.state.hasNoRecords(last) && !last.Modified.IsZero() && last.isSameInode(info, sysfile.CreationTime(path)) {
+		if last.Bytes == 0 {
+			tail.ReportTruncatedEmptyLog(f.tailConfig(), last.Modified)
+		}
 		tail.ReportRefilledLog(f.tailConfig(), last.Modified)
 	}
+}
+
+// hasNoRecords reports whether a followed file is empty, or may have only the column names of a table.
+func (s *state) hasNoRecords(in *inputFile) bool {
+	return in.Bytes == 0 || len(s.Preambles) > 0 && s.Preambles[len(s.Preambles)-1].Table != nil && tail.IsOneLine(in.Name, in.Bytes)
 }
 
 func (f *File) tailConfig() tail.Config {

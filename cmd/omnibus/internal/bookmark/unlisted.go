@@ -13,12 +13,13 @@ import (
 
 // Only the listed files are read. This file warns of lines that a rotation or a changed list may leave out.
 
-// reportScope warns once, unless the list is of finished files: none is named like a log, is empty, or has changed since the first start.
+// reportScope warns once, except for one finished file: it is not named like a log, has text, and has not changed since the first start.
 func (p *planner) reportScope() {
-	started := p.state.Inventory.Since
-	if slices.ContainsFunc(p.files, func(file *argumentFile) bool {
+	mayBeLog := func(file *argumentFile) bool {
+		started := p.state.Inventory.Since
 		return tail.MayBeActiveLog(file.name, time.Now()) || file.info.Size() == 0 || started > 0 && file.info.ModTime().UnixNano() > started
-	}) {
+	}
+	if len(p.files) > 1 || slices.ContainsFunc(p.files, mayBeLog) {
 		p.state.Inventory.ReportScope(p.warnOnce)
 	}
 }

@@ -173,11 +173,12 @@ func (a *fileMatcher) reportTruncatedNewLog(path string) {
 	tail.ReportTruncatedNewLog(config, since)
 }
 
-// reportRefilledLogs checks the logs that the last process left empty. It must be called before any session starts.
+// reportRefilledLogs checks the logs that the last process left without records. It must be called before any session starts.
 func (r *runner) reportRefilledLogs() {
 	for _, e := range r.entries {
-		refilled := e.isAtPath() && e.Part.Bytes == 0 && e.Seen.Size == 0 && e.now.Size > 0 && e.Seen.Inode == e.now.Inode
-		if refilled && !e.single && (r.Follow || tail.MayBeActiveLog(e.Path, e.now.time())) {
+		empty, onlyHeader := e.Part.Bytes == 0 && e.Seen.Size == 0, e.Preamble.Table != nil && e.Lines == 0 && e.From == 0
+		refilled := e.isAtPath() && (empty || onlyHeader) && e.now.Modified != e.Seen.Modified && e.Seen.Inode == e.now.Inode
+		if refilled && !e.single && (r.Follow || onlyHeader || tail.MayBeActiveLog(e.Path, e.now.time())) {
 			tail.ReportRefilledLog(r.tailConfig(e.Path, ""), e.Seen.time())
 		}
 	}

@@ -64,3 +64,17 @@ func (a *fileMatcher) reportSharedOlddir() {
 		}
 	}
 }
+
+// skipEarlierRotations makes the empty logs begin when they were last seen, if an earlier file of their path was sent and not found again.
+// A new --olddir may have that file. The inventory names what is left out.
+func (s *state) skipEarlierRotations() {
+	gone := make(map[string]bool)
+	for _, e := range s.Slots {
+		gone[e.Path] = gone[e.Path] || e.Closed && e.Lines > 0
+	}
+	for _, e := range s.Slots {
+		if emptied := e.Seen.time().Add(1); gone[e.Path] && e.Part.Bytes == 0 && e.Seen.Size == 0 && emptied.After(e.Part.Since) {
+			e.Part.Since, e.Modified = emptied, emptied
+		}
+	}
+}

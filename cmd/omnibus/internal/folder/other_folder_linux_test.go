@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
@@ -61,7 +62,7 @@ func forQuietLogs(t *testing.T, test func(s *site, log quietLog, argument, folde
 func TestOtherFolder_OlddirSendsTheLinesOfAQuietLog(t *testing.T) {
 	forQuietLogs(t, func(s *site, log quietLog, argument, folder string) {
 		var stderr string
-		log.rotateUnseen(s, folder, func() { stderr += s.run(argument, append([]string{"--olddir", folder}, catchUp...)...).Err })
+		log.rotateUnseen(s, folder, func() { stderr += s.run(argument, withOlddir(folder)...).Err })
 		got := slices.DeleteFunc(s.values(), func(value string) bool { return value == "header" || value == "earlier" })
 		if !slices.Equal(got, []string{"moved", "later"}) {
 			s.Errorf("the topic has %q: %s", s.values(), stderr)
@@ -79,14 +80,14 @@ func TestOtherFolder_TheFirstRunWarnsAndALateOlddirFindsTheLines(t *testing.T) {
 			}
 			first = false
 		})
-		result := s.run(argument, append([]string{"--olddir", folder}, catchUp...)...)
+		result := s.run(argument, withOlddir(folder)...)
 		if !slices.Contains(s.values(), "moved") && !strings.Contains(result.Err, filepath.Join(folder, log.name+".1")) {
 			s.Errorf("the topic has %q: %+v", s.values(), result)
 		}
 	})
 }
 
-func TestOtherFolder_AListWarnsUnlessItsFilesAreFinished(t *testing.T) {
+func TestOtherFolder_OneFileWarnsUnlessItIsFinished(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{"app.log": "1\n", "empty": "", "orders.txt": "1\n"} {
 		t.Run(name, func(t *testing.T) {
@@ -103,3 +104,68 @@ func TestOtherFolder_AListWarnsUnlessItsFilesAreFinished(t *testing.T) {
 		})
 	}
 }
+
+func TestOtherFolder_AListWarns(t *testing.T) {
+	s := newSite(t)
+	s.keepsScopeWarning = true
+	s.add("a.txt", "1\n")
+	s.add("b.txt", "2\n")
+	s.warns(tail.ScopeWarning, "a.txt", s.path("b.txt"))
+	s.send("a.txt", s.path("b.txt"))
+}
+
+func TestOtherFolder_ALateOlddirDoesNotSendTheLastFileAgain(t *testing.T) {
+	s, folder := newSite(t), t.TempDir()
+	s.addNow("app.log", "1\n")
+	s.send("*.log", catchUp...)
+	s.addLater("app.log", "unread\n")
+	s.must(os.Rename(s.path("app.log"), filepath.Join(folder, "app.log.1")))
+	s.addLater("app.log", "")
+	s.warns("add --olddir", "*.log", catchUp...)
+	s.addLater("app.log", "2\n")
+	s.warns("app.log.1 may have lines", "*.log", withOlddir(folder)...)
+	s.has("1 2")
+}
+
+func TestOtherFolder_ALogWithoutRecordsWarnsWhenItIsWrittenTo(t *testing.T) {
+	t.Parallel()
+	for name, header := range map[string]string{"empty": "", "header": "id,name\n"} {
+		t.Run(name, func(t *testing.T) {
+			forFileAndPattern(t, func(s *site, argument string) {
+				flags := append(withOlddir(s.TempDir()), "--format", "csv", "--value-json") // the wrong folder
+				s.addNow("app.log", header)
+				s.run(argument, flags...)
+				s.addLater("app.log", "1,copied\n")
+				s.must(os.WriteFile(s.path("app.log"), []byte("id,name\n2,b\n"), 0o600))
+				s.warns(refilled, argument, flags...)
+				s.addLater("app.log", "3,c\n")
+				s.send(argument, flags...)
+			})
+		})
+	}
+}
+
+func TestOtherFolder_OlddirIsOneExistingFolder(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, catchUp...)
+		s.warns("does not exist yet", argument, withOlddir(s.path("misspelt"))...)
+		if result := s.run(argument, append(withOlddir("a"), "--olddir", "b")...); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "already a") {
+			s.Errorf("%+v", result)
+		}
+	})
+}
+
+func TestOtherFolder_AnotherNumberInOlddirIsAnotherProgram(t *testing.T) {
+	s := newSite(t)
+	s.addNow("node1/old/notes", "")
+	s.addNow("node1/logs/app.log", "1\n")
+	s.send("node1/logs/app.log", withOlddir(s.path("node1/old"))...)
+	s.rename("node1/logs/app.log", "node1/old/app.log.1")
+	s.addLater("node2/old/app.log.1", "other\n")
+	s.addLater("node1/logs/app.log", "2\n")
+	s.send("node1/logs/app.log", withOlddir(s.path("node1/old"))...)
+	s.has("1 2")
+}
+
+func withOlddir(folder string) []string { return append([]string{"--olddir", folder}, catchUp...) }

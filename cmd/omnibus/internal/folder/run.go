@@ -133,12 +133,12 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.listRelatedFiles()
 	r.reportUnmatchedArguments(first)
 	r.reportRefilledLogs()
+	tail.ReportMissingOlddir(r.Olddir, r.Notify)
 	if first {
 		r.changes, r.urgent = r.changes+1, true
 		r.reportEarlierJournal()
 		r.reportOldFiles()
 		r.reportOtherOwner()
-		tail.ReportMissingOlddir(r.Olddir, r.Notify)
 		r.reportSkippedText()
 	}
 	r.loop(reading)

@@ -106,6 +106,8 @@ type state struct {
 	Settings map[string]string `json:"settings"`
 	// KeyFlags is Config.KeyFlags of the last run.
 	KeyFlags string `json:"key_flags,omitempty"`
+	// Olddir is Config.Olddir of the last run.
+	Olddir string `json:"olddir,omitempty"`
 	// Since is when the first run began. Rotated files that are older and do not match are not sent.
 	Since time.Time `json:"since"`
 	// Forgotten is when the last file whose slot was freed was found to be gone. Older files may have been sent.
@@ -213,6 +215,10 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 			r.Notify(fmt.Sprintf("the last run had %s, and this one has %s: further lines get other keys, and may overtake earlier ones", s.KeyFlags, r.KeyFlags))
 		}
 	}
+	if s.Olddir != tail.EscapePath(r.Olddir) {
+		r.changes++
+		s.skipEarlierRotations()
+	}
 	r.since, r.forgotten, r.allCompressed, r.folders, r.columns = s.Since, s.Forgotten, s.AllCompressed, s.Folders, s.Columns
 	s.Inventory.ReportScope(r.Notify)
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
@@ -275,6 +281,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since, Forgotten: r.forgotten,
 		AllCompressed: r.allCompressed,
+		Olddir:        tail.EscapePath(r.Olddir),
 		KeyFlags:      r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {

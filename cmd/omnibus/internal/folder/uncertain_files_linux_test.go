@@ -15,7 +15,7 @@ func TestAFinishedFileMayBeDeletedWhileTheLogHasOnlyAHeader(t *testing.T) {
 	s.send("app.log", flags...)
 	s.remove("app.log.1")
 	s.addLater("app.log", "2,b\n")
-	s.send("app.log", flags...)
+	s.warns(refilled, "app.log", flags...)
 	s.has(`{"id":"1","name":"a"} {"id":"2","name":"b"}`)
 }
 

@@ -2,6 +2,7 @@ package produce
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"sync"
 	"time"
@@ -72,3 +73,18 @@ func (h *enqueuedPositions) firstUnfinishedPosition(checkpoints map[int32]checkp
 	}
 	return min(open, reached)
 }
+
+// olddirFlag rejects a second folder, which would replace the first without a message.
+type olddirFlag string
+
+// Set implements pflag.Value, like String and Type.
+func (f *olddirFlag) Set(folder string) error {
+	if *f != "" && string(*f) != folder {
+		return fmt.Errorf("it is already %s: use a separate command for the logs of each folder", string(*f))
+	}
+	*f = olddirFlag(folder)
+	return nil
+}
+
+func (f *olddirFlag) String() string { return string(*f) }
+func (*olddirFlag) Type() string     { return "string" }

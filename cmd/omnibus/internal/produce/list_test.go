@@ -203,7 +203,7 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 		},
 		"every file grows": func(l *logs) {
 			l.write("b.log", "")
-			for _, warnings := range [][]string{nil, {"b.log was empty when it was last read"}, nil} {
+			for _, warnings := range [][]string{nil, {"b.log had no records when it was last read"}, nil} {
 				l.add("a.log", 1200)
 				l.add("c.log", 2)
 				l.send("*.log", 0, warnings...)

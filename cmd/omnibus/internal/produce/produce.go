@@ -55,7 +55,7 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	flags.Lookup("resume").NoOptDefVal = defaultBookmarkPath
 	flags.BoolVar(&w.Follow, "follow", false, "with --resume: keep reading the file as it grows, across rotations, until a signal arrives")
 	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that exist now, including those in rotated files, and exit")
-	flags.StringVar(&w.Olddir, "olddir", "", "with --follow or a pattern: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")
+	flags.Var((*olddirFlag)(&w.Olddir), "olddir", "with --follow or a pattern: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")
 	flags.StringVar(&w.Journal, "journal", "", "store each line of standard input in this `directory` first, then send it exactly once, "+
 		"even across outages; -o prints when the line is on disk")
 	flags.StringVar(&w.OnDoubt, "on-doubt", onDoubtStop,

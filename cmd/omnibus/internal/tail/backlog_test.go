@@ -233,9 +233,3 @@ func TestAnUnlistableFolderGetsAWarningIfTheLogHadOnlyOneLine(t *testing.T) {
 		}
 	}
 }
-
-func TestTheFirstStartNamesAMissingOlddir(t *testing.T) {
-	f, told := newFolder(t), []string(nil)
-	ReportFirstStart(Config{Path: f.path, Olddir: f.path + "-old", Notify: collect(&told)})
-	f.wantMessage(told, "does not exist yet")
-}

@@ -19,7 +19,6 @@ func ReportFirstStart(config Config) {
 		f.Notify(message)
 	}
 	ReportHardLinkElsewhere(config)
-	ReportMissingOlddir(f.Olddir, f.Notify)
 	if f.ExitAtEnd {
 		ReportOtherOwner([]string{f.Path}, f.Notify)
 	}
@@ -41,7 +40,7 @@ func ReportOtherOwner(logs []string, notify func(string)) {
 // ReportMissingOlddir warns if olddir is set and does not exist.
 func ReportMissingOlddir(olddir string, notify func(string)) {
 	if _, err := os.Stat(olddir); olddir != "" && os.IsNotExist(err) {
-		notify(fmt.Sprintf("--olddir %s does not exist yet: if it is misspelt, rotated files are not found", olddir))
+		notify(fmt.Sprintf("--olddir %s does not exist yet: if it is misspelt, rotated files are not found; otherwise create it", olddir))
 	}
 }
 

@@ -378,7 +378,7 @@ func (f *Follower) reportListedEmptyLog(log foundFile, rotated []foundFile, isLi
 }
 
 func missingFilesMessage(next, sign string) string {
-	return fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files", next, sign)
+	return fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files, or name their folder with --olddir", next, sign)
 }
 
 // ReportUnseenRotations warns if a log that did not exist at some time has rotated files, and none from before that time. Nothing

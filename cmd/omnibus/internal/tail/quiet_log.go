@@ -23,7 +23,21 @@ func (f *Follower) hasOnlyHeader(size int64) bool {
 	if inSpool := f.Neighbors != nil && len(f.last.order.Older) == 0; inSpool || !f.isAtPath(f.last) { // a spool may have many such files
 		return false
 	}
-	text, _ := io.ReadAll(io.NewSectionReader(f.last.file, 0, size))
+	return isOneLine(f.last.file, size)
+}
+
+// IsOneLine reports whether the first bytes of a file are one line that may be a header.
+func IsOneLine(path string, size int64) bool {
+	file, err := sysfile.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	return size <= headerBytesMax && isOneLine(file, size)
+}
+
+func isOneLine(file io.ReaderAt, size int64) bool {
+	text, _ := io.ReadAll(io.NewSectionReader(file, 0, size))
 	return bytes.Count(text, []byte("\n")) == 1
 }
 
@@ -73,16 +87,16 @@ func ReportGapSince(config Config, quiet time.Time, hadCopies bool) {
 // copyTimeMax is the time from the last change of a rotated file until its rotation has emptied the log.
 const copyTimeMax = time.Minute
 
-// ReportRefilledLog warns if a log that an earlier process left empty at a modification time has text, and nothing shows where its
-// rotation puts the files. A copy and a truncation meanwhile would then have left no trace. A dated log needs no rotation.
+// ReportRefilledLog warns if a log that an earlier process left without records at a modification time was written to, and nothing shows
+// where its rotation puts the files. A copy and a truncation meanwhile would then have left no trace. A dated log needs no rotation.
 func ReportRefilledLog(config Config, modified time.Time) {
 	f := newFollower(config)
 	f.resolveSymlinks()
-	if log, err := sysfile.Stat(f.Path); err != nil || log.Size() == 0 || f.Olddir != "" || DateOf(filepath.Base(f.resolved)) != "" {
+	if log, err := sysfile.Stat(f.Path); err != nil || log.Size() == 0 || log.ModTime().Equal(modified) || DateOf(filepath.Base(f.resolved)) != "" {
 		return
 	}
 	if !f.wasRotatedSince(modified.Add(-copyTimeMax)) {
-		f.Notify(f.Path + " was empty when it was last read, so a truncation since then would not show: if copytruncate has copied it to " +
+		f.Notify(f.Path + " had no records when it was last read, so a truncation since then would not show: if copytruncate has copied it to " +
 			"another folder, lines may be missing: send the copy separately, and name its folder with --olddir")
 	}
 }

@@ -233,7 +233,7 @@ const datedFolderDepth = 3
 func (f *Follower) listNearby(since time.Time) []foundFile {
 	var folders []string
 	if f.Olddir != "" {
-		folders, _ = filepath.Glob(digits.ReplaceAllString(escapeGlob(filepath.Clean(f.Olddir)), "[0-9]*")) // the pattern is valid because of escapeGlob
+		folders, _ = filepath.Glob(datePart.ReplaceAllString(escapeGlob(filepath.Clean(f.Olddir)), "[0-9]*")) // the pattern is valid because of escapeGlob
 	}
 	for _, kind := range f.subfolders() {
 		folders = append(folders, kind...)
@@ -259,6 +259,9 @@ func (f *Follower) listNearby(since time.Time) []foundFile {
 	}
 	return withoutCompressedForms(list)
 }
+
+// datePart leaves out single digits, which may tell two programs apart, as in node1.
+var datePart = regexp.MustCompile(`[0-9]{2,}`)
 
 var datedFolder = regexp.MustCompile(`^[-._0-9]+$`)
 
