@@ -78,3 +78,10 @@ func (s *state) skipEarlierRotations() {
 		}
 	}
 }
+
+// reportSentFilesInOlddir warns if a new --olddir has files that a pattern has matched.
+func (r *runner) reportSentFilesInOlddir(files []*savedFileState) {
+	if i := slices.IndexFunc(files, func(e *savedFileState) bool { return e.Path != "" && r.isOlddir(filepath.Dir(e.Path)) }); i >= 0 {
+		r.Notify(fmt.Sprintf("%s was read as a log before --olddir named its folder: if it is a rotated file, lines may be sent twice", files[i].Path))
+	}
+}

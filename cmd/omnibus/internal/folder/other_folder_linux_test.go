@@ -169,3 +169,51 @@ func TestOtherFolder_AnotherNumberInOlddirIsAnotherProgram(t *testing.T) {
 }
 
 func withOlddir(folder string) []string { return append([]string{"--olddir", folder}, catchUp...) }
+
+func TestOtherFolder_OlddirMayBeTheLogsOwnFolder(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.addNow("app.log", "1\n")
+		s.send(argument, withOlddir(s.dir)...)
+		s.addLater("app.log", "2\n")
+		s.rename("app.log", "app.log.1")
+		s.addLater("app.log", "3\n")
+		s.send(argument, withOlddir(s.dir)...)
+		s.has("1 2 3")
+	})
+}
+
+func TestOtherFolder_AnArchiveMayHaveAnyLayout(t *testing.T) {
+	t.Parallel()
+	for _, folder := range []string{"other/acme", "other/year=2026/month=01", "other/2026-01-31/orders", "spool/archive/2026/01/31/11", "spool/sent/acme"} {
+		t.Run(folder, func(t *testing.T) {
+			s := newSite(t)
+			s.must(os.MkdirAll(s.path("other"), 0o700))
+			s.addNow("spool/a.txt", "1\n")
+			s.send("spool/*.txt", "--olddir", s.path("other"))
+			s.addLater(folder+"/b.txt", "2\n")
+			s.rename("spool/a.txt", folder+"/a.txt")
+			s.warns(folder+"/b.txt may have lines", "spool/*.txt", "--olddir", s.path("other"))
+			s.send("spool/*.txt", "--olddir", s.path("other"))
+		})
+	}
+}
+
+func TestOtherFolder_ALateOlddirWithSentFilesWarns(t *testing.T) {
+	s := newSite(t)
+	s.add("archive/app.1.log", "1\n")
+	s.add("app/app.log", "2\n")
+	s.send("**/*.log")
+	s.warns("was read as a log before --olddir", "**/*.log", "--olddir", s.path("archive"))
+	s.send("**/*.log", "--olddir", s.path("archive"))
+}
+
+func TestOtherFolder_AWholeFolderIsMovedUnread(t *testing.T) {
+	s := newSite(t)
+	s.addNow("jobs/notes", "")
+	s.addNow("other/notes", "")
+	s.run("jobs/*/*.txt", "--olddir", s.path("other"))
+	s.addLater("other/acme/a.txt", "1\n")
+	if result := s.run("jobs/*/*.txt", "--olddir", s.path("other")); !strings.Contains(result.Err, "acme/a.txt may have lines") {
+		s.Errorf("%+v", result)
+	}
+}

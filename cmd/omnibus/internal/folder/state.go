@@ -218,6 +218,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	if s.Olddir != tail.EscapePath(r.Olddir) {
 		r.changes++
 		s.skipEarlierRotations()
+		r.reportSentFilesInOlddir(s.Slots)
 	}
 	r.since, r.forgotten, r.allCompressed, r.folders, r.columns = s.Since, s.Forgotten, s.AllCompressed, s.Folders, s.Columns
 	s.Inventory.ReportScope(r.Notify)

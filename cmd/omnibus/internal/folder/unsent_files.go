@@ -43,12 +43,36 @@ func (r *runner) checkUnsentFiles() {
 }
 
 func (r *runner) relatedFiles() (files []tail.RelatedFile) {
-	since := r.inventory.State().Since
-	for _, folder := range r.logFolders() {
-		folder.Since = since
+	since, folders, ofPatterns := r.inventory.State().Since, r.logFolders(), r.patternFolders()
+	for path, folder := range folders {
+		folder.Since, folder.SharesOlddir = since, ofPatterns[path] == nil
 		files = append(files, folder.RelatedFiles(&r.listings, r.Olddir)...)
 	}
+	found := make(map[string]bool)
+	for _, file := range files {
+		found[file.Name()] = true
+	}
+	for path, folder := range ofPatterns {
+		if r.Olddir != "" && r.view.segments[path] == nil {
+			files = append(files, slices.DeleteFunc(folder.RelatedFiles(&r.listings, r.Olddir), func(f tail.RelatedFile) bool { return found[f.Name()] })...)
+		}
+	}
 	return files
+}
+
+// patternFolders returns folders like jobs/* for jobs/*/*.csv. They need not exist, because whole folders may be moved to --olddir.
+func (r *runner) patternFolders() map[string]*tail.LogFolder {
+	folders, names := make(map[string]*tail.LogFolder), make(map[string][]string)
+	for _, p := range r.selection.patterns {
+		last := len(p.segments) - 1
+		folder := filepath.Join(p.root, filepath.Join(p.segments[:last]...))
+		names[folder] = append(names[folder], p.segments[last])
+		folders[folder] = &tail.LogFolder{Path: folder, Excludes: r.selection.excludes, Selects: func(path string) bool {
+			matches := func(name string) bool { return matchName(name, filepath.Base(path)) }
+			return (r.view.matches(path) || filepath.Dir(path) == folder && slices.ContainsFunc(names[folder], matches)) && !r.selection.excludes(path)
+		}}
+	}
+	return folders
 }
 
 func (r *runner) listRelatedFiles() {

@@ -49,7 +49,7 @@ type InventoryState struct {
 }
 
 // ScopeWarning describes the losses that may leave no trace, so that no check can report them afterwards.
-const ScopeWarning = "lines that are deleted or moved to another folder before they are read, as between two runs, may get no further warning: " +
+const ScopeWarning = "lines that are deleted, or moved to another name or folder, before they are read, as between two runs, may get no further warning: " +
 	"if files are rotated to another folder, name it with --olddir, which needs --follow or a pattern in quotes"
 
 // ReportScope gives ScopeWarning once for each bookmark or journal.
@@ -289,7 +289,7 @@ func unsentMessage(name, log string) string {
 		return name + " has text that no run has read, and is not among the files: if it should be sent, list it too, or use a pattern in quotes"
 	}
 	return fmt.Sprintf("%s may have lines of %s, and is not sent, because no rotation leads to it: if the topic lacks them, move it elsewhere, "+
-		"and send it in a separate run; if the logger continues in new files, use a pattern that matches all of them", name, log)
+		"and send the missing ones in a separate run; if the logger continues in new files, use a pattern that matches all of them", name, log)
 }
 
 func namesFile(message, path string) bool {

@@ -16,7 +16,7 @@ func TestRelatedFiles(t *testing.T) {
 		"backup-app.txt": "app.log", "app": "", "app.conf": "", "apple.log.1": "", "app-error.log": "", "app.log.pid": "", "app.log.omnibus": "",
 		"processed/next.csv": "next.csv", "old/app/app.log.1": "app.log",
 		"app-2.log": "app.log", "app-2.log.1": "app.log", "app2.log": "", "app2.log.1": "",
-		"web/app.log": "", "web/app.log.1": "", "old/web/app.log.1": "", "excluded/app.log.1": "",
+		"web/app.log": "", "web/app.log.1": "", "old/web/app.log.1": "app.log", "excluded/app.log.1": "",
 	}
 	dir := t.TempDir()
 	for name := range want {

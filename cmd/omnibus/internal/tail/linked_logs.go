@@ -83,7 +83,7 @@ func (s *relatedSearch) searchDatedFolders() {
 		own, _ := slices.BinarySearch(folders, s.Path)
 		for _, folder := range folders[max(0, own-earlierFoldersMax):] {
 			if info, err := sysfile.Stat(folder); folder > s.Path || err == nil && s.Since > 0 && lastChange(info) >= s.Since {
-				s.search(folder, datedFolderDepth)
+				s.search(folder, datedFolderDepth, false)
 			}
 		}
 		return

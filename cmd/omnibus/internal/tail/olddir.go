@@ -20,12 +20,17 @@ func datedFolderPattern(name string) string { return digits.ReplaceAllString(fil
 // olddirs returns the folders with rotated files, except the log's own folder.
 func (f *Follower) olddirs() []string {
 	switch {
-	case f.Olddir != "":
+	case f.Olddir != "" && !isSameFolder(f.Olddir, filepath.Dir(f.resolved)):
 		return []string{f.Olddir}
 	case f.oldKind != "":
 		return f.subfolders()[f.oldKind]
 	}
 	return nil
+}
+
+func isSameFolder(a, b string) bool {
+	info, err := sysfile.Stat(a)
+	return err == nil && isFileAt(info, b)
 }
 
 // subfolders returns the folders within the log's folder, grouped by kind.

@@ -89,6 +89,8 @@ type LogFolder struct {
 	Selects, Excludes func(path string) bool
 	// Writers is the result of FindWriters before any log was opened.
 	Writers []Writer
+	// SharesOlddir means that another search covers the whole tree of olddir.
+	SharesOlddir bool
 }
 
 var (
@@ -117,10 +119,10 @@ func (l *LogFolder) RelatedFiles(listings *DirCache, olddir string) []RelatedFil
 	for name := range l.Logs {
 		s.byStem[stemOf(name)] = max(name, s.byStem[stemOf(name)])
 	}
-	if olddir != "" {
-		s.search(filepath.Clean(olddir), 0)
+	if olddir != "" && !isSameFolder(olddir, l.Path) {
+		s.search(filepath.Clean(olddir), 0, !l.SharesOlddir)
 	}
-	s.search(l.Path, 0)
+	s.search(l.Path, 0, false)
 	if l.Since > 0 {
 		s.searchFormerTargets()
 		s.searchRenamedFolders()
@@ -138,13 +140,20 @@ type relatedSearch struct {
 	found    []RelatedFile
 }
 
-func (s *relatedSearch) search(folder string, depth int) {
+// archiveDepthMax is the number of levels of an archive that are searched.
+const archiveDepthMax = 8
+
+// search checks a folder and its subfolders. Within an archive their names do not matter.
+func (s *relatedSearch) search(folder string, depth int, inArchive bool) {
 	listing, err := s.listings.Read(folder)
 	if err != nil || s.visited[folder] { // see findDeniedFolder
 		return
 	}
 	s.visited[folder] = true
-	own := depth == 0 || hasOnlyRotationWords(filepath.Base(folder)) || archiveFolder.MatchString(filepath.Base(folder))
+	base := filepath.Base(folder)
+	named := hasOnlyRotationWords(base) || archiveFolder.MatchString(base)
+	inArchive = inArchive && folder != s.Path || named && depth == 1 && filepath.Dir(folder) == s.Path
+	own := depth == 0 || named || inArchive
 	renamings := sync.OnceValue(func() []renaming { return s.findRenamings(folder, listing) })
 	for _, entry := range listing.Entries {
 		name, path := entry.Name(), filepath.Join(folder, entry.Name())
@@ -171,8 +180,9 @@ func (s *relatedSearch) search(folder string, depth int) {
 	for _, entry := range listing.folders {
 		path := filepath.Join(folder, entry.Name())
 		archive := hasOnlyRotationWords(entry.Name()) || depth > 0 && own && s.byStem[entry.Name()] != ""
-		if (depth == 0 && !s.Excludes(path) || depth <= datedFolderDepth && archive) && !stateName.MatchString(entry.Name()) {
-			s.search(path, depth+1)
+		wanted := depth == 0 && !s.Excludes(path) || depth > 0 && depth < archiveDepthMax && inArchive && entry.IsDir() || depth <= datedFolderDepth && archive
+		if wanted && !stateName.MatchString(entry.Name()) {
+			s.search(path, depth+1, inArchive)
 		}
 	}
 }
