@@ -3,7 +3,6 @@ package sqloutbox
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"math"
 	"slices"
@@ -291,18 +290,18 @@ func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (ro
 	if newAbove == noID {
 		newAbove = math.MaxInt64
 	}
-	var id sql.NullInt64
+	var id int64
 	var sum checksum
 	rows = p.found[:0]
 	err = p.lease.queryInTx(ctx, p.lease.pinnedConnection(), func() error {
-		if !id.Valid {
-			return errTableReplaced
-		}
-		rows = append(rows, outboxRowRef{id: id.Int64, sum: sum})
+		rows = append(rows, outboxRowRef{id: id, sum: sum})
 		return nil
-	}, []any{&id, &sum}, `select null, null from (select 1) one where not {same} union all select * from (
+	}, []any{integer[int64]{&id}, &sum}, `select null, null from (select 1) one where not {same} union all select * from (
 		select id, case when id > $1 then {checksum} end as sum from {rows} where (id > $2`+orInHoles+`) and {is event}
 		order by id limit $3) visible`, newAbove, from, most)
+	if errors.Is(err, errNullInteger) {
+		return nil, false, errTableReplaced
+	}
 	slices.SortFunc(rows, func(a, b outboxRowRef) int { return cmp.Compare(a.id, b.id) }) // a union need not keep the order
 	for i := 1; i < len(rows) && err == nil; i++ {
 		if rows[i].id == rows[i-1].id {

@@ -154,7 +154,10 @@ type storedRow struct {
 const storedColumns = `{checksum}, coalesce(topic, ''), "key", value, headers, coalesce("partition", -1), {created}`
 
 func (s *storedRow) columns() []any {
-	return []any{&s.n, &s.sum, &s.record.Topic, &s.record.Key, &s.record.Value, &s.headers, &s.record.Partition, &s.record.Timestamp}
+	return []any{
+		integer[int64]{&s.n}, &s.sum, &s.record.Topic, &s.record.Key, &s.record.Value, &s.headers,
+		integer[int32]{&s.record.Partition}, integer[int64]{&s.record.Timestamp},
+	}
 }
 
 // readRows calls each for the wanted rows that the table has, in their order. It may end once their values have readBytesMax.
