@@ -217,3 +217,18 @@ func TestOtherFolder_AWholeFolderIsMovedUnread(t *testing.T) {
 		s.Errorf("%+v", result)
 	}
 }
+
+func TestOtherFolder_AnUnreadFileWithOldTimesIsNamed(t *testing.T) {
+	s := newSite(t)
+	s.add("spool/done/old.txt", "from before the first start\n")
+	s.add("staged.txt", "unread\n")
+	s.addLater("spool/a.txt", "1\n")
+	s.send("spool/*.txt")
+	s.addLater("spool/b.txt", "2\n")
+	s.rename("staged.txt", "spool/done/staged.txt")
+	s.add("spool/failed/uploaded.txt", "unread too\n")
+	s.compress("spool/failed/uploaded.txt", "spool/failed/uploaded.txt.gz")
+	s.compress("spool/done/old.txt", "spool/done/old.txt.gz")
+	s.warns("staged.txt may have lines\nuploaded.txt.gz may have lines", "spool/*.txt")
+	s.send("spool/*.txt")
+}

@@ -101,7 +101,7 @@ type runner struct {
 	urgent      bool   // the state must be saved before a session starts
 	stale       bool   // the next scan needs a new snapshot
 
-	allCompressed time.Time // as in state
+	checked       checkedFiles
 	scanned       time.Time // when the last scan began
 	observedSince time.Time // since when there were scans without a pause
 }

@@ -112,9 +112,9 @@ type state struct {
 	Since time.Time `json:"since"`
 	// Forgotten is when the last file whose slot was freed was found to be gone. Older files may have been sent.
 	Forgotten time.Time `json:"forgotten,omitzero"`
-	// AllCompressed is the time of the last check for unsent files, if all those in other folders were compressed. Otherwise it is zero.
-	AllCompressed time.Time         `json:"all_compressed,omitzero"`
-	Slots         []*savedFileState `json:"files"`
+	// Checked has the files in archives that need no further check.
+	Checked checkedFiles      `json:"checked,omitzero"`
+	Slots   []*savedFileState `json:"files"`
 	// Folders identifies the folders of the files.
 	Folders map[string]folderID `json:"folders,omitempty"`
 	// Copies has the matching files whose text was sent under another name, so that they are not compared again.
@@ -216,11 +216,11 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		}
 	}
 	if s.Olddir != tail.EscapePath(r.Olddir) {
-		r.changes++
+		r.changes, s.Checked = r.changes+1, nil
 		s.skipEarlierRotations()
 		r.reportSentFilesInOlddir(s.Slots)
 	}
-	r.since, r.forgotten, r.allCompressed, r.folders, r.columns = s.Since, s.Forgotten, s.AllCompressed, s.Folders, s.Columns
+	r.since, r.forgotten, r.checked, r.folders, r.columns = s.Since, s.Forgotten, s.Checked, s.Folders, s.Columns
 	s.Inventory.ReportScope(r.Notify)
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
@@ -281,9 +281,9 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	defer r.mu.Unlock()
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since, Forgotten: r.forgotten,
-		AllCompressed: r.allCompressed,
-		Olddir:        tail.EscapePath(r.Olddir),
-		KeyFlags:      r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
+		Checked:  r.checked,
+		Olddir:   tail.EscapePath(r.Olddir),
+		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {
 		s.Slots = append(s.Slots, &e.savedFileState)

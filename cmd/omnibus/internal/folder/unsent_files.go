@@ -25,8 +25,7 @@ type unsentCheck struct {
 	listed  time.Time
 	view    *folderSnapshot // at that time; nil if the check was incomplete
 	elapsed time.Duration
-	// allCompressed is state.AllCompressed once the check is complete.
-	allCompressed time.Time
+	present checkedFiles // all related files of the listing
 }
 
 // checkUnsentFiles does the next step of a check, if that is due.
@@ -77,15 +76,13 @@ func (r *runner) patternFolders() map[string]*tail.LogFolder {
 
 func (r *runner) listRelatedFiles() {
 	began := time.Now()
-	files, allCompressed := r.relatedFiles(), began
-	if slices.ContainsFunc(files, func(f tail.RelatedFile) bool { return f.IsElsewhere() && !tail.HasCompressedName(f.Name()) }) {
-		allCompressed = time.Time{}
-	}
-	files = append(r.withoutForgottenFiles(files), r.EarlierFiles("")...)
+	files := r.relatedFiles()
+	present := newCheckedFiles(files)
+	files = append(r.withoutForgottenFiles(files, present), r.EarlierFiles("")...)
 	files = r.inventory.WithMovedFiles(files, r.writers, r.view.matchesInode)
 	r.inventory.Start(files)
 	r.checkRenamedFolders()
-	r.unsent = unsentCheck{listed: time.Now(), view: r.view, allCompressed: allCompressed}
+	r.unsent = unsentCheck{listed: time.Now(), view: r.view, present: present}
 	if r.inventory.HasUnchecked(files) {
 		r.mu.Lock()
 		r.unsent.files, r.stale = files, true
@@ -115,22 +112,21 @@ func (r *runner) checkRenamedFolders() {
 func (r *runner) completeUnsentCheck() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.allCompressed.IsZero() != r.unsent.allCompressed.IsZero() {
-		r.changes++
+	if all := r.checked.with(r.unsent.present); !slices.Equal(all, r.checked) {
+		r.checked, r.changes = all, r.changes+1
 	}
-	r.allCompressed = r.unsent.allCompressed
 }
 
 // withoutForgottenFiles removes the files whose entries may have been freed, so that a spool's archive does not grow the inventory. It also
 // removes the archive of the time before the first start.
-func (r *runner) withoutForgottenFiles(files []tail.RelatedFile) []tail.RelatedFile {
+func (r *runner) withoutForgottenFiles(files []tail.RelatedFile, present checkedFiles) []tail.RelatedFile {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.checked == nil {
+		r.checked, r.changes = present, r.changes+1
+	}
 	return slices.DeleteFunc(files, func(f tail.RelatedFile) bool {
-		if !r.allCompressed.IsZero() && f.IsElsewhere() && f.CreatedAfter(r.allCompressed) { // it is not an old file that was compressed late
-			return false
-		}
-		return !slices.ContainsFunc(r.family[f.Log], func(e *fileEntry) bool { return e.Path == f.Log }) &&
+		return r.checked.has(f) && !slices.ContainsFunc(r.family[f.Log], func(e *fileEntry) bool { return e.Path == f.Log }) &&
 			(f.ArrivedBefore(r.forgotten) || f.IsElsewhere() && f.ArrivedBefore(r.since))
 	})
 }

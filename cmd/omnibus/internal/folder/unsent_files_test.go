@@ -185,15 +185,18 @@ func TestLogs_WarnIfARecentDailyLogIsRemoved(t *testing.T) {
 
 func TestSpool_DoesNotNameTheArchivesOfForgottenFiles(t *testing.T) {
 	s := newSite(t)
+	sent := time.Now().Add(30 * time.Minute) // after the first start
+	s.clock = sent
 	s.add("done/sent.txt", "s1\n")
 	s.send("")
 	s.remove("done/sent.txt")
+	s.clock = sent
+	s.add("done/sent.txt.gz", gzipped("text that the inventory no longer has\n"))
 	list := filepath.Join(s.state, "files.json")
 	text, err := os.ReadFile(list)
 	s.must(err)
 	s.clock = time.Now().Add(time.Hour)
 	s.must(os.WriteFile(list, fmt.Appendf(nil, `{"forgotten":%q,%s`, s.clock.Format(time.RFC3339), text[1:]), 0o600))
-	s.addNow("done/sent.txt.gz", gzipped("s1\n"))
 	s.add("done/unsent.txt", "u1\n")
 	s.warns("unsent.txt may have lines", "")
 }

@@ -56,11 +56,6 @@ func (f RelatedFile) ArrivedBefore(t time.Time) bool {
 	return f.ModTime().Before(t) && (lastChange(f.info) < t.UnixNano() || hasCompressedSuffix(f.name) || creationTime(f.name).Before(t))
 }
 
-// CreatedAfter reports whether the file is known to have been created after a time.
-func (f RelatedFile) CreatedAfter(t time.Time) bool {
-	return lastChange(f.info) > t.UnixNano() && creationTime(f.name).After(t)
-}
-
 // IsElsewhere reports whether the file is in another folder than its log.
 func (f RelatedFile) IsElsewhere() bool {
 	return f.writer == nil && filepath.Dir(f.name) != filepath.Dir(f.Log)

@@ -12,8 +12,8 @@ import (
 // A script that moves the sent files out of a spool may also move one that has just arrived. The new names of the sent files show
 // where that is.
 
-// archiveFolder matches the usual names of the subfolder for sent files.
-var archiveFolder = regexp.MustCompile(`(?i)^[._]?(processed|sent|completed?|finished|imported|uploaded|loaded|archives|backups)$`)
+// archiveFolder matches the usual names of the subfolders for sent and rejected files.
+var archiveFolder = regexp.MustCompile(`(?i)^[._]?(processed|sent|completed?|finished|imported|uploaded|loaded|archives|backups|failed|errors?|rejected|bad|quarantine)$`)
 
 // renaming is how a name like order1.txt has become one like 20260131_order1.done.
 type renaming struct {
