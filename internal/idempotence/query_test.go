@@ -41,6 +41,7 @@ type leader struct {
 	answers    map[int16]int   // number of answers by API
 	fetchLimit int             // number of batches in an answer
 	trims      map[int64]int64 // the new beginning of the log, by the offset to which the log was read before
+	compacted  map[int64]int64 // the number of first records that a batch lacks, by its base offset
 	replicated bool            // the high watermark reaches the end of the log after the first search by time
 }
 
@@ -138,7 +139,7 @@ func (l *leader) offset(r *kmsg.ListOffsetsRequest) kmsg.Response {
 func (l *leader) existing(offset int64) int64 {
 	for _, b := range l.log {
 		if b.base+b.records > offset {
-			return max(offset, b.base)
+			return max(offset, b.base+l.compacted[b.base])
 		}
 	}
 	return -1
@@ -158,7 +159,12 @@ func (l *leader) fetch(r *kmsg.FetchRequest) kmsg.Response {
 		given := 0
 		for _, b := range l.log {
 			if b.base+b.records > asked.FetchOffset && b.base < l.high && given < l.fetchLimit {
-				partition.RecordBatches = append(partition.RecordBatches, b.bytes()...)
+				raw := b.bytes()
+				if removed := l.compacted[b.base]; removed > 0 {
+					binary.BigEndian.PutUint64(raw[35:], uint64(1000+b.base+b.records-1))
+					binary.BigEndian.PutUint32(raw[57:], uint32(b.records-removed))
+				}
+				partition.RecordBatches = append(partition.RecordBatches, raw...)
 				given++
 			}
 		}

@@ -41,6 +41,7 @@ type logScanner struct {
 	highWatermark int64 // the high watermark
 	since         int64 // offset of the first record that can belong to an open batch
 	from          int64 // where the search for open batches begins: the record before since, if there was one
+	scanned       int64 // the end of the last batch that was recorded
 	rewound       bool
 }
 
@@ -271,14 +272,32 @@ func (r *logScanner) scan(data []byte) {
 			return // the next fetch reads it whole
 		}
 		if end := base + records; end > r.next {
+			if r.includeCompactedBatch(data, base, records) {
+				return
+			}
 			if base > r.next { // compaction removed the records in between
 				r.recordLogStart(base)
 			}
 			r.recordBatch(data, base, records)
-			r.next = end
+			r.next, r.scanned = end, end
 		}
 		data = data[min(size, len(data)):]
 	}
+}
+
+// includeCompactedBatch moves since to the beginning of a recent batch that lacks records: the search by time has found only the first one
+// that is left, and open batches may have been just before it. It reports whether reading must continue at an earlier offset.
+func (r *logScanner) includeCompactedBatch(data []byte, base, records int64) (back bool) {
+	q := r.query
+	if base >= r.since || len(data) < headerLen+4 || int64(binary.BigEndian.Uint32(data[headerLen:])) == records ||
+		int64(binary.BigEndian.Uint64(data[35:])) < q.SinceMillis {
+		return false
+	}
+	r.since = base
+	if back = base <= r.next && base > max(r.scanned, q.AckedOffset+1, q.Floor); back {
+		r.from, r.next = base-1, base-1
+	}
+	return back
 }
 
 // recordBatch adds the batch at the start of data if it is the producer's. It also checks that the batch at the last acked offset is
