@@ -67,7 +67,10 @@ func (p *planner) reportUnlistedFiles() {
 	listed, folders := make(map[string]bool), make(map[string]*tail.LogFolder)
 	folder := func(dir string) *tail.LogFolder {
 		if folders[dir] == nil {
-			folders[dir] = &tail.LogFolder{Path: dir, Logs: make(map[string]string), Selects: func(path string) bool { return listed[path] }, Excludes: p.hasOtherUse}
+			folders[dir] = &tail.LogFolder{
+				Path: dir, Logs: make(map[string]string), Removed: make(map[int64]string), IsList: true,
+				Selects: func(path string) bool { return listed[path] }, Excludes: p.hasOtherUse,
+			}
 		}
 		return folders[dir]
 	}
@@ -90,7 +93,9 @@ func (p *planner) reportUnlistedFiles() {
 	var texts []tail.ReadText
 	for _, in := range p.state.allInputs() {
 		texts = append(texts, tail.ReadText{Fingerprint: in.Fingerprint, Modified: in.Modified})
-		add(in.Name)
+		if add(in.Name); !exists(in.Name) {
+			folder(filepath.Dir(canonicalPath(in.Name))).Removed[in.Modified.UnixMicro()] = filepath.Base(in.Name)
+		}
 	}
 	for _, in := range p.state.Empty {
 		add(in.Name)

@@ -106,17 +106,21 @@ func (a *fileMatcher) sameHeadWarning(f *file) string {
 }
 
 // backupNameWarning returns a warning if a new file like app.log.old may belong to a log that was read. logrotate gives such a name to a
-// log that the logger has recreated during a rotation.
+// log that the logger has recreated during a rotation. The same holds for a rotated file with another kind of name than the earlier ones.
 func (a *fileMatcher) backupNameWarning(f *file) string {
+	logs := slices.DeleteFunc(a.candidateLogsFor(f), func(log *fileEntry) bool { return len(log.Earlier) == 0 || !tail.IsCopyName(f.path, log.Path, true) })
 	folder, name := filepath.Split(f.path)
-	for end := len(name) - 1; f.Size > 0 && end > 0; end-- {
+	for end := len(name) - 1; end > 0; end-- {
 		log := a.byPath[f.path[:len(folder)+end]]
 		if log != nil && (log.Lines > 0 || len(log.Earlier) > 0) && tail.IsBackupName(name, name[:end]) {
-			return fmt.Sprintf("%s is named after %s, but is sent as a separate file, with its own path: if it has lines of that file, "+
-				"they may be out of order or sent twice; exclude such names if they are copies", f.path, log.Path)
+			logs = append(logs, log)
 		}
 	}
-	return ""
+	if f.Size == 0 || len(logs) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s is named after %s, but is sent as a separate file, with its own path: if it has lines of that file, "+
+		"they may be out of order or sent twice; exclude such names if they are copies", f.path, logs[0].Path)
 }
 
 // reportAssumedCopy warns of a file that is skipped although no rotation of its log was seen. wget gives new files such names.

@@ -89,3 +89,25 @@ func TestBetweenRuns_TheJournalIsNoFormerFolderOfALink(t *testing.T) {
 	}
 	s.has("1")
 }
+
+func TestBetweenRuns_TheKindOfRotatedNameChanges(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log", "1\n")
+	s.send("*.log", catchUp...)
+	s.rename("app.log", "app.log.1")
+	s.addLater("app-20260131.log", "2\n")
+	s.addLater("app.log", "3\n")
+	s.warns("may be out of order", "*.log", catchUp...)
+	s.has("1 3", "2")
+}
+
+func TestBetweenRuns_AnUnlistedFileIsMovedWithASentOne(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	s.send("a.txt")
+	s.addLater("done/b.txt", "unread\n")
+	s.rename("a.txt", "done/a.txt")
+	s.add("c.txt", "2\n")
+	s.warns("b.txt has text that no run has read", "c.txt")
+	s.send("c.txt")
+}

@@ -84,6 +84,8 @@ type LogFolder struct {
 	Selects, Excludes func(path string) bool
 	// Writers is the result of FindWriters before any log was opened.
 	Writers []Writer
+	// IsList means that Selects knows only the files that exist, so that any other name may have been selected.
+	IsList bool
 	// SharesOlddir means that another search covers the whole tree of olddir.
 	SharesOlddir bool
 }

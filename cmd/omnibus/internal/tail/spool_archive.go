@@ -49,7 +49,7 @@ func (s *relatedSearch) findRenamings(folder string, listing *DirListing) (found
 func (s *relatedSearch) pathBefore(name string, renamings []renaming) string {
 	for _, how := range renamings {
 		if end := len(name) - how.after; end > how.before && strings.HasSuffix(name, how.newEnding) {
-			if path := s.prefix + name[how.before:end] + how.oldEnding; s.Selects(path) {
+			if path := s.prefix + name[how.before:end] + how.oldEnding; s.IsList || s.Selects(path) {
 				return path
 			}
 		}
