@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // dialect has the differences between the databases. Its phrases replace their names in statements. A statement uses its
@@ -121,15 +122,20 @@ func detectDialect(ctx context.Context, db *sql.DB) (*dialect, error) {
 func (d *dialect) formatArray(numbers []int64) string { return formatNumbers(numbers, d.list) }
 
 func formatNumbers(numbers []int64, brackets string) string {
-	b := append(make([]byte, 0, 2+16*len(numbers)), brackets[0])
+	buffer := numberBuffers.Get().(*[]byte)
+	defer numberBuffers.Put(buffer)
+	b := append((*buffer)[:0], brackets[0])
 	for i, n := range numbers {
 		if i > 0 {
 			b = append(b, ',')
 		}
 		b = strconv.AppendInt(b, n, 10)
 	}
-	return string(append(b, brackets[1]))
+	*buffer = append(b, brackets[1])
+	return string(*buffer)
 }
+
+var numberBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 func (d *dialect) parseArray(text string) (numbers []int64, err error) {
 	for part := range strings.SplitSeq(strings.Trim(text, d.list), ",") {

@@ -25,7 +25,8 @@ type reader struct {
 	queue  *queue
 	number int64 // unique in the queue
 	next   uint64
-	ready  []row
+	ready  []row // the rows of buffer that were not returned yet
+	buffer []row
 	last   row // returned by the last TryNext
 	limit  int // number of rows that the next statement asks for
 }
@@ -38,7 +39,7 @@ type row struct {
 
 // Seek implements journal.QueueReader, like TryNext.
 func (r *reader) Seek(position uint64) {
-	r.next, r.ready, r.limit = position, nil, readFirst
+	r.next, r.ready, r.buffer, r.limit = position, nil, nil, readFirst
 	r.markReturned(0)
 }
 
@@ -63,6 +64,7 @@ func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, er
 			r.markReturned(0)
 			places := r.queue.rowsFrom(r.next, r.limit)
 			if len(places) == 0 {
+				r.ready, r.buffer = nil, nil
 				return nil, 0, false, nil
 			}
 			if err := r.read(places); err != nil {
@@ -96,7 +98,8 @@ func (r *reader) read(places []outboxRowRef) error {
 			different = append(different, outboxRowRef{p.position, p.id, 0})
 		}
 	}
-	r.ready = make([]row, 0, len(places))
+	r.buffer = slices.Grow(r.buffer, len(places))
+	r.ready = r.buffer
 	broken := make(map[uint64]error)
 	err = r.queue.lease.readRows(r.queue.ctx, places, func(s *storedRow) {
 		if others >= readBytesMax { // the statement limits only values: the next one reads this row again
