@@ -325,9 +325,15 @@ func (a *fileMatcher) identifyNewFile(f *file) *fileEntry {
 func (a *fileMatcher) oldestFileModifiedSince(log string, since time.Time) (tail.SavedFile, error) {
 	config := a.tailConfig(log, "")
 	config.Neighbors.Snapshot = a.listingWhileUnchanged(log)
+	var replaced []tail.SavedFile
+	for _, e := range a.family[log] {
+		if e.Path == log {
+			replaced = append(replaced, e.Part)
+		}
+	}
 	a.mu.Unlock()
 	defer a.mu.Lock()
-	return tail.IdentifyOldestSince(config, since)
+	return tail.IdentifyOldestSince(config, since, replaced...)
 }
 
 // rotatedFilesCutoff returns the time from which the rotated files of a new log are sent, and makes it wait for the path's previous file.

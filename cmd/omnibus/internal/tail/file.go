@@ -50,10 +50,17 @@ func (f *Follower) CloseFromReader() {
 }
 
 // IdentifyOldestSince is like IdentifyByContent, but returns the Part of the log's oldest file that has changed since a time.
-func IdentifyOldestSince(config Config, since time.Time) (SavedFile, error) {
+// replaced are earlier files at the path. If the log is a copy of one, the files before that one do not count, whatever their times are.
+func IdentifyOldestSince(config Config, since time.Time, replaced ...SavedFile) (SavedFile, error) {
 	f := newFollower(config)
 	saved, err := f.identifyResult(func() (foundFile, error) {
-		return f.findSavedFile(&SavedFile{LocationHints: LocationHints{Since: since}})
+		hints, log := LocationHints{Since: since}, foundFile{name: f.Path}
+		for _, original := range replaced {
+			if original.Bytes > 0 && len(original.Older) > 0 && log.hasPrefix(&original.Fingerprint) {
+				hints.Older, hints.Untimed = append(hints.Older, original.Older...), true
+			}
+		}
+		return f.findSavedFile(&SavedFile{LocationHints: hints})
 	})
 	if saved.Bytes == 0 && since.Before(saved.Since) { // it may have been filled and rotated meanwhile
 		saved.Since = since
