@@ -158,7 +158,7 @@ func (p *planner) fileChangedError(name string) error {
 		follow = ", or use --follow --exit-at-end"
 	}
 	return fmt.Errorf("%s has changed since it was read: if it was rotated, list the old file too%s; "+
-		"--on-doubt again sends this file from its beginning, and no other; %s", name, follow, ResendAdvice(p.path))
+		"--on-doubt again sends each changed file from its beginning; %s", name, follow, ResendAdvice(p.path))
 }
 
 // checkFileIsNew returns an error for a file that seems new, but may have lines that were sent: a changed file, or a copy.
