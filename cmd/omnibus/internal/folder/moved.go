@@ -154,7 +154,7 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 			byName = byName && date == tail.DateOf(filepath.Base(f.path))
 		}
 		packed := isRelated && !e.Compressed && (byName && recent || e.Modified.Unix() == f.time().Unix())
-		copied := e.Modified.Equal(f.time()) && (e.Path == f.path || recent && filepath.Base(e.Path) == filepath.Base(f.path))
+		copied := f.hasCopiedTime(e.Modified) && (e.Path == f.path || recent && filepath.Base(e.Path) == filepath.Base(f.path))
 		if onlyPacked && (!packed || e.isAtPath() || len(e.Earlier) > 0) || !packed && !copied {
 			continue
 		}

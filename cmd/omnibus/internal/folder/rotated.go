@@ -208,7 +208,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 			case text.Part.Bytes == 0:
 			case verdict == textEqual && f.hasChanged():
 				return false, errChanged
-			case !itself && relation != tail.Temporary && !tail.IsCopyName(f.path, e.Path, truncated) && !text.Modified.Equal(f.time()):
+			case !itself && relation != tail.Temporary && !tail.IsCopyName(f.path, e.Path, truncated) && !f.hasCopiedTime(text.Modified):
 			case verdict == textEqual && (!text.Pending || e.isAtPath()):
 				a.copies[f.copyKey()] = true
 				if relation == tail.Infixed && !itself && !tail.IsCompressed(f.path) {

@@ -33,6 +33,11 @@ func fileStatOf(info os.FileInfo) fileStat {
 
 func (s fileStat) time() time.Time { return time.Unix(0, s.Modified) }
 
+// hasCopiedTime reports whether the file has the modification time of an original. tar and scp -p keep only whole seconds.
+func (s fileStat) hasCopiedTime(original time.Time) bool {
+	return s.time().Equal(original) || s.time().Equal(original.Truncate(time.Second))
+}
+
 // file is a regular file in a folder that the patterns name.
 type file struct {
 	path string

@@ -230,7 +230,8 @@ func (f *Follower) reportOlderSuccessor(next foundFile) {
 // reportOrderByTimes warns if no text is known that would show the order of the rotated files, and only modification times from
 // after their rotation put them in an unusual one. first is the file that is read first.
 func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {
-	if saved.Length > 0 || len(saved.Older) > 0 || first.name == f.Path || !first.info.ModTime().After(creationTime(f.Path)) {
+	ordered := saved.Untimed || saved.Length > 0 && !first.guessed || len(saved.Older) > 0
+	if ordered || first.name == f.Path || !first.info.ModTime().After(creationTime(f.Path)) {
 		return
 	}
 	list := f.namedLike(first.name, f.silentCopy().listRotated())
@@ -280,20 +281,6 @@ func (f *Follower) bestOrder(list []foundFile, ages map[string]relativeAge, know
 		}
 	}
 	return best
-}
-
-// detectResetMtimes returns the saved files, with Untimed set if the folder was copied without modification times since they were read: the
-// folder is newer than they are, and so are all rotated files.
-func (f *Follower) detectResetMtimes(savedFiles ...SavedFile) []SavedFile {
-	f.resolveSymlinks()
-	savedFiles, created := slices.Clone(savedFiles), creationTime(filepath.Dir(f.resolved))
-	for i, saved := range savedFiles {
-		if !saved.Untimed && !saved.Since.IsZero() && created.After(latest(saved.Since, saved.Born)) {
-			list := f.listRotated()
-			savedFiles[i].Untimed = len(list) > 0 && !slices.ContainsFunc(list, func(at foundFile) bool { return at.info.ModTime().Before(created) })
-		}
-	}
-	return savedFiles
 }
 
 func indexOfName(list []foundFile, name string) int {

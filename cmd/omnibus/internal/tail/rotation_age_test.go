@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -143,7 +144,8 @@ func TestResume_ReportsFilesThatAGuessedOrderLeavesOut(t *testing.T) {
 		f.must(err)
 		time.Sleep(catchUpTime)
 		p.kill(nil, nil)
-		if len(p.told) != 1 || !strings.HasSuffix(p.told[0], f.path+".4.gz") {
+		if told := slices.DeleteFunc(p.told, func(message string) bool { return strings.Contains(message, "seem to be copies") }); len(told) != 1 ||
+			!strings.HasSuffix(told[0], f.path+".4.gz") {
 			t.Errorf("told %q", p.told)
 		}
 	})
