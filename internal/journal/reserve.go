@@ -63,6 +63,15 @@ func (l *Log) shrinkSpareFile() bool {
 	return err == nil && size > l.options.ReserveBytes && f.Truncate(l.options.ReserveBytes) == nil
 }
 
+// truncateIfOversized keeps the size of a segment whose last frame was very large from passing to the next one.
+func (l *Log) truncateIfOversized(spare File) error {
+	size, err := spare.Size()
+	if usual := max(l.options.SegmentBytes, l.options.ReserveBytes); err == nil && size > usual+l.options.SegmentBytes {
+		return spare.Truncate(usual)
+	}
+	return err
+}
+
 // spareName is the name of the file from which the next segment is made.
 const spareName = "spare"
 

@@ -318,7 +318,10 @@ func (l *Log) createSegmentFile(s *segment) (f File, extent int64, err error) {
 	if f, err = l.openSpareFile(os.O_CREATE); err != nil {
 		return nil, 0, err
 	}
-	if _, err = f.WriteAt(segmentHeader(s.first), 0); err == nil {
+	if err = l.truncateIfOversized(f); err == nil {
+		_, err = f.WriteAt(segmentHeader(s.first), 0)
+	}
+	if err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil { // some systems cannot rename an open file
