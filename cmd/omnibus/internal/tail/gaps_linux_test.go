@@ -155,6 +155,23 @@ func TestLogsThatLeaveBetweenTwoPollsAreReported(t *testing.T) {
 	}
 }
 
+func TestARunningFollowerWarnsOfALogThatIsEditedAndRotated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(3*time.Second + time.Millisecond)
+		f.must(os.WriteFile(f.path+".1", []byte("edited "+f.written.String()), 0o600))
+		f.must(os.Remove(f.path))
+		f.reopen()
+		f.write(1)
+		time.Sleep(10 * time.Second)
+		p.kill(nil, nil)
+		f.wantMessage(p.told, "sent twice")
+	})
+}
+
 func TestARunningFollowerWarnsOfAGapInTheNumbers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t)

@@ -163,7 +163,8 @@ func (f *Follower) detectGapAfterLast(next foundFile) string {
 	case f.searchErr != nil || renamed:
 		return ""
 	case own == "":
-		return fmt.Sprintf("the log that was read up to byte %d was deleted or moved away, and later ones may have been too", f.bytesRead())
+		return fmt.Sprintf("the log that was read up to byte %d was deleted or moved away, and later ones may have been too "+
+			"(if it was edited or replaced by a copy instead, as by sed -i, its lines and those of other such files are sent twice)", f.bytesRead())
 	}
 	list, _ = f.reorderRotated(list, own, f.last)
 	from := indexOfName(list, own)
