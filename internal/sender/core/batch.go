@@ -28,6 +28,7 @@ type Batch struct {
 	hasSequence         bool               // the batch has a sequence
 	unresolved          bool               // the log may have the batch, because the response of an attempt was lost
 	unresolvedInherited bool               // unresolved was taken over from the batch that this one was split from
+	unresolvedElsewhere bool               // an attempt whose response was lost went to another broker than the last one
 	corrupted           bool               // a broker found the batch damaged; it gets one more attempt
 	outOfOrder          bool               // the last broker that got the batch said that its sequence is out of order
 	rejection           *PartitionResponse // set while the leader is asked whether the log has the rejected batch
@@ -82,6 +83,12 @@ func (b *Batch) markDequeued() {
 
 // wasRejected reports whether a broker rejected the batch while it was in doubt.
 func (b *Batch) wasRejected() bool { return b.rejection != nil }
+
+// mayBeOnFormerLeader reports whether a broker other than the leader may have appended the batch. If that broker leads again before it
+// has truncated its log, the batch is written, whatever the leader's log has shown.
+func (b *Batch) mayBeOnFormerLeader(leader *Node) bool {
+	return b.unresolved && (b.unresolvedElsewhere || leader == nil || b.Broker != leader.ID)
+}
 
 // isWaiting reports whether the batch waits to be put on a request.
 func (b *Batch) isWaiting() bool { return b.State <= Waiting }

@@ -102,6 +102,7 @@ func (c *Core) assignSequence(r *Request, p *Partition, b *Batch, why recordbatc
 	b.outOfOrder = false
 	b.outage = outage{}
 	b.Attempts++
+	b.unresolvedElsewhere = b.mayBeOnFormerLeader(r.Node)
 	b.Broker, b.sentAt = r.Node.ID, c.now
 	b.Retain()
 	p.InFlight++

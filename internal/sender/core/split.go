@@ -30,13 +30,13 @@ func (c *Core) handleRejection(sent RequestBatch, a *PartitionResponse, err erro
 }
 
 // resolveRejection handles an earlier rejection of the oldest batch, now that the leader has answered: the log does not have the
-// batch. If this client may not ask the leader, the batch stays in doubt.
+// batch. If this client may not ask the leader, or a former leader may have it, the batch stays in doubt.
 func (c *Core) resolveRejection(p *Partition, e *idempotence.LeaderState) {
 	if len(p.batches) == 0 || !p.batches[0].wasRejected() || !e.Scanned && !e.Denied {
 		return
 	}
 	b := p.batches[0]
-	b.unresolved = e.Denied
+	b.unresolved = e.Denied || b.mayBeOnFormerLeader(p.leader)
 	c.splitAndRequeue(p, b, b.rejection, b.lastErr)
 }
 
@@ -190,7 +190,7 @@ func (c *Core) replaceWithParts(p *Partition, whole *Batch, parts []recordbatch.
 	for i, part := range parts {
 		b := c.newBatch()
 		*b = Batch{
-			Batch: part.Batch, partition: p, State: Waiting, Attempts: whole.Attempts, Broker: whole.Broker,
+			Batch: part.Batch, partition: p, State: Waiting, Attempts: whole.Attempts, Broker: whole.Broker, unresolvedElsewhere: whole.unresolvedElsewhere,
 			hasSequence: keeps, unresolved: whole.unresolved, unresolvedInherited: whole.unresolved, deadline: whole.deadline, lastErr: whole.lastErr,
 		}
 		if i == 0 && whole.State == Fresh { // so that one departure is counted

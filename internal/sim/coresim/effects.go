@@ -88,7 +88,8 @@ func (s *schedule) completeBatch(t *topic, partition int32, b *recordbatch.Batch
 		t.history.RecordOutcome(sequence, check.Outcome{State: state, Partition: partition, Offset: offset})
 		told := &t.outcomes[sequence]
 		told.state, told.partition, told.offset = state, partition, offset
-		if excused := told.refusable && (state == check.NotWritten || !t.Idempotent); state != check.Acked && !excused && !s.doing.stopped && s.ExpectsNoFailures(t.Topic) {
+		excused := told.refusable && (state == check.NotWritten || state == check.Unknown && s.RejectionMayBeUnknown(t.Topic, partition, o.Failure.Err))
+		if state != check.Acked && !excused && !s.doing.stopped && s.ExpectsNoFailures(t.Topic) {
 			s.ReportViolation("%s/%d: record %d failed for nothing (not written: %v): %v", t.Name, partition, sequence, state == check.NotWritten, o.Failure.Err)
 		}
 	}

@@ -51,6 +51,14 @@ func TestANewBatchDoesNotInheritTheAttemptsOfASplitOne(t *testing.T) {
 	}
 }
 
+// In the seed a leader appends a batch, the next one rejects it, and the first leads again before it has truncated its log.
+func TestARejectedBatchThatAFormerLeaderMayHaveIsUnknown(t *testing.T) {
+	setup, plan := simgen.GeneratePlan(80077996)
+	if result := NewSimulator().Run(setup, plan, nil); len(result.Violations) > 0 {
+		t.Error(result.Violations[0])
+	}
+}
+
 func TestTheSameSeedMakesTheSameTrace(t *testing.T) {
 	one, other := NewSimulator(), NewSimulator()
 	traces := make(map[uint64]bool)

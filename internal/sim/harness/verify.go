@@ -3,6 +3,7 @@ package harness
 import (
 	"encoding/binary"
 
+	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/check"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
@@ -45,6 +46,12 @@ func (s *Schedule) toleratedViolations(t *Topic) (kinds []check.ViolationKind) {
 func (s *Schedule) ExpectsNoFailures(t *Topic) bool {
 	c, k := &s.setup.Client, &s.setup.Cluster
 	return c.DeliveryTimeout > SettledMax && c.Retries < 0 && !c.Halt && !s.excused && !k.Unclean && !k.Mute && !k.Old && !t.Recreated
+}
+
+// RejectionMayBeUnknown reports whether a producer may be unable to prove that a rejected record is not written. It cannot know that a
+// former leader has rejected the record too.
+func (s *Schedule) RejectionMayBeUnknown(t *Topic, partition int32, err error) bool {
+	return !t.Idempotent || idempotence.IsRecordError(err) && s.cluster.LeaderChanged(model.TopicPartition{Topic: t.Name, Partition: partition})
 }
 
 // LeaderLog returns the leader's copy of a partition.

@@ -94,6 +94,12 @@ func (c *Cluster) Leader(at TopicPartition) int32 {
 	return noLeader
 }
 
+// LeaderChanged reports whether a partition has had more than one leader epoch.
+func (c *Cluster) LeaderChanged(at TopicPartition) bool {
+	p := c.partition(at)
+	return p != nil && p.word.epoch > 0
+}
+
 // TopicName returns the name of the topic with the id, "" for none.
 func (c *Cluster) TopicName(id TopicID) string {
 	if t := c.topicWithID(id); t != nil {

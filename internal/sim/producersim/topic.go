@@ -27,6 +27,8 @@ type topic struct {
 	failure atomic.Pointer[omnibus.RecordError]
 	// refusable is the set of records, as written, that the topic refuses, or may refuse, because of their content.
 	refusable sync.Map
+	// unknownRejections has the *omnibus.RecordError of each refusable record whose outcome is unknown.
+	unknownRejections sync.Map
 }
 
 // recordRef identifies a record.

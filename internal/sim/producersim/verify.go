@@ -60,6 +60,11 @@ func (s *schedule) verifyStats() {
 func (s *schedule) verifyTopic(t *topic) {
 	s.verifyAcks0Delivered(t)
 	report := s.VerifyTopic(t.Topic)
+	for key := range t.unknownRejections.Range {
+		if failed := key.(*omnibus.RecordError); !s.RejectionMayBeUnknown(t.Topic, failed.Partition, failed) {
+			t.failure.CompareAndSwap(nil, failed)
+		}
+	}
 	innocent := s.ExpectsNoFailures(t.Topic) && !s.doing.gaveUp && !s.setup.Whole.Undescribed && t.Acks != 0
 	if failure := t.failure.Load(); innocent && failure != nil {
 		s.ReportViolation("topic %s: %d not written and %d unknown, and the first that failed for nothing with %v", t.Name, report.NotWritten, report.Unknown, failure)

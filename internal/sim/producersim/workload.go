@@ -339,8 +339,10 @@ func (t *topic) recordOutcome(h *check.History, ack omnibus.Ack, err error) {
 	if omnibus.NotWritten(err) {
 		action = check.NotWritten
 	}
-	if _, refusable := t.refusable.Load(recordRef{h, uint32(failed.Tag)}); !refusable || action == check.Unknown && t.Idempotent {
+	if _, refusable := t.refusable.Load(recordRef{h, uint32(failed.Tag)}); !refusable {
 		t.failure.CompareAndSwap(nil, failed)
+	} else if action == check.Unknown {
+		t.unknownRejections.Store(failed, nil)
 	}
 	h.RecordOutcome(uint32(failed.Tag), check.Outcome{State: action, Partition: failed.Partition, Offset: -1})
 }
