@@ -138,7 +138,9 @@ func (c *Core) HandleLeaderState(now time.Duration, p *Partition, round uint64, 
 		p.seq.MarkTruncated(e.Loss.From)
 	}
 	if e.Err != nil && len(p.batches) > 0 {
-		p.batches[0].lastErr = fmt.Errorf("querying the leader's producer state: %w", e.Err)
+		if b := p.batches[0]; !b.wasRejected() { // the rejection stays its error
+			b.lastErr = fmt.Errorf("querying the leader's producer state: %w", e.Err)
+		}
 		if _, answered := errors.AsType[*kerr.Error](e.Err); !answered && p.leader != nil {
 			c.onQueryFailed(p.leader, e.Err)
 		}

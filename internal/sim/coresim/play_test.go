@@ -43,19 +43,16 @@ func TestSchedulesKeepEveryPromise(t *testing.T) {
 	}
 }
 
-// The seed splits many batches, whose memory later ones reuse.
-func TestANewBatchDoesNotInheritTheAttemptsOfASplitOne(t *testing.T) {
-	setup, plan := simgen.GeneratePlan(17788069884019043341)
-	if result := NewSimulator().Run(setup, plan, nil); len(result.Violations) > 0 {
-		t.Error(result.Violations[0])
-	}
-}
-
-// In the seed a leader appends a batch, the next one rejects it, and the first leads again before it has truncated its log.
-func TestARejectedBatchThatAFormerLeaderMayHaveIsUnknown(t *testing.T) {
-	setup, plan := simgen.GeneratePlan(80077996)
-	if result := NewSimulator().Run(setup, plan, nil); len(result.Violations) > 0 {
-		t.Error(result.Violations[0])
+func TestSeedsThatOnceFailed(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a new batch reuses the memory of a split one":                  17788069884019043341,
+		"a leader returns with a batch that its successor has rejected": 80077996,
+		"a query fails while a rejected batch waits for it":             81069662,
+	} {
+		setup, plan := simgen.GeneratePlan(seed)
+		if result := NewSimulator().Run(setup, plan, nil); len(result.Violations) > 0 {
+			t.Errorf("%s: %s", name, result.Violations[0])
+		}
 	}
 }
 
