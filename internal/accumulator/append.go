@@ -179,7 +179,8 @@ func (w *appendState) tryAppend(p *Partition, e *recordbatch.Entry, opts *Append
 	begins := p.mu.open == nil
 	if begins { // there was no open batch in the previous attempt either, so allocate has set w.batch
 		clock := w.accumulator.Clock
-		w.batch.MayExpireProducerID = e.Timestamp < clock.Millis()-agedMillis
+		w.batch.AgedBefore = clock.Millis() - agedMillis
+		w.batch.MayExpireProducerID = e.Timestamp < w.batch.AgedBefore
 		p.openBatchLocked(w.batch, clock.Now())
 		w.batch = nil
 	}

@@ -212,7 +212,7 @@ func (r *replay) drainInbox() {
 		var waiter bool
 		waiter, r.fresh = p.TakeEvents(r.fresh[:0])
 		for _, b := range r.fresh {
-			b.Created, b.MayExpireProducerID = r.sent[b.Tag(0)].at, false // by the replay's clock, not by the accumulator's
+			b.Created, b.AgedBefore, b.MayExpireProducerID = r.sent[b.Tag(0)].at, 0, false // by the replay's clock, not by the accumulator's
 		}
 		r.core.OnAppend(r.now, r.core.Partition(p), waiter, r.fresh)
 	}

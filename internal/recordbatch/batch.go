@@ -19,6 +19,8 @@ type Batch struct {
 	// MayExpireProducerID is set when the first record is so old that a broker may forget the producer. Brokers forget a producer by the
 	// timestamps of its records (producer.id.expiration.ms, a day), not by the time when the records arrived.
 	MayExpireProducerID bool
+	// AgedBefore is the timestamp below which a record is that old. Each part of a split batch has another first record.
+	AgedBefore int64
 	// Transactional is set for a batch in a transaction.
 	Transactional bool
 	// Full is set while the batch is closed or has the size at which the sender wants it. It is written under the partition's
@@ -66,7 +68,7 @@ func New() *Batch { return new(Batch) }
 // Reset clears a finished batch for reuse. It keeps the memory of the record metadata.
 func (b *Batch) Reset() {
 	b.meta.reset(b.result != nil)
-	b.Created, b.First, b.MayExpireProducerID, b.Transactional = 0, 0, false, false
+	b.Created, b.First, b.AgedBefore, b.MayExpireProducerID, b.Transactional = 0, 0, 0, false, false
 	b.building = appendState{}
 	b.body = body{}
 	b.result, b.indexBase, b.parent = nil, 0, nil

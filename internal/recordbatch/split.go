@@ -111,7 +111,7 @@ func (b *Batch) buildParts(records []DecodedRecord, cut []recordRange) []SplitPa
 	parts := make([]SplitPart, 0, len(cut))
 	for _, s := range cut {
 		part := New()
-		part.Created, part.First, part.MayExpireProducerID = b.Created, b.First+int64(s.first), b.MayExpireProducerID
+		part.Created, part.First, part.AgedBefore = b.Created, b.First+int64(s.first), b.AgedBefore
 		part.parent = b
 		b.Retain()
 		bytes := 0
@@ -127,6 +127,7 @@ func (b *Batch) buildParts(records []DecodedRecord, cut []recordRange) []SplitPa
 				part.SetOpaque(labels.Opaque)
 			}
 		}
+		part.MayExpireProducerID = b.MayExpireProducerID || part.BaseTimestamp() < b.AgedBefore
 		part.result, part.indexBase = b.result, b.indexBase+s.first
 		part.Close()
 		parts = append(parts, SplitPart{Batch: part, Err: s.err})

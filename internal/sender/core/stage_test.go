@@ -98,7 +98,7 @@ func (s *stage) news() {
 		var waiter bool
 		waiter, fresh = part.TakeEvents(fresh[:0])
 		for _, b := range fresh {
-			b.Created, b.MayExpireProducerID = s.now, false // by the test's clock, not by the accumulator's
+			b.Created, b.AgedBefore, b.MayExpireProducerID = s.now, 0, false // by the test's clock, not by the accumulator's
 			s.fresh(b)
 		}
 		s.core.OnAppend(s.now, s.core.Partition(part), waiter, fresh)

@@ -204,7 +204,7 @@ func (s *schedule) deliverPartitionEvents() {
 		waiter, s.client.fresh = p.TakeEvents(s.client.fresh[:0])
 		partition := s.core.Partition(p)
 		for _, b := range s.client.fresh { // with this clock, not the accumulator's
-			b.Created, b.MayExpireProducerID = s.Now, s.topicOf(partition).Aged
+			b.Created, b.AgedBefore, b.MayExpireProducerID = s.Now, 0, s.topicOf(partition).Aged
 		}
 		s.core.OnAppend(s.Now, partition, waiter, s.client.fresh)
 	}

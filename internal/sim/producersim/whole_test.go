@@ -229,3 +229,11 @@ func show(t *testing.T, setup *Setup, plan fault.Plan) {
 		t.Errorf("seed %d: %s", setup.Seed, v)
 	}
 }
+
+// In the seed a batch begins with a recent record and is split. The broker forgets the producer before an old part is sent again.
+func TestAnOldPartOfASplitBatchIsWrittenOnceAndInOrder(t *testing.T) {
+	setup, plan := GeneratePlan(81001330)
+	if result := playIn(t, setup, plan, nil); len(result.Violations) > 0 {
+		t.Error(result.Violations[0])
+	}
+}
