@@ -24,6 +24,7 @@ type unresolvedSequences struct {
 	outcome         recordbatch.Outcome
 	after           int64
 	afterProducerID int64 // the producer id that wrote the record at that offset
+	overtaken       bool  // that record follows the oldest batch: see hasAckAfterOldest
 }
 
 // markUnresolved records that the log may have a batch that was not acknowledged.
@@ -109,9 +110,12 @@ func (p *Partition) stateQuery(sinceMillis int64, locate bool) idempotence.State
 		Acked: p.seq.LastAcked, AckedOffset: p.seq.LastAckedOffset, AckedBy: p.seq.LastAckedBy, Floor: p.seq.Floor, SinceMillis: sinceMillis, Locate: locate,
 		Aged: len(p.batches) > 0 && p.batches[0].MayExpireProducerID,
 	}
+	overtaken := p.hasAckAfterOldest()
 	if p.unresolved.proven != nil {
 		q.Acked, q.AckedOffset, q.AckedBy = -1, p.unresolved.after, p.unresolved.afterProducerID
-	} else if p.hasAckAfterOldest() {
+		overtaken = p.unresolved.overtaken
+	}
+	if overtaken {
 		q.AckedOffset = -1 // search by timestamp instead
 	}
 	return q
@@ -224,6 +228,7 @@ func (c *Core) handleAckImplyingOlder(p *Partition, b *Batch, o recordbatch.Outc
 	p.unresolved.probe = nil
 	p.unresolved.MarkProvenInLog()
 	p.unresolved.proven, p.unresolved.outcome, p.unresolved.after, p.unresolved.afterProducerID = b, o, p.seq.LastAckedOffset, p.seq.LastAckedBy
+	p.unresolved.overtaken = p.hasAckAfterOldest()
 	c.recordAck(p, b, o.Offset)
 	p.backoffUntil = 0
 	if p.Topic.describeDenied || p.batches[0] == b {

@@ -48,6 +48,7 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		"a new batch reuses the memory of a split one":                  17788069884019043341,
 		"a leader returns with a batch that its successor has rejected": 80077996,
 		"a query fails while a rejected batch waits for it":             81069662,
+		"two acknowledgements of a new leader overtake older batches":   82008738,
 	} {
 		setup, plan := simgen.GeneratePlan(seed)
 		if result := NewSimulator().Run(setup, plan, nil); len(result.Violations) > 0 {
