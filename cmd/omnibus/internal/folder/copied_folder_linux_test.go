@@ -118,3 +118,19 @@ func TestLogs_RecognizeACopyWhoseTimeHasWholeSeconds(t *testing.T) {
 	s.send("*.log")
 	s.has("1 2")
 }
+
+func TestLogs_SendANewArchiveWithTheSameBannerBeforeARestoredLog(t *testing.T) {
+	s, banner := newSite(t), numbered("banner")
+	s.needsCreationTimes()
+	s.addNow("app.log", banner+"1\n")
+	s.send("*.log")
+	s.rename("app.log", "app.log.1")
+	s.addLater("app.log", banner+"2\n")
+	s.run("*.log")
+	s.rename("app.log.1", "app.log.2")
+	s.addLater("app.log.1", banner+"3\n")
+	s.copyWithoutTimes(false, "app.log")
+	if result := s.run("*.log"); !slices.Contains(s.values(), "3") {
+		t.Errorf("the archive was not sent: %+v", result)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -56,7 +57,8 @@ func IdentifyOldestSince(config Config, since time.Time, replaced ...SavedFile) 
 	saved, err := f.identifyResult(func() (foundFile, error) {
 		hints, log := LocationHints{Since: since}, foundFile{name: f.Path}
 		for _, original := range replaced {
-			if original.Bytes > 0 && len(original.Older) > 0 && log.hasPrefix(&original.Fingerprint) {
+			distinct := len(original.Older) > 0 && !slices.Contains(original.Older, original.Head) // otherwise new files may begin like old ones
+			if original.Bytes > 0 && distinct && log.hasPrefix(&original.Fingerprint) {
 				hints.Older, hints.Untimed = append(hints.Older, original.Older...), true
 			}
 		}
