@@ -231,7 +231,9 @@ func (a *fileMatcher) orderNewFiles() {
 		}
 		for i := 1; i < len(files); i++ {
 			if e := files[i]; e.after == nil || e.after.unblocksSuccessors() || e.after.Modified.Before(files[i-1].Modified) {
-				e.after = files[i-1]
+				if e.after = files[i-1]; e != log && e.Pending && e.after.Pending && e.Modified.Equal(e.after.Modified) {
+					a.notifyOnce(tail.EqualTimesMessage(e.Path, e.after.Path))
+				}
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package folder
 
 import (
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -9,8 +10,8 @@ import (
 
 // orderCheck checks the result of ordering files, whatever has gone wrong: no file is sent after one that was begun after it had ended.
 type orderCheck struct {
-	begun, modified turnKey // the greatest of the sent files
-	reported        time.Time
+	begun, modified   turnKey   // the greatest of the sent files
+	reported, guessed time.Time // of the last warnings
 }
 
 // record records that lines of a file were stored.
@@ -46,6 +47,18 @@ func (c *orderCheck) findNewer(at *progress) string {
 	return ""
 }
 
+// isGuess reports whether only the alphabet, or a date that does not begin with the year, places a new file after the last one.
+func (c *orderCheck) isGuess(at *progress) bool {
+	last := c.modified
+	return at.Lines == 0 && at.Modified.UnixNano() == last.time && at.Path != last.path &&
+		(digits.ReplaceAllString(withoutExtension(at.Path), "") != digits.ReplaceAllString(withoutExtension(last.path), "") || yearLast.MatchString(at.Path))
+}
+
+var (
+	digits   = regexp.MustCompile(`[-._]?[0-9]+`)
+	yearLast = regexp.MustCompile(`(^|\D)\d\d?[-._]?\d\d?[-._]?20\d\d(\D|$)`)
+)
+
 // hasEarlierDate reports whether two paths differ only in their numbers, and the first has the earlier date.
 func hasEarlierDate(path, other string) bool {
 	date := tail.DateOf(path)
@@ -75,6 +88,10 @@ func (r *fileReader) checkOrder() {
 		}
 		r.Notify(fmt.Sprintf("%s is sent after %s, although it is older by its modification time or name: records with the same key may be out of order",
 			r.at.Path, newer))
+	}
+	if c.isGuess(&r.at) && time.Since(c.reported) > reportInterval && time.Since(c.guessed) > reportInterval {
+		c.guessed = time.Now()
+		r.Notify(tail.EqualTimesMessage(r.at.Path, c.modified.path))
 	}
 	isLog := r.follower != nil || hasLogName(r.at.Path)
 	if info != nil && !(isLog && tail.HasCompressedName(info.Name())) { // that may have the time of its compression

@@ -78,6 +78,9 @@ func (a *fileMatcher) reportRepeated(f *file) {
 	if message == "" {
 		message = cmp.Or(a.sameHeadWarning(f), a.backupNameWarning(f))
 	}
+	if message == "" {
+		message = a.resentLinesWarning(f)
+	}
 	if _, err := sysfile.Lstat(f.path + bookmark.Suffix); err == nil && message == "" && !a.fromEnd {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
 			"lines are sent twice; put patterns in quotes, so that a command always gets the same arguments", f.path)
@@ -85,6 +88,22 @@ func (a *fileMatcher) reportRepeated(f *file) {
 	if message != "" {
 		a.Notify(message)
 	}
+}
+
+// resentLinesWarning compares a new file with the other files of the log whose name it has, if some of that log was sent.
+func (a *fileMatcher) resentLinesWarning(f *file) string {
+	logs := slices.Concat(a.candidateLogsFor(f), a.family[f.path])
+	i := slices.IndexFunc(logs, func(e *fileEntry) bool {
+		return (e.Lines > 0 || len(e.Earlier) > 0) && (e.Path == f.path || tail.IsCopyName(f.path, e.Path, true))
+	})
+	if i < 0 {
+		return ""
+	}
+	config := a.tailConfig(logs[i].Path, "")
+	config.Neighbors.Snapshot = a.listingWhileUnchanged(config.Path)
+	a.mu.Unlock()
+	defer a.mu.Lock()
+	return tail.ResentLines(config, f.path)
 }
 
 // missingEnd is the end of a message that replaces the one about a file that is gone.

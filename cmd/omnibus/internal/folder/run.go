@@ -364,7 +364,8 @@ func (r *runner) tailConfig(path, renamed string) tail.Config {
 	return tail.Config{
 		Path: path, Delimiter: r.Input.Delimiter, NULs: r.Input.AllowsNULs(), Olddir: r.Olddir, ExitAtEnd: true, Notify: r.notifyOnce, Written: r.Written,
 		Neighbors: &tail.SiblingLogs{
-			Listings: &r.listings, Selects: r.selection.includes, Excludes: r.selection.excludes, Renamed: renamed, Tracks: r.hasEntryFor,
+			Inventory: r.inventory,
+			Listings:  &r.listings, Selects: r.selection.includes, Excludes: r.selection.excludes, Renamed: renamed, Tracks: r.hasEntryFor,
 			Foreign: func(name string, info os.FileInfo) bool {
 				return r.belongsToOtherLog(path, name, tail.Inode(info)) || r.hasTextOfNamesake(path, name)
 			},

@@ -60,6 +60,7 @@ func (f *Follower) compareWithPath(copied foundFile) copyOutcome {
 
 func (f *Follower) reportTruncatedAndRefilled(at foundFile) {
 	if at.doubted {
+		f.reportedCopy = true
 		f.Notify(fmt.Sprintf("%s begins with all the text of its copy %s, and may have been truncated and filled with the same lines: "+
 			"sending the rest of the copy, and then %[1]s from its beginning; if it was not truncated, the lines of the copy are sent twice. "+
 			"To avoid this ambiguity, put a timestamp in each line, or rotate by renaming", f.Path, at.name))

@@ -128,6 +128,16 @@ func (v *Inventory) Start(files []RelatedFile) {
 	}
 }
 
+// hadAtFirstStart reports whether a file begins like one that was last written before the first start, and has a later modification time.
+func (v *Inventory) hadAtFirstStart(at foundFile) bool {
+	text, head, err := readText(at, true, headBytes)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return err == nil && hasNumber.Match(head) && text.Modified >= v.state.Since && slices.ContainsFunc(v.state.Texts, func(known knownText) bool {
+		return known.Size > 0 && known.Modified < v.state.Since && known.Head == text.Head
+	})
+}
+
 func lastChange(info os.FileInfo) int64 {
 	if changed := ChangeTime(info); changed != 0 {
 		return changed

@@ -87,6 +87,9 @@ func (r *reader) readSkippingNULs(p []byte) (int, error) {
 		b.ending = b.ending[n:]
 		return n, nil
 	}
+	if r.recent == nil {
+		r.reportResentLines(b.rest[:b.text])
+	}
 	n := copy(p, b.rest[:b.text])
 	r.recordRead(b.rest[:n])
 	b.rest, b.text = b.rest[n:], b.text-n

@@ -227,14 +227,41 @@ func (f *Follower) reportOlderSuccessor(next foundFile) {
 	}
 }
 
+// reportEqualTimes warns if the modification times agree as well with an order of the names in which another file precedes the first.
+func (f *Follower) reportEqualTimes(list []foundFile, first foundFile) {
+	later := slices.DeleteFunc(slices.Clone(list[indexOfName(list, first.name)+1:]), func(at foundFile) bool {
+		return !at.info.ModTime().Equal(first.info.ModTime()) || at.isEmpty()
+	})
+	if len(later) == 0 {
+		return
+	}
+	for sorted := range f.candidateOrders(list) {
+		if indexOfName(sorted, later[0].name) < indexOfName(sorted, first.name) && countMtimeInversions(sorted) <= countMtimeInversions(list) {
+			f.Notify(EqualTimesMessage(later[0].name, first.name))
+			return
+		}
+	}
+}
+
+// EqualTimesMessage returns the warning for two files whose order is a guess.
+func EqualTimesMessage(name, previous string) string {
+	return fmt.Sprintf("%s is sent after %s, which has the same modification time: if it was written first, their records are out of order", name, previous)
+}
+
 // reportOrderByTimes warns if no text is known that would show the order of the rotated files, and only modification times from
-// after their rotation put them in an unusual one. first is the file that is read first.
+// after their rotation put them in an unusual one, or their times are equal. first is the file that is read first.
 func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {
 	ordered := saved.Untimed || saved.Length > 0 && !first.guessed || len(saved.Older) > 0
-	if ordered || first.name == f.Path || !first.info.ModTime().After(creationTime(f.Path)) {
+	if ordered || first.name == f.Path {
 		return
 	}
 	list := f.namedLike(first.name, f.silentCopy().listRotated())
+	if saved.Bytes == 0 || first.guessed || saved.Since.Equal(first.info.ModTime()) { // otherwise it was identified as the log
+		f.reportEqualTimes(list, first)
+	}
+	if !first.info.ModTime().After(creationTime(f.Path)) {
+		return
+	}
 	for usual := range f.candidateOrders(list) {
 		if !sameFiles(usual, list) {
 			f.Notify(fmt.Sprintf("%s is sent first because of its modification time, although its name may be that of a later file: "+

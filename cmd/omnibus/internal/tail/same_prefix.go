@@ -207,13 +207,16 @@ func NotACopy(name, earlier string, bytes int64) string {
 
 // reportRepeatedText warns if a rotated file that is read from its beginning may be a copy: it begins with all of an earlier one, or with
 // the same 4 KiB, or that one begins with all of it.
-func (f *Follower) reportRepeatedText(at foundFile) {
-	if at.part != nil || f.reportCopiedTarget(at) || at.name == f.Path {
-		return
+func (f *Follower) reportRepeatedText(at foundFile) (reported bool) {
+	if at.part != nil {
+		return false
+	}
+	if reported = f.reportCopiedTarget(at); reported || at.name == f.Path {
+		return reported
 	}
 	head, err := at.headFingerprint()
 	if err != nil || head.Bytes == 0 {
-		return
+		return false
 	}
 	rotated := f.listRotated()
 	heads, own := f.readFileHeads(rotated), indexOfName(rotated, at.name)
@@ -225,12 +228,14 @@ func (f *Follower) reportRepeatedText(at foundFile) {
 		if theirs, err := other.headFingerprint(); err == nil && theirs.Bytes > 0 && (at.hasPrefix(&theirs) || other.hasPrefix(&head)) {
 			f.Notify(fmt.Sprintf("%s begins like %s, but may have new lines, so it is sent from its beginning: if one is a copy of the other, "+
 				"their common lines are sent twice", at.name, other.name))
-			return
+			return true
 		}
 	}
 	if f.last != nil && slices.Contains(f.last.order.Older, head.Head) && head.Head != crcOfNULs(0, headBytes) && !containsFile(f.reportedOrder, at) {
 		f.Notify(at.name + " begins like an older file, but counts as a newer one: if it was touched or restored, its lines are sent twice")
+		return true
 	}
+	return false
 }
 
 // reportEdited warns if the file at the path was replaced, and no rotated file has its text.

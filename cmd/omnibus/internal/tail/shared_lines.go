@@ -25,22 +25,26 @@ const (
 )
 
 // reportEditedWithBackup gives the warning of EditedWithBackup for the log that is opened next.
-func (f *Follower) reportEditedWithBackup(log foundFile) {
+func (f *Follower) reportEditedWithBackup(log foundFile) (reported bool) {
 	if log.name != f.Path || log.part != nil || f.last == nil || f.last.info == nil {
-		return
+		return false
 	}
 	head, _ := log.headFingerprint()
 	if head.IsDistinctive() && head.Head != f.last.sum.Head && slices.Contains(f.last.order.Older, head.Head) {
 		f.Notify(NotACopy(f.Path, "an earlier rotated file", headBytes))
+		return true
 	}
 	files := slices.Concat(f.listRotated(), f.listSiblings(func(name string) bool { return name != filepath.Base(f.resolved) }))
 	if backup := nameAt(files, indexOfFile(files, *f.last)); backup != "" {
 		if message := EditedWithBackup(f.Config, backup); message != "" {
 			f.Notify(message)
+			return true
 		}
 	} else if (f.Neighbors == nil || log.isRestoredFrom(f.last)) && f.last.sum.Bytes > 0 && !f.isAtPath(f.last) && (head.Head == f.last.sum.Head || log.hasPrefix(f.last.sum)) {
 		f.Notify(NotACopy(f.Path, "the previous file with that name", min(f.last.sum.Bytes, headBytes)))
+		return true
 	}
+	return false
 }
 
 // isRestoredFrom reports whether a file has the length and modification time of one that was read, as after gzip and gunzip.

@@ -17,6 +17,8 @@ import (
 // SiblingLogs is what a follower must know if other logs in its folder are followed too.
 type SiblingLogs struct {
 	Listings *DirCache
+	// Inventory is that of all logs, or nil.
+	Inventory *Inventory
 	// Foreign reports whether a file with the name of a rotated one is sent as a file of its own. It must be safe for concurrent use.
 	Foreign func(name string, info os.FileInfo) bool
 	// Selects reports whether a file with this name is sent, unless it belongs to a log. It must be safe for concurrent use.

@@ -123,6 +123,7 @@ type Follower struct {
 	findsWriters                  func(os.FileInfo) bool                   // findsWritersOf, except in tests
 	reportedNULs                  bool
 	reportedGone                  bool // the caller has reported that the last file is missing
+	reportedCopy                  bool // a warning has said that the next file may be a copy
 	keepNULs                      bool
 	checkedEmptyLog               bool
 	caughtUp                      bool
@@ -266,9 +267,10 @@ func (f *Follower) Open() (io.ReadCloser, error) {
 					f.next = f.next[1:]
 					continue
 				}
-				f.reportRepeatedText(f.next[0])
+				if f.reportRepeatedText(f.next[0]) || f.reportEditedWithBackup(f.next[0]) {
+					f.reportedCopy = true
+				}
 				f.reportOlderSuccessor(f.next[0])
-				f.reportEditedWithBackup(f.next[0])
 				f.reportDroppedSuccessors(f.next[0])
 				f.reportRecreatedLink(f.last, &r.fileIdentity)
 				r.recordLength(f.next[0])
