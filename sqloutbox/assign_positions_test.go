@@ -40,7 +40,7 @@ func TestATransactionThatInsertsIntoAPartitionIsNotPassedOver(t *testing.T) {
 	if err := table.Create(t.Context(), db, LayoutDebezium); err != nil {
 		t.Fatal(err)
 	}
-	l, err := table.acquire(t.Context(), t.Context(), db, false, func(string) {})
+	l, err := table.acquire(t.Context(), t.Context(), db, false, func(_, _ string) {})
 	if err != nil {
 		t.Fatal(err)
 	}

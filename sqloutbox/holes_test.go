@@ -58,7 +58,7 @@ func TestMySQLHoles_AreDroppedOnlyWhenOldAndEmpty(t *testing.T) {
 			}
 		}
 		must(DefaultTable.Create(t.Context(), db, LayoutRecord))
-		l, err := DefaultTable.acquire(t.Context(), t.Context(), db, false, func(string) {})
+		l, err := DefaultTable.acquire(t.Context(), t.Context(), db, false, func(_, _ string) {})
 		must(err)
 		defer l.close()
 		var log strings.Builder

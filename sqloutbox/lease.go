@@ -65,17 +65,18 @@ func (s relayState) holdsLock() bool { return s.beat >= 0 && !s.elsewhere }
 const firstBeatWithoutLock = math.MinInt64 / 2
 
 // acquire blocks until this relay may become active, or ctx ends. If another relay is active, it calls standby once.
-func (t Table) acquire(ctx, statements context.Context, db *sql.DB, relaxed bool, standby func(relay string)) (*lease, error) {
+func (t Table) acquire(ctx, statements context.Context, db *sql.DB, relaxed bool, standby func(relay, warning string)) (*lease, error) {
 	l := &lease{db: db, relaxed: relaxed}
 	err := l.loadTables(statements, t)
+	var warning string
 	if err == nil && l.isMySQL() {
-		_, err = l.checkMySQLSettings(statements, db)
+		warning, err = l.checkMySQLSettings(statements, db)
 	}
 	if err == nil && !l.isSQLite() {
 		err = l.connect(statements)
 	}
 	if err == nil {
-		err = l.waitForTakeover(ctx, statements, standby)
+		err = l.waitForTakeover(ctx, statements, func(relay string) { standby(relay, warning) })
 	}
 	if err != nil {
 		l.close()

@@ -32,7 +32,7 @@ func TestAKilledRelayIsReplacedAtOnce(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), testutil.Timeout)
 			defer cancel()
-			first, err := table.acquire(ctx, t.Context(), c.db, false, func(string) {})
+			first, err := table.acquire(ctx, t.Context(), c.db, false, func(_, _ string) {})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -53,7 +53,7 @@ func TestAKilledRelayIsReplacedAtOnce(t *testing.T) {
 				}
 			})
 			stoodBy := false
-			next, err := table.acquire(ctx, t.Context(), c.db, false, func(string) {
+			next, err := table.acquire(ctx, t.Context(), c.db, false, func(_, _ string) {
 				c.end(first)
 				stoodBy = true
 			})

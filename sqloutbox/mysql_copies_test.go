@@ -99,8 +99,15 @@ func (o *myOutbox) testReplica() {
 	} else {
 		o.exec(`grant replication client on *.* to ` + o.name + `@localhost`)
 	}
-	o.exec(source, `start replica sql_thread`)
+	o.exec(source, `start replica sql_thread`, `update omnibus_outbox_relay set beat = -7, beat_at = 1`)
 	_, end := o.start(&sqloutbox.Relay{})
+	testutil.Eventually(o, "the standby warns", func() bool {
+		o.exec(`update omnibus_outbox_relay set beat = beat - 1`) // the relay on the source is active
+		return o.log.has("is a replica without read_only")
+	})
+	end()
+	o.exec(`update omnibus_outbox_relay set beat_at = 0`)
+	_, end = o.start(&sqloutbox.Relay{})
 	o.awaitTrouble("is a replica without read_only")
 	end()
 

@@ -169,6 +169,20 @@ func (o *myOutbox) testInterruptedInit() {
 	}
 }
 
+func (o *myOutbox) testWrongLayout() {
+	o.exec(`create table omnibus_outbox (id char(36) primary key, aggregate_type text, aggregateid text, payload text)`)
+	for layout, column := range map[sqloutbox.Layout]string{sqloutbox.LayoutRecord: "topic", sqloutbox.LayoutDebezium: "aggregatetype"} {
+		if err := sqloutbox.DefaultTable.Create(o.Context(), o.db, layout); err == nil || !strings.Contains(err.Error(), "has no column "+column) {
+			o.Errorf("Create(%q) = %v, want an error about %s", layout, err, column)
+		}
+	}
+	o.exec(`alter table omnibus_outbox rename column aggregate_type to aggregatetype`)
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+	o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutRecord)) // it changes nothing once the layout is recorded
+	_, err := sqloutbox.DefaultTable.Status(o.Context(), o.account())
+	o.must(err)
+}
+
 func (o *myOutbox) testDebezium() {
 	type table struct{ definition, values, id, key, value string }
 	tables := map[string]table{

@@ -185,6 +185,7 @@ func TestMySQL(t *testing.T) {
 			"a view of another table":              (*myOutbox).testViewOfAnotherTable,
 			"a dropped checkpoint":                 (*myOutbox).testDroppedCheckpoint,
 			"a relay on another server":            (*myOutbox).testRelayElsewhere,
+			"init rejects another layout":          (*myOutbox).testWrongLayout,
 			"init continues after each statement":  (*myOutbox).testInterruptedInit,
 			"tables of Debezium":                   (*myOutbox).testDebezium,
 			"unsupported tables and missing parts": (*myOutbox).testUnsupportedTables,
@@ -400,7 +401,7 @@ func (o *myOutbox) testManual() {
 		o.Fatalf("the page has %d blocks for MySQL, want 2", len(blocks))
 	}
 	run := func(block int) {
-		if out, err := o.server.ClientCommand("mysql", o.name, "-e", blocks[block][1]).CombinedOutput(); err != nil {
+		if out, err := o.server.ClientCommand("mysql", o.name, "--init-command=set sql_safe_updates = 1", "-e", blocks[block][1]).CombinedOutput(); err != nil {
 			o.Fatalf("%s: %v\n%s", blocks[block][1], err, out)
 		}
 	}

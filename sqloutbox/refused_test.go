@@ -109,7 +109,7 @@ func TestARefusedRowIsNotCountedAmongThoseThatWait(t *testing.T) {
 // work starts a relay that gives positions to rows. Another one can take over at once.
 func work(t *testing.T, db *sql.DB) *queue {
 	t.Helper()
-	l, err := DefaultTable.acquire(t.Context(), t.Context(), db, false, func(string) {})
+	l, err := DefaultTable.acquire(t.Context(), t.Context(), db, false, func(_, _ string) {})
 	if err != nil {
 		t.Fatal(err)
 	}

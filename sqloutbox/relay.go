@@ -169,7 +169,12 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger) (er
 	defer stop(nil)
 	statements, end := withShutdownGrace(working)
 	defer end()
-	l, err := table.acquire(ctx, statements, r.DB, r.RelaxedDurability, func(relay string) { log.Info("standing by", "working", relay) })
+	l, err := table.acquire(ctx, statements, r.DB, r.RelaxedDurability, func(relay, warning string) {
+		log.Info("standing by", "working", relay)
+		if warning != "" {
+			log.Warn(warning)
+		}
+	})
 	if err != nil {
 		return err
 	}

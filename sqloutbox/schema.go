@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -175,6 +176,9 @@ func (t Table) Create(ctx context.Context, db *sql.DB, l Layout) error {
 	if err != nil {
 		return err
 	}
+	if err := t.checkLayout(ctx, db, d, l); err != nil {
+		return err
+	}
 	if d.product == productMySQL {
 		return t.MySQL().create(ctx, db, l)
 	}
@@ -195,4 +199,33 @@ func (t Table) Create(ctx context.Context, db *sql.DB, l Layout) error {
 		return fmt.Errorf("create %s: %w", t, err)
 	}
 	return tx.Commit()
+}
+
+// checkLayout rejects an existing table with other columns before the relay's tables record its layout.
+func (t Table) checkLayout(ctx context.Context, db *sql.DB, d *dialect, l Layout) error {
+	if l == LayoutDebezium && d.product != productMySQL { // only the view reads the table
+		return nil
+	}
+	columnsOf := func(table string) (names []string) { // Create reports any error but that of a missing table
+		tx, err := db.BeginTx(ctx, nil)
+		if err != nil {
+			return nil
+		}
+		defer tx.Rollback()
+		if rows, err := tx.QueryContext(ctx, t.forDialect(d, false, "").expandSQL(`select * from `+table+` limit 0`)); err == nil {
+			names, _ = rows.Columns()
+			rows.Close()
+		}
+		return names
+	}
+	columns := columnsOf("{table}")
+	topic, value := markerColumns(l == LayoutDebezium)
+	for _, want := range []string{topic, value} {
+		found := slices.ContainsFunc(columns, func(name string) bool { return strings.EqualFold(name, want) })
+		if len(columns) > 0 && !found && len(columnsOf("{_relay}")) == 0 {
+			return fmt.Errorf("%s has no column %s, which this layout needs: choose the layout that fits (omnibus relay init --layout), "+
+				"or rename one of its columns: %s", t, want, strings.Join(columns, ", "))
+		}
+	}
+	return nil
 }
