@@ -117,6 +117,12 @@ func (r *DecodingReader) Close() {
 
 // detectFormat detects the kind of the input. For plain text, p then has the first part of it.
 func (r *DecodingReader) detectFormat(p []byte) (int, error) {
+	if len(p) < len(zstdMagic) {
+		head := make([]byte, len(zstdMagic))
+		n, err := r.detectFormat(head)
+		r.from = r.prependHead(head[:n])
+		return 0, err
+	}
 	r.begun = true
 	for range layersMax {
 		head := r.readHead(p)

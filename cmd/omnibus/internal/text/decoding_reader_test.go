@@ -236,3 +236,12 @@ func TestNamesOfEncodings(t *testing.T) {
 		}
 	}
 }
+
+func TestDecodingReader_DecompressesIntoABufferOfOneByte(t *testing.T) {
+	for _, want := range []string{"", "a line\n"} {
+		r := NewDecodingReader(strings.NewReader(gzipped(t, want)), DecodingConfig{Name: "a.gz", Binary: true})
+		if got, err := io.ReadAll(iotest.OneByteReader(r)); err != nil || string(got) != want {
+			t.Errorf("read %q, %v; want %q", got, err, want)
+		}
+	}
+}
