@@ -184,6 +184,7 @@ func (r *fileReader) Read(p []byte) (n int, err error) {
 	if n > 0 && r.at.Lines == 0 && len(r.head) < headBytes {
 		r.head = append(r.head, p[:min(n, headBytes)]...)
 		r.reportReturnedText(r.head)
+		r.recordSample(r.head)
 	}
 	if r.needsTurn = r.needsTurn && n == 0; n > 0 && skipped <= 0 {
 		r.at.From = 0

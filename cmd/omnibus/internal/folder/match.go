@@ -28,6 +28,7 @@ type fileMatcher struct {
 	copies     map[fileStat]bool
 	waiting    map[string]*pendingFile
 	sent       map[textHead][]sentText // nil until a file is new
+	sampled    map[uint32][]*fileEntry // by savedFileState.Sample; nil until it is needed
 
 	checkedFolders map[string]bool       // see reportUnlistableSubfolders
 	series         map[string][]*file    // see unmatchedSeries; nil until it is needed

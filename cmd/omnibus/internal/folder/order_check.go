@@ -50,7 +50,7 @@ func (c *orderCheck) findNewer(at *progress) string {
 // isGuess reports whether only the alphabet, or a date that does not begin with the year, places a new file after the last one.
 func (c *orderCheck) isGuess(at *progress) bool {
 	last := c.modified
-	return at.Lines == 0 && at.Modified.UnixNano() == last.time && at.Path != last.path &&
+	return at.Lines == 0 && last.path != "" && at.Modified.UnixNano() == last.time && at.Path != last.path &&
 		(digits.ReplaceAllString(withoutExtension(at.Path), "") != digits.ReplaceAllString(withoutExtension(last.path), "") || yearLast.MatchString(at.Path))
 }
 

@@ -79,7 +79,7 @@ func (a *fileMatcher) reportRepeated(f *file) {
 		message = cmp.Or(a.sameHeadWarning(f), a.backupNameWarning(f))
 	}
 	if message == "" {
-		message = a.resentLinesWarning(f)
+		message = cmp.Or(a.resentLinesWarning(f), a.editedCopyWarning(f))
 	}
 	if _, err := sysfile.Lstat(f.path + bookmark.Suffix); err == nil && message == "" && !a.fromEnd {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+

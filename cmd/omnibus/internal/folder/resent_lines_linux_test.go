@@ -1,6 +1,7 @@
 package folder_test
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -56,7 +57,7 @@ func TestLogs_WarnIfAnArchiveFromBeforeTheFirstStartIsSent(t *testing.T) {
 		s.remove("old/app.log.1")
 		s.addLater("old/app.log.1", "a-1\n")
 		s.replace("app.log", "app.log", "b-1\n")
-		if result := s.run(argument, catchUp...); !strings.Contains(result.Err, "from before the first start, but has a later modification time") {
+		if result := s.run(argument, catchUp...); !strings.Contains(result.Err, "was there at the first start") {
 			s.Errorf("%+v", result)
 		}
 		s.has("a-1 b-1")
@@ -85,4 +86,74 @@ func TestOrder_WarnsOfEqualTimesUnlessNumbersDecide(t *testing.T) {
 			s.has(strings.Fields(names)...)
 		})
 	}
+}
+
+func TestLogs_WarnOfARestoredArchiveWhoseOriginalIsGone(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.add("app.log", "a-1\n")
+		s.send(argument, catchUp...)
+		for day, line := range []string{"b-1\n", "c-1\n", "d-1\n"} {
+			if day == 2 {
+				s.remove("app.log-20260101.gz")
+			}
+			s.compress("app.log", fmt.Sprintf("app.log-2026010%d.gz", day+1))
+			s.add("app.log", line)
+			s.send(argument, catchUp...)
+		}
+		s.compress("app.log", "app.log-20260104.gz")
+		s.addLater("app.log-20260105", "a-1\n")
+		s.addLater("app.log", "e-1\n")
+		s.warns("begins like a file that was read", argument, catchUp...)
+	})
+}
+
+func TestLogs_WarnOfAnEditOfEachLineWithANumberedBackup(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.add("app.log", numbered("2026-01-31T12:00:00 INFO"))
+		s.send(argument, catchUp...)
+		s.rename("app.log", "app.log.1")
+		s.add("app.log", numbered("2026-01-31T12:00:00 info"))
+		s.warns("if it was edited or restored", argument, catchUp...)
+	})
+}
+
+func TestSpool_WarnsOfACorrectedFileWhoseOriginalIsGone(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"orders.txt", "corrected.txt"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("orders.txt", "id\n1\n2\n3\n")
+			s.send("")
+			s.remove("orders.txt")
+			s.add("other.txt", "id\n4\n")
+			s.send("")
+			s.add(name, "id\n10\n2\n3\n")
+			s.warns("if it is an edited copy", "")
+		})
+	}
+}
+
+func TestLogs_IgnoreTheArchivesOfAnEmptyLog(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "1\n")
+	s.send("")
+	for day, text := range []string{"2\n", "", "", "3\n"} {
+		s.compress("app.log", fmt.Sprintf("app.log-2026010%d.gz", day+1))
+		s.add("app.log", text)
+		s.send("")
+	}
+	s.has("1 2 3")
+}
+
+func TestLogs_IgnoreTheOlddirOfAnotherInstance(t *testing.T) {
+	s := newSite(t)
+	s.add("shop-8080/app.log", "1\n")
+	s.must(os.Mkdir(s.path("shop-8080/old"), 0o755))
+	s.send("shop-8080/*.log", "--olddir", s.path("shop-8080/old"))
+	s.rename("shop-8080/app.log", "shop-8080/old/app.log.1")
+	s.add("shop-8081/old/app.log.1", "other\n")
+	s.add("shop-8081/app.log", "")
+	s.add("shop-8080/app.log", "2\n")
+	s.send("shop-8080/*.log", "--olddir", s.path("shop-8080/old"))
+	s.has("1 2")
 }

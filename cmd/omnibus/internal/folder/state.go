@@ -80,6 +80,8 @@ type savedFileState struct {
 	// Earlier has the log's earlier files, the oldest first. Late is tail.Config.Finished.
 	Earlier []progress          `json:"earlier,omitempty"`
 	Late    []tail.FinishedFile `json:"late,omitempty"`
+	// Sample has the checksums of a few lines of the file that was read last.
+	Sample []uint32 `json:"sample,omitempty"`
 }
 
 // texts returns what was read of each of the log's files.

@@ -33,6 +33,7 @@ type Inventory struct {
 	messages []string             // since the last complete check
 	earlier  []string             // those before it, which may have followed its listing
 	reported map[string]time.Time // by name
+	newest   int64                // the last modification time that Start has seen; a file server's clock may be ahead
 }
 
 // InventoryState is what the next process needs of an Inventory. It is stored as JSON, and is zero before the first start.
@@ -125,17 +126,18 @@ func (v *Inventory) Start(files []RelatedFile) {
 	v.state.Since, v.state.Capacity = time.Now().UnixNano(), spareTexts
 	for _, file := range files {
 		v.state.Texts = append(v.state.Texts, readOldFile(file))
+		v.newest = max(v.newest, file.info.ModTime().UnixNano())
 	}
 }
 
-// hadAtFirstStart reports whether a file begins like one that was last written before the first start, and has a later modification time.
-func (v *Inventory) hadAtFirstStart(at foundFile) bool {
-	text, head, err := readText(at, true, headBytes)
+// knowsText reports whether a file that was modified after the first start begins like a known text.
+func (v *Inventory) knowsText(at foundFile) bool {
+	head := at.firstBytes(headBytes)
+	crc := headOf(head, headBytes)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return err == nil && hasNumber.Match(head) && text.Modified >= v.state.Since && slices.ContainsFunc(v.state.Texts, func(known knownText) bool {
-		return known.Size > 0 && known.Modified < v.state.Since && known.Head == text.Head
-	})
+	return hasNumber(head) && at.info.ModTime().UnixNano() > max(v.state.Since, v.newest) &&
+		slices.ContainsFunc(v.state.Texts, func(known knownText) bool { return known.Head == crc && !known.MayGrow })
 }
 
 func lastChange(info os.FileInfo) int64 {

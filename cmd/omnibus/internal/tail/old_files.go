@@ -59,7 +59,7 @@ func (f *Follower) reportContradictingNames(list []foundFile, own int, successor
 		return !slices.ContainsFunc(list, func(at foundFile) bool { return heads[at.name].crc == crc })
 	}) {
 		successors = slices.DeleteFunc(slices.Clone(successors), func(at foundFile) bool {
-			copiedIn := own > 0 && !hasCompressedSuffix(at.name) && !creationTime(at.name).IsZero() &&
+			copiedIn := own > 0 && !creationTime(at.name).IsZero() &&
 				creationTime(at.name).Add(creationDelay).UnixNano() < lastChange(list[own].info)
 			return !copiedIn && !at.isOlderThan(list[own].info.ModTime())
 		})

@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"io"
-	"regexp"
 	"slices"
+	"unicode"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -22,8 +23,17 @@ const (
 	otherBytesMax    = 256 << 10
 )
 
-// hasNumber matches a line with a time or an id, but not column names such as ipv4.
-var hasNumber = regexp.MustCompile(`(^|[^\pL_])[0-9]`)
+// hasNumber is true for a line with a time or an id, but not for column names such as ipv4.
+func hasNumber(line []byte) bool {
+	previous := ' '
+	for _, r := range string(line) {
+		if unicode.IsDigit(r) && !unicode.IsLetter(previous) && previous != '_' {
+			return true
+		}
+		previous = r
+	}
+	return false
+}
 
 // reportResentLines must be called with the first text that is read of a file.
 func (r *reader) reportResentLines(text []byte) {
@@ -35,22 +45,22 @@ func (r *reader) reportResentLines(text []byte) {
 		return
 	}
 	own := foundFile{name: r.file.Name(), info: r.info}
-	if message := cmp.Or(r.oldTextWarning(own), r.silentCopy().resentLinesWarning(own, text, r.order.Older)); message != "" {
+	if message := cmp.Or(r.knownTextWarning(own), r.silentCopy().resentLinesWarning(own, text, r.order.Older)); message != "" {
 		r.Notify(message)
 	}
 }
 
-// oldTextWarning returns a warning if a rotated file counts as new only because its modification time has changed, and else "".
-func (f *Follower) oldTextWarning(own foundFile) string {
+// knownTextWarning returns a warning if a rotated file has the text of an earlier one, which may be gone, and else "".
+func (f *Follower) knownTextWarning(own foundFile) string {
 	inventory := f.unsent.inventory
 	if f.Neighbors != nil {
 		inventory = f.Neighbors.Inventory
 	}
-	if inventory == nil || own.name == f.Path || !inventory.hadAtFirstStart(own) {
+	if inventory == nil || own.name == f.Path || !inventory.knowsText(own) {
 		return ""
 	}
-	return own.name + " begins like a file from before the first start, but has a later modification time, so it is sent: " +
-		"if it was touched or copied, its lines are out of order, and may be sent twice"
+	return own.name + " begins like a file that was read, or was there at the first start, but counts as a new one: " +
+		"if it was touched or restored, its lines are out of order, and may be sent twice"
 }
 
 // ResentLines returns a warning if a new file begins with lines of another file of the log, and else "".
@@ -69,7 +79,7 @@ func (f *Follower) resentLinesWarning(own foundFile, text []byte, older []uint32
 	found := make(map[string]*occurrences)
 	for scanner := newLineScanner(bytes.NewReader(text), f.Delimiter); len(lines) < keptLinesMax && scanner.Scan(); {
 		line := scanner.Text()
-		found[line] = &occurrences{recurs: found[line] != nil || len(lines) == 0 && !hasNumber.MatchString(line)}
+		found[line] = &occurrences{recurs: found[line] != nil || len(lines) == 0 && !hasNumber(scanner.Bytes())}
 		lines = append(lines, line)
 	}
 	limit := int64(previousBytesMax)
@@ -83,6 +93,21 @@ func (f *Follower) resentLinesWarning(own foundFile, text []byte, older []uint32
 	}
 	return fmt.Sprintf("%s is sent from its beginning, although its line %d is also in %s: if it is a restored backup or an excerpt, "+
 		"lines are sent twice", own.name, i+1, found[lines[i]].file)
+}
+
+// LineChecksums returns the checksums of a text's lines that have a number, and are not repeated in it.
+func LineChecksums(text, delimiter []byte) (sums []uint32) {
+	if len(delimiter) == 0 {
+		delimiter = []byte{'\n'}
+	}
+	count := make(map[uint32]int)
+	for scanner := newLineScanner(bytes.NewReader(text), delimiter); scanner.Scan() && len(sums) < keptLinesMax; {
+		if line := bytes.TrimSpace(scanner.Bytes()); hasNumber(line) {
+			sum := crc32.Checksum(line, castagnoli)
+			sums, count[sum] = append(sums, sum), count[sum]+1
+		}
+	}
+	return slices.DeleteFunc(sums, func(sum uint32) bool { return count[sum] > 1 })
 }
 
 // occurrences tells where else a line is.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -57,8 +58,8 @@ func (at *foundFile) isRestoredFrom(of *fileIdentity) bool {
 func EditedWithBackup(config Config, backup string) string {
 	f := newFollower(config)
 	f.resolveSymlinks()
-	switch lines := firstLines(f.Path, f.Delimiter); {
-	case f.sharesFirstLines(lines, backup), f.keepsLastLines(lines, backup):
+	switch lines, before := firstLines(f.Path, f.Delimiter), firstLines(backup, f.Delimiter); {
+	case f.sharesLines(lines, before, backup), f.sharesLines(digitsOf(lines), digitsOf(before), backup), f.keepsLastLines(lines, backup):
 	case len(lines) >= sharedLinesMin && f.mayBeRewrittenFrom(backup):
 		return fmt.Sprintf("%s has taken the place of %s, and is sent from its beginning: if it was edited, its records are sent twice", f.Path, backup)
 	default:
@@ -76,8 +77,18 @@ func (f *Follower) mayBeRewrittenFrom(backup string) bool {
 	return err == nil && oldErr == nil && 2*log.Size() >= old.Size() && !f.isRotated(name) && IsBackupName(name, f.resolved)
 }
 
-func (f *Follower) sharesFirstLines(lines []string, backup string) bool {
-	before, now, shared := sortedSet(firstLines(backup, f.Delimiter)), sortedSet(lines), 0
+// digitsOf returns the digits of each line that has enough of them for a time. An edit of all lines usually keeps these.
+func digitsOf(lines []string) (numbers []string) {
+	for _, line := range lines[:min(len(lines), keptLinesMax)] {
+		if number := strings.Join(digits.FindAllString(line, -1), ""); len(number) >= len("200601021504") {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}
+
+func (f *Follower) sharesLines(lines, before []string, backup string) bool {
+	before, now, shared := sortedSet(before), sortedSet(lines), 0
 	for _, line := range before {
 		if _, found := slices.BinarySearch(now, line); found {
 			shared++

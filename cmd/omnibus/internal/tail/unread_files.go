@@ -234,6 +234,7 @@ func (f *Follower) listNearby(since time.Time) []foundFile {
 	var folders []string
 	if f.Olddir != "" {
 		folders, _ = filepath.Glob(datePart.ReplaceAllString(escapeGlob(filepath.Clean(f.Olddir)), "[0-9]*")) // the pattern is valid because of escapeGlob
+		folders = slices.DeleteFunc(folders, f.belongsToOtherInstance)
 	}
 	for _, kind := range f.subfolders() {
 		folders = append(folders, kind...)
@@ -258,6 +259,14 @@ func (f *Follower) listNearby(since time.Time) []foundFile {
 		}
 	}
 	return withoutCompressedForms(list)
+}
+
+// belongsToOtherInstance reports whether a folder that is named like Olddir is beside another log with this name, as shop-8081/old is
+// for shop-8080/old.
+func (f *Follower) belongsToOtherInstance(folder string) bool {
+	parent := filepath.Dir(folder)
+	_, err := sysfile.Lstat(filepath.Join(parent, filepath.Base(f.resolved)))
+	return err == nil && DateOf(parent) == "" && parent != filepath.Dir(filepath.Clean(f.Olddir))
 }
 
 // datePart leaves out single digits, which may tell two programs apart, as in node1.
