@@ -47,7 +47,7 @@ func TestARestoredRotatedFileIsNamedWhenItIsSentAgain(t *testing.T) {
 	s.must(os.Truncate(s.path("a.log"), 0))
 	s.run("*.log")
 	s.addNow("a.log.1", numbered("a"))
-	s.warns(truncatedAfterCopy+"\nsent twice", "*.log")
+	s.warns(truncatedAfterCopy+"\nbegins like a file that was read\nup to 600 lines are sent twice", "*.log")
 }
 
 func TestAFileIsNamedThatIsRemovedWhileTheProgressCannotBeSaved(t *testing.T) {

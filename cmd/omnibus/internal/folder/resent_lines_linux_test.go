@@ -157,3 +157,18 @@ func TestLogs_IgnoreTheOlddirOfAnotherInstance(t *testing.T) {
 	s.send("shop-8080/*.log", "--olddir", s.path("shop-8080/old"))
 	s.has("1 2")
 }
+
+func TestLogs_WarnOfLateLinesInAFileThatTheFollowerNoLongerChecks(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.add("app.log", "0\n")
+	s.send("")
+	for day := 1; day <= 6; day++ {
+		s.rename("app.log", fmt.Sprint("app.log-2026010", day))
+		s.add("app.log", fmt.Sprintln(day))
+	}
+	s.send("")
+	s.add("app.log-20260101", "late\n")
+	s.warns("they are sent late", "")
+	s.has("0 1 2 3 4 5 6 late")
+}

@@ -224,6 +224,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 		}
 	}
 	if continued.Part.End > 0 {
+		a.notifyOnce(tail.SentLateMessage(f.path, continued.Part.End)) // the follower does not check a file that has an entry
 		a.trackLateLines(f, continued)
 		return true, nil
 	}

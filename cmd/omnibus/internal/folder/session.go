@@ -81,7 +81,7 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 	if s.config.Finished = e.Late; s.active.After(s.observedAt) {
 		s.active = e.changed
 	}
-	if e.now.Inode == e.Seen.Inode && e.now.Size == e.Seen.Size && e.now.Modified != e.Seen.Modified && e.Lines > 0 && e.now.Size > 0 {
+	if e.now.Inode == e.Seen.Inode && e.now.Size == e.Seen.Size && !e.now.hasCopiedTime(e.Seen.time()) && e.Lines > 0 && e.now.Size > 0 {
 		s.touchedAt = e.Seq
 	}
 	if e.Seen.Inode != 0 && e.now.Inode == e.Seen.Inode && e.Seen.Size == 0 {

@@ -338,10 +338,15 @@ func (f *Follower) markLateWriteReported(now os.FileInfo, end int64) bool {
 
 func (f *Follower) reportLateWrite(name string, from, more int64) {
 	if f.Neighbors != nil && name != f.Path && f.Neighbors.Selects(name) {
-		f.Notify(fmt.Sprintf("%d bytes were appended to %s after byte %d when the next file had already begun: they are sent late, "+
-			"unless the file is deleted or stops matching the patterns first", more, name, from))
+		f.Notify(SentLateMessage(name, from))
 		return
 	}
 	f.reportLoss(DataLoss{File: name, From: from, Bytes: more, Why: "written after the next file had begun"},
 		fmt.Sprintf("%d bytes were appended to %s after byte %d when the next file had already begun: they are not sent, nor are any further ones", more, name, from))
+}
+
+// SentLateMessage returns the warning for a finished file that has grown, and is continued as a file of its own.
+func SentLateMessage(name string, from int64) string {
+	return fmt.Sprintf("lines were appended to %s after byte %d when the next file had already begun: they are sent late, "+
+		"unless the file is deleted or stops matching the patterns first", name, from)
 }
