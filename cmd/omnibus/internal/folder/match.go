@@ -28,7 +28,7 @@ type fileMatcher struct {
 	copies     map[fileStat]bool
 	waiting    map[string]*pendingFile
 	sent       map[textHead][]sentText // nil until a file is new
-	sampled    map[uint32][]*fileEntry // by savedFileState.Sample; nil until it is needed
+	samples    tail.SampleIndex        // the same
 
 	checkedFolders map[string]bool       // see reportUnlistableSubfolders
 	series         map[string][]*file    // see unmatchedSeries; nil until it is needed
@@ -288,7 +288,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	}
 	a.indexEntry(e)
 	a.reportChangeDuringScan(e, f)
-	a.reportRepeated(f)
+	a.reportRepeated(e, f)
 	a.reportHistory(e, f)
 	if a.fromEnd {
 		a.skipExistingText(e, f)

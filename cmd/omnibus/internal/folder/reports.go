@@ -32,7 +32,7 @@ type sentText struct {
 }
 
 // reportRepeated warns if a new file may be an edited or copied one, whose lines are then sent twice.
-func (a *fileMatcher) reportRepeated(f *file) {
+func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 	var message string
 	if text, found := a.findSentText(f); found {
 		earlier := text.path
@@ -78,8 +78,8 @@ func (a *fileMatcher) reportRepeated(f *file) {
 	if message == "" {
 		message = cmp.Or(a.sameHeadWarning(f), a.backupNameWarning(f))
 	}
-	if message == "" {
-		message = cmp.Or(a.resentLinesWarning(f), a.editedCopyWarning(f))
+	if edited := a.sampleNewFile(added, f); message == "" {
+		message = cmp.Or(a.resentLinesWarning(f), edited)
 	}
 	if _, err := sysfile.Lstat(f.path + bookmark.Suffix); err == nil && message == "" && !a.fromEnd {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
@@ -87,6 +87,17 @@ func (a *fileMatcher) reportRepeated(f *file) {
 	}
 	if message != "" {
 		a.Notify(message)
+	} else {
+		a.reportOwnKey(f)
+	}
+}
+
+// reportOwnKey warns if a new entry has a file like app.log.1, whose key then differs from that of its log.
+func (a *fileMatcher) reportOwnKey(f *file) {
+	i := slices.IndexFunc(f.origins, func(o rotationSource) bool { return o.relation == tail.Suffixed })
+	if i >= 0 && a.PathKey && !a.fromEnd && f.Size > 0 && tail.IsCopyName(f.path, f.origins[i].log, false) && hasLogName(f.path) {
+		a.notifyOnce(fmt.Sprintf("rotated files of %s are sent with their own paths as keys, because they were not seen as that log: "+
+			"consumers may get their lines out of order", f.origins[i].log))
 	}
 }
 

@@ -128,7 +128,7 @@ func TestSpool_WarnsOfACorrectedFileWhoseOriginalIsGone(t *testing.T) {
 			s.add("other.txt", "id\n4\n")
 			s.send("")
 			s.add(name, "id\n10\n2\n3\n")
-			s.warns("if it is an edited copy", "")
+			s.warns("an edited copy", "")
 		})
 	}
 }
@@ -171,4 +171,40 @@ func TestLogs_WarnOfLateLinesInAFileThatTheFollowerNoLongerChecks(t *testing.T) 
 	s.add("app.log-20260101", "late\n")
 	s.warns("they are sent late", "")
 	s.has("0 1 2 3 4 5 6 late")
+}
+
+func TestSpool_WarnsOfABackupThatArrivesWithItsOriginal(t *testing.T) {
+	t.Parallel()
+	for name, list := range map[string]bool{"folder": false, "list": true} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("orders.txt.bak", "1\n2\n3\n")
+			s.add("orders.txt", "1\n3\n")
+			if list {
+				s.warns("orders.txt.bak has lines of", "orders.txt", s.path("orders.txt.bak"))
+			} else {
+				s.warns("orders.txt.bak has lines of", "")
+			}
+		})
+	}
+}
+
+func TestLogs_WarnIfRotatedFilesGetTheirOwnKeys(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log.2", "1\n")
+	s.add("app.log.1", "2\n")
+	s.warns("with their own paths as keys", "", "--path-key")
+	s.has("1 2")
+}
+
+func TestLogs_WarnIfANumberedFileGetsThePathOfAnEmptyLog(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "")
+	s.send("*.log")
+	s.addLater("app.1.log", "1\n")
+	s.addLater("app.log", "2\n")
+	if result := s.run("*.log"); !strings.Contains(result.Err, "app.1.log counts as a rotated file") {
+		t.Errorf("%+v", result)
+	}
+	s.has("1", "2")
 }

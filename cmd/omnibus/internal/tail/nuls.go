@@ -88,6 +88,7 @@ func (r *reader) readSkippingNULs(p []byte) (int, error) {
 		return n, nil
 	}
 	if r.recent == nil {
+		r.reportGuessedOwner()
 		r.reportResentLines(b.rest[:b.text])
 	}
 	n := copy(p, b.rest[:b.text])

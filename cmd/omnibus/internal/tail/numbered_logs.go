@@ -166,3 +166,14 @@ func HasInstanceNumber(name string) bool {
 		return source.Relation == Infixed && isInstanceNumber(text) && len(RotationSources(source.Name)) == 0
 	})
 }
+
+// reportGuessedOwner warns if the first text of a log is in a matching file like app.1.log, which may be another log.
+func (r *reader) reportGuessedOwner() {
+	own, before, saved := foundFile{name: r.file.Name(), info: r.info}, r.search.before, r.search.saved
+	if r.known.Bytes > 0 || before != nil && before.sum.Bytes > 0 || saved != nil && saved.hasInodeOf(own) {
+		return
+	}
+	if r.isSelected(own) && r.isRotated(filepath.Base(own.name)) && !IsCopyName(own.name, r.resolved, false) {
+		r.Notify(fmt.Sprintf("%s counts as a rotated file of %s, which was empty, so its lines get that path: if it is another log, rename it", own.name, r.Path))
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"slices"
 	"unicode"
@@ -93,21 +92,6 @@ func (f *Follower) resentLinesWarning(own foundFile, text []byte, older []uint32
 	}
 	return fmt.Sprintf("%s is sent from its beginning, although its line %d is also in %s: if it is a restored backup or an excerpt, "+
 		"lines are sent twice", own.name, i+1, found[lines[i]].file)
-}
-
-// LineChecksums returns the checksums of a text's lines that have a number, and are not repeated in it.
-func LineChecksums(text, delimiter []byte) (sums []uint32) {
-	if len(delimiter) == 0 {
-		delimiter = []byte{'\n'}
-	}
-	count := make(map[uint32]int)
-	for scanner := newLineScanner(bytes.NewReader(text), delimiter); scanner.Scan() && len(sums) < keptLinesMax; {
-		if line := bytes.TrimSpace(scanner.Bytes()); hasNumber(line) {
-			sum := crc32.Checksum(line, castagnoli)
-			sums, count[sum] = append(sums, sum), count[sum]+1
-		}
-	}
-	return slices.DeleteFunc(sums, func(sum uint32) bool { return count[sum] > 1 })
 }
 
 // occurrences tells where else a line is.
