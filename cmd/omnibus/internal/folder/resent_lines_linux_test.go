@@ -139,7 +139,7 @@ func TestLogs_IgnoreTheArchivesOfAnEmptyLog(t *testing.T) {
 	s.send("")
 	for day, text := range []string{"2\n", "", "", "3\n"} {
 		s.compress("app.log", fmt.Sprintf("app.log-2026010%d.gz", day+1))
-		s.add("app.log", text)
+		s.addLater("app.log", text)
 		s.send("")
 	}
 	s.has("1 2 3")

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestExitAtEnd_FailsIfTheNextFileCannotBeFound(t *testing.T) {
@@ -59,7 +60,10 @@ func TestFollow_WarnsOnceIfAnotherUserMayWriteToADeletedLog(t *testing.T) {
 			f.shift(false) // as with delaycompress
 			f.rename()
 			f.reopen()
+			rotated, err := os.Stat(f.path + ".2")
+			f.must(err)
 			f.gzip(f.path + ".2")
+			f.must(os.Chtimes(f.path+".2.gz", time.Time{}, rotated.ModTime())) // as logrotate does
 			if reopened {
 				f.write(1)
 			} else {
