@@ -32,6 +32,9 @@ func (a *fileMatcher) followRename(f *file) bool {
 				continue
 			}
 		}
+		if e.Lines > 0 && e.Seen.Inode != f.Inode && f.Size == e.Part.Bytes && f.time().After(e.Modified) { // a session compares only with Seen
+			a.notifyOnce(tail.TouchedMessage(f.path))
+		}
 		a.moveEntry(e, f)
 		return true
 	}

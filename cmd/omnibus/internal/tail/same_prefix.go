@@ -56,6 +56,8 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return true
 	case noLog != nil && filepath.Ext(f.Path) != ".log" && f.namingSchemeOf(at.name).hasDate: // it may be a spool's next export
 		return true
+	case noLog != nil && at.wasRewrittenSince(saved):
+		return true
 	case !saved.mayBeHeader(), saved.Bytes > headBytes && at.name == f.Path:
 		return false
 	case f.followsExpiredFiles(at, saved):
@@ -68,6 +70,16 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	return at.name == f.Path || f.belongsToLog(at) && slices.ContainsFunc(candidates, func(other foundFile) bool {
 		return other.name != at.name && f.belongsToLog(other) && other.hasPrefix(&saved.Fingerprint)
 	})
+}
+
+// wasRewrittenSince reports whether an archive has kept a later modification time than the saved file had, but has no further text. It may
+// be a later log with the same lines.
+func (at *foundFile) wasRewrittenSince(saved *SavedFile) bool {
+	if modified := at.info.ModTime(); !modified.After(saved.Since) || !modified.Before(creationTime(at.name)) {
+		return false
+	}
+	more, err := at.bytesAfter(saved.Bytes)
+	return err == nil && more == 0
 }
 
 // outlived reports whether the saved file was still the log after its copy was complete, so that it may have got further lines.
