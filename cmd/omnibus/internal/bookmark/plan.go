@@ -166,6 +166,7 @@ func (p *planner) checkFileIsNew() error {
 	if err := cmp.Or(p.checkNotRotating(), p.checkNotDecompressed()); err != nil {
 		return err
 	}
+	p.reportEditedCopies()
 	for _, in := range p.state.allInputs() {
 		if p.byInput[in] != nil || in.Gone || !in.Complete {
 			continue

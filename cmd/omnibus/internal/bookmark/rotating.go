@@ -37,7 +37,6 @@ func (p *planner) checkNotRotating() error {
 			p.warnings = append(p.warnings, fmt.Sprintf("%s has only lines of %s, and both are sent: if it is a copy, they are duplicated", file.name, original.name))
 		}
 	}
-	p.reportEditedCopies()
 	return nil
 }
 
