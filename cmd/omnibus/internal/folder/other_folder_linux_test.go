@@ -232,3 +232,16 @@ func TestOtherFolder_AnUnreadFileWithOldTimesIsNamed(t *testing.T) {
 	s.warns("staged.txt may have lines\nuploaded.txt.gz may have lines", "spool/*.txt")
 	s.send("spool/*.txt")
 }
+
+func TestLogs_IgnoreTheOlddirOfAnotherInstance(t *testing.T) {
+	s := newSite(t)
+	s.add("shop-8080/app.log", "1\n")
+	s.must(os.Mkdir(s.path("shop-8080/old"), 0o755))
+	s.send("shop-8080/*.log", "--olddir", s.path("shop-8080/old"))
+	s.rename("shop-8080/app.log", "shop-8080/old/app.log.1")
+	s.add("shop-8081/old/app.log.1", "other\n")
+	s.add("shop-8081/app.log", "")
+	s.add("shop-8080/app.log", "2\n")
+	s.send("shop-8080/*.log", "--olddir", s.path("shop-8080/old"))
+	s.has("1 2")
+}

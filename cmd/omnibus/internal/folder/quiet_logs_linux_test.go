@@ -1,6 +1,7 @@
 package folder_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,4 +48,16 @@ func TestQuietLog_ADeletedCopyGetsOneWarning(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestLogs_IgnoreTheArchivesOfAnEmptyLog(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "1\n")
+	s.send("")
+	for day, text := range []string{"2\n", "", "", "3\n"} {
+		s.compress("app.log", fmt.Sprintf("app.log-2026010%d.gz", day+1))
+		s.addLater("app.log", text)
+		s.send("")
+	}
+	s.has("1 2 3")
 }

@@ -92,12 +92,18 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 	}
 }
 
-// reportOwnKey warns if a new entry has a file like app.log.1, whose key then differs from that of its log.
+// reportOwnKey warns if a new entry has a file like app.log.1, or app.1.log beside a new app.log, whose key then differs from that of its log.
 func (a *fileMatcher) reportOwnKey(f *file) {
-	i := slices.IndexFunc(f.origins, func(o rotationSource) bool { return o.relation == tail.Suffixed })
-	if i >= 0 && a.PathKey && !a.fromEnd && f.Size > 0 && tail.IsCopyName(f.path, f.origins[i].log, false) && hasLogName(f.path) {
-		a.notifyOnce(fmt.Sprintf("rotated files of %s are sent with their own paths as keys, because they were not seen as that log: "+
-			"consumers may get their lines out of order", f.origins[i].log))
+	if !a.PathKey || a.fromEnd || f.Size == 0 || !hasLogName(f.path) {
+		return
+	}
+	i := slices.IndexFunc(f.origins, func(o rotationSource) bool {
+		isNewLog := a.matched[o.log] != nil && a.byPath[o.log] == nil
+		return (o.relation == tail.Suffixed || o.relation == tail.Infixed && isNewLog) && tail.IsCopyName(f.path, o.log, true)
+	})
+	if i >= 0 {
+		a.notifyOnce(fmt.Sprintf("files that are named after %s are sent with their own paths as keys, because they were not seen as that log: "+
+			"if they are its rotated files, consumers may get their lines out of order", f.origins[i].log))
 	}
 }
 
@@ -177,12 +183,19 @@ func (a *fileMatcher) findSentText(f *file) (_ sentText, found bool) {
 		texts := a.sent[headOfSum(sum)]
 		for _, text := range texts[max(0, len(texts)-sentComparedMax):] {
 			verdict, _ := a.compareContent(f, head, text.sum)
-			if verdict == textEqual || verdict == textLonger && (text.gone || text.sum.IsDistinctive() || strings.HasPrefix(f.path, text.path+".")) {
+			if verdict == textEqual || verdict == textLonger && (text.gone || text.sum.IsDistinctive() || extendsName(f.path, text.path)) {
 				return text, true
 			}
 		}
 	}
 	return sentText{}, false
+}
+
+// extendsName reports whether a path is like app.log.bak or app.2.log.1 for the original app.log.
+func extendsName(path, original string) bool {
+	ending := filepath.Ext(original)
+	rest, found := strings.CutPrefix(path, strings.TrimSuffix(original, ending))
+	return found && strings.HasPrefix(rest, ".") && strings.Contains(rest, ending+".")
 }
 
 // sentComparedMax limits the texts with the same head that are compared with a new file. The result is only for a message.

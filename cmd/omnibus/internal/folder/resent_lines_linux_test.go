@@ -2,10 +2,8 @@ package folder_test
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestLogs_WarnOfARestoredBackupOrAnExcerpt(t *testing.T) {
@@ -64,30 +62,6 @@ func TestLogs_WarnIfAnArchiveFromBeforeTheFirstStartIsSent(t *testing.T) {
 	})
 }
 
-func TestOrder_WarnsOfEqualTimesUnlessNumbersDecide(t *testing.T) {
-	t.Parallel()
-	for names, warns := range map[string]bool{
-		"created.txt cancelled.txt":     true,
-		"31-01-2026.txt 01-02-2026.txt": true,
-		"app.log.1 app.log.2":           true,
-		"app.log.1 app.log.2 app.log":   true,
-		"part-9.txt part-10.txt":        false,
-		"2026-01-31.txt 2026-02-01.txt": false,
-	} {
-		t.Run(names, func(t *testing.T) {
-			s, modified := newSite(t), time.Now().Add(-time.Hour)
-			for name := range strings.FieldsSeq(names) {
-				s.add(name, "k,"+name+"\n")
-				s.must(os.Chtimes(s.path(name), modified, modified))
-			}
-			if result := s.run("", "--key-separator", ","); strings.Contains(result.Err, "has the same modification time") != warns {
-				t.Errorf("%+v, want a warning: %t", result, warns)
-			}
-			s.has(strings.Fields(names)...)
-		})
-	}
-}
-
 func TestLogs_WarnOfARestoredArchiveWhoseOriginalIsGone(t *testing.T) {
 	forFileAndPattern(t, func(s *site, argument string) {
 		s.add("app.log", "a-1\n")
@@ -133,46 +107,6 @@ func TestSpool_WarnsOfACorrectedFileWhoseOriginalIsGone(t *testing.T) {
 	}
 }
 
-func TestLogs_IgnoreTheArchivesOfAnEmptyLog(t *testing.T) {
-	s := newSite(t)
-	s.add("app.log", "1\n")
-	s.send("")
-	for day, text := range []string{"2\n", "", "", "3\n"} {
-		s.compress("app.log", fmt.Sprintf("app.log-2026010%d.gz", day+1))
-		s.addLater("app.log", text)
-		s.send("")
-	}
-	s.has("1 2 3")
-}
-
-func TestLogs_IgnoreTheOlddirOfAnotherInstance(t *testing.T) {
-	s := newSite(t)
-	s.add("shop-8080/app.log", "1\n")
-	s.must(os.Mkdir(s.path("shop-8080/old"), 0o755))
-	s.send("shop-8080/*.log", "--olddir", s.path("shop-8080/old"))
-	s.rename("shop-8080/app.log", "shop-8080/old/app.log.1")
-	s.add("shop-8081/old/app.log.1", "other\n")
-	s.add("shop-8081/app.log", "")
-	s.add("shop-8080/app.log", "2\n")
-	s.send("shop-8080/*.log", "--olddir", s.path("shop-8080/old"))
-	s.has("1 2")
-}
-
-func TestLogs_WarnOfLateLinesInAFileThatTheFollowerNoLongerChecks(t *testing.T) {
-	s := newSite(t)
-	s.needsCreationTimes()
-	s.add("app.log", "0\n")
-	s.send("")
-	for day := 1; day <= 6; day++ {
-		s.rename("app.log", fmt.Sprint("app.log-2026010", day))
-		s.add("app.log", fmt.Sprintln(day))
-	}
-	s.send("")
-	s.add("app.log-20260101", "late\n")
-	s.warns("they are sent late", "")
-	s.has("0 1 2 3 4 5 6 late")
-}
-
 func TestSpool_WarnsOfABackupThatArrivesWithItsOriginal(t *testing.T) {
 	t.Parallel()
 	for name, list := range map[string]bool{"folder": false, "list": true} {
@@ -186,68 +120,5 @@ func TestSpool_WarnsOfABackupThatArrivesWithItsOriginal(t *testing.T) {
 				s.warns("orders.txt.bak has lines of", "")
 			}
 		})
-	}
-}
-
-func TestLogs_WarnIfRotatedFilesGetTheirOwnKeys(t *testing.T) {
-	s := newSite(t)
-	s.add("app.log.2", "1\n")
-	s.add("app.log.1", "2\n")
-	s.warns("with their own paths as keys", "", "--path-key")
-	s.has("1 2")
-}
-
-func TestLogs_WarnIfANumberedFileGetsThePathOfAnEmptyLog(t *testing.T) {
-	s := newSite(t)
-	s.add("app.log", "")
-	s.send("*.log")
-	s.addLater("app.1.log", "1\n")
-	s.addLater("app.log", "2\n")
-	if result := s.run("*.log"); !strings.Contains(result.Err, "app.1.log counts as a rotated file") {
-		t.Errorf("%+v", result)
-	}
-	s.has("1", "2")
-}
-
-func TestLogs_WarnIfALaterArchiveRepeatsTheWholeText(t *testing.T) {
-	forFileAndPattern(t, func(s *site, argument string) {
-		s.add("app.log", "backup ok\n")
-		s.send(argument, catchUp...)
-		s.compress("app.log", "app.log.1.gz")
-		s.send(argument, catchUp...)
-		s.remove("app.log.1.gz")
-		s.add("app.log", "backup ok\n")
-		s.compress("app.log", "app.log.1.gz")
-		s.warns("is treated as the same log", argument, catchUp...)
-	})
-}
-
-func TestSpool_WarnsIfANewArchiveRepeatsADeletedOne(t *testing.T) {
-	s := newSite(t)
-	s.add("o.txt", "tea\n")
-	s.send("")
-	s.compress("o.txt", "o.txt.gz")
-	s.run("")
-	s.remove("o.txt.gz")
-	s.run("")
-	s.add("o.txt", "tea\n")
-	s.compress("o.txt", "o.txt.gz")
-	s.warns("although it was modified later", "")
-}
-
-func TestSpool_WarnsIfARewrittenFileReturnsUnderAnotherName(t *testing.T) {
-	s := newSite(t)
-	s.needsCreationTimes()
-	s.addNow("stage/x", "tea\n")
-	s.must(os.Link(s.path("stage/x"), s.path("first.log")))
-	stop := s.follow("*.log")
-	s.await(1)
-	s.remove("first.log")
-	s.awaitScans()
-	stop()
-	s.must(os.WriteFile(s.path("stage/x"), []byte("tea\n"), 0o600))
-	s.must(os.Link(s.path("stage/x"), s.path("second.log")))
-	if result := s.run("*.log"); !strings.Contains(result.Err, "was touched, or overwritten with the same text") {
-		t.Errorf("%+v", result)
 	}
 }

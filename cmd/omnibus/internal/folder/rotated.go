@@ -68,7 +68,7 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		a.stale = a.stale || copying
 		return copying
 	}
-	if tail.HasInstanceNumber(filepath.Base(f.path)) && a.hasOwnRotatedFile(f.path) {
+	if tail.IsNumberedName(filepath.Base(f.path)) && a.hasOwnRotatedFile(f.path) {
 		return false
 	}
 	c := a.updatePendingFile(f, logs[0].Path)
@@ -92,6 +92,11 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		return true
 	}
 	return known
+}
+
+// mayBeNumberedLog reports whether a file is like worker.2.log, and was not renamed after its last write, as a rotated file usually is.
+func (f *file) mayBeNumberedLog() bool {
+	return f.Changed == f.Modified && tail.IsNumberedName(filepath.Base(f.path))
 }
 
 // trackRecreatedLog adds an entry for a log that was deleted, if a file shows that it was since created and rotated between two scans.

@@ -116,7 +116,7 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 		renamed = slices.IndexFunc(others, func(at foundFile) bool { return f.isArchiveOfEmptyLog(at, saved) })
 	}
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
-		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, saved) ||
+		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, log, saved) ||
 			saved.Bytes == 0 && !saved.hasInodeOf(at) && (f.mayBeSelectedLog(at) || f.skipExcludedLog(at, saved.Since)) ||
 			exists && saved.precededBy(at)
 	})

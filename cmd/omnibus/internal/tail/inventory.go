@@ -49,9 +49,12 @@ type InventoryState struct {
 	ScopeReported bool `json:"scope_reported,omitempty"`
 }
 
-// ScopeWarning describes the losses that may leave no trace, so that no check can report them afterwards.
-const ScopeWarning = "lines that are deleted, or moved to another name or folder, before they are read, as between two runs, may get no further warning: " +
-	"if files are rotated to another folder, name it with --olddir, which needs --follow or a pattern in quotes"
+// ScopeWarning describes the changes that leave no trace, or look exactly like ordinary ones, so that no check can report them afterwards.
+const ScopeWarning = "some changes between two reads cannot be detected, and may get no further warning: " +
+	"unread lines that are deleted, or moved to another name or folder, are not sent; " +
+	"a file that is written again and begins with all of its old text counts as appended to; " +
+	"lines that are copied to a file that is read are sent again. " +
+	"If files are rotated to another folder, name it with --olddir, which needs --follow or a pattern in quotes"
 
 // ReportScope gives ScopeWarning once for each bookmark or journal.
 func (s *InventoryState) ReportScope(notify func(string)) {

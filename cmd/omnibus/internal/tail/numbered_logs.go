@@ -119,8 +119,9 @@ func (f *Follower) ranBeside(at foundFile, when time.Time) bool {
 }
 
 // ranBesideEmptyLog is ranBeside for a saved file without text. Its time is just after the last change of all files.
-func (f *Follower) ranBesideEmptyLog(at foundFile, saved *SavedFile) bool {
-	return saved.Bytes == 0 && saved.Inode != 0 && !saved.Untimed && !saved.hasInodeOf(at) && f.ranBeside(at, saved.Since.Add(-1))
+func (f *Follower) ranBesideEmptyLog(at, log foundFile, saved *SavedFile) bool {
+	return saved.Bytes == 0 && saved.Inode != 0 && !saved.Untimed && !saved.hasInodeOf(at) &&
+		(f.ranBeside(at, saved.Since.Add(-1)) || saved.hasStayedEmpty(log) && f.isSeparate(at.name, false))
 }
 
 // mayBeSelectedLog reports whether a file has the name of a second process's log, or of its rotated file, and that log is sent by itself.
@@ -164,6 +165,13 @@ func HasInstanceNumber(name string) bool {
 	return !hasCompressedSuffix(name) && slices.ContainsFunc(RotationSources(name), func(source RotationSource) bool {
 		text, _ := (&Follower{resolved: source.Name}).rotationSuffixOf(name)
 		return source.Relation == Infixed && isInstanceNumber(text) && len(RotationSources(source.Name)) == 0
+	})
+}
+
+// IsNumberedName reports whether a name is like app-2.log or app.2.log.
+func IsNumberedName(name string) bool {
+	return !hasCompressedSuffix(name) && slices.ContainsFunc(RotationSources(name), func(source RotationSource) bool {
+		return source.Relation == Infixed && (&Follower{resolved: source.Name}).isNumbered(name) && len(RotationSources(source.Name)) == 0
 	})
 }
 

@@ -173,6 +173,11 @@ func (p *SavedFile) isUnmodified(at foundFile) bool {
 	return p.Bytes > 0 && !p.Untimed && p.hasInodeOf(at) && at.info.Size() == p.Bytes && at.info.ModTime().Equal(p.Since)
 }
 
+// hasStayedEmpty is isUnmodified for a saved file without text. Then it has had no lines that a rotation could have copied.
+func (p *SavedFile) hasStayedEmpty(at foundFile) bool {
+	return p.Bytes == 0 && !p.Untimed && p.hasInodeOf(at) && at.info.Size() == 0 && at.info.ModTime().Before(p.Since)
+}
+
 // predates reports whether a file had its text before a log was created. It is then no copy of that log, although it may have a later
 // modification time, as when the log was made with cp -p.
 func (at *foundFile) predates(born time.Time) bool {

@@ -60,10 +60,11 @@ func (r *reader) checkCopies(text bool) error {
 		return nil
 	}
 	r.searchErr = nil
+	mayBeTruncated := sum.Bytes == 0 && (s.saved == nil || !s.saved.hasStayedEmpty(foundFile{name: r.Path, info: info}))
 	var copies []foundFile
 	r.atomically(func() error { // errors are in r.searchErr
 		copies = slices.DeleteFunc(r.rotatedSince(info), func(at foundFile) bool {
-			return containsFile(s.cleared, at) || r.isSeparate(at.name, sum.Bytes == 0)
+			return containsFile(s.cleared, at) || r.isSeparate(at.name, mayBeTruncated)
 		})
 		return nil
 	})

@@ -1,0 +1,56 @@
+package folder_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestOrder_WarnsOfEqualTimesUnlessNumbersDecide(t *testing.T) {
+	t.Parallel()
+	for names, warns := range map[string]bool{
+		"created.txt cancelled.txt":     true,
+		"31-01-2026.txt 01-02-2026.txt": true,
+		"app.log.1 app.log.2":           true,
+		"app.log.1 app.log.2 app.log":   true,
+		"part-9.txt part-10.txt":        false,
+		"2026-01-31.txt 2026-02-01.txt": false,
+	} {
+		t.Run(names, func(t *testing.T) {
+			s, modified := newSite(t), time.Now().Add(-time.Hour)
+			for name := range strings.FieldsSeq(names) {
+				s.add(name, "k,"+name+"\n")
+				s.must(os.Chtimes(s.path(name), modified, modified))
+			}
+			if result := s.run("", "--key-separator", ","); strings.Contains(result.Err, "has the same modification time") != warns {
+				t.Errorf("%+v, want a warning: %t", result, warns)
+			}
+			s.has(strings.Fields(names)...)
+		})
+	}
+}
+
+func TestLogs_WarnIfRotatedFilesGetTheirOwnKeys(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log.2", "1\n")
+	s.add("app.log.1", "2\n")
+	s.warns("with their own paths as keys", "", "--path-key")
+	s.has("1 2")
+}
+
+func TestLogs_WarnOfLateLinesInAFileThatTheFollowerNoLongerChecks(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.add("app.log", "0\n")
+	s.send("")
+	for day := 1; day <= 6; day++ {
+		s.rename("app.log", fmt.Sprint("app.log-2026010", day))
+		s.add("app.log", fmt.Sprintln(day))
+	}
+	s.send("")
+	s.add("app.log-20260101", "late\n")
+	s.warns("they are sent late", "")
+	s.has("0 1 2 3 4 5 6 late")
+}

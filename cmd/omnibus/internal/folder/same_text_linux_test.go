@@ -1,0 +1,50 @@
+package folder_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestLogs_WarnIfALaterArchiveRepeatsTheWholeText(t *testing.T) {
+	forFileAndPattern(t, func(s *site, argument string) {
+		s.add("app.log", "backup ok\n")
+		s.send(argument, catchUp...)
+		s.compress("app.log", "app.log.1.gz")
+		s.send(argument, catchUp...)
+		s.remove("app.log.1.gz")
+		s.add("app.log", "backup ok\n")
+		s.compress("app.log", "app.log.1.gz")
+		s.warns("is treated as the same log", argument, catchUp...)
+	})
+}
+
+func TestSpool_WarnsIfANewArchiveRepeatsADeletedOne(t *testing.T) {
+	s := newSite(t)
+	s.add("o.txt", "tea\n")
+	s.send("")
+	s.compress("o.txt", "o.txt.gz")
+	s.run("")
+	s.remove("o.txt.gz")
+	s.run("")
+	s.add("o.txt", "tea\n")
+	s.compress("o.txt", "o.txt.gz")
+	s.warns("although it was modified later", "")
+}
+
+func TestSpool_WarnsIfARewrittenFileReturnsUnderAnotherName(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.addNow("stage/x", "tea\n")
+	s.must(os.Link(s.path("stage/x"), s.path("first.log")))
+	stop := s.follow("*.log")
+	s.await(1)
+	s.remove("first.log")
+	s.awaitScans()
+	stop()
+	s.must(os.WriteFile(s.path("stage/x"), []byte("tea\n"), 0o600))
+	s.must(os.Link(s.path("stage/x"), s.path("second.log")))
+	if result := s.run("*.log"); !strings.Contains(result.Err, "was touched, or overwritten with the same text") {
+		t.Errorf("%+v", result)
+	}
+}
