@@ -348,7 +348,7 @@ func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 	if a.hasSuffixRotatedFile(e.Path) {
 		kind = tail.Suffixed
 	}
-	for _, other := range a.family[e.Path] {
+	for _, other := range a.familyInAllFolders(e.Path) {
 		if other == e || other.isFreeSlot() || other.Path != e.Path && (!a.hasRotationRelation(other.Path, e.Path, kind) || a.isLiveInstance(other.progress)) {
 			continue
 		}

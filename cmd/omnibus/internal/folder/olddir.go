@@ -85,3 +85,22 @@ func (r *runner) reportSentFilesInOlddir(files []*savedFileState) {
 		r.Notify(fmt.Sprintf("%s was read as a log before --olddir named its folder: if it is a rotated file, lines may be sent twice", files[i].Path))
 	}
 }
+
+// familyInAllFolders adds to the family of a log the entries like old/app.log.1, unless their folder has had a log of that name itself.
+func (a *fileMatcher) familyInAllFolders(log string) []*fileEntry {
+	family, checked := a.family[log], make(map[string]bool)
+	for _, f := range a.rotated[log] {
+		namesake := filepath.Join(filepath.Dir(f.path), filepath.Base(log))
+		if namesake == log { // it is rotated within its folder
+			return a.family[log]
+		}
+		if checked[namesake] {
+			continue
+		}
+		checked[namesake] = true
+		if a.matched[namesake] == nil && !slices.ContainsFunc(a.family[namesake], func(e *fileEntry) bool { return e.Path == namesake }) {
+			family = slices.Concat(family, a.family[namesake])
+		}
+	}
+	return family
+}

@@ -245,3 +245,17 @@ func TestLogs_IgnoreTheOlddirOfAnotherInstance(t *testing.T) {
 	s.send("shop-8080/*.log", "--olddir", s.path("shop-8080/old"))
 	s.has("1 2")
 }
+
+func TestLogs_ALogIsFirstSeenAsARotatedFileInASubfolder(t *testing.T) {
+	s := newSite(t)
+	s.send("**/*")
+	s.addLater("old/db.log.1", "1\n")
+	s.send("**/*")
+	s.compress("old/db.log.1", "old/db.log.2.gz")
+	s.addLater("old/db.log.1", "2\n")
+	s.addLater("db.log", "3\n")
+	if result := s.run("**/*"); result.Code != 0 || strings.Contains(result.Err, "sent twice") {
+		t.Errorf("%+v", result)
+	}
+	s.has("1 2 3")
+}
