@@ -245,7 +245,7 @@ func (a *fileMatcher) orderNewFiles() {
 func (a *fileMatcher) newFileRank(f *file) int {
 	rank := 1
 	for _, o := range f.origins {
-		rotatedLately := a.matched[o.log] != nil && !f.time().Before(a.since) && tail.IsCopyName(f.path, o.log, true) && !f.mayBeNumberedLog()
+		rotatedLately := a.matched[o.log] != nil && !f.time().Before(a.since) && tail.IsCopyName(f.path, o.log, true) && !a.isNumberedLog(f, o.log)
 		switch {
 		case o.relation != tail.Infixed || a.compresses[o.log] || rotatedLately:
 			return 1 + len(f.origins)

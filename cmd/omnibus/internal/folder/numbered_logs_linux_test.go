@@ -60,3 +60,12 @@ func TestLogs_ANumberedFileBecomesALogWhenItIsRotated(t *testing.T) {
 	}
 	s.has("1 2 1 3")
 }
+
+func TestLogs_ANewLogKeepsARotatedFileThatWasWrittenAfterItsRename(t *testing.T) {
+	s := newSite(t)
+	s.send("*.log", "--path-key")
+	s.addLater("app.1.log", "1\n")
+	s.addLater("app.log", "2\n")
+	s.warns(rotatedUnseen, "*.log", "--path-key")
+	s.has("1 2")
+}

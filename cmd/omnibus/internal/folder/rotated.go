@@ -8,6 +8,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -94,9 +95,12 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 	return known
 }
 
-// mayBeNumberedLog reports whether a file is like worker.2.log, and was not renamed after its last write, as a rotated file usually is.
-func (f *file) mayBeNumberedLog() bool {
-	return f.Changed == f.Modified && tail.IsNumberedName(filepath.Base(f.path))
+// isNumberedLog reports whether a file like worker.2.log has no sign of a rotation: it was not renamed after its last write, and the
+// name that a first rotation gives is unused.
+func (a *fileMatcher) isNumberedLog(f *file, log string) bool {
+	ending := filepath.Ext(log)
+	exists := func(number string) bool { return a.matched[strings.TrimSuffix(log, ending)+number+ending] != nil }
+	return f.Changed == f.Modified && tail.IsNumberedName(filepath.Base(f.path)) && !exists(".0") && !exists(".1")
 }
 
 // trackRecreatedLog adds an entry for a log that was deleted, if a file shows that it was since created and rotated between two scans.
