@@ -98,6 +98,9 @@ func (r *Reader) hasSpaceBeforeQuotes() bool {
 // detectQuotes decides the meaning of quotes in tsv, at the first row in which a field begins with one.
 func (r *Reader) detectQuotes(ctx context.Context, first bool) error {
 	d, line := &r.dialect, r.row.Bytes
+	if d.literal && r.config.Quotes == "" && !r.config.Escapes && r.hasEnclosedField(line) {
+		r.warnQuotesKept()
+	}
 	if !r.config.Tabs || d.quotes || d.literal || !r.beginsFieldWithQuote(line) {
 		return nil
 	}
@@ -113,6 +116,22 @@ func (r *Reader) detectQuotes(ctx context.Context, first bool) error {
 		r.saveQuoteMode()
 	}
 	return nil
+}
+
+func (r *Reader) warnQuotesKept() {
+	r.warn(noteQuotes, "quotes around fields were kept, the first at %s: --quotes double removes them, and --quotes none treats them as data")
+}
+
+// hasEnclosedField reports whether a field has quotes around it, and only doubled ones within.
+func (r *Reader) hasEnclosedField(line []byte) bool {
+	for field := range bytes.SplitSeq(line, []byte(r.dialect.separator)) {
+		if n := len(field); n > 1 && field[0] == '"' && field[n-1] == '"' {
+			if inner := field[1 : n-1]; bytes.Count(inner, []byte(`"`)) == 2*bytes.Count(inner, []byte(`""`)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (r *Reader) beginsFieldWithQuote(line []byte) bool {
@@ -151,7 +170,7 @@ func (r *Reader) quotesEncloseFields() bool {
 	enclose := !broken && (needed || !needless)
 	switch {
 	case !enclose && (needless || quoted || unclosed):
-		r.warn(noteQuotes, "quotes around fields were kept, the first at %s: --quotes double removes them, and --quotes none treats them as data")
+		r.warnQuotesKept()
 	case enclose && !needed:
 		r.warn(noteUnquoted, "quotes around fields were removed, the first at %s: --quotes none keeps them, and --quotes double silences this note")
 	}

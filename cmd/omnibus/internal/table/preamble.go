@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -88,6 +89,9 @@ func (r *Reader) saveLaterNames() {
 func (r *Reader) inheritPreamble(line lineResult) bool {
 	p := r.earlier
 	if p.Names == nil {
+		if line.err == nil && r.dialect.separator == "" {
+			r.checkInheritedSeparator(p.Separator)
+		}
 		r.dialect = p.dialect()
 		return false
 	}
@@ -115,6 +119,20 @@ func (r *Reader) inheritPreamble(line lineResult) bool {
 	}
 	r.savePreamble(true)
 	return true
+}
+
+// checkInheritedSeparator adds a note if another separator fits the first rows as well as that of the earlier source.
+func (r *Reader) checkInheritedSeparator(separator byte) {
+	r.sampleLines = sampleRows
+	for _, candidate := range separators {
+		if candidate == separator || bytes.IndexByte(r.row.Bytes, candidate) < 0 {
+			continue
+		}
+		if own, other := r.scoreSeparator(separator), r.scoreSeparator(candidate); own.better(&other, separator, true) != &own {
+			r.warn(noteSplit, fmt.Sprintf("the rows from %%s on were split at %q like the earlier ones, but may be separated by %q: "+
+				"give each table its own file name", separator, candidate))
+		}
+	}
 }
 
 // firstRow returns the fields of the current row as names, or nil if it cannot be read in this dialect.

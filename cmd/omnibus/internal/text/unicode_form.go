@@ -67,7 +67,7 @@ func detectUnicodeForm(head []byte, c *DecodingConfig) (form UnicodeForm, mark i
 	}
 	switch {
 	case c.Earlier.HasNULs() && isUTF8Lines(head):
-		return "", 0, false
+		return "", 0, bytes.LastIndexByte(head, '\n')+1 < utf8LinesMin
 	case c.Earlier.HasNULs():
 		return c.Earlier, 0, bytes.IndexByte(head, 0) < 0
 	case bytes.IndexByte(c.Delimiter, 0) >= 0:
@@ -104,10 +104,11 @@ func detectUTF16WithoutBOM(head []byte, c *DecodingConfig) (form UnicodeForm, op
 // utf8LinesMin is the length from which UTF-16 text without NULs is hardly ever valid UTF-8.
 const utf8LinesMin = 16
 
-// isUTF8Lines reports whether a text begins with lines that cannot be UTF-16, because each of its lines has a NUL.
+// isUTF8Lines reports whether a text begins with lines that cannot be UTF-16, because each of its lines has a NUL. A short
+// text must have only complete lines.
 func isUTF8Lines(head []byte) bool {
 	lines := head[:bytes.LastIndexByte(head, '\n')+1]
-	return len(lines) >= utf8LinesMin && bytes.IndexByte(head, 0) < 0 && utf8.Valid(lines)
+	return (len(lines) >= utf8LinesMin || len(lines) > 1 && len(lines) == len(head)) && bytes.IndexByte(head, 0) < 0 && utf8.Valid(lines)
 }
 
 // isTextAfterBOM reports whether the bytes after a mark of UTF-16 are usual characters. 上 has the byte of a newline.

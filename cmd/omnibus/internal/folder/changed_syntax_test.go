@@ -1,0 +1,30 @@
+package folder_test
+
+import "testing"
+
+// sendAndReplace sends a log, and rotates it.
+func (s *site) sendAndReplace(first, next string, flags ...string) {
+	s.add("app.log", first)
+	s.send("*.log", flags...)
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", next)
+}
+
+func TestSyntax_WarnsIfTheNextFileHasAnotherSeparator(t *testing.T) {
+	s := newSite(t)
+	s.sendAndReplace("k1,v1\nk2,v2\n", "k3;1,5\nk4;2,5\n", "--format", "csv")
+	s.warns("may be separated by ';'", "*.log", "--format", "csv")
+}
+
+func TestSyntax_WarnsIfLaterQuotesEncloseAField(t *testing.T) {
+	s := newSite(t)
+	s.sendAndReplace("k1\t\"a\" b\n", "k2\t\"x \"\"y\"\"\"\n", "--format", "tsv")
+	s.warns("quotes around fields were kept", "*.log", "--format", "tsv")
+}
+
+func TestSyntax_AShortUTF8FileFollowsUTF16(t *testing.T) {
+	s := newSite(t)
+	s.sendAndReplace("\xff\xfeo\x00n\x00e\x00\n\x00", "two\nthree\n")
+	s.send("*.log")
+	s.has("one two three")
+}
