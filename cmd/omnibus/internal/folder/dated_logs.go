@@ -13,11 +13,9 @@ import (
 
 // Files like app-2026-01-31.log are separate files, but one logger has written them one after the other.
 
-func hasLogName(path string) bool { return strings.Contains(filepath.Base(path), ".log") }
-
 // dateOfLog returns the digits of the date that ends in such a name or its folder, or "".
 func dateOfLog(path string) string {
-	if !hasLogName(path) {
+	if !tail.HasLogName(path) {
 		return ""
 	}
 	if date := tail.DateOf(path); date != "" && date != tail.DateOf(filepath.Dir(filepath.Dir(path))) {
@@ -36,7 +34,7 @@ func withoutDate(path string) string {
 func (r *runner) limitTimesByDates() {
 	series := make(map[string][]*fileEntry)
 	for _, e := range r.entries {
-		if e.timeLimit = 0; e.oldestUnreadTime() != never && hasLogName(e.Path) {
+		if e.timeLimit = 0; e.oldestUnreadTime() != never && tail.HasLogName(e.Path) {
 			name := withoutDate(e.Path)
 			series[name] = append(series[name], e)
 		}

@@ -81,7 +81,7 @@ func (r *runner) isUnfollowable(e *fileEntry) bool { return r.Once || e.Compress
 // restoreEntry adds an entry of the state.
 func (r *runner) restoreEntry(e *fileEntry) {
 	r.entries, e.date = append(r.entries, e), dateOfLog(e.Path)
-	if e.Lines > 0 && len(e.Earlier) == 0 && (!e.Compressed || !hasLogName(e.Path)) {
+	if e.Lines > 0 && (len(e.Earlier) == 0 && !e.Compressed || !tail.HasLogName(e.Path)) {
 		r.order.check.record(&e.progress)
 	}
 	switch e.dormant = !e.isFreeSlot() && !r.selection.includes(e.Path); {

@@ -33,11 +33,15 @@ func TestOrder_WarnsOfEqualTimesUnlessNumbersDecide(t *testing.T) {
 }
 
 func TestLogs_WarnIfRotatedFilesGetTheirOwnKeys(t *testing.T) {
-	s := newSite(t)
-	s.add("app.log.2", "1\n")
-	s.add("app.log.1", "2\n")
-	s.warns("with their own paths as keys", "", "--path-key")
-	s.has("1 2")
+	for _, log := range []string{"app.log", "events.txt"} {
+		t.Run(log, func(t *testing.T) {
+			s := newSite(t)
+			s.add(log+".2", "1\n")
+			s.add(log+".1", "2\n")
+			s.warns("with their own paths as keys", "", "--path-key")
+			s.has("1 2")
+		})
+	}
 }
 
 func TestLogs_WarnOfLateLinesInAFileThatTheFollowerNoLongerChecks(t *testing.T) {

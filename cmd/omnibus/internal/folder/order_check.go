@@ -66,8 +66,9 @@ func hasEarlierDate(path, other string) bool {
 }
 
 // orderCheckFor returns the check for an entry's next session. A log that waits for no other file is compared only with its own files.
+// One with a name like orders.json may be a spool's file that was archived under a dated name.
 func (r *runner) orderCheckFor(e *fileEntry) *orderCheck {
-	if r.takesTurn(e) || r.Ordered && e.after != nil {
+	if r.takesTurn(e) || r.Ordered && (e.after != nil || !tail.HasLogName(e.Path)) {
 		return &r.order.check
 	}
 	return new(orderCheck)
@@ -80,7 +81,7 @@ func (r *fileReader) checkOrder() {
 	defer r.mu.Unlock()
 	c := r.orderCheck
 	newer := c.findNewer(&r.at)
-	separate := r.observed.Rotated != 0 && hasLogName(r.at.Path) && hasLogName(newer) && withoutDate(newer) != withoutDate(r.at.Path)
+	separate := r.observed.Rotated != 0 && tail.HasLogName(r.at.Path) && tail.HasLogName(newer) && withoutDate(newer) != withoutDate(r.at.Path)
 	if newer != "" && !separate && time.Since(c.reported) > reportInterval {
 		c.reported = time.Now()
 		if newer == r.at.Path {
@@ -93,7 +94,7 @@ func (r *fileReader) checkOrder() {
 		c.guessed = time.Now()
 		r.Notify(tail.EqualTimesMessage(r.at.Path, c.modified.path))
 	}
-	isLog := r.follower != nil || hasLogName(r.at.Path)
+	isLog := r.follower != nil || tail.HasLogName(r.at.Path)
 	if info != nil && !(isLog && tail.HasCompressedName(info.Name())) { // that may have the time of its compression
 		c.record(&r.at)
 	}

@@ -175,13 +175,21 @@ func IsNumberedName(name string) bool {
 	})
 }
 
-// reportGuessedOwner warns if the first text of a log is in a matching file like app.1.log, which may be another log.
+// reportGuessedOwner warns if a file that was never seen at the path is read as the log's, and its name is weak evidence for that.
 func (r *reader) reportGuessedOwner() {
 	own, before, saved := foundFile{name: r.file.Name(), info: r.info}, r.search.before, r.search.saved
-	if r.known.Bytes > 0 || before != nil && before.sum.Bytes > 0 || saved != nil && saved.hasInodeOf(own) {
+	name := filepath.Base(own.name)
+	if r.Neighbors == nil || r.known.Bytes > 0 || saved != nil && saved.hasInodeOf(own) || !r.isRotated(name) {
 		return
 	}
-	if r.isSelected(own) && r.isRotated(filepath.Base(own.name)) && !IsCopyName(own.name, r.resolved, false) {
-		r.Notify(fmt.Sprintf("%s counts as a rotated file of %s, which was empty, so its lines get that path: if it is another log, rename it", own.name, r.Path))
+	_, absent := sysfile.Stat(r.Path)
+	_, behind := r.rotationSuffixOf(name)
+	isFirst := before == nil || before.sum.Bytes == 0
+	hasID := !r.isNumbered(name) && DateOf(name) == ""
+	mayBeOtherLog := r.isSelected(own) && !IsCopyName(name, r.resolved, false) && (isFirst || hasID)
+	mayBeDelivery := r.mayBeInSpool() && (!behind && (absent != nil || r.isSelected(own)) || r.Neighbors.Excludes(filepath.Dir(own.name)))
+	if mayBeOtherLog || mayBeDelivery {
+		r.Notify(fmt.Sprintf("%s counts as a rotated file of %s, so its lines are sent, with that path: if it is a separate file, give such files other names",
+			own.name, r.Path))
 	}
 }

@@ -95,6 +95,9 @@ func (f *Follower) findOlddir(is func(foundFile) bool) bool {
 	}
 	unsure := f.searchErr
 	for kind, folders := range f.subfolders() {
+		if f.isOutcomeFolder(kind) {
+			continue
+		}
 		for _, folder := range folders {
 			f.searchErr = nil
 			list := f.listRotatedIn(folder)

@@ -12,8 +12,24 @@ import (
 // A script that moves the sent files out of a spool may also move one that has just arrived. The new names of the sent files show
 // where that is.
 
-// archiveFolder matches the usual names of the subfolders for sent and rejected files.
-var archiveFolder = regexp.MustCompile(`(?i)^[._]?(processed|sent|completed?|finished|imported|uploaded|loaded|archives|backups|failed|errors?|rejected|bad|quarantine)$`)
+// outcomeNames are the usual names of a spool's subfolders for sent and rejected files.
+const outcomeNames = `done|processed|sent|completed?|finished|imported|uploaded|loaded|failed|errors?|rejected|bad|quarantine`
+
+var (
+	outcomeFolder = regexp.MustCompile(`(?i)^[._]?(` + outcomeNames + `)$`)
+	archiveFolder = regexp.MustCompile(`(?i)^[._]?(archives|backups|` + outcomeNames + `)$`)
+)
+
+// HasLogName reports whether a file is named like a log or its rotated file.
+func HasLogName(path string) bool { return strings.Contains(filepath.Base(path), ".log") }
+
+// mayBeInSpool reports whether the files at the path may be separate deliveries, and not those of one log.
+func (f *Follower) mayBeInSpool() bool { return f.Neighbors != nil && !HasLogName(f.Path) }
+
+// isOutcomeFolder reports whether a move to a subfolder is no rotation, whatever name the file gets there.
+func (f *Follower) isOutcomeFolder(name string) bool {
+	return f.mayBeInSpool() && outcomeFolder.MatchString(name)
+}
 
 // renaming is how a name like order1.txt has become one like 20260131_order1.done.
 type renaming struct {

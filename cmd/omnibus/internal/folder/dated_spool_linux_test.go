@@ -1,0 +1,62 @@
+package folder_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// sendAndArchive sends orders.txt from a spool, and moves it to a subfolder under a dated name.
+func (s *site) sendAndArchive(folder string, flags ...string) {
+	s.must(os.Mkdir(s.path(folder), 0o700))
+	s.addNow("orders.txt", "1\n")
+	s.send("", flags...)
+	s.rename("orders.txt", folder+"/orders-20260131.txt")
+	s.send("", flags...)
+}
+
+func TestSpool_ADatedNameInTheFolderForSentFilesIsNoRotation(t *testing.T) {
+	s := newSite(t)
+	s.sendAndArchive("done", "--path-key")
+	s.addLater("orders-20260201.txt", "2\n")
+	s.send("", "--path-key")
+	s.has("1 2")
+	if key := string(s.cluster.Records("t")[0][1].Key); key != s.path("orders-20260201.txt") {
+		t.Errorf("the key is %s", key)
+	}
+}
+
+func TestSpool_ARejectedFileDoesNotBlockTheNextOfItsName(t *testing.T) {
+	s := newSite(t)
+	s.must(os.Mkdir(s.path("rejected"), 0o700))
+	s.addNow("orders.json", "bad\n")
+	s.run("", "--key", ".id")
+	s.rename("orders.json", "rejected/orders-20260131.json")
+	s.run("", "--key", ".id")
+	s.addLater("orders.json", `{"id":1}`+"\n")
+	s.send("", "--key", ".id")
+	s.has(`{"id":1}`)
+}
+
+func TestSpool_WarnsIfAFileIsSentAsARotatedOne(t *testing.T) {
+	for _, name := range []string{"orders-100234.txt", "orders-20260201.txt", "kept/orders-20260201.txt"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.sendAndArchive("kept", "--exclude", "kept")
+			s.addLater(name, "2\n")
+			s.warns(name+" counts as a rotated file", "", "--exclude", "kept")
+		})
+	}
+}
+
+func TestSpool_ChecksTheOrderOfFilesThatCountAsRotated(t *testing.T) {
+	s := newSite(t)
+	s.sendAndArchive("kept", "--key", ".")
+	s.addLater(".orders", "2\n")
+	s.addLater("billing.txt", "3\n")
+	s.send("", "--key", ".")
+	s.rename(".orders", "orders.txt")
+	if result := s.run("", "--key", "."); !strings.Contains(result.Err, "may be out of order") {
+		t.Errorf("%+v", result)
+	}
+}
