@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 // A log gets a new entry when its last text is gone, as after some rotations without a line. This file connects it with the earlier ones.
@@ -27,6 +28,19 @@ func (a *fileMatcher) inheritedPreamble(path string) input.Preamble {
 		return last.Preamble
 	}
 	return input.Preamble{}
+}
+
+// reportInheritedSyntax warns at the first rotation that passes on what was detected in a file, unless that is named like a log. It must be
+// called with runner.mu held.
+func (s *readSession) reportInheritedSyntax() {
+	hasDetected := func(at progress) bool {
+		table := at.Preamble.Table
+		return at.Preamble.Form != "" || table != nil && (table.Spaced || s.Fixed["--quotes"] == "" && (table.Quotes || table.Literal || table.Bare))
+	}
+	if !tail.HasLogName(s.at.Path) && hasDetected(s.at) && !slices.ContainsFunc(s.entry.Earlier, hasDetected) {
+		s.notifyOnce(s.at.Path + " counts as a rotated log, so its later files are read with the encoding and quoting of the earlier ones: " +
+			"if they come from different programs, give them different names")
+	}
 }
 
 // reportReturnedText warns if a rotated file begins with the text of an earlier entry of its log. head is the first text that was read.

@@ -282,6 +282,7 @@ func (s *readSession) endFile() error {
 	if s.single = s.single && e.single && !s.isLiveInstance(s.at); s.single {
 		return errFinished
 	}
+	s.reportInheritedSyntax()
 	if ended.Part.Bytes > 0 && !slices.ContainsFunc(e.Earlier, func(known progress) bool {
 		return known.Part.End > 0 && known.Part.Fingerprint == ended.Part.Fingerprint
 	}) {

@@ -168,10 +168,10 @@ func (s *relatedSearch) search(folder string, depth int, inArchive bool) {
 			continue
 		}
 		// People exclude rotated files because they expect that their text was sent.
-		if s.Excludes(path) && !IsCopyName(name, log, false) && (!hasCompressedSuffix(name) || !IsLaterName(name, log)) {
-			continue
+		excluded := s.Excludes(path) && !IsCopyName(name, log, false) && (!hasCompressedSuffix(name) || !IsLaterName(name, log))
+		if !excluded && !mayBeUpload(path, log) || folder == s.Path && s.pathBefore(trimCompressedSuffix(name), renamings()) != "" {
+			s.add(path, log, listing)
 		}
-		s.add(path, log, listing)
 	}
 	s.searchDeletedFiles(folder, own)
 	for _, entry := range listing.folders {
@@ -202,7 +202,7 @@ func (s *relatedSearch) add(path, log string, listing *DirListing) {
 		return
 	}
 	if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && (info.Size() > 0 || hasCompressedSuffix(name)) &&
-		!mayBeUpload(info, log) && (path == log || !isFileAt(info, log)) {
+		(path == log || !isFileAt(info, log)) {
 		s.found = append(s.found, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: log, otherLog: s.belongsToUnsentLog(folder, name, listing, isActive)})
 	}
 }
@@ -268,9 +268,13 @@ func isFileAt(info os.FileInfo, path string) bool {
 const uploadPauseMax = 10 * time.Minute
 
 // mayBeUpload reports whether a file like orders.csv.Xa3fQz may yet be renamed to orders.csv.
-func mayBeUpload(info os.FileInfo, log string) bool {
-	rest, found := strings.CutPrefix(info.Name(), filepath.Base(log))
-	return found && filepath.Ext(log) != ".log" && !hasCompressedSuffix(rest) && !hasOnlyRotationWords(rest) && time.Since(info.ModTime()).Abs() < uploadPauseMax
+func mayBeUpload(path, log string) bool {
+	rest, found := strings.CutPrefix(filepath.Base(path), filepath.Base(log))
+	if !found || filepath.Ext(log) == ".log" || hasCompressedSuffix(rest) || hasOnlyRotationWords(rest) || outcomeName.MatchString(rest) {
+		return false
+	}
+	info, err := sysfile.Stat(path)
+	return err == nil && time.Since(info.ModTime()).Abs() < uploadPauseMax
 }
 
 func isSeparated(rest string) bool { return rest == "" || strings.ContainsAny(rest[:1], ".-_~ ") }

@@ -12,11 +12,11 @@ import (
 // A script that moves the sent files out of a spool may also move one that has just arrived. The new names of the sent files show
 // where that is.
 
-// outcomeNames are the usual names of a spool's subfolders for sent and rejected files.
+// outcomeNames are the usual names of a spool's subfolders and endings for sent and rejected files.
 const outcomeNames = `done|processed|sent|completed?|finished|imported|uploaded|loaded|failed|errors?|rejected|bad|quarantine`
 
 var (
-	outcomeFolder = regexp.MustCompile(`(?i)^[._]?(` + outcomeNames + `)$`)
+	outcomeName   = regexp.MustCompile(`(?i)^[._]?(` + outcomeNames + `)$`)
 	archiveFolder = regexp.MustCompile(`(?i)^[._]?(archives|backups|` + outcomeNames + `)$`)
 )
 
@@ -28,7 +28,7 @@ func (f *Follower) mayBeInSpool() bool { return f.Neighbors != nil && !HasLogNam
 
 // isOutcomeFolder reports whether a move to a subfolder is no rotation, whatever name the file gets there.
 func (f *Follower) isOutcomeFolder(name string) bool {
-	return f.mayBeInSpool() && outcomeFolder.MatchString(name)
+	return f.mayBeInSpool() && outcomeName.MatchString(name)
 }
 
 // renaming is how a name like order1.txt has become one like 20260131_order1.done.

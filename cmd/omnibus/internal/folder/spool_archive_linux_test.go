@@ -60,3 +60,30 @@ func TestSpool_ChecksTheOrderOfFilesThatCountAsRotated(t *testing.T) {
 		t.Errorf("%+v", result)
 	}
 }
+
+func TestSpool_WarnsOfAnUnreadFileThatIsMarkedAsSent(t *testing.T) {
+	for ending, flags := range map[string][]string{".sent": nil, ".ok": nil, ".done": {"--exclude", "*.done"}} {
+		t.Run(ending, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("a.txt", "1\n")
+			s.send("*.txt", flags...)
+			s.addLater("b.txt"+ending, "2\n")
+			s.rename("a.txt", "a.txt"+ending)
+			s.warns("b.txt"+ending+" may have lines", "*.txt", flags...)
+		})
+	}
+}
+
+func TestSpool_WarnsOnceThatLaterFilesInheritAnEncoding(t *testing.T) {
+	s := newSite(t)
+	s.must(os.Mkdir(s.path("kept"), 0o700))
+	s.addNow("orders.txt", "\ufeff1\n")
+	s.send("")
+	s.rename("orders.txt", "kept/orders-20260130.txt")
+	s.addLater("orders.txt", "2\n")
+	s.warns("counts as a rotated log", "")
+	s.rename("orders.txt", "kept/orders-20260131.txt")
+	s.addLater("orders.txt", "3\n")
+	s.send("")
+	s.has("1 2 3")
+}
