@@ -28,3 +28,19 @@ func TestSyntax_AShortUTF8FileFollowsUTF16(t *testing.T) {
 	s.send("*.log")
 	s.has("one two three")
 }
+
+func TestSyntax_EncodingAppliesAfterAFileWithAByteOrderMark(t *testing.T) {
+	for _, argument := range []string{"app.log", "*.log"} {
+		t.Run(argument, func(t *testing.T) {
+			s, flags := newSite(t), []string{"--encoding", "windows-1252", "--follow", "--exit-at-end"}
+			for _, line := range []string{"\ufeffKöln\n", "Zürich\n"} {
+				s.add("app.log", line)
+				s.send(argument, flags...)
+			}
+			s.rename("app.log", "app.log.1")
+			s.add("app.log", "Malm\xf6\n")
+			s.send(argument, flags...)
+			s.has("Köln Zürich Malmö")
+		})
+	}
+}

@@ -74,6 +74,9 @@ func detectUnicodeForm(head []byte, c *DecodingConfig) (form UnicodeForm, mark i
 		return c.Earlier, 0, false
 	}
 	form, open = detectUTF16WithoutBOM(head[:min(len(head), headBytes)], c)
+	if c.Encoding != nil { // it applies to each file without a mark of its own
+		return form, 0, open
+	}
 	return cmp.Or(form, c.Earlier), 0, open
 }
 
