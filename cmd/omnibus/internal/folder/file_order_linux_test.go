@@ -58,3 +58,33 @@ func TestLogs_WarnOfLateLinesInAFileThatTheFollowerNoLongerChecks(t *testing.T) 
 	s.warns("they are sent late", "")
 	s.has("0 1 2 3 4 5 6 late")
 }
+
+func TestOrder_WarnsIfTheTimesContradictASequenceOfNames(t *testing.T) {
+	for _, c := range []struct {
+		first, second string
+		warns         bool
+	}{
+		{"o-10.txt", "o-9.txt", true},
+		{"o-20260131-1705.txt", "o-20260131-1200.txt", true},
+		{"o-900777.txt", "o-100234.txt", false},
+	} {
+		t.Run(c.first, func(t *testing.T) {
+			s := newSite(t)
+			s.add(c.first, "1\n")
+			s.add(c.second, "2\n")
+			if result := s.run("", "--key", "."); strings.Contains(result.Err, "may be out of order") != c.warns {
+				t.Errorf("%+v", result)
+			}
+			s.has("1 2")
+		})
+	}
+}
+
+func TestOrder_WarnsOfEqualTimesIfANumberPrecedesTheTimeInTheNames(t *testing.T) {
+	s := newSite(t)
+	for _, name := range []string{"o-17-20260131-1205.txt", "o-900-20260131-1200.txt"} {
+		s.addNow(name, name+"\n")
+		s.must(os.Chtimes(s.path(name), time.Time{}, s.clock))
+	}
+	s.warns("same modification time", "", "--fixed-key", "k")
+}

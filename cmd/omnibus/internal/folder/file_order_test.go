@@ -24,7 +24,7 @@ func TestKeys_KeepTheirOrderOverFiles(t *testing.T) {
 				defer s.follow("", "--fixed-key", "k")()
 				s.await(12 * 600)
 			} else {
-				s.send("", "--fixed-key", "k")
+				s.warns("older by its modification time or name", "", "--fixed-key", "k") // the numbers contradict the times
 			}
 			s.has(want.String())
 		})

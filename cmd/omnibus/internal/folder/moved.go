@@ -34,6 +34,8 @@ func (a *fileMatcher) followRename(f *file) bool {
 		}
 		if e.Lines > 0 && e.Seen.Inode != f.Inode && f.Size == e.Part.Bytes && f.time().After(e.Modified) { // a session compares only with Seen
 			a.notifyOnce(tail.TouchedMessage(f.path))
+		} else if e.Closed && e.Lines > 0 && filepath.Base(e.Path) != filepath.Base(f.path) && !tail.IsLaterName(f.path, e.Path) {
+			a.notifyOnce(fmt.Sprintf("%s is the file that was sent as %s and had disappeared: it is not sent again up to line %d", f.path, e.Path, e.Lines))
 		}
 		a.moveEntry(e, f)
 		return true

@@ -2,7 +2,9 @@ package folder
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
+	"strconv"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -35,7 +37,7 @@ func (c *orderCheck) findNewer(at *progress) string {
 	if at.Lines == 0 && (at.Modified.After(time.Now()) || key.time == c.modified.time) && key.compare(c.modified) < 0 && key.path != c.modified.path {
 		return c.modified.path
 	}
-	if at.Lines == 0 && hasEarlierDate(at.Path, c.modified.path) {
+	if at.Lines == 0 && (hasEarlierDate(at.Path, c.modified.path) || hasEarlierNumber(at.Path, c.modified.path)) {
 		return c.modified.path
 	}
 	if at.Modified.Nanosecond() == 0 { // some compressors round it
@@ -47,22 +49,48 @@ func (c *orderCheck) findNewer(at *progress) string {
 	return ""
 }
 
-// isGuess reports whether only the alphabet, or a date that does not begin with the year, places a new file after the last one.
+// isGuess reports whether only the alphabet, a date that does not begin with the year, or a number before a time in the name, places a new
+// file after the last one.
 func (c *orderCheck) isGuess(at *progress) bool {
 	last := c.modified
-	return at.Lines == 0 && last.path != "" && at.Modified.UnixNano() == last.time && at.Path != last.path &&
-		(digits.ReplaceAllString(withoutExtension(at.Path), "") != digits.ReplaceAllString(withoutExtension(last.path), "") || yearLast.MatchString(at.Path))
+	if at.Lines > 0 || last.path == "" || at.Modified.UnixNano() != last.time || at.Path == last.path {
+		return false
+	}
+	words := func(path string) string { return digits.ReplaceAllString(withoutExtension(path), "") }
+	timeOf := func(path string) string { return timeInName.FindString(filepath.Base(path)) }
+	return words(at.Path) != words(last.path) || yearLast.MatchString(at.Path) || timeOf(at.Path) < timeOf(last.path)
 }
 
 var (
-	digits   = regexp.MustCompile(`[-._]?[0-9]+`)
-	yearLast = regexp.MustCompile(`(^|\D)\d\d?[-._]?\d\d?[-._]?20\d\d(\D|$)`)
+	digits     = regexp.MustCompile(`[-._]?[0-9]+`)
+	timeInName = regexp.MustCompile(`20\d\d-?\d\d-?\d\d[-._T]?\d\d[-:]?\d\d([-:]?\d\d)?|1\d{9,}`)
+	digitRuns  = regexp.MustCompile(`[0-9]+`)
+	yearLast   = regexp.MustCompile(`(^|\D)\d\d?[-._]?\d\d?[-._]?20\d\d(\D|$)`)
 )
 
 // hasEarlierDate reports whether two paths differ only in their numbers, and the first has the earlier date.
 func hasEarlierDate(path, other string) bool {
 	date := tail.DateOf(path)
 	return date != "" && date < tail.DateOf(other) && tail.SeriesName(path) == tail.SeriesName(other)
+}
+
+// sequenceStepMax is the greatest difference of two numbers that are more likely a sequence than random ids.
+const sequenceStepMax = 100
+
+// hasEarlierNumber is hasEarlierDate for a sequence number or a time of day. The numbers of logs and rotated files are no sequence.
+func hasEarlierNumber(path, other string) bool {
+	if tail.HasLogName(path) || filepath.Dir(path) != filepath.Dir(other) || filepath.Ext(seriesOf(path)) != "" || tail.SeriesName(path) != tail.SeriesName(other) {
+		return false
+	}
+	own, others := digitRuns.FindAllString(path, -1), digitRuns.FindAllString(other, -1)
+	for i := range min(len(own), len(others)) {
+		n, _ := strconv.ParseInt(own[i], 10, 64) // numbers that are too long count as equal
+		m, _ := strconv.ParseInt(others[i], 10, 64)
+		if n != m {
+			return n < m && (m-n <= sequenceStepMax || tail.DateOf(filepath.Base(path)) != "")
+		}
+	}
+	return false
 }
 
 // orderCheckFor returns the check for an entry's next session. A log that waits for no other file is compared only with its own files.

@@ -48,3 +48,15 @@ func TestSpool_WarnsIfARewrittenFileReturnsUnderAnotherName(t *testing.T) {
 		t.Errorf("%+v", result)
 	}
 }
+
+func TestSpool_WarnsIfASentFileReturnsUnderAnotherName(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	s.send("")
+	s.must(os.Mkdir(s.path("kept"), 0o700))
+	s.rename("a.txt", "kept/a.txt")
+	s.send("")
+	s.rename("kept/a.txt", "b.txt")
+	s.warns("is not sent again up to line 1", "")
+	s.has("1")
+}

@@ -87,3 +87,16 @@ func TestSpool_WarnsOnceThatLaterFilesInheritAnEncoding(t *testing.T) {
 	s.send("")
 	s.has("1 2 3")
 }
+
+func TestSpool_WarnsOfAnUnreadFileAmongExcludedSentOnes(t *testing.T) {
+	for _, exclude := range []string{"done", "done/*", "done/**"} {
+		t.Run(exclude, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("a.txt", "1\n")
+			s.send("**/*.txt", "--exclude", exclude)
+			s.addLater("done/b.txt", "2\n")
+			s.rename("a.txt", "done/a.txt")
+			s.warns("done/b.txt may have lines", "**/*.txt", "--exclude", exclude)
+		})
+	}
+}

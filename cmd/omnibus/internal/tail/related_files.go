@@ -169,7 +169,7 @@ func (s *relatedSearch) search(folder string, depth int, inArchive bool) {
 		}
 		// People exclude rotated files because they expect that their text was sent.
 		excluded := s.Excludes(path) && !IsCopyName(name, log, false) && (!hasCompressedSuffix(name) || !IsLaterName(name, log))
-		if !excluded && !mayBeUpload(path, log) || folder == s.Path && s.pathBefore(trimCompressedSuffix(name), renamings()) != "" {
+		if !excluded && !mayBeUpload(path, log) || s.pathBefore(trimCompressedSuffix(name), renamings()) != "" {
 			s.add(path, log, listing)
 		}
 	}
