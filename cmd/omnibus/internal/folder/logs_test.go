@@ -344,7 +344,7 @@ func TestRotation_ANewNumberedLogThatWasRotatedToASearchedSubfolder(t *testing.T
 	s.add("app.log", "a2\n")
 	s.add("old/app-2.log.1", "b1\n")
 	s.add("app-2.log", "b2\n")
-	s.send("**/*.log", "--path-key")
+	s.warns("app-2.log.1 counts as a rotated file", "**/*.log", "--path-key")
 	s.has("a1 a2", "b1 b2")
 	for _, record := range s.cluster.Records("t")[0] {
 		if record.Value[0] == 'b' && string(record.Key) != s.path("app-2.log") {

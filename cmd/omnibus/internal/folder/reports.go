@@ -92,14 +92,16 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 	}
 }
 
-// reportOwnKey warns if a new entry has a file like app.log.1, or app.1.log beside a new app.log, whose key then differs from that of its log.
+// reportOwnKey warns if a new entry has a file like app.log.1, or app.1.log of a new or absent app.log, whose key then differs from that of its log.
 func (a *fileMatcher) reportOwnKey(f *file) {
 	if !a.PathKey || a.fromEnd || f.Size == 0 {
 		return
 	}
 	i := slices.IndexFunc(f.origins, func(o rotationSource) bool {
-		isNewLog := a.matched[o.log] != nil && a.byPath[o.log] == nil
-		return (o.relation == tail.Suffixed || o.relation == tail.Infixed && isNewLog) && filepath.Ext(o.log) != "" && tail.IsCopyName(f.path, o.log, true)
+		isNew := a.matched[o.log] != nil && a.byPath[o.log] == nil
+		isGone := a.matched[o.log] == nil && tail.HasLogName(o.log) && slices.ContainsFunc(a.family[o.log], func(e *fileEntry) bool { return e.Path == o.log })
+		return (o.relation == tail.Suffixed || o.relation == tail.Infixed && (isNew || isGone)) &&
+			filepath.Ext(o.log) != "" && tail.IsCopyName(f.path, o.log, true)
 	})
 	if i >= 0 {
 		a.notifyOnce(fmt.Sprintf("files that are named after %s are sent with their own paths as keys, because they were not seen as that log: "+

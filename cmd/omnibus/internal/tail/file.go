@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -62,7 +63,11 @@ func IdentifyOldestSince(config Config, since time.Time, replaced ...SavedFile) 
 				hints.Older, hints.Untimed = append(hints.Older, original.Older...), true
 			}
 		}
-		return f.findSavedFile(&SavedFile{LocationHints: hints})
+		at, err := f.findSavedFile(&SavedFile{LocationHints: hints})
+		if err == nil && f.Neighbors != nil && f.oldKind != "" && filepath.Dir(at.name) != filepath.Dir(f.Path) {
+			f.Notify(guessedOwnerMessage(at.name, f.Path))
+		}
+		return at, err
 	})
 	if saved.Bytes == 0 && since.Before(saved.Since) { // it may have been filled and rotated meanwhile
 		saved.Since = since

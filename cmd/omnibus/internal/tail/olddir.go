@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -72,10 +73,11 @@ func (f *Follower) guessOlddir(rotated []foundFile, read *Fingerprint, since tim
 		return false
 	}
 	return f.findOlddir(func(at foundFile) bool {
-		if _, err := sysfile.Lstat(filepath.Join(filepath.Dir(at.name), filepath.Base(f.resolved))); err == nil || !changed(at) {
+		folder := filepath.Dir(at.name)
+		if !changed(at) || !f.mayGuessOlddir(filepath.Base(folder)) || f.isKnownLog(filepath.Join(folder, filepath.Base(f.resolved))) {
 			return false
 		}
-		if read.Bytes == 0 && f.Neighbors != nil && f.Neighbors.Excludes(filepath.Dir(at.name)) {
+		if read.Bytes == 0 && f.Neighbors != nil && f.Neighbors.Excludes(folder) {
 			return false
 		}
 		head, err := at.headFingerprint()
@@ -85,6 +87,18 @@ func (f *Follower) guessOlddir(rotated []foundFile, read *Fingerprint, since tim
 		}
 		return !original(foundFile{name: f.Path}) || slices.Contains([]copyOutcome{logTruncated, logInDoubt}, f.compareWithPath(at))
 	})
+}
+
+var (
+	olddirName = regexp.MustCompile(`(?i)(^|[-._])(old|rotat)`)
+	// logArchiveName matches the further names that loggers use. In a spool such a folder has copies.
+	logArchiveName = regexp.MustCompile(`(?i)archiv|backup|bak|hist|^[-._0-9]+$`)
+)
+
+// mayGuessOlddir reports whether the name of a subfolder suggests rotated files. A wrong guess sends files that no pattern has selected,
+// whereas the Inventory reports those that are left out.
+func (f *Follower) mayGuessOlddir(name string) bool {
+	return f.Neighbors == nil || olddirName.MatchString(name) || HasLogName(f.Path) && logArchiveName.MatchString(name)
 }
 
 // findOlddir finds the folders with rotated files by searching for a file that was read. If a rotation may have hidden that
