@@ -4,7 +4,9 @@ package clitest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"io"
 	"regexp"
 	"strings"
 	"sync"
@@ -21,6 +23,8 @@ type Command struct {
 	Stdin string
 	// Env has the environment variables. The variables of the test's process are not visible.
 	Env map[string]string
+	// Out, if not nil, gets standard output in place of Result.Out.
+	Out io.Writer
 }
 
 // Result is the result of a command line.
@@ -37,7 +41,7 @@ func (c Command) Run(ctx context.Context, t testing.TB, args ...string) Result {
 	t.Helper()
 	var out, err lockedBuffer
 	factory := &cli.Factory{
-		IO:      &cli.IO{In: strings.NewReader(c.Stdin), Out: &out, Err: cli.SyncWriter(&err)},
+		IO:      &cli.IO{In: strings.NewReader(c.Stdin), Out: cmp.Or[io.Writer](c.Out, &out), Err: cli.SyncWriter(&err)},
 		Getenv:  func(name string) string { return c.Env[name] },
 		Version: "test",
 	}

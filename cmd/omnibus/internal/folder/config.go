@@ -30,6 +30,8 @@ type Config struct {
 	// Dir is the folder of the journal. Written has other files that the command writes.
 	Dir     string
 	Written []string
+	// Acks is the file to which acknowledgements are printed, or nil.
+	Acks os.FileInfo
 	// Started is when the command began.
 	Started time.Time
 	// Fixed has the settings that must be the same in each run, by name.
@@ -83,6 +85,18 @@ func (c *Config) Check() error {
 	}
 	_, err = readState(c)
 	return err
+}
+
+// checkInput rejects the files whose reading would never end.
+func (c *Config) checkInput(path string) error {
+	switch info, err := os.Stat(path); {
+	case err != nil: // opening it reports that
+	case info.Mode()&os.ModeNamedPipe != 0:
+		return fmt.Errorf("%s has become a named pipe, want a regular file: replace it, or use --exclude", path)
+	case os.SameFile(info, c.Acks):
+		return fmt.Errorf("%s is the command's own output: redirect that elsewhere, or use --exclude", path)
+	}
+	return nil
 }
 
 // Result is what a run has found, besides records.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -128,7 +129,7 @@ func (r *runner) attachToPath(e *fileEntry, path string) {
 	if before := r.byPath[path]; before != nil {
 		r.detachFromPath(before)
 	}
-	if r.PathKey && e.Lines > 0 && e.Path != path {
+	if r.PathKey && (e.Lines > 0 || filepath.Ext(e.Path) == ".log") && e.Path != path {
 		e.PreviousKey = cmp.Or(e.PreviousKey, tail.EscapePath(e.Path))
 	}
 	e.Path, e.Gone, e.Closed, e.dormant, e.ran, e.replaced, e.failure = path, time.Time{}, false, false, false, false, ""

@@ -12,7 +12,7 @@ func TestOrder_WarnsOfEqualTimesUnlessNumbersDecide(t *testing.T) {
 	t.Parallel()
 	for names, warns := range map[string]bool{
 		"created.txt cancelled.txt":     true,
-		"31-01-2026.txt 01-02-2026.txt": true,
+		"02-01-2026.txt 01-02-2026.txt": true,
 		"app.log.1 app.log.2":           true,
 		"app.log.1 app.log.2 app.log":   true,
 		"part-9.txt part-10.txt":        false,
@@ -86,5 +86,5 @@ func TestOrder_WarnsOfEqualTimesIfANumberPrecedesTheTimeInTheNames(t *testing.T)
 		s.addNow(name, name+"\n")
 		s.must(os.Chtimes(s.path(name), time.Time{}, s.clock))
 	}
-	s.warns("same modification time", "", "--fixed-key", "k")
+	s.warns("o-900-20260131-1200.txt is sent after", "", "--fixed-key", "k")
 }

@@ -68,7 +68,7 @@ func TestSpool_SendsAFileWithSeveralNamesOnce(t *testing.T) {
 	s.add("b", "b1\n")
 	s.must(os.Link(s.path("b"), s.path("c")))
 	testutil.Symlink(t, "b", s.path("a"))
-	s.send("")
+	s.warns("a is the same file\nc is the same file", "")
 	s.add("b", "b2\n")
 	s.remove("b")
 	s.warns("a is a symbolic link without a target", "")

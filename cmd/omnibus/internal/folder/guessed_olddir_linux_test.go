@@ -1,9 +1,6 @@
 package folder_test
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
 func TestSpool_ANewFileDoesNotBeginInASubfolder(t *testing.T) {
 	s := newSite(t)
@@ -39,14 +36,14 @@ func TestLogs_AnEmptyLogDoesNotTakeTheFilesOfItsNamesakeInASubfolder(t *testing.
 	s.has("1 2", "3")
 }
 
-func TestLogs_WarnOfTheOwnKeyOfADatedFileWhoseLogIsGone(t *testing.T) {
+func TestLogs_AnEmptyLogIsFoundInAnySubfolderByItsInode(t *testing.T) {
 	s := newSite(t)
-	s.addNow("web.log", "")
-	s.send("*.log", "--path-key")
-	s.rename("web.log", "web-20260130.log")
-	s.run("*.log", "--path-key")
-	s.addLater("web-20260131.log", "1\n")
-	if result := s.run("*.log", "--path-key"); !strings.Contains(result.Err, "with their own paths as keys") {
-		t.Errorf("%+v", result)
-	}
+	s.addNow("app.txt", "")
+	s.addNow("earlier/readme", "")
+	s.send("*.txt")
+	s.addLater("app.txt", "1\n")
+	s.rename("app.txt", "earlier/app.txt.1")
+	s.addLater("app.txt", "2\n")
+	s.run("*.txt")
+	s.has("1 2")
 }

@@ -151,7 +151,11 @@ func TestIdentity_ASiblingThatBeginsLikeALogIsNotItsCopy(t *testing.T) {
 				s.send("*.log", "--path-key")
 				s.add(sibling, "start\nb1\n")
 				c.change(s)
-				s.send("*.log", "--path-key")
+				if sibling == "worker-2.log" {
+					s.send("*.log", "--path-key")
+				} else {
+					s.warns("with their own paths as keys", "*.log", "--path-key")
+				}
 				s.add("worker.log", "a2\n")
 				s.add(sibling, "b2\n")
 				s.send("*.log", "--path-key")

@@ -1,10 +1,12 @@
 package folder
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // The entry of a link stands for the files at its targets. This file keeps these from getting a second entry.
@@ -64,4 +66,18 @@ func (a *fileMatcher) followRenamedLink(f *file) bool {
 		}
 	}
 	return false
+}
+
+// isLink reports whether the path is a symbolic link, or one of several hard links.
+func (f *file) isLink() bool {
+	info, err := sysfile.Stat(f.path)
+	return f.link || err == nil && tail.HasSeveralNames(info)
+}
+
+// reportSecondName warns of a link that is skipped, because in a spool it may be a delivery of its own. Logs commonly have two names.
+func (r *runner) reportSecondName(path, first string) {
+	if !tail.HasLogName(path) && !tail.HasLogName(first) && filepath.Base(path) != filepath.Base(first) {
+		r.notifyOnce(fmt.Sprintf("%s is the same file as %s, so its lines are sent only once: to send them for each name, make copies in place of links",
+			path, first))
+	}
 }

@@ -444,6 +444,6 @@ func (a *fileMatcher) hasTextOf(f *file, e *fileEntry) bool {
 func (a *fileMatcher) isOnlyRotationSource(log string, f *file) bool {
 	folder := filepath.Dir(f.path)
 	return folder == filepath.Dir(log) && !a.isOlddir(folder) && !slices.ContainsFunc(f.origins, func(o rotationSource) bool {
-		return o.log != log && (a.matched[o.log] != nil || slices.ContainsFunc(a.family[o.log], func(e *fileEntry) bool { return e.Path == o.log }))
+		return o.log != log && a.isOrWasLog(o.log)
 	})
 }

@@ -36,6 +36,8 @@ func (a *fileMatcher) followRename(f *file) bool {
 			a.notifyOnce(tail.TouchedMessage(f.path))
 		} else if e.Closed && e.Lines > 0 && filepath.Base(e.Path) != filepath.Base(f.path) && !tail.IsLaterName(f.path, e.Path) {
 			a.notifyOnce(fmt.Sprintf("%s is the file that was sent as %s and had disappeared: it is not sent again up to line %d", f.path, e.Path, e.Lines))
+		} else if e.Lines > 0 && f.isLink() {
+			a.reportSecondName(f.path, e.Path)
 		}
 		a.moveEntry(e, f)
 		return true
@@ -121,12 +123,12 @@ func (a *fileMatcher) orderAfterRenamedLogs(added []*file) {
 	series := make(map[string][]*file)
 	for _, f := range added {
 		if e := a.byPath[f.path]; e != nil && e.Lines == 0 && a.movedFrom[f.path] == nil && !a.looksRotated(f.path) {
-			name := tail.SeriesName(f.path)
+			name := seriesInDatedFolders(f.path)
 			series[name] = append(series[name], f)
 		}
 	}
 	for log, last := range a.movedFrom {
-		renamed, name := a.matched[last.Path], tail.SeriesName(last.Path)
+		renamed, name := a.matched[last.Path], seriesInDatedFolders(last.Path)
 		if renamed == nil || a.matched[log] == nil && !tail.MayBeActiveLog(log, renamed.time()) {
 			continue
 		}
@@ -135,12 +137,18 @@ func (a *fileMatcher) orderAfterRenamedLogs(added []*file) {
 		for _, f := range series[name] {
 			if e := a.byPath[f.path]; f.Modified > renamed.Modified && e.after == nil {
 				e.after, last = last, e
+				a.reportOwnKeysOf(log)
 			}
 		}
 		if delete(series, name); next != nil && next.after == first {
 			next.after = last
 		}
 	}
+}
+
+// seriesInDatedFolders is tail.SeriesName, but the same for folders that differ only in a date.
+func seriesInDatedFolders(path string) string {
+	return timeLayouts[0].ReplaceAllString(filepath.ToSlash(tail.SeriesName(path)), "*")
 }
 
 // matchMovedFile reports whether a new file is one that has vanished: its compressed form, or a copy with its name and modification
@@ -212,7 +220,7 @@ func (a *fileMatcher) entriesWithRelatedNames(f *file) map[*fileEntry]bool {
 	related := make(map[*fileEntry]bool)
 	for _, o := range tail.RotationSources(filepath.Base(f.path)) {
 		log := filepath.Join(filepath.Dir(f.path), o.Name)
-		isKnown := a.matched[log] != nil || slices.ContainsFunc(a.family[log], func(e *fileEntry) bool { return e.Path == log })
+		isKnown := a.isOrWasLog(log)
 		for _, e := range a.family[log] {
 			related[e] = related[e] || isKnown
 		}

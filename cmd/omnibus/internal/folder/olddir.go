@@ -98,7 +98,7 @@ func (a *fileMatcher) familyInAllFolders(log string) []*fileEntry {
 			continue
 		}
 		checked[namesake] = true
-		if a.matched[namesake] == nil && !slices.ContainsFunc(a.family[namesake], func(e *fileEntry) bool { return e.Path == namesake }) {
+		if !a.isOrWasLog(namesake) {
 			family = slices.Concat(family, a.family[namesake])
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -14,11 +13,15 @@ import (
 type orderCheck struct {
 	begun, modified   turnKey   // the greatest of the sent files
 	reported, guessed time.Time // of the last warnings
+	names             lastNames
 }
 
 // record records that lines of a file were stored.
 func (c *orderCheck) record(at *progress) {
 	key := turnKey{at.Modified.UnixNano(), at.Path}
+	if key.path != c.modified.path {
+		c.names.add(key)
+	}
 	if key.compare(c.modified) > 0 {
 		c.modified = key
 	}
@@ -37,8 +40,10 @@ func (c *orderCheck) findNewer(at *progress) string {
 	if at.Lines == 0 && (at.Modified.After(time.Now()) || key.time == c.modified.time) && key.compare(c.modified) < 0 && key.path != c.modified.path {
 		return c.modified.path
 	}
-	if at.Lines == 0 && (hasEarlierDate(at.Path, c.modified.path) || hasEarlierNumber(at.Path, c.modified.path)) {
-		return c.modified.path
+	if key.path != c.modified.path {
+		if last := c.names[nameKind(at.Path)].path; hasEarlierTime(at.Path, last) || at.Lines == 0 && hasEarlierNumber(at.Path, last) {
+			return last
+		}
 	}
 	if at.Modified.Nanosecond() == 0 { // some compressors round it
 		key.time += int64(time.Second - 1)
@@ -64,34 +69,8 @@ func (c *orderCheck) isGuess(at *progress) bool {
 var (
 	digits     = regexp.MustCompile(`[-._]?[0-9]+`)
 	timeInName = regexp.MustCompile(`20\d\d-?\d\d-?\d\d[-._T]?\d\d[-:]?\d\d([-:]?\d\d)?|1\d{9,}`)
-	digitRuns  = regexp.MustCompile(`[0-9]+`)
 	yearLast   = regexp.MustCompile(`(^|\D)\d\d?[-._]?\d\d?[-._]?20\d\d(\D|$)`)
 )
-
-// hasEarlierDate reports whether two paths differ only in their numbers, and the first has the earlier date.
-func hasEarlierDate(path, other string) bool {
-	date := tail.DateOf(path)
-	return date != "" && date < tail.DateOf(other) && tail.SeriesName(path) == tail.SeriesName(other)
-}
-
-// sequenceStepMax is the greatest difference of two numbers that are more likely a sequence than random ids.
-const sequenceStepMax = 100
-
-// hasEarlierNumber is hasEarlierDate for a sequence number or a time of day. The numbers of logs and rotated files are no sequence.
-func hasEarlierNumber(path, other string) bool {
-	if tail.HasLogName(path) || filepath.Dir(path) != filepath.Dir(other) || filepath.Ext(seriesOf(path)) != "" || tail.SeriesName(path) != tail.SeriesName(other) {
-		return false
-	}
-	own, others := digitRuns.FindAllString(path, -1), digitRuns.FindAllString(other, -1)
-	for i := range min(len(own), len(others)) {
-		n, _ := strconv.ParseInt(own[i], 10, 64) // numbers that are too long count as equal
-		m, _ := strconv.ParseInt(others[i], 10, 64)
-		if n != m {
-			return n < m && (m-n <= sequenceStepMax || tail.DateOf(filepath.Base(path)) != "")
-		}
-	}
-	return false
-}
 
 // orderCheckFor returns the check for an entry's next session. A log that waits for no other file is compared only with its own files.
 // One with a name like orders.json may be a spool's file that was archived under a dated name.

@@ -88,24 +88,7 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 	if message != "" {
 		a.Notify(message)
 	} else {
-		a.reportOwnKey(f)
-	}
-}
-
-// reportOwnKey warns if a new entry has a file like app.log.1, or app.1.log of a new or absent app.log, whose key then differs from that of its log.
-func (a *fileMatcher) reportOwnKey(f *file) {
-	if !a.PathKey || a.fromEnd || f.Size == 0 {
-		return
-	}
-	i := slices.IndexFunc(f.origins, func(o rotationSource) bool {
-		isNew := a.matched[o.log] != nil && a.byPath[o.log] == nil
-		isGone := a.matched[o.log] == nil && tail.HasLogName(o.log) && slices.ContainsFunc(a.family[o.log], func(e *fileEntry) bool { return e.Path == o.log })
-		return (o.relation == tail.Suffixed || o.relation == tail.Infixed && (isNew || isGone)) &&
-			filepath.Ext(o.log) != "" && tail.IsCopyName(f.path, o.log, true)
-	})
-	if i >= 0 {
-		a.notifyOnce(fmt.Sprintf("files that are named after %s are sent with their own paths as keys, because they were not seen as that log: "+
-			"if they are its rotated files, consumers may get their lines out of order", f.origins[i].log))
+		a.reportOwnKeys(f)
 	}
 }
 
@@ -149,7 +132,11 @@ func (a *fileMatcher) backupNameWarning(f *file) string {
 	logs := slices.DeleteFunc(a.candidateLogsFor(f), func(log *fileEntry) bool { return len(log.Earlier) == 0 || !tail.IsCopyName(f.path, log.Path, true) })
 	folder, name := filepath.Split(f.path)
 	for end := len(name) - 1; end > 0; end-- {
-		log := a.byPath[f.path[:len(folder)+end]]
+		prefix := f.path[:len(folder)+end]
+		log := a.byPath[prefix]
+		if log == nil && name[end] == '.' && prefix+".log" != f.path { // app.1.log.backup
+			log = a.byPath[prefix+".log"]
+		}
 		if log != nil && (log.Lines > 0 || len(log.Earlier) > 0) && tail.IsBackupName(name, name[:end]) {
 			logs = append(logs, log)
 		}

@@ -97,6 +97,9 @@ func (s *readSession) read(ctx context.Context) error {
 	if s.gone {
 		return s.finishRemovedFile(ctx)
 	}
+	if err := s.checkInput(s.at.Path); err != nil {
+		return err
+	}
 	s.reportChangedSkippedText()
 	file, err := sysfile.Open(s.at.Path)
 	switch {

@@ -272,6 +272,7 @@ func (r *runner) dropDuplicateLinks(v *folderSnapshot) {
 				f, other = other, f
 			}
 			delete(v.matched, other.path)
+			r.reportSecondName(other.path, f.path)
 		}
 		kept[f.Inode] = f
 	}

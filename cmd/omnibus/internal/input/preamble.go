@@ -93,7 +93,7 @@ func (r *Reader) recordTablePreamble(first uint64, learned *table.Preamble) {
 	}
 	isNewFile := first > r.preambles.checked && first >= r.from
 	if r.preambles.checked = first; learned.Inherited && isNewFile {
-		r.notes.addAgain(noteNamesKept, r.LocationOf(first), "the first row at %s has none of the log's column names, so it counts as data: using those of the previous file; "+
+		r.notes.addAgain(noteNamesKept, r.LocationOf(first), "the first row at %s differs from the log's column names, so it counts as data: using those of the previous file; "+
 			"if it is another table, its records are wrong, so give each table its own file name")
 	}
 }

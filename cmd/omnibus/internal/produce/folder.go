@@ -202,6 +202,9 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 	config := j.folderConfig()
 	config.Output, config.Notify, config.Recover = r, j.errors.printLine, j.factory.Recover
 	config.RecordBytesMax, config.GroupMax = int(admin.IntSetting(j.config, "max.request.size")), j.limiter.maxBurstRecords()
+	if out, isFile := j.factory.IO.Out.(*os.File); isFile && j.Flags.Output != "" {
+		config.Acks, _ = out.Stat() // a closed output is no input
+	}
 	result, err := folder.Run(ctx, config)
 	if err = cmp.Or(err, j.dlq.Close()); err != nil && ctx.Err() == nil {
 		j.errors.printLine("stopped: " + err.Error())

@@ -48,7 +48,7 @@ func (f *Follower) searchFingerprint(saved *SavedFile, cut os.FileInfo) (foundFi
 	}
 	rotated := f.listRotated()
 	if sum.mayBeHeader() { // several files may begin with the text
-		if f.guessOlddir(rotated, sum, saved.Since) {
+		if f.guessOlddir(rotated, sum, saved.LocationHints) {
 			rotated = f.listRotated()
 		}
 		rotated, _ = f.reorderRotated(rotated, "", saved.identity())
@@ -282,7 +282,7 @@ func (f *Follower) rotatedSuccessors(of fileIdentity) []foundFile {
 			f.sought = of.sum
 		}
 	}
-	if f.hasChangedSubfolder(of.info.ModTime()) && f.guessOlddir(list, new(Fingerprint), of.info.ModTime()) {
+	if f.hasChangedSubfolder(of.info.ModTime()) && f.guessOlddir(list, new(Fingerprint), LocationHints{Since: of.info.ModTime()}) {
 		return f.rotatedSuccessors(of)
 	}
 	return slices.DeleteFunc(list, func(at foundFile) bool {

@@ -8,4 +8,5 @@ func inode(os.FileInfo) uint64 { return 0 }
 
 func isDeleted(os.FileInfo) bool { return false }
 
-func hasSeveralNames(os.FileInfo) bool { return false }
+// HasSeveralNames reports whether a file is known to have further hard links.
+func HasSeveralNames(os.FileInfo) bool { return false }

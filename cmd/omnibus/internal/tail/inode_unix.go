@@ -21,7 +21,8 @@ func isDeleted(info os.FileInfo) bool {
 	return ok && stat.Nlink == 0
 }
 
-func hasSeveralNames(info os.FileInfo) bool {
+// HasSeveralNames reports whether a file is known to have further hard links.
+func HasSeveralNames(info os.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && stat.Nlink > 1
 }

@@ -21,4 +21,5 @@ func inode(info os.FileInfo) uint64 {
 
 func isDeleted(os.FileInfo) bool { return false }
 
-func hasSeveralNames(os.FileInfo) bool { return false }
+// HasSeveralNames reports whether a file is known to have further hard links.
+func HasSeveralNames(os.FileInfo) bool { return false }

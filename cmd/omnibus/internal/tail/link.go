@@ -22,7 +22,7 @@ import (
 func (f *Follower) linkTarget() string {
 	f.resolveSymlinks()
 	info, err := sysfile.Lstat(f.Path)
-	if err != nil || !info.Mode().IsRegular() || runtime.GOOS != "windows" && !hasSeveralNames(info) {
+	if err != nil || !info.Mode().IsRegular() || runtime.GOOS != "windows" && !HasSeveralNames(info) {
 		return f.resolved
 	}
 	for _, at := range f.listSiblings(func(name string) bool {

@@ -18,7 +18,7 @@ import (
 func (l *LogFolder) withHardLinks(listings *DirCache) *LogFolder {
 	byInode := make(map[uint64]string)
 	for _, path := range l.Logs {
-		if info, err := sysfile.Stat(path); err == nil && hasSeveralNames(info) {
+		if info, err := sysfile.Stat(path); err == nil && HasSeveralNames(info) {
 			byInode[inode(info)] = path
 		}
 	}
@@ -44,7 +44,7 @@ func (l *LogFolder) withHardLinks(listings *DirCache) *LogFolder {
 // It reports whether it had to list the folder.
 func ReportHardLinkElsewhere(config Config) (listed bool) {
 	info, err := sysfile.Stat(config.Path)
-	if err != nil || !hasSeveralNames(info) {
+	if err != nil || !HasSeveralNames(info) {
 		return false
 	}
 	f := newFollower(config)

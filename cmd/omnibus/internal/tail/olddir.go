@@ -67,14 +67,17 @@ func isFolder(parent string, entry fs.DirEntry) bool {
 
 // guessOlddir finds the folders with rotated files for a file of which too little was read to recognize it: they have a
 // rotated file that changed since, and is neither another log's nor a backup. rotated has the rotated files beside the log.
-func (f *Follower) guessOlddir(rotated []foundFile, read *Fingerprint, since time.Time) bool {
-	changed := func(at foundFile) bool { return at.info.Size() > 0 && at.info.ModTime().After(since) }
-	if since.IsZero() || slices.ContainsFunc(rotated, func(at foundFile) bool { return changed(at) && !f.mayBeSelectedLog(at) }) {
+func (f *Follower) guessOlddir(rotated []foundFile, read *Fingerprint, hints LocationHints) bool {
+	changed := func(at foundFile) bool { return at.info.Size() > 0 && at.info.ModTime().After(hints.Since) }
+	if hints.Since.IsZero() || slices.ContainsFunc(rotated, func(at foundFile) bool { return changed(at) && !f.mayBeSelectedLog(at) }) {
 		return false
 	}
 	return f.findOlddir(func(at foundFile) bool {
 		folder := filepath.Dir(at.name)
-		if !changed(at) || !f.mayGuessOlddir(filepath.Base(folder)) || f.isKnownLog(filepath.Join(folder, filepath.Base(f.resolved))) {
+		if !changed(at) || f.isKnownLog(filepath.Join(folder, filepath.Base(f.resolved))) {
+			return false
+		}
+		if !hints.hasInodeOf(at) && !f.mayGuessOlddir(filepath.Base(folder)) {
 			return false
 		}
 		if read.Bytes == 0 && f.Neighbors != nil && f.Neighbors.Excludes(folder) {

@@ -15,11 +15,11 @@ import (
 // file that begins with the text read is the file that was read.
 
 // hasInodeOf reports whether a file has the inode number and the creation time of the saved file.
-func (p *SavedFile) hasInodeOf(at foundFile) bool {
-	if at.info == nil || p.Inode == 0 || p.Inode != inode(at.info) {
+func (h *LocationHints) hasInodeOf(at foundFile) bool {
+	if at.info == nil || h.Inode == 0 || h.Inode != inode(at.info) {
 		return false
 	}
-	return p.Born.IsZero() || p.Born.Equal(creationTime(at.name)) || at.wasMovedOrDeleted()
+	return h.Born.IsZero() || h.Born.Equal(creationTime(at.name)) || at.wasMovedOrDeleted()
 }
 
 // mayBeSavedFile reports whether a file without the name of a rotated file may be the saved file or its copy. log is the file at

@@ -124,7 +124,7 @@ func (r *reader) rotatedSince(own os.FileInfo) (list []foundFile) {
 	if before := r.search.before; before != nil {
 		list = r.rotatedSuccessors(*before)
 	} else {
-		r.guessOlddir(r.listRotated(), r.longestFingerprint(), r.search.known.since)
+		r.guessOlddir(r.listRotated(), r.longestFingerprint(), LocationHints{Since: r.search.known.since})
 		list = slices.DeleteFunc(r.rotatedAfter(r.search.known), func(at foundFile) bool { return r.known.Bytes > 0 && at.predates(r.born) })
 		if saved := r.search.saved; saved != nil && len(list) > 0 {
 			later := r.withoutPredecessors(r.listRotated(), saved)

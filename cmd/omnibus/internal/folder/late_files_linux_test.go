@@ -1,0 +1,24 @@
+package folder_test
+
+import "testing"
+
+func TestKeys_WarnOfALateFileAmongOtherKindsOfNames(t *testing.T) {
+	s := newSite(t)
+	s.addLater("orders-20260131110000.txt", "2\n")
+	s.addLater("refunds-20260131090000.txt", "r\n")
+	s.send("", "-k", "k")
+	s.addLater("orders-20260131100000.txt", "1\n")
+	s.warns("orders-20260131100000.txt is sent after", "", "-k", "k")
+	s.has("2 r 1")
+}
+
+func TestKeys_WarnOfTheRestOfAFileAfterALaterDate(t *testing.T) {
+	s := newSite(t)
+	s.addLater("app-2026-01-30.log", "1\n")
+	s.send("", "-k", "k")
+	s.addLater("app-2026-01-30.log", "2\n")
+	s.addLater("app-2026-01-31.log", "3\n")
+	s.addLater("app-2026-01-30.log", "closed\n")
+	s.warns("app-2026-01-30.log is sent after", "", "-k", "k")
+	s.has("1 3 2 closed")
+}

@@ -1,0 +1,49 @@
+package folder
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
+
+// reportOwnKeys warns if a log and a file that is named like its rotated one get different keys. f has just got an entry, and may be either.
+func (a *fileMatcher) reportOwnKeys(f *file) {
+	if !a.PathKey || a.fromEnd {
+		return
+	}
+	if i := slices.IndexFunc(f.origins, func(o rotationSource) bool {
+		isLog := a.matched[o.log] != nil || tail.HasLogName(o.log) && a.isOrWasLog(o.log)
+		return f.Size > 0 && (o.relation == tail.Suffixed || o.relation == tail.Infixed && isLog) && hasRotatedName(f.path, o.log)
+	}); i >= 0 {
+		a.reportOwnKeysOf(f.origins[i].log)
+	} else if a.appearsAfterRotatedFiles(f.path) {
+		a.reportOwnKeysOf(f.path)
+	}
+}
+
+func (r *runner) reportOwnKeysOf(log string) {
+	if r.PathKey {
+		r.notifyOnce(fmt.Sprintf("files that are named after %s are sent with their own paths as keys, because they were not seen as that log: "+
+			"if they are its rotated files, consumers may get their lines out of order", log))
+	}
+}
+
+func hasRotatedName(name, log string) bool {
+	return filepath.Ext(log) != "" && tail.IsCopyName(name, log, true)
+}
+
+// appearsAfterRotatedFiles reports whether a file like app.1.log was sent before app.log got its first entry.
+func (a *fileMatcher) appearsAfterRotatedFiles(log string) bool {
+	family := a.familyInAllFolders(log)
+	isFirst := !slices.ContainsFunc(family, func(e *fileEntry) bool { return e.Path == log && e != a.byPath[log] })
+	return isFirst && slices.ContainsFunc(family, func(e *fileEntry) bool {
+		return e.Lines > 0 && a.hasRotationRelation(e.Path, log, tail.Infixed) && hasRotatedName(e.Path, log)
+	})
+}
+
+// isOrWasLog reports whether a path has a matching file, or has had one.
+func (a *fileMatcher) isOrWasLog(path string) bool {
+	return a.matched[path] != nil || slices.ContainsFunc(a.family[path], func(e *fileEntry) bool { return e.Path == path })
+}
