@@ -95,6 +95,8 @@ func (e *fileEntry) oldestUnreadTime() int64 {
 		return never
 	case e.now.Inode != e.Part.Inode && (e.Pending || e.now.Rotated != 0):
 		return e.Modified.UnixNano()
+	case e.Pending && e.Lines > 0 && e.now.Size > 0 && e.now.Size == e.Part.Length: // touching it does not interrupt its turn
+		return min(e.Modified.UnixNano(), e.now.Modified)
 	case e.now.Size > 0, e.date != "" && e.now.Rotated != 0:
 		return e.now.Modified
 	}

@@ -13,6 +13,9 @@ func TestOrder_WarnsOfEqualTimesUnlessNumbersDecide(t *testing.T) {
 	for names, warns := range map[string]bool{
 		"created.txt cancelled.txt":     true,
 		"02-01-2026.txt 01-02-2026.txt": true,
+		"o-83412907.txt o-12093311.txt": true,
+		"o-999.txt o-000.txt":           true,
+		"1798946400.txt 1798950000.txt": false,
 		"app.log.1 app.log.2":           true,
 		"app.log.1 app.log.2 app.log":   true,
 		"part-9.txt part-10.txt":        false,

@@ -1,6 +1,12 @@
 package folder_test
 
-import "testing"
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
 
 func TestKeys_WarnOfALateFileAmongOtherKindsOfNames(t *testing.T) {
 	s := newSite(t)
@@ -21,4 +27,20 @@ func TestKeys_WarnOfTheRestOfAFileAfterALaterDate(t *testing.T) {
 	s.addLater("app-2026-01-30.log", "closed\n")
 	s.warns("app-2026-01-30.log is sent after", "", "-k", "k")
 	s.has("1 3 2 closed")
+}
+
+func TestKeys_AFileThatWasSentInPartKeepsItsTurnWhenItIsTouched(t *testing.T) {
+	s := newSite(t)
+	var lines strings.Builder
+	for i := range 2000 {
+		fmt.Fprintln(&lines, i)
+	}
+	s.addLater("a.txt", lines.String())
+	s.addLater("b.txt", "last\n")
+	stop := s.follow("", "-k", "k", "--rate", "20/s")
+	s.await(1)
+	stop()
+	s.must(os.Chtimes(s.path("a.txt"), time.Time{}, time.Now()))
+	s.run("", "-k", "k")
+	s.has(lines.String() + "last")
 }

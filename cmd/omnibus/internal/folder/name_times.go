@@ -93,13 +93,19 @@ func hasEarlierNumber(path, other string) bool {
 	if tail.HasLogName(path) || filepath.Dir(path) != filepath.Dir(other) || filepath.Ext(seriesOf(path)) != "" || tail.SeriesName(path) != tail.SeriesName(other) {
 		return false
 	}
-	own, others := digitRuns.FindAllString(path, -1), digitRuns.FindAllString(other, -1)
-	for i := range min(len(own), len(others)) {
-		n, _ := strconv.ParseInt(own[i], 10, 64) // numbers that are too long count as equal
-		m, _ := strconv.ParseInt(others[i], 10, 64)
+	step := numberStep(path, other)
+	return step > 0 && (step <= sequenceStepMax || tail.DateOf(filepath.Base(path)) != "")
+}
+
+// numberStep returns how much the first number that differs grows from one path to another, or 0.
+func numberStep(from, to string) int64 {
+	before, after := digitRuns.FindAllString(from, -1), digitRuns.FindAllString(to, -1)
+	for i := range min(len(before), len(after)) {
+		n, _ := strconv.ParseInt(before[i], 10, 64) // numbers that are too long count as equal
+		m, _ := strconv.ParseInt(after[i], 10, 64)
 		if n != m {
-			return n < m && (m-n <= sequenceStepMax || tail.DateOf(filepath.Base(path)) != "")
+			return m - n
 		}
 	}
-	return false
+	return 0
 }

@@ -2,7 +2,6 @@ package folder
 
 import (
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"time"
 
@@ -54,22 +53,25 @@ func (c *orderCheck) findNewer(at *progress) string {
 	return ""
 }
 
-// isGuess reports whether only the alphabet, a date that does not begin with the year, or a number before a time in the name, places a new
-// file after the last one.
+// isGuess reports whether a new file has the modification time of the last one, and no time or counter in its name places it.
 func (c *orderCheck) isGuess(at *progress) bool {
 	last := c.modified
 	if at.Lines > 0 || last.path == "" || at.Modified.UnixNano() != last.time || at.Path == last.path {
 		return false
 	}
 	words := func(path string) string { return digits.ReplaceAllString(withoutExtension(path), "") }
-	timeOf := func(path string) string { return timeInName.FindString(filepath.Base(path)) }
-	return words(at.Path) != words(last.path) || yearLast.MatchString(at.Path) || timeOf(at.Path) < timeOf(last.path)
+	if words(at.Path) != words(last.path) {
+		return true
+	}
+	return !hasEarlierTime(last.path, at.Path) && (yearLast.MatchString(at.Path) || numberStep(last.path, at.Path) > counterStepMax)
 }
 
+// counterStepMax is the greatest difference of two numbers that is trusted as that of a counter.
+const counterStepMax = 10
+
 var (
-	digits     = regexp.MustCompile(`[-._]?[0-9]+`)
-	timeInName = regexp.MustCompile(`20\d\d-?\d\d-?\d\d[-._T]?\d\d[-:]?\d\d([-:]?\d\d)?|1\d{9,}`)
-	yearLast   = regexp.MustCompile(`(^|\D)\d\d?[-._]?\d\d?[-._]?20\d\d(\D|$)`)
+	digits   = regexp.MustCompile(`[-._]?[0-9]+`)
+	yearLast = regexp.MustCompile(`(^|\D)\d\d?[-._]?\d\d?[-._]?20\d\d(\D|$)`)
 )
 
 // orderCheckFor returns the check for an entry's next session. A log that waits for no other file is compared only with its own files.

@@ -15,7 +15,7 @@ func (a *fileMatcher) reportOwnKeys(f *file) {
 	}
 	if i := slices.IndexFunc(f.origins, func(o rotationSource) bool {
 		isLog := a.matched[o.log] != nil || tail.HasLogName(o.log) && a.isOrWasLog(o.log)
-		return f.Size > 0 && (o.relation == tail.Suffixed || o.relation == tail.Infixed && isLog) && hasRotatedName(f.path, o.log)
+		return f.Size > 0 && o.relation != tail.CompressedForm && (isLog || isPlainRotation(o)) && tail.IsCopyName(f.path, o.log, true)
 	}); i >= 0 {
 		a.reportOwnKeysOf(f.origins[i].log)
 	} else if a.appearsAfterRotatedFiles(f.path) {
@@ -30,16 +30,17 @@ func (r *runner) reportOwnKeysOf(log string) {
 	}
 }
 
-func hasRotatedName(name, log string) bool {
-	return filepath.Ext(log) != "" && tail.IsCopyName(name, log, true)
+// isPlainRotation reports whether a name shows a rotation even if its log is unknown, as app.log.1 does.
+func isPlainRotation(o rotationSource) bool {
+	return o.relation == tail.Suffixed && filepath.Ext(o.log) != ""
 }
 
-// appearsAfterRotatedFiles reports whether a file like app.1.log was sent before app.log got its first entry.
+// appearsAfterRotatedFiles reports whether a file like app.1.log or syslog.1 was sent before its log got its first entry.
 func (a *fileMatcher) appearsAfterRotatedFiles(log string) bool {
 	family := a.familyInAllFolders(log)
 	isFirst := !slices.ContainsFunc(family, func(e *fileEntry) bool { return e.Path == log && e != a.byPath[log] })
 	return isFirst && slices.ContainsFunc(family, func(e *fileEntry) bool {
-		return e.Lines > 0 && a.hasRotationRelation(e.Path, log, tail.Infixed) && hasRotatedName(e.Path, log)
+		return e.Lines > 0 && (filepath.Ext(log) == "" || a.hasRotationRelation(e.Path, log, tail.Infixed)) && tail.IsCopyName(e.Path, log, true)
 	})
 }
 

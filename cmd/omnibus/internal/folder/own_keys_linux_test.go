@@ -18,12 +18,16 @@ func TestLogs_WarnOfTheOwnKeyOfADatedFileWhoseLogIsGone(t *testing.T) {
 }
 
 func TestLogs_WarnOfOwnKeysWhenTheLogAppearsAfterItsRotatedFile(t *testing.T) {
-	s := newSite(t)
-	s.addNow("web.1.log", "1\n")
-	s.send("*.log", "--path-key")
-	s.addLater("web.log", "2\n")
-	s.warns("with their own paths as keys", "*.log", "--path-key")
-	s.has("1 2")
+	for log, rotated := range map[string]string{"web.log": "web.1.log", "syslog": "syslog-20260131"} {
+		t.Run(log, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow(rotated, "1\n")
+			s.send("", "--path-key")
+			s.addLater(log, "2\n")
+			s.warns("with their own paths as keys", "", "--path-key")
+			s.has("1 2")
+		})
+	}
 }
 
 func TestLogs_WarnOfTheNewKeyOfALogThatWasEmpty(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
@@ -67,15 +68,22 @@ func (r *fileReader) reportReturnedText(head []byte) {
 // tablesMax is the number of different rows of column names that are remembered.
 const tablesMax = 100
 
-// swapColumnNames is input.Sources.SwapColumnNames. A folder may have several tables, so it returns nil for names that are known.
+// swapColumnNames is input.Sources.SwapColumnNames. A folder may have several tables, so it returns nil for names that are known, and
+// otherwise the most similar ones.
 func (r *fileReader) swapColumnNames(names []string) (last []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if slices.ContainsFunc(r.columns, func(known []string) bool { return slices.Equal(known, names) }) {
+		return nil
+	}
+	best := 0
 	for _, known := range r.columns {
-		if slices.Equal(known, names) {
-			return nil
-		} else if len(known) == len(names) {
-			last = known
+		similarity := 2 * table.ColumnNames(names).CountShared(known)
+		if len(known) == len(names) {
+			similarity++
+		}
+		if similarity >= best {
+			last, best = known, similarity
 		}
 	}
 	r.columns = append(r.columns[max(0, len(r.columns)+1-tablesMax):], names)

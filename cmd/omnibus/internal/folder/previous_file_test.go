@@ -176,3 +176,19 @@ func TestAnArchiveWithAnotherDateDoesNotContinueADeletedFile(t *testing.T) {
 	s.run("")
 	s.has(numbered("sku")+numbered("sku")+"more", "other")
 }
+
+func TestTables_WarnOfAFirstRowThatDiffersFromTheEarlierOnes(t *testing.T) {
+	for text, warning := range map[string]string{
+		"qty,id\n21,1\n":        `column 1 is "qty", but it was "id"`,
+		"shop,id,qty\nA,1,21\n": `column 1 is "shop", but it was "id"`,
+		"A17,tea,green\n":       "counts as column names",
+	} {
+		t.Run(text[:3], func(t *testing.T) {
+			s, flags := newSite(t), []string{"--format", "csv", "--value-json", "--key-column", "1"}
+			s.add("a.csv", "id,qty\n1,20\n")
+			s.send("", flags...)
+			s.add("b.csv", text)
+			s.warns(warning, "", flags...)
+		})
+	}
+}

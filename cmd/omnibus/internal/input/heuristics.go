@@ -195,13 +195,27 @@ func (t *csvParser) checkHeaderRow() {
 		}
 		t.note(noteOneColumn, t.row.Seq, "the table at %s has one column, "+escapePercent(names.String()+": "+advice))
 	}
-	if last := t.swapNames(names); len(names) == len(last) && slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(last, name) }) {
-		t.note(noteOtherNames, t.row.Seq, "the row at %s counts as column names, but differs from the previous file's: "+
-			"if the files are parts of one table, each loses its first row, so join them with cat")
-	}
+	t.compareNames(names, t.swapNames(names))
 	if o.Key != nil && slices.Contains(names, string(o.Key)) {
 		t.note(noteFixedKey, t.row.Seq, "every row of the table at %s gets the same key, "+escapePercent(fmt.Sprintf("%q", o.Key))+
 			": --key-column takes the key from the column of that name")
+	}
+}
+
+// compareNames adds warnings about the differences from the column names of an earlier file.
+func (t *csvParser) compareNames(names, last table.ColumnNames) {
+	key, value, _ := t.options.columnIndexes()
+	for _, i := range []int{key, value} {
+		if i >= 0 && i < min(len(names), len(last)) && names[i] != last[i] && slices.Contains(names, last[i]) {
+			t.note(noteOtherNames, t.row.Seq, "in the table at %s, "+
+				escapePercent(fmt.Sprintf("column %d is %q, but it was %q in an earlier file: choose columns by their names", i+1, names[i], last[i])))
+		}
+	}
+	shared := names.CountShared(last)
+	isNewInFolder := t.sharedNames != nil && last != nil && shared == 0 && !t.options.CSVHeader
+	if len(names) == len(last) && shared < len(names) || isNewInFolder {
+		t.note(noteOtherNames, t.row.Seq, "the row at %s counts as column names, but differs from the previous file's: "+
+			"if the files are parts of one table, each loses its first row, so join them with cat")
 	}
 }
 

@@ -45,7 +45,7 @@ type Sources struct {
 	// Earlier, if not nil, opens the files unless they are followed, and knows which of their lines Next skips. Files may be empty
 	// then.
 	Earlier ResumeSource
-	// SwapColumnNames, if not nil, is called with the column names of each table. It returns those of the previous one, which another
+	// SwapColumnNames, if not nil, is called with the column names of each table. It returns those of an earlier one, which another
 	// Reader may have read.
 	SwapColumnNames func([]string) []string
 	// FindOtherHeader, if not nil, is called at the first column names of a followed log. See tail.FindOtherHeader.

@@ -156,6 +156,17 @@ func (c ColumnNames) containsMostOf(others ColumnNames) bool {
 	return 2*n > len(others)
 }
 
+// CountShared returns how many of these names are among the others.
+func (c ColumnNames) CountShared(others []string) (n int) {
+	others = slices.Sorted(slices.Values(others))
+	for _, name := range c {
+		if _, found := slices.BinarySearch(others, name); found {
+			n++
+		}
+	}
+	return n
+}
+
 // sharesColumn reports whether some column has the same name in both.
 func (c ColumnNames) sharesColumn(others ColumnNames) bool {
 	for i, name := range c[:min(len(c), len(others))] {
