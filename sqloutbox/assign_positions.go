@@ -279,12 +279,12 @@ func (q *queue) pendingRowsLocked() (rows int) {
 // queryVisibleRows returns the rows after from and in the holes, in order. They include pageMax new ones, if there are that many. all is set if there are
 // no others. Only rows that are likely to be new have checksums.
 func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (rows []outboxRowRef, all bool, err error) {
-	lowest, orInHoles := from, ""
-	if holes := p.holes.upTo(from); len(holes) > 0 {
-		lowest, orInHoles = holes[0].first-1, " or "+holes.sqlCondition()
+	holes, orInHoles := p.holes.upTo(from), ""
+	if len(holes) > 0 {
+		orInHoles = " or " + holes.sqlCondition()
 	}
 	p.mu.Lock()
-	most := p.mu.known.countAbove(lowest) + pageMax
+	most := p.mu.known.countIn(append(holes, idHole{first: from + 1, last: math.MaxInt64})) + pageMax
 	p.mu.Unlock()
 	newAbove := p.seen
 	if newAbove == noID {

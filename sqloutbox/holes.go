@@ -71,7 +71,7 @@ func (p *positionAssigner) pruneIDHoles(ctx context.Context, now time.Time) erro
 // firstUnassignedID returns the first id in a hole whose row has no position, or the id after the hole.
 func (p *positionAssigner) firstUnassignedID(ctx context.Context, tx querier, h idHole) (first int64, err error) {
 	p.mu.Lock()
-	most := p.mu.known.countAbove(h.first-1) + 1
+	most := p.mu.known.countIn(idHoles{h}) + 1
 	p.mu.Unlock()
 	first, id := h.last+1, int64(0)
 	err = p.lease.query(ctx, tx, func() error {

@@ -1,6 +1,8 @@
 package sqloutbox
 
 import (
+	"database/sql"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -47,24 +49,55 @@ func TestHoles_KeepEveryUnseenIDAndStayFew(t *testing.T) {
 	}
 }
 
+// newMySQLAssigner returns a positionAssigner for an empty outbox on a new server.
+func newMySQLAssigner(t *testing.T, product mysqltest.Installation, log io.Writer) (*positionAssigner, *sql.DB) {
+	t.Helper()
+	_, db := product.Start(t).NewDatabase(t)
+	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+		t.Fatal(err)
+	}
+	l, err := DefaultTable.acquire(t.Context(), t.Context(), db, false, func(_, _ string) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(l.close)
+	q, err := l.openQueue(t.Context(), false, slog.New(slog.NewTextHandler(log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &positionAssigner{queue: q, seen: noID, begin: noID, started: time.Now()}, db
+}
+
+func TestMySQLHoles_DoNotEnlargeASearch(t *testing.T) {
+	t.Parallel()
+	mysqltest.ForEachInstallation(t, func(t *testing.T, product mysqltest.Installation) {
+		p, db := newMySQLAssigner(t, product, io.Discard)
+		for range 3 {
+			records := slices.Repeat([]omnibus.Record{{Topic: "a"}}, pageMax)
+			if err := DefaultTable.MySQL().Insert(t.Context(), db, records...); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if n, err := p.pollNewRows(t.Context()); n != pageMax || err != nil || len(p.holes) == 0 {
+			t.Fatalf("the first search: %d rows, %v, and the holes %v", n, err, p.holes)
+		}
+		if rows, all, err := p.queryVisibleRows(t.Context(), p.begin); len(rows) != pageMax || all || err != nil {
+			t.Errorf("the second search: got %d rows, %v, %v; want the %d that can get a position, and more to follow", len(rows), all, err, pageMax)
+		}
+	})
+}
+
 func TestMySQLHoles_AreDroppedOnlyWhenOldAndEmpty(t *testing.T) {
 	t.Parallel()
 	mysqltest.ForEachInstallation(t, func(t *testing.T, product mysqltest.Installation) {
-		_, db := product.Start(t).NewDatabase(t)
+		var log strings.Builder
+		p, db := newMySQLAssigner(t, product, &log)
 		must := func(err error) {
 			t.Helper()
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
-		must(DefaultTable.Create(t.Context(), db, LayoutRecord))
-		l, err := DefaultTable.acquire(t.Context(), t.Context(), db, false, func(_, _ string) {})
-		must(err)
-		defer l.close()
-		var log strings.Builder
-		q, err := l.openQueue(t.Context(), false, slog.New(slog.NewTextHandler(&log, nil)))
-		must(err)
-		p := &positionAssigner{queue: q, seen: noID, begin: noID, started: time.Now()}
 		check := func(after time.Duration, found int, want ...idHole) {
 			t.Helper()
 			p.nextFullScan = time.Now().Add(time.Hour)

@@ -2,7 +2,6 @@ package sqloutbox
 
 import (
 	"context"
-	"math/bits"
 	"slices"
 	"time"
 
@@ -222,35 +221,5 @@ func (q *queue) forgetDeletedRows(done sweepBatch, updated []outboxRowRef) {
 	})
 	if len(q.mu.pages) > 0 {
 		q.completed.DropBefore(q.mu.pages[0].first)
-	}
-}
-
-// idSet is a set of ids, most of which are consecutive.
-type idSet map[int64]uint64
-
-func (s idSet) add(id int64)      { s[id>>6] |= 1 << (id & 63) }
-func (s idSet) has(id int64) bool { return s[id>>6]&(1<<(id&63)) != 0 }
-
-// countAbove returns at least the number of ids greater than id, and at most 64 more.
-func (s idSet) countAbove(id int64) (count int) {
-	for word, ids := range s {
-		if word >= id>>6 {
-			count += bits.OnesCount64(ids)
-		}
-	}
-	return count
-}
-
-func (s idSet) removeAll(others idSet) {
-	for word, ids := range others {
-		if s[word] &^= ids; s[word] == 0 {
-			delete(s, word)
-		}
-	}
-}
-
-func (s idSet) remove(id int64) {
-	if s[id>>6] &^= 1 << (id & 63); s[id>>6] == 0 {
-		delete(s, id>>6)
 	}
 }
