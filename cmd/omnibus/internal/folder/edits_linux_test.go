@@ -16,22 +16,26 @@ import (
 
 // followSimulated follows a folder for a minute of simulated time. Nothing is stored until operate calls free.
 func followSimulated(t *testing.T, operate func(s *site, free func())) (values, messages string) {
+	return followPattern(t, "", func(s *site, out *fullJournal) { operate(s, out.fill()) })
+}
+
+// followPattern is followSimulated for a pattern, and a journal that has room at first.
+func followPattern(t *testing.T, pattern string, operate func(s *site, out *fullJournal)) (values, messages string) {
 	out := new(fullJournal)
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now()}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		out.freed = make(chan struct{})
 		var running sync.WaitGroup
 		defer running.Wait()
 		running.Go(func() {
 			folder.Run(ctx, folder.Config{
-				Patterns: []string{s.dir}, Dir: s.state, Started: time.Now(), Follow: true, Ordered: true, Input: &input.Options{},
+				Patterns: []string{s.path(pattern)}, Dir: s.state, Started: time.Now(), Follow: true, Ordered: true, Input: &input.Options{},
 				RecordBytesMax: 10_000, Output: out, Notify: out.notify, Recover: func() {},
 			})
 		})
 		time.Sleep(time.Millisecond)
-		operate(s, func() { close(out.freed) })
+		operate(s, out)
 	})
 	return strings.Join(out.values, " "), strings.Join(out.messages, "\n")
 }

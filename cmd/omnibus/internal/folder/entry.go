@@ -34,11 +34,11 @@ type fileEntry struct {
 	timeLimit int64  // see limitTimesByDates; 0 for none
 
 	now      pathState
-	changed  time.Time      // when now last changed
-	changing time.Time      // since when it has changed without a pause of settleTime
-	last     fileStat       // the last now that had a file
-	version  *unreadVersion // of now, or nil
-	caughtUp time.Time      // all that the log had at this time is stored
+	changed  time.Time          // when now last changed
+	changing time.Time          // since when it has changed without a pause of settleTime
+	last     fileStat           // the last now that had a file
+	version  *tail.FinishedFile // the file of now if it is not the entry's, or nil
+	caughtUp time.Time          // all that the log had at this time is stored
 	// held is the open file, so that it can be finished if it is deleted. It is nil on Windows, and if descriptors are scarce.
 	held        *os.File
 	heldStamp   fileStat

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,14 +77,23 @@ func TestALogThatIsDeletedAndRotatedBetweenTwoScansGetsAWarning(t *testing.T) {
 	}
 }
 
-// fullJournal is a transcript that stores nothing until its channel is closed.
+// fullJournal is a transcript that can be full.
 type fullJournal struct {
 	transcript
-	freed chan struct{}
+	freed atomic.Pointer[chan struct{}]
+}
+
+// fill makes Store wait until free is called.
+func (o *fullJournal) fill() (free func()) {
+	freed := make(chan struct{})
+	o.freed.Store(&freed)
+	return func() { close(freed) }
 }
 
 func (o *fullJournal) Store(ctx context.Context, path string, records []omnibus.Record, note omnibus.JournalNote) error {
-	<-o.freed
+	if freed := o.freed.Load(); freed != nil {
+		<-*freed
+	}
 	return o.transcript.Store(ctx, path, records, note)
 }
 
@@ -98,7 +108,7 @@ func TestEachVersionOfAFileThatWaitsIsSentOrReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		out.freed = make(chan struct{})
+		free := out.fill()
 		var running sync.WaitGroup
 		defer running.Wait()
 		running.Go(func() { folder.Run(ctx, config) })
@@ -108,7 +118,7 @@ func TestEachVersionOfAFileThatWaitsIsSentOrReported(t *testing.T) {
 			s.rename(".new", "b.txt")
 		}
 		time.Sleep(3 * time.Second)
-		close(out.freed)
+		free()
 	})
 	if reported := strings.Count(strings.Join(out.messages, "\n"), "while it waited"); len(out.values)+reported != 1+versions {
 		t.Errorf("stored %q with the messages %q", out.values, out.messages)

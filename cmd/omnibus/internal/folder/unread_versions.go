@@ -3,46 +3,52 @@ package folder
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// While an entry waits for its session, later files may come and go at its path. No follower sees them.
+// While an entry has no session, later files may come and go at its path. No follower sees them, so the scans record the present one in
+// fileEntry.version. Each is reported here, or added to the backlog, which a follower reads or reports.
 
-// unreadVersion identifies such a file. Its inode number does not, because a deleted file's is reused at once.
-type unreadVersion struct {
-	born time.Time
-	head tail.Fingerprint
-}
+// hasUnreadVersion reports whether the entry has no session, and its path has another file than its own.
+func (e *fileEntry) hasUnreadVersion() bool { return !e.running && e.now.Inode != e.Part.Inode }
 
-// hasUnreadVersion reports whether the entry waits, and its path has another file than its own.
-func (e *fileEntry) hasUnreadVersion() bool {
-	return !e.running && (e.queued || e.after != nil) && e.now.Inode != e.Part.Inode
-}
-
-// trackUnreadVersion warns if that file is gone, and records the present one.
+// trackUnreadVersion warns if that file is gone, and records the present one. A deleted file's inode number is reused at once.
 func (a *fileMatcher) trackUnreadVersion(e *fileEntry, now pathState) {
 	old := e.now
 	if old.fileStat == now.fileStat {
 		return
 	}
-	if e.hasUnreadVersion() && old.Size > 0 && old.fileStat != e.Seen.fileStat && old.Rotated == now.Rotated && a.byPath[e.Path] == e && !a.hasVersion(e) {
+	switch {
+	case !e.hasUnreadVersion() || old.Size == 0 || old.fileStat == e.Seen.fileStat || a.byPath[e.Path] != e || a.hasVersion(e):
+	case old.Rotated != now.Rotated:
+		e.addVersionToBacklog()
+	default:
 		a.Notify(fmt.Sprintf("%s had %d unread bytes at %s, and was replaced or removed while it waited: they may be missing",
 			e.Path, old.Size, old.time().Format(time.RFC3339)))
 	}
-	if e.version = nil; now.Size > 0 && now.Inode != e.Part.Inode {
-		e.version = &unreadVersion{born: sysfile.CreationTime(e.Path)}
-		e.version.head.Add(bytes.TrimRight(a.readFirstBytes(a.matched[e.Path]), "\x00"))
+	if e.version = nil; !e.running && now.Size > 0 && now.Inode != e.Part.Inode {
+		e.version = &tail.FinishedFile{Waiting: true, Inode: now.Inode, Born: sysfile.CreationTime(e.Path), Modified: now.time(), Size: now.Size}
+		e.version.Add(bytes.TrimRight(a.readFirstBytes(a.matched[e.Path]), "\x00"))
 	}
+}
+
+// addVersionToBacklog leaves the unread file to the next follower, which knows whether it was rotated.
+func (e *fileEntry) addVersionToBacklog() {
+	if v := e.version; v != nil && v.Bytes > 0 && e.hasUnreadVersion() && !e.single {
+		e.Late = slices.Concat([]tail.FinishedFile{*v}, e.Late)
+	}
+	e.version = nil
 }
 
 // hasVersion reports whether the file that an entry's path had at the last snapshot still matches under some name.
 func (a *fileMatcher) hasVersion(e *fileEntry) bool {
 	isVersion := func(f *file) bool {
 		return f != nil && f.Inode == e.now.Inode &&
-			(e.version == nil || e.version.born.Equal(sysfile.CreationTime(f.path)) && e.version.head.BeginsFile(f.path) || f.hasChanged())
+			(e.version == nil || e.version.Born.Equal(sysfile.CreationTime(f.path)) && e.version.BeginsFile(f.path) || f.hasChanged())
 	}
 	if isVersion(a.matched[e.Path]) {
 		return true

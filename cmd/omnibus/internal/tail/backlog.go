@@ -122,18 +122,37 @@ func (f *Follower) forgetWaiting(info os.FileInfo) {
 	f.finished.removeWaiting(func(file FinishedFile) bool { return file.Inode == inode(info) || file.Modified.Equal(info.ModTime()) })
 }
 
-// unreadFiles returns the observed files that are the backlog of the next process.
-func (s *pathHistory) unreadFiles() (files []FinishedFile) {
+// unreadObservations returns the observed files that have text and wait for their turn.
+func (s *pathHistory) unreadObservations() (unread []pathObservation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, seen := range s.list {
 		if !seen.read && seen.head.Bytes > 0 {
-			files = append(files, FinishedFile{
-				Fingerprint: seen.head, Waiting: true, Inode: inode(seen.info), Born: seen.born, Modified: seen.info.ModTime(), Size: seen.info.Size(),
-			})
+			unread = append(unread, seen)
 		}
 	}
+	return unread
+}
+
+// unreadFiles returns those files as the backlog of the next process.
+func (s *pathHistory) unreadFiles() (files []FinishedFile) {
+	for _, seen := range s.unreadObservations() {
+		files = append(files, FinishedFile{
+			Fingerprint: seen.head, Waiting: true, Inode: inode(seen.info), Born: seen.born, Modified: seen.info.ModTime(), Size: seen.info.Size(),
+		})
+	}
 	return files
+}
+
+// markRead ends the wait of observed files.
+func (s *pathHistory) markRead(files []pathObservation) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, seen := range s.list {
+		if slices.ContainsFunc(files, func(file pathObservation) bool { return file.first.Equal(seen.first) && file.head == seen.head }) {
+			s.list[i].read = true
+		}
+	}
 }
 
 // forget removes the observation of a file that is reported as part of the backlog.

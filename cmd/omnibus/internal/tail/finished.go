@@ -168,6 +168,7 @@ func (f *Follower) checkLateWrites(last bool) {
 	f.checkNewestEmptyLog()
 	f.watchEmptyLog()
 	f.reportInterimFiles()
+	f.reportLastObservations()
 	f.reportLostBacklog()
 	f.checkWatches() // they have the last files open, even if those were deleted
 	list := f.finished.get()

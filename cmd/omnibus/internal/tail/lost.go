@@ -14,7 +14,7 @@ import (
 
 // During an outage the reader waits, but the logger continues. It rotates files, and deletes old ones that were not read.
 // Holding them open would keep them, and fill the disk. So this file records which files the path named, and reports the
-// deleted ones when it would be their turn.
+// deleted ones when it would be their turn: when a later file begins, or at the end of the log.
 
 // DataLoss is text that was not sent and will not be sent.
 type DataLoss struct {
@@ -38,8 +38,8 @@ type pathObservation struct {
 	head  Fingerprint // identifies the file after it was compressed, or copied and cut
 	whole bool        // head is complete
 	cut   bool        // the inode belongs to a later log: the file was truncated, or deleted and its number reused
-	read  bool
-	pause bool // the check before the first one was long ago, so other files may have come between
+	read  bool        // it was opened, or needs no further report
+	pause bool        // the check before the first one was long ago, so other files may have come between
 	first time.Time
 	last  time.Time
 }
@@ -80,10 +80,10 @@ const observeGapMax = 1500 * time.Millisecond
 // ObservePath records which file the path names. It must be called every second, by another goroutine than the reading one.
 // It reports whether FinishedFiles has a further file that waits for its turn.
 func (f *Follower) ObservePath() (waiting bool) {
-	before := len(f.history.unreadFiles())
+	before := len(f.history.unreadObservations())
 	f.history.observe(f.Path, f.isClosed())
 	f.watchWaitingFiles()
-	return len(f.history.unreadFiles()) > before
+	return len(f.history.unreadObservations()) > before
 }
 
 // observe records the file at a path. ended means that no further text is read.
@@ -212,26 +212,55 @@ func (f *Follower) reportUnreadObservations(unread []pathObservation, next found
 	if len(unread) == 0 {
 		return
 	}
-	there := append(f.listSiblings(func(string) bool { return true }), f.listRotated()...)
+	gone, there := f.findLostObservations(unread)
+	for _, seen := range gone[:max(0, len(gone)-len(next.skipped))] { // the newest ones are those that cannot be read
+		f.reportLostObservation(seen, there)
+	}
+}
+
+// reportLastObservations is reportUnreadObservations for the end of the log: no further file may ever begin.
+func (f *Follower) reportLastObservations() {
+	unread := f.history.unreadObservations()
+	if len(unread) == 0 {
+		return
+	}
+	var gone []pathObservation
+	var there []foundFile
+	search := f.silentCopy()
+	err := search.atomically(func() error {
+		gone, there = search.findLostObservations(unread)
+		return search.searchErr
+	})
+	if err != nil || !search.isStillAtEnd() || search.searchErr != nil {
+		return
+	}
+	f.history.markRead(unread)
+	for _, seen := range gone {
+		f.reportLostObservation(seen, there)
+	}
+}
+
+// findLostObservations returns the observed files that were not opened and that no checked file has, and the files that it has searched.
+func (f *Follower) findLostObservations(unread []pathObservation) (gone []pathObservation, there []foundFile) {
+	there = append(f.listSiblings(func(string) bool { return true }), f.listRotated()...)
 	checked := f.checkedFiles(there)
-	gone := slices.DeleteFunc(unread, func(seen pathObservation) bool { // it was opened before it was seen, or will be read later
+	return slices.DeleteFunc(slices.Clone(unread), func(seen pathObservation) bool { // it was opened before it was seen, or will be read later
 		wasLast := f.last != nil && os.SameFile(f.last.info, seen.info) && f.last.born.Equal(seen.born)
 		if wasLast && seen.born.IsZero() && !seen.cut && seen.whole && f.bytesRead() > 0 { // only the text identifies it
 			wasLast = seen.head.Head == f.last.sum.Head
 		}
 		return wasLast && !slices.ContainsFunc(there, seen.hasIdentityOf) || slices.ContainsFunc(checked, seen.isSameFile)
-	})
-	for _, seen := range gone[:max(0, len(gone)-len(next.skipped))] { // the newest ones are those that cannot be read
-		size := seen.info.Size()
-		f.forgetWaiting(seen.info)
-		if name := f.findSelectedName(&seen); name != "" {
-			f.Notify(fmt.Sprintf("%s was %s during a backlog, and is sent as a file of its own: its lines may be out of order", name, seen.name))
-			continue
-		}
-		if i := slices.IndexFunc(there, seen.isSameFile); i >= 0 {
-			f.reportUnrelatedName(there[i], size)
-			continue
-		}
+	}), there
+}
+
+func (f *Follower) reportLostObservation(seen pathObservation, there []foundFile) {
+	size := seen.info.Size()
+	f.forgetWaiting(seen.info)
+	if name := f.findSelectedName(&seen); name != "" {
+		f.Notify(fmt.Sprintf("%s was %s during a backlog, and is sent as a file of its own: its lines may be out of order", name, seen.name))
+	} else if i := slices.IndexFunc(there, seen.isSameFile); i >= 0 {
+		f.reportUnrelatedName(there[i], size)
+	} else {
 		f.reportLoss(DataLoss{File: seen.name, Bytes: size, Why: "deleted before it was read"},
 			fmt.Sprintf("a log was deleted, overwritten, or moved to a folder other than --olddir, before any of it was read: it was %s from %s to %s. "+
 				"Its %d bytes are not sent; the last data read ends at byte %d of the previous log", seen.name, seen.first.Format(time.RFC3339),

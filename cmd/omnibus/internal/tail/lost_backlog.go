@@ -45,6 +45,7 @@ func ReportLostBacklog(config Config, gone SavedFile, modified time.Time) {
 // a file, so it searches until the folders have not changed meanwhile.
 func (f *Follower) findLostFiles(waiting []FinishedFile) []FinishedFile {
 	var before []foundFile
+	waiting = slices.DeleteFunc(slices.Clone(waiting), func(file FinishedFile) bool { return file.Bytes > 0 && file.BeginsFile(f.Path) }) // saves a search
 	for attempt := 0; len(waiting) > 0 && attempt < extraFindAttempts; attempt++ {
 		nearby := f.listNearby(time.Time{})
 		checked := f.checkedFiles(nearby)

@@ -254,3 +254,33 @@ func TestAFileThatIsBeingCompressedIsNotReadAgain(t *testing.T) {
 		}
 	})
 }
+
+func TestFollow_ReportsALostLogAlthoughNoOtherFollows(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(f *folder)
+		losses int
+	}{
+		"deleted":    {func(f *folder) { f.must(os.Remove(f.path)) }, 1},
+		"emptied":    {func(f *folder) { f.must(os.Truncate(f.path, 0)) }, 1},
+		"compressed": {func(f *folder) { f.rename(); f.gzip(f.path + ".1") }, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFolder(t)
+				f.needsUnixRemoval()
+				f.write(2)
+				follower, told, goOn := stalled(f)
+				f.must(os.Rename(f.path, f.path+".2"))
+				f.reopen()
+				f.write(2)
+				time.Sleep(1500 * time.Millisecond) // one observation
+				c.change(f)
+				time.Sleep(5 * time.Second)
+				goOn()
+				if losses := follower.Losses(); len(losses) != c.losses || c.losses > 0 && (losses[0].Bytes != 14 || losses[0].Why != "deleted before it was read") {
+					t.Errorf("got the losses %+v and the messages %q", losses, *told)
+				}
+			})
+		})
+	}
+}

@@ -49,12 +49,12 @@ func (w *waitingWatches) check(f *Follower) (losses []DataLoss) {
 		return !more
 	})
 	if unwatched && !f.isClosed() {
-		w.add(Config{Path: f.Path, Olddir: f.Olddir})
+		w.add(Config{Path: f.Path, Olddir: f.Olddir}, log.Size())
 	}
 	return losses
 }
 
-func (w *waitingWatches) add(log Config) {
+func (w *waitingWatches) add(log Config, size int64) {
 	file, err := sysfile.Open(log.Path)
 	if err != nil {
 		return // the reader reports it
@@ -64,7 +64,7 @@ func (w *waitingWatches) add(log Config) {
 		w.list[i].Close()
 		w.list = slices.Delete(w.list, i, i+1)
 	}
-	w.list = append(w.list, &LateWriteWatch{file: file, unread: &log})
+	w.list = append(w.list, &LateWriteWatch{file: file, end: size, unread: &log})
 }
 
 // release ends the watch of a file that the follower has opened.
