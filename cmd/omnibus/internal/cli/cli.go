@@ -44,8 +44,8 @@ func (f *Factory) Logger() *slog.Logger {
 			if len(groups) == 0 && a.Key == slog.TimeKey {
 				return slog.Attr{}
 			}
-			if err, ok := a.Value.Any().(error); ok {
-				return slog.String(a.Key, new(ErrorRewriter).Rewrite(err.Error()))
+			if _, isError := a.Value.Any().(error); isError || a.Key == "error" {
+				return slog.String(a.Key, new(ErrorRewriter).Rewrite(a.Value.String()))
 			}
 			return a
 		},

@@ -14,7 +14,7 @@ import (
 // fieldName and inBrackets match the names of settings in the library's errors. goOnlyHint matches advice that applies only to
 // Go programs. They run for each dead letter, and an expression without a literal prefix is too slow for that.
 var (
-	fieldName  = regexp.MustCompile(`Config\.[A-Z]\w*`)
+	fieldName  = regexp.MustCompile(`Config\.[A-Z]\w*"?`) // with a quote it is the user's text, and has no setting
 	inBrackets = regexp.MustCompile(` \([a-z0-9.]+\)`)
 	goOnlyHint = regexp.MustCompile(`,? or \w+ in Config\.TLS`)
 )

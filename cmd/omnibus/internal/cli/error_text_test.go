@@ -1,6 +1,10 @@
 package cli
 
-import "testing"
+import (
+	"errors"
+	"strings"
+	"testing"
+)
 
 func TestErrorsNameSettingsAndNotFields(t *testing.T) {
 	for text, want := range map[string]string{
@@ -12,6 +16,7 @@ func TestErrorsNameSettingsAndNotFields(t *testing.T) {
 		"User (kafka.example) stays":                                     "User (kafka.example) stays",
 		"Config.Journal: journal: j is in use":                           "journal: j is in use",
 		"set journal.Journal.Again (--on-doubt again)":                   "set --on-doubt again",
+		`-X: "Config.MaxRequestBytes" is unknown`:                        `-X: "Config.MaxRequestBytes" is unknown`,
 		"Config.Unheard stays":                                           "Config.Unheard stays",
 	} {
 		if got := new(ErrorRewriter).Rewrite(text); got != want {
@@ -26,5 +31,14 @@ func TestWordsAreCheapEnoughForEachDeadLetter(t *testing.T) {
 	var words ErrorRewriter
 	if objects := testing.AllocsPerRun(100, func() { words.Rewrite(text) }); objects > 30 {
 		t.Errorf("%v heap objects", objects)
+	}
+}
+
+func TestLogger_NamesSettingsInErrorsAndTheirTexts(t *testing.T) {
+	const text = "raise Config.MaxRequestBytes"
+	var log strings.Builder
+	(&Factory{IO: &IO{Err: &log}}).Logger().Warn("rejected", "error", text, "cause", errors.New(text))
+	if strings.Count(log.String(), "raise max.request.size") != 2 {
+		t.Errorf("got %q", &log)
 	}
 }
