@@ -196,7 +196,8 @@ func TestFiles_RotatedDeadLettersAreNoInput(t *testing.T) {
 	s := newSite(t)
 	s.add("app.log", "a1\n")
 	s.add("bad.log.1.gz", gzipped("letter\n"))
-	s.send("", "--on-bad-input", "dlq", "--dlq", s.path("bad.log"))
+	s.warns("bad.log.1.gz is not sent", "", "--on-bad-input", "dlq", "--dlq", s.path("bad.log"))
+	s.send("", "--on-bad-input", "dlq", "--dlq", s.path("bad.log"), "--exclude", "bad.log.*")
 	s.has("a1")
 }
 

@@ -166,9 +166,11 @@ func (s *pathSelector) absolute(path string) string {
 // excludes reports whether a file or folder is left out. An exclusion matches the end of its path.
 func (s *pathSelector) excludes(path string) bool {
 	path = s.absolute(path)
-	if slices.Contains(s.own, path) || s.isRotatedOutput(path) {
-		return true
-	}
+	return slices.Contains(s.own, path) || s.isRotatedOutput(path) || s.matchesExclusion(path)
+}
+
+// matchesExclusion reports whether Config.Exclude matches an absolute path.
+func (s *pathSelector) matchesExclusion(path string) bool {
 	if len(s.excluded) == 0 {
 		return false
 	}

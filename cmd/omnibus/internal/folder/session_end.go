@@ -52,7 +52,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 	case err == errGone && s.stopped && !s.Resend && e.Lines > 0 && e.now.fileStat != fileStat{} && e.now.Rotated == 0:
 		s.failFile(fmt.Errorf("%s was changed after it had stopped at bad input, and its earlier text was sent up to line %d: "+
 			"--on-doubt again sends it from its beginning, as a new log needs; only if it still begins with those lines, "+
-			"you can instead remove it, and send its other lines as a new file", e.Path, e.Lines), true)
+			"you can instead remove it, and send its other lines as a new file: the next run then reports the removal once, with exit code 4", e.Path, e.Lines), true)
 	case err == errGone || err == errFinished:
 		if e.Part.Bytes == 0 {
 			e.Part.Fingerprint = s.at.Part.Fingerprint

@@ -130,7 +130,11 @@ func (r *runner) takeSnapshot() *folderSnapshot {
 	r.identifyFolders(v)
 	for folder := range v.segments {
 		for _, entry := range v.listings[folder].Entries {
-			if path := filepath.Join(folder, entry.Name()); !entry.IsDir() && v.matches(path) && !r.selection.excludes(path) {
+			switch path := filepath.Join(folder, entry.Name()); {
+			case entry.IsDir() || !v.matches(path):
+			case r.selection.excludes(path):
+				r.reportRotatedOutput(path)
+			default:
 				if f := v.statFile(path, entry); f != nil {
 					f.matched, v.matched[path] = true, f
 				}
@@ -145,6 +149,13 @@ func (r *runner) takeSnapshot() *folderSnapshot {
 		}
 	}
 	return v
+}
+
+// reportRotatedOutput warns of a matching file that is left out only because it is named after an output.
+func (r *runner) reportRotatedOutput(path string) {
+	if absolute := r.selection.absolute(path); r.selection.isRotatedOutput(absolute) && !r.selection.matchesExclusion(absolute) {
+		r.notifyOnce(path + " is not sent, because it is named like a rotated file of --dlq: if it is input, rename it; otherwise add it to --exclude")
+	}
 }
 
 func (r *runner) list(v *folderSnapshot, folder string) []os.DirEntry {
