@@ -56,6 +56,8 @@ type Config struct {
 	Output   Output
 	// Notify is called with messages for the user. It must be safe for concurrent use.
 	Notify func(string)
+	// ReserveMemory, if not nil, is called with an estimate of the memory that the files and their sessions need, when that changes.
+	ReserveMemory func(bytes int64)
 	// Recover is deferred in each goroutine.
 	Recover func()
 }

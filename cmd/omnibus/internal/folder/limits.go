@@ -12,3 +12,20 @@ func limitsFor(descriptors int) openFileLimits {
 	}
 	return l
 }
+
+// These estimates include room for garbage. With a memory limit below what it needs, the collector would run all the time.
+const (
+	entryBytes   = 6 << 10
+	sessionBytes = 128 << 10
+	// reserveStep is the least change that is reported.
+	reserveStep = 4 << 20
+)
+
+// reserveMemory calls Config.ReserveMemory. Only the goroutine of Run may call it, with runner.mu held.
+func (r *runner) reserveMemory(files int) {
+	bytes := (int64(files)*entryBytes + int64(r.running)*sessionBytes) / reserveStep * reserveStep
+	if bytes != r.reserved && r.ReserveMemory != nil {
+		r.reserved = bytes
+		r.ReserveMemory(bytes)
+	}
+}

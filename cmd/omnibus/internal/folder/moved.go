@@ -74,14 +74,22 @@ func (a *fileMatcher) matchFinishedFile(f *file) bool {
 // wasReadUnderOtherName reports whether the next file is at the session's path, and another entry has read it. That entry may have
 // finished it since the last snapshot. The session's own entry counts if a link has led to another file in between.
 func (s *readSession) wasReadUnderOtherName(next tail.LocationHints) bool {
-	isNext := func(at progress) bool { return at.Part.Inode == next.Inode && at.Part.Born.Equal(next.Born) }
-	if next.Born.IsZero() || isNext(s.at) || !next.Born.Equal(sysfile.CreationTime(s.at.Path)) {
+	isNext := func(at *progress) bool { return at.Part.Inode == next.Inode && at.Part.Born.Equal(next.Born) }
+	if next.Born.IsZero() || isNext(&s.at) || !next.Born.Equal(sysfile.CreationTime(s.at.Path)) {
 		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.ContainsFunc(s.entries, func(e *fileEntry) bool {
-		return (e != s.entry || next.LinkTarget != s.at.Part.LinkTarget) && !e.dormant && (isNext(e.progress) || slices.ContainsFunc(e.Earlier, isNext))
+		if e.dormant || e == s.entry && next.LinkTarget == s.at.Part.LinkTarget {
+			return false
+		}
+		for i := range e.Earlier { // copying each would take most of the time
+			if isNext(&e.Earlier[i]) {
+				return true
+			}
+		}
+		return isNext(&e.progress)
 	})
 }
 

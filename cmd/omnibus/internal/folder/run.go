@@ -84,7 +84,8 @@ type runner struct {
 	running     int
 	lingering   int
 	limits      openFileLimits
-	descriptors int // how many more files may be held
+	descriptors int   // how many more files may be held
+	reserved    int64 // see reserveMemory
 	since       time.Time
 	forgotten   time.Time
 	columns     [][]string
@@ -251,6 +252,7 @@ func (r *runner) refreshSnapshot(firstScan bool) {
 	defer func() { <-r.matching }()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.reserveMemory(max(len(r.entries), len(v.matched)))
 	if !r.followMovedFolders(v) {
 		return
 	}
@@ -349,6 +351,7 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 			r.wakeLoop()
 		})
 	}
+	r.reserveMemory(len(r.entries))
 	return r.running
 }
 

@@ -125,9 +125,7 @@ func (w *options) runOnce(ctx context.Context, f *cli.Factory) (err error) {
 	}
 	defer func() { err = JoinCloseError(f, err, target.Close()) }()
 	target.LogNotes(f.Logger())
-	if f.LimitMemory != nil && !w.Connect.Embedded {
-		f.LimitMemory(admin.IntSetting(target.Config, "buffer.memory") + memoryOverhead)
-	}
+	j.limitMemory(target.Config, 0)
 	j.outcomes.sentOnly = target.Config.Acks == omnibus.AcksNone
 	j.stallTimeout = time.Duration(admin.IntSetting(target.Config, "delivery.timeout.ms")) * time.Millisecond
 	defer j.closeInput()
@@ -328,4 +326,11 @@ func JoinCloseError(f *cli.Factory, err, closed error) error {
 		fmt.Fprintf(f.IO.Err, "omnibus: %v\n", err)
 	}
 	return &cli.ExitError{Code: cli.MostSevere(cli.ExitCodeOf(err), cli.ExitFatal), Err: closed}
+}
+
+// limitMemory sets the garbage collector's limit. further is what the input needs beyond memoryOverhead.
+func (j *job) limitMemory(config omnibus.Config, further int64) {
+	if j.factory.LimitMemory != nil && !j.Connect.Embedded {
+		j.factory.LimitMemory(admin.IntSetting(config, "buffer.memory") + memoryOverhead + further)
+	}
 }
