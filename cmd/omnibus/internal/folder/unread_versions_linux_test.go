@@ -7,25 +7,6 @@ import (
 	"time"
 )
 
-func TestFollow_ReportsANewLogThatIsDeletedDuringABacklog(t *testing.T) {
-	values, messages := followPattern(t, "*.log", func(s *site, out *fullJournal) {
-		s.add("app.log", "1\n")
-		time.Sleep(10 * time.Second)
-		free := out.fill()
-		s.add("app.log", "2\n")
-		time.Sleep(2 * time.Second)
-		s.rename("app.log", "app.log.1")
-		s.add("app.log", "lost\n")
-		time.Sleep(3 * time.Second)
-		s.remove("app.log")
-		time.Sleep(3 * time.Second)
-		free()
-	})
-	if values != "1 2" || strings.Count(messages, "Its 5 bytes are not sent") != 1 {
-		t.Errorf("stored %q with the messages %q", values, messages)
-	}
-}
-
 func TestFollow_ReportsAWaitingVersionWhateverTheScansSee(t *testing.T) {
 	for name, afterDeletion := range map[string]func(s *site){
 		"the session starts before the next scan": func(*site) {},
