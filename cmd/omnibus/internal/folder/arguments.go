@@ -41,7 +41,11 @@ func (r *runner) reportUnmatchedPattern(argument string) {
 		}
 	}
 	if example != "" {
-		r.Notify(fmt.Sprintf("no file has matched %s so far: check the pattern if files like %s should be sent", argument, example))
+		advice := ""
+		if r.FromEnd {
+			advice = "; --from-end skips their text only with a new folder for --resume"
+		}
+		r.Notify(fmt.Sprintf("no file has matched %s so far: check the pattern if files like %s should be sent%s", argument, example, advice))
 	}
 }
 

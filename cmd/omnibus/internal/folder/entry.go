@@ -33,12 +33,13 @@ type fileEntry struct {
 	date      string // see dateOfLog
 	timeLimit int64  // see limitTimesByDates; 0 for none
 
-	now      pathState
-	changed  time.Time          // when now last changed
-	changing time.Time          // since when it has changed without a pause of settleTime
-	last     fileStat           // the last now that had a file
-	version  *tail.FinishedFile // the file of now if it is not the entry's, or nil
-	caughtUp time.Time          // all that the log had at this time is stored
+	now         pathState
+	changed     time.Time          // when now last changed
+	changing    time.Time          // since when it has changed without a pause of settleTime
+	last        fileStat           // the last now that had a file
+	version     *tail.FinishedFile // the file of now if it is not the entry's, or nil
+	growthIsNew bool               // the last scan has set Grown
+	caughtUp    time.Time          // all that the log had at this time is stored
 	// held is the open file, so that it can be finished if it is deleted. It is nil on Windows, and if descriptors are scarce.
 	held        *os.File
 	heldStamp   fileStat
@@ -263,8 +264,22 @@ func (e *fileEntry) recordPathState(now pathState) {
 }
 
 // hadUnreadText reports whether the entry's file was seen to grow beyond the text that was read.
-func (e *fileEntry) hadUnreadText() bool {
-	return !e.Compressed && e.last.Inode == e.Part.Inode && e.last.Size > max(e.Part.Bytes, e.Seen.Size)
+func (e *fileEntry) hadUnreadText() bool { return e.showsUnreadText(e.last) }
+
+func (e *fileEntry) showsUnreadText(s fileStat) bool {
+	return !e.Compressed && s.Inode == e.Part.Inode && s.Size > max(e.Part.Bytes, e.Seen.Size)
+}
+
+// recordGrowth must follow each scan. Text that is still unread at the next one is saved at once, in case of a crash.
+func (r *runner) recordGrowth(e *fileEntry) {
+	switch {
+	case e.showsUnreadText(e.Grown):
+		r.urgent, e.growthIsNew = r.urgent || e.growthIsNew && !e.Pending, false
+	case e.hadUnreadText():
+		e.Grown, e.growthIsNew, r.changes = e.last, true, r.changes+1
+	default:
+		e.Grown = fileStat{}
+	}
 }
 
 // willBeFinished reports whether the entry's file has unread lines, and is still open although another one has its path.

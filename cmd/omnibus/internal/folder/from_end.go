@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"math"
@@ -66,5 +67,13 @@ func (s *readSession) reportChangedSkippedText() {
 	if s.at.Part.LikelyPrefixOf(text) {
 		s.notifyOnce(fmt.Sprintf("%s was edited, or is compressed and has grown, since --from-end skipped its text: "+
 			"new lines that it has now may be skipped too", s.at.Path))
+	}
+}
+
+// reportUnskippedFile warns once per run of a new file that existed at the first start. It did not match then, or could not be listed.
+func (a *fileMatcher) reportUnskippedFile(f *file) {
+	if a.FromEnd && !a.reportedUnskipped && f.Size > 0 && cmp.Or(sysfile.CreationTime(f.path), f.time()).Before(a.since) {
+		a.reportedUnskipped = true
+		a.Notify(fmt.Sprintf("--from-end applies only to the files that the first run found: older ones like %s are sent from their beginning", f.path))
 	}
 }

@@ -15,3 +15,12 @@ func TestFromEnd_WarnsIfTheSkippedTextHasAnotherEnd(t *testing.T) {
 	s.add("b.gz", gzipped("new\n"))
 	s.warns("b.gz was edited, or is compressed and has grown", "", "--from-end")
 }
+
+func TestFromEnd_WarnsOfOldFilesThatTheFirstRunDidNotFind(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", "a1\n")
+	s.add("b.log", "b1\n")
+	s.warns("only with a new folder for --resume", "*.lgo", "--from-end")
+	s.warns("a.log are sent from their beginning", "*.log", "--from-end")
+	s.has("a1", "b1")
+}

@@ -27,7 +27,10 @@ type transcript struct {
 	values, messages []string
 }
 
-func (o *transcript) Store(_ context.Context, _ string, records []omnibus.Record, _ omnibus.JournalNote) error {
+func (o *transcript) Store(_ context.Context, _ string, records []omnibus.Record, note omnibus.JournalNote) error {
+	if o.notes != nil {
+		o.notes[note.Name] = note.Value
+	}
 	for _, record := range records {
 		o.values = append(o.values, string(record.Value))
 	}

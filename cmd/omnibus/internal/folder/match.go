@@ -292,6 +292,8 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	a.reportHistory(e, f)
 	if a.fromEnd {
 		a.skipExistingText(e, f)
+	} else {
+		a.reportUnskippedFile(f)
 	}
 }
 

@@ -102,9 +102,10 @@ type runner struct {
 	urgent      bool   // the state must be saved before a session starts
 	stale       bool   // the next scan needs a new snapshot
 
-	checked       checkedFiles
-	scanned       time.Time // when the last scan began
-	observedSince time.Time // since when there were scans without a pause
+	reportedUnskipped bool
+	checked           checkedFiles
+	scanned           time.Time // when the last scan began
+	observedSince     time.Time // since when there were scans without a pause
 }
 
 // Run sends the files until ctx ends, or without Follow until they are sent. The error is one that concerns all files.
@@ -276,7 +277,7 @@ func (r *runner) queueDueEntries() {
 		if e.isFreeSlot() || e.dormant {
 			continue
 		}
-		if e.isAtPath() {
+		if r.recordGrowth(e); e.isAtPath() {
 			r.keepFileOpen(e)
 		}
 		if e.after != nil && !e.after.unblocksSuccessors() {

@@ -70,6 +70,8 @@ type savedFileState struct {
 	progress
 	// Seen is the state of the path when all of its lines were stored.
 	Seen pathState `json:"seen,omitzero"`
+	// Grown is a state of the file with more text than was read, so that a later run reports the loss of that text.
+	Grown fileStat `json:"grown,omitzero"`
 	// Compressed reports whether the file at Path is.
 	Compressed bool `json:"compressed,omitempty"`
 	// Stopped reports whether reading stopped at bad input.
@@ -127,15 +129,13 @@ type state struct {
 	Inventory tail.InventoryState `json:"inventory,omitzero"`
 }
 
-// convertPaths is like progress.withPaths. It changes nothing that the state shares with others.
+// convertPaths is like progress.withPaths. It changes the slots, but not the slices that they share with entries.
 func (s *state) convertPaths(convert func(string) string) {
-	for i, shared := range s.Slots {
-		slot := *shared
-		slot.progress, slot.Earlier, slot.Late = slot.withPaths(convert), nil, tail.ConvertPaths(slot.Late, convert)
-		for _, earlier := range shared.Earlier {
-			slot.Earlier = append(slot.Earlier, earlier.withPaths(convert))
+	for _, slot := range s.Slots {
+		slot.progress, slot.Earlier, slot.Late = slot.withPaths(convert), slices.Clone(slot.Earlier), tail.ConvertPaths(slot.Late, convert)
+		for i := range slot.Earlier {
+			slot.Earlier[i] = slot.Earlier[i].withPaths(convert)
 		}
-		s.Slots[i] = &slot
 	}
 	folders := make(map[string]folderID, len(s.Folders))
 	for path, id := range s.Folders {
@@ -227,7 +227,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
 	for i, saved := range s.Slots {
-		r.restoreEntry(&fileEntry{savedFileState: *saved, index: i})
+		r.restoreEntry(&fileEntry{savedFileState: *saved, index: i, last: saved.Grown})
 	}
 	for _, copied := range s.Copies {
 		r.copies[copied] = true
@@ -288,7 +288,9 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {
-		s.Slots = append(s.Slots, &e.savedFileState)
+		slot := e.savedFileState
+		slot.Late = e.lateWithVersion()
+		s.Slots = append(s.Slots, &slot)
 	}
 	s.convertPaths(tail.EscapePath)
 	text, err = json.Marshal(&s)

@@ -19,7 +19,7 @@ func (r *runner) reportUnreadFiles() {
 		if e.isFreeSlot() || e.dormant || e.Closed || e.failure != "" || e.isAtPath() && e.Seen == e.now && !e.wake {
 			continue
 		}
-		if e.hasUnreadLines() || slices.ContainsFunc(r.view.rotated[e.Path], func(f *file) bool {
+		if r.recordGrowth(e); e.hasUnreadLines() || slices.ContainsFunc(r.view.rotated[e.Path], func(f *file) bool {
 			return f.time().After(e.Modified) && r.byPath[f.path] == nil && a.isUnread(f, e.Path)
 		}) {
 			paths = append(paths, e.Path)

@@ -33,15 +33,19 @@ func (a *fileMatcher) trackUnreadVersion(e *fileEntry, now pathState) {
 	if e.version = nil; !e.running && now.Size > 0 && now.Inode != e.Part.Inode {
 		e.version = &tail.FinishedFile{Waiting: true, Inode: now.Inode, Born: sysfile.CreationTime(e.Path), Modified: now.time(), Size: now.Size}
 		e.version.Add(bytes.TrimRight(a.readFirstBytes(a.matched[e.Path]), "\x00"))
+		a.changes, a.urgent = a.changes+1, a.urgent || old.Inode != now.Inode || old.Size == 0
 	}
 }
 
 // addVersionToBacklog leaves the unread file to the next follower, which knows whether it was rotated.
-func (e *fileEntry) addVersionToBacklog() {
+func (e *fileEntry) addVersionToBacklog() { e.Late, e.version = e.lateWithVersion(), nil }
+
+// lateWithVersion returns Late with the unread file in its backlog.
+func (e *fileEntry) lateWithVersion() []tail.FinishedFile {
 	if v := e.version; v != nil && v.Bytes > 0 && e.hasUnreadVersion() && !e.single {
-		e.Late = slices.Concat([]tail.FinishedFile{*v}, e.Late)
+		return slices.Concat([]tail.FinishedFile{*v}, e.Late)
 	}
-	e.version = nil
+	return e.Late
 }
 
 // hasVersion reports whether the file that an entry's path had at the last snapshot still matches under some name.

@@ -1,10 +1,16 @@
 package folder_test
 
 import (
+	"context"
 	"os"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
 
 func TestFollow_ReportsAWaitingVersionWhateverTheScansSee(t *testing.T) {
@@ -32,6 +38,50 @@ func TestFollow_ReportsAWaitingVersionWhateverTheScansSee(t *testing.T) {
 			})
 			if values != "a b" || strings.Count(messages, "had 5 unread bytes") != 1 {
 				t.Errorf("stored %q with the messages %q", values, messages)
+			}
+		})
+	}
+}
+
+// Only the scans of the first run have seen the text that is deleted before the second.
+func TestRun_ReportsLostTextThatAKilledRunHasSeen(t *testing.T) {
+	for want, change := range map[string]func(s *site){
+		"after line 1 are not sent": func(s *site) { s.add("b.txt", "lost\n") },
+		"had 5 unread bytes": func(s *site) {
+			s.add("c.txt", "lost too\n")
+			time.Sleep(2 * time.Second)
+			s.add(".new", "lost\n")
+			s.rename(".new", "c.txt")
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, out := &site{T: t, dir: t.TempDir(), clock: time.Now()}, new(fullJournal)
+			out.notes = make(map[string][]byte)
+			config := folder.Config{
+				Patterns: []string{s.dir}, Dir: t.TempDir(), Started: time.Now(), Follow: true, Ordered: true, Input: &input.Options{},
+				RecordBytesMax: 100, Output: out, Notify: out.notify, Recover: func() {},
+			}
+			s.add("b.txt", "b\n")
+			ctx, cancel := context.WithCancel(t.Context())
+			var running sync.WaitGroup
+			running.Go(func() { folder.Run(ctx, config) })
+			time.Sleep(12*time.Second + time.Millisecond)
+			free := out.fill()
+			s.add("a.txt", "blocked\n")
+			time.Sleep(time.Second)
+			change(s)
+			time.Sleep(2 * time.Second)
+			out.setKilled(errKilled)
+			cancel()
+			free()
+			running.Wait()
+
+			s.must(os.RemoveAll(s.dir))
+			s.must(os.Mkdir(s.dir, 0o700))
+			out.setKilled(nil)
+			out.messages, config.Follow = nil, false
+			if _, err := folder.Run(t.Context(), config); err != nil || !strings.Contains(strings.Join(out.messages, "\n"), want) {
+				t.Errorf("got %v and the messages %q, want %q", err, out.messages, want)
 			}
 		})
 	}
