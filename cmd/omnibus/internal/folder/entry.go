@@ -141,7 +141,7 @@ func (r *runner) attachToPath(e *fileEntry, path string) {
 // detachFromPath records that an entry's file is no longer at its path.
 func (r *runner) detachFromPath(e *fileEntry) {
 	delete(r.byPath, e.Path)
-	e.Gone, e.failure = time.Now(), ""
+	e.Gone, e.failure, e.version = time.Now(), "", nil
 	r.changes++
 }
 

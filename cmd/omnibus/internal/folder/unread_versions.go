@@ -10,11 +10,14 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// While an entry has no session, later files may come and go at its path. No follower sees them, so the scans record the present one in
+// Later files may come and go at an entry's path while no follower watches it. So the scans record the present one in
 // fileEntry.version. Each is reported here, or added to the backlog, which a follower reads or reports.
 
-// hasUnreadVersion reports whether the entry has no session, and its path has another file than its own.
-func (e *fileEntry) hasUnreadVersion() bool { return !e.running && e.now.Inode != e.Part.Inode }
+// isPathWatched reports whether a follower watches the entry's path.
+func (e *fileEntry) isPathWatched() bool { return e.running && !e.single }
+
+// hasUnreadVersion reports whether none does, and the path has another file than the entry's.
+func (e *fileEntry) hasUnreadVersion() bool { return !e.isPathWatched() && e.now.Inode != e.Part.Inode }
 
 // trackUnreadVersion warns if that file is gone, and records the present one. A deleted file's inode number is reused at once.
 func (a *fileMatcher) trackUnreadVersion(e *fileEntry, now pathState) {
@@ -24,13 +27,13 @@ func (a *fileMatcher) trackUnreadVersion(e *fileEntry, now pathState) {
 	}
 	switch {
 	case !e.hasUnreadVersion() || old.Size == 0 || old.fileStat == e.Seen.fileStat || a.byPath[e.Path] != e || a.hasVersion(e):
-	case old.Rotated != now.Rotated:
+	case old.Rotated != now.Rotated && !e.single:
 		e.addVersionToBacklog()
 	default:
 		a.Notify(fmt.Sprintf("%s had %d unread bytes at %s, and was replaced or removed while it waited: they may be missing",
 			e.Path, old.Size, old.time().Format(time.RFC3339)))
 	}
-	if e.version = nil; !e.running && now.Size > 0 && now.Inode != e.Part.Inode {
+	if e.version = nil; !e.isPathWatched() && now.Size > 0 && now.Inode != e.Part.Inode {
 		e.version = &tail.FinishedFile{Waiting: true, Inode: now.Inode, Born: sysfile.CreationTime(e.Path), Modified: now.time(), Size: now.Size}
 		e.version.Add(bytes.TrimRight(a.readFirstBytes(a.matched[e.Path]), "\x00"))
 		a.changes, a.urgent = a.changes+1, a.urgent || old.Inode != now.Inode || old.Size == 0
@@ -42,7 +45,7 @@ func (e *fileEntry) addVersionToBacklog() { e.Late, e.version = e.lateWithVersio
 
 // lateWithVersion returns Late with the unread file in its backlog.
 func (e *fileEntry) lateWithVersion() []tail.FinishedFile {
-	if v := e.version; v != nil && v.Bytes > 0 && e.hasUnreadVersion() && !e.single {
+	if v := e.version; v != nil && v.Bytes > 0 && e.hasUnreadVersion() {
 		return slices.Concat([]tail.FinishedFile{*v}, e.Late)
 	}
 	return e.Late

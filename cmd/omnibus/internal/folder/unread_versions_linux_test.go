@@ -86,3 +86,18 @@ func TestRun_ReportsLostTextThatAKilledRunHasSeen(t *testing.T) {
 		})
 	}
 }
+
+// No follower watches the path of a compressed file.
+func TestFollow_WarnsOfAVersionThatIsReplacedWhileACompressedFileIsRead(t *testing.T) {
+	values, messages := followSimulated(t, func(s *site, free func()) {
+		for _, text := range []string{"1\n", "2\n", "3\n"} {
+			s.add(".new", gzipped(text))
+			s.rename(".new", "a.gz")
+			time.Sleep(3 * time.Second)
+		}
+		free()
+	})
+	if values != "1 3" || strings.Count(messages, "unread bytes") != 1 {
+		t.Errorf("stored %q with the messages %q", values, messages)
+	}
+}
