@@ -1,6 +1,9 @@
 package folder_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // sendAndReplace sends a log, and rotates it.
 func (s *site) sendAndReplace(first, next string, flags ...string) {
@@ -43,4 +46,14 @@ func TestSyntax_EncodingAppliesAfterAFileWithAByteOrderMark(t *testing.T) {
 			s.has("Köln Zürich Malmö")
 		})
 	}
+}
+
+func TestFormats_AnEncodingAppliesToAFileThatStoppedAtItsColumnNames(t *testing.T) {
+	s, flags := newSite(t), []string{"--format", "csv", "--key-column", "id"}
+	s.add("a.csv", "id,\xc3\xfb\xb3\xc6\n1,\xbf\xa7\xb7\xc8\n")
+	if result := s.run("", flags...); !strings.Contains(result.Err, "--encoding") {
+		t.Fatalf("%+v", result)
+	}
+	s.send("", append(flags, "--encoding", "gb18030")...)
+	s.has(`{"id":"1","名称":"咖啡"}`)
 }

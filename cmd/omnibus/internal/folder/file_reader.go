@@ -43,6 +43,7 @@ func (s *readSession) readFile(ctx context.Context, file tail.File, final bool) 
 		return fatal(err)
 	}
 	defer r.records.Close()
+	preamble := s.at.Preamble
 	s.reading = r
 	defer func() { s.reading = nil }()
 	for err == nil {
@@ -59,6 +60,10 @@ func (s *readSession) readFile(ctx context.Context, file tail.File, final bool) 
 	}
 	if err := r.storeBatch(complete && (err == io.EOF || !s.at.Pending)); err != nil {
 		return err
+	}
+	if _, bad := errors.AsType[*input.BadInputError](err); bad && s.at.Lines == 0 { // other flags may read the column names in another way
+		s.at.Preamble = preamble
+		s.commitProgress()
 	}
 	switch {
 	case err != io.EOF:
