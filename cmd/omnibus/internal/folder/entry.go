@@ -263,25 +263,6 @@ func (e *fileEntry) recordPathState(now pathState) {
 	}
 }
 
-// hadUnreadText reports whether the entry's file was seen to grow beyond the text that was read.
-func (e *fileEntry) hadUnreadText() bool { return e.showsUnreadText(e.last) }
-
-func (e *fileEntry) showsUnreadText(s fileStat) bool {
-	return !e.Compressed && s.Inode == e.Part.Inode && s.Size > max(e.Part.Bytes, e.Seen.Size)
-}
-
-// recordGrowth must follow each scan. Text that is still unread at the next one is saved at once, in case of a crash.
-func (r *runner) recordGrowth(e *fileEntry) {
-	switch {
-	case e.showsUnreadText(e.Grown):
-		r.urgent, e.growthIsNew = r.urgent || e.growthIsNew && !e.Pending, false
-	case e.hadUnreadText():
-		e.Grown, e.growthIsNew, r.changes = e.last, true, r.changes+1
-	default:
-		e.Grown = fileStat{}
-	}
-}
-
 // willBeFinished reports whether the entry's file has unread lines, and is still open although another one has its path.
 func (e *fileEntry) willBeFinished() bool {
 	now, err := sysfile.Stat(e.Path)

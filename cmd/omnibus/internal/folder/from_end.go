@@ -58,13 +58,7 @@ func (s *readSession) reportChangedSkippedText() {
 		tail.HasCompressedName(s.at.Path) && s.at.From != math.MaxInt64 { // it was compressed since
 		return
 	}
-	file, err := sysfile.Open(s.at.Path)
-	if err != nil {
-		return
-	}
-	text := tail.OpenStatic(file, !s.Input.NoDecompress)
-	defer text.Close()
-	if s.at.Part.LikelyPrefixOf(text) {
+	if s.beginsWith(s.at.Path, s.at.Part.Fingerprint) {
 		s.notifyOnce(fmt.Sprintf("%s was edited, or is compressed and has grown, since --from-end skipped its text: "+
 			"new lines that it has now may be skipped too", s.at.Path))
 	}

@@ -113,7 +113,11 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 	if e.Part.Inode != f.Inode || !location.Born.IsZero() && !e.Part.Born.Equal(location.Born) {
 		e.Part.LocationHints = location
 	}
-	e.Part.LinkTarget, e.Compressed = "", tail.IsCompressed(f.path)
+	compressed := tail.IsCompressed(f.path)
+	if compressed == e.Compressed && e.Grown.Length > 0 { // a restored copy may lack the end
+		e.Grown.Inode = f.Inode
+	}
+	e.Part.LinkTarget, e.Compressed = "", compressed
 	if !e.Compressed && f.Size > e.Seen.Size { // a log of which it is now a rotated file must wait for its rest
 		e.Seen, e.caughtUp = pathState{}, time.Time{}
 	}

@@ -71,6 +71,7 @@ type readSession struct {
 // newSession must be called with r.mu held.
 func (r *runner) newSession(e *fileEntry) *readSession {
 	e.addVersionToBacklog()
+	r.reportLostEnd(e)
 	s := &readSession{
 		runner: r, entry: e, gone: !e.isAtPath(), once: r.isUnfollowable(e), single: e.single, stopped: e.Stopped, held: e.held,
 		config: r.tailConfig(e.Path, e.renamed), at: e.progress, observed: e.now, observedAt: time.Now(), active: e.now.time(),

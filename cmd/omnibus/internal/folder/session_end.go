@@ -46,6 +46,9 @@ func (s *readSession) end(ctx context.Context, err error) {
 			e.Part.Inode = 0
 		}
 	case err == nil || errors.Is(err, tail.ErrEnd):
+		if s.once {
+			s.reportLostEnd(e)
+		}
 		e.Seen, e.caughtUp, e.Stopped = s.seen(), s.observedAt, false
 		s.stale = s.stale || failed
 		s.reportTouched()

@@ -70,8 +70,8 @@ type savedFileState struct {
 	progress
 	// Seen is the state of the path when all of its lines were stored.
 	Seen pathState `json:"seen,omitzero"`
-	// Grown is a state of the file with more text than was read, so that a later run reports the loss of that text.
-	Grown fileStat `json:"grown,omitzero"`
+	// Grown is the end of the text that the scans have seen, as long as that is not read.
+	Grown unreadEnd `json:"grown,omitzero"`
 	// Compressed reports whether the file at Path is.
 	Compressed bool `json:"compressed,omitempty"`
 	// Stopped reports whether reading stopped at bad input.
@@ -227,7 +227,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
 	for i, saved := range s.Slots {
-		r.restoreEntry(&fileEntry{savedFileState: *saved, index: i, last: saved.Grown})
+		r.restoreEntry(&fileEntry{savedFileState: *saved, index: i, last: saved.Grown.fileStat})
 	}
 	for _, copied := range s.Copies {
 		r.copies[copied] = true

@@ -2,6 +2,8 @@ package tail
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -75,9 +77,21 @@ func (f *Follower) reportLostFile(file FinishedFile) {
 			f.Path, file.Size, file.Modified.Format(time.RFC3339)))
 	case file.at.name != "":
 		f.reportUnrelatedName(file.at, file.Size)
+	case f.Neighbors != nil && f.wasRenamedToSelected(file):
 	case f.Neighbors != nil:
 		f.Notify(text + ", unless the file now has another matching name")
 	default:
 		f.reportLoss(DataLoss{File: f.Path, Bytes: file.Size, Why: "deleted before it was read"}, text)
 	}
+}
+
+// wasRenamedToSelected reports whether the caller sends a file of the backlog under another name in the log's folder.
+func (f *Follower) wasRenamedToSelected(file FinishedFile) bool {
+	folder := filepath.Dir(f.Path)
+	entries, _ := f.readDir(folder) // without a listing, the file is reported
+	return slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
+		at := foundFile{name: filepath.Join(folder, entry.Name())}
+		info, err := entry.Info()
+		return err == nil && inode(info) == file.Inode && f.isSelected(at) && at.hasPrefix(&file.Fingerprint)
+	})
 }
