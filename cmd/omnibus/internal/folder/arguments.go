@@ -25,6 +25,28 @@ func (r *runner) reportUnmatchedArguments(first bool) {
 	}
 }
 
+// reportExclusionsAboveRoots warns if an exclusion like tmp/** matches a folder above the searched one, and so applies to all of that.
+func (r *runner) reportExclusionsAboveRoots() {
+	for _, exclusion := range r.selection.excluded {
+		for len(exclusion) > 0 && exclusion[0] == anyFolders {
+			exclusion = exclusion[1:]
+		}
+		end := slices.Index(exclusion, anyFolders)
+		if end < 0 {
+			continue
+		}
+		folders := pathSelector{excluded: [][]string{exclusion[:end]}}
+		for _, p := range r.selection.patterns {
+			for at := r.selection.absolute(p.root); at != filepath.Dir(at); {
+				if at = filepath.Dir(at); folders.matchesExclusion(at) {
+					r.notifyOnce(fmt.Sprintf("--exclude %s matches the folder %s, and so applies to all of %s: to leave out only a subfolder, begin it with that path",
+						filepath.Join(exclusion...), at, p.root))
+				}
+			}
+		}
+	}
+}
+
 // reportUnmatchedPattern warns if a pattern matches no file, although its folders have some.
 func (r *runner) reportUnmatchedPattern(argument string) {
 	own, _ := newPathSelector(&Config{Patterns: []string{argument}}) // it was parsed before

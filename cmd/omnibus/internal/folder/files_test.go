@@ -179,6 +179,15 @@ func TestFlags_PathAndExclusions(t *testing.T) {
 	}
 }
 
+func TestFlags_WarnOfAnExclusionThatMatchesAboveTheFolder(t *testing.T) {
+	s := newSite(t)
+	s.add("stash/logs/a.log", "a1\n")
+	s.add("stash/logs/stash/b.log", "b1\n")
+	s.warns("applies to all of", "stash/logs/**/*.log", "--exclude", "**/stash/**")
+	s.send("stash/logs/**/*.log", "--exclude", "logs/stash/**")
+	s.has("a1")
+}
+
 func TestFlags_AnExcludedLogIsNeverSentAsARotatedFile(t *testing.T) {
 	for name, first := range map[string]string{"a log with text": "a1\n", "an empty log": ""} {
 		for _, rotated := range []string{"app-1.log", "app-3.log"} {
@@ -274,7 +283,7 @@ func TestFailures_AnEditedOrDeletedFileWithUnsentLinesIsReported(t *testing.T) {
 		t.Fatalf("%+v", result)
 	}
 	s.has("a1", "b1", "c1")
-	s.send("", "-K", ":", "--on-doubt", "again")
+	s.warns("unless it was corrected, its lines after line 1 are missing", "", "-K", ":", "--on-doubt", "again")
 	s.has("a1 a1 a2", "b1", "c1")
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -179,7 +180,7 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 			byName = byName && date == tail.DateOf(filepath.Base(f.path))
 		}
 		packed := isRelated && !e.Compressed && (byName && recent || e.Modified.Unix() == f.time().Unix())
-		copied := f.hasCopiedTime(e.Modified) && (e.Path == f.path || recent && filepath.Base(e.Path) == filepath.Base(f.path))
+		copied := f.hasCopiedTime(e.Modified) && (e.Path == f.path || recent && (filepath.Base(e.Path) == filepath.Base(f.path) || e.isUnsentArchiveOf(f)))
 		if onlyPacked && (!packed || e.isAtPath() || len(e.Earlier) > 0) || !packed && !copied {
 			continue
 		}
@@ -200,6 +201,15 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		return true
 	}
 	return false
+}
+
+// isUnsentArchiveOf reports whether the entry's file is compressed and has unread lines, and f is named like its decompressed or recompressed form.
+func (e *fileEntry) isUnsentArchiveOf(f *file) bool {
+	if !e.Compressed || !e.Pending || e.Closed || !tail.HasCompressedName(e.Path) {
+		return false
+	}
+	plain := strings.TrimSuffix(e.Path, filepath.Ext(e.Path))
+	return f.path == plain || f.path != e.Path && tail.HasCompressedName(f.path) && strings.TrimSuffix(f.path, filepath.Ext(f.path)) == plain
 }
 
 // keepRenamedFilesOpen opens the files of single entries that a rotation has given a name that does not match, so that they are finished.

@@ -72,6 +72,11 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 				"if it was edited, lines are sent twice", f.path, e.Path)
 		}
 	}
+	for _, e := range a.vanished {
+		if message == "" && e.held != nil && e.isUnsentArchiveOf(f) {
+			message = fmt.Sprintf("%s may be another form of %s, which is finished although it is deleted: if so, its lines are sent twice", f.path, e.Path)
+		}
+	}
 	if renamed := a.movedFrom[f.path]; message == "" && renamed != nil && renamed.Lines > 0 {
 		message = tail.EditedWithBackup(a.tailConfig(f.path, ""), renamed.Path)
 	}
@@ -235,7 +240,8 @@ func (s *readSession) reportGone() {
 		s.inventory.RecordGone(s.at.Part)
 	}
 	switch e := s.entry; {
-	case s.stopped && s.Resend: // it was corrected
+	case s.stopped && s.Resend:
+		s.Notify(fmt.Sprintf("%s had stopped at bad input, and was changed or removed: unless it was corrected, its lines after line %d are missing", s.at.Path, s.at.Lines))
 	case s.stopped && s.at.Lines == 0 && absent == nil:
 		s.Notify(s.at.Path + " was replaced after it had stopped at its first record: unless the new file is its correction, its lines are missing")
 		s.unchecked++

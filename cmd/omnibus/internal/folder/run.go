@@ -134,6 +134,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.refreshSnapshot(first)
 	r.listRelatedFiles()
 	r.reportUnmatchedArguments(first)
+	r.reportExclusionsAboveRoots()
 	r.reportRefilledLogs()
 	tail.ReportMissingOlddir(r.Olddir, r.Notify)
 	if first {

@@ -101,3 +101,23 @@ func TestFollow_WarnsOfAVersionThatIsReplacedWhileACompressedFileIsRead(t *testi
 		t.Errorf("stored %q with the messages %q", values, messages)
 	}
 }
+
+func TestFollow_AWaitingArchiveIsDecompressed(t *testing.T) {
+	for keepsTime, want := range map[bool]struct{ values, message string }{true: {"a b", "treated as the same file"}, false: {"a b b", "sent twice"}} {
+		values, messages := followSimulated(t, func(s *site, free func()) {
+			s.add("a.txt", "a\n")
+			s.add("b.txt.gz", gzipped("b\n"))
+			time.Sleep(3 * time.Second)
+			if keepsTime {
+				s.clock = s.clock.Add(-time.Second)
+			}
+			s.add("b.txt", "b\n")
+			s.remove("b.txt.gz")
+			time.Sleep(3 * time.Second)
+			free()
+		})
+		if values != want.values || !strings.Contains(messages, want.message) {
+			t.Errorf("stored %q with the messages %q, want %q", values, messages, want)
+		}
+	}
+}
