@@ -108,6 +108,12 @@ func (r *fileReader) handleReadResult(record *omnibus.Record, err error) error {
 	if err != nil {
 		return r.handleError(err)
 	}
+	// A full batch waits for the next record, so that its note says correctly whether the file has further text.
+	if b := &r.parsing.batch; b.full() || len(b.records) == r.GroupMax && r.GroupMax > 0 {
+		if err := r.storeBatch(false); err != nil {
+			return err
+		}
+	}
 	if r.isUnsent(record.Tag, record.Key, record.Value) {
 		if record.Tag == r.at.Unended.Line {
 			r.notifyOnce(fmt.Sprintf("the last record of %s was sent without its end, and has grown since: it is sent again, with the rest", r.at.Path))
@@ -116,9 +122,6 @@ func (r *fileReader) handleReadResult(record *omnibus.Record, err error) error {
 		r.parsing.add(record, r.lines, r.at.Unended)
 	}
 	r.skipRecord(record.Tag, record.Key, record.Value)
-	if b := &r.parsing.batch; b.full() || len(b.records) == r.GroupMax && r.GroupMax > 0 {
-		return r.storeBatch(false)
-	}
 	return nil
 }
 
@@ -239,7 +242,7 @@ func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 	}
 	r.parsing.Lock()
 	defer r.parsing.Unlock()
-	if err := cmp.Or(r.flushMultilineRecord(), r.storeBatch(false)); err != nil {
+	if err := cmp.Or(r.flushMultilineRecord(), r.storeBatch(!r.records.HasPartialLine())); err != nil {
 		return false, err
 	}
 	r.at.Pending = r.records.HasPartialLine() // and not the NULs of preallocation
