@@ -1,0 +1,180 @@
+package folder
+
+import (
+	"cmp"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
+
+// orderNewFiles makes files that were never read to their ends wait for each other, if they may be the rotated files of one log:
+// the oldest goes first, and the log last. Names such as part-0001 do not count.
+func (a *fileMatcher) orderNewFiles() {
+	for path, family := range a.family {
+		log := a.byPath[path]
+		if len(family) < 2 || log != nil && (log.unblocksSuccessors() || log.single) {
+			continue
+		}
+		infixed := log != nil && !(a.takesTurn(log) && log.mayBeSpoolFile()) // the turns order those
+		files := slices.DeleteFunc(slices.Clone(family), func(e *fileEntry) bool {
+			return e.isFreeSlot() || e.Path == path || e.dormant || e.unblocksSuccessors() ||
+				!(infixed && a.hasRotationRelation(e.Path, path, tail.Infixed) || filepath.Ext(path) != "" && a.hasRotationRelation(e.Path, path, tail.Suffixed))
+		})
+		slices.SortFunc(files, func(e, other *fileEntry) int { return cmp.Or(e.Modified.Compare(other.Modified), e.index-other.index) })
+		if files = slices.Compact(files); log != nil {
+			files = append(files, log)
+		}
+		for i := 1; i < len(files); i++ {
+			if e := files[i]; e.after == nil || e.after.unblocksSuccessors() || e.after.Modified.Before(files[i-1].Modified) {
+				if e.after = files[i-1]; e != log && e.Pending && e.after.Pending && e.Modified.Equal(e.after.Modified) {
+					a.notifyOnce(tail.EqualTimesMessage(e.Path, e.after.Path))
+				}
+			}
+		}
+	}
+}
+
+// newFileRank orders the new files: separate files with a name like app-1.log, logs, and what may be rotated files. These come
+// after each of their logs, which may look like a rotated file too: app-2.log precedes app-2.1.log.
+func (a *fileMatcher) newFileRank(f *file) int {
+	rank := 1
+	for _, o := range f.origins {
+		rotatedLately := a.matched[o.log] != nil && !f.time().Before(a.since) && tail.IsCopyName(f.path, o.log, true) && !a.isNumberedLog(f, o.log)
+		switch {
+		case o.relation != tail.Infixed || a.compresses[o.log] || rotatedLately:
+			return 1 + len(f.origins)
+		case a.matched[o.log] != nil:
+			rank = 0
+		}
+	}
+	return rank
+}
+
+// trackNewFile handles a matching file whose path has no entry.
+func (a *fileMatcher) trackNewFile(f *file) {
+	if key := f.copyKey(); a.runner.copies[key] {
+		a.copies[key] = true
+		return
+	}
+	if !a.fromEnd && (a.followRenamedLink(f) || a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {
+		if c := a.waiting[f.path]; c != nil && !c.passive {
+			a.recordMissedFile(f)
+		}
+		return
+	}
+	identified := a.identifyNewFile(f)
+	if identified == nil || a.followsMissedFile(f) && !a.fromEnd {
+		a.recordMissedFile(f)
+		a.stale = true
+		return
+	}
+	e := a.addEntry(identified.progress)
+	if e == nil {
+		return
+	}
+	if !a.sawHardLink && tail.MayBeActiveLog(f.path, f.time()) { // a backup may have linked thousands
+		a.sawHardLink = tail.ReportHardLinkElsewhere(tail.Config{Path: f.path, Notify: a.notifyOnce})
+	}
+	e.after = identified.after
+	a.updateFromSnapshot(e)
+	if f.Size == 0 && e.now.Rotated == 0 && e.Part.Bytes == 0 { // it may get lines and lose them before its first session
+		e.Seen = e.now.unverified()
+	}
+	a.indexEntry(e)
+	a.reportChangeDuringScan(e, f)
+	a.reportRepeated(e, f)
+	a.reportHistory(e, f)
+	if a.fromEnd {
+		a.skipExistingText(e, f)
+	} else {
+		a.reportUnskippedFile(f)
+	}
+}
+
+// identifyNewFile returns an entry without a slot. That has the file's first text, because the file may be rotated before any of it is
+// stored. It returns nil if this has happened since the snapshot.
+func (a *fileMatcher) identifyNewFile(f *file) *fileEntry {
+	e := new(fileEntry)
+	e.progress = progress{Path: f.path, Modified: f.time(), Pending: f.Size > 0 && !a.fromEnd, Preamble: a.inheritedPreamble(f.path)}
+	e.Part.LocationHints, _ = f.locate()
+	if !a.looksRotated(f.path) { // orderNewFiles orders those
+		e.after = a.movedFrom[f.path]
+	}
+	if a.updateFromSnapshot(e); e.single || a.continuesInNumberedFiles(f) {
+		err := a.withContent(f, func(text tail.File) {
+			io.CopyN(io.Discard, text, headBytes)
+			e.Part = text.Position().SavedFile
+			e.Pending = e.Pending && e.Part.Bytes > 0
+		})
+		if err == errChanged && len(f.origins) > 0 && !a.fromEnd {
+			return nil
+		}
+		return e
+	}
+	since := a.rotatedFilesCutoff(e)
+	if part, err := a.oldestFileModifiedSince(e.Path, since); err == nil {
+		e.Part, e.Modified = part, part.Since
+	} else if since.Before(e.Part.Since) {
+		e.Part.Since, e.Modified = since, since
+	}
+	return e
+}
+
+// oldestFileModifiedSince returns the oldest file of a log that has changed since a time.
+func (a *fileMatcher) oldestFileModifiedSince(log string, since time.Time) (tail.SavedFile, error) {
+	config := a.tailConfig(log, "")
+	config.Neighbors.Snapshot = a.listingWhileUnchanged(log)
+	var replaced []tail.SavedFile
+	for _, e := range a.family[log] {
+		if e.Path == log {
+			replaced = append(replaced, e.Part)
+		}
+	}
+	a.mu.Unlock()
+	defer a.mu.Lock()
+	return tail.IdentifyOldestSince(config, since, replaced...)
+}
+
+// rotatedFilesCutoff returns the time from which the rotated files of a new log are sent, and makes it wait for the path's previous file.
+func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
+	if a.fromEnd {
+		return time.Now().Add(time.Hour)
+	}
+	since, known, kind := a.since, false, tail.Infixed
+	if a.hasSuffixRotatedFile(e.Path) {
+		kind = tail.Suffixed
+	}
+	for _, other := range a.familyInAllFolders(e.Path) {
+		if other == e || other.isFreeSlot() || other.Path != e.Path && (!a.hasRotationRelation(other.Path, e.Path, kind) || a.isLiveInstance(other.progress)) {
+			continue
+		}
+		if read := a.readUntil(other); !known || !read.Before(since) {
+			since, known = read.Add(1), true
+		}
+		if other.Path == e.Path && !other.Closed {
+			e.after = other
+		}
+	}
+	for _, f := range a.rotated[e.Path] {
+		if !known && f.matched && f.hasRelation(kind, e.Path) && f.time().Before(since) {
+			since = f.time()
+		}
+	}
+	return since
+}
+
+// readUntil returns the latest modification time of an entry's files. An archive may have a later one than the log after it.
+func (a *fileMatcher) readUntil(e *fileEntry) time.Time {
+	until := e.Modified
+	if e.Seen.Rotated == a.rotatedDigest(e.Path) {
+		for _, f := range a.rotated[e.Path] {
+			if f.time().After(until) && f.time().Before(a.taken) && tail.IsCopyName(f.path, e.Path, false) {
+				until = f.time()
+			}
+		}
+	}
+	return until
+}
