@@ -1,14 +1,19 @@
 package folder_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
@@ -60,5 +65,41 @@ func TestFollow_SendsOrReportsEachLogOfABacklog(t *testing.T) {
 				t.Errorf("after %q: stored %q with the messages %q; want %q and %d losses", steps, values, messages, kept, lost)
 			}
 		})
+	}
+}
+
+// java.util.logging writes to app.0.log, and renames it to app.1.log.
+func TestAWaitingLogThatGetsAnotherMatchingNameIsNoLoss(t *testing.T) {
+	out := new(fullJournal)
+	out.notes = make(map[string][]byte)
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{T: t, dir: t.TempDir(), state: t.TempDir()}
+		config := folder.Config{
+			Patterns: []string{s.path("*.log")}, Dir: s.state, Started: time.Now(), Follow: true, Input: &input.Options{},
+			RecordBytesMax: 100, Output: out, Notify: out.notify, Recover: func() {},
+		}
+		s.addNow("app.0.log", "1\n")
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		free := out.fill()
+		running.Go(func() { folder.Run(ctx, config) })
+		time.Sleep(3 * time.Second)
+		s.rename("app.0.log", "app.1.log")
+		s.addLater("app.0.log", "2\n")
+		time.Sleep(3 * time.Second)
+		cancel()
+		free()
+		running.Wait()
+
+		s.rename("app.1.log", "app.2.log")
+		s.rename("app.0.log", "app.1.log")
+		s.addLater("app.0.log", "3\n")
+		config.ExitAtEnd = true
+		_, err := folder.Run(t.Context(), config)
+		s.must(err)
+	})
+	slices.Sort(out.values) // the files have no order
+	if strings.Join(out.values, " ") != "1 2 3" || strings.Contains(strings.Join(out.messages, "\n"), "not sent") {
+		t.Errorf("stored %q with the messages %q", out.values, out.messages)
 	}
 }
