@@ -70,7 +70,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 		_, bad := errors.AsType[*input.BadInputError](err)
 		_, unreadable := errors.AsType[*text.ReadError](err)
 		if e.Stopped = bad; bad {
-			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq continues; do not edit a file that was sent in part", err)
+			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq continues%s", err, e.resendCaveat())
 		}
 		s.failFile(err, bad || errors.Is(err, errNoteTooLong) || unreadable && !errors.As(err, new(*fs.PathError)))
 	}
@@ -84,4 +84,12 @@ func (s *readSession) failFile(err error, byText bool) {
 		e.tried, e.retry = s.observed, time.Now().Add(s.lingerTime())
 	}
 	s.notifyOnce(e.failure)
+}
+
+// resendCaveat qualifies the advice of a parser, which does not know that the earlier lines are stored.
+func (e *fileEntry) resendCaveat() string {
+	if e.Lines == 0 {
+		return ""
+	}
+	return "; its earlier lines are sent, and a corrected file or another syntax can only be sent from the beginning"
 }

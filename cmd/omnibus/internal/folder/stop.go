@@ -14,12 +14,14 @@ func (r *runner) reportUnreadFiles() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := &fileMatcher{runner: r, folderSnapshot: r.view}
-	var paths []string
+	var paths, removed []string
 	for _, e := range r.entries {
 		if e.isFreeSlot() || e.dormant || e.Closed || e.failure != "" || e.isAtPath() && e.Seen == e.now && !e.wake {
 			continue
 		}
-		if r.recordGrowth(e); e.hasUnreadLines() || slices.ContainsFunc(r.view.rotated[e.Path], func(f *file) bool {
+		if r.recordGrowth(e); e.hasUnreadDeletedFile() {
+			removed = append(removed, e.Path)
+		} else if e.hasUnreadLines() || slices.ContainsFunc(r.view.rotated[e.Path], func(f *file) bool {
 			return f.time().After(e.Modified) && r.byPath[f.path] == nil && a.isUnread(f, e.Path)
 		}) {
 			paths = append(paths, e.Path)
@@ -33,6 +35,19 @@ func (r *runner) reportUnreadFiles() {
 	if len(paths) > 0 {
 		r.Notify(fmt.Sprintf("files with unread lines are left for the next run: found %d, such as %s", len(paths), slices.Min(paths)))
 	}
+	if len(removed) > 0 {
+		r.Notify(fmt.Sprintf("deleted files have unread lines, which the next run can only send from an archive or a copy: found %d, such as %s",
+			len(removed), slices.Min(removed)))
+	}
+}
+
+// hasUnreadDeletedFile reports whether the entry's file has unread text, and exists only while it is open.
+func (e *fileEntry) hasUnreadDeletedFile() bool {
+	if e.held == nil {
+		return false
+	}
+	held, exists := statOpenFile(e.held)
+	return !exists && (e.Pending || e.showsUnreadText(held))
 }
 
 // hasUnreadLines checks the entry's file, even if that is deleted, and a later one at its path.

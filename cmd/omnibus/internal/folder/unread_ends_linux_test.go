@@ -44,3 +44,17 @@ func TestFollow_ReportsAWaitingFileThatLosesItsEnd(t *testing.T) {
 		})
 	}
 }
+
+func TestStop_DoesNotLeaveADeletedFileToTheNextRun(t *testing.T) {
+	_, messages := followSimulated(t, func(s *site, free func()) {
+		s.add("a.txt", "blocked\n")
+		s.add("b.txt", "unread\n")
+		time.Sleep(2 * time.Second)
+		s.remove("b.txt")
+		time.Sleep(time.Minute)
+		free()
+	})
+	if !strings.Contains(messages, "deleted files have unread lines") || strings.Contains(messages, "left for the next run") {
+		t.Errorf("got the messages %q", messages)
+	}
+}
