@@ -233,3 +233,20 @@ func TestLogs_NameTheEarlierFileOfANewLog(t *testing.T) {
 		})
 	}
 }
+
+func TestLogs_NameTheRotatedFileOfALogThatWasNeverSeen(t *testing.T) {
+	for _, name := range []string{"b-access-20260131.log", "b-access.1.log", "b-access.Mon.log", "b-access-2026-01-31.log.gz", "archive/b-access-20260131.log.gz"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("a-access.log", "a1\n")
+			s.send("*-access.log")
+			text := "b1\n"
+			if filepath.Ext(name) == ".gz" {
+				text = gzipped(text)
+			}
+			s.addNow(name, text)
+			s.addNow("b-access-denied.log", "another log\n")
+			s.warns(s.path(name)+" may have lines of "+s.path("b-access.log"), "*-access.log")
+		})
+	}
+}

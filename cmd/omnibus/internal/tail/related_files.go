@@ -230,10 +230,8 @@ func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string)
 				(hasOnlyRotationWords(strings.Replace(rest, filepath.Ext(log), "", 1)) || strings.HasSuffix(rest, ".txt") && IsBackupName(name, log)) {
 				return s.Logs[log]
 			}
-			// In any other folder, the name must show a rotation.
-			if unseen == "" && i == 0 && isSeparated(rest) && (own || (rest != "" || compressed) && hasOnlyRotationWords(rest)) &&
-				s.Selects(s.prefix+part) {
-				unseen = s.prefix + part
+			if unseen == "" && i == 0 && isSeparated(rest) {
+				unseen = s.unseenLog(part, rest, compressed, own)
 			}
 		}
 		if !hasOnlyRotationWords(name[first.from:first.to]) {
@@ -249,6 +247,19 @@ func (s *relatedSearch) logOf(name string, compressed, own bool) (unseen string)
 		}
 	}
 	return cmp.Or(unseen, s.logOfOtherRestart(name))
+}
+
+// unseenLog is logOf for the logs that would be sent, but are not known. The file's name is part followed by rest.
+func (s *relatedSearch) unseenLog(part, rest string, compressed, own bool) string {
+	// In any other folder, the name must show a rotation.
+	if (own || (rest != "" || compressed) && hasOnlyRotationWords(rest)) && s.Selects(s.prefix+part) {
+		return s.prefix + part
+	}
+	ending := filepath.Ext(rest)
+	if infix := strings.TrimSuffix(rest, ending); own && infix != "" && hasOnlyRotationWords(infix) && s.Selects(s.prefix+part+ending) {
+		return s.prefix + part + ending
+	}
+	return ""
 }
 
 func (s *relatedSearch) isSelectedLog(path string) bool {
