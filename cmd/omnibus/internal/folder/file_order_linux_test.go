@@ -91,3 +91,11 @@ func TestOrder_WarnsOfEqualTimesIfANumberPrecedesTheTimeInTheNames(t *testing.T)
 	}
 	s.warns("o-900-20260131-1200.txt is sent after", "", "--fixed-key", "k")
 }
+
+func TestOrder_WarnsIfOnlyTimesReverseTheNumbersOfRotatedFiles(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log.1", "2\n")
+	s.add("app.log.2", "1\n") // it was edited after the last rotation
+	s.add("app.log", "3\n")
+	s.warns(s.path("app.log.1")+" is sent first because of its modification time", "", "--path-key")
+}

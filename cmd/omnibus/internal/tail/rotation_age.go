@@ -248,8 +248,8 @@ func EqualTimesMessage(name, previous string) string {
 	return fmt.Sprintf("%s is sent after %s, which has the same modification time: if it was written first, their records are out of order", name, previous)
 }
 
-// reportOrderByTimes warns if no text is known that would show the order of the rotated files, and only modification times from
-// after their rotation put them in an unusual one, or their times are equal. first is the file that is read first.
+// reportOrderByTimes warns if no text is known that would show the order of the rotated files, and only their modification times
+// put them in an unusual one, or these are equal. first is the file that is read first.
 func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {
 	ordered := saved.Untimed || saved.Length > 0 && !first.guessed || len(saved.Older) > 0
 	if ordered || first.name == f.Path {
@@ -258,9 +258,6 @@ func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {
 	list := f.namedLike(first.name, f.silentCopy().listRotated())
 	if saved.Bytes == 0 || first.guessed || saved.Since.Equal(first.info.ModTime()) { // otherwise it was identified as the log
 		f.reportEqualTimes(list, first)
-	}
-	if !first.info.ModTime().After(creationTime(f.Path)) {
-		return
 	}
 	for usual := range f.candidateOrders(list) {
 		if !sameFiles(usual, list) {
