@@ -2,9 +2,11 @@ package tail
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 
@@ -40,7 +42,8 @@ func ReportOtherOwner(logs []string, notify func(string)) {
 // ReportMissingOlddir warns if olddir is set and does not exist.
 func ReportMissingOlddir(olddir string, notify func(string)) {
 	if _, err := os.Stat(olddir); olddir != "" && os.IsNotExist(err) {
-		notify(fmt.Sprintf("--olddir %s does not exist yet: if it is misspelt, rotated files are not found; otherwise create it", olddir))
+		absolute, _ := filepath.Abs(olddir) // logrotate's olddir is relative to the log
+		notify(fmt.Sprintf("--olddir %s does not exist yet: if that is the wrong path, rotated files are not found; otherwise create it", cmp.Or(absolute, olddir)))
 	}
 }
 

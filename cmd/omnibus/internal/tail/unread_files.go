@@ -27,7 +27,7 @@ func (f *Follower) reportUnreadFiles(next foundFile) {
 	defer func(unsure error) { f.searchErr = unsure }(f.searchErr)
 	if names := f.confirmMissingFiles(func() string { return strings.Join(find(next), " ") }); names != "" {
 		f.Notify(fmt.Sprintf("these files look like rotated logs from before %s, but are not sent, because of their name, folder or format, or "+
-			"because they are links or damaged; if they belong to the log, send them in a separate run, without --follow and --resume: %s", next.name, names))
+			"because they are links or damaged; if they belong to the log, send the lines that the topic lacks in a separate run, without --follow and --resume: %s", next.name, names))
 	}
 }
 
