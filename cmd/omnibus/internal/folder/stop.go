@@ -20,7 +20,7 @@ func (r *runner) reportUnreadFiles() {
 			continue
 		}
 		if r.recordGrowth(e); e.hasUnreadDeletedFile() {
-			removed = append(removed, e.Path)
+			removed, e.Pending, r.changes = append(removed, e.Path), true, r.changes+1 // the next run finds the lines, or reports the loss
 		} else if e.hasUnreadLines() || slices.ContainsFunc(r.view.rotated[e.Path], func(f *file) bool {
 			return f.time().After(e.Modified) && r.byPath[f.path] == nil && a.isUnread(f, e.Path)
 		}) {

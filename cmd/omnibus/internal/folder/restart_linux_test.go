@@ -49,3 +49,26 @@ func TestCrash_ADeletedFileThatWasSentIsNoLoss(t *testing.T) {
 		})
 	}
 }
+
+func TestStop_TheNextRunReportsTheUnreadLinesOfADeletedFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, out := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now().Add(-time.Minute)}, new(lastNote)
+		config := folder.Config{
+			Patterns: []string{s.dir}, Dir: s.state, Started: s.clock, Follow: true,
+			Input: &input.Options{}, RecordBytesMax: 100, Output: out, Notify: out.notify, Recover: func() {},
+		}
+		s.add("a.txt", "1\n")
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(30*time.Second+time.Microsecond, func() {
+			defer cancel()
+			s.add("a.txt", "2\n")
+			s.remove("a.txt")
+		})
+		_, err := folder.Run(ctx, config)
+		s.must(err)
+		config.ExitAtEnd = true
+		if result, err := folder.Run(t.Context(), config); err != nil || len(result.Missing) != 1 || result.Missing[0].FromLine != 2 {
+			t.Errorf("got %+v, %v with the messages %q", result, err, out.messages)
+		}
+	})
+}
