@@ -2,35 +2,53 @@ package folder
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
 	"math"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// --from-end does not read the text that it skips until the file changes. It knows that text only by its beginning and its end.
+// A session reads the text that --from-end skips like any other, so that its checksum, encoding and column names are known. Until then
+// it is known only by its beginning and its end.
 
 // skipExistingText makes an entry begin at the end of its file's text.
 func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
 	if now, err := sysfile.Stat(f.path); err == nil && tail.Inode(now) == e.Part.Inode && (f.isReplacedBy(now, e.Part.Born) || now.Size() < f.Size) {
 		return // it was rotated since the snapshot, so the entry's file has only new text
 	}
-	switch e.From, e.Seen = f.Size, e.now; {
+	if err := checkReadable(f.path); err != nil && f.Size > 0 { // it may have other text by the time it can be read
+		a.Notify(fmt.Sprintf("--from-end cannot skip the text of a file that it cannot read, and sends all of it as soon as it can: %v", err))
+		return
+	}
+	switch e.From, e.Seen = f.Size, e.now.unverified(); {
 	case e.Compressed:
 		e.From = math.MaxInt64
 	case !a.Once && endsWithNULs(f.path):
-		e.From, e.Seen = tail.TextEnd(f.path, f.Size), e.now.unverified()
+		e.From = tail.TextEnd(f.path, f.Size)
 	}
 	e.FromCRC = checksumBefore(f.path, e.From)
+}
+
+// checkReadable returns the error of opening a file, unless that is gone.
+func checkReadable(path string) error {
+	file, err := sysfile.Open(path)
+	if err == nil {
+		file.Close()
+	} else if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 // reportSkippedText must be called after the first scan. Earlier runs may have failed, or their state may be gone.
 func (r *runner) reportSkippedText() {
 	var bytes int64
-	for _, f := range r.view.matched {
-		bytes += f.Size
+	for _, e := range r.byPath {
+		bytes += e.Seen.Size
 	}
 	if r.FromEnd && bytes > 0 {
 		r.Notify(fmt.Sprintf("%s knows no earlier run, so --from-end skips the %d bytes that the files have now", r.Dir, bytes))

@@ -417,7 +417,7 @@ func TestReports_TheDecompressedFormOfASkippedFile(t *testing.T) {
 	s.warns("--from-end skips", "*", "--from-end")
 	s.remove("app.log.1.gz")
 	s.add("app.log.1", "old\n")
-	s.warns("which --from-end has skipped", "*", "--from-end")
+	s.warns("is sent from its beginning", "*", "--from-end")
 }
 
 func TestReports_ALogThatWasRenamedAndCompressed(t *testing.T) {
