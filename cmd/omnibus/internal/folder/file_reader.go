@@ -116,7 +116,7 @@ func (r *fileReader) handleReadResult(record *omnibus.Record, err error) error {
 	}
 	if r.isUnsent(record.Tag, record.Key, record.Value) {
 		if record.Tag == r.at.Unended.Line {
-			r.notifyOnce(fmt.Sprintf("the last record of %s was sent without its end, and has grown since: it is sent again, with the rest", r.at.Path))
+			r.notifyOnce(fmt.Sprintf("the last record of %s had no end when it was read, and has grown since: it is sent whole, even if a part was sent before", r.at.Path))
 		}
 		record.Topic = r.Topic
 		r.parsing.add(record, r.lines, r.at.Unended)
@@ -153,7 +153,7 @@ func (r *fileReader) isUnsent(tag uint64, key, value []byte) bool {
 // skipRecord moves past the record that was returned last.
 func (r *fileReader) skipRecord(tag uint64, key, value []byte) {
 	r.lines, r.at.Unended, r.joining = r.records.LastTag(), unterminatedRecord{}, time.Time{}
-	if r.records.UnterminatedLineTag() == 0 && r.Input.Format != "raw" {
+	if r.records.UnterminatedLineTag() == 0 && !r.records.IsRowUnclosed() && r.Input.Format != "raw" {
 		return
 	}
 	r.at.Unended = unterminatedRecord{tag, r.checksum(key, value)}
@@ -227,6 +227,9 @@ func (r *fileReader) onIdle(ctx context.Context) (joining bool, err error) {
 	if r.records.HasPendingMultiline() && quiet < cmp.Or(r.Input.RecordTimeout, input.RecordTimeoutDefault) {
 		r.checkGrowingRecord()
 		return true, nil
+	}
+	if line := r.records.OpenLongRow(); line > 0 {
+		r.notifyOnce(fmt.Sprintf("the row at %s:%d is too long, and has an unclosed quote: all later lines are skipped until a closing one", r.at.Path, line))
 	}
 	r.unreportedLine = !r.final && r.records.HasPartialLine() && r.at.From == 0 && r.at.Unended.Line == 0
 	if waited := r.trackPartialRecord(); r.unreportedLine && (quiet > lingerMin-2*scanIntervalFinite || waited > partialRecordMax) {

@@ -107,7 +107,7 @@ func TestSpool_SendsALastLineAgainOnlyIfItHasGrown(t *testing.T) {
 	s.send("")
 	s.add("a", "\na3\n")
 	s.add("b", "2\n")
-	s.warns("was sent without its end", "")
+	s.warns("had no end when it was read", "")
 	s.has("a1 a2 a3", "b1 b b2")
 }
 

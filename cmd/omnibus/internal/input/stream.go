@@ -60,6 +60,20 @@ func (r *Reader) HasPartialRow() bool {
 	return ok && tables.rows.HasPartialRow()
 }
 
+// IsRowUnclosed reports whether the last piece is a table's row without its closing quote, so that it may continue when the file grows.
+func (r *Reader) IsRowUnclosed() bool {
+	tables, ok := r.parser.(*csvParser)
+	return ok && tables.rows.IsRowUnclosed()
+}
+
+// OpenLongRow is table.Reader.OpenLongRow, or 0 for other formats. Only a Stream's Read may call it.
+func (r *Reader) OpenLongRow() uint64 {
+	if tables, ok := r.parser.(*csvParser); ok {
+		return tables.rows.OpenLongRow()
+	}
+	return 0
+}
+
 // HasPendingMultiline reports whether a record of --record-start waits for further lines.
 func (r *Reader) HasPendingMultiline() bool { return r.joiner != nil && r.joiner.hasPending() }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -16,6 +17,17 @@ var errQuoteDeadline = errors.New("the quote is still open")
 
 // HasPartialRow reports whether Next is waiting for a line that closes a quote.
 func (r *Reader) HasPartialRow() bool { return r.joining }
+
+// IsRowUnclosed reports whether the last row has ended with the input, within quotes.
+func (r *Reader) IsRowUnclosed() bool { return r.ahead != nil && errors.Is(r.ahead.err, io.EOF) }
+
+// OpenLongRow returns the Seq of a row that is too long, while Next skips lines up to its closing quote. Otherwise it returns 0.
+func (r *Reader) OpenLongRow() uint64 {
+	if r.long.open && r.long.last > r.long.first {
+		return r.long.first
+	}
+	return 0
+}
 
 // nextInQuotes returns the next line of the current row.
 func (r *Reader) nextInQuotes(ctx context.Context) (text.Line, error) {
