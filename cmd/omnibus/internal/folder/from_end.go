@@ -2,11 +2,13 @@ package folder
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"math"
+	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -20,7 +22,11 @@ func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
 	if now, err := sysfile.Stat(f.path); err == nil && tail.Inode(now) == e.Part.Inode && (f.isReplacedBy(now, e.Part.Born) || now.Size() < f.Size) {
 		return // it was rotated since the snapshot, so the entry's file has only new text
 	}
-	if err := checkReadable(f.path); err != nil && f.Size > 0 { // it may have other text by the time it can be read
+	if f.Size == 0 {
+		e.Seen = e.now
+		return
+	}
+	if err := checkReadable(f.path); err != nil { // it may have other text by the time it can be read
 		a.Notify(fmt.Sprintf("--from-end cannot skip the text of a file that it cannot read, and sends all of it as soon as it can: %v", err))
 		return
 	}
@@ -45,12 +51,13 @@ func checkReadable(path string) error {
 }
 
 // reportSkippedText must be called after the first scan. Earlier runs may have failed, or their state may be gone.
-func (r *runner) reportSkippedText() {
+func (r *runner) reportSkippedText(ctx context.Context) {
 	var bytes int64
 	for _, e := range r.byPath {
 		bytes += e.Seen.Size
 	}
 	if r.FromEnd && bytes > 0 {
+		r.save(ctx) // so that no later run skips what is written after the message; the loop reports an error
 		r.Notify(fmt.Sprintf("%s knows no earlier run, so --from-end skips the %d bytes that the files have now", r.Dir, bytes))
 	}
 }
@@ -84,7 +91,9 @@ func (s *readSession) reportChangedSkippedText() {
 
 // reportUnskippedFile warns once per run of a new file that existed at the first start. It did not match then, or could not be listed.
 func (a *fileMatcher) reportUnskippedFile(f *file) {
-	if a.FromEnd && !a.reportedUnskipped && f.Size > 0 && cmp.Or(sysfile.CreationTime(f.path), f.time()).Before(a.since) {
+	isPredecessor := func(e *fileEntry) bool { return e.Path == f.path && !e.isAtPath() }
+	if a.FromEnd && !a.reportedUnskipped && f.Size > 0 && cmp.Or(sysfile.CreationTime(f.path), f.time()).Before(a.since) &&
+		!slices.ContainsFunc(a.family[f.path], isPredecessor) {
 		a.reportedUnskipped = true
 		a.Notify(fmt.Sprintf("--from-end applies only to the files that the first run found: older ones like %s are sent from their beginning", f.path))
 	}

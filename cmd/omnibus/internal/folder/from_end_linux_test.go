@@ -94,3 +94,17 @@ func TestFromEnd_WarnsOfOldFilesThatTheFirstRunDidNotFind(t *testing.T) {
 	s.warns("a.log are sent from their beginning", "*.log", "--from-end")
 	s.has("a1", "b1")
 }
+
+func TestFromEnd_SkipsAnEmptyFileAndOneFromTheFuture(t *testing.T) {
+	s := newSite(t)
+	s.add("empty.bin", "")
+	s.send("*.bin", "--from-end", "--format", "raw")
+	s.state = t.TempDir()
+	s.add("app.log", "")
+	s.clock = time.Now().Add(48 * time.Hour)
+	s.add("app.log.1", "old\n")
+	s.run("*.log", "--from-end")
+	s.addNow("app.log", "new\n")
+	s.run("*.log", "--from-end")
+	s.has("new")
+}

@@ -141,7 +141,7 @@ func (a *fileMatcher) oldestFileModifiedSince(log string, since time.Time) (tail
 // rotatedFilesCutoff returns the time from which the rotated files of a new log are sent, and makes it wait for the path's previous file.
 func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 	if a.fromEnd {
-		return time.Now().Add(time.Hour)
+		return time.Now().AddDate(100, 0, 0) // a clock may have been wrong
 	}
 	since, known, kind := a.since, false, tail.Infixed
 	if a.hasSuffixRotatedFile(e.Path) {

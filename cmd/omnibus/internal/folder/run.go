@@ -142,7 +142,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		r.reportEarlierJournal()
 		r.reportOldFiles()
 		r.reportOtherOwner()
-		r.reportSkippedText()
+		r.reportSkippedText(ctx)
 	}
 	r.loop(reading)
 	if err = context.Cause(reading); err == context.Cause(ctx) {
