@@ -156,7 +156,7 @@ func TestFormats_ContinueInEachFile(t *testing.T) {
 				s.add("file", c.first)
 				s.send("", strings.Fields(c.flags+how)...)
 				if s.add("file", c.more); name == "raw" {
-					s.warns("it is sent again", "", strings.Fields(c.flags+how)...)
+					s.warns("it is sent whole", "", strings.Fields(c.flags+how)...)
 				} else {
 					s.send("", strings.Fields(c.flags+how)...)
 				}
