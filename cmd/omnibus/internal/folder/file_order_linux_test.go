@@ -99,3 +99,27 @@ func TestOrder_WarnsIfOnlyTimesReverseTheNumbersOfRotatedFiles(t *testing.T) {
 	s.add("app.log", "3\n")
 	s.warns(s.path("app.log.1")+" is sent first because of its modification time", "", "--path-key")
 }
+
+func TestOrder_WarnsIfARotatedFileOvertakesAnOlderOne(t *testing.T) {
+	for log, rotated := range map[string]string{
+		"orders.txt": "orders.txt.1", "sales.txt": "sales-20260131.txt", "stock.txt": "stock.txt.1.gz", "app-2026-01-31.log": "app-2026-01-31.log.1",
+	} {
+		t.Run(log[:3], func(t *testing.T) { // the folder's name must not have the date
+			s := newSite(t)
+			s.addNow(log, "0\n")
+			s.run("", "--fixed-key", "k")
+			s.addLater("import.txt", "1\n")
+			s.addLater(log, "2\n")
+			if strings.HasSuffix(rotated, ".gz") {
+				s.compress(log, rotated)
+			} else {
+				s.rename(log, rotated)
+			}
+			s.addLater(log, "")
+			result := s.run("", "--fixed-key", "k")
+			if got := strings.Join(s.values(), " "); got != "0 1 2" && (got != "0 2 1" || !strings.Contains(result.Err, "may be out of order")) {
+				t.Errorf("the topic has %s: %+v", got, result)
+			}
+		})
+	}
+}

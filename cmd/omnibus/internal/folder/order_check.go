@@ -11,6 +11,7 @@ import (
 // orderCheck checks the result of ordering files, whatever has gone wrong: no file is sent after one that was begun after it had ended.
 type orderCheck struct {
 	begun, modified   turnKey   // the greatest of the sent files
+	rotated           turnKey   // the greatest of those that were sent after their rotation, and so not by their own time
 	reported, guessed time.Time // of the last warnings
 	names             lastNames
 }
@@ -49,6 +50,9 @@ func (c *orderCheck) findNewer(at *progress) string {
 	}
 	if key.time < c.begun.time {
 		return c.begun.path
+	}
+	if key.time < c.rotated.time && key.path != c.rotated.path && !hasEarlierTime(c.rotated.path, key.path) {
+		return c.rotated.path
 	}
 	return ""
 }
@@ -102,6 +106,9 @@ func (r *fileReader) checkOrder() {
 	if c.isGuess(&r.at) && time.Since(c.reported) > reportInterval && time.Since(c.guessed) > reportInterval {
 		c.guessed = time.Now()
 		r.Notify(tail.EqualTimesMessage(r.at.Path, c.modified.path))
+	}
+	if key := (turnKey{r.at.Modified.UnixNano(), r.at.Path}); r.follower != nil && r.at.Part.Inode != r.observed.Inode && key.compare(c.rotated) > 0 {
+		c.rotated = key
 	}
 	isLog := r.follower != nil || tail.HasLogName(r.at.Path)
 	if info != nil && !(isLog && tail.HasCompressedName(info.Name())) { // that may have the time of its compression
