@@ -54,3 +54,16 @@ func TestSpool_ASentZipFileMayBeDeleted(t *testing.T) {
 	s.send("")
 	s.has("1")
 }
+
+func TestSpool_NamesAFileThatIsRenamedLikeOneThatHasGrown(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "a1\n")
+	s.send("", "--exclude", "*.done")
+	s.add("a.txt", "a2\n")
+	s.add("b.txt", "b1\n")
+	s.rename("a.txt", "a.txt.done")
+	s.rename("b.txt", "b.txt.done")
+	if result := s.run("", "--exclude", "*.done"); !strings.Contains(result.Err, s.path("b.txt.done")+" may have lines") {
+		t.Errorf("%+v", result)
+	}
+}

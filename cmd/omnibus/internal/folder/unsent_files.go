@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A file that is rotated, compressed or moved may no longer match. This file has a tail.Inventory check that such files were read. It
@@ -154,7 +155,7 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 		}
 		add(filepath.Dir(e.Path)).Logs[filepath.Base(e.Path)] = e.Path
 		if !e.isAtPath() || v.matched[e.Path] == nil {
-			add(filepath.Dir(e.Path)).Removed[e.Modified.UnixMicro()] = filepath.Base(e.Path)
+			add(filepath.Dir(e.Path)).Removed[e.latestModified().UnixMicro()] = filepath.Base(e.Path)
 		}
 		for _, target := range e.linkTargets() {
 			folder, name := tail.LinkTargetName(target)
@@ -165,6 +166,16 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 		}
 	}
 	return folders
+}
+
+// latestModified returns the modification time of the entry's file, which may have grown before it was renamed.
+func (e *fileEntry) latestModified() time.Time {
+	if e.renamed != "" {
+		if info, err := sysfile.Stat(filepath.Join(filepath.Dir(e.Path), e.renamed)); err == nil {
+			return info.ModTime()
+		}
+	}
+	return e.Modified
 }
 
 // compareRelatedFiles completes the check, if files are waiting for that.
