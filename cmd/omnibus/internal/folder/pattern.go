@@ -151,9 +151,32 @@ func newPathSelector(c *Config) (s pathSelector, err error) {
 		}
 	}
 	for _, path := range append([]string{c.Dir}, c.Written...) {
-		s.own = append(s.own, s.absolute(path))
+		s.own = append(append(s.own, s.absolute(path)), s.spellings(s.absolute(path))...)
 	}
 	return s, nil
+}
+
+// spellings returns the other names that symbolic links give an absolute path within the roots of the patterns.
+func (s *pathSelector) spellings(path string) (names []string) {
+	for _, p := range s.patterns {
+		root := s.absolute(p.root)
+		if rest, err := filepath.Rel(resolveLinks(root), resolveLinks(path)); err == nil && filepath.IsLocal(rest) {
+			if name := filepath.Join(root, rest); name != path && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// resolveLinks returns an absolute path without symbolic links. Its end need not exist.
+func resolveLinks(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	} else if filepath.Dir(path) == path {
+		return path
+	}
+	return filepath.Join(resolveLinks(filepath.Dir(path)), filepath.Base(path))
 }
 
 func (s *pathSelector) absolute(path string) string {

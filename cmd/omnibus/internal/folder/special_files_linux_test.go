@@ -53,3 +53,14 @@ func TestLogs_TheCommandDoesNotSendItsAcknowledgements(t *testing.T) {
 	}
 	s.has("1")
 }
+
+func TestFiles_TheCommandsOwnFilesAreLeftOutUnderAnotherSpelling(t *testing.T) {
+	s := newSite(t)
+	s.add("in/a.json", "{\"k\":1}\nbad\n")
+	s.must(os.Symlink("in", s.path("link")))
+	s.state = s.path("in/state")
+	for range 2 {
+		s.run("link/**/*", "--key", ".k", "--on-bad-input", "dlq", "--dlq", s.path("in/bad"))
+	}
+	s.has(`{"k":1}`)
+}
