@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -17,6 +18,8 @@ type Output interface {
 	Store(ctx context.Context, path string, records []omnibus.Record, note omnibus.JournalNote) error
 	// Note is omnibus.Producer.Note.
 	Note(ctx context.Context, name string) (value []byte, found bool, err error)
+	// NoteCount is omnibus.Stats.JournalNotes.
+	NoteCount() int
 	// Sync waits until all that Store and Skip have got is on the disk.
 	Sync(ctx context.Context) error
 	// Skip gets bad input, unless Config.StopAtBadInput is set.
@@ -95,7 +98,7 @@ func (c *Config) checkInput(path string) error {
 	case err != nil: // opening it reports that
 	case info.Mode()&os.ModeNamedPipe != 0:
 		return fmt.Errorf("%s has become a named pipe, want a regular file: replace it, or use --exclude", path)
-	case os.SameFile(info, c.Acks):
+	case os.SameFile(info, c.Acks) || slices.ContainsFunc(c.Written, func(own string) bool { return sameFile(path, own) }):
 		return fmt.Errorf("%s is the command's own output: redirect that elsewhere, or use --exclude", path)
 	}
 	return nil

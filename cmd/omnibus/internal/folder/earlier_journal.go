@@ -20,11 +20,11 @@ func DefaultDir(root, topic string) string { return filepath.Join(root, ".omnibu
 
 // MatchingFiles returns the files that the patterns match now.
 func (c *Config) MatchingFiles() ([]string, error) {
-	selection, err := newPathSelector(c)
+	r, err := newRunner(*c)
 	if err != nil {
 		return nil, err
 	}
-	r := &runner{Config: *c, selection: selection}
+	r.Notify = func(string) {} // Run gives the warnings
 	return slices.Sorted(maps.Keys(r.takeSnapshot().matched)), nil
 }
 

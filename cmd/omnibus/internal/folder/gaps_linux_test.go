@@ -143,6 +143,8 @@ func (o *lastNote) Note(_ context.Context, name string) ([]byte, bool, error) {
 	return o.note.Value, name == o.note.Name, nil
 }
 
+func (o *lastNote) NoteCount() int { return min(len(o.note.Name), 1) }
+
 func TestAnEditJustBeforeASignalIsFoundByTheNextRun(t *testing.T) {
 	s, out := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now().Add(-time.Minute)}, new(lastNote)
 	config := folder.Config{

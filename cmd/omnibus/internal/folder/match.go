@@ -118,6 +118,9 @@ func (a *fileMatcher) updateFromSnapshot(e *fileEntry) {
 	if e.dormant || a.mayBeIncompleteFor(e.Path) {
 		return
 	}
+	if a.Follow && !e.Followed {
+		e.Followed, a.changes, a.urgent = true, a.changes+1, true
+	}
 	now, f := pathState{Rotated: a.rotatedDigest(e.Path)}, a.matched[e.Path]
 	if f != nil {
 		if now.fileStat, e.link = f.fileStat, f.link; f.fileStat != e.now.fileStat && f.fileStat != e.Seen.fileStat && e.Lines == 0 {

@@ -55,6 +55,8 @@ func (j *memoryJournal) Note(_ context.Context, name string) ([]byte, bool, erro
 	return value, found, nil
 }
 
+func (j *memoryJournal) NoteCount() int { return len(j.notes) }
+
 func (j *memoryJournal) Sync(context.Context) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -233,7 +233,7 @@ func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
 	moved, certain := tail.FindContinuation(s.config, s.at.Part, s.at.Modified)
 	updated := s.at.Pending && s.at.Part.Bytes > 0 && s.at.Part.BeginsFile(s.at.Path)
-	mayHaveGrown := s.Follow || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(&s.listings, s.at.Path, s.Olddir, s.at.Part)
+	mayHaveGrown := s.Follow || s.followed || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(&s.listings, s.at.Path, s.Olddir, s.at.Part)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if mayHaveGrown && !s.single {
@@ -295,7 +295,7 @@ func (r *runner) reportUnsavedRemovals() {
 func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 	switch seen := e.Seen; {
 	case e.running || e.single && !a.Once || seen.Inode == 0 || seen.Size > 0 || seen.Inode == e.now.Inode || seen.Rotated != e.now.Rotated:
-	case !a.Follow && !tail.MayBeActiveLog(e.Path, seen.time()):
+	case !e.Followed && !tail.MayBeActiveLog(e.Path, seen.time()):
 	case seen.Inode == e.Part.Inode && (e.held != nil || e.renamed != ""): // it will be read
 	case seen.Inode != e.Part.Inode && e.now.Inode != 0: // the follower reports it
 	case a.matchesInode(seen.Inode): // it is sent under its new name

@@ -108,23 +108,30 @@ type runner struct {
 	observedSince     time.Time // since when there were scans without a pause
 }
 
-// Run sends the files until ctx ends, or without Follow until they are sent. The error is one that concerns all files.
-func Run(ctx context.Context, config Config) (Result, error) {
-	r := &runner{
+// newRunner returns a runner that knows no file yet.
+func newRunner(config Config) (r *runner, err error) {
+	r = &runner{
 		Config: config, ended: make(chan struct{}, 1), matching: make(chan struct{}, 1),
 		byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool),
-		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()), writers: tail.FindWriters(),
+		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()),
 	}
 	r.descriptors, r.saving.at = r.limits.idle, time.Now()
 	r.scanned, r.observedSince = time.Now(), time.Now()
 	r.parsing.noted, r.reported.texts = make(map[string]time.Time), make(map[string]bool)
-	var err error
-	if r.selection, err = newPathSelector(&config); err != nil {
-		return Result{}, err
-	}
 	if r.Olddir != "" {
 		r.Olddir = filepath.Clean(r.Olddir)
 	}
+	r.selection, err = newPathSelector(&config)
+	return r, err
+}
+
+// Run sends the files until ctx ends, or without Follow until they are sent. The error is one that concerns all files.
+func Run(ctx context.Context, config Config) (Result, error) {
+	r, err := newRunner(config)
+	if err != nil {
+		return Result{}, err
+	}
+	r.writers = tail.FindWriters()
 	first, err := r.load(ctx)
 	if err != nil {
 		return Result{}, err

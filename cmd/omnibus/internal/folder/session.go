@@ -39,9 +39,9 @@ type readSession struct {
 	*runner
 	entry *fileEntry
 	// These are copies of the entry's fields.
-	gone, once, single, stopped bool
-	held                        *os.File
-	config                      tail.Config
+	gone, once, single, stopped, followed bool
+	held                                  *os.File
+	config                                tail.Config
 
 	at         progress  // of the file that is being read
 	observed   pathState // the state of the path at observedAt, before the last read
@@ -73,7 +73,7 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 	e.addVersionToBacklog()
 	r.reportLostEnd(e)
 	s := &readSession{
-		runner: r, entry: e, gone: !e.isAtPath(), once: r.isUnfollowable(e), single: e.single, stopped: e.Stopped, held: e.held,
+		runner: r, entry: e, gone: !e.isAtPath(), once: r.isUnfollowable(e), single: e.single, stopped: e.Stopped, followed: e.Followed, held: e.held,
 		config: r.tailConfig(e.Path, e.renamed), at: e.progress, observed: e.now, observedAt: time.Now(), active: e.now.time(),
 	}
 	s.config.Neighbors.ObservedSince = r.observedSince

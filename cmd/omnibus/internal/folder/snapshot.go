@@ -193,6 +193,10 @@ func hasTarget(link string) bool {
 // walk finds the folders whose files may match. Like a shell's, ** does not follow links.
 func (r *runner) walk(v *folderSnapshot, folder string, segments []string) {
 	entries := r.list(v, folder)
+	if isJournal(entries) {
+		v.errors[folder] = fmt.Errorf("%s has the journal of an omnibus command, so its files are not sent: add it to --exclude", folder)
+		return
+	}
 	if len(segments) == 1 {
 		if v.listings[folder] != nil {
 			v.segments[folder] = append(v.segments[folder], segments[0])

@@ -64,3 +64,41 @@ func TestFiles_TheCommandsOwnFilesAreLeftOutUnderAnotherSpelling(t *testing.T) {
 	}
 	s.has(`{"k":1}`)
 }
+
+func TestFiles_DeadLettersBehindAMatchingLinkAreRejected(t *testing.T) {
+	s := newSite(t)
+	s.add("in/a.json", "{\"k\":1}\nbad\n")
+	s.must(os.Mkdir(s.path("links"), 0o700))
+	s.must(os.Symlink("../in", s.path("links/in")))
+	flags := []string{"--key", ".k", "--on-bad-input", "dlq", "--dlq", s.path("in/bad")}
+	s.run("links/*/*", flags...)
+	if result := s.run("links/*/*", flags...); !strings.Contains(result.Err, "is the command's own output") || strings.Count(s.read("in/bad"), "\n") != 1 {
+		t.Errorf("%+v, and the dead letters are %q", result, s.read("in/bad"))
+	}
+}
+
+func TestFiles_TheJournalOfAnotherCommandIsNoInput(t *testing.T) {
+	s := newSite(t)
+	s.add("a.json", "1\n")
+	s.add("other/b.txt", "2\n")
+	own := s.state
+	s.state = s.path("state")
+	s.send("other/")
+	s.state = own
+	if result := s.run("**/*.json"); result.Code != cli.ExitBadInput || !strings.Contains(result.Err, "has the journal of an omnibus command") {
+		t.Errorf("%+v", result)
+	}
+	s.send("**/*.json", "--exclude", "state")
+	s.has("2 1")
+}
+
+func TestFiles_TheDefaultJournalAcceptsFilesThatGetAWarning(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	s.must(os.Link(s.path("a.txt"), s.path("b.txt")))
+	result := clitest.Command{}.Run(t.Context(), t, "produce", "t", s.dir, "-b", s.cluster.Brokers()[0], "--resume")
+	if result.Code != cli.ExitOK || strings.Count(result.Err, "b.txt") != 1 {
+		t.Errorf("%+v", result)
+	}
+	s.has("1")
+}

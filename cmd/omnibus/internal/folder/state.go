@@ -74,6 +74,8 @@ type savedFileState struct {
 	Grown unreadEnd `json:"grown,omitzero"`
 	// Compressed reports whether the file at Path is.
 	Compressed bool `json:"compressed,omitempty"`
+	// Followed reports whether a run with --follow has had the file, so that it is expected to grow.
+	Followed bool `json:"followed,omitempty"`
 	// Stopped reports whether reading stopped at bad input.
 	Stopped bool `json:"stopped,omitempty"`
 	// Gone is when the file was found to be no longer at Path. Closed is set once its remaining text was sent or reported.
@@ -150,6 +152,14 @@ func HasState(dir string) bool {
 	return err == nil
 }
 
+// isJournal reports whether a folder's entries are those of Config.Dir.
+func isJournal(entries []os.DirEntry) bool {
+	has := func(name string) bool {
+		return slices.ContainsFunc(entries, func(entry os.DirEntry) bool { return entry.Name() == name })
+	}
+	return has("journal.lock") && has(stateName)
+}
+
 func journalNoteName(index int) string { return "file/" + strconv.Itoa(index) }
 
 // readState returns the state without the notes, or nil before the first run.
@@ -188,8 +198,8 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	if first = s == nil; first {
 		s = &state{Since: r.Started}
 	}
-	rewound := false
-	for i := range filesMax { // all of them, because the file may be an older copy
+	rewound, unread := false, r.Output.NoteCount()
+	for i := 0; i < len(s.Slots) || unread > 0 && i < filesMax; i++ { // the file may be an older copy
 		value, found, err := r.Output.Note(ctx, journalNoteName(i))
 		if err != nil {
 			return false, err
@@ -199,6 +209,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		}
 		var note progress
 		if found {
+			unread--
 			if err := json.Unmarshal(value, &note); err != nil {
 				return false, fmt.Errorf("%s: the note %s is damaged: %w", r.Dir, journalNoteName(i), err)
 			}

@@ -145,6 +145,16 @@ func TestLogs_WarnIfALogIsRemovedAfterItsFirstRun(t *testing.T) {
 	}
 }
 
+func TestFiles_ARunWithoutFollowWarnsIfAFollowedFileIsRemoved(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "a1\n")
+	s.add("b.txt", "b1\n")
+	s.send("", catchUp...)
+	s.send("")
+	s.remove("a.txt")
+	s.warns("a.txt was removed after it was last read", "")
+}
+
 func TestLogs_NameAnExcludedArchiveOfUnreadText(t *testing.T) {
 	s := newSite(t)
 	s.add("app.log", "a1\n")

@@ -269,6 +269,9 @@ func (r *folderRun) Note(ctx context.Context, name string) ([]byte, bool, error)
 	return r.producer.Note(ctx, name)
 }
 
+// NoteCount implements folder.Output.
+func (r *folderRun) NoteCount() int { return int(r.producer.Stats().JournalNotes) }
+
 // Sync implements folder.Output.
 func (r *folderRun) Sync(ctx context.Context) error {
 	if last := r.last.Load(); last != nil {
