@@ -36,3 +36,21 @@ func TestKeys_AnArchivePrecedesTheLogThatIsBeingWritten(t *testing.T) {
 		})
 	}
 }
+
+func TestKeys_ALogFollowsItsDatedFilesInASubfolder(t *testing.T) {
+	s := newSite(t)
+	var want strings.Builder
+	for _, name := range []string{"archive/app-2026-12-01", "archive/app-2026-12-02", "archive/app-2026-12-03", "app"} {
+		s.add(name+".log", numbered(name))
+		want.WriteString(numbered(name))
+	}
+	s.send("**/*.log", "-k", "k")
+	s.has(want.String())
+}
+
+func TestKeys_WarnIfALogOvertakesAFileWithTheNameOfItsArchive(t *testing.T) {
+	s := newSite(t)
+	s.add("x/app.1.log.gz", gzipped("1\n"))
+	s.add("app.log", "2\n")
+	s.warns("app.1.log.gz is sent after", "**", "-k", "k")
+}

@@ -15,6 +15,11 @@ import (
 func (a *fileMatcher) orderNewFiles() {
 	for path, family := range a.family {
 		log := a.byPath[path]
+		for _, f := range a.rotated[path] {
+			if e := a.byPath[f.path]; e != nil && filepath.Dir(f.path) != filepath.Dir(path) { // a family has only one folder
+				family = append(slices.Clip(family), e)
+			}
+		}
 		if len(family) < 2 || log != nil && (log.unblocksSuccessors() || log.single) {
 			continue
 		}

@@ -25,12 +25,17 @@ func (c *orderCheck) record(at *progress) {
 	if key.compare(c.modified) > 0 {
 		c.modified = key
 	}
-	if !at.Part.Born.IsZero() {
-		key.time = min(key.time, at.Part.Born.UnixNano())
-	}
-	if key.compare(c.begun) > 0 {
+	if key.time = at.begunBy().UnixNano(); key.compare(c.begun) > 0 {
 		c.begun = key
 	}
+}
+
+// begunBy returns the earliest time at which the file is known to have existed.
+func (p *progress) begunBy() time.Time {
+	if born := p.Part.Born; !born.IsZero() && born.Before(p.Modified) {
+		return born
+	}
+	return p.Modified
 }
 
 // findNewer returns the path of a sent file that should have followed one, or "". A new file with an equal or future time is
@@ -87,6 +92,19 @@ func (r *runner) orderCheckFor(e *fileEntry) *orderCheck {
 	return new(orderCheck)
 }
 
+// findNewerLog returns the path of a log that was sent before a separate, older file with the name of its rotated one, or "". Such a
+// log takes no turns, so no orderCheck has it.
+func (r *runner) findNewerLog(at *progress) string {
+	if f := r.view.matched[at.Path]; f != nil && at.Lines == 0 && r.Ordered {
+		for _, o := range f.origins {
+			if log := r.byPath[o.log]; log != nil && log.Lines > 0 && at.Modified.Before(log.begunBy()) {
+				return o.log
+			}
+		}
+	}
+	return ""
+}
+
 // checkOrder must be called before records with keys are stored. A rotated log has no order among other logs.
 func (r *fileReader) checkOrder() {
 	info := r.file.Position().Info
@@ -95,7 +113,10 @@ func (r *fileReader) checkOrder() {
 	c := r.orderCheck
 	newer := c.findNewer(&r.at)
 	separate := r.observed.Rotated != 0 && tail.HasLogName(r.at.Path) && tail.HasLogName(newer) && withoutDate(newer) != withoutDate(r.at.Path)
-	if newer != "" && !separate && time.Since(c.reported) > reportInterval {
+	if newer == "" || separate {
+		newer = r.findNewerLog(&r.at)
+	}
+	if newer != "" && time.Since(c.reported) > reportInterval {
 		c.reported = time.Now()
 		if newer == r.at.Path {
 			newer = "another file of this log"
