@@ -3,6 +3,7 @@ package folder
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"time"
@@ -37,8 +38,8 @@ type Config struct {
 	Acks os.FileInfo
 	// Started is when the command began.
 	Started time.Time
-	// Fixed has the settings that must be the same in each run, by name.
-	Fixed map[string]string
+	// Fixed has the settings that must be the same in each run, by name. Syntax has those that decide where a line or a field ends.
+	Fixed, Syntax map[string]string
 	// Follow, ExitAtEnd, Olddir, FromEnd, PathKey and PathHeader are the flags of these names.
 	Follow, ExitAtEnd, FromEnd, PathKey bool
 	Olddir, PathHeader                  string
@@ -66,6 +67,14 @@ type Config struct {
 }
 
 func (c *Config) runsForever() bool { return c.Follow && !c.ExitAtEnd }
+
+// settings returns both Fixed and Syntax.
+func (c *Config) settings() map[string]string {
+	all := make(map[string]string)
+	maps.Copy(all, c.Fixed)
+	maps.Copy(all, c.Syntax)
+	return all
+}
 
 // TopicSetting is the key of the topic in Config.Fixed.
 const TopicSetting = "the topic"

@@ -44,8 +44,8 @@ func (c *Config) EarlierFiles(from string) []tail.RelatedFile {
 
 // MatchesJournal reports whether dir is a journal with these settings, and the patterns match the name of one of its files.
 func (c *Config) MatchesJournal(dir string) bool {
-	s, _ := readState(&Config{Dir: dir, Fixed: c.Fixed})
-	if s == nil {
+	s, err := readState(&Config{Dir: dir, Fixed: c.settings()})
+	if s == nil || err != nil {
 		return false
 	}
 	selection, err := newPathSelector(c)
@@ -54,8 +54,8 @@ func (c *Config) MatchesJournal(dir string) bool {
 
 // SentTexts returns the texts that a journal has stored. found is false unless it is one for the topic.
 func SentTexts(dir, topic string) (texts []tail.ReadText, found bool) {
-	s, _ := readState(&Config{Dir: dir, Fixed: map[string]string{TopicSetting: topic}})
-	if s == nil {
+	s, err := readState(&Config{Dir: dir, Fixed: map[string]string{TopicSetting: topic}})
+	if s == nil || err != nil {
 		return nil, false
 	}
 	for _, slot := range s.Slots {

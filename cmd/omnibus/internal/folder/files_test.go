@@ -1,6 +1,8 @@
 package folder_test
 
 import (
+	"archive/zip"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"os"
@@ -9,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -129,11 +132,39 @@ func TestFormats_RejectAnotherSeparatorOrQuoting(t *testing.T) {
 	s := newSite(t)
 	s.add("a.csv", "id,n\n1,a\n")
 	s.send("", "--format", "csv", "--value-json")
-	for _, flag := range []string{"--quotes=none", "--field-separator=:"} {
+	for _, flag := range []string{"--quotes=none", "--field-separator=:", "--skip-lines=1"} {
 		if result := s.run("", "--format", "csv", "--value-json", flag); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "keep the old value") {
 			t.Errorf("%s: %+v", flag, result)
 		}
 	}
+}
+
+func TestFormats_TheSyntaxMayChangeUntilALineWasRead(t *testing.T) {
+	s, flags := newSite(t), []string{"--format", "csv", "--csv-header", "--value-column", "n"}
+	s.add("a.csv", "Report\nid,n\n1,a\n")
+	if result := s.run("", flags...); result.Code != cli.ExitBadInput {
+		t.Fatalf("%+v", result)
+	}
+	list := filepath.Join(s.state, "files.json")
+	early, err := os.ReadFile(list)
+	s.must(err)
+	s.send("", append(flags, "--skip-lines", "1")...)
+	s.has("a")
+	s.must(os.WriteFile(list, bytes.Replace(early, []byte(`"--skip-lines":"0"`), []byte(`"--skip-lines":"1"`), 1), 0o600)) // as after a crash
+	if result := s.run("", flags...); result.Code == cli.ExitOK || !strings.Contains(result.Err, "keep the old value") {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestFormats_WarnIfARawRecordIsTakenFromAZipFile(t *testing.T) {
+	s := newSite(t)
+	var packed bytes.Buffer
+	archive := zip.NewWriter(&packed)
+	s.must(archive.AddFS(fstest.MapFS{"a": {Data: []byte("1")}}))
+	s.must(archive.Close())
+	s.add("a.zip", packed.String())
+	s.warns(".zip files are decompressed", "", "--format", "raw")
+	s.has("1")
 }
 
 func TestFormats_ContinueInEachFile(t *testing.T) {

@@ -222,7 +222,7 @@ func (s *readSession) reportSentByOtherEntry() {
 	for _, e := range s.entries {
 		returned := e.Closed && e.Part.Inode == s.at.Part.Inode && !e.Part.Born.IsZero() && e.Part.Born.Equal(s.at.Part.Born)
 		if e.Path != s.at.Path && e.Lines > 0 && (returned || e.Part.Fingerprint == s.at.Part.Fingerprint && (e.Closed || s.view.matched[e.Path] == nil)) {
-			s.notifyOnce(fmt.Sprintf("a rotated file of %s was read as %s before that disappeared: up to %d lines are sent twice", s.at.Path, e.Path, e.Lines))
+			s.notifyOnce(fmt.Sprintf("a rotated file of %s has the text of %s, which has disappeared: if it is that file, up to %d lines are sent twice", s.at.Path, e.Path, e.Lines))
 			return
 		}
 	}
@@ -338,6 +338,14 @@ func (s *readSession) reportChangedKey() {
 		s.notifyOnce(fmt.Sprintf("%s was %s, so its lines after line %d have another key: consumers may get them out of order", s.at.Path, key, s.at.Lines))
 	}
 	s.at.PreviousKey = ""
+}
+
+// reportDecompressedRecord warns if a raw record is decompressed only because of its name. A list of files would send its bytes.
+func (s *readSession) reportDecompressedRecord() {
+	ending := filepath.Ext(s.at.Path)
+	if s.Input.Format == "raw" && !s.Input.NoDecompress && s.at.Lines == 0 && tail.HasCompressedName(s.at.Path) && ending != ".gz" && ending != ".zst" {
+		s.notifyOnce(ending + " files are decompressed before they are sent: to send their bytes, use --no-decompress and another --resume=DIR")
+	}
 }
 
 // reportTouched warns if a file may have been overwritten with the same text.

@@ -146,6 +146,7 @@ func (s *readSession) readToEOF(ctx context.Context, file *os.File) error {
 	}
 	text := tail.OpenStatic(file, !s.Input.NoDecompress)
 	defer text.Close()
+	s.reportDecompressedRecord()
 	if !s.once && !s.Input.AllowsNULs() && !s.at.Preamble.Form.HasNULs() && !tail.HasCompressedName(file.Name()) {
 		text = tail.WithoutPadding(text, file)
 	}

@@ -108,7 +108,7 @@ type state struct {
 	Format       string `json:"format"`
 	Version      int    `json:"version"`
 	OldestReader int    `json:"oldest_reader"`
-	// Settings is Config.Fixed of the first run.
+	// Settings has Config.Fixed and Config.Syntax.
 	Settings map[string]string `json:"settings"`
 	// KeyFlags is Config.KeyFlags of the last run.
 	KeyFlags string `json:"key_flags,omitempty"`
@@ -179,14 +179,27 @@ func readState(c *Config) (*state, error) {
 	if s.OldestReader > formatVersion {
 		return nil, fmt.Errorf("%s was written by a newer omnibus (version %d, this one reads %d): use the newer omnibus", path, s.Version, formatVersion)
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.Fixed)) {
-		if before := s.Settings[name]; before != c.Fixed[name] {
-			return nil, fmt.Errorf("%s is %q, but was %q when %s was created: keep the old value, or choose another folder with --resume=DIR to send all files again",
-				name, c.Fixed[name], before, c.Dir)
+	s.convertPaths(tail.UnescapePath)
+	return s, s.checkSettings(c)
+}
+
+// checkSettings returns an error if Config.Fixed has changed. Config.Syntax may change until a line was read with it.
+func (s *state) checkSettings(c *Config) error {
+	fixed := c.Fixed
+	if slices.ContainsFunc(s.Slots, (*savedFileState).dependsOnSyntax) {
+		fixed = c.settings()
+	}
+	for _, name := range slices.Sorted(maps.Keys(fixed)) {
+		if before, known := s.Settings[name]; known && before != fixed[name] {
+			return fmt.Errorf("%s is %q, but was %q when %s was created: keep the old value, or choose another folder with --resume=DIR to send all files again",
+				name, fixed[name], before, c.Dir)
 		}
 	}
-	s.convertPaths(tail.UnescapePath)
-	return s, nil
+	return nil
+}
+
+func (s *savedFileState) dependsOnSyntax() bool {
+	return s.Lines > 0 || len(s.Earlier) > 0 || s.Preamble.Table != nil
 }
 
 // load reads the state and the notes. first reports whether there was neither.
@@ -219,6 +232,12 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		}
 		rewound = rewound || note.Seq < s.Slots[i].Seq
 		s.Slots[i].applyProgressNote(note.withPaths(tail.UnescapePath))
+	}
+	if err := s.checkSettings(&r.Config); err != nil { // only the notes may show that lines were read
+		return false, err
+	}
+	if !maps.Equal(s.Settings, r.settings()) {
+		r.changes, r.urgent = r.changes+1, true
 	}
 	if rewound {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))
@@ -293,7 +312,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := state{
-		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.Fixed, Since: r.since, Forgotten: r.forgotten,
+		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.settings(), Since: r.since, Forgotten: r.forgotten,
 		Checked:  r.checked,
 		Olddir:   tail.EscapePath(r.Olddir),
 		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),

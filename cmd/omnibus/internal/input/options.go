@@ -115,7 +115,7 @@ func (o *Options) AddTo(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.RecordTimeout, "record-timeout", 0, "with --record-start: how long the last record waits for further lines (default 1s)")
 	flags.StringVar(&o.CRLF, "crlf", "", "carriage returns at the end of lines: keep (they are data; the default, except for tsv) or strip")
 	flags.StringVar(&o.Encoding, "encoding", "", "the `encoding` of text that is not UTF-8 or UTF-16, such as "+text.CommonEncodings+"; binary for data that is not text")
-	flags.BoolVar(&o.NoDecompress, "no-decompress", false, "do not decompress gzip or zstd input")
+	flags.BoolVar(&o.NoDecompress, "no-decompress", false, "do not decompress input, such as gzip or zstd")
 	flags.VarP(&cli.TextFlag{To: &o.KeySeparator, Escapes: true}, "key-separator", "K", `separator between a line's key and its value, such as : or \t; a line without it is bad input`)
 	flags.Var(&cli.TextFlag{To: &o.NullMarker}, "null-marker", "treat a key, value or table cell with this text as null; a null value is a tombstone")
 	flags.BoolVarP(&o.EmptyNull, "empty-null", "Z", false, "treat empty keys and values of lines, and empty table cells, as null")

@@ -86,9 +86,10 @@ func (w *options) folderConfig() folder.Config {
 		FromEnd: w.Folder.fromEnd, PathKey: w.Folder.pathKey, PathHeader: w.Folder.pathHeader, Topic: w.Topic, Input: &w.Input,
 		Once: w.Input.Format == "raw" || w.Input.CheckFollow() != nil, StopAtBadInput: w.Flags.OnBadInput == onBadFail, Resend: w.resendsInDoubt(),
 		Exclude: append(bookmark.Patterns(), w.Folder.exclude...), // other commands may have left some
-		Fixed: map[string]string{ // the flags that decide where a line or a field ends
-			folder.TopicSetting: w.Topic, "--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter),
-			"--no-decompress": strconv.FormatBool(w.Input.NoDecompress), "--field-separator": string(w.Input.FieldSeparator), "--quotes": w.Input.Quotes,
+		Fixed:   map[string]string{folder.TopicSetting: w.Topic, "--no-decompress": strconv.FormatBool(w.Input.NoDecompress)},
+		Syntax: map[string]string{
+			"--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter), "--skip-lines": strconv.FormatUint(w.Input.SkipLines, 10),
+			"--field-separator": string(w.Input.FieldSeparator), "--quotes": w.Input.Quotes,
 		},
 	}
 	if w.Flags.DLQ != "" {

@@ -109,7 +109,7 @@ func (r *Reader) inheritPreamble(line lineResult) bool {
 			return false // the program has changed its columns
 		case first.sharesColumn(old):
 			line.err = cli.BadInput("the first row after a rotation may be data or new column names: it has some of the earlier names, "+old.String(),
-				"if it has names, follow the file with a new bookmark; if it is data, continue with --on-bad-input dlq")
+				"if it has names, start with a new --resume path, which sends all of a folder again; if it is data, continue with --on-bad-input dlq")
 		}
 	}
 	r.ahead, r.first, r.dialect, r.width = &line, false, p.dialect(), len(names)
