@@ -228,3 +228,17 @@ func TestFollow_WarnsOfEachWaitingVersionWithTheSameInode(t *testing.T) {
 		t.Errorf("stored %q with the messages %q", values, messages)
 	}
 }
+
+func TestFollow_FinishesTheLastLineOfAFileThatIsMovedAway(t *testing.T) {
+	for _, pause := range []time.Duration{1500 * time.Millisecond, 10 * time.Second} {
+		values, messages := followSimulated(t, func(s *site, free func()) {
+			free()
+			s.add("a.txt", "1\n2")
+			time.Sleep(pause)
+			s.must(os.Rename(s.path("a.txt"), s.TempDir()+"/a.txt"))
+		})
+		if values != "1 2" {
+			t.Errorf("after %v: stored %q with the messages %q", pause, values, messages)
+		}
+	}
+}

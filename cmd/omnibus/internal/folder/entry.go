@@ -235,7 +235,8 @@ func (e *fileEntry) pollPath() (same bool) {
 		held, exists := statOpenFile(e.held)
 		atPath = exists && held.Inode == now.Inode && !e.link
 		changed := held != e.heldStamp || !exists && !e.heldDeleted
-		e.wake = e.wake || !atPath && changed && (!e.running || !exists) // no snapshot shows the changes of a deleted file
+		// No snapshot shows the changes of a deleted or moved file, and a follower finishes it only for a next one.
+		e.wake = e.wake || !atPath && changed && (!e.running || !exists || now.Inode == 0)
 		e.heldStamp, e.heldDeleted = held, !exists
 	}
 	if atPath {
