@@ -88,7 +88,7 @@ func (r *runner) reportDeselected(e *fileEntry, gone bool) {
 	case e.Pending:
 		r.notifyOnce(fmt.Sprintf("%s was sent only up to line %d, and is no longer among the files: name it again, or in --exclude; "+
 			"a pattern in quotes also follows its rotations", e.Path, e.Lines))
-	case gone && (r.Follow || tail.MayBeActiveLog(e.Path, e.Modified)) && !tail.IsNearby(&r.listings, e.Path, r.Olddir, e.Part):
+	case gone && (r.Follow || e.Followed || tail.MayBeActiveLog(e.Path, e.Modified)) && !tail.IsNearby(&r.listings, e.Path, r.Olddir, e.Part):
 		r.Notify(tail.RemovedMessage(e.Path, e.Lines))
 	}
 }

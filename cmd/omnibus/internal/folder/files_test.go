@@ -167,6 +167,35 @@ func TestFormats_WarnIfARawRecordIsTakenFromAZipFile(t *testing.T) {
 	s.has("1")
 }
 
+func TestFiles_ATruncatedArchiveMayBeCompletedInPlace(t *testing.T) {
+	s, text := newSite(t), numbered("a")+numbered("b")
+	packed := gzipped(text)
+	s.add("a.gz", packed[:len(packed)/2])
+	if result := s.run(""); result.Code != cli.ExitBadInput || !strings.Contains(result.Err, "completed in place") {
+		t.Fatalf("%+v", result)
+	}
+	s.add("a.gz", packed[len(packed)/2:])
+	s.send("")
+	s.has(text)
+}
+
+func TestFiles_AnExclusionAppliesOrIsRejected(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	s.add("secret/b.txt", "2\n")
+	if result := s.run("**", "--exclude", "secret,c.txt"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "repeat the flag") {
+		t.Errorf("%+v", result)
+	}
+	work, err := os.Getwd()
+	s.must(err)
+	relative, err := filepath.Rel(work, s.path("secret"))
+	if err != nil {
+		t.Skip("the folders are on different volumes")
+	}
+	s.send("**", "--exclude", relative)
+	s.has("1")
+}
+
 func TestFormats_ContinueInEachFile(t *testing.T) {
 	for name, c := range map[string]struct{ flags, first, more, want string }{
 		"csv":       {"--format csv --value-json", "a,b\n1,\"x\ny\"\n", "2,z\n", `{"a":"1","b":"x\ny"} {"a":"2","b":"z"}`},

@@ -140,6 +140,9 @@ func newPathSelector(c *Config) (s pathSelector, err error) {
 	}
 	for _, argument := range c.Exclude {
 		segments := splitPath(filepath.Clean(argument))
+		if segments[0] == ".." { // no path ends like that
+			segments = splitPath(s.absolute(argument))
+		}
 		if segments[len(segments)-1] == anyFolders {
 			segments = append(segments, "*")
 		}
@@ -147,6 +150,9 @@ func newPathSelector(c *Config) (s pathSelector, err error) {
 			return s, err
 		}
 		for _, choice := range expandBraces(strings.Join(segments, "/")) {
+			if strings.Contains(choice, ",") && !filepath.IsAbs(choice) {
+				return s, fmt.Errorf("--exclude %s has a comma: repeat the flag for each pattern, or write ? for a comma in a name", argument)
+			}
 			s.excluded = append(s.excluded, slices.DeleteFunc(splitPath(choice), func(segment string) bool { return segment == "" }))
 		}
 	}

@@ -71,6 +71,8 @@ func (s *readSession) end(ctx context.Context, err error) {
 		_, unreadable := errors.AsType[*text.ReadError](err)
 		if e.Stopped = bad; bad {
 			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq continues%s", err, e.resendCaveat())
+		} else if unreadable && e.Compressed && e.Lines > 0 {
+			err = fmt.Errorf("%w; its first %d lines are sent, and are sent again unless it is completed in place, as by rsync --inplace", err, e.Lines)
 		}
 		s.failFile(err, bad || errors.Is(err, errNoteTooLong) || unreadable && !errors.As(err, new(*fs.PathError)))
 	}

@@ -61,7 +61,7 @@ func newSource(name string, stdin io.Reader, config text.DecodingConfig, follow 
 		return nil, 0, err
 	}
 	if info.IsDir() {
-		return nil, 0, fmt.Errorf("%s is a directory: specify its files", name)
+		return nil, 0, fmt.Errorf("%s is a directory: specify its files, or send it with produce --resume", name)
 	}
 	config.Name = name
 	s := &source{name: name, open: func() (io.ReadCloser, error) { return openFile(name) }, content: config}
