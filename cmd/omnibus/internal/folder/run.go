@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -194,6 +195,7 @@ func (r *runner) loop(ctx context.Context) {
 			return
 		}
 		if garbage = garbage || running > sessionsMax/4; garbage && due && running == 0 {
+			runtime.GC()         // pooled buffers outlive one collection
 			debug.FreeOSMemory() // an idle process would keep the sessions' buffers for minutes
 			garbage = false
 		}
