@@ -202,5 +202,8 @@ func finishRecord(record *journal.Record, headers []byte) (err error) {
 	if wanted := broker.CheckTopicName(record.Topic); wanted != "" {
 		return fmt.Errorf("its topic is %.249q: want %s", record.Topic, wanted)
 	}
+	if broker.IsInternalTopic(record.Topic) {
+		return fmt.Errorf("its topic is %q, which is internal to Kafka: want a topic that accepts records", record.Topic)
+	}
 	return nil
 }

@@ -224,7 +224,7 @@ func TestARowThatIsNoRecordHoldsUpNoOther(t *testing.T) {
 	o.create()
 	_, err := o.db.Exec(`insert into omnibus_outbox (topic, value, headers) values
 		('orders', 'first', null), ('orders', 'bad', '["a"]'), ('orders', decode(repeat('00', 2000000), 'hex'), null),
-		('or/ders', 'bad', null), ('orders', 'last', '{"n": 1, "a": "b"}');
+		('or/ders', 'bad', null), ('__consumer_offsets', 'bad', null), ('orders', 'last', '{"n": 1, "a": "b"}');
 		update omnibus_outbox set created_at = 'infinity' where value = 'last'`)
 	if err != nil {
 		t.Fatal(err)
@@ -234,8 +234,8 @@ func TestARowThatIsNoRecordHoldsUpNoOther(t *testing.T) {
 		t.Errorf("got %v", records)
 	}
 	o.awaitEmpty()
-	if refused := o.count("omnibus_outbox_refused"); refused != 3 {
-		t.Errorf("%d rows were refused, want 3", refused)
+	if refused := o.count("omnibus_outbox_refused"); refused != 4 {
+		t.Errorf("%d rows were refused, want 4", refused)
 	}
 }
 

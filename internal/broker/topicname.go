@@ -14,6 +14,12 @@ func CheckTopicName(name string) string {
 	return ""
 }
 
+// IsInternalTopic reports whether the topic is one of Kafka's own, which never accept a client's records. Unlike metadata, it also
+// works during an outage.
+func IsInternalTopic(name string) bool {
+	return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state"
+}
+
 // IsTopicNameByte reports whether the byte is allowed in the names of topics and hosts.
 func IsTopicNameByte(b byte) bool {
 	return 'a' <= b && b <= 'z' || 'A' <= b && b <= 'Z' || '0' <= b && b <= '9' || b == '.' || b == '_' || b == '-'

@@ -70,12 +70,9 @@ func OpenCatalog(config CatalogConfig) *TopicCatalog {
 	return c
 }
 
-// internalTopics never accept a client's records. Metadata shows that too, but not during an outage.
-var internalTopics = []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
-
 // CheckAllowed returns an error unless --topics has the topic.
 func (c *TopicCatalog) CheckAllowed(name string) error {
-	if slices.Contains(internalTopics, name) {
+	if broker.IsInternalTopic(name) {
 		return Forbidden.Errorf("topic %q is internal to Kafka", name)
 	}
 	if fault := broker.CheckTopicName(name); fault != "" {
