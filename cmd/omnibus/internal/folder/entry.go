@@ -155,6 +155,7 @@ func (r *runner) freeDeletedSlots(v *folderSnapshot) {
 			if !e.coversRotatedFiles(v) {
 				gone = append(gone, e)
 			}
+		case e.dormant && !r.isDeselected(e): // the next run without --exclude finds what has happened to it
 		case e.isAtPath() && e.isAbandoned():
 			r.reportDeselected(e, true)
 			r.detachFromPath(e)

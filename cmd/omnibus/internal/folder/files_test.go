@@ -132,7 +132,7 @@ func TestFormats_RejectAnotherSeparatorOrQuoting(t *testing.T) {
 	s := newSite(t)
 	s.add("a.csv", "id,n\n1,a\n")
 	s.send("", "--format", "csv", "--value-json")
-	for _, flag := range []string{"--quotes=none", "--field-separator=:", "--skip-lines=1"} {
+	for _, flag := range []string{"--quotes=none", "--field-separator=:", "--skip-lines=1", "--escapes"} {
 		if result := s.run("", "--format", "csv", "--value-json", flag); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "keep the old value") {
 			t.Errorf("%s: %+v", flag, result)
 		}
@@ -154,6 +154,14 @@ func TestFormats_TheSyntaxMayChangeUntilALineWasRead(t *testing.T) {
 	if result := s.run("", flags...); result.Code == cli.ExitOK || !strings.Contains(result.Err, "keep the old value") {
 		t.Errorf("%+v", result)
 	}
+}
+
+func TestFormats_AnUnchangedFileIsReadAgainWithAnotherSyntax(t *testing.T) {
+	s, flags := newSite(t), []string{"--format", "csv", "--csv-header", "--value-column", "n", "--skip-lines"}
+	s.add("a.csv", "Report\nid,n\n1,a\n")
+	s.warns("left no rows", "", append(flags, "5")...)
+	s.send("", append(flags, "1")...)
+	s.has("a")
 }
 
 func TestFormats_WarnIfARawRecordIsTakenFromAZipFile(t *testing.T) {

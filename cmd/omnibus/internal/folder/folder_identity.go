@@ -74,7 +74,7 @@ func (r *runner) followMovedFolders(v *folderSnapshot) (done bool) {
 			continue
 		}
 		if to, moved := moves[filepath.Dir(e.Path)]; moved {
-			if path := filepath.Join(to, filepath.Base(e.Path)); r.selection.includes(path) {
+			if path := filepath.Join(to, filepath.Base(e.Path)); e.dormant || r.selection.includes(path) {
 				targets[e] = path
 			}
 		}
@@ -94,11 +94,10 @@ func (r *runner) followMovedFolders(v *folderSnapshot) (done bool) {
 	for e, path := range targets {
 		if e.isAtPath() && r.byPath[path] == nil {
 			r.attachToPath(e, path)
-			continue
-		}
-		if e.Path, e.dormant = path, false; e.isAtPath() {
+		} else if e.Path = path; e.isAtPath() {
 			e.Gone = time.Now()
 		}
+		e.dormant = !r.selection.includes(path)
 		r.changes++
 	}
 	r.reportReplacedFolder(v, moves)

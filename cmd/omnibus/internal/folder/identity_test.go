@@ -330,6 +330,36 @@ func TestFolders_ALogFollowsItsFolder(t *testing.T) {
 	}
 }
 
+func TestFolders_AnExcludedLogFollowsItsFolder(t *testing.T) {
+	s := newSite(t)
+	s.add("web/app.log", "a1\n")
+	if sysfile.CreationTime(s.path("web")).IsZero() {
+		t.Skip("the file system has no creation times")
+	}
+	s.send("*/*.log")
+	s.add("web/app.log", "a2\n")
+	s.rename("web/app.log", "web/app.log.1")
+	s.add("web/app.log", "a3\n")
+	s.rename("web", "web2")
+	s.must(os.Mkdir(s.path("web"), 0o700))
+	s.send("*/*.log", "--exclude", "app.log*")
+	s.has("a1")
+	s.send("*/*.log")
+	s.has("a1 a2 a3")
+}
+
+func TestFiles_AnExcludedLogKeepsItsProgressWhileItIsAbsent(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	s.send("*.log")
+	s.add("app.log", "a2\n")
+	s.rename("app.log", "app.log.1")
+	s.run("*.log", "--exclude", "app.log*")
+	s.add("app.log", "a3\n")
+	s.send("*.log")
+	s.has("a1 a2 a3")
+}
+
 func linkFolder(s *site) {
 	if err := os.Symlink("web", s.path("link")); err != nil || runtime.GOOS == "windows" {
 		s.Skip("no symbolic links: ", err)

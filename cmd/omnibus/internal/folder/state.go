@@ -202,6 +202,13 @@ func (s *savedFileState) dependsOnSyntax() bool {
 	return s.Lines > 0 || len(s.Earlier) > 0 || s.Preamble.Table != nil
 }
 
+// forgetEmptyResult has a file read again that had text but no lines, because another syntax may find some.
+func (s *savedFileState) forgetEmptyResult() {
+	if s.Lines == 0 && s.Seen.Size > 0 {
+		s.Seen = s.Seen.unverified()
+	}
+}
+
 // load reads the state and the notes. first reports whether there was neither.
 func (r *runner) load(ctx context.Context) (first bool, err error) {
 	s, err := readState(&r.Config)
@@ -238,6 +245,9 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	}
 	if !maps.Equal(s.Settings, r.settings()) {
 		r.changes, r.urgent = r.changes+1, true
+		for _, slot := range s.Slots {
+			slot.forgetEmptyResult()
+		}
 	}
 	if rewound {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))

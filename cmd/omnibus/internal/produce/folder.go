@@ -89,7 +89,7 @@ func (w *options) folderConfig() folder.Config {
 		Fixed:   map[string]string{folder.TopicSetting: w.Topic, "--no-decompress": strconv.FormatBool(w.Input.NoDecompress)},
 		Syntax: map[string]string{
 			"--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter), "--skip-lines": strconv.FormatUint(w.Input.SkipLines, 10),
-			"--field-separator": string(w.Input.FieldSeparator), "--quotes": w.Input.Quotes,
+			"--field-separator": string(w.Input.FieldSeparator), "--quotes": w.Input.Quotes, "--escapes": strconv.FormatBool(w.Input.Escapes),
 		},
 	}
 	if w.Flags.DLQ != "" {
