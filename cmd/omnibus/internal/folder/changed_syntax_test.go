@@ -25,6 +25,26 @@ func TestSyntax_WarnsIfLaterQuotesEncloseAField(t *testing.T) {
 	s.warns("quotes around fields were kept", "*.log", "--format", "tsv")
 }
 
+func TestSyntax_RejectsAnEncodingThatCountsLinesDifferently(t *testing.T) {
+	for _, c := range []struct {
+		delimiter, encoding string
+		rejected            bool
+	}{
+		{"\n", "utf-16le", true}, {"\n", "ibm037", true}, {"|", "shift_jis", true}, {"§", "windows-1252", true},
+		{"\n", "shift_jis", false}, {"|", "windows-1252", false},
+	} {
+		t.Run(c.encoding, func(t *testing.T) {
+			s := newSite(t)
+			s.add("a.log", "a1"+c.delimiter)
+			s.send("", "--delimiter", c.delimiter)
+			result := s.run("", "--delimiter", c.delimiter, "--encoding", c.encoding)
+			if strings.Contains(result.Err, "keep the old value") != c.rejected {
+				t.Errorf("%+v", result)
+			}
+		})
+	}
+}
+
 func TestSyntax_AShortUTF8FileFollowsUTF16(t *testing.T) {
 	s := newSite(t)
 	s.sendAndReplace("\xff\xfeo\x00n\x00e\x00\n\x00", "two\nthree\n")

@@ -18,16 +18,6 @@ import (
 // DefaultDir returns the folder of the journal for the files in root.
 func DefaultDir(root, topic string) string { return filepath.Join(root, ".omnibus-"+topic) }
 
-// MatchingFiles returns the files that the patterns match now.
-func (c *Config) MatchingFiles() ([]string, error) {
-	r, err := newRunner(*c)
-	if err != nil {
-		return nil, err
-	}
-	r.Notify = func(string) {} // Run gives the warnings
-	return slices.Sorted(maps.Keys(r.takeSnapshot().matched)), nil
-}
-
 // EarlierFiles returns the files that the patterns had with earlier dates, from a tail.DateOf on.
 func (c *Config) EarlierFiles(from string) []tail.RelatedFile {
 	if !slices.ContainsFunc(c.Patterns, func(pattern string) bool { return tail.DateOf(pattern) != "" }) {
@@ -68,52 +58,128 @@ func SentTexts(dir, topic string) (texts []tail.ReadText, found bool) {
 	return texts, true
 }
 
-// CheckNotSent returns an error if findEarlierJournal finds one.
+// CheckNotSent returns an error if a journal with the default name knows one of the files.
 func CheckNotSent(files []string, topic string) error {
-	if path, dir := findEarlierJournal(files, topic); path != "" {
-		return fmt.Errorf("%s was sent with the journal %s: add --resume=%[2]s to continue from there, or name another place "+
-			"with --resume=PATH to send everything again", path, dir)
-	}
-	return nil
+	return journalSearch{files: files, topic: topic}.check()
 }
 
-// reportEarlierJournal must be called at the first start, before the state is saved.
+// CheckNoOtherJournal returns an error if a folder is new to the journal in Dir, and another one with the default name has it.
+func (c *Config) CheckNoOtherJournal() error {
+	r, err := newRunner(*c)
+	if err != nil {
+		return err
+	}
+	r.Notify = func(string) {} // Run gives the warnings
+	r.folders = peekState(c.Dir).Folders
+	return r.searchInNewFolders(r.takeSnapshot(), r.folders).check()
+}
+
+// reportEarlierJournal must be called at the first start.
 func (r *runner) reportEarlierJournal() {
-	if path, dir := findEarlierJournal(slices.Collect(maps.Keys(r.view.matched)), r.Topic); path != "" {
+	if path, dir := r.searchInNewFolders(r.view, nil).find(); path != "" {
 		r.Notify(fmt.Sprintf("%s is a new journal, so the progress of %s in %s is ignored: lines may be sent twice or left out", r.Dir, path, dir))
 	}
 }
 
-// findEarlierJournal returns one of the files that is known to a journal with the default name, in the file's folder or above it.
-func findEarlierJournal(files []string, topic string) (file, journal string) {
-	inodes, folders := make(map[uint64]string), make(map[string]bool)
-	for _, path := range files {
+// journalSearch looks for a journal with the default name that knows one of the files, or has searched one of the folders. The
+// folders count because their files may have been compressed, moved or deleted since.
+type journalSearch struct {
+	files   []string
+	folders map[string]folderID
+	topic   string
+	own     string // the journal of this command, if it has one
+}
+
+// searchInNewFolders returns the search for the folders of a snapshot that are not known, and for their files.
+func (r *runner) searchInNewFolders(v *folderSnapshot, known map[string]folderID) journalSearch {
+	q := journalSearch{folders: maps.Clone(v.folders), topic: r.Topic, own: r.Dir}
+	for _, folder := range commonFolders(v.folders, known) {
+		delete(q.folders, folder)
+	}
+	for path := range v.matched {
+		if _, isNew := q.folders[filepath.Dir(path)]; isNew {
+			q.files = append(q.files, path)
+		}
+	}
+	return q
+}
+
+func (q journalSearch) check() error {
+	path, dir := q.find()
+	if path == "" {
+		return nil
+	}
+	subject := path + " was"
+	if _, isFolder := q.folders[path]; isFolder {
+		subject = "files of " + path + " may have been"
+	}
+	if q.own != "" && HasState(q.own) {
+		return fmt.Errorf("%s sent with the journal %s, and journals cannot be merged: leave that folder to its own command, "+
+			"or add --resume=%s to send its files again", subject, dir, q.own)
+	}
+	return fmt.Errorf("%s sent with the journal %s: add --resume=%[2]s to continue from there, or name another place "+
+		"with --resume=PATH to send everything again", subject, dir)
+}
+
+// find returns a file or folder, and the journal that knows it. That is in the same folder or above it.
+func (q journalSearch) find() (path, journal string) {
+	inodes, places := make(map[uint64]string), make(map[string]bool)
+	addWithParents := func(folder string) {
+		for folder, _ = filepath.Abs(folder); !places[folder]; folder = filepath.Dir(folder) {
+			places[folder] = true
+		}
+	}
+	for folder := range q.folders {
+		addWithParents(folder)
+	}
+	for _, path := range q.files {
 		if info, err := sysfile.Stat(path); err == nil { // reading the file reports the error
 			inodes[tail.Inode(info)] = path
 		}
-		target := path
+		addWithParents(filepath.Dir(path))
 		if _, err := os.Readlink(path); err == nil {
-			target, _ = filepath.EvalSymlinks(path)
-		}
-		for _, name := range []string{path, target} {
-			for folder, _ := filepath.Abs(filepath.Dir(name)); !folders[folder]; folder = filepath.Dir(folder) {
-				folders[folder] = true
-			}
+			target, _ := filepath.EvalSymlinks(path)
+			addWithParents(filepath.Dir(target))
 		}
 	}
-	for _, folder := range slices.Sorted(maps.Keys(folders)) {
-		dir := DefaultDir(folder, topic)
-		var s state
-		if text, err := os.ReadFile(filepath.Join(dir, stateName)); err != nil || json.Unmarshal(text, &s) != nil {
+	for _, place := range slices.Sorted(maps.Keys(places)) {
+		dir := DefaultDir(place, q.topic)
+		if sameFile(dir, q.own) {
 			continue
 		}
+		s := peekState(dir)
 		for _, slot := range s.Slots {
 			if path := slot.findAmong(inodes); path != "" {
 				return path, dir
 			}
 		}
+		if common := commonFolders(q.folders, s.Folders); len(common) > 0 {
+			return slices.Min(common), dir
+		}
 	}
 	return "", ""
+}
+
+// commonFolders returns the names of the folders that others has too, under any name.
+func commonFolders(folders, others map[string]folderID) (names []string) {
+	byInode := make(map[uint64][]folderID, len(others))
+	for _, id := range others {
+		byInode[id.Inode] = append(byInode[id.Inode], id)
+	}
+	for name, id := range folders {
+		if slices.ContainsFunc(byInode[id.Inode], id.equal) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// peekState returns the state in a journal's folder with escaped paths, or an empty one if it cannot be read.
+func peekState(dir string) (s state) {
+	if text, err := os.ReadFile(filepath.Join(dir, stateName)); err != nil || json.Unmarshal(text, &s) != nil {
+		return state{}
+	}
+	return s
 }
 
 // findAmong returns the path of the slot's file, or of the log that has followed it, or "".

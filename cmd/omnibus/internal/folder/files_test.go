@@ -415,6 +415,47 @@ func TestState_AJournalIsFoundIfTheFilesAreNamedDifferently(t *testing.T) {
 	}
 }
 
+func TestState_AJournalIsFoundByItsFolderIfTheFilesHaveChanged(t *testing.T) {
+	for _, c := range []struct{ first, second, journal string }{{"web", "**", "web"}, {"**", "web", ""}} {
+		t.Run(c.first+" "+c.second, func(t *testing.T) {
+			s := newSite(t)
+			s.add("web/a.txt", "a1\n")
+			s.send(c.first, "--resume")
+			s.compress("web/a.txt", "web/a.txt.gz")
+			advice := "--resume=" + folder.DefaultDir(s.path(c.journal), "t")
+			if result := s.run(c.second, "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, advice) {
+				t.Fatalf("%+v", result)
+			}
+			s.send(c.second, advice)
+			s.has("a1")
+		})
+	}
+}
+
+func TestState_AnotherJournalIsFoundWhenItsFolderIsAdded(t *testing.T) {
+	s := newSite(t)
+	s.add("web/a.log", "a1\n")
+	s.add("b.log", "b1\n")
+	for range 2 {
+		s.send("web/*.log", "--resume")
+		s.send("**/*.log", "--resume", "--exclude", "web")
+	}
+	if result := s.run("**/*.log", "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "journals cannot be merged") {
+		t.Fatalf("%+v", result)
+	}
+	s.has("a1", "b1")
+}
+
+func TestState_FromEndTakesOverTheFolderOfAnotherJournal(t *testing.T) {
+	s := newSite(t)
+	s.add("web/a.log", "a1\n")
+	s.send("web/*.log", "--resume")
+	s.warns("is a new journal\n--from-end skips", "**/*.log", "--resume", "--from-end")
+	s.add("web/a.log", "a2\n")
+	s.send("**/*.log", "--resume")
+	s.has("a1 a2")
+}
+
 func TestUsage_IsRefusedWithTheRemedy(t *testing.T) {
 	s := newSite(t)
 	s.add("a.log", "a1\n")

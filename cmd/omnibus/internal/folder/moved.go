@@ -21,7 +21,7 @@ func (a *fileMatcher) followRename(f *file) bool {
 			continue
 		}
 		if _, rotated := f.relationTo(e.Path); rotated && e.isAtPath() && !e.dormant && !e.single {
-			return true // its follower continues there
+			return e.Part.Bytes > 0 // its follower continues there, but may pass a file that it knows only as empty
 		}
 		if at := a.matched[e.Path]; e.isAtPath() && at != nil && at.Inode == f.Inode { // it was renamed during the listing
 			a.stale = true

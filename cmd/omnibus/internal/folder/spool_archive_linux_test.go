@@ -26,6 +26,18 @@ func TestSpool_ADatedNameInTheFolderForSentFilesIsNoRotation(t *testing.T) {
 	}
 }
 
+func TestSpool_SendsAMatchingFileThatWasLastSeenEmptyUnderAnotherName(t *testing.T) {
+	s := newSite(t)
+	s.must(os.Mkdir(s.path("done"), 0o700))
+	s.addNow("orders.txt", "")
+	s.send("**/*.txt")
+	s.addLater("orders.txt", "1\n")
+	s.rename("orders.txt", "done/orders-20260131.txt")
+	s.addLater("orders.txt", "")
+	s.run("**/*.txt")
+	s.has("1")
+}
+
 func TestSpool_ARejectedFileDoesNotBlockTheNextOfItsName(t *testing.T) {
 	s := newSite(t)
 	s.must(os.Mkdir(s.path("rejected"), 0o700))

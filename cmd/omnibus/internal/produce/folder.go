@@ -26,6 +26,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // folderFlags are the flags for folders and patterns.
@@ -90,6 +91,7 @@ func (w *options) folderConfig() folder.Config {
 		Syntax: map[string]string{
 			"--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter), "--skip-lines": strconv.FormatUint(w.Input.SkipLines, 10),
 			"--field-separator": string(w.Input.FieldSeparator), "--quotes": w.Input.Quotes, "--escapes": strconv.FormatBool(w.Input.Escapes),
+			"--encoding": text.DelimiterClass(w.Input.Encoding, cmp.Or(string(w.Input.Delimiter), "\n")),
 		},
 	}
 	if w.Flags.DLQ != "" {
@@ -122,10 +124,8 @@ func (w *options) prepareFolder(f *cli.Factory) error {
 		if slices.ContainsFunc(w.Files, func(name string) bool { return folder.SearchRoot(name) != root }) {
 			fmt.Fprintln(f.IO.Err, "omnibus: the files are in several folders, and the journal is beside the first: if that may change, specify it with --resume=DIR")
 		}
-		if !w.Folder.fromEnd && !folder.HasState(w.Resume) {
-			if err := w.checkNoEarlierProgress(root); err != nil {
-				return err
-			}
+		if err := w.checkNoOtherProgress(root); err != nil {
+			return err
 		}
 	}
 	if len(w.Files) > 1 && w.runsUntilSignal() && !w.Flags.Quiet && !slices.ContainsFunc(w.Files, folder.IsPattern) && !slices.ContainsFunc(w.Files, folder.IsFolder) {
@@ -140,19 +140,21 @@ func (w *options) prepareFolder(f *cli.Factory) error {
 	return config.Check()
 }
 
-// checkNoEarlierProgress returns an error if a new journal in root would send files again.
-func (w *options) checkNoEarlierProgress(root string) error {
+// checkNoOtherProgress returns an error if the default journal in root would send the files of another command again.
+func (w *options) checkNoOtherProgress(root string) error {
+	config := w.folderConfig()
+	if folder.HasState(w.Resume) {
+		return config.CheckNoOtherJournal()
+	}
+	if w.Folder.fromEnd {
+		return nil
+	}
 	entries, _ := os.ReadDir(root) // Config.Check reports the error
 	if i := slices.IndexFunc(entries, func(entry os.DirEntry) bool { return strings.HasSuffix(entry.Name(), ".omnibus") }); i >= 0 {
 		return fmt.Errorf("%s is the bookmark of an earlier command, but this command needs a journal, which does not know what was already sent: "+
 			"add --from-end to skip the text that the files have now, sent or not, or --resume=DIR to send all of it", filepath.Join(root, entries[i].Name()))
 	}
-	config := w.folderConfig()
-	files, err := config.MatchingFiles()
-	if err != nil {
-		return err
-	}
-	return folder.CheckNotSent(files, w.Topic)
+	return config.CheckNoOtherJournal()
 }
 
 // folderRun is a run of package folder. It implements folder.Output.

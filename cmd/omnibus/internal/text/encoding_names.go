@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/simplifiedchinese"
@@ -66,4 +67,19 @@ func lookupEncodingName(name string) (_ encoding.Encoding, ok bool) {
 func HasNULs(e encoding.Encoding) bool {
 	newline, _ := e.NewEncoder().String("\n")
 	return strings.IndexByte(newline, 0) >= 0
+}
+
+// DelimiterClass returns a text that is equal for the encodings that find a delimiter at the same bytes of any input.
+func DelimiterClass(name, delimiter string) string {
+	const common = "ASCII-compatible"
+	e, _ := LookupEncoding(name)
+	if e == nil {
+		return common
+	}
+	_, singleByte := e.(*charmap.Charmap)
+	isControl := delimiter[0] < ' ' // no other byte is safe from being the second one of a character
+	if encoded, _ := e.NewEncoder().String(delimiter); encoded == delimiter && (singleByte || isControl) {
+		return common
+	}
+	return fmt.Sprint(e)
 }
