@@ -54,3 +54,11 @@ func TestKeys_WarnIfALogOvertakesAFileWithTheNameOfItsArchive(t *testing.T) {
 	s.add("app.log", "2\n")
 	s.warns("app.1.log.gz is sent after", "**", "-k", "k")
 }
+
+func TestLogs_WarnIfTheLogOvertakesItsCopyInASubfolder(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.txt", "")
+	s.addLater("archive/app.txt.1", "k:1\n")
+	s.addLater("app.txt", "k:2\n")
+	s.warns("archive/app.txt.1 is sent after", "**", "-K", ":")
+}

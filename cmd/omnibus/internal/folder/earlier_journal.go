@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -81,6 +82,27 @@ func (r *runner) reportEarlierJournal() {
 	}
 }
 
+// reportJournalBelow warns if a default journal shares a folder with one below it, as when their first runs overlapped. Only the upper
+// command warns, because it can exclude the folder.
+func (r *runner) reportJournalBelow() {
+	if filepath.Base(r.Dir) != DefaultDir("", r.Topic) {
+		return
+	}
+	root := r.selection.absolute(filepath.Dir(r.Dir))
+	for folder := range r.view.listings {
+		if !strings.HasPrefix(r.selection.absolute(folder), root+string(filepath.Separator)) {
+			continue
+		}
+		dir := DefaultDir(folder, r.Topic)
+		if others := peekState(dir).readFolders(); len(others) > 0 {
+			if common := commonFolders(r.view.folders, others); len(common) > 0 {
+				r.notifyOnce(fmt.Sprintf("%s is also searched with the journal %s, so lines may be sent twice: "+
+					"--exclude that folder, or delete that journal if its command is no longer used", slices.Min(common), dir))
+			}
+		}
+	}
+}
+
 // journalSearch looks for a journal with the default name that knows one of the files, or has searched one of the folders. The
 // folders count because their files may have been compressed, moved or deleted since.
 type journalSearch struct {
@@ -93,7 +115,7 @@ type journalSearch struct {
 // searchInNewFolders returns the search for the folders of a snapshot that are not known, and for their files.
 func (r *runner) searchInNewFolders(v *folderSnapshot, known map[string]folderID) journalSearch {
 	q := journalSearch{folders: maps.Clone(v.folders), topic: r.Topic, own: r.Dir}
-	for _, folder := range commonFolders(v.folders, known) {
+	for _, folder := range commonFolders(v.folders, slices.Collect(maps.Values(known))) {
 		delete(q.folders, folder)
 	}
 	for path := range v.matched {
@@ -153,7 +175,7 @@ func (q journalSearch) find() (path, journal string) {
 				return path, dir
 			}
 		}
-		if common := commonFolders(q.folders, s.Folders); len(common) > 0 {
+		if common := commonFolders(q.folders, s.readFolders()); len(common) > 0 {
 			return slices.Min(common), dir
 		}
 	}
@@ -161,7 +183,7 @@ func (q journalSearch) find() (path, journal string) {
 }
 
 // commonFolders returns the names of the folders that others has too, under any name.
-func commonFolders(folders, others map[string]folderID) (names []string) {
+func commonFolders(folders map[string]folderID, others []folderID) (names []string) {
 	byInode := make(map[uint64][]folderID, len(others))
 	for _, id := range others {
 		byInode[id.Inode] = append(byInode[id.Inode], id)
@@ -174,10 +196,20 @@ func commonFolders(folders, others map[string]folderID) (names []string) {
 	return names
 }
 
+// readFolders returns the folders whose files the journal's command reads.
+func (s *state) readFolders() []folderID {
+	folders := slices.Collect(maps.Values(s.Folders))
+	if olddir, found := identifyFolder(tail.UnescapePath(s.Olddir)); found {
+		return append(folders, olddir)
+	}
+	return folders
+}
+
 // peekState returns the state in a journal's folder with escaped paths, or an empty one if it cannot be read.
-func peekState(dir string) (s state) {
-	if text, err := os.ReadFile(filepath.Join(dir, stateName)); err != nil || json.Unmarshal(text, &s) != nil {
-		return state{}
+func peekState(dir string) *state {
+	s := new(state)
+	if text, err := os.ReadFile(filepath.Join(dir, stateName)); err != nil || json.Unmarshal(text, s) != nil {
+		return new(state)
 	}
 	return s
 }

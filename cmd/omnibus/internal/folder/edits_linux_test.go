@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -241,4 +242,14 @@ func TestFollow_FinishesTheLastLineOfAFileThatIsMovedAway(t *testing.T) {
 			t.Errorf("after %v: stored %q with the messages %q", pause, values, messages)
 		}
 	}
+}
+
+func TestFollow_SavesANewFolderAtOnce(t *testing.T) {
+	followPattern(t, "**", func(s *site, _ *fullJournal) {
+		s.must(os.Mkdir(s.path("web"), 0o700))
+		time.Sleep(2 * time.Second)
+		if saved, err := os.ReadFile(filepath.Join(s.state, "files.json")); err != nil || !strings.Contains(string(saved), s.path("web")) {
+			t.Errorf("another command would not find the folder in %s: %v", saved, err)
+		}
+	})
 }

@@ -446,14 +446,45 @@ func TestState_AnotherJournalIsFoundWhenItsFolderIsAdded(t *testing.T) {
 	s.has("a1", "b1")
 }
 
-func TestState_FromEndTakesOverTheFolderOfAnotherJournal(t *testing.T) {
+func TestState_WarnsWhileTwoJournalsSearchAFolder(t *testing.T) {
 	s := newSite(t)
 	s.add("web/a.log", "a1\n")
 	s.send("web/*.log", "--resume")
-	s.warns("is a new journal\n--from-end skips", "**/*.log", "--resume", "--from-end")
+	s.warns("is a new journal\n--from-end skips\nis also searched", "**/*.log", "--resume", "--from-end")
 	s.add("web/a.log", "a2\n")
+	s.warns("is also searched with the journal", "**/*.log", "--resume")
+	s.send("**/*.log", "--resume", "--exclude", "web")
+	s.must(os.RemoveAll(folder.DefaultDir(s.path("web"), "t")))
 	s.send("**/*.log", "--resume")
 	s.has("a1 a2")
+}
+
+func TestState_AJournalIsFoundFromItsOlddir(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", "a1\n")
+	s.must(os.Mkdir(s.path("old"), 0o700))
+	s.send("*.log", "--resume", "--olddir", s.path("old"))
+	s.compress("a.log", "old/a.log.1.gz")
+	if result := s.run("old", "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "sent with the journal") {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestSummary_CountsARemovedFileThatWasEmpty(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "")
+	s.send("")
+	s.remove("a.txt")
+	if result := s.run("", "--summary", "json"); !strings.Contains(result.Out+result.Err, `"removed_files":1`) {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestFlags_WarnIfKeysMayBecomeNull(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "k:1\n")
+	s.send("", "-K", ":")
+	s.warns("get other keys", "", "-K", ":", "-Z")
 }
 
 func TestUsage_IsRefusedWithTheRemedy(t *testing.T) {

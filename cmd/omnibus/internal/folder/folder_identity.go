@@ -27,13 +27,20 @@ func (id folderID) equal(other folderID) bool {
 	return id.Inode == other.Inode && id.Born.Equal(other.Born)
 }
 
+func identifyFolder(path string) (id folderID, found bool) {
+	info, err := sysfile.Stat(path)
+	if err != nil {
+		return id, false
+	}
+	return folderID{tail.Inode(info), sysfile.CreationTime(path)}, true
+}
+
 // identifyFolders sets v.folders, and searches a folder with several names only under one of them: preferably the one of the last
 // snapshot, and then one without a symbolic link.
 func (r *runner) identifyFolders(v *folderSnapshot) {
 	byInode := make(map[uint64][]string)
 	for folder := range v.segments {
-		if info, err := sysfile.Stat(folder); err == nil {
-			id := folderID{tail.Inode(info), sysfile.CreationTime(folder)}
+		if id, found := identifyFolder(folder); found {
 			v.folders[folder], byInode[id.Inode] = id, append(byInode[id.Inode], folder)
 		}
 	}
@@ -157,7 +164,7 @@ func (r *runner) recordFolders(v *folderSnapshot) {
 		}
 	}
 	if !maps.EqualFunc(folders, r.folders, folderID.equal) {
-		r.changes++
+		r.changes, r.urgent = r.changes+1, true // other commands check them
 	}
 	r.folders = folders
 }

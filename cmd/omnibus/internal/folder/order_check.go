@@ -2,6 +2,7 @@ package folder
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"time"
 
@@ -97,7 +98,13 @@ func (r *runner) orderCheckFor(e *fileEntry) *orderCheck {
 func (r *runner) findNewerLog(at *progress) string {
 	if f := r.view.matched[at.Path]; f != nil && at.Lines == 0 && r.Ordered {
 		for _, o := range f.origins {
-			if log := r.byPath[o.log]; log != nil && log.Lines > 0 && at.Modified.Before(log.begunBy()) {
+			log := r.byPath[o.log]
+			if log == nil || log.Lines == 0 {
+				continue
+			}
+			// Only a file like app-2.log beside the log may be written at the same time. A truncated log is older than its copies.
+			concurrent := o.relation == tail.Infixed && filepath.Dir(o.log) == filepath.Dir(at.Path)
+			if at.Modified.Before(log.begunBy()) || !concurrent && at.Modified.Before(log.Modified) {
 				return o.log
 			}
 		}

@@ -257,9 +257,9 @@ func (s *readSession) reportGone() {
 	case moved != "":
 		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
 		s.unchecked++
-	case e.replaced || s.at.Part.Bytes == 0 || e.Seen != pathState{} && e.Seen.Inode != s.at.Part.Inode: // it was finished under another name
+	case e.replaced || e.Seen != pathState{} && e.Seen.Inode != s.at.Part.Inode: // it was finished under another name
 		s.reportLaterRotations()
-	case !s.single && (mayHaveGrown || len(e.Earlier) > 0 || s.at.Modified.After(s.at.Part.Since)): // it was expected to grow, or has grown before
+	case s.at.Part.Bytes > 0 && !s.single && (mayHaveGrown || len(e.Earlier) > 0 || s.at.Modified.After(s.at.Part.Since)): // it was expected to grow, or has grown before
 		s.Notify(tail.RemovedMessage(s.at.Path, s.at.Lines))
 		s.unchecked++
 	default:

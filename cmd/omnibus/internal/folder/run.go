@@ -151,6 +151,8 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		r.reportOldFiles()
 		r.reportOtherOwner()
 		r.reportSkippedText(ctx)
+	} else if r.runsForever() {
+		r.reportJournalBelow()
 	}
 	r.loop(reading)
 	if err = context.Cause(reading); err == context.Cause(ctx) {
@@ -163,6 +165,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	r.closeWatches()
 	r.reportRemovedFiles(true)
+	r.reportJournalBelow()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveInterval)
 	defer cancel()
 	if saveErr := r.save(last); saveErr != nil {
@@ -208,6 +211,7 @@ func (r *runner) loop(ctx context.Context) {
 		case <-ticks.C:
 			relist := r.runsForever() && time.Since(relisted) > relistInterval
 			if relist {
+				r.reportJournalBelow()
 				r.listings.Clear()
 				relisted, garbage = time.Now(), true
 			}

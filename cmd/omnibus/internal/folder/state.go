@@ -253,7 +253,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))
 	}
 	if s.KeyFlags != r.KeyFlags {
-		if r.changes++; s.KeyFlags != "" {
+		if r.changes++; s.KeyFlags != "" && r.Output.NoteCount() > 0 {
 			r.Notify(fmt.Sprintf("the last run had %s, and this one has %s: further lines get other keys, and may overtake earlier ones", s.KeyFlags, r.KeyFlags))
 		}
 	}

@@ -105,11 +105,17 @@ func (w *options) folderConfig() folder.Config {
 // keyFlags returns the given flags that define the keys or partitions of records.
 func (w *options) keyFlags() string {
 	var flags []string
-	for _, name := range []string{"--fixed-key", "--key", "--key-column", "--key-separator", "--partition"} {
-		if value, given := w.inputFlags[name]; given {
-			flags = append(flags, name+"="+value)
+	add := func(names ...string) {
+		for _, name := range names {
+			if value, given := w.inputFlags[name]; given {
+				flags = append(flags, name+"="+value)
+			}
 		}
 	}
+	if add("--key", "--key-column", "--key-separator"); len(flags) > 0 {
+		add("--empty-null", "--encoding", "--null-marker")
+	}
+	add("--fixed-key", "--partition")
 	if w.Folder.pathKey {
 		flags = append(flags, "--path-key")
 	}
@@ -179,7 +185,7 @@ type folderSummary struct {
 	Files   int             `json:"files"`
 	Failed  []string        `json:"failed_files,omitempty"`
 	Missing []tail.DataLoss `json:"missing,omitempty"`
-	gone    int
+	Gone    int             `json:"removed_files,omitempty"`
 }
 
 // groupsMax limits the groups that wait for the disk.
@@ -344,8 +350,8 @@ func (s *folderSummary) filesText() string {
 			text += fmt.Sprintf(" and %s more", cli.FormatCount(uint64(len(failed)-failedFilesShownMax)))
 		}
 	}
-	if s.gone > 0 {
-		text += "; files that were removed after they were last read: " + cli.FormatCount(uint64(s.gone))
+	if s.Gone > 0 {
+		text += "; files that were removed after they were last read: " + cli.FormatCount(uint64(s.Gone))
 	}
 	if len(s.Missing) > 0 {
 		text += "; files with lines that were lost before they were read: " + cli.FormatCount(uint64(len(s.Missing)))
