@@ -63,9 +63,18 @@ func (s *state) isSent(in *inputFile) bool {
 
 // HasInput reports whether path is a bookmark for the topic and one of the names.
 func HasInput(path, topic string, names []string) bool {
+	return slices.ContainsFunc(InputNames(path, topic), func(name string) bool { return slices.Contains(names, name) })
+}
+
+// InputNames returns the files of a bookmark, or nil unless path is one for the topic.
+func InputNames(path, topic string) (names []string) {
 	var s state
-	return s.read(path) == nil && s.Topic == topic &&
-		slices.ContainsFunc(s.allInputs(), func(in *inputFile) bool { return slices.Contains(names, in.Name) })
+	if s.read(path) == nil && s.Topic == topic {
+		for _, in := range s.allInputs() {
+			names = append(names, in.Name)
+		}
+	}
+	return names
 }
 
 // SentTexts returns the texts that a bookmark has sent. found is false unless it is one for the topic.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -95,6 +96,12 @@ func (c *Config) Check() error {
 		}
 		if s.absolute(p.root) == s.absolute(c.Dir) {
 			return fmt.Errorf("--resume is %s, which is also an input: choose another folder", c.Dir)
+		}
+	}
+	entries, _ := os.ReadDir(c.Dir) // it may not exist yet
+	for _, entry := range entries {
+		if name := entry.Name(); strings.HasPrefix(name, stateName) && tail.HasCompressedName(name) && !HasState(c.Dir) {
+			return fmt.Errorf("the journal's file %s is compressed, as by gzip -r: decompress all files in %s", name, c.Dir)
 		}
 	}
 	_, err = readState(c)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -59,9 +60,24 @@ func SentTexts(dir, topic string) (texts []tail.ReadText, found bool) {
 	return texts, true
 }
 
-// CheckNotSent returns an error if a journal with the default name knows one of the files.
-func CheckNotSent(files []string, topic string) error {
-	return journalSearch{files: files, topic: topic}.check()
+// CheckNotSent returns an error if a journal with the default name knows one of the files, and warns if one has searched their folders.
+func CheckNotSent(files []string, topic string, notify func(string)) error {
+	if err := (journalSearch{files: files, topic: topic}).check(); err != nil {
+		return err
+	}
+	q := journalSearch{folders: make(map[string]folderID), topic: topic}
+	for _, path := range files {
+		if _, known := q.folders[filepath.Dir(path)]; !known {
+			if id, found := identifyFolder(filepath.Dir(path)); found {
+				q.folders[filepath.Dir(path)] = id
+			}
+		}
+	}
+	for _, other := range q.find() {
+		notify(fmt.Sprintf("the command with the journal %s has searched %s: files that it has sent under other names are sent again; "+
+			"put patterns in quotes, so that a command always gets the same arguments", other.dir, other.path))
+	}
+	return nil
 }
 
 // CheckNoOtherJournal returns an error if a folder is new to the journal in Dir, and another one with the default name has it.
@@ -75,10 +91,10 @@ func (c *Config) CheckNoOtherJournal() error {
 	return r.searchInNewFolders(r.takeSnapshot(), r.folders).check()
 }
 
-// reportEarlierJournal must be called at the first start.
-func (r *runner) reportEarlierJournal() {
-	if path, dir := r.searchInNewFolders(r.view, nil).find(); path != "" {
-		r.Notify(fmt.Sprintf("%s is a new journal, so the progress of %s in %s is ignored: lines may be sent twice or left out", r.Dir, path, dir))
+// reportOtherJournals warns of the default journals of folders that are not among the known ones. It must follow the first snapshot.
+func (r *runner) reportOtherJournals(known map[string]folderID) {
+	for _, other := range r.searchInNewFolders(r.view, known).find() {
+		r.Notify(fmt.Sprintf("%s is new to the journal %s, so its progress in %s is ignored: lines may be sent twice or left out", other.path, r.Dir, other.dir))
 	}
 }
 
@@ -126,25 +142,33 @@ func (r *runner) searchInNewFolders(v *folderSnapshot, known map[string]folderID
 	return q
 }
 
+// otherJournal is the folder of a journal, and a file or folder that it knows.
+type otherJournal struct{ dir, path string }
+
 func (q journalSearch) check() error {
-	path, dir := q.find()
-	if path == "" {
+	found := q.find()
+	if len(found) == 0 {
 		return nil
 	}
-	subject := path + " was"
-	if _, isFolder := q.folders[path]; isFolder {
-		subject = "files of " + path + " may have been"
+	first := found[0]
+	subject := first.path + " was"
+	if _, isFolder := q.folders[first.path]; isFolder {
+		subject = "files of " + first.path + " may have been"
 	}
-	if q.own != "" && HasState(q.own) {
+	switch {
+	case q.own != "" && HasState(q.own):
 		return fmt.Errorf("%s sent with the journal %s, and journals cannot be merged: leave that folder to its own command, "+
-			"or add --resume=%s to send its files again", subject, dir, q.own)
+			"or add --resume=%s to send its files again", subject, first.dir, q.own)
+	case len(found) > 1:
+		return fmt.Errorf("%s sent with the journal %s, and others with %s, and journals cannot be merged: keep separate commands, "+
+			"or name another place with --resume=PATH to send everything again", subject, first.dir, found[1].dir)
 	}
 	return fmt.Errorf("%s sent with the journal %s: add --resume=%[2]s to continue from there, or name another place "+
-		"with --resume=PATH to send everything again", subject, dir)
+		"with --resume=PATH to send everything again", subject, first.dir)
 }
 
-// find returns a file or folder, and the journal that knows it. That is in the same folder or above it.
-func (q journalSearch) find() (path, journal string) {
+// find returns the journals in the same folders or above them.
+func (q journalSearch) find() (found []otherJournal) {
 	inodes, places := make(map[uint64]string), make(map[string]bool)
 	addWithParents := func(folder string) {
 		for folder, _ = filepath.Abs(folder); !places[folder]; folder = filepath.Dir(folder) {
@@ -169,17 +193,24 @@ func (q journalSearch) find() (path, journal string) {
 		if sameFile(dir, q.own) {
 			continue
 		}
-		s := peekState(dir)
-		for _, slot := range s.Slots {
-			if path := slot.findAmong(inodes); path != "" {
-				return path, dir
-			}
-		}
-		if common := commonFolders(q.folders, s.readFolders()); len(common) > 0 {
-			return slices.Min(common), dir
+		if path := peekState(dir).findKnown(inodes, q.folders); path != "" {
+			found = append(found, otherJournal{dir, path})
 		}
 	}
-	return "", ""
+	return found
+}
+
+// findKnown returns one of the files or folders that the journal knows, or "".
+func (s *state) findKnown(files map[uint64]string, folders map[string]folderID) string {
+	for _, slot := range s.Slots {
+		if path := slot.findAmong(files); path != "" {
+			return path
+		}
+	}
+	if common := commonFolders(folders, s.readFolders()); len(common) > 0 {
+		return slices.Min(common)
+	}
+	return ""
 }
 
 // commonFolders returns the names of the folders that others has too, under any name.
@@ -226,4 +257,27 @@ func (s *savedFileState) findAmong(inodes map[uint64]string) string {
 		return inodes[tail.Inode(info)]
 	}
 	return ""
+}
+
+// hasBookmark reports whether a file has a bookmark, or is in that of a list.
+func (a *fileMatcher) hasBookmark(path string) bool {
+	if a.bookmarked == nil {
+		a.bookmarked = make(map[string]bool)
+		for folder, listing := range a.folderSnapshot.listings {
+			if listing == nil {
+				continue
+			}
+			for _, entry := range listing.Entries {
+				if strings.HasSuffix(entry.Name(), bookmark.Suffix) && entry.Type().IsRegular() {
+					for _, name := range bookmark.InputNames(filepath.Join(folder, entry.Name()), a.Topic) {
+						// The name may be relative to another working directory.
+						a.bookmarked[a.selection.absolute(name)] = true
+						a.bookmarked[a.selection.absolute(filepath.Join(folder, filepath.Base(name)))] = true
+					}
+				}
+			}
+		}
+	}
+	_, err := sysfile.Lstat(path + bookmark.Suffix)
+	return err == nil || a.bookmarked[a.selection.absolute(path)]
 }

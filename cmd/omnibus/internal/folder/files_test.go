@@ -409,6 +409,7 @@ func TestState_AJournalIsFoundIfTheFilesAreNamedDifferently(t *testing.T) {
 			}
 			s.send(c.second, advice)
 			s.add("web/b.txt", "b1\n")
+			s.warns("has searched", "web/b.txt", "--resume")
 			s.send("web/b.txt", "--resume")
 			s.has("a1 a2", "b1")
 		})
@@ -450,13 +451,53 @@ func TestState_WarnsWhileTwoJournalsSearchAFolder(t *testing.T) {
 	s := newSite(t)
 	s.add("web/a.log", "a1\n")
 	s.send("web/*.log", "--resume")
-	s.warns("is a new journal\n--from-end skips\nis also searched", "**/*.log", "--resume", "--from-end")
+	s.warns("is new to the journal\n--from-end skips\nis also searched", "**/*.log", "--resume", "--from-end")
 	s.add("web/a.log", "a2\n")
 	s.warns("is also searched with the journal", "**/*.log", "--resume")
 	s.send("**/*.log", "--resume", "--exclude", "web")
 	s.must(os.RemoveAll(folder.DefaultDir(s.path("web"), "t")))
 	s.send("**/*.log", "--resume")
 	s.has("a1 a2")
+}
+
+func TestState_WarnsIfANamedJournalReachesTheFolderOfAnother(t *testing.T) {
+	s := newSite(t)
+	s.add("a/1.log", "a1\n")
+	s.add("b/2.log", "b1\n")
+	s.send("a/*.log")
+	s.send("b/*.log", "--resume")
+	s.warns("is ignored: lines may be sent twice", "**/*.log")
+	s.send("**/*.log")
+}
+
+func TestState_TwoJournalsCannotBeMerged(t *testing.T) {
+	s := newSite(t)
+	for _, name := range []string{"a", "b"} {
+		s.add(name+"/"+name+".log", name+"\n")
+		s.send(name, "--resume")
+	}
+	if result := s.run("**", "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "cannot be merged") {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestState_WarnsOfTheBookmarkOfAList(t *testing.T) {
+	s := newSite(t)
+	s.add("a/1.txt", "1\n")
+	s.add("b/2.txt", "2\n")
+	s.run("a/1.txt", s.path("b/2.txt"), "--resume")
+	s.remove("a/1.txt")
+	s.warns("2.txt has the bookmark of another command", "*/*.txt")
+}
+
+func TestState_RejectsACompressedJournal(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	s.send("", "--resume")
+	s.compress(".omnibus-t/files.json", ".omnibus-t/files.json.gz")
+	if result := s.run("", "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "decompress") {
+		t.Errorf("%+v", result)
+	}
 }
 
 func TestState_AJournalIsFoundFromItsOlddir(t *testing.T) {

@@ -27,6 +27,7 @@ type fileMatcher struct {
 	samples    tail.SampleIndex        // the same
 
 	checkedFolders map[string]bool       // see reportUnlistableSubfolders
+	bookmarked     map[string]bool       // see hasBookmark; nil until it is needed
 	series         map[string][]*file    // see unmatchedSeries; nil until it is needed
 	movedFrom      map[string]*fileEntry // the entries that have got other paths, by their old ones
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -86,7 +85,7 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 	if edited := a.sampleNewFile(added, f); message == "" {
 		message = cmp.Or(a.resentLinesWarning(f), edited)
 	}
-	if _, err := sysfile.Lstat(f.path + bookmark.Suffix); err == nil && message == "" && !a.fromEnd {
+	if message == "" && !a.fromEnd && a.hasBookmark(f.path) {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
 			"lines are sent twice; put patterns in quotes, so that a command always gets the same arguments", f.path)
 	}

@@ -139,7 +139,9 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	reading, fail := context.WithCancelCause(ctx)
 	r.fail = fail
+	known := r.folders
 	r.refreshSnapshot(first)
+	r.reportOtherJournals(known)
 	r.listRelatedFiles()
 	r.reportUnmatchedArguments(first)
 	r.reportExclusionsAboveRoots()
@@ -147,7 +149,6 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	tail.ReportMissingOlddir(r.Olddir, r.Notify)
 	if first {
 		r.changes, r.urgent = r.changes+1, true
-		r.reportEarlierJournal()
 		r.reportOldFiles()
 		r.reportOtherOwner()
 		r.reportSkippedText(ctx)

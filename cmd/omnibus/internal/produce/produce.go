@@ -247,8 +247,9 @@ func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 		return cli.UsageError(err)
 	}
 	if w.Resume == defaultBookmarkPath {
-		if w.Resume, err = bookmark.Locate(w.bookmarkJob(f)); err == nil && !exists(w.Resume) {
-			err = folder.CheckNotSent(w.Files, w.Topic)
+		work := w.bookmarkJob(f)
+		if w.Resume, err = bookmark.Locate(work); err == nil && !exists(w.Resume) {
+			err = folder.CheckNotSent(w.Files, w.Topic, work.Notify)
 		}
 		if err != nil {
 			return cli.UsageError(err)
