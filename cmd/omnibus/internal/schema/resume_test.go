@@ -66,6 +66,19 @@ func (w *world) await(topic string, records int) {
 	})
 }
 
+// appendTo extends a file. A follower might see the truncation of one that is written again.
+func (w *world) appendTo(path, text string) {
+	w.t.Helper()
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer file.Close()
+	if _, err := file.WriteString(text); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
 // lines returns lines of JSON. Every fifth line fits only the second version of the schema.
 func lines(from, to int) string {
 	var text strings.Builder
@@ -96,14 +109,14 @@ func TestNewVersionsOfSchemasLoseNothingAfterACrash(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.file("in.ndjson", lines(0, 200))
+	w.appendTo(input, lines(100, 200))
 	w.await("lines", 160)
 	end()
 	w.file("in.ndjson.omnibus", string(old))
 
 	w.register("lines-key", field+added)
 	w.register("lines-value", field+added)
-	w.file("in.ndjson", lines(0, 300))
+	w.appendTo(input, lines(200, 300))
 	w.follow(command, "lines", 260)()
 
 	found := make(map[string]int)
