@@ -236,13 +236,18 @@ func (s *state) readFolders() []folderID {
 	return folders
 }
 
-// peekState returns the state in a journal's folder with escaped paths, or an empty one if it cannot be read.
+// peekState returns the state in a journal's folder, with escaped paths. A journal that cannot be read, such as another user's, is
+// assumed to have searched the folder that it is in.
 func peekState(dir string) *state {
 	s := new(state)
-	if text, err := os.ReadFile(filepath.Join(dir, stateName)); err != nil || json.Unmarshal(text, s) != nil {
-		return new(state)
+	text, err := os.ReadFile(filepath.Join(dir, stateName))
+	if os.IsNotExist(err) || err == nil && json.Unmarshal(text, s) == nil {
+		return s
 	}
-	return s
+	if id, found := identifyFolder(filepath.Dir(dir)); found && IsFolder(dir) {
+		return &state{Folders: map[string]folderID{filepath.Dir(dir): id}}
+	}
+	return new(state)
 }
 
 // findAmong returns the path of the slot's file, or of the log that has followed it, or "".

@@ -490,6 +490,15 @@ func TestState_WarnsOfTheBookmarkOfAList(t *testing.T) {
 	s.warns("2.txt has the bookmark of another command", "*/*.txt")
 }
 
+func TestState_AnUnreadableJournalCountsForItsFolder(t *testing.T) {
+	s := newSite(t)
+	s.add("web/a.log", "a1\n")
+	s.add("web/.omnibus-t/files.json", "damaged")
+	if result := s.run("**/*.log", "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "sent with the journal") {
+		t.Errorf("%+v", result)
+	}
+}
+
 func TestState_RejectsACompressedJournal(t *testing.T) {
 	s := newSite(t)
 	s.add("a.txt", "1\n")
