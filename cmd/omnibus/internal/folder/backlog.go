@@ -44,3 +44,18 @@ func (s *readSession) finishedFiles() []tail.FinishedFile {
 	}
 	return s.follower.FinishedFiles()
 }
+
+// otherTexts implements tail.SiblingLogs.OtherTexts. If the entry's file is gone, new entries read the files of its backlog.
+func (s *readSession) otherTexts() (texts []tail.ReadText) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.family[s.config.Path] {
+		if e == s.entry || e.Path != s.config.Path && !tail.IsCopyName(e.Path, s.config.Path, true) {
+			continue
+		}
+		for _, at := range e.texts() {
+			texts = append(texts, tail.ReadText{Fingerprint: at.Part.Fingerprint, Modified: at.Modified})
+		}
+	}
+	return texts
+}

@@ -76,7 +76,7 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 		runner: r, entry: e, gone: !e.isAtPath(), once: r.isUnfollowable(e), single: e.single, stopped: e.Stopped, followed: e.Followed, held: e.held,
 		config: r.tailConfig(e.Path, e.renamed), at: e.progress, observed: e.now, observedAt: time.Now(), active: e.now.time(),
 	}
-	s.config.Neighbors.ObservedSince = r.observedSince
+	s.config.Neighbors.ObservedSince, s.config.Neighbors.OtherTexts = r.observedSince, s.otherTexts
 	if e.Part.LinkTarget == "" {
 		s.config.Neighbors.Snapshot = r.view.listingWhileUnchanged(e.Path)
 	}

@@ -45,10 +45,13 @@ func (e *fileEntry) addVersionToBacklog() { e.Late, e.version = e.lateWithVersio
 
 // lateWithVersion returns Late with the unread file in its backlog.
 func (e *fileEntry) lateWithVersion() []tail.FinishedFile {
-	if v := e.version; v != nil && v.Bytes > 0 && e.hasUnreadVersion() {
-		return slices.Concat([]tail.FinishedFile{*v}, e.Late)
+	v := e.version
+	if v == nil || v.Bytes == 0 || !e.hasUnreadVersion() {
+		return e.Late
 	}
-	return e.Late
+	return append([]tail.FinishedFile{*v}, slices.DeleteFunc(slices.Clone(e.Late), func(known tail.FinishedFile) bool { // from an earlier run
+		return known.Waiting && known.Inode == v.Inode && known.Fingerprint == v.Fingerprint
+	})...)
 }
 
 // hasVersion reports whether the file that an entry's path had at the last snapshot still matches under some name.

@@ -3,6 +3,7 @@ package folder_test
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -120,4 +121,46 @@ func TestFollow_AWaitingArchiveIsDecompressed(t *testing.T) {
 			t.Errorf("stored %q with the messages %q, want %q", values, messages, want)
 		}
 	}
+}
+
+// The backlog of a deleted log has the next file at its path, which a new entry reads. A kill may come before the first entry is closed.
+func TestResume_ClaimsNoLossOfAWaitingFileThatANewEntryHasRead(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(s *site)
+		want   string
+	}{
+		"deleted": {func(s *site) { s.remove("app.log") }, ""},
+		"grown and deleted": {func(s *site) {
+			s.add("app.log", "c\n")
+			s.run("*")
+			s.remove("app.log")
+		}, "unless it has grown and was read since"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log", "a\n")
+			s.send("*")
+			s.add(".new", "b\n")
+			s.rename(".new", "app.log")
+			s.run("*")
+			c.change(s)
+			s.reopenFirstEntry()
+			result := s.run("*")
+			if strings.Contains(result.Err, "not sent") || !strings.Contains(result.Err, c.want) || c.want == "" && strings.Contains(result.Err, "unread bytes") {
+				t.Errorf("%+v, want %q", result, c.want)
+			}
+		})
+	}
+}
+
+// reopenFirstEntry changes the state to what a kill leaves before the end of a deleted file is saved.
+func (s *site) reopenFirstEntry() {
+	s.Helper()
+	path := filepath.Join(s.state, "files.json")
+	text, err := os.ReadFile(path)
+	s.must(err)
+	if !strings.Contains(string(text), `"closed":true,"late":[`) {
+		s.Fatalf("no closed entry has a backlog: %s", text)
+	}
+	s.must(os.WriteFile(path, []byte(strings.Replace(string(text), `"closed":true,`, "", 1)), 0o600))
 }

@@ -166,7 +166,7 @@ func TestReportLostBacklog_ClaimsNoLossOfAFileThatGrewBeforeItWasRead(t *testing
 		follower.CloseFromReader()
 		f.must(os.Truncate(f.path, 0))
 		config.Notify = collect(&told)
-		if ReportLostBacklog(config, saved, saved.Since); len(told) != 1 || !strings.Contains(told[0], "unless it is the one that was read last") {
+		if ReportLostBacklog(config, saved, saved.Since); len(told) != 1 || !strings.Contains(told[0], "unless it has grown and was read since") {
 			t.Errorf("told %q", told)
 		}
 	})
@@ -230,6 +230,25 @@ func TestAnUnlistableFolderGetsAWarningIfTheLogHadOnlyOneLine(t *testing.T) {
 		log.part = saved
 		if follower.reportMissingFiles(log, false, false); len(told) != want {
 			t.Errorf("after %d lines: told %q", lines, told)
+		}
+	}
+}
+
+func TestReportLostBacklog_FindsAFileThatIsSentAsOneOfItsOwn(t *testing.T) {
+	for name, want := range map[string]int{"app.log.1": 0, "app-2.log": 1} {
+		path, told := filepath.Join(t.TempDir(), "app.log"), []string(nil)
+		if err := os.WriteFile(filepath.Join(filepath.Dir(path), name), []byte("1\n2\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var waiting SavedFile
+		waiting.Add([]byte("1\n"))
+		always := func(string) bool { return true }
+		ReportLostBacklog(Config{Path: path, Finished: AddToBacklog(nil, waiting), Notify: collect(&told), Neighbors: &SiblingLogs{
+			Listings: new(DirCache), Selects: always, Tracks: always, Excludes: func(string) bool { return false },
+			Foreign: func(string, os.FileInfo) bool { return true },
+		}}, SavedFile{}, time.Time{})
+		if len(told) != want {
+			t.Errorf("with %s: told %q", name, told)
 		}
 	}
 }

@@ -21,9 +21,7 @@ func (f *Follower) reportLostBacklog() {
 	for _, file := range f.finished.removeWaiting(func(FinishedFile) bool { return true }) {
 		f.history.forget(file)
 	}
-	for _, file := range lost {
-		f.reportLostFile(file)
-	}
+	f.reportLostFiles(lost)
 }
 
 // ReportLostBacklog is for a log that no follower can continue, because its saved file is gone, which had a modification time when it was last
@@ -33,24 +31,43 @@ func ReportLostBacklog(config Config, gone SavedFile, modified time.Time) {
 	f.resolved = f.Path
 	// After a crash, the backlog may still have the saved file. If that has grown since, their checksums cannot be compared.
 	f.finished.removeWaiting(func(file FinishedFile) bool { return file.Head == gone.Head })
-	for _, file := range f.findLostFiles(f.finished.waiting) {
-		if file.Bytes > 0 && file.Bytes < min(gone.Bytes, headBytes) && file.Modified.Unix() <= modified.Unix() && file.at.name == "" {
-			f.Notify(fmt.Sprintf("a file of %s had %d unread bytes at %s, and is gone: unless it is the one that was read last, they are missing",
+	f.reportLostFiles(f.findLostFiles(f.finished.waiting), ReadText{gone.Fingerprint, modified})
+}
+
+// reportLostFiles compares the files with texts that were read, although they have not left the backlog. A checksum cannot show whether a
+// short file has grown to such a text.
+func (f *Follower) reportLostFiles(lost []FinishedFile, read ...ReadText) {
+	if len(lost) > 0 && f.Neighbors != nil && f.Neighbors.OtherTexts != nil {
+		read = append(read, f.Neighbors.OtherTexts()...)
+	}
+	for _, file := range lost {
+		isSame, mayHaveGrown := false, false
+		for _, text := range read {
+			if file.Bytes > 0 && file.Modified.Unix() <= text.Modified.Unix() {
+				isSame = isSame || file.Head == text.Head
+				mayHaveGrown = mayHaveGrown || file.Bytes < min(text.Bytes, headBytes)
+			}
+		}
+		switch {
+		case isSame:
+		case mayHaveGrown && file.at.name == "":
+			f.Notify(fmt.Sprintf("a file of %s had %d unread bytes at %s, and is gone: unless it has grown and was read since, they are missing",
 				f.Path, file.Size, file.Modified.Format(time.RFC3339)))
-		} else {
+		default:
 			f.reportLostFile(file)
 		}
 	}
 }
 
-// findLostFiles returns the waiting files whose text none of the checkedFiles has. It sets their at if another file has it. A rotation can hide
-// a file, so it searches until the folders have not changed meanwhile.
+// findLostFiles returns the waiting files whose text is neither in the checkedFiles nor in the foreignFiles. It sets their at if another
+// file has it. A rotation can hide a file, so it searches until the folders have not changed meanwhile.
 func (f *Follower) findLostFiles(waiting []FinishedFile) []FinishedFile {
 	var before []foundFile
 	waiting = slices.DeleteFunc(slices.Clone(waiting), func(file FinishedFile) bool { return file.Bytes > 0 && file.BeginsFile(f.Path) }) // saves a search
 	for attempt := 0; len(waiting) > 0 && attempt < extraFindAttempts; attempt++ {
 		nearby := f.listNearby(time.Time{})
-		checked := f.checkedFiles(nearby)
+		separate := slices.DeleteFunc(f.foreignFiles(), func(at foundFile) bool { return !IsCopyName(at.name, f.Path, true) }) // app-2.log is another log
+		checked := append(f.checkedFiles(nearby), separate...)
 		var lost []FinishedFile
 		for _, file := range waiting {
 			hasText := func(at foundFile) bool { return file.Bytes > 0 && at.hasPrefix(&file.Fingerprint) }

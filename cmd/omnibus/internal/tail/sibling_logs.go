@@ -27,6 +27,9 @@ type SiblingLogs struct {
 	Excludes func(name string) bool
 	// Tracks reports whether a log with this name is followed, or was until it was deleted. It must be safe for concurrent use.
 	Tracks func(name string) bool
+	// OtherTexts, if not nil, returns what other readers have read under the names of the log and its rotated files. It must be safe for
+	// concurrent use.
+	OtherTexts func() []ReadText
 	// Renamed, if not empty, is the unrelated name in the log's folder that the file which was read last has now.
 	Renamed string
 	// ObservedSince is the time since which the caller has polled the path without a pause.
@@ -95,9 +98,9 @@ func (f *Follower) belongsToOtherLog(name string, info os.FileInfo) bool {
 	return f.Neighbors != nil && name != f.Path && f.Neighbors.Foreign(name, info)
 }
 
-// foreignHeads returns Fingerprint.Head of the files that have the names of rotated files, but are sent as files of their own. A rotated
-// file with late lines is one of them until it is renamed or compressed.
-func (f *Follower) foreignHeads() (heads []uint32) {
+// foreignFiles returns the files that have the names of rotated files, but are sent as files of their own. A rotated file with late lines
+// is one of them until it is renamed or compressed.
+func (f *Follower) foreignFiles() (files []foundFile) {
 	if f.Neighbors == nil {
 		return nil
 	}
@@ -109,9 +112,17 @@ func (f *Follower) foreignHeads() (heads []uint32) {
 			continue
 		}
 		if at.info, _ = sysfile.Lstat(at.name); at.info != nil && f.belongsToOtherLog(at.name, at.info) {
-			sum, _ := at.headFingerprint()
-			heads = append(heads, sum.Head)
+			files = append(files, at)
 		}
+	}
+	return files
+}
+
+// foreignHeads returns Fingerprint.Head of the foreignFiles.
+func (f *Follower) foreignHeads() (heads []uint32) {
+	for _, at := range f.foreignFiles() {
+		sum, _ := at.headFingerprint()
+		heads = append(heads, sum.Head)
 	}
 	return heads
 }
