@@ -74,6 +74,10 @@ func CheckNotSent(files []string, topic string, notify func(string)) error {
 		}
 	}
 	for _, other := range q.find() {
+		if other.unreadable {
+			notify(other.unreadableMessage())
+			continue
+		}
 		notify(fmt.Sprintf("the command with the journal %s has searched %s: files that it has sent under other names are sent again; "+
 			"put patterns in quotes, so that a command always gets the same arguments", other.dir, other.path))
 	}
@@ -94,6 +98,10 @@ func (c *Config) CheckNoOtherJournal() error {
 // reportOtherJournals warns of the default journals of folders that are not among the known ones. It must follow the first snapshot.
 func (r *runner) reportOtherJournals(known map[string]folderID) {
 	for _, other := range r.searchInNewFolders(r.view, known).find() {
+		if other.unreadable {
+			r.Notify(other.unreadableMessage())
+			continue
+		}
 		r.Notify(fmt.Sprintf("%s is new to the journal %s, so its progress in %s is ignored: lines may be sent twice or left out", other.path, r.Dir, other.dir))
 	}
 }
@@ -143,10 +151,17 @@ func (r *runner) searchInNewFolders(v *folderSnapshot, known map[string]folderID
 }
 
 // otherJournal is the folder of a journal, and a file or folder that it knows.
-type otherJournal struct{ dir, path string }
+type otherJournal struct {
+	dir, path  string
+	unreadable bool // it is above the files, and may know any of them; path is empty
+}
+
+func (o otherJournal) unreadableMessage() string {
+	return fmt.Sprintf("the journal %s of another command cannot be read: if that command has searched the same folders, lines are sent twice", o.dir)
+}
 
 func (q journalSearch) check() error {
-	found := q.find()
+	found := slices.DeleteFunc(q.find(), func(other otherJournal) bool { return other.unreadable })
 	if len(found) == 0 {
 		return nil
 	}
@@ -167,7 +182,7 @@ func (q journalSearch) check() error {
 		"with --resume=PATH to send everything again", subject, first.dir)
 }
 
-// find returns the journals in the same folders or above them.
+// find returns the journals in the same folders or above them, or else those from whose folders the files were moved.
 func (q journalSearch) find() (found []otherJournal) {
 	inodes, places := make(map[uint64]string), make(map[string]bool)
 	addWithParents := func(folder string) {
@@ -193,11 +208,41 @@ func (q journalSearch) find() (found []otherJournal) {
 		if sameFile(dir, q.own) {
 			continue
 		}
-		if path := peekState(dir).findKnown(inodes, q.folders); path != "" {
-			found = append(found, otherJournal{dir, path})
+		s := peekState(dir)
+		if path := s.findKnown(inodes, q.folders); path != "" || s.unreadable {
+			found = append(found, otherJournal{dir, path, path == ""})
+		}
+	}
+	if len(found) == 0 {
+		return q.findFormerJournals(inodes)
+	}
+	return found
+}
+
+// findFormerJournals returns the journals near a new default one that have sent one of the files, which was then moved.
+func (q journalSearch) findFormerJournals(files map[uint64]string) (found []otherJournal) {
+	if filepath.Base(q.own) != DefaultDir("", q.topic) || HasState(q.own) {
+		return nil
+	}
+	for _, dir := range append(SiblingStates(q.own), inSubfolders(filepath.Dir(q.own), filepath.Base(q.own))...) {
+		if path := peekState(dir).findMoved(files); path != "" {
+			found = append(found, otherJournal{dir: dir, path: path})
 		}
 	}
 	return found
+}
+
+// findMoved returns one of the files from which the journal has sent lines, whatever its name was, or "".
+func (s *state) findMoved(files map[uint64]string) string {
+	for _, slot := range slices.DeleteFunc(s.Slots, func(slot *savedFileState) bool { return slot == nil }) {
+		for _, text := range slot.texts() {
+			path, found := files[text.Part.Inode]
+			if found && text.Lines > 0 && text.Part.Born.Equal(sysfile.CreationTime(path)) && (!text.Part.Born.IsZero() || text.Part.BeginsFile(path)) {
+				return path
+			}
+		}
+	}
+	return ""
 }
 
 // findKnown returns one of the files or folders that the journal knows, or "".
@@ -245,7 +290,7 @@ func peekState(dir string) *state {
 		return s
 	}
 	if id, found := identifyFolder(filepath.Dir(dir)); found && IsFolder(dir) {
-		return &state{Folders: map[string]folderID{filepath.Dir(dir): id}}
+		return &state{Folders: map[string]folderID{filepath.Dir(dir): id}, unreadable: true}
 	}
 	return new(state)
 }

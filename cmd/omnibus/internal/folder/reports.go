@@ -230,7 +230,7 @@ func (s *readSession) reportSentByOtherEntry() {
 // reportGone says what is known about the end of a file that is gone, and could not be read once more.
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
-	moved, certain := tail.FindContinuation(s.config, s.at.Part, s.at.Modified)
+	moved, certain := s.findContinuation()
 	updated := s.at.Pending && s.at.Part.Bytes > 0 && s.at.Part.BeginsFile(s.at.Path)
 	mayHaveGrown := s.Follow || s.followed || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(&s.listings, s.at.Path, s.Olddir, s.at.Part)
 	s.mu.Lock()

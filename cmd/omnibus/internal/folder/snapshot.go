@@ -107,6 +107,8 @@ type folderSnapshot struct {
 	folders  map[string]folderID // those in segments
 	inodes   map[uint64]string   // the paths of the files that do not match; nil until it is needed
 
+	unmatched unmatchedFiles // empty until it is needed
+
 	folderLinks []string // the links to folders that ** has not followed
 	dangling    []string // the links without a target, which may appear without a change of their folder
 }

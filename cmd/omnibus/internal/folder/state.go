@@ -129,6 +129,8 @@ type state struct {
 	Columns [][]string `json:"columns,omitempty"`
 	// Inventory has the texts of files that do not match, and need no warning.
 	Inventory tail.InventoryState `json:"inventory,omitzero"`
+
+	unreadable bool // see peekState
 }
 
 // convertPaths is like progress.withPaths. It changes the slots, but not the slices that they share with entries.

@@ -3,7 +3,6 @@ package produce
 import (
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -34,37 +33,17 @@ func (w *options) reportEarlierDays(out io.Writer) {
 	}
 }
 
-// movedFolderDepth is the number of folders above a new state of which reportMovedState checks the siblings.
-const movedFolderDepth = 3
-
 // reportMovedState warns if a default state is new because its folder was renamed, or a link like current leads to another one.
 func (w *options) reportMovedState(out io.Writer) {
 	if !strings.Contains(filepath.Base(w.Resume), bookmark.Suffix) || exists(w.Resume) {
 		return
 	}
 	config := w.folderConfig()
-	isOwn := func(state string) bool {
-		return bookmark.HasInput(state, w.Topic, w.Files) || config.MatchesJournal(state)
-	}
-	dir, err := filepath.EvalSymlinks(filepath.Dir(w.Resume))
-	if err != nil {
-		return
-	}
-	dir, _ = filepath.Abs(dir)
-	rest := filepath.Base(w.Resume)
-	for range movedFolderDepth {
-		parent := filepath.Dir(dir)
-		if filepath.Dir(parent) == parent { // the siblings would be other file systems, which may not respond
+	for _, state := range folder.SiblingStates(w.Resume) {
+		if bookmark.HasInput(state, w.Topic, w.Files) || config.MatchesJournal(state) {
+			fmt.Fprintf(out, "omnibus: %s is new, and %s has progress for the same names: if that folder was replaced, its unsent lines are left out; "+
+				"keep the progress elsewhere with --resume=PATH\n", w.Resume, state)
 			return
 		}
-		siblings, _ := os.ReadDir(parent)
-		for _, sibling := range slices.Backward(siblings) {
-			if state := filepath.Join(parent, sibling.Name(), rest); sibling.IsDir() && isOwn(state) {
-				fmt.Fprintf(out, "omnibus: %s is new, and %s has progress for the same names: if that folder was replaced, its unsent lines are left out; "+
-					"keep the progress elsewhere with --resume=PATH\n", w.Resume, state)
-				return
-			}
-		}
-		dir, rest = parent, filepath.Join(filepath.Base(dir), rest)
 	}
 }

@@ -201,7 +201,9 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 		return err
 	}
 	defer j.startExitDeadline(ctx)()
-	grace, giveUp := withGracePeriod(ctx)
+	stopping, stop := context.WithCancel(ctx)
+	defer stop()
+	grace, giveUp := withGracePeriod(stopping)
 	defer giveUp()
 	var confirming sync.WaitGroup
 	confirming.Go(func() {
@@ -219,6 +221,7 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 	if err = cmp.Or(err, j.dlq.Close()); err != nil && ctx.Err() == nil {
 		j.errors.printLine("stopped: " + err.Error())
 		j.own.fatal = true
+		stop() // the same error may keep the journal from being sent
 	}
 	close(r.groups)
 	confirming.Wait()

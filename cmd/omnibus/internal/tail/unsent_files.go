@@ -147,7 +147,22 @@ func (f *Follower) isStillAtEnd() bool {
 func FindContinuation(config Config, gone SavedFile, modified time.Time) (name string, certain bool) {
 	f := newFollower(config)
 	f.resolved = f.Path
-	for _, at := range f.listNearby(modified) {
+	return f.findContinuation(f.listNearby(modified), gone, modified)
+}
+
+// FindContinuationAmong is FindContinuation for other files than the nearby ones.
+func FindContinuationAmong(paths []string, config Config, gone SavedFile, modified time.Time) (name string, certain bool) {
+	var files []foundFile
+	for _, path := range paths {
+		if info, err := sysfile.Lstat(path); err == nil {
+			files = append(files, foundFile{name: path, info: info})
+		}
+	}
+	return newFollower(config).findContinuation(files, gone, modified)
+}
+
+func (f *Follower) findContinuation(files []foundFile, gone SavedFile, modified time.Time) (name string, certain bool) {
+	for _, at := range files {
 		itself := gone.hasInodeOf(at) && !gone.Born.IsZero()
 		if gone.Bytes == 0 && !itself || !at.info.ModTime().After(modified) || f.isSelected(at) || !at.hasPrefix(&gone.Fingerprint) {
 			continue
