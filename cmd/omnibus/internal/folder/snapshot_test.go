@@ -3,6 +3,7 @@ package folder
 import (
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -54,6 +55,26 @@ func TestUnmatchedNameOf_IgnoresAReusedInodeNumber(t *testing.T) {
 	for want, born := range map[string]time.Time{"other.old": born, "": born.Add(-time.Hour)} {
 		if got := v.unmatchedNameOf(tail.LocationHints{Inode: tail.Inode(info), Born: born}); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRecordGrowth_IgnoresANewFileWithTheInodeNumberOfADeletedOne(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "app.log")
+	if err := os.WriteFile(path, []byte("1\n2\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	info, err := sysfile.Stat(path)
+	born := sysfile.CreationTime(path)
+	if err != nil || born.IsZero() {
+		t.Skip("without creation times, reused inode numbers are not recognized")
+	}
+	for created, want := range map[time.Time]bool{born: true, born.Add(-time.Hour): false} {
+		e := new(fileEntry)
+		e.Path, e.Part.Bytes, e.Part.Inode, e.Part.Born = path, 2, tail.Inode(info), created
+		e.recordPathState(pathState{fileStat: fileStatOf(info)})
+		if new(runner).recordGrowth(e); e.hadUnreadText() != want || (e.Grown.Length > 0) != want {
+			t.Errorf("the same file: %t, but got %+v", want, e.Grown)
 		}
 	}
 }

@@ -31,8 +31,18 @@ func (e *fileEntry) showsUnreadText(s fileStat) bool {
 	return s.Size > max(e.Part.Bytes, e.Seen.Size)
 }
 
+// hasReusedInode reports whether the path has a new file with the inode number of the entry's.
+func (e *fileEntry) hasReusedInode() bool {
+	born := sysfile.CreationTime(e.Path)
+	info, err := sysfile.Stat(e.Path)
+	return err == nil && tail.Inode(info) == e.Part.Inode && !e.Part.IsSameFile(tail.LocationHints{Inode: e.Part.Inode, Born: born})
+}
+
 // recordGrowth must follow each scan. Text that is still unread at the next one is saved at once, in case of a crash.
 func (r *runner) recordGrowth(e *fileEntry) {
+	if e.held == nil && e.last != e.Grown.fileStat && e.hadUnreadText() && e.hasReusedInode() {
+		e.last = e.Grown.fileStat
+	}
 	changed := !e.isPathWatched() && e.now.fileStat == e.last && (e.Grown.fileStat != e.last || e.Grown.Length == 0)
 	if changed {
 		r.reportLostEnd(e)
