@@ -106,6 +106,14 @@ func (r *runner) reportOtherJournals(known map[string]folderID) {
 	}
 }
 
+// reportNewJournal must follow the first snapshot of a journal without files. Other journals cannot always be found, so one whose place
+// the user has not chosen says that it begins.
+func (r *runner) reportNewJournal() {
+	if files := len(r.view.matched); files > 0 && !r.FromEnd && filepath.Base(r.Dir) == DefaultDir("", r.Topic) {
+		r.Notify(fmt.Sprintf("%s is a new journal, so the matching files (%d) are sent from their beginnings, also those that another command has sent", r.Dir, files))
+	}
+}
+
 // reportJournalBelow warns if a default journal shares a folder with one below it, as when their first runs overlapped. Only the upper
 // command warns, because it can exclude the folder.
 func (r *runner) reportJournalBelow() {
@@ -192,6 +200,9 @@ func (q journalSearch) find() (found []otherJournal) {
 	}
 	for folder := range q.folders {
 		addWithParents(folder)
+		if absolute, err := filepath.Abs(folder); err == nil {
+			addWithParents(resolveLinks(absolute))
+		}
 	}
 	for _, path := range q.files {
 		if info, err := sysfile.Stat(path); err == nil { // reading the file reports the error
@@ -232,12 +243,12 @@ func (q journalSearch) findFormerJournals(files map[uint64]string) (found []othe
 	return found
 }
 
-// findMoved returns one of the files from which the journal has sent lines, whatever its name was, or "".
+// findMoved returns one of the files that the journal knows under any name, or "". After a kill only its notes show what was sent.
 func (s *state) findMoved(files map[uint64]string) string {
 	for _, slot := range slices.DeleteFunc(s.Slots, func(slot *savedFileState) bool { return slot == nil }) {
 		for _, text := range slot.texts() {
 			path, found := files[text.Part.Inode]
-			if found && text.Lines > 0 && text.Part.Born.Equal(sysfile.CreationTime(path)) && (!text.Part.Born.IsZero() || text.Part.BeginsFile(path)) {
+			if found && text.Part.Born.Equal(sysfile.CreationTime(path)) && (!text.Part.Born.IsZero() || text.Part.Bytes > 0 && text.Part.BeginsFile(path)) {
 				return path
 			}
 		}

@@ -105,12 +105,6 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 	if ready := a.requestPause(e); other != nil && !a.requestPause(other) || !ready {
 		return
 	}
-	if e.Path != f.path && !e.single && (len(e.Earlier) > 0 || len(a.rotated[e.Path]) > 0) { // the old path must remember what its rotated files are
-		if left := a.allocateEntry(progress{Path: e.Path, Modified: e.Modified}); left != nil {
-			left.Gone, left.Closed, left.Earlier, e.Late = time.Now(), true, slices.Clone(e.Earlier), nil
-			a.indexEntry(left)
-		}
-	}
 	if e.Part.Inode != f.Inode || !location.Born.IsZero() && !e.Part.Born.Equal(location.Born) {
 		e.Part.LocationHints = location
 	}
@@ -122,8 +116,19 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 	if !e.Compressed && f.Size > e.Seen.Size { // a log of which it is now a rotated file must wait for its rest
 		e.Seen, e.caughtUp = pathState{}, time.Time{}
 	}
+	a.reassignPath(e, f.path)
+}
+
+// reassignPath gives an entry without a session another path.
+func (a *fileMatcher) reassignPath(e *fileEntry, path string) {
+	if e.Path != path && !e.single && (len(e.Earlier) > 0 || len(a.rotated[e.Path]) > 0) { // the old path must remember what its rotated files are
+		if left := a.allocateEntry(progress{Path: e.Path, Modified: e.Modified}); left != nil {
+			left.Gone, left.Closed, left.Earlier, e.Late = time.Now(), true, slices.Clone(e.Earlier), nil
+			a.indexEntry(left)
+		}
+	}
 	a.movedFrom[e.Path] = e
-	a.attachToPath(e, f.path)
+	a.attachToPath(e, path)
 	a.indexEntry(e)
 }
 

@@ -52,3 +52,42 @@ func TestState_WarnsOfAnUnreadableJournalAboveTheFiles(t *testing.T) {
 		})
 	}
 }
+
+func TestState_ANewDefaultJournalSaysThatItSendsEverything(t *testing.T) {
+	s := newSite(t)
+	s.keepsScopeWarning = true
+	s.add("a.txt", "1\n")
+	for _, run := range []struct {
+		pattern, flag string
+		want          bool
+	}{{"*.typo", "--resume", false}, {"*.txt", "--resume", true}, {"*.txt", "--resume", false}, {"*.txt", "--resume=" + s.state, false}} {
+		if result := s.run(run.pattern, run.flag); result.Code != cli.ExitOK || newJournal.MatchString(result.Err) != run.want {
+			t.Errorf("%+v: %+v", run, result)
+		}
+	}
+}
+
+func TestState_AJournalIsFoundAboveTheTargetOfALink(t *testing.T) {
+	s := newSite(t)
+	s.add("x/web/a.txt", "1\n")
+	s.send("x/**", "--resume")
+	if err := os.Symlink(s.path("x/web"), s.path("link")); err != nil {
+		t.Skip(err)
+	}
+	if result := s.run("link", "--resume"); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "sent with the journal") {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestState_AJournalIsFoundIfAKillHasLeftItsProgressInTheNotes(t *testing.T) {
+	s := newSite(t)
+	s.add("v1/a.txt", "1\n")
+	s.send("v1", "--resume")
+	state := filepath.Join("v1", folder.DefaultDir("", "t"), "files.json")
+	s.must(os.WriteFile(s.path(state), []byte(strings.Replace(s.read(state), `"lines":1`, `"lines":0`, 1)), 0o600))
+	s.must(os.Mkdir(s.path("v2"), 0o700))
+	s.rename("v1/a.txt", "v2/a.txt")
+	if result := s.run("v2", "--resume"); result.Code != cli.ExitUsage {
+		t.Errorf("%+v", result)
+	}
+}

@@ -3,7 +3,6 @@ package folder_test
 import (
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -87,19 +86,6 @@ func TestLogs_AnArchiveIsNotTheLogThatHadOnlyItsHeader(t *testing.T) {
 	s.add("app.log", "b1\n")
 	s.send("*.log")
 	s.has("id a1 id b1")
-}
-
-func TestLogs_WarnsIfALogIsCompressedAndMovedToAnotherFolder(t *testing.T) {
-	s := newSite(t)
-	s.add("x/app.log", numbered("a"))
-	s.send("*/*.log")
-	s.clock = time.Now()
-	s.add("y/app.log.1.gz", gzipped(numbered("a")+"more\n"))
-	s.add("y/app.log", "b1\n")
-	s.remove("x/app.log")
-	if result := s.run("*/*.log"); !strings.Contains(result.Err, "sent twice") {
-		t.Errorf("%+v, want a warning of duplicates", result)
-	}
 }
 
 func TestPathKey_WarnsOnceIfTheLinesOfAFileGetAnotherKey(t *testing.T) {

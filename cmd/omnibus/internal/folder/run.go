@@ -138,8 +138,10 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	reading, fail := context.WithCancelCause(ctx)
 	r.fail = fail
-	known := r.folders
-	r.refreshSnapshot(first)
+	known, isNew := r.folders, len(r.entries) == 0
+	if r.refreshSnapshot(first); isNew {
+		r.reportNewJournal()
+	}
 	r.reportOtherJournals(known)
 	r.listRelatedFiles()
 	r.reportUnmatchedArguments(first)

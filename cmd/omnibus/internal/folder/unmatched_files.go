@@ -76,13 +76,20 @@ func (r *runner) searchUnmatchedFiles(v *folderSnapshot) {
 				path := filepath.Join(folder, entry.Name())
 				if _, searched := v.listings[path]; entry.IsDir() && !searched {
 					next = append(next, path)
-				} else if mayHaveFiles && entry.Type().IsRegular() && v.matched[path] == nil {
+				} else if mayHaveFiles && entry.Type().IsRegular() && v.matched[path] == nil && !v.isRotatedBesideLog(path) {
 					v.unmatched.addIfNewer(path, since)
 				}
 			}
 		}
 		level = next
 	}
+}
+
+// isRotatedBesideLog reports whether a file belongs to a matching log by its name, so that it is sent or reported with that.
+func (v *folderSnapshot) isRotatedBesideLog(path string) bool {
+	return slices.ContainsFunc(tail.RotationSources(filepath.Base(path)), func(o tail.RotationSource) bool {
+		return v.matched[filepath.Join(filepath.Dir(path), o.Name)] != nil && tail.IsCopyName(path, o.Name, false)
+	})
 }
 
 func (u *unmatchedFiles) addIfNewer(path string, since time.Time) {

@@ -20,7 +20,9 @@ func (f *Follower) detectResetMtimes(savedFiles ...SavedFile) []SavedFile {
 		switch {
 		case saved.Untimed || saved.Since.IsZero():
 		case created.After(latest(saved.Since, saved.Born)):
-			savedFiles[i].Untimed = allModifiedSince(f.listRotatedAnywhere(saved.Since), created)
+			list := f.listRotatedAnywhere(saved.Since)
+			moved := !saved.Born.IsZero() && slices.ContainsFunc(list, saved.hasInodeOf)
+			savedFiles[i].Untimed = !moved && allModifiedSince(list, created)
 			reset = reset || savedFiles[i].Untimed && saved.LinkTarget == f.relativeTarget(f.linkTarget()) // a new target may have a new folder
 		case i == len(savedFiles)-1 && len(saved.Older) > 0 && !saved.hasInodeOf(foundFile{name: f.Path, info: log}):
 			reset = reset || f.hasRewrittenPredecessors(&saved)

@@ -1,0 +1,72 @@
+package folder_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestResume_FollowsALogThatWasMovedAndRotated(t *testing.T) {
+	for name, c := range map[string]struct {
+		rotate  func(s *site, log string)
+		warning string
+	}{
+		"renamed":    {func(s *site, log string) { s.rename(log, log+".1") }, ""},
+		"dated":      {func(s *site, log string) { s.rename(log, log+"-20260131") }, ""},
+		"compressed": {func(s *site, log string) { s.compress(log, log+".1.gz") }, "so that log is continued as"},
+		"truncated": {func(s *site, log string) {
+			s.addNow(log+".1", s.read(log))
+			s.must(os.Truncate(s.path(log), 0))
+		}, truncatedAfterCopy},
+	} {
+		for _, to := range []string{"new", "old/sub"} {
+			t.Run(name+" "+to, func(t *testing.T) {
+				s := newSite(t)
+				s.addNow("old/a.log", numbered("first"))
+				s.send("**/*.log", "--fixed-key", "k")
+				s.must(os.Mkdir(s.path(to), 0o700))
+				s.rename("old/a.log", to+"/a.log")
+				s.addNow(to+"/a.log", "2\n")
+				c.rotate(s, to+"/a.log")
+				s.addNow(to+"/a.log", "3\n")
+				if result := s.run("**/*.log", "--fixed-key", "k"); result.Code != 0 || !strings.Contains(result.Err, c.warning) || c.warning == "" && result.Err != "" {
+					t.Errorf("%+v", result)
+				}
+				s.addNow(to+"/a.log", "4\n")
+				s.send("**/*.log", "--fixed-key", "k")
+				s.has(numbered("first") + "2 3 4")
+			})
+		}
+	}
+}
+
+func TestResume_ALogWithTheNameAndHeaderOfADeletedOneIsNew(t *testing.T) {
+	s := newSite(t)
+	s.addNow("a/app.log", "header\n")
+	s.send("**/*.log")
+	s.addNow("b/app.log", "header\n1\n")
+	s.compress("b/app.log", "b/app.log.1.gz")
+	s.addNow("b/app.log", "2\n")
+	s.remove("a/app.log")
+	if result := s.run("**/*.log"); result.Code != 0 {
+		t.Errorf("%+v", result)
+	}
+	s.has("header header 1 2")
+}
+
+func TestFollow_FollowsALogThatWasMovedAndRotated(t *testing.T) {
+	for _, pause := range []time.Duration{time.Second, 10 * time.Second} { // with and without a session
+		values, messages := followPattern(t, "**/*.log", func(s *site, _ *fullJournal) {
+			s.add("old/a.log", "1\n")
+			time.Sleep(pause)
+			s.add("old/a.log", "2\n")
+			s.must(os.Mkdir(s.path("new"), 0o700))
+			s.rename("old/a.log", "new/a.log.1")
+			s.add("new/a.log", "3\n")
+		})
+		if values != "1 2 3" {
+			t.Errorf("after %v: stored %q with the messages %q", pause, values, messages)
+		}
+	}
+}
