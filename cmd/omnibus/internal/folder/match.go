@@ -49,14 +49,14 @@ func (r *runner) matchFiles(v *folderSnapshot, firstScan bool) {
 		}
 	}
 	// Only after all renames is it known which paths have no entry.
-	others = slices.DeleteFunc(others, func(f *file) bool { return r.byPath[f.path] == nil && a.followMovedLog(f) })
-	others = slices.DeleteFunc(others, func(f *file) bool { return r.byPath[f.path] != nil })
+	moving := a.followMovedLogs()
+	others = slices.DeleteFunc(others, func(f *file) bool { return r.byPath[f.path] != nil || moving[f.path] })
 	// A log's entry must know the separate files with names like its rotated ones, and its true rotated files must know the log.
 	slices.SortStableFunc(others, func(f, g *file) int { return a.newFileRank(f) - a.newFileRank(g) })
 	for _, f := range oldestRotatedFirst(others) {
 		a.trackNewFile(f)
 	}
-	a.findMissingLogs()
+	a.findMissingLogs(moving)
 	a.reportSharedOlddir()
 	a.recordRemovedFiles()
 	for _, e := range r.byPath {

@@ -10,17 +10,18 @@ import (
 )
 
 // findMissingLogs adds the logs that were created and rotated or compressed between two scans, if the patterns do not match the rotated files.
-func (a *fileMatcher) findMissingLogs() {
+// It leaves out those that are about to get the entry of a moved log.
+func (a *fileMatcher) findMissingLogs(moving map[string]bool) {
 	linked := sync.OnceValue(a.linkedLogs)
 	for log, files := range a.rotated {
-		if a.Once || a.fromEnd || a.byPath[log] != nil || a.matched[log] != nil || a.selection.excludes(log) || len(linked()) > 0 && linked()[a.canonical(log)] {
+		if a.Once || a.fromEnd || moving[log] || a.byPath[log] != nil || a.matched[log] != nil || a.selection.excludes(log) || len(linked()) > 0 && linked()[a.canonical(log)] {
 			continue
 		}
 		probe := &fileEntry{savedFileState: savedFileState{progress: progress{Path: log}}}
 		since := a.rotatedFilesCutoff(probe)
 		i := slices.IndexFunc(files, func(f *file) bool {
-			return f.Size > 0 && !f.time().Before(since) && !a.matches(f.path) && (f.hasRelation(tail.Suffixed, log) || a.isCompressedNewLog(log, f)) &&
-				a.isOnlyRotationSource(log, f)
+			return !f.time().Before(since) && a.mayBeOfMissingLog(log, f) && (f.hasRelation(tail.Suffixed, log) || a.isCompressedNewLog(log, f)) &&
+				!a.isArchivedElsewhere(log, f)
 		})
 		if i < 0 {
 			a.reportOrphans(log, since)
@@ -41,6 +42,11 @@ func (a *fileMatcher) findMissingLogs() {
 			a.reportOrphans(log, since)
 		}
 	}
+}
+
+// mayBeOfMissingLog reports whether a file that does not match can only be the rotated or compressed form of a log.
+func (a *fileMatcher) mayBeOfMissingLog(log string, f *file) bool {
+	return f.Size > 0 && !a.matches(f.path) && (f.hasRelation(tail.Suffixed, log) || f.hasRelation(tail.CompressedForm, log)) && a.isOnlyRotationSource(log, f)
 }
 
 // addMissingLog adds the entry of a log whose path has no file. probe has passed through rotatedFilesCutoff.

@@ -2,29 +2,63 @@ package folder
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// A log may be both moved to another folder and rotated between two scans. The file at its new path is then unknown, and only a rotated
-// file beside it shows which entry it continues.
+// A log may be both moved to another folder and rotated between two scans. The file at its new path is then unknown or absent, and only
+// a rotated file beside it shows which entry it continues.
 
-// followMovedLog reports whether a new file is the log of an entry in another folder, and gives the entry its path.
-func (a *fileMatcher) followMovedLog(f *file) bool {
-	rotated := slices.DeleteFunc(slices.Clone(a.rotated[f.path]), func(g *file) bool { return filepath.Dir(g.path) != filepath.Dir(f.path) })
-	if len(rotated) == 0 {
-		return false
+// followMovedLogs gives such entries their new paths. It returns the paths whose entries must first end their sessions.
+func (a *fileMatcher) followMovedLogs() (waiting map[string]bool) {
+	waiting = make(map[string]bool)
+	for _, log := range slices.Sorted(maps.Keys(a.rotated)) {
+		if a.byPath[log] != nil || a.fromEnd || a.selection.excludes(log) {
+			continue
+		}
+		if e := a.findNamesake(log); e != nil && a.requestPause(e) {
+			e.Seen, e.caughtUp = pathState{}, time.Time{} // a new log at the old path must wait for its rest
+			a.reassignPath(e, log)
+		} else if e != nil {
+			waiting[log] = true
+		}
 	}
-	e := a.findNamesakeByIdentity(f, rotated)
-	if e == nil {
-		e = a.findNamesakeByText(f, rotated)
+	return waiting
+}
+
+// findNamesake returns the entry in another folder that a log without an entry continues, or nil.
+func (a *fileMatcher) findNamesake(log string) *fileEntry {
+	exists := a.matched[log] != nil
+	files := slices.DeleteFunc(slices.Clone(a.rotated[log]), func(f *file) bool {
+		if exists {
+			return filepath.Dir(f.path) != filepath.Dir(log)
+		}
+		// The other files stay without an entry, and would be read again for each snapshot.
+		return len(a.family[log]) > 0 || f.time().Before(a.since) || !a.mayBeOfMissingLog(log, f) || a.selection.excludes(f.path) || a.runner.copies[f.copyKey()]
+	})
+	if exists && len(files) > 0 {
+		files = append(files, a.matched[log]) // it may have been truncated
 	}
-	if e != nil && a.requestPause(e) {
-		a.reassignPath(e, f.path)
+	for _, f := range files {
+		for _, e := range a.byInode[f.Inode] {
+			if e.isNamesakeOf(log) && !a.hasFileInOwnFolder(e) && a.isEntryFile(e, f) {
+				return e
+			}
+		}
 	}
-	return e != nil
+	for _, f := range files {
+		if e := a.findCompressedNamesake(log, f); e != nil {
+			a.notifyOnce(fmt.Sprintf("%s begins with the text of the earlier %s, so that log is continued as %s: it is not sent again up to line %d",
+				f.path, e.Path, log, e.Lines))
+			return e
+		}
+	}
+	return nil
 }
 
 // isNamesakeOf reports whether the entry is a log with the name of a path, in another folder.
@@ -32,48 +66,53 @@ func (e *fileEntry) isNamesakeOf(path string) bool {
 	return e.Path != path && filepath.Base(e.Path) == filepath.Base(path) && !e.single && !e.dormant && e.Part.Bytes > 0
 }
 
-// findNamesakeByIdentity returns the entry whose file is the log or one of its rotated files, or nil.
-func (a *fileMatcher) findNamesakeByIdentity(log *file, rotated []*file) *fileEntry {
-	for _, f := range append(rotated, log) {
-		for _, e := range a.byInode[f.Inode] {
-			if e.isNamesakeOf(log.path) && !a.hasFileInOwnFolder(e) && a.isEntryFile(e, f) {
-				return e
-			}
-		}
-	}
-	return nil
-}
-
-// hasFileInOwnFolder reports whether the entry's file is still its log or beside that, as with a hard link.
+// hasFileInOwnFolder reports whether the entry's file is still its log or beside that.
 func (a *fileMatcher) hasFileInOwnFolder(e *fileEntry) bool {
 	return slices.ContainsFunc(append([]*file{a.matched[e.Path]}, a.rotated[e.Path]...), func(f *file) bool {
-		return f != nil && f.Inode == e.Part.Inode && filepath.Dir(f.path) == filepath.Dir(e.Path)
+		return f != nil && f.Inode == e.Part.Inode && filepath.Dir(f.path) == filepath.Dir(e.Path) && a.isEntryFile(e, f)
 	})
 }
 
-// findNamesakeByText returns an entry that has just lost all its files, and with whose text an archive of the log begins, or nil.
-func (a *fileMatcher) findNamesakeByText(log *file, rotated []*file) *fileEntry {
-	for _, f := range rotated {
-		var head []byte
-		for _, e := range a.vanished {
-			if !tail.HasCompressedName(f.path) || !e.isNamesakeOf(log.path) || e.Closed || !e.Part.IsDistinctive() || f.time().Unix() < e.Modified.Unix() ||
-				a.matched[e.Path] != nil || a.hasLaterRotatedFile(e, f) {
-				continue
-			}
-			if head == nil {
-				head = a.readFirstBytes(f)
-			}
-			if verdict, _ := a.compareContent(f, head, e.Part.Fingerprint); verdict != textDiffers {
-				a.notifyOnce(fmt.Sprintf("%s begins with the text of the earlier %s, so that log is continued as %s: it is not sent again up to line %d",
-					f.path, e.Path, log.path, e.Lines))
-				return e
-			}
-		}
+// findCompressedNamesake returns an entry that has just lost its file, and with whose text an archive begins, or nil.
+func (a *fileMatcher) findCompressedNamesake(log string, f *file) *fileEntry {
+	if !tail.HasCompressedName(f.path) {
+		return nil
 	}
-	return nil
+	text, found := a.findSentText(f)
+	e := text.entry
+	mayHaveText := func(f *file) bool { return f.time().Unix() >= e.Modified.Unix() }
+	if !found || !e.isNamesakeOf(log) || e.Closed || text.sum != e.Part.Fingerprint || !text.sum.IsDistinctive() || !mayHaveText(f) ||
+		a.hasFileInOwnFolder(e) || slices.ContainsFunc(a.rotated[e.Path], func(own *file) bool { return own != f && mayHaveText(own) }) {
+		return nil
+	}
+	return e
 }
 
-// hasLaterRotatedFile reports whether the entry's text may be in a rotated file of its own path, other than one.
-func (a *fileMatcher) hasLaterRotatedFile(e *fileEntry, other *file) bool {
-	return slices.ContainsFunc(a.rotated[e.Path], func(f *file) bool { return f != other && f.time().Unix() >= e.Modified.Unix() })
+// isArchivedElsewhere reports whether a file is a finished one of a log with the same name in another folder: it has that file's text
+// and modification time.
+func (a *fileMatcher) isArchivedElsewhere(log string, f *file) bool {
+	key := f.copyKey()
+	if a.copies[key] || a.runner.copies[key] {
+		a.copies[key] = true
+		return true
+	}
+	sent, found := a.findSentText(f)
+	if !found || sent.path == log || filepath.Base(sent.path) != filepath.Base(log) {
+		return false
+	}
+	texts := slices.Clone(sent.entry.texts())
+	i := slices.IndexFunc(texts, func(text progress) bool {
+		return text.Part.Fingerprint == sent.sum && !text.Pending && f.hasCopiedTime(text.Modified)
+	})
+	if i < 0 {
+		return false
+	}
+	if verdict, _ := a.compareContent(f, nil, sent.sum); verdict != textEqual {
+		return false
+	}
+	if part := texts[i].Part; !sent.sum.IsDistinctive() && (part.Inode != f.Inode || !part.Born.Equal(sysfile.CreationTime(f.path))) {
+		a.notifyOnce(fmt.Sprintf("%s has the text and modification time of a sent file of %s, so it is treated as the same file: it is not sent", f.path, sent.path))
+	}
+	a.copies[key] = true
+	return true
 }

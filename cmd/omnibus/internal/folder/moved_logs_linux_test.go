@@ -70,3 +70,57 @@ func TestFollow_FollowsALogThatWasMovedAndRotated(t *testing.T) {
 		}
 	}
 }
+
+func TestResume_FinishesALogThatWasRotatedToASiblingFolder(t *testing.T) {
+	for name, move := range map[string]func(s *site){
+		"renamed":    func(s *site) { s.rename("a/app.log", "b/app.log.1") },
+		"compressed": func(s *site) { s.compress("a/app.log", "b/app.log.gz") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("a/app.log", numbered("first"))
+			s.must(os.Mkdir(s.path("b"), 0o700))
+			s.send("**/*.log")
+			s.addLater("a/app.log", "2\n")
+			move(s)
+			s.addLater("a/app.log", "3\n")
+			if result := s.run("**/*.log"); result.Code != 0 || strings.Contains(result.Err, "twice") {
+				t.Errorf("%+v", result)
+			}
+			s.send("**/*.log")
+			s.has(numbered("first") + "2 3")
+		})
+	}
+}
+
+func TestResume_SkipsASentFileThatIsArchivedInASiblingFolder(t *testing.T) {
+	for name, c := range map[string]struct {
+		text, to, warning string
+	}{
+		"moved":            {"1\n", "archive/app.log.1", ""},
+		"compressed":       {numbered("first"), "archive/app.log.1.gz", ""},
+		"short compressed": {"1\n", "archive/app.log.1.gz", "treated as the same file"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("a/app.log", c.text)
+			s.must(os.Mkdir(s.path("archive"), 0o700))
+			s.send("**/*.log")
+			s.addLater("a/app.log", "2\n")
+			s.rename("a/app.log", "a/app.log.1")
+			s.addLater("a/app.log", "3\n")
+			s.send("**/*.log")
+			if strings.HasSuffix(c.to, ".gz") {
+				s.compress("a/app.log.1", c.to)
+			} else {
+				s.rename("a/app.log.1", c.to)
+			}
+			if c.warning != "" {
+				s.warns(c.warning, "**/*.log")
+			}
+			s.send("**/*.log")
+			s.send("**/*.log")
+			s.has(c.text + "2 3")
+		})
+	}
+}

@@ -85,10 +85,10 @@ func (r *runner) searchUnmatchedFiles(v *folderSnapshot) {
 	}
 }
 
-// isRotatedBesideLog reports whether a file belongs to a matching log by its name, so that it is sent or reported with that.
+// isRotatedBesideLog reports whether a file is named after a log that would match, so that it is sent or reported with that.
 func (v *folderSnapshot) isRotatedBesideLog(path string) bool {
 	return slices.ContainsFunc(tail.RotationSources(filepath.Base(path)), func(o tail.RotationSource) bool {
-		return v.matched[filepath.Join(filepath.Dir(path), o.Name)] != nil && tail.IsCopyName(path, o.Name, false)
+		return v.matches(filepath.Join(filepath.Dir(path), o.Name)) && tail.IsCopyName(path, o.Name, false)
 	})
 }
 
