@@ -55,10 +55,12 @@ func Run(t testing.TB, args ...string) Result {
 	return Command{}.Run(t.Context(), t, args...)
 }
 
-var scopeWarning = regexp.MustCompile(`.*` + regexp.QuoteMeta(tail.ScopeWarning) + `\n`)
+var firstRunWarning = regexp.MustCompile(`.*(` + regexp.QuoteMeta(tail.ScopeWarning) + `| is a new journal, .*)\n`)
 
-// WithoutScopeWarning removes the line with tail.ScopeWarning from standard error.
-func WithoutScopeWarning(stderr string) string { return scopeWarning.ReplaceAllString(stderr, "") }
+// WithoutFirstRunWarnings removes the lines that every first run prints from standard error.
+func WithoutFirstRunWarnings(stderr string) string {
+	return firstRunWarning.ReplaceAllString(stderr, "")
+}
 
 // lockedBuffer may be written to while it is read, because a producer's log queue can outlive the command.
 type lockedBuffer struct {

@@ -96,13 +96,11 @@ func (s *site) args(pattern string, flags []string) []string {
 	return append([]string{"produce", "t", s.path(pattern), "-b", s.cluster.Brokers()[0], "--resume=" + s.state, "--quiet"}, flags...)
 }
 
-var newJournal = regexp.MustCompile(`.* is a new journal, .*\n`)
-
 // execute removes the warnings of each first start, which must not pass for the report that a test expects.
 func (s *site) execute(ctx context.Context, pattern string, flags []string) clitest.Result {
 	result := clitest.Command{}.Run(ctx, s, s.args(pattern, flags)...)
 	if !s.keepsScopeWarning {
-		result.Err = newJournal.ReplaceAllString(clitest.WithoutScopeWarning(result.Err), "")
+		result.Err = clitest.WithoutFirstRunWarnings(result.Err)
 	}
 	return result
 }

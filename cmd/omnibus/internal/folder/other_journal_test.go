@@ -61,7 +61,7 @@ func TestState_ANewDefaultJournalSaysThatItSendsEverything(t *testing.T) {
 		pattern, flag string
 		want          bool
 	}{{"*.typo", "--resume", false}, {"*.txt", "--resume", true}, {"*.txt", "--resume", false}, {"*.txt", "--resume=" + s.state, false}} {
-		if result := s.run(run.pattern, run.flag); result.Code != cli.ExitOK || newJournal.MatchString(result.Err) != run.want {
+		if result := s.run(run.pattern, run.flag); result.Code != cli.ExitOK || strings.Contains(result.Err, "is a new journal") != run.want {
 			t.Errorf("%+v: %+v", run, result)
 		}
 	}

@@ -192,7 +192,7 @@ func executeEchoing(ctx context.Context, t *testing.T, env map[string]string, in
 		Getenv: func(name string) string { return env[name] },
 	}
 	r := result{code: root.Execute(ctx, f, args)}
-	r.stdout, r.stderr = stdout.String(), clitest.WithoutScopeWarning(stderr.String())
+	r.stdout, r.stderr = stdout.String(), clitest.WithoutFirstRunWarnings(stderr.String())
 	if begin := strings.LastIndex(r.stdout, `{"read":`); begin >= 0 {
 		last := r.stdout[begin:]
 		r.summary = &summary{}
