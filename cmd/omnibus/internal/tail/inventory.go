@@ -202,7 +202,7 @@ func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(l
 
 // checkFile warns unless the text of a file is known.
 func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIndex, isRead func(log string) bool) (text knownText, decided bool) {
-	text, head, err := readText(file.foundFile, true, comparedBytesMax)
+	text, head, err := index.readText(file.foundFile, true)
 	if now, statErr := sysfile.Stat(file.name); statErr != nil || file.wasMovedOrDeleted() || now.Size() < text.Size {
 		return text, false
 	}
@@ -229,7 +229,7 @@ func hasGrownToKnownText(at foundFile, index *textIndex) bool {
 	if err != nil || now.Size() <= at.info.Size() {
 		return false
 	}
-	text, head, err := readText(foundFile{name: at.name, info: now}, true, comparedBytesMax)
+	text, head, err := index.readText(foundFile{name: at.name, info: now}, true)
 	return err == nil && index.contains(text, head)
 }
 
@@ -265,7 +265,7 @@ func wasSentCompressed(at foundFile, index *textIndex) bool {
 	if !hasCompressedSuffix(at.name) {
 		return false
 	}
-	text, head, err := readText(at, false, comparedBytesMax)
+	text, head, err := index.readText(at, false)
 	return err == nil && index.contains(text, head)
 }
 

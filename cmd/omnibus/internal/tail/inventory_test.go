@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -103,4 +104,32 @@ func TestSiblingLogs_ASnapshotReplacesListingsUnlessItHasRotatedFiles(t *testing
 			t.Errorf("beside %s: %d listings, want %d (%v)", other, got, listings, err)
 		}
 	}
+}
+
+func TestInventory_ComparesTheWholeOfALargeFileWithAnotherTime(t *testing.T) {
+	f := newFolder(t)
+	text := bytes.Repeat([]byte("a line\n"), comparedBytesMax/6)
+	read := ReadText{Modified: time.Now().Add(-time.Hour)}
+	read.Add(text)
+	var warnings []string
+	inventory := NewInventory(InventoryState{}, func(text string) { warnings = append(warnings, text) })
+	inventory.Record(read)
+	var files []RelatedFile
+	check := func(suffix string, modified time.Time, want int) {
+		t.Helper()
+		f.must(os.WriteFile(f.path+suffix, text, 0o600))
+		f.must(os.Chtimes(f.path+suffix, modified, modified))
+		info, err := os.Stat(f.path + suffix)
+		f.must(err)
+		files = append(files, RelatedFile{foundFile: foundFile{name: f.path + suffix, info: info}, Log: f.path})
+		if inventory.Check(files, nil, func(string) bool { return true }); len(warnings) != want {
+			t.Fatalf("after %s: %q, want %d warnings", suffix, warnings, want)
+		}
+	}
+	check(".moved", read.Modified, 0)
+	check(".copied", read.Modified.Add(time.Minute), 0)
+	text[len(text)-2] = '1'
+	check(".other", read.Modified.Add(2*time.Minute), 1)
+	text[len(text)-2] = '2'
+	check(".third", read.Modified.Add(3*time.Minute), 2)
 }

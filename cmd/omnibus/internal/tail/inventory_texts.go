@@ -3,6 +3,7 @@ package tail
 import (
 	"bytes"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"time"
@@ -10,7 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// comparedBytesMax is the length from which texts are compared only by their heads and lengths.
+// comparedBytesMax is the length from which a file with the head and modification time of a known text is not read to its end.
 const comparedBytesMax = 8 << 20
 
 // knownText is a text that needs no warning, and the file that had it. Its Fingerprint is zero if the file cannot be read. If only its
@@ -102,6 +103,23 @@ func (x *textIndex) add(text knownText) {
 	if text.MayGrow {
 		x.growing[text.Inode] = text
 	}
+}
+
+// readText reads as much of a file as it takes to compare it with the known texts.
+func (x *textIndex) readText(at foundFile, unpack bool) (text knownText, head []byte, err error) {
+	text, head, err = readText(at, unpack, comparedBytesMax)
+	if err != nil || text.Bytes == 0 || text.CRC != 0 || x.mayGrowTo(text, head) {
+		return text, head, err
+	}
+	for _, known := range x.byHead[text.Head] {
+		if text.hasTimeOf(known.fileVersion) && (known.CRC == 0 || known.Bytes >= text.Bytes) {
+			if known.CRC != 0 {
+				text.Fingerprint = known.Fingerprint
+			}
+			return text, head, nil
+		}
+	}
+	return readText(at, unpack, math.MaxInt64)
 }
 
 // contains reports whether a text is empty or known. NULs at its end may have been read as text.
