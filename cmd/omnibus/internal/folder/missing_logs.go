@@ -63,7 +63,9 @@ func (a *fileMatcher) addMissingLog(probe *fileEntry, first tail.SavedFile) (add
 // isCompressedNewLog reports whether a file is the compressed form of a log that was never seen, under this name or another.
 func (a *fileMatcher) isCompressedNewLog(log string, f *file) bool {
 	return f.hasRelation(tail.CompressedForm, log) && len(a.family[log]) == 0 && !a.selection.excludes(f.path) &&
-		!slices.ContainsFunc(a.vanished, func(e *fileEntry) bool { return e.Modified.Unix() == f.time().Unix() && a.hasTextOf(f, e) })
+		!slices.ContainsFunc(a.vanished, func(e *fileEntry) bool {
+			return f.hasCopiedTime(e.Modified) && a.hasTextOf(f, e) && !a.keepsFileOfTime(e.Path, e.Modified, f)
+		})
 }
 
 func (a *fileMatcher) hasTextOf(f *file, e *fileEntry) bool {

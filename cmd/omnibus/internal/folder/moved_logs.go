@@ -53,7 +53,8 @@ func (a *fileMatcher) findNamesake(log string) *fileEntry {
 	}
 	for _, f := range files {
 		if e := a.findCompressedNamesake(log, f); e != nil {
-			a.notifyOnce(fmt.Sprintf("%s begins with the text of the earlier %s, so that log is continued as %s: it is not sent again up to line %d",
+			a.notifyOnce(fmt.Sprintf("%s begins with the text of the earlier %s, so that log is continued as %s: it is not sent again up to line %d; "+
+				"if it is another file, those lines are missing",
 				f.path, e.Path, log, e.Lines))
 			return e
 		}
@@ -88,6 +89,14 @@ func (a *fileMatcher) findCompressedNamesake(log string, f *file) *fileEntry {
 	return e
 }
 
+// keepsFileOfTime reports whether a log or one of its rotated files, other than f, has a modification time. The log's file of that time
+// was then not moved to f.
+func (a *fileMatcher) keepsFileOfTime(log string, modified time.Time, f *file) bool {
+	return slices.ContainsFunc(append([]*file{a.matched[log]}, a.rotated[log]...), func(own *file) bool {
+		return own != nil && own != f && own.Size > 0 && own.hasCopiedTime(modified)
+	})
+}
+
 // isArchivedElsewhere reports whether a file is a finished one of a log with the same name in another folder: it has that file's text
 // and modification time.
 func (a *fileMatcher) isArchivedElsewhere(log string, f *file) bool {
@@ -104,7 +113,7 @@ func (a *fileMatcher) isArchivedElsewhere(log string, f *file) bool {
 	i := slices.IndexFunc(texts, func(text progress) bool {
 		return text.Part.Fingerprint == sent.sum && !text.Pending && f.hasCopiedTime(text.Modified)
 	})
-	if i < 0 {
+	if i < 0 || a.keepsFileOfTime(sent.path, texts[i].Modified, f) {
 		return false
 	}
 	if verdict, _ := a.compareContent(f, nil, sent.sum); verdict != textEqual {

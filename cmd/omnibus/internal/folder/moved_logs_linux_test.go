@@ -124,3 +124,38 @@ func TestResume_SkipsASentFileThatIsArchivedInASiblingFolder(t *testing.T) {
 		})
 	}
 }
+
+func TestResume_SendsAnArchiveThatOnlyRepeatsAFileOfAnotherFolder(t *testing.T) {
+	written := time.Now().Truncate(time.Second).Add(time.Minute + 100*time.Millisecond)
+	archive := func(s *site) { s.compress("a/r.txt", "a/r.txt.gz") }
+	for name, c := range map[string]struct {
+		finish func(s *site)
+		later  time.Duration
+		suffix string
+	}{
+		"the first is archived":            {archive, 0, ".gz"},
+		"the first is kept":                {func(*site) {}, 0, ".1.gz"},
+		"another time, in the same second": {func(s *site) { s.remove("a/r.txt") }, 700 * time.Millisecond, ".gz"},
+	} {
+		for size, text := range map[string]string{"short": "1\n", "long": numbered("first")} {
+			t.Run(name+", "+size, func(t *testing.T) {
+				s := newSite(t)
+				s.addNow("a/r.txt", text)
+				s.must(os.Chtimes(s.path("a/r.txt"), written, written))
+				s.send("**/*.txt")
+				c.finish(s)
+				s.addLater("b/r.txt", text)
+				s.must(os.Chtimes(s.path("b/r.txt"), written, written.Add(c.later)))
+				s.compress("b/r.txt", "b/r.txt"+c.suffix)
+				warning, want := "r.txt"+c.suffix, text+text
+				if c.later > 0 && size == "long" { // the first may have been moved and written to
+					warning, want = "if it is another file, those lines are missing", text
+				}
+				if result := s.run("**/*.txt"); result.Code != 0 || !strings.Contains(result.Err, warning) {
+					t.Fatalf("%+v", result)
+				}
+				s.has(want)
+			})
+		}
+	}
+}

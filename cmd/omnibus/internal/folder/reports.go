@@ -52,7 +52,8 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 			message = f.path + " was replaced before it was read to its end, and both files are sent: if it was edited, lines are sent twice"
 		} else if !e.Stopped || !a.Resend {
 			message = fmt.Sprintf("%s no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice; "+
-				"any lines that it had after line %d before may be missing; if it was rotated to another folder, send these lines from there, and add --olddir for later rotations", f.path, e.Lines)
+				"any lines that it had after line %d before may be missing; if it was rotated to another folder, add --olddir for later rotations, "+
+				"and send from there only what the topic lacks", f.path, e.Lines)
 		}
 	}
 	for _, e := range a.family[f.path] {
