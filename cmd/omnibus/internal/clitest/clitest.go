@@ -57,6 +57,9 @@ func Run(t testing.TB, args ...string) Result {
 
 var firstRunWarning = regexp.MustCompile(`.*(` + regexp.QuoteMeta(tail.ScopeWarning) + `| is a new journal, .*)\n`)
 
+// IsFirstRunWarning reports whether every first run prints a message.
+func IsFirstRunWarning(message string) bool { return firstRunWarning.MatchString(message + "\n") }
+
 // WithoutFirstRunWarnings removes the lines that every first run prints from standard error.
 func WithoutFirstRunWarnings(stderr string) string {
 	return firstRunWarning.ReplaceAllString(stderr, "")

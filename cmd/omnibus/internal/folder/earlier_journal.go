@@ -106,10 +106,10 @@ func (r *runner) reportOtherJournals(known map[string]folderID) {
 	}
 }
 
-// reportNewJournal must follow the first snapshot of a journal without files. Other journals cannot always be found, so one whose place
-// the user has not chosen says that it begins.
+// reportNewJournal must follow the first snapshot of a journal without files. Other journals cannot always be found, and a relative
+// path depends on the working directory, so each says that it begins.
 func (r *runner) reportNewJournal() {
-	if files := len(r.view.matched); files > 0 && !r.FromEnd && filepath.Base(r.Dir) == DefaultDir("", r.Topic) {
+	if files := len(r.view.matched); files > 0 && !r.FromEnd {
 		r.Notify(fmt.Sprintf("%s is a new journal, so the matching files (%d) are sent from their beginnings, also those that another command has sent", r.Dir, files))
 	}
 }

@@ -1,6 +1,10 @@
 package folder
 
-import "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+import (
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+)
 
 // recordSample must be called with the first text of a file.
 func (r *fileReader) recordSample(head []byte) {
@@ -8,6 +12,14 @@ func (r *fileReader) recordSample(head []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.entry.Sample = sample
+}
+
+// keepSample must be called when a file is added to Earlier.
+func (e *fileEntry) keepSample() {
+	if len(e.Sample) > 0 {
+		samples := append(slices.Clip(e.EarlierSamples), e.Sample)
+		e.Sample, e.EarlierSamples = nil, samples[max(0, len(samples)-len(e.Earlier)):]
+	}
 }
 
 // sampleNewFile records the sample of a new entry. It returns a warning if its file has lines of one that was or will be sent, and else "".
@@ -20,6 +32,9 @@ func (a *fileMatcher) sampleNewFile(e *fileEntry, f *file) string {
 		for _, known := range a.entries {
 			if known.Lines > 0 || known.Pending && known.isAtPath() {
 				a.samples.Add(known.Path, known.Sample)
+			}
+			for _, sample := range known.EarlierSamples {
+				a.samples.Add(known.Path, sample)
 			}
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
@@ -40,7 +40,7 @@ func (o *transcript) Store(_ context.Context, _ string, records []omnibus.Record
 func (o *transcript) notify(text string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if text != tail.ScopeWarning {
+	if !clitest.IsFirstRunWarning(text) {
 		o.messages = append(o.messages, text)
 	}
 }

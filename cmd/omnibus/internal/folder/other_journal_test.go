@@ -53,14 +53,14 @@ func TestState_WarnsOfAnUnreadableJournalAboveTheFiles(t *testing.T) {
 	}
 }
 
-func TestState_ANewDefaultJournalSaysThatItSendsEverything(t *testing.T) {
+func TestState_ANewJournalSaysThatItSendsEverything(t *testing.T) {
 	s := newSite(t)
 	s.keepsScopeWarning = true
 	s.add("a.txt", "1\n")
 	for _, run := range []struct {
 		pattern, flag string
 		want          bool
-	}{{"*.typo", "--resume", false}, {"*.txt", "--resume", true}, {"*.txt", "--resume", false}, {"*.txt", "--resume=" + s.state, false}} {
+	}{{"*.typo", "--resume", false}, {"*.txt", "--resume", true}, {"*.txt", "--resume", false}, {"*.txt", "--resume=" + s.state, true}} {
 		if result := s.run(run.pattern, run.flag); result.Code != cli.ExitOK || strings.Contains(result.Err, "is a new journal") != run.want {
 			t.Errorf("%+v: %+v", run, result)
 		}

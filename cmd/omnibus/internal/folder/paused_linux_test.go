@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/logtest"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 var errKilled = errors.New("killed")
@@ -72,7 +72,7 @@ func (j *memoryJournal) setKilled(err error) {
 }
 
 func (j *memoryJournal) notify(text string) {
-	if text != tail.ScopeWarning && j.Sync(context.Background()) == nil {
+	if !clitest.IsFirstRunWarning(text) && j.Sync(context.Background()) == nil {
 		j.log.Record("omnibus: " + text)
 	}
 }

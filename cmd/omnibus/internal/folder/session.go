@@ -293,6 +293,7 @@ func (s *readSession) endFile() error {
 		return known.Part.End > 0 && known.Part.Fingerprint == ended.Part.Fingerprint
 	}) {
 		e.Earlier = append(s.pruneDeletedRotations(e.Earlier), ended)
+		e.keepSample()
 	}
 	s.inventory.Record(tail.ReadText{Fingerprint: ended.Part.Fingerprint, Modified: ended.Modified})
 	s.reportSentByOtherEntry()

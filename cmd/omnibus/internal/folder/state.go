@@ -84,8 +84,9 @@ type savedFileState struct {
 	// Earlier has the log's earlier files, the oldest first. Late is tail.Config.Finished.
 	Earlier []progress          `json:"earlier,omitempty"`
 	Late    []tail.FinishedFile `json:"late,omitempty"`
-	// Sample has the checksums of a few lines of the file that was read last.
-	Sample []uint32 `json:"sample,omitempty"`
+	// Sample has the checksums of a few lines of the file that was read last, and EarlierSamples those of earlier files.
+	Sample         []uint32   `json:"sample,omitempty"`
+	EarlierSamples [][]uint32 `json:"earlier_samples,omitempty"`
 }
 
 // texts returns what was read of each of the log's files.

@@ -11,16 +11,31 @@ import (
 
 // An edited copy has another Fingerprint, and its original may be gone. A sample of the original's first lines still identifies it.
 
-const sampleLines = 4
+const (
+	sampleLines = 4
+	// listLinesMin is the number of different lines from which a text without numbers counts as data, and not as status messages.
+	listLinesMin = 16
+)
 
-// LineChecksums returns the checksums of a text's first lines that have a number, and are not repeated.
-func LineChecksums(text, delimiter []byte) (sums []uint32) {
+// LineChecksums returns the checksums of a text's first lines that have a number, and are not repeated. In a list with few numbers, all
+// lines count.
+func LineChecksums(text, delimiter []byte) []uint32 {
+	sums := uniqueLineChecksums(text, delimiter, hasNumber)
+	if len(sums) < sampleLines {
+		if all := uniqueLineChecksums(text, delimiter, func(line []byte) bool { return len(line) > 0 }); len(all) >= listLinesMin {
+			return all
+		}
+	}
+	return sums
+}
+
+func uniqueLineChecksums(text, delimiter []byte, counts func(line []byte) bool) (sums []uint32) {
 	if len(delimiter) == 0 {
 		delimiter = []byte{'\n'}
 	}
 	count := make(map[uint32]int)
 	for scanner := newLineScanner(bytes.NewReader(text), delimiter); scanner.Scan() && len(sums) < keptLinesMax; {
-		if line := bytes.TrimSpace(scanner.Bytes()); hasNumber(line) {
+		if line := bytes.TrimSpace(scanner.Bytes()); counts(line) {
 			sum := crc32.Checksum(line, castagnoli)
 			sums, count[sum] = append(sums, sum), count[sum]+1
 		}
