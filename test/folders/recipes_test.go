@@ -109,7 +109,7 @@ func (m *machine) followLogs() {
 // sendSpool runs the job as cron would: in a shell. Any output would become a mail.
 func (m *machine) sendSpool() {
 	job := m.recipe(`(?m)^\* \* \* \* \* (.*)$`)
-	output := regexp.MustCompile(`^.*may get no further warning.*\n$`) // of the first start
+	output := regexp.MustCompile(`^.*may get no further warning.*\n.* is a new journal, .*\n$`) // of the first start
 	run := func(want ...string) {
 		if out, err := exec.Command("sh", "-c", job).CombinedOutput(); err != nil || !output.Match(out) || !slices.Equal(m.records("orders"), want) {
 			m.t.Fatalf("%v: %s; records %q, want %q", err, out, m.records("orders"), want)
