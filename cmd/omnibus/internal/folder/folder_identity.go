@@ -143,7 +143,7 @@ func (r *runner) reportReplacedFolder(v *folderSnapshot, moves map[string]string
 		now, searched := v.folders[folder]
 		if searched && (now.Inode != before.Inode || !before.Born.IsZero() && !now.equal(before)) && moves[folder] == "" {
 			r.Notify(fmt.Sprintf("%s is another folder than at the last scan: lines and files that the previous one has got since may be missing; "+
-				"if it still exists, use a pattern that matches both", folder))
+				"if it still exists, use a pattern that matches both, but not if this one is its copy: lines would be sent twice", folder))
 			return
 		}
 	}

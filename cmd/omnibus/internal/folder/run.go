@@ -392,6 +392,15 @@ func (r *runner) notifyOnce(text string) {
 	}
 }
 
+// forgetReported lets notifyOnce print messages again.
+func (r *runner) forgetReported(texts []string) {
+	r.reported.Lock()
+	defer r.reported.Unlock()
+	for _, text := range texts {
+		delete(r.reported.texts, text)
+	}
+}
+
 func (r *runner) result() Result {
 	result := Result{Files: len(r.view.matched), Failed: slices.AppendSeq(r.reportFailedArchives(), maps.Keys(r.problems)), Missing: r.losses, Gone: r.unchecked}
 	for _, e := range r.entries {

@@ -267,15 +267,28 @@ func (s *readSession) identifyOpenFile() {
 // beginFile begins the next file of the log. The entry keeps the previous one until this one has text. The finished
 // files are saved before a note names it.
 func (s *readSession) beginFile(ctx context.Context, file tail.File) error {
-	if next := file.Position().LocationHints; s.belongsToOtherLog(s.at.Path, s.at.Path, next.Inode) || s.wasReadUnderOtherName(next) { // it was renamed to this path
+	next := file.Position().LocationHints
+	if s.belongsToOtherLog(s.at.Path, s.at.Path, next.Inode) || s.wasReadUnderOtherName(next) { // it was renamed to this path
 		return errFinished
 	}
 	s.at, s.continues = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble, PreviousKey: s.at.PreviousKey}, true
+	s.forgetReported(tail.EditMessages(s.at.Path))
 	s.mu.Lock()
 	s.entry.Late = s.follower.FinishedFiles()
+	s.entry.forgetEarlierTextsOf(next.Inode)
 	s.changes++
 	s.mu.Unlock()
 	return fatal(s.save(ctx))
+}
+
+// forgetEarlierTextsOf records that a file was overwritten. If one of its earlier texts returns, that is new.
+func (e *fileEntry) forgetEarlierTextsOf(inode uint64) {
+	e.Earlier = slices.Clone(e.Earlier) // a saved state may share it
+	for i := range e.Earlier {
+		if part := &e.Earlier[i].Part; part.Inode == inode {
+			part.Inode = 0
+		}
+	}
 }
 
 // endFile records that a file of the log is finished.

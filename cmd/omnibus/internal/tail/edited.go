@@ -61,6 +61,11 @@ func TouchedMessage(path string) string {
 		"if it had other lines meanwhile, as with copytruncate to a folder that --olddir does not name, they are missing"
 }
 
+// EditMessages returns the warnings for an edited log. They are the same for each edit.
+func EditMessages(path string) []string {
+	return []string{editedMessage(path), editedOrDeletedMessage(path)}
+}
+
 func editedMessage(path string) string {
 	return path + " no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice"
 }

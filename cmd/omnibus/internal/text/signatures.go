@@ -44,7 +44,7 @@ var signatures = []signature{
 	{0, "\xff\x06\x00\x00sNaPpY", "snappy", "decompress it first"},
 	{0, "LZIP\x01", "lzip", "decompress it first: lzip -dc FILE | omnibus produce …"},
 	{0, "\x1f\x9d", "the compress format (.Z)", "decompress it first: gzip -dc FILE | omnibus produce …"},
-	{257, "ustar", "a tar archive", "unpack it first: tar -xOf FILE | omnibus produce …"},
+	{257, "ustar", "a tar archive", "unpack it first: tar -xOf FILE | omnibus produce …; if its files were sent before, move it away or use --exclude"},
 	{0, "%PDF-", "a PDF", "extract its text first, or " + oneRecord},
 	{0, "{\\rtf1", "a document in RTF", "save it as plain text"},
 	{0, "PAR1\x15", "a Parquet file", convert},

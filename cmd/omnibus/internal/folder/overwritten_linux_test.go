@@ -1,0 +1,43 @@
+package folder_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestResume_SendsATextThatReturnsAfterItWasOverwritten(t *testing.T) {
+	s := newSite(t)
+	s.addNow("stock.txt", "")
+	stop := s.follow("")
+	for i, text := range []string{"first\n", "second\n"} {
+		s.must(os.WriteFile(s.path("stock.txt"), []byte(text), 0o600))
+		s.await(i + 1)
+	}
+	stop()
+	for _, text := range []string{"first\n", "third\n", "first\nmore\n"} {
+		s.must(os.WriteFile(s.path("stock.txt"), []byte(text), 0o600))
+		if result := s.run(""); result.Code != 0 {
+			t.Fatalf("%+v", result)
+		}
+	}
+	s.has("first second first third first more")
+}
+
+func TestFollow_WarnsOfEachEdit(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log", "a\n")
+	stop := s.follow("")
+	s.await(1)
+	const edits = 3
+	for i := range edits {
+		sent, text := len(s.values()), fmt.Sprint(i)+s.read("app.log")
+		s.addNow(".edited", text)
+		s.rename(".edited", "app.log")
+		s.await(sent + strings.Count(text, "\n"))
+	}
+	if result := stop(); strings.Count(result.Err, "no longer has the text") != edits {
+		t.Errorf("%+v, want %d warnings", result, edits)
+	}
+}
