@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 func TestRelatedFiles(t *testing.T) {
@@ -119,7 +121,7 @@ func TestInventory_ComparesTheWholeOfALargeFileWithAnotherTime(t *testing.T) {
 		t.Helper()
 		f.must(os.WriteFile(f.path+suffix, text, 0o600))
 		f.must(os.Chtimes(f.path+suffix, modified, modified))
-		info, err := os.Stat(f.path + suffix)
+		info, err := sysfile.Stat(f.path + suffix)
 		f.must(err)
 		files = append(files, RelatedFile{foundFile: foundFile{name: f.path + suffix, info: info}, Log: f.path})
 		if inventory.Check(files, nil, func(string) bool { return true }); len(warnings) != want {
