@@ -353,7 +353,9 @@ func (f *Follower) listRotatedIn(folder string) []foundFile {
 }
 
 func (f *Follower) listRotatedNames(folder string) []foundFile {
-	return f.excludeOtherLogs(f.listMatching(folder, func(string) bool { return true }))
+	names := make(map[string]bool)
+	files := f.listMatching(folder, func(name string) bool { names[name] = true; return true })
+	return f.excludeOtherLogs(files, names)
 }
 
 // listSiblings returns the files in the log's folder with a wanted name.

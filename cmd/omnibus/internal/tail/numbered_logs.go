@@ -15,11 +15,10 @@ import (
 // The log of a second process, app-2.log, and its rotated files have names that a rotation of app.log could give too. This file
 // tells them apart by two rules: a file that has rotated files of its own is a log, and one rotation names all files alike.
 
-// excludeOtherLogs returns the rotated files of this log among the files of a folder.
-func (f *Follower) excludeOtherLogs(folder []foundFile) []foundFile {
+// excludeOtherLogs returns the rotated files of this log among the files of a folder. names also has those that other followers read.
+func (f *Follower) excludeOtherLogs(folder []foundFile, names map[string]bool) []foundFile {
 	other := make(map[string]bool)
-	for _, at := range folder {
-		name := filepath.Base(at.name)
+	for name := range names {
 		for _, source := range RotationSources(name) {
 			text, behind := f.rotationSuffixOf(source.Name)
 			if behind || len(numbersInName(text)) != 1 || !source.IsCertain() {

@@ -103,3 +103,18 @@ func TestFollow_DoesNotNameALogThatWasRotatedMeanwhile(t *testing.T) {
 		}
 	})
 }
+
+func TestANumberedLogIsNoRotatedFileWhileItsArchiveIsRead(t *testing.T) {
+	f := newFolder(t)
+	folder := filepath.Dir(f.path)
+	archive := filepath.Join(folder, "app.2.20261221.log.gz")
+	for _, name := range []string{filepath.Join(folder, "app.2.log"), archive} {
+		f.must(os.WriteFile(name, nil, 0o600))
+	}
+	isRead := func(name string, _ os.FileInfo) bool { return name == archive }
+	follower := newFollower(Config{Path: f.path, Neighbors: &SiblingLogs{Listings: new(DirCache), Foreign: isRead}})
+	follower.resolved = f.path
+	if rotated := follower.listRotatedNames(folder); len(rotated) > 0 {
+		t.Errorf("%s counts as a rotated file", rotated[0].name)
+	}
+}
