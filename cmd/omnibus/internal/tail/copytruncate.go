@@ -40,6 +40,8 @@ func (f *Follower) compareCopyWithLog(copied foundFile, log *os.File) copyOutcom
 		made = made.Add(time.Second)
 	}
 	switch {
+	case f.wasEmptyLog(foundFile{name: f.Path, info: info}) && !f.finished.emptyLog.Modified.Before(made): // it was seen empty after the copy
+		return logTruncated
 	case info.Size() == all.Bytes && info.ModTime().After(made): // it was written to, but has not grown
 		return logInDoubt
 	case info.Size() > all.Bytes && hasRepetitiveLines(io.NewSectionReader(log, 0, info.Size()), all.Bytes, f.Delimiter):

@@ -50,7 +50,7 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	}
 	_, noLog := sysfile.Stat(f.Path) // without a new log, nothing shows a rotation
 	switch {
-	case !hasCompressedSuffix(at.name) && (noLog != nil || f.wasRemovedAfterCopy(at, saved, candidates)):
+	case !hasCompressedSuffix(at.name) && (noLog != nil || f.wasRemovedAfterCopy(at, saved, candidates) || f.mayBeCopyOfLaterLog(at, saved)):
 		return true
 	case noLog != nil && f.isNumbered(filepath.Base(at.name)), f.wasWrittenAfterRotation(at, saved):
 		return true
@@ -122,14 +122,37 @@ func (f *Follower) followsExpiredFiles(at foundFile, saved *SavedFile) bool {
 // that log, with the same lines again.
 func (f *Follower) wasWrittenAfterRotation(at foundFile, saved *SavedFile) bool {
 	empty := f.finished.emptyLog
-	return empty != nil && !empty.Modified.Before(saved.Since) && at.info.ModTime().Sub(empty.Modified) > quietMin
+	if empty == nil || empty.Modified.Before(saved.Since) {
+		return false
+	}
+	lateWrites := quietMin
+	if empty.Born.Before(saved.Born) { // the saved file is a copy, to which no logger writes
+		lateWrites = 0
+	}
+	return at.info.ModTime().Sub(empty.Modified) > lateWrites
+}
+
+// mayBeCopyOfLaterLog reports whether a file was written while another file than the saved one was the log. renamecopy does that too,
+// but directly after it has created that log, and without truncating it.
+func (f *Follower) mayBeCopyOfLaterLog(at foundFile, saved *SavedFile) bool {
+	log, err := sysfile.Stat(f.Path)
+	born, written := creationTime(f.Path), at.info.ModTime()
+	if err != nil || at.name == f.Path || !born.After(saved.Born) || !written.After(born) || f.isCopiedFolder(saved) {
+		return false
+	}
+	return creationTime(at.name).Sub(born) > absenceMax || log.Size() == 0 && !log.ModTime().Before(written)
+}
+
+// isCopiedFolder reports whether the log's folder was created after the saved file.
+func (f *Follower) isCopiedFolder(saved *SavedFile) bool {
+	return creationTime(filepath.Dir(f.resolved)).After(saved.Born)
 }
 
 // wasRemovedAfterCopy reports whether the saved file is gone, and its copy was made before the next log began. Then it may have got
 // further lines. logrotate's renamecopy with create begins the next log first.
 func (f *Follower) wasRemovedAfterCopy(copied foundFile, saved *SavedFile, candidates []foundFile) bool {
 	made := creationTime(copied.name)
-	if saved.End > 0 || !made.Before(creationTime(f.Path)) || creationTime(filepath.Dir(f.resolved)).After(saved.Born) { // or the folder is a copy
+	if saved.End > 0 || !made.Before(creationTime(f.Path)) || f.isCopiedFolder(saved) {
 		return false
 	}
 	return !slices.ContainsFunc(candidates, func(at foundFile) bool {
