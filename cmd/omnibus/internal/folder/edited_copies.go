@@ -14,6 +14,32 @@ func (r *fileReader) recordSample(head []byte) {
 	r.entry.Sample = sample
 }
 
+// reportCopiedText is reportRepeated for a file that was empty when it was found. head is its first text. reportReturnedText checks
+// rotated files.
+func (r *fileReader) reportCopiedText(head []byte) {
+	if r.file.Position().Inode != r.observed.Inode {
+		return
+	}
+	var sum tail.Fingerprint
+	sum.Add(head)
+	isOriginal := func(text progress) bool { return text.Lines > 0 && headOfSum(text.Part.Fingerprint) == headOfSum(sum) }
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.entries {
+		if e != r.entry && (isOriginal(e.progress) || slices.ContainsFunc(e.Earlier, isOriginal)) {
+			r.notifyOnce(notACopyMessage(r.at.Path, e.Path, sum.Bytes))
+			return
+		}
+	}
+}
+
+func notACopyMessage(path, earlier string, bytes int64) string {
+	if earlier == path {
+		earlier = "the previous file with that name"
+	}
+	return tail.NotACopy(path, earlier, bytes)
+}
+
 // keepSample must be called when a file is added to Earlier.
 func (e *fileEntry) keepSample() {
 	if len(e.Sample) > 0 {

@@ -184,6 +184,10 @@ func (r *fileReader) Read(p []byte) (n int, err error) {
 		}
 	}
 	n, err = r.readWithLockReleased(p)
+	if n > 0 && r.uncompared {
+		r.uncompared = false
+		r.reportCopiedText(p[:min(n, headBytes)])
+	}
 	if n > 0 && r.needsTurn && r.file.Position().Inode == r.observed.Inode {
 		r.at.Part, r.at.Pending, r.err = r.file.Position().SavedFile, true, errReassign
 		r.commitProgress()

@@ -41,3 +41,34 @@ func TestFollow_WarnsOfEachEdit(t *testing.T) {
 		t.Errorf("%+v, want %d warnings", result, edits)
 	}
 }
+
+func TestResume_WarnsOfACopyIntoAFileThatWasEmpty(t *testing.T) {
+	for name, text := range map[string]string{"short": "a\nb\n", "long": numbered("a")} {
+		for _, flags := range [][]string{nil, {"--fixed-key", "k"}} {
+			t.Run(fmt.Sprint(name, flags), func(t *testing.T) {
+				s := newSite(t)
+				s.add("a.txt", text)
+				s.add("b.txt", "")
+				s.send("", flags...)
+				s.add("b.txt", text)
+				s.warns("b.txt begins with the", "", flags...)
+				s.send("", flags...)
+			})
+		}
+	}
+}
+
+func TestFollow_WarnsOfAnOverwriteWithTheSameTextBeforeItStops(t *testing.T) {
+	s := newSite(t)
+	s.add("stock.txt", "a\n")
+	s.send("")
+	s.must(os.WriteFile(s.path("stock.txt"), []byte("a\n"), 0o600))
+	stop := s.follow("")
+	s.addNow("other.txt", "b\n")
+	s.await(2)
+	s.addNow("other.txt", "c\n")
+	s.await(3)
+	if messages := stop().Err + s.run("").Err; strings.Count(messages, "stock.txt") != 1 {
+		t.Errorf("got %q, want one warning", messages)
+	}
+}

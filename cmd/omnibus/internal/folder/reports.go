@@ -34,11 +34,7 @@ type sentText struct {
 func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 	var message string
 	if text, found := a.findSentText(f); found {
-		earlier := text.path
-		if earlier == f.path {
-			earlier = "the previous file with that name"
-		}
-		if message = tail.NotACopy(f.path, earlier, text.sum.Bytes); text.gone {
+		if message = notACopyMessage(f.path, text.path, text.sum.Bytes); text.gone {
 			text.entry.replaced, message = true, message+missingEnd(text.entry)
 		}
 	}

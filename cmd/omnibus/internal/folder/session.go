@@ -58,6 +58,8 @@ type readSession struct {
 	modified bool
 	// unreportedLine means that the last line has no end, and is too recent for a warning. The next session must check it again.
 	unreportedLine bool
+	// uncompared means that the file has had no text that could be compared with that of other files.
+	uncompared bool
 
 	touchedAt uint64    // the entry's Seq if only the file's modification time had changed, or 0
 	emptyAt   time.Time // the modification time of the file if it was empty at the last session
@@ -77,6 +79,7 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 		config: r.tailConfig(e.Path, e.renamed), at: e.progress, observed: e.now, observedAt: time.Now(), active: e.now.time(),
 	}
 	s.config.Neighbors.ObservedSince, s.config.Neighbors.OtherTexts = r.observedSince, s.otherTexts
+	s.uncompared = e.Part.Bytes == 0 && len(e.Earlier) == 0
 	if e.Part.LinkTarget == "" {
 		s.config.Neighbors.Snapshot = r.view.listingWhileUnchanged(e.Path)
 	}

@@ -39,6 +39,9 @@ func (s *readSession) end(ctx context.Context, err error) {
 		if failed {
 			e.failure = "interrupted"
 		}
+		if e.Seen.Modified == s.observed.Modified { // the next run would see no change
+			s.reportTouched()
+		}
 	case s.gone:
 		e.Closed = true
 		s.closeIdleFile(e)
