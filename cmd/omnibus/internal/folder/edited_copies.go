@@ -14,20 +14,22 @@ func (r *fileReader) recordSample(head []byte) {
 	r.entry.Sample = sample
 }
 
-// reportCopiedText is reportRepeated for a file that was empty when it was found. head is its first text. reportReturnedText checks
-// rotated files.
-func (r *fileReader) reportCopiedText(head []byte) {
-	if r.file.Position().Inode != r.observed.Inode {
-		return
-	}
-	var sum tail.Fingerprint
-	sum.Add(head)
-	isOriginal := func(text progress) bool { return text.Lines > 0 && headOfSum(text.Part.Fingerprint) == headOfSum(sum) }
+// reportCopiedText is reportRepeated for a file that was empty or short when it was found, as a copy is while it is written. It compares
+// the first text, and the first headBytes. reportReturnedText checks rotated files, and a follower the first text of a log's next file.
+func (r *fileReader) reportCopiedText() {
+	at, before := r.file.Position(), r.compared
+	r.compared = max(before, at.Bytes)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	first, completed := before == 0 && len(r.entry.Earlier) == 0, before > 0 && at.IsDistinctive()
+	if at.Inode != r.observed.Inode || !first && !completed {
+		return
+	}
+	head := headOfSum(at.Fingerprint)
+	isOriginal := func(text progress) bool { return text.Lines > 0 && headOfSum(text.Part.Fingerprint) == head }
 	for _, e := range r.entries {
-		if e != r.entry && (isOriginal(e.progress) || slices.ContainsFunc(e.Earlier, isOriginal)) {
-			r.notifyOnce(notACopyMessage(r.at.Path, e.Path, sum.Bytes))
+		if e != r.entry && isOriginal(e.progress) || slices.ContainsFunc(e.Earlier, isOriginal) {
+			r.notifyOnce(notACopyMessage(r.at.Path, e.Path, head.bytes))
 			return
 		}
 	}

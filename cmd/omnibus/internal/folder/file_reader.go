@@ -71,7 +71,7 @@ func (s *readSession) readFile(ctx context.Context, file tail.File, final bool) 
 	case r.atEnd:
 		return tail.ErrEnd
 	case !s.Follow && s.follower != nil && s.at.Unended.Line > 0: // with Follow, the input.Reader reports it
-		s.notifyOnce(fmt.Sprintf("line %d of %s was incomplete when the file was rotated, and was sent as it is: the rest may be at the start "+
+		s.Notify(fmt.Sprintf("line %d of %s was incomplete when the file was rotated, and was sent as it is: the rest may be at the start "+
 			"of the next file", s.at.Lines, s.at.Path))
 	}
 	return nil
@@ -116,7 +116,7 @@ func (r *fileReader) handleReadResult(record *omnibus.Record, err error) error {
 	}
 	if r.isUnsent(record.Tag, record.Key, record.Value) {
 		if record.Tag == r.at.Unended.Line {
-			r.notifyOnce(fmt.Sprintf("the last record of %s had no end when it was read, and has grown since: it is sent whole, even if a part was sent before", r.at.Path))
+			r.Notify(fmt.Sprintf("the last record of %s had no end when it was read, and has grown since: it is sent whole, even if a part was sent before", r.at.Path))
 		}
 		record.Topic = r.Topic
 		r.parsing.add(record, r.lines, r.at.Unended)
@@ -184,9 +184,8 @@ func (r *fileReader) Read(p []byte) (n int, err error) {
 		}
 	}
 	n, err = r.readWithLockReleased(p)
-	if n > 0 && r.uncompared {
-		r.uncompared = false
-		r.reportCopiedText(p[:min(n, headBytes)])
+	if n > 0 && r.compared < headBytes {
+		r.reportCopiedText()
 	}
 	if n > 0 && r.needsTurn && r.file.Position().Inode == r.observed.Inode {
 		r.at.Part, r.at.Pending, r.err = r.file.Position().SavedFile, true, errReassign
@@ -397,6 +396,7 @@ func (s *readSession) commitProgress() {
 }
 
 // reportWarnings prints the warnings about the input. Each class is repeated after reportInterval, or for another file if it concerns only one.
+// A torn line is always reported: that of the next rotation may have the same number.
 func (r *fileReader) reportWarnings() {
 	for _, note := range r.records.Warnings()[r.warned:] {
 		key := note.Class
@@ -406,7 +406,7 @@ func (r *fileReader) reportWarnings() {
 		if r.warned++; len(r.parsing.noted) == reportedMax {
 			clear(r.parsing.noted)
 		}
-		if time.Since(r.parsing.noted[key]) > reportInterval {
+		if note.IsAboutTornLine() || time.Since(r.parsing.noted[key]) > reportInterval {
 			r.parsing.noted[key] = time.Now()
 			r.Notify(note.Text)
 		}

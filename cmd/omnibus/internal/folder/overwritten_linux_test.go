@@ -72,3 +72,22 @@ func TestFollow_WarnsOfAnOverwriteWithTheSameTextBeforeItStops(t *testing.T) {
 		t.Errorf("got %q, want one warning", messages)
 	}
 }
+
+func TestResume_WarnsOfACopyThatWasIncomplete(t *testing.T) {
+	for name, rotated := range map[string]bool{"b.txt": false, "a.log": true} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			text := numbered("a")
+			s.add("a.log", text)
+			s.send("", catchUp...)
+			if rotated {
+				s.rename("a.log", "a.log.1")
+			}
+			s.add(name, text[:3])
+			s.run("", catchUp...)
+			s.add(name, text[3:])
+			s.warns(name+" begins with the 4096 bytes", "", catchUp...)
+			s.send("", catchUp...)
+		})
+	}
+}

@@ -58,8 +58,8 @@ type readSession struct {
 	modified bool
 	// unreportedLine means that the last line has no end, and is too recent for a warning. The next session must check it again.
 	unreportedLine bool
-	// uncompared means that the file has had no text that could be compared with that of other files.
-	uncompared bool
+	// compared is the length that the file had when it was last compared with other files.
+	compared int64
 
 	touchedAt uint64    // the entry's Seq if only the file's modification time had changed, or 0
 	emptyAt   time.Time // the modification time of the file if it was empty at the last session
@@ -76,10 +76,9 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 	r.reportLostEnd(e)
 	s := &readSession{
 		runner: r, entry: e, gone: !e.isAtPath(), once: r.isUnfollowable(e), single: e.single, stopped: e.Stopped, followed: e.Followed, held: e.held,
-		config: r.tailConfig(e.Path, e.renamed), at: e.progress, observed: e.now, observedAt: time.Now(), active: e.now.time(),
+		config: r.tailConfig(e.Path, e.renamed), at: e.progress, observed: e.now, observedAt: time.Now(), active: e.now.time(), compared: e.Part.Bytes,
 	}
 	s.config.Neighbors.ObservedSince, s.config.Neighbors.OtherTexts = r.observedSince, s.otherTexts
-	s.uncompared = e.Part.Bytes == 0 && len(e.Earlier) == 0
 	if e.Part.LinkTarget == "" {
 		s.config.Neighbors.Snapshot = r.view.listingWhileUnchanged(e.Path)
 	}
@@ -275,6 +274,7 @@ func (s *readSession) beginFile(ctx context.Context, file tail.File) error {
 		return errFinished
 	}
 	s.at, s.continues = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble, PreviousKey: s.at.PreviousKey}, true
+	s.compared = 0
 	s.forgetReported(tail.EditMessages(s.at.Path))
 	s.mu.Lock()
 	s.entry.Late = s.follower.FinishedFiles()
