@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -40,6 +41,17 @@ func notACopyMessage(path, earlier string, bytes int64) string {
 		earlier = "the previous file with that name"
 	}
 	return tail.NotACopy(path, earlier, bytes)
+}
+
+// sameInodeWarning returns a warning if a new file is one that was read, so that it was edited in place, and else "".
+func (a *fileMatcher) sameInodeWarning(added *fileEntry, f *file) string {
+	for _, e := range a.byInode[f.Inode] {
+		if e != added && e.Lines > 0 && f.Size > 0 && !e.Part.Born.IsZero() && e.Path != f.path && a.isEntryFile(e, f) {
+			return fmt.Sprintf("%s was %s, but no longer has the text that was read, and is sent from the beginning: "+
+				"if it was edited, lines are sent twice", f.path, e.Path)
+		}
+	}
+	return ""
 }
 
 // keepSample must be called when a file is added to Earlier.

@@ -91,3 +91,14 @@ func TestResume_WarnsOfACopyThatWasIncomplete(t *testing.T) {
 		})
 	}
 }
+
+func TestResume_WarnsOfAFileThatWasTrimmedAndRenamed(t *testing.T) {
+	s := newSite(t)
+	text := numbered("a")
+	s.add("a.txt", text)
+	s.send("")
+	s.must(os.WriteFile(s.path("a.txt"), []byte(text[7*590:]), 0o600))
+	s.rename("a.txt", "b.txt")
+	s.warns("no longer has the text that was read", "")
+	s.send("")
+}

@@ -80,7 +80,7 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 		message = cmp.Or(a.sameHeadWarning(f), a.backupNameWarning(f))
 	}
 	if edited := a.sampleNewFile(added, f); message == "" {
-		message = cmp.Or(a.resentLinesWarning(f), edited)
+		message = cmp.Or(a.resentLinesWarning(f), edited, a.sameInodeWarning(added, f))
 	}
 	if message == "" && !a.fromEnd && a.hasBookmark(f.path) {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
