@@ -102,3 +102,12 @@ func TestResume_WarnsOfAFileThatWasTrimmedAndRenamed(t *testing.T) {
 	s.warns("no longer has the text that was read", "")
 	s.send("")
 }
+
+func TestResume_WarnsOfASkippedArchiveWithTheFirstLinesOfASpoolFile(t *testing.T) {
+	s := newSite(t)
+	s.add("s.txt", "1\n2\n3\n")
+	s.send("")
+	s.add("s.txt.1.gz", gzipped("1\n2\n"))
+	s.warns("has only lines of", "")
+	s.has("1 2 3")
+}

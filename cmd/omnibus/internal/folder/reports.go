@@ -149,9 +149,10 @@ func (a *fileMatcher) backupNameWarning(f *file) string {
 		"they may be out of order or sent twice; exclude such names if they are copies", f.path, logs[0].Path)
 }
 
-// reportAssumedCopy warns of a file that is skipped although no rotation of its log was seen. wget gives new files such names.
-func (a *fileMatcher) reportAssumedCopy(f *file, log *fileEntry) {
-	if !tail.HasCompressedName(f.path) {
+// reportAssumedCopy warns of a file that is skipped although no rotation of its log was seen. wget gives new files such names. An archive
+// is expected of a log, and of all the text of any file. length is that of its text.
+func (a *fileMatcher) reportAssumedCopy(f *file, length int64, log *fileEntry) {
+	if !tail.HasCompressedName(f.path) || length < log.Part.Bytes && !tail.HasLogName(log.Path) {
 		a.notifyOnce(fmt.Sprintf("%s has only lines of %s and the name of its copy, so they are sent once: "+
 			"if they are new records, put them in a new file with another name", f.path, log.Path))
 	}

@@ -226,7 +226,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it was modified later: "+
 						"if these are new records, put them in a file with another name", f.path, e.Path))
 				} else if !itself && text.Part.End == 0 {
-					a.reportAssumedCopy(f, e)
+					a.reportAssumedCopy(f, text.Part.Bytes, e)
 				}
 				return true, nil
 			case verdict == textLonger && text.Part.End > continued.Part.End && (itself || text.Part.IsDistinctive()):
@@ -286,7 +286,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 		if assumed {
 			a.notifyOnce(fmt.Sprintf("%s begins like a longer file of %s that is gone, so it counts as its copy: if it has other lines, they are missing", f.path, e.Path))
 		} else if found {
-			a.reportAssumedCopy(f, e)
+			a.reportAssumedCopy(f, sum.Bytes, e)
 		}
 		if found || assumed {
 			a.copies[f.copyKey()] = true

@@ -135,7 +135,7 @@ func (r *runner) takeSnapshot() *folderSnapshot {
 			switch path := filepath.Join(folder, entry.Name()); {
 			case entry.IsDir() || !v.matches(path):
 			case r.selection.excludes(path):
-				r.reportRotatedOutput(path)
+				r.reportOutput(path)
 			default:
 				if f := v.statFile(path, entry); f != nil {
 					f.matched, v.matched[path] = true, f
@@ -151,13 +151,6 @@ func (r *runner) takeSnapshot() *folderSnapshot {
 		}
 	}
 	return v
-}
-
-// reportRotatedOutput warns of a matching file that is left out only because it is named after an output.
-func (r *runner) reportRotatedOutput(path string) {
-	if absolute := r.selection.absolute(path); r.selection.isRotatedOutput(absolute) && !r.selection.matchesExclusion(absolute) {
-		r.notifyOnce(path + " is not sent, because it is named like a rotated file of --dlq: if it is input, rename it; otherwise add it to --exclude")
-	}
 }
 
 func (r *runner) list(v *folderSnapshot, folder string) []os.DirEntry {

@@ -1,0 +1,36 @@
+package folder
+
+import (
+	"bytes"
+	"io"
+	"slices"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// reportOutput warns of a matching file that may be input, but is left out because it is an output, or is named after one.
+func (r *runner) reportOutput(path string) {
+	switch absolute := r.selection.absolute(path); {
+	case r.selection.matchesExclusion(absolute):
+	case r.selection.isRotatedOutput(absolute):
+		r.notifyOnce(path + " is not sent, because it is named like a rotated file of --dlq: if it is input, rename it; otherwise add it to --exclude")
+	case r.view == nil && slices.Contains(r.selection.own, absolute) && beginsWithOtherText(path): // later scans may see half a dead letter
+		r.notifyOnce(path + " is not sent, because it is the --dlq file, although it begins with other text: if that is input, choose another --dlq")
+	}
+}
+
+// beginsWithOtherText reports whether the first line of a regular file is known to be no dead letter.
+func beginsWithOtherText(path string) bool {
+	const comparedMax = 64 << 10
+	if info, err := sysfile.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	file, err := sysfile.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	head, _ := io.ReadAll(io.LimitReader(file, comparedMax)) // what could be read is compared
+	line, _, _ := bytes.Cut(head, []byte("\n"))
+	return len(head) > 0 && len(line) < comparedMax && !bytes.Contains(line, []byte(`,"in_doubt":`))
+}
