@@ -396,7 +396,7 @@ func (s *readSession) commitProgress() {
 }
 
 // reportWarnings prints the warnings about the input. Each class is repeated after reportInterval, or for another file if it concerns only one.
-// A torn line is always reported: that of the next rotation may have the same number.
+// An incomplete line is always reported: that of the next rotation may have the same number.
 func (r *fileReader) reportWarnings() {
 	for _, note := range r.records.Warnings()[r.warned:] {
 		key := note.Class
@@ -406,7 +406,7 @@ func (r *fileReader) reportWarnings() {
 		if r.warned++; len(r.parsing.noted) == reportedMax {
 			clear(r.parsing.noted)
 		}
-		if note.IsAboutTornLine() || time.Since(r.parsing.noted[key]) > reportInterval {
+		if note.IsAboutIncompleteLine() || time.Since(r.parsing.noted[key]) > reportInterval {
 			r.parsing.noted[key] = time.Now()
 			r.Notify(note.Text)
 		}

@@ -60,8 +60,8 @@ func (w Warning) IsAboutOneFile() bool {
 	return w.Class == noteNamesKept || w.Class == noteOtherNames || w.Class == noteTorn || w.Class == noteSplit || w.Class == noteNoStart
 }
 
-// IsAboutTornLine reports whether the warning is about a line that was incomplete when its file was rotated.
-func (w Warning) IsAboutTornLine() bool { return w.Class == noteTorn }
+// IsAboutIncompleteLine reports whether the warning is about a line that was incomplete when its file was rotated.
+func (w Warning) IsAboutIncompleteLine() bool { return w.Class == noteTorn }
 
 // warningsMax limits the warnings that repeat a class.
 const warningsMax = 1000
