@@ -32,8 +32,8 @@ type window struct {
 	}
 }
 
-// openWindow opens a window and runs the command line there. Standard output goes to stdout if that is not nil.
-func openWindow(t *testing.T, stdout *os.File, args ...string) *window {
+// openTerminal returns the two ends of a new pseudo-terminal.
+func openTerminal(t *testing.T) (keyboard, terminal *os.File) {
 	t.Helper()
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
@@ -41,11 +41,18 @@ func openWindow(t *testing.T, stdout *os.File, args ...string) *window {
 	}
 	t.Cleanup(func() { keyboard.Close() })
 	number := unlock(t, keyboard)
-	terminal, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	terminal, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { terminal.Close() })
+	return keyboard, terminal
+}
+
+// openWindow opens a window and runs the command line there. Standard output goes to stdout if that is not nil.
+func openWindow(t *testing.T, stdout *os.File, args ...string) *window {
+	t.Helper()
+	keyboard, terminal := openTerminal(t)
 	w := &window{t: t, keyboard: keyboard, terminal: terminal, cmd: command(t, args...)}
 	w.cmd.Env = append(w.cmd.Env, "TERM=xterm")
 	w.cmd.Stdin, w.cmd.Stdout, w.cmd.Stderr = terminal, terminal, terminal
@@ -207,6 +214,33 @@ func TestWhatWasReadArrivesAlthoughTheWindowIsClosed(t *testing.T) {
 	// When the signal comes, up to three lines may be read ahead, and one may be on its way to the producer.
 	if err := json.Unmarshal(text, &summary); err != nil || summary.Acked != summary.Accepted || summary.Acked < 6 {
 		t.Errorf("summary %q (%v), want 6 records or more accepted, all acked", text, err)
+	}
+}
+
+// The command has another controlling terminal or none, so no SIGHUP arrives. A FIFO delays its first read until the terminal is closed.
+func TestAClosedTerminalIsNotTheEndOfInput(t *testing.T) {
+	broker := startBroker(t)
+	keyboard, terminal := openTerminal(t)
+	fifo := filepath.Join(t.TempDir(), "fifo")
+	if err := unix.Mkfifo(fifo, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := command(t, "produce", "orders", fifo, "-", "-b", broker.Addr())
+	cmd.Stdin = terminal
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	first, err := os.OpenFile(fifo, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fmt.Fprint(first, "one\ntwo\n")
+	waitForTwoRecords(t, broker.Addr())
+	fmt.Fprint(keyboard, "discarded\n")
+	keyboard.Close()
+	first.Close()
+	if cmd.Wait(); cmd.ProcessState.ExitCode() != cli.ExitInterrupted {
+		t.Errorf("exit code %d, want %d", cmd.ProcessState.ExitCode(), cli.ExitInterrupted)
 	}
 }
 

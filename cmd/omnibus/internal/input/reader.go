@@ -427,6 +427,9 @@ func (r *Reader) Progress() (done, total int64) { return r.done.Load(), r.total 
 // IsTerminal reports whether a user types some of the input at a terminal.
 func (r *Reader) IsTerminal() bool { return r.ttyCheck != nil }
 
+// IsTerminalClosed reports whether that terminal was closed, which discards its unread lines.
+func (r *Reader) IsTerminalClosed() bool { return r.IsTerminal() && r.ttyCheck.isClosed() }
+
 // Close stops reading. A blocked read, such as that of an idle terminal, ends only with the process.
 func (r *Reader) Close() {
 	r.lines.Close()

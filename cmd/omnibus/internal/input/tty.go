@@ -18,10 +18,20 @@ type ttyTruncationCheck struct {
 	lineBytesMax int    // maximum length of a line that the terminal delivers; 0 for no limit
 	delimiter    []byte // between pieces; nil means a newline
 	column       int    // bytes of the terminal's current line that were in earlier pieces
+
+	isClosed func() bool
 }
 
 // newTTYTruncationCheck returns the check for the input with this name, or nil if the input is not a terminal.
 func newTTYTruncationCheck(name string, stdin io.Reader) *ttyTruncationCheck {
+	check := examineInput(name, stdin)
+	if check != nil {
+		check.isClosed = func() bool { return examineInput(name, stdin) == nil } // a closed terminal rejects every ioctl
+	}
+	return check
+}
+
+func examineInput(name string, stdin io.Reader) *ttyTruncationCheck {
 	if name == stdinName {
 		return ttyTruncationCheckFor("standard input", stdin)
 	}

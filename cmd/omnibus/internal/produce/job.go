@@ -205,11 +205,9 @@ func (j *job) handleReadError(ctx context.Context, err error) bool {
 		j.own.lastBad = badInputPlace{tag: bad.Tag, belowHeader: bad.Names != nil, endsFile: bad.EndsFile}
 		return j.handleBadInput(bad.DeadLetter(j.Topic, classBadInput), bad)
 	}
-	if errors.Is(err, io.EOF) || ctx.Err() != nil {
-		return false
-	}
-	if j.source.IsTerminal() && syserr.IsIOError(err) { // SIGHUP follows, or has just arrived
-		j.own.hungUp = true
+	// A read that waits when its terminal is closed fails, and a later one returns EOF. Both may precede SIGHUP.
+	j.own.hungUp = j.source.IsTerminal() && syserr.IsIOError(err) || errors.Is(err, io.EOF) && j.source.IsTerminalClosed()
+	if j.own.hungUp || errors.Is(err, io.EOF) || ctx.Err() != nil {
 		return false
 	}
 	j.errors.printLine(err.Error())
