@@ -92,7 +92,7 @@ func TestBrokenCompressedInputsAreReadErrors(t *testing.T) {
 		"cut.zst":   {std[:len(std)-5], "is truncated"},
 		"wrong.gz":  {[]byte("plain text\n"), "its name ends in .gz, but it is not in gzip format: rename it, or read it as it is with --no-decompress"},
 		"wrong.zst": {zip[:1], "its name ends in .zst, but it is not in zstd format"},
-		"empty.gz":  {nil, "its name ends in .gz, but it is not in gzip format"},
+		"empty.gz":  {nil, "its name ends in .gz, but it is empty"},
 	} {
 		file := written(t, name, test.content)
 		reader := open(t, Sources{Files: []string{file, written(t, "next", []byte("next\n"))}})

@@ -54,7 +54,11 @@ func (r *DecodingReader) decompress(head []byte) (io.Reader, error) {
 		return r.newZstdReader(r.prependHead(head))
 	}
 	for suffix, form := range map[string]string{".gz": "gzip", ".zst": "zstd"} {
-		if strings.HasSuffix(r.config.Name, suffix) {
+		switch {
+		case !strings.HasSuffix(r.config.Name, suffix):
+		case len(head) == 0:
+			return nil, fmt.Errorf("its name ends in %s, but it is empty: wait until it is written, or delete it", suffix)
+		default:
 			return nil, fmt.Errorf("its name ends in %s, but it is not in %s format: rename it, or read it as it is with --no-decompress", suffix, form)
 		}
 	}
