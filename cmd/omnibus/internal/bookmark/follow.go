@@ -171,6 +171,8 @@ func (f *File) recordFollowedStat() {
 	last, path := &f.state.Inputs[len(f.state.Inputs)-1], f.work.Files[0]
 	if info, err := sysfile.Stat(path); err == nil && info.Size() == last.Bytes {
 		last.recordStat(path, info)
+	} else if err != nil || tail.Inode(info) != last.Listed.Inode {
+		last.Listed.Size = 0 // the follower has checked the rotated file, and the next one must not report it again
 	}
 }
 
@@ -224,7 +226,9 @@ func (f *File) describeSentLines(part int) (text string) {
 
 func (in *inputFile) toSavedFile() tail.SavedFile {
 	part := in.SavedFile
-	part.Done = in.Next > 0
+	if part.Done = in.Next > 0; in.Bytes > 0 && in.Listed.Inode == in.Inode && in.Listed.Size == in.Bytes {
+		part.Completed = in.Modified
+	}
 	return part
 }
 

@@ -48,6 +48,15 @@ func (d *Decoder) Decode(line []byte) (omnibus.Record, error) {
 	return d.result.Record, err
 }
 
+// IsDeadLetter reports whether a line is one of a dead-letter file.
+func IsDeadLetter(line []byte) bool {
+	if !bytes.Contains(line, []byte(`"in_doubt"`)) {
+		return false
+	}
+	letter, err := new(Decoder).DecodeDeadLetter(line)
+	return err == nil && letter.Class != ""
+}
+
 // DecodeDeadLetter decodes one line of a dead-letter file. It also accepts a plain envelope, as for a record that was never
 // tried.
 func (d *Decoder) DecodeDeadLetter(line []byte) (DeadLetter, error) {

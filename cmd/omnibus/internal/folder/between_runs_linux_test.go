@@ -205,7 +205,7 @@ func TestALinkWithoutATargetGetsAWarning(t *testing.T) {
 
 func TestBetweenRuns_EachTruncationGetsOneWarning(t *testing.T) {
 	forFileAndPattern(t, func(s *site, argument string) {
-		s.addNow("app.log", "1\n")
+		s.addNow("app.log", "10:00:00\n")
 		s.send(argument, catchUp...)
 		for _, day := range []string{"2", "3"} { // the second run finds an empty log
 			s.addLater("app.log", day+"\n")
@@ -214,7 +214,7 @@ func TestBetweenRuns_EachTruncationGetsOneWarning(t *testing.T) {
 			s.warns(truncatedAfterCopy, argument, catchUp...)
 			s.send(argument, catchUp...)
 		}
-		s.has("1 2 3")
+		s.has("10:00:00 2 3")
 	})
 }
 

@@ -126,6 +126,7 @@ func (r *runner) allocateEntry(at progress) *fileEntry {
 func (r *runner) attachToPath(e *fileEntry, path string) {
 	if r.byPath[e.Path] == e {
 		delete(r.byPath, e.Path)
+		r.forgetReported(e.Path)
 	}
 	if before := r.byPath[path]; before != nil {
 		r.detachFromPath(before)
@@ -141,6 +142,7 @@ func (r *runner) attachToPath(e *fileEntry, path string) {
 // detachFromPath records that an entry's file is no longer at its path.
 func (r *runner) detachFromPath(e *fileEntry) {
 	delete(r.byPath, e.Path)
+	r.forgetReported(e.Path)
 	e.Gone, e.failure, e.version = time.Now(), "", nil
 	r.changes++
 }

@@ -395,19 +395,13 @@ func (s *readSession) commitProgress() {
 	}
 }
 
-// reportWarnings prints the warnings about the input. Each class is repeated after reportInterval, or for another file if it concerns only one.
-// An incomplete line is always reported: that of the next rotation may have the same number.
+// reportWarnings prints the warnings about the input. One that concerns all files is repeated after reportInterval.
 func (r *fileReader) reportWarnings() {
 	for _, note := range r.records.Warnings()[r.warned:] {
-		key := note.Class
-		if note.IsAboutOneFile() {
-			key = note.Text
-		}
-		if r.warned++; len(r.parsing.noted) == reportedMax {
-			clear(r.parsing.noted)
-		}
-		if note.IsAboutIncompleteLine() || time.Since(r.parsing.noted[key]) > reportInterval {
-			r.parsing.noted[key] = time.Now()
+		if r.warned++; note.IsAboutOneFile() {
+			r.notifyOnce(note.Text)
+		} else if time.Since(r.parsing.noted[note.Class]) > reportInterval {
+			r.parsing.noted[note.Class] = time.Now()
 			r.Notify(note.Text)
 		}
 	}

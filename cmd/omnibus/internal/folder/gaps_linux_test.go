@@ -174,7 +174,7 @@ func TestTheArchivesOfLatestLogAreItsRotatedFiles(t *testing.T) {
 	for _, argument := range []string{"latest.log", "*.log", ""} {
 		t.Run(argument, func(t *testing.T) {
 			s := newSite(t)
-			s.addNow("latest.log", "1\n")
+			s.addNow("latest.log", "10:00:00\n")
 			s.send(argument, catchUp...)
 			for _, n := range []string{"9", "10"} {
 				s.addLater("latest.log", n+"\n")
@@ -182,7 +182,7 @@ func TestTheArchivesOfLatestLogAreItsRotatedFiles(t *testing.T) {
 			}
 			s.addLater("latest.log", "11\n")
 			s.send(argument, catchUp...)
-			s.has("1 9 10 11")
+			s.has("10:00:00 9 10 11")
 		})
 	}
 }

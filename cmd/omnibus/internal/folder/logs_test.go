@@ -61,13 +61,13 @@ func TestRotation_EachLineOnceWhetherRotatedFilesMatchOrNot(t *testing.T) {
 			t.Run(name+" "+pattern, func(t *testing.T) {
 				s, all := newSite(t), ""
 				write := func(text string) { s.add("app.log", text); all += text }
-				write("a1\n")
+				write("10:00:00\n")
 				s.send(pattern, catchUp...)
 				write("a2\n")
 				rotate(s)
 				write(numbered("b"))
 				rotate(s)
-				write("c1\n")
+				write("10:00:01\n")
 				sendRotated := s.send
 				if strings.HasPrefix(name, "copytruncate") {
 					sendRotated = func(pattern string, flags ...string) { s.warns(truncatedAfterCopy, pattern, flags...) }
@@ -438,14 +438,14 @@ func TestRotation_ColumnNamesHoldAfterATruncation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
 			flags := append([]string{"--format", "csv", "--value-json"}, mode...)
-			s.add("app.log", "a;b\n1;2\n")
+			s.add("app.log", "a;b\n10:00:00;2\n")
 			s.send("*.log", flags...)
 			rotations["copytruncate"](s)
 			s.add("app.log", "3;4\n")
 			s.warns(truncatedAfterCopy+"\ncounts as data", "*.log", flags...)
 			s.add("app.log", "5;6\n")
 			s.run("*.log", flags...)
-			s.has(`{"a":"1","b":"2"} {"a":"3","b":"4"} {"a":"5","b":"6"}`)
+			s.has(`{"a":"10:00:00","b":"2"} {"a":"3","b":"4"} {"a":"5","b":"6"}`)
 		})
 	}
 }

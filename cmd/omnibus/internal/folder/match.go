@@ -21,7 +21,7 @@ type fileMatcher struct {
 	vanished  []*fileEntry // the entries whose files are not at their paths
 	// compresses has the logs with a compressed file like app-1.log.gz, which shows that such names are those of rotated files.
 	compresses map[string]bool
-	copies     map[fileStat]bool
+	copies     map[fileStat]knownCopy
 	waiting    map[string]*pendingFile
 	sent       map[textHead][]sentText // nil until a file is new
 	samples    tail.SampleIndex        // the same
@@ -37,7 +37,7 @@ type fileMatcher struct {
 // matchFiles updates the entries for a snapshot.
 func (r *runner) matchFiles(v *folderSnapshot, firstScan bool) {
 	a := &fileMatcher{runner: r, folderSnapshot: v, firstScan: firstScan, fromEnd: firstScan && r.FromEnd}
-	a.copies, a.waiting = make(map[fileStat]bool), make(map[string]*pendingFile)
+	a.copies, a.waiting = make(map[fileStat]knownCopy), make(map[string]*pendingFile)
 	a.checkedFolders, a.movedFrom = make(map[string]bool), make(map[string]*fileEntry)
 	r.problems, r.stale = v.errors, false
 	a.buildIndex()

@@ -39,7 +39,7 @@ func (a *fileMatcher) findNamesake(log string) *fileEntry {
 			return filepath.Dir(f.path) != filepath.Dir(log)
 		}
 		// The other files stay without an entry, and would be read again for each snapshot.
-		return len(a.family[log]) > 0 || f.time().Before(a.since) || !a.mayBeOfMissingLog(log, f) || a.selection.excludes(f.path) || a.runner.copies[f.copyKey()]
+		return len(a.family[log]) > 0 || f.time().Before(a.since) || !a.mayBeOfMissingLog(log, f) || a.selection.excludes(f.path) || a.isKnownCopy(f)
 	})
 	if exists && len(files) > 0 {
 		files = append(files, a.matched[log]) // it may have been truncated
@@ -100,9 +100,7 @@ func (a *fileMatcher) keepsFileOfTime(log string, modified time.Time, f *file) b
 // isArchivedElsewhere reports whether a file is a finished one of a log with the same name in another folder: it has that file's text
 // and modification time.
 func (a *fileMatcher) isArchivedElsewhere(log string, f *file) bool {
-	key := f.copyKey()
-	if a.copies[key] || a.runner.copies[key] {
-		a.copies[key] = true
+	if a.isKnownCopy(f) {
 		return true
 	}
 	sent, found := a.findSentText(f)
@@ -122,6 +120,6 @@ func (a *fileMatcher) isArchivedElsewhere(log string, f *file) bool {
 	if part := texts[i].Part; !sent.sum.IsDistinctive() && (part.Inode != f.Inode || !part.Born.Equal(sysfile.CreationTime(f.path))) {
 		a.notifyOnce(fmt.Sprintf("%s has the text and modification time of a sent file of %s, so it is treated as the same file: it is not sent", f.path, sent.path))
 	}
-	a.copies[key] = true
+	a.recordCopy(f)
 	return true
 }

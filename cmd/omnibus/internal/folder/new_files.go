@@ -60,8 +60,7 @@ func (a *fileMatcher) newFileRank(f *file) int {
 
 // trackNewFile handles a matching file whose path has no entry.
 func (a *fileMatcher) trackNewFile(f *file) {
-	if key := f.copyKey(); a.runner.copies[key] {
-		a.copies[key] = true
+	if a.isKnownCopy(f) {
 		return
 	}
 	if !a.fromEnd && (a.followRenamedLink(f) || a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {

@@ -27,23 +27,23 @@ func (s *site) rotateWorker(line string) {
 func TestLogs_ANumberedLogAppearsWithItsNamesake(t *testing.T) {
 	s := newSite(t)
 	s.send("*.log", "--path-key")
-	s.addLater("worker.2.log", "b1\n")
+	s.addLater("worker.2.log", "10:00:00\n")
 	s.addLater("worker.log", "a1\n")
 	s.warns("with their own paths as keys", "*.log", "--path-key")
 	s.rotateWorker("b2\n")
 	s.send("*.log", "--path-key")
-	s.has("a1", "b1 b2")
+	s.has("a1", "10:00:00 b2")
 }
 
 func TestLogs_ANumberedLogAppearsBesideAnUnchangedEmptyLog(t *testing.T) {
 	s := newSite(t)
 	s.add("worker.log", "")
 	s.send("*.log")
-	s.addLater("worker.2.log", "1\n")
+	s.addLater("worker.2.log", "10:00:00\n")
 	s.send("*.log")
 	s.rotateWorker("2\n")
 	s.send("*.log")
-	s.has("1 2")
+	s.has("10:00:00 2")
 }
 
 func TestLogs_ANumberedFileBecomesALogWhenItIsRotated(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -32,5 +33,5 @@ func beginsWithOtherText(path string) bool {
 	defer file.Close()
 	head, _ := io.ReadAll(io.LimitReader(file, comparedMax)) // what could be read is compared
 	line, _, _ := bytes.Cut(head, []byte("\n"))
-	return len(head) > 0 && len(line) < comparedMax && !bytes.Contains(line, []byte(`,"in_doubt":`))
+	return len(head) > 0 && len(line) < comparedMax && !envelope.IsDeadLetter(line)
 }

@@ -22,7 +22,7 @@ func TestResume_SendsTheBannerAgainAfterAnObservedTruncation(t *testing.T) {
 	s.addNow("app.log", "started\n")
 	s.send("*.log")
 	s.copyAndTruncate(time.Now())
-	s.warns(truncatedAfterCopy, "*.log")
+	s.warns(truncatedAfterCopy+"\nalthough it is a different file", "*.log")
 	s.addNow("app.log", "started\norder\n")
 	s.send("*.log")
 	s.has("started started order")

@@ -228,7 +228,7 @@ func (s *readSession) reportSentByOtherEntry() {
 // reportGone says what is known about the end of a file that is gone, and could not be read once more.
 func (s *readSession) reportGone() {
 	_, absent := sysfile.Stat(s.at.Path)
-	moved, certain := s.findContinuation()
+	moved := s.findContinuation()
 	updated := s.at.Pending && s.at.Part.Bytes > 0 && s.at.Part.BeginsFile(s.at.Path)
 	mayHaveGrown := s.Follow || s.followed || tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !tail.IsNearby(&s.listings, s.at.Path, s.Olddir, s.at.Part)
 	s.mu.Lock()
@@ -242,17 +242,24 @@ func (s *readSession) reportGone() {
 	case s.stopped && s.at.Lines == 0 && absent == nil:
 		s.Notify(s.at.Path + " was replaced after it had stopped at its first record: unless the new file is its correction, its lines are missing")
 		s.unchecked++
-	case certain:
-		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
-		s.losses = append(s.losses, tail.DataLoss{File: moved, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
+	case moved.Certain:
+		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: its lines after line %d are not sent", s.at.Path, moved.Name, s.at.Lines))
+		s.losses = append(s.losses, tail.DataLoss{File: moved.Name, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
 	case updated:
 		s.Notify(s.at.Path + " was replaced before it was read to its end, by a file with the same beginning: lines that only the old file had are missing")
 		s.unchecked++
 	case s.at.Pending || absent != nil && e.hadUnreadText():
-		s.Notify(fmt.Sprintf("%s was deleted or overwritten before it was read to its end: its lines after line %d are not sent", s.at.Path, s.at.Lines))
+		message := fmt.Sprintf("%s was deleted or overwritten before it was read to its end: its lines after line %d are not sent", s.at.Path, s.at.Lines)
+		if s.stopped && s.at.Lines > 0 {
+			message += "; if it was corrected and renamed, they are sent under the new name, and the earlier ones twice"
+		}
+		s.Notify(message)
 		s.losses = append(s.losses, tail.DataLoss{File: s.at.Path, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
-	case moved != "":
-		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, its lines after line %d are not sent", s.at.Path, moved, s.at.Lines))
+	case moved.Rewritten:
+		s.Notify(tail.TouchedMessage(moved.Name))
+		s.unchecked++
+	case moved.Name != "":
+		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, its lines after line %d are not sent", s.at.Path, moved.Name, s.at.Lines))
 		s.unchecked++
 	case e.replaced || e.Seen != pathState{} && e.Seen.Inode != s.at.Part.Inode: // it was finished under another name
 		s.reportLaterRotations()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -78,7 +79,7 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		return true
 	}
 	if !a.Once && a.isEmptyArchive(f) {
-		a.copies[f.copyKey()] = true
+		a.recordCopy(f)
 		return true
 	}
 	known, err := a.matchByContent(f, logs)
@@ -86,6 +87,10 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		if a.waiting[f.path] = c; err != errChanged {
 			c.passive, c.unreadable = true, err
 		}
+		return true
+	}
+	if errors.Is(err, fs.ErrPermission) { // an entry would send all of it once it can be read
+		a.waiting[f.path], c.passive, a.problems[f.path] = c, true, err
 		return true
 	}
 	if !known && err == nil && a.trackRecreatedLog(f, logs) {
@@ -219,7 +224,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 				return false, errChanged
 			case !itself && relation != tail.Temporary && !tail.IsCopyName(f.path, e.Path, truncated) && !f.hasCopiedTime(text.Modified):
 			case verdict == textEqual && (!text.Pending || e.isAtPath()):
-				a.copies[f.copyKey()] = true
+				a.recordCopy(f)
 				if relation == tail.Infixed && !itself && !tail.IsCompressed(f.path) {
 					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is treated as its rotated file: it is not sent", f.path, e.Path))
 				} else if !itself && a.matched[e.Path] == nil && tail.HasCompressedName(f.path) && f.time().After(text.Modified) {
@@ -229,7 +234,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 					a.reportAssumedCopy(f, text.Part.Bytes, e)
 				}
 				return true, nil
-			case verdict == textLonger && text.Part.End > continued.Part.End && (itself || text.Part.IsDistinctive()):
+			case verdict == textLonger && text.Part.End > continued.Part.End && (itself || text.Part.Identifies(head)):
 				continued = text
 				continued.Path = e.Path
 			}
@@ -289,7 +294,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 			a.reportAssumedCopy(f, sum.Bytes, e)
 		}
 		if found || assumed {
-			a.copies[f.copyKey()] = true
+			a.recordCopy(f)
 			e.Earlier = append(e.Earlier, progress{Part: tail.SavedFile{Fingerprint: sum}, Modified: f.time()})
 			return true, nil
 		}

@@ -31,8 +31,6 @@ const (
 	// large files, which would be costly to read again. See also openFileLimits.
 	sessionsMax  = 256
 	lingeringMax = 2000
-	// reportedMax limits the messages that are remembered, so that each is printed once.
-	reportedMax = 10_000
 	// reportInterval is the least time between two warnings of one kind about the input or its order.
 	reportInterval = time.Hour
 )
@@ -67,10 +65,7 @@ type runner struct {
 		at      time.Time // when the saved state was current
 		next    time.Time // see encodeShare
 	}
-	reported struct {
-		sync.Mutex
-		texts map[string]bool
-	}
+	reported reportedMessages
 
 	mu      sync.Mutex   // guards the following fields and the entries; it may be taken while parsing or saving is held
 	entries []*fileEntry // by slot
@@ -91,7 +86,7 @@ type runner struct {
 	columns     [][]string
 	view        *folderSnapshot
 	folders     map[string]folderID
-	copies      map[fileStat]bool
+	copies      map[fileStat]knownCopy
 	waiting     map[string]*pendingFile
 	untracked   []*file // the matching files without an entry that may grow, such as rotated ones
 	problems    map[string]error
@@ -112,12 +107,12 @@ type runner struct {
 func newRunner(config Config) (r *runner, err error) {
 	r = &runner{
 		Config: config, ended: make(chan struct{}, 1), matching: make(chan struct{}, 1),
-		byPath: make(map[string]*fileEntry), copies: make(map[fileStat]bool),
+		byPath: make(map[string]*fileEntry), copies: make(map[fileStat]knownCopy),
 		watches: make(map[watchKey]*tail.LateWriteWatch), limits: limitsFor(openFilesMax()),
 	}
 	r.descriptors, r.saving.at = r.limits.idle, time.Now()
 	r.scanned, r.observedSince = time.Now(), time.Now()
-	r.parsing.noted, r.reported.texts = make(map[string]time.Time), make(map[string]bool)
+	r.parsing.noted = make(map[string]time.Time)
 	if r.Olddir != "" {
 		r.Olddir = filepath.Clean(r.Olddir)
 	}
@@ -376,28 +371,6 @@ func (r *runner) wakeLoop() {
 	select {
 	case r.ended <- struct{}{}:
 	default:
-	}
-}
-
-// notifyOnce prints a message once.
-func (r *runner) notifyOnce(text string) {
-	r.reported.Lock()
-	defer r.reported.Unlock()
-	if len(r.reported.texts) == reportedMax {
-		clear(r.reported.texts)
-	}
-	if !r.reported.texts[text] {
-		r.reported.texts[text] = true
-		r.Notify(text)
-	}
-}
-
-// forgetReported lets notifyOnce print messages again.
-func (r *runner) forgetReported(texts []string) {
-	r.reported.Lock()
-	defer r.reported.Unlock()
-	for _, text := range texts {
-		delete(r.reported.texts, text)
 	}
 }
 

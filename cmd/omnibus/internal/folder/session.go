@@ -62,6 +62,7 @@ type readSession struct {
 	compared int64
 
 	touchedAt uint64    // the entry's Seq if only the file's modification time had changed, or 0
+	completed time.Time // see tail.SavedFile.Completed
 	emptyAt   time.Time // the modification time of the file if it was empty at the last session
 
 	orderCheck  *orderCheck // guarded by runner.mu
@@ -88,6 +89,9 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 	if e.now.Inode == e.Seen.Inode && e.now.Size == e.Seen.Size && !e.now.hasCopiedTime(e.Seen.time()) && e.Lines > 0 && e.now.Size > 0 {
 		s.touchedAt = e.Seq
 	}
+	if e.Lines > 0 && e.Seen.Inode == e.Part.Inode && e.Seen.Size == e.Part.Bytes {
+		s.completed = e.Seen.time()
+	}
 	if e.Seen.Inode != 0 && e.now.Inode == e.Seen.Inode && e.Seen.Size == 0 {
 		s.emptyAt = e.Seen.time()
 	}
@@ -95,6 +99,13 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 		r.reportUnfollowedRotation(e)
 	}
 	return s
+}
+
+// savedFile returns the file with which the session begins.
+func (s *readSession) savedFile() tail.SavedFile {
+	saved := s.at.Part
+	saved.Completed = s.completed
+	return saved
 }
 
 func (s *readSession) read(ctx context.Context) error {
@@ -202,7 +213,7 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 		s.config.Reopen = func() *os.File { return duplicate(s.held) }
 		s.config.ShortCopy = s.recordCopy
 	}
-	s.follower, err = tail.Follow(s.config, []tail.SavedFile{s.at.Part})
+	s.follower, err = tail.Follow(s.config, []tail.SavedFile{s.savedFile()})
 	if gone, ok := errors.AsType[*tail.FileGoneError](err); ok {
 		if gone.Unsupported != "" {
 			s.notifyOnce(fmt.Sprintf("the lines of %s after line %d may be in %s, whose compression omnibus cannot read: decompress it outside the log's folder, and "+
@@ -275,7 +286,7 @@ func (s *readSession) beginFile(ctx context.Context, file tail.File) error {
 	}
 	s.at, s.continues = progress{Seq: s.at.Seq, Path: s.at.Path, Preamble: s.at.Preamble, PreviousKey: s.at.PreviousKey}, true
 	s.compared = 0
-	s.forgetReported(tail.EditMessages(s.at.Path))
+	s.forgetReported(s.at.Path)
 	s.mu.Lock()
 	s.entry.Late = s.follower.FinishedFiles()
 	s.entry.forgetEarlierTextsOf(next.Inode)

@@ -33,7 +33,7 @@ func TestMayBegin_WaitsAsLongAsAnOlderFileIsBeingRead(t *testing.T) {
 
 func TestCheckGrowingRecord_EndsTheTurn(t *testing.T) {
 	r, warnings := new(runner), 0
-	r.Notify, r.reported.texts = func(string) { warnings++ }, make(map[string]bool)
+	r.Notify = func(string) { warnings++ }
 	file := &fileReader{readSession: &readSession{runner: r, entry: new(fileEntry)}}
 	r.order.turn = file.readSession
 	for want, growing := range []time.Duration{0, 2 * barrierWaitMax} {

@@ -65,15 +65,6 @@ func (f *file) locate() (_ tail.LocationHints, found bool) {
 	return tail.LocationHints{Since: f.time(), Inode: f.Inode, Born: born}, !f.isReplacedBy(now, born)
 }
 
-// copyKey identifies a file in runner.copies. It has the creation time for the change time, which each rotation's rename sets.
-func (f *file) copyKey() fileStat {
-	key := f.fileStat
-	if born := sysfile.CreationTime(f.path); !born.IsZero() {
-		key.Changed = born.UnixNano()
-	}
-	return key
-}
-
 // rotationSource is a log of which a file has the name of a rotated file.
 type rotationSource struct {
 	log      string

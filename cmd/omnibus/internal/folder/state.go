@@ -125,7 +125,7 @@ type state struct {
 	// Folders identifies the folders of the files.
 	Folders map[string]folderID `json:"folders,omitempty"`
 	// Copies has the matching files whose text was sent under another name, so that they are not compared again.
-	Copies []fileStat `json:"copies,omitempty"`
+	Copies []knownCopy `json:"copies,omitempty"`
 	// Columns has the column names of the tables so far.
 	Columns [][]string `json:"columns,omitempty"`
 	// Inventory has the texts of files that do not match, and need no warning.
@@ -273,7 +273,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		r.restoreEntry(&fileEntry{savedFileState: *saved, index: i, last: saved.Grown.fileStat})
 	}
 	for _, copied := range s.Copies {
-		r.copies[copied] = true
+		r.copies[copied.fileStat] = copied
 	}
 	return first, nil
 }
@@ -328,7 +328,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.settings(), Since: r.since, Forgotten: r.forgotten,
 		Checked:  r.checked,
 		Olddir:   tail.EscapePath(r.Olddir),
-		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Keys(r.copies)), Inventory: r.inventory.State(),
+		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Values(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {
 		slot := e.savedFileState

@@ -11,7 +11,8 @@ import (
 // tailConfig returns the configuration for following a log.
 func (r *runner) tailConfig(path, renamed string) tail.Config {
 	return tail.Config{
-		Path: path, Delimiter: r.Input.Delimiter, NULs: r.Input.AllowsNULs(), Olddir: r.Olddir, ExitAtEnd: true, Notify: r.notifyOnce, Written: r.Written,
+		Path: path, Delimiter: r.Input.Delimiter, NULs: r.Input.AllowsNULs(), Olddir: r.Olddir, ExitAtEnd: true, Written: r.Written,
+		Notify: func(text string) { r.notifyOnceFor(path, text) },
 		Neighbors: &tail.SiblingLogs{
 			Inventory: r.inventory,
 			Listings:  &r.listings, Selects: r.selection.includes, Excludes: r.selection.excludes, Renamed: renamed, Tracks: r.hasEntryFor,

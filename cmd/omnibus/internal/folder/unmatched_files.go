@@ -38,9 +38,9 @@ func nameKeys(path string) [2]string {
 }
 
 // findContinuation is tail.FindContinuation for the session's file, which is gone.
-func (s *readSession) findContinuation() (name string, certain bool) {
-	if name, certain = tail.FindContinuation(s.config, s.at.Part, s.at.Modified); name != "" {
-		return name, certain
+func (s *readSession) findContinuation() tail.Continuation {
+	if found := tail.FindContinuation(s.config, s.savedFile(), s.at.Modified); found.Name != "" {
+		return found
 	}
 	s.mu.Lock()
 	v := s.view
@@ -52,7 +52,7 @@ func (s *readSession) findContinuation() (name string, certain bool) {
 	for _, namesakes := range [][]string{files.byName[keys[0]], files.byName[keys[1]]} {
 		paths = append(paths, namesakes[:min(len(namesakes), namesakesMax)]...)
 	}
-	return tail.FindContinuationAmong(paths, s.config, s.at.Part, s.at.Modified)
+	return tail.FindContinuationAmong(paths, s.config, s.savedFile(), s.at.Modified)
 }
 
 // searchUnmatchedFiles sets v.unmatched.

@@ -44,7 +44,7 @@ func (r *Reader) checkFirstLine(piece *text.Line) {
 		r.notes.add(noteArray, origin, "the array at %s became one record: --format json makes a record of each element, and --format lines silences this note")
 	case r.split == nil && !r.jsonLines && hasSeveralObjects(first):
 		r.notes.add(noteArray, origin, "the JSON objects at %s became one record: --format json makes a record of each, and --format lines silences this note")
-	case isDeadLetter(first):
+	case envelope.IsDeadLetter(first):
 		r.notes.add(noteDLQAsLines, RecordLocation{File: origin.File}, "%s is a dead-letter file, but each line became a record, including its error: "+
 			"omnibus replay sends the records in it, and --format lines silences this note")
 	case isConsumedEnvelope(first):
@@ -89,15 +89,6 @@ func isJSONPrefix(line []byte) bool {
 func hasSeveralObjects(line []byte) bool {
 	decoder := jsontext.NewDecoder(bytes.NewReader(line), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	return decoder.PeekKind() == '{' && decoder.SkipValue() == nil && decoder.PeekKind() == '{'
-}
-
-// isDeadLetter reports whether a line is one of a dead-letter file.
-func isDeadLetter(line []byte) bool {
-	if !bytes.Contains(line, []byte(`"in_doubt"`)) {
-		return false
-	}
-	letter, err := new(envelope.Decoder).DecodeDeadLetter(line)
-	return err == nil && letter.Class != ""
 }
 
 // isConsumedEnvelope reports whether a line is a record as consume, kcat or kafkactl dump it.

@@ -60,9 +60,6 @@ func (w Warning) IsAboutOneFile() bool {
 	return w.Class == noteNamesKept || w.Class == noteOtherNames || w.Class == noteTorn || w.Class == noteSplit || w.Class == noteNoStart
 }
 
-// IsAboutIncompleteLine reports whether the warning is about a line that was incomplete when its file was rotated.
-func (w Warning) IsAboutIncompleteLine() bool { return w.Class == noteTorn }
-
 // warningsMax limits the warnings that repeat a class.
 const warningsMax = 1000
 

@@ -64,7 +64,7 @@ func TestALogAndItsCopyAreReadOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFolder(t)
+				f := newFolder(t).withTimes()
 				f.write(2)
 				p, err := start(f, nil)
 				f.must(err)

@@ -47,10 +47,14 @@ func (r *reader) wasEdited() bool {
 // reportLateEdit is the last check of a file that has left the path, and can no longer be read again as the log.
 func (r *reader) reportLateEdit() {
 	c := &r.editCheck
-	if !r.plain || isFileUnchanged(r.info, c.info) {
+	if !r.plain || isFileUnchanged(r.info, c.info) && !c.touched {
 		return
 	}
-	if c.info = r.info; !r.sum.isPrefixOf(io.NewSectionReader(r.file, 0, r.sum.Bytes)) && r.isLastReadUnchanged() {
+	sameSize := r.info.Size() == c.info.Size() && r.info.Size() == r.sum.Bytes && r.sum.Bytes > 0 && os.SameFile(r.info, c.info)
+	c.info, c.touched = r.info, false
+	if sameText := r.sum.isPrefixOf(io.NewSectionReader(r.file, 0, r.sum.Bytes)); sameText && sameSize {
+		r.Notify(TouchedMessage(r.Path))
+	} else if !sameText && r.isLastReadUnchanged() {
 		r.Notify(r.file.Name() + " was edited after it was read, and then rotated or deleted: the changed lines may be missing")
 	}
 }
@@ -59,11 +63,6 @@ func (r *reader) reportLateEdit() {
 func TouchedMessage(path string) string {
 	return path + " was touched, or overwritten with the same text, which is not sent again: give new records a new file, or a time in each line; " +
 		"if it had other lines meanwhile, as with copytruncate to a folder that --olddir does not name, they are missing"
-}
-
-// EditMessages returns the warnings for an edited log. They are the same for each edit.
-func EditMessages(path string) []string {
-	return []string{editedMessage(path), editedOrDeletedMessage(path)}
 }
 
 func editedMessage(path string) string {

@@ -52,6 +52,26 @@ func TestFollower_WarnsOfALogThatWasOverwrittenWithItsText(t *testing.T) {
 	})
 }
 
+func TestFollower_WarnsOfALogThatWasOverwrittenAndRotatedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		p, err := start(f, nil)
+		f.must(err)
+		time.Sleep(5 * time.Second)
+		info, err := f.file.Stat()
+		f.must(err)
+		f.must(os.Chtimes(f.path, time.Time{}, info.ModTime().Add(time.Microsecond)))
+		f.rename()
+		f.reopen()
+		f.write(1)
+		time.Sleep(5 * time.Second)
+		if _, texts := p.kill(nil, nil); len(texts) != 2 || !slices.Equal(p.told, []string{TouchedMessage(f.path)}) {
+			t.Errorf("read %d files, with the messages %q", len(texts), p.told)
+		}
+	})
+}
+
 func TestFollower_ReportsLinesInALogThatAnEditorReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFolder(t)

@@ -46,7 +46,7 @@ func TestOpen_ContinuesIfARotationIsUndoneAfterTheEndOfAFile(t *testing.T) {
 func TestFollow_WarnsOnceIfAnotherUserMayWriteToADeletedLog(t *testing.T) {
 	for _, reopened := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newFolder(t)
+			f := newFolder(t).withTimes()
 			f.needsUnixRemoval()
 			f.write(2)
 			job := newCron(f)

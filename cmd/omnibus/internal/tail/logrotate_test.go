@@ -139,7 +139,7 @@ func liveWithLogrotate(t *testing.T, r *rotated, seed uint64) {
 		parts, texts = p.kill(parts, texts)
 		told = append(told, warnings(p.told)...)
 	}
-	r.write(3)
+	r.withTimes().write(3)
 	for range 4 {
 		live(func() {
 			for range dice.IntN(4) {

@@ -27,7 +27,7 @@ func stalled(f *folder) (follower *Follower, told *[]string, goOn func() string)
 	avoidPollTimes()
 	r, err := follower.Open()
 	f.must(err)
-	first := make([]byte, 7)
+	first := make([]byte, len(f.prefix)+7)
 	_, err = r.Read(first)
 	f.must(err)
 	return follower, told, func() string {
@@ -64,7 +64,7 @@ func TestALogThatRetentionDeletedUnreadIsTold(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := newFolder(t)
+				f := newFolder(t).withTimes()
 				f.write(2)
 				follower, told, goOn := stalled(f)
 				for range 4 {
@@ -95,8 +95,8 @@ func TestALogThatRetentionDeletedUnreadIsTold(t *testing.T) {
 					t.Errorf("read %q, want %q; lost %+v, told %q", text, want, losses, *told)
 				}
 				for _, loss := range losses {
-					if loss.Bytes != 14 || loss.File != f.path {
-						t.Errorf("lost %+v, want the 14 bytes of two lines", loss)
+					if loss.Bytes != 32 || loss.File != f.path {
+						t.Errorf("lost %+v, want the 32 bytes of two lines", loss)
 					}
 				}
 			})
@@ -166,7 +166,7 @@ func TestRotatedLogsAreReadWhateverCompressedThem(t *testing.T) {
 	for program, ending := range map[string]string{"gzip": ".gz", "bzip2": ".bz2", "zstd": ".zst", "lz4": ".lz4", "zip": ".zip", "xz": ".xz", "lzma": ".lzma"} {
 		t.Run(program, func(t *testing.T) {
 			requireCompressor(t, program)
-			f := newFolder(t)
+			f := newFolder(t).withTimes()
 			f.write(2)
 			begun, err := IdentifyByContent(Config{Path: f.path})
 			f.must(err)
@@ -211,7 +211,7 @@ func TestLinesInAFileThatCannotBeReadAreTold(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		text, losses := goOn(), follower.Losses()
-		if text != "line 0\nline 1\nline 6\nline 7\n" || len(losses) != 2 || len(*told) != 3 || !strings.Contains((*told)[2], ".3.lzma") {
+		if *told = f.withoutTouched(*told); text != "line 0\nline 1\nline 6\nline 7\n" || len(losses) != 2 || len(*told) != 3 || !strings.Contains((*told)[2], ".3.lzma") {
 			t.Fatalf("read %q, lost %+v, told %q", text, losses, *told)
 		}
 		for i, number := range []string{".2.lzma", ".1.lzma"} {

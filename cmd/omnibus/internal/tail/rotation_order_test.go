@@ -76,7 +76,7 @@ func TestEachLoggersOrderOfFilesIsSeen(t *testing.T) {
 					}
 					time.Sleep(10 * time.Second)
 					_, texts = p.kill(parts, texts)
-					if got := strings.Join(texts, ""); got != f.written.String() || len(p.told) > 0 {
+					if got := strings.Join(texts, ""); got != f.written.String() || len(f.withoutTouched(p.told)) > 0 {
 						t.Errorf("read %q, want %q; told %q", got, f.written.String(), p.told)
 					}
 				})

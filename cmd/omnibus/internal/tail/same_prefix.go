@@ -3,6 +3,7 @@ package tail
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -56,7 +57,7 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return true
 	case noLog != nil && filepath.Ext(f.Path) != ".log" && f.namingSchemeOf(at.name).hasDate: // it may be a spool's next export
 		return true
-	case noLog != nil && at.wasRewrittenSince(saved):
+	case noLog != nil && at.wasRewrittenSince(saved, saved.Since), saved.mayBeBannerOf(at):
 		return true
 	case !saved.mayBeHeader(), saved.Bytes > headBytes && at.name == f.Path:
 		return false
@@ -72,10 +73,24 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 	})
 }
 
-// wasRewrittenSince reports whether an archive has kept a later modification time than the saved file had, but has no further text. It may
-// be a later log with the same lines.
-func (at *foundFile) wasRewrittenSince(saved *SavedFile) bool {
-	if modified := at.info.ModTime(); !modified.After(saved.Since) || !modified.Before(creationTime(at.name)) {
+// mayBeBannerOf reports whether a file that begins with the text read may be any later file of the log.
+func (p *SavedFile) mayBeBannerOf(at foundFile) bool {
+	return at.info.ModTime().After(latest(p.Since, p.Completed)) && !p.Identifies(at.firstBytes(headBytes))
+}
+
+// Identifies reports whether the text is too long, or has a time, so that no other file begins with it by chance. head begins with that
+// text, or has its first 4096 bytes.
+func (s *Fingerprint) Identifies(head []byte) bool {
+	return s.IsDistinctive() || hasTime(head[:min(s.Bytes, int64(len(head)))])
+}
+
+// hasTime reports whether a text has a time of day, or a number as long as one in seconds since 1970.
+var hasTime = regexp.MustCompile(`[0-9]{2}[:.][0-9]{2}[:.][0-9]{2}|[0-9]{10}|[0-9]{8}[T_ -][0-9]{6}`).Match
+
+// wasRewrittenSince reports whether the saved file, or an archive that has kept its modification time, was written after a time, but has
+// no further text. It may have got the same lines again.
+func (at *foundFile) wasRewrittenSince(saved *SavedFile, since time.Time) bool {
+	if modified := at.info.ModTime(); since.IsZero() || !modified.After(since) || !saved.hasInodeOf(*at) && !modified.Before(creationTime(at.name)) {
 		return false
 	}
 	more, err := at.bytesAfter(saved.Bytes)
@@ -166,7 +181,15 @@ func (f *Follower) reportUncertainMatch(at foundFile, saved *SavedFile) {
 		f.Notify(guessedMatchMessage(at.name, f.Path, saved.Bytes))
 	} else if at.name == f.Path && !at.deleted && saved.Bytes > 0 && saved.Inode != 0 && !saved.hasInodeOf(at) {
 		f.Notify(ReplacedMessage(f.Path, saved.Bytes))
+	} else if at.info != nil && at.name != f.Path && !f.mayBeArchiveOfCopy(at, saved) && at.wasRewrittenSince(saved, saved.Completed) {
+		f.Notify(TouchedMessage(at.name))
 	}
+}
+
+// mayBeArchiveOfCopy reports whether a file may have the time at which the saved file was copied, because the present log existed then.
+func (f *Follower) mayBeArchiveOfCopy(at foundFile, saved *SavedFile) bool {
+	born := creationTime(f.Path)
+	return !saved.hasInodeOf(at) && (born.Equal(saved.Born) || !at.isOlderThan(born))
 }
 
 func guessedMatchMessage(name, log string, bytes int64) string {

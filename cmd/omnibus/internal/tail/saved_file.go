@@ -14,6 +14,8 @@ type SavedFile struct {
 	End int64 `json:"end"`
 	// Done reports whether the file is finished. It is then needed only to find the next one.
 	Done bool `json:"-"`
+	// Completed is the modification time at which the file had exactly the text that was read. It is zero if that is unknown.
+	Completed time.Time `json:"-"`
 }
 
 // LocationHints help to find a file again.

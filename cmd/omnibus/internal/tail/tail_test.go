@@ -27,6 +27,7 @@ type folder struct {
 	file    *os.File
 	lines   int
 	written bytes.Buffer
+	prefix  string // of each line
 	// These are Config.Delimiter and Config.Olddir of the process.
 	delimiter, olddir string
 }
@@ -35,6 +36,12 @@ func newFolder(t *testing.T) *folder {
 	f := &folder{T: t, path: filepath.Join(t.TempDir(), "app.log")}
 	f.reopen()
 	t.Cleanup(func() { f.file.Close() })
+	return f
+}
+
+// withTimes puts a time in each line, so that a short text identifies its copy.
+func (f *folder) withTimes() *folder {
+	f.prefix = "10:00:00 "
 	return f
 }
 
@@ -55,6 +62,11 @@ func (f *folder) needsUnixRemoval() {
 // warnings returns the messages without the note that a log counts as not truncated.
 func warnings(told []string) []string {
 	return slices.DeleteFunc(slices.Clone(told), func(text string) bool { return strings.Contains(text, "is assumed not to be truncated") })
+}
+
+// withoutTouched removes the warning that a test causes if it gives the log a simulated modification time.
+func (f *folder) withoutTouched(told []string) []string {
+	return slices.DeleteFunc(told, func(text string) bool { return text == TouchedMessage(f.path) })
 }
 
 func (f *folder) must(err error) {
@@ -84,7 +96,7 @@ func (f *folder) reopen() {
 func (f *folder) write(lines int) {
 	f.Helper()
 	for range lines {
-		line := fmt.Appendf(nil, "line %d\n", f.lines)
+		line := fmt.Appendf(nil, "%sline %d\n", f.prefix, f.lines)
 		f.lines++
 		f.written.Write(line)
 		_, err := f.file.Write(line)
@@ -341,7 +353,7 @@ func TestCopiesThatFollowALostOneAreRead(t *testing.T) {
 // first one is read.
 func TestALogThatIsCutBeforeItsTurnIsReadInItsCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFolder(t)
+		f := newFolder(t).withTimes()
 		var parts []SavedFile
 		for range 2 {
 			f.shift(false)

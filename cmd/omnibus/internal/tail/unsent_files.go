@@ -142,16 +142,25 @@ func (f *Follower) isStillAtEnd() bool {
 	return !f.isAtPath(f.last) || err == nil && isFileUnchanged(log, f.last.info) && log.Size() >= f.last.sum.Bytes
 }
 
-// FindContinuation returns a nearby file that is not selected, was modified after a time, and has more text after that of a file which is
-// gone. Otherwise it returns "". certain is false if it may be another file with the same beginning.
-func FindContinuation(config Config, gone SavedFile, modified time.Time) (name string, certain bool) {
+// Continuation is a file that is not selected, and was written after one that is gone, with whose text it begins.
+type Continuation struct {
+	// Name is empty if there is no such file.
+	Name string
+	// Certain is true if it has further text, and cannot be another file with the same beginning.
+	Certain bool
+	// Rewritten is true if it has no further text.
+	Rewritten bool
+}
+
+// FindContinuation searches the nearby files that were modified after a time.
+func FindContinuation(config Config, gone SavedFile, modified time.Time) Continuation {
 	f := newFollower(config)
 	f.resolved = f.Path
 	return f.findContinuation(f.listNearby(modified), gone, modified)
 }
 
 // FindContinuationAmong is FindContinuation for other files than the nearby ones.
-func FindContinuationAmong(paths []string, config Config, gone SavedFile, modified time.Time) (name string, certain bool) {
+func FindContinuationAmong(paths []string, config Config, gone SavedFile, modified time.Time) Continuation {
 	var files []foundFile
 	for _, path := range paths {
 		if info, err := sysfile.Lstat(path); err == nil {
@@ -161,17 +170,21 @@ func FindContinuationAmong(paths []string, config Config, gone SavedFile, modifi
 	return newFollower(config).findContinuation(files, gone, modified)
 }
 
-func (f *Follower) findContinuation(files []foundFile, gone SavedFile, modified time.Time) (name string, certain bool) {
+func (f *Follower) findContinuation(files []foundFile, gone SavedFile, modified time.Time) (found Continuation) {
 	for _, at := range files {
 		itself := gone.hasInodeOf(at) && !gone.Born.IsZero()
 		if gone.Bytes == 0 && !itself || !at.info.ModTime().After(modified) || f.isSelected(at) || !at.hasPrefix(&gone.Fingerprint) {
 			continue
 		}
 		if more, _ := at.bytesAfter(gone.Bytes); more > 0 {
-			return at.name, itself || gone.IsDistinctive()
+			return Continuation{Name: at.name, Certain: itself || gone.IsDistinctive()}
+		}
+		named := filepath.Base(trimCompressedSuffix(at.name)) == filepath.Base(f.Path)
+		if (itself || named) && at.wasRewrittenSince(&gone, gone.Completed) {
+			found = Continuation{Name: at.name, Rewritten: true}
 		}
 	}
-	return "", false
+	return found
 }
 
 // IsNearby reports whether a file that is gone, or its compressed form, is in its folder or a subfolder.
