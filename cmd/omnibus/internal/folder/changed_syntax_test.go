@@ -77,3 +77,13 @@ func TestFormats_AnEncodingAppliesToAFileThatStoppedAtItsColumnNames(t *testing.
 	s.send("", append(flags, "--encoding", "gb18030")...)
 	s.has(`{"id":"1","名称":"咖啡"}`)
 }
+
+func TestFormats_SkippingIsNotAdvisedIfNoRowCanBeRead(t *testing.T) {
+	s := newSite(t)
+	s.add("a.csv", "a,b\n1,2\n")
+	if result := s.run("", "--format", "csv", "--key-column", "id"); !strings.Contains(result.Err, "skip or dlq would send none of it") {
+		t.Errorf("%+v", result)
+	}
+	s.send("", "--format", "csv", "--key-column", "a")
+	s.has(`{"a":"1","b":"2"}`)
+}

@@ -71,10 +71,10 @@ func (s *readSession) end(ctx context.Context, err error) {
 	case err == errReassign || errors.Is(err, tail.ErrRotating):
 		s.stale, e.wake, e.ran = true, true, false // newer files must still wait for it
 	default:
-		_, bad := errors.AsType[*input.BadInputError](err)
+		cause, bad := errors.AsType[*input.BadInputError](err)
 		_, unreadable := errors.AsType[*text.ReadError](err)
 		if e.Stopped = bad; bad {
-			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq continues%s", err, e.resendCaveat())
+			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq %s%s", err, effectOfSkipping(cause), e.resendCaveat())
 		} else if unreadable && e.Compressed && e.Lines > 0 {
 			err = fmt.Errorf("%w; its first %d lines are sent, and are sent again unless it is completed in place, as by rsync --inplace", err, e.Lines)
 		}
@@ -90,6 +90,13 @@ func (s *readSession) failFile(err error, byText bool) {
 		e.tried, e.retry = s.observed, time.Now().Add(s.lingerTime())
 	}
 	s.notifyOnce(e.failure)
+}
+
+func effectOfSkipping(bad *input.BadInputError) string {
+	if bad.EndsFile {
+		return "would send none of it"
+	}
+	return "continues"
 }
 
 // resendCaveat qualifies the advice of a parser, which does not know that the earlier lines are stored.

@@ -265,6 +265,9 @@ func (t *runStatus) text(sent bool) string {
 // badInputAdvice returns how to continue after a stop at bad input.
 func (t *runStatus) badInputAdvice(sent bool) string {
 	switch {
+	case t.resumes && t.bad.endsFile:
+		return "fix it and run the command again, because " + t.skipBadInputHint() + " would send none of the rest of that file; " +
+			"once lines were sent, --resume rejects an edited file and other input flags, so send the corrected lines separately"
 	case t.resumes:
 		return "the same command with " + t.skipBadInputHint() + " continues from there; once lines were sent, --resume rejects an edited file " +
 			"and other input flags, so send the corrected lines separately"

@@ -93,6 +93,7 @@ func TestTheSummaryForPeopleTellsTheTrouble(t *testing.T) {
 		{runStatus{fatal: true}, "gave up, the rest"},
 		{runStatus{stopped: true}, "these counts cover the records before it, so fix it and send the input starting at that line"},
 		{runStatus{stopped: true, resumes: true}, "the same command with --on-bad-input skip or dlq continues from there"},
+		{runStatus{stopped: true, resumes: true, bad: badInputPlace{endsFile: true}}, "would send none of the rest of that file"},
 	} {
 		if got := test.trouble.text(true); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 			t.Errorf("%+v: %q, want %q", test.trouble, got, test.want)
