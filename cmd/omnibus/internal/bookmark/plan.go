@@ -35,6 +35,7 @@ func (f *File) planInputs() error {
 		return err
 	}
 	p := planner{File: f, inputMatches: found, files: files, dropped: make(map[*inputFile]uint64)}
+	p.reportMissingDates()
 	if err := p.dropMissingFiles(); err != nil {
 		return err
 	}

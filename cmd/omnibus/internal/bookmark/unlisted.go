@@ -46,6 +46,21 @@ func (p *planner) reportLostEnds() {
 	}
 }
 
+// reportMissingDates warns of a gap between the dated names of earlier runs and those of new files.
+func (p *planner) reportMissingDates() {
+	var known, added []string
+	for _, in := range p.state.allInputs() {
+		known = append(known, in.Name)
+	}
+	for _, in := range p.state.Empty {
+		known = append(known, in.Name)
+	}
+	for _, file := range p.files {
+		added = append(added, file.name)
+	}
+	p.warnings = append(p.warnings, tail.MissingDateWarnings(known, added)...)
+}
+
 // idleLogAge is the time after which a file that has grown before is no longer expected to.
 const idleLogAge = 24 * time.Hour
 

@@ -2,6 +2,7 @@ package folder
 
 import (
 	"cmp"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +23,25 @@ func dateOfLog(path string) string {
 		return date
 	}
 	return ""
+}
+
+// reportMissingDates checks the names of the entries that the snapshot has added.
+func (a *fileMatcher) reportMissingDates() {
+	if !slices.ContainsFunc(a.entries, func(e *fileEntry) bool { return e.isNew }) {
+		return
+	}
+	var known []string
+	added := slices.Collect(maps.Keys(a.waiting))
+	for _, e := range a.entries {
+		if e.isNew {
+			e.isNew, added = false, append(added, e.Path)
+		} else {
+			known = append(known, e.Path)
+		}
+	}
+	for _, warning := range tail.MissingDateWarnings(known, added) {
+		a.notifyOnce(warning)
+	}
 }
 
 // withoutDate returns what the paths of one logger have in common.

@@ -26,6 +26,7 @@ type fileEntry struct {
 
 	dormant bool // the patterns of this run do not match Path
 	link    bool
+	isNew   bool // the present snapshot has added it
 	// single means that the entry belongs to its file and not to its path, because a rotation may give the path another log's file.
 	single  bool
 	renamed string // tail.SiblingLogs.Renamed
@@ -100,6 +101,7 @@ func (r *runner) restoreEntry(e *fileEntry) {
 func (r *runner) addEntry(at progress) *fileEntry {
 	e := r.allocateEntry(at)
 	if e != nil {
+		e.isNew = true
 		r.attachToPath(e, at.Path)
 	}
 	return e

@@ -393,3 +393,25 @@ func TestALogThatIsEmptiedBeforeAnyRunHasSeenItGetsAWarning(t *testing.T) {
 		s.has("1 2")
 	})
 }
+
+func TestBetweenRuns_AGapAmongDatedLogsIsReportedOnce(t *testing.T) {
+	for _, kind := range []string{"pattern", "list"} {
+		t.Run(kind, func(t *testing.T) {
+			s := newSite(t)
+			warnsAfter := func(added, removed string) bool {
+				s.add("app-2020-01-"+added+".log", "day"+added+"\n")
+				os.Remove(s.path("app-2020-01-" + removed + ".log"))
+				arguments := []string{s.path("*.log")}
+				if kind == "list" {
+					arguments, _ = filepath.Glob(arguments[0])
+				}
+				result := s.run(filepath.Base(arguments[0]), arguments[1:]...)
+				return strings.Contains(result.Err, "no file with a date between")
+			}
+			got := []bool{warnsAfter("01", ""), warnsAfter("02", "01"), warnsAfter("05", "02"), warnsAfter("05", ""), warnsAfter("06", "")}
+			if want := []bool{false, false, true, false, false}; !slices.Equal(got, want) {
+				t.Errorf("the runs have warned: %v, want %v", got, want)
+			}
+		})
+	}
+}

@@ -57,6 +57,7 @@ func (r *runner) matchFiles(v *folderSnapshot, firstScan bool) {
 		a.trackNewFile(f)
 	}
 	a.findMissingLogs(moving)
+	a.reportMissingDates()
 	a.reportSharedOlddir()
 	a.recordRemovedFiles()
 	for _, e := range r.byPath {

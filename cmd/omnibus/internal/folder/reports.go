@@ -339,7 +339,8 @@ func (r *runner) reportOtherOwner() {
 // reportChangedKey must be called before lines are stored.
 func (s *readSession) reportChangedKey() {
 	if key := tail.UnescapePath(s.at.PreviousKey); key != "" && key != s.at.Path {
-		s.notifyOnce(fmt.Sprintf("%s was %s, so its lines after line %d have another key: consumers may get them out of order", s.at.Path, key, s.at.Lines))
+		s.notifyOnce(fmt.Sprintf("%s was sent with the key %s, and its lines after line %d have another key: consumers may get them out of order",
+			s.at.Path, key, s.at.Lines))
 	}
 	s.at.PreviousKey = ""
 }

@@ -349,5 +349,5 @@ func (f *Follower) reportLateWrite(name string, from, more int64) {
 // SentLateMessage returns the warning for a finished file that has grown, and is continued as a file of its own.
 func SentLateMessage(name string, from int64) string {
 	return fmt.Sprintf("lines were appended to %s after byte %d when the next file had already begun: they are sent late, "+
-		"unless the file is deleted or stops matching the patterns first", name, from)
+		"unless the file is deleted or stops matching the patterns first; if they were copied from a file that was sent, they are sent twice", name, from)
 }

@@ -44,10 +44,14 @@ func describeMissingDate(list []foundFile, from, to int) string {
 			}
 		}
 		if step := steps[i]; step.size >= 2*max(period, 1) && (!step.exact || period > 1 && (regular > 0 || period%60 == 0) && step.size%period == 0) || lacksFirstOfDay(list, i+1) {
-			return fmt.Sprintf("there is no file with a date between those of %s and %s, or with a number between theirs", list[i].name, list[i+1].name)
+			return missingDateText(list[i].name, list[i+1].name)
 		}
 	}
 	return ""
+}
+
+func missingDateText(from, to string) string {
+	return fmt.Sprintf("there is no file with a date between those of %s and %s, or with a number between theirs", from, to)
 }
 
 // dayCounter matches a name like app-2026-01-31.2.log.

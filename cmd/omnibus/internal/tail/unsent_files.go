@@ -200,7 +200,8 @@ func IsNearby(listings *DirCache, path, olddir string, gone SavedFile) bool {
 
 // RemovedMessage returns the warning for a log that is gone, and was read up to a line.
 func RemovedMessage(path string, lines uint64) string {
-	return fmt.Sprintf("%s was removed after it was last read: if it got lines after line %d meanwhile, they are missing", path, lines)
+	return fmt.Sprintf("%s was removed after it was last read: if it got lines after line %d meanwhile, they are missing, "+
+		"as are later files that were removed with it", path, lines)
 }
 
 // dailyLogAge is how long after its last known line a log with a date in its name may have got more.
