@@ -151,10 +151,17 @@ func TestIdentity_ASiblingThatBeginsLikeALogIsNotItsCopy(t *testing.T) {
 				s.send("*.log", "--path-key")
 				s.add(sibling, "start\nb1\n")
 				c.change(s)
-				if sibling == "worker-2.log" {
+				var warnings []string
+				if sibling != "worker-2.log" {
+					warnings = append(warnings, "with their own paths as keys")
+				}
+				if name == "rotated" { // only the banner identifies the archive
+					warnings = append(warnings, "worker.log.1.gz begins with the 6 bytes")
+				}
+				if warnings == nil {
 					s.send("*.log", "--path-key")
 				} else {
-					s.warns("with their own paths as keys", "*.log", "--path-key")
+					s.warns(strings.Join(warnings, "\n"), "*.log", "--path-key")
 				}
 				s.add("worker.log", "a2\n")
 				s.add(sibling, "b2\n")

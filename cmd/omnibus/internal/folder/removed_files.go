@@ -38,17 +38,36 @@ func (a *fileMatcher) updatePendingFile(f *file, log string) *pendingFile {
 // recordRemovedFiles finds the files that waited at the last snapshot, and are not in this one.
 func (a *fileMatcher) recordRemovedFiles() {
 	for path, c := range a.runner.waiting {
-		if a.waiting[path] != c && c.head.Bytes > 0 && !a.hasFileWithHead(c) {
+		if a.waiting[path] != c && c.head.Bytes > 0 && !a.hasFileWithHead(path, c) {
 			a.removed = append(a.removed, removedFile{c, path, a.taken})
 		}
 	}
 }
 
 // hasFileWithHead reports whether the text of a waiting file still begins its log, or one of that log's rotated files.
-func (a *fileMatcher) hasFileWithHead(c *pendingFile) bool {
+func (a *fileMatcher) hasFileWithHead(path string, c *pendingFile) bool {
 	files := append([]*file{a.matched[c.log]}, a.rotated[c.log]...)
 	return slices.ContainsFunc(files, func(f *file) bool { return f != nil && f.fileStat == c.fileStat }) ||
-		slices.ContainsFunc(files, func(f *file) bool { return f != nil && c.head.IsPrefixOf(bytes.NewReader(a.readFirstBytes(f))) })
+		slices.ContainsFunc(files, func(f *file) bool {
+			return f != nil && c.mayHaveBecome(path, f.path, f.time()) && c.head.IsPrefixOf(bytes.NewReader(a.readFirstBytes(f)))
+		})
+}
+
+// mayHaveBecome reports whether a file with the same beginning may be the one that waited at a path. orders-2.csv may repeat the
+// beginning of orders-1.csv, so it needs that file's modification time.
+func (c *pendingFile) mayHaveBecome(path, other string, modified time.Time) bool {
+	return other == c.log || other == path || tail.IsLaterName(other, path) || fileStat{Modified: modified.UnixNano()}.hasCopiedTime(c.time())
+}
+
+// wasRead reports whether an entry has the text of a removed file.
+func (r *runner) wasRead(f removedFile) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.entries, func(e *fileEntry) bool {
+		return slices.ContainsFunc(e.texts(), func(text progress) bool {
+			return text.Part.Head == f.head.Head && (text.Part.Inode == f.Inode && text.Part.Born.Equal(f.born) || f.mayHaveBecome(f.path, e.Path, text.Modified))
+		})
+	})
 }
 
 // reportRemovedFiles warns of those whose text was not read. last means that no call follows.
@@ -56,10 +75,10 @@ func (r *runner) reportRemovedFiles(last bool) {
 	if len(r.removed) == 0 {
 		return
 	}
-	texts, unread := r.readTexts(r.removed[len(r.removed)-1].noticed)
+	_, unread := r.readTexts(r.removed[len(r.removed)-1].noticed)
 	r.removed = slices.DeleteFunc(r.removed, func(f removedFile) bool {
 		switch {
-		case slices.ContainsFunc(texts, func(text tail.ReadText) bool { return text.Head == f.head.Head }):
+		case r.wasRead(f):
 		case unread[firstWord(f.log)] && !last:
 			return false
 		default:

@@ -316,6 +316,9 @@ func (s *readSession) endFile() error {
 		return errFinished
 	}
 	s.reportInheritedSyntax()
+	if e.Grown.Size <= ended.Part.Bytes { // after a truncation, the next file has the same inode
+		e.Grown = unreadEnd{}
+	}
 	if ended.Part.Bytes > 0 && !slices.ContainsFunc(e.Earlier, func(known progress) bool {
 		return known.Part.End > 0 && known.Part.Fingerprint == ended.Part.Fingerprint
 	}) {

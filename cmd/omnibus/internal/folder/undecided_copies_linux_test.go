@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -76,4 +77,65 @@ func TestRestored_ACorrectedAndRenamedFileIsNotReportedAsOnlyLost(t *testing.T) 
 	if result := s.run("", flags...); result.Code != cli.ExitBadInput || !strings.Contains(result.Err, "the earlier ones twice") {
 		t.Errorf("%+v", result)
 	}
+}
+
+// A scan may see a log between its copy and its truncation.
+func TestRotated_TheSizeBeforeATruncationIsNotExpectedOfTheNextFile(t *testing.T) {
+	s, out := &site{T: t, dir: t.TempDir(), state: t.TempDir(), clock: time.Now().Add(-time.Minute)}, new(transcript)
+	out.notes = make(map[string][]byte)
+	config := folder.Config{
+		Patterns: []string{s.path("*.log")}, Dir: s.state, Started: s.clock, Input: &input.Options{}, RecordBytesMax: 100, Output: out,
+		Notify: out.notify, Recover: func() {},
+	}
+	s.add("app.log", numbered("a"))
+	_, err := folder.Run(t.Context(), config)
+	s.must(err)
+	s.add("app.log", numbered("b"))
+	s.add("app.log.1", s.read("app.log"))
+	onlyFirstScan, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = folder.Run(onlyFirstScan, config)
+	s.must(err)
+	s.must(os.Truncate(s.path("app.log"), 0))
+	s.add("app.log", numbered("c"))
+	config.Follow = true
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if result, err := folder.Run(ctx, config); err != nil || len(result.Missing) > 0 || len(out.values) != 1800 {
+			t.Errorf("got %v, and %d lines with the messages %q", err, len(out.values), out.messages)
+		}
+	})
+}
+
+func TestFollow_AWaitingFileIsNotTakenForAnotherWithItsBeginning(t *testing.T) {
+	for name, c := range map[string]struct {
+		replace func(*site)
+		warns   bool
+	}{
+		"another file": {func(s *site) { s.add("o-2.txt", numbered("a")+"second\n"); s.remove("o-1.txt") }, true},
+		"renamed":      {func(s *site) { s.rename("o-1.txt", "o-2.txt") }, false},
+		"compressed":   {func(s *site) { s.add("o-1.txt.gz", gzipped(s.read("o-1.txt"))); s.remove("o-1.txt") }, false},
+	} {
+		_, messages := followPattern(t, "", func(s *site, _ *fullJournal) {
+			s.add("o.txt", "1\n")
+			time.Sleep(10 * time.Second)
+			s.clock = time.Now()
+			s.add("o-1.txt", numbered("a")+"first\n")
+			time.Sleep(time.Second)
+			c.replace(s)
+		})
+		if strings.Contains(messages, "o-1.txt was removed while it waited") != c.warns {
+			t.Errorf("%s: the messages are %q", name, messages)
+		}
+	}
+}
+
+func TestSpool_WarnsIfAnArchiveMayBeTheNextExport(t *testing.T) {
+	s := newSite(t)
+	s.add("stock.txt", numbered("a"))
+	s.send("")
+	s.add("stock.txt.gz", gzipped(numbered("a")+"new\n"))
+	s.remove("stock.txt")
+	s.warns("although it is a different file", "")
 }

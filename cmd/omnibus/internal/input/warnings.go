@@ -171,8 +171,8 @@ func (r *Reader) warnAt(class string, seq uint64, format string) {
 
 // warnPartialLine adds a warning about a rotated file's last line, which has no delimiter.
 func (r *Reader) warnPartialLine(seq uint64) {
-	r.notes.add(noteTorn, r.LocationOf(seq), "the line at %s was incomplete when the file was rotated, and was sent as it is: "+
-		"the rest may be at the start of the next file; make the program write whole lines, or rotate by renaming")
+	r.notes.add(noteTorn, r.LocationOf(seq), "the line at %s was incomplete when the file was rotated or removed, and was sent as it is: "+
+		"after a rotation, the rest may be at the start of the next file; make the program write whole lines, or rotate by renaming")
 }
 
 // warnNoKey adds a warning about a record in which --key found nothing. Without it, a misspelled field name would silently

@@ -55,7 +55,7 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 		return true
 	case noLog != nil && f.isNumbered(filepath.Base(at.name)), f.wasWrittenAfterRotation(at, saved):
 		return true
-	case noLog != nil && filepath.Ext(f.Path) != ".log" && f.namingSchemeOf(at.name).hasDate: // it may be a spool's next export
+	case noLog != nil && filepath.Ext(f.Path) != ".log" && (f.namingSchemeOf(at.name).hasDate || saved.precedesLastWrite(at)): // it may be a spool's next export
 		return true
 	case noLog != nil && at.wasRewrittenSince(saved, saved.Since), saved.mayBeBannerOf(at):
 		return true
@@ -75,7 +75,12 @@ func (f *Follower) isUncertainMatch(at foundFile, saved *SavedFile, candidates [
 
 // mayBeBannerOf reports whether a file that begins with the text read may be any later file of the log.
 func (p *SavedFile) mayBeBannerOf(at foundFile) bool {
-	return at.info.ModTime().After(latest(p.Since, p.Completed)) && !p.Identifies(at.firstBytes(headBytes))
+	return p.precedesLastWrite(at) && !p.Identifies(at.firstBytes(headBytes))
+}
+
+// precedesLastWrite reports whether a file has a later modification time than is known of the saved one.
+func (p *SavedFile) precedesLastWrite(at foundFile) bool {
+	return at.info.ModTime().After(latest(p.Since, p.Completed))
 }
 
 // Identifies reports whether the text is too long, or has a time, so that no other file begins with it by chance. head begins with that
