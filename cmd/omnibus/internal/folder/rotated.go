@@ -227,8 +227,8 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 				a.recordCopy(f)
 				if relation == tail.Infixed && !itself && !tail.IsCompressed(f.path) {
 					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is treated as its rotated file: it is not sent", f.path, e.Path))
-				} else if !itself && a.matched[e.Path] == nil && tail.HasCompressedName(f.path) && f.time().After(text.Modified) {
-					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it was modified later: "+
+				} else if !itself && a.matched[e.Path] == nil && tail.HasCompressedName(f.path) && !f.hasCopiedTime(text.Modified) {
+					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it has another modification time: "+
 						"if these are new records, put them in a file with another name", f.path, e.Path))
 				} else if !itself && text.Part.End == 0 {
 					a.reportAssumedCopy(f, text.Part.Bytes, e)

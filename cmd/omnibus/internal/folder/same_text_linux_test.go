@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestLogs_WarnIfALaterArchiveRepeatsTheWholeText(t *testing.T) {
@@ -29,7 +30,18 @@ func TestSpool_WarnsIfANewArchiveRepeatsADeletedOne(t *testing.T) {
 	s.run("")
 	s.add("o.txt", "tea\n")
 	s.compress("o.txt", "o.txt.gz")
-	s.warns("although it was modified later", "")
+	s.warns("although it has another modification time", "")
+}
+
+func TestSpool_WarnsIfAnOlderArchiveRepeatsADeletedFile(t *testing.T) {
+	s := newSite(t)
+	s.add("o.txt", "tea\n")
+	s.send("")
+	s.remove("o.txt")
+	s.send("")
+	s.clock = s.clock.Add(-time.Hour)
+	s.add("o.txt.gz", gzipped("tea\n"))
+	s.warns("although it has another modification time", "")
 }
 
 func TestSpool_WarnsIfARewrittenFileReturnsUnderAnotherName(t *testing.T) {

@@ -325,7 +325,7 @@ func (r *folderRun) finish(ctx context.Context, result folder.Result, closed err
 	s := folderSummary{r.summary(r.accepted+r.own.skipped, closed), result.Files, result.Failed, result.Missing, result.Gone}
 	signaled := cli.Interrupted(ctx)
 	code := cli.MostSevere(
-		cli.ExitCodeIf(signaled && !r.runsUntilSignal(), cli.ExitInterrupted), // a signal is the normal end of a followed input
+		cli.ExitCodeIf(signaled && (s.Waiting > 0 || !r.runsUntilSignal()), cli.ExitInterrupted), // a signal is the normal end of a followed input
 		cli.ExitCodeIf(r.own.fatal || s.Waiting > 0 && !signaled, cli.ExitFatal),
 		cli.ExitCodeIf(s.LostByKafka, cli.ExitUnknown),
 		cli.ExitCodeIf(s.Rejected > 0, cli.ExitNotWritten),
