@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -57,6 +58,17 @@ func (r *runner) checkWatches() {
 			r.descriptors++
 		}
 		return !more
+	})
+}
+
+// withdrawLoss must be called when an entry's file has returned, so that its late lines are read.
+func (r *runner) withdrawLoss(e *fileEntry) {
+	r.losses = slices.DeleteFunc(r.losses, func(loss tail.DataLoss) bool {
+		withdrawn := loss.File == e.Path && loss.From == e.Part.Bytes && loss.Why == tail.WrittenAfterDeletion
+		if withdrawn {
+			r.Notify(fmt.Sprintf("%s has returned, so its lines after byte %d are sent, although they were reported as missing", e.Path, loss.From))
+		}
+		return withdrawn
 	})
 }
 

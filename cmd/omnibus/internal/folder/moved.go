@@ -107,6 +107,8 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 	}
 	if e.Part.Inode != f.Inode || !location.Born.IsZero() && !e.Part.Born.Equal(location.Born) {
 		e.Part.LocationHints = location
+	} else if e.Closed {
+		a.withdrawLoss(e)
 	}
 	compressed := tail.IsCompressed(f.path)
 	if compressed == e.Compressed && e.Grown.Length > 0 { // a restored copy may lack the end

@@ -86,6 +86,10 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 		message = fmt.Sprintf("%s has the bookmark of another command, and is sent from its beginning: if that command has the same topic, "+
 			"lines are sent twice; put patterns in quotes, so that a command always gets the same arguments", f.path)
 	}
+	if message == "" && f.Size > 0 && f.time().Before(a.forgotten) {
+		message = f.path + " is older than files that were gone for a day, and are forgotten: it is sent from its beginning; " +
+			"if it is one of them, lines are sent twice"
+	}
 	if message != "" {
 		a.Notify(message)
 	} else {

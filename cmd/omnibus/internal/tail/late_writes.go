@@ -58,12 +58,15 @@ func (l *LateWriteWatch) Inode() uint64 {
 	return inode(info)
 }
 
+// WrittenAfterDeletion is DataLoss.Why of CheckRemoved.
+const WrittenAfterDeletion = "written after the file was deleted"
+
 // CheckRemoved returns a loss if the file has grown, and is deleted or moved away. isListed reports whether a follower can find an inode
 // by its name. The watch has ended unless more is true.
 func (l *LateWriteWatch) CheckRemoved(isListed func(inode uint64) bool) (loss DataLoss, more bool) {
 	name := l.file.Name()
 	if grown := l.poll(); grown != nil && (isDeleted(grown) || !isListed(inode(grown))) {
-		loss = DataLoss{File: name, From: l.end, Bytes: grown.Size() - l.end, Why: "written after the file was deleted"}
+		loss = DataLoss{File: name, From: l.end, Bytes: grown.Size() - l.end, Why: WrittenAfterDeletion}
 	}
 	return loss, l.file != nil
 }
@@ -168,10 +171,29 @@ func (f *Follower) checkWatches() {
 				rotated = append(rotated, linkTargetCandidates(target)...)
 			}
 			name := nameAt(rotated, slices.IndexFunc(rotated, (&foundFile{info: info}).isSameFile))
+			if name == "" {
+				name = f.findArchiveWithLateText(rotated, info, l.end)
+			}
 			f.reportLateWrite(cmp.Or(name, opened), l.end, info.Size()-l.end)
 		}
 		return l.file == nil
 	})
+}
+
+// findArchiveWithLateText returns the rotated file that has all text of a deleted one, which was finished at end. Otherwise it returns "".
+func (f *Follower) findArchiveWithLateText(rotated []foundFile, deleted os.FileInfo, end int64) string {
+	finished := f.finished.get()
+	i := slices.IndexFunc(finished, func(file FinishedFile) bool { return file.Inode == inode(deleted) && file.Bytes == end })
+	if i < 0 || end == 0 {
+		return ""
+	}
+	return nameAt(rotated, slices.IndexFunc(rotated, func(at foundFile) bool {
+		if !at.hasPrefix(&finished[i].Fingerprint) {
+			return false
+		}
+		more, err := at.bytesAfter(end)
+		return err == nil && end+more == deleted.Size()
+	}))
 }
 
 // checkFilledLog watches an empty log that has got text, until it is opened or rotated. It returns false if the file has no text or
