@@ -90,7 +90,7 @@ type Reader struct {
 	isText       bool                       // pieces are lines of any text
 	plain        bool                       // each piece is a value, or a key and a value, as it stands; split or template has the other fields
 	split        func(*omnibus.Record) bool // for BufferedRecords
-	ttyCheck     *ttyTruncationCheck        // nil unless an input is a terminal
+	terminal     *terminal                  // nil unless an input is a terminal
 	keyed        bool                       // --key was given and has found a key in each record so far
 	hasJQ        bool                       // expressions give the key or headers
 	encoder      *schemaEncoder             // nil unless keys or values have a schema
@@ -162,7 +162,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		r.isText = !r.whole && !r.ofValues
 		r.formatImplied = !o.FormatGiven && o.KeySeparator == nil && o.Delimiter == nil
 		r.split, r.functions = text.keyValueSplitFunc(r), text.mapping.oneWordExpressions()
-		r.plain = text.supportsFastPath() && !r.stripCR && r.ttyCheck == nil && r.encoder == nil && o.RecordStart == ""
+		r.plain = text.supportsFastPath() && !r.stripCR && r.terminal == nil && r.encoder == nil && o.RecordStart == ""
 	}
 	pieceBytesMax := s.RecordBytesMax
 	if most := o.format().pieceBytesMax; most != nil {
@@ -176,8 +176,8 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		config.Form = r.recordEncoding
 	}
 	r.lines = text.NewReader(sources, config)
-	if r.ttyCheck != nil {
-		r.ttyCheck.delimiter = o.Delimiter
+	if r.terminal != nil {
+		r.terminal.delimiter = o.Delimiter
 	}
 	r.chooseSplitter(o, s, config.LineBytesMax, preamble.Table)
 	return r, nil
@@ -213,8 +213,8 @@ func (r *Reader) open(s Sources, o *Options, form text.UnicodeForm) ([]text.Sour
 		if s.Earlier != nil && s.Follow == nil {
 			source.setOpener(s.Earlier, i)
 		}
-		if r.ttyCheck == nil {
-			r.ttyCheck = newTTYTruncationCheck(name, s.Stdin)
+		if r.terminal == nil {
+			r.terminal = findTerminal(name, s.Stdin)
 		}
 		list = append(list, text.Source{Name: source.name, Reader: source})
 		if r.total += size; size < 0 {
@@ -253,8 +253,8 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 			continue
 		}
 		r.from = 0
-		if err == nil && r.ttyCheck != nil {
-			err = r.ttyCheck.check(r.LocationOf(piece.Seq).File, piece.Bytes)
+		if err == nil && r.terminal != nil {
+			err = r.terminal.checkTruncation(r.LocationOf(piece.Seq).File, piece.Bytes)
 		}
 		if record, err := r.buildRecord(ctx, piece, err); err != errNoRecord {
 			return record, err
@@ -425,10 +425,10 @@ func (r *Reader) FirstTagPerFile() []uint64 { return r.lines.FirstSeqPerSource()
 func (r *Reader) Progress() (done, total int64) { return r.done.Load(), r.total }
 
 // IsTerminal reports whether a user types some of the input at a terminal.
-func (r *Reader) IsTerminal() bool { return r.ttyCheck != nil }
+func (r *Reader) IsTerminal() bool { return r.terminal != nil }
 
 // IsTerminalClosed reports whether that terminal was closed, which discards its unread lines.
-func (r *Reader) IsTerminalClosed() bool { return r.IsTerminal() && r.ttyCheck.isClosed() }
+func (r *Reader) IsTerminalClosed() bool { return r.IsTerminal() && r.terminal.isClosed() }
 
 // Close stops reading. A blocked read, such as that of an idle terminal, ends only with the process.
 func (r *Reader) Close() {

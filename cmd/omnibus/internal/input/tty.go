@@ -11,9 +11,9 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
-// ttyTruncationCheck detects lines that a terminal has cut off. A terminal delivers input by line. If a line is longer than its buffer,
-// it silently delivers only the beginning, so that a long pasted line would become a short record.
-type ttyTruncationCheck struct {
+// terminal is an input that is a terminal. It delivers input by line. If a line is longer than its buffer, it silently delivers only
+// the beginning, so that a long pasted line would become a short record.
+type terminal struct {
 	name         string // name of the input
 	lineBytesMax int    // maximum length of a line that the terminal delivers; 0 for no limit
 	delimiter    []byte // between pieces; nil means a newline
@@ -22,18 +22,18 @@ type ttyTruncationCheck struct {
 	isClosed func() bool
 }
 
-// newTTYTruncationCheck returns the check for the input with this name, or nil if the input is not a terminal.
-func newTTYTruncationCheck(name string, stdin io.Reader) *ttyTruncationCheck {
-	check := examineInput(name, stdin)
-	if check != nil {
-		check.isClosed = func() bool { return examineInput(name, stdin) == nil } // a closed terminal rejects every ioctl
+// findTerminal returns the input with this name, or nil if it is not a terminal.
+func findTerminal(name string, stdin io.Reader) *terminal {
+	t := examineInput(name, stdin)
+	if t != nil {
+		t.isClosed = func() bool { return examineInput(name, stdin) == nil } // a closed terminal rejects every ioctl
 	}
-	return check
+	return t
 }
 
-func examineInput(name string, stdin io.Reader) *ttyTruncationCheck {
+func examineInput(name string, stdin io.Reader) *terminal {
 	if name == stdinName {
-		return ttyTruncationCheckFor("standard input", stdin)
+		return terminalOf("standard input", stdin)
 	}
 	if info, err := os.Stat(name); err != nil || info.Mode()&os.ModeCharDevice == 0 {
 		return nil
@@ -43,10 +43,10 @@ func examineInput(name string, stdin io.Reader) *ttyTruncationCheck {
 		return nil
 	}
 	defer device.Close()
-	return ttyTruncationCheckFor(name, device)
+	return terminalOf(name, device)
 }
 
-func ttyTruncationCheckFor(name string, input io.Reader) *ttyTruncationCheck {
+func terminalOf(name string, input io.Reader) *terminal {
 	file, ok := input.(*os.File)
 	if !ok {
 		return nil
@@ -54,12 +54,12 @@ func ttyTruncationCheckFor(name string, input io.Reader) *ttyTruncationCheck {
 	if info, err := file.Stat(); err != nil || info.Mode()&os.ModeCharDevice == 0 || !term.IsTerminal(int(file.Fd())) {
 		return nil
 	}
-	return &ttyTruncationCheck{name: name, lineBytesMax: lineBytesMax(int(file.Fd()))}
+	return &terminal{name: name, lineBytesMax: lineBytesMax(int(file.Fd()))}
 }
 
-// check returns an error if the piece has, or ends with, a line of exactly the maximum length. A complete line of that
+// checkTruncation returns an error if the piece has, or ends with, a line of exactly the maximum length. A complete line of that
 // length looks the same, so it is rejected too.
-func (t *ttyTruncationCheck) check(input string, piece []byte) error {
+func (t *terminal) checkTruncation(input string, piece []byte) error {
 	if input != t.name || t.lineBytesMax == 0 {
 		return nil
 	}
