@@ -255,14 +255,18 @@ func (o *myOutbox) testOpenTransaction() {
 	o.create()
 	o.start(&sqloutbox.Relay{})
 	tx := o.begin()
-	for range 2 {
+	rounds, longest := 0, time.Duration(0)
+	for end := time.Now().Add(testutil.TransactionTime(o)); rounds < 2 || time.Now().Before(end); rounds++ {
+		began := time.Now()
 		o.insert(tx, "slow", "late")
 		o.insert(o.db, "quick", slices.Repeat([]string{"early"}, 50)...)
 		o.awaitRows(0)
+		longest = max(longest, time.Since(began))
 	}
+	o.Logf("the longest of %d rounds took %v", rounds, longest)
 	o.must(tx.Commit())
 	o.awaitRows(0)
-	o.wantValues(append(slices.Repeat([]string{"early"}, 100), "late", "late")...)
+	o.wantValues(slices.Concat(slices.Repeat([]string{"early"}, 50*rounds), slices.Repeat([]string{"late"}, rounds))...)
 	if o.log.has("is restarting") {
 		o.Error("the relay had an error")
 	}

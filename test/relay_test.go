@@ -427,13 +427,8 @@ func relayBacklog(t *testing.T, rows int) backlog {
 	await("large", large)
 	await("many", rows)
 	t.Logf("all came after %v", time.Since(began))
-	lasts, longest := time.Duration(0), time.Duration(0)
-	if text := os.Getenv("OMNIBUS_TEST_LASTS"); text != "" { // how long the transaction stays open while others continue
-		if lasts, err = time.ParseDuration(text); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for n, end := 1, time.Now().Add(lasts); n == 1 || time.Now().Before(end); n++ {
+	var longest time.Duration
+	for n, end := 1, time.Now().Add(testutil.TransactionTime(t)); n == 1 || time.Now().Before(end); n++ {
 		began = time.Now()
 		insert(db, "late", 100, 1000)
 		await("late", n*1000)
