@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -163,9 +162,6 @@ func (f *File) recordBytesRead(file int, read tail.Fingerprint, end bool) error 
 	return f.write()
 }
 
-// recentWriteAge is the age up to which a file may have a writer that has not finished its last line.
-const recentWriteAge = time.Minute
-
 // checkLastLineTerminated records a file whose last line may be incomplete.
 func (r *inputReader) checkLastLineTerminated() {
 	f := r.bookmark
@@ -173,14 +169,14 @@ func (r *inputReader) checkLastLineTerminated() {
 		len(f.work.Delimiter) == 0 && bytes.HasSuffix(r.last, []byte{'\r'}) {
 		return
 	}
-	if info, err := os.Stat(r.known.Name); err == nil && time.Since(info.ModTime()) < recentWriteAge {
+	if info, err := os.Stat(r.known.Name); err == nil && tail.MayStillGrow(r.known.Name, info.ModTime()) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.mu.unended = append(f.mu.unended, r.known.Name)
 	}
 }
 
-// UnterminatedFiles returns the files that this run read up to a last line without a delimiter, shortly after they were written.
+// UnterminatedFiles returns the files that this run read up to a last line without a delimiter, and that may still grow.
 func (f *File) UnterminatedFiles() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

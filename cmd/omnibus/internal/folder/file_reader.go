@@ -157,9 +157,8 @@ func (r *fileReader) skipRecord(tag uint64, key, value []byte) {
 		return
 	}
 	r.at.Unended = unterminatedRecord{tag, r.checksum(key, value)}
-	if !r.Follow && !r.once && !r.gone && r.at.From == 0 && time.Since(r.at.Modified) < time.Minute {
-		r.notifyOnce(fmt.Sprintf("%s was written just now, and its last line is not terminated: it counts as a record, but may be incomplete; "+
-			"--follow --exit-at-end sends only complete lines", r.at.Path))
+	if r.atEnd && !r.Follow && !r.gone && r.at.From == 0 && tail.MayStillGrow(r.at.Path, r.at.Modified) {
+		r.notifyOnce(tail.UnterminatedMessage(r.at.Path))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 // bookmarkJob describes the work for its bookmark. The settings for following a file are still to be filled in.
@@ -64,8 +65,7 @@ func (j *job) warnPartialLines() {
 		return
 	}
 	for _, name := range j.resume.UnterminatedFiles() {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s was written just now, and its last line is not terminated: it counts as a record, "+
-			"but may be incomplete; --follow --exit-at-end sends only complete lines\n", name)
+		fmt.Fprintln(j.factory.IO.Err, "omnibus:", tail.UnterminatedMessage(name))
 	}
 }
 

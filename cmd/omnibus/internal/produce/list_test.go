@@ -312,14 +312,19 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 		"half a line in an earlier file": func(l *logs) {
 			l.write("a.log", "tea\ncof", "tea", "cof")
 			l.add("b.log", 3)
-			l.send("*.log", 0, "a.log was written just now", "--follow --exit-at-end")
+			l.send("*.log", 0, "a.log may still grow", "--follow --exit-at-end")
 			l.write("a.log", "fee\n", "coffee")
 			l.send("*.log", 0, "; sending the complete record")
 		},
 		"an old last line without a newline": func(l *logs) {
-			l.write("a.log", "tea", "tea")
+			l.write("a.txt", "tea", "tea")
+			l.must(os.Chtimes(l.path("a.txt"), time.Time{}, time.Now().Add(-time.Hour)))
+			l.send("{d}/a.txt", 0)
+		},
+		"a logger has paused within a line": func(l *logs) {
+			l.write("a.log", "tea\ncof", "tea", "cof")
 			l.must(os.Chtimes(l.path("a.log"), time.Time{}, time.Now().Add(-time.Hour)))
-			l.send("a.log", 0)
+			l.send("a.log", 0, "a.log may still grow")
 		},
 		"whole files": func(l *logs) {
 			l.write("b.log", "tea\ngin\n", "tea\ngin\n")
@@ -377,7 +382,7 @@ func TestResume_SendsAListThatChangedAfterAKillOnce(t *testing.T) {
 		},
 		"half a line grows": func(l *logs) {
 			l.write("a.log", "tea\ncof", "tea", "cof")
-			l.send("a.log", 0, "was written just now")
+			l.send("a.log", 0, "may still grow")
 			l.killed("a.log.omnibus")
 			l.write("a.log", "fee\n", "coffee")
 			l.send("a.log", 0, "; sending the complete record")

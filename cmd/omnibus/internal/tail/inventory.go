@@ -52,7 +52,8 @@ type InventoryState struct {
 // ScopeWarning describes the changes that leave no trace, or look exactly like ordinary ones, so that no check can report them afterwards.
 const ScopeWarning = "some changes between two reads cannot be detected, and may get no further warning: " +
 	"unread lines that are deleted, or moved to another name or folder, are skipped; " +
-	"a file that is written again and begins with all of its old text counts as appended to; " +
+	"a file that is written again and begins with all of its old text counts as appended to, " +
+	"and one that keeps its size and time may count as unchanged; " +
 	"lines that are copied to a file that is read are sent again. " +
 	"If files are rotated to another folder, name it with --olddir, which needs --follow or a pattern in quotes"
 

@@ -89,8 +89,9 @@ func (s *Fingerprint) Identifies(head []byte) bool {
 	return s.IsDistinctive() || hasTime(head[:min(s.Bytes, int64(len(head)))])
 }
 
-// hasTime reports whether a text has a time of day, or a number as long as one in seconds since 1970.
-var hasTime = regexp.MustCompile(`[0-9]{2}[:.][0-9]{2}[:.][0-9]{2}|[0-9]{10}|[0-9]{8}[T_ -][0-9]{6}`).Match
+// hasTime reports whether a text has a time: 06:10:00, 20260131T061000, or seconds since 1970 with an optional fraction. Dots do not
+// count as separators, because versions and IP addresses have them.
+var hasTime = regexp.MustCompile(`(^|\D)([0-2]?\d:[0-5]\d:[0-5]\d|20\d{6}[T_ -]?\d{6}(\d{3})?|[12]\d{9}(\d{3}){0,3})(\D|$)`).Match
 
 // wasRewrittenSince reports whether the saved file, or an archive that has kept its modification time, was written after a time, but has
 // no further text. It may have got the same lines again.

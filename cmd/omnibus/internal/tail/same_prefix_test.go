@@ -107,3 +107,23 @@ func TestFollow_InterruptEndsTheSearch(t *testing.T) {
 		}
 	})
 }
+
+func TestFingerprint_Identifies(t *testing.T) {
+	for text, want := range map[string]bool{
+		"2026-01-31T06:10:00.123Z started\n": true,
+		"[31/Jan/2026:06:10:00 +0000]\n":     true,
+		"1/31/2026 6:10:00 AM\n":             true,
+		"20260131_061000 started\n":          true,
+		`{"ts":1769839800.5}`:                true,
+		`{"ts":1769839800123}`:               true,
+		"MariaDB 10.11.12 is starting\n":     false,
+		"listening on 10.20.30.40:8080\n":    false,
+		"heap: 8589934592 bytes\n":           false,
+		"account 123456789012\n":             false,
+	} {
+		var sum Fingerprint
+		if sum.Add([]byte(text)); sum.Identifies([]byte(text)) != want {
+			t.Errorf("%q: want %v", text, want)
+		}
+	}
+}
