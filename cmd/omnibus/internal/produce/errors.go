@@ -18,9 +18,10 @@ import (
 
 const (
 	// The first errorBurst errors are printed at once. After them at most one error is printed each errorInterval, and
-	// the others are counted.
-	errorBurst    = 5
-	errorInterval = time.Second
+	// the others are counted. That count is printed after errorCountDelay, because a run may last for weeks and then be killed.
+	errorBurst      = 5
+	errorInterval   = time.Second
+	errorCountDelay = 10 * time.Second
 )
 
 // errorPrinter prints errors with the record's place in the input. It limits their rate, so that they do not flood the
@@ -35,6 +36,7 @@ type errorPrinter struct {
 		printed    int
 		last       time.Time
 		suppressed uint64
+		count      *time.Timer // calls printHiddenCount; nil until an error is hidden
 	}
 }
 
@@ -58,7 +60,12 @@ func (p *errorPrinter) allow(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.printed >= errorBurst && now.Sub(p.mu.last) < errorInterval {
-		p.mu.suppressed++
+		if p.mu.count == nil {
+			p.printLine("further errors are counted, and at most one per second is shown")
+		}
+		if p.mu.suppressed++; p.mu.suppressed == 1 {
+			p.mu.count = time.AfterFunc(errorCountDelay, p.printHiddenCount)
+		}
 		return false
 	}
 	p.mu.printed++
@@ -71,13 +78,14 @@ func (p *errorPrinter) printLine(text string) {
 	fmt.Fprintf(p.out, "omnibus: %s\n", p.words.Rewrite(text))
 }
 
-// close prints the number of hidden errors.
-func (p *errorPrinter) close() {
+// printHiddenCount prints the number of errors that were hidden since its last call. It must be called at the end of a run.
+func (p *errorPrinter) printHiddenCount() {
 	p.mu.Lock()
-	hidden := p.mu.suppressed
-	p.mu.Unlock()
-	if hidden > 0 {
-		p.printLine(cli.FormatCount(hidden) + " more errors like these were not shown")
+	defer p.mu.Unlock()
+	if p.mu.suppressed > 0 {
+		p.mu.count.Stop()
+		p.printLine(cli.FormatCount(p.mu.suppressed) + " more errors like these were not shown")
+		p.mu.suppressed = 0
 	}
 }
 

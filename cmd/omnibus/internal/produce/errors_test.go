@@ -26,7 +26,7 @@ func TestErrorsAreNamedByLineAndRateLimited(t *testing.T) {
 			printer.printRecordError(&omnibus.RecordError{Tag: tag + 1, Topic: "orders", Err: errors.New("lost")})
 			<-time.After(3 * time.Millisecond)
 		}
-		printer.close()
+		printer.printHiddenCount()
 		lines := strings.Count(stderr.String(), "\n")
 		if lines < errorBurst+2 || lines > errorBurst+5 {
 			t.Errorf("1000 errors within 3 s made %d lines:\n%s", lines, &stderr)
@@ -35,6 +35,32 @@ func TestErrorsAreNamedByLineAndRateLimited(t *testing.T) {
 			if !strings.Contains(stderr.String(), want) {
 				t.Errorf("%q is missing:\n%s", want, &stderr)
 			}
+		}
+	})
+}
+
+func TestHiddenErrorsAreReportedBeforeTheRunEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stderr bytes.Buffer
+		printer := &errorPrinter{out: &stderr}
+		printed := func(text string) int {
+			printer.mu.Lock() // the timer writes with it
+			defer printer.mu.Unlock()
+			return strings.Count(stderr.String(), text)
+		}
+		for _, want := range []string{" 25 more errors", " 29 more errors"} {
+			for range 30 {
+				printer.print(errors.New("bad"))
+			}
+			if printed("further errors are counted") != 1 {
+				t.Fatalf("a kill now would hide errors:\n%s", &stderr)
+			}
+			if time.Sleep(errorCountDelay + time.Second); printed(want) != 1 {
+				t.Fatalf("%q is missing:\n%s", want, &stderr)
+			}
+		}
+		if printer.printHiddenCount(); printed("more errors") != 2 {
+			t.Errorf("errors were counted twice:\n%s", &stderr)
 		}
 	})
 }

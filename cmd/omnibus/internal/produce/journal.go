@@ -232,7 +232,7 @@ func (r *journalRun) summary(read uint64, closed error) journalSummary {
 		r.errors.printLine(closed.Error())
 		r.own.fatal = true
 	}
-	r.errors.close()
+	r.errors.printHiddenCount()
 	return s
 }
 

@@ -276,7 +276,7 @@ func (j *job) report(summary *Summary) error {
 		j.warnChangedFiles(summary)
 	}
 	j.delays.requests.Wait()
-	j.errors.close()
+	j.errors.printHiddenCount()
 	j.printExpiredCounts()
 	j.warnPartialLines()
 	return summary.report(j.factory.IO, &j.Flags)
