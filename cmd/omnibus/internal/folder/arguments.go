@@ -13,12 +13,10 @@ import (
 // This file reports arguments that select no file, and known files that the arguments no longer select, as when a shell expands them.
 
 // reportUnmatchedArguments must follow the first snapshot of a run.
-func (r *runner) reportUnmatchedArguments(first bool) {
+func (r *runner) reportUnmatchedArguments() {
 	for _, argument := range r.Patterns {
 		if IsPattern(argument) || IsFolder(argument) {
-			if first || len(r.entries) == 0 { // later, a spool's files may have been forgotten
-				r.reportUnmatchedPattern(argument)
-			}
+			r.reportUnmatchedPattern(argument)
 		} else if _, err := sysfile.Stat(argument); err != nil && !r.hasEntryFor(filepath.Clean(argument)) {
 			r.Notify(fmt.Sprintf("%v: check the name; the file is sent once it exists", err))
 		}
@@ -47,9 +45,32 @@ func (r *runner) reportExclusionsAboveRoots() {
 	}
 }
 
-// reportUnmatchedPattern warns if a pattern matches no file, although its folders have some.
-func (r *runner) reportUnmatchedPattern(argument string) {
+// selectorOf returns the selector of one of Config.Patterns.
+func selectorOf(argument string) pathSelector {
 	own, _ := newPathSelector(&Config{Patterns: []string{argument}}) // it was parsed before
+	return own
+}
+
+// recordMatchedPatterns must be called before entries are forgotten, because they show which patterns have matched.
+func (r *runner) recordMatchedPatterns(entries []*fileEntry) {
+	for _, argument := range r.Patterns {
+		if (IsPattern(argument) || IsFolder(argument)) && !slices.Contains(r.matchedPatterns, tail.EscapePath(argument)) && matchesAny(argument, entries) {
+			r.matchedPatterns = append(r.matchedPatterns, tail.EscapePath(argument))
+		}
+	}
+}
+
+func matchesAny(argument string, entries []*fileEntry) bool {
+	own := selectorOf(argument)
+	return slices.ContainsFunc(entries, func(e *fileEntry) bool { return !e.isFreeSlot() && own.includes(e.Path) })
+}
+
+// reportUnmatchedPattern warns if a pattern has never matched a file, although its folders have some.
+func (r *runner) reportUnmatchedPattern(argument string) {
+	if slices.Contains(r.matchedPatterns, tail.EscapePath(argument)) || matchesAny(argument, r.entries) {
+		return
+	}
+	own := selectorOf(argument)
 	below, example := pattern{SearchRoot(argument), []string{anyFolders, "*"}}, ""
 	for _, folder := range slices.Sorted(maps.Keys(r.view.listings)) {
 		for _, entry := range r.list(r.view, folder) {

@@ -173,6 +173,9 @@ func (r *runner) freeDeletedSlots(v *folderSnapshot) {
 		if len(gone)-i <= goneMax && time.Since(e.Gone) < forgetAfter {
 			break
 		}
+		if i == 0 {
+			r.recordMatchedPatterns(gone)
+		}
 		if len(e.Earlier) > 0 && e.Modified.After(r.since) { // its rotated files may be in a folder that is not searched
 			r.since = e.Modified.Add(1)
 		}

@@ -401,7 +401,7 @@ func (r *fileReader) reportWarnings() {
 			r.notifyOnce(note.Text)
 		} else if time.Since(r.parsing.noted[note.Class]) > reportInterval {
 			r.parsing.noted[note.Class] = time.Now()
-			r.Notify(note.Text)
+			r.Notify(note.Text + " (for an hour, this run names no other file with this problem)")
 		}
 	}
 }

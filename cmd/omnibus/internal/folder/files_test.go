@@ -164,15 +164,37 @@ func TestFormats_AnUnchangedFileIsReadAgainWithAnotherSyntax(t *testing.T) {
 	s.has("a")
 }
 
-func TestFormats_WarnIfARawRecordIsTakenFromAZipFile(t *testing.T) {
-	s := newSite(t)
+func (s *site) zipped(text string) string {
 	var packed bytes.Buffer
 	archive := zip.NewWriter(&packed)
-	s.must(archive.AddFS(fstest.MapFS{"a": {Data: []byte("1")}}))
+	s.must(archive.AddFS(fstest.MapFS{"a": {Data: []byte(text)}}))
+	s.must(archive.SetComment("a comment"))
 	s.must(archive.Close())
-	s.add("a.zip", packed.String())
+	return packed.String()
+}
+
+func TestFormats_WarnIfARawRecordIsTakenFromAZipFile(t *testing.T) {
+	s := newSite(t)
+	s.add("a.zip", s.zipped("1"))
 	s.warns(".zip files are decompressed", "", "--format", "raw")
 	s.has("1")
+}
+
+func TestFormats_RejectAZipFileWithOtherData(t *testing.T) {
+	s := newSite(t)
+	s.add("a.zip", s.zipped("1\n")+s.zipped("2\n"))
+	s.add("b.zip", s.zipped("3\n")+"4\n")
+	if result := s.run(""); result.Code != cli.ExitBadInput || strings.Count(result.Err, "data before or after its zip archive") != 2 {
+		t.Fatalf("%+v", result)
+	}
+	s.has()
+}
+
+func TestFormats_NameEachFileInAnotherEncoding(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "Käthe\nJürgen\n")
+	s.add("b.txt", "Björn\n")
+	s.warns("a.txt does not look like\nb.txt does not look like", "", "--encoding", "windows-1252")
 }
 
 func TestFiles_ATruncatedArchiveMayBeCompletedInPlace(t *testing.T) {

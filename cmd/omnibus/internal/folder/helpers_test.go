@@ -149,6 +149,17 @@ const (
 	truncatedAfterCopy = "was truncated after its copy"
 )
 
+// forgetRemovedFiles runs the command as if the removed files had been gone for more than a day.
+func (s *site) forgetRemovedFiles(pattern string) {
+	s.Helper()
+	state := filepath.Join(s.state, "files.json")
+	text, err := os.ReadFile(state)
+	s.must(err)
+	yesterday := `"gone":"` + time.Now().Add(-25*time.Hour).Format(time.RFC3339) + `"`
+	s.must(os.WriteFile(state, regexp.MustCompile(`"gone":"[^"]*"`).ReplaceAll(text, []byte(yesterday)), 0o600))
+	s.send(pattern)
+}
+
 // follow starts the command with --follow. stop ends it as a signal does.
 func (s *site) follow(pattern string, flags ...string) (stop func() clitest.Result) {
 	ctx, cancel := context.WithCancelCause(s.Context())

@@ -70,7 +70,8 @@ func convertSegments(argument string, segments []string) error {
 	for i := range segments {
 		segments[i] = convertNegation(segments[i])
 		if _, err := filepath.Match(segments[i], "x"); err != nil && !windows || unsupportedSyntax.MatchString(segments[i]) {
-			return fmt.Errorf("%s is not a valid pattern: want *, ?, [a-z], [!a-z], {a,b} and ** for any folders; a backslash escapes the next character", argument)
+			return fmt.Errorf("%s is not a valid pattern: want *, ?, [a-z], [!a-z], {a,b} and ** for any folders; a backslash escapes the next character, "+
+				"and each pattern needs its own argument or --exclude", argument)
 		}
 	}
 	return nil

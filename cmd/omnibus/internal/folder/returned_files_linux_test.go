@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -23,12 +22,7 @@ func TestReturned_AForgottenFileGetsAWarning(t *testing.T) {
 	s.send("")
 	s.rename("a.txt", ".away")
 	s.send("")
-	state := filepath.Join(s.state, "files.json")
-	text, err := os.ReadFile(state)
-	s.must(err)
-	yesterday := `"gone":"` + time.Now().Add(-25*time.Hour).Format(time.RFC3339) + `"`
-	s.must(os.WriteFile(state, regexp.MustCompile(`"gone":"[^"]*"`).ReplaceAll(text, []byte(yesterday)), 0o600))
-	s.send("")
+	s.forgetRemovedFiles("")
 	s.addNow("b.txt", "b\n")
 	s.send("")
 	s.rename(".away", "a.txt")

@@ -97,6 +97,7 @@ type runner struct {
 	urgent      bool   // the state must be saved before a session starts
 	stale       bool   // the next scan needs a new snapshot
 
+	matchedPatterns   []string // state.MatchedPatterns
 	reportedUnskipped bool
 	checked           checkedFiles
 	scanned           time.Time // when the last scan began
@@ -139,7 +140,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	}
 	r.reportOtherJournals(known)
 	r.listRelatedFiles()
-	r.reportUnmatchedArguments(first)
+	r.reportUnmatchedArguments()
 	r.reportExclusionsAboveRoots()
 	r.reportRefilledLogs()
 	tail.ReportMissingOlddir(r.Olddir, r.Notify)

@@ -43,6 +43,10 @@ func TestPatterns_WarnUntilAFileHasMatched(t *testing.T) {
 	s.send("*.dat")
 	s.remove("a.dat")
 	s.send("*.dat")
+	s.forgetRemovedFiles("*.dat")
+	s.send("*.dat")
+	s.warns("no file has matched", "*.tx")
+	s.warns("no file has matched", "*.tx")
 }
 
 func TestLists_WarnOfFilesThatAreMissingOrNoLongerListed(t *testing.T) {

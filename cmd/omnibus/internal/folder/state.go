@@ -119,6 +119,8 @@ type state struct {
 	Since time.Time `json:"since"`
 	// Forgotten is when the last file whose slot was freed was found to be gone. Older files may have been sent.
 	Forgotten time.Time `json:"forgotten,omitzero"`
+	// MatchedPatterns has the patterns of the last run that have matched files which are forgotten.
+	MatchedPatterns []string `json:"matched_patterns,omitempty"`
 	// Checked has the files in archives that need no further check.
 	Checked checkedFiles      `json:"checked,omitzero"`
 	Slots   []*savedFileState `json:"files"`
@@ -266,6 +268,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		r.reportSentFilesInOlddir(s.Slots)
 	}
 	r.since, r.forgotten, r.checked, r.folders, r.columns = s.Since, s.Forgotten, s.Checked, s.Folders, s.Columns
+	r.matchedPatterns = slices.DeleteFunc(s.MatchedPatterns, func(p string) bool { return !slices.Contains(r.Patterns, tail.UnescapePath(p)) })
 	s.Inventory.ReportScope(r.Notify)
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
@@ -326,7 +329,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	defer r.mu.Unlock()
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.settings(), Since: r.since, Forgotten: r.forgotten,
-		Checked:  r.checked,
+		Checked: r.checked, MatchedPatterns: r.matchedPatterns,
 		Olddir:   tail.EscapePath(r.Olddir),
 		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Values(r.copies)), Inventory: r.inventory.State(),
 	}

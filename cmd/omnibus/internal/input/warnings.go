@@ -57,7 +57,17 @@ type Warning struct {
 
 // IsAboutOneFile reports whether the cause is in one file, and is not a flag or a format that other files share.
 func (w Warning) IsAboutOneFile() bool {
-	return w.Class == noteNamesKept || w.Class == noteOtherNames || w.Class == noteTorn || w.Class == noteSplit || w.Class == noteNoStart
+	return w.isAboutEncoding() || slices.Contains([]string{noteNamesKept, noteOtherNames, noteTorn, noteSplit, noteNoStart}, w.Class)
+}
+
+// isAboutEncoding reports whether a file may be sent garbled. One such warning of a class covers all of its lines.
+func (w Warning) isAboutEncoding() bool {
+	return w.Class == noteEncoding || w.Class == noteNotUTF8 || w.Class == noteReplaced || w.Class == noteNUL
+}
+
+// covers reports whether a further warning of the same class would repeat this one.
+func (w Warning) covers(at RecordLocation) bool {
+	return !w.IsAboutOneFile() || w.File == at.File && (w.Line == at.Line || w.isAboutEncoding())
 }
 
 // warningsMax limits the warnings that repeat a class.
@@ -78,7 +88,7 @@ func (n *warningSet) add(class string, at RecordLocation, format string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if slices.ContainsFunc(n.mu.list, func(note Warning) bool {
-		return note.Class == class && (!note.IsAboutOneFile() || note.File == at.File && note.Line == at.Line || len(n.mu.list) >= warningsMax)
+		return note.Class == class && (note.covers(at) || len(n.mu.list) >= warningsMax)
 	}) {
 		return
 	}

@@ -125,7 +125,9 @@ func (w *options) keyFlags() string {
 // prepareFolder chooses the journal's folder, and checks it and the patterns.
 func (w *options) prepareFolder(f *cli.Factory) error {
 	w.Folder.started = time.Now()
+	advice := ""
 	if root := folder.SearchRoot(w.Files[0]); w.Resume == defaultBookmarkPath {
+		advice = "; to choose the folder for --resume, write --resume=DIR, with an equals sign"
 		w.Resume = folder.DefaultDir(root, w.Topic)
 		if slices.ContainsFunc(w.Files, func(name string) bool { return folder.SearchRoot(name) != root }) {
 			fmt.Fprintln(f.IO.Err, "omnibus: the files are in several folders, and the journal is beside the first: if that may change, specify it with --resume=DIR")
@@ -139,7 +141,7 @@ func (w *options) prepareFolder(f *cli.Factory) error {
 	}
 	for _, name := range w.Files {
 		if !w.Follow && !folder.IsPattern(name) && !exists(name) {
-			return fmt.Errorf("the file or folder %s does not exist; to choose the folder for --resume, write --resume=DIR, with an equals sign", name)
+			return fmt.Errorf("the file or folder %s does not exist%s", name, advice)
 		}
 	}
 	config := w.folderConfig()

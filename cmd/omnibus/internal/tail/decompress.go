@@ -4,6 +4,8 @@ import (
 	"archive/zip"
 	"bufio"
 	"compress/bzip2"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -48,6 +50,9 @@ func decompressZip(file *os.File) io.Reader {
 	if err == nil && len(archive.File) != 1 {
 		err = fmt.Errorf("it contains %d files, want one", len(archive.File))
 	}
+	if err == nil && !fillsFile(archive, file, info.Size()) {
+		err = errors.New("it has data before or after its zip archive: if several files were concatenated, store them separately")
+	}
 	if err == nil {
 		var text io.Reader
 		if text, err = archive.File[0].Open(); err == nil {
@@ -55,6 +60,21 @@ func decompressZip(file *os.File) io.Reader {
 		}
 	}
 	return errReader{fmt.Errorf("%s: %w", file.Name(), err)}
+}
+
+// fillsFile reports whether the file ends with the archive's end record, and that record is where its offsets say. Package zip ignores
+// other data. See sections 4.3.14 to 4.3.16 of PKWARE's APPNOTE.TXT.
+func fillsFile(archive *zip.Reader, file io.ReaderAt, size int64) bool {
+	const end64Bytes, locatorBytes, endBytes = 56, 20, 22
+	var records [locatorBytes + endBytes]byte
+	endOffset := size - endBytes - int64(len(archive.Comment))
+	_, err := file.ReadAt(records[:], endOffset-locatorBytes)
+	locator, end, order := records[:locatorBytes], records[locatorBytes:], binary.LittleEndian
+	directoryEnd := uint64(order.Uint32(end[16:])) + uint64(order.Uint32(end[12:]))
+	if string(locator[:4]) == "PK\x06\x07" { // ZIP64
+		directoryEnd = order.Uint64(locator[8:]) + end64Bytes + locatorBytes
+	}
+	return err == nil && string(end[:4]) == "PK\x05\x06" && directoryEnd == uint64(endOffset)
 }
 
 func decompressXZ(file *os.File) io.Reader {
