@@ -65,7 +65,7 @@ func EditedWithBackup(config Config, backup string) string {
 	default:
 		return ""
 	}
-	return fmt.Sprintf("%s has lines that were sent from %s, but may be a new log, so it is sent from its beginning: "+
+	return fmt.Sprintf("%s has lines like those sent from %s, but may be a new log, so it is sent from its beginning: "+
 		"if it was edited or restored, lines are sent twice", f.Path, backup)
 }
 
