@@ -196,6 +196,10 @@ const groupsMax = 1024
 // runFolder stores the lines of the files, and waits until the journal is empty. The error carries the exit code.
 func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error) {
 	r := &folderRun{journalRun: &journalRun{job: j, dir: j.Resume}, groups: make(chan unsyncedGroup, groupsMax)}
+	awaitTopicCheck, err := j.checkPathKey(&target.Config)
+	if err != nil {
+		return cli.UsageError(err)
+	}
 	if err := j.openDLQ(); err != nil {
 		return cli.UsageError(err)
 	}
@@ -229,7 +233,9 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 	confirming.Wait()
 	closed := make(chan error, 1)
 	go func() { closed <- j.producer.Shutdown(grace) }()
-	return r.finish(ctx, result, awaitShutdown(closed, func() int64 { return j.producer.Stats().JournalRecords }, j.errors.printLine))
+	err = awaitShutdown(closed, func() int64 { return j.producer.Stats().JournalRecords }, j.errors.printLine)
+	awaitTopicCheck()
+	return r.finish(ctx, result, err)
 }
 
 // stallWarningAfter is how long a run that has read its files may wait without progress before it says so.
