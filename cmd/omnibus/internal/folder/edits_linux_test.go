@@ -55,6 +55,19 @@ func TestFollow_WarnsEachTimeThatAFileGetsItsTextAgain(t *testing.T) {
 	}
 }
 
+func TestFollow_DoesNotCallAFileTouchedThatWasSentAgain(t *testing.T) {
+	values, messages := followSimulated(t, func(s *site, free func()) {
+		s.add("a.txt", numbered("a"))
+		time.Sleep(2 * time.Second)
+		s.must(os.Truncate(s.path("a.txt"), 0))
+		s.add("a.txt", numbered("b"))
+		free()
+	})
+	if !strings.Contains(values, "b-0599") || strings.Contains(messages, "was touched") {
+		t.Errorf("the messages are %q", messages)
+	}
+}
+
 func TestFollow_WarnsOfAFileThatIsReplacedWhileItWaits(t *testing.T) {
 	values, messages := followSimulated(t, func(s *site, free func()) {
 		s.add("a.txt", "a\n")

@@ -186,7 +186,8 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		if date := tail.DateOf(filepath.Base(e.Path)); date != "" && !tail.IsLaterName(f.path, e.Path) { // a rotation changes no date
 			byName = byName && date == tail.DateOf(filepath.Base(f.path))
 		}
-		packed := isRelated && !e.Compressed && (byName && recent || e.Modified.Unix() == f.time().Unix())
+		sameTime := e.Modified.Unix() == f.time().Unix()
+		packed := isRelated && !e.Compressed && (byName && recent || sameTime)
 		copied := f.hasCopiedTime(e.Modified) && (e.Path == f.path || recent && (filepath.Base(e.Path) == filepath.Base(f.path) || e.isUnsentArchiveOf(f)))
 		if onlyPacked && (!packed || e.isAtPath() || len(e.Earlier) > 0) || !packed && !copied {
 			continue
@@ -197,10 +198,11 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		if verdict, err := a.compareContent(f, head, e.Part.Fingerprint); err != nil || verdict == textDiffers || verdict == textLonger && !e.Part.IsDistinctive() && !e.Pending && e.From == 0 {
 			continue
 		}
+		isRotation := tail.IsLaterName(f.path, e.Path) && (sameTime || tail.HasLogName(e.Path)) // the next export may repeat the last one
 		if !packed && !e.running {
 			a.notifyOnce(fmt.Sprintf("%s has the name, modification time and text of the earlier %s, so it is treated as the same file: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
-		} else if !e.running && !(byName && e.Modified.Unix() == f.time().Unix()) && !tail.IsLaterName(f.path, e.Path) {
+		} else if !e.running && !(byName && sameTime) && !isRotation {
 			a.notifyOnce(fmt.Sprintf("%s has a similar name and the text of the earlier %s, so it is treated as its compressed form: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
 		}

@@ -86,7 +86,8 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 	if s.config.Finished = e.Late; s.active.After(s.observedAt) {
 		s.active = e.changed
 	}
-	if e.now.Inode == e.Seen.Inode && e.now.Size == e.Seen.Size && !e.now.hasCopiedTime(e.Seen.time()) && e.Lines > 0 && e.now.Size > 0 {
+	if e.now.Inode == e.Seen.Inode && e.now.Size == e.Seen.Size && !e.now.hasCopiedTime(e.Seen.time()) && e.Lines > 0 && e.now.Size > 0 &&
+		!e.now.time().Equal(e.Part.Since) { // otherwise the last session has read it again
 		s.touchedAt = e.Seq
 	}
 	if e.Lines > 0 && e.Seen.Inode == e.Part.Inode && e.Seen.Size == e.Part.Bytes {

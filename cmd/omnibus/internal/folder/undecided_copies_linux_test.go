@@ -1,6 +1,7 @@
 package folder_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -138,4 +139,18 @@ func TestSpool_WarnsIfAnArchiveMayBeTheNextExport(t *testing.T) {
 	s.add("stock.txt.gz", gzipped(numbered("a")+"new\n"))
 	s.remove("stock.txt")
 	s.warns("although it is a different file", "")
+}
+
+func TestSpool_WarnsIfAnExportWithALaterNameContinuesADeletedOne(t *testing.T) {
+	s := newSite(t)
+	s.add("stock.txt", numbered("a"))
+	s.send("")
+	s.remove("stock.txt")
+	state := filepath.Join(s.state, "files.json")
+	s.send("")
+	text, err := os.ReadFile(state) // as if the deletion were found, but not yet reported
+	s.must(err)
+	s.must(os.WriteFile(state, bytes.ReplaceAll(text, []byte(`"closed":true`), []byte(`"closed":false`)), 0o600))
+	s.add("stock-20260131.txt.gz", gzipped(numbered("a")+"new\n"))
+	s.warns("treated as its compressed form", "")
 }

@@ -118,7 +118,7 @@ func (f *Follower) findDeniedFolder(since time.Time) error {
 func (f *Follower) reportDeniedFolder(next foundFile, denied error) {
 	if denied != nil {
 		f.finished.setNewestEmpty(nil)
-		f.Notify(fmt.Sprintf("lines before byte 0 of %s may be missing: %v: if rotated files are there, move them out of the log's folder, send "+
+		f.Notify(fmt.Sprintf("lines that were written before %s may be missing: %v: if rotated files are there, move them out of the log's folder, send "+
 			"what the topic lacks in a separate run, without --follow and --resume, and give this user read access", next.name, denied))
 	}
 }
@@ -379,7 +379,7 @@ func (f *Follower) reportListedEmptyLog(log foundFile, rotated []foundFile, isLi
 }
 
 func missingFilesMessage(next, sign string) string {
-	return fmt.Sprintf("lines before byte 0 of %s may be missing: %s: configure the logger to keep more files, or name their folder with --olddir", next, sign)
+	return fmt.Sprintf("lines that were written before %s may be missing: %s: configure the logger to keep more files, or name their folder with --olddir", next, sign)
 }
 
 // ReportUnseenRotations warns if a log that did not exist at some time has rotated files, and none from before that time. Nothing

@@ -273,7 +273,11 @@ func (r *reader) continueInReplacement(at foundFile) bool {
 		return false
 	}
 	r.addWatch(&LateWriteWatch{file: old, end: r.sum.Bytes})
-	r.Notify(ReplacedMessage(r.Path, r.sum.Bytes))
+	if at.name == r.Path {
+		r.Notify(ReplacedMessage(r.Path, r.sum.Bytes))
+	} else {
+		r.Notify(guessedMatchMessage(at.name, r.Path, r.sum.Bytes))
+	}
 	return true
 }
 
