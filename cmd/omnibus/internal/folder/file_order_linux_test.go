@@ -123,3 +123,22 @@ func TestOrder_WarnsIfARotatedFileOvertakesAnOlderOne(t *testing.T) {
 		})
 	}
 }
+
+func TestOrder_WarnsIfAZipFileHasLostItsTimeAndEnding(t *testing.T) {
+	s := newSite(t)
+	s.add("part-1.txt", "k:1\n")
+	s.add("part-3.txt", "k:3\n")
+	s.add("part-2.zip", s.zipped("k:2\n"))
+	s.warns("part-2.zip is sent after", "", "-K", ":")
+}
+
+func TestOrder_WarnsIfOnlyTheTimeOfItsCompressionPlacesAnArchive(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.add("app.log.2", "2\n")
+	s.addNow("app.log.1.gz", gzipped("1\n"))
+	s.addNow("app.log", "3\n")
+	if result := s.run("", "--path-key"); !strings.Contains(result.Err, "may have the time of its compression") {
+		t.Errorf("%+v", result)
+	}
+}

@@ -90,11 +90,19 @@ const sequenceStepMax = 100
 
 // hasEarlierNumber is hasEarlierTime for a sequence number or a time of day. The numbers of logs and rotated files are no sequence.
 func hasEarlierNumber(path, other string) bool {
-	if tail.HasLogName(path) || filepath.Dir(path) != filepath.Dir(other) || filepath.Ext(seriesOf(path)) != "" || tail.SeriesName(path) != tail.SeriesName(other) {
+	if tail.HasLogName(path) || filepath.Dir(path) != filepath.Dir(other) || filepath.Ext(seriesOf(path)) != "" || !isSameSeries(path, other) {
 		return false
 	}
 	step := numberStep(path, other)
 	return step > 0 && (step <= sequenceStepMax || tail.DateOf(filepath.Base(path)) != "")
+}
+
+// isSameSeries reports whether two paths differ only in numbers and compression. part-2.zip may have lost the ending of part-2.txt.
+func isSameSeries(path, other string) bool {
+	if tail.HasCompressedName(path) || tail.HasCompressedName(other) {
+		path, other = withoutExtension(path), withoutExtension(other)
+	}
+	return tail.SeriesName(path) == tail.SeriesName(other)
 }
 
 // numberStep returns how much the first number that differs grows from one path to another, or 0.

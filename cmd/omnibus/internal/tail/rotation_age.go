@@ -263,6 +263,8 @@ func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {
 		if !sameFiles(usual, list) {
 			f.Notify(fmt.Sprintf("%s is sent first because of its modification time, although its name may be that of a later file: "+
 				"if the rotated files were copied, edited or touched, their lines may be out of order", first.name))
+		} else {
+			f.reportUntimedArchive(list[max(0, indexOfName(list, first.name)):])
 		}
 		return
 	}

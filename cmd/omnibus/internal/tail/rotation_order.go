@@ -2,6 +2,7 @@ package tail
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"path/filepath"
 	"regexp"
@@ -155,6 +156,19 @@ func (f *Follower) candidateOrders(list []foundFile) iter.Seq[[]foundFile] {
 			if !yield(sorted) {
 				return
 			}
+		}
+	}
+}
+
+// reportUntimedArchive warns if an archive follows an uncompressed file, and has neither a date nor the time of its text. Loggers compress
+// their older files first, so the numbers may count the other way.
+func (f *Follower) reportUntimedArchive(list []foundFile) {
+	for i := 1; i < len(list); i++ {
+		plain, archive := list[i-1], list[i]
+		if !hasCompressedSuffix(plain.name) && hasCompressedSuffix(archive.name) && !f.namingSchemeOf(archive.name).hasDate &&
+			!archive.info.ModTime().Before(creationTime(archive.name)) && !plain.isEmpty() {
+			f.Notify(fmt.Sprintf("%s is sent after %s, but may have the time of its compression: if its lines are older, they are out of order",
+				archive.name, plain.name))
 		}
 	}
 }
