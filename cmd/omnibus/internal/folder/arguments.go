@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -71,11 +72,14 @@ func (r *runner) reportUnmatchedPattern(argument string) {
 		return
 	}
 	own := selectorOf(argument)
-	below, example := pattern{SearchRoot(argument), []string{anyFolders, "*"}}, ""
+	below, example, subfolder := pattern{SearchRoot(argument), []string{anyFolders, "*"}}, "", ""
 	for _, folder := range slices.Sorted(maps.Keys(r.view.listings)) {
 		for _, entry := range r.list(r.view, folder) {
 			switch path := filepath.Join(folder, entry.Name()); {
 			case entry.IsDir():
+				if IsFolder(argument) && below.matches(path) && !r.selection.excludes(path) && !r.isOlddir(path) && !tail.IsArchiveFolder(entry.Name()) {
+					subfolder = filepath.Join(path, "*")
+				}
 			case own.includes(path):
 				return
 			case example == "" && below.matches(path) && r.view.matched[path] == nil && !r.selection.excludes(path):
@@ -83,7 +87,7 @@ func (r *runner) reportUnmatchedPattern(argument string) {
 			}
 		}
 	}
-	if example != "" {
+	if example = cmp.Or(example, subfolder); example != "" {
 		advice := ""
 		if r.FromEnd {
 			advice = "; --from-end skips their text only with a new folder for --resume"

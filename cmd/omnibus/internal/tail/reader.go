@@ -256,12 +256,12 @@ func (r *reader) switchIfReplaced(next foundFile) bool {
 	if err != nil || !os.SameFile(at.info, next.info) {
 		return false // the old file still exists
 	}
-	if r.search.active && r.isSeparate(at.name, false) && !at.info.ModTime().Equal(r.info.ModTime()) {
-		r.Notify(NotACopy(r.Path, "the previous file with that name", r.sum.Bytes))
-		return false
-	}
 	if !r.search.active && r.born.After(creationTime(r.Path)) { // it is a copy of the log, and may be incomplete
 		return r.switchTo(at) == nil
+	}
+	if r.isSeparate(at.name, false) && !at.info.ModTime().Equal(r.info.ModTime()) {
+		r.Notify(NotACopy(r.Path, "the previous file with that name", r.sum.Bytes))
+		return false
 	}
 	return r.continueInReplacement(at)
 }
