@@ -62,7 +62,7 @@ func TestFolders_DeliverOnceOverRotationsAndKills(t *testing.T) {
 
 var (
 	falseAlarm = regexp.MustCompile(`.*(are not sent|is not sent|internal error).*`)
-	expected   = regexp.MustCompile(`.*(assumed not to be truncated|truncated after its copy|the name of its copy, so it is not sent|level=WARN).*\n`)
+	expected   = regexp.MustCompile(`.*(assumed not to be truncated|truncated after its copy|so they are sent once|level=WARN).*\n`)
 )
 
 // world is a folder of logs, the command that follows them, and its topic.

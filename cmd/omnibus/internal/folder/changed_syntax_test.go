@@ -87,3 +87,14 @@ func TestFormats_SkippingIsNotAdvisedIfNoRowCanBeRead(t *testing.T) {
 	s.send("", "--format", "csv", "--key-column", "a")
 	s.has(`{"a":"1","b":"2"}`)
 }
+
+func TestFormats_AChangedEncodingAppliesToTheColumnNames(t *testing.T) {
+	s, flags := newSite(t), []string{"--format", "csv", "--value-json", "--encoding"}
+	s.add("a.csv", "id,M\xecsto\n1,Praha\n")
+	s.send("", append(flags, "windows-1252")...)
+	s.add("a.csv", "2,Plze\xf2\n")
+	s.warns("are read again", "", append(flags, "windows-1250")...)
+	s.add("a.csv", "3,Brno\n")
+	s.send("", append(flags, "windows-1250")...)
+	s.has(`{"id":"1","Mìsto":"Praha"} {"id":"2","Město":"Plzeň"} {"id":"3","Město":"Brno"}`)
+}

@@ -157,7 +157,7 @@ func (a *fileMatcher) backupNameWarning(f *file) string {
 // is expected of a log, and of all the text of any file. length is that of its text.
 func (a *fileMatcher) reportAssumedCopy(f *file, length int64, log *fileEntry) {
 	if !tail.HasCompressedName(f.path) || length < log.Part.Bytes && !tail.HasLogName(log.Path) {
-		a.notifyOnce(fmt.Sprintf("%s has only lines of %s and the name of its copy, so it is not sent: "+
+		a.notifyOnce(fmt.Sprintf("%s has only lines of %s and the name of its copy, so they are sent once: "+
 			"if they are new records, put them in a new file with another name", f.path, log.Path))
 	}
 }

@@ -212,9 +212,12 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 		if relation != tail.Infixed || e.Part.Inode != e.now.Inode || !e.isAtPath() {
 			texts = append(texts, e.progress)
 		}
+		isItself := func(text progress) bool {
+			return text.Part.Inode == f.Inode && text.Part.Born.Equal(sysfile.CreationTime(f.path))
+		}
 		for _, text := range slices.Backward(texts) {
 			verdict, err := a.compareContent(f, head, text.Part.Fingerprint)
-			itself := text.Part.Inode == f.Inode && text.Part.Born.Equal(sysfile.CreationTime(f.path))
+			itself := isItself(text)
 			truncated := text.Part.End > 0 && text.Part.Inode == e.now.Inode && text.Part.Born.Equal(sysfile.CreationTime(e.Path))
 			switch {
 			case err != nil:
@@ -230,7 +233,7 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 				} else if !itself && a.matched[e.Path] == nil && tail.HasCompressedName(f.path) && !f.hasCopiedTime(text.Modified) {
 					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it has another modification time: "+
 						"if these are new records, put them in a file with another name", f.path, e.Path))
-				} else if !itself && text.Part.End == 0 {
+				} else if text.Part.End == 0 && !slices.ContainsFunc(texts, func(own progress) bool { return own.Part.Bytes == text.Part.Bytes && isItself(own) }) {
 					a.reportAssumedCopy(f, text.Part.Bytes, e)
 				}
 				return true, nil

@@ -72,3 +72,13 @@ func TestSpool_WarnsIfASentFileReturnsUnderAnotherName(t *testing.T) {
 	s.warns("is not sent again up to line 1", "")
 	s.has("1")
 }
+
+func TestLogs_DoNotCallARotatedFileACopyThatWasSent(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log.1", "ok\n")
+	s.add("a.log", "ok\n")
+	if result := s.run(""); strings.Contains(result.Err, "the name of its copy") {
+		t.Errorf("%+v", result)
+	}
+	s.has("ok ok")
+}

@@ -113,6 +113,8 @@ type state struct {
 	Settings map[string]string `json:"settings"`
 	// KeyFlags is Config.KeyFlags of the last run.
 	KeyFlags string `json:"key_flags,omitempty"`
+	// Encoding is --encoding of the last run.
+	Encoding string `json:"encoding,omitempty"`
 	// Olddir is Config.Olddir of the last run.
 	Olddir string `json:"olddir,omitempty"`
 	// Since is when the first run began. Rotated files that are older and do not match are not sent.
@@ -257,6 +259,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	if rewound {
 		r.Notify(fmt.Sprintf("the journal in %s is older than its file %s, as in a backup: continuing from the journal, so lines may be sent twice", r.Dir, stateName))
 	}
+	r.applyEncoding(s)
 	if s.KeyFlags != r.KeyFlags {
 		if r.changes++; s.KeyFlags != "" && r.Output.NoteCount() > 0 {
 			r.Notify(fmt.Sprintf("the last run had %s, and this one has %s: further lines get other keys, and may overtake earlier ones", s.KeyFlags, r.KeyFlags))
@@ -330,7 +333,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.settings(), Since: r.since, Forgotten: r.forgotten,
 		Checked: r.checked, MatchedPatterns: r.matchedPatterns,
-		Olddir:   tail.EscapePath(r.Olddir),
+		Olddir: tail.EscapePath(r.Olddir), Encoding: r.Input.Encoding,
 		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Values(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {
