@@ -160,6 +160,10 @@ func (r *fileReader) skipRecord(tag uint64, key, value []byte) {
 	if r.atEnd && !r.Follow && !r.gone && r.at.From == 0 && tail.MayStillGrow(r.at.Path, r.at.Modified) {
 		r.notifyOnce(tail.UnterminatedMessage(r.at.Path))
 	}
+	if now := r.file.Position(); r.atEnd && r.at.From == 0 && now.Info != nil && now.Inode == r.observed.Inode &&
+		now.Bytes < now.Info.Size() && tail.TextEnd(r.at.Path, now.Info.Size()) == now.Bytes {
+		r.notifyOnce("the NULs after the last line of " + r.at.Path + " count as preallocated space, and were omitted: --encoding binary keeps them")
+	}
 }
 
 func (r *fileReader) checksum(key, value []byte) uint32 {

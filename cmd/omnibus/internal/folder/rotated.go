@@ -228,9 +228,10 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 			case !itself && relation != tail.Temporary && !tail.IsCopyName(f.path, e.Path, truncated) && !f.hasCopiedTime(text.Modified):
 			case verdict == textEqual && (!text.Pending || e.isAtPath()):
 				a.recordCopy(f)
+				older := relation == tail.CompressedForm && f.time().Before(text.Modified) // gzip -k cannot have made it
 				if relation == tail.Infixed && !itself && !tail.IsCompressed(f.path) {
 					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is treated as its rotated file: it is not sent", f.path, e.Path))
-				} else if !itself && a.matched[e.Path] == nil && tail.HasCompressedName(f.path) && !f.hasCopiedTime(text.Modified) {
+				} else if !itself && (a.matched[e.Path] == nil || older) && tail.HasCompressedName(f.path) && !f.hasCopiedTime(text.Modified) {
 					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it has another modification time: "+
 						"if these are new records, put them in a file with another name", f.path, e.Path))
 				} else if text.Part.End == 0 && !slices.ContainsFunc(texts, func(own progress) bool { return own.Part.Bytes == text.Part.Bytes && isItself(own) }) {

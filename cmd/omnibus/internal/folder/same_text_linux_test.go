@@ -82,3 +82,12 @@ func TestLogs_DoNotCallARotatedFileACopyThatWasSent(t *testing.T) {
 	}
 	s.has("ok ok")
 }
+
+func TestSpool_WarnsOfAnOlderArchiveWithTheTextOfASentFile(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	s.send("")
+	s.clock = s.clock.Add(-time.Hour)
+	s.add("a.txt.gz", gzipped("1\n"))
+	s.warns("although it has another modification time", "")
+}
