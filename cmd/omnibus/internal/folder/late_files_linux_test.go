@@ -44,3 +44,20 @@ func TestKeys_AFileThatWasSentInPartKeepsItsTurnWhenItIsTouched(t *testing.T) {
 	s.run("", "-k", "k")
 	s.has(lines.String() + "last")
 }
+
+func TestLogs_SendLateLinesOnceIfAShortRotatedFileIsCompressed(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "06:00:01\n")
+	s.send("")
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "06:00:02\n")
+	s.send("")
+	s.add("app.log.1", "06:00:03\n")
+	s.run("")
+	s.add("app.log.1", "06:00:04\n")
+	s.compress("app.log.1", "app.log.2.gz")
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "06:00:05\n")
+	s.run("")
+	s.has("06:00:01 06:00:03 06:00:04", "06:00:02 06:00:05")
+}

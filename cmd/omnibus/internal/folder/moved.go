@@ -195,7 +195,7 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		if head == nil {
 			head = a.readFirstBytes(f)
 		}
-		if verdict, err := a.compareContent(f, head, e.Part.Fingerprint); err != nil || verdict == textDiffers || verdict == textLonger && !e.Part.IsDistinctive() && !e.Pending && e.From == 0 {
+		if verdict, err := a.compareContent(f, head, e.Part.Fingerprint); err != nil || verdict == textDiffers || verdict == textLonger && !e.Part.Identifies(head) && !e.Pending && e.From == 0 {
 			continue
 		}
 		isRotation := tail.IsLaterName(f.path, e.Path) && (sameTime || tail.HasLogName(e.Path)) // the next export may repeat the last one
