@@ -90,7 +90,7 @@ func (r *runner) newSession(e *fileEntry) *readSession {
 		!e.now.time().Equal(e.Part.Since) { // otherwise the last session has read it again
 		s.touchedAt = e.Seq
 	}
-	if e.Lines > 0 && e.Seen.Inode == e.Part.Inode && e.Seen.Size == e.Part.Bytes {
+	if e.Lines > 0 && e.Seen.isOf(e.Part.LocationHints) && e.Seen.Size == e.Part.Bytes {
 		s.completed = e.Seen.time()
 	}
 	if e.Seen.Inode != 0 && e.now.Inode == e.Seen.Inode && e.Seen.Size == 0 {

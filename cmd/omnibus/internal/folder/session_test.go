@@ -3,6 +3,8 @@ package folder
 import (
 	"testing"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 )
 
 // The path's next entry inherits column names only from one that is not closed yet.
@@ -40,6 +42,20 @@ func TestCheckGrowingRecord_EndsTheTurn(t *testing.T) {
 		file.active = time.Now().Add(growing)
 		if file.checkGrowingRecord(); warnings != want || (r.order.turn == nil) != (want == 1) {
 			t.Errorf("after %v: %d warnings, and the turn is %p", growing, warnings, r.order.turn)
+		}
+	}
+}
+
+func TestNewSession_IgnoresTheTimeOfAnEarlierFileWithTheSameInodeNumber(t *testing.T) {
+	born := time.Unix(100, 0)
+	for changed, want := range map[time.Time]bool{born.Add(-time.Second): false, born: true} {
+		r := &runner{byPath: make(map[string]*fileEntry), view: new(folderSnapshot)}
+		r.Input = new(input.Options)
+		e := r.addEntry(progress{Path: "app.log", Lines: 1})
+		e.Part.Bytes, e.Part.Inode, e.Part.Born = 2, 7, born
+		e.Seen.fileStat = fileStat{Inode: 7, Size: 2, Modified: changed.UnixNano(), Changed: changed.UnixNano()}
+		if completed := r.newSession(e).completed; completed.Equal(changed) != want {
+			t.Errorf("seen at %v: completed at %v", changed, completed)
 		}
 	}
 }

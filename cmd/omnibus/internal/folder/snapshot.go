@@ -33,6 +33,11 @@ func fileStatOf(info os.FileInfo) fileStat {
 
 func (s fileStat) time() time.Time { return time.Unix(0, s.Modified) }
 
+// isOf reports whether this is a state of a file, and not of an earlier one with its inode number.
+func (s fileStat) isOf(file tail.LocationHints) bool {
+	return s.Inode == file.Inode && (s.Changed <= 0 || !time.Unix(0, s.Changed).Before(file.Born))
+}
+
 // hasCopiedTime reports whether the file has the modification time of an original. tar and scp -p keep only whole seconds.
 func (s fileStat) hasCopiedTime(original time.Time) bool {
 	return s.time().Equal(original) || s.time().Equal(original.Truncate(time.Second))
