@@ -50,8 +50,8 @@ type Config struct {
 	KeyFlags string
 	// Once means that the format cannot be read while a file grows.
 	Once bool
-	// StopAtBadInput ends the reading of a file at bad input. Resend sends such a file from its beginning if it was edited.
-	StopAtBadInput, Resend bool
+	// StopAtBadInput ends the reading of a file at bad input.
+	StopAtBadInput bool
 
 	Topic          string
 	Input          *input.Options

@@ -85,14 +85,8 @@ func (r *fileReader) open() (*input.Reader, error) {
 	if r.PathHeader != "" {
 		options.Headers = append(slices.Clip(options.Headers), omnibus.Header{Key: r.PathHeader, Value: []byte(r.at.Path)})
 	}
-	sources := input.Sources{
-		Stream:          &input.Stream{Name: r.at.Path, Reader: r, Followed: !r.once, Final: !r.Follow, Continues: r.continues},
-		RecordBytesMax:  r.RecordBytesMax,
-		SwapColumnNames: r.swapColumnNames,
-	}
-	if sources.Stream.Followed {
-		sources.Preambles = []input.Preamble{r.at.Preamble}
-	}
+	sources := r.sourcesOf(r, r.at, r.once)
+	sources.Stream.Continues, sources.SwapColumnNames = r.continues, r.swapColumnNames
 	if r.observed.Rotated != 0 {
 		sources.FindOtherHeader = func() string { return tail.FindOtherHeader(r.config, r.file.Position().SavedFile) }
 	}
@@ -101,6 +95,18 @@ func (r *fileReader) open() (*input.Reader, error) {
 		records.SkipTo(cmp.Or(r.at.Unended.Line, r.at.Lines+1))
 	}
 	return records, err
+}
+
+// sourcesOf returns the input for the text of a file.
+func (r *runner) sourcesOf(text io.Reader, at progress, once bool) input.Sources {
+	sources := input.Sources{
+		Stream:         &input.Stream{Name: at.Path, Reader: text, Followed: !once, Final: !r.Follow},
+		RecordBytesMax: r.RecordBytesMax,
+	}
+	if !once {
+		sources.Preambles = []input.Preamble{at.Preamble}
+	}
+	return sources
 }
 
 // handleReadResult handles a result of the input.Reader. It returns nil to continue.

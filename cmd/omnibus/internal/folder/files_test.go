@@ -201,7 +201,7 @@ func TestFiles_ATruncatedArchiveMayBeCompletedInPlace(t *testing.T) {
 	s, text := newSite(t), numbered("a")+numbered("b")
 	packed := gzipped(text)
 	s.add("a.gz", packed[:len(packed)/2])
-	if result := s.run(""); result.Code != cli.ExitBadInput || !strings.Contains(result.Err, "completed in place") {
+	if result := s.run(""); result.Code != cli.ExitBadInput || !strings.Contains(result.Err, "its earlier lines are sent") {
 		t.Fatalf("%+v", result)
 	}
 	s.add("a.gz", packed[len(packed)/2:])
@@ -369,12 +369,10 @@ func TestFailures_AnEditedOrDeletedFileWithUnsentLinesIsReported(t *testing.T) {
 	s.must(os.WriteFile(s.path("a"), []byte("k:a1\nk:a2\n"), 0o600))
 	s.remove("b")
 	result := s.run("", "-K", ":")
-	if result.Code != cli.ExitBadInput || !strings.Contains(result.Err, "--on-doubt again") || !strings.Contains(result.Err, "after line 1 are not sent") {
+	if result.Code != cli.ExitBadInput || !strings.Contains(result.Err, corrected) || !strings.Contains(result.Err, "after line 1 are not sent") {
 		t.Fatalf("%+v", result)
 	}
-	s.has("a1", "b1", "c1")
-	s.warns("unless it was corrected, its lines after line 1 are missing", "", "-K", ":", "--on-doubt", "again")
-	s.has("a1 a1 a2", "b1", "c1")
+	s.has("a1 a2", "b1", "c1")
 }
 
 func TestState_RestoredPartsLoseNothing(t *testing.T) {

@@ -94,7 +94,8 @@ func (a *fileMatcher) buildIndex() {
 		}
 		f := a.matched[e.Path]
 		if e.isAtPath() && !e.dormant {
-			if a.updateFromSnapshot(e); e.single && (f == nil || !a.isEntryFile(e, f)) && a.requestPause(e) {
+			a.updateFromSnapshot(e)
+			if left := e.single && (f == nil || !a.isEntryFile(e, f)); (left || a.wasRemovedAtBadInput(e)) && a.requestPause(e) {
 				a.detachFromPath(e)
 			}
 		}

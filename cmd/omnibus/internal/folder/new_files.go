@@ -60,7 +60,7 @@ func (a *fileMatcher) newFileRank(f *file) int {
 
 // trackNewFile handles a matching file whose path has no entry.
 func (a *fileMatcher) trackNewFile(f *file) {
-	if a.isKnownCopy(f) {
+	if a.isKnownCopy(f) || a.matchCorrection(f) {
 		return
 	}
 	if !a.fromEnd && (a.followRenamedLink(f) || a.matchMovedFile(f, true) || a.matchRotatedFile(f) || a.matchFinishedFile(f) || a.matchMovedFile(f, false)) {

@@ -46,14 +46,14 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 			message += missingEnd(e)
 		} else if e.willBeFinished() {
 			message = f.path + " was replaced before it was read to its end, and both files are sent: if it was edited, lines are sent twice"
-		} else if !e.Stopped || !a.Resend {
+		} else {
 			message = fmt.Sprintf("%s no longer has the text that was read, and is sent from the beginning: if it was edited, lines are sent twice; "+
 				"any lines that it had after line %d before may be missing; if it was rotated to another folder, add --olddir for later rotations, "+
 				"and send from there only what the topic lacks", f.path, e.Lines)
 		}
 	}
 	for _, e := range a.family[f.path] {
-		if message == "" && e.Path == f.path && e.Closed && e.Stopped && e.Lines > 0 && !a.Resend {
+		if message == "" && e.Path == f.path && e.Closed && e.Stopped && e.Lines > 0 {
 			e.Stopped = false
 			message = fmt.Sprintf("an earlier %s had stopped at bad input: if this is its correction, up to %d lines are sent twice", f.path, e.Lines)
 		}
@@ -241,21 +241,19 @@ func (s *readSession) reportGone() {
 		s.inventory.RecordGone(s.at.Part)
 	}
 	switch e := s.entry; {
-	case s.stopped && s.Resend:
-		s.Notify(fmt.Sprintf("%s had stopped at bad input, and was changed or removed: unless it was corrected, its lines after line %d are missing", s.at.Path, s.at.Lines))
 	case s.stopped && s.at.Lines == 0 && absent == nil:
 		s.Notify(s.at.Path + " was replaced after it had stopped at its first record: unless the new file is its correction, its lines are missing")
 		s.unchecked++
 	case moved.Certain:
-		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: its lines after line %d are not sent", s.at.Path, moved.Name, s.at.Lines))
+		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: %s are not sent", s.at.Path, moved.Name, linesAfter(s.at.Lines)))
 		s.losses = append(s.losses, tail.DataLoss{File: moved.Name, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
 	case updated:
 		s.Notify(s.at.Path + " was replaced before it was read to its end, by a file with the same beginning: lines that only the old file had are missing")
 		s.unchecked++
 	case s.at.Pending || absent != nil && e.hadUnreadText():
-		message := fmt.Sprintf("%s was deleted or overwritten before it was read to its end: its lines after line %d are not sent", s.at.Path, s.at.Lines)
+		message := fmt.Sprintf("%s was deleted, moved away or overwritten before it was read to its end: %s are not sent", s.at.Path, linesAfter(s.at.Lines))
 		if s.stopped && s.at.Lines > 0 {
-			message += "; if it was corrected and renamed, they are sent under the new name, and the earlier ones twice"
+			message += "; if another file is its correction, they are sent from there, and the earlier ones twice"
 		}
 		s.Notify(message)
 		s.losses = append(s.losses, tail.DataLoss{File: s.at.Path, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
@@ -263,7 +261,7 @@ func (s *readSession) reportGone() {
 		s.Notify(tail.TouchedMessage(moved.Name))
 		s.unchecked++
 	case moved.Name != "":
-		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, its lines after line %d are not sent", s.at.Path, moved.Name, s.at.Lines))
+		s.Notify(fmt.Sprintf("%s may have grown and become %s, which does not match: if so, %s are not sent", s.at.Path, moved.Name, linesAfter(s.at.Lines)))
 		s.unchecked++
 	case e.replaced || e.Seen != pathState{} && e.Seen.Inode != s.at.Part.Inode: // it was finished under another name
 		s.reportLaterRotations()
@@ -274,6 +272,13 @@ func (s *readSession) reportGone() {
 		s.reportLaterRotations()
 		s.unchecked++
 	}
+}
+
+func linesAfter(line uint64) string {
+	if line == 0 {
+		return "its lines"
+	}
+	return fmt.Sprint("its lines after line ", line)
 }
 
 // reportLaterRotations warns if a log was rotated after its file that is gone, because further files may have expired with that. It

@@ -20,6 +20,12 @@ func (s *readSession) end(ctx context.Context, err error) {
 	if cause, ok := errors.AsType[fatalError](err); ok {
 		s.fail(cause.error)
 	}
+	cause, bad := errors.AsType[*input.BadInputError](err)
+	_, unreadable := errors.AsType[*text.ReadError](err)
+	damaged, stored := unreadable && !errors.As(err, new(*fs.PathError)), uint32(0)
+	if (bad || damaged) && ctx.Err() == nil {
+		stored = s.checksumBeforeBadInput(ctx)
+	}
 	s.matching <- struct{}{}
 	defer func() { <-s.matching }()
 	s.mu.Lock()
@@ -53,13 +59,9 @@ func (s *readSession) end(ctx context.Context, err error) {
 		if s.once {
 			s.reportLostEnd(e)
 		}
-		e.Seen, e.caughtUp, e.Stopped = s.seen(), s.observedAt, false
+		e.Seen, e.caughtUp, e.Stopped, e.StoredCRC = s.seen(), s.observedAt, false, 0
 		s.stale = s.stale || failed
 		s.reportTouched()
-	case err == errGone && s.stopped && !s.Resend && e.Lines > 0 && e.now.fileStat != fileStat{} && e.now.Rotated == 0:
-		s.failFile(fmt.Errorf("%s was changed after it had stopped at bad input, and its earlier text was sent up to line %d: "+
-			"--on-doubt again sends it from its beginning, as a new log needs; only if it still begins with those lines, "+
-			"you can instead remove it, and send its other lines as a new file: the next run then reports the removal once, with exit code 4", e.Path, e.Lines), true)
 	case err == errGone || err == errFinished:
 		if e.Part.Bytes == 0 {
 			e.Part.Fingerprint = s.at.Part.Fingerprint
@@ -71,14 +73,13 @@ func (s *readSession) end(ctx context.Context, err error) {
 	case err == errReassign || errors.Is(err, tail.ErrRotating):
 		s.stale, e.wake, e.ran = true, true, false // newer files must still wait for it
 	default:
-		cause, bad := errors.AsType[*input.BadInputError](err)
-		_, unreadable := errors.AsType[*text.ReadError](err)
-		if e.Stopped = bad; bad {
+		if e.Stopped, e.StoredCRC = bad, stored; bad {
+			s.closeIdleFile(e)
 			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq %s%s", err, effectOfSkipping(cause), e.resendCaveat())
-		} else if unreadable && e.Compressed && e.Lines > 0 {
-			err = fmt.Errorf("%w; its first %d lines are sent, and are sent again unless it is completed in place, as by rsync --inplace", err, e.Lines)
+		} else if damaged {
+			err = fmt.Errorf("%w%s", err, e.resendCaveat())
 		}
-		s.failFile(err, bad || errors.Is(err, errNoteTooLong) || unreadable && !errors.As(err, new(*fs.PathError)))
+		s.failFile(err, bad || damaged || errors.Is(err, errNoteTooLong))
 	}
 }
 
@@ -101,8 +102,11 @@ func effectOfSkipping(bad *input.BadInputError) string {
 
 // resendCaveat qualifies the advice of a parser, which does not know that the earlier lines are stored.
 func (e *fileEntry) resendCaveat() string {
-	if e.Lines == 0 {
+	switch {
+	case e.Lines == 0:
 		return ""
+	case e.StoredCRC == 0:
+		return "; its earlier lines are sent, and a corrected file or another syntax can only be sent from the beginning"
 	}
-	return "; its earlier lines are sent, and a corrected file or another syntax can only be sent from the beginning"
+	return "; its earlier lines are sent, so keep them and the syntax flags as they are if you correct it"
 }

@@ -76,8 +76,9 @@ type savedFileState struct {
 	Compressed bool `json:"compressed,omitempty"`
 	// Followed reports whether a run with --follow has had the file, so that it is expected to grow.
 	Followed bool `json:"followed,omitempty"`
-	// Stopped reports whether reading stopped at bad input.
-	Stopped bool `json:"stopped,omitempty"`
+	// Stopped reports whether reading stopped at bad input. StoredCRC is the checksum of the lines before that, or before damaged text.
+	Stopped   bool   `json:"stopped,omitempty"`
+	StoredCRC uint32 `json:"stored_sum,omitempty"`
 	// Gone is when the file was found to be no longer at Path. Closed is set once its remaining text was sent or reported.
 	Gone   time.Time `json:"gone,omitzero"`
 	Closed bool      `json:"closed,omitempty"`

@@ -85,7 +85,7 @@ func (w *options) folderConfig() folder.Config {
 	c := folder.Config{
 		Patterns: w.Files, Dir: w.Resume, Started: w.Folder.started, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd, Olddir: w.Olddir,
 		FromEnd: w.Folder.fromEnd, PathKey: w.Folder.pathKey, PathHeader: w.Folder.pathHeader, Topic: w.Topic, Input: &w.Input,
-		Once: w.Input.Format == "raw" || w.Input.CheckFollow() != nil, StopAtBadInput: w.Flags.OnBadInput == onBadFail, Resend: w.resendsInDoubt(),
+		Once: w.Input.Format == "raw" || w.Input.CheckFollow() != nil, StopAtBadInput: w.Flags.OnBadInput == onBadFail,
 		Exclude: append(bookmark.Patterns(), w.Folder.exclude...), // other commands may have left some
 		Fixed:   map[string]string{folder.TopicSetting: w.Topic, "--no-decompress": strconv.FormatBool(w.Input.NoDecompress)},
 		Syntax: map[string]string{
