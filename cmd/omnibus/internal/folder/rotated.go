@@ -1,8 +1,6 @@
 package folder
 
 import (
-	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +11,6 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
-	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A matching file with the name of a rotated one may also be a separate file: worker-2.log beside worker.log. So it waits until the
@@ -200,146 +197,4 @@ func (a *fileMatcher) isBeingCompressed(f *file) bool {
 		}
 	}
 	return false
-}
-
-// matchByContent reports whether a file has the text of a file of the logs. If it has more, it gets an entry for the rest.
-func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, err error) {
-	var continued progress // the longest one, because another may have only a header
-	head := a.readFirstBytes(f)
-	for _, e := range logs {
-		relation, _ := f.relationTo(e.Path)
-		texts := slices.Clone(e.Earlier)
-		if relation != tail.Infixed || e.Part.Inode != e.now.Inode || !e.isAtPath() {
-			texts = append(texts, e.progress)
-		}
-		isItself := func(text progress) bool {
-			return text.Part.Inode == f.Inode && text.Part.Born.Equal(sysfile.CreationTime(f.path))
-		}
-		for _, text := range slices.Backward(texts) {
-			verdict, err := a.compareContent(f, head, text.Part.Fingerprint)
-			itself := isItself(text)
-			truncated := text.Part.End > 0 && text.Part.Inode == e.now.Inode && text.Part.Born.Equal(sysfile.CreationTime(e.Path))
-			switch {
-			case err != nil:
-				return false, err
-			case text.Part.Bytes == 0:
-			case verdict == textEqual && f.hasChanged():
-				return false, errChanged
-			case !itself && relation != tail.Temporary && !tail.IsCopyName(f.path, e.Path, truncated) && !f.hasCopiedTime(text.Modified):
-			case verdict == textEqual && (!text.Pending || e.isAtPath()):
-				a.recordCopy(f)
-				older := relation == tail.CompressedForm && f.time().Before(text.Modified) // gzip -k cannot have made it
-				if relation == tail.Infixed && !itself && !tail.IsCompressed(f.path) {
-					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is treated as its rotated file: it is not sent", f.path, e.Path))
-				} else if !itself && (a.matched[e.Path] == nil || older) && tail.HasCompressedName(f.path) && !f.hasCopiedTime(text.Modified) {
-					a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it has another modification time: "+
-						"if these are new records, put them in a file with another name", f.path, e.Path))
-				} else if text.Part.End == 0 && !slices.ContainsFunc(texts, func(own progress) bool { return own.Part.Bytes == text.Part.Bytes && isItself(own) }) {
-					a.reportAssumedCopy(f, text.Part.Bytes, e)
-				}
-				return true, nil
-			case verdict == textLonger && text.Part.End > continued.Part.End && (itself || text.Part.Identifies(head)):
-				continued = text
-				continued.Path = e.Path
-			}
-		}
-	}
-	if continued.Part.End > 0 {
-		a.notifyOnce(tail.SentLateMessage(f.path, continued.Part.End)) // the follower does not check a file that has an entry
-		a.trackLateLines(f, continued)
-		return true, nil
-	}
-	return a.matchCopyOfLog(f, head, logs)
-}
-
-// trackLateLines adds an entry for the lines that a rotated file got after it was finished.
-func (a *fileMatcher) trackLateLines(f *file, text progress) {
-	location, found := f.locate()
-	if !found {
-		a.stale = true
-		return
-	}
-	if a.PathKey {
-		text.PreviousKey = tail.EscapePath(text.Path)
-	}
-	text.Path, text.Part.End, text.Part.LocationHints = f.path, 0, location
-	if e := a.addEntry(text); e != nil {
-		e.Compressed = tail.IsCompressed(f.path)
-		a.indexEntry(e)
-	}
-}
-
-// matchCopyOfLog reports whether a file is the copy of the beginning of a log, which continued after it.
-func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (found bool, err error) {
-	var sum tail.Fingerprint
-	for _, e := range logs {
-		if relation, _ := f.relationTo(e.Path); relation == tail.Infixed || relation == tail.Suffixed && !tail.IsCopyName(f.path, e.Path, false) {
-			continue
-		}
-		if sum.Bytes == 0 {
-			if opened := a.withContent(f, func(text tail.File) { _, err = io.Copy(&sum, text) }); opened != nil || err != nil || sum.Bytes == 0 {
-				return false, cmp.Or(opened, err)
-			}
-		}
-		for _, original := range append([]*file{a.matched[e.Path]}, a.rotated[e.Path]...) {
-			if !found && original != nil && original != f && original.Inode == e.Part.Inode {
-				if err := a.withContent(original, func(text tail.File) { found = sum.IsPrefixOf(text) }); err != nil {
-					return false, errChanged
-				}
-			}
-		}
-		assumed := !found && slices.ContainsFunc(e.texts(), func(text progress) bool { // the original is gone
-			return sum.IsDistinctive() && sum.Bytes < text.Part.Bytes && text.Part.LikelyPrefixOf(bytes.NewReader(head)) &&
-				!f.time().After(text.Modified)
-		})
-		if assumed {
-			a.notifyOnce(fmt.Sprintf("%s begins like a longer file of %s that is gone, so it counts as its copy: if it has other lines, they are missing", f.path, e.Path))
-		} else if found {
-			a.reportAssumedCopy(f, sum.Bytes, e)
-		}
-		if found || assumed {
-			a.recordCopy(f)
-			e.Earlier = append(e.Earlier, progress{Part: tail.SavedFile{Fingerprint: sum}, Modified: f.time()})
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
-// contentMatch is how a file's text compares with a text that was read.
-type contentMatch int
-
-const (
-	textDiffers contentMatch = iota
-	textEqual
-	textLonger // it begins with that text
-)
-
-func (a *fileMatcher) readFirstBytes(f *file) []byte {
-	head, n := make([]byte, headBytes), 0
-	a.withContent(f, func(text tail.File) { n, _ = io.ReadFull(text, head) }) // compare returns the error
-	return head[:n]
-}
-
-// compareContent compares a file, whose first bytes are head, with a text.
-func (a *fileMatcher) compareContent(f *file, head []byte, known tail.Fingerprint) (v contentMatch, err error) {
-	if len(bytes.Trim(head, "\x00")) > 0 && !known.LikelyPrefixOf(bytes.NewReader(head)) { // a head of NULs decides nothing
-		return textDiffers, nil
-	}
-	opened := a.withContent(f, func(text tail.File) {
-		var sum tail.Fingerprint
-		if _, err = io.CopyN(&sum, text, known.Bytes); err != nil || sum.CRC != known.CRC {
-			return
-		}
-		var rest []byte
-		if rest, err = io.ReadAll(io.LimitReader(text, headBytes)); len(bytes.Trim(rest, "\x00")) > 0 {
-			v = textLonger
-		} else {
-			v = textEqual
-		}
-	})
-	if err == io.EOF {
-		err = nil
-	}
-	return v, cmp.Or(opened, err)
 }

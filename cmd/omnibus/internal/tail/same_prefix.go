@@ -28,7 +28,7 @@ func (h *LocationHints) hasInodeOf(at foundFile) bool {
 func (f *Follower) mayBeSavedFile(at, log foundFile, saved *SavedFile) bool {
 	rest, named := strings.CutPrefix(filepath.Base(at.name), filepath.Base(f.resolved))
 	switch {
-	case saved.Inode == 0, saved.hasInodeOf(at), named && strings.IndexAny(rest, ".~") == 0 && !f.isSetAside(at.name):
+	case saved.Inode == 0, saved.hasInodeOf(at), named && strings.IndexAny(rest, ".~") == 0 && !f.hasStatusSuffix(at.name):
 		return true
 	case saved.hasInodeOf(log): // it was truncated, and its copy was created after it was read
 		created := creationTime(at.name)

@@ -30,16 +30,16 @@ func HasLogName(path string) bool { return strings.Contains(filepath.Base(path),
 // mayBeInSpool reports whether the files at the path may be separate deliveries, and not those of one log.
 func (f *Follower) mayBeInSpool() bool { return f.Neighbors != nil && !HasLogName(f.Path) }
 
-// isSetAside reports whether a name like orders.csv.done or orders.csv.part says that a file is finished or not yet ready, and is not
+// hasStatusSuffix reports whether a name like orders.csv.done or orders.csv.part says that a file is finished or not yet ready, and is not
 // that of a rotation.
-func (f *Follower) isSetAside(name string) bool {
+func (f *Follower) hasStatusSuffix(name string) bool {
 	return f.Neighbors != nil && (f.mayBeInSpool() || f.Neighbors.Excludes(name)) && !hasCompressedSuffix(name) &&
 		!f.belongsToLog(foundFile{name: name}) && !f.Neighbors.Selects(name)
 }
 
-// reportGrowthAside warns if the saved file has such a name, and has got lines since it was read.
-func (f *Follower) reportGrowthAside(at foundFile, saved *SavedFile) {
-	if at.target == "" && saved.Bytes > 0 && at.info.Size() > saved.Bytes && saved.precedesLastWrite(at) && f.isSetAside(at.name) {
+// reportGrowthAfterRename warns if the saved file has such a name, and has got lines since it was read.
+func (f *Follower) reportGrowthAfterRename(at foundFile, saved *SavedFile) {
+	if at.target == "" && saved.Bytes > 0 && at.info.Size() > saved.Bytes && saved.precedesLastWrite(at) && f.hasStatusSuffix(at.name) {
 		f.Notify(fmt.Sprintf("%s does not match, but was %s and has grown, so its new lines are sent: "+
 			"move a finished file to another folder before you append to it", at.name, f.Path))
 	}

@@ -59,7 +59,7 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 		default:
 			f.reportOrderByTimes(at, saved)
 			f.reportFormerTargets(at, saved)
-			f.reportGrowthAside(at, saved)
+			f.reportGrowthAfterRename(at, saved)
 			f.reportCopyOfSavedFile(at, saved)
 			f.finished.removeWaiting(func(file FinishedFile) bool { // a crash came before the backlog was saved again
 				return file.Bytes > 0 && file.Size <= saved.Bytes && at.hasPrefix(&file.Fingerprint)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSetAside_WarnsIfAFinishedFileGrows(t *testing.T) {
+func TestStatusSuffix_WarnsIfAFinishedFileGrows(t *testing.T) {
 	s := newSite(t)
 	s.add("a.txt", "1\n")
 	s.send("*.txt")
@@ -16,7 +16,7 @@ func TestSetAside_WarnsIfAFinishedFileGrows(t *testing.T) {
 	s.has("1 2")
 }
 
-func TestSetAside_TheNextFileIsSentWhole(t *testing.T) {
+func TestStatusSuffix_TheNextFileIsSentWhole(t *testing.T) {
 	s := newSite(t)
 	s.add("a.txt", "1\n")
 	s.send("*.txt")
@@ -29,7 +29,7 @@ func TestSetAside_TheNextFileIsSentWhole(t *testing.T) {
 	s.has("1 1 2")
 }
 
-func TestSetAside_AnUploadIsNotTheDeletedFile(t *testing.T) {
+func TestStatusSuffix_AnUploadIsNotTheDeletedFile(t *testing.T) {
 	s := newSite(t)
 	s.add("a.txt", "id\n")
 	s.send("*.txt")
