@@ -55,15 +55,38 @@ func (a *fileMatcher) matchCorrection(f *file) bool {
 		}
 		if sum == e.StoredCRC {
 			a.Notify(fmt.Sprintf("%s had stopped at bad input, and still has the text that was sent, so it counts as corrected, and continues "+
-				"after line %d: if it is a new file, its earlier lines and the rest of the old one are missing", f.path, e.Lines))
-			e.progress, e.Stopped, e.StoredCRC = at, false, 0
-			e.Seen, e.Grown, e.now, e.last = pathState{}, unreadEnd{}, pathState{}, fileStat{}
+				"after line %d: any later lines that only the old version has are missing, so have its logger reopen it; "+
+				"if it is a new file, its first lines are missing too", f.path, e.Lines))
+			a.watchReplacedFile(e, f)
+			e.continueIn(at.Part)
 			a.attachToPath(e, f.path)
 			a.indexEntry(e)
 			return true
 		}
 	}
 	return false
+}
+
+// continueIn gives the entry the correction of its file, and forgets where the original ended.
+func (e *fileEntry) continueIn(correction tail.SavedFile) {
+	e.Part, e.Stopped, e.StoredCRC = correction, false, 0
+	e.Seen, e.Grown, e.now, e.last = pathState{}, unreadEnd{}, pathState{}, fileStat{}
+	e.Late = slices.DeleteFunc(slices.Clone(e.Late), func(file tail.FinishedFile) bool { return file.Length > 0 })
+}
+
+// watchReplacedFile makes sure that lines are reported which a logger writes to the original of a correction.
+func (a *fileMatcher) watchReplacedFile(e *fileEntry, correction *file) {
+	if e.held == nil || e.heldStamp.Inode == correction.Inode {
+		return
+	}
+	now, _ := statOpenFile(e.held)
+	if now.Modified > correction.Modified {
+		now.Size = min(now.Size, max(e.Grown.Size, e.Part.Length, e.Part.Bytes))
+	}
+	if file := duplicate(e.held); file != nil {
+		a.addWatch(tail.WatchLateWrites(file, now.Size))
+	}
+	a.closeIdleFile(e)
 }
 
 // wasRemovedAtBadInput reports whether a file that cannot be finished was renamed to a name that neither matches nor is that of a rotated

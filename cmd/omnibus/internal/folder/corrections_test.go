@@ -93,7 +93,7 @@ func TestCorrections_TheNextLogIsNone(t *testing.T) {
 	s.fails("waits", "*.log", "-K", ":")
 	s.rename("app.log", "app.log.1")
 	s.add("app.log", "k:banner\nk:2\n")
-	s.fails("waits", "*.log", "-K", ":")
+	s.fails("concerns a rotated", "*.log", "-K", ":")
 	s.run("*.log", "-K", ":", "--on-bad-input", "skip")
 	s.has("banner 1 banner 2")
 }
@@ -135,4 +135,36 @@ func TestCorrections_AnIncompleteArchiveMayBeUploadedAgain(t *testing.T) {
 	s.editAsSed("a.gz", whole)
 	s.warns(corrected, "")
 	s.has(text)
+}
+
+func TestCorrections_AShorterFileIsNoLoss(t *testing.T) {
+	s, rest := newSite(t), strings.Repeat("k:later\n", 100_000)
+	start := strings.ReplaceAll(numbered("a"), "a-", "k:")
+	s.add("a.log", start+"bad\n"+rest)
+	s.fails("waits", "", "-K", ":")
+	s.rewrite("a.log", start+rest)
+	s.warns(corrected, "", "-K", ":")
+}
+
+func TestCorrections_AnUnreadArchiveThatIsGoneIsReported(t *testing.T) {
+	for how, remove := range map[string]func(*site){
+		"deleted":     func(s *site) { s.remove("a.gz"); s.fails("its lines are not sent", "") },
+		"replaced":    func(s *site) { s.editAsSed("a.gz", gzipped("2\n")); s.warns("missing", "") },
+		"overwritten": func(s *site) { s.rewrite("a.gz", gzipped("2\n")); s.warns("missing", "") },
+	} {
+		t.Run(how, func(t *testing.T) {
+			s := newSite(t)
+			s.add("a.gz", "no archive")
+			s.fails("a.gz", "")
+			remove(s)
+			s.send("")
+		})
+	}
+}
+
+func TestCorrections_ADamagedArchiveMayHaveGivenWrongRecords(t *testing.T) {
+	s, packed := newSite(t), []byte(gzipped(numbered("a")))
+	packed[len(packed)-8]++ // the checksum
+	s.add("a.gz", string(packed))
+	s.fails("may be garbled", "")
 }

@@ -205,13 +205,13 @@ func (e *fileEntry) isAbandoned() bool {
 	return e.ran && e.failure == "" && e.now == pathState{} && e.Seen == e.now && time.Since(e.Modified) > forgetAfter
 }
 
-// keepFileOpen opens the entry's file, if that is at its path and can be finished.
+// keepFileOpen opens the entry's file, if that is at its path.
 func (r *runner) keepFileOpen(e *fileEntry) {
 	if e.held != nil && e.heldStamp.Inode != e.Part.Inode {
 		r.watchHeldFile(e)
 		r.closeIdleFile(e)
 	}
-	if e.held != nil || e.Stopped || e.now.Inode != e.Part.Inode || e.now.fileStat == (fileStat{}) || r.descriptors <= 0 || !r.runsForever() {
+	if e.held != nil || e.now.Inode != e.Part.Inode || e.now.fileStat == (fileStat{}) || r.descriptors <= 0 || !r.runsForever() {
 		return
 	}
 	file, err := sysfile.Open(e.Path)
@@ -275,5 +275,5 @@ func (e *fileEntry) recordPathState(now pathState) {
 // willBeFinished reports whether the entry's file has unread lines, and is still open although another one has its path.
 func (e *fileEntry) willBeFinished() bool {
 	now, err := sysfile.Stat(e.Path)
-	return e.Pending && e.held != nil && err == nil && tail.Inode(now) != e.heldStamp.Inode
+	return e.Pending && !e.Stopped && e.held != nil && err == nil && tail.Inode(now) != e.heldStamp.Inode
 }

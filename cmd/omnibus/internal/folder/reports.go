@@ -250,7 +250,7 @@ func (s *readSession) reportGone() {
 	case updated:
 		s.Notify(s.at.Path + " was replaced before it was read to its end, by a file with the same beginning: lines that only the old file had are missing")
 		s.unchecked++
-	case s.at.Pending || absent != nil && e.hadUnreadText():
+	case s.at.Pending || s.stopped || absent != nil && e.hadUnreadText():
 		message := fmt.Sprintf("%s was deleted, moved away or overwritten before it was read to its end: %s are not sent", s.at.Path, linesAfter(s.at.Lines))
 		if s.stopped && s.at.Lines > 0 {
 			message += "; if another file is its correction, they are sent from there, and the earlier ones twice"

@@ -211,8 +211,10 @@ func (s *readSession) follow(ctx context.Context) (err error) {
 	s.config.Linger = func() bool { return s.waitForMoreLines(ctx) }
 	s.config.Interrupted = func() error { return context.Cause(ctx) }
 	if !s.single {
-		s.config.Reopen = func() *os.File { return duplicate(s.held) }
 		s.config.ShortCopy = s.recordCopy
+	}
+	if !s.single && !s.stopped { // it would stop again, and hide its correction
+		s.config.Reopen = func() *os.File { return duplicate(s.held) }
 	}
 	s.follower, err = tail.Follow(s.config, []tail.SavedFile{s.savedFile()})
 	if gone, ok := errors.AsType[*tail.FileGoneError](err); ok {

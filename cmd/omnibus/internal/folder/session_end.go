@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"time"
 
@@ -73,12 +74,15 @@ func (s *readSession) end(ctx context.Context, err error) {
 	case err == errReassign || errors.Is(err, tail.ErrRotating):
 		s.stale, e.wake, e.ran = true, true, false // newer files must still wait for it
 	default:
-		if e.Stopped, e.StoredCRC = bad, stored; bad {
-			s.closeIdleFile(e)
-			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq %s%s", err, effectOfSkipping(cause), e.resendCaveat())
+		s.urgent = s.urgent || stored != e.StoredCRC
+		if e.Stopped, e.StoredCRC = bad || damaged, stored; bad {
+			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq %s%s", err, effectOfSkipping(cause), e.correctionAdvice())
+		} else if damaged && e.Compressed && e.Lines > 0 && !errors.Is(err, io.ErrUnexpectedEOF) {
+			err = fmt.Errorf("%w; its first %d lines are sent, and may be garbled if the archive is damaged", err, e.Lines)
 		} else if damaged {
-			err = fmt.Errorf("%w%s", err, e.resendCaveat())
+			err = fmt.Errorf("%w%s", err, e.correctionAdvice())
 		}
+		s.recordGrowth(e)
 		s.failFile(err, bad || damaged || errors.Is(err, errNoteTooLong))
 	}
 }
@@ -100,9 +104,11 @@ func effectOfSkipping(bad *input.BadInputError) string {
 	return "continues"
 }
 
-// resendCaveat qualifies the advice of a parser, which does not know that the earlier lines are stored.
-func (e *fileEntry) resendCaveat() string {
+// correctionAdvice qualifies the advice of a parser, which knows neither that the earlier lines are stored nor of rotations.
+func (e *fileEntry) correctionAdvice() string {
 	switch {
+	case e.Part.Bytes > 0 && e.Part.Inode != e.now.Inode:
+		return "; this concerns a rotated or replaced file, not the present one, which waits too"
 	case e.Lines == 0:
 		return ""
 	case e.StoredCRC == 0:

@@ -76,7 +76,7 @@ type savedFileState struct {
 	Compressed bool `json:"compressed,omitempty"`
 	// Followed reports whether a run with --follow has had the file, so that it is expected to grow.
 	Followed bool `json:"followed,omitempty"`
-	// Stopped reports whether reading stopped at bad input. StoredCRC is the checksum of the lines before that, or before damaged text.
+	// Stopped reports whether reading stopped at bad input or damaged text. StoredCRC is the checksum of the lines before that, or 0.
 	Stopped   bool   `json:"stopped,omitempty"`
 	StoredCRC uint32 `json:"stored_sum,omitempty"`
 	// Gone is when the file was found to be no longer at Path. Closed is set once its remaining text was sent or reported.

@@ -26,7 +26,7 @@ func (e *fileEntry) showsUnreadText(s fileStat) bool {
 		return false
 	}
 	if e.Compressed {
-		return e.Pending
+		return e.Pending || e.Stopped
 	}
 	return s.Size > max(e.Part.Bytes, e.Seen.Size)
 }
@@ -75,6 +75,9 @@ func (r *runner) reportLostEnd(e *fileEntry) {
 		return
 	}
 	e.Grown, e.last, r.changes = unreadEnd{}, fileStatOf(now), r.changes+1
+	if e.StoredCRC != 0 && !e.Part.BeginsFile(e.Path) { // it is reported as corrected, or as lost
+		return
+	}
 	if e.Compressed || now.Size() >= end.Length || !e.Part.IsDistinctive() { // a short text may also begin the next log
 		r.Notify(fmt.Sprintf("%s had %d bytes, and was overwritten or truncated before they were read: lines may be missing", e.Path, end.Length))
 		return
