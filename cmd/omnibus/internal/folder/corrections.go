@@ -3,10 +3,12 @@ package folder
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -33,6 +35,27 @@ func (s *readSession) checksumBeforeBadInput(ctx context.Context) uint32 {
 	text := tail.OpenStatic(file, !s.Input.NoDecompress)
 	defer text.Close()
 	return s.checksumStoredLines(ctx, text, s.at, s.once)
+}
+
+// withCorrectionAdvice qualifies the advice of a parser, which knows nothing of stored lines, rotations and archives.
+func (e *fileEntry) withCorrectionAdvice(err error) error {
+	cause, bad := errors.AsType[*input.BadInputError](err)
+	if bad && cause.EndsFile {
+		err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq would send none of it", err)
+	} else if bad {
+		err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq continues", err)
+	}
+	switch {
+	case bad && e.Part.Bytes > 0 && e.Part.Inode != e.now.Inode:
+		return fmt.Errorf("%w; this line is in a rotated or replaced file, so do not correct it; the present file waits too", err)
+	case e.Lines == 0:
+		return err
+	case e.Compressed && !errors.Is(err, io.ErrUnexpectedEOF):
+		return fmt.Errorf("%w; its first %d lines are sent, and may be garbled if the archive is damaged", err, e.Lines)
+	case e.StoredCRC == 0:
+		return fmt.Errorf("%w; its earlier lines are sent, and a corrected file or another syntax can only be sent from the beginning", err)
+	}
+	return fmt.Errorf("%w; its earlier lines are sent, so keep them and the syntax flags as they are if you correct it", err)
 }
 
 // matchCorrection reports whether a new file has the path and the stored lines of one that had stopped. Its entry continues there.

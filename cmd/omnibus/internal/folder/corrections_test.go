@@ -67,7 +67,7 @@ func TestCorrections_ContinueAfterTheLinesThatWereSent(t *testing.T) {
 			t.Run(in.name+" "+how, func(t *testing.T) {
 				s, flags := newSite(t), append(strings.Fields(in.flags), "--exclude", "*~")
 				s.add(in.name, in.encode(strings.Replace(in.text, "?", in.bad, 1)))
-				s.fails("if you correct it", "", flags...)
+				s.fails("lines are sent", "", flags...)
 				edit(s, in.name, in.encode(strings.Replace(in.text, "?", in.good, 1)), flags)
 				s.warns(corrected, "", flags...)
 				s.send("", flags...)
@@ -93,7 +93,7 @@ func TestCorrections_TheNextLogIsNone(t *testing.T) {
 	s.fails("waits", "*.log", "-K", ":")
 	s.rename("app.log", "app.log.1")
 	s.add("app.log", "k:banner\nk:2\n")
-	s.fails("concerns a rotated", "*.log", "-K", ":")
+	s.fails("is in a rotated", "*.log", "-K", ":")
 	s.run("*.log", "-K", ":", "--on-bad-input", "skip")
 	s.has("banner 1 banner 2")
 }

@@ -3,8 +3,6 @@ package folder
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
 	"time"
 
@@ -21,7 +19,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 	if cause, ok := errors.AsType[fatalError](err); ok {
 		s.fail(cause.error)
 	}
-	cause, bad := errors.AsType[*input.BadInputError](err)
+	_, bad := errors.AsType[*input.BadInputError](err)
 	_, unreadable := errors.AsType[*text.ReadError](err)
 	damaged, stored := unreadable && !errors.As(err, new(*fs.PathError)), uint32(0)
 	if (bad || damaged) && ctx.Err() == nil {
@@ -74,13 +72,10 @@ func (s *readSession) end(ctx context.Context, err error) {
 	case err == errReassign || errors.Is(err, tail.ErrRotating):
 		s.stale, e.wake, e.ran = true, true, false // newer files must still wait for it
 	default:
-		s.urgent = s.urgent || stored != e.StoredCRC
-		if e.Stopped, e.StoredCRC = bad || damaged, stored; bad {
-			err = fmt.Errorf("%w; the rest of this file waits: --on-bad-input skip or dlq %s%s", err, effectOfSkipping(cause), e.correctionAdvice())
-		} else if damaged && e.Compressed && e.Lines > 0 && !errors.Is(err, io.ErrUnexpectedEOF) {
-			err = fmt.Errorf("%w; its first %d lines are sent, and may be garbled if the archive is damaged", err, e.Lines)
-		} else if damaged {
-			err = fmt.Errorf("%w%s", err, e.correctionAdvice())
+		if bad || damaged {
+			s.urgent = s.urgent || stored != e.StoredCRC
+			e.Stopped, e.StoredCRC = true, stored
+			err = e.withCorrectionAdvice(err)
 		}
 		s.recordGrowth(e)
 		s.failFile(err, bad || damaged || errors.Is(err, errNoteTooLong))
@@ -95,24 +90,4 @@ func (s *readSession) failFile(err error, byText bool) {
 		e.tried, e.retry = s.observed, time.Now().Add(s.lingerTime())
 	}
 	s.notifyOnce(e.failure)
-}
-
-func effectOfSkipping(bad *input.BadInputError) string {
-	if bad.EndsFile {
-		return "would send none of it"
-	}
-	return "continues"
-}
-
-// correctionAdvice qualifies the advice of a parser, which knows neither that the earlier lines are stored nor of rotations.
-func (e *fileEntry) correctionAdvice() string {
-	switch {
-	case e.Part.Bytes > 0 && e.Part.Inode != e.now.Inode:
-		return "; this concerns a rotated or replaced file, not the present one, which waits too"
-	case e.Lines == 0:
-		return ""
-	case e.StoredCRC == 0:
-		return "; its earlier lines are sent, and a corrected file or another syntax can only be sent from the beginning"
-	}
-	return "; its earlier lines are sent, so keep them and the syntax flags as they are if you correct it"
 }

@@ -199,7 +199,8 @@ func (s *state) checkSettings(c *Config) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(fixed)) {
 		if before, known := s.Settings[name]; known && before != fixed[name] {
-			return fmt.Errorf("%s is %q, but was %q when %s was created: keep the old value, or choose another folder with --resume=DIR to send all files again",
+			return fmt.Errorf("%s is %q, but was %q when %s was created: keep the old value, or choose another folder with --resume=DIR to send all files again; "+
+				"move files that need the new value to a folder of their own, with its own journal",
 				name, fixed[name], before, c.Dir)
 		}
 	}

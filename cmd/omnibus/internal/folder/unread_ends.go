@@ -1,7 +1,9 @@
 package folder
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -14,8 +16,20 @@ import (
 type unreadEnd struct {
 	pathState
 	// Length is the size without preallocated space, and CRC its checksumBefore. They are 0 while a follower watches the file.
+	// CRC is also 0 for a file that may not be read.
 	Length int64  `json:"length,omitempty"`
 	CRC    uint32 `json:"last_crc,omitempty"`
+}
+
+// measure sets Length and CRC.
+func (u *unreadEnd) measure(path string) {
+	if u.Length = tail.TextEnd(path, u.Size); u.Length > 0 {
+		u.CRC = checksumBefore(path, u.Length)
+	} else if file, err := sysfile.Open(path); err == nil {
+		file.Close()
+	} else if errors.Is(err, fs.ErrPermission) {
+		u.Length = u.Size
+	}
 }
 
 // hadUnreadText reports whether the entry's file was seen to grow beyond the text that was read.
@@ -53,8 +67,7 @@ func (r *runner) recordGrowth(e *fileEntry) {
 	case e.hadUnreadText() && (changed || !waited):
 		e.Grown, e.growthIsNew, r.changes = unreadEnd{pathState: pathState{e.last, e.now.Rotated}}, !waited, r.changes+1
 		if changed {
-			e.Grown.Length = tail.TextEnd(e.Path, e.last.Size)
-			e.Grown.CRC = checksumBefore(e.Path, e.Grown.Length)
+			e.Grown.measure(e.Path)
 		}
 	case !waited:
 		e.Grown = unreadEnd{}
@@ -71,7 +84,17 @@ func (r *runner) reportLostEnd(e *fileEntry) {
 		return
 	}
 	now, err := sysfile.Stat(e.Path)
-	if err != nil || tail.Inode(now) != e.Part.Inode || checksumBefore(e.Path, end.Length) == end.CRC || !r.beginsWith(e.Path, e.Part.Fingerprint) {
+	if err != nil || tail.Inode(now) != e.Part.Inode {
+		return
+	}
+	if end.CRC == 0 {
+		if now.Size() != end.Size || !now.ModTime().Equal(end.time()) {
+			r.notifyOnce(e.Path + " has changed while it could not be read: unless it was only appended to, lines are missing")
+			e.Grown, e.last, r.changes = unreadEnd{}, fileStatOf(now), r.changes+1
+		}
+		return
+	}
+	if checksumBefore(e.Path, end.Length) == end.CRC || !r.beginsWith(e.Path, e.Part.Fingerprint) {
 		return
 	}
 	e.Grown, e.last, r.changes = unreadEnd{}, fileStatOf(now), r.changes+1

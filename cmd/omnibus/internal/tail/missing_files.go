@@ -241,7 +241,7 @@ func (f *Follower) detectGapAfterEmptyLog(saved *SavedFile, next foundFile) stri
 	}) {
 		return "" // it was moved to a subfolder
 	}
-	return "the log that was empty when omnibus last saw it has since been deleted or moved away"
+	return "the log that was empty when omnibus last saw it, or unreadable, has since been deleted or moved away"
 }
 
 func (at *foundFile) isSameFile(other foundFile) bool { return os.SameFile(at.info, other.info) }
