@@ -139,3 +139,18 @@ func TestKeys_ArchivesOfALogWithEqualTimesAreOrderedByName(t *testing.T) {
 	s.send("", "-k", "k")
 	s.has("1 2 3")
 }
+
+func TestOrder_RotatedFilesWithoutTheirTimesGetAWarning(t *testing.T) {
+	for names, want := range map[string]bool{"a.json.1 a.json.2 a.json.3": true, "a.json.2 a.json.1": false, "a.json.001 a.json.002": false} {
+		t.Run(names, func(t *testing.T) {
+			s := newSite(t)
+			for name := range strings.FieldsSeq(names) {
+				s.add(name, name+"\n")
+			}
+			if result := s.run("", "-k", "k"); strings.Contains(result.Err, "is sent first") != want {
+				t.Errorf("%+v", result)
+			}
+			s.has(names)
+		})
+	}
+}

@@ -159,7 +159,8 @@ func (a *fileMatcher) reportOrphans(log string, since time.Time) {
 		hasOtherSource := slices.ContainsFunc(f.origins, func(o rotationSource) bool {
 			return len(a.family[o.log]) > 0 || o.log != log && filepath.Dir(o.log) == folder && !a.isOlddir(folder)
 		})
-		if f.Size > 0 && !f.matched && !f.time().Before(since) && f.hasRelation(tail.Suffixed, log) && !hasOtherSource && !a.isKnownCopy(f) {
+		if f.Size > 0 && !f.matched && !f.time().Before(since) && f.hasRelation(tail.Suffixed, log) && !hasOtherSource && !a.isKnownCopy(f) &&
+			!a.isExcludedTemporaryFile(log, f) {
 			a.notifyOnce(fmt.Sprintf("%s looks like a rotated file of a log that was never seen, and is left out until that log exists: "+
 				"create the log as an empty file", f.path))
 		}

@@ -46,7 +46,13 @@ func (a *fileMatcher) findMissingLogs(moving map[string]bool) {
 
 // mayBeOfMissingLog reports whether a file that does not match can only be the rotated or compressed form of a log.
 func (a *fileMatcher) mayBeOfMissingLog(log string, f *file) bool {
-	return f.Size > 0 && !a.matches(f.path) && (f.hasRelation(tail.Suffixed, log) || f.hasRelation(tail.CompressedForm, log)) && a.isOnlyRotationSource(log, f)
+	return f.Size > 0 && !a.matches(f.path) && !a.isExcludedTemporaryFile(log, f) &&
+		(f.hasRelation(tail.Suffixed, log) || f.hasRelation(tail.CompressedForm, log)) && a.isOnlyRotationSource(log, f)
+}
+
+// isExcludedTemporaryFile reports whether the user has excluded a file like orders.txt.4711, and nothing says that orders.txt is a log.
+func (a *fileMatcher) isExcludedTemporaryFile(log string, f *file) bool {
+	return !tail.HasLogName(log) && len(a.family[log]) == 0 && a.selection.excludes(f.path)
 }
 
 // addMissingLog adds the entry of a log whose path has no file. probe has passed through rotatedFilesCutoff.

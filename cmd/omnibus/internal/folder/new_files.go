@@ -5,6 +5,8 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -29,7 +31,9 @@ func (a *fileMatcher) orderNewFiles() {
 				!(infixed && a.hasRotationRelation(e.Path, path, tail.Infixed) || filepath.Ext(path) != "" && a.hasRotationRelation(e.Path, path, tail.Suffixed))
 		})
 		slices.SortFunc(files, func(e, other *fileEntry) int { return cmp.Or(e.Modified.Compare(other.Modified), e.index-other.index) })
-		if files = slices.Compact(files); log != nil {
+		files = slices.Compact(files)
+		a.reportRisingNumbers(files)
+		if log != nil {
 			files = append(files, log)
 		}
 		for i := 1; i < len(files); i++ {
@@ -40,6 +44,29 @@ func (a *fileMatcher) orderNewFiles() {
 			}
 		}
 	}
+}
+
+// reportRisingNumbers warns if app.log.1 is older than app.log.2, as after a copy without the times. files is sorted by these.
+func (a *fileMatcher) reportRisingNumbers(files []*fileEntry) {
+	for i := 1; i < len(files); i++ {
+		first, next := files[i-1], files[i]
+		if n := rotationNumberOf(first.Path); n > 0 && n < rotationNumberOf(next.Path) && first.Pending && first.Modified.Before(next.Modified) {
+			a.notifyOnce(tail.OrderedByTimeMessage(first.Path))
+			return
+		}
+	}
+}
+
+// rotationNumberOf returns 2 for app.log.2 and app.log.2.gz, and 0 for other kinds of names, such as data.csv.002.
+func rotationNumberOf(path string) int {
+	if tail.HasCompressedName(path) {
+		path = strings.TrimSuffix(path, filepath.Ext(path))
+	}
+	suffix := strings.TrimPrefix(filepath.Ext(path), ".")
+	if number, err := strconv.Atoi(suffix); err == nil && number < 1000 && suffix[0] != '0' {
+		return number
+	}
+	return 0
 }
 
 // newFileRank orders the new files: separate files with a name like app-1.log, logs, and what may be rotated files. These come

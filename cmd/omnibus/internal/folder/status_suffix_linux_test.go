@@ -44,3 +44,15 @@ func TestPatterns_WarnIfAFolderHasOnlySubfolders(t *testing.T) {
 	s.add("web/a.log", "1\n")
 	s.warns("no file has matched", "")
 }
+
+func TestStatusSuffix_AnExcludedTemporaryFileIsNotSent(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	s.send("*.txt", "--exclude", "*.txt.*")
+	s.addNow("b.txt.4711", "2\n")
+	s.run("*.txt", "--exclude", "*.txt.*")
+	s.has("1")
+	s.rename("b.txt.4711", "b.txt")
+	s.send("*.txt", "--exclude", "*.txt.*")
+	s.has("1 2")
+}

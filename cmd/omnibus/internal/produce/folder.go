@@ -305,7 +305,7 @@ func (r *folderRun) Sync(ctx context.Context) error {
 // Skip implements folder.Output.
 func (r *folderRun) Skip(bad *input.BadInputError) error {
 	r.own.skipped++
-	r.errors.print(bad)
+	r.errors.print(fmt.Errorf("%w; the file continues, so put a correction in a new one", bad))
 	if r.Flags.OnBadInput == onBadSkip {
 		return nil
 	}

@@ -248,6 +248,12 @@ func EqualTimesMessage(name, previous string) string {
 	return fmt.Sprintf("%s is sent after %s, which has the same modification time: if it was written first, their records are out of order", name, previous)
 }
 
+// OrderedByTimeMessage returns the warning for a rotated file whose name and modification time disagree.
+func OrderedByTimeMessage(name string) string {
+	return name + " is sent first because of its modification time, although its name may be that of a later file: " +
+		"if the rotated files were copied, edited or touched, their lines may be out of order"
+}
+
 // reportOrderByTimes warns if no text is known that would show the order of the rotated files, and only their modification times
 // put them in an unusual one, or these are equal. first is the file that is read first.
 func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {
@@ -261,8 +267,7 @@ func (f *Follower) reportOrderByTimes(first foundFile, saved *SavedFile) {
 	}
 	for usual := range f.candidateOrders(list) {
 		if !sameFiles(usual, list) {
-			f.Notify(fmt.Sprintf("%s is sent first because of its modification time, although its name may be that of a later file: "+
-				"if the rotated files were copied, edited or touched, their lines may be out of order", first.name))
+			f.Notify(OrderedByTimeMessage(first.name))
 		} else {
 			f.reportUntimedArchive(list[max(0, indexOfName(list, first.name)):])
 		}
