@@ -59,7 +59,7 @@ func (l *lease) findSerialColumn(ctx context.Context) (s serialColumn, err error
 		}
 		if strings.Contains(columnType, "unsigned") {
 			return fmt.Errorf("%w: the column %s of the outbox is unsigned, and the relay needs a row with -1: execute "+
-				"`alter table %s modify %[2]s bigint not null auto_increment`", errUnsupported, s.column, s.table)
+				"`alter table %s modify %[2]s bigint not null auto_increment`, or replace a generated my_row_id by another primary key", errUnsupported, s.column, s.table)
 		}
 		return tx.QueryRowContext(ctx, `select index_name from information_schema.statistics
 			where `+tableCondition+` and column_name = $3 and seq_in_index = 1 order by non_unique limit 1`, append(l.schemaArgs(""), s.column)...).
