@@ -2,10 +2,12 @@ package folder
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
@@ -63,16 +65,31 @@ func (r *runner) limitTimesByDates() {
 		slices.SortFunc(logs, func(a, b *fileEntry) int {
 			return cmp.Or(cmp.Compare(b.date, a.date), turnKey{b.oldestUnreadTime(), b.Path}.compare(turnKey{a.oldestUnreadTime(), a.Path}))
 		})
-		limit := int64(never)
+		limit, newest := int64(never), (*fileEntry)(nil)
 		if i := slices.IndexFunc(logs, func(e *fileEntry) bool { return !e.isArchived() }); i >= 0 && logs[i].date == logs[0].date {
-			limit = logs[i].oldestUnreadTime()
+			limit, newest = logs[i].oldestUnreadTime(), logs[i]
 		}
 		for _, e := range logs {
 			if (e.Compressed || e.now.Rotated != 0) && e.date != logs[0].date || e.isArchived() && e.hasTimeOfCompression() {
 				e.timeLimit = limit - 1
+				r.reportArchiveFirst(e, newest)
 			}
 			limit = min(limit, e.unreadSince())
 		}
+	}
+}
+
+// reportArchiveFirst warns if an archive overtakes an older file, unless their names show that order. plain may be nil.
+func (r *runner) reportArchiveFirst(archive, plain *fileEntry) {
+	c := &r.order.check
+	if plain == nil || archive.date != plain.date || archive.oldestUnreadTime() < plain.oldestUnreadTime() || time.Since(c.guessed) < reportInterval {
+		return
+	}
+	step := numberStep(archive.Path, plain.Path)
+	if (step <= 0 || step > counterStepMax) && !hasEarlierTime(archive.Path, plain.Path) && !isRotatedNameOf(archive.Path, plain.Path) {
+		c.guessed = time.Now()
+		r.Notify(fmt.Sprintf("%s may have the time of its compression, so it is sent before the older %s: if it has later lines, "+
+			"records with the same key are out of order", archive.Path, plain.Path))
 	}
 }
 

@@ -154,3 +154,17 @@ func TestOrder_RotatedFilesWithoutTheirTimesGetAWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestOrder_AnArchiveThatOvertakesAFileGetsAWarning(t *testing.T) {
+	for archive, want := range map[string]bool{"job-18.log.gz": true, "job-16.log.gz": false} {
+		t.Run(archive, func(t *testing.T) {
+			s := newSite(t)
+			s.add("job-17.log", "plain\n")
+			s.addNow(archive, gzipped("compressed\n"))
+			if result := s.run("", "-k", "k"); strings.Contains(result.Err, "the time of its compression") != want {
+				t.Errorf("%+v", result)
+			}
+			s.has("compressed plain")
+		})
+	}
+}

@@ -469,3 +469,23 @@ func TestReports_ALogThatWasRenamedAndCompressed(t *testing.T) {
 		t.Errorf("%+v", result)
 	}
 }
+
+func TestIdentity_ALongerArchiveWithTheTimeOfAVanishedExport(t *testing.T) {
+	for names, sentWhole := range map[string]bool{"o.txt.20260130 o.txt.20260131.gz": true, "o-20260130.txt o-20260131.txt.gz": true, "o.txt.1 o.txt.2.gz": false} {
+		t.Run(names, func(t *testing.T) {
+			s := newSite(t)
+			first, next, _ := strings.Cut(names, " ")
+			s.add(first, numbered("a"))
+			s.run("")
+			s.clock = s.clock.Add(-time.Second)
+			s.replace(first, next, numbered("a")+"more\n")
+			result, want := s.run(""), 601
+			if sentWhole {
+				want += 600
+			}
+			if got := len(s.values()); got != want || !sentWhole && !strings.Contains(result.Err, "treated as its compressed form") {
+				t.Errorf("got %d records, want %d: %+v", got, want, result)
+			}
+		})
+	}
+}

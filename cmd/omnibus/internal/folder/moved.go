@@ -187,7 +187,7 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 			byName = byName && date == tail.DateOf(filepath.Base(f.path))
 		}
 		sameTime := e.Modified.Unix() == f.time().Unix()
-		packed := isRelated && !e.Compressed && (byName && recent || sameTime)
+		packed := isRelated && !e.Compressed && (byName && recent || sameTime) && !hasOtherDate(f.path, e.Path)
 		copied := f.hasCopiedTime(e.Modified) && (e.Path == f.path || recent && (filepath.Base(e.Path) == filepath.Base(f.path) || e.isUnsentArchiveOf(f)))
 		if onlyPacked && (!packed || e.isAtPath() || len(e.Earlier) > 0) || !packed && !copied {
 			continue
@@ -195,14 +195,16 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		if head == nil {
 			head = a.readFirstBytes(f)
 		}
-		if verdict, err := a.compareContent(f, head, e.Part.Fingerprint); err != nil || verdict == textDiffers || verdict == textLonger && !e.Part.Identifies(head) && !e.Pending && e.From == 0 {
+		verdict, err := a.compareContent(f, head, e.Part.Fingerprint)
+		if err != nil || verdict == textDiffers || verdict == textLonger && !e.Part.Identifies(head) && !e.Pending && e.From == 0 {
 			continue
 		}
-		isRotation := tail.IsLaterName(f.path, e.Path) && (sameTime || tail.HasLogName(e.Path)) // the next export may repeat the last one
+		isRotation := tail.IsLaterName(f.path, e.Path) && (sameTime || tail.HasLogName(e.Path))    // the next export may repeat the last one
+		extended := verdict == textLonger && !e.Pending && e.From == 0 && !tail.HasLogName(e.Path) // or continue it
 		if !packed && !e.running {
 			a.notifyOnce(fmt.Sprintf("%s has the name, modification time and text of the earlier %s, so it is treated as the same file: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
-		} else if !e.running && !(byName && sameTime) && !isRotation {
+		} else if !e.running && (extended || !(byName && sameTime) && !isRotation) {
 			a.notifyOnce(fmt.Sprintf("%s has a similar name and the text of the earlier %s, so it is treated as its compressed form: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
 		}
@@ -210,6 +212,17 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		return true
 	}
 	return false
+}
+
+// hasOtherDate reports whether a name has another date than an earlier one. A rotation only adds to a name with a date.
+func hasOtherDate(path, earlier string) bool {
+	name, old := filepath.Base(path), filepath.Base(earlier)
+	return (hasEarlierTime(old, name) || hasEarlierTime(name, old)) && !isRotatedNameOf(name, old)
+}
+
+// isRotatedNameOf reports whether a file's name is that of any rotated form of a log.
+func isRotatedNameOf(path, log string) bool {
+	return slices.ContainsFunc(tail.RotationSources(filepath.Base(path)), func(o tail.RotationSource) bool { return o.Name == filepath.Base(log) })
 }
 
 // isUnsentArchiveOf reports whether the entry's file is compressed and has unread lines, and f is named like its decompressed or recompressed form.

@@ -375,7 +375,7 @@ func (r *runner) reportUnfollowedRotation(e *fileEntry) {
 	for _, f := range r.view.rotated[e.Path] {
 		if !f.matched && f.Size > 0 && f.time().After(e.Modified) && f.hasRelation(tail.Suffixed, e.Path) {
 			r.notifyOnce(fmt.Sprintf("%s may have lines of %s that were not sent: with this format, rotations are not followed; "+
-				"send that file in a separate run", f.path, e.Path))
+				"send only those lines of it in a separate run", f.path, e.Path))
 		}
 	}
 }
