@@ -168,3 +168,12 @@ func TestOrder_AnArchiveThatOvertakesAFileGetsAWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestOrder_ATimeInTheFutureGetsAWarning(t *testing.T) {
+	s := newSite(t)
+	s.add("first.txt", "1\n")
+	s.must(os.Chtimes(s.path("first.txt"), time.Time{}, time.Now().Add(8*time.Hour)))
+	s.add("second.txt", "2\n")
+	s.warns("first.txt has a modification time in the future", "", "-k", "k")
+	s.has("2 1")
+}

@@ -489,3 +489,28 @@ func TestIdentity_ALongerArchiveWithTheTimeOfAVanishedExport(t *testing.T) {
 		})
 	}
 }
+
+func TestIdentity_AnArchiveThatRepeatsAnExportGetsAWarning(t *testing.T) {
+	s := newSite(t)
+	s.add("o.txt", "1\n")
+	s.send("")
+	s.add("o.txt.2.gz", gzipped("1\n"))
+	s.warns("o.txt.2.gz has only lines of", "")
+
+	s.clock = s.clock.Truncate(time.Second).Add(time.Millisecond)
+	s.add("p.txt", numbered("p"))
+	s.send("")
+	s.clock = s.clock.Add(-time.Second / 2)
+	s.remove("p.txt")
+	s.run("")
+	s.add("p-2.txt.gz", gzipped(numbered("p")))
+	s.warns("p-2.txt.gz has a similar name", "")
+}
+
+func TestState_RejectsAnUnexpandedTilde(t *testing.T) {
+	s := newSite(t)
+	s.state = "~/state"
+	if result := s.run(""); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "$HOME") {
+		t.Errorf("%+v", result)
+	}
+}

@@ -199,12 +199,14 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		if err != nil || verdict == textDiffers || verdict == textLonger && !e.Part.Identifies(head) && !e.Pending && e.From == 0 {
 			continue
 		}
-		isRotation := tail.IsLaterName(f.path, e.Path) && (sameTime || tail.HasLogName(e.Path))    // the next export may repeat the last one
-		extended := verdict == textLonger && !e.Pending && e.From == 0 && !tail.HasLogName(e.Path) // or continue it
+		expected := byName && sameTime || tail.IsLaterName(f.path, e.Path) && (sameTime || tail.HasLogName(e.Path))
+		if !tail.HasLogName(e.Path) { // the next export may repeat or continue the last one
+			expected = expected && f.hasCopiedTime(e.Modified) && (verdict == textEqual || e.Pending || e.From > 0)
+		}
 		if !packed && !e.running {
 			a.notifyOnce(fmt.Sprintf("%s has the name, modification time and text of the earlier %s, so it is treated as the same file: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
-		} else if !e.running && (extended || !(byName && sameTime) && !isRotation) {
+		} else if !e.running && !expected {
 			a.notifyOnce(fmt.Sprintf("%s has a similar name and the text of the earlier %s, so it is treated as its compressed form: "+
 				"it is not sent again up to line %d", f.path, e.Path, e.Lines))
 		}

@@ -76,6 +76,12 @@ func (c *orderCheck) isGuess(at *progress) bool {
 	return !hasEarlierTime(last.path, at.Path) && (yearLast.MatchString(at.Path) || numberStep(last.path, at.Path) > counterStepMax)
 }
 
+// isPlacedByFutureTime reports whether a new file has the time of a clock that is ahead, and the last one has not.
+func (c *orderCheck) isPlacedByFutureTime(at *progress) bool {
+	const skewMax = time.Minute
+	return at.Lines == 0 && c.modified.path != "" && time.Until(at.Modified) > skewMax && c.modified.time <= time.Now().UnixNano()
+}
+
 // counterStepMax is the greatest difference of two numbers that is trusted as that of a counter.
 const counterStepMax = 10
 
@@ -134,6 +140,11 @@ func (r *fileReader) checkOrder() {
 	if c.isGuess(&r.at) && time.Since(c.reported) > reportInterval && time.Since(c.guessed) > reportInterval {
 		c.guessed = time.Now()
 		r.Notify(tail.EqualTimesMessage(r.at.Path, c.modified.path))
+	}
+	if c.isPlacedByFutureTime(&r.at) && time.Since(c.reported) > reportInterval && time.Since(c.guessed) > reportInterval {
+		c.guessed = time.Now()
+		r.Notify(fmt.Sprintf("%s has a modification time in the future, and is sent after %s: if it was written first, their records are out of order",
+			r.at.Path, c.modified.path))
 	}
 	if key := (turnKey{r.at.Modified.UnixNano(), r.at.Path}); r.follower != nil && r.at.Part.Inode != r.observed.Inode && key.compare(c.rotated) > 0 {
 		c.rotated = key

@@ -154,9 +154,9 @@ func (a *fileMatcher) backupNameWarning(f *file) string {
 }
 
 // reportAssumedCopy warns of a file that is skipped although no rotation of its log was seen. wget gives new files such names. An archive
-// is expected of a log, and of all the text of any file. length is that of its text.
+// is expected of a log, and of any file whose whole text and time it has. length is that of its text.
 func (a *fileMatcher) reportAssumedCopy(f *file, length int64, log *fileEntry) {
-	if !tail.HasCompressedName(f.path) || length < log.Part.Bytes && !tail.HasLogName(log.Path) {
+	if !tail.HasCompressedName(f.path) || !tail.HasLogName(log.Path) && (length < log.Part.Bytes || !f.hasCopiedTime(log.Modified)) {
 		a.notifyOnce(fmt.Sprintf("%s has only lines of %s and the name of its copy, so they are sent once: "+
 			"if they are new records, put them in a new file with another name", f.path, log.Path))
 	}

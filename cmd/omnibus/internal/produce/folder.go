@@ -68,6 +68,7 @@ func (w *options) checkFolder(given func(flag string) bool) error {
 	for _, flag := range []string{"repeat", "transaction", "sync", "progress-interval"} {
 		m.AddIf(given(flag), "--%s cannot be used when --resume sends folders, patterns or --record-start, because their lines go through a journal", flag)
 	}
+	m.AddIf(strings.HasPrefix(w.Resume, "~/") && !folder.HasState(w.Resume), "--resume is %q, because a shell does not expand ~ after =: use $HOME", w.Resume)
 	m.AddIf(given("path-header") && w.Folder.pathHeader == "", "--path-header is empty, want a header name")
 	if keyed := w.Input; w.Folder.pathKey && w.Input.Validate() == nil {
 		m.AddIf(keyed.Key != nil, "--path-key and --fixed-key cannot be used together: a record has one key")
