@@ -16,7 +16,8 @@ func (r *runner) reportUnreadFiles() {
 	a := &fileMatcher{runner: r, folderSnapshot: r.view}
 	var paths, removed []string
 	for _, e := range r.entries {
-		if e.isFreeSlot() || e.dormant || e.Closed || e.failure != "" || e.isAtPath() && e.Seen == e.now && !e.wake {
+		removedUnfinished := e.Pending && e.now.fileStat == fileStat{} // Seen is zero too until the first session has caught up
+		if e.isFreeSlot() || e.dormant || e.Closed || e.failure != "" || e.isAtPath() && e.Seen == e.now && !e.wake && !removedUnfinished {
 			continue
 		}
 		if r.recordGrowth(e); e.hasUnreadDeletedFile() {

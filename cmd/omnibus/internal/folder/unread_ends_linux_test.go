@@ -58,3 +58,21 @@ func TestStop_DoesNotLeaveADeletedFileToTheNextRun(t *testing.T) {
 		t.Errorf("got the messages %q", messages)
 	}
 }
+
+func TestStop_ReportsAFileThatWasRemovedJustBefore(t *testing.T) {
+	for name, remove := range map[string]func(s *site){
+		"deleted": func(s *site) { s.remove("a.txt") },
+		"moved":   func(s *site) { s.rename("a.txt", ".away") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.add("a.txt", strings.Repeat("line\n", 1_000_000))
+			stop := s.follow("", "--rate", "1000/s")
+			s.await(1)
+			remove(s)
+			if result := stop(); !strings.Contains(result.Err, "unread lines") {
+				t.Errorf("%+v", result)
+			}
+		})
+	}
+}
