@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 func TestCorrections_ALoggerThatKeepsTheOriginalIsReported(t *testing.T) {
@@ -16,10 +15,7 @@ func TestCorrections_ALoggerThatKeepsTheOriginalIsReported(t *testing.T) {
 	s.must(err)
 	defer logger.Close()
 	stop := s.follow("", "-K", ":")
-	testutil.Eventually(t, "the stop is saved", func() bool {
-		state, _ := os.ReadFile(s.state + "/files.json")
-		return strings.Contains(string(state), "stored_sum")
-	})
+	s.awaitStop()
 	s.editAsSed("app.log", "k:1\nk:2\n")
 	_, err = logger.WriteString("k:3\n")
 	s.must(err)

@@ -2,10 +2,12 @@ package folder_test
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 const corrected = "counts as corrected"
@@ -27,6 +29,15 @@ func (s *site) fails(message, pattern string, flags ...string) {
 	if result := s.run(pattern, flags...); result.Code != cli.ExitBadInput || !strings.Contains(result.Err, message) {
 		s.Fatalf("%+v, want exit code 4 and %q", result, message)
 	}
+}
+
+// awaitStop waits until a running command has saved that a file stopped at bad input.
+func (s *site) awaitStop() {
+	s.Helper()
+	testutil.Eventually(s, "the stop is saved", func() bool {
+		state, _ := os.ReadFile(filepath.Join(s.state, "files.json"))
+		return strings.Contains(string(state), "stored_sum")
+	})
 }
 
 func utf16LE(text string) string {
@@ -116,7 +127,7 @@ func TestCorrections_AreFoundWhileFollowing(t *testing.T) {
 			s := newSite(t)
 			s.add("a.log", "k:1\nbad\nk:3\nworse\n")
 			stop := s.follow("", "-K", ":")
-			s.await(1)
+			s.awaitStop()
 			edit(s, "a.log", "k:1\nk:2\nk:3\nk:4\n")
 			s.await(4)
 			if result := stop(); result.Code != cli.ExitOK || strings.Count(result.Err, "\n") != 2 || !strings.Contains(result.Err, corrected) {
