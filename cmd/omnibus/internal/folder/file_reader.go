@@ -221,7 +221,12 @@ func (r *fileReader) readWithLockReleased(p []byte) (int, error) {
 	if r.ctx.Err() != nil {
 		return 0, context.Cause(r.ctx)
 	}
-	return r.file.Read(p)
+	n, err := r.file.Read(p)
+	if n > 0 && r.continues && r.at.Part.Bytes == 0 { // the file has left the backlog, and the journal may be full
+		r.updateProgress(false)
+		r.commitProgress()
+	}
+	return n, err
 }
 
 // flushMultilineRecord takes the record of --record-start that waits for further lines.

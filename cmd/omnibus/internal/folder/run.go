@@ -43,7 +43,6 @@ type runner struct {
 	inventory *tail.Inventory
 	unsent    unsentCheck
 	writers   []tail.Writer
-	removed   []removedFile // only the goroutine of Run uses it
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
 	unblocked atomic.Bool   // an entry no longer waits for its after
@@ -88,7 +87,8 @@ type runner struct {
 	folders     map[string]folderID
 	copies      map[fileStat]knownCopy
 	waiting     map[string]*pendingFile
-	untracked   []*file // the matching files without an entry that may grow, such as rotated ones
+	removed     []removedFile // only the goroutine of Run changes it
+	untracked   []*file       // the matching files without an entry that may grow, such as rotated ones
 	problems    map[string]error
 	watches     map[watchKey]*tail.LateWriteWatch
 	losses      []tail.DataLoss

@@ -131,6 +131,8 @@ type state struct {
 	Folders map[string]folderID `json:"folders,omitempty"`
 	// Copies has the matching files whose text was sent under another name, so that they are not compared again.
 	Copies []knownCopy `json:"copies,omitempty"`
+	// Unread has the files without a slot that wait, or have waited, for a log.
+	Unread []unreadFile `json:"unread,omitempty"`
 	// Columns has the column names of the tables so far.
 	Columns [][]string `json:"columns,omitempty"`
 	// Inventory has the texts of files that do not match, and need no warning.
@@ -283,6 +285,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	for _, copied := range s.Copies {
 		r.copies[copied.fileStat] = copied
 	}
+	r.restoreUnreadFiles(s.Unread)
 	return first, nil
 }
 
@@ -334,7 +337,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	defer r.mu.Unlock()
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.settings(), Since: r.since, Forgotten: r.forgotten,
-		Checked: r.checked, MatchedPatterns: r.matchedPatterns,
+		Checked: r.checked, MatchedPatterns: r.matchedPatterns, Unread: r.unreadFiles(),
 		Olddir: tail.EscapePath(r.Olddir), Encoding: r.Input.Encoding,
 		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Values(r.copies)), Inventory: r.inventory.State(),
 	}

@@ -23,22 +23,52 @@ func (f *Follower) recordBacklog() {
 		files = f.filesAfter(known)
 	}
 	for _, at := range files {
-		file := FinishedFile{Waiting: true, Inode: inode(at.info), Born: creationTime(at.name), Modified: at.info.ModTime(), Size: at.info.Size()}
-		at.withContent(func(text io.Reader) error { // a file that cannot be read is reported at its turn
-			head, _ := io.ReadAll(io.LimitReader(text, headBytes))
-			head, _, _ = bytes.Cut(head, []byte{0}) // the reader may skip NULs
-			file.Add(head)
-			return nil
-		})
-		if file.Bytes > 0 && !at.isSameFile(known) {
+		if file := at.asWaiting(); file.Bytes > 0 && !at.isSameFile(known) {
 			f.reportCopyOfWaitingLog(at)
-			f.finished.removeWaiting(func(other FinishedFile) bool {
-				return other.Fingerprint == file.Fingerprint || other.Bytes > 0 && other.Inode == file.Inode && at.hasPrefix(&other.Fingerprint)
-			})
-			f.finished.waiting = append(f.finished.waiting, file)
+			f.finished.addWaiting(file, at)
 			f.history.recordEnd(at)
 		}
 	}
+}
+
+// recordOpened keeps a new file in the backlog until its text is read. Checks and outages may delay that, and it may be deleted meanwhile.
+func (f *Follower) recordOpened(at foundFile) {
+	if at.part != nil {
+		return
+	}
+	if file := at.asWaiting(); file.Bytes > 0 {
+		f.finished.addWaiting(file, at)
+	}
+}
+
+// asWaiting returns a file as an element of the backlog.
+func (at *foundFile) asWaiting() FinishedFile {
+	file := FinishedFile{Waiting: true, Inode: inode(at.info), Born: creationTime(at.name), Modified: at.info.ModTime(), Size: at.info.Size()}
+	at.withContent(func(text io.Reader) error { // a file that cannot be read is reported at its turn
+		head, _ := io.ReadAll(io.LimitReader(text, headBytes))
+		head, _, _ = bytes.Cut(head, []byte{0}) // the reader may skip NULs
+		file.Add(head)
+		return nil
+	})
+	return file
+}
+
+// addWaiting adds the file at to the backlog, in place of its earlier states.
+func (s *finishedFiles) addWaiting(file FinishedFile, at foundFile) {
+	s.removeWaiting(func(other FinishedFile) bool {
+		return other.Fingerprint == file.Fingerprint || other.Bytes > 0 && other.Inode == file.Inode && at.hasPrefix(&other.Fingerprint)
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting, s.added = append(s.waiting, file), true
+}
+
+// takeAdded reports whether the backlog has a file that was added since the last call.
+func (s *finishedFiles) takeAdded() (added bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	added, s.added = s.added && len(s.waiting) > 0, false
+	return added
 }
 
 // filesAfter returns the files that follow a saved one: those that will be read, and those that will only be named.

@@ -156,9 +156,9 @@ func TestReportLostBacklog_ClaimsNoLossOfAFileThatGrewBeforeItWasRead(t *testing
 		f.tick()
 		f.write(2)
 		for range 2 {
+			config.Finished = follower.FinishedFiles()
 			file, err := follower.OpenFile()
 			f.must(err)
-			config.Finished = follower.FinishedFiles()
 			io.Copy(io.Discard, file)
 			saved = file.Position().SavedFile
 			file.Close()

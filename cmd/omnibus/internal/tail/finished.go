@@ -64,6 +64,7 @@ type finishedFiles struct {
 	newestEmpty *FinishedFile
 	// waiting is the backlog. It is stored as the beginning of the list.
 	waiting []FinishedFile
+	added   bool // see takeAdded
 }
 
 // FinishedFiles returns Config.Finished for the next process. It is safe for concurrent use.

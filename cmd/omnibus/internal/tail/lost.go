@@ -83,7 +83,7 @@ func (f *Follower) ObservePath() (waiting bool) {
 	before := len(f.history.unreadObservations())
 	f.history.observe(f.Path, f.isClosed())
 	f.watchWaitingFiles()
-	return len(f.history.unreadObservations()) > before
+	return f.finished.takeAdded() || len(f.history.unreadObservations()) > before
 }
 
 // observe records the file at a path. ended means that no further text is read.
@@ -201,6 +201,7 @@ func (f *Follower) reportSkipped(next foundFile) {
 	f.reportUnreadFiles(next)
 	unread, watched := f.advanceHistory(next)
 	f.reportUnreadObservations(unread, next) // first, because the next check may wait until Close
+	f.recordOpened(next)
 	f.reportMissingFiles(next, watched, len(unread) > 0)
 	if next.part == nil && !f.isClosed() {
 		f.finished.setEmptyLog(nil)
