@@ -44,9 +44,9 @@ func mysqlDialect(s serialColumn) *dialect {
 }
 
 // mysqlSentBytes returns the expression for a column as Kafka gets it: text is in UTF-8. Text that already is stays unconverted,
-// because a function returns null above max_allowed_packet.
+// because a function returns null above max_allowed_packet. Without the cast, MariaDB rejects a column in UTF-16.
 func mysqlSentBytes(column string) string {
-	return fmt.Sprintf(`if(charset(%s) in ('binary', 'utf8mb4'), %[1]s, convert(%[1]s using utf8mb4))`, column)
+	return fmt.Sprintf(`if(charset(%s) in ('binary', 'utf8mb4'), %[1]s, cast(convert(%[1]s using utf8mb4) as binary))`, column)
 }
 
 // mysqlNow is the time in milliseconds. unix_timestamp(now()) is ambiguous when daylight saving time ends.

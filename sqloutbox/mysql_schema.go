@@ -67,7 +67,7 @@ const (
 	mysqlDebeziumView = `create sql security invoker view {_rows} as select
   {serial} as id,
   concat('outbox.event.', aggregatetype) as topic,
-  if(charset(aggregateid) = 'binary', concat(aggregateid), convert(aggregateid using utf8mb4)) as "key",
+  if(charset(aggregateid) = 'binary', cast(concat(aggregateid) as binary), cast(convert(aggregateid using utf8mb4) as binary)) as "key",
   payload as value,
   if(charset(id) = 'binary', concat('{', json_quote('id'), ':', json_object('base64', to_base64(id)), '}'),
     concat(json_object('id', convert(id using utf8mb4)))) as headers,

@@ -190,6 +190,10 @@ func (o *myOutbox) testDebezium() {
 			`(id char(36) primary key, aggregatetype varchar(99) not null, aggregateid varchar(99) not null, type varchar(99) not null,
 			payload text not null) charset latin1`, `'a"b', 'order', 'é', 'Paid', 'café'`, `a"b`, "é", "café",
 		},
+		"text in utf16": {
+			`(id char(36) primary key, aggregatetype varchar(99), aggregateid varchar(99), type varchar(99), payload text) charset utf16`,
+			`'a"b', 'order', 'é', 'Paid', '茶'`, `a"b`, "é", "茶",
+		},
 		"bytes": {
 			`(id binary(2) primary key, aggregatetype text, aggregateid varbinary(9), type text, payload blob)`,
 			`x'ff00', 'order', x'fe', 'Paid', x'00ff'`, "\xff\x00", "\xfe", "\x00\xff",

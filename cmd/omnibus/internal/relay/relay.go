@@ -232,7 +232,7 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 				return cli.UsageError(err)
 			}
 			if columns == sqloutbox.LayoutDebezium {
-				fmt.Fprintln(f.IO.Err, "omnibus: once the table has the column omnibus_id, lastval() and last_insert_id() return that after an "+
+				fmt.Fprintln(f.IO.Err, "omnibus: if the table gets the column omnibus_id, lastval() and last_insert_id() return that after an "+
 					"insert into it: programs must read their own ids before they insert the event; they must not delete its row, as Debezium allows, "+
 					"or it is not sent")
 			}
