@@ -44,7 +44,7 @@ func (f *Factory) Logger() *slog.Logger {
 			if len(groups) == 0 && a.Key == slog.TimeKey {
 				return slog.Attr{}
 			}
-			if _, isError := a.Value.Any().(error); isError || a.Key == "error" {
+			if _, isError := a.Value.Any().(error); isError || a.Key == "error" || a.Key == "option" {
 				return slog.String(a.Key, new(ErrorRewriter).Rewrite(a.Value.String()))
 			}
 			return a

@@ -37,8 +37,8 @@ func TestWordsAreCheapEnoughForEachDeadLetter(t *testing.T) {
 func TestLogger_NamesSettingsInErrorsAndTheirTexts(t *testing.T) {
 	const text = "raise Config.MaxRequestBytes"
 	var log strings.Builder
-	(&Factory{IO: &IO{Err: &log}}).Logger().Warn("rejected", "error", text, "cause", errors.New(text))
-	if strings.Count(log.String(), "raise max.request.size") != 2 {
+	(&Factory{IO: &IO{Err: &log}}).Logger().Warn("rejected", "error", text, "cause", errors.New(text), "option", text)
+	if strings.Count(log.String(), "raise max.request.size") != 3 {
 		t.Errorf("got %q", &log)
 	}
 }
