@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
@@ -512,5 +513,34 @@ func TestState_RejectsAnUnexpandedTilde(t *testing.T) {
 	s.state = "~/state"
 	if result := s.run(""); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "$HOME") {
 		t.Errorf("%+v", result)
+	}
+}
+
+func TestState_RejectsAFolderAfterResumeWithASpace(t *testing.T) {
+	s := newSite(t)
+	s.add("in/a.txt", "1\n")
+	s.add("state/notes.txt", "2\n")
+	produce := func(args ...string) clitest.Result {
+		return clitest.Command{}.Run(t.Context(), t, append([]string{"produce", "t", "-b", s.cluster.Brokers()[0]}, args...)...)
+	}
+	if result := produce(s.path("in"), "--resume", s.path("state")); result.Code != cli.ExitUsage || !strings.Contains(result.Err, "--resume="+s.path("state")) {
+		t.Errorf("%+v", result)
+	}
+	if result := produce("--resume", s.path("in"), s.path("state")); result.Code != cli.ExitOK {
+		t.Errorf("%+v", result)
+	}
+}
+
+func TestState_ANewJournalNamesAnOmittedSubfolder(t *testing.T) {
+	for subfolder, want := range map[string]bool{"web": true, "done": false, ".git": false} {
+		t.Run(subfolder, func(t *testing.T) {
+			s := newSite(t)
+			s.keepsScopeWarning = true
+			s.add("a.txt", "1\n")
+			s.add(subfolder+"/b.txt", "2\n")
+			if result := s.run(""); strings.Contains(result.Err, "subfolders like "+s.path(subfolder)) != want {
+				t.Errorf("%+v", result)
+			}
+		})
 	}
 }

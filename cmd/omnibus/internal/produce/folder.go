@@ -61,6 +61,21 @@ func (w *options) needsFolderMode(args []string, given func(flag string) bool) b
 		w.Follow && len(args) > 1 || w.Input.RecordStart != "" || folder.HasState(w.Resume)
 }
 
+// flagPosition is a flag's value that records where the flag stands among the arguments.
+type flagPosition struct {
+	pflag.Value
+	flags  *pflag.FlagSet
+	before int
+}
+
+func (p *flagPosition) Set(value string) error {
+	p.before = p.flags.NArg()
+	return p.Value.Set(value)
+}
+
+// argumentsAfter returns the number of arguments that follow the flag.
+func (p *flagPosition) argumentsAfter() int { return p.flags.NArg() - p.before }
+
 // checkFolder returns the mistakes of a command line for package folder.
 func (w *options) checkFolder(given func(flag string) bool) error {
 	var m cli.UsageErrors
@@ -69,6 +84,9 @@ func (w *options) checkFolder(given func(flag string) bool) error {
 		m.AddIf(given(flag), "--%s cannot be used when --resume sends folders, patterns or --record-start, because their lines go through a journal", flag)
 	}
 	m.AddIf(strings.HasPrefix(w.Resume, "~/") && !folder.HasState(w.Resume), "--resume is %q, because a shell does not expand ~ after =: use $HOME", w.Resume)
+	if last := len(w.Files) - 1; w.Resume == defaultBookmarkPath && last > 0 && w.resumeAt.argumentsAfter() == 1 {
+		m.Addf("%s follows --resume, and would be sent: write --resume=%[1]s, or put it beside the other inputs", w.Files[last])
+	}
 	m.AddIf(given("path-header") && w.Folder.pathHeader == "", "--path-header is empty, want a header name")
 	if keyed := w.Input; w.Folder.pathKey && w.Input.Validate() == nil {
 		m.AddIf(keyed.Key != nil, "--path-key and --fixed-key cannot be used together: a record has one key")

@@ -52,7 +52,9 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	w.Schema.AddTo(flags)
 	flags.Uint64Var(&w.Repeat, "repeat", 1, "send the files this many `times`")
 	flags.StringVar(&w.Resume, "resume", "", "continue where the last run ended, exactly once and even after kill -9; `FILE` stores the position (default: next to the first input)")
-	flags.Lookup("resume").NoOptDefVal = defaultBookmarkPath
+	resume := flags.Lookup("resume")
+	w.resumeAt = flagPosition{Value: resume.Value, flags: flags}
+	resume.NoOptDefVal, resume.Value = defaultBookmarkPath, &w.resumeAt
 	flags.BoolVar(&w.Follow, "follow", false, "with --resume: keep reading the file as it grows, across rotations, until a signal arrives")
 	flags.BoolVar(&w.ExitAtEnd, "exit-at-end", false, "with --follow: send the complete lines that exist now, including those in rotated files, and exit")
 	flags.Var((*olddirFlag)(&w.Olddir), "olddir", "with --follow or a pattern: the `folder` that rotated files are moved to, unless it is the file's own folder or a subfolder of it")

@@ -53,7 +53,8 @@ type options struct {
 	Repeat uint64
 	// Resume is --resume: the path of the bookmark, or defaultBookmarkPath for the default path. Empty means that the flag was not
 	// given.
-	Resume string
+	Resume   string
+	resumeAt flagPosition
 	// Journal is --journal: the directory in which lines are stored before they are sent. Empty means none.
 	Journal string
 	// Follow is --follow: continue with the file as it grows, and after its rotations.
