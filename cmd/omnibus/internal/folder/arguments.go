@@ -83,9 +83,6 @@ func (r *runner) reportUnmatchedPattern(argument string) {
 			}
 		}
 	}
-	if subfolder := r.findOmittedSubfolder(argument); example == "" && subfolder != "" {
-		example = filepath.Join(subfolder, "*")
-	}
 	if example != "" {
 		advice := ""
 		if r.FromEnd {
@@ -93,31 +90,6 @@ func (r *runner) reportUnmatchedPattern(argument string) {
 		}
 		r.Notify(fmt.Sprintf("no file has matched %s so far: check the pattern if files like %s should be sent%s", argument, example, advice))
 	}
-}
-
-// findOmittedSubfolder returns a subfolder of an argument that is a folder, if that is not searched, excluded or an archive. Otherwise it returns "".
-func (r *runner) findOmittedSubfolder(argument string) string {
-	if !IsFolder(argument) {
-		return ""
-	}
-	for _, entry := range r.list(r.view, SearchRoot(argument)) {
-		path := filepath.Join(SearchRoot(argument), entry.Name())
-		if entry.IsDir() && matchName("*", entry.Name()) && r.view.segments[path] == nil && !HasState(path) && filepath.Clean(r.Dir) != path &&
-			!r.selection.excludes(path) && !r.isOlddir(path) && !tail.IsArchiveFolder(entry.Name()) {
-			return path
-		}
-	}
-	return ""
-}
-
-// describeSubfolders returns the end of the message of a new journal.
-func (r *runner) describeSubfolders() string {
-	for _, argument := range r.Patterns {
-		if subfolder := r.findOmittedSubfolder(argument); subfolder != "" {
-			return fmt.Sprintf("; subfolders like %s are left out: '%s' includes them", subfolder, filepath.Join(argument, anyFolders, "*"))
-		}
-	}
-	return ""
 }
 
 // isDeselected reports whether the arguments no longer select a known file, although --exclude does not name it.

@@ -110,8 +110,7 @@ func (r *runner) reportOtherJournals(known map[string]folderID) {
 // path depends on the working directory, so each says that it begins.
 func (r *runner) reportNewJournal() {
 	if files := len(r.view.matched); files > 0 && !r.FromEnd {
-		r.Notify(fmt.Sprintf("%s is a new journal, so the matching files (%d) are sent from their beginnings, also those that another command has sent%s",
-			r.Dir, files, r.describeSubfolders()))
+		r.Notify(fmt.Sprintf("%s is a new journal, so the matching files (%d) are sent from their beginnings, also those that another command has sent", r.Dir, files))
 	}
 }
 

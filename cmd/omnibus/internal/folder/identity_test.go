@@ -530,17 +530,3 @@ func TestState_RejectsAFolderAfterResumeWithASpace(t *testing.T) {
 		t.Errorf("%+v", result)
 	}
 }
-
-func TestState_ANewJournalNamesAnOmittedSubfolder(t *testing.T) {
-	for subfolder, want := range map[string]bool{"web": true, "done": false, ".git": false} {
-		t.Run(subfolder, func(t *testing.T) {
-			s := newSite(t)
-			s.keepsScopeWarning = true
-			s.add("a.txt", "1\n")
-			s.add(subfolder+"/b.txt", "2\n")
-			if result := s.run(""); strings.Contains(result.Err, "subfolders like "+s.path(subfolder)) != want {
-				t.Errorf("%+v", result)
-			}
-		})
-	}
-}

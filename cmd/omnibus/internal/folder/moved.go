@@ -188,7 +188,7 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		}
 		sameTime := e.Modified.Unix() == f.time().Unix()
 		packed := isRelated && !e.Compressed && (byName && recent || sameTime) && !hasOtherDate(f.path, e.Path)
-		copied := f.hasCopiedTime(e.Modified) && (e.Path == f.path || recent && (filepath.Base(e.Path) == filepath.Base(f.path) || e.isUnsentArchiveOf(f)))
+		copied := f.hasCopiedTime(e.Modified) && (e.Path == f.path || recent && (filepath.Base(e.Path) == filepath.Base(f.path) || e.isArchiveOf(f)))
 		if onlyPacked && (!packed || e.isAtPath() || len(e.Earlier) > 0) || !packed && !copied {
 			continue
 		}
@@ -227,9 +227,9 @@ func isRotatedNameOf(path, log string) bool {
 	return slices.ContainsFunc(tail.RotationSources(filepath.Base(path)), func(o tail.RotationSource) bool { return o.Name == filepath.Base(log) })
 }
 
-// isUnsentArchiveOf reports whether the entry's file is compressed and has unread lines, and f is named like its decompressed or recompressed form.
-func (e *fileEntry) isUnsentArchiveOf(f *file) bool {
-	if !e.Compressed || !e.Pending || e.Closed || !tail.HasCompressedName(e.Path) {
+// isArchiveOf reports whether the entry's file is compressed, and f is named like its decompressed or recompressed form.
+func (e *fileEntry) isArchiveOf(f *file) bool {
+	if !e.Compressed || e.Closed || !tail.HasCompressedName(e.Path) {
 		return false
 	}
 	plain := strings.TrimSuffix(e.Path, filepath.Ext(e.Path))

@@ -25,7 +25,7 @@ func TestState_AJournalIsFoundIfItsFilesWereMovedWithoutIt(t *testing.T) {
 			if result.Code != cli.ExitUsage || !strings.HasSuffix(advice, folder.DefaultDir(filepath.FromSlash(from), "t")) {
 				t.Fatalf("%+v", result)
 			}
-			s.send(to, "--resume="+advice)
+			s.send(to, "--resume="+advice, "--exclude", "app/logs")
 			s.has("a1 a2")
 		})
 	}

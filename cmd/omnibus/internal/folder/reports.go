@@ -69,7 +69,7 @@ func (a *fileMatcher) reportRepeated(added *fileEntry, f *file) {
 		}
 	}
 	for _, e := range a.vanished {
-		if message == "" && e.held != nil && e.isUnsentArchiveOf(f) {
+		if message == "" && e.held != nil && e.Pending && e.isArchiveOf(f) {
 			message = fmt.Sprintf("%s may be another form of %s, which is finished although it is deleted: if so, its lines are sent twice", f.path, e.Path)
 		}
 	}

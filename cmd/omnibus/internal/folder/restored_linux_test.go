@@ -33,6 +33,19 @@ func TestRestored_ACorrectedFileGetsAWarning(t *testing.T) {
 	s.warns("had stopped at bad input", "", flags...)
 }
 
+func TestRestored_ASentArchiveIsDecompressed(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt.gz", gzipped("1\n2\n"))
+	s.send("")
+	s.clock = s.clock.Add(-time.Second) // gunzip keeps the time
+	s.add("a.txt", "1\n2\n")
+	s.remove("a.txt.gz")
+	s.warns("treated as the same file", "")
+	s.add("a.txt", "3\n")
+	s.send("")
+	s.has("1 2 3")
+}
+
 func TestRestored_ADecompressedFileIsNotSentAgainSilently(t *testing.T) {
 	for pause := time.Second; pause < 5*time.Second; pause += 300 * time.Millisecond {
 		values, messages := followSimulated(t, func(s *site, free func()) {

@@ -98,6 +98,7 @@ type runner struct {
 	stale       bool   // the next scan needs a new snapshot
 
 	matchedPatterns   []string // state.MatchedPatterns
+	subfolders        omittedSubfolders
 	reportedUnskipped bool
 	checked           checkedFiles
 	scanned           time.Time // when the last scan began
@@ -271,6 +272,7 @@ func (r *runner) refreshSnapshot(firstScan bool) {
 	}
 	r.matchFiles(v, firstScan)
 	r.reportDanglingLinks(v)
+	r.reportOmittedSubfolders(v)
 	for _, e := range r.byPath {
 		if e.held != nil && e.heldStamp.Inode == e.now.Inode {
 			e.heldStamp = e.now.fileStat

@@ -10,7 +10,8 @@ import (
 func (s *site) sendAndArchive(folder string, flags ...string) {
 	s.must(os.Mkdir(s.path(folder), 0o700))
 	s.addNow("orders.txt", "1\n")
-	s.send("", flags...)
+	s.run("", flags...) // it may name the subfolder
+	s.has("1")
 	s.rename("orders.txt", folder+"/orders-20260131.txt")
 	s.send("", flags...)
 }
@@ -90,7 +91,7 @@ func TestSpool_WarnsOnceThatLaterFilesInheritAnEncoding(t *testing.T) {
 	s := newSite(t)
 	s.must(os.Mkdir(s.path("kept"), 0o700))
 	s.addNow("orders.txt", "\ufeff1\n")
-	s.send("")
+	s.warns(subfoldersLeftOut, "")
 	s.rename("orders.txt", "kept/orders-20260130.txt")
 	s.addLater("orders.txt", "2\n")
 	s.warns("counts as a rotated log", "")

@@ -124,6 +124,8 @@ type state struct {
 	Forgotten time.Time `json:"forgotten,omitzero"`
 	// MatchedPatterns has the patterns of the last run that have matched files which are forgotten.
 	MatchedPatterns []string `json:"matched_patterns,omitempty"`
+	// Subfolders has the subfolders that were reported as left out.
+	Subfolders []string `json:"subfolders,omitempty"`
 	// Checked has the files in archives that need no further check.
 	Checked checkedFiles      `json:"checked,omitzero"`
 	Slots   []*savedFileState `json:"files"`
@@ -276,6 +278,7 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 	}
 	r.since, r.forgotten, r.checked, r.folders, r.columns = s.Since, s.Forgotten, s.Checked, s.Folders, s.Columns
 	r.matchedPatterns = slices.DeleteFunc(s.MatchedPatterns, func(p string) bool { return !slices.Contains(r.Patterns, tail.UnescapePath(p)) })
+	r.subfolders.paths = s.Subfolders
 	s.Inventory.ReportScope(r.Notify)
 	r.inventory = tail.NewInventory(s.Inventory, r.Notify)
 	r.Notify = r.inventory.Notify
@@ -337,7 +340,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	defer r.mu.Unlock()
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.settings(), Since: r.since, Forgotten: r.forgotten,
-		Checked: r.checked, MatchedPatterns: r.matchedPatterns, Unread: r.unreadFiles(),
+		Checked: r.checked, MatchedPatterns: r.matchedPatterns, Subfolders: r.subfolders.paths, Unread: r.unreadFiles(),
 		Olddir: tail.EscapePath(r.Olddir), Encoding: r.Input.Encoding,
 		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Values(r.copies)), Inventory: r.inventory.State(),
 	}

@@ -39,12 +39,6 @@ func TestStatusSuffix_AnUploadIsNotTheDeletedFile(t *testing.T) {
 	s.has("id")
 }
 
-func TestPatterns_WarnIfAFolderHasOnlySubfolders(t *testing.T) {
-	s := newSite(t)
-	s.add("web/a.log", "1\n")
-	s.warns("no file has matched", "")
-}
-
 func TestStatusSuffix_AnExcludedTemporaryFileIsNotSent(t *testing.T) {
 	s := newSite(t)
 	s.add("a.txt", "1\n")
