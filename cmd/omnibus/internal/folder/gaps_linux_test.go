@@ -83,7 +83,21 @@ func TestALogThatIsDeletedAndRotatedBetweenTwoScansGetsAWarning(t *testing.T) {
 // fullJournal is a transcript that can be full.
 type fullJournal struct {
 	transcript
-	freed atomic.Pointer[chan struct{}]
+	freed, repaired atomic.Pointer[chan struct{}]
+}
+
+// failDisk makes Sync wait until repair is called.
+func (o *fullJournal) failDisk() (repair func()) {
+	repaired := make(chan struct{})
+	o.repaired.Store(&repaired)
+	return func() { close(repaired) }
+}
+
+func (o *fullJournal) Sync(context.Context) error {
+	if repaired := o.repaired.Load(); repaired != nil {
+		<-*repaired
+	}
+	return nil
 }
 
 // fill makes Store wait until free is called.

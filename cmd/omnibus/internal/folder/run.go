@@ -63,6 +63,8 @@ type runner struct {
 		changes uint64
 		at      time.Time // when the saved state was current
 		next    time.Time // see encodeShare
+		// syncing is since when a save waits for the journal, or nil. It needs no lock.
+		syncing atomic.Pointer[time.Time]
 	}
 	reported reportedMessages
 
@@ -183,10 +185,23 @@ func (r *runner) loop(ctx context.Context) {
 	ticks := time.NewTicker(interval)
 	defer ticks.Stop()
 	relisted, saved, garbage := time.Now(), time.Now(), false
+	tick := func() {
+		relist := r.runsForever() && time.Since(relisted) > relistInterval
+		if relist {
+			r.reportJournalBelow()
+			r.listings.Clear()
+			relisted, garbage = time.Now(), true
+		}
+		r.scan(relist)
+		if r.queueDueEntries(); r.runsForever() {
+			r.checkUnsentFiles()
+			r.reportRemovedFiles(false)
+		}
+	}
 	for r.queueDueEntries(); ctx.Err() == nil; {
 		due := time.Since(saved) > saveInterval
 		if r.takeRescanRequest() || due {
-			if err := r.save(ctx); err != nil && ctx.Err() == nil {
+			if err := r.saveWhileScanning(ctx, tick); err != nil && ctx.Err() == nil {
 				r.fail(err)
 			}
 			saved = time.Now()
@@ -208,17 +223,7 @@ func (r *runner) loop(ctx context.Context) {
 				r.queueDueEntries()
 			}
 		case <-ticks.C:
-			relist := r.runsForever() && time.Since(relisted) > relistInterval
-			if relist {
-				r.reportJournalBelow()
-				r.listings.Clear()
-				relisted, garbage = time.Now(), true
-			}
-			r.scan(relist)
-			if r.queueDueEntries(); r.runsForever() {
-				r.checkUnsentFiles()
-				r.reportRemovedFiles(false)
-			}
+			tick()
 		}
 	}
 }
