@@ -63,8 +63,8 @@ type runner struct {
 		changes uint64
 		at      time.Time // when the saved state was current
 		next    time.Time // see encodeShare
-		// syncing is since when a save waits for the journal, or nil. It needs no lock.
-		syncing atomic.Pointer[time.Time]
+		// waitsSince is set while a save waits for the journal or for free space. It needs no lock.
+		waitsSince atomic.Pointer[time.Time]
 	}
 	reported reportedMessages
 

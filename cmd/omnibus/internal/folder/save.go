@@ -12,15 +12,16 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// unsavedWarningAfter is how long a save may wait for the journal without a warning.
+// unsavedWarningAfter is how long a save may wait for the disk without a warning.
 const unsavedWarningAfter = 5 * time.Second
 
 const unsavedWarning = "the progress cannot be saved, so a later run cannot report lines that are lost meanwhile: delete no files until they are sent"
 
-// saveWhileScanning is save for the goroutine of Run. A journal that cannot be written delays a save without limit, so it calls scan
+// saveWhileScanning is save for the goroutine of Run. A disk that cannot be written delays a save without limit, so it calls scan
 // during such a delay. What the scans find is saved too.
 func (r *runner) saveWhileScanning(ctx context.Context, scan func()) error {
 	done := make(chan error, 1)
@@ -40,7 +41,7 @@ func (r *runner) saveWhileScanning(ctx context.Context, scan func()) error {
 			scanned = false
 			go save()
 		case <-ticks.C:
-			since := r.saving.syncing.Load()
+			since := r.saving.waitsSince.Load()
 			if since == nil || time.Since(*since) < scanInterval {
 				continue
 			}
@@ -74,18 +75,38 @@ func (r *runner) save(ctx context.Context) error {
 	text, changes, err := r.encode()
 	r.saving.next = began.Add(min(encodeShare*time.Since(began), scanInterval))
 	if err == nil {
-		r.saving.syncing.Store(new(time.Now()))
-		err = r.Output.Sync(ctx)
-		r.saving.syncing.Store(nil)
-	}
-	if err == nil {
-		err = replaceFile(filepath.Join(r.Dir, stateName), text)
+		err = r.writeState(ctx, text)
 	}
 	if err != nil {
 		return fmt.Errorf("save the progress: %w", err)
 	}
 	r.saving.changes, r.saving.at = changes, began
 	return nil
+}
+
+// writeState replaces the file once the journal has all that it describes. A run that keeps running waits for free space, as the
+// journal does, because an exit would close the deleted files that it can still finish.
+func (r *runner) writeState(ctx context.Context, text []byte) error {
+	defer r.saving.waitsSince.Store(nil)
+	r.saving.waitsSince.Store(new(time.Now()))
+	if err := r.Output.Sync(ctx); err != nil {
+		return err
+	}
+	r.saving.waitsSince.Store(nil)
+	for {
+		err := replaceFile(filepath.Join(r.Dir, stateName), text)
+		if !syserr.IsDiskFull(err) || !r.runsForever() {
+			return err
+		}
+		if r.saving.waitsSince.CompareAndSwap(nil, new(time.Now())) {
+			r.Notify(fmt.Sprintf("%v: free some space there", err))
+		}
+		select {
+		case <-time.After(scanInterval):
+		case <-ctx.Done():
+			return err
+		}
+	}
 }
 
 func (r *runner) encode() (text []byte, changes uint64, err error) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -243,7 +244,10 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 		config.Acks, _ = out.Stat() // a closed output is no input
 	}
 	result, err := folder.Run(ctx, config)
-	if err = cmp.Or(err, j.dlq.Close()); err != nil && ctx.Err() == nil {
+	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
+		err = nil // unlike a failure of the last save
+	}
+	if err = cmp.Or(err, j.dlq.Close()); err != nil {
 		j.errors.printLine("stopped: " + err.Error())
 		j.own.fatal = true
 		stop() // the same error may keep the journal from being sent

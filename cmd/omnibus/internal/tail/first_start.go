@@ -43,7 +43,8 @@ func ReportOtherOwner(logs []string, notify func(string)) {
 func ReportMissingOlddir(olddir string, notify func(string)) {
 	if _, err := os.Stat(olddir); olddir != "" && os.IsNotExist(err) {
 		absolute, _ := filepath.Abs(olddir) // logrotate's olddir is relative to the log
-		notify(fmt.Sprintf("--olddir %s does not exist yet: if that is the wrong path, rotated files are not found; otherwise create it", cmp.Or(absolute, olddir)))
+		notify(fmt.Sprintf("--olddir %s does not exist yet: if that is the wrong path, rotated files are not found; otherwise create it; "+
+			"if each log has its own subfolder for them, remove the flag", cmp.Or(absolute, olddir)))
 	}
 }
 
