@@ -9,7 +9,7 @@ import (
 
 // CopiedWarning says what WasCopied means for the user.
 const CopiedWarning = "the journal was copied or restored: if its original was used after that copy was made, records may be duplicated, " +
-	"and those that still waited in the original are not sent from here"
+	"and those that still waited in the original are not sent from here; if you return to the original, it cannot know what this copy has sent"
 
 // WasCopied reports whether the log was opened from a copy of its files. The next checkpoint removes the evidence.
 func (l *Log) WasCopied() bool { return l.copied }

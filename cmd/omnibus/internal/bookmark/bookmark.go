@@ -39,8 +39,16 @@ const (
 	nextSuffix = ".next" // of a bookmark that is being written
 )
 
-// Patterns returns the patterns for the names of bookmarks and of the files beside them.
-func Patterns() []string { return []string{"*" + Suffix, "*" + lockSuffix, "*" + Suffix + nextSuffix} }
+// HasName reports whether a path has the default name of a bookmark, or of a file beside one.
+func HasName(path string) bool {
+	return strings.HasSuffix(strings.TrimSuffix(path, nextSuffix), Suffix) || strings.HasSuffix(path, lockSuffix)
+}
+
+// MayBeginWith reports whether the first bytes of a file may be those of a bookmark, also of one that is being written.
+func MayBeginWith(head []byte) bool {
+	const beginning = `{"format":"` + format + `"`
+	return strings.HasPrefix(beginning, string(head[:min(len(head), len(beginning))]))
+}
 
 // ResendAdvice returns the advice for sending the whole input again.
 func ResendAdvice(path string) string {
@@ -144,7 +152,8 @@ func (f *File) load() error {
 // warnIfCopied warns if the bookmark is not the file that was written. It cannot know what its original has sent since.
 func (f *File) warnIfCopied() {
 	if created := sysfile.CreationTime(f.path); !created.IsZero() && !f.state.Created.IsZero() && !created.Equal(f.state.Created) {
-		f.work.Notify(fmt.Sprintf("the bookmark %s was copied or restored: if its original was used after %s, lines may be duplicated",
+		f.work.Notify(fmt.Sprintf("the bookmark %s was copied or restored: if its original was used after %s, lines may be duplicated; "+
+			"if you return to the original, it cannot know what this copy has sent",
 			f.path, f.state.Created.Format(time.RFC3339)))
 	}
 }

@@ -409,7 +409,7 @@ func TestState_ABookmarkIsNeitherIgnoredNorSent(t *testing.T) {
 	}
 	s.warns("--from-end skips", "", "--resume", "--from-end")
 	s.add("a.log", "a2\n")
-	s.add("b.log.omnibus", "{}\n")
+	s.add("b.log.omnibus", s.read("a.log.omnibus"))
 	s.send("", "--resume")
 	s.has("a1 a2")
 }
@@ -608,7 +608,7 @@ func TestPatterns_LeaveOutOnlyBookmarks(t *testing.T) {
 	s := newSite(t)
 	s.add("com.acme.omnibus.log", "sent\n")
 	for _, name := range []string{"a.omnibus", "a.omnibus.lock", "a.omnibus.next"} {
-		s.add(name, "state\n")
+		s.add(name, `{"format":"omnibus bookmark"}`)
 	}
 	s.send("*")
 	s.has("sent")

@@ -7,7 +7,7 @@ func TestSpool_ANewFileDoesNotBeginInASubfolder(t *testing.T) {
 	s.send("")
 	s.addLater("raw/orders-20260131.txt", "unmasked\n")
 	s.addLater("orders.txt", "masked\n")
-	s.warns(subfoldersLeftOut+"\nraw/orders-20260131.txt", "")
+	s.warns(subfoldersOmitted+"\nraw/orders-20260131.txt", "")
 	s.has("masked")
 }
 

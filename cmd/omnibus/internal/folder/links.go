@@ -74,9 +74,10 @@ func (f *file) isLink() bool {
 	return f.link || err == nil && tail.HasSeveralNames(info)
 }
 
-// reportSecondName warns of a link that is skipped, because in a spool it may be a delivery of its own. Logs commonly have two names.
+// reportSecondName warns of a link that is skipped, because in a spool it may be a delivery of its own. Logs commonly have two names,
+// and so do folders.
 func (r *runner) reportSecondName(path, first string) {
-	if !tail.HasLogName(path) && !tail.HasLogName(first) && filepath.Base(path) != filepath.Base(first) {
+	if !tail.HasLogName(path) && !tail.HasLogName(first) && r.canonical(path) != r.canonical(first) {
 		r.notifyOnce(fmt.Sprintf("%s is the same file as %s, so its lines are sent only once: to send them for each name, make copies in place of links",
 			path, first))
 	}

@@ -3,6 +3,9 @@ package folder_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
 )
 
 func TestResume_WarnsOfInputThatIsNamedAsDLQ(t *testing.T) {
@@ -20,4 +23,23 @@ func TestResume_WarnsOfInputThatIsNamedAsDLQ(t *testing.T) {
 	}
 	s.remove("letters")
 	s.warns(warning, "*.txt", flags("failed.txt")...)
+}
+
+func TestResume_WarnsOfInputThatIsNamedLikeABookmark(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	other := clitest.Run(t, "produce", "t", s.path("a.txt"), "-b", s.cluster.Brokers()[0], "--resume")
+	if other.Code != cli.ExitOK {
+		t.Fatalf("%+v", other)
+	}
+	s.remove("a.txt")
+	s.add("b.txt.omnibus.next", s.read("a.txt.omnibus")[:5])
+	s.add("folder.omnibus/c.txt", "2\n")
+	s.send("**")
+	s.add("orders.omnibus", "3\n")
+	s.warns("orders.omnibus is not sent, because it is named like a bookmark", "**")
+	s.send("**", "--exclude", "orders.omnibus")
+	s.rename("orders.omnibus", "orders.txt")
+	s.send("**")
+	s.has("1 2 3")
 }

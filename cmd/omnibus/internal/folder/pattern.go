@@ -196,7 +196,7 @@ func (s *pathSelector) absolute(path string) string {
 // excludes reports whether a file or folder is left out. An exclusion matches the end of its path.
 func (s *pathSelector) excludes(path string) bool {
 	path = s.absolute(path)
-	return slices.Contains(s.own, path) || s.isRotatedOutput(path) || s.matchesExclusion(path)
+	return slices.Contains(s.own, path) || s.isRotatedOutput(path) || s.matchesExclusion(path) || hasBookmarkName(path)
 }
 
 // matchesExclusion reports whether Config.Exclude matches an absolute path.

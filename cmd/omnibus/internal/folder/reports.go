@@ -294,7 +294,6 @@ func (s *readSession) reportLaterRotations() {
 
 // reportUnsavedRemovals names the files that were removed since the last save, because the next run may not know them.
 func (r *runner) reportUnsavedRemovals() {
-	r.Notify(unsavedWarning)
 	for _, e := range r.entries {
 		if e.isFreeSlot() || e.dormant || e.Part.Bytes == 0 {
 			continue

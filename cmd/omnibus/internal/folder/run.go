@@ -170,6 +170,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveInterval)
 	defer cancel()
 	if saveErr := r.save(last); saveErr != nil {
+		r.Notify(unsavedWarning)
 		r.reportUnsavedRemovals()
 		err = cmp.Or(err, saveErr)
 	}

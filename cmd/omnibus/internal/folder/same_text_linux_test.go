@@ -67,7 +67,7 @@ func TestSpool_WarnsIfASentFileReturnsUnderAnotherName(t *testing.T) {
 	s.send("")
 	s.must(os.Mkdir(s.path("kept"), 0o700))
 	s.rename("a.txt", "kept/a.txt")
-	s.warns(subfoldersLeftOut, "")
+	s.warns(subfoldersOmitted, "")
 	s.rename("kept/a.txt", "b.txt")
 	s.warns("is not sent again up to line 1", "")
 	s.has("1")

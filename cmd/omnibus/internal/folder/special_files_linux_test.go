@@ -22,6 +22,10 @@ func TestSpool_WarnsOfAFurtherLinkToASentFile(t *testing.T) {
 			s.warns("b.txt is the same file as", "*.txt")
 			s.must(link(s.path("payload"), s.path("c.txt")))
 			s.warns("c.txt is the same file as", "*.txt")
+			s.must(os.Mkdir(s.path("next"), 0o700))
+			s.remove("c.txt")
+			s.must(link(s.path("payload"), s.path("next/b.txt")))
+			s.warns("next/b.txt is the same file as", "**/*.txt")
 			s.has("restart")
 		})
 	}

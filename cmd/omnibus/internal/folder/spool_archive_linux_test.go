@@ -91,7 +91,7 @@ func TestSpool_WarnsOnceThatLaterFilesInheritAnEncoding(t *testing.T) {
 	s := newSite(t)
 	s.must(os.Mkdir(s.path("kept"), 0o700))
 	s.addNow("orders.txt", "\ufeff1\n")
-	s.warns(subfoldersLeftOut, "")
+	s.warns(subfoldersOmitted, "")
 	s.rename("orders.txt", "kept/orders-20260130.txt")
 	s.addLater("orders.txt", "2\n")
 	s.warns("counts as a rotated log", "")

@@ -123,7 +123,7 @@ type state struct {
 	Forgotten time.Time `json:"forgotten,omitzero"`
 	// MatchedPatterns has the patterns of the last run that have matched files which are forgotten.
 	MatchedPatterns []string `json:"matched_patterns,omitempty"`
-	// Subfolders has the subfolders that were reported as left out.
+	// Subfolders has the subfolders that were reported as omitted.
 	Subfolders []string `json:"subfolders,omitempty"`
 	// Checked has the files in archives that need no further check.
 	Checked checkedFiles      `json:"checked,omitzero"`

@@ -29,7 +29,7 @@ func (r *runner) reportOmittedSubfolders(v *folderSnapshot) {
 	}
 	if len(added) > 0 && time.Since(r.subfolders.reported) > reportInterval { // otherwise a later snapshot reports them
 		example := slices.Min(added)
-		r.Notify(fmt.Sprintf("the files of subfolders are left out: found %d, such as %s; the pattern '%s' includes them, and --exclude avoids this warning",
+		r.Notify(fmt.Sprintf("the files of subfolders are omitted: found %d, such as %s; the pattern '%s' includes them, and --exclude avoids this warning",
 			len(added), example, filepath.Join(filepath.Dir(example), anyFolders, "*")))
 		r.subfolders.reported = time.Now()
 		for _, path := range added {

@@ -2,7 +2,7 @@ package folder_test
 
 import "testing"
 
-const subfoldersLeftOut = "the files of subfolders are left out: "
+const subfoldersOmitted = "the files of subfolders are omitted: "
 
 func TestSubfolders_EachIsReportedOnce(t *testing.T) {
 	s := newSite(t)
@@ -10,11 +10,11 @@ func TestSubfolders_EachIsReportedOnce(t *testing.T) {
 	s.add("web/b.txt", "2\n")
 	s.add(".git/c.txt", "3\n")
 	s.add("done/.keep", "")
-	s.warns(subfoldersLeftOut+"found 1, such as "+s.path("web"), "")
+	s.warns(subfoldersOmitted+"found 1, such as "+s.path("web"), "")
 	s.send("")
 	s.add("shop1/d.txt", "4\n")
 	s.add("shop2/e.txt", "5\n")
-	s.warns(subfoldersLeftOut+"found 2, such as "+s.path("shop1"), "")
+	s.warns(subfoldersOmitted+"found 2, such as "+s.path("shop1"), "")
 	s.add("tmp/f.txt", "6\n")
 	s.send("", "--exclude", "tmp")
 	s.has("1")

@@ -21,7 +21,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
@@ -106,7 +105,7 @@ func (w *options) folderConfig() folder.Config {
 		Patterns: w.Files, Dir: w.Resume, Started: w.Folder.started, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd, Olddir: w.Olddir,
 		FromEnd: w.Folder.fromEnd, PathKey: w.Folder.pathKey, PathHeader: w.Folder.pathHeader, Topic: w.Topic, Input: &w.Input,
 		Once: w.Input.Format == "raw" || w.Input.CheckFollow() != nil, StopAtBadInput: w.Flags.OnBadInput == onBadFail,
-		Exclude: append(bookmark.Patterns(), w.Folder.exclude...), // other commands may have left some
+		Exclude: w.Folder.exclude,
 		Fixed:   map[string]string{folder.TopicSetting: w.Topic, "--no-decompress": strconv.FormatBool(w.Input.NoDecompress)},
 		Syntax: map[string]string{
 			"--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter), "--skip-lines": strconv.FormatUint(w.Input.SkipLines, 10),
