@@ -37,7 +37,24 @@ const (
 	warmUpRows  = 100_000
 )
 
-// compared is an outbox with the table layout of Debezium's event router. Two relays send its rows, one after the other.
+// outboxTable is a table of events, and its column that rises.
+type outboxTable struct{ name, serial string }
+
+var (
+	debeziumLayout = outboxTable{"outbox", "omnibus_id"}
+	defaultLayout  = outboxTable{"omnibus_outbox", "id"}
+)
+
+// insert returns a statement for a query that returns an aggregate type, a key and a payload. Both layouts give the same record.
+func (t outboxTable) insert(query string) string {
+	if t == defaultLayout {
+		return "insert into omnibus_outbox (topic, `key`, value, headers) select concat('outbox.event.', a), k, p, json_object('id', uuid()) " +
+			"from (" + query + ") events (a, k, p)"
+	}
+	return "insert into outbox (aggregatetype, aggregateid, payload, type) select a, k, p, 'Paid' from (" + query + ") events (a, k, p)"
+}
+
+// compared is a database with outboxes. Two relays send the same events, one after the other.
 type compared struct {
 	*testing.T
 	db    *sql.DB
@@ -47,8 +64,12 @@ type compared struct {
 	url       string
 	arguments []string        // of Debezium, after the brokers
 	processes func() []string // of the database
-	// insertMany is a statement with a format for the aggregate type and the number of rows. afterDebezium may be "".
-	insertMany, afterDebezium string
+	// events is a query for outboxTable.insert, with a format for the aggregate type and the number of rows. timedEvent is one for the
+	// aggregate type and the number of one row. afterDebezium may be "".
+	events, timedEvent, afterDebezium string
+
+	layouts []outboxTable // that omnibus sends
+	table   outboxTable   // the one that is being measured
 }
 
 // TestPerfRelayBesideDebezium measures both relays with the same database, table and rows, and one node of Kafka.
@@ -77,8 +98,9 @@ func onPostgres(t *testing.T) *compared {
 	server := pgtest.Start(t, "wal_level=logical")
 	return &compared{
 		T: t, db: server.Open(), url: server.URL(), arguments: []string{server.Port()},
-		insertMany: `insert into outbox (aggregatetype, aggregateid, type, payload) select '%s', i::text, 'Paid',
-			jsonb_build_object('n', i, 'text', repeat('x', 180)) from generate_series(1, %d) i`,
+		layouts:       []outboxTable{debeziumLayout},
+		events:        `select '%s', i::text, jsonb_build_object('n', i, 'text', repeat('x', 180)) from generate_series(1, %d) i`,
+		timedEvent:    `select '%s', '%d', jsonb_build_object('timed', %[2]d)`,
 		afterDebezium: `select pg_drop_replication_slot(slot_name) from pg_replication_slots`,
 		processes: func() []string {
 			out, err := exec.Command("pgrep", "-f", "--", "postgres .*-p "+server.Port()).Output()
@@ -99,10 +121,11 @@ func onMySQL(t *testing.T, product mysqltest.Installation) *compared {
 	name, db := server.NewDatabase(t)
 	c := &compared{
 		T: t, db: db, url: server.URL(name), arguments: []string{server.Port(), name},
-		insertMany: `insert into outbox (aggregatetype, aggregateid, type, payload)
-			with recursive numbers (i) as (select 1 union all select i + 1 from numbers where i < %[2]d)
-			select '%[1]s', i, 'Paid', json_object('n', i, 'text', repeat('x', 180)) from numbers`,
-		processes: func() []string { return []string{strconv.Itoa(server.PID())} },
+		layouts: []outboxTable{defaultLayout, debeziumLayout},
+		events: `with recursive numbers (i) as (select 1 union all select i + 1 from numbers where i < %[2]d)
+			select '%[1]s', i, json_object('n', i, 'text', repeat('x', 180)) from numbers`,
+		timedEvent: `select '%s', '%d', json_object('timed', %[2]d)`,
+		processes:  func() []string { return []string{strconv.Itoa(server.PID())} },
 	}
 	c.exec(`create user test@localhost identified by 'test'`)
 	c.exec(`grant all on *.* to test@localhost`)
@@ -125,16 +148,21 @@ func (c *compared) compare(program, classes string, rows int) {
 	}
 	c.Cleanup(client.Close)
 	c.admin = kadm.NewClient(client)
-	if out, err := exec.Command(program, "relay", "init", c.url, "--layout", "debezium", "--table", "outbox").CombinedOutput(); err != nil {
-		c.Fatalf("relay init: %v\n%s", err, out)
+	for _, flags := range [][]string{{"--layout", "debezium", "--table", debeziumLayout.name}, nil} {
+		if out, err := exec.Command(program, append([]string{"relay", "init", c.url}, flags...)...).CombinedOutput(); err != nil {
+			c.Fatalf("relay init: %v\n%s", err, out)
+		}
 	}
 	brokers := strings.Join(c.kafka.Brokers(), ",")
 	java := []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classes, "Outbox", brokers}
+	c.table = debeziumLayout
 	c.measure("debezium", rows, exec.Command("java", append(java, c.arguments...)...))
 	if c.afterDebezium != "" {
 		c.exec(c.afterDebezium)
 	}
-	c.measure("omnibus", rows, exec.Command(program, "relay", c.url, "--table", "outbox", "--brokers", brokers))
+	for _, c.table = range c.layouts {
+		c.measure("omnibus."+c.table.name, rows, exec.Command(program, "relay", c.url, "--table", c.table.name, "--brokers", brokers))
+	}
 }
 
 // buildDebezium builds testdata/debezium and returns the class path.
@@ -162,7 +190,7 @@ func (c *compared) measure(name string, rows int, relay *exec.Cmd) {
 	c.Helper()
 	topic := "outbox.event." + name
 	c.kafka.CreateTopic(topic, 6, map[string]string{"message.timestamp.type": "LogAppendTime"})
-	c.exec(`truncate outbox`)
+	c.exec(`truncate ` + c.table.name)
 	relay.Stderr = os.Stderr
 	if err := relay.Start(); err != nil {
 		c.Fatal(err)
@@ -198,8 +226,8 @@ func (c *compared) measure(name string, rows int, relay *exec.Cmd) {
 
 // awaitDeletes waits until omnibus has deleted the rows that it sent, which is a part of its cost.
 func (c *compared) awaitDeletes(name string) {
-	for left := name == "omnibus"; left; time.Sleep(200 * time.Millisecond) {
-		if err := c.db.QueryRow(`select coalesce(max(omnibus_id), 0) > 0 from outbox`).Scan(&left); err != nil {
+	for left := name != "debezium"; left; time.Sleep(200 * time.Millisecond) {
+		if err := c.db.QueryRow(`select coalesce(max(` + c.table.serial + `), 0) > 0 from ` + c.table.name).Scan(&left); err != nil {
 			c.Fatal(err)
 		}
 	}
@@ -209,7 +237,7 @@ func (c *compared) awaitDeletes(name string) {
 func (c *compared) insert(aggregate string, rows int) {
 	c.Helper()
 	for ; rows > 0; rows -= 1000 {
-		c.exec(fmt.Sprintf(c.insertMany, aggregate, min(rows, 1000)))
+		c.exec(c.table.insert(fmt.Sprintf(c.events, aggregate, min(rows, 1000))))
 	}
 }
 
@@ -258,8 +286,7 @@ func (c *compared) latencies(aggregate, topic string) []time.Duration {
 	defer ticker.Stop()
 	for i := range rows {
 		<-ticker.C
-		c.exec(fmt.Sprintf(`insert into outbox (aggregatetype, aggregateid, type, payload) values ('%s', '%d', 'Paid', '{"timed": %[2]d}')`,
-			aggregate, i))
+		c.exec(c.table.insert(fmt.Sprintf(c.timedEvent, aggregate, i)))
 		committed[i] = time.Now()
 	}
 	defer time.AfterFunc(time.Minute, cancel).Stop()
