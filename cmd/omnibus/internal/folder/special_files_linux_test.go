@@ -106,3 +106,12 @@ func TestFiles_TheDefaultJournalAcceptsFilesThatGetAWarning(t *testing.T) {
 	}
 	s.has("1")
 }
+
+func TestSubfolders_TheAdviceForALinkSendsItsFiles(t *testing.T) {
+	s := newSite(t)
+	s.add(".store/a.txt", "1\n")
+	s.must(os.Symlink(s.path(".store"), s.path("web")))
+	s.warns("add the pattern '"+s.path("web/*")+"'", "")
+	s.send("", s.path("web/*"))
+	s.has("1")
+}

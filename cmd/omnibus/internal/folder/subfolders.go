@@ -3,6 +3,7 @@ package folder
 import (
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -29,8 +30,12 @@ func (r *runner) reportOmittedSubfolders(v *folderSnapshot) {
 	}
 	if len(added) > 0 && time.Since(r.subfolders.reported) > reportInterval { // otherwise a later snapshot reports them
 		example := slices.Min(added)
-		r.Notify(fmt.Sprintf("the files of subfolders are omitted: found %d, such as %s; the pattern '%s' includes them, and --exclude avoids this warning",
-			len(added), example, filepath.Join(filepath.Dir(example), anyFolders, "*")))
+		wider := filepath.Join(filepath.Dir(example), anyFolders, "*")
+		if info, err := os.Lstat(example); err == nil && !info.IsDir() { // ** does not follow links
+			wider = filepath.Join(example, "*")
+		}
+		r.Notify(fmt.Sprintf("the files of subfolders are omitted: found %d, such as %s; add the pattern '%s' to send them; --exclude avoids this warning",
+			len(added), example, wider))
 		r.subfolders.reported = time.Now()
 		for _, path := range added {
 			known = append(known, tail.EscapePath(path))

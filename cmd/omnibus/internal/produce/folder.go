@@ -141,6 +141,21 @@ func (w *options) keyFlags() string {
 	return strings.Join(flags, " ")
 }
 
+// checkLiteralNames reports an argument that may be a name or a pattern. Files with a bookmark get only a warning, because earlier
+// releases accepted them.
+func (w *options) checkLiteralNames(f *cli.Factory) error {
+	if w.Resume == "" {
+		return nil
+	}
+	switch name, found := folder.FindLiteralName(w.Files); {
+	case name.Other != "" && w.inFolder:
+		return fmt.Errorf("%s; otherwise write ? in place of each [ and {", name)
+	case name.Other != "" || found && w.runsUntilSignal():
+		fmt.Fprintln(f.IO.Err, "omnibus:", name)
+	}
+	return nil
+}
+
 // prepareFolder chooses the journal's folder, and checks it and the patterns.
 func (w *options) prepareFolder(f *cli.Factory) error {
 	w.Folder.started = time.Now()

@@ -4,28 +4,51 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
-// checkedStderr notices that a message was lost. --resume gives most warnings only once, so its exit code must then show that.
+// fullDiskRetry is the pause between two attempts to write a message to a full disk.
+const fullDiskRetry = 200 * time.Millisecond
+
+// checkedStderr keeps a full disk from losing a message unnoticed, because --resume gives most warnings only once.
 type checkedStderr struct {
 	io.Writer
-	full atomic.Bool
+	// waitUntil ends the waiting for free space. It is nil if the run ends by itself, so that its exit code can show the loss.
+	waitUntil <-chan struct{}
+	lost      atomic.Bool
 }
 
-// Write records a full disk. A closed stream is the user's choice.
-func (w *checkedStderr) Write(p []byte) (int, error) {
-	n, err := w.Writer.Write(p)
-	if syserr.IsDiskFull(err) {
-		w.full.Store(true)
+// Write waits for free space, or records the loss. A closed stream is the user's choice.
+func (w *checkedStderr) Write(p []byte) (written int, err error) {
+	for {
+		n, err := w.Writer.Write(p[written:])
+		if written += n; !syserr.IsDiskFull(err) {
+			return written, err
+		}
+		if !w.awaitRetry() {
+			w.lost.Store(true)
+			return written, err
+		}
 	}
-	return n, err
+}
+
+func (w *checkedStderr) awaitRetry() bool {
+	if w.waitUntil == nil {
+		return false
+	}
+	select {
+	case <-time.After(fullDiskRetry):
+		return true
+	case <-w.waitUntil:
+		return false
+	}
 }
 
 func (w *checkedStderr) err() error {
-	if !w.full.Load() {
+	if !w.lost.Load() {
 		return nil
 	}
 	return cli.Fatal(errors.New("warnings were lost on a full disk"))

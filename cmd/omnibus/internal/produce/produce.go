@@ -183,6 +183,9 @@ func (w *options) checkResume(repeatGiven bool) error {
 // checkFiles returns an error with the correct spelling if the word after --resume was meant as its file. A followed file may
 // not exist yet.
 func (w *options) checkFiles(f *cli.Factory) error {
+	if err := w.checkLiteralNames(f); err != nil {
+		return err
+	}
 	if w.inFolder {
 		return w.prepareFolder(f)
 	}
@@ -232,6 +235,11 @@ var jqPath = regexp.MustCompile(`^\.[A-Za-z_"\[]`)
 func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 	if w.Resume != "" {
 		stderr := &checkedStderr{Writer: f.IO.Err}
+		if w.runsUntilSignal() {
+			running, end := context.WithCancel(ctx)
+			defer end()
+			stderr.waitUntil = running.Done()
+		}
 		f.IO.Err = stderr
 		defer func() { err = cmp.Or(err, stderr.err()) }()
 	}
