@@ -46,13 +46,18 @@ func (a *fileMatcher) matchByContent(f *file, logs []*fileEntry) (found bool, er
 }
 
 // textsFor returns the texts of a log that a file with the name of its rotated file may have. One like app-2.log is no copy of the
-// present log.
+// present log, unless that was truncated.
 func (e *fileEntry) textsFor(f *file) []progress {
 	texts := slices.Clone(e.Earlier)
-	if relation, _ := f.relationTo(e.Path); relation != tail.Infixed || e.Part.Inode != e.now.Inode || !e.isAtPath() {
+	if relation, _ := f.relationTo(e.Path); relation != tail.Infixed || e.Part.Inode != e.now.Inode || !e.isAtPath() || e.isShorterThan(e.progress) {
 		texts = append(texts, e.progress)
 	}
 	return texts
+}
+
+// isShorterThan reports whether the file at the entry's path cannot have all of a text.
+func (e *fileEntry) isShorterThan(text progress) bool {
+	return !e.Compressed && e.now.Size < text.Part.Bytes
 }
 
 // hasInodeOf reports whether the text was read from this file.
@@ -63,7 +68,7 @@ func (f *file) hasInodeOf(text progress) bool {
 // mayBeCopyOf reports whether the file has the name or the modification time that a copy of a log's text would have.
 func (f *file) mayBeCopyOf(text progress, log *fileEntry) bool {
 	relation, _ := f.relationTo(log.Path)
-	truncated := text.Part.End > 0 && text.Part.Inode == log.now.Inode && text.Part.Born.Equal(sysfile.CreationTime(log.Path))
+	truncated := (text.Part.End > 0 || log.isShorterThan(text)) && text.Part.Inode == log.now.Inode && text.Part.Born.Equal(sysfile.CreationTime(log.Path))
 	return relation == tail.Temporary || tail.IsCopyName(f.path, log.Path, truncated) || f.hasCopiedTime(text.Modified)
 }
 

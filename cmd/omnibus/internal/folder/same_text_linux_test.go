@@ -91,3 +91,29 @@ func TestSpool_WarnsOfAnOlderArchiveWithTheTextOfASentFile(t *testing.T) {
 	s.add("a.txt.gz", gzipped("1\n"))
 	s.warns("although it has another modification time", "")
 }
+
+func TestCopyTruncate_ACopyIsSkippedWhileTheLogIsStillEmpty(t *testing.T) {
+	for _, name := range []string{"app.1.log", "app.1.log.gz"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("app.log", "first\n")
+			stop := s.follow("*.log*")
+			s.await(1)
+			s.addNow("app.log", numbered("a")) // its session stays
+			s.await(601)
+			s.addNow("app.1.log", s.read("app.log"))
+			s.must(os.Truncate(s.path("app.log"), 0))
+			if name != "app.1.log" {
+				s.compress("app.1.log", name)
+			}
+			for i, other := range []string{"w", "x", "y", "z"} { // each needs a scan
+				s.add(other+".log", other+"\n")
+				s.await(602 + i)
+			}
+			s.addNow("app.log", "next\n")
+			s.await(606)
+			stop()
+			s.has("first "+numbered("a")+"next", "w x y z")
+		})
+	}
+}
