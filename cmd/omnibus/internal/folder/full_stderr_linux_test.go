@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -49,6 +50,8 @@ func TestFollow_AReportWaitsForFreeSpaceUntilASignal(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(s.Context())
 		defer cancel(nil)
 		factory, code := &cli.Factory{IO: &cli.IO{Out: io.Discard, Err: disk}, Getenv: func(string) string { return "" }}, make(chan int, 1)
+		var exitedAtOnce atomic.Bool
+		factory.Exit = func(code int) { exitedAtOnce.Store(code == cli.ExitFatal) }
 		s.add("app.log", `{"k":1}`+"\n")
 		go func() {
 			code <- root.Execute(ctx, factory, s.args(argument, []string{"--follow", "--key", ".k", "--on-bad-input", "skip"}))
@@ -68,8 +71,9 @@ func TestFollow_AReportWaitsForFreeSpaceUntilASignal(t *testing.T) {
 			return strings.Contains(text, "\nomnibus: "+s.path("app.log")+":2")
 		})
 		failReport()
-		if cancel(cli.ErrInterrupted); <-code == cli.ExitOK {
-			s.Error("the exit code is 0 although a report was lost")
+		cancel(cli.ErrInterrupted)
+		if <-code; !exitedAtOnce.Load() {
+			s.Error("the command has ended regularly, and so has saved its progress past the report")
 		}
 	})
 }

@@ -49,3 +49,20 @@ func TestPatterns_AFileWithTheirNameGetsAWarning(t *testing.T) {
 	s.add("a.txt", "2\n")
 	s.warns("a.txt is not sent", "*.txt")
 }
+
+func TestPatterns_BracketsAlsoMatchTheirOwnName(t *testing.T) {
+	s := newSite(t)
+	s.add("h1/[prod]/a.txt", "1\n")
+	s.add("h1/[prod]/[tmp].txt", "no\n")
+	s.send("*/[prod]/*.txt", "--exclude", "[tmp].txt")
+	s.has("1")
+}
+
+func TestFollow_FindsAFolderWithBracketsThatIsCreatedLater(t *testing.T) {
+	s := newSite(t)
+	s.add("a.txt", "1\n")
+	defer s.follow("*.txt", s.path("[prod]/*.txt"))()
+	s.await(1)
+	s.add("[prod]/b.txt", "2\n")
+	s.await(2)
+}

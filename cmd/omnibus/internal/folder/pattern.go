@@ -85,8 +85,12 @@ func escapeSegment(name string) string {
 	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(name)
 }
 
-// matchName reports whether a segment matches a name. As in a shell, a wildcard does not match a leading dot.
+// matchName reports whether a segment matches a name. As in a shell, a wildcard does not match a leading dot, and [prod] also
+// stands for that name.
 func matchName(segment, name string) bool {
+	if segment == name {
+		return true
+	}
 	if name != "" && name[0] == '.' && segment[0] != '.' {
 		return false
 	}

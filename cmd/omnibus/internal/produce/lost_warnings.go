@@ -16,9 +16,11 @@ const fullDiskRetry = 200 * time.Millisecond
 // checkedStderr keeps a full disk from losing a message unnoticed, because --resume gives most warnings only once.
 type checkedStderr struct {
 	io.Writer
-	// waitUntil ends the waiting for free space. It is nil if the run ends by itself, so that its exit code can show the loss.
-	waitUntil <-chan struct{}
-	lost      atomic.Bool
+	// waits is set while a run that only a signal ends is under way. Any other run shows the loss in its exit code.
+	waits       atomic.Bool
+	interrupted <-chan struct{}
+	exit        func(code int)
+	lost        atomic.Bool
 }
 
 // Write waits for free space, or records the loss. A closed stream is the user's choice.
@@ -28,21 +30,20 @@ func (w *checkedStderr) Write(p []byte) (written int, err error) {
 		if written += n; !syserr.IsDiskFull(err) {
 			return written, err
 		}
-		if !w.awaitRetry() {
+		if !w.waits.Load() || !w.awaitRetry() {
 			w.lost.Store(true)
 			return written, err
 		}
 	}
 }
 
+// awaitRetry ends the process at a signal. A regular exit would save the progress past the message, so that no later run gives it.
 func (w *checkedStderr) awaitRetry() bool {
-	if w.waitUntil == nil {
-		return false
-	}
 	select {
 	case <-time.After(fullDiskRetry):
 		return true
-	case <-w.waitUntil:
+	case <-w.interrupted:
+		w.exit(cli.ExitFatal)
 		return false
 	}
 }

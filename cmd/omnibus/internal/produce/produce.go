@@ -234,12 +234,9 @@ var jqPath = regexp.MustCompile(`^\.[A-Za-z_"\[]`)
 // produce sends the input. The error carries the exit code.
 func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 	if w.Resume != "" {
-		stderr := &checkedStderr{Writer: f.IO.Err}
-		if w.runsUntilSignal() {
-			running, end := context.WithCancel(ctx)
-			defer end()
-			stderr.waitUntil = running.Done()
-		}
+		stderr := &checkedStderr{Writer: f.IO.Err, interrupted: ctx.Done(), exit: f.ExitNow}
+		stderr.waits.Store(w.runsUntilSignal())
+		defer stderr.waits.Store(false)
 		f.IO.Err = stderr
 		defer func() { err = cmp.Or(err, stderr.err()) }()
 	}
