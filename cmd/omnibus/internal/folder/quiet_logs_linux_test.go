@@ -61,3 +61,26 @@ func TestLogs_IgnoreTheArchivesOfAnEmptyLog(t *testing.T) {
 	}
 	s.has("1 2 3")
 }
+
+func TestQuietLog_WarnsIfItsOnlyCopyWasReplaced(t *testing.T) {
+	for _, name := range []string{"app.log.1", "app.1.log"} { // the second one matches, and so has its own entry
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			rotate := func() {
+				s.must(os.RemoveAll(s.path(name)))
+				s.addLater(name, s.read("app.log"))
+				s.must(os.Truncate(s.path("app.log"), 0))
+			}
+			s.addNow("app.log", "old\n")
+			rotate()
+			s.run("*.log")
+			s.addLater("app.log", "lost\n")
+			rotate()
+			rotate()
+			if result := s.run("*.log"); !strings.Contains(result.Err, "all rotated files of that time are gone") {
+				t.Errorf("%+v", result)
+			}
+			s.send("*.log")
+		})
+	}
+}

@@ -29,6 +29,8 @@ func (f *Follower) checkNewestEmptyLog() {
 	search := f.silentCopy()
 	search.reads = search.newReadSet()
 	rotated := search.listRotated()
+	// The rotated files of the first start may be sent as files of their own.
+	kept := append(slices.DeleteFunc(search.foreignFiles(), func(at foundFile) bool { return !IsCopyName(at.name, f.Path, true) }), rotated...)
 	empty := known
 	if known != nil && known.Size > 0 { // its text shows what has become of it
 		empty = nil
@@ -42,7 +44,7 @@ func (f *Follower) checkNewestEmptyLog() {
 	switch {
 	case gone:
 		config.Notify(EmptyLogGoneMessage(f.Path))
-	case empty != nil && empty.mayHaveExpired(rotated) && (len(rotated) > 1 || !f.isTracked(empty) && !empty.hasIdentityOf(log)):
+	case empty != nil && len(rotated) > 0 && empty.mayHaveExpired(kept) && (len(rotated) > 1 || empty.HadCopies || !f.isTracked(empty) && !empty.hasIdentityOf(log)):
 		config.Notify(expiredMessage(f.Path))
 	case empty != nil && !empty.hasIdentityOf(log) && !f.isTracked(empty) && wasEmptiedAgain(rotated, empty.Modified):
 		config.Notify(emptiedAgainMessage(f.Path))
@@ -58,7 +60,7 @@ func (f *Follower) checkNewestEmptyLog() {
 		}
 	}
 	log.LastRotation = log.Modified
-	for _, at := range rotated {
+	for _, at := range kept {
 		log.LastRotation = latest(log.LastRotation, at.info.ModTime())
 		log.HadCopies = log.HadCopies || !log.Born.IsZero() && at.info.ModTime().After(log.Born)
 	}
