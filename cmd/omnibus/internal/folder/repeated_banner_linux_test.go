@@ -58,5 +58,5 @@ func TestResume_WarnsOfASecondCopyWithTheSameText(t *testing.T) {
 	s.warns(truncatedAfterCopy, "*.log")
 	s.addNow("app.log", "done\n")
 	s.copyAndTruncate(first.Add(100 * time.Millisecond))
-	s.warns("its first 5 bytes are missing", "*.log")
+	s.warns("its first 5 bytes are missing\nall rotated files of that time are gone", "*.log")
 }
