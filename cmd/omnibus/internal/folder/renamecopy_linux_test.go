@@ -2,6 +2,7 @@ package folder_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -30,5 +31,40 @@ func TestRenameCopy_ACopyThatIsFirstSeenIncompletePrecedesTheNextLog(t *testing.
 				t.Errorf("the topic has %d lines, and the last is %q; want 12003 and next", len(values), values[len(values)-1])
 			}
 		})
+	}
+}
+
+func TestRenameCopy_ANewLogWaitsForTheCopyOfItsPredecessor(t *testing.T) {
+	for _, pattern := range []string{"*.log", "*"} {
+		t.Run(pattern, func(t *testing.T) {
+			s := newSite(t)
+			s.add("other.log", "w\n")
+			s.send(pattern)
+			s.addLater("app.log", "1\n")
+			s.addLater("app.log.new", "2\n") // the rename needs a later time than the write
+			s.rename("app.log", "app.log.tmp")
+			s.rename("app.log.new", "app.log")
+			stop := s.follow(pattern)
+			for i, line := range []string{"x", "y", "z"} { // each needs a scan
+				s.add("other.log", line+"\n")
+				s.await(2 + i)
+			}
+			s.addNow("app.log.1", "1\n")
+			s.remove("app.log.tmp")
+			s.await(6)
+			stop()
+			s.has("w x y z", "1 2")
+		})
+	}
+}
+
+func TestRenameCopy_WarnsIfANewLogDoesNotWait(t *testing.T) {
+	s := newSite(t)
+	s.add("other.log", "w\n")
+	s.send("*.log")
+	s.addLater("app.log.tmp", "still being written\n")
+	s.addNow("app.log", "2\n")
+	if result := s.run("*.log"); !strings.Contains(result.Err, "without waiting for its copy") {
+		t.Errorf("%+v", result)
 	}
 }

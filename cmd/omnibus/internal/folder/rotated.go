@@ -23,8 +23,6 @@ const (
 	settleTime = time.Second
 	// growingMax is how long a candidate that keeps growing waits.
 	growingMax = 3 * time.Second
-	// copyingMax is how long a new log's temporary file waits for its copy.
-	copyingMax = time.Minute
 )
 
 // errChanged means that a file has changed since the snapshot was taken.
@@ -63,7 +61,7 @@ func (r *runner) reportFailedArchives() (paths []string) {
 func (a *fileMatcher) matchRotatedFile(f *file) bool {
 	logs := a.candidateLogsFor(f)
 	if len(logs) == 0 {
-		copying := a.mayBeBeingCopied(f) || a.mayBeIncompleteCopy(f)
+		copying := a.mayBeBeingCopied(f) || a.mayBeIncompleteCopy(f) || a.followsUncopiedLog(f)
 		a.stale = a.stale || copying
 		return copying
 	}
@@ -139,30 +137,6 @@ func (a *fileMatcher) isEmptyArchive(f *file) (empty bool) {
 		})
 	}
 	return empty
-}
-
-// mayBeBeingCopied reports whether a file like app.log.tmp may be a new log that logrotate's renamecopy is about to replace by a copy.
-func (a *fileMatcher) mayBeBeingCopied(f *file) bool {
-	return f.wasJustRenamed() && slices.ContainsFunc(f.origins, func(o rotationSource) bool {
-		return o.relation == tail.Temporary && slices.ContainsFunc(a.rotated[o.log], func(f *file) bool { return f.changedWithin(settleTime) })
-	})
-}
-
-// mayBeIncompleteCopy reports whether a file like app.log.1 may be that copy. With an entry, it would count as finished too early, and
-// the next log would not wait for its rest.
-func (a *fileMatcher) mayBeIncompleteCopy(f *file) bool {
-	return slices.ContainsFunc(f.origins, func(o rotationSource) bool {
-		return o.relation != tail.Temporary && slices.ContainsFunc(a.rotated[o.log], func(original *file) bool {
-			return original.hasRelation(tail.Temporary, o.log) && original.wasJustRenamed() && f.Modified >= original.Modified && f.Size < original.Size
-		})
-	})
-}
-
-// wasJustRenamed is false for a file that is being written, because a write sets both times.
-func (f *file) wasJustRenamed() bool { return f.Changed > f.Modified && f.changedWithin(copyingMax) }
-
-func (f *file) changedWithin(d time.Duration) bool {
-	return time.Since(time.Unix(0, f.Changed)).Abs() < d
 }
 
 // candidateLogsFor returns the entries of the logs of which a file has the name of a rotated file.
