@@ -65,17 +65,20 @@ func matchesAny(argument string, entries []*fileEntry) bool {
 	return slices.ContainsFunc(entries, func(e *fileEntry) bool { return !e.isFreeSlot() && own.includes(e.Path) })
 }
 
-// reportUnmatchedPattern warns if a pattern has never matched a file, although its folders have some.
+// reportUnmatchedPattern warns if a pattern has never matched a file, although its folders have files or subfolders.
 func (r *runner) reportUnmatchedPattern(argument string) {
 	if slices.Contains(r.matchedPatterns, tail.EscapePath(argument)) || matchesAny(argument, r.entries) {
 		return
 	}
 	own := selectorOf(argument)
-	below, example := pattern{SearchRoot(argument), []string{anyFolders, "*"}}, ""
+	below, example, subfolder := pattern{SearchRoot(argument), []string{anyFolders, "*"}}, "", ""
 	for _, folder := range slices.Sorted(maps.Keys(r.view.listings)) {
 		for _, entry := range r.list(r.view, folder) {
 			switch path := filepath.Join(folder, entry.Name()); {
 			case entry.IsDir():
+				if subfolder == "" && IsPattern(argument) && below.matches(path) && r.isOmittedSubfolder(r.view, folder, entry) && !HasState(path) {
+					subfolder = path
+				}
 			case own.includes(path):
 				return
 			case example == "" && below.matches(path) && r.view.matched[path] == nil && !r.selection.excludes(path):
@@ -83,12 +86,15 @@ func (r *runner) reportUnmatchedPattern(argument string) {
 			}
 		}
 	}
+	advice := ""
+	if r.FromEnd {
+		advice = "; --from-end skips their text only with a new folder for --resume"
+	}
 	if example != "" {
-		advice := ""
-		if r.FromEnd {
-			advice = "; --from-end skips their text only with a new folder for --resume"
-		}
 		r.Notify(fmt.Sprintf("no file has matched %s so far: check the pattern if files like %s should be sent%s", argument, example, advice))
+	} else if subfolder != "" {
+		r.Notify(fmt.Sprintf("no file has matched %s so far: check the pattern (** matches any folders) if the files in folders like %s should be sent%s",
+			argument, subfolder, advice))
 	}
 }
 

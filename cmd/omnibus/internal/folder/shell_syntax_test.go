@@ -49,6 +49,16 @@ func TestPatterns_WarnUntilAFileHasMatched(t *testing.T) {
 	s.warns("no file has matched", "*.tx")
 }
 
+func TestPatterns_WarnIfOnlySubfoldersHaveFiles(t *testing.T) {
+	s := newSite(t)
+	s.add("done/a.log", "no\n")
+	s.send("*.log")
+	s.add("web/a.log", "no\n")
+	s.warns("folders like "+s.path("web"), "*.log")
+	s.warns("folders like "+s.path("web"), "app*/*.log")
+	s.send("*.log", "--exclude", "web")
+}
+
 func TestLists_WarnOfFilesThatAreMissingOrNoLongerListed(t *testing.T) {
 	s := newSite(t)
 	and := func(names ...string) (args []string) {

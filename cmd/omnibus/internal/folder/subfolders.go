@@ -46,7 +46,7 @@ func (r *runner) reportOmittedSubfolders(v *folderSnapshot) {
 	}
 }
 
-// findOmittedSubfolders returns the subfolders of the arguments that are folders, unless they are searched, hidden, excluded or archives.
+// findOmittedSubfolders returns those of the arguments that are folders.
 func (r *runner) findOmittedSubfolders(v *folderSnapshot) (paths []string) {
 	for _, argument := range r.Patterns {
 		root := SearchRoot(argument)
@@ -54,16 +54,22 @@ func (r *runner) findOmittedSubfolders(v *folderSnapshot) (paths []string) {
 			continue
 		}
 		for _, entry := range v.listings[root].Entries {
-			link := entry.Type()&fs.ModeSymlink != 0
-			if !entry.IsDir() && !link || !matchName("*", entry.Name()) || tail.IsArchiveFolder(entry.Name()) {
-				continue
-			}
-			path := filepath.Join(root, entry.Name())
-			if _, searched := v.listings[path]; !searched && !r.selection.excludes(path) && !r.isOlddir(path) &&
-				r.selection.absolute(path) != r.selection.absolute(r.Dir) && (!link || v.matched[path] == nil && mayBeFolder(path)) {
-				paths = append(paths, path)
+			if r.isOmittedSubfolder(v, root, entry) {
+				paths = append(paths, filepath.Join(root, entry.Name()))
 			}
 		}
 	}
 	return paths
+}
+
+// isOmittedSubfolder reports whether an entry is a subfolder that is not searched, hidden, excluded or an archive.
+func (r *runner) isOmittedSubfolder(v *folderSnapshot, folder string, entry os.DirEntry) bool {
+	link := entry.Type()&fs.ModeSymlink != 0
+	if !entry.IsDir() && !link || !matchName("*", entry.Name()) || tail.IsArchiveFolder(entry.Name()) {
+		return false
+	}
+	path := filepath.Join(folder, entry.Name())
+	_, searched := v.listings[path]
+	return !searched && !r.selection.excludes(path) && !r.isOlddir(path) &&
+		r.selection.absolute(path) != r.selection.absolute(r.Dir) && (!link || v.matched[path] == nil && mayBeFolder(path))
 }
