@@ -3,6 +3,7 @@ package folder_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -155,6 +156,16 @@ func TestCorrections_AShorterFileIsNoLoss(t *testing.T) {
 	s.fails("waits", "", "-K", ":")
 	s.rewrite("a.log", start+rest)
 	s.warns(corrected, "", "-K", ":")
+}
+
+func TestCorrections_TheLossOfAnUnreadFileBeginsAtItsFirstByte(t *testing.T) {
+	s := newSite(t)
+	s.add("a.log", numbered("a"))
+	s.fails("waits", "", "-K", ":")
+	s.remove("a.log")
+	if result := s.run("", "-K", ":", "--summary", "json"); !regexp.MustCompile(`"from_byte": ?0,`).MatchString(result.Out + result.Err) {
+		t.Errorf("%+v", result)
+	}
 }
 
 func TestCorrections_AnUnreadArchiveThatIsGoneIsReported(t *testing.T) {

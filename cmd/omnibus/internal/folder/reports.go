@@ -246,7 +246,7 @@ func (s *readSession) reportGone() {
 		s.unchecked++
 	case moved.Certain:
 		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: %s are not sent", s.at.Path, moved.Name, linesAfter(s.at.Lines)))
-		s.losses = append(s.losses, tail.DataLoss{File: moved.Name, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
+		s.losses = append(s.losses, s.at.lossOfRest(moved.Name))
 	case updated:
 		s.Notify(s.at.Path + " was replaced before it was read to its end, by a file with the same beginning: lines that only the old file had are missing")
 		s.unchecked++
@@ -256,7 +256,7 @@ func (s *readSession) reportGone() {
 			message += "; if another file is its correction, they are sent from there, and the earlier ones twice"
 		}
 		s.Notify(message)
-		s.losses = append(s.losses, tail.DataLoss{File: s.at.Path, From: s.at.Part.Bytes, FromLine: s.at.Lines + 1, Why: "deleted before it was read"})
+		s.losses = append(s.losses, s.at.lossOfRest(s.at.Path))
 	case moved.Rewritten:
 		s.Notify(tail.TouchedMessage(moved.Name))
 		s.unchecked++
@@ -272,6 +272,15 @@ func (s *readSession) reportGone() {
 		s.reportLaterRotations()
 		s.unchecked++
 	}
+}
+
+// lossOfRest returns the loss of the lines that are not stored.
+func (p *progress) lossOfRest(path string) tail.DataLoss {
+	loss := tail.DataLoss{File: path, From: p.Part.Bytes, FromLine: p.Lines + 1, Why: "deleted before it was read"}
+	if p.Lines == 0 { // Part has only the text that identifies the file
+		loss.From = p.From
+	}
+	return loss
 }
 
 func linesAfter(line uint64) string {
