@@ -61,7 +61,7 @@ func (f *File) chooseFirstInput() error {
 		tail.ReportFirstStart(f.tailConfig())
 	} else {
 		switch oldest, searchErr := tail.IdentifyOldestSince(f.tailConfig(), time.Unix(0, s.Inventory.Since)); {
-		case searchErr == nil:
+		case searchErr == nil, searchErr == tail.ErrCopyPending:
 			first.SavedFile, err = oldest, nil
 			tail.ReportUnseenRotations(f.tailConfig(), time.Unix(0, s.Inventory.Since))
 		case errors.Is(searchErr, fs.ErrPermission):

@@ -28,10 +28,10 @@ func (a *fileMatcher) findMissingLogs(moving map[string]bool) {
 			continue
 		}
 		part, err := a.oldestFileModifiedSince(log, since)
-		if err != nil && files[i].hasRelation(tail.CompressedForm, log) {
+		if err != nil && err != tail.ErrCopyPending && files[i].hasRelation(tail.CompressedForm, log) {
 			err = a.withContent(files[i], func(text tail.File) { io.CopyN(io.Discard, text, headBytes); part = text.Position().SavedFile })
 		}
-		if err == nil && part.Bytes > 0 {
+		if err == nil && part.Bytes > 0 || err == tail.ErrCopyPending {
 			if text, found := a.findSentText(files[i]); found && text.path != log {
 				a.notifyOnce(tail.NotACopy(files[i].path, text.path, text.sum.Bytes))
 			} else {

@@ -146,7 +146,7 @@ func (a *fileMatcher) identifyNewFile(f *file) *fileEntry {
 		return e
 	}
 	since := a.rotatedFilesCutoff(e)
-	if part, err := a.oldestFileModifiedSince(e.Path, since); err == nil {
+	if part, err := a.oldestFileModifiedSince(e.Path, since); err == nil || err == tail.ErrCopyPending {
 		e.Part, e.Modified = part, part.Since
 	} else if since.Before(e.Part.Since) {
 		e.Part.Since, e.Modified = since, since

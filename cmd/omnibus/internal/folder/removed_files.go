@@ -99,9 +99,10 @@ func (a *fileMatcher) hasFileWithHead(path string, c *pendingFile) bool {
 }
 
 // mayHaveBecome reports whether a file with the same beginning may be the one that waited at a path. orders-2.csv may repeat the
-// beginning of orders-1.csv, so it needs that file's modification time.
+// beginning of orders-1.csv, so it needs that file's modification time, which the copy of renamecopy does not get.
 func (c *pendingFile) mayHaveBecome(path, other string, modified time.Time) bool {
-	return other == c.log || other == path || tail.IsLaterName(other, path) || fileStat{Modified: modified.UnixNano()}.hasCopiedTime(c.time())
+	return other == c.log || other == path || tail.IsLaterName(other, path) || path == c.log+".tmp" && tail.IsCopyName(other, c.log, false) ||
+		fileStat{Modified: modified.UnixNano()}.hasCopiedTime(c.time())
 }
 
 // wasReadBy reports whether one of the entries has the file's text. It needs runner.mu.

@@ -59,11 +59,12 @@ func (r *runner) reportFailedArchives() (paths []string) {
 
 // matchRotatedFile reports whether a file needs no entry of its own, or none yet.
 func (a *fileMatcher) matchRotatedFile(f *file) bool {
+	if a.awaitsCopy(f) {
+		return true
+	}
 	logs := a.candidateLogsFor(f)
 	if len(logs) == 0 {
-		copying := a.mayBeBeingCopied(f) || a.mayBeIncompleteCopy(f) || a.followsUncopiedLog(f)
-		a.stale = a.stale || copying
-		return copying
+		return false
 	}
 	if tail.IsNumberedName(filepath.Base(f.path)) && a.hasOwnRotatedFile(f.path) {
 		return false
@@ -116,7 +117,7 @@ func (a *fileMatcher) trackRecreatedLog(f *file, logs []*fileEntry) (added bool)
 		return false
 	}
 	part, err := a.oldestFileModifiedSince(probe.Path, since)
-	if err != nil || part.Bytes == 0 || wasRead(part, logs) {
+	if err != tail.ErrCopyPending && (err != nil || part.Bytes == 0 || wasRead(part, logs)) {
 		return false
 	}
 	return a.addMissingLog(probe, part)

@@ -65,6 +65,11 @@ func (f *file) hasInodeOf(text progress) bool {
 	return text.Part.Inode == f.Inode && text.Part.Born.Equal(sysfile.CreationTime(f.path))
 }
 
+// isRenamedForCopy reports whether a file was read as a log, and has the name that renamecopy gives it.
+func (f *file) isRenamedForCopy(log *fileEntry) bool {
+	return f.hasRelation(tail.Temporary, log.Path) && slices.ContainsFunc(log.texts(), f.hasInodeOf)
+}
+
 // mayBeCopyOf reports whether the file has the name or the modification time that a copy of a log's text would have.
 func (f *file) mayBeCopyOf(text progress, log *fileEntry) bool {
 	relation, _ := f.relationTo(log.Path)
@@ -119,7 +124,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 			}
 		}
 		for _, original := range append([]*file{a.matched[e.Path]}, a.rotated[e.Path]...) {
-			if !found && original != nil && original != f && original.Inode == e.Part.Inode {
+			if !found && original != nil && original != f && (original.Inode == e.Part.Inode || original.isRenamedForCopy(e)) {
 				if err := a.withContent(original, func(text tail.File) { found = sum.IsPrefixOf(text) }); err != nil {
 					return false, errChanged
 				}

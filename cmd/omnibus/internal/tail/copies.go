@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -32,13 +33,54 @@ func (f *Follower) hasTempCopyFile(of fileIdentity) bool {
 	return err == nil && info.Size() > 0 && !info.ModTime().Before(of.since) && !f.isBeingCopied(of)
 }
 
-// copyTimeout is how long a log may have the temporary name while no rotated file changes. logrotate runs its scripts
-// before it copies.
-const copyTimeout = time.Minute
+// ErrCopyPending means that the oldest unread file of a log is not known before renamecopy has made its copy.
+var ErrCopyPending = errors.New("a rotated file is being copied")
 
-// isCopyPending reports whether the copy of the log with the temporary name may still come or grow. Until it is complete, files
-// lacks that log. files has the rotated files and the file at the path.
-func (f *Follower) isCopyPending(files []foundFile) bool {
+// hasUncopiedPredecessor reports whether a search by time for a file without saved text would miss a log that has the temporary name. An
+// upload of that name is created after the file that it replaces.
+func (f *Follower) hasUncopiedPredecessor(saved *SavedFile) bool {
+	at := foundFile{name: f.Path + copySuffix}
+	if at.info, _ = sysfile.Stat(at.name); at.info == nil || at.info.Size() == 0 || saved.hasInodeOf(at) {
+		return false
+	}
+	if changed := time.Unix(0, lastChange(at.info)); changed.Before(saved.Since) && time.Since(changed).Abs() > CopyTimeout {
+		return false
+	}
+	log, err := sysfile.Stat(f.Path)
+	if err != nil {
+		return true
+	}
+	if born, next := creationTime(at.name), creationTime(f.Path); !born.IsZero() && !next.IsZero() {
+		return born.Before(next)
+	}
+	return log.Size() == 0 || !at.info.ModTime().After(log.ModTime())
+}
+
+// withoutIncompleteCopy removes the copy of the file with the temporary name. Until it is complete, it would pass for a shorter log.
+func (f *Follower) withoutIncompleteCopy(rotated []foundFile) []foundFile {
+	if len(rotated) == 0 {
+		return rotated
+	}
+	original := foundFile{name: f.Path + copySuffix}
+	if original.info, _ = sysfile.Stat(original.name); original.info == nil {
+		return rotated
+	}
+	return slices.DeleteFunc(rotated, func(at foundFile) bool {
+		if at.info.Size() >= original.info.Size() || at.info.ModTime().Before(original.info.ModTime()) || hasCompressedSuffix(at.name) {
+			return false
+		}
+		head, err := at.headFingerprint()
+		return err == nil && (original.hasPrefix(&head) || original.wasMovedOrDeleted())
+	})
+}
+
+// CopyTimeout is how long a log may have the temporary name while no rotated file changes. logrotate runs its scripts
+// before it copies.
+const CopyTimeout = time.Minute
+
+// isCopyPending reports whether the copy of the log with the temporary name may still come or grow. Until it is complete, the rotated
+// files lack that log.
+func (f *Follower) isCopyPending() bool {
 	name := f.Path + copySuffix
 	info, err := sysfile.Stat(name)
 	if err != nil { // it was removed after the listing
@@ -47,8 +89,7 @@ func (f *Follower) isCopyPending(files []foundFile) bool {
 	if containsFile(f.abandoned, foundFile{info: info}) {
 		return false
 	}
-	files = slices.DeleteFunc(slices.Clone(files), func(at foundFile) bool { return at.name == f.Path })
-	if f.copying.unchangedFor(append(files, foundFile{info: info})) < copyTimeout {
+	if f.copying.unchangedFor(append(f.listAllRotated(), foundFile{info: info})) < CopyTimeout {
 		return true
 	}
 	f.abandoned = append(f.abandoned, foundFile{info: info})

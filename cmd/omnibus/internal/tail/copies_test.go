@@ -120,11 +120,51 @@ func TestSuccessor_ReportsATemporaryFileThatIsNeverCopied(t *testing.T) {
 		f.rename()
 		f.reopen()
 		f.write(1)
-		time.Sleep(2 * copyTimeout)
+		time.Sleep(2 * CopyTimeout)
 		if _, texts := p.kill(nil, nil); strings.Join(texts, "") != f.written.String() || len(p.told) != 1 {
 			t.Errorf("read %q, want %q; told %q", texts, f.written.String(), p.told)
 		}
 	})
+}
+
+func TestFollow_ASearchByTimeWaitsWhileACopyGrows(t *testing.T) {
+	for _, stalls := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFolder(t)
+			f.needsUnixRemoval()
+			tmp := f.path + copySuffix
+			f.must(os.WriteFile(tmp, []byte("1\n2\n3\n"), 0o600))
+			f.must(os.WriteFile(f.path+".1", nil, 0o600))
+			f.must(os.Remove(f.path))
+			for creationTime(f.path).Compare(creationTime(tmp)) <= 0 { // creation times are real
+				os.Remove(f.path)
+				if f.must(os.WriteFile(f.path, []byte("4\n"), 0o600)); creationTime(tmp).IsZero() {
+					break
+				}
+			}
+			first, err := IdentifyOldestSince(Config{Path: f.path}, time.Time{})
+			if err != ErrCopyPending {
+				t.Fatalf("the error is %v", err)
+			}
+			want, warnings := "4\n", 1
+			if !stalls {
+				want, warnings = "1\n2\n3\n4\n", 0
+				go func() {
+					for _, line := range []string{"1\n", "2\n", "3\n"} {
+						time.Sleep(CopyTimeout * 2 / 3)
+						f.appendTo(f.path+".1", line)
+					}
+					f.must(os.Remove(tmp))
+				}()
+			}
+			p, err := start(f, []SavedFile{first})
+			f.must(err)
+			time.Sleep(2 * CopyTimeout)
+			if _, texts := p.kill(nil, nil); strings.Join(texts, "") != want || len(p.told) != warnings {
+				t.Errorf("read %q, want %q; told %q", texts, want, p.told)
+			}
+		})
+	}
 }
 
 func TestFollower_WarnsOfARotatedFileThatRepeatsAnEarlierOne(t *testing.T) {

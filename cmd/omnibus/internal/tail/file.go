@@ -53,6 +53,7 @@ func (f *Follower) CloseFromReader() {
 
 // IdentifyOldestSince is like IdentifyByContent, but returns the Part of the log's oldest file that has changed since a time.
 // replaced are earlier files at the path. If the log is a copy of one, the files before that one do not count, whatever their times are.
+// With ErrCopyPending, the result has only the time, by which Follow finds that file.
 func IdentifyOldestSince(config Config, since time.Time, replaced ...SavedFile) (SavedFile, error) {
 	f := newFollower(config)
 	saved, err := f.identifyResult(func() (foundFile, error) {
@@ -69,7 +70,7 @@ func IdentifyOldestSince(config Config, since time.Time, replaced ...SavedFile) 
 		}
 		return at, err
 	})
-	if saved.Bytes == 0 && since.Before(saved.Since) { // it may have been filled and rotated meanwhile
+	if saved.Bytes == 0 && since.Before(saved.Since) || err == ErrCopyPending { // it may have been filled and rotated meanwhile
 		saved.Since = since
 	}
 	return saved, err

@@ -215,7 +215,7 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 	if f.trackError(&f.unlisted, f.searchErr); f.searchErr != nil {
 		return foundFile{}, false
 	}
-	if (copying || f.hasTempCopyFile(of)) && f.isCopyPending(list) {
+	if (copying || f.hasTempCopyFile(of)) && f.isCopyPending() {
 		f.searchErr = errCompressing
 		return foundFile{}, false
 	}
@@ -332,7 +332,10 @@ func indexOfFile(list []foundFile, of fileIdentity) int {
 }
 
 // listRotated returns the rotated files, the oldest first.
-func (f *Follower) listRotated() []foundFile {
+func (f *Follower) listRotated() []foundFile { return f.withoutIncompleteCopy(f.listAllRotated()) }
+
+// listAllRotated is listRotated with the copy that renamecopy may be writing.
+func (f *Follower) listAllRotated() []foundFile {
 	f.resolveSymlinks()
 	beside := f.listRotatedIn(filepath.Dir(f.resolved))
 	var moved []foundFile

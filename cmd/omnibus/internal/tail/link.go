@@ -69,6 +69,9 @@ func (f *Follower) absoluteTarget(name string) string {
 // findSavedFile finds the file that an earlier process read, whatever its name is now.
 func (f *Follower) findSavedFile(saved *SavedFile) (at foundFile, err error) {
 	err = f.atomically(func() (err error) {
+		if saved.Bytes == 0 && !saved.Done && f.hasUncopiedPredecessor(saved) && f.isCopyPending() {
+			return ErrCopyPending
+		}
 		at, err = f.findByLinkTarget(f.absoluteTarget(saved.LinkTarget), saved, nil)
 		if err == errNotFound && saved.Bytes > 0 {
 			at, err = f.findFormerTarget(saved)

@@ -91,9 +91,11 @@ func (f *Follower) findSavedFileWithRetry(saved *SavedFile) (foundFile, error) {
 		if at.part = saved; err == nil && !saved.Done && !f.hold(&at) {
 			at, err = foundFile{}, ErrRotating
 		}
-		if err == ErrRotating {
+		switch err {
+		case ErrCopyPending: // it has its own limit
+		case ErrRotating:
 			disturbed++
-		} else {
+		default:
 			looks++
 		}
 		if err == nil || errors.Is(err, fs.ErrPermission) || looks == findAttempts || disturbed == extraFindAttempts || f.Interrupted() != nil {
