@@ -61,7 +61,7 @@ func TestFolders_DeliverOnceOverRotationsAndKills(t *testing.T) {
 }
 
 var (
-	falseAlarm = regexp.MustCompile(`.*(are not sent|is not sent|internal error).*`)
+	falseAlarm = regexp.MustCompile(`.*(are not sent|is not sent[:,;]|internal error).*`)
 	expected   = regexp.MustCompile(`.*(assumed not to be truncated|truncated after its copy|so they are sent once|level=WARN).*\n`)
 )
 
@@ -87,7 +87,7 @@ func newWorld(t *testing.T, cluster *kafkatest.Kafka, program, topic string, fil
 	}
 	must(t, os.Mkdir(filepath.Join(root, "all"), 0o700))
 	must(t, os.Mkdir(filepath.Join(root, "some"), 0o700))
-	w.follower = newFollower(t, program, "produce", topic, root+"/all/**", root+"/some/**/*.log", "--resume="+w.state, "--follow",
+	w.follower = newFollower(t, program, "produce", topic, root+"/all/**", root+"/some/**/*.{log,out}", "--resume="+w.state, "--follow",
 		"--output", ".", "--key-separator", ":", "--brokers", strings.Join(cluster.Brokers(), ","))
 	return w
 }
@@ -184,13 +184,22 @@ func (w *world) breakBroker(fault int) (repair func()) {
 func (w *world) operate(ctx context.Context) {
 	seed := testutil.Seed(w.t)
 	random, dice := rand.New(rand.NewPCG(seed, 1)), make(map[*log]*rand.Rand)
+	var slow sync.WaitGroup
+	defer slow.Wait()
 	for step := 0; ctx.Err() == nil; step++ {
 		n := random.IntN(min(len(w.order), len(w.order)/2+step/10)) // half of the logs are created late
 		l := w.order[n*7%len(w.order)]
 		if dice[l] == nil {
 			dice[l] = rand.New(rand.NewPCG(seed, uint64(2+n)))
 		}
-		if err := l.act(dice[l]); err != nil {
+		background := func(action func() error) {
+			slow.Go(func() {
+				if err := action(); err != nil {
+					w.t.Errorf("%s: %v", l.name, err)
+				}
+			})
+		}
+		if err := l.act(dice[l], background); err != nil {
 			w.t.Errorf("%s: %v", l.name, err)
 			return
 		}

@@ -18,7 +18,7 @@ import (
 var modes = []string{
 	"create", "nocreate", "create; compress", "nocreate; compress", "create; compress; delaycompress", "create; start 0",
 	"copytruncate", "copytruncate; compress", "copytruncate; compress; delaycompress", "copy", "copy; compress", "renamecopy", "renamecopy; compress",
-	"create; dateext; dateformat -%Y%m%d-%s", "copytruncate; compress; dateext; dateformat -%Y%m%d-%s",
+	"renamecopy; create", "create; dateext; dateformat -%Y%m%d-%s", "copytruncate; compress; dateext; dateformat -%Y%m%d-%s",
 	"create; extension .log", "create; extension .log; compress; delaycompress",
 	"create; olddir old; createolddir", "copytruncate; compress; olddir old; createolddir",
 }
@@ -31,16 +31,21 @@ type log struct {
 	written  int
 	arrived  atomic.Int64 // the number of the last line in the topic
 	retiring bool         // it is deleted as soon as its lines have arrived
+	rotating atomic.Bool  // a slow rotation owns the other fields
 	steps    []string     // for the message of a failure
 }
 
-// newLog returns a log that does not exist yet. The patterns match all files in the folder "all", and in "some" those named *.log.
+// newLog returns a log that does not exist yet. The patterns match all files in the folder "all", and in "some" those named *.log and *.out.
 func newLog(root string, n int) (*log, error) {
 	l := &log{name: fmt.Sprint("app", n), mode: modes[n%len(modes)]}
 	if each := 4 * len(modes); n/each == 1 { // the log of a second process, with the folder and the mode of the first
 		l.name = fmt.Sprint("app", n-each, "-2")
 	}
-	l.path = filepath.Join(root, []string{"all", "some", "some/sub", "all/sub"}[n/len(modes)%4], l.name+".log")
+	ending := ".log"
+	if n/(4*len(modes)) == 2 && !strings.Contains(l.mode, ending) { // a name that does not show that it is a log
+		ending = ".out"
+	}
+	l.path = filepath.Join(root, []string{"all", "some", "some/sub", "all/sub"}[n/len(modes)%4], l.name+ending)
 	l.config = filepath.Join(root, l.name+".conf")
 	config := fmt.Sprintf("%s {\nrotate 100\nmissingok\n%s\n}\n", l.path, strings.ReplaceAll(l.mode, "; ", "\n"))
 	return l, os.WriteFile(l.config, []byte(config), 0o600)
@@ -55,6 +60,11 @@ func (l *log) open() (*os.File, error) {
 		return nil, err
 	}
 	return os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+}
+
+func (l *log) exists() bool {
+	_, err := os.Stat(l.path)
+	return err == nil
 }
 
 // writeTo adds lines in two writes, of which the first may end within a line. It closes the file.
@@ -78,6 +88,17 @@ func (l *log) write(random *rand.Rand) error {
 	return l.writeTo(file, random)
 }
 
+func (l *log) logrotate() *exec.Cmd {
+	return exec.Command("logrotate", "--force", "--state", "/dev/null", l.config)
+}
+
+func logrotateError(err error, out []byte) error {
+	if err == nil || bytes.Contains(out, []byte("already exists")) { // twice in a second, with dateext
+		return nil
+	}
+	return fmt.Errorf("logrotate: %w: %s", err, out)
+}
+
 // rotate runs logrotate. Where that only renames, the program then writes to the old file once more, as before it is told to reopen.
 func (l *log) rotate(random *rand.Rand) error {
 	file, err := l.open()
@@ -85,9 +106,9 @@ func (l *log) rotate(random *rand.Rand) error {
 		return err
 	}
 	l.step("rotate")
-	out, err := exec.Command("logrotate", "--force", "--state", "/dev/null", l.config).CombinedOutput()
-	if err != nil && !bytes.Contains(out, []byte("already exists")) { // twice in a second, with dateext
-		return errors.Join(fmt.Errorf("logrotate: %w: %s", err, out), file.Close())
+	out, err := l.logrotate().CombinedOutput()
+	if err = logrotateError(err, out); err != nil {
+		return errors.Join(err, file.Close())
 	}
 	if strings.Contains(l.mode, "compress") || strings.Contains(l.mode, "copy") {
 		return file.Close()
@@ -113,8 +134,11 @@ func (l *log) remove(random *rand.Rand) (err error) {
 	return err
 }
 
-// act does one thing to the log.
-func (l *log) act(random *rand.Rand) error {
+// act does one thing to the log. It passes a slow one to background.
+func (l *log) act(random *rand.Rand, background func(func() error)) error {
+	if l.rotating.Load() {
+		return nil
+	}
 	switch dice := random.IntN(100); {
 	case l.retiring && l.arrived.Load() < int64(l.written):
 		return nil
@@ -123,6 +147,13 @@ func (l *log) act(random *rand.Rand) error {
 		return l.remove(random)
 	case dice < 3:
 		l.retiring = true
+		return nil
+	case dice < 6, dice < 25 && !l.exists(): // a new log may be rotated before the first scan sees it
+		l.rotating.Store(true)
+		background(func() error {
+			defer l.rotating.Store(false)
+			return errors.Join(l.write(random), l.rotateSlowly(random))
+		})
 		return nil
 	case dice < 18:
 		return l.rotate(random)
