@@ -117,7 +117,8 @@ func (f *Follower) findByLinkTarget(target string, saved *SavedFile, cut os.File
 		if err != nil {
 			at, err = there.findByFingerprint(saved, cut)
 		}
-		if err == nil || err == ErrRotating || syserr.IsOutOfResources(err) {
+		atPath := err == nil && isFileAt(at.info, f.Path) // only its other name is gone
+		if err == nil && !atPath || err == ErrRotating || syserr.IsOutOfResources(err) {
 			at.target = target
 			return at, err
 		}
