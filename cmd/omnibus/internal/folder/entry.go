@@ -63,6 +63,7 @@ type fileEntry struct {
 	failure string // why the last session failed
 	tried   pathState
 	retry   time.Time
+	retries retries
 }
 
 // unblocksSuccessors reports whether the entries that come after this one may be read.

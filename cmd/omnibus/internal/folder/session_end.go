@@ -3,6 +3,7 @@ package folder
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"time"
 
@@ -39,7 +40,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 	if s.follower != nil {
 		e.Late, s.losses = s.finishedFiles(), append(s.losses, s.follower.Losses()...)
 	}
-	switch {
+	switch retry := e.recordRetry(err); {
 	case ctx.Err() != nil:
 		if failed {
 			e.failure = "interrupted"
@@ -69,7 +70,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 		if s.stale, e.unmatched, e.Closed = true, true, err == errFinished; e.Closed {
 			s.closeIdleFile(e)
 		}
-	case err == errReassign || errors.Is(err, tail.ErrRotating):
+	case retry:
 		s.stale, e.wake, e.ran = true, true, false // newer files must still wait for it
 	default:
 		if bad || damaged {
@@ -77,10 +78,40 @@ func (s *readSession) end(ctx context.Context, err error) {
 			e.Stopped, e.StoredCRC = true, stored
 			err = e.withCorrectionAdvice(err)
 		}
+		if isDisturbed(err) {
+			err = fmt.Errorf("%s is not sent, because no attempt has found the file that was read last (%w): move it away, or copy it to a new name "+
+				"to send it from its beginning", e.Path, err)
+		}
 		s.recordGrowth(e)
 		s.failFile(err, bad || damaged || errors.Is(err, errNoteTooLong))
 	}
 }
+
+// retries are successive sessions that a rotation seems to have disturbed.
+type retries struct {
+	count int
+	since time.Time
+}
+
+// No rotation explains more of them, over a longer time, while the path does not change.
+const (
+	retriesMax  = 5
+	retryingMax = 30 * time.Second
+)
+
+// recordRetry records the end of a session. It reports whether another one must follow at once, without a report.
+func (e *fileEntry) recordRetry(err error) (retry bool) {
+	if !isDisturbed(err) || e.retries.count == 0 || e.retries.since.Before(e.changed) {
+		e.retries = retries{since: time.Now()}
+	}
+	if !isDisturbed(err) {
+		return false
+	}
+	e.retries.count++
+	return e.retries.count <= retriesMax || time.Since(e.retries.since) <= retryingMax
+}
+
+func isDisturbed(err error) bool { return err == errReassign || errors.Is(err, tail.ErrRotating) }
 
 // failFile reports the error of a file. If its text is the cause, it is tried again only after it has changed.
 func (s *readSession) failFile(err error, byText bool) {
