@@ -74,6 +74,10 @@ func rotationNumberOf(path string) int {
 func (a *fileMatcher) newFileRank(f *file) int {
 	rank := 1
 	for _, o := range f.origins {
+		hasVanished := func(e *fileEntry) bool { return e.Path == o.log && e.single && !e.isAtPath() && !e.Closed }
+		if o.relation == tail.CompressedForm && slices.ContainsFunc(a.family[o.log], hasVanished) {
+			return 0 // it may continue that entry, and a new log must not begin with it
+		}
 		rotatedLately := a.matched[o.log] != nil && !f.time().Before(a.since) && tail.IsCopyName(f.path, o.log, true) && !a.isNumberedLog(f, o.log)
 		switch {
 		case o.relation != tail.Infixed || a.compresses[o.log] || rotatedLately:

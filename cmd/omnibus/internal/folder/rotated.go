@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -70,7 +71,7 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		return false
 	}
 	c := a.updatePendingFile(f, logs[0].Path)
-	if c.passive, c.unreadable = false, nil; !a.isReadyToMatch(f, c, logs) {
+	if c.passive, c.unreadable = false, nil; !a.isReadyToMatch(f, c, logs) || time.Since(c.first) < tail.CopyTimeout && a.awaitsTruncation(f, logs) {
 		a.waiting[f.path] = c
 		return true
 	}
@@ -79,7 +80,11 @@ func (a *fileMatcher) matchRotatedFile(f *file) bool {
 		return true
 	}
 	known, err := a.matchByContent(f, logs)
-	if err == errChanged || err != nil && a.isBeingCompressed(f) {
+	recent := tail.HasCompressedName(f.path) && time.Since(f.time()) < tail.CopyTimeout
+	if !known && err == nil && recent { // an incomplete archive differs from every text
+		err = a.readToEnd(f)
+	}
+	if err == errChanged || err != nil && a.isBeingCompressed(f) || recent && errors.Is(err, io.ErrUnexpectedEOF) {
 		if a.waiting[f.path] = c; err != errChanged {
 			c.passive, c.unreadable = true, err
 		}
@@ -128,6 +133,12 @@ func wasRead(part tail.SavedFile, logs []*fileEntry) bool {
 	return slices.ContainsFunc(logs, func(e *fileEntry) bool {
 		return slices.ContainsFunc(e.texts(), func(text progress) bool { return text.Part.Head == part.Head })
 	})
+}
+
+// readToEnd returns the error of reading a file's text.
+func (a *fileMatcher) readToEnd(f *file) (err error) {
+	opened := a.withContent(f, func(text tail.File) { _, err = io.Copy(io.Discard, text) })
+	return cmp.Or(opened, err)
 }
 
 func (a *fileMatcher) isEmptyArchive(f *file) (empty bool) {

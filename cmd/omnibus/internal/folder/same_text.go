@@ -65,16 +65,21 @@ func (f *file) hasInodeOf(text progress) bool {
 	return text.Part.Inode == f.Inode && text.Part.Born.Equal(sysfile.CreationTime(f.path))
 }
 
-// isRenamedForCopy reports whether a file was read as a log, and has the name that renamecopy gives it.
-func (f *file) isRenamedForCopy(log *fileEntry) bool {
-	return f.hasRelation(tail.Temporary, log.Path) && slices.ContainsFunc(log.texts(), f.hasInodeOf)
-}
-
 // mayBeCopyOf reports whether the file has the name or the modification time that a copy of a log's text would have.
 func (f *file) mayBeCopyOf(text progress, log *fileEntry) bool {
 	relation, _ := f.relationTo(log.Path)
-	truncated := (text.Part.End > 0 || log.isShorterThan(text)) && text.Part.Inode == log.now.Inode && text.Part.Born.Equal(sysfile.CreationTime(log.Path))
-	return relation == tail.Temporary || tail.IsCopyName(f.path, log.Path, truncated) || f.hasCopiedTime(text.Modified)
+	return relation == tail.Temporary || tail.IsCopyName(f.path, log.Path, log.wasTruncatedAfter(text)) || f.hasCopiedTime(text.Modified)
+}
+
+// wasTruncatedAfter reports whether a text was read from the file at the entry's path, which no longer has it.
+func (e *fileEntry) wasTruncatedAfter(text progress) bool {
+	forgotten := text.Part.Inode == 0 && !text.Part.Born.IsZero() // see forgetEarlierTextsOf
+	return (text.Part.End > 0 || e.isShorterThan(text)) && (text.Part.Inode == e.now.Inode || forgotten) && text.Part.Born.Equal(sysfile.CreationTime(e.Path))
+}
+
+// hasTimeOrIsLong reports whether the first bytes of a file are unlikely to begin another log too.
+func hasTimeOrIsLong(head []byte) bool {
+	return (&tail.Fingerprint{Bytes: int64(len(head))}).Identifies(head)
 }
 
 // reportSkippedCopy warns of a file that has a text of a log, unless a rotation explains that.
@@ -115,7 +120,9 @@ func (a *fileMatcher) trackLateLines(f *file, text progress) {
 func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (found bool, err error) {
 	var sum tail.Fingerprint
 	for _, e := range logs {
-		if relation, _ := f.relationTo(e.Path); relation == tail.Infixed || relation == tail.Suffixed && !tail.IsCopyName(f.path, e.Path, false) {
+		relation, _ := f.relationTo(e.Path)
+		truncated := slices.ContainsFunc(e.texts(), e.wasTruncatedAfter)
+		if relation == tail.Infixed && (!truncated || !hasTimeOrIsLong(head)) || relation >= tail.Suffixed && !tail.IsCopyName(f.path, e.Path, truncated) {
 			continue
 		}
 		if sum.Bytes == 0 {
@@ -124,7 +131,7 @@ func (a *fileMatcher) matchCopyOfLog(f *file, head []byte, logs []*fileEntry) (f
 			}
 		}
 		for _, original := range append([]*file{a.matched[e.Path]}, a.rotated[e.Path]...) {
-			if !found && original != nil && original != f && (original.Inode == e.Part.Inode || original.isRenamedForCopy(e)) {
+			if !found && original != nil && original != f && original.Inode == e.Part.Inode {
 				if err := a.withContent(original, func(text tail.File) { found = sum.IsPrefixOf(text) }); err != nil {
 					return false, errChanged
 				}

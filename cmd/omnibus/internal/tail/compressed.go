@@ -1,6 +1,8 @@
 package tail
 
 import (
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -72,7 +74,7 @@ func (at *foundFile) isEmpty() bool {
 }
 
 const (
-	// archiveCompleteAge is the age from which a compressed file counts as complete without further checks.
+	// archiveCompleteAge is the age from which a compressed file counts as complete, unless it is truncated.
 	archiveCompleteAge = 5 * time.Second
 	// archiveQuietTime is how long a younger compressed file must stay unchanged to count as complete.
 	archiveQuietTime = time.Second
@@ -82,6 +84,8 @@ const (
 type fileStabilityTracker struct {
 	files []foundFile
 	since time.Time // since when they are unchanged
+
+	checked, truncated bool // the result of reading them
 }
 
 // checkIncomplete reports whether one of the files may still be incomplete. Until it is complete, it cannot be compared with the
@@ -89,15 +93,31 @@ type fileStabilityTracker struct {
 // unchanged.
 func (p *fileStabilityTracker) checkIncomplete(files []foundFile) bool {
 	young := slices.DeleteFunc(slices.Clone(files), func(at foundFile) bool {
-		return !hasCompressedSuffix(at.name) || time.Since(at.info.ModTime()) > archiveCompleteAge
+		return !hasCompressedSuffix(at.name) || time.Since(at.info.ModTime()) > CopyTimeout
 	})
-	return p.unchangedFor(young) < archiveQuietTime && len(young) > 0
+	quiet := p.unchangedFor(young)
+	if quiet < archiveQuietTime && slices.ContainsFunc(young, func(at foundFile) bool { return time.Since(at.info.ModTime()) <= archiveCompleteAge }) {
+		return true
+	}
+	if !p.checked {
+		p.checked, p.truncated = true, slices.ContainsFunc(young, func(at foundFile) bool { return at.isTruncatedArchive() })
+	}
+	return p.truncated && quiet < CopyTimeout
+}
+
+// isTruncatedArchive reports whether the end of a compressed file is missing. It reads all of it.
+func (at *foundFile) isTruncatedArchive() bool {
+	err := at.withContent(func(text io.Reader) error {
+		_, err := io.Copy(io.Discard, text)
+		return err
+	})
+	return at.info.Size() == 0 || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // unchangedFor returns how long each call has had the same files in the same state.
 func (p *fileStabilityTracker) unchangedFor(files []foundFile) time.Duration {
 	if !slices.EqualFunc(p.files, files, func(a, b foundFile) bool { return isFileUnchanged(a.info, b.info) }) {
-		*p = fileStabilityTracker{files, time.Now()}
+		*p = fileStabilityTracker{files: files, since: time.Now()}
 	}
 	return time.Since(p.since)
 }

@@ -74,8 +74,22 @@ func (f *Follower) withoutIncompleteCopy(rotated []foundFile) []foundFile {
 	})
 }
 
-// CopyTimeout is how long a log may have the temporary name while no rotated file changes. logrotate runs its scripts
-// before it copies.
+// mayBeIncompleteCopy reports whether a rotated file that was written recently has only the beginning of an open one, as while a script
+// copies that. A later log may have the same banner, but not the same times.
+func (f *Follower) mayBeIncompleteCopy(at foundFile, of fileIdentity) bool {
+	if at.name == f.Path || of.file == nil || at.info.Size() >= of.sum.Bytes || time.Since(at.info.ModTime()).Abs() > CopyTimeout {
+		return false
+	}
+	head := make([]byte, min(at.info.Size(), headBytes))
+	if _, err := of.file.ReadAt(head, 0); err != nil {
+		return false
+	}
+	var text Fingerprint
+	text.Add(head)
+	return hasTime(head) && !hasCompressedSuffix(at.name) && at.hasPrefix(&text)
+}
+
+// CopyTimeout is how long a copy or a compression may make no progress. logrotate runs its scripts before it copies.
 const CopyTimeout = time.Minute
 
 // isCopyPending reports whether the copy of the log with the temporary name may still come or grow. Until it is complete, the rotated

@@ -42,12 +42,19 @@ func (f *Follower) compareCopyWithLog(copied foundFile, log *os.File) copyOutcom
 	switch {
 	case f.wasEmptyLog(foundFile{name: f.Path, info: info}) && !f.finished.emptyLog.Modified.Before(made): // it was seen empty after the copy
 		return logTruncated
-	case info.Size() == all.Bytes && info.ModTime().After(made): // it was written to, but has not grown
+	case info.Size() == all.Bytes && info.ModTime().After(made) && !wasWrittenDuringCopy(copied, log, info): // it was written to, but has not grown
 		return logInDoubt
 	case info.Size() > all.Bytes && hasRepetitiveLines(io.NewSectionReader(log, 0, info.Size()), all.Bytes, f.Delimiter):
 		return logInDoubt
 	}
 	return logContinued
+}
+
+// wasWrittenDuringCopy reports whether the last write to a log with times in its lines preceded an archive's creation. logrotate gives that the
+// modification time that the log had before the copying.
+func wasWrittenDuringCopy(copied foundFile, log *os.File, info os.FileInfo) bool {
+	head, _ := io.ReadAll(io.NewSectionReader(log, 0, headBytes))
+	return hasCompressedSuffix(copied.name) && !info.ModTime().After(creationTime(copied.name)) && hasTime(head)
 }
 
 // compareWithPath is compareCopyWithLog for the file at the path.

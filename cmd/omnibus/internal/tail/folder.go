@@ -219,17 +219,17 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 		f.searchErr = errCompressing
 		return foundFile{}, false
 	}
-	list = slices.DeleteFunc(list, f.isEmpty)
-	i := slices.IndexFunc(list, func(at foundFile) bool { return !isUnsupportedArchive(at.name) })
+	i := slices.IndexFunc(list, func(at foundFile) bool { return !f.isEmpty(at) && !isUnsupportedArchive(at.name) })
 	if i < 0 {
 		return foundFile{reads: reads}, false
 	}
-	if f.compressing.checkIncomplete(list[:i+1]) {
+	if f.compressing.checkIncomplete(list[:i+1]) || f.mayBeIncompleteCopy(list[i], of) {
 		f.searchErr = errCompressing
 		return foundFile{}, false
 	}
-	list[i].skipped, list[i].later, list[i].reads = list[:i], list[i+1:], reads
-	return list[i], true
+	next := list[i]
+	next.skipped, next.later, next.reads = slices.DeleteFunc(list[:i], f.isEmpty), slices.DeleteFunc(list[i+1:], f.isEmpty), reads
+	return next, true
 }
 
 // reportDroppedSuccessors warns of rotated files that were to follow the last file, and no longer do: their order depends on the file

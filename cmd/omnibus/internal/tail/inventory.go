@@ -1,7 +1,9 @@
 package tail
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -212,7 +214,7 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	switch {
 	case text.MayGrow, err == nil && index.contains(text, head), err != nil && (index.hasVersionOf(file.foundFile) || isBeingCompressed(file.foundFile)):
 		return text, true
-	case err != nil && mayBeIncomplete(file.foundFile), !isRead(file.Log):
+	case err != nil && mayBeIncomplete(file.foundFile, err), !isRead(file.Log):
 		return text, false
 	case err == nil && isBeginningOfAnother(file, text.Fingerprint, all), wasSentCompressed(file.foundFile, index):
 		return text, true
@@ -224,14 +226,16 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	return text, v.report(file)
 }
 
-// hasGrownToKnownText reports whether a file was an incomplete copy when it was listed.
+// hasGrownToKnownText reports whether a file was an incomplete copy when it was listed, or is one that is being read while it grows.
 func hasGrownToKnownText(at foundFile, index *textIndex) bool {
 	now, err := sysfile.Stat(at.name)
 	if err != nil || now.Size() <= at.info.Size() {
 		return false
 	}
 	text, head, err := index.readText(foundFile{name: at.name, info: now}, true)
-	return err == nil && index.contains(text, head)
+	return err == nil && (index.contains(text, head) || slices.ContainsFunc(index.byHead[text.Head], func(known knownText) bool {
+		return known.IsDistinctive() && known.Bytes >= at.info.Size()
+	}))
 }
 
 // isBeingCompressed reports whether an archive's original still exists, and is checked in its place.
@@ -241,9 +245,13 @@ func isBeingCompressed(at foundFile) bool {
 }
 
 // mayBeIncomplete reports whether a file that cannot be read may be an archive that is being written.
-func mayBeIncomplete(at foundFile) bool {
+func mayBeIncomplete(at foundFile, readErr error) bool {
+	pauseMax := archiveQuietTime
+	if errors.Is(readErr, io.ErrUnexpectedEOF) || at.info.Size() == 0 {
+		pauseMax = CopyTimeout
+	}
 	_, err := sysfile.Lstat(trimCompressedSuffix(at.name))
-	return hasCompressedSuffix(at.name) && (err == nil || !isUnsupportedArchive(at.name)) && time.Since(at.info.ModTime()).Abs() < archiveQuietTime
+	return hasCompressedSuffix(at.name) && (err == nil || !isUnsupportedArchive(at.name)) && time.Since(at.info.ModTime()).Abs() < pauseMax
 }
 
 // isBeginningOfAnother reports whether the text of a file begins the log, or a longer related file, as that of a copy does.

@@ -44,7 +44,8 @@ func (f *Follower) checkNewestEmptyLog() {
 	switch {
 	case gone:
 		config.Notify(EmptyLogGoneMessage(f.Path))
-	case empty != nil && len(rotated) > 0 && empty.mayHaveExpired(kept) && (len(rotated) > 1 || empty.HadCopies || !f.isTracked(empty) && !empty.hasIdentityOf(log)):
+	case empty != nil && len(rotated) > 0 && empty.mayHaveExpired(kept) && !f.keepsPredecessorOf(empty, kept) &&
+		(len(rotated) > 1 || empty.HadCopies || !f.isTracked(empty) && !empty.hasIdentityOf(log)):
 		config.Notify(expiredMessage(f.Path))
 	case empty != nil && !empty.hasIdentityOf(log) && !f.isTracked(empty) && wasEmptiedAgain(rotated, empty.Modified):
 		config.Notify(emptiedAgainMessage(f.Path))
@@ -96,6 +97,15 @@ func (file *FinishedFile) mayHaveExpired(rotated []foundFile) bool {
 	return !file.LastRotation.IsZero() && len(rotated) > 0 && !slices.ContainsFunc(rotated, func(at foundFile) bool {
 		return !at.info.ModTime().After(file.LastRotation) && indexOfName(expiring, at.name) >= 0 ||
 			file.hasIdentityOf(FinishedFile{Inode: inode(at.info), Born: creationTime(at.name)})
+	})
+}
+
+// keepsPredecessorOf reports whether a file that was the log before an empty one still exists. Its logger may have written to it since.
+func (f *Follower) keepsPredecessorOf(empty *FinishedFile, rotated []foundFile) bool {
+	return slices.ContainsFunc(f.finished.get(), func(file FinishedFile) bool {
+		return file.Bytes > 0 && !file.Born.IsZero() && file.Born.Before(empty.Born) && slices.ContainsFunc(withoutStrays(rotated), func(at foundFile) bool {
+			return file.isSameFile(at) || file.IsDistinctive() && file.matches(at)
+		})
 	})
 }
 

@@ -94,8 +94,19 @@ func (f *Follower) relatedEntries(folder string, listing *DirListing) []os.DirEn
 	return list
 }
 
+// belongsToOtherLog reports whether a file is sent as one of its own, or is the compressed form of such a file.
 func (f *Follower) belongsToOtherLog(name string, info os.FileInfo) bool {
-	return f.Neighbors != nil && name != f.Path && f.Neighbors.Foreign(name, info)
+	if f.Neighbors == nil || name == f.Path {
+		return false
+	}
+	if f.Neighbors.Foreign(name, info) {
+		return true
+	}
+	original := foundFile{name: trimCompressedSuffix(name)}
+	if original.name != name {
+		original.info, _ = sysfile.Lstat(original.name)
+	}
+	return original.info != nil && f.belongsToOtherLog(original.name, original.info) && (&foundFile{name: name, info: info}).mayBeCompressedFormOf(original)
 }
 
 // foreignFiles returns the files that have the names of rotated files, but are sent as files of their own. A rotated file with late lines
