@@ -86,7 +86,8 @@ func (l *log) writeDuringRotation(old *os.File, random *rand.Rand) error {
 			return err
 		}
 		return l.writeTo(file, random) // postrotate has not told it to reopen the log yet
-	case isNew, err != nil && !strings.Contains("; "+l.mode, "; create"):
+	case isNew, err != nil && !strings.Contains("; "+l.mode, "; create"),
+		l.mode == "copy": // an archive would get an older time than its last line, which the manual calls ambiguous for lines without a time
 		return l.write(random)
 	}
 	return nil
