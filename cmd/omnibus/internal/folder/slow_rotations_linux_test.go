@@ -182,12 +182,12 @@ func TestSlowRotations_ACopyWithTheLogsEndingWaitsForTheTruncation(t *testing.T)
 
 func TestSlowRotations_AnArchiveHasTheLinesThatCameDuringItsCopy(t *testing.T) {
 	s := newSite(t)
-	s.add("app.log", "06:10:01\n")
+	s.addNow("app.log", "06:10:01\n")
 	s.send("*.log")
-	began := s.clock
-	s.add("app.log", "06:10:02\n")
-	s.add("app.log.1.gz", gzipped(s.read("app.log")))
-	s.must(os.Chtimes(s.path("app.log.1.gz"), time.Time{}, began.Add(time.Millisecond)))
+	began := time.Now()
+	s.addLater("app.log", "06:10:02\n")
+	s.addLater("app.log.1.gz", gzipped(s.read("app.log")))
+	s.must(os.Chtimes(s.path("app.log.1.gz"), time.Time{}, began))
 	s.run("*.log")
 	s.has("06:10:01 06:10:02")
 }
