@@ -3,6 +3,7 @@ package folder
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -27,16 +28,31 @@ func (a *fileMatcher) awaitsCopy(f *file) bool {
 		if !slices.ContainsFunc(a.family[o.log], original.wasReadBy) {
 			return a.awaitsCopyOfUnreadLog(f, original, o.log)
 		}
-		if f.Size == 0 || f.Size == original.Size || !a.isCopyOf(f, original) {
-			return false
-		}
-		if original.hasShrunk() || f.hasChanged() { // they were not compared
-			a.stale = true
-		} else {
-			a.recordCopy(f) // if logrotate was killed, it stays incomplete, and outlasts its original
-		}
-		return true
+		return f.Size > 0 && f.Size < original.Size && tail.IsCopyName(f.path, o.log, false) && a.isCopyOf(f, original) && a.skipIncompleteCopy(f, original)
 	})
+}
+
+// skipIncompleteCopy reports whether a file is still growing, or has only text of its original. It then records that, because after a kill of
+// logrotate the copy stays incomplete, and outlasts the original.
+func (a *fileMatcher) skipIncompleteCopy(f, original *file) (skipped bool) {
+	if f.changedWithin(settleTime) {
+		a.stale = true
+		return true
+	}
+	var sum tail.Fingerprint
+	var readErr error
+	err := a.withContent(f, func(text tail.File) { _, readErr = io.Copy(&sum, text) })
+	if err == nil && readErr == nil {
+		err = a.withContent(original, func(text tail.File) { skipped = sum.IsPrefixOf(text) })
+	}
+	if err == errChanged || f.hasChanged() {
+		a.stale = true
+		return true
+	}
+	if skipped {
+		a.recordCopy(f)
+	}
+	return skipped
 }
 
 // awaitsCopyOfUnreadLog lets both files wait until neither has changed for tail.CopyTimeout. Without a copy, the original waits no longer

@@ -230,6 +230,24 @@ func TestSlowRotations_TheIncompleteCopyOfAKilledRenameCopyIsNotSent(t *testing.
 	s.has("1 22 3 4")
 }
 
+func TestSlowRotations_TheArchiveOfAKilledCompressionIsNotTheNextFile(t *testing.T) {
+	s := newSite(t)
+	text := numbered("06:10:01")
+	s.add("app.log", text)
+	s.send("*.log")
+	s.rename("app.log", "app-20260131.log881234500.tmp")
+	packed := gzipped(text)
+	s.add("app-20260131.log.gz", packed[:len(packed)/2])
+	s.add("app.log", "next\n")
+	result := s.run("*.log")
+	s.add("app.log", "last\n")
+	s.run("*.log")
+	s.has(text + "next last")
+	if !strings.Contains(result.Err, "app-20260131.log.gz") {
+		t.Errorf("%+v", result)
+	}
+}
+
 func TestSlowRotations_AScriptsIncompleteCopyIsNotTheNextFile(t *testing.T) {
 	s := newSite(t)
 	s.addNow("app.log", "06:10:01\n06:10:02\n")

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -75,18 +76,36 @@ func (f *Follower) withoutIncompleteCopy(rotated []foundFile) []foundFile {
 }
 
 // mayBeIncompleteCopy reports whether a rotated file that was written recently has only the beginning of an open one, as while a script
-// copies that. A later log may have the same banner, but not the same times.
+// copies that.
 func (f *Follower) mayBeIncompleteCopy(at foundFile, of fileIdentity) bool {
-	if at.name == f.Path || of.file == nil || at.info.Size() >= of.sum.Bytes || time.Since(at.info.ModTime()).Abs() > CopyTimeout {
+	return at.name != f.Path && !hasCompressedSuffix(at.name) && at.info.Size() < of.sum.Bytes &&
+		time.Since(at.info.ModTime()).Abs() <= CopyTimeout && at.beginsLike(of)
+}
+
+// isAbandonedArchive reports whether a file is what an interrupted compression has left of an open one.
+func (f *Follower) isAbandonedArchive(at foundFile, of fileIdentity) bool {
+	if !hasCompressedSuffix(at.name) || time.Since(at.info.ModTime()) <= CopyTimeout || !at.beginsLike(of) {
 		return false
 	}
-	head := make([]byte, min(at.info.Size(), headBytes))
-	if _, err := of.file.ReadAt(head, 0); err != nil {
+	if !containsFile(f.abandoned, at) && at.isTruncatedArchive() {
+		f.abandoned = append(f.abandoned, at)
+	}
+	return containsFile(f.abandoned, at)
+}
+
+// beginsLike reports whether the first readable text of a file is that of an open one. A later log may have the same banner, but not the
+// same times.
+func (at *foundFile) beginsLike(of fileIdentity) bool {
+	if of.file == nil {
 		return false
 	}
-	var text Fingerprint
-	text.Add(head)
-	return hasTime(head) && !hasCompressedSuffix(at.name) && at.hasPrefix(&text)
+	var head []byte
+	at.withContent(func(text io.Reader) (err error) {
+		head, err = io.ReadAll(io.LimitReader(text, headBytes))
+		return err
+	})
+	original, _ := io.ReadAll(io.NewSectionReader(of.file, 0, int64(len(head))))
+	return bytes.Equal(head, original) && hasTime(head)
 }
 
 // CopyTimeout is how long a copy or a compression may make no progress. logrotate runs its scripts before it copies.

@@ -219,7 +219,9 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 		f.searchErr = errCompressing
 		return foundFile{}, false
 	}
-	i := slices.IndexFunc(list, func(at foundFile) bool { return !f.isEmpty(at) && !isUnsupportedArchive(at.name) })
+	i := slices.IndexFunc(list, func(at foundFile) bool {
+		return !f.isEmpty(at) && !isUnsupportedArchive(at.name) && !f.isAbandonedArchive(at, of)
+	})
 	if i < 0 {
 		return foundFile{reads: reads}, false
 	}
@@ -227,8 +229,8 @@ func (f *Follower) findNextFile(of fileIdentity) (foundFile, bool) {
 		f.searchErr = errCompressing
 		return foundFile{}, false
 	}
-	next := list[i]
-	next.skipped, next.later, next.reads = slices.DeleteFunc(list[:i], f.isEmpty), slices.DeleteFunc(list[i+1:], f.isEmpty), reads
+	next, needsNoReport := list[i], func(at foundFile) bool { return f.isEmpty(at) || !isUnsupportedArchive(at.name) }
+	next.skipped, next.later, next.reads = slices.DeleteFunc(list[:i], needsNoReport), slices.DeleteFunc(list[i+1:], f.isEmpty), reads
 	return next, true
 }
 

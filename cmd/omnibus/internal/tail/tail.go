@@ -137,7 +137,7 @@ type Follower struct {
 type searchState struct {
 	oldKind   string       // kind of the subfolders with rotated files; empty for none
 	sought    *Fingerprint // the file for which rotatedSuccessors last searched in other folders
-	abandoned []foundFile  // files with the temporary name of renamecopy that were not copied
+	abandoned []foundFile  // files with the temporary name of renamecopy that were not copied, and archives that were not finished
 
 	reportedTargets   targetChange // in the last message of reportUncertainSuccessor
 	reportedOlder     targetChange // the same for reportLinkToOlderFile

@@ -136,7 +136,7 @@ func (r *reader) rotatedSince(own os.FileInfo) (list []foundFile) {
 	} else if log, err := sysfile.Stat(r.Path); err != nil || !os.SameFile(log, own) {
 		return nil
 	}
-	return slices.DeleteFunc(list, func(at foundFile) bool { return at.isEmpty() })
+	return slices.DeleteFunc(list, func(at foundFile) bool { return at.isEmpty() || containsFile(r.abandoned, at) })
 }
 
 // rotatedAfter returns the rotated files that changed after a file was first opened. It leaves out names such as app-2.log, because nothing
