@@ -11,6 +11,8 @@ func TestLogs_WarnOfTheOwnKeyOfADatedFileWhoseLogIsGone(t *testing.T) {
 	s.send("*.log", "--path-key")
 	s.rename("web.log", "web-20260130.log")
 	s.run("*.log", "--path-key")
+	s.remove("web-20260130.log") // until then, the logger may still write to it
+	s.run("*.log", "--path-key")
 	s.addLater("web-20260131.log", "1\n")
 	if result := s.run("*.log", "--path-key"); !strings.Contains(result.Err, "with their own paths as keys") {
 		t.Errorf("%+v", result)

@@ -410,6 +410,9 @@ func (s *readSession) shouldWaitForLines() bool {
 	if !s.runsForever() || s.entry.mustExit || time.Since(s.active) >= s.lingerTime() && !s.preallocated {
 		return false
 	}
+	if s.at.Part.Bytes == 0 && !s.preallocated {
+		return false // the follower of an empty log would not notice the first lines of a rotated file; a new session costs little
+	}
 	if now := s.entry.now; now.Changed != s.observed.Changed && now.Size == s.observed.Size && (now.Modified == s.observed.Modified || !s.preallocated) {
 		return false // the follower would not notice new text; the next session compares it
 	}

@@ -265,3 +265,30 @@ func TestSlowRotations_AScriptsIncompleteCopyIsNotTheNextFile(t *testing.T) {
 	s.run("*.log")
 	s.has("06:10:01 06:10:02 06:10:03", scanned)
 }
+
+func TestSlowRotations_AnEmptyLogGetsItsFirstLinesAfterItsRename(t *testing.T) {
+	for _, pattern := range []string{"*", "*.log"} {
+		for _, create := range []bool{true, false} {
+			t.Run(fmt.Sprint("all files: ", pattern == "*", ", create: ", create), func(t *testing.T) {
+				s := newSite(t)
+				s.addNow("app.log", "")
+				stop := s.follow(pattern)
+				want := []string{"1 2", s.awaitScan(0)}
+				if s.rename("app.log", "app.log.1"); create {
+					s.addLater("app.log", "")
+				}
+				want = append(want, s.awaitScan(1), s.awaitScan(2))
+				s.addNow("app.log.1", "1\n")
+				s.compress("app.log.1", "app.log.1.gz")
+				s.await(4)
+				s.addLater("app.log", "2\n")
+				s.await(5)
+				followed := stop()
+				last := s.run(pattern)
+				if s.has(want...); followed.Code != cli.ExitOK && followed.Code != cli.ExitInterrupted || last.Code != cli.ExitOK {
+					t.Errorf("%+v, then %+v", followed, last)
+				}
+			})
+		}
+	}
+}

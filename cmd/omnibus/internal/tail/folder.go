@@ -115,6 +115,9 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 	if !exists && saved.Bytes == 0 && saved.Inode != 0 {
 		renamed = slices.IndexFunc(others, func(at foundFile) bool { return f.isArchiveOfEmptyLog(at, saved) })
 	}
+	if i := slices.IndexFunc(own, saved.hasInodeOf); i >= 0 && i == len(own)-1 && log.info == nil && saved.Bytes == 0 && own[i].info.Size() == 0 {
+		return own[i:] // the program has no other file to write to
+	}
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
 		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, log, saved) ||
 			saved.Bytes == 0 && !saved.hasInodeOf(at) && (f.mayBeSelectedLog(at) || f.skipExcludedLog(at, saved.Since)) ||
