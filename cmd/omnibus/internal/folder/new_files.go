@@ -25,6 +25,11 @@ func (a *fileMatcher) orderNewFiles() {
 		if len(family) < 2 || log != nil && (log.unblocksSuccessors() || log.single) {
 			continue
 		}
+		for _, e := range family {
+			if log != nil && !log.running && e.single && e.isAtPath() && e.now.Size > e.Seen.Size && a.hasRotationRelation(e.Path, path, tail.Suffixed) {
+				e.Seen, e.caughtUp, e.ran = pathState{}, time.Time{}, false // the program wrote to it until it reopened its log
+			}
+		}
 		infixed := log != nil && !(a.takesTurn(log) && log.mayBeSpoolFile()) // the turns order those
 		files := slices.DeleteFunc(slices.Clone(family), func(e *fileEntry) bool {
 			return e.isFreeSlot() || e.Path == path || e.dormant || e.unblocksSuccessors() ||

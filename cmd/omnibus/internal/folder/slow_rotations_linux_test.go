@@ -292,3 +292,21 @@ func TestSlowRotations_AnEmptyLogGetsItsFirstLinesAfterItsRename(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowRotations_ANewLogWaitsForTheLastLinesOfItsRotatedFile(t *testing.T) {
+	for _, first := range []string{"", "first\n"} {
+		t.Run(fmt.Sprint(len(first), " bytes"), func(t *testing.T) {
+			s := newSite(t)
+			s.add("app.log.1", first)
+			s.send("*")
+			for part := range 20 { // so that the log would overtake it
+				s.add("app.log.1", numbered(fmt.Sprint("a", part)))
+			}
+			s.add("app.log", "next\n")
+			s.send("*")
+			if values := s.values(); values[len(values)-1] != "next" {
+				t.Errorf("the log's line is number %d of %d", slices.Index(values, "next")+1, len(values))
+			}
+		})
+	}
+}
