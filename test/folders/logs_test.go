@@ -148,10 +148,19 @@ func (l *log) act(random *rand.Rand, background func(func() error)) error {
 	case dice < 3:
 		l.retiring = true
 		return nil
+	case dice > 95 && !l.exists(): // a program opens its log before it has a line
+		file, err := l.open()
+		if err != nil {
+			return err
+		}
+		return file.Close()
 	case dice < 6, dice < 25 && !l.exists(): // a new log may be rotated before the first scan sees it
 		l.rotating.Store(true)
 		background(func() error {
 			defer l.rotating.Store(false)
+			if random.IntN(3) == 0 { // it may be empty
+				return l.rotateSlowly(random)
+			}
 			return errors.Join(l.write(random), l.rotateSlowly(random))
 		})
 		return nil

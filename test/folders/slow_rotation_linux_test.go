@@ -77,11 +77,15 @@ func (l *log) writeDuringRotation(old *os.File, random *rand.Rand) error {
 		return err
 	}
 	now, err := os.Stat(l.path)
-	renamed, _ := os.Stat(l.path + ".tmp")
-	_, noCopy := os.Stat(l.path + ".1")
+	name, copyName := l.path+".1", l.path+".1.gz"
+	if strings.Contains(l.mode, "renamecopy") {
+		name, copyName = l.path+".tmp", name
+	}
+	renamed, _ := os.Stat(name)
+	_, noCopy := os.Stat(copyName)
 	switch isNew := err == nil && !os.SameFile(now, oldInfo); {
 	case os.SameFile(renamed, oldInfo) && noCopy != nil && (!isNew || now.Size() == 0) && random.IntN(2) == 0:
-		file, err := os.OpenFile(l.path+".tmp", os.O_APPEND|os.O_WRONLY, 0)
+		file, err := os.OpenFile(name, os.O_APPEND|os.O_WRONLY, 0)
 		if err != nil {
 			return err
 		}
