@@ -91,7 +91,7 @@ func (a *fileMatcher) reportSkippedCopy(f *file, text progress, log *fileEntry) 
 	case f.hasInodeOf(text):
 	case relation == tail.Infixed && !tail.IsCompressed(f.path):
 		a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is treated as its rotated file: it is not sent", f.path, log.Path))
-	case (a.matched[log.Path] == nil || older) && tail.HasCompressedName(f.path) && !f.hasCopiedTime(text.Modified):
+	case (a.matched[log.Path] == nil && !a.isBeingCompressed(f) || older) && tail.HasCompressedName(f.path) && !f.hasCopiedTime(text.Modified):
 		a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it has another modification time: "+
 			"if these are new records, put them in a file with another name", f.path, log.Path))
 	case text.Part.End == 0 && !slices.ContainsFunc(log.textsFor(f), wasRead):
