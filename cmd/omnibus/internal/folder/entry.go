@@ -54,6 +54,7 @@ type fileEntry struct {
 	replaced  bool       // it was reported that another file is sent in its place
 	stalled   bool       // its session waits for the end of a record that keeps growing
 	unmatched bool       // a session has detached it, and no snapshot has been matched since
+	ordered   bool       // see orderAfterRotatedFiles
 	awaited   bool       // it is the after of another entry
 	after     *fileEntry // the file that must be read first, or nil
 

@@ -25,11 +25,6 @@ func (a *fileMatcher) orderNewFiles() {
 		if len(family) < 2 || log != nil && (log.unblocksSuccessors() || log.single) {
 			continue
 		}
-		for _, e := range family {
-			if log != nil && !log.running && e.single && e.isAtPath() && e.now.Size > e.Seen.Size && a.hasRotationRelation(e.Path, path, tail.Suffixed) {
-				e.Seen, e.caughtUp, e.ran = pathState{}, time.Time{}, false // the program wrote to it until it reopened its log
-			}
-		}
 		infixed := log != nil && !(a.takesTurn(log) && log.mayBeSpoolFile()) // the turns order those
 		files := slices.DeleteFunc(slices.Clone(family), func(e *fileEntry) bool {
 			return e.isFreeSlot() || e.Path == path || e.dormant || e.unblocksSuccessors() ||
@@ -47,6 +42,25 @@ func (a *fileMatcher) orderNewFiles() {
 					a.notifyOnce(tail.EqualTimesMessage(e.Path, e.after.Path))
 				}
 			}
+		}
+	}
+}
+
+// orderAfterRotatedFiles makes the first lines of a log wait for its rotated files with entries of their own. A program writes to such a
+// file until it reopens its log. It does so once, because that file may keep growing.
+func (r *runner) orderAfterRotatedFiles(log *fileEntry) {
+	if log.ordered || log.single || log.running || !log.isAtPath() || log.now.Size == 0 || log.Lines > 0 || len(log.Earlier) > 0 {
+		return
+	}
+	log.ordered = true
+	for _, e := range r.family[log.Path] {
+		if !e.single || !e.isAtPath() || e.dormant || e.failure != "" || e.isUpToDate() || !e.unblocksSuccessors() ||
+			filepath.Ext(log.Path) == "" || !tail.IsCopyName(e.Path, log.Path, false) || e.now.Modified > log.now.Modified {
+			continue
+		}
+		e.Seen, e.caughtUp, e.ran = pathState{}, time.Time{}, false
+		if log.after == nil || log.after.unblocksSuccessors() || log.after.now.Modified < e.now.Modified {
+			log.after = e
 		}
 	}
 }

@@ -300,7 +300,7 @@ func (r *runner) queueDueEntries() {
 		if r.recordGrowth(e); e.isAtPath() {
 			r.keepFileOpen(e)
 		}
-		if e.after != nil && !e.after.unblocksSuccessors() {
+		if r.orderAfterRotatedFiles(e); e.after != nil && !e.after.unblocksSuccessors() {
 			e.after.awaited = true
 		}
 		if !e.queued && !e.running && r.needsSession(e) {

@@ -310,3 +310,31 @@ func TestSlowRotations_ANewLogWaitsForTheLastLinesOfItsRotatedFile(t *testing.T)
 		})
 	}
 }
+
+func TestSlowRotations_TheFirstStartComesBeforeTheLogIsReopened(t *testing.T) {
+	for _, pattern := range []string{"*", "*.log"} {
+		for _, compress := range []bool{false, true} {
+			t.Run(fmt.Sprint("all files: ", pattern == "*", ", compress: ", compress), func(t *testing.T) {
+				s := newSite(t)
+				s.addNow("app.log.1", "06:10:01\n")
+				s.addLater("app.log", "")
+				s.run(pattern, "--from-end")
+				var late string
+				for part := range 20 { // so that the log would overtake it
+					late += numbered(fmt.Sprint("a", part))
+				}
+				if s.addLater("app.log.1", late); compress {
+					s.compress("app.log.1", "app.log.1.gz")
+				}
+				s.addLater("app.log", "next\n")
+				said := s.run(pattern, "--from-end").Err
+				if strings.Contains(said, "also its old lines") {
+					late = "06:10:01\n" + late
+				}
+				if got := strings.Join(s.values(), "\n"); got != late+"next" {
+					t.Errorf("the topic has %.20q ... %q; the command said %s", got, got[len(got)-20:], said)
+				}
+			})
+		}
+	}
+}

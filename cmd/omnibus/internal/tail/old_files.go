@@ -81,3 +81,31 @@ func (f *Follower) reportContradictingNames(list []foundFile, own int, successor
 		}
 	}
 }
+
+// reportOldRotatedFile warns if a log that was saved empty begins in a file from before that, to which its program has written since.
+func (f *Follower) reportOldRotatedFile(at foundFile, saved *SavedFile) {
+	if saved.Bytes > 0 || at.name == f.Path || saved.hasInodeOf(at) || saved.Born.IsZero() {
+		return
+	}
+	born := creationTime(at.name)
+	if !born.IsZero() && born.Before(saved.Born) || hasCompressedSuffix(at.name) && f.beginsWithOldText(at) {
+		f.Notify(fmt.Sprintf("%s was rotated before omnibus first saw %s, and has changed since, so all of it is sent, also its old lines: "+
+			"if these were sent before, they are sent twice", at.name, f.Path))
+	}
+}
+
+// beginsWithOldText reports whether a file begins like one that was there at the first start.
+func (f *Follower) beginsWithOldText(at foundFile) bool {
+	inventory := f.unsent.inventory
+	if f.Neighbors != nil {
+		inventory = f.Neighbors.Inventory
+	}
+	_, head, err := readText(at, true, headBytes)
+	if err != nil || inventory == nil {
+		return false
+	}
+	state := inventory.State()
+	return slices.ContainsFunc(state.Texts, func(text knownText) bool {
+		return text.Modified < state.Since && text.Bytes > 0 && headOf(head, text.Bytes) == text.Head
+	})
+}

@@ -57,6 +57,7 @@ func (f *Follower) resume(savedFiles []SavedFile) error {
 			f.last = saved.identity()
 			f.last.info, f.last.target, f.last.born = at.info, cmp.Or(at.target, f.linkTarget()), at.born
 		default:
+			f.reportOldRotatedFile(at, saved)
 			f.reportOrderByTimes(at, saved)
 			f.reportFormerTargets(at, saved)
 			f.reportGrowthAfterRename(at, saved)
