@@ -35,6 +35,9 @@ func (a *fileMatcher) reportHistory(e *fileEntry, log *file) {
 			a.reportOldFile(e, f)
 			continue
 		}
+		if born := sysfile.CreationTime(f.path); a.FromEnd && e.Part.Inode == f.Inode && !born.IsZero() && born.Before(a.since) {
+			a.notifyOnce(tail.OldLinesMessage(f.path, log.path))
+		}
 		// The follower skips the files of a log with this name unless that was gone, and one that is only renamed.
 		if text, found := a.findSentText(f); found && !a.isEntryFile(text.entry, f) &&
 			(a.byPath[f.path] == nil && filepath.Base(text.path) != filepath.Base(log.path) || (text.entry.Closed || text.gone || a.matched[text.path] == nil) && text.path != log.path) {

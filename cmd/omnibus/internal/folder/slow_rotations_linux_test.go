@@ -338,3 +338,16 @@ func TestSlowRotations_TheFirstStartComesBeforeTheLogIsReopened(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowRotations_FromEndWarnsOfOldLinesIfTheLogWasAbsent(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log.1", "old\n")
+	s.addLater("other.log", "")
+	s.run("*.log", "--from-end")
+	s.addLater("app.log.1", "1\n")
+	s.addLater("app.log", "2\n")
+	if result := s.run("*.log", "--from-end"); !strings.Contains(result.Err, "also its old lines") {
+		t.Errorf("%+v", result)
+	}
+	s.has("old 1 2")
+}

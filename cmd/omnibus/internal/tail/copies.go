@@ -126,8 +126,8 @@ func (f *Follower) isCopyPending() bool {
 		return true
 	}
 	f.abandoned = append(f.abandoned, foundFile{info: info})
-	f.Notify(fmt.Sprintf("%s has the name that logrotate's renamecopy gives a log, but no copy is in progress: it is not sent; "+
-		"if it contains log lines, send it in a separate run, without --follow and --resume", name))
+	f.Notify(fmt.Sprintf("%s has the name that logrotate's renamecopy gives a log, but no copy is in progress, so the log continues without it: "+
+		"if it contains log lines, they may be missing, or be sent late or twice; check the topic before you send it in a separate run", name))
 	return false
 }
 

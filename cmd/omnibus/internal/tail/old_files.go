@@ -89,9 +89,14 @@ func (f *Follower) reportOldRotatedFile(at foundFile, saved *SavedFile) {
 	}
 	born := creationTime(at.name)
 	if !born.IsZero() && born.Before(saved.Born) || hasCompressedSuffix(at.name) && f.beginsWithOldText(at) {
-		f.Notify(fmt.Sprintf("%s was rotated before omnibus first saw %s, and has changed since, so all of it is sent, also its old lines: "+
-			"if these were sent before, they are sent twice", at.name, f.Path))
+		f.Notify(OldLinesMessage(at.name, f.Path))
 	}
+}
+
+// OldLinesMessage returns the warning for a rotated file that is sent although it has lines from before the first start.
+func OldLinesMessage(name, log string) string {
+	return fmt.Sprintf("%s was rotated before omnibus first saw %s, and has changed since, so all of it is sent, also its old lines: "+
+		"if these were sent before, they are sent twice", name, log)
 }
 
 // beginsWithOldText reports whether a file begins like one that was there at the first start.
