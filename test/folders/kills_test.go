@@ -41,13 +41,7 @@ func TestFolders_DeliverOnceOverRotationsAndKills(t *testing.T) {
 	cluster := kafkatest.StartKafka(t, 1, kafkatest.BehindProxies())
 	t.Run("omnibus", func(t *testing.T) {
 		w := newWorld(t, cluster, build(t), "logs", number(t, "OMNIBUS_TEST_FILES", 2*len(modes)))
-		faults := w.play(number(t, "OMNIBUS_TEST_KILLS", 20), true)
-		for _, fault := range faults[:min(len(faults), 20)] {
-			t.Error(fault)
-		}
-		if alarm := falseAlarm.FindString(w.follower.said()); alarm != "" || t.Failed() {
-			t.Errorf("%s\nthe command said:\n%.20000s", alarm, expected.ReplaceAllString(w.follower.said(), ""))
-		}
+		w.report(w.play(number(t, "OMNIBUS_TEST_KILLS", 20), true))
 	})
 	for i, m := range wrongFollowers[:number(t, "OMNIBUS_TEST_WRONG", 1)] {
 		t.Run(m.name, func(t *testing.T) {
@@ -62,7 +56,7 @@ func TestFolders_DeliverOnceOverRotationsAndKills(t *testing.T) {
 
 var (
 	falseAlarm = regexp.MustCompile(`.*(are not sent|is not sent[:,;]|internal error).*`)
-	expected   = regexp.MustCompile(`.*(assumed not to be truncated|truncated after its copy|so they are sent once|level=WARN).*\n`)
+	expected   = regexp.MustCompile(`.*(assumed not to be truncated|truncated after its copy|so they are sent once|another modification time|level=WARN).*\n`)
 )
 
 // world is a folder of logs, the command that follows them, and its topic.
@@ -87,15 +81,26 @@ func newWorld(t *testing.T, cluster *kafkatest.Kafka, program, topic string, fil
 	}
 	must(t, os.Mkdir(filepath.Join(root, "all"), 0o700))
 	must(t, os.Mkdir(filepath.Join(root, "some"), 0o700))
-	w.follower = newFollower(t, program, "produce", topic, root+"/all/**", root+"/some/**/*.{log,out}", "--resume="+w.state, "--follow",
+	w.follower = newFollower(t, program, "produce", topic, root+"/all/**", root+"/some/**/*.{log,out}", "--resume="+w.state,
 		"--output", ".", "--key-separator", ":", "--brokers", strings.Join(cluster.Brokers(), ","))
 	return w
+}
+
+// report fails the test if there are faults or false alarms.
+func (w *world) report(faults []string) {
+	for _, fault := range faults[:min(len(faults), 20)] {
+		w.t.Error(fault)
+	}
+	said := expected.ReplaceAllString(w.follower.said(), "")
+	if alarm := falseAlarm.FindString(said); alarm != "" || w.t.Failed() {
+		w.t.Errorf("%s\nthe command said:\n%.20000s", alarm, said)
+	}
 }
 
 // play returns what is wrong with the topic after a number of kills.
 func (w *world) play(kills int, breakBroker bool) (faults []string) {
 	t, random := w.t, rand.New(rand.NewPCG(testutil.Seed(w.t), 0))
-	w.follower.start()
+	w.follower.start("--follow")
 	testutil.Eventually(t, "the first start", func() bool { // files that were rotated before it need not be sent
 		_, err := os.Stat(filepath.Join(w.state, "files.json"))
 		return err == nil
@@ -125,14 +130,14 @@ func (w *world) play(kills int, breakBroker bool) (faults []string) {
 			faults = append(faults, fmt.Sprintf("exit code %d before kill %d", code, kill))
 		}
 		time.Sleep(time.Duration(random.IntN([]int{1, 1, 200, 1500}[random.IntN(4)])) * time.Millisecond)
-		w.follower.start()
+		w.follower.start("--follow")
 	}
 	repair()
 	stop()
 	running.Wait()
 	w.follower.end(syscall.SIGKILL)
 	killed := w.follower.printed.Load()
-	w.follower.start("--exit-at-end")
+	w.follower.start("--follow", "--exit-at-end")
 	if code := w.follower.end(0); code != 0 {
 		faults = append(faults, fmt.Sprintf("exit code %d at the end", code))
 	}

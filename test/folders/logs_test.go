@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 // modes are the settings of logrotate.
@@ -28,12 +29,11 @@ type log struct {
 	name, path, mode string
 	config           string // the path of logrotate's configuration
 
-	written   int
-	arrived   atomic.Int64 // the number of the last line in the topic
-	deletedAt int          // the value of written
-	retiring  bool         // it is deleted as soon as its lines have arrived
-	rotating  atomic.Bool  // a slow rotation owns the other fields
-	steps     []string     // for the message of a failure
+	written  int
+	arrived  atomic.Int64 // the number of the last line in the topic
+	retiring bool         // it is deleted as soon as its lines have arrived
+	rotating atomic.Bool  // a slow rotation owns the other fields
+	steps    []string     // for the message of a failure
 }
 
 // newLog returns a log that does not exist yet. The patterns match all files in the folder "all", and in "some" those named *.log and *.out.
@@ -63,11 +63,14 @@ func (l *log) open() (*os.File, error) {
 	return os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 }
 
-// rotatesNewLogsSlowly is set in long runs. A log that is first seen during its rotation still fails about once in a hundred times.
-var rotatesNewLogsSlowly = os.Getenv("OMNIBUS_TEST_FILES") != ""
-
-// isKnown reports whether the command has sent a line since the log was last deleted.
-func (l *log) isKnown() bool { return l.arrived.Load() > int64(l.deletedAt) }
+// create opens the log, as a program does before it has a line.
+func (l *log) create() error {
+	file, err := l.open()
+	if err != nil {
+		return err
+	}
+	return file.Close()
+}
 
 func (l *log) exists() bool {
 	_, err := os.Stat(l.path)
@@ -130,15 +133,31 @@ func (l *log) remove(random *rand.Rand) (err error) {
 		what = "all"
 	}
 	l.step("delete %s", what)
-	for _, folder := range []string{filepath.Join(filepath.Dir(l.path), "old"), filepath.Dir(l.path)} {
-		paths, _ := filepath.Glob(filepath.Join(folder, l.name+".*"))
-		for _, path := range paths {
-			if what == "all" || (what == "the log") == (path == l.path) {
-				err = errors.Join(err, os.Remove(path))
-			}
+	for _, path := range l.files() {
+		if what == "all" || (what == "the log") == (path == l.path) {
+			err = errors.Join(err, os.Remove(path))
 		}
 	}
 	return err
+}
+
+// files returns the paths of the log and its rotated files.
+func (l *log) files() (paths []string) {
+	for _, folder := range []string{filepath.Join(filepath.Dir(l.path), "old"), filepath.Dir(l.path)} {
+		found, _ := filepath.Glob(filepath.Join(folder, l.name+".*"))
+		paths = append(paths, found...)
+	}
+	return paths
+}
+
+// sizes returns the names and sizes of its files.
+func (l *log) sizes() (list []string) {
+	for _, path := range l.files() {
+		if info, err := os.Stat(path); err == nil {
+			list = append(list, fmt.Sprint(info.Name(), "=", info.Size()))
+		}
+	}
+	return list
 }
 
 // act does one thing to the log. It passes a slow one to background.
@@ -150,25 +169,24 @@ func (l *log) act(random *rand.Rand, background func(func() error)) error {
 	case l.retiring && l.arrived.Load() < int64(l.written):
 		return nil
 	case l.retiring:
-		l.retiring, l.deletedAt = false, l.written
+		l.retiring = false
 		return l.remove(random)
 	case dice < 3:
 		l.retiring = true
 		return nil
-	case dice > 95 && !l.exists(): // a program opens its log before it has a line
-		file, err := l.open()
-		if err != nil {
-			return err
-		}
-		return file.Close()
-	case dice < 6 && (l.isKnown() || rotatesNewLogsSlowly), dice < 25 && !l.exists() && rotatesNewLogsSlowly:
+	case dice > 95 && !l.exists():
+		return l.create()
+	case dice < 6, dice < 25 && !l.exists():
 		l.rotating.Store(true)
 		background(func() error {
 			defer l.rotating.Store(false)
-			if random.IntN(3) == 0 { // it may be empty
-				return l.rotateSlowly(random)
+			pause := func() {
+				time.Sleep(time.Duration(random.IntN([]int{50, 900, 2500}[random.IntN(3)])) * time.Millisecond)
 			}
-			return errors.Join(l.write(random), l.rotateSlowly(random))
+			if random.IntN(3) == 0 { // it may be empty
+				return l.rotateSlowly(random, pause)
+			}
+			return errors.Join(l.write(random), l.rotateSlowly(random, pause))
 		})
 		return nil
 	case dice < 18:

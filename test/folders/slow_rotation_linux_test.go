@@ -8,14 +8,14 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
-	"time"
 )
 
 // rotateSlowly pauses logrotate after each of its steps, as a slow disk or a postrotate script would. The program writes meanwhile.
-func (l *log) rotateSlowly(random *rand.Rand) error {
+func (l *log) rotateSlowly(random *rand.Rand, pause func()) error {
 	old, err := l.open()
 	if err != nil {
 		return err
@@ -23,12 +23,12 @@ func (l *log) rotateSlowly(random *rand.Rand) error {
 	defer old.Close()
 	l.step("rotate slowly")
 	var out bytes.Buffer
-	logrotate, seen := l.logrotate(), l.fileStates()
+	logrotate, seen := l.logrotate(), l.fileStates(old)
 	logrotate.Stdout, logrotate.Stderr = &out, &out
 	runErr := runStepwise(logrotate, func() {
-		if l.fileStates() != seen {
-			time.Sleep(time.Duration(random.IntN([]int{50, 900, 2500}[random.IntN(3)])) * time.Millisecond)
-			err, seen = errors.Join(err, l.writeDuringRotation(old, random)), l.fileStates()
+		if l.fileStates(old) != seen {
+			pause()
+			err, seen = errors.Join(err, l.writeDuringRotation(old, random)), l.fileStates(old)
 		}
 	})
 	return errors.Join(err, logrotateError(runErr, out.Bytes()))
@@ -61,13 +61,25 @@ func runStepwise(cmd *exec.Cmd, between func()) error {
 }
 
 // fileStates changes with the steps of a rotation, and a few times while a copy grows.
-func (l *log) fileStates() (states string) {
-	for _, suffix := range []string{"", ".tmp", ".1", ".1.gz"} {
-		if info, err := os.Stat(l.path + suffix); err == nil {
-			states += fmt.Sprint(suffix, bits.Len64(uint64(info.Size()))/3, info.Sys().(*syscall.Stat_t).Ino, ";")
+func (l *log) fileStates(old *os.File) (states string) {
+	first := l.path + ".1"
+	if strings.Contains(l.mode, "extension") {
+		first = strings.TrimSuffix(l.path, ".log") + ".1.log"
+	} else if strings.Contains(l.mode, "olddir") {
+		first = filepath.Join(filepath.Dir(l.path), "old", filepath.Base(first))
+	}
+	for _, path := range []string{l.path, first, first + ".gz", presentName(old)} {
+		if info, err := os.Stat(path); err == nil {
+			states += fmt.Sprint(path, bits.Len64(uint64(info.Size()))/3, info.Sys().(*syscall.Stat_t).Ino, ";")
 		}
 	}
 	return states
+}
+
+// presentName returns the path of an open file. It does not exist if the file was deleted.
+func presentName(file *os.File) string {
+	path, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", file.Fd()))
+	return path
 }
 
 // writeDuringRotation may add lines where a program can, without logrotate losing them.
@@ -77,18 +89,23 @@ func (l *log) writeDuringRotation(old *os.File, random *rand.Rand) error {
 		return err
 	}
 	now, err := os.Stat(l.path)
-	name, copyName := l.path+".1", l.path+".1.gz"
+	name := presentName(old)
+	copyName := name + ".gz"
 	if strings.Contains(l.mode, "renamecopy") {
-		name, copyName = l.path+".tmp", name
+		copyName = l.path + ".1"
+	}
+	if err != nil && strings.Contains(l.mode, "extension") { // with a write after its rename, app.1.log alone is a log in every respect
+		return nil
 	}
 	renamed, _ := os.Stat(name)
 	_, noCopy := os.Stat(copyName)
 	switch isNew := err == nil && !os.SameFile(now, oldInfo); {
-	case os.SameFile(renamed, oldInfo) && noCopy != nil && (!isNew || now.Size() == 0) && random.IntN(2) == 0:
+	case name != l.path && os.SameFile(renamed, oldInfo) && noCopy != nil && (!isNew || now.Size() == 0) && random.IntN(2) == 0:
 		file, err := os.OpenFile(name, os.O_APPEND|os.O_WRONLY, 0)
 		if err != nil {
 			return err
 		}
+		l.step("write to %s", filepath.Base(name))
 		return l.writeTo(file, random) // postrotate has not told it to reopen the log yet
 	case isNew, err != nil && !strings.Contains("; "+l.mode, "; create"),
 		l.mode == "copy": // an archive would get an older time than its last line, which the manual calls ambiguous for lines without a time

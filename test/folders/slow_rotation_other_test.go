@@ -5,4 +5,4 @@ package folders
 import "math/rand/v2"
 
 // rotateSlowly needs Linux's ptrace to pause logrotate.
-func (l *log) rotateSlowly(random *rand.Rand) error { return l.rotate(random) }
+func (l *log) rotateSlowly(random *rand.Rand, _ func()) error { return l.rotate(random) }

@@ -184,10 +184,15 @@ func (r *runner) freeDeletedSlots(v *folderSnapshot) {
 		if e.Gone.After(r.forgotten) {
 			r.forgotten = e.Gone
 		}
-		r.closeIdleFile(e)
-		*e = fileEntry{savedFileState: savedFileState{progress: progress{Seq: e.Seq}}, index: e.index}
-		r.unused, r.changes = append(r.unused, e), r.changes+1
+		r.freeSlot(e)
 	}
+}
+
+// freeSlot forgets an entry that is not at its path.
+func (r *runner) freeSlot(e *fileEntry) {
+	r.closeIdleFile(e)
+	*e = fileEntry{savedFileState: savedFileState{progress: progress{Seq: e.Seq}}, index: e.index}
+	r.unused, r.changes = append(r.unused, e), r.changes+1
 }
 
 // coversRotatedFiles reports whether rotated files of the entry's path may have text that only this entry knows to be sent.

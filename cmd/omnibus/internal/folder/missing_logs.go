@@ -79,9 +79,13 @@ func (a *fileMatcher) hasTextOf(f *file, e *fileEntry) bool {
 	return e.Part.Bytes > 0 && verdict != textDiffers
 }
 
-// isOnlyRotationSource reports whether a rotated file is beside a log's path, and no other log may have been rotated there.
+// isOnlyRotationSource reports whether a rotated file is where a log's rotation puts it, and no other log may have been rotated there.
 func (a *fileMatcher) isOnlyRotationSource(log string, f *file) bool {
 	folder := filepath.Dir(f.path)
+	if above := filepath.Dir(folder); tail.IsOlddirName(filepath.Base(folder)) && !a.isOlddir(folder) &&
+		f.hasRelation(tail.Suffixed, filepath.Join(above, filepath.Base(log))) {
+		folder = above
+	}
 	return folder == filepath.Dir(log) && !a.isOlddir(folder) && !slices.ContainsFunc(f.origins, func(o rotationSource) bool {
 		return o.log != log && a.isOrWasLog(o.log)
 	})

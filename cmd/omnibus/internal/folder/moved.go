@@ -114,7 +114,7 @@ func (a *fileMatcher) moveEntry(e *fileEntry, f *file) {
 	if compressed == e.Compressed && e.Grown.Length > 0 { // a restored copy may lack the end
 		e.Grown.Inode = f.Inode
 	}
-	e.Part.LinkTarget, e.Compressed = "", compressed
+	e.Part.LinkTarget, e.Compressed, e.WasRenamed = "", compressed, f.looksRenamed()
 	if !e.Compressed && f.Size > e.Seen.Size { // a log of which it is now a rotated file must wait for its rest
 		e.Seen, e.caughtUp = pathState{}, time.Time{}
 	}

@@ -119,6 +119,9 @@ func (a *fileMatcher) trackNewFile(f *file) {
 		}
 		return
 	}
+	if !a.fromEnd && a.continueRotatedFile(f) {
+		return
+	}
 	identified := a.identifyNewFile(f)
 	if identified == nil || a.followsMissedFile(f) && !a.fromEnd {
 		a.recordMissedFile(f)
@@ -132,7 +135,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	if !a.sawHardLink && tail.MayBeActiveLog(f.path, f.time()) { // a backup may have linked thousands
 		a.sawHardLink = tail.ReportHardLinkElsewhere(tail.Config{Path: f.path, Notify: a.notifyOnce})
 	}
-	e.after = identified.after
+	e.after, e.WasRenamed = identified.after, f.looksRenamed()
 	a.updateFromSnapshot(e)
 	if f.Size == 0 && e.now.Rotated == 0 && e.Part.Bytes == 0 { // it may get lines and lose them before its first session
 		e.Seen = e.now.unverified()

@@ -60,7 +60,7 @@ func (r *runner) reportFailedArchives() (paths []string) {
 
 // matchRotatedFile reports whether a file needs no entry of its own, or none yet.
 func (a *fileMatcher) matchRotatedFile(f *file) bool {
-	if a.awaitsCopy(f) {
+	if a.awaitsCopy(f) || a.awaitsLateLog(f) {
 		return true
 	}
 	logs := a.candidateLogsFor(f)

@@ -73,6 +73,8 @@ type savedFileState struct {
 	Grown unreadEnd `json:"grown,omitzero"`
 	// Compressed reports whether the file at Path is.
 	Compressed bool `json:"compressed,omitempty"`
+	// WasRenamed reports whether the file got the name of a rotated one after its last write.
+	WasRenamed bool `json:"was_renamed,omitempty"`
 	// Followed reports whether a run with --follow has had the file, so that it is expected to grow.
 	Followed bool `json:"followed,omitempty"`
 	// Stopped reports whether reading stopped at bad input or damaged text. StoredCRC is the checksum of the lines before that, or 0.

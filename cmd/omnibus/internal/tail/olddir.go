@@ -98,10 +98,13 @@ var (
 	logArchiveName = regexp.MustCompile(`(?i)archiv|backup|bak|hist|^[-._0-9]+$`)
 )
 
+// IsOlddirName reports whether a folder has a name like old, which is more likely for rotated files than for logs.
+func IsOlddirName(name string) bool { return olddirName.MatchString(name) }
+
 // mayGuessOlddir reports whether the name of a subfolder suggests rotated files. A wrong guess sends files that no pattern has selected,
 // whereas the Inventory reports those that are left out.
 func (f *Follower) mayGuessOlddir(name string) bool {
-	return f.Neighbors == nil || olddirName.MatchString(name) || HasLogName(f.Path) && logArchiveName.MatchString(name)
+	return f.Neighbors == nil || IsOlddirName(name) || HasLogName(f.Path) && logArchiveName.MatchString(name)
 }
 
 // findOlddir finds the folders with rotated files by searching for a file that was read. If a rotation may have hidden that
