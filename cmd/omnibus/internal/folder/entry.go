@@ -184,15 +184,30 @@ func (r *runner) freeDeletedSlots(v *folderSnapshot) {
 		if e.Gone.After(r.forgotten) {
 			r.forgotten = e.Gone
 		}
-		r.freeSlot(e)
+		r.clearSlot(e)
 	}
+	r.reuseClearedSlots()
 }
 
-// freeSlot forgets an entry that is not at its path.
-func (r *runner) freeSlot(e *fileEntry) {
+// clearSlot forgets an entry that has no session, and is not at its path.
+func (r *runner) clearSlot(e *fileEntry) {
 	r.closeIdleFile(e)
 	*e = fileEntry{savedFileState: savedFileState{progress: progress{Seq: e.Seq}}, index: e.index}
-	r.unused, r.changes = append(r.unused, e), r.changes+1
+	r.cleared, r.changes = append(r.cleared, e), r.changes+1
+}
+
+// reuseClearedSlots makes them available, after it has removed the pointers that would lead to their next entries.
+func (r *runner) reuseClearedSlots() {
+	if len(r.cleared) == 0 {
+		return
+	}
+	r.queue = slices.DeleteFunc(r.queue, (*fileEntry).isFreeSlot)
+	for _, e := range r.entries {
+		if e.after != nil && e.after.isFreeSlot() {
+			e.after = nil
+		}
+	}
+	r.unused, r.cleared = append(r.unused, r.cleared...), nil
 }
 
 // coversRotatedFiles reports whether rotated files of the entry's path may have text that only this entry knows to be sent.

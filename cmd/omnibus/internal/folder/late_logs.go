@@ -41,7 +41,7 @@ func (a *fileMatcher) continueRotatedFile(log *file) bool {
 		if e.isAtPath() {
 			a.detachFromPath(e)
 		}
-		if a.freeSlot(e); f != nil && a.byPath[f.path] == nil {
+		if a.clearSlot(e); f != nil && a.byPath[f.path] == nil {
 			a.trackNewFile(f)
 		}
 	}

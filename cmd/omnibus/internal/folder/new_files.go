@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // orderNewFiles makes files that were never read to their ends wait for each other, if they may be the rotated files of one log:
@@ -223,15 +224,29 @@ func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 	return since
 }
 
-// readUntil returns the latest modification time of an entry's files. An archive may have a later one than the log after it.
+// readUntil returns the latest modification time of an entry's files. A copy or an archive may have a later one than the log after it.
 func (a *fileMatcher) readUntil(e *fileEntry) time.Time {
-	until := e.Modified
-	if e.Seen.Rotated == a.rotatedDigest(e.Path) {
-		for _, f := range a.rotated[e.Path] {
-			if f.time().After(until) && f.time().Before(a.taken) && tail.IsCopyName(f.path, e.Path, false) {
-				until = f.time()
-			}
+	until, unchanged := e.Modified, e.Seen.Rotated == a.rotatedDigest(e.Path)
+	for _, f := range a.rotated[e.Path] {
+		if f.time().After(until) && f.time().Before(a.taken) && tail.IsCopyName(f.path, e.Path, false) && (unchanged || a.isCopyOfPreviousFile(f, e)) {
+			until = f.time()
 		}
 	}
 	return until
+}
+
+// isCopyOfPreviousFile reports whether a rotated file was made soon after an entry's file had begun, and has the text of the one before.
+func (a *fileMatcher) isCopyOfPreviousFile(f *file, e *fileEntry) bool {
+	if len(e.Earlier) == 0 || e.Part.Born.IsZero() || sysfile.CreationTime(f.path).Sub(e.Part.Born) > tail.CopyTimeout {
+		return false
+	}
+	if a.isKnownCopy(f) {
+		return true
+	}
+	verdict, _ := a.compareContent(f, a.readFirstBytes(f), e.Earlier[len(e.Earlier)-1].Part.Fingerprint)
+	if verdict == textEqual {
+		a.recordCopy(f)
+		a.notifyOnce(otherTimeMessage(f.path, e.Path))
+	}
+	return verdict == textEqual
 }

@@ -71,6 +71,7 @@ type runner struct {
 	mu      sync.Mutex   // guards the following fields and the entries; it may be taken while parsing or saving is held
 	entries []*fileEntry // by slot
 	unused  []*fileEntry
+	cleared []*fileEntry          // free slots that the present snapshot must not reuse
 	byPath  map[string]*fileEntry // the attached entries
 	byInode map[uint64][]*fileEntry
 	// family has the entries with a path, also those that are gone, and those with the name of one of its rotated files.
@@ -357,7 +358,7 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 			break
 		}
 		r.queue = r.queue[1:]
-		if e.queued = false; e.isFreeSlot() || !r.needsSession(e) {
+		if e.queued = false; !r.needsSession(e) {
 			continue
 		}
 		s := r.newSession(e)

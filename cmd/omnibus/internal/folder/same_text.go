@@ -92,11 +92,15 @@ func (a *fileMatcher) reportSkippedCopy(f *file, text progress, log *fileEntry) 
 	case relation == tail.Infixed && !tail.IsCompressed(f.path):
 		a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is treated as its rotated file: it is not sent", f.path, log.Path))
 	case (a.matched[log.Path] == nil && !a.isBeingCompressed(f) || older) && tail.HasCompressedName(f.path) && !f.hasCopiedTime(text.Modified):
-		a.notifyOnce(fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it has another modification time: "+
-			"if these are new records, put them in a file with another name", f.path, log.Path))
+		a.notifyOnce(otherTimeMessage(f.path, log.Path))
 	case text.Part.End == 0 && !slices.ContainsFunc(log.textsFor(f), wasRead):
 		a.reportAssumedCopy(f, text.Part.Bytes, log)
 	}
+}
+
+func otherTimeMessage(name, log string) string {
+	return fmt.Sprintf("%s has the text that was sent from %s, so it is not sent, although it has another modification time: "+
+		"if these are new records, put them in a file with another name", name, log)
 }
 
 // trackLateLines adds an entry for the lines that a rotated file got after it was finished.
