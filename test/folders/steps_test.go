@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -50,6 +51,12 @@ func (r *rounds) wait() (ended int) {
 	return ended
 }
 
+func (r *rounds) isFirst() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.number == 1
+}
+
 // advance begins a round, and returns once all logs have stopped again. In the last round they run to their ends.
 func (r *rounds) advance(last bool) {
 	r.mu.Lock()
@@ -65,8 +72,6 @@ func (r *rounds) advance(last bool) {
 // playInRounds returns what is wrong with the topic after a number of rounds.
 func (w *world) playInRounds(count int) (faults []string) {
 	seed := testutil.Seed(w.t)
-	w.follower.start()
-	w.follower.end(0) // files that were rotated before the first start need not be sent
 	ctx, stop := context.WithCancel(w.t.Context())
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -110,7 +115,7 @@ func (w *world) observe(random *rand.Rand) string {
 		w.follower.start("--follow")
 	}
 	for began := time.Now(); time.Since(began) < 5*time.Second; time.Sleep(time.Millisecond) { // a round may change nothing
-		if now, _ := os.Stat(state); !os.SameFile(now, before) {
+		if now, _ := os.Stat(state); now != nil && !os.SameFile(now, before) {
 			break
 		}
 	}
@@ -123,9 +128,9 @@ func (w *world) observe(random *rand.Rand) string {
 	return how
 }
 
-// live writes and rotates a log a few times, and may delete it in between. It begins in one of the first rounds.
+// live writes and rotates a log a few times, and may delete it in between. Half of the logs exist at the first start.
 func (l *log) live(random *rand.Rand, r *rounds, delayMax int) (err error) {
-	for range random.IntN(delayMax) {
+	for range random.IntN(delayMax) * random.IntN(2) {
 		r.wait()
 	}
 	share := []int{10, 25, 60}[random.IntN(3)]
@@ -140,6 +145,9 @@ func (l *log) live(random *rand.Rand, r *rounds, delayMax int) (err error) {
 		if pause(); random.IntN(4) > 0 {
 			err = errors.Join(err, l.write(random))
 			pause()
+		}
+		if r.isFirst() && strings.Contains(l.path, "/some/") { // such files need not be sent if they were rotated before the first start
+			r.wait()
 		}
 		err = errors.Join(err, l.rotateSlowly(random, pause))
 		if pause(); random.IntN(5) == 0 {

@@ -103,7 +103,7 @@ func (f *file) looksRenamed() bool { return len(f.origins) > 0 && f.Changed > f.
 func (a *fileMatcher) keepsFileOf(log string, e *fileEntry) bool {
 	return slices.ContainsFunc(a.rotated[log], func(f *file) bool { return a.isEntryFile(e, f) }) ||
 		slices.ContainsFunc(a.rotated[log], func(f *file) bool {
-			return tail.HasCompressedName(f.path) && !f.time().Before(e.Part.Since) && (e.Part.Bytes == 0 || a.hasTextOf(f, e))
+			return tail.HasCompressedName(f.path) && (e.Part.Bytes == 0 && !f.time().Before(e.Part.Born) || a.hasTextOf(f, e))
 		})
 }
 

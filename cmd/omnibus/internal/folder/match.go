@@ -66,6 +66,7 @@ func (r *runner) matchFiles(v *folderSnapshot, firstScan bool) {
 	a.keepRenamedFilesOpen()
 	a.orderAfterRenamedLogs(others)
 	a.orderNewFiles()
+	a.removeCyclicWaits()
 	if r.urgent || !maps.Equal(r.copies, a.copies) { // a save meanwhile may have had incomplete entries
 		r.changes++
 	}
@@ -155,7 +156,8 @@ func (r *runner) isLiveInstance(at progress) bool {
 func (a *fileMatcher) hasOwnRotatedFile(log string) bool {
 	return slices.ContainsFunc(a.rotated[log], func(f *file) bool {
 		relation, _ := f.relationTo(log)
-		return tail.RotationSource{Name: filepath.Base(log), Relation: relation}.IsCertain()
+		return tail.RotationSource{Name: filepath.Base(log), Relation: relation}.IsCertain() ||
+			relation == tail.Temporary && slices.ContainsFunc(a.family[log], f.wasReadBy)
 	}) || tail.HasRotatedFilesElsewhere(a.tailConfig(log, ""))
 }
 

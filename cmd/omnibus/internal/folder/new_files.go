@@ -28,7 +28,7 @@ func (a *fileMatcher) orderNewFiles() {
 		}
 		infixed := log != nil && !(a.takesTurn(log) && log.mayBeSpoolFile()) // the turns order those
 		files := slices.DeleteFunc(slices.Clone(family), func(e *fileEntry) bool {
-			return e.isFreeSlot() || e.Path == path || e.dormant || e.unblocksSuccessors() ||
+			return e.isFreeSlot() || e.Path == path || e.dormant || e.unblocksSuccessors() || a.isOfSecondLog(e, path) ||
 				!(infixed && a.hasRotationRelation(e.Path, path, tail.Infixed) || filepath.Ext(path) != "" && a.hasRotationRelation(e.Path, path, tail.Suffixed))
 		})
 		slices.SortFunc(files, func(e, other *fileEntry) int { return cmp.Or(e.Modified.Compare(other.Modified), e.index-other.index) })
@@ -44,6 +44,35 @@ func (a *fileMatcher) orderNewFiles() {
 				}
 			}
 		}
+	}
+}
+
+// isOfSecondLog reports whether an entry is that of a log like app-2.log with its own rotated files, or of one of these.
+func (a *fileMatcher) isOfSecondLog(e *fileEntry, first string) bool {
+	return slices.ContainsFunc(append(tail.RotationSources(filepath.Base(e.Path)), tail.RotationSource{Name: filepath.Base(e.Path)}), func(o tail.RotationSource) bool {
+		log := filepath.Join(filepath.Dir(e.Path), o.Name)
+		return log != first && a.byPath[log] != nil && a.hasRotationRelation(log, first, tail.Infixed) && a.hasOwnRotatedFile(log)
+	})
+}
+
+// removeCyclicWaits frees the oldest of some entries that wait for each other. A name may have a place in the orders of several logs.
+func (a *fileMatcher) removeCyclicWaits() {
+	reachedFrom := make(map[*fileEntry]*fileEntry)
+	for _, start := range a.entries {
+		e := start
+		for ; e.after != nil && reachedFrom[e] == nil; e = e.after {
+			reachedFrom[e] = start
+		}
+		if reachedFrom[e] != start || e.after == nil {
+			continue
+		}
+		oldest := e
+		for other := e.after; other != e; other = other.after {
+			if other.Modified.Before(oldest.Modified) {
+				oldest = other
+			}
+		}
+		oldest.after = nil
 	}
 }
 

@@ -115,14 +115,14 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 	if !exists && saved.Bytes == 0 && saved.Inode != 0 {
 		renamed = slices.IndexFunc(others, func(at foundFile) bool { return f.isArchiveOfEmptyLog(at, saved) })
 	}
-	if i := slices.IndexFunc(own, saved.hasInodeOf); i >= 0 && i == len(own)-1 && log.info == nil && saved.Bytes == 0 && own[i].info.Size() == 0 {
-		return own[i:] // the program has no other file to write to
-	}
 	changed := slices.DeleteFunc(slices.Clone(own), func(at foundFile) bool {
-		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) || at.isEmpty() || f.ranBesideEmptyLog(at, log, saved) ||
+		return saved.Since.IsZero() || at.info.ModTime().Before(saved.Since) && !saved.wasCompressedTo(at) || at.isEmpty() || f.ranBesideEmptyLog(at, log, saved) ||
 			saved.Bytes == 0 && !saved.hasInodeOf(at) && (f.mayBeSelectedLog(at) || f.skipExcludedLog(at, saved.Since)) ||
 			exists && saved.precededBy(at)
 	})
+	if i := slices.IndexFunc(own, saved.hasInodeOf); i >= 0 && len(changed) == 0 && log.info == nil && saved.Bytes == 0 && own[i].info.Size() == 0 {
+		return own[i : i+1] // the program has no other file to write to
+	}
 	if saved.Untimed && saved.Bytes <= headBytes {
 		heads := f.readFileHeads(changed)
 		changed = slices.DeleteFunc(changed, func(at foundFile) bool { return at.name != f.Path && slices.Contains(saved.Older, heads[at.name].crc) })
@@ -141,6 +141,17 @@ func (f *Follower) candidateFiles(saved *SavedFile, own []foundFile, log foundFi
 		return append(changed, log)
 	}
 	return changed
+}
+
+// wasCompressedTo reports whether a later archive has the time of a file that was saved empty, and text that no earlier file had. logrotate
+// gives it the time from before its scripts, during which the program still writes.
+func (p *SavedFile) wasCompressedTo(at foundFile) bool {
+	if p.Bytes > 0 || p.Older == nil || p.Born.IsZero() || !hasCompressedSuffix(at.name) ||
+		at.info.ModTime().Before(p.Born) || !creationTime(at.name).After(p.Since) {
+		return false
+	}
+	head, err := at.headFingerprint()
+	return err == nil && !slices.Contains(p.Older, head.Head)
 }
 
 // precededBy reports whether a file is the one before the saved file, and ended in the same tick of the clock. A copy that keeps the

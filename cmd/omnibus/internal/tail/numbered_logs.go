@@ -132,7 +132,7 @@ func (f *Follower) mayBeSelectedLog(at foundFile) bool {
 	}
 	name := filepath.Base(at.name)
 	return f.Neighbors != nil && (isLog(name) || slices.ContainsFunc(RotationSources(name), func(source RotationSource) bool {
-		return source.IsCertain() && isLog(source.Name) && !f.namingSchemeOf(name).hasDate
+		return (source.IsCertain() || f.Neighbors.Selects(at.name)) && isLog(source.Name) && !f.namingSchemeOf(name).hasDate
 	}))
 }
 
