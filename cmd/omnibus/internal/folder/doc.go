@@ -6,6 +6,7 @@
 //	pattern.go, snapshot.go   which files match, and which have the name of another's rotated file
 //	match.go              which known file each of them is, with folder_identity.go, moved.go, rotated.go and olddir.go
 //	new_files.go          where an unknown file begins; missing_logs.go for a log of which only rotated files are left
+//	late_logs.go          a log that appears after its rotated file
 //	run.go                polls them, and starts a session for each file that has changed
 //	session.go            one file or log, from where its entry says; file_reader.go stores its records
 //	reports.go            what is said about files that are gone, or are sent again; history.go for new logs

@@ -71,7 +71,7 @@ func (a *fileMatcher) entriesOfRotatedFiles(log *file) (entries []*fileEntry) {
 		}
 	}
 	for _, e := range family {
-		usable := !e.isFreeSlot() && !e.dormant && !e.Closed && !e.Stopped && e.failure == "" && !e.link
+		usable := !e.isFreeSlot() && !e.isNew && !e.dormant && !e.Closed && !e.Stopped && e.failure == "" && !e.link
 		if usable && e.Modified.After(since) && !slices.Contains(entries, e) && a.wasRotatedFrom(e, log) && a.keepsFileOf(log.path, e) {
 			entries = append(entries, e)
 		}
@@ -83,17 +83,21 @@ func (a *fileMatcher) entriesOfRotatedFiles(log *file) (entries []*fileEntry) {
 // wasRotatedFrom reports whether the name and the history of an entry's file are those of a log's rotated file.
 func (a *fileMatcher) wasRotatedFrom(e *fileEntry, log *file) bool {
 	folder := filepath.Dir(e.Path)
+	isSecondLog := func(o tail.RotationSource) bool { // app-2.1.log is more likely of app-2.log than of app.log
+		return tail.HasInstanceNumber(o.Name) && a.hasRotationRelation(o.Name, log.path, tail.Infixed) && o.Relation != tail.CompressedForm
+	}
 	switch {
 	case folder != filepath.Dir(log.path) && !a.isOlddir(folder) && !tail.IsOlddirName(filepath.Base(folder)),
 		!tail.IsCopyName(e.Path, log.path, true) || processID.MatchString(e.Path) && rotationNumberOf(e.Path) == 0 && tail.DateOf(e.Path) == "",
 		e.Preamble.Table != nil && !tail.HasLogName(log.path), // separate tables may have other columns
-		a.hasOwnRotatedFile(e.Path):
+		a.hasOwnRotatedFile(e.Path),
+		slices.ContainsFunc(tail.RotationSources(filepath.Base(e.Path)), isSecondLog):
 		return false
 	case a.hasRotationRelation(e.Path, log.path, tail.Suffixed):
 		return true
 	}
 	// A second process has a log like app.1.log too, but does not rename it.
-	return a.hasRotationRelation(e.Path, log.path, tail.Infixed) && !e.Modified.Before(a.since) && (e.WasRenamed || !e.isAtPath())
+	return a.hasRotationRelation(e.Path, log.path, tail.Infixed) && (e.WasRenamed || !e.isAtPath())
 }
 
 // looksRenamed reports whether a file has the name of a rotated one, and may have got that after its last write.
@@ -116,6 +120,9 @@ func (a *fileMatcher) giveEntryToLog(e *fileEntry, log *file) {
 	e.Seen, e.now, e.caughtUp, e.version = pathState{}, pathState{}, time.Time{}, nil
 	e.Compressed, e.WasRenamed, e.PreviousKey = false, false, ""
 	e.Part.RotationOrder, e.Part.LastRotation = tail.RotationOrder{}, time.Time{} // they were of the files named after its old path
+	if e.Part.Bytes == 0 {
+		e.Part.Since = e.Part.Since.Add(-1) // as in rotatedFilesCutoff
+	}
 	for _, earlier := range a.family[log.path] {
 		if earlier != e && earlier.Path == log.path && !earlier.Closed {
 			e.after = earlier

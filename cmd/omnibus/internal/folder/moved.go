@@ -178,8 +178,15 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 	var head []byte
 	related := a.entriesWithRelatedNames(f)
 	for _, e := range a.vanished {
-		if e.Part.Bytes == 0 || a.matched[e.Path] != nil && e.isAtPath() && !e.isBeingDetached() {
+		if a.matched[e.Path] != nil && e.isAtPath() && !e.isBeingDetached() {
 			continue
+		}
+		if e.Part.Bytes == 0 {
+			if !a.isArchiveOfEmptyFile(f, e) {
+				continue
+			}
+			a.moveEntry(e, f)
+			return true
 		}
 		recent := e.isAtPath() || !e.Closed
 		byName, isRelated := related[e]
@@ -214,6 +221,12 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 		return true
 	}
 	return false
+}
+
+// isArchiveOfEmptyFile reports whether f may have the lines that a rotated file got after it was read empty, and no log's follower looks for it.
+func (a *fileMatcher) isArchiveOfEmptyFile(f *file, e *fileEntry) bool {
+	return e.single && !e.Closed && !e.Compressed && tail.HasCompressedName(f.path) && tail.IsLaterName(f.path, e.Path) &&
+		filepath.Dir(f.path) == filepath.Dir(e.Path) && !f.time().Before(e.Part.Born) && len(a.candidateLogsFor(f)) == 0
 }
 
 // hasOtherDate reports whether a name has another date than an earlier one. A rotation only adds to a name with a date.

@@ -84,8 +84,8 @@ func (r *runner) orderAfterRotatedFiles(log *fileEntry) {
 	}
 	log.ordered = true
 	for _, e := range r.family[log.Path] {
-		if !e.single || !e.isAtPath() || e.dormant || e.failure != "" || e.isUpToDate() || !e.unblocksSuccessors() ||
-			filepath.Ext(log.Path) == "" || !tail.IsCopyName(e.Path, log.Path, false) || e.now.Modified > log.now.Modified {
+		if e == log || !e.isAtPath() || e.dormant || e.failure != "" || e.isUpToDate() || !e.unblocksSuccessors() ||
+			filepath.Ext(log.Path) == "" || !tail.IsCopyName(e.Path, log.Path, true) || e.now.Modified > log.now.Modified {
 			continue
 		}
 		e.Seen, e.caughtUp, e.ran = pathState{}, time.Time{}, false
@@ -127,15 +127,21 @@ func (a *fileMatcher) newFileRank(f *file) int {
 		if o.relation == tail.CompressedForm && slices.ContainsFunc(a.family[o.log], hasVanished) {
 			return 0 // it may continue that entry, and a new log must not begin with it
 		}
-		rotatedLately := a.matched[o.log] != nil && !f.time().Before(a.since) && tail.IsCopyName(f.path, o.log, true) && !a.isNumberedLog(f, o.log)
 		switch {
-		case o.relation != tail.Infixed || a.compresses[o.log] || rotatedLately:
+		case o.relation != tail.Infixed || a.compresses[o.log] || a.wasRotatedLately(f, o.log):
 			return 1 + len(f.origins)
 		case a.matched[o.log] != nil:
 			rank = 0
 		}
 	}
 	return rank
+}
+
+// wasRotatedLately reports whether a file like app.1.log was written since the first start, or its program may not have reopened the log yet.
+func (a *fileMatcher) wasRotatedLately(f *file, log string) bool {
+	next := a.matched[log]
+	return next != nil && tail.IsCopyName(f.path, log, true) && !a.isNumberedLog(f, log) &&
+		(!f.time().Before(a.since) || next.Size == 0 && f.looksRenamed() && f.changedWithin(tail.CopyTimeout))
 }
 
 // trackNewFile handles a matching file whose path has no entry.
@@ -246,8 +252,8 @@ func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 		}
 	}
 	for _, f := range a.rotated[e.Path] {
-		if !known && f.matched && f.hasRelation(kind, e.Path) && f.time().Before(since) {
-			since = f.time()
+		if !known && f.matched && f.hasRelation(kind, e.Path) && !f.time().After(since) {
+			since = f.time().Add(-1) // a file with exactly this time would count as finished
 		}
 	}
 	return since

@@ -15,7 +15,7 @@ func (a *fileMatcher) reportOwnKeys(f *file) {
 	}
 	if i := slices.IndexFunc(f.origins, func(o rotationSource) bool {
 		isLog := a.matched[o.log] != nil || tail.HasLogName(o.log) && a.isOrWasLog(o.log)
-		return f.Size > 0 && o.relation != tail.CompressedForm && (isLog || isPlainRotation(o)) && tail.IsCopyName(f.path, o.log, true)
+		return o.relation != tail.CompressedForm && (isLog || isPlainRotation(o)) && tail.IsCopyName(f.path, o.log, true)
 	}); i >= 0 {
 		a.reportOwnKeysOf(f.origins[i].log)
 	} else if a.appearsAfterRotatedFiles(f.path) {
