@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -26,6 +27,7 @@ type fileMatcher struct {
 	sent       map[textHead][]sentText // nil until a file is new
 	samples    tail.SampleIndex        // the same
 
+	rotationsBegan map[string]time.Time  // see rotatedSince
 	checkedFolders map[string]bool       // see reportUnlistableSubfolders
 	bookmarked     map[string]bool       // see hasBookmark; nil until it is needed
 	series         map[string][]*file    // see unmatchedSeries; nil until it is needed
@@ -38,7 +40,7 @@ type fileMatcher struct {
 func (r *runner) matchFiles(v *folderSnapshot, firstScan bool) {
 	a := &fileMatcher{runner: r, folderSnapshot: v, firstScan: firstScan, fromEnd: firstScan && r.FromEnd}
 	a.copies, a.waiting = make(map[fileStat]knownCopy), make(map[string]*pendingFile)
-	a.checkedFolders, a.movedFrom = make(map[string]bool), make(map[string]*fileEntry)
+	a.checkedFolders, a.movedFrom, a.rotationsBegan = make(map[string]bool), make(map[string]*fileEntry), make(map[string]time.Time)
 	r.problems, r.stale = v.errors, false
 	a.buildIndex()
 	var others []*file

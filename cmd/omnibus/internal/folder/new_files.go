@@ -137,11 +137,25 @@ func (a *fileMatcher) newFileRank(f *file) int {
 	return rank
 }
 
-// wasRotatedLately reports whether a file like app.1.log was written since the first start, or its program may not have reopened the log yet.
+// wasRotatedLately reports whether a file like app.1.log counts as a rotated one, and not as a separate file.
 func (a *fileMatcher) wasRotatedLately(f *file, log string) bool {
-	next := a.matched[log]
-	return next != nil && tail.IsCopyName(f.path, log, true) && !a.isNumberedLog(f, log) &&
-		(!f.time().Before(a.since) || next.Size == 0 && f.looksRenamed() && f.changedWithin(tail.CopyTimeout))
+	return a.matched[log] != nil && tail.IsCopyName(f.path, log, true) && !a.isNumberedLog(f, log) && !f.time().Before(a.rotatedSince(log))
+}
+
+// rotatedSince returns the time from which they do. That is the first start, unless the program may not have reopened its log yet.
+func (a *fileMatcher) rotatedSince(log string) time.Time {
+	since, known := a.rotationsBegan[log]
+	if known {
+		return since
+	}
+	since = a.since
+	for _, f := range a.rotated[log] {
+		if a.matched[log].Size == 0 && f.time().Before(since) && f.looksRenamed() && f.changedWithin(tail.CopyTimeout) && tail.IsCopyName(f.path, log, true) {
+			since = f.time()
+		}
+	}
+	a.rotationsBegan[log] = since
+	return since
 }
 
 // trackNewFile handles a matching file whose path has no entry.
@@ -252,8 +266,15 @@ func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 		}
 	}
 	for _, f := range a.rotated[e.Path] {
-		if !known && f.matched && f.hasRelation(kind, e.Path) && !f.time().After(since) {
-			since = f.time().Add(-1) // a file with exactly this time would count as finished
+		if known || !f.matched || !f.hasRelation(kind, e.Path) && !f.hasRelation(tail.Temporary, e.Path) {
+			continue
+		}
+		oldest := f.time()
+		if f.hasRelation(tail.Temporary, e.Path) { // its archive gets the time from before the last writes
+			oldest = cmp.Or(sysfile.CreationTime(f.path), oldest)
+		}
+		if !oldest.After(since) {
+			since = oldest.Add(-1) // a file with exactly this time would count as finished
 		}
 	}
 	return since

@@ -91,10 +91,10 @@ func (a *fileMatcher) familyInAllFolders(log string) []*fileEntry {
 	family, checked := a.family[log], make(map[string]bool)
 	for _, f := range a.rotated[log] {
 		namesake := filepath.Join(filepath.Dir(f.path), filepath.Base(log))
-		if namesake == log { // it is rotated within its folder
+		if namesake == log && tail.IsCopyName(f.path, log, true) { // it is rotated within its folder
 			return a.family[log]
 		}
-		if checked[namesake] {
+		if namesake == log || checked[namesake] {
 			continue
 		}
 		checked[namesake] = true
