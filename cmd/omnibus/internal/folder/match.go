@@ -160,7 +160,7 @@ func (a *fileMatcher) hasOwnRotatedFile(log string) bool {
 		relation, _ := f.relationTo(log)
 		return tail.RotationSource{Name: filepath.Base(log), Relation: relation}.IsCertain() ||
 			relation == tail.Temporary && slices.ContainsFunc(a.family[log], f.wasReadBy)
-	}) || tail.HasRotatedFilesElsewhere(a.tailConfig(log, ""))
+	}) || a.wasRotatedDuringListing(log) || tail.HasRotatedFilesElsewhere(a.tailConfig(log, ""))
 }
 
 // looksRotated reports whether a rotation of another log may give a path another file.

@@ -36,6 +36,15 @@ func (r *runner) findMissedFiles(v *folderSnapshot) map[string][]os.DirEntry {
 	return added
 }
 
+// wasRotatedDuringListing reports whether the second listing has a name like app.log.1. The snapshot may have the next log without it.
+func (v *folderSnapshot) wasRotatedDuringListing(log string) bool {
+	folder, name := filepath.Dir(log), filepath.Base(log)
+	now := v.relisted[folder]
+	return now != nil && now != v.listings[folder] && slices.ContainsFunc(now.WithPrefix(name), func(entry os.DirEntry) bool {
+		return entry.Type().IsRegular() && slices.Contains(tail.RotationSources(entry.Name()), tail.RotationSource{Name: name, Relation: tail.Suffixed})
+	})
+}
+
 // overtakes returns a function that reports whether the snapshot has a newer file than a missed one, and not that file under its old name.
 func (v *folderSnapshot) overtakes() func(missed *file) bool {
 	newest, inodes := int64(0), make(map[uint64]bool, len(v.matched))

@@ -59,7 +59,7 @@ func (s *relatedSearch) foldersNamedAfter(parent, name string) (paths []string) 
 	if err != nil {
 		return nil
 	}
-	for _, entry := range listing.withPrefix(name) {
+	for _, entry := range listing.WithPrefix(name) {
 		if path := filepath.Join(parent, entry.Name()); entry.IsDir() && isSeparated(entry.Name()[len(name):]) && !s.Excludes(path) {
 			paths = append(paths, path)
 		}

@@ -304,7 +304,7 @@ func (s *relatedSearch) belongsToUnsentLog(folder, name string, listing *DirList
 		return isUnsentLog(filepath.Join(folder, source.Name)) || !own && isUnsentLog(filepath.Join(s.Path, source.Name))
 	}
 	hasRotatedFile := slices.ContainsFunc([]string{".", "-", "_"}, func(separator string) bool {
-		return slices.ContainsFunc(listing.withPrefix(trimEnding(name)+separator), func(entry os.DirEntry) bool {
+		return slices.ContainsFunc(listing.WithPrefix(trimEnding(name)+separator), func(entry os.DirEntry) bool {
 			return slices.ContainsFunc(RotationSources(entry.Name()), func(source RotationSource) bool { return source.Name == name && isOtherLog(source) })
 		})
 	})

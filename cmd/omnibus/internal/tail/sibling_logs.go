@@ -75,10 +75,10 @@ func (f *Follower) relatedEntries(folder string, listing *DirListing) []os.DirEn
 	}
 	add(listing.entriesNamed(stem))
 	for _, separator := range []string{"-", ".", "_", "~"} {
-		add(listing.withPrefix(stem + separator))
+		add(listing.WithPrefix(stem + separator))
 	}
 	if filepath.Base(f.resolved) == latestLog {
-		add(listing.withPrefix("2"))
+		add(listing.WithPrefix("2"))
 	}
 	listed := func(name string) bool {
 		return slices.ContainsFunc(list, func(entry os.DirEntry) bool { return entry.Name() == name })
@@ -247,8 +247,8 @@ func mtimeResolution(modified time.Time) time.Duration {
 	return 20 * time.Millisecond
 }
 
-// withPrefix returns the entries whose names have a prefix.
-func (l *DirListing) withPrefix(prefix string) []os.DirEntry {
+// WithPrefix returns the entries whose names have a prefix.
+func (l *DirListing) WithPrefix(prefix string) []os.DirEntry {
 	from, _ := l.search(prefix)
 	to := from
 	for to < len(l.Entries) && strings.HasPrefix(l.Entries[to].Name(), prefix) {
