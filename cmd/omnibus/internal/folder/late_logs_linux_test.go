@@ -205,3 +205,34 @@ func TestLateLogs_TheCopyOfADeletedLogsPreviousFileIsNotSent(t *testing.T) {
 	s.run("*.log")
 	s.has("1 2 3")
 }
+
+func TestLateLogs_TheFirstStartComesBeforeTheLogIsReopened(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log", "1\n")
+	s.renameLater("app.log", "app.2.log")
+	s.addLater("app.1.log", "2\n")
+	s.addLater("app.log", "")
+	s.addLater("app-2.log", "a\n")
+	s.scan("*.log")
+	s.addLater("app.1.log", backlog())
+	s.addLater("app.log", "3\n")
+	s.run("*.log", "--path-header", "file")
+	s.has("1 2 "+backlog()+"3", "a")
+	for _, record := range s.cluster.Records("t")[0] {
+		if path := string(record.Headers[0].Value); string(record.Value) != "a" && path != s.path("app.log") {
+			t.Fatalf("line %s has the path %s", record.Value, path)
+		}
+	}
+}
+
+func TestLateLogs_TheTimeOfAnEmptyFileDoesNotDecideTheOrder(t *testing.T) {
+	s := newSite(t)
+	s.add("app.2.log", "")
+	s.add("app.3.log", "1\n")
+	s.add("app.1.log", "2\n")
+	s.add("app.log", "3\n")
+	s.compress("app.2.log", "app.2.log.gz")
+	s.compress("app.3.log", "app.3.log.gz")
+	s.run("*")
+	s.has("1 2 3")
+}

@@ -254,8 +254,10 @@ func (a *fileMatcher) rotatedFilesCutoff(e *fileEntry) time.Time {
 	if a.hasSuffixRotatedFile(e.Path) {
 		kind = tail.Suffixed
 	}
+	hasOtherNames := slices.ContainsFunc(a.rotated[e.Path], func(f *file) bool { return !tail.HasCompressedName(f.path) && a.wasRotatedLately(f, e.Path) })
 	for _, other := range a.familyInAllFolders(e.Path) {
-		if other == e || other.isFreeSlot() || other.Path != e.Path && (!a.hasRotationRelation(other.Path, e.Path, kind) || a.isLiveInstance(other.progress)) {
+		isSecondLog := a.isLiveInstance(other.progress) || hasOtherNames && !tail.IsCopyName(other.Path, e.Path, true)
+		if other == e || other.isFreeSlot() || other.Path != e.Path && (!a.hasRotationRelation(other.Path, e.Path, kind) || isSecondLog) {
 			continue
 		}
 		if read := a.readUntil(other); !known || !read.Before(since) {

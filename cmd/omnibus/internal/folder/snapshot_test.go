@@ -78,3 +78,31 @@ func TestRecordGrowth_IgnoresANewFileWithTheInodeNumberOfADeletedOne(t *testing.
 		}
 	}
 }
+
+func TestFindMissedFiles_NoticesARotationDuringTheListing(t *testing.T) {
+	r, v := snapshotOf(t, "a-2.txt", "b-2.txt")
+	if err := os.WriteFile("a-2.txt.1", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.listings.Clear()
+	if r.findMissedFiles(v); !v.wasRotatedDuringListing("a-2.txt") || v.wasRotatedDuringListing("b-2.txt") {
+		t.Error("want only a-2.txt to count as rotated")
+	}
+}
+
+func TestRemoveCyclicWaits_FreesOnlyTheOldestOfACycle(t *testing.T) {
+	a := &fileMatcher{runner: new(runner)}
+	for i := range 5 {
+		a.entries = append(a.entries, new(fileEntry))
+		a.entries[i].Modified = time.Unix(int64(i), 0)
+	}
+	for i, after := range []int{2, 3, 1, 2, 0} {
+		a.entries[i].after = a.entries[after]
+	}
+	a.removeCyclicWaits()
+	for i, e := range a.entries {
+		if (e.after == nil) != (i == 1) {
+			t.Errorf("entry %d waits: %t", i, e.after != nil)
+		}
+	}
+}
