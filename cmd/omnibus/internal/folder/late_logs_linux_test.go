@@ -138,15 +138,18 @@ func TestLateLogs_TheFirstStartFindsAnEmptyLogAndItsOlddir(t *testing.T) {
 	s.addNow("old/app.out.1", backlog())
 	s.addLater("app.out", "")
 	s.scan("**")
+	s.addLater("app.out", "next\n")
 	s.succeeds("**")
-	s.hasText(backlog())
+	s.hasText(backlog() + "next\n")
 }
 
-func TestLateLogs_AnEmptyLogIsRotatedTwice(t *testing.T) {
+func TestLateLogs_AnEmptyLogIsRotatedBesideAnArchive(t *testing.T) {
 	s := newSite(t)
+	s.add("app.2.log.gz", gzipped("old\n"))
 	s.addNow("app.log", "")
-	s.send("*.log")
-	s.renameLater("app.log", "app.2.log")
+	s.run("*.log", "--path-key")
+	s.renameLater("app.log", "app.1.log")
+	s.run("*.log", "--path-key")
 	s.addLater("app.1.log", "1\n")
 	s.succeeds("*.log", "--path-key")
 	if s.has("1"); string(s.cluster.Records("t")[0][0].Key) != s.path("app.log") {

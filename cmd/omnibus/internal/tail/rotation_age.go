@@ -300,15 +300,12 @@ func sortByAge(list []foundFile, ages map[string]relativeAge, own string) []foun
 func (f *Follower) bestOrder(list []foundFile, ages map[string]relativeAge, known RotationOrder) (best []foundFile) {
 	var least []int
 	for sorted := range f.candidateOrders(list) {
-		wrong := []int{0, 0, 0}
+		wrong := []int{0, 0}
 		if known.Older != nil {
 			wrong[0] = countInversions(sorted, ages)
 		}
 		if !known.Untimed {
-			timed := slices.DeleteFunc(slices.Clone(sorted), func(at foundFile) bool { return ages[at.name] == ageFinished })
-			wrong[2] = countMtimeInversions(timed)
-			// An empty file has the time of its creation, which may be before the last write to the file that it follows.
-			wrong[1] = countMtimeInversions(slices.DeleteFunc(timed, func(at foundFile) bool { return f.heads[at.name].empty }))
+			wrong[1] = countMtimeInversions(slices.DeleteFunc(slices.Clone(sorted), func(at foundFile) bool { return ages[at.name] == ageFinished }))
 		}
 		if best == nil || slices.Compare(wrong, least) < 0 {
 			best, least = sorted, wrong

@@ -173,7 +173,8 @@ func (f *Follower) reportUntimedArchive(list []foundFile) {
 	}
 }
 
-// countMtimeInversions returns the number of files that are certainly older than the file before them. Empty files do not count.
+// countMtimeInversions returns the number of files that are certainly older than the file before them. Empty files do not count:
+// they have the time of their creation, after which the program may still have written to the previous file.
 func countMtimeInversions(list []foundFile) (n int) {
 	var before foundFile
 	for _, at := range list {
@@ -181,6 +182,9 @@ func countMtimeInversions(list []foundFile) (n int) {
 			continue
 		}
 		if before.info != nil && isOlder(at, before) {
+			if at.isEmpty() { // only now, because this reads an archive
+				continue
+			}
 			n++
 		}
 		before = at
