@@ -72,6 +72,18 @@ func (e *fileEntry) unblocksSuccessors() bool {
 	return e.isFreeSlot() || e.Closed || e.isAtPath() && (e.Seen != pathState{} || e.failure != "" || e.ran || !e.caughtUp.IsZero())
 }
 
+// passOnWait makes the entries that wait for a closed one wait for the file before it.
+func (r *runner) passOnWait(closed *fileEntry) {
+	if closed.after != nil && !closed.after.unblocksSuccessors() {
+		for _, e := range r.entries {
+			if e.after == closed {
+				e.after = closed.after
+			}
+		}
+	}
+	closed.after = nil
+}
+
 func (e *fileEntry) isFreeSlot() bool { return e.Path == "" }
 func (e *fileEntry) isAtPath() bool   { return !e.isFreeSlot() && e.Gone.IsZero() }
 

@@ -113,6 +113,9 @@ func (a *fileMatcher) keepsFileOf(log string, e *fileEntry) bool {
 
 // giveEntryToLog makes an entry without a session that of a log, whose follower begins in the entry's file.
 func (a *fileMatcher) giveEntryToLog(e *fileEntry, log *file) {
+	if !tail.ShowsRotation(e.Path, log.path) && (e.Lines == 0 || !e.isUpToDate()) {
+		a.notifyOnce(tail.GuessedOwnerMessage(e.Path, log.path))
+	}
 	if e.Lines > 0 {
 		a.reportOwnKeysOf(log.path)
 	}

@@ -239,3 +239,14 @@ func TestLateLogs_TheTimeOfAnEmptyFileDoesNotDecideTheOrder(t *testing.T) {
 	s.run("*")
 	s.has("1 2 3")
 }
+
+func TestLateLogs_ALogStillWaitsIfTheFileInBetweenIsDeleted(t *testing.T) {
+	s := newSite(t)
+	s.add("app.1.log", strings.Repeat(backlog(), 5))
+	s.add("app-2.log", "")
+	s.add("app.log", "next\n")
+	s.scan("*.log")
+	s.remove("app-2.log")
+	s.run("*.log")
+	s.hasText(strings.Repeat(backlog(), 5) + "next\n")
+}

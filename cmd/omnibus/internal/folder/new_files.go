@@ -121,6 +121,9 @@ func rotationNumberOf(path string) int {
 // newFileRank orders the new files: separate files with a name like app-1.log, logs, and what may be rotated files. These come
 // after each of their logs, which may look like a rotated file too: app-2.log precedes app-2.1.log.
 func (a *fileMatcher) newFileRank(f *file) int {
+	if a.isNumberedSibling(f) {
+		return 0
+	}
 	rank := 1
 	for _, o := range f.origins {
 		hasVanished := func(e *fileEntry) bool { return e.Path == o.log && e.single && !e.isAtPath() && !e.Closed }
@@ -135,6 +138,19 @@ func (a *fileMatcher) newFileRank(f *file) int {
 		}
 	}
 	return rank
+}
+
+// isNumberedSibling reports whether a file is like orders-1 beside orders, and so more likely a separate file than a rotated one.
+func (a *fileMatcher) isNumberedSibling(f *file) (sibling bool) {
+	for _, o := range f.origins {
+		if a.matched[o.log] == nil {
+			continue
+		}
+		if sibling = o.relation == tail.Suffixed && !tail.HasLogName(o.log) && !tail.IsCopyName(f.path, o.log, true); !sibling {
+			break
+		}
+	}
+	return sibling
 }
 
 // wasRotatedLately reports whether a file like app.1.log counts as a rotated one, and not as a separate file.

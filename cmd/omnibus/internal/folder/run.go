@@ -363,7 +363,9 @@ func (r *runner) startSessions(ctx context.Context) (running int) {
 		}
 		s := r.newSession(e)
 		s.needsTurn, s.orderCheck = r.wouldTakeTurn(e), r.orderCheckFor(e)
-		e.running, e.wake, e.mustExit, e.stalled, e.after = true, false, false, false, nil
+		if e.running, e.wake, e.mustExit, e.stalled = true, false, false, false; e.isAtPath() {
+			e.after = nil
+		}
 		if r.running++; r.takesTurn(e) {
 			r.order.turn = s
 		}

@@ -51,6 +51,7 @@ func (s *readSession) end(ctx context.Context, err error) {
 	case s.gone:
 		e.Closed = true
 		s.closeIdleFile(e)
+		s.passOnWait(e)
 		if next := s.byPath[e.Path]; next != nil && next.now.Inode == e.Part.Inode { // it was truncated, and may get the same header again
 			e.forgetEarlierTextsOf(e.Part.Inode)
 			e.Part.Inode = 0

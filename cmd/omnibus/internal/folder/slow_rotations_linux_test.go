@@ -129,7 +129,7 @@ func (s *site) followSlowRotations(rotation slowRotation, unseenMax int, pattern
 const slowStepPause = time.Second
 
 // expectedOfSlowRotations matches the warnings for a new log, and those that say which file counts as a copy.
-var expectedOfSlowRotations = regexp.MustCompile(`.*(` + rotatedUnseen + `|waits for its copy|between two scans|so they are sent once|another modification time|treated as the same log|and has grown).*\n`)
+var expectedOfSlowRotations = regexp.MustCompile(`.*(` + rotatedUnseen + `|waits for its copy|between two scans|so they are sent once|another modification time|treated as the same log|and has grown|\.out, so its lines are sent).*\n`)
 
 // awaitScan adds a file that only a new scan can find, and returns its line once that is sent.
 func (s *site) awaitScan(n int) (line string) {

@@ -65,8 +65,9 @@ func IdentifyOldestSince(config Config, since time.Time, replaced ...SavedFile) 
 			}
 		}
 		at, err := f.findSavedFile(&SavedFile{LocationHints: hints})
-		if err == nil && f.Neighbors != nil && f.oldKind != "" && filepath.Dir(at.name) != filepath.Dir(f.Path) {
-			f.Notify(guessedOwnerMessage(at.name, f.Path))
+		inSubfolder := f.oldKind != "" && filepath.Dir(at.name) != filepath.Dir(f.Path)
+		if err == nil && f.Neighbors != nil && (inSubfolder || at.name != f.Path && f.isSelected(at) && !ShowsRotation(at.name, f.Path)) {
+			f.Notify(GuessedOwnerMessage(at.name, f.Path))
 		}
 		return at, err
 	})

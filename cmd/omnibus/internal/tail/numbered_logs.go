@@ -188,10 +188,11 @@ func (r *reader) reportGuessedOwner() {
 	mayBeOtherLog := r.isSelected(own) && !IsCopyName(name, r.resolved, false) && (isFirst || hasID)
 	mayBeDelivery := r.mayBeInSpool() && (!behind && (absent != nil || r.isSelected(own)) || r.Neighbors.Excludes(filepath.Dir(own.name)))
 	if mayBeOtherLog || mayBeDelivery {
-		r.Notify(guessedOwnerMessage(own.name, r.Path))
+		r.Notify(GuessedOwnerMessage(own.name, r.Path))
 	}
 }
 
-func guessedOwnerMessage(name, log string) string {
+// GuessedOwnerMessage returns the warning for a file that gets the path of a log, although it may be a separate one.
+func GuessedOwnerMessage(name, log string) string {
 	return fmt.Sprintf("%s counts as a rotated file of %s, so its lines are sent, with that path: if it is a separate file, give such files other names", name, log)
 }

@@ -159,6 +159,9 @@ func IsCopyName(name, log string, truncated bool) bool {
 	return text != "" && !isInstanceNumber(text) && (behind || truncated)
 }
 
+// ShowsRotation reports whether the names alone show that a file is a log's rotated file. orders.1 may be a separate delivery.
+func ShowsRotation(name, log string) bool { return HasLogName(log) && IsCopyName(name, log, true) }
+
 // IsLaterName reports whether a rotation or a compression commonly gives a file this name in place of an earlier one: app.log or
 // app.log.1 become app.log.2.gz, but part-1.txt does not become part-2.txt.gz.
 func IsLaterName(name, earlier string) bool {
