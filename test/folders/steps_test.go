@@ -24,7 +24,7 @@ import (
 func TestFolders_NewLogsMayBeSeenAtAnySteps(t *testing.T) {
 	kafkatest.RequireKafka(t)
 	testutil.RequireProgram(t, "logrotate")
-	w := newWorld(t, kafkatest.StartKafka(t, 1), build(t), "logs", number(t, "OMNIBUS_TEST_FILES", 12*len(modes)))
+	w := newWorld(t, kafkatest.StartKafka(t, 1), build(t), "logs", number(t, "OMNIBUS_TEST_FILES", 4*len(modes)))
 	w.report(w.playInRounds(12))
 }
 

@@ -250,3 +250,14 @@ func TestLateLogs_ALogStillWaitsIfTheFileInBetweenIsDeleted(t *testing.T) {
 	s.run("*.log")
 	s.hasText(strings.Repeat(backlog(), 5) + "next\n")
 }
+
+func TestLateLogs_AFolderWithANameLikeOldKeepsItsOwnLog(t *testing.T) {
+	s := newSite(t)
+	s.addNow("old-server/app.log", "1\n")
+	s.send("**/*.log")
+	s.remove("old-server/app.log")
+	s.run("**/*.log")
+	s.addLater("old-server/app.log.1", "2\n")
+	s.run("**/*.log")
+	s.has("1 2")
+}

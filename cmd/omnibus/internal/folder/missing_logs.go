@@ -81,9 +81,9 @@ func (a *fileMatcher) hasTextOf(f *file, e *fileEntry) bool {
 
 // isOnlyRotationSource reports whether a rotated file is where a log's rotation puts it, and no other log may have been rotated there.
 func (a *fileMatcher) isOnlyRotationSource(log string, f *file) bool {
-	folder := filepath.Dir(f.path)
+	folder, name := filepath.Dir(f.path), filepath.Base(log)
 	if above := filepath.Dir(folder); tail.IsOlddirName(filepath.Base(folder)) && !a.isOlddir(folder) &&
-		f.hasRelation(tail.Suffixed, filepath.Join(above, filepath.Base(log))) {
+		f.hasRelation(tail.Suffixed, filepath.Join(above, name)) && !a.isOrWasLog(filepath.Join(folder, name)) {
 		folder = above
 	}
 	return folder == filepath.Dir(log) && !a.isOlddir(folder) && !slices.ContainsFunc(f.origins, func(o rotationSource) bool {
