@@ -142,3 +142,22 @@ func TestOrder_WarnsIfOnlyTheTimeOfItsCompressionPlacesAnArchive(t *testing.T) {
 		t.Errorf("%+v", result)
 	}
 }
+
+func TestOrder_ANumberedLogThatIsCompressedLateGetsAWarning(t *testing.T) {
+	for _, second := range []string{"app-20270105.2.log", "app-20270105.2.log.gz"} {
+		t.Run(second, func(t *testing.T) {
+			s := newSite(t)
+			s.needsCreationTimes()
+			text := "k,2\n"
+			if strings.HasSuffix(second, ".gz") {
+				text = gzipped(text)
+			}
+			s.addNow(second, text)
+			s.addLater("app-20270105.1.log.gz", gzipped("k,1\n"))
+			s.addLater("app-20270105.3.log", "k,3\n")
+			if said := s.run("", "--key-separator", ",").Err; !strings.Contains(said, ".1.log.gz is sent after") {
+				t.Errorf("the topic has %q, and the command said %q", s.values(), said)
+			}
+		})
+	}
+}

@@ -23,7 +23,9 @@ func (a *fileMatcher) skipExistingText(e *fileEntry, f *file) {
 		return // it was rotated since the snapshot, so the entry's file has only new text
 	}
 	if f.Size == 0 {
-		e.Seen = e.now
+		if e.Seen = e.now; !a.isUnfollowable(e) { // a follower records what shows later that its rotated files have expired
+			e.Seen = e.now.unverified()
+		}
 		return
 	}
 	if err := checkReadable(f.path); err != nil { // it may have other text by the time it can be read

@@ -108,3 +108,22 @@ func TestFromEnd_SkipsAnEmptyFileAndOneFromTheFuture(t *testing.T) {
 	s.run("*.log", "--from-end")
 	s.has("new")
 }
+
+func TestFromEnd_WarnsIfTheRotatedFilesOfAnEmptyLogHaveExpired(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.addNow("app.log", "")
+	s.run("*.log", "--from-end")
+	for _, line := range []string{"1\n", "2\n"} {
+		s.addLater("app.log", line)
+		s.rename("app.log", "app.log.1")
+		s.addLater("app.log", "")
+		s.must(os.RemoveAll(s.path("app.log.1.gz")))
+		s.compress("app.log.1", "app.log.1.gz")
+	}
+	s.addLater("app.log", "3\n")
+	if said := s.run("*.log", "--from-end").Err; !strings.Contains(said, "all rotated files of that time are gone") {
+		t.Errorf("the command said %q", said)
+	}
+	s.has("2 3")
+}

@@ -21,6 +21,10 @@ func (a *fileMatcher) continueRotatedFile(log *file) bool {
 	if len(entries) == 0 {
 		return false
 	}
+	probe := &fileEntry{savedFileState: savedFileState{progress: progress{Path: log.path, Modified: entries[0].Modified}}}
+	if a.updateFromSnapshot(probe); probe.single { // its entry would return to the rotated file, at each scan
+		return false
+	}
 	paused := true
 	for _, e := range entries {
 		paused = a.requestPause(e) && paused
@@ -59,7 +63,7 @@ func (a *fileMatcher) awaitsLateLog(f *file) bool {
 
 func (e *fileEntry) hasProgress() bool { return e.Lines > 0 || e.From > 0 || len(e.Earlier) > 0 }
 
-// entriesOfRotatedFiles returns the entries that a log may take over, the oldest first. They are newer than its earlier entries.
+// entriesOfRotatedFiles returns the entries that a log may take over, the oldest first. None is older than its earlier entries.
 func (a *fileMatcher) entriesOfRotatedFiles(log *file) (entries []*fileEntry) {
 	if len(a.rotated[log.path]) == 0 {
 		return nil
@@ -72,7 +76,7 @@ func (a *fileMatcher) entriesOfRotatedFiles(log *file) (entries []*fileEntry) {
 	}
 	for _, e := range family {
 		usable := !e.isFreeSlot() && !e.isNew && !e.dormant && !e.Closed && !e.Stopped && e.failure == "" && !e.link
-		if usable && e.Modified.After(since) && !slices.Contains(entries, e) && a.wasRotatedFrom(e, log) && a.keepsFileOf(log.path, e) {
+		if usable && !e.Modified.Before(since) && !slices.Contains(entries, e) && a.wasRotatedFrom(e, log) && a.keepsFileOf(log.path, e) {
 			entries = append(entries, e)
 		}
 	}

@@ -261,3 +261,28 @@ func TestLateLogs_AFolderWithANameLikeOldKeepsItsOwnLog(t *testing.T) {
 	s.run("**/*.log")
 	s.has("1 2")
 }
+
+func TestLateLogs_AFileWhoseRotationsAreNotFollowedTakesOverNothing(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "1\n")
+	s.add("app-20260131.1.log", "2\n")
+	s.run("*.log")
+	s.add("app-20260131.log", "3\n")
+	s.succeeds("*.log")
+	s.has("1", "2 3")
+}
+
+func TestLateLogs_AnEmptyLogIsMovedToItsOlddir(t *testing.T) {
+	s := newSite(t)
+	s.addNow("old/other.log", "")
+	s.addNow("app.log", "")
+	s.run("**")
+	s.renameLater("app.log", "old/app.log.1")
+	s.run("**")
+	s.addLater("old/app.log.1", backlog())
+	s.addLater("app.log", "next\n")
+	s.succeeds("**", "--path-key")
+	if s.hasText(backlog() + "next\n"); string(s.cluster.Records("t")[0][0].Key) != s.path("app.log") {
+		t.Errorf("the key is %s", s.cluster.Records("t")[0][0].Key)
+	}
+}

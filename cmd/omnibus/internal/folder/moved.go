@@ -203,7 +203,7 @@ func (a *fileMatcher) matchMovedFile(f *file, onlyPacked bool) bool {
 			head = a.readFirstBytes(f)
 		}
 		verdict, err := a.compareContent(f, head, e.Part.Fingerprint)
-		if err != nil || verdict == textDiffers || verdict == textLonger && !e.Part.Identifies(head) && !e.Pending && e.From == 0 {
+		if err != nil || verdict == textDiffers || verdict == textLonger && !e.Part.Identifies(head) && !e.Pending && !e.hadUnreadText() && e.From == 0 {
 			continue
 		}
 		expected := byName && sameTime || tail.IsLaterName(f.path, e.Path) && (sameTime || tail.HasLogName(e.Path))

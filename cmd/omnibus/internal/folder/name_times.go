@@ -90,7 +90,12 @@ const sequenceStepMax = 100
 
 // hasEarlierNumber is hasEarlierTime for a sequence number or a time of day. The numbers of logs and rotated files are no sequence.
 func hasEarlierNumber(path, other string) bool {
-	if tail.HasLogName(path) || filepath.Dir(path) != filepath.Dir(other) || filepath.Ext(seriesOf(path)) != "" || !isSameSeries(path, other) {
+	return !tail.HasLogName(path) && hasLowerNumber(path, other)
+}
+
+// hasLowerNumber is hasEarlierNumber for logs too.
+func hasLowerNumber(path, other string) bool {
+	if filepath.Dir(path) != filepath.Dir(other) || filepath.Ext(seriesOf(path)) != "" || !isSameSeries(path, other) {
 		return false
 	}
 	step := numberStep(path, other)

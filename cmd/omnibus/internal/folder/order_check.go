@@ -47,7 +47,9 @@ func (c *orderCheck) findNewer(at *progress) string {
 		return c.modified.path
 	}
 	if key.path != c.modified.path {
-		if last := c.names[nameKind(at.Path)].path; hasEarlierTime(at.Path, last) || at.Lines == 0 && hasEarlierNumber(at.Path, last) {
+		last := c.names[nameKind(at.Path)].path
+		untimed := tail.HasCompressedName(at.Path) && at.hasTimeOfCompression() // only its name places it
+		if hasEarlierTime(at.Path, last) || at.Lines == 0 && (hasEarlierNumber(at.Path, last) || untimed && hasLowerNumber(at.Path, last)) {
 			return last
 		}
 	}
@@ -152,5 +154,7 @@ func (r *fileReader) checkOrder() {
 	isLog := r.follower != nil || tail.HasLogName(r.at.Path)
 	if info != nil && !(isLog && tail.HasCompressedName(info.Name())) { // that may have the time of its compression
 		c.record(&r.at)
+	} else if r.follower == nil && r.at.Lines == 0 {
+		c.names.add(turnKey{r.at.Modified.UnixNano(), r.at.Path})
 	}
 }
