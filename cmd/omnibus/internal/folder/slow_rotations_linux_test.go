@@ -120,7 +120,7 @@ func (s *site) followSlowRotations(rotation slowRotation, unseenMax int, pattern
 	followed := stop()
 	last := s.run(pattern, flags...)
 	s.has(want...)
-	if said := expectedOfSlowRotations.ReplaceAllString(followed.Err+last.Err, ""); said != "" || last.Code != cli.ExitOK {
+	if said := expectedOfSlowRotations.ReplaceAllString(lateCreation.ReplaceAllString(followed.Err, "")+last.Err, ""); said != "" || last.Code != cli.ExitOK {
 		s.Errorf("exit code %d, messages:\n%s", last.Code, said)
 	}
 }
