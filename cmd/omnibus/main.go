@@ -19,7 +19,7 @@ func main() { os.Exit(run()) }
 
 // run runs the process and returns its exit code.
 func run() int {
-	f := &cli.Factory{IO: streams(), Getenv: os.Getenv, Exit: os.Exit}
+	f := &cli.Factory{IO: streams(), Getenv: os.Getenv, Exit: os.Exit, ReleaseMemory: new(cli.MemoryReleaser).Release}
 	info, _ := debug.ReadBuildInfo()
 	f.Version, f.Commit = root.VersionOf(root.Archive, info)
 	if os.Getenv("GOMEMLIMIT") == "" {

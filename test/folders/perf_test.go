@@ -144,7 +144,7 @@ func (b *bench) pollingShare() float64 {
 	cpu, began := cpuTime(), time.Now()
 	var stat syscall.Stat_t
 	for range 20 {
-		time.Sleep(800 * time.Millisecond)
+		time.Sleep(900 * time.Millisecond)
 		for _, fd := range descriptors {
 			if err := syscall.Fstat(fd, &stat); err != nil {
 				b.t.Fatal(err)
@@ -180,8 +180,8 @@ func TestPerfIdleFiles(t *testing.T) {
 	floor := b.pollingShare() // the cost of a system call depends on the machine
 	t.Logf("%d idle files: %.2f %% of a core (fstat alone: %.2f %%), %d MB (at most %d MB); a new line arrives after %v, at most %v",
 		idleFiles, 100*share, 100*floor, resident, f.megabytes("VmHWM"), delays[len(delays)/2], slices.Max(delays))
-	if share > max(0.01, 2*floor) || resident > 64 || slices.Max(delays) > time.Second {
-		t.Error("want at most 1 % of a core (or twice the CPU time of fstat alone), 64 MB and a second")
+	if share > 0.01 || resident > 64 || slices.Max(delays) > time.Second {
+		t.Error("want at most 1 % of a core, 64 MB and a second")
 	}
 }
 

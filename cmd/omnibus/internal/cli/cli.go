@@ -31,6 +31,8 @@ type Factory struct {
 	Exit func(code int)
 	// LimitMemory sets a soft memory limit for the Go runtime. Nil means no limit.
 	LimitMemory func(bytes int64)
+	// ReleaseMemory is [MemoryReleaser.Release], or nil if the command does not own the process.
+	ReleaseMemory func()
 	// Version is the program's version. Commit is the commit that it was built from, if known.
 	Version, Commit string
 }

@@ -63,6 +63,8 @@ type Config struct {
 	Notify func(string)
 	// ReserveMemory, if not nil, is called with an estimate of the memory that the files and their sessions need, when that changes.
 	ReserveMemory func(bytes int64)
+	// ReleaseMemory, if not nil, is called every few seconds while no file is read.
+	ReleaseMemory func()
 	// Recover is deferred in each goroutine.
 	Recover func()
 }

@@ -102,7 +102,7 @@ func (a *fileMatcher) watchReplacedFile(e *fileEntry, correction *file) {
 	if e.held == nil || e.heldStamp.Inode == correction.Inode {
 		return
 	}
-	now, _ := statOpenFile(e.held)
+	now, _ := statOpenFile(e.held.Fd())
 	if now.Modified > correction.Modified {
 		now.Size = min(now.Size, max(e.Grown.Size, e.Part.Length, e.Part.Bytes))
 	}

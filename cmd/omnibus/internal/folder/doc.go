@@ -7,7 +7,7 @@
 //	match.go              which known file each of them is, with folder_identity.go, moved.go, rotated.go and olddir.go
 //	new_files.go          where an unknown file begins; missing_logs.go for a log of which only rotated files are left
 //	late_logs.go          a log that appears after its rotated file
-//	run.go                polls them, and starts a session for each file that has changed
+//	run.go                polls them, and starts a session for each file that has changed; idle_files.go for the others
 //	session.go            one file or log, from where its entry says; file_reader.go stores its records
 //	reports.go            what is said about files that are gone, or are sent again; history.go for new logs
 //	unsent_files.go       checks that no file which is named after a log was left out

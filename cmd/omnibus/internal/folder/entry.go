@@ -274,7 +274,7 @@ func (r *runner) closeIdleFile(e *fileEntry) {
 func (e *fileEntry) pollPath() (same bool) {
 	now, atPath := e.now.fileStat, false
 	if e.held != nil { // cheaper than by its path; a rename changes the folder
-		held, exists := statOpenFile(e.held)
+		held, exists := statOpenFile(e.held.Fd())
 		atPath = exists && held.Inode == now.Inode && !e.link
 		changed := held != e.heldStamp || !exists && !e.heldDeleted
 		// No snapshot shows the changes of a deleted or moved file, and a follower finishes it only for a next one.

@@ -39,7 +39,7 @@ func (r *runner) watchHeldFile(e *fileEntry) {
 	if slices.ContainsFunc(e.Earlier, func(p progress) bool { return p.Part.Inode == e.heldStamp.Inode }) {
 		return
 	}
-	if now, exists := statOpenFile(e.held); !exists {
+	if now, exists := statOpenFile(e.held.Fd()); !exists {
 		if file := duplicate(e.held); file != nil {
 			r.addWatch(tail.WatchLateWrites(file, now.Size))
 		}

@@ -9,6 +9,6 @@ import (
 
 func openFilesMax() int { return math.MaxInt32 }
 
-func statOpenFile(*os.File) (_ fileStat, exists bool) { return fileStat{}, false }
+func statOpenFile(uintptr) (_ fileStat, exists bool) { return fileStat{}, false }
 
 func duplicate(*os.File) *os.File { return nil }

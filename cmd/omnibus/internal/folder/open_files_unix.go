@@ -19,9 +19,9 @@ func openFilesMax() int {
 }
 
 // statOpenFile is like File.Stat, but does not allocate. exists is false if the file has no name any more.
-func statOpenFile(file *os.File) (_ fileStat, exists bool) {
+func statOpenFile(descriptor uintptr) (_ fileStat, exists bool) {
 	var stat unix.Stat_t
-	if unix.Fstat(int(file.Fd()), &stat) != nil {
+	if unix.Fstat(int(descriptor), &stat) != nil {
 		return fileStat{}, false
 	}
 	return fileStat{stat.Ino, stat.Size, stat.Mtim.Nano(), stat.Ctim.Nano()}, stat.Nlink > 0

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,7 +17,7 @@ import (
 
 const (
 	// scanInterval is the polling interval of idle files and of folders. A run that ends by itself polls at scanIntervalFinite.
-	scanInterval       = 800 * time.Millisecond
+	scanInterval       = 900 * time.Millisecond
 	scanIntervalFinite = 100 * time.Millisecond
 	// scanPauseMin is the time between two scans from which the process counts as paused.
 	scanPauseMin = 5 * time.Second
@@ -42,6 +40,7 @@ type runner struct {
 	listings  tail.DirCache
 	inventory *tail.Inventory
 	unsent    unsentCheck
+	idle      idleFiles
 	writers   []tail.Writer
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
@@ -186,13 +185,13 @@ func (r *runner) loop(ctx context.Context) {
 	}
 	ticks := time.NewTicker(interval)
 	defer ticks.Stop()
-	relisted, saved, garbage := time.Now(), time.Now(), false
+	relisted, saved := time.Now(), time.Now()
 	tick := func() {
 		relist := r.runsForever() && time.Since(relisted) > relistInterval
 		if relist {
 			r.reportJournalBelow()
 			r.listings.Clear()
-			relisted, garbage = time.Now(), true
+			relisted = time.Now()
 		}
 		r.scan(relist)
 		if r.queueDueEntries(); r.runsForever() {
@@ -213,10 +212,8 @@ func (r *runner) loop(ctx context.Context) {
 			r.compareRelatedFiles()
 			return
 		}
-		if garbage = garbage || running > sessionsMax/4; garbage && due && running == 0 {
-			runtime.GC()         // pooled buffers outlive one collection
-			debug.FreeOSMemory() // an idle process would keep the sessions' buffers for minutes
-			garbage = false
+		if due && running == 0 && r.ReleaseMemory != nil {
+			r.ReleaseMemory()
 		}
 		select {
 		case <-ctx.Done():
@@ -251,7 +248,7 @@ func (r *runner) scan(relist bool) {
 		stale = stale || !c.passive || err != nil || fileStatOf(info) != c.fileStat
 	}
 	for i := 0; i < len(r.entries) && !stale && r.runsForever(); i++ {
-		if e := r.entries[i]; e.isAtPath() && !e.dormant {
+		if e := r.entries[i]; !r.idle.poll(i) && e.isAtPath() && !e.dormant {
 			stale = !e.pollPath() && !r.view.mayBeIncompleteFor(e.Path)
 		}
 	}
@@ -267,6 +264,7 @@ func (r *runner) scan(relist bool) {
 
 // refreshSnapshot takes a new snapshot.
 func (r *runner) refreshSnapshot(firstScan bool) {
+	clear(r.idle)
 	v := r.takeSnapshot()
 	r.reportUnfollowedLinks(v)
 	r.matching <- struct{}{}
@@ -294,8 +292,8 @@ func (r *runner) refreshSnapshot(firstScan bool) {
 func (r *runner) queueDueEntries() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, e := range r.entries {
-		if e.isFreeSlot() || e.dormant {
+	for i, e := range r.entries {
+		if r.idle.has(i) || e.isFreeSlot() || e.dormant {
 			continue
 		}
 		if r.recordGrowth(e); e.isAtPath() {
@@ -306,6 +304,9 @@ func (r *runner) queueDueEntries() {
 		}
 		if !e.queued && !e.running && r.needsSession(e) {
 			e.queued, r.queue = true, append(r.queue, e)
+		}
+		if e.isIdle() {
+			r.idle.add(e)
 		}
 	}
 	if r.Ordered {

@@ -193,7 +193,7 @@ func (s *readSession) readHeldFile(ctx context.Context) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now, exists := statOpenFile(file); exists && !s.single && tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !s.view.matchesInode(now.Inode) {
+	if now, exists := statOpenFile(file.Fd()); exists && !s.single && tail.MayBeActiveLog(s.at.Path, s.at.Modified) && !s.view.matchesInode(now.Inode) {
 		s.Notify(fmt.Sprintf("%s was moved away after line %d: if its logger does not reopen it, later lines are missing", s.at.Path, s.at.Lines))
 		s.inventory.RecordGone(s.at.Part)
 	}

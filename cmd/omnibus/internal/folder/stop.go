@@ -47,7 +47,7 @@ func (e *fileEntry) hasUnreadDeletedFile() bool {
 	if e.held == nil {
 		return false
 	}
-	held, exists := statOpenFile(e.held)
+	held, exists := statOpenFile(e.held.Fd())
 	return !exists && (e.Pending || e.showsUnreadText(held))
 }
 

@@ -254,6 +254,7 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 	config.Output, config.Notify, config.Recover = r, j.errors.printLine, j.factory.Recover
 	config.RecordBytesMax, config.GroupMax = int(admin.IntSetting(j.config, "max.request.size")), j.limiter.maxBurstRecords()
 	config.ReserveMemory = func(bytes int64) { j.limitMemory(target.Config, bytes) }
+	config.ReleaseMemory = j.factory.ReleaseMemory
 	if out, isFile := j.factory.IO.Out.(*os.File); isFile && j.Flags.Output != "" {
 		config.Acks, _ = out.Stat() // a closed output is no input
 	}

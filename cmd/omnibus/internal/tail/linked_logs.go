@@ -3,6 +3,7 @@ package tail
 import (
 	"cmp"
 	"maps"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,14 +17,17 @@ import (
 
 // withHardLinks returns the folder with the further names of its logs, such as access_log for rotatelogs -L current.
 func (l *LogFolder) withHardLinks(listings *DirCache) *LogFolder {
+	listing, err := listings.Read(l.Path)
+	if err != nil || !slices.ContainsFunc(listing.Entries, func(entry os.DirEntry) bool { return l.Logs[entry.Name()] == "" }) {
+		return l
+	}
 	byInode := make(map[uint64]string)
 	for _, path := range l.Logs {
 		if info, err := sysfile.Stat(path); err == nil && HasSeveralNames(info) {
 			byInode[inode(info)] = path
 		}
 	}
-	listing, err := listings.Read(l.Path)
-	if err != nil || len(byInode) == 0 {
+	if len(byInode) == 0 {
 		return l
 	}
 	linked := *l
