@@ -38,7 +38,7 @@ require (
 	golang.org/x/sys v0.46.0
 	golang.org/x/term v0.44.0
 	golang.org/x/text v0.39.0
-	google.golang.org/protobuf v1.36.12
+	google.golang.org/protobuf v1.36.12 // with older ones the linker keeps all exported methods
 	software.sslmate.com/src/go-pkcs12 v0.7.4
 )
 

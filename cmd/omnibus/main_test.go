@@ -83,6 +83,20 @@ func TestTimeZonesNeedNoFilesOfTheSystem(t *testing.T) {
 	}
 }
 
+// A dependency that looks up methods by reflection makes the linker keep all exported ones, which adds 7 MB. Cobra's templates are
+// linked only then. go build -ldflags=-dumpdep shows the cause.
+func TestTheLinkerRemovesUnusedMethods(t *testing.T) {
+	program, err := os.ReadFile(os.Args[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	for method, wanted := range map[string]bool{"ExecuteC": true, "SetUsageTemplate": false} {
+		if linked := bytes.Contains(program, []byte("cobra.(*Command)."+method+"\x00")); linked != wanted {
+			t.Errorf("%s is linked: %t, want %t", method, linked, wanted)
+		}
+	}
+}
+
 func TestWhatTheSummaryCallsAckedSurvivesKill9(t *testing.T) {
 	dir := t.TempDir()
 	const rounds, lines = 5, 200

@@ -12,15 +12,27 @@ import (
 // A logger that does not reopen its log keeps writing to the old file, even after that is deleted or moved away. A follower watches the
 // files that it has opened itself. This file finds those that left before the process started, so that an Inventory can check them.
 
-// Writer is a descriptor with which another process may write to a file.
+// Writer is a descriptor with which another process may write to a file. It is small, because a follower keeps one for each open
+// file of the host. It is not safe for concurrent use.
 type Writer struct {
-	pid        int
-	descriptor string // a path that opens the file
-	path       string // its last path, as that process sees it
-	deleted    bool
-	root       string // that process's root folder, which differs in a container
-	// details takes further system calls, so it is called only when needed. inode is 0 if unknown.
-	details func() (inode uint64, writable bool)
+	pid, descriptor int32
+	path            string // the file's last path, as that process sees it
+	deleted         bool
+
+	hasDetails, writable bool
+	inode                uint64
+}
+
+// descriptorPath returns a path that opens the file.
+func (w *Writer) descriptorPath() string { return fmt.Sprintf("/proc/%d/fd/%d", w.pid, w.descriptor) }
+
+// details takes further system calls, so it is called only when needed. inode is 0 if unknown.
+func (w *Writer) details() (inode uint64, writable bool) {
+	if !w.hasDetails {
+		w.inode, w.writable = readDescriptorInfo(fmt.Sprintf("/proc/%d/fdinfo/%d", w.pid, w.descriptor))
+		w.hasDetails = true
+	}
+	return w.inode, w.writable
 }
 
 const deletedSuffix = " (deleted)"
@@ -34,7 +46,7 @@ func (s *relatedSearch) searchDeletedFiles(folder string, own bool) {
 		}
 		if log := s.logOfOpenFile(w, folder, own); log != "" && w.wasIn(folder) {
 			if info := w.stat(); info != nil && isDeleted(info) {
-				s.found = append(s.found, RelatedFile{foundFile: foundFile{name: w.descriptor, info: info}, Log: log, writer: w})
+				s.found = append(s.found, RelatedFile{foundFile: foundFile{name: w.descriptorPath(), info: info}, Log: log, writer: w})
 			}
 		}
 	}
@@ -77,7 +89,7 @@ func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent
 			continue
 		}
 		head := text.head()
-		if at := (foundFile{name: w.descriptor, info: w.stat()}); at.info != nil && at.hasPrefix(&head) {
+		if at := (foundFile{name: w.descriptorPath(), info: w.stat()}); at.info != nil && at.hasPrefix(&head) {
 			files = append(files, RelatedFile{foundFile: at, writer: w})
 		}
 	}
@@ -86,11 +98,12 @@ func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent
 
 // describeWriterOf returns the warning about a process that has added text to a file that is gone, or "".
 func (f *Follower) describeWriterOf(gone *SavedFile) string {
-	for _, w := range f.unsent.writers {
+	for i := range f.unsent.writers {
+		w := &f.unsent.writers[i]
 		if number, _ := w.details(); number != gone.Inode && !w.deleted {
 			continue
 		}
-		at := foundFile{name: w.descriptor, info: w.stat()}
+		at := foundFile{name: w.descriptorPath(), info: w.stat()}
 		if at.info != nil && gone.hasInodeOf(at) && at.info.Size() > gone.Bytes && at.hasPrefix(&gone.Fingerprint) {
 			return w.warning()
 		}
@@ -99,7 +112,8 @@ func (f *Follower) describeWriterOf(gone *SavedFile) string {
 }
 
 func (w *Writer) wasIn(folder string) bool {
-	parent, err := sysfile.Stat(filepath.Join(w.root, filepath.Dir(w.path)))
+	root := fmt.Sprintf("/proc/%d/root", w.pid) // it differs in a container
+	parent, err := sysfile.Stat(filepath.Join(root, filepath.Dir(w.path)))
 	return err == nil && isFileAt(parent, folder)
 }
 
@@ -108,10 +122,10 @@ func (w *Writer) stat() os.FileInfo {
 	if _, writable := w.details(); !writable {
 		return nil
 	}
-	if target, _ := os.Readlink(w.descriptor); strings.TrimSuffix(target, deletedSuffix) != w.path {
+	if target, _ := os.Readlink(w.descriptorPath()); strings.TrimSuffix(target, deletedSuffix) != w.path {
 		return nil
 	}
-	info, err := sysfile.Stat(w.descriptor)
+	info, err := sysfile.Stat(w.descriptorPath())
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return nil
 	}
@@ -121,7 +135,7 @@ func (w *Writer) stat() os.FileInfo {
 func (w *Writer) warning() string {
 	const advice = "have the process reopen its log, and send the lines that the topic lacks in a separate run"
 	if w.deleted {
-		return fmt.Sprintf("process %d writes to the deleted file %s, whose last lines are not sent: copy %s to another folder, %s", w.pid, w.path, w.descriptor, advice)
+		return fmt.Sprintf("process %d writes to the deleted file %s, whose last lines are not sent: copy %s to another folder, %s", w.pid, w.path, w.descriptorPath(), advice)
 	}
 	return fmt.Sprintf("process %d writes to a rotated file that was moved to %s, whose last lines are not sent: %s", w.pid, w.path, advice)
 }

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -31,22 +30,19 @@ func findsWritersOf(info os.FileInfo) bool {
 
 // writersOf uses few system calls, because a server may have many thousands of descriptors.
 func writersOf(pid int) (writers []Writer) {
-	process := "/proc/" + strconv.Itoa(pid)
-	folder, err := os.Open(process + "/fd")
+	folder, err := os.Open("/proc/" + strconv.Itoa(pid) + "/fd")
 	if err != nil {
 		return nil
 	}
 	defer folder.Close()
 	names, _ := folder.Readdirnames(0)
-	dir, root, buffer := int(folder.Fd()), process+"/root", make([]byte, unix.PathMax)
+	dir, buffer := int(folder.Fd()), make([]byte, unix.PathMax)
 	for _, name := range names {
 		n, _ := unix.Readlinkat(dir, name, buffer)
 		path, deleted := strings.CutSuffix(string(buffer[:max(n, 0)]), deletedSuffix)
-		if !mayBeLog(path) {
-			continue
+		if descriptor, err := strconv.Atoi(name); err == nil && mayBeLog(path) {
+			writers = append(writers, Writer{pid: int32(pid), descriptor: int32(descriptor), path: path, deleted: deleted})
 		}
-		writers = append(writers, Writer{pid: pid, descriptor: process + "/fd/" + name, path: path, deleted: deleted, root: root,
-			details: sync.OnceValues(func() (uint64, bool) { return readDescriptorInfo(process + "/fdinfo/" + name) })})
 	}
 	return writers
 }

@@ -8,3 +8,5 @@ import "os"
 func FindWriters() []Writer { return nil }
 
 func findsWritersOf(os.FileInfo) bool { return false }
+
+func readDescriptorInfo(string) (inode uint64, writable bool) { return 0, false }
