@@ -286,3 +286,53 @@ func TestLateLogs_AnEmptyLogIsMovedToItsOlddir(t *testing.T) {
 		t.Errorf("the key is %s", s.cluster.Records("t")[0][0].Key)
 	}
 }
+
+func TestLateLogs_ARotatedFileThatWasReadEmptyGetsLinesAndIsCompressed(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log.1", "")
+	s.run("*")
+	s.addLater("app.log.1", backlog())
+	s.compress("app.log.1", "app.log.1.gz")
+	s.run("*")
+	s.addLater("app.log", "next\n")
+	s.succeeds("*")
+	s.hasText(backlog() + "next\n")
+}
+
+// Text without times identifies no file, but the scan saw that this one had more.
+func TestLateLogs_AShortRotatedFileIsSeenToGrowAndIsCompressed(t *testing.T) {
+	s, out := &site{T: t, dir: t.TempDir()}, &transcript{memoryJournal: memoryJournal{notes: make(map[string][]byte)}}
+	config := folder.Config{
+		Patterns: []string{s.dir}, Dir: t.TempDir(), Started: time.Now(), Input: &input.Options{}, RecordBytesMax: 100,
+		Output: out, Notify: out.notify, Recover: func() {},
+	}
+	run := func(ctx context.Context) {
+		_, err := folder.Run(ctx, config)
+		s.must(err)
+	}
+	s.addNow("app.log.1", "1\n")
+	run(t.Context())
+	s.addLater("app.log.1", "2\n")
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	run(stopped)
+	s.compress("app.log.1", "app.log.2.gz")
+	if run(t.Context()); strings.Join(out.values, " ") != "1 2" {
+		t.Errorf("got %q, and the messages %q", out.values, out.messages)
+	}
+}
+
+func TestLateLogs_AnEmptyLogThatGrowsInItsOlddirAfterAKillIsNoLoss(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.addNow("old/other.txt", "")
+	s.addNow("app.log", "")
+	s.run("**/*.log")
+	s.renameLater("app.log", "old/app.log.1")
+	s.run("**/*.log")
+	s.reopenFirstEntry()
+	s.addLater("old/app.log.1", "1\n")
+	s.addLater("app.log", "2\n")
+	s.succeeds("**/*.log")
+	s.has("1 2")
+}

@@ -244,6 +244,7 @@ func (s *readSession) reportGone() {
 	case s.stopped && s.at.Lines == 0 && absent == nil:
 		s.Notify(s.at.Path + " was replaced after it had stopped at its first record: unless the new file is its correction, its lines are missing")
 		s.unchecked++
+	case moved.Certain && s.at.Part.Bytes == 0 && s.isReadByNextEntry():
 	case moved.Certain:
 		s.Notify(fmt.Sprintf("%s has grown and was moved to %s, which does not match: %s are not sent", s.at.Path, moved.Name, linesAfter(s.at.Lines)))
 		s.losses = append(s.losses, s.at.lossOfRest(moved.Name))
@@ -272,6 +273,13 @@ func (s *readSession) reportGone() {
 		s.reportLaterRotations()
 		s.unchecked++
 	}
+}
+
+// isReadByNextEntry reports whether the next log at the session's path begins with the session's file, as its rotated file. It must be
+// called with runner.mu held.
+func (s *readSession) isReadByNextEntry() bool {
+	next := s.byPath[s.at.Path]
+	return next != nil && next.Part.IsSameFile(s.at.Part.LocationHints)
 }
 
 // lossOfRest returns the loss of the lines that are not stored.

@@ -59,3 +59,17 @@ func TestNewSession_IgnoresTheTimeOfAnEarlierFileWithTheSameInodeNumber(t *testi
 		}
 	}
 }
+
+func TestReuseClearedSlots_NothingLeadsToTheNextEntryOfASlot(t *testing.T) {
+	r := &runner{byPath: make(map[string]*fileEntry)}
+	cleared, waiting := r.addEntry(progress{Path: "app.log.1"}), r.addEntry(progress{Path: "app.log"})
+	cleared.queued, r.queue, waiting.after = true, []*fileEntry{cleared}, cleared
+	r.detachFromPath(cleared)
+	if r.clearSlot(cleared); r.addEntry(progress{Path: "early.log"}) == cleared {
+		t.Fatal("the slot was reused within its snapshot")
+	}
+	r.reuseClearedSlots()
+	if r.addEntry(progress{Path: "other.log"}) != cleared || len(r.queue) > 0 || waiting.after != nil {
+		t.Errorf("the slot has %q, %d entries are queued, and the log waits for %p", cleared.Path, len(r.queue), waiting.after)
+	}
+}
