@@ -290,13 +290,14 @@ func TestLateLogs_AnEmptyLogIsMovedToItsOlddir(t *testing.T) {
 func TestLateLogs_ARotatedFileThatWasReadEmptyGetsLinesAndIsCompressed(t *testing.T) {
 	s := newSite(t)
 	s.addNow("app.log.1", "")
-	s.run("*")
-	s.addLater("app.log.1", backlog())
-	s.compress("app.log.1", "app.log.1.gz")
-	s.run("*")
-	s.addLater("app.log", "next\n")
+	stop := s.follow("*")
+	s.awaitScans()
+	s.addLater("app.log.1", "1\n")
+	s.compress("app.log.1", "app.log.2.gz")
+	s.await(3)
+	stop()
 	s.succeeds("*")
-	s.hasText(backlog() + "next\n")
+	s.has("s1", "s2", "1")
 }
 
 // Text without times identifies no file, but the scan saw that this one had more.
