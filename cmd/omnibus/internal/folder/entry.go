@@ -245,7 +245,7 @@ func (r *runner) keepFileOpen(e *fileEntry) {
 		r.watchHeldFile(e)
 		r.closeIdleFile(e)
 	}
-	if e.held != nil || e.now.Inode != e.Part.Inode || e.now.fileStat == (fileStat{}) || r.descriptors <= 0 || !r.runsForever() {
+	if e.held != nil || e.now.Inode != e.Part.Inode || e.now.fileStat == (fileStat{}) || !r.runsForever() || !r.hasDescriptor(r.limits.watchReserve) {
 		return
 	}
 	file, err := sysfile.Open(e.Path)

@@ -13,7 +13,7 @@ import (
 // addWatch checks a file at each scan, unless it has a watch.
 func (r *runner) addWatch(watch *tail.LateWriteWatch) {
 	key := watchKey{watch.Name(), watch.Inode()}
-	if !r.runsForever() || r.descriptors <= 0 || r.watches[key] != nil {
+	if !r.runsForever() || r.watches[key] != nil || !r.hasDescriptor(0) {
 		watch.Close()
 		return
 	}

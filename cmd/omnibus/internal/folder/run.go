@@ -163,6 +163,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	r.sessions.Wait()
 	if r.runsForever() {
 		r.reportUnreadFiles()
+		r.checkOpenFiles()
 	}
 	r.closeWatches()
 	r.reportRemovedFiles(true)

@@ -26,19 +26,28 @@ type unsentCheck struct {
 	listed  time.Time
 	view    *folderSnapshot // at that time; nil if the check was incomplete
 	elapsed time.Duration
-	present checkedFiles // all related files of the listing
+	present checkedFiles       // all related files of the listing
+	open    []tail.RelatedFile // those that exist only for a writer, so that no snapshot shows their changes
 }
 
 // checkUnsentFiles does the next step of a check, if that is due.
 func (r *runner) checkUnsentFiles() {
 	c, share := &r.unsent, time.Duration(changedCheckShare)
-	if c.view == r.view {
+	if c.view == r.view && !slices.ContainsFunc(c.open, tail.RelatedFile.HasGrown) {
 		share = idleCheckShare
 	}
 	if c.files != nil {
 		r.compareRelatedFiles()
 	} else if time.Since(c.listed) > share*c.elapsed {
 		r.listRelatedFiles()
+	}
+}
+
+// checkOpenFiles is the last check of a run that was stopped. Other files can wait for the next run, but these end with their writers.
+func (r *runner) checkOpenFiles() {
+	if r.listRelatedFiles(); r.inventory.HasUnchecked(r.unsent.open) {
+		r.scan(false)
+		r.compareRelatedFiles()
 	}
 }
 
@@ -84,6 +93,11 @@ func (r *runner) listRelatedFiles() {
 	r.inventory.Start(files)
 	r.checkRenamedFolders()
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view, present: present}
+	for _, f := range files {
+		if f.IsFoundByWriter() {
+			r.unsent.open = append(r.unsent.open, f)
+		}
+	}
 	if r.inventory.HasUnchecked(files) {
 		r.mu.Lock()
 		r.unsent.files, r.stale = files, true

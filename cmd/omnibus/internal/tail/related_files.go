@@ -61,6 +61,15 @@ func (f RelatedFile) IsElsewhere() bool {
 	return f.writer == nil && filepath.Dir(f.name) != filepath.Dir(f.Log)
 }
 
+// IsFoundByWriter reports whether the file is deleted or moved away, and was found among the open files of another process.
+func (f RelatedFile) IsFoundByWriter() bool { return f.writer != nil }
+
+// HasGrown reports whether the file is longer than it was when it was listed.
+func (f RelatedFile) HasGrown() bool {
+	now, err := sysfile.Stat(f.name)
+	return err == nil && now.Size() > f.info.Size()
+}
+
 // lastPath returns the path of the file, which is the same for all descriptors of an open one.
 func (f RelatedFile) lastPath() string {
 	if f.writer != nil {
