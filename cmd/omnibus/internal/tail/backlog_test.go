@@ -192,6 +192,24 @@ func TestReportLostBacklog_FindsAFileThatIsRotatedDuringTheSearch(t *testing.T) 
 	}
 }
 
+func TestReportLostBacklog_FindsAFileThatTheCallerSendsFromASubfolder(t *testing.T) {
+	f, told := newFolder(t), []string(nil)
+	f.write(2)
+	waiting, err := IdentifyByContent(Config{Path: f.path})
+	f.must(err)
+	moved := filepath.Join(filepath.Dir(f.path), "old", filepath.Base(f.path)+".1")
+	f.must(os.Mkdir(filepath.Dir(moved), 0o700))
+	f.must(os.Rename(f.path, moved))
+	never := func(string) bool { return false }
+	ReportLostBacklog(Config{Path: f.path, Finished: AddToBacklog(nil, waiting), Notify: collect(&told), Neighbors: &SiblingLogs{
+		Listings: new(DirCache), Excludes: never, Tracks: never,
+		Selects: func(string) bool { return true }, Foreign: func(name string, _ os.FileInfo) bool { return name == moved },
+	}}, SavedFile{}, time.Time{})
+	if len(told) > 0 {
+		t.Errorf("told %q", told)
+	}
+}
+
 func TestAFinishedFileThatMayBeInAnUnlistableFolderGetsAWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, told := newFolder(t), []string(nil)

@@ -2,7 +2,7 @@ package tail
 
 import (
 	"fmt"
-	"os"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -102,13 +102,19 @@ func (f *Follower) reportLostFile(file FinishedFile) {
 	}
 }
 
-// wasRenamedToSelected reports whether the caller sends a file of the backlog under another name in the log's folder.
+// wasRenamedToSelected reports whether the caller sends a file of the backlog under another name, in the log's folder or a subfolder.
 func (f *Follower) wasRenamedToSelected(file FinishedFile) bool {
-	folder := filepath.Dir(f.Path)
-	entries, _ := f.readDir(folder) // without a listing, the file is reported
-	return slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
-		at := foundFile{name: filepath.Join(folder, entry.Name())}
-		info, err := entry.Info()
-		return err == nil && inode(info) == file.Inode && f.isSelected(at) && at.hasPrefix(&file.Fingerprint)
-	})
+	for _, folder := range append([]string{filepath.Dir(f.Path)}, slices.Concat(slices.Collect(maps.Values(f.subfolders()))...)...) {
+		entries, _ := f.readDir(folder) // without a listing, the file is reported
+		for _, entry := range entries {
+			at := foundFile{name: filepath.Join(folder, entry.Name())}
+			if !f.isSelected(at) {
+				continue
+			}
+			if info, err := entry.Info(); err == nil && inode(info) == file.Inode && at.hasPrefix(&file.Fingerprint) {
+				return true
+			}
+		}
+	}
+	return false
 }
