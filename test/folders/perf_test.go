@@ -180,8 +180,8 @@ func TestPerfIdleFiles(t *testing.T) {
 	floor := b.pollingShare() // the cost of a system call depends on the machine
 	t.Logf("%d idle files: %.2f %% of a core (fstat alone: %.2f %%), %d MB (at most %d MB); a new line arrives after %v, at most %v",
 		idleFiles, 100*share, 100*floor, resident, f.megabytes("VmHWM"), delays[len(delays)/2], slices.Max(delays))
-	if share > 0.01 || resident > 64 || slices.Max(delays) > time.Second {
-		t.Error("want at most 1 % of a core, 64 MB and a second")
+	if share > max(0.01, 2*floor) || resident > 64 || slices.Max(delays) > time.Second {
+		t.Error("want at most 1 % of a core (or twice the CPU time of fstat alone), 64 MB and a second")
 	}
 }
 

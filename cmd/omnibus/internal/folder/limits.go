@@ -19,7 +19,7 @@ func limitsFor(descriptors int) openFileLimits {
 }
 
 const descriptorsWarning = "ulimit -n is too low to keep all files open, so lines that a program writes to a deleted or compressed log " +
-	"may be missing without a report: raise it to five times the number of files"
+	"may be missing without a report: raise it to 1024, or ten times the number of files if that is more"
 
 // hasDescriptor reports whether one more file may stay open besides a reserve, and warns otherwise. It must be called with runner.mu held.
 func (r *runner) hasDescriptor(reserve int) bool {

@@ -89,7 +89,7 @@ func (r *runner) listRelatedFiles() {
 	files := r.relatedFiles()
 	present := newCheckedFiles(files)
 	files = append(r.withoutForgottenFiles(files, present), r.EarlierFiles("")...)
-	files = r.inventory.WithMovedFiles(files, r.writers, r.view.matchesInode)
+	files = r.inventory.WithMovedFiles(files, r.writers, r.view.matchesInode, r.filesNoLongerAtPaths()...)
 	r.inventory.Start(files)
 	r.checkRenamedFolders()
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view, present: present}
@@ -107,6 +107,27 @@ func (r *runner) listRelatedFiles() {
 		r.completeUnsentCheck()
 	}
 	r.unsent.elapsed = time.Since(began)
+}
+
+// filesNoLongerAtPaths returns the files that entries have read, except for those that are still at their paths.
+func (r *runner) filesNoLongerAtPaths() (files []tail.ReadFile) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.entries {
+		if e.isFreeSlot() || e.dormant || r.view.mayBeIncompleteFor(e.Path) {
+			continue
+		}
+		add := func(read *tail.SavedFile) {
+			if !e.isAtPath() || read.Inode != e.now.Inode {
+				files = append(files, tail.ReadFile{Log: e.Path, Inode: read.Inode, Fingerprint: read.Fingerprint})
+			}
+		}
+		add(&e.Part)
+		for i := range e.Earlier {
+			add(&e.Earlier[i].Part)
+		}
+	}
+	return files
 }
 
 // checkRenamedFolders checks the folders of logs. Programs like rsync set the times of a spool's folder at each run.

@@ -50,6 +50,32 @@ func TestResume_WarnsOfLinesInADeletedFileThatIsStillOpen(t *testing.T) {
 	}
 }
 
+func TestResume_WarnsOfLinesInAMatchingFileThatWasMovedAway(t *testing.T) {
+	for _, name := range []string{"events.txt", "app.log.1"} {
+		t.Run(name, func(t *testing.T) {
+			runLogs(t, map[string]func(*logs){"moved": func(l *logs) {
+				const args = "{d}/in/ --resume={d}/state"
+				first := "in/" + strings.TrimSuffix(name, ".1")
+				l.must(os.Mkdir(l.path("in"), 0o700))
+				l.add(first, 5)
+				logger, _ := l.openInChild(first, os.O_WRONLY|os.O_APPEND)
+				l.send(args, 0)
+				if first != "in/"+name {
+					l.rename(first, "in/"+name)
+					l.add(first, 1)
+					l.send(args, 0)
+				}
+				l.rename("in/"+name, "away")
+				for range 2 {
+					_, err := logger.WriteString("late\n")
+					l.must(err)
+					l.send(args, 0, "writes to a rotated file that was moved to")
+				}
+			}})
+		})
+	}
+}
+
 func TestResume_IgnoresUnrelatedDeletedFiles(t *testing.T) {
 	runLogs(t, map[string]func(*logs){"unrelated": func(l *logs) {
 		l.add("app.log", 5)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -66,13 +67,23 @@ func (s *relatedSearch) logOfOpenFile(w *Writer, folder string, own bool) string
 	return log
 }
 
-// WithMovedFiles adds the open files that were related files once, and are now elsewhere. isSent reports whether the file with an inode
-// number is still being sent.
-func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent func(inode uint64) bool) []RelatedFile {
-	known := make(map[uint64]knownText)
+// ReadFile is a file of a log that was read, and may have left its path since.
+type ReadFile struct {
+	Log   string
+	Inode uint64
+	Fingerprint
+}
+
+// WithMovedFiles adds the open files that were related files once or were read, and are now elsewhere. isSent reports whether the file with
+// an inode number is still being sent.
+func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent func(inode uint64) bool, read ...ReadFile) []RelatedFile {
+	known := make(map[uint64][]ReadFile) // inode numbers are reused
 	for _, text := range v.State().Texts {
-		if text.Inode != 0 && text.Bytes > 0 {
-			known[text.Inode] = text
+		read = append(read, ReadFile{Inode: text.Inode, Fingerprint: text.Fingerprint})
+	}
+	for _, file := range read {
+		if file.Inode != 0 && file.Bytes > 0 {
+			known[file.Inode] = append(known[file.Inode], file)
 		}
 	}
 	for _, file := range files {
@@ -84,13 +95,12 @@ func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent
 	for i := range writers {
 		w := &writers[i]
 		number, _ := w.details()
-		text, found := known[number]
-		if !found || isSent(number) {
+		if len(known[number]) == 0 || isSent(number) {
 			continue
 		}
-		head := text.head()
-		if at := (foundFile{name: w.descriptorPath(), info: w.stat()}); at.info != nil && at.hasPrefix(&head) {
-			files = append(files, RelatedFile{foundFile: at, writer: w})
+		at := foundFile{name: w.descriptorPath(), info: w.stat()}
+		if j := slices.IndexFunc(known[number], func(file ReadFile) bool { return at.info != nil && at.hasPrefix(new(file.head())) }); j >= 0 {
+			files = append(files, RelatedFile{foundFile: at, Log: known[number][j].Log, writer: w})
 		}
 	}
 	return files

@@ -19,7 +19,7 @@ import (
 // RelatedFile is a file that is named after a log, and is not sent as a file of its own.
 type RelatedFile struct {
 	foundFile
-	// Log is the path of that log. It need not exist, and is empty for a file of WithMovedFiles.
+	// Log is the path of that log. It need not exist, and may be empty for a file of WithMovedFiles.
 	Log     string
 	writer  *Writer // nil if the file was found in a folder
 	earlier bool    // it is one of EarlierFiles
