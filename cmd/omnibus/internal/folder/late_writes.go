@@ -49,7 +49,7 @@ func (r *runner) watchHeldFile(e *fileEntry) {
 // checkWatches reports such files that have grown, and removes the watches that have ended.
 func (r *runner) checkWatches() {
 	maps.DeleteFunc(r.watches, func(_ watchKey, watch *tail.LateWriteWatch) bool {
-		loss, more := watch.CheckRemoved(func(inode uint64) bool { return r.view.matchesInode(inode) || r.view.unmatchedPathOf(inode) != "" })
+		loss, more := watch.CheckRemoved(r.view.pollsInode)
 		if loss.Bytes > 0 {
 			r.losses = append(r.losses, loss)
 			r.Notify(tail.RemovedFileMessage(loss))
@@ -59,6 +59,19 @@ func (r *runner) checkWatches() {
 		}
 		return !more
 	})
+}
+
+// pollsInode reports whether the growth of a file causes a session: it matches, or is a rotated file in a folder of matching ones.
+func (v *folderSnapshot) pollsInode(inode uint64) bool {
+	if v.matchesInode(inode) {
+		return true
+	}
+	for _, files := range v.rotated {
+		if slices.ContainsFunc(files, func(f *file) bool { return f.Inode == inode }) {
+			return v.unmatchedPathOf(inode) != ""
+		}
+	}
+	return false
 }
 
 // withdrawLoss must be called when an entry's file has returned, so that its late lines are read.

@@ -59,6 +59,12 @@ func TestFollow_ReportsLinesThatAFinishedLogGetsAfterItWasDeleted(t *testing.T) 
 	for name, remove := range map[string]func(*site){
 		"rm":   func(s *site) { s.remove("app.log") },
 		"gzip": func(s *site) { s.compress("app.log", "app.log.gz") },
+		"an unrelated name": func(s *site) {
+			s.rename("app.log", "previous.txt")
+			s.add("app.log", "b1\n")
+			s.await(4)
+			s.awaitScans() // until its session has ended
+		},
 		"a rotation": func(s *site) {
 			s.rename("app.log", "app.log.1")
 			s.add("app.log", "b1\n")

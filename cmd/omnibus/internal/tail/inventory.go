@@ -293,7 +293,7 @@ func (v *Inventory) report(file RelatedFile) bool {
 	switch {
 	case !due:
 	case file.writer != nil:
-		v.notify(file.writer.warning())
+		v.notify(file.writer.warning(file.info))
 	case file.earlier:
 		v.notify(EarlierFileMessage(file.name))
 	default:

@@ -115,7 +115,7 @@ func (f *Follower) describeWriterOf(gone *SavedFile) string {
 		}
 		at := foundFile{name: w.descriptorPath(), info: w.stat()}
 		if at.info != nil && gone.hasInodeOf(at) && at.info.Size() > gone.Bytes && at.hasPrefix(&gone.Fingerprint) {
-			return w.warning()
+			return w.warning(at.info)
 		}
 	}
 	return ""
@@ -142,9 +142,10 @@ func (w *Writer) stat() os.FileInfo {
 	return info
 }
 
-func (w *Writer) warning() string {
+// warning returns the message about the file, which may have been deleted since FindWriters.
+func (w *Writer) warning(now os.FileInfo) string {
 	const advice = "have the process reopen its log, and send the lines that the topic lacks in a separate run"
-	if w.deleted {
+	if w.deleted || isDeleted(now) {
 		return fmt.Sprintf("process %d writes to the deleted file %s, whose last lines are not sent: copy %s to another folder, %s", w.pid, w.path, w.descriptorPath(), advice)
 	}
 	return fmt.Sprintf("process %d writes to a rotated file that was moved to %s, whose last lines are not sent: %s", w.pid, w.path, advice)
