@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A program may write to a deleted or moved file after its last session. These methods report that. They are called with runner.mu held.
@@ -42,6 +43,24 @@ func (r *runner) watchHeldFile(e *fileEntry) {
 	if now, exists := statOpenFile(e.held.Fd()); !exists {
 		if file := duplicate(e.held); file != nil {
 			r.addWatch(tail.WatchLateWrites(file, now.Size))
+		}
+	}
+}
+
+// reopenRenamedLogs opens the logs that got a name which does not match before this process started. Only an open file shows their growth.
+func (a *fileMatcher) reopenRenamedLogs() {
+	for _, e := range a.byPath {
+		absent := e.now.fileStat == fileStat{} && !e.dormant && !e.single && e.Part.Bytes > 0
+		if !absent || !a.runsForever() || e.ran || e.running || e.held != nil || a.unmatchedNameOf(e.Part.LocationHints) == "" || !a.hasDescriptor(0) {
+			continue
+		}
+		file, err := sysfile.Open(a.unmatchedPathOf(e.Part.Inode))
+		if err != nil {
+			continue // its session reports that
+		}
+		e.held, a.descriptors = file, a.descriptors-1
+		if e.heldStamp, _ = statOpenFile(file.Fd()); e.heldStamp.Inode != e.Part.Inode {
+			a.closeIdleFile(e)
 		}
 	}
 }

@@ -92,6 +92,23 @@ func TestFollow_ReportsLinesThatAFinishedLogGetsAfterItWasDeleted(t *testing.T) 
 	}
 }
 
+func TestFollow_KeepsSendingALogThatWasRenamedBeforeTheStart(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	write := s.logger("app.log")
+	s.send("*.log")
+	s.rename("app.log", "app.log.done")
+	write("a2\n")
+	defer s.follow("*.log")()
+	s.await(2)
+	for range 3 { // until its session has ended
+		s.awaitScans()
+	}
+	write("a3\n")
+	s.await(9)
+	s.has("a1 a2 a3", "s1 s2 s1 s2 s1 s2")
+}
+
 func TestFollow_SendsLateLinesOfARotatedFileThatMatches(t *testing.T) {
 	s := newSite(t)
 	s.add("app.log", "a1\n")

@@ -66,6 +66,7 @@ func (r *runner) matchFiles(v *folderSnapshot, firstScan bool) {
 		a.updateFromSnapshot(e)
 	}
 	a.keepRenamedFilesOpen()
+	a.reopenRenamedLogs()
 	a.orderAfterRenamedLogs(others)
 	a.orderNewFiles()
 	a.removeCyclicWaits()

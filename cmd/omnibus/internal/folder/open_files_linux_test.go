@@ -52,6 +52,7 @@ func TestCheckOpenFiles_ReportsNewTextInADeletedLog(t *testing.T) {
 		t.Error("a warning without new text")
 	}
 	write()
+	r.addEntry(progress{Path: "app-2.log"}).failure = "interrupted" // a log with a similar name is not read to its end
 	if r.checkOpenFiles(); !warned {
 		t.Error("no warning")
 	}

@@ -46,6 +46,11 @@ func (r *runner) checkUnsentFiles() {
 // checkOpenFiles is the last check of a run that was stopped. Other files can wait for the next run, but these end with their writers.
 func (r *runner) checkOpenFiles() {
 	if r.listRelatedFiles(); r.inventory.HasUnchecked(r.unsent.open) {
+		for i, f := range r.unsent.files {
+			if f.IsFoundByWriter() {
+				r.unsent.files[i].Log = "" // otherwise it would wait for sessions of that log, and none follows
+			}
+		}
 		r.scan(false)
 		r.compareRelatedFiles()
 	}
