@@ -140,7 +140,7 @@ func (p *planner) reportUnlistedFiles() {
 		tail.ReportOtherOwner(logs, inventory.Notify)
 	}
 	inventory.Start(files)
-	inventory.Check(files, texts, func(string) bool { return true })
+	inventory.Check(files, texts, func(tail.RelatedFile) bool { return true })
 	p.state.Inventory = inventory.State()
 }
 

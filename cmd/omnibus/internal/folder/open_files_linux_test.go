@@ -14,8 +14,9 @@ import (
 
 // These tests are not parallel, because a new process has all open files for a moment.
 
-// startBesideDeletedLog returns a follower after its first check, and a function with which another process seems to write to a deleted log.
-func startBesideDeletedLog(t *testing.T, notify func(string)) (r *runner, write func()) {
+// startBesideDeletedLog returns a follower after its first check, and functions with which another process seems to write to a deleted
+// log and to end.
+func startBesideDeletedLog(t *testing.T, text string, notify func(string)) (r *runner, write, end func()) {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -29,25 +30,28 @@ func startBesideDeletedLog(t *testing.T, notify func(string)) (r *runner, write 
 		_, err := log.WriteString("line\n")
 		must(err)
 	}
-	write()
+	_, err = log.WriteString(text)
+	must(err)
 	logger := exec.CommandContext(t.Context(), "sleep", "3600")
 	logger.Stdout = log
 	must(logger.Start())
-	t.Cleanup(func() { logger.Wait(); log.Close() })
+	end = func() { logger.Process.Kill(); logger.Wait(); log.Close() }
+	t.Cleanup(end)
 	must(os.Remove(log.Name()))
 
 	r, err = newRunner(Config{Patterns: []string{filepath.Join(dir, "*.log")}, Dir: t.TempDir(), Follow: true, Input: new(input.Options), Notify: notify})
 	must(err)
 	r.writers, r.inventory = tail.FindWriters(), tail.NewInventory(tail.InventoryState{}, notify)
+	t.Cleanup(r.kept.Close)
 	r.refreshSnapshot(true)
 	r.listRelatedFiles()
 	time.Sleep(40 * time.Millisecond) // for a later change time
-	return r, write
+	return r, write, end
 }
 
 func TestCheckOpenFiles_ReportsNewTextInADeletedLog(t *testing.T) {
 	warned := false
-	r, write := startBesideDeletedLog(t, func(text string) { warned = warned || strings.Contains(text, "writes to the deleted file") })
+	r, write, _ := startBesideDeletedLog(t, "line\n", func(text string) { warned = warned || strings.Contains(text, "writes to the deleted file") })
 	if r.checkOpenFiles(); warned {
 		t.Error("a warning without new text")
 	}
@@ -59,7 +63,7 @@ func TestCheckOpenFiles_ReportsNewTextInADeletedLog(t *testing.T) {
 }
 
 func TestCheckUnsentFiles_NewTextInADeletedLogCountsAsAChange(t *testing.T) {
-	r, write := startBesideDeletedLog(t, func(string) {})
+	r, write, _ := startBesideDeletedLog(t, "line\n", func(string) {})
 	r.unsent.elapsed = time.Second
 	r.unsent.listed = time.Now().Add(-2 * changedCheckShare * time.Second)
 	if r.checkUnsentFiles(); r.unsent.files != nil || r.unsent.elapsed != time.Second {
@@ -68,5 +72,20 @@ func TestCheckUnsentFiles_NewTextInADeletedLogCountsAsAChange(t *testing.T) {
 	write()
 	if r.checkUnsentFiles(); r.unsent.files == nil {
 		t.Error("no check has begun")
+	}
+}
+
+func TestCheckOpenFiles_ReportsADeletedLogThatItsWriterHasClosed(t *testing.T) {
+	for _, text := range []string{"", "line\n"} {
+		var said string
+		r, write, end := startBesideDeletedLog(t, text, func(message string) { said += message })
+		write()
+		end()
+		if r.checkOpenFiles(); !strings.Contains(said, "app.log and has closed it") {
+			t.Errorf("after %q: %q", text, said)
+		}
+		if r.listRelatedFiles(); r.kept.Len() != 0 || r.descriptors != r.limits.idle {
+			t.Errorf("after %q, the file is still open", text)
+		}
 	}
 }

@@ -119,13 +119,17 @@ func (r *runner) reportRemovedFiles(last bool) {
 	if len(r.removed) == 0 {
 		return
 	}
-	_, unread := r.readTexts(r.removed[len(r.removed)-1].noticed)
+	if r.removedWait == nil {
+		r.removedWait = r.startCatchUp(r.removed[len(r.removed)-1].noticed)
+	}
+	wait := r.removedWait
+	done := r.updateCatchUp(wait)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.removed = slices.DeleteFunc(r.removed, func(f removedFile) bool {
 		switch {
 		case f.wasReadBy(r.entries):
-		case unread[firstWord(f.log)] && !last:
+		case !last && (f.noticed.After(wait.since) || !wait.hasRead(f.log)):
 			return false
 		default:
 			r.Notify(fmt.Sprintf("%s was removed while it waited for %s, because it has the name of its rotated file: its lines may be missing", f.path, f.log))
@@ -133,4 +137,7 @@ func (r *runner) reportRemovedFiles(last bool) {
 		r.changes++
 		return true
 	})
+	if done || len(r.removed) == 0 {
+		r.removedWait = nil
+	}
 }

@@ -42,6 +42,7 @@ type runner struct {
 	unsent    unsentCheck
 	idle      idleFiles
 	writers   []tail.Writer
+	kept      tail.KeptFiles
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
 	unblocked atomic.Bool   // an entry no longer waits for its after
@@ -90,6 +91,7 @@ type runner struct {
 	copies      map[fileStat]knownCopy
 	waiting     map[string]*pendingFile
 	removed     []removedFile // only the goroutine of Run changes it
+	removedWait *catchUp      // for the files among them that were noticed until its time
 	untracked   []*file       // the matching files without an entry that may grow, such as rotated ones
 	problems    map[string]error
 	watches     map[watchKey]*tail.LateWriteWatch
@@ -131,6 +133,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		return Result{}, err
 	}
 	r.writers = tail.FindWriters()
+	defer r.kept.Close()
 	first, err := r.load(ctx)
 	if err != nil {
 		return Result{}, err
@@ -210,7 +213,7 @@ func (r *runner) loop(ctx context.Context) {
 		}
 		running := r.startSessions(ctx)
 		if running == 0 && !r.runsForever() && r.isFinished() {
-			r.compareRelatedFiles()
+			r.compareRelatedFiles(true)
 			return
 		}
 		if due && running == 0 && r.ReleaseMemory != nil {

@@ -103,7 +103,9 @@ func (s *site) followSlowRotations(rotation slowRotation, unseenMax int, pattern
 		}
 	}
 	var stop func() clitest.Result
+	var longestStep time.Duration
 	for i, round := range rounds {
+		began := time.Now()
 		time.Sleep(20 * time.Millisecond) // for different creation times
 		for _, step := range round {
 			step()
@@ -115,11 +117,15 @@ func (s *site) followSlowRotations(rotation slowRotation, unseenMax int, pattern
 			want = append(want, s.awaitScan(i))
 			time.Sleep(slowStepPause)
 		}
+		longestStep = max(longestStep, time.Since(began))
 	}
 	s.await(len(strings.Fields(strings.Join(want, " "))))
 	followed := stop()
 	last := s.run(pattern, flags...)
 	s.has(want...)
+	if longestStep > 8*time.Second { // on a busy machine, an archive stays incomplete for long enough to be reported
+		followed.Err = interruptedCompression.ReplaceAllString(followed.Err, "")
+	}
 	if said := expectedOfSlowRotations.ReplaceAllString(lateCreation.ReplaceAllString(followed.Err, "")+last.Err, ""); said != "" || last.Code != cli.ExitOK {
 		s.Errorf("exit code %d, messages:\n%s", last.Code, said)
 	}
@@ -130,6 +136,8 @@ const slowStepPause = time.Second
 
 // expectedOfSlowRotations matches the warnings for a new log, and those that say which file counts as a copy.
 var expectedOfSlowRotations = regexp.MustCompile(`.*(` + rotatedUnseen + `|waits for its copy|between two scans|so they are sent once|another modification time|treated as the same log|and has grown|\.out, so its lines are sent).*\n`)
+
+var interruptedCompression = regexp.MustCompile(`.*if an interrupted compression has left it.*\n`)
 
 // awaitScan adds a file that only a new scan can find, and returns its line once that is sent.
 func (s *site) awaitScan(n int) (line string) {

@@ -3,7 +3,6 @@ package folder
 import (
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 
@@ -25,6 +24,7 @@ type unsentCheck struct {
 	files   []tail.RelatedFile // nil unless they wait for their comparison
 	listed  time.Time
 	view    *folderSnapshot // at that time; nil if the check was incomplete
+	catchUp *catchUp        // nil until the next snapshot
 	elapsed time.Duration
 	present checkedFiles       // all related files of the listing
 	open    []tail.RelatedFile // those that exist only for a writer, so that no snapshot shows their changes
@@ -37,7 +37,7 @@ func (r *runner) checkUnsentFiles() {
 		share = idleCheckShare
 	}
 	if c.files != nil {
-		r.compareRelatedFiles()
+		r.compareRelatedFiles(false)
 	} else if time.Since(c.listed) > share*c.elapsed {
 		r.listRelatedFiles()
 	}
@@ -46,13 +46,8 @@ func (r *runner) checkUnsentFiles() {
 // checkOpenFiles is the last check of a run that was stopped. Other files can wait for the next run, but these end with their writers.
 func (r *runner) checkOpenFiles() {
 	if r.listRelatedFiles(); r.inventory.HasUnchecked(r.unsent.open) {
-		for i, f := range r.unsent.files {
-			if f.IsFoundByWriter() {
-				r.unsent.files[i].Log = "" // otherwise it would wait for sessions of that log, and none follows
-			}
-		}
 		r.scan(false)
-		r.compareRelatedFiles()
+		r.compareRelatedFiles(true)
 	}
 }
 
@@ -95,6 +90,7 @@ func (r *runner) listRelatedFiles() {
 	present := newCheckedFiles(files)
 	files = append(r.withoutForgottenFiles(files, present), r.EarlierFiles("")...)
 	files = r.inventory.WithMovedFiles(files, r.writers, r.view.matchesInode, r.filesNoLongerAtPaths()...)
+	files = r.keepOpenFiles(files)
 	r.inventory.Start(files)
 	r.checkRenamedFolders()
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view, present: present}
@@ -112,6 +108,16 @@ func (r *runner) listRelatedFiles() {
 		r.completeUnsentCheck()
 	}
 	r.unsent.elapsed = time.Since(began)
+}
+
+// keepOpenFiles returns the files with those of runner.kept, which share the descriptors of the watches.
+func (r *runner) keepOpenFiles(files []tail.RelatedFile) []tail.RelatedFile {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	limit := r.descriptors + r.kept.Len()
+	files = r.kept.Update(files, r.inventory, r.view.matchesInode, limit)
+	r.descriptors = limit - r.kept.Len()
+	return files
 }
 
 // filesNoLongerAtPaths returns the files that entries have read, except for those that are still at their paths.
@@ -218,15 +224,26 @@ func (e *fileEntry) latestModified() time.Time {
 	return e.Modified
 }
 
-// compareRelatedFiles completes the check, if files are waiting for that.
-func (r *runner) compareRelatedFiles() {
+// compareRelatedFiles completes the check, if files are waiting for that and the entries have caught up. last means that no call follows.
+func (r *runner) compareRelatedFiles(last bool) {
 	c := &r.unsent
 	if c.files == nil || r.view == c.view {
 		return
 	}
+	if c.catchUp == nil {
+		c.catchUp = r.startCatchUp(c.listed)
+	}
+	if !r.updateCatchUp(c.catchUp) && !last {
+		return
+	}
 	began := time.Now()
-	texts, unread := r.readTexts(c.listed)
-	if !r.inventory.Check(c.files, texts, func(log string) bool { return !unread[firstWord(log)] }) {
+	isRead := func(f tail.RelatedFile) bool {
+		if f.IsFoundByWriter() { // it may be gone at the next run, so only its own log may delay a report
+			return last || !c.catchUp.paths[f.Log]
+		}
+		return c.catchUp.hasRead(f.Log)
+	}
+	if !r.inventory.Check(c.files, r.readTexts(), isRead) {
 		c.view = nil
 	} else {
 		r.completeUnsentCheck()
@@ -234,19 +251,13 @@ func (r *runner) compareRelatedFiles() {
 	r.mu.Lock()
 	r.changes++
 	r.mu.Unlock()
-	c.files, c.elapsed = nil, c.elapsed+time.Since(began)
+	c.files, c.catchUp, c.elapsed = nil, nil, c.elapsed+time.Since(began)
 }
 
-var letters = regexp.MustCompile(`\pL+`)
-
-// firstWord returns what a log has in common with its rotated files in any folder, even if these seem to be other logs.
-func firstWord(path string) string { return letters.FindString(filepath.Base(path)) }
-
-// readTexts returns the texts of the entries, and the first words of the logs that were not read to their ends since a time.
-func (r *runner) readTexts(since time.Time) (texts []tail.ReadText, unread map[string]bool) {
+// readTexts returns the texts of the entries.
+func (r *runner) readTexts() (texts []tail.ReadText) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	unread = make(map[string]bool)
 	for _, e := range r.entries {
 		for _, at := range e.texts() {
 			if at.Part.IsDistinctive() && at.From > at.Part.Bytes {
@@ -254,10 +265,6 @@ func (r *runner) readTexts(since time.Time) (texts []tail.ReadText, unread map[s
 			}
 			texts = append(texts, tail.ReadText{Fingerprint: at.Part.Fingerprint, Modified: at.Modified})
 		}
-		busy := e.running || e.failure != "" || e.after != nil && !e.after.unblocksSuccessors() || !e.isAtPath() && !e.Closed
-		if !e.isFreeSlot() && !e.dormant && !e.caughtUp.After(since) && (busy || r.needsSession(e)) {
-			unread[firstWord(e.Path)] = true
-		}
 	}
-	return texts, unread
+	return texts
 }

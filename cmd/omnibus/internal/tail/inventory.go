@@ -166,9 +166,9 @@ func (v *Inventory) HasUnchecked(files []RelatedFile) bool {
 	return slices.ContainsFunc(files, func(file RelatedFile) bool { return !index.versions[versionOf(file.info)] })
 }
 
-// Check warns of the files that break the invariant. reading has the texts that were read but not recorded. isRead reports whether a log
-// was read to its end after the files were listed. complete is false if some file must be checked again.
-func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(log string) bool) (complete bool) {
+// Check warns of the files that break the invariant. reading has the texts that were read but not recorded. isRead reports whether a file's
+// log was read to its end after the files were listed. complete is false if some file must be checked again.
+func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(RelatedFile) bool) (complete bool) {
 	state := v.State()
 	index := indexTexts(state.Texts)
 	for _, text := range reading {
@@ -204,7 +204,7 @@ func (v *Inventory) Check(files []RelatedFile, reading []ReadText, isRead func(l
 }
 
 // checkFile warns unless the text of a file is known.
-func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIndex, isRead func(log string) bool) (text knownText, decided bool) {
+func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIndex, isRead func(RelatedFile) bool) (text knownText, decided bool) {
 	text, head, err := index.readText(file.foundFile, true)
 	if now, statErr := sysfile.Stat(file.name); statErr != nil || file.wasMovedOrDeleted() || now.Size() < text.Size {
 		return text, false
@@ -214,7 +214,7 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	switch {
 	case text.MayGrow, err == nil && index.contains(text, head), err != nil && (index.hasVersionOf(file.foundFile) || isBeingCompressed(file.foundFile)):
 		return text, true
-	case err != nil && mayBeIncomplete(file.foundFile, err), !isRead(file.Log):
+	case err != nil && mayBeIncomplete(file.foundFile, err), !isRead(file):
 		return text, false
 	case err == nil && isBeginningOfAnother(file, text.Fingerprint, all), wasSentCompressed(file.foundFile, index):
 		return text, true
@@ -293,7 +293,7 @@ func (v *Inventory) report(file RelatedFile) bool {
 	switch {
 	case !due:
 	case file.writer != nil:
-		v.notify(file.writer.warning(file.info))
+		v.notify(file.writer.warning(file.foundFile))
 	case file.earlier:
 		v.notify(EarlierFileMessage(file.name))
 	default:

@@ -70,7 +70,7 @@ func TestInventory_ACopyMayBeIncompleteWhenItIsListed(t *testing.T) {
 	var read ReadText
 	read.Add([]byte("1\n2\n"))
 	inventory := NewInventory(InventoryState{}, func(text string) { t.Error(text) })
-	inventory.Check([]RelatedFile{{foundFile: foundFile{name: f.path + ".1", info: info}, Log: f.path}}, []ReadText{read}, func(string) bool { return true })
+	inventory.Check([]RelatedFile{{foundFile: foundFile{name: f.path + ".1", info: info}, Log: f.path}}, []ReadText{read}, func(RelatedFile) bool { return true })
 }
 
 func TestInventory_NamesAnArchiveWithoutBytesOnce(t *testing.T) {
@@ -84,7 +84,7 @@ func TestInventory_NamesAnArchiveWithoutBytesOnce(t *testing.T) {
 	var state InventoryState
 	for range 2 {
 		inventory := NewInventory(state, func(text string) { warnings = append(warnings, text) })
-		inventory.Check(logs.RelatedFiles(new(DirCache), ""), nil, func(string) bool { return true })
+		inventory.Check(logs.RelatedFiles(new(DirCache), ""), nil, func(RelatedFile) bool { return true })
 		state = inventory.State()
 	}
 	if len(warnings) != 1 || !namesFile(warnings[0], archive) {
@@ -124,7 +124,7 @@ func TestInventory_ComparesTheWholeOfALargeFileWithAnotherTime(t *testing.T) {
 		info, err := sysfile.Stat(f.path + suffix)
 		f.must(err)
 		files = append(files, RelatedFile{foundFile: foundFile{name: f.path + suffix, info: info}, Log: f.path})
-		if inventory.Check(files, nil, func(string) bool { return true }); len(warnings) != want {
+		if inventory.Check(files, nil, func(RelatedFile) bool { return true }); len(warnings) != want {
 			t.Fatalf("after %s: %q, want %d warnings", suffix, warnings, want)
 		}
 	}

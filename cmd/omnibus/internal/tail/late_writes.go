@@ -243,4 +243,5 @@ func (f *Follower) closeWatches() {
 		l.Close()
 	}
 	f.watches = nil
+	f.unsent.kept.Close()
 }

@@ -1,6 +1,7 @@
 package tail
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -115,7 +116,7 @@ func (f *Follower) describeWriterOf(gone *SavedFile) string {
 		}
 		at := foundFile{name: w.descriptorPath(), info: w.stat()}
 		if at.info != nil && gone.hasInodeOf(at) && at.info.Size() > gone.Bytes && at.hasPrefix(&gone.Fingerprint) {
-			return w.warning(at.info)
+			return w.warning(at)
 		}
 	}
 	return ""
@@ -127,7 +128,7 @@ func (w *Writer) wasIn(folder string) bool {
 	return err == nil && isFileAt(parent, folder)
 }
 
-// stat returns the state of the file if it is still open for writing, and is not empty. Otherwise it returns nil.
+// stat returns the state of the file if it is still open for writing. Otherwise it returns nil.
 func (w *Writer) stat() os.FileInfo {
 	if _, writable := w.details(); !writable {
 		return nil
@@ -136,17 +137,24 @@ func (w *Writer) stat() os.FileInfo {
 		return nil
 	}
 	info, err := sysfile.Stat(w.descriptorPath())
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+	if err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
 	return info
 }
 
-// warning returns the message about the file, which may have been deleted since FindWriters.
-func (w *Writer) warning(now os.FileInfo) string {
+// hasOpen reports whether the descriptor still leads to a file.
+func (w *Writer) hasOpen(file os.FileInfo) bool { return isFileAt(file, w.descriptorPath()) }
+
+// warning returns the message about the file, which may have been moved, deleted or closed since FindWriters.
+func (w *Writer) warning(at foundFile) string {
 	const advice = "have the process reopen its log, and send the lines that the topic lacks in a separate run"
-	if w.deleted || isDeleted(now) {
+	switch {
+	case !w.deleted && !isDeleted(at.info):
+		path, _ := os.Readlink(at.name)
+		return fmt.Sprintf("process %d writes to a rotated file that was moved to %s, whose last lines are not sent: %s", w.pid, cmp.Or(path, w.path), advice)
+	case w.hasOpen(at.info):
 		return fmt.Sprintf("process %d writes to the deleted file %s, whose last lines are not sent: copy %s to another folder, %s", w.pid, w.path, w.descriptorPath(), advice)
 	}
-	return fmt.Sprintf("process %d writes to a rotated file that was moved to %s, whose last lines are not sent: %s", w.pid, w.path, advice)
+	return fmt.Sprintf("process %d wrote to the deleted file %s and has closed it, so its last lines are not sent: have the program reopen its log after each rotation", w.pid, w.path)
 }

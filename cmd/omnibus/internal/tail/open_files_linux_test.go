@@ -15,7 +15,7 @@ func TestWriter_TheWarningNamesTheDescriptorOfAFileThatWasDeletedLater(t *testin
 	f.must(err)
 	w := &Writer{pid: int32(os.Getpid()), descriptor: int32(log.Fd()), path: f.path}
 	f.must(os.Remove(f.path))
-	if warning := w.warning(w.stat()); !strings.Contains(warning, "copy "+w.descriptorPath()) {
+	if warning := w.warning(foundFile{name: w.descriptorPath(), info: w.stat()}); !strings.Contains(warning, "copy "+w.descriptorPath()) {
 		t.Errorf("got %q", warning)
 	}
 }

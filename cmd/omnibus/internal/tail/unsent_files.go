@@ -23,6 +23,7 @@ type unsentCheck struct {
 	inventory *Inventory // nil with Config.Neighbors, whose owner has one for all logs
 	listings  DirCache
 	writers   []Writer
+	kept      KeptFiles
 	due       time.Time
 }
 
@@ -35,15 +36,14 @@ func (f *Follower) startInventory() {
 	f.unsent.writers = FindWriters()
 	f.unsent.inventory = NewInventory(f.Inventory, f.Config.Notify)
 	f.Config.Notify = f.unsent.inventory.Notify
-	if f.Inventory.Capacity == 0 {
-		f.unsent.inventory.Start(f.relatedFiles())
-	}
+	f.unsent.inventory.Start(f.relatedFiles())
 	f.unsent.inventory.CheckFolders(filepath.Dir(f.resolved)) // before a bookmark in that folder changes its times
 }
 
 // StartInventory returns Config.Inventory for a log that does not exist yet.
 func StartInventory(config Config) InventoryState {
 	f := newFollower(config)
+	defer f.unsent.kept.Close()
 	f.startInventory()
 	return f.InventoryState()
 }
@@ -89,10 +89,12 @@ func (f *Follower) relatedFiles() []RelatedFile {
 			files = append(files, folder.RelatedFiles(&f.unsent.listings, "")...)
 		}
 	}
-	return f.unsent.inventory.WithMovedFiles(files, f.unsent.writers, func(number uint64) bool {
+	isSent := func(number uint64) bool {
 		log, err := sysfile.Stat(f.Path)
 		return err == nil && inode(log) == number
-	})
+	}
+	files = f.unsent.inventory.WithMovedFiles(files, f.unsent.writers, isSent)
+	return f.unsent.kept.Update(files, f.unsent.inventory, isSent, lateWatchesMax)
 }
 
 func (f *Follower) lastText() ReadText { return ReadText{*f.last.sum, f.last.info.ModTime()} }
@@ -115,7 +117,7 @@ func (f *Follower) reportUnsentFiles(files []RelatedFile) {
 		search := f.silentCopy()
 		return search.isStillAtEnd() && search.searchErr == nil
 	})
-	f.unsent.inventory.Check(files, []ReadText{f.lastText()}, func(string) bool { return isAtEnd() })
+	f.unsent.inventory.Check(files, []ReadText{f.lastText()}, func(RelatedFile) bool { return isAtEnd() })
 }
 
 // silentCopy returns a follower for searches that must not print anything, or change what is read.
