@@ -272,16 +272,8 @@ func (r *runner) closeIdleFile(e *fileEntry) {
 
 // pollPath updates the stamp of an entry's path. It returns false if the path has another file than the snapshot shows.
 func (e *fileEntry) pollPath() (same bool) {
-	now, atPath := e.now.fileStat, false
-	if e.held != nil { // cheaper than by its path; a rename changes the folder
-		held, exists := statOpenFile(e.held.Fd())
-		atPath = exists && held.Inode == now.Inode && !e.link
-		changed := held != e.heldStamp || !exists && !e.heldDeleted
-		// No snapshot shows the changes of a deleted or moved file, and a follower finishes it only for a next one.
-		e.wake = e.wake || !atPath && changed && (!e.running || !exists || now.Inode == 0)
-		e.heldStamp, e.heldDeleted = held, !exists
-	}
-	if atPath {
+	now := e.now.fileStat
+	if e.held != nil && e.pollHeldFile() { // cheaper than by its path; a rename changes the folder
 		now = e.heldStamp
 	} else if now != (fileStat{}) {
 		info, err := sysfile.Stat(e.Path)
@@ -292,6 +284,17 @@ func (e *fileEntry) pollPath() (same bool) {
 	}
 	e.recordPathState(pathState{now, e.now.Rotated})
 	return true
+}
+
+// pollHeldFile updates the stamp of the open file, and reports whether that is at the path.
+func (e *fileEntry) pollHeldFile() (atPath bool) {
+	held, exists := statOpenFile(e.held.Fd())
+	atPath = exists && held.Inode == e.now.Inode && !e.link
+	changed := held != e.heldStamp || !exists && !e.heldDeleted
+	// No snapshot shows the changes of a deleted or moved file, and a follower finishes it only for a next one.
+	e.wake = e.wake || !atPath && changed && (!e.running || !exists || e.now.Inode == 0)
+	e.heldStamp, e.heldDeleted = held, !exists
+	return atPath
 }
 
 func (e *fileEntry) recordPathState(now pathState) {

@@ -3,11 +3,15 @@
 package folder_test
 
 import (
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
 // logger opens a file as a program does that keeps its log open.
@@ -123,4 +127,25 @@ func TestFollow_SendsLateLinesOfARotatedFileThatMatches(t *testing.T) {
 	write("late\n")
 	s.await(7)
 	s.has("a1 b1 late", "s1 s2 s1 s2")
+}
+
+func TestFollow_SendsLinesOfADeletedLogWhileItsFolderKeepsChanging(t *testing.T) {
+	s := newSite(t)
+	s.add("app.log", "a1\n")
+	write, stop := s.logger("app.log"), s.follow("*.log")
+	defer stop()
+	s.await(1)
+	s.rename("app.log", "app.log.1")
+	s.add("app.log", "")
+	s.compress("app.log.1", "app.log.1.gz")
+	s.awaitScans()
+	time.Sleep(time.Second) // its session ends
+	n := 0
+	testutil.Eventually(t, "the late line", func() bool {
+		if n++; n == 1 {
+			write("a2\n")
+		}
+		s.addNow(fmt.Sprint("other", n), "")
+		return slices.Contains(s.values(), "a2")
+	})
 }

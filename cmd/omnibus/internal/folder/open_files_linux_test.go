@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +18,10 @@ import (
 // startBesideDeletedLog returns a follower after its first check, and functions with which another process seems to write to a deleted
 // log and to end.
 func startBesideDeletedLog(t *testing.T, text string, notify func(string)) (r *runner, write, end func()) {
+	return startBesideOpenLog(t, text, notify, os.Remove)
+}
+
+func startBesideOpenLog(t *testing.T, text string, notify func(string), rotate func(path string) error) (r *runner, write, end func()) {
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -37,11 +42,11 @@ func startBesideDeletedLog(t *testing.T, text string, notify func(string)) (r *r
 	must(logger.Start())
 	end = func() { logger.Process.Kill(); logger.Wait(); log.Close() }
 	t.Cleanup(end)
-	must(os.Remove(log.Name()))
+	must(rotate(log.Name()))
 
 	r, err = newRunner(Config{Patterns: []string{filepath.Join(dir, "*.log")}, Dir: t.TempDir(), Follow: true, Input: new(input.Options), Notify: notify})
 	must(err)
-	r.writers, r.inventory = tail.FindWriters(), tail.NewInventory(tail.InventoryState{}, notify)
+	r.inventory = tail.NewInventory(tail.InventoryState{}, notify)
 	t.Cleanup(r.kept.Close)
 	r.refreshSnapshot(true)
 	r.listRelatedFiles()
@@ -87,5 +92,42 @@ func TestCheckOpenFiles_ReportsADeletedLogThatItsWriterHasClosed(t *testing.T) {
 		if r.listRelatedFiles(); r.kept.Len() != 0 || r.descriptors != r.limits.idle {
 			t.Errorf("after %q, the file is still open", text)
 		}
+	}
+}
+
+func TestCheckOpenFiles_ReportsARotatedFileThatWasDeletedAndClosedBetweenTwoChecks(t *testing.T) {
+	for _, name := range []string{"app.log.1", "app.1.log"} { // the second one matches
+		var said, rotated string
+		r, write, end := startBesideOpenLog(t, "", func(message string) { said += message }, func(path string) error {
+			rotated = filepath.Join(filepath.Dir(path), name)
+			return errors.Join(os.Rename(path, rotated), os.WriteFile(path, nil, 0o600))
+		})
+		if err := os.Remove(rotated); err != nil {
+			t.Fatal(err)
+		}
+		write()
+		end()
+		if r.checkOpenFiles(); !strings.Contains(said, name+" and has closed it") {
+			t.Errorf("%s: got %q", name, said)
+		}
+	}
+}
+
+func TestCheckOpenFiles_FindsALogThatWasCreatedAndDeletedDuringTheRun(t *testing.T) {
+	var said, dir string
+	r, _, _ := startBesideOpenLog(t, "", func(message string) { said += message }, func(path string) error {
+		dir = filepath.Dir(path)
+		return nil
+	})
+	logger := exec.CommandContext(t.Context(), "sh", "-c", "exec 3>job.log; echo line >&3; rm job.log; echo; exec sleep 3600")
+	logger.Dir = dir
+	ready, _ := logger.StdoutPipe()
+	if err := logger.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { logger.Wait() })
+	ready.Read(make([]byte, 1))
+	if r.checkOpenFiles(); !strings.Contains(said, "writes to the deleted file "+filepath.Join(dir, "job.log")) {
+		t.Errorf("got %q", said)
 	}
 }

@@ -336,7 +336,7 @@ func (a *fileMatcher) reportEmptyLogGone(e *fileEntry) {
 
 // reportOldFiles names the rotated files of the first start that do not match.
 func (r *runner) reportOldFiles() {
-	files := slices.DeleteFunc(r.relatedFiles(), func(f tail.RelatedFile) bool {
+	files := slices.DeleteFunc(r.relatedFiles(nil), func(f tail.RelatedFile) bool {
 		e := r.byPath[f.Log]
 		return !f.ModTime().Before(r.since) || e != nil && e.Part.Bytes > 0 && e.Part.Inode != e.now.Inode && !f.ModTime().Before(e.Part.Since) // these are sent
 	})

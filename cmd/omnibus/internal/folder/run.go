@@ -41,7 +41,6 @@ type runner struct {
 	inventory *tail.Inventory
 	unsent    unsentCheck
 	idle      idleFiles
-	writers   []tail.Writer
 	kept      tail.KeptFiles
 	fail      context.CancelCauseFunc
 	ended     chan struct{} // has a value after a session has ended
@@ -132,7 +131,6 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	r.writers = tail.FindWriters()
 	defer r.kept.Close()
 	first, err := r.load(ctx)
 	if err != nil {
@@ -285,6 +283,8 @@ func (r *runner) refreshSnapshot(firstScan bool) {
 	for _, e := range r.byPath {
 		if e.held != nil && e.heldStamp.Inode == e.now.Inode {
 			e.heldStamp = e.now.fileStat
+		} else if e.held != nil && r.runsForever() { // in a folder that keeps changing, each scan takes a snapshot
+			e.pollHeldFile()
 		}
 	}
 	for _, err := range r.problems {

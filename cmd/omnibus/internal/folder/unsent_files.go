@@ -51,10 +51,10 @@ func (r *runner) checkOpenFiles() {
 	}
 }
 
-func (r *runner) relatedFiles() (files []tail.RelatedFile) {
+func (r *runner) relatedFiles(writers []tail.Writer) (files []tail.RelatedFile) {
 	since, folders, ofPatterns := r.inventory.State().Since, r.logFolders(), r.patternFolders()
 	for path, folder := range folders {
-		folder.Since, folder.SharesOlddir = since, ofPatterns[path] == nil
+		folder.Since, folder.SharesOlddir, folder.Writers = since, ofPatterns[path] == nil, writers
 		files = append(files, folder.RelatedFiles(&r.listings, r.Olddir)...)
 	}
 	found := make(map[string]bool)
@@ -86,11 +86,12 @@ func (r *runner) patternFolders() map[string]*tail.LogFolder {
 
 func (r *runner) listRelatedFiles() {
 	began := time.Now()
-	files := r.relatedFiles()
+	writers := tail.FindWriters()
+	files := r.relatedFiles(writers)
 	present := newCheckedFiles(files)
 	files = append(r.withoutForgottenFiles(files, present), r.EarlierFiles("")...)
-	files = r.inventory.WithMovedFiles(files, r.writers, r.view.matchesInode, r.filesNoLongerAtPaths()...)
-	files = r.keepOpenFiles(files)
+	files = r.inventory.WithMovedFiles(files, writers, r.view.matchesInode, r.filesNoLongerAtPaths()...)
+	files = r.keepOpenFiles(files, writers)
 	r.inventory.Start(files)
 	r.checkRenamedFolders()
 	r.unsent = unsentCheck{listed: time.Now(), view: r.view, present: present}
@@ -111,12 +112,15 @@ func (r *runner) listRelatedFiles() {
 }
 
 // keepOpenFiles returns the files with those of runner.kept, which share the descriptors of the watches.
-func (r *runner) keepOpenFiles(files []tail.RelatedFile) []tail.RelatedFile {
+func (r *runner) keepOpenFiles(files []tail.RelatedFile, writers []tail.Writer) []tail.RelatedFile {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	limit := r.descriptors + r.kept.Len()
-	files = r.kept.Update(files, r.inventory, r.view.matchesInode, limit)
-	r.descriptors = limit - r.kept.Len()
+	r.kept.Max = r.descriptors + r.kept.Len()
+	for _, f := range r.untracked { // no entry holds them
+		r.kept.KeepIfWritten(f.path, f.path, writers)
+	}
+	files = r.kept.Update(files, writers, r.inventory, r.view.matchesInode)
+	r.descriptors = r.kept.Max - r.kept.Len()
 	return files
 }
 
@@ -130,7 +134,7 @@ func (r *runner) filesNoLongerAtPaths() (files []tail.ReadFile) {
 		}
 		add := func(read *tail.SavedFile) {
 			if !e.isAtPath() || read.Inode != e.now.Inode {
-				files = append(files, tail.ReadFile{Log: e.Path, Inode: read.Inode, Fingerprint: read.Fingerprint})
+				files = append(files, tail.ReadFile{Log: e.Path, Inode: read.Inode, Existed: read.Born, Fingerprint: read.Fingerprint})
 			}
 		}
 		add(&e.Part)
@@ -185,7 +189,7 @@ func (r *runner) logFolders() map[string]*tail.LogFolder {
 	add := func(path string) *tail.LogFolder {
 		if folders[path] == nil {
 			folders[path] = &tail.LogFolder{
-				Path: path, Logs: make(map[string]string), Removed: make(map[int64]string), Selects: selects, Excludes: r.selection.excludes, Writers: r.writers,
+				Path: path, Logs: make(map[string]string), Removed: make(map[int64]string), Selects: selects, Excludes: r.selection.excludes,
 			}
 		}
 		return folders[path]

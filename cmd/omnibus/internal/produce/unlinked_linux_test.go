@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // openInChild opens a file, and returns it with the path under which another process has it open.
@@ -71,6 +73,26 @@ func TestResume_WarnsOfLinesInAMatchingFileThatWasMovedAway(t *testing.T) {
 					l.must(err)
 					l.send(args, 0, "writes to a rotated file that was moved to")
 				}
+			}})
+		})
+	}
+}
+
+func TestResume_WarnsOfLinesInAFileThatWasMovedAwayWhileItWasEmpty(t *testing.T) {
+	for _, name := range []string{"app.log", "app.log.1"} {
+		t.Run(name, func(t *testing.T) {
+			runLogs(t, map[string]func(*logs){"moved": func(l *logs) {
+				const args = "{d}/*.lo? --resume={d}/state"
+				l.write("app.log", "")
+				if l.write(name, ""); sysfile.CreationTime(l.path(name)).IsZero() {
+					l.t.Skip("the file system has no creation times")
+				}
+				logger, _ := l.openInChild(name, os.O_WRONLY|os.O_APPEND)
+				l.send(args, 0)
+				l.must(os.Rename(l.path(name), l.t.TempDir()+"/kept"))
+				_, err := logger.WriteString("late\n")
+				l.must(err)
+				l.send(args, 0, "writes to a rotated file that was moved to")
 			}})
 		})
 	}

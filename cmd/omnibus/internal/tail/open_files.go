@@ -6,15 +6,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sort"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // A logger that does not reopen its log keeps writing to the old file, even after that is deleted or moved away. A follower watches the
-// files that it has opened itself. This file finds those that left before the process started, so that an Inventory can check them.
+// files that it has opened itself. This file finds all that a process still has open, so that an Inventory can check them.
 
-// Writer is a descriptor with which another process may write to a file. It is small, because a follower keeps one for each open
+// Writer is a descriptor with which another process may write to a file. It is small, because a check has one for each open
 // file of the host. It is not safe for concurrent use.
 type Writer struct {
 	pid, descriptor int32
@@ -27,6 +29,15 @@ type Writer struct {
 
 // descriptorPath returns a path that opens the file.
 func (w *Writer) descriptorPath() string { return fmt.Sprintf("/proc/%d/fd/%d", w.pid, w.descriptor) }
+
+func (w *Writer) name() string { return filepath.Base(w.path) }
+
+// writersNamed returns the part of a result of FindWriters whose files have a name, in any folder.
+func writersNamed(writers []Writer, name string) []Writer {
+	from := sort.Search(len(writers), func(i int) bool { return writers[i].name() >= name })
+	to := sort.Search(len(writers), func(i int) bool { return writers[i].name() > name })
+	return writers[from:to]
+}
 
 // details takes further system calls, so it is called only when needed. inode is 0 if unknown.
 func (w *Writer) details() (inode uint64, writable bool) {
@@ -56,7 +67,7 @@ func (s *relatedSearch) searchDeletedFiles(folder string, own bool) {
 
 // logOfOpenFile returns the log after which a writer's file is named, or "".
 func (s *relatedSearch) logOfOpenFile(w *Writer, folder string, own bool) string {
-	name := filepath.Base(w.path)
+	name := w.name()
 	log := s.logOf(name, false, own)
 	if log == "" || hasCompressedSuffix(name) || stateName.MatchString(name) || s.Excludes(filepath.Join(folder, name)) {
 		return ""
@@ -72,7 +83,18 @@ func (s *relatedSearch) logOfOpenFile(w *Writer, folder string, own bool) string
 type ReadFile struct {
 	Log   string
 	Inode uint64
+	// Existed is a time at which the file existed, or zero. It identifies one that had no text.
+	Existed time.Time
 	Fingerprint
+}
+
+// is reports whether a file with the same inode number is this one.
+func (f ReadFile) is(at foundFile) bool {
+	if f.Bytes == 0 {
+		born := creationTime(at.name)
+		return !born.IsZero() && !born.After(f.Existed)
+	}
+	return at.hasPrefix(new(f.head()))
 }
 
 // WithMovedFiles adds the open files that were related files once or were read, and are now elsewhere. isSent reports whether the file with
@@ -80,10 +102,14 @@ type ReadFile struct {
 func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent func(inode uint64) bool, read ...ReadFile) []RelatedFile {
 	known := make(map[uint64][]ReadFile) // inode numbers are reused
 	for _, text := range v.State().Texts {
-		read = append(read, ReadFile{Inode: text.Inode, Fingerprint: text.Fingerprint})
+		file := ReadFile{Inode: text.Inode, Fingerprint: text.Fingerprint}
+		if text.Size == 0 {
+			file.Existed = time.Unix(0, text.Modified)
+		}
+		read = append(read, file)
 	}
 	for _, file := range read {
-		if file.Inode != 0 && file.Bytes > 0 {
+		if file.Inode != 0 && (file.Bytes > 0 || !file.Existed.IsZero()) {
 			known[file.Inode] = append(known[file.Inode], file)
 		}
 	}
@@ -100,7 +126,7 @@ func (v *Inventory) WithMovedFiles(files []RelatedFile, writers []Writer, isSent
 			continue
 		}
 		at := foundFile{name: w.descriptorPath(), info: w.stat()}
-		if j := slices.IndexFunc(known[number], func(file ReadFile) bool { return at.info != nil && at.hasPrefix(new(file.head())) }); j >= 0 {
+		if j := slices.IndexFunc(known[number], func(file ReadFile) bool { return at.info != nil && file.is(at) }); j >= 0 {
 			files = append(files, RelatedFile{foundFile: at, Log: known[number][j].Log, writer: w})
 		}
 	}

@@ -3,6 +3,7 @@ package tail
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -10,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// FindWriters returns the open files of the processes that this user may inspect; see proc_pid_fd(5). It does not access the
-// files, because their file systems may not respond.
+// FindWriters returns the open files of the processes that this user may inspect, sorted by name; see proc_pid_fd(5). It does not
+// access the files, because their file systems may not respond.
 func FindWriters() (writers []Writer) {
 	processes, _ := os.ReadDir("/proc")
 	for _, process := range processes {
@@ -19,6 +20,7 @@ func FindWriters() (writers []Writer) {
 			writers = append(writers, writersOf(pid)...)
 		}
 	}
+	slices.SortStableFunc(writers, func(a, b Writer) int { return strings.Compare(a.name(), b.name()) })
 	return writers
 }
 

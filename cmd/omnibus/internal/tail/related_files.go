@@ -91,7 +91,7 @@ type LogFolder struct {
 	Removed map[int64]string
 	// Selects reports whether a file with this path would be sent. Excludes reports whether a file or folder is left out on purpose.
 	Selects, Excludes func(path string) bool
-	// Writers is the result of FindWriters before any log was opened.
+	// Writers is the result of FindWriters.
 	Writers []Writer
 	// IsList means that Selects knows only the files that exist, so that any other name may have been selected.
 	IsList bool
@@ -210,8 +210,8 @@ func (s *relatedSearch) add(path, log string, listing *DirListing) {
 	if s.belongsToUnsentLog(folder, name, listing, hasOtherName) {
 		return
 	}
-	if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && (info.Size() > 0 || hasCompressedSuffix(name)) &&
-		(path == log || !isFileAt(info, log)) {
+	if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && (path == log || !isFileAt(info, log)) &&
+		(info.Size() > 0 || hasCompressedSuffix(name) || len(writersNamed(s.Writers, name)) > 0) {
 		s.found = append(s.found, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: log, otherLog: s.belongsToUnsentLog(folder, name, listing, isActive)})
 	}
 }

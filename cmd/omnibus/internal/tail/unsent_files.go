@@ -33,8 +33,7 @@ func (f *Follower) startInventory() {
 		return
 	}
 	f.resolveSymlinks()
-	f.unsent.writers = FindWriters()
-	f.unsent.inventory = NewInventory(f.Inventory, f.Config.Notify)
+	f.unsent.inventory, f.unsent.kept.Max = NewInventory(f.Inventory, f.Config.Notify), lateWatchesMax
 	f.Config.Notify = f.unsent.inventory.Notify
 	f.unsent.inventory.Start(f.relatedFiles())
 	f.unsent.inventory.CheckFolders(filepath.Dir(f.resolved)) // before a bookmark in that folder changes its times
@@ -81,6 +80,7 @@ func (f *Follower) folderOfTarget(target string) *LogFolder {
 }
 
 func (f *Follower) relatedFiles() []RelatedFile {
+	f.unsent.writers = FindWriters()
 	files := append(f.logFolder().RelatedFiles(&f.unsent.listings, f.Olddir), EarlierFiles([]string{f.Path}, f.isOwnFile)...)
 	for _, target := range append(FormerTargets(f.Path, f.finished.get()), filepath.Join(f.folder(), filepath.Base(f.Path))) {
 		if target != f.resolved {
@@ -94,7 +94,7 @@ func (f *Follower) relatedFiles() []RelatedFile {
 		return err == nil && inode(log) == number
 	}
 	files = f.unsent.inventory.WithMovedFiles(files, f.unsent.writers, isSent)
-	return f.unsent.kept.Update(files, f.unsent.inventory, isSent, lateWatchesMax)
+	return f.unsent.kept.Update(files, f.unsent.writers, f.unsent.inventory, isSent)
 }
 
 func (f *Follower) lastText() ReadText { return ReadText{*f.last.sum, f.last.info.ModTime()} }
