@@ -30,6 +30,9 @@ type fileEntry struct {
 	// single means that the entry belongs to its file and not to its path, because a rotation may give the path another log's file.
 	single  bool
 	renamed string // tail.SiblingLogs.Renamed
+	// givenTo is the log that has taken over the entry in its present file. If the entry has left it again, that log's follower does not
+	// find the file, and a second attempt would repeat forever.
+	givenTo string
 
 	date      string // see dateOfLog
 	timeLimit int64  // see limitTimesByDates; 0 for none

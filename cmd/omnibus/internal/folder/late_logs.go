@@ -75,7 +75,7 @@ func (a *fileMatcher) entriesOfRotatedFiles(log *file) (entries []*fileEntry) {
 		}
 	}
 	for _, e := range family {
-		usable := !e.isFreeSlot() && !e.isNew && !e.dormant && !e.Closed && !e.Stopped && e.failure == "" && !e.link
+		usable := !e.isFreeSlot() && !e.isNew && !e.dormant && !e.Closed && !e.Stopped && e.failure == "" && !e.link && e.givenTo != log.path
 		if usable && !e.Modified.Before(since) && !slices.Contains(entries, e) && a.wasRotatedFrom(e, log) && a.keepsFileOf(log.path, e) {
 			entries = append(entries, e)
 		}
@@ -125,7 +125,7 @@ func (a *fileMatcher) giveEntryToLog(e *fileEntry, log *file) {
 	}
 	a.attachToPath(e, log.path)
 	e.Seen, e.now, e.caughtUp, e.version = pathState{}, pathState{}, time.Time{}, nil
-	e.Compressed, e.WasRenamed, e.PreviousKey = false, false, ""
+	e.Compressed, e.WasRenamed, e.PreviousKey, e.givenTo = false, false, "", log.path
 	e.Part.RotationOrder, e.Part.LastRotation = tail.RotationOrder{}, time.Time{} // they were of the files named after its old path
 	if e.Part.Bytes == 0 {
 		e.Part.Since = e.Part.Since.Add(-1) // as in rotatedFilesCutoff

@@ -337,3 +337,19 @@ func TestLateLogs_AnEmptyLogThatGrowsInItsOlddirAfterAKillIsNoLoss(t *testing.T)
 	s.succeeds("**/*.log")
 	s.has("1 2")
 }
+
+// logrotate gives such names with "*.log { extension .log }", because it then rotates app.1.log too.
+func TestLateLogs_ALogTakesOverAnEntryOnlyOnce(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log", "06:10:01\n")
+	s.succeeds("*.log")
+	s.addNow("app.log", "06:10:02\n")
+	s.renameLater("app.log", "app.1.1.log")
+	s.addNow("app.2.log", "")
+	s.compress("app.2.log", "app.2.log.gz")
+	s.addNow("app.log", "06:10:03\n")
+	s.renameLater("app.log", "app.1.log")
+	s.addNow("app.log", "06:10:04\n")
+	s.succeeds("*.log")
+	s.has("06:10:01 06:10:02", "06:10:03 06:10:04")
+}

@@ -131,3 +131,18 @@ func TestCheckOpenFiles_FindsALogThatWasCreatedAndDeletedDuringTheRun(t *testing
 		t.Errorf("got %q", said)
 	}
 }
+
+func TestCheckUnsentFiles_AFileThatTheFirstStartHasNamedMayGrow(t *testing.T) {
+	var told []string
+	r, write, _ := startBesideOpenLog(t, "line\n", func(text string) { told = append(told, text) }, func(path string) error {
+		return errors.Join(os.Rename(path, path+".3"), os.WriteFile(path, nil, 0o600))
+	})
+	r.Notify, r.since = r.inventory.Notify, time.Now()
+	r.reportOldFiles()
+	write()
+	r.listRelatedFiles()
+	r.inventory.Check(r.unsent.files, nil, func(tail.RelatedFile) bool { return true })
+	if len(told) < 2 || !strings.Contains(told[len(told)-2], "the newest is") || !strings.Contains(told[len(told)-1], "app.log.3 may have lines") {
+		t.Errorf("told %q", told)
+	}
+}

@@ -347,15 +347,12 @@ func (r *runner) reportOldFiles() {
 		}
 	}
 	if message := tail.OldFilesMessage(files, r.selection.includes, links...); message != "" {
-		r.Notify(message)
+		r.inventory.NotifyOfOldText(message)
 	}
 }
 
-// reportOtherOwner checks the logs of a first run that ends by itself.
+// reportOtherOwner checks the logs of the first start.
 func (r *runner) reportOtherOwner() {
-	if r.runsForever() {
-		return
-	}
 	logs := slices.DeleteFunc(slices.Sorted(maps.Keys(r.byPath)), func(path string) bool {
 		return !r.Follow && !tail.MayBeActiveLog(path, r.byPath[path].now.time())
 	})

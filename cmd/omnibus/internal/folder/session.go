@@ -291,7 +291,7 @@ func (s *readSession) beginFile(ctx context.Context, file tail.File) error {
 	s.compared = 0
 	s.forgetReported(s.at.Path)
 	s.mu.Lock()
-	s.entry.Late = s.follower.FinishedFiles()
+	s.entry.Late, s.entry.givenTo = s.follower.FinishedFiles(), ""
 	s.entry.forgetEarlierTextsOf(next.Inode)
 	s.changes++
 	s.mu.Unlock()

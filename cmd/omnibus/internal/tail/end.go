@@ -50,7 +50,7 @@ func (r *reader) reportStalled() {
 			"once that file is compressed or deleted", r.Path))
 	case r.mayHaveHiddenWriter():
 		r.Notify(fmt.Sprintf("%s has had no line since its last file was compressed: if its logger has not reopened it, lines are missing; "+
-			hiddenWriterAdvice, r.Path))
+			"to have that noticed, keep --follow running, or run omnibus as the logger's user on Linux", r.Path))
 		if empty := r.finished.emptyLog; empty != nil {
 			reported := *empty
 			reported.Reported = r.sum.Bytes

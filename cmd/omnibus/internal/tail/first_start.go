@@ -21,19 +21,15 @@ func ReportFirstStart(config Config) {
 		f.Notify(message)
 	}
 	ReportHardLinkElsewhere(config)
-	if f.ExitAtEnd {
-		ReportOtherOwner([]string{f.Path}, f.Notify)
-	}
+	ReportOtherOwner([]string{f.Path}, f.Notify)
 }
 
-const hiddenWriterAdvice = "to have that noticed, keep --follow running, or run omnibus as the logger's user on Linux"
-
-// ReportOtherOwner warns if one of the logs belongs to a user whose open files a later run cannot inspect.
+// ReportOtherOwner warns if one of the logs belongs to a user whose open files cannot be inspected.
 func ReportOtherOwner(logs []string, notify func(string)) {
 	for _, path := range logs {
 		if info, err := sysfile.Stat(path); runtime.GOOS == "linux" && err == nil && !findsWritersOf(info) {
-			notify(path + " belongs to another user: if its logger ever keeps writing to a deleted file, lines may be missing without a further warning; " +
-				hiddenWriterAdvice)
+			notify(path + " belongs to another user: if its logger keeps writing to a file that was deleted while omnibus was not running, " +
+				"lines may be missing without a further warning; to have that noticed, run omnibus as the logger's user")
 			return
 		}
 	}

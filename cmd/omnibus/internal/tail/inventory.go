@@ -102,6 +102,9 @@ func (v *Inventory) Notify(message string) {
 	v.notify(message)
 }
 
+// NotifyOfOldText passes on a message about the text of the first start. The files that it names still get a warning if they grow.
+func (v *Inventory) NotifyOfOldText(message string) { v.notify(message) }
+
 var saysUnsent = regexp.MustCompile(`not sent|left out|separate run`)
 
 // Record adds the text of a finished file.

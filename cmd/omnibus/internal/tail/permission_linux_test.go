@@ -178,3 +178,17 @@ func TestReportOtherOwner(t *testing.T) {
 	ReportOtherOwner([]string{"/"}, collect(&told))
 	f.wantMessage(told, "belongs to another user")
 }
+
+// A file may have been deleted before the first start, so a run that keeps running needs the warning too.
+func TestReportFirstStart_NamesAnotherOwner(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("this needs root")
+	}
+	f := newFolder(t)
+	defer f.dropPrivileges()()
+	f.must(syscall.Seteuid(65534))
+	defer syscall.Seteuid(0)
+	var told []string
+	ReportFirstStart(Config{Path: f.path, Notify: collect(&told)})
+	f.wantMessage(told, "belongs to another user")
+}

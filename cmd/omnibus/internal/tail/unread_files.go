@@ -25,7 +25,8 @@ func (f *Follower) reportUnreadFiles(next foundFile) {
 		return
 	}
 	defer func(unsure error) { f.searchErr = unsure }(f.searchErr)
-	if names := f.confirmMissingFiles(func() string { return strings.Join(find(next), " ") }); names != "" {
+	hasReplacedNext := func(name string) bool { return trimCompressedSuffix(name) == next.name && next.wasMovedOrDeleted() }
+	if names := f.confirmMissingFiles(func() string { return strings.Join(slices.DeleteFunc(find(next), hasReplacedNext), " ") }); names != "" {
 		f.Notify(fmt.Sprintf("these files look like rotated logs from before %s, but are not sent, because of their name, folder or format, or "+
 			"because they are links or damaged; if they belong to the log, send the lines that the topic lacks in a separate run, without --follow and --resume: %s", next.name, names))
 	}

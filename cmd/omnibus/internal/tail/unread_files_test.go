@@ -366,3 +366,23 @@ func TestFollow_NamesACopyOfAnEmptyLogWhileItRuns(t *testing.T) {
 		}
 	})
 }
+
+func TestReportUnreadFiles_TheNextFileMayBeCompressedOnceItIsOpen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFolder(t)
+		f.write(2)
+		name := f.moveLogTo("app.log-20270106")
+		info, err := os.Stat(name)
+		f.must(err)
+		next := foundFile{name: name, info: info, part: &SavedFile{LocationHints: LocationHints{Since: info.ModTime().Add(-time.Hour)}}}
+		f.gzip(name)
+		earlier := info.ModTime().Add(-time.Second) // the archive of a copy gets the time of the log
+		f.must(os.Chtimes(name+".gz", earlier, earlier))
+		var told []string
+		follower := newFollower(Config{Path: f.path, Notify: collect(&told)})
+		follower.resolveSymlinks()
+		if follower.reportUnreadFiles(next); len(told) > 0 {
+			t.Errorf("told %q", told)
+		}
+	})
+}
