@@ -353,3 +353,21 @@ func TestLateLogs_ALogTakesOverAnEntryOnlyOnce(t *testing.T) {
 	s.succeeds("*.log")
 	s.has("06:10:01 06:10:02", "06:10:03 06:10:04")
 }
+
+func TestLateLogs_AnEmptyLogExpiresAfterItWasOnlyScanned(t *testing.T) {
+	s := newSite(t)
+	s.needsCreationTimes()
+	s.addNow("app.log", "")
+	s.scan("*.log")
+	for _, line := range []string{"1\n", "2\n", "3\n"} {
+		s.addLater("app.log", line)
+		os.Rename(s.path("app.log.1.gz"), s.path("app.log.2.gz")) // there is none at first
+		s.rename("app.log", "app.log.1")
+		s.addLater("app.log", "")
+		s.compress("app.log.1", "app.log.1.gz")
+	}
+	if said := s.run("*.log").Err; !strings.Contains(said, "all rotated files of that time are gone") {
+		t.Errorf("the command said %q", said)
+	}
+	s.has("2 3")
+}

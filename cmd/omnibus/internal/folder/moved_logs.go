@@ -11,7 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// A log may be both moved to another folder and rotated between two scans. The file at its new path is then unknown or absent, and only
+// A log may be both moved or renamed, and rotated between two scans. The file at its new path is then unknown or absent, and only
 // a rotated file beside it shows which entry it continues.
 
 // followMovedLogs gives such entries their new paths. It returns the paths whose entries must first end their sessions.
@@ -21,7 +21,7 @@ func (a *fileMatcher) followMovedLogs() (waiting map[string]bool) {
 		if a.byPath[log] != nil || a.fromEnd || a.selection.excludes(log) {
 			continue
 		}
-		if e := a.findNamesake(log); e != nil && a.requestPause(e) {
+		if e := a.findMovedLog(log); e != nil && a.requestPause(e) {
 			e.Seen, e.caughtUp = pathState{}, time.Time{} // a new log at the old path must wait for its rest
 			a.reassignPath(e, log)
 		} else if e != nil {
@@ -31,8 +31,8 @@ func (a *fileMatcher) followMovedLogs() (waiting map[string]bool) {
 	return waiting
 }
 
-// findNamesake returns the entry in another folder that a log without an entry continues, or nil.
-func (a *fileMatcher) findNamesake(log string) *fileEntry {
+// findMovedLog returns the entry of another path that a log without an entry continues, or nil.
+func (a *fileMatcher) findMovedLog(log string) *fileEntry {
 	exists := a.matched[log] != nil
 	files := slices.DeleteFunc(slices.Clone(a.rotated[log]), func(f *file) bool {
 		if exists {
@@ -46,7 +46,7 @@ func (a *fileMatcher) findNamesake(log string) *fileEntry {
 	}
 	for _, f := range files {
 		for _, e := range a.byInode[f.Inode] {
-			if e.isNamesakeOf(log) && !a.hasFileInOwnFolder(e) && a.isEntryFile(e, f) {
+			if e.mayHaveBecome(log) && !a.hasFileInOwnFolder(e) && a.isEntryFile(e, f) && (e.isNamesakeOf(log) || a.showsRename(e, log, f)) {
 				return e
 			}
 		}
@@ -62,9 +62,19 @@ func (a *fileMatcher) findNamesake(log string) *fileEntry {
 	return nil
 }
 
+// showsRename reports whether an entry's file f is a rotated file of a log with another name, and the entry was no link to that log.
+func (a *fileMatcher) showsRename(e *fileEntry, log string, f *file) bool {
+	return f.hasRelation(tail.Suffixed, log) && (a.matched[log] != nil || tail.HasLogName(log)) &&
+		e.Part.LinkTarget == "" && !a.linkedLogs()[a.canonical(log)]
+}
+
 // isNamesakeOf reports whether the entry is a log with the name of a path, in another folder.
 func (e *fileEntry) isNamesakeOf(path string) bool {
-	return e.Path != path && filepath.Base(e.Path) == filepath.Base(path) && !e.single && !e.dormant && e.Part.Bytes > 0
+	return e.mayHaveBecome(path) && filepath.Base(e.Path) == filepath.Base(path)
+}
+
+func (e *fileEntry) mayHaveBecome(log string) bool {
+	return e.Path != log && !e.single && !e.dormant && e.Part.Bytes > 0
 }
 
 // hasFileInOwnFolder reports whether the entry's file is still its log or beside that.

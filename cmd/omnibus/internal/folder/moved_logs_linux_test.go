@@ -159,3 +159,27 @@ func TestResume_SendsAnArchiveThatOnlyRepeatsAFileOfAnotherFolder(t *testing.T) 
 		}
 	}
 }
+
+func TestResume_FollowsALogThatWasRenamedAndRotated(t *testing.T) {
+	for name, recreated := range map[string]string{"absent": "", "recreated": "06:10:09\n"} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			s.addNow("a.log", "06:10:01\n")
+			s.send("*.log", "--path-key")
+			s.rename("a.log", "b.log")
+			if recreated != "" {
+				s.addNow("a.log", recreated)
+			}
+			s.addNow("b.log", "06:10:02\n")
+			s.rename("b.log", "b.log.1")
+			s.addNow("b.log", "06:10:03\n")
+			s.warns("after line 1 have another key", "*.log", "--path-key")
+			s.has("06:10:01 06:10:02 06:10:03", recreated)
+			for _, record := range s.cluster.Records("t")[0] {
+				if string(record.Value) == "06:10:02" && string(record.Key) != s.path("b.log") {
+					t.Errorf("the line of b.log.1 has the key %s", record.Key)
+				}
+			}
+		})
+	}
+}

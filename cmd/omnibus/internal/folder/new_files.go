@@ -206,6 +206,7 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	if f.Size == 0 && e.now.Rotated == 0 && e.Part.Bytes == 0 { // it may get lines and lose them before its first session
 		e.Seen = e.now.unverified()
 	}
+	a.recordEmptyLog(e, f)
 	a.indexEntry(e)
 	a.reportChangeDuringScan(e, f)
 	a.reportRepeated(e, f)
@@ -215,6 +216,21 @@ func (a *fileMatcher) trackNewFile(f *file) {
 	} else {
 		a.reportUnskippedFile(f)
 	}
+}
+
+// recordEmptyLog stores with a new entry what its first session would find. The result of a session may be saved only later, and a
+// run after a crash could not report that the log's first files have expired.
+func (a *fileMatcher) recordEmptyLog(e *fileEntry, log *file) {
+	if log.Size > 0 || e.single || e.Part.Bytes > 0 || e.Part.Inode != log.Inode {
+		return
+	}
+	empty := tail.FinishedFile{Newest: true, Inode: log.Inode, Born: e.Part.Born, Modified: log.time(), LastRotation: log.time()}
+	for _, f := range a.rotated[log.path] {
+		if tail.IsCopyName(f.path, log.path, true) {
+			empty.AddRotatedFile(f.time())
+		}
+	}
+	e.Late = []tail.FinishedFile{empty}
 }
 
 // identifyNewFile returns an entry without a slot. That has the file's first text, because the file may be rotated before any of it is

@@ -62,14 +62,19 @@ func (f *Follower) checkNewestEmptyLog() {
 	}
 	log.LastRotation = log.Modified
 	for _, at := range kept {
-		log.LastRotation = latest(log.LastRotation, at.info.ModTime())
-		log.HadCopies = log.HadCopies || !log.Born.IsZero() && at.info.ModTime().After(log.Born)
+		log.AddRotatedFile(at.info.ModTime())
 	}
 	if quiet {
 		f.finished.setNewestEmpty(&log)
 	} else {
 		f.finished.setNewestEmpty(nil)
 	}
+}
+
+// AddRotatedFile records the modification time of a file that existed beside the newest empty log.
+func (file *FinishedFile) AddRotatedFile(modified time.Time) {
+	file.LastRotation = latest(file.LastRotation, modified)
+	file.HadCopies = file.HadCopies || !file.Born.IsZero() && modified.After(file.Born)
 }
 
 // wasEmptiedAgain reports whether a log that was empty at a modification time has a rotated file that is empty with a later one.
