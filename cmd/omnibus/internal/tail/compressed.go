@@ -52,6 +52,22 @@ func (at *foundFile) mayBeCompressedFormOf(plain foundFile) bool {
 	return plain.hasPrefix(&head) || plain.wasMovedOrDeleted()
 }
 
+// findNamesake returns the file that has the name of an archive without its ending, if that archive is complete and has the modification
+// time of some other file. Both exist after compression was switched on or off.
+func (at *foundFile) findNamesake() (plain foundFile, found bool) {
+	if !hasCompressedSuffix(at.name) || !at.info.ModTime().Before(creationTime(at.name)) {
+		return plain, false
+	}
+	info, err := sysfile.Lstat(trimCompressedSuffix(at.name))
+	return foundFile{name: trimCompressedSuffix(at.name), info: info}, err == nil && !versionOf(at.info).hasTimeOf(versionOf(info))
+}
+
+// isHiddenByNamesake reports whether withoutCompressedForms removes such an archive.
+func (at *foundFile) isHiddenByNamesake() bool {
+	plain, found := at.findNamesake()
+	return found && at.mayBeCompressedFormOf(plain) && !plain.wasMovedOrDeleted()
+}
+
 // isOlderThan reports whether a file was last changed before a time. A copy or an archive may keep only whole seconds or milliseconds.
 func (at *foundFile) isOlderThan(other time.Time) bool {
 	modified, unit := at.info.ModTime(), time.Second

@@ -214,13 +214,26 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	}
 	// The warning about an open file is repeated, because its text may be lost when its writer ends.
 	text.MayGrow = index.mayGrowTo(text, head) && (file.writer == nil || v.wasJustReported(file))
+	known := err == nil && index.contains(text, head) && (!file.ofUnseenLog || index.hasTimeOf(text))
 	switch {
-	case text.MayGrow, err == nil && index.contains(text, head), err != nil && (index.hasVersionOf(file.foundFile) || isBeingCompressed(file.foundFile)):
+	case err == nil && text.Bytes > 0 && file.isHiddenByNamesake():
+		v.notify(fmt.Sprintf("%s begins like %s, so it counts as its archive, although it has another modification time: "+
+			"if they are from different rotations, its lines may be missing", file.name, trimCompressedSuffix(file.name)))
+		return text, true
+	case text.MayGrow, known, err != nil && (index.hasVersionOf(file.foundFile) || isBeingCompressed(file.foundFile)):
 		return text, true
 	case err != nil && mayBeIncomplete(file.foundFile, err), !isRead(file):
 		return text, false
-	case err == nil && isBeginningOfAnother(file, text.Fingerprint, all), wasSentCompressed(file.foundFile, index):
+	case wasSentCompressed(file.foundFile, index):
 		return text, true
+	case err == nil && isBeginningOfAnother(file, text.Fingerprint, all):
+		if !file.IsElsewhere() || !ShowsRotation(file.name, file.Log) {
+			return text, true
+		}
+		// No follower has taken it for a copy, so the log may have repeated its text. But copytruncate may be about to truncate that.
+		if !file.isOlderThan(creationTime(file.Log)) && time.Since(file.ModTime()).Abs() < CopyTimeout {
+			return text, false
+		}
 	}
 	if hasGrownToKnownText(file.foundFile, index) {
 		return text, false

@@ -137,6 +137,11 @@ func (x *textIndex) contains(text knownText, head []byte) bool {
 	})
 }
 
+// hasTimeOf reports whether a known text has the beginning and the modification time of a text.
+func (x *textIndex) hasTimeOf(text knownText) bool {
+	return text.Bytes == 0 || slices.ContainsFunc(x.byHead[text.Head], func(known knownText) bool { return text.hasTimeOf(known.fileVersion) })
+}
+
 // mayGrowTo reports whether a file was only appended to since it got knownText.MayGrow.
 func (x *textIndex) mayGrowTo(text knownText, head []byte) bool {
 	known, found := x.growing[text.Inode]

@@ -25,6 +25,8 @@ type RelatedFile struct {
 	earlier bool    // it is one of EarlierFiles
 	// otherLog means that it belongs to another log. Its text is recorded, because that may not be apparent after the next rotation.
 	otherLog bool
+	// ofUnseenLog is set for a rotated file in a subfolder whose log is not known. Another log may have had the same text.
+	ofUnseenLog bool
 }
 
 // Name returns the file's path.
@@ -212,7 +214,10 @@ func (s *relatedSearch) add(path, log string, listing *DirListing) {
 	}
 	if info, err := sysfile.Stat(path); err == nil && info.Mode().IsRegular() && (path == log || !isFileAt(info, log)) &&
 		(info.Size() > 0 || hasCompressedSuffix(name) || len(writersNamed(s.Writers, name)) > 0) {
-		s.found = append(s.found, RelatedFile{foundFile: foundFile{name: path, info: info}, Log: log, otherLog: s.belongsToUnsentLog(folder, name, listing, isActive)})
+		s.found = append(s.found, RelatedFile{
+			foundFile: foundFile{name: path, info: info}, Log: log, otherLog: s.belongsToUnsentLog(folder, name, listing, isActive),
+			ofUnseenLog: !s.IsList && s.Logs[filepath.Base(log)] == "" && folder != filepath.Dir(log) && IsCopyName(name, log, false) && HasLogName(log),
+		})
 	}
 }
 

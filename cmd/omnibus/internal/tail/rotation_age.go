@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // Names and modification times can both mislead: a clock is set back, a year ends, a folder is copied. So each file keeps the
@@ -207,12 +209,27 @@ func (f *Follower) countsDownUnusually(list []foundFile) bool {
 // reportContradictingTimes warns once of each file that is read after one with a later modification time.
 func (f *Follower) reportContradictingTimes(successors []foundFile) {
 	for i := 1; i < len(successors); i++ {
-		if countMtimeInversions(successors[i-1:i+1]) > 0 && !containsFile(f.reportedOrder, successors[i]) {
+		if (countMtimeInversions(successors[i-1:i+1]) > 0 || precedesOtherSeries(successors[i-1], successors[i])) && !containsFile(f.reportedOrder, successors[i]) {
 			f.reportedOrder = append(f.reportedOrder, successors[i])
 			f.Notify(fmt.Sprintf("%s is sent after %s, as their names say, although it was modified earlier: their lines may be out of order",
 				successors[i].name, successors[i-1].name))
 		}
 	}
+}
+
+// precedesOtherSeries reports whether an archive is newer than the next file, and uncompressed files were numbered separately.
+func precedesOtherSeries(archive, next foundFile) bool {
+	if !hasCompressedSuffix(archive.name) || next.info.Size() == 0 || !next.info.ModTime().Before(archive.info.ModTime()) {
+		return false
+	}
+	return slices.ContainsFunc([]string{archive.name, next.name + filepath.Ext(archive.name)}, func(name string) bool {
+		info, err := sysfile.Lstat(name)
+		if err != nil {
+			return false
+		}
+		_, found := (&foundFile{name: name, info: info}).findNamesake()
+		return found
+	})
 }
 
 // reportOlderSuccessor checks the order once more when a rotated file is opened.
