@@ -19,9 +19,9 @@ func (s *site) says(message, pattern string) {
 }
 
 func TestRepeatedText_TheRotatedFileOfANewLogInASubfolder(t *testing.T) {
-	for name, c := range map[string]struct{ other, next string }{
-		"begins the next log":         {other: "other\n", next: "backup OK\nnext\n"},
-		"has the text of another log": {other: "backup OK\n"},
+	for name, c := range map[string]struct{ other, next, message string }{
+		"begins the next log":         {other: "other\n", next: "backup OK\nnext\n", message: "is the beginning of a later file"},
+		"has the text of another log": {other: "backup OK\n", message: "may have lines of"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
@@ -34,9 +34,19 @@ func TestRepeatedText_TheRotatedFileOfANewLogInASubfolder(t *testing.T) {
 			if c.next != "" {
 				s.addLater("web.log", c.next)
 			}
-			s.says("web.log.1 may have lines of", "*.log")
+			s.says("web.log.1 "+c.message, "*.log")
 		})
 	}
+}
+
+func TestRepeatedText_ACopyWithTimesInASubfolderNeedsNoWarning(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log", numbered("06:10:01"))
+	s.send("*.log")
+	s.addLater("app.log", "06:10:02\n")
+	s.addLater("old/app.log.1", s.read("app.log"))
+	s.addLater("app.log", "06:10:03\n")
+	s.send("*.log")
 }
 
 // rotateInTwoSeries writes each text to app.log. logrotate numbers the first plain files without compression, and the others with it.

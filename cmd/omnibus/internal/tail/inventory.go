@@ -227,13 +227,11 @@ func (v *Inventory) checkFile(file RelatedFile, all []RelatedFile, index *textIn
 	case wasSentCompressed(file.foundFile, index):
 		return text, true
 	case err == nil && isBeginningOfAnother(file, text.Fingerprint, all):
-		if !file.IsElsewhere() || !ShowsRotation(file.name, file.Log) {
-			return text, true
+		if file.IsElsewhere() && ShowsRotation(file.name, file.Log) && !hasTime(head) { // a follower may not look there
+			v.notify(fmt.Sprintf("%s is the beginning of a later file of %s, so it counts as a copy: "+
+				"if the log got the same lines twice, send it in a separate run", file.name, file.Log))
 		}
-		// No follower has taken it for a copy, so the log may have repeated its text. But copytruncate may be about to truncate that.
-		if !file.isOlderThan(creationTime(file.Log)) && time.Since(file.ModTime()).Abs() < CopyTimeout {
-			return text, false
-		}
+		return text, true
 	}
 	if hasGrownToKnownText(file.foundFile, index) {
 		return text, false
