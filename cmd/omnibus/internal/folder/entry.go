@@ -150,7 +150,7 @@ func (r *runner) attachToPath(e *fileEntry, path string) {
 	if before := r.byPath[path]; before != nil {
 		r.detachFromPath(before)
 	}
-	if r.PathKey && (e.Lines > 0 || filepath.Ext(e.Path) == ".log") && e.Path != path {
+	if r.sendsPaths() && (e.Lines > 0 || filepath.Ext(e.Path) == ".log") && e.Path != path {
 		e.PreviousKey = cmp.Or(e.PreviousKey, tail.EscapePath(e.Path))
 	}
 	e.Path, e.Gone, e.Closed, e.dormant, e.ran, e.replaced, e.failure = path, time.Time{}, false, false, false, false, ""

@@ -183,3 +183,15 @@ func TestResume_FollowsALogThatWasRenamedAndRotated(t *testing.T) {
 		})
 	}
 }
+
+// java.util.logging has such names.
+func TestPathHeader_WarnsIfARenameChangesIt(t *testing.T) {
+	s := newSite(t)
+	s.addNow("app.log.0", "06:10:01\n")
+	s.send("*", "--path-header", "file")
+	s.addNow("app.log.0", "06:10:02\n")
+	s.rename("app.log.0", "app.log.1")
+	s.addNow("app.log.0", "06:10:03\n")
+	s.warns("its lines after line 1 have the new path in their header", "*", "--path-header", "file")
+	s.has("06:10:01 06:10:02 06:10:03")
+}

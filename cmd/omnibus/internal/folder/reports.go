@@ -359,11 +359,18 @@ func (r *runner) reportOtherOwner() {
 	tail.ReportOtherOwner(logs, r.Notify)
 }
 
+// sendsPaths reports whether records have the path of their file.
+func (r *runner) sendsPaths() bool { return r.PathKey || r.PathHeader != "" }
+
 // reportChangedKey must be called before lines are stored.
 func (s *readSession) reportChangedKey() {
-	if key := tail.UnescapePath(s.at.PreviousKey); key != "" && key != s.at.Path {
+	switch previous := tail.UnescapePath(s.at.PreviousKey); {
+	case previous == "" || previous == s.at.Path:
+	case s.PathKey:
 		s.notifyOnce(fmt.Sprintf("%s was sent with the key %s, and its lines after line %d have another key: consumers may get them out of order",
-			s.at.Path, key, s.at.Lines))
+			s.at.Path, previous, s.at.Lines))
+	case s.PathHeader != "":
+		s.notifyOnce(fmt.Sprintf("%s was renamed from %s, so its lines after line %d have the new path in their header", s.at.Path, previous, s.at.Lines))
 	}
 	s.at.PreviousKey = ""
 }

@@ -110,7 +110,7 @@ func (a *fileMatcher) trackLateLines(f *file, text progress) {
 		a.stale = true
 		return
 	}
-	if a.PathKey {
+	if a.sendsPaths() {
 		text.PreviousKey = tail.EscapePath(text.Path)
 	}
 	text.Path, text.Part.End, text.Part.LocationHints = f.path, 0, location

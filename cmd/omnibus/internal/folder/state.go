@@ -45,7 +45,7 @@ type progress struct {
 	// From is the number of bytes that --from-end skips, until Lines counts them. FromCRC is the checksum of their end.
 	From    int64  `json:"from,omitempty"`
 	FromCRC uint32 `json:"from_sum,omitempty"`
-	// PreviousKey is the escaped path with which --path-key stored the last line, if the file was renamed since.
+	// PreviousKey is the escaped path that the last stored line has as its key or header, if the file was renamed since.
 	PreviousKey string `json:"previous_key,omitempty"`
 	// Pending reports whether the file had further text.
 	Pending  bool           `json:"pending,omitempty"`

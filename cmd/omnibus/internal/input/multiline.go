@@ -91,7 +91,7 @@ func (j *multilineJoiner) Next(ctx context.Context) (text.Line, error) {
 		default:
 			if !j.hasPending() && (line.Number > 1 || j.reader.continues) && !j.matches(line) {
 				j.reader.warnAt(noteSplit, line.Seq, "the line at %s continues an earlier record, but came after a pause, a rotation or the end of a run, "+
-					"so a new record begins there: raise --record-timeout, and use --follow for a file that is being written")
+					"so a new record begins there: raise --record-timeout, and keep --follow running for a file that is being written")
 			}
 			j.add(line)
 		}
