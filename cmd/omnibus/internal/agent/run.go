@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -51,9 +50,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	if err := o.validate(); err != nil {
 		return err
 	}
-	if f.LimitMemory != nil && f.Getenv("GOGC") == "" { // the command owns the process, and the user has not tuned its memory
-		debug.SetGCPercent(gcPercent)
-	}
+	f.SetGCDefault(gcPercent)
 	log, lines := ratelog.New(f.Logger()) // clients must not be able to flood the log
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.Background(), printTimeout)

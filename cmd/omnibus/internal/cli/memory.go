@@ -33,3 +33,10 @@ func retainedMemory() uint64 {
 	metrics.Read(samples)
 	return samples[0].Value.Uint64() - samples[1].Value.Uint64()
 }
+
+// SetGCDefault sets GOGC if the command owns the process, and the user has not tuned its memory.
+func (f *Factory) SetGCDefault(percent int) {
+	if f.LimitMemory != nil && f.Getenv("GOGC") == "" {
+		debug.SetGCPercent(percent)
+	}
+}

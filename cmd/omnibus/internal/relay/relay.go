@@ -83,6 +83,8 @@ const (
 	// memory that the relay needs besides the buffer.
 	bufferDefault  = 8 << 20
 	memoryOverhead = 24 << 20
+	// gcPercent is the default of GOGC. Most of the heap is buffers, which cost a collection little.
+	gcPercent = 55
 )
 
 // These are the values of --on-doubt and --on-refused.
@@ -169,6 +171,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	target.Config.BufferBytes = cmp.Or(target.Config.BufferBytes, max(bufferDefault, 2*int64(target.Config.MaxRequestBytes)))
 	if f.LimitMemory != nil && !o.Connect.Embedded {
 		f.LimitMemory(int64(target.Config.BufferBytes) + memoryOverhead)
+		f.SetGCDefault(gcPercent)
 	}
 	r := &sqloutbox.Relay{DB: db, Table: sqloutbox.Table(o.Table), Config: target.Config, Again: o.OnDoubt == onDoubtAgain,
 		HoldKeys: o.OnRefused == onRefusedKey, RelaxedDurability: o.RelaxedDurability}
