@@ -22,7 +22,7 @@ func openSender(addrs []string, c *sarama.Config) (*sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &sender{config: *c, client: client, ownsClient: true}
+	s := &sender{config: *c, topicLimits: topicMaxMessageBytes(c), client: client, ownsClient: true}
 	if err := s.start(config, addrs); err != nil {
 		client.Close()
 		return nil, err
@@ -39,7 +39,7 @@ func openSenderWithClient(client sarama.Client) (*sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &sender{config: *client.Config(), client: client}
+	s := &sender{config: *client.Config(), topicLimits: topicMaxMessageBytes(client.Config()), client: client}
 	return s, s.start(config, s.brokerAddrs())
 }
 

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"reflect"
 	"strings"
 
 	"github.com/IBM/sarama"
@@ -90,8 +91,13 @@ func hasLinger(c *sarama.Config) bool {
 func setBatchLimits(config *omnibus.Config, c *sarama.Config) {
 	const overhead, usualBatch, largeBatch, usualBuffer = 128, 16 << 10, 1 << 20, 32 << 20
 	p := &c.Producer
-	limit := min(p.MaxMessageBytes, int(sarama.MaxRequestSize), 1<<30)
-	config.MaxRequestBytes, config.BatchRecordsMax = limit+overhead, min(p.Flush.MaxMessages, math.MaxInt32)
+	limit, largestMessage := p.MaxMessageBytes, p.MaxMessageBytes
+	for _, bytes := range topicMaxMessageBytes(c) { // all topics have the same limit of batches
+		limit, largestMessage = min(limit, bytes), max(largestMessage, bytes)
+	}
+	largestMessage = min(largestMessage, int(sarama.MaxRequestSize), 1<<30)
+	limit = min(limit, largestMessage)
+	config.MaxRequestBytes, config.BatchRecordsMax = largestMessage+overhead, min(p.Flush.MaxMessages, math.MaxInt32)
 	config.BatchBytes = min(cmp.Or(p.Flush.Bytes, usualBatch), limit)
 	config.BatchBytesMax = min(max(config.BatchBytes, largeBatch), limit) // a higher limit only means that the broker decides
 	if p.RequiredAcks == sarama.NoResponse {
@@ -100,6 +106,14 @@ func setBatchLimits(config *omnibus.Config, c *sarama.Config) {
 	if largest := 2 * int64(config.MaxRequestBytes); p.Retry.MaxBufferBytes > 0 || largest > usualBuffer {
 		config.BufferBytes = max(p.Retry.MaxBufferBytes, usualBuffer, largest) // sarama has the same minimum
 	}
+}
+
+// topicMaxMessageBytes returns Producer.TopicMaxMessageBytes, which exists from sarama 1.63 on.
+func topicMaxMessageBytes(c *sarama.Config) (limits map[string]int) {
+	if field := reflect.ValueOf(&c.Producer).Elem().FieldByName("TopicMaxMessageBytes"); field.IsValid() {
+		limits, _ = reflect.TypeAssert[map[string]int](field)
+	}
+	return limits
 }
 
 // setConnectionOptions sets how to connect to brokers.

@@ -67,7 +67,8 @@ func TestEveryFieldIsAccountedFor(t *testing.T) {
 		Producer.Transaction.Timeout Producer.Transaction.Retry.Max Producer.Transaction.Retry.Backoff Producer.Transaction.Retry.BackoffFunc
 		Producer.Return.Successes Producer.Return.Errors Producer.Flush.Bytes Producer.Flush.Messages Producer.Flush.Frequency
 		Producer.Flush.MaxMessages Producer.Retry.Max Producer.Retry.Backoff Producer.Retry.BackoffFunc Producer.Retry.MaxBufferLength
-		Producer.Retry.MaxBufferBytes Producer.Interceptors ClientID RackID ChannelBufferSize ApiVersionsRequest Version MetricRegistry`)
+		Producer.Retry.MaxBufferBytes Producer.Interceptors ClientID RackID ChannelBufferSize ApiVersionsRequest Version MetricRegistry
+		Producer.TopicMaxMessageBytes`)
 	var walk func(name string, of reflect.Type)
 	walk = func(name string, of reflect.Type) {
 		if of.Kind() != reflect.Struct || of == reflect.TypeFor[sarama.KafkaVersion]() {
@@ -83,6 +84,31 @@ func TestEveryFieldIsAccountedFor(t *testing.T) {
 		}
 	}
 	walk("", reflect.TypeFor[sarama.Config]())
+}
+
+func TestTopicMaxMessageBytesOverridesTheLimit(t *testing.T) {
+	config := settings()
+	field := reflect.ValueOf(&config.Producer).Elem().FieldByName("TopicMaxMessageBytes")
+	if !field.IsValid() {
+		t.Skip("this needs sarama 1.63")
+	}
+	field.Set(reflect.ValueOf(map[string]int{"small": 200, "large": 50_000}))
+	config.Producer.MaxMessageBytes = 1000
+	c := kafkatest.Start(t, kafkatest.Topic("small", 1), kafkatest.Topic("large", 1), kafkatest.Topic("other", 1))
+	original, err := sarama.NewSyncProducer(c.Brokers(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer original.Close()
+	adapter := newSync(t, c.Brokers(), config)
+	for _, topic := range []string{"small", "large", "other"} {
+		for _, size := range []int{10, 500, 20_000, 60_000} {
+			_, _, want := original.SendMessage(text(topic, strings.Repeat("x", size)))
+			if _, _, got := adapter.SendMessage(text(topic, strings.Repeat("x", size))); got != want {
+				t.Errorf("%d bytes for %s: got %v, want %v", size, topic, got, want)
+			}
+		}
+	}
 }
 
 func TestBrokersAreToldProducerTimeout(t *testing.T) {

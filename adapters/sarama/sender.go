@@ -21,6 +21,8 @@ type sender struct {
 	txn      *txnManager // nil without Producer.Transaction.ID
 	topics   sync.Map    // of *topic, by name
 
+	topicLimits map[string]int // see topicMaxMessageBytes
+
 	client                  sarama.Client
 	ownsClient              bool
 	closingClient           sync.Once
@@ -86,8 +88,13 @@ func (s *sender) messageSize(m *sarama.ProducerMessage) int {
 
 // checkSize rejects a message that is too large. The text is sarama's, because programs have nothing else to recognize it by.
 func (s *sender) checkSize(m *sarama.ProducerMessage) error {
-	if size, limit := s.messageSize(m), s.config.Producer.MaxMessageBytes; size > limit {
-		return sarama.ConfigurationError(fmt.Sprintf("Attempt to produce message larger than configured Producer.MaxMessageBytes: %d > %d", size, limit))
+	const prefix = "Attempt to produce message larger than configured Producer."
+	size := s.messageSize(m)
+	switch limit, ofTopic := s.topicLimits[m.Topic]; {
+	case ofTopic && size > limit:
+		return sarama.ConfigurationError(fmt.Sprintf(prefix+"TopicMaxMessageBytes for topic %q: %d > %d", m.Topic, size, limit))
+	case !ofTopic && size > s.config.Producer.MaxMessageBytes:
+		return sarama.ConfigurationError(fmt.Sprintf(prefix+"MaxMessageBytes: %d > %d", size, s.config.Producer.MaxMessageBytes))
 	}
 	return nil
 }
