@@ -49,6 +49,24 @@ func TestRepeatedText_ACopyWithTimesInASubfolderNeedsNoWarning(t *testing.T) {
 	s.send("*.log")
 }
 
+// renamecopy leaves a copy with a later modification time, and no log.
+func TestRepeatedText_TheCopyOfALogInASubfolderIsNotOfAnUnseenLog(t *testing.T) {
+	s := newSite(t)
+	s.addNow("other.log", "1\n")
+	s.addNow("sub/app.log", numbered("a"))
+	s.send("**/*.log")
+	s.rename("sub/app.log", "sub/app.log.1")
+	s.addLater("sub/app.log", numbered("b"))
+	s.send("**/*.log")
+	s.addLater("sub/app.log.2", numbered("a"))
+	s.remove("sub/app.log.1")
+	s.addLater("sub/app.log", "3\n")
+	s.rename("sub/app.log", "sub/app.log.1")
+	if said := s.run("**/*.log").Err; strings.Contains(said, "is not sent") {
+		t.Errorf("the command said %q", said)
+	}
+}
+
 // rotateInTwoSeries writes each text to app.log. logrotate numbers the first plain files without compression, and the others with it.
 func (s *site) rotateInTwoSeries(plain int, texts ...string) {
 	s.Helper()

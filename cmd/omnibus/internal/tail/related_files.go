@@ -216,9 +216,15 @@ func (s *relatedSearch) add(path, log string, listing *DirListing) {
 		(info.Size() > 0 || hasCompressedSuffix(name) || len(writersNamed(s.Writers, name)) > 0) {
 		s.found = append(s.found, RelatedFile{
 			foundFile: foundFile{name: path, info: info}, Log: log, otherLog: s.belongsToUnsentLog(folder, name, listing, isActive),
-			ofUnseenLog: !s.IsList && s.Logs[filepath.Base(log)] == "" && folder != filepath.Dir(log) && IsCopyName(name, log, false) && HasLogName(log),
+			ofUnseenLog: s.isOfUnseenLog(path, log),
 		})
 	}
+}
+
+// isOfUnseenLog reports whether a file is a rotated file of an unknown log, and not of one that may have been beside it.
+func (s *relatedSearch) isOfUnseenLog(path, log string) bool {
+	name := filepath.Base(log)
+	return !s.IsList && s.Logs[name] == "" && HasLogName(log) && IsCopyName(path, log, false) && !s.Selects(filepath.Join(filepath.Dir(path), name))
 }
 
 // logOf returns the path of the log after which a file is named, or "". name has no ending of a compression. own reports whether
