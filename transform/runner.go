@@ -79,7 +79,12 @@ func (r *runner) handleConsumerError(ctx context.Context, err error) error {
 		r.log.Error("the input topic lost records, so they cannot be transformed", "error", lost)
 		return nil
 	}
-	if session, ok := errors.AsType[*kgo.ErrGroupSession](err); !ok || !isTransient(session.Err) {
+	session, ofSession := errors.AsType[*kgo.ErrGroupSession](err)
+	if _, closed := errors.AsType[*kgo.ErrFirstReadEOF](err); closed && !ofSession { // a broker that stops causes it too
+		r.logError(ctx, "a broker closed a new connection; fetching again", err)
+		return nil
+	}
+	if !ofSession || !isTransient(session.Err) {
 		return err
 	}
 	r.member = ""
