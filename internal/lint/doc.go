@@ -4,7 +4,6 @@
 //	formats_test.go   stored files have a format with a version, and there is a sample of each version
 //	settings_test.go  docs/settings.md agrees with the source
 //	links_test.go     files and names in documents exist
-//	length_test.go    the README, the changelog and the users' pages stay short
 //	modules_test.go   the library's four dependencies, and no replacements that prevent an installation
 //	imports_test.go   five layering rules
 //	errno_test.go     only internal/syserr compares errors with numbers that differ on Windows
