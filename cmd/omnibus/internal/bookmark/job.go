@@ -67,7 +67,7 @@ func (f *File) checkSameJob() error {
 	for _, name := range slices.Sorted(maps.Keys(mergeMaps(s.Options, f.work.Options))) {
 		before, now := s.Options[name], f.work.Options[name]
 		switch {
-		case before == now || name == partitionerClass || name == RequestSize && !s.Settled:
+		case before == now || name == partitionerClass || name == CRLFEndsLines || name == RequestSize && !s.Settled:
 		case name == RequestSize:
 			s.Options[name] = now
 		default:
@@ -87,6 +87,8 @@ func mergeMaps(a, b map[string]string) map[string]string {
 const (
 	// partitionerClass is an option that may change, because the input keeps the partitioner with which it was begun.
 	partitionerClass = "partitioner.class"
+	// CRLFEndsLines is kept in the same way. A bookmark of 2f40dac4 or earlier lacks it, which means false.
+	CRLFEndsLines = "crlf_ends_lines"
 	// RequestSize is another option that may change. But a run that finds records with unknown outcomes keeps the previous
 	// size, because lines that are too long get no numbers.
 	RequestSize = "max.request.size"

@@ -131,6 +131,12 @@ func (f *Flags) collectSettings(getenv func(string) string) (*collectedSettings,
 	return g, slices.Concat(errs, mistakes, below.Errors, above.Errors, []error{err})
 }
 
+// LikeKcat reports whether the user has named kcat's dialect. A dialect that was detected in a file does not count.
+func (f *Flags) LikeKcat(getenv func(string) string) bool {
+	said, _ := clientconfig.ParseDialect(cmp.Or(f.Dialect, getenv(dialectVariable))) // Open reports the error
+	return said == clientconfig.Librdkafka
+}
+
 // parseXFlags returns the settings from -X, with the dialect's names. Secrets are always rejected there.
 func (f *Flags) parseXFlags(of clientconfig.Dialect) (said []Setting, mistakes []error) {
 	for _, text := range f.Settings {

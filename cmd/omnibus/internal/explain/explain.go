@@ -65,6 +65,7 @@ the record would be rejected, 130 interrupted.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Topic, o.Files = args[0], args[1:]
+			o.Input.KeepPlainCRLF = o.Connect.LikeKcat(f.Getenv)
 			var lineErr error
 			if line != nil {
 				text := string(line)

@@ -115,7 +115,7 @@ func (r *runner) encode() (text []byte, changes uint64, err error) {
 	s := state{
 		Format: stateFormat, Version: formatVersion, OldestReader: formatVersion, Settings: r.settings(), Since: r.since, Forgotten: r.forgotten,
 		Checked: r.checked, MatchedPatterns: r.matchedPatterns, Subfolders: r.subfolders.paths, Unread: r.unreadFiles(),
-		Olddir: tail.EscapePath(r.Olddir), Encoding: r.Input.Encoding,
+		Olddir: tail.EscapePath(r.Olddir), Encoding: r.Input.Encoding, CRLFEndsLines: !r.Input.KeepPlainCRLF,
 		KeyFlags: r.KeyFlags, Folders: r.folders, Columns: r.columns, Copies: slices.Collect(maps.Values(r.copies)), Inventory: r.inventory.State(),
 	}
 	for _, e := range r.entries {

@@ -117,6 +117,8 @@ type state struct {
 	KeyFlags string `json:"key_flags,omitempty"`
 	// Encoding is --encoding of the last run.
 	Encoding string `json:"encoding,omitempty"`
+	// CRLFEndsLines is the opposite of input.Options.KeepPlainCRLF in the first run, and holds for all runs.
+	CRLFEndsLines bool `json:"crlf_ends_lines,omitempty"`
 	// Olddir is Config.Olddir of the last run.
 	Olddir string `json:"olddir,omitempty"`
 	// Since is when the first run began. Rotated files that are older and do not match are not sent.
@@ -230,8 +232,9 @@ func (r *runner) load(ctx context.Context) (first bool, err error) {
 		return false, err
 	}
 	if first = s == nil; first {
-		s = &state{Since: r.Started}
+		s = &state{Since: r.Started, CRLFEndsLines: !r.Input.KeepPlainCRLF}
 	}
+	r.Input.KeepPlainCRLF = !s.CRLFEndsLines
 	rewound, unread := false, r.Output.NoteCount()
 	for i := 0; i < len(s.Slots) || unread > 0 && i < filesMax; i++ { // the file may be an older copy
 		value, found, err := r.Output.Note(ctx, journalNoteName(i))

@@ -13,7 +13,7 @@
 //
 //  1. Anything that the input does not give is missing, not empty. A record without a key has a null key; only an empty key
 //     in the input makes an empty key. Nothing is trimmed, skipped or replaced unless an option or the format requires it.
-//     In lines, empty lines, carriage returns, AllowsNULs and invalid UTF-8 are data.
+//     In lines, empty lines, lone carriage returns, NULs and invalid UTF-8 are data.
 //  2. A piece that does not fit the options is bad input. The error has the file, the line, the problem and the fix. Such a
 //     piece never becomes a nearly right record, such as one with the whole line as value because the separator is missing.
 //     It never ends the reading either.

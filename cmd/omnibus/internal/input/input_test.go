@@ -88,7 +88,7 @@ func TestWhatBecomesOfTheInput(t *testing.T) {
 		{"empty lines are records", "", "\na\n\n", []string{v(""), v("a"), v("")}},
 		{"nothing is no record", "", "", nil},
 		{"NUL, invalid UTF-8, a byte order mark are data", "", "a\x00b\n\xff\n\ufeffc\n", []string{v(`a\u0000b`), `{"key":null,"value64":"/w=="}`, v("\ufeffc")}},
-		{"carriage returns are data", "", "a\r\nb\r", []string{v(`a\r`), v(`b\r`)}},
+		{"CR LF ends a line", "", "a\r\n\r\nb\rc\nd\r\r\ne\r", []string{v("a"), v(""), v(`b\rc`), v(`d\r`), v(`e\r`)}},
 		{"--crlf keep", "--crlf keep", "a\r\n", []string{v(`a\r`)}},
 		{"--crlf strip", "--crlf strip", "a\r\n\r\nb\rc\nd\r\r\ne\r", []string{v("a"), v(""), v(`b\rc`), v(`d\r`), v("e")}},
 		{"-D", "-D ;", "a\n;;b", []string{v(`a\n`), v(""), v("b")}},
@@ -322,12 +322,12 @@ func TestTheZeroOptionsArePlainLines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare(t, "lines", all(t, reader), []string{v(`a\r`), v("b")})
+	compare(t, "lines", all(t, reader), []string{v("a"), v("b")})
 }
 
 func TestBadInputKeepsTheBytesAsTheyWereRead(t *testing.T) {
 	for _, test := range []struct{ args, input, want string }{
-		{"-K :", "no key\xff\r\n", "no key\xff\r"},
+		{"-K : --crlf keep", "no key\xff\r\n", "no key\xff\r"},
 		{"--format envelope", "{broken\n", "{broken"},
 		{"--format csv", "a,\"b\nc\",d\n", "a,\"b\nc\",d"},
 		{"--format csv", "a,\"b\nc", "a,\"b\nc"},

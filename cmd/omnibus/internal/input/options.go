@@ -24,9 +24,12 @@ type Options struct {
 	RecordStart string
 	// RecordTimeout is how long such a record waits for further lines. 0 means RecordTimeoutDefault.
 	RecordTimeout time.Duration
-	// CRLF is "keep" or "strip", for a carriage return at the end of a record of lines or tsv. Empty means keep for lines
-	// and strip for tsv.
+	// CRLF is "keep" or "strip", for a carriage return at the end of a record of lines or tsv. Empty means that CR LF
+	// ends a line as a newline does, unless Delimiter is set.
 	CRLF string
+	// KeepPlainCRLF changes an empty CRLF: lines of UTF-8 without a byte order mark keep their carriage returns. It has no flag. It is
+	// for kcat's dialect, and for stored progress that began in this way.
+	KeepPlainCRLF bool
 	// KeySeparator separates key and value in a line. Nil means that lines have no key.
 	KeySeparator []byte
 	// NullMarker is the text that means null, in keys and values of lines and in cells of csv and tsv. Nil means none.
@@ -113,7 +116,7 @@ func (o *Options) AddTo(flags *pflag.FlagSet) {
 	flags.StringVar(&o.RecordStart, "record-start", "",
 		"a `regexp` for the first line of a record, such as '^\\S'; other lines, such as those of a stack trace, are joined to the previous record")
 	flags.DurationVar(&o.RecordTimeout, "record-timeout", 0, "with --record-start: how long the last record waits for further lines (default 1s)")
-	flags.StringVar(&o.CRLF, "crlf", "", "carriage returns at the end of lines: keep (they are data; the default, except for tsv) or strip")
+	flags.StringVar(&o.CRLF, "crlf", "", "carriage returns at the end of lines: keep (they are data) or strip (default: CR LF ends a line)")
 	flags.StringVar(&o.Encoding, "encoding", "", "the `encoding` of text that is not UTF-8 or UTF-16, such as "+text.CommonEncodings+"; binary for data that is not text")
 	flags.BoolVar(&o.NoDecompress, "no-decompress", false, "do not decompress input, such as gzip or zstd")
 	flags.VarP(&cli.TextFlag{To: &o.KeySeparator, Escapes: true}, "key-separator", "K", `separator between a line's key and its value, such as : or \t; a line without it is bad input`)

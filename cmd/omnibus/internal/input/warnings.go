@@ -148,10 +148,12 @@ func (r *Reader) contentConfig(o *Options, name string) text.DecodingConfig {
 		}
 	}
 	if o.format().crEndsLine == nil && o.format().values == nil && o.CRLF == "" && o.Delimiter == nil {
-		config.Newlines = true
+		config.Newlines, config.KeepPlainCRLF = true, o.KeepPlainCRLF
 	}
 	if config.Newlines && !o.crEndsLines() {
-		config.OnCarriageReturn = func(end string) { r.warnCarriageReturns(name, end) }
+		config.OnCarriageReturn = func() {
+			r.notes.add(noteReturns, RecordLocation{File: name}, `the lines of %s end in carriage returns only, which do not end a record: use -D '\r' to split there`)
+		}
 	}
 	return config
 }
@@ -163,15 +165,6 @@ func (o *Options) AllowsNULs() bool {
 		return strings.EqualFold(o.Encoding, text.BinaryName)
 	}
 	return text.HasNULs(encoding)
-}
-
-// warnCarriageReturns adds a warning about carriage returns that are kept at the end of lines.
-func (r *Reader) warnCarriageReturns(name, end string) {
-	if end == "\r" {
-		r.notes.add(noteReturns, RecordLocation{File: name}, `the lines of %s end in carriage returns only, which do not end a record: use -D '\r' to split there`)
-		return
-	}
-	r.notes.add(noteReturns, RecordLocation{File: name}, "lines of %s end in CRLF, and the carriage returns were kept: --crlf strip removes them")
 }
 
 // warnAt adds a warning about the line with a Seq.

@@ -72,7 +72,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		file("blank-end.csv", "sku,price\nA-1,15.40\nA-2,21.00\n\n", "--format csv --csv-header --key-column sku --value-column price", `"A-1"="15.40"`, `"A-2"="21.00"`),
 		file("blank-end.ndjson", "{\"id\":1}\n{\"id\":2}\n\n", "--key .id", `"1"="{\"id\":1}"`, `"2"="{\"id\":2}"`),
 		file("inch.csv", "id,size\n1,19\" monitor\n2,plain\n", "--format csv --csv-header --key-column id --value-column size", `"1"="19\" monitor"`, `"2"="plain"`),
-		noted(file("crlf.txt", "tea\r\n", "", `-="tea\r"`), "lines of {d}/crlf.txt end in CRLF, and the carriage returns were kept: --crlf strip"),
+		file("crlf.txt", "tea\r\n", "", `-="tea"`),
 		{name: "seconds", line: "--timestamp .ts", in: "{\"ts\":1797783246}\n", code: 4, sum: "1 1 0 0 0", stderr: []string{"in seconds", "write .ts*1000"}},
 		refused("book.xlsx", zipped(t, "[Content_Types].xml", "xl/workbook.xml"), "an Excel workbook (xlsx)", "--format csv"),
 		refused("drinks.zip", zipped(t, "drinks.txt"), "a zip archive", "unzip -p"),

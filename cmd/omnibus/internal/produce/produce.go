@@ -33,7 +33,7 @@ func NewCmdProduce(f *cli.Factory) *cobra.Command {
 			if err := w.parseArgs(args, cmd.Flags().Changed); err != nil {
 				return cli.UsageError(err)
 			}
-			w.inputFlags = givenInputFlags(cmd.Flags())
+			w.inputFlags, w.Input.KeepPlainCRLF = givenInputFlags(cmd.Flags()), w.Connect.LikeKcat(f.Getenv)
 			return w.produce(cmd.Context(), f)
 		},
 	}
@@ -72,12 +72,11 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 
 const longHelp = `Write files, or standard input, to a topic: one record per line.
 
-The newline that ends a line is not part of the record. An empty line is a record with an empty value. A record has no key
-(null) unless a flag gives it one. All other bytes are kept as they are, including carriage returns. --format selects other formats.
+The LF or CR LF that ends a line is not part of the record. An empty line is a record with an empty value. A record has no key
+(null) unless a flag gives it one. All other bytes are kept as they are. --format selects other formats.
 
 A file's type is detected from its first bytes: UTF-8 or UTF-16, gzip or zstd, or binary data such as a workbook, which is
-rejected. If text begins with a byte order mark, as Windows saves it, the mark and the carriage returns at line ends are
-removed. Other encodings, such as gb18030, shift_jis, euc-kr and windows-1251, need --encoding.
+rejected. A byte order mark is removed. Other encodings, such as gb18030, shift_jis, euc-kr and windows-1251, need --encoding.
 --format json reads multi-line JSON and arrays. With --format raw any file is one record, byte for byte.
 
 With --resume, FILE may be a folder, or a quoted pattern such as '/var/log/app/**/*.log'. Files that match now or later are sent,

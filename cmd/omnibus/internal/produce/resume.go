@@ -89,10 +89,12 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 	}
 	requestSize := int(admin.IntSetting(*config, bookmark.RequestSize))
 	j.inputFlags["partitioner.class"], j.inputFlags[bookmark.RequestSize] = name, strconv.Itoa(requestSize)
+	j.inputFlags[bookmark.CRLFEndsLines] = strconv.FormatBool(!j.Input.KeepPlainCRLF)
 	mark, err := j.openBookmark(ctx)
 	if err != nil {
 		return err
 	}
+	j.Input.KeepPlainCRLF = mark.Option(bookmark.CRLFEndsLines) != "true"
 	r := &resumeState{
 		File: mark, checkpointer: checkpoint.NewCheckpointer(mark.Checkpoint(), j.saveCheckpoint), finished: mark.NothingLeftToSend(), complete: mark.LastRunCompleted(),
 		rule: partitioner.SavedPartitioner{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64), headersVary: j.Input.HeadersVary(),

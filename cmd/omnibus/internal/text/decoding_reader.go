@@ -26,10 +26,10 @@ type DecodingConfig struct {
 	Earlier UnicodeForm
 	// Delimiter ends a record. Empty means a newline.
 	Delimiter []byte
-	// Newlines converts CRLF to newlines in text with a byte order mark or a known encoding.
-	Newlines bool
-	// OnCarriageReturn, if not nil, is called once if lines end with "\r\n" or "\r" and these are passed on.
-	OnCarriageReturn func(end string)
+	// Newlines converts CR LF to a newline. KeepPlainCRLF exempts text that has neither a byte order mark nor a known encoding.
+	Newlines, KeepPlainCRLF bool
+	// OnCarriageReturn, if not nil, is called if the first lines end with "\r" alone.
+	OnCarriageReturn func()
 	// OnWrongEncoding, if not nil, is called once if the text is probably not in Encoding, with the flags that fit it better.
 	OnWrongEncoding func(advice string)
 	// OnMixedEncoding, if not nil, is called once if a text in UTF-16 has lines that are not.
@@ -91,7 +91,6 @@ func (r *DecodingReader) Read(p []byte) (n int, err error) {
 		r.sawInvalid = bytes.Contains(p[:n], []byte("\ufffd"))
 	default:
 		r.sawInvalid = !r.check.valid(p[:n]) || err != nil && r.check.midRune()
-		r.reportCRLF(p[:n])
 	}
 	if r.config.OnNUL != nil && bytes.IndexByte(p[:n], 0) >= 0 {
 		r.config.OnNUL()
@@ -196,10 +195,16 @@ func (r *DecodingReader) selectDecoder(head []byte) int {
 		doubts.check(head, false)
 		r.from = doubts
 	}
-	switch {
-	case encoded != nil:
+	if encoded == nil && r.config.OnCarriageReturn != nil && bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(bytes.TrimSuffix(head, []byte{'\r'}), '\r') >= 0 {
+		r.config.OnCarriageReturn()
+	}
+	newlines := r.config.Newlines && !(r.config.KeepPlainCRLF && encoded == nil && form != markedUTF8)
+	if encoded == nil && !newlines {
+		return copy(head, head[mark:])
+	}
+	r.from = r.prependHead(head[mark:])
+	if encoded != nil {
 		r.replaced = true
-		r.from = r.prependHead(head[mark:])
 		switch form {
 		case utf16LE:
 			r.from = &utf16Checker{from: r.from, high: 1, report: r.config.OnMixedEncoding}
@@ -207,16 +212,8 @@ func (r *DecodingReader) selectDecoder(head []byte) int {
 			r.from = &utf16Checker{from: r.from, report: r.config.OnMixedEncoding}
 		}
 		r.from = transform.NewReader(r.from, encoded.NewDecoder())
-	case form == markedUTF8 && r.config.Newlines:
-		r.from = r.prependHead(head[mark:])
-	default:
-		if r.config.OnCarriageReturn != nil && bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(bytes.TrimSuffix(head, []byte{'\r'}), '\r') >= 0 {
-			r.config.OnCarriageReturn("\r")
-			r.config.OnCarriageReturn = nil
-		}
-		return copy(head, head[mark:])
 	}
-	if r.config.Newlines {
+	if newlines {
 		r.from = &crlfReader{from: r.from}
 	}
 	return 0
@@ -225,16 +222,6 @@ func (r *DecodingReader) selectDecoder(head []byte) int {
 // prependHead returns a reader for a copy of head and the rest of the input.
 func (r *DecodingReader) prependHead(head []byte) io.Reader {
 	return io.MultiReader(bytes.NewReader(bytes.Clone(head)), r.from)
-}
-
-// reportCRLF reports lines that end in CRLF. It checks only the beginning of each piece, which costs almost nothing.
-func (r *DecodingReader) reportCRLF(text []byte) {
-	text = text[:min(len(text), 8<<10)]
-	if r.config.OnCarriageReturn == nil || bytes.IndexByte(text, '\r') < 0 || !bytes.Contains(text, []byte("\r\n")) {
-		return
-	}
-	r.config.OnCarriageReturn("\r\n")
-	r.config.OnCarriageReturn = nil
 }
 
 // crlfReader removes each carriage return before a newline.
