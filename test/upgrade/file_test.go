@@ -66,10 +66,21 @@ func appendTo(t *testing.T, dir, name, text string) {
 	}
 }
 
+func rename(t *testing.T, dir, from, to string) {
+	t.Helper()
+	if err := os.Rename(filepath.Join(dir, from), filepath.Join(dir, to)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 var released = flag.String("released", "", "with -update: the `path` of an earlier version of the command, from which samples are made")
 
+// buildCommand builds the command. OMNIBUS_TEST_COMMAND names another build.
 func buildCommand(t *testing.T) string {
 	t.Helper()
+	if program := os.Getenv("OMNIBUS_TEST_COMMAND"); program != "" {
+		return program
+	}
 	program := filepath.Join(t.TempDir(), "omnibus")
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", program, "./cmd/omnibus")
 	build.Dir = filepath.Join("..", "..") // its go.mod has the command's dependencies
@@ -87,9 +98,11 @@ func produce(program, broker, file string, flags ...string) *exec.Cmd {
 	}, flags...)...)
 }
 
+var smallBatches = []string{"--batch-size", "400", "-X", "omnibus.batch.size.max=400"}
+
 // produceSlowly is like produce, with small batches.
 func produceSlowly(program, broker, file string, flags ...string) *exec.Cmd {
-	return produce(program, broker, file, append(flags, "--batch-size", "400", "-X", "omnibus.batch.size.max=400")...)
+	return produce(program, broker, file, append(flags, smallBatches...)...)
 }
 
 func TestFilesThatAnEarlierVersionBeganAreSentOnce(t *testing.T) {
@@ -188,7 +201,8 @@ func goOnWithList(t *testing.T, program string) {
 	}
 }
 
-// goOnWithLog tests a log that was rotated before the process died. Both files have unsent lines.
+// goOnWithLog tests a log that was rotated before the process died. Both files have unsent lines. Before the command continues,
+// the log is rotated again.
 func goOnWithLog(t *testing.T, program string) {
 	t.Helper()
 	if *update {
@@ -199,9 +213,7 @@ func goOnWithLog(t *testing.T, program string) {
 				return produceSlowly(cmp.Or(*released, program), broker, "app.log", "--follow")
 			},
 			Halfway: func(dir string) {
-				if err := os.Rename(filepath.Join(dir, "app.log"), filepath.Join(dir, "app.log.1")); err != nil {
-					t.Fatal(err)
-				}
+				rename(t, dir, "app.log", "app.log.1")
 				appendTo(t, dir, "app.log", lines(fileRotated, fileLines))
 			},
 		})
@@ -209,7 +221,10 @@ func goOnWithLog(t *testing.T, program string) {
 	for _, sample := range Samples(t, "follow") {
 		t.Run(filepath.Base(sample), func(t *testing.T) {
 			dir, broker := Open(t, sample)
-			appendTo(t, dir, "app.log", lines(fileLines, fileLines+fileAdded))
+			appendTo(t, dir, "app.log", lines(fileLines, fileLines+fileAdded/2))
+			rename(t, dir, "app.log.1", "app.log.2")
+			rename(t, dir, "app.log", "app.log.1")
+			appendTo(t, dir, "app.log", lines(fileLines+fileAdded/2, fileLines+fileAdded))
 			cmd := produce(program, broker.Addr(), "app.log", "--follow")
 			var said strings.Builder
 			cmd.Dir, cmd.Stderr = dir, &said

@@ -11,17 +11,19 @@
 // internal/loopback if that commit lacks them. For the command, build that version and name it with -released.
 //
 // Samples do not expire. The embedded broker forgets a producer one day after the last change of its files, and the tests
-// use new copies of them.
+// use new copies of them. The program's files get other inodes and keep their modification times, as after a restore.
 package upgrade
 
 import (
 	"archive/zip"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,6 +64,13 @@ func Open(t *testing.T, sample string) (dir string, broker *embedded.Broker) {
 	if err := os.CopyFS(dir, files); err != nil {
 		t.Fatal(err)
 	}
+	for _, file := range files.File {
+		if modified, err := time.Parse(time.RFC3339Nano, file.Comment); err == nil {
+			if err := os.Chtimes(filepath.Join(dir, file.Name), modified, modified); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
 	broker, err = embedded.Open(embedded.Config{Dir: filepath.Join(dir, brokerDir), NoSync: true})
 	if err != nil {
 		t.Fatal(err)
@@ -90,6 +99,8 @@ type Program struct {
 	Command func(dir, broker string) *exec.Cmd
 	// Halfway, if not nil, is called when half of the records are sent.
 	Halfway func(dir string)
+	// Ends says that the program runs to its end, and is not killed.
+	Ends bool
 }
 
 // Add starts a program, kills it, and adds a sample of its files. From halfway on the program gets no responses, so that
@@ -116,16 +127,19 @@ func Add(t *testing.T, p *Program) {
 		t.Fatal(err)
 	}
 	defer cmd.Process.Kill() // in case the test fails before the kill
-	Await(t, broker, p.Records/2)
-	network.SwallowResponses(true)
-	if p.Halfway != nil {
-		p.Halfway(folder)
+	if !p.Ends {
+		Await(t, broker, p.Records/2)
+		network.SwallowResponses(true)
+		if p.Halfway != nil {
+			p.Halfway(folder)
+		}
+		time.Sleep(settled)
+		cmd.Process.Kill()
 	}
-	time.Sleep(settled)
-	sent := recordsOf(t, broker)
-	cmd.Process.Kill()
-	cmd.Wait()
-	t.Logf("the broker has %d of %d records", sent, p.Records)
+	if err := cmd.Wait(); err != nil && p.Ends {
+		t.Fatal(err)
+	}
+	t.Logf("the broker has %d of %d records", recordsOf(t, broker), p.Records)
 
 	samples, _ := filepath.Glob(filepath.Join("testdata", p.Kind+"-*.zip"))
 	if err := pack(dir, filepath.Join("testdata", fmt.Sprintf("%s-%d.zip", p.Kind, len(samples)+1))); err != nil {
@@ -166,13 +180,44 @@ func recordsOf(t *testing.T, broker *embedded.Broker) (records int64) {
 	return records
 }
 
+// pack writes a sample. The comment of a program's file is its modification time, which zip would round to a second.
 func pack(dir, path string) error {
 	file, err := os.Create(path)
 	if err != nil {
 		return err
 	}
 	w := zip.NewWriter(file)
-	return errors.Join(w.AddFS(os.DirFS(dir)), w.Close(), file.Close())
+	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		if entry.IsDir() {
+			_, err := w.Create(name + "/")
+			return err
+		}
+		return packFile(w, dir, name)
+	})
+	return errors.Join(err, w.Close(), file.Close())
+}
+
+func packFile(w *zip.Writer, dir, name string) error {
+	info, err := os.Stat(filepath.Join(dir, name))
+	if err != nil {
+		return err
+	}
+	content, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		return err
+	}
+	header := &zip.FileHeader{Name: name, Method: zip.Deflate, Modified: info.ModTime()}
+	if strings.HasPrefix(name, programDir+"/") {
+		header.Comment = info.ModTime().UTC().Format(time.RFC3339Nano)
+	}
+	packed, err := w.CreateHeader(header)
+	if err == nil {
+		_, err = packed.Write(content)
+	}
+	return err
 }
 
 // Record returns the i-th record of a sample. Its topic is orders, audit or log. One of three records has no key. The
@@ -221,16 +266,22 @@ func (t Topics) Compare(tb testing.TB, broker *embedded.Broker) {
 			for i, r := range records {
 				got[i] = string(r.Value)
 			}
-			want := partitions[n]
-			if slices.Equal(got, want) {
-				continue
+			if how := difference(got, partitions[n]); how != "" {
+				tb.Errorf("partition %d of %s %s", n, topic, how)
 			}
-			i := 0
-			for i < min(len(got), len(want)) && got[i] == want[i] {
-				i++
-			}
-			tb.Errorf("partition %d of %s has %d records, want %d; from offset %d on they are %q, want %q",
-				n, topic, len(got), len(want), i, got[i:min(i+3, len(got))], want[i:min(i+3, len(want))])
 		}
 	}
+}
+
+// difference says where two lists of values begin to differ. It is empty if they are equal.
+func difference(got, want []string) string {
+	if slices.Equal(got, want) {
+		return ""
+	}
+	i := 0
+	for i < min(len(got), len(want)) && got[i] == want[i] {
+		i++
+	}
+	return fmt.Sprintf("has %d records, want %d; after the first %d they are %q, want %q",
+		len(got), len(want), i, got[i:min(i+3, len(got))], want[i:min(i+3, len(want))])
 }
