@@ -1,9 +1,9 @@
 # make test       for every change: the quick tests of the library, the command and the adapters and, with Java 17 and Maven, every
 #                 kind of record on real Kafka
-# make ci         what .ci/run adds: the linters, the race detector, all fixed seeds, the core of the tests on real Kafka, the slices
-#                 that the change since BASE touches, and one more
-# make slice-NAME one of the slices in .ci/slices.mk
-# make test-all   make test, and make ci with all slices
+# make ci         what .ci/run adds for every commit: the linters, the race detector, all fixed seeds, the core on real Kafka, and
+#                 the relay, the agent and followed logs with real parts
+# make test-all   make test, make ci, and the long tests
+# make test-NAME  one part of the long tests: see .ci/long.mk
 # make perf       the tests that measure time, CPU or memory, on a machine that does nothing else
 # make check      another name of make test
 # make fuzz    each fuzz test of all modules for FUZZTIME, two minutes if it is not set
@@ -23,7 +23,7 @@
 #              IDEMPOTENCE=false what these allow must be found
 # make operators RUNS=200   journals, files, followed logs and outboxes, RUNS seeds of each from FROM on, while an operator copies,
 #              restores and edits them; on three real brokers, or with NODES=0 on omnibus serve
-# make release VERSION=v1.2.3   make test-all and make perf, then make dist
+# make release VERSION=v1.2.3   make vulnerabilities, make test-all and make perf, then make dist
 # make dist VERSION=v1.2.3      programs, packages and images of the commit that is checked out, into dist/: see docs/release.md
 #
 # TESTFLAGS are added to go test, as in TESTFLAGS='-v -count=1'. docs/testing.md has the durations.
@@ -53,8 +53,11 @@ systemtest = cd test && $(gotest) -count=1 -p 1
 # The race detector needs a C compiler. Where there is none, CI fails and everybody else goes without.
 race := $(if $(shell command -v $$(go env CC) || true)$(filter true,$(CI)),-race)
 
+# The Go that releases are built with. Raise it with each security release.
+patched := GOTOOLCHAIN=go1.27.3
+
 # Go 1.26's detector crashes now and then where a test's fake clock runs timers (golang/go#78156); that of 1.27 does not.
-detector := $(if $(findstring go1.26,$(shell go env GOVERSION)),GOTOOLCHAIN=go1.27.3)
+detector := $(if $(findstring go1.26,$(shell go env GOVERSION)),$(patched))
 
 # Tests that build programs do so with the usual Go, whose cache has the packages, and not with the detector's.
 usual := $(if $(detector),-exec "env \"GOROOT=$(shell go env GOROOT)\" GOTOOLCHAIN=local \"PATH=$(shell go env GOROOT)/bin:$$PATH\"")
@@ -93,12 +96,12 @@ SEEDS ?= $(if $(filter-out 0,$(SECONDS)),0,100000)
 SECONDS ?= 0
 WHOLE ?= $(shell echo $$(( $(SEEDS) / 50 )))
 
-.PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race seeds kafka-core perf \
-  fuzz bench bench-quick sim sim-mutants chaos operators release dist
+.PHONY: test check format quick quick-adapters quick-system round-trip ci test-all vet lint staticcheck race-packages race seeds kafka-core \
+  real-parts perf fuzz bench bench-quick sim sim-mutants chaos operators vulnerabilities release dist
 
 # The system tests wait for brokers, so the adapters run beside them.
 test:
-	@failed=; $(call steps,format quick) || failed=" packages"; \
+	+@failed=; $(call steps,format quick) || failed=" packages"; \
 	$(call steps,quick-adapters) & beside=$$!; \
 	$(call steps,quick-system round-trip) || failed="$$failed system"; \
 	wait $$beside || failed="$$failed adapters"; $(verdict)
@@ -106,7 +109,7 @@ test:
 
 check: test
 
-include .ci/slices.mk
+include .ci/long.mk
 
 format:
 	@bad=$$(gofmt -l .) && if [ -n "$$bad" ]; then echo "not formatted (gofmt -w):"; echo "$$bad"; exit 1; fi
@@ -123,45 +126,33 @@ quick-system:
 round-trip:
 	@$(systemtest) -run '$(round-trip.tests)' .
 
-# Tests on real Kafka mostly wait for brokers and timeouts. So the slices that mostly compile, or use one core, run beside them, and
-# the CPU time that is left fills the caches of the compiler and the linters. That job's result does not count: with so little CPU
-# time, a request to the module proxy can time out. The linters run after the tests, from those caches.
-background = $(filter newest windows-logs mutants race-modules,$(SLICES))
-linters = vet staticcheck $(if $(filter modules,$(SLICES)),slice-modules)
+# Tests on real Kafka mostly wait for brokers and timeouts, so the CPU time that is left fills the caches of the compiler and the
+# linters. That job's result does not count: with so little CPU time, a request to the module proxy can time out.
 ci:
-	@echo "== slices: $(SLICES)"; failed=; \
-	$(idle) $(MAKE) -k race-packages $(linters) $(if $(filter telemetry,$(SLICES)),collector) \
-	  $(if $(filter platforms,$(SLICES)),platforms-packages) > /dev/null 2>&1 & caching=$$!; \
-	$(call steps,$(addprefix slice-,$(background))) & beside=$$!; \
-	$(call steps,kafka-core seeds race $(addprefix slice-,$(filter-out modules $(background),$(SLICES))),also='$(SLICES)') || failed=" tests"; \
-	wait $$beside || failed="$$failed slices"; \
+	+@$(idle) $(MAKE) -k race-packages vet staticcheck > /dev/null 2>&1 & caching=$$!; failed=; \
+	$(call steps,kafka-core real-parts seeds race) || failed=" tests"; \
 	wait $$caching || true; \
-	$(call steps,$(linters)) || failed="$$failed linters"; $(verdict)
+	$(call steps,vet staticcheck) || failed="$$failed linters"; $(verdict)
 	@echo "== all passed"
 
 test-all:
-	@$(call steps,test ci,SLICES='$(slices)')
+	+@$(call steps,test ci $(addprefix test-,$(parts)))
 
 vet:
-	@$(roomy) go vet -tags perf ./...
+	@$(call each,$(modules),$(roomy) go vet -tags perf ./...)
 	@$(revive) -exclude test/telemetry/collector/... ./...
 
 lint:
 	$(gotest) ./internal/lint
 
 staticcheck:
-	@$(staticcheck) ./...
-
-# The slices command, library and relay run their packages with the race detector, and without -short. make ci names its slices in also.
-sliced = $(foreach slice,$(filter command library,$(also)),$(filter-out $(relay.packages),$($(slice).packages))) \
-  $(if $(filter relay,$(also)),$(relay.packages))
-raced = $(filter-out $(sliced),$(concurrent))
+	@$(call each,$(modules),$(staticcheck) ./...)
 
 race-packages:
 	@$(if $(race),$(roomy) $(detector) go list -race -export -test -deps $(concurrent) > /dev/null)
 
 race:
-	@$(if $(raced),$(racetest) -short $(raced))
+	@$(racetest) -short $(concurrent)
 
 # make test has ten seeds of each.
 seeds:
@@ -169,6 +160,12 @@ seeds:
 
 kafka-core:
 	@$(systemtest) -run '$(kafka-core.tests)' .
+
+# One short test each: the relay on Postgres, the agent on Kafka, and logs that logrotate rotates.
+real-parts:
+	@$(systemtest) -run '^TestAKeyWaitsBehindItsRefusedEvent' .
+	@cd test/agent && OMNIBUS_TEST_CLIENTS=java,http OMNIBUS_TEST_NODES=1 $(gotest) -count=1 -run '^TestAgent_DeliversOnceOverKills$$' .
+	@$(systemtest) -short ./folders
 
 perf:
 	@$(call each,$(modules),all=$$(go list -tags perf -f '{{.Dir}}' ./...) && \
@@ -214,11 +211,20 @@ operators:
 	cd test && OMNIBUS_TEST_OPERATORS=$(FROM)-$$(( $(FROM) + $(RUNS) - 1 )) OMNIBUS_TEST_NODES=$(NODES) \
 	  go test -timeout 0 -count=1 -parallel $(jobs) -v $(TESTFLAGS) ./operators
 
+# govulncheck exits with 3 if a vulnerability is reachable. Only a database that cannot be had lets a release go on without a result.
+vulnerabilities:
+	@GOBIN="$(CURDIR)/bin" $(patched) go install golang.org/x/vuln/cmd/govulncheck@v1.11.0
+	@report=$$($(patched) bin/govulncheck $(if $(VULNDB),-db $(VULNDB)) ./... 2>&1) && status=0 || status=$$?; echo "$$report"; \
+	if [ $$status = 1 ] && grep -qE 'fetching vulnerabilities|creating client' <<< "$$report"; then \
+	  echo "== vulnerabilities were NOT checked: the database could not be had"; \
+	else exit $$status; fi
+
 release:
 	@grep -qF 'const Version = "$(VERSION:v%=%)"' producer.go || { echo "VERSION is '$(VERSION)': want v and the Version of producer.go"; exit 1; }
+	$(MAKE) vulnerabilities
 	CI=true $(MAKE) test-all
 	$(MAKE) perf
 	$(MAKE) dist
 
 dist:
-	go -C cmd/omnibus/release run . -version "$(VERSION)"
+	$(patched) go -C cmd/omnibus/release run . -version "$(VERSION)"

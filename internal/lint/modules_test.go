@@ -94,7 +94,7 @@ func readModule(t *testing.T, dir string) module {
 	return decodeModule(t, dir, string(printed))
 }
 
-// With another version of one of these modules, make test would compile it and the whole library a second time. The slice newest
+// With another version of one of these modules, make test would compile it and the whole library a second time. make test-newest
 // tests the latest versions.
 func TestTheSystemTestsRequireTheLibrarysVersions(t *testing.T) {
 	theirs := readModule(t, "test").Require
