@@ -209,8 +209,8 @@ func (p *Pipeline) dependencies() sender.Dependencies {
 		QueryLeader: func(ctx context.Context, broker int32, queries []idempotence.StateQuery, report func(int, idempotence.LeaderState)) {
 			idempotence.QueryLeader(ctx, p.control, broker, queries, report)
 		},
-		AddToTransaction: func(ctx context.Context, partitions []broker.TopicPartition) error {
-			return p.Transactions.addPartitions(ctx, partitions)
+		AddToTransaction: func(ctx context.Context, partitions []broker.TopicPartition, failed func(error)) error {
+			return p.Transactions.addPartitions(ctx, partitions, failed)
 		},
 		Checkpointer: p.config.Checkpointer, Compressor: p.config.Compressor,
 		OnLoss: p.config.OnLoss,

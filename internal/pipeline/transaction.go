@@ -135,8 +135,8 @@ func (t *TxnManager) Begin(ctx context.Context) error {
 	return nil
 }
 
-// addPartitions adds partitions to the transaction. The sender calls it.
-func (t *TxnManager) addPartitions(ctx context.Context, partitions []broker.TopicPartition) error {
+// addPartitions adds partitions to the transaction. The sender calls it. failed gets the coordinator's errors.
+func (t *TxnManager) addPartitions(ctx context.Context, partitions []broker.TopicPartition, failed func(error)) error {
 	now := t.session.Load()
 	request := kmsg.NewPtrAddPartitionsToTxnRequest()
 	request.TransactionalID, request.ProducerID, request.ProducerEpoch = t.id, now.ID, now.Epoch
@@ -154,8 +154,14 @@ func (t *TxnManager) addPartitions(ctx context.Context, partitions []broker.Topi
 	}
 	t.addTiming.sleep(ctx)
 	_, doubt, err := t.coordinator.Request(ctx, broker.WithMaxVersion(request, 3), func(r kmsg.Response) int16 {
-		code := firstErrorCode(r.(*kmsg.AddPartitionsToTxnResponse))
+		at, code := firstRejectedPartition(r.(*kmsg.AddPartitionsToTxnResponse))
 		t.addTiming.update(code)
+		if code == kerr.UnknownTopicOrPartition.Code {
+			t.pipeline.Metadata.Refresh(at.Topic)
+		}
+		if code != 0 {
+			failed(fmt.Errorf("partition %d of topic %s: %w", at.Partition, at.Topic, kerr.ErrorForCode(code)))
+		}
 		return code
 	})
 	if doubt {
@@ -218,16 +224,16 @@ func (j *addPartitionsDelayEstimator) update(code int16) {
 	j.since.Store(nil)
 }
 
-// firstErrorCode returns the first error code in a response that is not just a consequence of another partition's error.
-func firstErrorCode(response *kmsg.AddPartitionsToTxnResponse) (code int16) {
+// firstRejectedPartition returns the first partition in a response whose error is not just a consequence of another partition's.
+func firstRejectedPartition(response *kmsg.AddPartitionsToTxnResponse) (at broker.TopicPartition, code int16) {
 	for _, topic := range response.Topics {
 		for _, p := range topic.Partitions {
 			if code == 0 || code == kerr.OperationNotAttempted.Code {
-				code = p.ErrorCode
+				at, code = broker.TopicPartition{Topic: topic.Topic, Partition: p.Partition}, p.ErrorCode
 			}
 		}
 	}
-	return code
+	return at, code
 }
 
 // End commits or aborts the transaction. All its records must have outcomes. clean reports whether none of them failed. After an

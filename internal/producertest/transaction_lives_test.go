@@ -158,6 +158,9 @@ func (s *transactors) run() {
 	time.Sleep(time.Second)
 	s.cluster.SetScript(nil)
 	last := s.open(&mortalWire{cluster: s.cluster})
+	if s.dice.IntN(3) == 0 {
+		s.transactOnDeletedTopic(last)
+	}
 	s.transact(context.Background(), last, 1)
 	if tx := s.sent[len(s.sent)-1]; !tx.committed && !errors.Is(tx.err, errUnwanted) && !errors.Is(tx.err, omnibus.ErrRecordTooLarge) {
 		s.Errorf("the last transaction, without any fault, was not committed: %v", tx.err)
@@ -232,6 +235,25 @@ func (s *transactors) transact(ctx context.Context, p *omnibus.Producer, count i
 			tx.aborted = true
 			s.aborted++
 		}
+	}
+}
+
+// transactOnDeletedTopic deletes a topic that the producer has used, before or during a transaction on it.
+func (s *transactors) transactOnDeletedTopic(p *omnibus.Producer) {
+	s.cluster.AddTopic("old", 2, sim.TopicOptions{})
+	deleteBefore := s.dice.Int32N(2)
+	for _, deletes := range []bool{false, true} {
+		p.Transact(s.Context(), func(t *omnibus.Tx) error {
+			for partition := range int32(2) {
+				if deletes && partition == deleteBefore {
+					s.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.DeleteTopic(now, "old") })
+				}
+				if _, err := t.Send(s.Context(), inOld(partition)); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
 	}
 }
 

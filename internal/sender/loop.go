@@ -37,8 +37,9 @@ type Dependencies struct {
 	// QueryLeader asks a broker which of a producer's batches it has. It calls report for each query as soon as the response is known.
 	// It may block and has its own goroutine.
 	QueryLeader func(ctx context.Context, broker int32, questions []idempotence.StateQuery, tell func(i int, e idempotence.LeaderState))
-	// AddToTransaction makes the coordinator add partitions to the open transaction. It may block and has its own goroutine.
-	AddToTransaction func(ctx context.Context, partitions []broker.TopicPartition) error
+	// AddToTransaction makes the coordinator add partitions to the open transaction. It calls failed when the coordinator rejects
+	// a partition. It may block and has its own goroutine.
+	AddToTransaction func(ctx context.Context, partitions []broker.TopicPartition, failed func(error)) error
 	// Checkpointer links the sequences of partitions to positions in a source. It may be nil.
 	Checkpointer *checkpoint.Checkpointer
 	// OnLoss is called when a partition no longer has records that were acknowledged.

@@ -251,7 +251,7 @@ func start(t *testing.T, config core.TopicConfig) *running {
 				tell(i, idempotence.LeaderState{Denied: true})
 			}
 		},
-		AddToTransaction: func(context.Context, []broker.TopicPartition) error { return nil },
+		AddToTransaction: func(context.Context, []broker.TopicPartition, func(error)) error { return nil },
 		OnLoss: func(topic string, partition int32, loss idempotence.LostRange) {
 			r.note("lost %s/%d %v", topic, partition, loss)
 		},
@@ -384,6 +384,32 @@ func TestRecordsBehindTheBeginningOfATransactionArePartOfIt(t *testing.T) {
 		batches := r.broker.batches()
 		if last := batches[len(batches)-1]; len(batches) != 2 || last.ProducerEpoch != 2 {
 			t.Errorf("%d batches, the last one of epoch %d: want 2, and the epoch of the second transaction", len(batches), last.ProducerEpoch)
+		}
+	})
+}
+
+func TestAPartitionThatWaitedForOneTransactionDoesNotJoinTheNext(t *testing.T) {
+	run(t, usual(), func(t *testing.T, r *running) {
+		r.post(func(time.Duration) {
+			r.core.Config.TransactionalID = "shop"
+			r.deps.AddToTransaction = func(ctx context.Context, partitions []broker.TopicPartition, _ func(error)) error {
+				r.note("add %v", partitions)
+				time.Sleep(time.Second) // it returns after the next transaction has begun
+				return ctx.Err()
+			}
+		})
+		r.BeginTransaction(idempotence.ProducerID{ID: 7, Epoch: 1}, true)
+		r.add(true)
+		synctest.Wait()
+		e := &recordbatch.Entry{Timestamp: r.acc.Clock.Millis()}
+		if _, err := r.acc.Append(t.Context(), r.topic, e, &accumulator.AppendOptions{Partition: r.topic.Partitions()[1], Waiter: true}); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		r.FailTransaction(core.ErrTransactionAborted)
+		r.BeginTransaction(idempotence.ProducerID{ID: 7, Epoch: 2}, true)
+		if o := r.Send(); o.Failure != nil || r.told("add [{t 1}") {
+			t.Errorf("outcome %+v after %q", o, r.mu.events)
 		}
 	})
 }

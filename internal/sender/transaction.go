@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"context"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
@@ -15,12 +16,19 @@ type pendingTxnPartitions struct {
 	waiting     []*core.Partition
 	transaction uint64
 	busy        bool
+	// ctx ends with the transaction. A request that outlived it would keep the partitions of all later transactions waiting.
+	ctx    context.Context
+	cancel context.CancelFunc
 }
 
 // BeginTransaction calls core.Core.BeginTransaction.
 func (s *Sender) BeginTransaction(id idempotence.ProducerID, verified bool) {
 	s.transactionUsed.Store(false)
-	s.postAndWait(func(now time.Duration) { s.core.BeginTransaction(now, id, verified) })
+	s.postAndWait(func(now time.Duration) {
+		s.core.BeginTransaction(now, id, verified)
+		s.stopAddingPartitions(now)
+		s.txnPartitions.ctx, s.txnPartitions.cancel = context.WithCancel(s.ctx)
+	})
 }
 
 // FailTransaction fails the transaction's batches that are not in flight.
@@ -28,7 +36,20 @@ func (s *Sender) FailTransaction(err error) {
 	s.post(func(now time.Duration) {
 		s.drainInbox(now)
 		s.core.FailTransaction(now, err)
+		s.stopAddingPartitions(now)
 	})
+}
+
+// stopAddingPartitions ends the request of a transaction that is over, and drops the partitions that wait for the next request.
+func (s *Sender) stopAddingPartitions(now time.Duration) {
+	j := &s.txnPartitions
+	if j.cancel != nil {
+		j.cancel()
+	}
+	if dropped := j.waiting; len(dropped) > 0 {
+		j.waiting = nil
+		s.core.OnAddedToTransaction(now, dropped, j.transaction, core.ErrTransactionAborted)
+	}
 }
 
 // TransactionStartedOnBroker reports whether a broker may know of the transaction.
@@ -49,17 +70,19 @@ func (s *Sender) startAddPartitions() {
 
 // addPendingPartitions adds the waiting partitions to the transaction. joined are those that the coordinator has just added.
 func (s *Sender) addPendingPartitions(joined []*core.Partition) {
-	asked, transaction := s.txnPartitions.waiting, s.txnPartitions.transaction
+	ctx, asked, transaction := s.txnPartitions.ctx, s.txnPartitions.waiting, s.txnPartitions.transaction
 	s.txnPartitions.waiting = nil
 	named := make([]broker.TopicPartition, len(asked))
 	for i, p := range asked {
 		named[i] = broker.TopicPartition{Topic: p.Topic.Name, Partition: p.Part.Number}
 	}
 	s.background.Go(func() {
-		err := s.deps.AddToTransaction(s.ctx, named)
+		err := s.deps.AddToTransaction(ctx, named, func(err error) {
+			s.post(func(time.Duration) { s.core.OnAddToTransactionFailed(transaction, err) })
+		})
 		s.post(func(now time.Duration) {
 			joined = append(joined, asked...)
-			if err == nil && len(s.txnPartitions.waiting) > 0 && s.txnPartitions.transaction == transaction && s.ctx.Err() == nil {
+			if err == nil && len(s.txnPartitions.waiting) > 0 && s.txnPartitions.transaction == transaction && ctx.Err() == nil {
 				s.addPendingPartitions(joined)
 				return
 			}

@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
@@ -30,13 +33,21 @@ func (e *requestHandler) findCoordinator(raw *kmsg.FindCoordinatorRequest) kmsg.
 func (e *requestHandler) addPartitions(raw *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
 	response := raw.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
 	response.ThrottleMillis = e.throttleMillis()
+	unknown := func(topic string, number int32) bool { return int(number) >= e.mu.model.Partitions(topic) }
+	attempted := !slices.ContainsFunc(raw.Topics, func(t kmsg.AddPartitionsToTxnRequestTopic) bool { // all partitions or none
+		return slices.ContainsFunc(t.Partitions, func(number int32) bool { return unknown(t.Topic, number) })
+	})
 	for _, asked := range raw.Topics {
 		topic := kmsg.NewAddPartitionsToTxnResponseTopic()
 		topic.Topic = asked.Topic
 		for _, number := range asked.Partitions {
 			p := kmsg.NewAddPartitionsToTxnResponseTopicPartition()
 			p.Partition = number
-			if p.ErrorCode = e.scriptedErrorCode(asked.Topic, number); p.ErrorCode == 0 {
+			switch p.ErrorCode = e.scriptedErrorCode(asked.Topic, number); {
+			case p.ErrorCode != 0:
+			case !attempted && !unknown(asked.Topic, number):
+				p.ErrorCode = kerr.OperationNotAttempted.Code
+			default:
 				at := model.TopicPartition{Topic: asked.Topic, Partition: number}
 				p.ErrorCode = e.mu.model.AddToTransaction(e.now, raw.TransactionalID, raw.ProducerID, raw.ProducerEpoch, at)
 			}

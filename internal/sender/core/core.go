@@ -287,7 +287,7 @@ func (c *Core) OnEpochCheckpointed(now time.Duration, p *Partition, id idempoten
 // requestProducerID requests a producer id, unless a request is already under way.
 func (c *Core) requestProducerID() {
 	if c.ProducerIDErr == nil {
-		c.ProducerIDErr = errNoProducerID
+		c.ProducerIDErr = errNoResponse
 		c.effects.FetchProducerID()
 	}
 }

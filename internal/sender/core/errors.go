@@ -17,6 +17,6 @@ var (
 	ErrPartitionGone = errors.New("the topic was recreated with fewer partitions")
 	// ErrNoLeader is the cause of a timeout while the partition had no leader.
 	ErrNoLeader = errors.New("the partition has no leader: check the brokers and the topic's replicas")
-	// errNoProducerID is the cause of a timeout while there was no producer id and no attempt to get one had failed yet.
-	errNoProducerID = errors.New("no broker has responded yet")
+	// errNoResponse is the cause of a timeout while the batch waited for a producer id or a coordinator, and no attempt had failed yet.
+	errNoResponse = errors.New("no broker has responded yet")
 )

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -162,6 +163,8 @@ func (c *Core) timeoutError(p *Partition, b *Batch) error {
 	switch {
 	case c.ProducerIDErr != nil && p.needsProducerID():
 		return fmt.Errorf("%w; there is no producer id: %w", ErrDeliveryTimeout, c.ProducerIDErr)
+	case p.joining:
+		return fmt.Errorf("%w; the coordinator has not added the partitions to the transaction: %w", ErrDeliveryTimeout, cmp.Or(c.transaction.addErr, errNoResponse))
 	case b.lastErr != nil:
 		return fmt.Errorf("%w; the last attempt ended with: %w", ErrDeliveryTimeout, b.lastErr)
 	case p.leader == nil:

@@ -30,7 +30,8 @@ type transaction struct {
 	number          uint64
 	verified        bool // leaders reject a batch that should be a partition's first but is not (KIP-890)
 	failed          error
-	abortedByCaller bool // aborted by the caller, without a failure
+	abortedByCaller bool  // aborted by the caller, without a failure
+	addErr          error // why the coordinator has not added the joining partitions yet, or nil
 }
 
 func (c *Core) transactional() bool { return c.Config.TransactionalID != "" }
@@ -113,10 +114,20 @@ func (c *Core) useTransactionEpoch(p *Partition) {
 	}
 }
 
+// OnAddToTransactionFailed records why an attempt of AddToTransaction failed.
+func (c *Core) OnAddToTransactionFailed(transaction uint64, err error) {
+	if transaction == c.transaction.number {
+		c.transaction.addErr = err
+	}
+}
+
 // OnAddedToTransaction handles the coordinator's response to AddToTransaction. The batches of all these partitions may leave together.
 func (c *Core) OnAddedToTransaction(now time.Duration, partitions []*Partition, transaction uint64, err error) {
 	c.now = now
 	current := transaction == c.transaction.number
+	if current {
+		c.transaction.addErr = nil
+	}
 	if current && err != nil {
 		c.failTransaction(err)
 	}
