@@ -158,6 +158,10 @@ func (*realWorld) FillDisk(int, time.Duration) {}
 func (*realWorld) Backup()                     {}
 func (*realWorld) Restore()                    {}
 
+// Apache Kafka does not have these faults.
+func (*realWorld) FailDescribeProducers(bool)      {}
+func (*realWorld) LagProducerStates(time.Duration) {}
+
 // awaitGrowth reports whether a partition of the topics grows before ctx ends.
 func awaitGrowth(ctx context.Context, admin *kadm.Client, topics ...string) bool {
 	first := make(map[string]int64)

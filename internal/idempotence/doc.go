@@ -35,6 +35,8 @@
 //	    stays in doubt.
 //	 5. Acked records are reported as lost only if the log proves it: it ends before them, or has other records in their place.
 //	    Retention and compaction remove records too, and raise no alarm. A producer with checkpoints asks each new leader for that proof.
+//  6. A batch that was read in the log is in the log, whatever DescribeProducers says: that table may lag. So batches in doubt get new
+//     sequences only after the log was read.
 //
 // # The stages of a partition
 //
@@ -46,11 +48,14 @@
 //	   │                                                                          ▼
 //	   ├──offsets found, or given up── Locating ◀─▶ Relocating ◀──ack── Confirming (several are in the log: the newest is resent)
 //	   │                                                ▲
-//	   └──none is recognized: unknown── Guessing ──ack──┘    (the client may not ask, and a sequence was rejected: newest first)
+//	   └──none is recognized: unknown── Guessing ──ack──┘    (the leader cannot be asked, and a sequence was rejected: newest first)
 //
 // Asking and reading need READ on the topic. A client that may only write is rejected once. Its batches are then sent again,
 // oldest first. If a broker returns error 45, which proves that it remembers the producer, they are sent newest first until the
 // broker recognizes one: all batches before that one are in the log. A broker rejects a wrong guess and never appends it.
+//
+// A request that keeps failing counts as unavailable. If DescribeProducers fails again after the broker has confirmed that it leads,
+// the log is read instead. If the whole query keeps failing, the sender may proceed like a client that may only write.
 //
 // Rejected: asking after every retriable error. A batch that a broker rejects before it appends is not in the log. Only lost
 // connections, errors after an append, changed leaders and rejected sequences put a batch in doubt.

@@ -44,6 +44,7 @@ func QueryLeader(ctx context.Context, client BrokerRequester, leader int32, quer
 	for first := 0; first < len(all); first += describePartitionsMax {
 		some := all[first:min(first+describePartitionsMax, len(all))]
 		found := queryProducerStates(ctx, client, leader, some)
+		retryProducerStates(ctx, client, leader, some, found)
 		verifyStillLeader(ctx, client, leader, some, found)
 		for i, q := range some {
 			if e := &found[i]; e.Err == nil && !e.Denied && q.needsLogScan(e) {
@@ -72,16 +73,49 @@ func queryProducerStates(ctx context.Context, client BrokerRequester, leader int
 	return found
 }
 
+// retryProducerStates repeats the queries that failed, if the broker confirms that it leads their partitions. A change of the leader
+// cannot explain a second failure, so DescribeProducers then counts as unavailable.
+func retryProducerStates(ctx context.Context, client BrokerRequester, leader int32, queries []*StateQuery, found []LeaderState) {
+	failed, at := selectQueries(queries, found, func(_ *StateQuery, e *LeaderState) bool {
+		return e.Err != nil && !errors.As(e.Err, new(*broker.ConnectError))
+	})
+	if len(failed) == 0 {
+		return
+	}
+	ends, err := fetchEpochEnds(ctx, client, leader, failed)
+	var led []*StateQuery
+	var states []*LeaderState
+	for i, q := range failed {
+		if _, wrong := ends.endOffset(q); err == nil && wrong == nil {
+			led, states = append(led, q), append(states, at[i])
+		}
+	}
+	if len(led) == 0 {
+		return
+	}
+	for i, e := range queryProducerStates(ctx, client, leader, led) {
+		if *states[i] = e; e.Err != nil {
+			*states[i] = LeaderState{Undescribed: e.Err}
+		}
+	}
+}
+
+// selectQueries returns the queries for which keep is true, and their states.
+func selectQueries(queries []*StateQuery, found []LeaderState, keep func(*StateQuery, *LeaderState) bool) (kept []*StateQuery, at []*LeaderState) {
+	for i, q := range queries {
+		if keep(q, &found[i]) {
+			kept, at = append(kept, q), append(at, &found[i])
+		}
+	}
+	return kept, at
+}
+
 // verifyStillLeader verifies that the responses came from the leader: followers answer DescribeProducers too, from a log that may lack
 // records of the leader's. A log that is read back always is the leader's.
 func verifyStillLeader(ctx context.Context, client BrokerRequester, leader int32, queries []*StateQuery, found []LeaderState) {
-	var unsure []*StateQuery
-	var at []*LeaderState
-	for i := range found {
-		if e := &found[i]; e.Err == nil && !e.Denied && !queries[i].needsLogScan(e) {
-			unsure, at = append(unsure, queries[i]), append(at, e)
-		}
-	}
+	unsure, at := selectQueries(queries, found, func(q *StateQuery, e *LeaderState) bool {
+		return e.Err == nil && !e.Denied && !q.needsLogScan(e)
+	})
 	if len(unsure) == 0 {
 		return
 	}
@@ -110,6 +144,8 @@ func (q *StateQuery) needsLogScan(e *LeaderState) bool {
 	switch {
 	case q.Locate || q.Aged || q.OnlyAcked:
 		return true
+	case e.Undescribed != nil:
+		return q.ID.ID >= 0 // otherwise only the end of the log is wanted
 	case !e.KnowsProducer: // as for a producer that has written nothing yet. Others may have written gigabytes since
 		return q.Acked >= 0 || q.AckedOffset >= 0
 	case q.Acked < 0:

@@ -31,7 +31,7 @@ func (e *QueryError) Unwrap() error { return e.Err }
 // CheckRequiredAPIs returns an *QueryError if a broker lacks a request of QueryLeader. It asks about no partition, so it needs no right.
 func CheckRequiredAPIs(ctx context.Context, client BrokerRequester, brokerID int32) error {
 	_, err := describeProducers(ctx, client, brokerID, nil)
-	if err == nil {
+	if !errors.Is(err, broker.ErrUnsupported) { // if it merely fails, logs are read instead
 		_, err = fetchEpochEnds(ctx, client, brokerID, nil)
 	}
 	if errors.Is(err, broker.ErrUnsupported) {

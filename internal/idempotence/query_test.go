@@ -410,7 +410,7 @@ func TestACompactedLogIsNoLoss(t *testing.T) {
 func TestALeaderThatLacksAckedSequencesHasLostThemWhateverWasCompacted(t *testing.T) {
 	for last, want := range map[int32]LostRange{9: {}, 6: {From: 7, To: 9}} {
 		l := newLeader(t)
-		l.log = l.log[1:]
+		l.log = l.log[1:2]
 		l.remember(us, 3, last)
 		e := l.ask(func(q *StateQuery) { q.OnlyAcked = true })
 		if got := cmp.Or(e.Loss, new(LostRange)); e.Err != nil || *got != want {
@@ -453,10 +453,50 @@ func TestAnAnswerOfAnotherLeaderEpochIsNoEvidence(t *testing.T) {
 	if e := l.ask(nil); !errors.Is(e.Err, kerr.FencedLeaderEpoch) {
 		t.Errorf("%+v", e)
 	}
-	l = newLeader(t)
 	l.refuses[61] = kerr.NotLeaderForPartition.Code
 	if e := l.ask(nil); !errors.Is(e.Err, kerr.NotLeaderForPartition) {
 		t.Errorf("%+v", e)
+	}
+}
+
+func TestTheLogIsReadWhereTheLeaderKeepsFailingToDescribeProducers(t *testing.T) {
+	l := newLeader(t)
+	l.refuses[61] = kerr.ClusterAuthorizationFailed.Code
+	e := l.ask(func(q *StateQuery) { q.Acked, q.AckedOffset = -1, -1 })
+	if !e.Scanned || !errors.Is(e.Undescribed, kerr.ClusterAuthorizationFailed) || e.OffsetOf(3, 20) != 30 {
+		t.Errorf("%+v", e)
+	}
+	if e := l.ask(func(q *StateQuery) { q.ID.ID = -1 }); e.Err != nil || e.Scanned {
+		t.Errorf("without a producer: %+v", e)
+	}
+}
+
+func TestABrokerThatHasJustBecomeTheLeaderIsAskedAgain(t *testing.T) {
+	l := newLeader(t)
+	l.remember(us, 3, 24)
+	l.refuses[61] = kerr.NotLeaderForPartition.Code
+	elected := asker(func(r kmsg.Request) (kmsg.Response, error) {
+		defer clear(l.refuses)
+		return l.RequestTo(t.Context(), 7, r)
+	})
+	q := StateQuery{Topic: "t", Partition: 3, LeaderEpoch: 5, ID: ProducerID{ID: us, Epoch: 3}, Acked: 9}
+	QueryLeader(t.Context(), elected, 7, []StateQuery{q}, func(_ int, e LeaderState) {
+		if !e.KnowsProducer || e.Last != 24 || e.Scanned {
+			t.Errorf("%+v", e)
+		}
+	})
+}
+
+func TestABatchThatWasReadIsInTheLogWhateverTheLeaderRemembers(t *testing.T) {
+	for _, epoch := range []int16{2, 3} {
+		l := newLeader(t)
+		l.remember(us, epoch, 4)
+		if e := l.ask(nil); e.Epoch != 3 || e.Last != 24 || e.Loss != nil {
+			t.Errorf("it remembers epoch %d: %+v", epoch, e)
+		}
+		if e := l.ask(func(q *StateQuery) { q.OnlyAcked = true }); e.Err != nil || e.Loss != nil {
+			t.Errorf("it remembers epoch %d: a false alarm: %+v", epoch, e)
+		}
 	}
 }
 

@@ -42,11 +42,13 @@ type logScanner struct {
 	since         int64 // offset of the first record that can belong to an open batch
 	from          int64 // where the search for open batches begins: the record before since, if there was one
 	scanned       int64 // the end of the last batch that was recorded
+	ownMillis     int64 // the timestamp of the last batch in LeaderState.Own
 	rewound       bool
 }
 
 // run reads the log at the last acked offset, and every batch that can be one of the open ones, and fills in the leader's state.
 func (r *logScanner) run() {
+	defer r.catchUpWithLog()
 	end, err := r.logEnd()
 	if r.state.End = end; err == nil && r.query.OnlyAcked {
 		if err = r.checkAcked(end); err == nil {
@@ -74,6 +76,19 @@ func (r *logScanner) run() {
 	}
 }
 
+// catchUpWithLog moves the producer's entry to its last batch that was read, if the entry is older. A leader's table of producers may
+// lag behind its log, as Redpanda's does after an election.
+func (r *logScanner) catchUpWithLog() {
+	e := r.state
+	if !e.KnowsProducer || len(e.Own) == 0 {
+		return
+	}
+	own := e.Own[len(e.Own)-1]
+	if last := LastSequence(own.First, own.Count); own.Epoch > e.Epoch || own.Epoch == e.Epoch && SequenceAfter(last, e.Last) {
+		e.Epoch, e.Last, e.LastMillis = own.Epoch, last, r.ownMillis
+	}
+}
+
 // checkAcked records a loss if the log ends before the last acked offset, or has another producer's batch there. Compaction may
 // have removed that batch, so the leader's last sequence counts too.
 func (r *logScanner) checkAcked(end int64) error {
@@ -88,6 +103,7 @@ func (r *logScanner) checkAcked(end int64) error {
 	} else if r.next <= acked {
 		return errNotReplicated
 	}
+	r.catchUpWithLog()
 	if q, e := r.query, r.state; e.Loss == nil && q.Acked >= 0 && e.KnowsProducer && e.Epoch == q.ID.Epoch && SequenceAfter(q.Acked, e.Last) {
 		e.Loss = &LostRange{From: max(acked-int64((q.Acked-e.Last)&MaxSequence)+1, 0), To: acked}
 	}
@@ -312,7 +328,7 @@ func (r *logScanner) recordBatch(data []byte, base, records int64) {
 		if q.Checksums > 0 && int16(binary.BigEndian.Uint16(data[51:])) == q.ID.Epoch {
 			e.Checksums = addChecksums(e.Checksums, AddSequence(q.Acked, 1), q.Checksums, data[:12+int(binary.BigEndian.Uint32(data[8:]))])
 		}
-		e.RemovedLast = false
+		e.RemovedLast, r.ownMillis = false, int64(binary.BigEndian.Uint64(data[35:]))
 		if len(e.Own) == ownBatchesMax {
 			e.Own = append(e.Own[:0], e.Own[ownBatchesMax/2:]...)
 		}

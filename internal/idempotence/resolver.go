@@ -1,6 +1,11 @@
 package idempotence
 
-import "time"
+import (
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
 
 const (
 	// missingSequenceDelay is how long a sequence must be missing from the log before batches in doubt get new sequences. By then, a
@@ -8,6 +13,8 @@ const (
 	missingSequenceDelay = 5 * time.Second
 	// locateAttemptsMax is how often a leader is asked for the offsets of proven batches before they are given up.
 	locateAttemptsMax = 5
+	// queryAttemptsMax is the number of consecutive failures after which a query counts as unavailable.
+	queryAttemptsMax = 5
 )
 
 // ResolveStage is the stage of settling a partition.
@@ -19,7 +26,7 @@ const (
 	Unsettled               // the leader is to be asked, once nothing is in flight
 	Querying                // the leader was asked
 	Confirming              // the newest batch known to be in the log is sent again: if the broker recognizes it, all before it are there too
-	Guessing                // the client may not ask: batches are sent newest first, until the broker recognizes one
+	Guessing                // the leader cannot be asked: batches are sent newest first, until the broker recognizes one
 	Relocating              // some batches are proven to be in the log; the leader is to be asked for their offsets
 	Locating                // the leader was asked for the offsets
 )
@@ -52,6 +59,20 @@ func (r *InDoubtResolver) MarkOutOfOrder() {
 // SawOutOfOrder reports whether a broker rejected a sequence as out of order. If so, the broker remembers the producer, even if its
 // response to a query says otherwise.
 func (r *InDoubtResolver) SawOutOfOrder() bool { return r.outOfOrder }
+
+// SawSequenceGap reports whether the leader has said that it lacks a sequence. Only its log can prove that: its table of producers may lag.
+func (r *InDoubtResolver) SawSequenceGap() bool { return r.missingSince != 0 }
+
+// KeepsFailing reports whether the query that has just failed with err counts as unavailable. Errors that show an election or a replication
+// under way never count: they end by themselves.
+func (r *InDoubtResolver) KeepsFailing(err error) bool {
+	for _, passing := range []error{errNotReplicated, kerr.OffsetNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch} {
+		if errors.Is(err, passing) {
+			return false
+		}
+	}
+	return err != nil && r.tries+1 >= queryAttemptsMax
+}
 
 // MarkProvenInLog records that batches were proven to be in the log, and that their offsets are still to be asked for.
 func (r *InDoubtResolver) MarkProvenInLog() {

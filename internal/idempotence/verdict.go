@@ -46,8 +46,10 @@ type LeaderState struct {
 	// Denied is set if this client may not ask, or the broker does not support the request. Cause then says which.
 	Denied bool
 	Cause  *QueryError
+	// Undescribed is the error of a leader whose DescribeProducers keeps failing. Its log was read instead.
+	Undescribed error
 	// KnowsProducer is set if the leader has an entry for the producer id. Then Epoch and Last are its epoch and last sequence, and
-	// LastMillis is the timestamp of its last batch.
+	// LastMillis is the timestamp of its last batch. If a later batch was read in the log, they are that batch's.
 	KnowsProducer bool
 	Epoch         int16
 	Last          int32

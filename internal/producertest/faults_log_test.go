@@ -63,7 +63,7 @@ func TestTroubleThatLastsIsAWarning(t *testing.T) {
 				switch q.API {
 				case sim.Produce:
 					return sim.ScriptAction{End: sim.CutAfter}
-				case sim.DescribeProducers:
+				case sim.DescribeProducers, sim.OffsetForLeaderEpoch:
 					return refuse(-1)
 				}
 				return sim.ScriptAction{}

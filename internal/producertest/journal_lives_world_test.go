@@ -184,6 +184,15 @@ func (w *livesWorld) ForgetProducers() {
 	w.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.ExpireProducers(now) })
 }
 
+func (w *livesWorld) FailDescribeProducers(closes bool) {
+	faults := model.QueryFaults{DescribeCode: kerr.UnknownTopicOrPartition.Code, DescribeCloses: closes}
+	w.cluster.WithModel(func(_ time.Time, m *model.Cluster) { m.SetQueryFaults(faults) })
+}
+
+func (w *livesWorld) LagProducerStates(lasts time.Duration) {
+	w.cluster.WithModel(func(now time.Time, m *model.Cluster) { m.LagProducerStates(now, lasts) })
+}
+
 func (w *livesWorld) FillDisk(writes int, lasts time.Duration) {
 	w.filled = w.life
 	w.disk.FillAfter(writes)

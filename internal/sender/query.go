@@ -161,6 +161,8 @@ func (s *Sender) logQueryResult(now time.Duration, asked *leaderQuery, e *idempo
 			"error", e.Err)
 	case e.Denied:
 		about.Info("this client may not query its producer state (DescribeProducers requires Read on the topic, kafka-acls.sh --operation Read): batches in doubt are resolved by resending them, and their offsets stay unknown")
+	case e.Undescribed != nil:
+		about.Info("the leader does not report its producer state, so its log was read instead", "error", e.Undescribed)
 	default:
 		about.Debug("the leader reported its producer state", "remembered", e.KnowsProducer, "epoch", e.Epoch,
 			"last_sequence", e.Last, "log_read", e.Scanned, "own_batches", len(e.Own))

@@ -8,6 +8,9 @@ import (
 )
 
 func (e *requestHandler) describeProducers(raw *kmsg.DescribeProducersRequest) kmsg.Response {
+	if e.mu.model.QueryFaults().DescribeCloses {
+		return nil
+	}
 	response := raw.ResponseKind().(*kmsg.DescribeProducersResponse)
 	response.ThrottleMillis = e.throttleMillis()
 	for _, asked := range raw.Topics {

@@ -17,7 +17,7 @@ import (
 // because a leader rejects the same bytes whenever they come.
 func (c *Core) handleRejection(sent RequestBatch, a *PartitionResponse, err error) {
 	p, b := sent.Partition, sent.Batch
-	if b.unresolved && b.hasSequence && !p.Topic.describeDenied && !c.isPartitionStopped(p) && splitMayHelp(b, a.Code) {
+	if b.unresolved && b.hasSequence && !p.cannotAsk() && !c.isPartitionStopped(p) && splitMayHelp(b, a.Code) {
 		refusal := *a
 		b.rejection, b.lastErr = &refusal, err
 		c.markUnresolved(sent)

@@ -40,6 +40,11 @@ func (c *Core) markUnresolved(sent RequestBatch) {
 	}
 }
 
+// cannotAsk reports whether the partition's batches are being resolved without the leader's state.
+func (p *Partition) cannotAsk() bool {
+	return p.Topic.describeDenied || p.unresolved.Stage == idempotence.Guessing
+}
+
 // markNeedsLeaderQuery makes the partition ask its leader, again if it did so before. The partition must not have a proven batch.
 func (p *Partition) markNeedsLeaderQuery() { p.unresolved.probe = nil; p.unresolved.MarkInDoubt() }
 
@@ -48,10 +53,10 @@ func (c *Core) handleUnexpectedSequence(sent RequestBatch, err error) {
 	p := sent.Partition
 	sent.Batch.outOfOrder = true
 	c.ackImpliedBatches(p, nil)
-	guess := p.unresolved.probe != nil
+	guess, cannotAsk := p.unresolved.probe != nil, p.cannotAsk()
 	p.markNeedsLeaderQuery()
 	p.unresolved.MarkOutOfOrder()
-	if !c.retryBatch(sent, err) || !p.Topic.describeDenied {
+	if !c.retryBatch(sent, err) || !cannotAsk {
 		return
 	}
 	open, _ := p.unresolvedSequenceRanges()
@@ -83,7 +88,7 @@ func (c *Core) advanceRecovery(p *Partition) bool {
 	}
 	d.MarkQueried()
 	// A batch that was rejected is not recognized when it comes again. Only the log can prove that it is there.
-	locate := d.proven != nil || d.SawOutOfOrder() && p.seq.LastAckedOffset < 0 || slices.ContainsFunc(p.batches, (*Batch).wasRejected)
+	locate := d.proven != nil || d.SawSequenceGap() || d.SawOutOfOrder() && p.seq.LastAckedOffset < 0 || slices.ContainsFunc(p.batches, (*Batch).wasRejected)
 	c.effects.QueryLeader(p.leader, p, d.Round, p.stateQuery(since, locate))
 	return false
 }
@@ -150,6 +155,13 @@ func (c *Core) HandleLeaderState(now time.Duration, p *Partition, round uint64, 
 		}
 	}
 	p.Topic.describeDenied = p.Topic.describeDenied || e.Denied
+	if p.unresolved.KeepsFailing(e.Err) && c.mayResendUnasked(p) {
+		if p.leader.state == connUp {
+			e = idempotence.LeaderState{Denied: true} // for these batches only
+		} else {
+			c.ensureConnected(p.leader) // a broker that is down is asked again when it is back
+		}
+	}
 	open, since := p.unresolvedSequenceRanges()
 	if c.Config.CheckpointEpochs && e.Err == nil && p.writtenByOtherProcess(&e, open.Spans) {
 		c.effects.Interrupt(p, idempotence.ErrLateRequests)
@@ -165,6 +177,17 @@ func (c *Core) HandleLeaderState(now time.Duration, p *Partition, round uint64, 
 	c.requeuePartition(p)
 	c.maybeSendToLeader(p)
 	c.completeFlushes()
+}
+
+// producerMemoryMin is how long every leader is assumed to remember a producer after a batch with recent timestamps.
+const producerMemoryMin = 30 * time.Minute
+
+// mayResendUnasked reports whether the leader's checks of sequences suffice to keep the partition's batches from being written twice.
+// They do not if it may have forgotten the producer, or if an earlier process may have sent the records.
+func (c *Core) mayResendUnasked(p *Partition) bool {
+	return !c.Config.CheckpointEpochs && p.leader != nil && !slices.ContainsFunc(p.batches, func(b *Batch) bool {
+		return b.hasSequence && (b.MayExpireProducerID || c.now-b.Created > producerMemoryMin)
+	})
 }
 
 // writtenByOtherProcess reports whether the leader has the records of the open batches in batches with other boundaries. Then another process

@@ -51,6 +51,14 @@ const (
 	NoID     Kind = "no-id"    // no broker returns a producer id, for Fault.For
 )
 
+// Faults of all brokers that only other implementations than Apache Kafka have. Their target is Producer.
+const (
+	DescribeFails  Kind = "describe-fails"  // DescribeProducers is answered with code N, permanently
+	DescribeCloses Kind = "describe-closes" // DescribeProducers closes the connection, permanently
+	DescribeLags   Kind = "describe-lags"   // DescribeProducers ignores new batches for N milliseconds, also after the end of the plan
+	QueriesFail    Kind = "queries-fail"    // DescribeProducers and OffsetForLeaderEpoch are answered with code N, permanently
+)
+
 // Fault is one fault.
 type Fault struct {
 	// At is the start, in milliseconds since the start of the run.

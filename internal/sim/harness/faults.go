@@ -39,6 +39,8 @@ func (s *Schedule) injectFault(f *fault.Fault) {
 	case f.Kind == fault.Expire:
 		s.cluster.ExpireProducers(s.Clock())
 		done = true
+	default:
+		done = s.injectQueryFault(f)
 	}
 	if done {
 		s.result.Faults++
@@ -47,6 +49,24 @@ func (s *Schedule) injectFault(f *fault.Fault) {
 			fmt.Fprintf(s.Text, "            %s %s for %d, n %d\n", f.Target, f.Kind, f.For, f.N)
 		}
 	}
+}
+
+// injectQueryFault makes the brokers respond to queries as other implementations do.
+func (s *Schedule) injectQueryFault(f *fault.Fault) bool {
+	switch code := int16(f.N); f.Kind {
+	case fault.DescribeFails:
+		s.cluster.SetQueryFaults(model.QueryFaults{DescribeCode: code})
+	case fault.DescribeCloses:
+		s.cluster.SetQueryFaults(model.QueryFaults{DescribeCloses: true})
+	case fault.DescribeLags:
+		s.cluster.LagProducerStates(s.Clock(), time.Duration(f.N)*time.Millisecond)
+	case fault.QueriesFail:
+		s.excused = true // as without the right to read
+		s.cluster.SetQueryFaults(model.QueryFaults{DescribeCode: code, EpochEndCode: code})
+	default:
+		return false
+	}
+	return true
 }
 
 // injectBrokerFault reports whether the fault took place: a broker that is already down cannot be killed, for example.

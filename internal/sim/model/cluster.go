@@ -22,6 +22,9 @@ type Cluster struct {
 	producerID int64
 	txns       map[string]*txn
 	denied     map[deniedPermission]bool
+
+	queryFaults    QueryFaults
+	statesLagUntil time.Time
 }
 
 // node is one broker.

@@ -36,6 +36,8 @@
 //  8. A broker that is cut off from the others goes on as before: it may lead in an epoch that is over. The batches that
 //     it accepts meanwhile are truncated when it comes back.
 //
+// SetQueryFaults and LagProducerStates imitate other brokers. They follow those brokers' sources, and no script covers them.
+//
 // Not modelled: compaction, tiered storage, how quotas are counted (Throttle sets when one is exceeded), the eligible
 // leader replicas of KIP-966, reassignment of replicas, consumer groups. Of transactions only the part that a producer
 // sees is modelled, without the coordinator's log.

@@ -30,6 +30,8 @@ type leadership struct {
 type replica struct {
 	log
 	node *node
+	// applied is the offset up to which DescribeProducers reflects the log while it lags.
+	applied int64
 	// leads is the epoch in which the broker believes to be the leader, -1 if it does not. Only a leader uses the fields below.
 	leads      int32
 	isr        []int32

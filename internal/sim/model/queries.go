@@ -174,12 +174,13 @@ type ProducerState struct {
 func (c *Cluster) DescribeProducers(now time.Time, node int32, at TopicPartition) ([]ProducerState, int16) {
 	c.advance(now)
 	r, code := c.authorizedReplica(node, at, Read)
-	if code != 0 {
+	if code = cmp.Or(c.queryFaults.DescribeCode, code); code != 0 {
 		return nil, code
 	}
 	var states []ProducerState
-	for _, id := range slices.SortedFunc(maps.Keys(r.producers), cmp.Compare) {
-		p := r.producers[id]
+	described := c.describedProducers(r)
+	for _, id := range slices.SortedFunc(maps.Keys(described), cmp.Compare) {
+		p := described[id]
 		states = append(states, ProducerState{id, p.epoch, p.lastSequence(), p.timestamp, p.txnStart})
 	}
 	return states, 0
@@ -255,7 +256,7 @@ func (c *Cluster) ListOffset(now time.Time, node int32, at TopicPartition, epoch
 func (c *Cluster) EpochEnd(now time.Time, node int32, at TopicPartition, known, asked int32) (epoch int32, end int64, code int16) {
 	c.advance(now)
 	r, code := c.leaderReplica(node, at, known)
-	switch {
+	switch code = cmp.Or(c.queryFaults.EpochEndCode, code); {
 	case code != 0 || asked > r.leads:
 		return -1, -1, code
 	case asked == r.leads:

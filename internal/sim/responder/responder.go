@@ -10,6 +10,7 @@ package responder
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -34,6 +35,9 @@ func Respond(c *model.Cluster, now time.Time, node int32, request kmsg.Request) 
 	response := request.ResponseKind()
 	switch r := response.(type) {
 	case *kmsg.DescribeProducersResponse:
+		if c.QueryFaults().DescribeCloses {
+			return nil, io.EOF
+		}
 		s.describeProducers(request.(*kmsg.DescribeProducersRequest), r)
 	case *kmsg.OffsetForLeaderEpochResponse:
 		s.offsetForLeaderEpoch(request.(*kmsg.OffsetForLeaderEpochRequest), r)

@@ -120,6 +120,10 @@ type Environment interface {
 	StopBroker(number int, lasts time.Duration)
 	// ForgetProducers lets so much time pass that brokers forget idle producers.
 	ForgetProducers()
+	// FailDescribeProducers makes that request fail from now on, with an error code or by closing the connection.
+	FailDescribeProducers(closes bool)
+	// LagProducerStates makes DescribeProducers ignore new batches for a while.
+	LagProducerStates(lasts time.Duration)
 	// FillDisk makes the disk full after the given number of writes, for a while.
 	FillDisk(writes int, lasts time.Duration)
 	// HoldRequests delays one in n of the process's produce requests, by less than most.

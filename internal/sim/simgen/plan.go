@@ -1,6 +1,8 @@
 package simgen
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus/internal/sim/fault"
@@ -23,8 +25,27 @@ func GeneratePlan(seed uint64) (*Setup, fault.Plan) {
 			p = append(p, s.generateFault(d, Pick(d, kinds...)))
 		}
 	}
+	if d := NewRand(seed, ForQueries); len(p) > 0 && !s.QuotasOnly && d.Percent(20) {
+		p = append(p, s.generateQueryFault(d, kinds))
+	}
 	p.Sort()
 	return s, p
+}
+
+// generateQueryFault draws a fault of brokers other than Apache Kafka. others are the kinds of the schedule's other faults.
+func (s *Setup) generateQueryFault(d Rand, others []fault.Kind) fault.Fault {
+	kinds := []fault.Kind{fault.DescribeFails, fault.DescribeCloses, fault.DescribeLags, fault.DescribeLags}
+	if !s.MayExpireProducer() && !s.Client.Recorded && !slices.Contains(others, fault.Trim) { // these need the log
+		kinds = append(kinds, fault.QueriesFail, fault.QueriesFail)
+	}
+	f := fault.Fault{At: d.Int64N(FaultsEnd.Milliseconds() / 2), Target: fault.Producer, Kind: Pick(d, kinds...)}
+	switch f.Kind {
+	case fault.DescribeLags:
+		f.N = Pick[int64](d, 300, 8000, 12_000)
+	case fault.DescribeFails, fault.QueriesFail:
+		f.N = int64(Pick(d, kerr.UnknownTopicOrPartition, kerr.NotLeaderForPartition, kerr.ClusterAuthorizationFailed).Code)
+	}
+	return f
 }
 
 // faultKinds returns the kinds of faults of the schedule: about half of all. A kind that is to be more frequent is in the
