@@ -3,6 +3,8 @@ package registry
 import (
 	"cmp"
 	"context"
+	"encoding"
+	"encoding/json"
 	"reflect"
 
 	"github.com/omnibus-kafka/omnibus/serde"
@@ -22,11 +24,27 @@ func (jsonSchemaFormat[T]) recordName(_ T, o *options) (string, error) {
 	if o.own != nil {
 		return o.own.title()
 	}
-	return reflect.TypeFor[T]().Name(), nil
+	return typeName(reflect.TypeFor[T]()), nil
+}
+
+// typeName returns the name of a type, or of the one that it points to.
+func typeName(t reflect.Type) string {
+	for t.Kind() == reflect.Pointer && t.Name() == "" {
+		t = t.Elem()
+	}
+	return t.Name()
 }
 
 func (jsonSchemaFormat[T]) schemaFromType(_ context.Context, _ *Client, _ T, o *options, _ bool) (*Schema, error) {
-	return jsonSchemaOf(reflect.TypeFor[T](), o.message)
+	t := reflect.TypeFor[T]()
+	if o.subject == TopicName || o.message != "" {
+		return jsonSchemaOf(t, o.message)
+	}
+	// A type and a pointer to it share the subject, so they need the same schema: one without null.
+	for t.Kind() == reflect.Pointer && !t.Implements(reflect.TypeFor[json.Marshaler]()) && !t.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+		t = t.Elem()
+	}
+	return jsonSchemaOf(t, typeName(reflect.TypeFor[T]()))
 }
 
 func (jsonSchemaFormat[T]) newEncoder(s *Schema, _ T, o *options) (encoder[T], []int, error) {

@@ -1,6 +1,9 @@
 package registry
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // Option changes how a serializer or a codec finds its schema, and how it writes records. If options contradict each other, the
 // last one counts.
@@ -111,6 +114,9 @@ func (o *options) subjectName(topic string, isKey bool, record func() (string, e
 		if name, err = record(); err != nil {
 			return "", err
 		}
+	}
+	if name == "" {
+		return "", errors.New("registry: the subject name includes the record's type name, but this type has none: set it with Message")
 	}
 	switch o.subject {
 	case RecordName:

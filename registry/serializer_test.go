@@ -172,6 +172,36 @@ func TestWhichSchemaAndSubject(t *testing.T) {
 	}
 }
 
+func TestAPointerHasTheSubjectAndSchemaOfItsType(t *testing.T) {
+	type parcel struct{ Grams int64 }
+	_, c := started(t, Config{Value: []Option{RegisterOwn(), Subject(RecordName)}})
+	v := &parcel{7}
+	want, err := JSONSchema[parcel](c)(nil, on(t, "t"), *v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := JSONSchema[**parcel](c, UseOwn())(nil, on(t, "t"), &v); err != nil || string(got) != string(want) {
+		t.Errorf("JSON: got %q, %v; want %q", got, err, want)
+	}
+	if want, err = Avro[parcel](c, Subject(TopicRecordName))(nil, on(t, "t"), *v); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Avro[*parcel](c, Subject(TopicRecordName), UseOwn())(nil, on(t, "t"), v); err != nil || string(got) != string(want) {
+		t.Errorf("Avro: got %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestASubjectNeverHasAnEmptyName(t *testing.T) {
+	_, c := started(t, Config{Value: []Option{RegisterOwn(), Subject(TopicRecordName)}})
+	_, inJSON := JSONSchema[map[string]int](c)(nil, on(t, "t"), map[string]int{"a": 1})
+	_, inAvro := Avro[[]string](c)(nil, on(t, "t"), []string{"a"})
+	for _, err := range []error{inJSON, inAvro} {
+		if err == nil || !strings.Contains(err.Error(), "set it with Message") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
 func TestRegistrationOnlyWhenAskedFor(t *testing.T) {
 	fake, c := started(t, Config{})
 	m := on(t, "orders")
