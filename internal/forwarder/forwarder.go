@@ -178,10 +178,16 @@ func (f *Forwarder) markCompleted(position uint64) {
 	f.Queue.Completed().Add(1, func(int) uint64 { return position })
 }
 
-// PendingRecords returns the number of records that Kafka does not have, as far as the current session knows.
+// PendingRecords returns the number of records that Kafka does not have, as far as the current session knows. It may be too high
+// for a moment, but never too low: a record is added to its next stage before it leaves the last, and the stages are read in their order.
 func (f *Forwarder) PendingRecords() int64 {
+	checkpointer := f.checkpointer.Load() // first: a new session's has nothing unconfirmed, which its progress counts as unread
 	p := f.sent.Load()
-	return f.Queue.Count(max(p.read.Load(), p.done)) + p.lagging.Load() + p.pendingRecords() + f.checkpointer.Load().UnconfirmedRecords() + int64(len(f.MissingPositions()))
+	records := f.Queue.Count(max(p.read.Load(), p.done))
+	records += p.lagging.Load()
+	records += p.pendingRecords()
+	records += checkpointer.UnconfirmedRecords()
+	return records + int64(len(f.MissingPositions()))
 }
 
 // UnstoredRejections returns the number of rejected records that are not dead-lettered yet. PendingRecords may not include them.

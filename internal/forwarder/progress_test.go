@@ -1,11 +1,47 @@
 package forwarder
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
+
+// countedQueue has records at the positions from 1 to last.
+type countedQueue struct {
+	journal.Queue
+	last uint64
+}
+
+func (q countedQueue) Count(from uint64) int64  { return int64(q.last + 1 - from) }
+func (countedQueue) MissingPositions() []uint64 { return nil }
+
+// The reader is held where it waits for the checkpointer's lock, after it has read all records and passed on none.
+func TestPendingRecords_IncludesRecordsWhileTheReaderPublishesThem(t *testing.T) {
+	const records = 40
+	newCheckpointer := func() *checkpoint.Checkpointer {
+		l := checkpoint.NewCheckpointer(checkpoint.Checkpoint{}, func(checkpoint.Checkpoint) error { return nil })
+		t.Cleanup(l.Close)
+		return l
+	}
+	f := &Forwarder{Config: Config{Queue: countedQueue{last: records}}}
+	s := &session{Forwarder: f, progress: newProgress(1), checkpointer: newCheckpointer()}
+	f.sent.Store(s.progress)
+	f.checkpointer.Store(newCheckpointer()) // another one, so that PendingRecords is not held too
+	reader := &queueReader{session: s, next: records + 1, skipped: records}
+
+	s.checkpointer.Stop(errors.New("OnStop calls at once, with the lock held"))
+	s.checkpointer.OnStop(func(error) {
+		go reader.updateProgress()
+		testutil.Eventually(t, "the records count as read", func() bool { return s.progress.read.Load() > records })
+		if got := f.PendingRecords(); got != records {
+			t.Errorf("%d records are pending, want %d", got, records)
+		}
+	})
+}
 
 func TestProgress_ReleasesOnlyWhatTheMarksCountAsFinished(t *testing.T) {
 	const first, last, next = 10, 19, 100 // a segment, and the position of the reader

@@ -110,19 +110,19 @@ func (r *queueReader) waitForWork(ctx, more context.Context, readable uint64) {
 	}
 }
 
-// updateProgress updates the progress.
+// updateProgress publishes how far the readers have got.
 func (r *queueReader) updateProgress() {
 	next := r.next
 	for p := range r.lagging {
 		next = min(next, p.next)
 	}
+	r.progress.lagging.Store(r.skipped) // before read: see Forwarder.PendingRecords
 	// The queue removes records only at a save, and no acknowledgement may follow a rejected record. A save also records where a
 	// journal ends, so that the next process notices if it is shorter.
 	moved, grown := r.progress.next.Swap(next) != next, r.progress.read.Swap(r.next) != r.next
 	if moved || grown && r.disk != nil {
 		r.checkpointer.SaveSoon()
 	}
-	r.progress.lagging.Store(r.skipped)
 }
 
 // readNewRecords is the turn of the first reader. moved is false if there was nothing to read.
