@@ -15,9 +15,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
-// clusterID is the cluster id in metadata. All embedded brokers have the same.
-const clusterID = "omnibus-embedded"
-
 // Broker is a running broker with one node. It is safe for concurrent use.
 type Broker struct {
 	defaults  *brokerDefaults
@@ -120,7 +117,7 @@ func (b *Broker) clusterOptions() []kfake.Opt {
 	settings[advertisedListeners] = "PLAINTEXT://" + b.Addr()
 	options := []kfake.Opt{
 		kfake.NumBrokers(1),
-		kfake.ClusterID(clusterID),
+		kfake.ClusterID(newClusterID()),
 		kfake.DefaultNumPartitions(config.PartitionsDefault),
 		kfake.MaxVersions(servedVersions()),
 		kfake.WithLogger(b.log),

@@ -174,7 +174,7 @@ func (d *directory) saveSettings(cfg Config) error {
 }
 
 // prepareLog removes the mark of a clean stop and prepares the log for kfake. If there was no mark, it repairs the log. It also
-// writes the state of producers.
+// writes the state of producers, and the cluster's id if the directory has none of its own.
 func (d *directory) prepareLog(logger *slog.Logger) error {
 	err := sysfile.Remove(filepath.Join(d.path, markerName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -186,6 +186,9 @@ func (d *directory) prepareLog(logger *slog.Logger) error {
 	}
 	if _, err := os.Stat(filepath.Join(d.logPath(), metaName)); errors.Is(err, fs.ErrNotExist) {
 		return nil // no record was ever written
+	}
+	if err := d.replaceSharedClusterID(); err != nil {
+		return fmt.Errorf("embedded: the cluster id in %s: %w", metaName, err)
 	}
 	if unclean {
 		logger.Warn("embedded broker: the last run did not stop cleanly; every acknowledged record is kept", "directory", d.path)

@@ -65,7 +65,7 @@ const (
 // Checkpoint is the state from which the next process continues.
 type Checkpoint struct {
 	Topics map[string]TopicCheckpoint `json:"topics"`
-	// ClusterID is the id of the cluster that the process used, if that is known.
+	// ClusterID is the id of the cluster that the records are for. It is empty until the first successful check.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// At is when the checkpoints were taken. Without OwnTimestamps it is never later than the sending of a record after a checkpoint, so it
 	// stays that of an earlier process until the checkpoints cover all records of that process.

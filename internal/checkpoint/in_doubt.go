@@ -15,7 +15,9 @@ type InDoubtError struct {
 	Topic string
 	// ID is the id of the topic whose leaders were asked.
 	ID TopicID
-	// Partitions has at least one element, ordered by partition.
+	// Cluster is set if the brokers are those of another cluster. Then nothing is sent, whether or not the topic has checkpoints.
+	Cluster *OtherClusterError
+	// Partitions is ordered by partition. Without Cluster it has at least one element.
 	Partitions []InDoubtPartition
 	// Fewer is the new number of partitions if the topic was recreated with fewer than its records are spread over, otherwise
 	// 0.
@@ -36,6 +38,9 @@ type InDoubtPartition struct {
 
 // Error returns each cause with its partitions.
 func (e *InDoubtError) Error() string {
+	if e.Cluster != nil {
+		return e.Cluster.Error()
+	}
 	var causes []string
 	partitions := make(map[string][]string)
 	for _, d := range e.Partitions {
@@ -61,6 +66,9 @@ func (e *InDoubtError) PartitionNumbers() (partitions []int32) {
 
 // Unwrap returns the causes.
 func (e *InDoubtError) Unwrap() []error {
+	if e.Cluster != nil {
+		return []error{e.Cluster}
+	}
 	var errs []error
 	for _, d := range e.Partitions {
 		errs = append(errs, d.Err)
@@ -92,6 +100,10 @@ func (m *TopicCheckpoint) ResetToPosition(position uint64) {
 // ResendFromCheckpoint makes the next Recover continue at the checkpoints of the partitions in doubt, under new sequences, as if no record after the
 // checkpoints had been sent. So the log may get some of their records twice. The other partitions continue exactly.
 func (t *Topic) ResendFromCheckpoint(doubt *InDoubtError) {
+	if doubt.Cluster != nil {
+		t.checkpointer.MoveToCluster(doubt.Cluster)
+		return
+	}
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
 	if doubt.Fewer > 0 {
@@ -99,9 +111,14 @@ func (t *Topic) ResendFromCheckpoint(doubt *InDoubtError) {
 		return
 	}
 	for _, d := range doubt.Partitions {
-		t.checkpoint.ByPartition[d.Partition] = PartitionCheckpoint{ProducerID: producerIDInDoubt, From: d.From, Offset: -1}
-		delete(t.inherited, d.Partition)
+		t.forgetSequencesLocked(d.Partition, d.From)
 	}
 	t.checkpoint.ID = doubt.ID
 	t.checkpointer.mu.changed = true
+}
+
+// forgetSequencesLocked makes a partition continue at a position under new sequences.
+func (t *Topic) forgetSequencesLocked(partition int32, from uint64) {
+	t.checkpoint.ByPartition[partition] = PartitionCheckpoint{ProducerID: producerIDInDoubt, From: from, Offset: -1}
+	delete(t.inherited, partition)
 }

@@ -12,6 +12,8 @@ import (
 
 // Cluster is a producer's access to the brokers. Methods with a context retry until it ends.
 type Cluster interface {
+	// ID returns the id of the brokers' cluster.
+	ID(ctx context.Context) (string, error)
 	// Topic returns the id of a topic and the number of its partitions.
 	Topic(ctx context.Context, name string) (id TopicID, partitions int32, err error)
 	// TopicIDs makes one request, which creates no topic. A topic that this client may not see is in neither result.
@@ -32,9 +34,14 @@ type Cluster interface {
 func (l *Checkpointer) SetCluster(c Cluster) { l.cluster = c }
 
 // Recover finds out what the logs have after the checkpoints of an earlier process. It is called before the topic's first record is
-// handed over, and again after an error. It returns a *[InDoubtError] if the logs lack records that were acknowledged.
+// handed over, and again after an error. It returns a *[InDoubtError] if the logs lack records that were acknowledged, or are those
+// of another cluster.
 func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 	l := t.checkpointer
+	clusterID, err := t.checkCluster(ctx) // first, because asking for the topic may create it
+	if err != nil {
+		return nil, err
+	}
 	l.mu.Lock()
 	checkpoint := t.copyLocked()
 	l.mu.Unlock()
@@ -90,6 +97,7 @@ func (t *Topic) Recover(ctx context.Context) (*Cursor, error) {
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.learnClusterLocked(clusterID)
 	if t.checkpoint.ID = id; t.checkpoint.Partitions == 0 {
 		t.checkpoint.Partitions = partitions
 	}

@@ -17,6 +17,7 @@ type fakeCluster struct {
 	hold       chan struct{} // if not nil, inquiries wait until it is closed
 }
 
+func (*fakeCluster) ID(context.Context) (string, error)                                     { return "", nil }
 func (*fakeCluster) Topic(context.Context, string) (TopicID, int32, error)                  { return TopicID{}, 1, nil }
 func (*fakeCluster) CheckSupport(context.Context, string) error                             { return nil }
 func (*fakeCluster) EndOffsets(context.Context, string, []int32) map[int32]int64            { return nil }

@@ -58,7 +58,8 @@ func (m *PartitionCheckpoint) isReported(from int64) bool {
 }
 
 // FindLosses asks the leaders for the last acknowledged record of each partition, and returns the losses that were not reported. Records
-// may be sent meanwhile. With an error, it returns the losses of the other topics.
+// may be sent meanwhile. With an error, it returns the losses of the other topics. Another cluster has lost nothing: then the error
+// is an *[OtherClusterError].
 func (l *Checkpointer) FindLosses(ctx context.Context) ([]Loss, error) {
 	topics := l.Checkpoint().Topics
 	maps.DeleteFunc(topics, func(_ string, topic TopicCheckpoint) bool {
@@ -70,6 +71,9 @@ func (l *Checkpointer) FindLosses(ctx context.Context) ([]Loss, error) {
 	}
 	names := slices.Sorted(maps.Keys(topics))
 	ids, missing, err := l.cluster.TopicIDs(ctx, names)
+	if err == nil {
+		err = l.CheckCluster(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -217,13 +221,4 @@ func (c *Checkpoint) ReportedLosses() (losses []Loss) {
 		}
 	}
 	return losses
-}
-
-// SetClusterID records the cluster that the records go to, and returns the one before, or "" if that is not known.
-func (l *Checkpointer) SetClusterID(id string) (before string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	before, l.mu.clusterID = l.mu.clusterID, id
-	l.mu.changed = l.mu.changed || before != id
-	return before
 }

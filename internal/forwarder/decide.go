@@ -70,10 +70,25 @@ func (f *Forwarder) allowResend(topic string, err error) bool {
 	return true
 }
 
+// allowMove moves the checkpoints to the brokers' cluster if the operator has asked for that, and logs it.
+func (s *session) allowMove(other *checkpoint.OtherClusterError) bool {
+	if !s.Queue.ResendsInDoubt() {
+		return false
+	}
+	s.Logger.WarnContext(ratelog.Unlimited(), "records go to this cluster from now on, and earlier ones are not sent again",
+		"error", other, "option", s.Queue.ResendOptionName())
+	s.checkpointer.MoveToCluster(other)
+	return true
+}
+
 // recordWaitReason records why records of a topic wait.
 func (f *Forwarder) recordWaitReason(topic string, err error, log bool) {
 	args := []any{"topic", topic, "error", err}
-	if doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); ok {
+	switch doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); {
+	case ok && doubt.Cluster != nil:
+		args = append(args, "option", f.Queue.ResendOptionName())
+		err = fmt.Errorf("%w; check the brokers' address, or send the records here with %s", err, f.Queue.ResendOptionName())
+	case ok:
 		args = append(args, "partitions", doubt.PartitionNumbers(), "option", f.Queue.ResendOptionName())
 		err = fmt.Errorf("%w; %s resends its records, which may duplicate some of them", err, f.Queue.ResendOptionName())
 	}

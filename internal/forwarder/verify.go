@@ -25,12 +25,15 @@ const (
 	unverifiedWarning = "cannot verify that Kafka still has the records that it acknowledged"
 )
 
-// verifyAtStart verifies all partitions, and retries until that has succeeded once in this process.
+// verifyAtStart checks the cluster. Then it verifies all partitions, and retries until that has succeeded once in this process.
 func (s *session) verifyAtStart(ctx context.Context) {
 	if s.pipeline.Metadata.WaitReady(ctx) != nil {
 		return
 	}
-	s.checkClusterID()
+	if other, ok := errors.AsType[*checkpoint.OtherClusterError](s.checkpointer.CheckCluster(ctx)); ok && !s.allowMove(other) {
+		s.Logger.Error("no records are sent to this cluster: check the brokers' address", "error", other, "option", s.Queue.ResendOptionName())
+		return
+	}
 	for failures := 1; !s.verified; failures++ {
 		err := s.verify(ctx, verifyPauseMax)
 		if s.verified = err == nil; failures == verifyFailuresLogged && err != nil && ctx.Err() == nil {
@@ -50,7 +53,6 @@ func (s *session) verifyAtEnd(ctx context.Context) {
 	if err := s.verify(ctx, verifyTimeout); err != nil && ctx.Err() == nil {
 		s.Logger.Warn(unverifiedWarning+": the next start tries again", "error", err)
 	}
-	s.checkClusterID()
 }
 
 // warnOfReportedLosses repeats what an earlier process has found, whose log may not have been written.
@@ -61,22 +63,15 @@ func (f *Forwarder) warnOfReportedLosses(before *checkpoint.Checkpoint) {
 	}
 }
 
-// checkClusterID logs if the queue was last used with another cluster.
-func (s *session) checkClusterID() {
-	if id := s.pipeline.Metadata.Snapshot().ClusterID; id != "" {
-		if before := s.checkpointer.SetClusterID(id); before != "" && before != id {
-			s.Logger.Error("the journal or outbox was last used with another cluster: its waiting records go to this one, and earlier ones "+
-				"are not sent again", "before", before, "now", id)
-		}
-	}
-}
-
 // verify reports the partitions that lack their last acknowledged record in two attempts, see checkpoint.StaleLeaderMax.
 func (s *session) verify(ctx context.Context, timeout time.Duration) error {
 	find := func() ([]checkpoint.Loss, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		losses, err := s.checkpointer.FindLosses(ctx)
+		if other, ok := errors.AsType[*checkpoint.OtherClusterError](err); ok && s.allowMove(other) {
+			return nil, nil // nothing was sent to this cluster before
+		}
 		return s.reportReusedIDs(losses), err
 	}
 	suspected, err := find()
@@ -102,7 +97,7 @@ func (s *session) reportConfirmed(losses []checkpoint.Loss) {
 	for _, loss := range losses {
 		if loss.Cause == checkpoint.TopicGone && !warned[loss.Topic] {
 			warned[loss.Topic] = true
-			s.Logger.Warn("topic " + loss.Topic + ": it was deleted or recreated, or this is another cluster: the records sent earlier are not there")
+			s.Logger.Warn("topic " + loss.Topic + ": it was deleted or recreated: the records sent earlier are not there")
 		}
 		if loss.Cause != checkpoint.TopicGone || topics[loss.Topic].ByPartition[loss.Partition].From > s.firstPosition {
 			s.reportLoss(loss.Topic, loss.Partition, loss.LostRange)

@@ -21,6 +21,20 @@ const queryWorkersMax = 8
 // checkpointCluster implements checkpoint.Cluster.
 type checkpointCluster struct{ *Pipeline }
 
+func (p checkpointCluster) ID(ctx context.Context) (string, error) {
+	if err := p.Metadata.WaitReady(ctx); err != nil {
+		return "", err
+	}
+	return p.Metadata.Snapshot().ClusterID, nil
+}
+
+// stopAtOtherCluster ends the recording if the brokers' addresses now lead to another cluster.
+func (p *Pipeline) stopAtOtherCluster(previous, next *cluster.Snapshot) {
+	if p.config.Checkpointer != nil && previous.ClusterID != "" && previous.ClusterID != next.ClusterID {
+		p.config.Checkpointer.Stop(checkpoint.ErrClusterChanged)
+	}
+}
+
 func (p checkpointCluster) Topic(ctx context.Context, name string) (checkpoint.TopicID, int32, error) {
 	known, err := p.Metadata.WaitForTopic(ctx, name, -1)
 	if err != nil {

@@ -244,7 +244,8 @@ func (p *Pipeline) updateBrokersLocked(cluster *cluster.Snapshot) (changed bool)
 }
 
 // onMetadataChanged updates the routes of the changed topics. It runs on the metadata manager's goroutine.
-func (p *Pipeline) onMetadataChanged(_, next *cluster.Snapshot, changed []string) {
+func (p *Pipeline) onMetadataChanged(previous, next *cluster.Snapshot, changed []string) {
+	p.stopAtOtherCluster(previous, next)
 	p.mu.Lock()
 	if p.updateBrokersLocked(next) {
 		p.Sender.UpdateLeaders(p.mu.brokers, nil)

@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/journal"
 )
 
@@ -133,5 +135,36 @@ func TestTheJournalOfAnEarlierVersionIsSentOnce(t *testing.T) {
 				topics.Compare(t, broker)
 			})
 		}
+	}
+}
+
+func TestTheJournalOfAnEarlierVersionIsNotSentToAnotherCluster(t *testing.T) {
+	for _, sample := range Samples(t, written) {
+		t.Run(filepath.Base(sample), func(t *testing.T) {
+			dir, _ := Open(t, sample)
+			other, err := embedded.Open(embedded.Config{Dir: t.TempDir(), NoSync: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer other.Close()
+			createTopics(t, other.Addr(), map[string]int32{"unused": 1})
+			p, err := omnibus.Open(t.Context(), omnibus.Config{
+				Brokers: []string{other.Addr()}, Journal: journalIn(filepath.Join(dir, written)), CloseTimeout: time.Millisecond,
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer p.Close()
+			d, err := p.Enqueue(t.Context(), omnibus.Record{Topic: "unused"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			testutil.Eventually(t, "the record is sent, or the journal is in doubt", func() bool {
+				return d.Done() || strings.Contains(p.Stats().JournalTrouble, "cluster")
+			})
+			if sent := recordsOf(t, other); sent > 0 {
+				t.Errorf("the other cluster has %d records", sent)
+			}
+		})
 	}
 }

@@ -232,18 +232,30 @@ func TestAgent_RejectsTheFolderOfRejectedRecords(t *testing.T) {
 	}
 }
 
-func TestAgent_ReportsThatItsFolderWasUsedWithAnotherCluster(t *testing.T) {
+func TestAgent_KeepsItsRecordsFromAnotherCluster(t *testing.T) {
 	const message = "was last used with another cluster"
 	r := newRig(t)
 	r.mustPost("orders", "paid")
 	r.restart()
-	r.mustPost("orders", "again")
 	if r.stop(); strings.Contains(r.log.String(), message) {
 		t.Fatal(&r.log)
 	}
-	r.cluster = kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Kfake(kfake.ClusterID("another")))
+	r.cluster = kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("ordinals", 1), kafkatest.Kfake(kfake.ClusterID("another")))
 	r.start()
 	testutil.Eventually(t, "the log names the change", func() bool { return strings.Contains(r.log.String(), message) })
+	r.mustPost("ordinals", "first")
+	var health string
+	settled := func() bool {
+		_, health = r.do(http.MethodGet, r.http+"/health", nil)
+		return strings.Contains(health, `"waiting":0`) || strings.Contains(health, message)
+	}
+	testutil.Eventually(t, "the record is sent, or waits for its cluster", settled)
+	if !strings.Contains(health, `"waiting":1`) || !strings.Contains(health, "--on-doubt again") {
+		t.Errorf("health: %s", health)
+	}
+	r.stop()
+	r.start("--on-doubt", "again")
+	testutil.Eventually(t, "the record is sent", func() bool { return settled() && strings.Contains(health, `"waiting":0`) })
 }
 
 func TestAgent_DoesNotCreateATopicThatItAcceptedDuringAnOutage(t *testing.T) {

@@ -62,10 +62,11 @@ const resendLimitText = "records before these lines are not sent again, though t
 // returns an error.
 func (j *job) resolveInDoubtPartitions(err *checkpoint.InDoubtError) error {
 	doubts := inDoubtPartitionsOf(err, j.source.LocationOf)
+	text := cmp.Or(formatInDoubtPartitions(doubts), err.Error()) // on another cluster, no partition need be in doubt
 	if !j.resendsInDoubt() {
-		return fmt.Errorf("%s; --on-doubt again sends them from that point, which may duplicate some records; %s", formatInDoubtPartitions(doubts), resendLimitText)
+		return fmt.Errorf("%s; --on-doubt again sends them from that point, which may duplicate some records; %s", text, resendLimitText)
 	}
-	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s; sending them from that point; %s\n", formatInDoubtPartitions(doubts), resendLimitText)
+	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s; sending them from that point; %s\n", text, resendLimitText)
 	j.doubts = append(j.doubts, doubts...)
 	j.resume.checkpointer.Topic(j.Topic).ResendFromCheckpoint(err)
 	return nil
@@ -102,7 +103,8 @@ func (w *options) resendsInDoubt() bool { return w.OnDoubt == onDoubtAgain }
 
 // needsAnotherRun reports whether another run must follow one that ended with err.
 func (w *options) needsAnotherRun(err error) bool {
-	return w.Resume != "" && (errors.Is(err, idempotence.ErrLateRequests) || w.resendsInDoubt() && errors.Is(err, idempotence.ErrRecreated))
+	inDoubt := errors.Is(err, idempotence.ErrRecreated) || errors.Is(err, checkpoint.ErrClusterChanged)
+	return w.Resume != "" && (errors.Is(err, idempotence.ErrLateRequests) || w.resendsInDoubt() && inDoubt)
 }
 
 // formatResent is the summary's text about partitions that were in doubt.
