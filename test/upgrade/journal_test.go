@@ -160,7 +160,7 @@ func TestTheJournalOfAnEarlierVersionIsNotSentToAnotherCluster(t *testing.T) {
 				t.Fatal(err)
 			}
 			testutil.Eventually(t, "the record is sent, or the journal is in doubt", func() bool {
-				return d.Done() || strings.Contains(p.Stats().JournalTrouble, "cluster")
+				return d.Done() || strings.Contains(p.Stats().JournalTrouble, "check the brokers' address")
 			})
 			if sent := recordsOf(t, other); sent > 0 {
 				t.Errorf("the other cluster has %d records", sent)
