@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -130,6 +131,18 @@ func (s *Server) KillAndRestart() {
 	if err := s.run(); err != nil {
 		s.t.Error(err)
 	}
+}
+
+// EnableTLS restarts the server with a certificate and its key, in PEM.
+func (s *Server) EnableTLS(cert, key []byte) {
+	s.t.Helper()
+	s.Kill()
+	write := func(name string, text []byte) error { return os.WriteFile(filepath.Join(s.dataDir(), name), text, 0o600) }
+	if err := errors.Join(write("server.crt", cert), write("server.key", key), s.chownToOwner()); err != nil {
+		s.t.Fatal(err)
+	}
+	s.set = append(s.set, "-c", "ssl=on")
+	s.Run()
 }
 
 func (s *Server) run() error {

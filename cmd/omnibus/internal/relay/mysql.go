@@ -21,7 +21,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// connectTimeout is the timeout of a connection to MySQL.
+// connectTimeout is the timeout of a connection to MySQL, and of checkHandshake.
 const connectTimeout = 10 * time.Second
 
 // errMySQLAddress does not contain the address, because that may have a password.
@@ -82,6 +82,10 @@ func parseMySQLAddress(address string) (*mysql.Config, error) {
 	if own["port"] != "" { // it asks for TCP
 		delete(o, "socket")
 	}
+	mode, err := chooseSSLMode(own, o)
+	if err != nil {
+		return nil, err
+	}
 	maps.Copy(o, own)
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.DBName = o["user"], cmp.Or(o["password"], os.Getenv("MYSQL_PWD")), o["database"]
@@ -101,7 +105,7 @@ func parseMySQLAddress(address string) (*mysql.Config, error) {
 	config.Timeout, config.ConnectionAttributes = connectTimeout, "program_name:omnibus relay"
 	config.Logger = &mysql.NopLogger{} // the relay logs the errors
 	config.AllowCleartextPasswords = o.enabled("enable-cleartext-plugin")
-	return config, o.setTLS(config, host)
+	return config, o.setTLS(config, mode, host)
 }
 
 func mysqlOptionsFromURL(address string) (mysqlOptions, error) {
@@ -123,36 +127,58 @@ func mysqlOptionsFromURL(address string) (mysqlOptions, error) {
 		if !slices.Contains(mysqlParameters, name) {
 			return nil, fmt.Errorf("DATABASE has the parameter %q: want %s", name, strings.Join(mysqlParameters, ", "))
 		}
-		o[name] = values[len(values)-1]
+		if o[name] = values[len(values)-1]; o[name] == "" { // as from a shell variable that is not set
+			return nil, fmt.Errorf("DATABASE has the parameter %s without a value: give it one, or remove it", name)
+		}
 	}
 	return o, nil
 }
 
-// sslMode returns the option ssl-mode, or what other options imply. MariaDB's client has only those.
-func (o mysqlOptions) sslMode(network string) string {
-	switch {
-	case o["ssl-mode"] != "":
-		return strings.ToUpper(o["ssl-mode"])
-	case o["ssl"] != "" && !o.enabled("ssl"):
-		return "DISABLED"
-	case o.enabled("ssl-verify-server-cert"):
-		return "VERIFY_IDENTITY"
-	case o["ssl-ca"] != "":
-		return "VERIFY_CA"
-	case o.enabled("ssl") || o["ssl-cert"] != "":
-		return "REQUIRED"
-	case network == "unix":
-		return "DISABLED"
+// sslModes are the values of ssl-mode, from the least to the most safe. "" means that nothing was asked for.
+var sslModes = []string{"", "DISABLED", "PREFERRED", "REQUIRED", "VERIFY_CA", "VERIFY_IDENTITY"}
+
+// chooseSSLMode returns the ssl-mode of the address, or else the safer one of what the address and the option file ask for.
+func chooseSSLMode(address, file mysqlOptions) (string, error) {
+	asked := []string{address.sslMode()}
+	if address["ssl-mode"] == "" {
+		asked = append(asked, file.sslMode())
 	}
-	return "PREFERRED"
+	safest := 0
+	for _, mode := range asked {
+		if !slices.Contains(sslModes, mode) {
+			return "", fmt.Errorf("ssl-mode is %q: want DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", mode)
+		}
+		safest = max(safest, slices.Index(sslModes, mode))
+	}
+	return sslModes[safest], nil
 }
 
-func (o mysqlOptions) setTLS(config *mysql.Config, host string) error {
+// sslMode returns the option ssl-mode, or what other options imply. MariaDB's client has only those.
+func (o mysqlOptions) sslMode() string {
+	switch {
+	case o.enabled("ssl-verify-server-cert"):
+		return "VERIFY_IDENTITY"
+	case o["ssl-mode"] != "":
+		return strings.ToUpper(o["ssl-mode"])
+	case o["ssl-ca"] != "":
+		return "VERIFY_CA"
+	case o.enabled("ssl") || o["ssl-cert"] != "" || o["ssl-key"] != "":
+		return "REQUIRED"
+	case o["ssl"] != "":
+		return "DISABLED"
+	}
+	return ""
+}
+
+func (o mysqlOptions) setTLS(config *mysql.Config, mode, host string) error {
+	if mode == "" && config.Net == "unix" {
+		return nil
+	}
 	c := &tls.Config{ServerName: host, InsecureSkipVerify: true}
-	switch mode := o.sslMode(config.Net); mode {
+	switch mode {
 	case "DISABLED":
 		return nil
-	case "PREFERRED":
+	case "", "PREFERRED":
 		config.AllowFallbackToPlaintext = true
 	case "REQUIRED":
 	case "VERIFY_CA":
@@ -162,8 +188,6 @@ func (o mysqlOptions) setTLS(config *mysql.Config, host string) error {
 		c.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, c.RootCAs) }
 	case "VERIFY_IDENTITY":
 		c.InsecureSkipVerify = false
-	default:
-		return fmt.Errorf("ssl-mode is %q: want DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", mode)
 	}
 	if path := o["ssl-ca"]; path != "" {
 		text, err := os.ReadFile(path)
@@ -193,26 +217,6 @@ func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	}
 	if _, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates}); err != nil {
 		return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
-	}
-	return nil
-}
-
-// checkHandshake returns an error if the server and the address disagree about TLS or the kind of login. The relay would retry
-// for ever. It handles other errors itself.
-func checkHandshake(ctx context.Context, db *sql.DB) error {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	err := db.PingContext(ctx)
-	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
-	switch {
-	case unverified:
-		return fmt.Errorf("%w: check ssl-ca and the host of DATABASE", err)
-	case errors.Is(err, mysql.ErrNoTLS):
-		return fmt.Errorf("%w: give the server a certificate, or set ssl-mode=DISABLED", err)
-	case errors.Is(err, mysql.ErrCleartextPassword):
-		return errors.New("the account requires cleartext password authentication: add enable-cleartext-plugin=1 and ssl-mode=VERIFY_IDENTITY to DATABASE")
-	case errors.Is(err, mysql.ErrUnknownPlugin), errors.Is(err, mysql.ErrOldPassword):
-		return fmt.Errorf("%w: use an account with caching_sha2_password, mysql_native_password or ed25519", err)
 	}
 	return nil
 }

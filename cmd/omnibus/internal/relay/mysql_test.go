@@ -33,6 +33,7 @@ func TestParseMySQLAddress(t *testing.T) {
 	t.Setenv("MYSQL_HOST", "")
 	t.Setenv("MYSQL_TCP_PORT", "")
 	t.Setenv("MYSQL_PWD", "environment")
+	ca := "ssl-ca=" + url.QueryEscape(file(t, testcert.NewAuthority(t, "ours").PEM))
 	for _, c := range []struct{ address, options, want string }{
 		{"mysql://u@db/shop", "", "u:environment tcp db:3306 shop, TLS optional"},
 		{"mariadb://u:p%40ss@[::1]:7/shop", "[client]\nuser=x\npassword=x\nhost=x", "u:p@ss tcp [::1]:7 shop, TLS optional"},
@@ -41,8 +42,16 @@ func TestParseMySQLAddress(t *testing.T) {
 		{"mysql://u@localhost:7/shop", "[client]\nsocket=/s\nskip-ssl", "u:environment tcp localhost:7 shop"},
 		{"mysql://u@db/shop", "[client]\nloose_ssl_mode=required", "u:environment tcp db:3306 shop, TLS"},
 		{"mysql://u@db/shop", "[client-mariadb]\nssl-verify-server-cert", "u:environment tcp db:3306 shop, TLS verified"},
+		{"mysql://u@db/shop", "[client]\nenable-ssl-verify-server-cert", "u:environment tcp db:3306 shop, TLS verified"},
+		{"mysql://u@db/shop", "[client]\nSSL-MODE=VERIFY_IDENTITY", "u:environment tcp db:3306 shop, TLS verified"},
+		{"mysql://u@db/shop", "[client]\nssl-mode=PREFERRED\nssl-verify-server-cert", "u:environment tcp db:3306 shop, TLS verified"},
+		{"mysql://u@db/shop?" + ca, "[client]\nskip-ssl", "u:environment tcp db:3306 shop, TLS with CA"},
+		{"mysql://u@db/shop?" + ca, "[client]\nssl-mode=PREFERRED", "u:environment tcp db:3306 shop, TLS with CA"},
+		{"mysql://u@db/shop?" + ca, "[client]\nssl-mode=VERIFY_IDENTITY", "u:environment tcp db:3306 shop, TLS verified"},
+		{"mysql://u@db/shop?ssl-mode=DISABLED", "[client]\nssl-verify-server-cert", "u:environment tcp db:3306 shop"},
 	} {
-		config, err := parseMySQLAddress(c.address + "?defaults-file=" + url.QueryEscape(file(t, []byte(c.options))))
+		address, parameters, _ := strings.Cut(c.address, "?")
+		config, err := parseMySQLAddress(address + "?defaults-file=" + url.QueryEscape(file(t, []byte(c.options))) + "&" + parameters)
 		if err != nil {
 			t.Errorf("%s: %v", c.address, err)
 			continue
@@ -52,6 +61,8 @@ func TestParseMySQLAddress(t *testing.T) {
 		case config.TLS == nil:
 		case config.AllowFallbackToPlaintext:
 			got += ", TLS optional"
+		case config.TLS.VerifyConnection != nil:
+			got += ", TLS with CA"
 		case config.TLS.InsecureSkipVerify:
 			got += ", TLS"
 		default:
@@ -69,24 +80,27 @@ func TestParseMySQLAddress_ErrorsHaveNoPassword(t *testing.T) {
 		return "mysql://u@db/shop?defaults-file=" + url.QueryEscape(file(t, []byte(options)))
 	}
 	for address, want := range map[string]string{
-		"mysql://u:1/secret@db/shop":                  "%2F",
-		"mysql://u:1?secret@db/shop":                  "%2F",
-		"mysql://u:1#secret@db/shop":                  "%2F",
-		"mysql://u:se%cret@db/shop":                   "%2F",
-		"mysql://u:secret@db1,db2/shop":               "one host",
-		"mysql://u:secret@tcp(db:3306)/shop":          "one host",
-		"mysql://u:secret@db:70000/shop":              "port",
-		"mysql://u:secret@db":                         "the database name",
-		"mysql://u:secret@db/shop?socket=/s":          "socket and a host",
-		"mysql://u:secret@db/shop?tls=true":           "want defaults-file, socket, ssl-mode",
-		"mysql://u:secret@db/shop?ssl-mode=verify":    "VERIFY_IDENTITY",
-		"mysql://u:secret@db/shop?ssl-mode=VERIFY_CA": "without ssl-ca",
-		"mysql://u:secret@db/shop?ssl-ca=missing":     "ssl-ca",
-		"mysql://u:secret@db/shop?ssl-cert=missing":   "ssl-cert",
-		"mysql://u:secret@db/shop?defaults-file=none": "option file",
-		with("password=secret"):                       "line 1",
-		with("[client]\n!include secret"):             "line 2",
-		with("[client]\n\nssl-crl=secret"):            "line 3",
+		"mysql://u:1/secret@db/shop":                    "%2F",
+		"mysql://u:1?secret@db/shop":                    "%2F",
+		"mysql://u:1#secret@db/shop":                    "%2F",
+		"mysql://u:se%cret@db/shop":                     "%2F",
+		"mysql://u:secret@db1,db2/shop":                 "one host",
+		"mysql://u:secret@tcp(db:3306)/shop":            "one host",
+		"mysql://u:secret@db:70000/shop":                "port",
+		"mysql://u:secret@db":                           "the database name",
+		"mysql://u:secret@db/shop?socket=/s":            "socket and a host",
+		"mysql://u:secret@db/shop?tls=true":             "want defaults-file, socket, ssl-mode",
+		"mysql://u:secret@db/shop?ssl-mode=verify":      "VERIFY_IDENTITY",
+		"mysql://u:secret@db/shop?ssl-mode=VERIFY_CA":   "without ssl-ca",
+		"mysql://u:secret@db/shop?ssl-ca=missing":       "ssl-ca",
+		"mysql://u:secret@db/shop?ssl-cert=missing":     "ssl-cert",
+		"mysql://u:secret@db/shop?defaults-file=none":   "option file",
+		"mysql://u:secret@db/shop?ssl-ca=":              "without a value",
+		with("[client]\nssl=yes"):                       "line 2",
+		with("[client]\nserver-public-key-path=secret"): "line 2",
+		with("password=secret"):                         "line 1",
+		with("[client]\n!include secret"):               "line 2",
+		with("[client]\n\nssl-crl=secret"):              "line 3",
 	} {
 		if _, err := parseMySQLAddress(address); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "cret") {
 			t.Errorf("%s: got %v, want an error with %q", address, err, want)

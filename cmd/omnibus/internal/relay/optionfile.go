@@ -56,9 +56,9 @@ func parseOptions(text string) (mysqlOptions, error) {
 			return nil, fmt.Errorf("line %d is not in a group: want UTF-8 text that begins with [client]", n)
 		case group == "client" || group == "client-server" || group == "client-mariadb":
 			name, value := parseOption(line)
-			secures := strings.HasPrefix(name, "ssl-") || strings.HasPrefix(name, "tls-")
-			if secures && name != "ssl-verify-server-cert" && !slices.Contains(mysqlParameters, name) {
-				return nil, fmt.Errorf("line %d has an unsupported TLS option: want ssl-mode, ssl-ca, ssl-cert or ssl-key", n)
+			if !isSupported(name, value) {
+				return nil, fmt.Errorf("line %d has an unsupported TLS option: want ssl-mode, ssl-ca, ssl-cert or ssl-key, "+
+					"or ssl or ssl-verify-server-cert with 0 or 1", n)
 			}
 			o[name] = value
 		}
@@ -66,11 +66,23 @@ func parseOptions(text string) (mysqlOptions, error) {
 	return o, nil
 }
 
+// isSupported reports whether an option has no effect on the connection's safety, or has the effect that it asks for.
+func isSupported(name, value string) bool {
+	if name == "ssl" || name == "ssl-verify-server-cert" {
+		return slices.Contains([]string{"1", "on", "true", "0", "off", "false"}, strings.ToLower(value))
+	}
+	secures := strings.HasPrefix(name, "ssl") || strings.HasPrefix(name, "tls") || name == "server-public-key-path"
+	return !secures || slices.Contains(mysqlParameters, name)
+}
+
 var optionEscapes = strings.NewReplacer(`\b`, "\b", `\t`, "\t", `\n`, "\n", `\r`, "\r", `\s`, " ", `\\`, `\`, `\"`, `"`, `\'`, `'`)
 
 func parseOption(line string) (name, value string) {
 	name, value, hasValue := strings.Cut(line, "=")
-	name, value = strings.TrimPrefix(strings.ReplaceAll(strings.TrimSpace(name), "_", "-"), "loose-"), strings.TrimSpace(value)
+	name, value = strings.ReplaceAll(strings.ToLower(strings.TrimSpace(name)), "_", "-"), strings.TrimSpace(value)
+	if name = strings.TrimPrefix(name, "loose-"); strings.HasPrefix(name, "enable-ssl") {
+		name = strings.TrimPrefix(name, "enable-")
+	}
 	for _, prefix := range []string{"skip-", "disable-"} {
 		if name, negated := strings.CutPrefix(name, prefix); negated {
 			return name, "0"

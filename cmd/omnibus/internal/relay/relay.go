@@ -10,10 +10,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/go-sql-driver/mysql"
-	"github.com/lib/pq"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -55,27 +54,15 @@ func (d *Database) open() (*sql.DB, error) {
 	if err := sqloutbox.Table(d.Table).Validate(); err != nil {
 		return nil, cli.UsageError(err)
 	}
+	open := openPostgres
 	if isMySQL(d.URL) {
-		db, err := openMySQL(d.URL)
-		if err != nil {
-			return nil, cli.UsageError(err)
-		}
-		return db, nil
+		open = openMySQL
 	}
-	config, err := parseAddress(d.URL)
+	db, err := open(d.URL)
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
-	if !strings.Contains(d.URL, "sslmode") && os.Getenv("PGSSLMODE") == "" {
-		config.SSLMode = pq.SSLModePrefer // as psql does
-	}
-	config.FallbackApplicationName, config.ApplicationName = "", cmp.Or(config.ApplicationName, "omnibus relay")
-	connector, err := pq.NewConnectorConfig(config)
-	if err != nil {
-		return nil, cli.UsageError(errors.New("DATABASE has conflicting settings, or refers to files that cannot be read: check sslmode, " +
-			"sslcert and the other libpq settings"))
-	}
-	return sql.OpenDB(connector), nil
+	return db, nil
 }
 
 const (
@@ -163,10 +150,8 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 		return err
 	}
 	defer db.Close()
-	if isMySQL(o.URL) {
-		if err := checkHandshake(ctx, db); err != nil {
-			return cli.UsageError(err)
-		}
+	if err := checkHandshake(ctx, db); err != nil {
+		return cli.UsageError(err)
 	}
 	target.Config.BufferBytes = cmp.Or(target.Config.BufferBytes, max(bufferDefault, 2*int64(target.Config.MaxRequestBytes)))
 	if f.LimitMemory != nil && !o.Connect.Embedded {
@@ -186,7 +171,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 
 // wrapError adds the exit code to a database error. It returns nil for nil.
 func (d *Database) wrapError(err error) error {
-	if failure, ok := errors.AsType[*pq.Error](err); ok && failure.SQLState() == sqlStateNoTable || errors.Is(err, errMySQLNoTable) {
+	if failure, ok := errors.AsType[*pgconn.PgError](err); ok && failure.SQLState() == sqlStateNoTable || errors.Is(err, errMySQLNoTable) {
 		return cli.UsageError(fmt.Errorf("the outbox %s does not exist: create it with omnibus relay init", d.Table))
 	}
 	if _, invalid := errors.AsType[*omnibus.ConfigError](err); invalid {

@@ -16,7 +16,7 @@ import (
 func TestABadAddressOfADatabaseIsToldWithoutItsPassword(t *testing.T) {
 	for _, address := range []string{
 		"postgres://me:se%cret@db/shop", "postgres://me:se cret@db:x/shop", "host=db password=secret sslmode=sometimes", "secret",
-		"postgres://me:x/secret@db/shop", "postgres://me:1/secret@db/shop", "postgres://me:1?secret@db/shop", "postgres://me:1#secret@db/shop",
+		"postgres://me:x/secret@db/shop", "postgres://me:1/secret@db/shop", "postgres://me:p@secret@db/shop", "sqlite://me:secret@db/shop?mode=ro",
 		"host=db:5432 password=secret", "postgres://me:secret@db1,db 2/shop", "postgres://me:secret@db1:5432,db2:x/shop",
 	} {
 		_, err := (&Database{URL: address, Table: "outbox"}).open()
