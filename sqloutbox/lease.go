@@ -121,6 +121,9 @@ func (l *lease) waitForTakeover(ctx, statements context.Context, standby func(re
 			seen, since = now, time.Now()
 		}
 		if now.resigned || time.Since(since) > leaseTimeout || l.locked && now.holdsLock() {
+			if err := l.checkNotReplica(statements, l.db); err != nil { // it may have become one while this relay stood by
+				return err
+			}
 			if err := l.checkIDsMonotonic(statements, now.hasView); err != nil {
 				return err
 			}

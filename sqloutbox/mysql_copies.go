@@ -2,7 +2,7 @@ package sqloutbox
 
 import (
 	"context"
-	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -97,36 +97,39 @@ func (l *lease) replaceCopiedMarker(ctx context.Context, tx querier) (identity s
 	return identity, err
 }
 
-// replicaWarning is no error, because the server may replicate only other tables, or be the active one of two that replicate each other.
-const replicaWarning = "the server is a replica without read_only: if the outbox is replicated to it, its source keeps the rows that " +
-	"were sent; connect to the source"
+// errReplica makes a relay wait. On a replica it would send the rows that the source's relay sends, and its deletes would break the
+// replication. Stopped threads do not show a promotion, because they may start again.
+var errReplica = errors.New("the server is a replica, where no relay works: connect to its source, " +
+	"or execute `reset replica all` if it was promoted")
 
-// isReplicating reports whether the server receives or applies the changes of another one. MariaDB shows every account whether it
-// applies them. The rest needs the right REPLICATION CLIENT, or REPLICA MONITOR; otherwise the result is false.
-func (l *lease) isReplicating(ctx context.Context, tx querier) (bool, error) {
-	threads := 0
-	err := l.query(ctx, tx, func() error { return nil }, []any{new(string), &threads}, `show global status like 'Slaves_running'`)
-	if err != nil || threads > 0 {
-		return threads > 0, err
+// checkNotReplica returns errReplica if the server has a source. MariaDB shows every account whether it is applying changes. The rest
+// needs the right REPLICATION CLIENT, or REPLICA MONITOR.
+func (l *lease) checkNotReplica(ctx context.Context, on connection) error {
+	if !l.isMySQL() {
+		return nil
 	}
-	channels, err := tx.QueryContext(ctx, `show replica status`)
-	if err != nil {
-		return false, nil // the right is missing; any other error ends the next statement too
-	}
-	defer channels.Close()
-	names, err := channels.Columns()
-	columns := make([]any, len(names))
-	for i := range columns {
-		columns[i] = new(sql.NullString)
-	}
-	for err == nil && channels.Next() {
-		err = channels.Scan(columns...)
-		for i, name := range names {
-			isThread := strings.HasSuffix(name, "_IO_Running") || strings.HasSuffix(name, "_SQL_Running")
-			if state := columns[i].(*sql.NullString).String; isThread && (state == "Yes" || state == "Connecting") {
-				return true, nil
+	return l.withTx(ctx, on, func(tx querier) error {
+		threads, listSources := 0, `show replica status`
+		err := l.query(ctx, tx, func() error {
+			if listSources = `show all replicas status`; threads > 0 { // only MariaDB has this variable
+				return errReplica
 			}
+			return nil
+		}, []any{new(string), &threads}, `show global status like 'Slaves_running'`)
+		if err != nil {
+			return err
 		}
-	}
-	return false, err
+		sources, err := tx.QueryContext(ctx, listSources)
+		if err != nil {
+			if strings.Contains(err.Error(), "Error 1227") { // the right is missing
+				return nil
+			}
+			return err
+		}
+		defer sources.Close()
+		if sources.Next() {
+			return errReplica
+		}
+		return sources.Err()
+	})
 }

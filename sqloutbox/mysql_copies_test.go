@@ -90,35 +90,52 @@ func (o *myOutbox) testRelayElsewhere() {
 	testutil.Eventually(o, "the relay stands by", func() bool { return o.log.has("on the source") })
 }
 
-// testReplica changes the whole server. Only the thread that applies changes runs, so the server connects nowhere.
+// testReplica changes the whole server. Its source is the server itself, which rejects the login.
 func (o *myOutbox) testReplica() {
-	o.create()
+	const waits = "is a replica, where no relay works"
 	source := "change replication source to source_host = '127.0.0.1', source_user = 'nobody', source_port = " + o.server.Port()
+	named, reset, right := source+" for channel 'other'", "reset replica all", "replication client"
 	if o.server.IsMariaDB() {
 		source = strings.NewReplacer("replication source", "master", "source", "master").Replace(source)
-	} else {
-		o.exec(`grant replication client on *.* to ` + o.name + `@localhost`)
+		named, reset, right = strings.Replace(source, "master", "master 'other'", 1), "reset replica 'other' all", "replica monitor"
 	}
-	o.exec(source, `start replica sql_thread`, `update omnibus_outbox_relay set beat = -7, beat_at = 1`)
+	grant := `grant ` + right + ` on *.* to ` + o.name + `@localhost`
+	if !o.server.IsMariaDB() { // which shows every account that it is applying changes
+		o.exec(grant)
+	}
+	o.create()
+	o.insert(o.db, "k", "1")
+	wantWaiting := func() {
+		o.Helper()
+		testutil.Eventually(o, "the relay waits", func() bool { return o.log.has(waits) })
+		if s := o.awaitRows(1); s.Relay != "on the source" || o.count("omnibus_outbox_order") != 0 {
+			o.Fatalf("the relay has written to the replica: %+v", s)
+		}
+	}
+
+	// The server becomes a replica under a standby, and then the heartbeats of the source's relay stop arriving.
+	o.exec(`update omnibus_outbox_relay set beat = -7, beat_at = 1, relay = 'on the source'`)
 	_, end := o.start(&sqloutbox.Relay{})
-	testutil.Eventually(o, "the standby warns", func() bool {
-		o.exec(`update omnibus_outbox_relay set beat = beat - 1`) // the relay on the source is active
-		return o.log.has("is a replica without read_only")
-	})
-	end()
-	o.exec(`update omnibus_outbox_relay set beat_at = 0`)
-	_, end = o.start(&sqloutbox.Relay{})
-	o.awaitTrouble("is a replica without read_only")
+	testutil.Eventually(o, "the relay stands by", func() bool { return o.log.has("standing by") })
+	beats := o.begin()
+	_, err := beats.Exec(`update omnibus_outbox_relay set beat = beat - 1`) // its lock delays a takeover that comes too early
+	o.must(err)
+	o.exec(source, `start replica sql_thread`)
+	o.must(beats.Commit())
+	wantWaiting()
 	end()
 
-	if o.server.IsMariaDB() {
-		o.exec(`grant replica monitor on *.* to ` + o.name + `@localhost`)
-	}
-	o.exec(`stop replica`, `update omnibus_outbox_relay set trouble = ''`, `start replica io_thread`) // as after an error of the SQL thread
+	// A paused replication, of a source with a name.
+	o.exec(grant, `stop replica`, `reset replica all`, named)
+	o.log = new(logged)
 	_, end = o.start(&sqloutbox.Relay{})
-	o.awaitTrouble("is a replica without read_only")
+	wantWaiting()
+	o.awaitTrouble(waits)
+
+	o.exec(reset)
+	o.awaitRows(0)
+	o.wantValues("1")
 	end()
-	o.exec(`stop replica`)
 }
 
 func (o *myOutbox) testViewOfAnotherTable() {

@@ -77,9 +77,12 @@ func (l *lease) noSerialError() error {
 }
 
 // checkMySQLSettings returns errUnsupported if the settings of the server or the engines of the tables break the relay's promise. It returns
-// a warning instead if commits are not durable and that was accepted, or if the server is a replica.
+// a warning instead if commits are not durable and that was accepted, and errReplica for a replica.
 func (l *lease) checkMySQLSettings(ctx context.Context, on connection) (warning string, err error) {
-	settings, replica := make(map[string]string), false
+	if err := l.checkNotReplica(ctx, on); err != nil {
+		return "", err
+	}
+	settings := make(map[string]string)
 	err = l.withTx(ctx, on, func(tx querier) error {
 		for _, ending := range []string{"", "_relay", "_order", "_refused"} {
 			engine := ""
@@ -95,9 +98,6 @@ func (l *lease) checkMySQLSettings(ctx context.Context, on connection) (warning 
 		if err != nil {
 			return err
 		}
-		if replica, err = l.isReplicating(ctx, tx); err != nil {
-			return err
-		}
 		name, value := "", ""
 		return l.query(ctx, tx, func() error {
 			settings[name] = value
@@ -108,10 +108,7 @@ func (l *lease) checkMySQLSettings(ctx context.Context, on connection) (warning 
 	if err != nil {
 		return "", err
 	}
-	if warning, err = checkSettings(settings, l.relaxed); err == nil && replica {
-		warning = strings.TrimSuffix(replicaWarning+"; "+warning, "; ")
-	}
-	return warning, err
+	return checkSettings(settings, l.relaxed)
 }
 
 // checkSessionModes must precede all transactions that set their isolation level.

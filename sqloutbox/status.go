@@ -49,6 +49,9 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 	}
 	if !s.Working {
 		s.Rate = 0
+		if err := l.checkNotReplica(ctx, db); errors.Is(err, errReplica) { // a relay writes nothing there
+			s.Trouble = err.Error()
+		}
 	}
 	var oldest Row
 	created := sql.NullInt64{}
