@@ -171,6 +171,8 @@ func (t Table) forDialect(d *dialect, hasView bool, noted string) *outboxTables 
 		"{table}", quoted(""), "{rows}", quoted(rows), "{_rows}", quoted("_rows"), "{_relay}", quoted("_relay"),
 		"{_order}", quoted("_order"), "{_refused}", quoted("_refused"), "{has_view}", fmt.Sprint(hasView),
 		"{_ids}", t.quotedName("_ids"), "{ids}", quoteLiteral(t.quotedName("_ids")), "{_text}", t.quotedName("_text"),
+		"{_guard}", t.quotedName("_guard"),
+		"{insert trigger}", t.MySQL().trigger("insert").MySQL().quotedName(""), "{delete trigger}", t.MySQL().trigger("delete").MySQL().quotedName(""),
 		"{checksum}", strings.Replace(d.checksum(hasView), "{event}", d.eventExpression(quoted("")), 1),
 	}, d.phrases, standardPhrases)
 	names = append(names, d.identity(hasView).sqlFragments(t, noted, names)...)

@@ -109,14 +109,15 @@ var mysqlRelayTables = []string{`create table if not exists {_order} (
 }
 
 // Schema returns the statements that create the outbox and the relay's tables. Those for [LayoutDebezium] can run only once, and
-// are for a table without an auto_increment column. [Table.Create] has neither limit.
+// are for a table without an auto_increment column. They end with triggers, between `delimiter` lines for MySQL's client.
+// [Table.Create] has none of these limits.
 func (t MySQLTable) Schema(l Layout) string {
-	outbox := []string{mysqlRecordTable}
+	outbox, guard := []string{mysqlRecordTable}, ""
 	if l == LayoutDebezium {
-		outbox = []string{mysqlDebeziumTable, mysqlAddSerial, mysqlDebeziumView}
+		outbox, guard = []string{mysqlDebeziumTable, mysqlAddSerial, mysqlDebeziumView}, mysqlGuardScript()
 	}
 	return t.table.forDialect(mysqlDialect(serialColumn{column: "omnibus_id"}), l == LayoutDebezium, "").
-		expandSQL(strings.Join(slices.Concat(outbox, mysqlRelayTables), ";\n") + ";\n")
+		expandSQL(strings.Join(slices.Concat(outbox, mysqlRelayTables), ";\n") + ";\n" + guard)
 }
 
 // create is Table.Create. Each statement commits by itself, so each step first checks whether it is still needed.
@@ -132,6 +133,9 @@ func (t MySQLTable) create(ctx context.Context, db *sql.DB, layout Layout) (err 
 	}
 	if err == nil {
 		err = l.saveCreated(ctx)
+	}
+	if err == nil && l.hasView {
+		err = l.withTx(ctx, db, func(tx querier) error { return l.createMySQLGuard(ctx, tx) })
 	}
 	if err != nil {
 		return fmt.Errorf("create %s: %w", t.table, err)

@@ -157,7 +157,8 @@ func (o *myOutbox) testInterruptedInit() {
 	for _, layout := range []sqloutbox.Layout{sqloutbox.LayoutRecord, sqloutbox.LayoutDebezium} {
 		for done := 1; ; done++ {
 			table := sqloutbox.Table(fmt.Sprintf("%s.Out`$1\"%s%d", o.name, layout, done))
-			statements := strings.Split(strings.TrimSuffix(table.MySQL().Schema(layout), ";\n"), ";\n")
+			tables, triggers, _ := strings.Cut(strings.TrimSuffix(table.MySQL().Schema(layout), "delimiter ;\n"), "delimiter //\n")
+			statements := slices.DeleteFunc(append(strings.Split(tables, ";\n"), strings.Split(triggers, "//\n")...), func(s string) bool { return s == "" })
 			o.exec(statements[:done]...)
 			o.must(table.Create(o.Context(), o.db, layout))
 			_, err := table.Status(o.Context(), o.account())

@@ -48,7 +48,7 @@ func (l *lease) beginMySQLTx(ctx context.Context, on connection) (_ transaction,
 		isolation = "read uncommitted"
 	}
 	if err = tx.execAll("set transaction isolation level "+isolation, "start transaction"); err == nil {
-		at, err = tx.applySessionSettings(l.readOnly)
+		at, err = tx.applySessionSettings(l.readOnly, l.hasView)
 	}
 	if err != nil {
 		tx.releaseConn(err)
@@ -58,7 +58,7 @@ func (l *lease) beginMySQLTx(ctx context.Context, on connection) (_ transaction,
 }
 
 // applySessionSettings checks the server, and applies mysqlSettings. Outside the transaction, a proxy might send its query to a replica.
-func (tx *mysqlTransaction) applySessionSettings(reads bool) (at sessionID, err error) {
+func (tx *mysqlTransaction) applySessionSettings(reads, guarded bool) (at sessionID, err error) {
 	var before [len(mysqlSettings)]sql.NullString
 	readOnly := ""
 	query := `select crc32(concat_ws(' ', @@server_id, @@hostname, @@port)) + 1, connection_id(), @@global.read_only`
@@ -75,6 +75,9 @@ func (tx *mysqlTransaction) applySessionSettings(reads bool) (at sessionID, err 
 	var during, after []string
 	for i, s := range mysqlSettings {
 		during, after = append(during, s.name+" = "+s.value), append(after, s.name+" = "+cmp.Or(before[i].String, "null"))
+	}
+	if guarded {
+		during, after = append(during, mysqlResetGuard), append(after, mysqlResetGuard)
 	}
 	tx.restore = "set session " + strings.Join(after, ", ")
 	return at, tx.execAll("set session " + strings.Join(during, ", "))

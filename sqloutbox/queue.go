@@ -33,6 +33,8 @@ type queue struct {
 	lastErr  atomic.Pointer[error]  // why rows get no positions
 	fatal    atomic.Pointer[error]  // see stopIfFatal
 	warning  atomic.Pointer[string] // see watchRowSecurity
+	guarded  bool                   // the outbox is known to have its guard
+	guardErr error                  // why the guard could not be added
 	readers  atomic.Int64           // how many there have been
 
 	viewChecked atomic.Bool // see checkViewTable

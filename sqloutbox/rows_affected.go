@@ -1,10 +1,12 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 var (
@@ -139,7 +141,7 @@ func (q *queue) stopIfFatal(err error) {
 	}
 }
 
-// watchRowSecurity logs a new warning about the tables or the server's settings, and keeps it for the status.
+// watchRowSecurity logs new warnings about the tables or the server's settings, and keeps them for the status.
 func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
 	if err := q.lease.checkNoCascade(ctx, on); err != nil {
 		return err
@@ -153,21 +155,23 @@ func (q *queue) watchRowSecurity(ctx context.Context, on connection) error {
 	if l.isMySQL() {
 		first = check{l.checkMySQLSettings, twice}
 	}
-	var warning, risk string
+	var warnings []string
+	before := cmp.Or(q.warning.Load(), new(""))
 	for _, c := range []check{
 		first, {l.omittedRowWarning, unsent}, {l.unloggedWarning, "rows may be lost or sent twice"}, {l.subscriberWarning, twice},
-		{l.hiddenTableWarning, unsent}, {l.cyclingIDsWarning, "rows may be sent out of order"},
+		{l.hiddenTableWarning, unsent}, {l.cyclingIDsWarning, "rows may be sent out of order"}, {q.guardWarning, "events may be lost"},
 	} {
 		text, err := c.run(ctx, on)
 		if err != nil {
 			return err
 		}
-		if warning, risk = text, c.risk; warning != "" {
-			break
+		if text == "" {
+			continue
+		}
+		if warnings = append(warnings, text); !strings.Contains(*before, text) {
+			q.log.Warn(c.risk, "error", text)
 		}
 	}
-	if before := q.warning.Swap(&warning); warning != "" && (before == nil || *before != warning) {
-		q.log.Warn(risk, "error", warning)
-	}
+	q.warning.Store(new(strings.Join(warnings, "; ")))
 	return nil
 }

@@ -19,7 +19,8 @@ const (
 	// LayoutRecord is a table of records, which [Insert] writes to.
 	LayoutRecord Layout = ""
 	// LayoutDebezium is the table of Debezium's outbox event router, with one more column that fills itself. A view converts
-	// its rows to records. The view's name is the table's name with _rows, and users may change it.
+	// its rows to records. The view's name is the table's name with _rows, and users may change it. Two triggers make
+	// a transaction fail that deletes its own event.
 	LayoutDebezium Layout = "debezium"
 )
 
@@ -139,14 +140,14 @@ create table if not exists {_refused} (
 `
 
 // Schema returns the statements that create the outbox in Postgres, and the relay's tables. They do not change existing tables,
-// except that a table of [LayoutDebezium] gets the additional column.
+// except that a table of [LayoutDebezium] gets the additional column and the triggers.
 func (t Table) Schema(l Layout) string { return t.schema(postgresDialect(), l) }
 
 func (t Table) schema(d *dialect, l Layout) string {
 	var table string
 	switch {
 	case l == LayoutDebezium:
-		table = debeziumTableDDL
+		table = debeziumTableDDL + postgresGuard
 	case d.product == productPostgres:
 		table = strings.Replace(recordTableDDL, "{text columns}", textColumns, 1) + textTrigger
 	default: // SQLite stores text in any column as it is

@@ -195,7 +195,7 @@ func newCmdInit(f *cli.Factory) *cobra.Command {
 		Use:   "init DATABASE",
 		Short: "Create the outbox table and the relay's own tables",
 		Long: `Create the outbox table and the relay's own tables. Existing tables are not changed,
-except that --layout debezium adds a column to the outbox.
+except that --layout debezium adds a column and two triggers to the outbox.
 
 ` + databaseHelp + `
 
@@ -221,8 +221,8 @@ Exit codes: 0 done, 1 wrong usage, 3 failed.`,
 			}
 			if columns == sqloutbox.LayoutDebezium {
 				fmt.Fprintln(f.IO.Err, "omnibus: if the table gets the column omnibus_id, lastval() and last_insert_id() return that after an "+
-					"insert into it: programs must read their own ids before they insert the event; they must not delete its row, as Debezium allows, "+
-					"or it is not sent")
+					"insert into it: programs must read their own ids before they insert the event; a transaction that deletes its own event fails "+
+					"(in Quarkus, set remove-after-insert=false)")
 			}
 			if show {
 				schema := table.Schema
