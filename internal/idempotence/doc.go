@@ -35,8 +35,8 @@
 //	    stays in doubt.
 //	 5. Acked records are reported as lost only if the log proves it: it ends before them, or has other records in their place.
 //	    Retention and compaction remove records too, and raise no alarm. A producer with checkpoints asks each new leader for that proof.
-//  6. A batch that was read in the log is in the log, whatever DescribeProducers says: that table may lag. So batches in doubt get new
-//     sequences only after the log was read.
+//	 6. A batch that was read in the log is in the log, whatever DescribeProducers says: that table may lag. So batches in doubt get new
+//	    sequences only after the log was read.
 //
 // # The stages of a partition
 //
