@@ -217,6 +217,9 @@ func (c *Core) applyRecoveryStep(p *Partition, step idempotence.Step, e *idempot
 	case idempotence.ResendAt:
 		p.backoffUntil = c.now // no backoff, because there are no more guesses than batches
 		p.unresolved.probe = p.batches[step.At]
+		if b := p.unresolved.probe; e != nil && e.Denied && b.outOfOrder { // the guesses begin anew, as after each split
+			p.backoffUntil += c.backoff(int(b.backoffs))
+		}
 	case idempotence.Resequence:
 		c.resequence(p)
 	case idempotence.GiveUp:
