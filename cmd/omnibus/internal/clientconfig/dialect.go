@@ -1,6 +1,7 @@
 package clientconfig
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -56,8 +57,10 @@ var rpkKey = regexp.MustCompile(`(?m)^(profiles|current_profile|kafka_api|rpk):(
 // loginSettings are librdkafka's names that files for Java's client may have too. omnibus accepts them there.
 var loginSettings = []string{"sasl.username", "sasl.password", "sasl.mechanisms"}
 
-// Detect detects the dialect of a file from its text. certain is false if the file is valid for both Java and
-// librdkafka.
+// securityName matches the names of settings for logins and TLS.
+var securityName = regexp.MustCompile(`(^|\.)(sasl|ssl|https)\.`)
+
+// Detect detects the dialect of a file from its text. certain reports whether the file also shows whose partitioner applies.
 func Detect(text string) (d Dialect, certain bool, err error) {
 	if rpkKey.MatchString(text) {
 		return Rpk, true, nil
@@ -69,7 +72,7 @@ func Detect(text string) (d Dialect, certain bool, err error) {
 		text = producers
 	}
 	var javas, others string // the first name that only one of them has, with its line
-	login := false
+	login, partitions := false, false
 	lines, _ := javaconfig.ScanProperties(text)
 	java, other := javaNames(), librdkafkaSpec()
 	for _, line := range lines {
@@ -78,8 +81,8 @@ func Detect(text string) (d Dialect, certain bool, err error) {
 		switch isJava := java.has(line.Name); {
 		case slices.Contains(loginSettings, line.Name):
 			login = true
-		case isOther && (!isJava || isLibrdkafkaOnly(line)) && others == "":
-			others = where
+		case isOther && (!isJava || isLibrdkafkaOnly(line)):
+			others, partitions = cmp.Or(others, where), partitions || impliesLibrdkafkaPartitioner(line)
 		case isJava && !isOther && isJavaOnly(line.Name) && javas == "":
 			javas = where
 		}
@@ -89,9 +92,19 @@ func Detect(text string) (d Dialect, certain bool, err error) {
 		return Java, false, fmt.Errorf("settings of two dialects, Java's (%s) and librdkafka's (%s): "+
 			"choose one with --dialect java or --dialect librdkafka", javas, others)
 	case others != "" || login && javas == "":
-		return Librdkafka, others != "", nil
+		return Librdkafka, partitions, nil
 	}
 	return Java, javas != "", nil
+}
+
+// impliesLibrdkafkaPartitioner reports whether a setting of librdkafka is a reason to use that client's partitioner. A login is not,
+// because adding one must not move keys. Nor is a setting that the library accepts, because it uses Java's partitioner with that file.
+func impliesLibrdkafkaPartitioner(line javaconfig.Line) bool {
+	if securityName.MatchString(line.Name) {
+		return false
+	}
+	_, _, err := omnibus.ParseProperties(strings.NewReader(line.Name + "=" + line.Value))
+	return err != nil
 }
 
 // isLibrdkafkaOnly reports whether a name that both dialects have has a value that only librdkafka accepts.
@@ -165,6 +178,17 @@ func (d Dialect) Settings() []string {
 		return nil
 	}
 	return slices.Sorted(maps.Keys(v.rules))
+}
+
+// PartitionerSetting is Java's name of the setting that chooses the partitioner.
+const PartitionerSetting = "partitioner.class"
+
+// Defaults returns the defaults that omnibus adopts from the dialect's client. Any given setting overrides them.
+func (d Dialect) Defaults() []Setting {
+	if d != Librdkafka {
+		return nil
+	}
+	return []Setting{{PartitionerSetting, "consistent_random", "librdkafka's default"}}
 }
 
 // DefaultsDifferences returns remarks about different defaults in the dialect's client, by the Java names of the settings.

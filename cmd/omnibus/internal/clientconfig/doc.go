@@ -13,7 +13,7 @@
 //     make the producer do something else than requested is a mistake.
 //  3. Only those defaults of a dialect apply that determine the partition of a record. This is librdkafka's partitioner,
 //     because another one would put the records of a key in another partition. For safety, timeouts and speed, omnibus
-//     keeps its own defaults, and lists the differences (DefaultsDifferences).
+//     keeps its own defaults, and lists the differences (DefaultsDifferences). A login never chooses the partitioner: see Detect.
 //  4. The dialect of a file is detected by names that only one dialect has. A file without such names is Java's. A file
 //     with such names of both is a mistake unless --dialect is given.
 //  5. Messages of this package never contain the values of settings.

@@ -14,9 +14,6 @@ func librdkafkaSpec() *dialectSpec {
 	return &dialectSpec{
 		client: "librdkafka", java: javaNames(), prefix: "topic.", rules: librdkafkaRules, secrets: librdkafkaSecrets,
 		combine: func(t *translation) {
-			if _, said := t.given["partitioner"]; !said {
-				t.set("partitioner.class", "consistent_random")
-			}
 			t.convertTimeouts()
 			t.convertBatchLimits()
 			t.convertCompressionLevel()

@@ -68,6 +68,8 @@ type Flags struct {
 	Schemas bool
 	// Sends reports whether the command assigns records to partitions. It has no flag.
 	Sends bool
+	// Keyless reports whether no record's partition depends on a key. It has no flag.
+	Keyless bool
 
 	file *configFile // kept after reading, because a pipe cannot be read again
 }
@@ -175,6 +177,14 @@ func (f *Flags) OpenForProduce(ctx context.Context, factory *cli.Factory, overri
 func (f *Flags) configure(getenv func(string) string, overrides []Setting) (config omnibus.Config, notes []string, err error) {
 	s, errs := f.collectSettings(getenv)
 	notes = s.notes
+	if s.partitionerOpen && !slices.ContainsFunc(overrides, isPartitioner) {
+		switch keys := f.Sends && !f.Keyless; {
+		case s.dialect == clientconfig.Librdkafka && keys: // either guess would move somebody's keys
+			errs = append(errs, errors.New(s.file.partitionerQuestion()))
+		case s.dialect == clientconfig.Java && s.file.nameRaisesDoubt(keys):
+			notes = append(notes, s.file.partitionerQuestion())
+		}
+	}
 	if s.file != nil && s.file.dialect == clientconfig.Java {
 		var found []omnibus.Note
 		config, found, err = omnibus.ParseProperties(bytes.NewReader(s.file.data))

@@ -370,7 +370,8 @@ func TestWhoSendsIsToldWhereAFileForSeveralClientsPutsKeys(t *testing.T) {
 	for _, test := range []struct{ file, text, partitioner, told string }{
 		{"client.properties", neutral, "null", ""},
 		{"client.conf", neutral, "null", "is read as a Java file"},
-		{"client.properties", neutral + login, "consistent_random", "is read as a librdkafka file"},
+		{"client.conf", neutral + "partitioner.class=default\n", "null", ""},
+		{"client.properties", neutral + login + "queue.buffering.max.ms=5\n", "consistent_random", ""},
 		{"client.properties", neutral + login + "max.block.ms=5000\n", "null", ""},
 	} {
 		path := filepath.Join(t.TempDir(), test.file)

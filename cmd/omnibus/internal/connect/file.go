@@ -27,7 +27,7 @@ type configFile struct {
 	data    []byte
 	text    string
 	dialect clientconfig.Dialect
-	certain bool // only this dialect's client accepts the file, or the user gave the dialect
+	certain bool // the file shows whose partitioner applies, or the user gave the dialect
 	notes   []string
 }
 
@@ -115,29 +115,20 @@ func (c *configFile) valueAtLine(line int) string {
 	return ""
 }
 
-// ambiguityWarning returns a warning if the file is also valid for another client, which would use other partitions. Otherwise it
-// returns "".
-func (c *configFile) ambiguityWarning() string {
-	switch {
-	case c.certain:
-		return ""
-	case c.dialect == clientconfig.Librdkafka:
-		return c.path + " is read as a librdkafka file, because it has librdkafka's login settings and no Java-only setting. " +
-			"Records with keys are partitioned as by librdkafka (partitioner consistent_random), not as by Java's client: " +
-			"add --dialect java to change that"
+// partitionerQuestion asks for the partitioner, for a file that does not show whose applies.
+func (c *configFile) partitionerQuestion() string {
+	if c.dialect == clientconfig.Librdkafka {
+		return c.path + " does not show which partitioner records with keys need: add -X partitioner.class=default for that of Java's client " +
+			"and of the omnibus library, or -X partitioner.class=consistent_random for that of librdkafka and kcat"
 	}
 	return c.path + " is read as a Java file, because it has no setting that is specific to another client. " +
 		"Records with keys are partitioned as by Java's client: add --dialect librdkafka if the file is for librdkafka or kcat"
 }
 
-// dialectWarning returns the result of ambiguityWarning if the file name suggests the other client. If the name suggests none, it
-// returns the warning only for commands that send.
-func (c *configFile) dialectWarning(sends bool) string {
-	javas := c.dialect == clientconfig.Java && strings.HasSuffix(c.path, ".properties")
-	if kcatNames.MatchString(filepath.Base(c.path)) || sends && !javas {
-		return c.ambiguityWarning()
-	}
-	return ""
+// nameRaisesDoubt reports whether a file that is valid for both clients is named like kcat's. With keys, it is enough that it is not
+// named like Java's.
+func (c *configFile) nameRaisesDoubt(keys bool) bool {
+	return kcatNames.MatchString(filepath.Base(c.path)) || keys && !strings.HasSuffix(c.path, ".properties")
 }
 
 // permissionWarnings returns a note for each file with secrets that everybody can read. It checks this file if config has a secret

@@ -30,11 +30,11 @@ func (f *Flags) Sources(getenv func(string) string) (*Sources, error) {
 	g, errs := f.collectSettings(getenv)
 	made := &Sources{Notes: g.notes, Defaults: g.dialect.DefaultsDifferences()}
 	if g.file != nil {
-		switch guessed := g.file.ambiguityWarning(); {
-		case guessed == "" && g.file.dialect != clientconfig.Java:
+		if g.file.dialect != clientconfig.Java {
 			made.Notes = append(made.Notes, fmt.Sprintf("%s is read as a configuration of %s", g.file.path, g.file.dialect))
-		case guessed != "" && g.file.dialectWarning(f.Sends) == "":
-			made.Notes = append(made.Notes, guessed)
+		}
+		if g.partitionerOpen {
+			made.Notes = append(made.Notes, g.file.partitionerQuestion())
 		}
 		if g.file.dialect == clientconfig.Java {
 			said, strays, mistakes := g.file.javaSettings()
@@ -87,6 +87,8 @@ type collectedSettings struct {
 	dialect                      clientconfig.Dialect
 	fromFile, environment, flags []Setting
 	notes                        []string
+	// partitionerOpen is set if the file does not show whose partitioner applies, and no setting names one.
+	partitionerOpen bool
 }
 
 // collectSettings collects the settings from the file, the environment and flags, and the syntax errors in them.
@@ -105,9 +107,6 @@ func (f *Flags) collectSettings(getenv func(string) string) (*collectedSettings,
 	var weak []Setting
 	if g.file != nil {
 		g.dialect = g.file.dialect
-		if text := g.file.dialectWarning(f.Sends); text != "" {
-			g.notes = append(g.notes, text)
-		}
 		if g.dialect != clientconfig.Java {
 			var mistakes []error
 			weak, mistakes = g.dialect.Read(g.file.text, g.file.origin)
@@ -126,10 +125,18 @@ func (f *Flags) collectSettings(getenv func(string) string) (*collectedSettings,
 	if g.file != nil && g.dialect == clientconfig.Java {
 		java, _ = clientconfig.Java.Read(g.file.text, g.file.origin) // its mistakes are reported when it is applied
 	}
-	login, notes, err := f.Login.settings(getenv, slices.Concat(java, g.fromFile, g.environment, g.flags), f.Embedded)
+	given := slices.Concat(java, g.fromFile, g.environment, g.flags)
+	if g.file == nil || g.file.certain {
+		g.fromFile = append(g.dialect.Defaults(), g.fromFile...)
+	} else {
+		g.partitionerOpen = !slices.ContainsFunc(given, isPartitioner)
+	}
+	login, notes, err := f.Login.settings(getenv, given, f.Embedded)
 	g.flags, g.notes = append(g.flags, login...), append(g.notes, notes...)
 	return g, slices.Concat(errs, mistakes, below.Errors, above.Errors, []error{err})
 }
+
+func isPartitioner(s Setting) bool { return s.Name == clientconfig.PartitionerSetting }
 
 // LikeKcat reports whether the user has named kcat's dialect. A dialect that was detected in a file does not count.
 func (f *Flags) LikeKcat(getenv func(string) string) bool {

@@ -114,6 +114,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 		return err
 	}
 	record.missing = missing
+	o.Connect.Sends, o.Connect.Keyless = true, !o.Input.PartitionsByKey()
 	target, err := o.Connect.Open(ctx, f, settings...)
 	if err != nil {
 		return err

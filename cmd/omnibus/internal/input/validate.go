@@ -92,6 +92,12 @@ func (o *Options) CheckFollow() error {
 	return nil
 }
 
+// PartitionsByKey reports whether a key may decide the partition of a record. A table may have a column of keys without any flag.
+func (o *Options) PartitionsByKey() bool {
+	_, fixed := o.Partition.Explicit()
+	return !fixed && (len(givenFlagNames(o.keyFlags())) > 0 || o.format().accepts&columnFlags != 0)
+}
+
 // keyFlags returns the options that define a key.
 func (o *Options) keyFlags() []flagUse {
 	return []flagUse{

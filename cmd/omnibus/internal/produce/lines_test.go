@@ -114,3 +114,16 @@ func TestFilesAreReadInTheirOrderOrNotAtAll(t *testing.T) {
 		{name: "a file that looks like a flag", line: "produce -b {b} -t {t} --summary json -- {d}/a", file: files, want: []string{`-="one"`, `-="two"`}},
 	})
 }
+
+func TestOnlyKeysNeedAPartitionerBesideALogin(t *testing.T) {
+	t.Parallel()
+	file := map[string]string{"login.conf": "sasl.mechanisms=PLAIN\nsasl.username=shop\nsasl.password=x\n"}
+	asks := []string{"does not show which partitioner"}
+	runTable(t, []row{
+		{name: "no keys", line: "--config {d}/login.conf", file: file, in: "v\n", want: []string{`-="v"`}},
+		{name: "keys", line: "--config {d}/login.conf --key .id", file: file, in: "{\"id\":1}\n", code: 1, stderr: asks},
+		{name: "a table", line: "--config {d}/login.conf --format csv", file: file, in: "k,v\n", code: 1, stderr: asks},
+		{name: "a named partitioner", line: "--config {d}/login.conf -K : --partitioner default", file: file, in: "k:v\n", want: []string{`"k"="v"`}},
+		{name: "a fixed partition", line: "--config {d}/login.conf -K : -p 0", file: file, in: "k:v\n", want: []string{`"k"="v"`}},
+	})
+}

@@ -34,6 +34,7 @@ func NewCmdProduce(f *cli.Factory) *cobra.Command {
 				return cli.UsageError(err)
 			}
 			w.inputFlags, w.Input.KeepPlainCRLF = givenInputFlags(cmd.Flags()), w.Connect.LikeKcat(f.Getenv)
+			w.Connect.Keyless = !w.Input.PartitionsByKey() && !w.Folder.pathKey
 			return w.produce(cmd.Context(), f)
 		},
 	}
