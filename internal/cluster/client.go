@@ -129,7 +129,7 @@ func (c *Client) RequestTo(ctx context.Context, brokerID int32, request kmsg.Req
 	address, ok := c.mu.known[brokerID]
 	c.mu.Unlock()
 	if !ok {
-		return nil, fmt.Errorf("unknown broker %d: it is not in the latest metadata", brokerID)
+		return nil, fmt.Errorf("unknown broker %d: %w", brokerID, ErrUnknownBroker)
 	}
 	response, err := c.tryAddress(ctx, address, request, true)
 	if err != nil {

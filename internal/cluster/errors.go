@@ -148,6 +148,9 @@ func contextError(ctx context.Context, waited time.Duration, cause error) error 
 // ErrClientClosed is the error of requests on a Client after Close.
 var ErrClientClosed = errors.New("the control connections are closed")
 
+// ErrUnknownBroker means that a request was not sent, because its broker has no address now.
+var ErrUnknownBroker = errors.New("it is not in the latest metadata")
+
 // errThrottled is the reason why a request waits for a broker that throttles this client.
 var errThrottled = errors.New("throttled by the broker's request quota")
 

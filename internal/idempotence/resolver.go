@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/cluster"
 )
 
 const (
@@ -64,14 +67,14 @@ func (r *InDoubtResolver) SawOutOfOrder() bool { return r.outOfOrder }
 func (r *InDoubtResolver) SawSequenceGap() bool { return r.missingSince != 0 }
 
 // KeepsFailing reports whether the query that has just failed with err counts as unavailable. Errors that show an election or a replication
-// under way never count: they end by themselves.
+// under way never count, because they end by themselves. Nor does a query that did not reach the broker.
 func (r *InDoubtResolver) KeepsFailing(err error) bool {
-	for _, passing := range []error{errNotReplicated, kerr.OffsetNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch} {
+	for _, passing := range []error{errNotReplicated, kerr.OffsetNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, cluster.ErrUnknownBroker} {
 		if errors.Is(err, passing) {
 			return false
 		}
 	}
-	return err != nil && r.tries+1 >= queryAttemptsMax
+	return err != nil && !errors.As(err, new(*broker.ConnectError)) && r.tries+1 >= queryAttemptsMax
 }
 
 // MarkProvenInLog records that batches were proven to be in the log, and that their offsets are still to be asked for.

@@ -1,10 +1,16 @@
 package idempotence
 
 import (
+	"io"
 	"math"
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/cluster"
 )
 
 func TestVerdicts(t *testing.T) {
@@ -115,5 +121,21 @@ func TestOffsetsAreGivenUpAfterAFewQuestions(t *testing.T) {
 	k.MarkQueried()
 	if s := k.NextStep(0, &StateQuery{}, failed, UnresolvedBatches{}); s.Action != Locate {
 		t.Fatalf("%+v, want an end", s)
+	}
+}
+
+func TestOnlyFailuresOfTheBrokerItselfMakeAQueryUnavailable(t *testing.T) {
+	for err, counts := range map[error]bool{
+		kerr.UnknownTopicOrPartition: true, io.EOF: true,
+		errNotReplicated: false, kerr.FencedLeaderEpoch: false, cluster.ErrUnknownBroker: false, &broker.ConnectError{Err: io.EOF}: false,
+	} {
+		var k InDoubtResolver
+		for attempt := 1; attempt <= 2*queryAttemptsMax; attempt++ {
+			k.MarkQueried()
+			if got := k.KeepsFailing(err); got != (counts && attempt >= queryAttemptsMax) {
+				t.Errorf("%v, attempt %d: unavailable is %v", err, attempt, got)
+			}
+			k.NextStep(0, &StateQuery{}, &LeaderState{Err: err}, UnresolvedBatches{Spans: []SequenceRange{{5, 6}}})
+		}
 	}
 }
