@@ -133,7 +133,7 @@ func TestGuard_IsAddedToAnOlderTableOfPostgres(t *testing.T) {
 func TestGuard_MySQL(t *testing.T) {
 	t.Parallel()
 	mysqltest.ForEachInstallation(t, func(t *testing.T, product mysqltest.Installation) {
-		server := product.Start(t, "--performance-schema=on")
+		server := product.Start(t)
 		t.Run("printed, dumped and loaded", func(t *testing.T) {
 			o := newMyOutbox(t, server)
 			client := server.ClientCommand("mysql", o.name)
@@ -166,7 +166,14 @@ func TestGuard_MySQL(t *testing.T) {
 			o.wantRejected(o.session(o.db), `insert into orders values (1)`)
 		})
 		t.Run("an older table", func(t *testing.T) { newMyOutbox(t, server).testAddedGuard() })
-		t.Run("without performance_schema", func(t *testing.T) { newMyOutbox(t, server).testGuardOfSessions() })
+		t.Run("no right to performance_schema", func(t *testing.T) { newMyOutbox(t, server).testGuardOfSessions() })
+		if !product.IsMariaDB() {
+			t.Run("no performance_schema", func(t *testing.T) {
+				o := newMyOutbox(t, product.Start(t, "--performance-schema=off"))
+				o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
+				o.checkGuard(o.session(o.account()), o.session(o.db))
+			})
+		}
 	})
 }
 

@@ -95,7 +95,7 @@ func (p Installation) programPath(name string) string {
 
 // commonOptions keep a server's files small, so that it starts quickly.
 func (p Installation) commonOptions(data string) []string {
-	options := []string{"--no-defaults", "--datadir=" + data, "--performance-schema=off"}
+	options := []string{"--no-defaults", "--datadir=" + data}
 	if os.Getuid() == 0 {
 		options = append(options, "--user=root")
 	}
