@@ -137,7 +137,9 @@ func (s *Server) KillAndRestart() {
 func (s *Server) EnableTLS(cert, key []byte) {
 	s.t.Helper()
 	s.Kill()
-	write := func(name string, text []byte) error { return os.WriteFile(filepath.Join(s.dataDir(), name), text, 0o600) }
+	write := func(name string, text []byte) error {
+		return os.WriteFile(filepath.Join(s.dataDir(), name), text, 0o600)
+	}
 	if err := errors.Join(write("server.crt", cert), write("server.key", key), s.chownToOwner()); err != nil {
 		s.t.Fatal(err)
 	}
