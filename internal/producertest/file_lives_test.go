@@ -164,7 +164,8 @@ func (f *simFile) process(ctx context.Context, cancel func(), wire *mortalWire, 
 		w.mu.Lock()
 		*w.overtaken++
 		// A clone can also end a run by beginning a later epoch, and an expired producer id by leaving a batch in doubt.
-		again := errors.Is(err, idempotence.ErrLateRequests) || w.cloned || w.expired
+		// A rejected batch stays in doubt if an earlier attempt went to a former leader.
+		again := errors.Is(err, idempotence.ErrLateRequests) || w.cloned || w.expired || w.stoppedBroker && idempotence.IsRecordError(err)
 		if !again {
 			w.faultf("process %d gave up: %v", w.life, err)
 		}

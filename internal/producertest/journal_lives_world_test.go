@@ -45,6 +45,7 @@ type livesWorld struct {
 	metadataDelay atomic.Int64
 	expiresEvery  atomic.Int64 // see ExpireProducersOften
 	expired       bool         // it was called
+	stoppedBroker bool         // StopBroker was called
 	failures      livesFailures
 	clones        sync.WaitGroup
 	cloned        bool
@@ -170,6 +171,7 @@ func (w *livesWorld) AddPartition(topic string) {
 }
 
 func (w *livesWorld) StopBroker(number int, lasts time.Duration) {
+	w.stoppedBroker = true
 	w.cluster.StopNode(int32(number))
 	time.AfterFunc(lasts, func() {
 		w.cluster.Disconnect(int32(number)) // if two stops overlap, it runs already, and no request survives a restart
