@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
@@ -39,7 +41,8 @@ type Note struct {
 	// Line is the line number in the file, starting from 1. It is 0 if there is no file, or if the note does not belong
 	// to a single line.
 	Line int
-	// Name is the Java name of the setting, or "" if the note does not belong to a setting.
+	// Name is the Java name of the setting, or the name that librdkafka's settings gave it. It is "" if the note does
+	// not belong to a setting.
 	Name string
 	// Text is the text of the note, without a final period.
 	Text string
@@ -111,7 +114,7 @@ func (c Config) Notes() []Note {
 // "true" and "false", lists separated by commas. Spaces around it are ignored. All 120 settings of the Java producer
 // 4.4 are known. Each has its effect, or is accepted with a note why it has none, or is rejected with a reason.
 // Settings of other Kafka clients are accepted with a note, because configuration files are often shared. An unknown
-// setting is a *ConfigError with a suggestion. After an error, c is unchanged.
+// setting is a *ConfigError with a suggestion. After an error, c is unchanged. For librdkafka's names, use [FromLibrdkafka].
 //
 // Set checks each setting separately; Validate also checks their combination.
 func (c *Config) Set(name, value string) (note string, err error) {
@@ -213,6 +216,10 @@ func splitJavaList(value string) []string {
 // security, partitions or guarantees. The error joins all errors in the file, each a *ConfigError or a syntax error,
 // with its line number. The Config then has all valid settings. It is not validated as a whole, because command-line
 // flags may follow: Validate and Open do that.
+//
+// A file that has librdkafka's names, and is not valid as a Java file, is translated as by [FromLibrdkafka]. If only its
+// login and TLS settings are librdkafka's, it must name its partitioner. Keys go where the omnibus command sends them with
+// the same file.
 func ParseProperties(r io.Reader) (Config, []Note, error) {
 	data, err := io.ReadAll(io.LimitReader(r, propertiesBytesMax+1))
 	if err != nil {
@@ -225,9 +232,24 @@ func ParseProperties(r io.Reader) (Config, []Note, error) {
 	if err != nil {
 		return Config{}, nil, err
 	}
+	c, found, err := parseJavaFile(text)
+	_, onlyJava := r.(clientconfig.JavaFile)
+	switch dialect, certain, _ := javaNames().Detect(text); { // a file of two dialects is Java's
+	case onlyJava || dialect != clientconfig.Librdkafka:
+	case err != nil:
+		c, found, err = parseLibrdkafkaFile(text, certain)
+	default:
+		found = append(found, Note{Name: "partitioner", Text: "keys are partitioned as by Java's client, although the file has names of librdkafka: " + choosePartitioner})
+	}
+	notes = append(notes, found...)
+	slices.SortStableFunc(notes, func(a, b Note) int { return cmp.Compare(a.Line, b.Line) })
+	return c, notes, err
+}
+
+// parseJavaFile does the work of ParseProperties for a file with Java's names.
+func parseJavaFile(text string) (Config, []Note, error) {
 	lines, errs := javaconfig.ScanProperties(text)
-	lines, overridden := dropOverridden(lines)
-	notes = append(notes, overridden...)
+	lines, notes := dropOverridden(lines)
 	providers, lines, mistakes := javaconfig.ExtractProviders(lines)
 	errs = append(errs, mistakes...)
 
@@ -247,7 +269,6 @@ func ParseProperties(r io.Reader) (Config, []Note, error) {
 			notes = append(notes, Note{Line: line.Number, Name: line.Name, Text: javaconfig.DroppedBackslashNote})
 		}
 	}
-	slices.SortStableFunc(notes, func(a, b Note) int { return cmp.Compare(a.Line, b.Line) })
 	slices.SortStableFunc(errs, func(a, b javaconfig.LineError) int { return cmp.Compare(a.Line, b.Line) })
 	return c, notes, joinLineErrors(errs)
 }
@@ -275,7 +296,7 @@ func decodeProperties(data []byte) (text string, notes []Note, err error) {
 // time they are used, because they may be passwords that change.
 func (c *Config) applyPropertyLine(line javaconfig.Line, providers *javaconfig.Providers) (note string, err error) {
 	switch {
-	case isIgnorableKey(line.Name, line.Value):
+	case javaNames().Ignores(javaTrim(line.Name), line.Value):
 		return javaconfig.IgnorableNote, nil
 	case providers.LooksLikeReference(line.Value):
 		note, err = c.Set(line.Name, line.Value)
@@ -329,33 +350,24 @@ func explainUnknownKey(name, value string) (note string, err error) {
 		return "it is a setting of " + owner + " and has no effect here", nil
 	}
 	want, shown := "the name of a producer setting", javaconfig.DisplayName(name, value)
-	if guess := suggestKey(name); guess != "" {
+	if clientconfig.Librdkafka.Has(name) { // renaming the settings one by one would move the keys
+		want += " (omnibus.FromLibrdkafka takes librdkafka's names, and keeps its partitioner)"
+	}
+	if guess := javaNames().Suggest(name); guess != "" {
 		shown = name
 		want += "; did you mean " + guess + "?"
 	}
 	return "", &ConfigError{JavaName: fmt.Sprintf("%q", shown), Value: "unknown", Want: want}
 }
 
-// isIgnorableKey reports whether Java's producer would ignore this name in a file with a warning.
-func isIgnorableKey(name, value string) bool {
-	name = javaTrim(name)
-	if lookupJavaProperty(name) != nil || javaconfig.SettingOwner(name) != "" || strings.HasPrefix(name, "config.providers.") {
-		return false
-	}
-	return suggestKey(name) == "" && javaconfig.IsIgnorable(name, value)
-}
-
-// suggestKey returns the setting that was probably meant: the one whose field in Config has this name, or the result of
-// javaconfig.SuggestSetting.
-func suggestKey(name string) string {
-	names := make([]string, len(javaProperties))
+// javaNames returns the names of all settings, which callers must not change.
+var javaNames = sync.OnceValue(func() clientconfig.JavaNames {
+	names := make(clientconfig.JavaNames, len(javaProperties))
 	for i := range javaProperties {
-		if names[i] = javaProperties[i].name; strings.EqualFold(name, javaProperties[i].field) {
-			return names[i]
-		}
+		names[javaProperties[i].name] = javaProperties[i].field
 	}
-	return javaconfig.SuggestSetting(name, names)
-}
+	return names
+})
 
 // setPartitioner accepts the class names of Java's partitioners, librdkafka's and sarama's names, and this package's
 // own names. Java's default is a nil Partitioner.

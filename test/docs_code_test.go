@@ -58,6 +58,12 @@ func TestDocumentedCodeCompiles(t *testing.T) {
 			if b.lang != "go" {
 				continue
 			}
+			if file, ok := strings.CutPrefix(b.mark, compiledIn); ok {
+				if !strings.Contains(unindented(read(t, file)), unindented(b.body)) {
+					t.Errorf("%s:%d: %s does not have this block", d.path, b.line, file)
+				}
+				continue
+			}
 			name := fmt.Sprintf("test/snippets/n%d", len(at))
 			at[name] = fmt.Sprintf("%s:%d", d.path, b.line)
 			if err := os.MkdirAll(filepath.Join(c.dir, name), 0o755); err != nil {
@@ -85,6 +91,12 @@ func TestDocumentedCodeCompiles(t *testing.T) {
 		t.Errorf("%d blocks of Go were compiled, which are fewer than the documents have", len(at))
 	}
 }
+
+// compiledIn begins the comment above a block that is a copy from a file. It is for code whose imports this module must not
+// have, such as a library with cgo.
+const compiledIn = "compiled in "
+
+func unindented(code string) string { return strings.ReplaceAll(code, "\t", "") }
 
 // noFault matches the go command's progress, and the compiler's error for variables that a snippet does not use.
 var noFault = regexp.MustCompile(`^# |^go: downloading |declared and not used`)

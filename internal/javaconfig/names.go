@@ -44,6 +44,7 @@ var otherSettings = []struct{ owner, names string }{
 	{Librdkafka, `api.version.fallback.ms api.version.request api.version.request.timeout.ms broker.address.family
 		broker.address.ttl broker.version.fallback builtin.features client.software.name client.software.version debug
 		delivery.report.only.error enable.random.seed enable.sparse.connections enabled_events go.batch.producer
+		go.application.rebalance.enable go.delivery.report.fields go.events.channel.enable go.logs.channel
 		go.delivery.reports go.events.channel.size go.logs.channel.enable go.produce.channel.size
 		internal.termination.signal log.connection.close log.queue log.thread.name log_level message.copy.max.bytes
 		metadata.request.timeout.ms produce.offset.report queue.buffering.backpressure.threshold

@@ -23,8 +23,8 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clientconfig"
 	"github.com/omnibus-kafka/omnibus/embedded"
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 	"github.com/omnibus-kafka/omnibus/kerberos"
 	"github.com/omnibus-kafka/omnibus/keystore"
@@ -177,7 +177,7 @@ func (f *Flags) OpenForProduce(ctx context.Context, factory *cli.Factory, overri
 func (f *Flags) configure(getenv func(string) string, overrides []Setting) (config omnibus.Config, notes []string, err error) {
 	s, errs := f.collectSettings(getenv)
 	notes = s.notes
-	if s.partitionerOpen && !slices.ContainsFunc(overrides, isPartitioner) {
+	if s.partitionerOpen && !slices.ContainsFunc(overrides, Setting.IsPartitioner) {
 		switch keys := f.Sends && !f.Keyless; {
 		case s.dialect == clientconfig.Librdkafka && keys: // either guess would move somebody's keys
 			errs = append(errs, errors.New(s.file.partitionerQuestion()))
@@ -187,7 +187,7 @@ func (f *Flags) configure(getenv func(string) string, overrides []Setting) (conf
 	}
 	if s.file != nil && s.file.dialect == clientconfig.Java {
 		var found []omnibus.Note
-		config, found, err = omnibus.ParseProperties(bytes.NewReader(s.file.data))
+		config, found, err = omnibus.ParseProperties(clientconfig.JavaFile{Reader: bytes.NewReader(s.file.data)})
 		for _, note := range found {
 			if note.Text = f.settingNote(note.Name, s.file.valueAtLine(note.Line), note.Text); note.Text != "" {
 				notes = append(notes, fmt.Sprintf("%s: %s", s.file.path, note))

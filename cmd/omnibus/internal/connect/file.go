@@ -11,7 +11,8 @@ import (
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clientconfig"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/rpkprofile"
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
@@ -20,6 +21,15 @@ const fileBytesMax = 1 << 20
 
 // kcatNames matches names of files that are probably not for Java's client.
 var kcatNames = regexp.MustCompile(`(?i)kcat|kafkacat|rdkafka`)
+
+// javaNames returns the names of the library's settings.
+func javaNames() clientconfig.JavaNames {
+	names := make(clientconfig.JavaNames)
+	for _, p := range (omnibus.Config{}).Properties() {
+		names[p.Name] = p.Field
+	}
+	return names
+}
 
 // configFile is the file of --config.
 type configFile struct {
@@ -51,7 +61,7 @@ func readFile(path string, said clientconfig.Dialect) (*configFile, error) {
 	}
 	c.text = text
 	if said == clientconfig.Auto {
-		if c.dialect, c.certain, err = clientconfig.Detect(c.text); err != nil {
+		if c.dialect, c.certain, err = javaNames().Detect(c.text); err != nil {
 			return nil, fmt.Errorf("%s has %w", path, err)
 		}
 	}
@@ -99,6 +109,14 @@ func (c *configFile) dropIgnored() error {
 		}
 	}
 	return nil
+}
+
+// settings returns the settings of the file, with the names of its dialect.
+func (c *configFile) settings() (said []Setting, mistakes []error) {
+	if c.dialect == clientconfig.Rpk {
+		return rpkprofile.Read(c.text, c.origin)
+	}
+	return c.dialect.Read(c.text, c.origin)
 }
 
 // origin returns the origin of settings on a line.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clientconfig"
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 )
 
 const (

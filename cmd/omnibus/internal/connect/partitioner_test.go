@@ -6,7 +6,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clientconfig"
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 )
 
 func partitionerOf(config omnibus.Config) string {
@@ -56,16 +56,32 @@ func TestAFileThatDoesNotShowItsPartitionerMustNameItForKeys(t *testing.T) {
 	}
 }
 
-func TestAFileThatTheLibraryReadsNeverGetsAnotherPartitionerInTheCommand(t *testing.T) {
+func TestAFileGetsTheSamePartitionerInTheLibraryAndInTheCommand(t *testing.T) {
+	agreed := make(map[string]int)
 	for _, name := range clientconfig.Librdkafka.Settings() {
-		text := "bootstrap.servers=a:1\n" + name + "=1\n"
-		library, _, err := omnibus.ParseProperties(strings.NewReader(text))
-		if err != nil {
-			continue
+		for _, more := range []string{"", "max.block.ms=5\n", "partitioner=murmur2_random\n", "ssl.ca.location=probe\n"} {
+			text := "bootstrap.servers=a:1\n" + more + name + "=1\n"
+			library, _, libraryErr := omnibus.ParseProperties(strings.NewReader(text))
+			command, _, err := (&Flags{ConfigFile: writeFile(t, text), Sends: true}).configure(func(string) string { return "" }, nil)
+			switch {
+			case err != nil: // it asks for the partitioner, or the value is invalid
+			case libraryErr != nil:
+				t.Errorf("%q: only the command reads it: %v", text, libraryErr)
+			case partitionerOf(command) != partitionerOf(library):
+				t.Errorf("%q: the command uses %s, the library %s", text, partitionerOf(command), partitionerOf(library))
+			default:
+				agreed[partitionerOf(library)]++
+			}
 		}
-		command, _, err := (&Flags{ConfigFile: writeFile(t, text), Sends: true}).configure(func(string) string { return "" }, nil)
-		if err == nil && partitionerOf(command) != partitionerOf(library) {
-			t.Errorf("%s: the command uses %s, the library %s", name, partitionerOf(command), partitionerOf(library))
-		}
+	}
+	if agreed["null"] < 20 || agreed["consistent_random"] < 20 {
+		t.Errorf("too few files were compared: %v", agreed)
+	}
+}
+
+func TestDialectJavaTranslatesNothing(t *testing.T) {
+	flags := &Flags{ConfigFile: writeFile(t, "bootstrap.servers=a:1\ncompression.codec=lz4\n"), Dialect: "java"}
+	if _, _, err := flags.configure(func(string) string { return "" }, nil); err == nil || !strings.Contains(err.Error(), "did you mean compression.type?") {
+		t.Errorf("got %v, want Java's name", err)
 	}
 }

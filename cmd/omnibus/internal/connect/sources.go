@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clientconfig"
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
@@ -56,7 +56,7 @@ func (c *configFile) javaSettings() (said []Setting, strays []string, mistakes [
 		mistakes = append(mistakes, fmt.Errorf("%s: %w", c.origin(fault.Line), fault.Err))
 	}
 	stray := make(map[string]bool)
-	_, notes, _ := omnibus.ParseProperties(strings.NewReader(c.text)) // mistakes are reported when the settings are applied
+	_, notes, _ := omnibus.ParseProperties(clientconfig.JavaFile{Reader: strings.NewReader(c.text)}) // mistakes are reported when the settings are applied
 	for _, note := range notes {
 		if note.Text == javaconfig.IgnorableNote {
 			stray[note.Name] = true
@@ -109,15 +109,17 @@ func (f *Flags) collectSettings(getenv func(string) string) (*collectedSettings,
 		g.dialect = g.file.dialect
 		if g.dialect != clientconfig.Java {
 			var mistakes []error
-			weak, mistakes = g.dialect.Read(g.file.text, g.file.origin)
+			weak, mistakes = g.file.settings()
 			g.notes = append(g.notes, g.file.notes...)
 			errs = append(errs, mistakes...)
 		}
 	}
 	strong, mistakes := f.parseXFlags(g.dialect)
-	below, above := g.dialect.Translate(weak, strong)
+	below, above := javaNames().Translate(g.dialect, weak, strong)
 	g.fromFile, g.flags = below.Settings, above.Settings
-	g.notes = append(append(g.notes, below.Notes...), above.Notes...)
+	for _, note := range slices.Concat(below.Notes, above.Notes) {
+		g.notes = append(g.notes, note.String())
+	}
 	if f.Brokers != "" {
 		g.flags = append(g.flags, Setting{Name: bootstrapServers, Value: f.Brokers, Origin: "--brokers"})
 	}
@@ -129,14 +131,12 @@ func (f *Flags) collectSettings(getenv func(string) string) (*collectedSettings,
 	if g.file == nil || g.file.certain {
 		g.fromFile = append(g.dialect.Defaults(), g.fromFile...)
 	} else {
-		g.partitionerOpen = !slices.ContainsFunc(given, isPartitioner)
+		g.partitionerOpen = !slices.ContainsFunc(given, Setting.IsPartitioner)
 	}
 	login, notes, err := f.Login.settings(getenv, given, f.Embedded)
 	g.flags, g.notes = append(g.flags, login...), append(g.notes, notes...)
 	return g, slices.Concat(errs, mistakes, below.Errors, above.Errors, []error{err})
 }
-
-func isPartitioner(s Setting) bool { return s.Name == clientconfig.PartitionerSetting }
 
 // LikeKcat reports whether the user has named kcat's dialect. A dialect that was detected in a file does not count.
 func (f *Flags) LikeKcat(getenv func(string) string) bool {
@@ -152,7 +152,7 @@ func (f *Flags) parseXFlags(of clientconfig.Dialect) (said []Setting, mistakes [
 		case !ok || name == "":
 			mistakes = append(mistakes, fmt.Errorf("-X is %q, want name=value with a setting's name, such as -X linger.ms=20", settingNamePrefix(text)))
 			continue
-		case of == clientconfig.Java && !clientconfig.Java.Has(name) && clientconfig.Librdkafka.Has(name):
+		case of == clientconfig.Java && !javaNames().Has(name) && clientconfig.Librdkafka.Has(name):
 			mistakes = append(mistakes, fmt.Errorf("-X: %s is librdkafka's name for a setting: want Java's%s, or --dialect librdkafka",
 				name, javaNameOf(name)))
 		default:

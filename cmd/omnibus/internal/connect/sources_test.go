@@ -13,8 +13,8 @@ func TestSourcesComeFromTheWeakestToTheStrongest(t *testing.T) {
 	env := map[string]string{"OMNIBUS_BROKERS": "env:1", "OMNIBUS_BATCH_SIZE": "7", "OMNIBUS_CONFIG": "/not/this/file"}
 	got, err := flags.Sources(func(name string) string { return env[name] })
 	want := []Setting{
-		{Name: "linger.ms", Value: "1", Origin: file + ":2"},
-		{Name: "acks", Value: "all", Origin: file + ":5"},
+		{Name: "linger.ms", Value: "1", Origin: file + ":2", Line: 2},
+		{Name: "acks", Value: "all", Origin: file + ":5", Line: 5},
 		{Name: "batch.size", Value: "7", Origin: "OMNIBUS_BATCH_SIZE"},
 		{Name: "bootstrap.servers", Value: "env:1", Origin: "OMNIBUS_BROKERS"},
 		{Name: "linger.ms", Value: "3", Origin: "-X"},

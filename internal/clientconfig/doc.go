@@ -1,5 +1,5 @@
 // Package clientconfig translates configuration files of other Kafka clients to Java's names. The rest of omnibus knows only
-// these names.
+// these names. The library and the command share this translation.
 //
 //	client.properties    bootstrap.servers=k:9092             Java          as they are
 //	kcat.conf            metadata.broker.list=k               librdkafka    names, values, and several settings in one

@@ -1,9 +1,11 @@
-package clientconfig
+package rpkprofile
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 )
 
 func TestNothingOfAProfileIsDroppedWithoutAWord(t *testing.T) {
@@ -23,7 +25,7 @@ func TestNothingOfAProfileIsDroppedWithoutAWord(t *testing.T) {
 		{"profiles:\n- &a\n  name: a\n  kafka_api: {tls: {}}\n- <<: *a\n  name: b\ncurrent_profile: b\n", "f:5: it merges in another section"},
 		{"kafka_api:\n  brokers: [k:1]\n---\nkafka_api:\n  brokers: [k:2]\n", "a second document"},
 	} {
-		_, mistakes := Rpk.Read(test.text, func(line int) string { return fmt.Sprint("f:", line) })
+		_, mistakes := Read(test.text, func(line int) string { return fmt.Sprint("f:", line) })
 		told := fmt.Sprint(mistakes)
 		if !strings.Contains(told, test.want) || strings.Contains(told, "canary") {
 			t.Errorf("%q: %s, want %s", test.text, told, test.want)
@@ -39,9 +41,20 @@ func TestWhatStrayedIntoYAMLIsNamed(t *testing.T) {
 		"profiles: [{name: \u0083secret}]\n":   "file:1: it is not valid UTF-8",
 		"profiles:\n - name: secret\n  a: b\n": "is not valid YAML",
 	} {
-		_, mistakes := Rpk.Read(text, func(line int) string { return fmt.Sprintf("file:%d", line) })
+		_, mistakes := Read(text, func(line int) string { return fmt.Sprintf("file:%d", line) })
 		if len(mistakes) == 0 || !strings.Contains(mistakes[0].Error(), want) || strings.Contains(mistakes[0].Error(), "secret") {
 			t.Errorf("%q: %v, want %q", text, mistakes, want)
 		}
 	}
+}
+
+// FuzzRead checks that any file results in mistakes at worst.
+func FuzzRead(f *testing.F) {
+	f.Add("profiles:\n- name: &a x\n  kafka_api: {brokers: [*a], sasl: {password: *b}}\n")
+	f.Add("profiles: {a: b}\ncurrent_profile: [x]\n")
+	f.Add("kafka_api: [1]\nrpk: 7\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		said, _ := Read(text, func(line int) string { return fmt.Sprint("f:", line) })
+		clientconfig.JavaNames{}.Translate(clientconfig.Rpk, said, nil)
+	})
 }

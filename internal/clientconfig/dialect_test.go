@@ -1,4 +1,4 @@
-package clientconfig
+package clientconfig_test
 
 import (
 	"fmt"
@@ -7,20 +7,35 @@ import (
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
+)
+
+// java has the names of the library.
+var java = func() clientconfig.JavaNames {
+	names := clientconfig.JavaNames{}
+	for _, p := range (omnibus.Config{}).Properties() {
+		names[p.Name] = p.Field
+	}
+	return names
+}()
+
+const (
+	plainModule = "org.apache.kafka.common.security.plain.PlainLoginModule"
+	scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule"
 )
 
 // lines returns settings from texts of the form name=value. Their origin is what with a line number.
-func lines(what string, texts ...string) []Setting {
-	var said []Setting
+func lines(what string, texts ...string) []clientconfig.Setting {
+	var said []clientconfig.Setting
 	for i, text := range texts {
 		name, value, _ := strings.Cut(text, "=")
-		said = append(said, Setting{name, value, fmt.Sprintf("%s:%d", what, i+1)})
+		said = append(said, clientconfig.Setting{Name: name, Value: value, Origin: fmt.Sprintf("%s:%d", what, i+1)})
 	}
 	return said
 }
 
 // values returns the resulting value of each setting.
-func values(readings ...Result) map[string]string {
+func values(readings ...clientconfig.Result) map[string]string {
 	last := make(map[string]string)
 	for _, r := range readings {
 		for _, s := range r.Settings {
@@ -33,33 +48,33 @@ func values(readings ...Result) map[string]string {
 func TestWhatFlagsSayIsPutTogetherWithWhatTheFileSays(t *testing.T) {
 	for _, test := range []struct {
 		name  string
-		in    Dialect
+		in    clientconfig.Dialect
 		file  []string
 		flags []string
 		below map[string]string // from the file alone
 		above map[string]string // changed by the flags
 	}{
-		{"another user", Librdkafka, []string{"sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password=x"}, []string{"sasl.username=bob"},
+		{"another user", clientconfig.Librdkafka, []string{"sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password=x"}, []string{"sasl.username=bob"},
 			map[string]string{"sasl.jaas.config": plainModule + ` required username="alice" password="x";`},
 			map[string]string{"sasl.jaas.config": plainModule + ` required username="bob" password="x";`}},
-		{"another mechanism", Librdkafka, []string{"sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password=x"}, []string{"sasl.mechanisms=SCRAM-SHA-256"},
+		{"another mechanism", clientconfig.Librdkafka, []string{"sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password=x"}, []string{"sasl.mechanisms=SCRAM-SHA-256"},
 			nil, map[string]string{"sasl.mechanism": "SCRAM-SHA-256", "sasl.jaas.config": scramModule + ` required username="alice" password="x";`}},
-		{"another alias", Librdkafka, []string{"message.send.max.retries=3"}, []string{"retries=4"}, map[string]string{"retries": "3"}, map[string]string{"retries": "4"}},
-		{"nothing changed", Librdkafka, []string{"acks=1"}, []string{"client.id=x"}, map[string]string{"acks": "1"}, map[string]string{"client.id": "x"}},
-		{"the partitioner", Librdkafka, nil, []string{"partitioner=murmur2_random"}, nil, map[string]string{"partitioner.class": "murmur2_random"}},
-		{"a level for the file's codec", Librdkafka, []string{"compression.codec=zstd"}, []string{"compression.level=5"}, nil, map[string]string{"compression.zstd.level": "5"}},
-		{"idempotence off for more in flight", Librdkafka, []string{"max.in.flight=100"}, []string{"enable.idempotence=false"},
+		{"another alias", clientconfig.Librdkafka, []string{"message.send.max.retries=3"}, []string{"retries=4"}, map[string]string{"retries": "3"}, map[string]string{"retries": "4"}},
+		{"nothing changed", clientconfig.Librdkafka, []string{"acks=1"}, []string{"client.id=x"}, map[string]string{"acks": "1"}, map[string]string{"client.id": "x"}},
+		{"the partitioner", clientconfig.Librdkafka, nil, []string{"partitioner=murmur2_random"}, nil, map[string]string{"partitioner.class": "murmur2_random"}},
+		{"a level for the file's codec", clientconfig.Librdkafka, []string{"compression.codec=zstd"}, []string{"compression.level=5"}, nil, map[string]string{"compression.zstd.level": "5"}},
+		{"idempotence off for more in flight", clientconfig.Librdkafka, []string{"max.in.flight=100"}, []string{"enable.idempotence=false"},
 			map[string]string{"max.in.flight.requests.per.connection": "5"},
 			map[string]string{"enable.idempotence": "false", "max.in.flight.requests.per.connection": "100"}},
-		{"names of Java's beside", Librdkafka, nil, []string{"max.block.ms=5", "omnibus.batch.size.max=9"}, nil, map[string]string{"max.block.ms": "5", "omnibus.batch.size.max": "9"}},
-		{"rpk's user", Rpk, []string{"brokers=a", "tls.enabled=true", "sasl.mechanism=scram-sha-256", "user=alice", "pass=x"}, []string{"user=bob", "linger.ms=7"},
+		{"names of Java's beside", clientconfig.Librdkafka, nil, []string{"max.block.ms=5", "omnibus.batch.size.max=9"}, nil, map[string]string{"max.block.ms": "5", "omnibus.batch.size.max": "9"}},
+		{"rpk's user", clientconfig.Rpk, []string{"brokers=a", "tls.enabled=true", "sasl.mechanism=scram-sha-256", "user=alice", "pass=x"}, []string{"user=bob", "linger.ms=7"},
 			map[string]string{"bootstrap.servers": "a:9092", "security.protocol": "SASL_SSL"},
 			map[string]string{"linger.ms": "7", "sasl.jaas.config": scramModule + ` required username="bob" password="x";`}},
-		{"rpk's TLS off", Rpk, []string{"brokers=a:1", "tls.enabled=true"}, []string{"tls.enabled=false"}, map[string]string{"security.protocol": "SSL"}, map[string]string{"security.protocol": "PLAINTEXT"}},
-		{"Java's own", Java, []string{"acks=1"}, []string{"acks=all"}, map[string]string{"acks": "1"}, map[string]string{"acks": "all"}},
+		{"rpk's TLS off", clientconfig.Rpk, []string{"brokers=a:1", "tls.enabled=true"}, []string{"tls.enabled=false"}, map[string]string{"security.protocol": "SSL"}, map[string]string{"security.protocol": "PLAINTEXT"}},
+		{"Java's own", clientconfig.Java, []string{"acks=1"}, []string{"acks=all"}, map[string]string{"acks": "1"}, map[string]string{"acks": "all"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			below, above := test.in.Translate(lines("file", test.file...), lines("-X", test.flags...))
+			below, above := java.Translate(test.in, lines("file", test.file...), lines("-X", test.flags...))
 			if len(below.Errors)+len(above.Errors) > 0 {
 				t.Fatalf("mistakes %v, %v", below.Errors, above.Errors)
 			}
@@ -85,13 +100,14 @@ func TestWhatFlagsSayIsPutTogetherWithWhatTheFileSays(t *testing.T) {
 // TestNamesOfLibrdkafkaLeadAProgramSomewhere passes each name to Config.Set, like a program that keeps its settings for
 // librdkafka.
 func TestNamesOfLibrdkafkaLeadAProgramSomewhere(t *testing.T) {
-	for name, r := range librdkafkaRules {
+	for _, name := range clientconfig.Librdkafka.Settings() {
+		rejected := clientconfig.Librdkafka.Rejects(name)
 		note, err := new(omnibus.Config).Set(name, "1")
 		unknown := err != nil && strings.Contains(err.Error(), "is unknown") && !strings.Contains(err.Error(), "did you mean ")
 		switch {
-		case r.rejected != "" && err == nil:
+		case rejected && err == nil:
 			t.Errorf("%s was taken: %q", name, note)
-		case r.rejected == "" && unknown:
+		case !rejected && unknown:
 			t.Error(err)
 		}
 	}
@@ -112,7 +128,7 @@ func TestTimesOfLibrdkafkaFitJavasRules(t *testing.T) {
 		{[]string{"message.timeout.ms=0"}, "2147483647", ""},
 		{[]string{"message.timeout.ms=soon"}, "soon", ""},
 	} {
-		below, _ := Librdkafka.Translate(lines("file", test.said...), nil)
+		below, _ := java.Translate(clientconfig.Librdkafka, lines("file", test.said...), nil)
 		got := values(below)
 		if got["delivery.timeout.ms"] != test.delivery || got["request.timeout.ms"] != test.request {
 			t.Errorf("%q: delivery %q and request %q, want %q and %q", test.said, got["delivery.timeout.ms"], got["request.timeout.ms"], test.delivery, test.request)
@@ -133,9 +149,9 @@ func TestNothingOfLibrdkafkasIsDroppedWithoutAWord(t *testing.T) {
 		"https.ca.location":           {"sasl.mechanism=OAUTHBEARER"},
 		"https.ca.pem":                {"sasl.mechanism=OAUTHBEARER"},
 	}
-	for _, name := range Librdkafka.Settings() {
-		below, _ := Librdkafka.Translate(lines("file", append(slices.Clone(together[name]), name+"=a=7")...), nil)
-		said := slices.ContainsFunc(below.Settings, func(s Setting) bool { return strings.Contains(s.Value, "7") })
+	for _, name := range clientconfig.Librdkafka.Settings() {
+		below, _ := java.Translate(clientconfig.Librdkafka, lines("file", append(slices.Clone(together[name]), name+"=a=7")...), nil)
+		said := slices.ContainsFunc(below.Settings, func(s clientconfig.Setting) bool { return strings.Contains(s.Value, "7") })
 		if !said && len(below.Notes)+len(below.Errors) == 0 {
 			t.Errorf("%s is dropped: %+v", name, below)
 		}
@@ -147,22 +163,12 @@ func TestRulesLeadToSettingsThatThereAre(t *testing.T) {
 	is := func(name string) bool {
 		return slices.ContainsFunc(known, func(p omnibus.Property) bool { return p.Name == name })
 	}
-	for _, v := range []*dialectSpec{librdkafkaSpec(), rpkSpec()} {
-		for name, r := range v.rules {
-			if r.to != "" && !is(r.to) {
-				t.Errorf("%s of %s leads to %q", name, v.client, r.to)
-			}
-			if target, ok := v.rules[r.alias]; r.alias != "" && (!ok || target.alias != "") {
-				t.Errorf("%s of %s is an alias of %q", name, v.client, r.alias)
-			}
-		}
-		for _, name := range v.secrets {
-			if _, ok := v.rules[name]; !ok && !is(name) {
-				t.Errorf("%s has no setting %q to keep secret", v.client, name)
-			}
+	for _, d := range []clientconfig.Dialect{clientconfig.Librdkafka, clientconfig.Rpk} {
+		for _, name := range d.DanglingNames(is) {
+			t.Errorf("the rules of %s lead to %q", d, name)
 		}
 	}
-	for name := range librdkafkaDefaults {
+	for name := range clientconfig.Librdkafka.DefaultsDifferences() {
 		if !is(name) {
 			t.Errorf("a default of %q", name)
 		}
@@ -172,24 +178,24 @@ func TestRulesLeadToSettingsThatThereAre(t *testing.T) {
 func TestADialectIsRecognizedByNamesThatOnlyItHas(t *testing.T) {
 	for _, test := range []struct {
 		text    string
-		want    Dialect
+		want    clientconfig.Dialect
 		certain bool
 	}{
-		{"bootstrap.servers=a:1\nlinger.ms=5\nacks=all\ngroup.id=g\nomnibus.halt.on.failure=true\n", Java, false},
-		{"", Java, false},
-		{"bootstrap.servers=a:1\nmax.block.ms=5\n", Java, true},
-		{"bootstrap.servers=a:1\n\\\n sasl.jaas.config = x\n", Java, true},
-		{"bootstrap.servers=a:1\nvalue.deserializer=x\n", Java, true},
-		{"bootstrap.servers=a:1\nmax.block.ms=5\nsasl.username=alice\nsasl.password=x\n", Java, true},
-		{"bootstrap.servers=a:1\nsasl.username=alice\nsasl.password=x\n", Librdkafka, false},
-		{"# linger\nmetadata.broker.list=a\n", Librdkafka, true},
-		{"topic.acks=1\n", Librdkafka, true},
-		{"bootstrap.servers=a:1\nssl.endpoint.identification.algorithm=none\n", Librdkafka, false},
-		{"bootstrap.servers=a:1\nssl.endpoint.identification.algorithm=https\n", Java, false},
-		{"profiles:\n  - name: a\n", Rpk, true},
-		{"name: x\nkafka_api:\n    brokers: [a:1]\n", Rpk, true},
+		{"bootstrap.servers=a:1\nlinger.ms=5\nacks=all\ngroup.id=g\nomnibus.halt.on.failure=true\n", clientconfig.Java, false},
+		{"", clientconfig.Java, false},
+		{"bootstrap.servers=a:1\nmax.block.ms=5\n", clientconfig.Java, true},
+		{"bootstrap.servers=a:1\n\\\n sasl.jaas.config = x\n", clientconfig.Java, true},
+		{"bootstrap.servers=a:1\nvalue.deserializer=x\n", clientconfig.Java, true},
+		{"bootstrap.servers=a:1\nmax.block.ms=5\nsasl.username=alice\nsasl.password=x\n", clientconfig.Java, true},
+		{"bootstrap.servers=a:1\nsasl.username=alice\nsasl.password=x\n", clientconfig.Librdkafka, false},
+		{"# linger\nmetadata.broker.list=a\n", clientconfig.Librdkafka, true},
+		{"topic.acks=1\n", clientconfig.Librdkafka, true},
+		{"bootstrap.servers=a:1\nssl.endpoint.identification.algorithm=none\n", clientconfig.Librdkafka, false},
+		{"bootstrap.servers=a:1\nssl.endpoint.identification.algorithm=https\n", clientconfig.Java, false},
+		{"profiles:\n  - name: a\n", clientconfig.Rpk, true},
+		{"name: x\nkafka_api:\n    brokers: [a:1]\n", clientconfig.Rpk, true},
 	} {
-		if got, certain, err := Detect(test.text); got != test.want || certain != test.certain || err != nil {
+		if got, certain, err := java.Detect(test.text); got != test.want || certain != test.certain || err != nil {
 			t.Errorf("%q is %s, certain %t, error %v; want %s, %t", test.text, got, certain, err, test.want, test.certain)
 		}
 	}
@@ -202,12 +208,12 @@ func TestFilesOfOtherKindsAreNamed(t *testing.T) {
 		"KafkaClient {\n  a.PlainLoginModule required\n  username=\"a\";\n};\n":                   "logins for Java's own",
 		"# ours\n\nspring:\n  kafka:\n    bootstrap-servers: a:1\n":                               "YAML, such as Spring's: want",
 	} {
-		if _, _, err := Detect(text); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if _, _, err := java.Detect(text); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", text, err, want)
 		}
 	}
 	for _, text := range []string{"[default]\nacks=all\n", "acks: all\n linger.ms: 5\n", "client.id:\nacks: all\n"} {
-		if _, _, err := Detect(text); err != nil {
+		if _, _, err := java.Detect(text); err != nil {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
@@ -216,20 +222,17 @@ func TestFilesOfOtherKindsAreNamed(t *testing.T) {
 // FuzzRead checks that any file results in mistakes at worst, and that the mistakes do not quote it.
 func FuzzRead(f *testing.F) {
 	f.Add("metadata.broker.list=a\nsasl.password=b\n", "librdkafka")
-	f.Add("profiles:\n- name: &a x\n  kafka_api: {brokers: [*a], sasl: {password: *b}}\n", "rpk")
-	f.Add("profiles: {a: b}\ncurrent_profile: [x]\n", "rpk")
-	f.Add("kafka_api: [1]\nrpk: 7\n", "rpk")
 	f.Add("a=b\\\n=c\\u00", "java")
 	f.Fuzz(func(t *testing.T, text, name string) {
-		d, err := ParseDialect(name)
+		d, err := clientconfig.ParseDialect(name)
 		if err != nil {
 			return
 		}
-		if d == Auto {
-			d, _, _ = Detect(text)
+		if d == clientconfig.Auto {
+			d, _, _ = java.Detect(text)
 		}
 		said, _ := d.Read(text, func(line int) string { return fmt.Sprint("f:", line) })
-		d.Translate(said, nil)
-		d.Translate(nil, said)
+		java.Translate(d, said, nil)
+		java.Translate(d, nil, said)
 	})
 }

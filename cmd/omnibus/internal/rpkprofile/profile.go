@@ -1,4 +1,6 @@
-package clientconfig
+// Package rpkprofile reads the YAML files of Redpanda's rpk. It returns settings with the names of rpk's flags, which package
+// clientconfig translates. It is a package of its own because the library must not depend on YAML.
+package rpkprofile
 
 import (
 	"errors"
@@ -12,83 +14,20 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 )
-
-// rpkSpec returns rpk's vocabulary. It uses the names of rpk's flags, and profiles are translated to them.
-func rpkSpec() *dialectSpec {
-	return &dialectSpec{
-		client: "rpk", java: javaNames(), rules: rpkRules, secrets: []string{"pass"},
-		combine: func(t *translation) {
-			t.deriveProtocol()
-			t.setKeystoreFiles(t.given["tls.cert"], t.given["tls.key"])
-			t.convertRpkLogin()
-		},
-	}
-}
-
-var rpkRules = map[string]translationRule{
-	"brokers":     {to: "bootstrap.servers", convert: addDefaultPorts},
-	"tls.enabled": {},
-	"tls.ca":      {to: "ssl.truststore.location"},
-	"tls.cert":    {},
-	"tls.key":     {},
-	"tls.insecure_skip_verify": {rejected: "an unverified broker could be an impostor: specify the CA that signed its certificate (ca_file, " +
-		"-X tls.ca), which omnibus doctor shows", unless: []string{"false", ""}},
-	"sasl.mechanism": {},
-	"user":           {},
-	"sasl.user":      {alias: "user"},
-	"pass":           {},
-	"sasl.password":  {alias: "pass"},
-	"globals":        {ignored: "these settings are specific to rpk; use the Java settings instead (-X)"},
-}
-
-// deriveProtocol sets security.protocol, which rpk derives from the other settings.
-func (t *translation) deriveProtocol() {
-	from := t.givenSettings("tls.enabled", "tls.ca", "tls.cert", "user", "sasl.mechanism")
-	if len(from) == 0 {
-		return
-	}
-	name := "PLAINTEXT"
-	on, _ := convertBool(t.value("tls.enabled"))
-	if on == "true" || on == "" && t.value("tls.ca")+t.value("tls.cert") != "" {
-		name = "SSL"
-	}
-	if t.value("user")+t.value("sasl.mechanism") != "" {
-		name = map[string]string{"PLAINTEXT": "SASL_PLAINTEXT", "SSL": "SASL_SSL"}[name]
-	}
-	t.set("security.protocol", name, from...)
-}
-
-// convertRpkLogin sets the login of a user.
-func (t *translation) convertRpkLogin() {
-	user, password, named := t.given["user"], t.given["pass"], t.given["sasl.mechanism"]
-	switch mechanism := strings.ToUpper(named.Value); mechanism {
-	case "":
-		if user.Value != "" {
-			t.addError(user, "sasl.mechanism is missing: want SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN")
-		}
-	case "CLOUD-OIDC":
-		t.addError(named, "this is rpk's own login at Redpanda Cloud, whose token only rpk has: create a user there, "+
-			"and configure it with its password and SCRAM-SHA-256")
-	case "AWS_MSK_IAM":
-		t.set("sasl.mechanism", mechanism, named)
-		t.setJAAS(amazonModule, nil, []givenSetting{named})
-	default:
-		t.set("sasl.mechanism", mechanism, named)
-		t.setPasswordLogin(mechanism, user, password, named)
-	}
-}
 
 // profileReader is the state of reading an rpk file.
 type profileReader struct {
 	origin   func(line int) string
-	settings []Setting
+	settings []clientconfig.Setting
 	errs     []error
 }
 
-// readProfile reads the current profile of an rpk file. The file may be rpk.yaml with all profiles, a single profile as
+// Read reads the current profile of an rpk file. The file may be rpk.yaml with all profiles, a single profile as
 // printed by `rpk profile print`, or a file of an older version with a section rpk.
-func readProfile(text string, origin func(line int) string) (said []Setting, mistakes []error) {
+func Read(text string, origin func(line int) string) (said []clientconfig.Setting, mistakes []error) {
 	var file, more yaml.Node
 	documents := yaml.NewDecoder(strings.NewReader(text))
 	if err := documents.Decode(&file); err != nil && !errors.Is(err, io.EOF) {
@@ -304,7 +243,7 @@ func (r *profileReader) readSettings(section *yaml.Node, names map[string]string
 }
 
 func (r *profileReader) addSetting(name, value string, at *yaml.Node) {
-	r.settings = append(r.settings, Setting{name, value, r.origin(at.Line)})
+	r.settings = append(r.settings, clientconfig.Setting{Name: name, Value: value, Origin: r.origin(at.Line), Line: at.Line})
 }
 
 func (r *profileReader) addError(at *yaml.Node, format string, args ...any) {

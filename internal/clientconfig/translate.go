@@ -18,7 +18,7 @@ type dialectSpec struct {
 	prefix string
 	rules  map[string]translationRule
 	// java has the Java names that are valid in the dialect too.
-	java settingNameSet
+	java JavaNames
 	// secrets are the names of settings whose values must not be shown.
 	secrets []string
 	// combine translates what depends on several settings, and adds defaults.
@@ -66,6 +66,7 @@ func (v *dialectSpec) translate(weak, strong []Setting) (below, above Result) {
 		s.Name, s.Value = strings.TrimSpace(s.Name), strings.TrimSpace(s.Value)
 		name, _ := v.canonicalName(s.Name)
 		if before, again := t.given[name]; again && at < t.fileCount {
+			before.Name = javaconfig.DisplayName(before.Name, before.Value)
 			t.addNote(before, "%s sets it again, and the last value is used", s.Origin)
 		}
 		t.given[name] = givenSetting{s, at}
@@ -82,7 +83,7 @@ func (v *dialectSpec) translate(weak, strong []Setting) (below, above Result) {
 func (v *dialectSpec) canonicalName(name string) (own string, known bool) {
 	r, known := v.rules[name]
 	if !known && v.prefix != "" {
-		if short, cut := strings.CutPrefix(name, v.prefix); cut && (v.has(short) || v.java.has(short)) {
+		if short, cut := strings.CutPrefix(name, v.prefix); cut && (v.has(short) || v.java.Has(short)) {
 			name, r, known = short, v.rules[short], v.has(short)
 		}
 	}
@@ -101,7 +102,7 @@ func (v *dialectSpec) has(name string) bool {
 func (t *translation) applyRule(name string, e givenSetting) {
 	r, known := t.rules[name]
 	switch {
-	case !known && t.java.has(name):
+	case !known && t.java.Has(name):
 		t.set(name, e.Value, e)
 	case !known:
 		guess := t.suggestName(name)
@@ -138,14 +139,14 @@ func (t *translation) suggestName(name string) string {
 
 // set adds a Java setting that results from these entries. There are no entries for a default.
 func (t *translation) set(name, value string, from ...givenSetting) {
-	origin, last := t.strongestOrigin(name, from)
-	to := t.resultFor(last)
-	to.Settings = append(to.Settings, Setting{name, value, origin})
+	origin, strongest := t.strongestOrigin(name, from)
+	to := t.resultFor(strongest.at)
+	to.Settings = append(to.Settings, Setting{name, value, origin, strongest.Line})
 }
 
 func (t *translation) addNote(e givenSetting, format string, args ...any) {
 	to := t.resultFor(e.at)
-	to.Notes = append(to.Notes, fmt.Sprintf("%s: %s: %s", e.Origin, e.Name, fmt.Sprintf(format, args...)))
+	to.Notes = append(to.Notes, Note{e.Setting, fmt.Sprintf(format, args...)})
 }
 
 func (t *translation) addError(e givenSetting, format string, args ...any) {
@@ -161,14 +162,14 @@ func (t *translation) resultFor(at int) *Result {
 	return &t.fromFlags
 }
 
-// strongestOrigin returns the origin of the strongest entry, and its index. It adds the names of the entries that differ from the
+// strongestOrigin returns the origin of the strongest entry, and that entry. It adds the names of the entries that differ from the
 // Java name.
-func (t *translation) strongestOrigin(name string, from []givenSetting) (origin string, last int) {
-	origin, last = t.client+"'s default", -1
+func (t *translation) strongestOrigin(name string, from []givenSetting) (origin string, strongest givenSetting) {
+	origin, strongest.at = t.client+"'s default", -1
 	var names []string
 	for _, e := range from {
-		if e.at > last {
-			origin, last = e.Origin, e.at
+		if e.at > strongest.at {
+			origin, strongest = e.Origin, e
 		}
 		if e.Name != name {
 			names = append(names, e.Name)
@@ -177,7 +178,7 @@ func (t *translation) strongestOrigin(name string, from []givenSetting) (origin 
 	if len(names) > 0 {
 		origin += " (" + strings.Join(names, ", ") + ")"
 	}
-	return origin, last
+	return origin, strongest
 }
 
 // givenSettings returns the entries of the given settings that have a value.

@@ -5,7 +5,9 @@ const (
 	whyVersions  = "API versions are always negotiated: Kafka 2.1 or newer is required"
 	whyUnsigned  = "unsigned tokens are only for tests: use sasl.oauthbearer.method=oidc with a token endpoint"
 	whyAssertion = "only a client id and secret are supported for an identity provider, not assertions"
-	whyLogging   = "omnibus logs to standard error, and reports statistics with --summary"
+	whyLogging   = "omnibus has its own log and statistics: Config.Logger and Producer.Stats, or --summary"
+	whyChannels  = "it is specific to confluent-kafka-go: outcomes come from Send, a Delivery or a callback"
+	whyMock      = "use package kafkatest or --embedded instead"
 	whyConsumer  = "it is a consumer setting"
 )
 
@@ -160,9 +162,20 @@ var librdkafkaRules = map[string]translationRule{
 	"client.software.version":     {ignored: "the client identifies itself to brokers as omnibus, with its version"},
 	"enable.sparse.connections":   {ignored: "connections are opened only to partition leaders", unless: []string{"true"}},
 	"metadata.request.timeout.ms": {ignored: "metadata requests have the same timeout as all others: socket.timeout.ms"},
-	"test.mock.num.brokers":       {rejected: "use --embedded instead"},
-	"test.mock.broker.rtt":        {rejected: "use --embedded instead"},
+	"test.mock.num.brokers":       {rejected: whyMock},
+	"test.mock.broker.rtt":        {rejected: whyMock},
 	"plugin.library.paths":        {ignored: "C libraries cannot be loaded"},
+
+	// Settings that confluent-kafka-go adds.
+	"go.batch.producer":               {ignored: whyChannels},
+	"go.delivery.reports":             {ignored: whyChannels},
+	"go.delivery.report.fields":       {ignored: whyChannels},
+	"go.events.channel.size":          {ignored: whyChannels},
+	"go.produce.channel.size":         {ignored: whyChannels},
+	"go.logs.channel":                 {ignored: whyLogging},
+	"go.logs.channel.enable":          {ignored: whyLogging},
+	"go.application.rebalance.enable": {ignored: whyConsumer},
+	"go.events.channel.enable":        {ignored: whyConsumer},
 
 	// Consumer settings.
 	"coordinator.query.interval.ms": {ignored: whyConsumer},

@@ -12,7 +12,7 @@ const byteOrderMark = "\ufeff"
 // librdkafkaSpec returns librdkafka's vocabulary.
 func librdkafkaSpec() *dialectSpec {
 	return &dialectSpec{
-		client: "librdkafka", java: javaNames(), prefix: "topic.", rules: librdkafkaRules, secrets: librdkafkaSecrets,
+		client: "librdkafka", prefix: "topic.", rules: librdkafkaRules, secrets: librdkafkaSecrets,
 		combine: func(t *translation) {
 			t.convertTimeouts()
 			t.convertBatchLimits()
@@ -39,7 +39,7 @@ func readLines(text string, origin func(line int) string) (said []Setting, mista
 			mistakes = append(mistakes, fmt.Errorf("%s: want name=value", origin(number)))
 			continue
 		}
-		said = append(said, Setting{name, strings.TrimSpace(value), origin(number)})
+		said = append(said, Setting{name, strings.TrimSpace(value), origin(number), number})
 	}
 	return said, mistakes
 }

@@ -3,12 +3,12 @@ package clientconfig
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/javaconfig"
 )
 
@@ -39,14 +39,30 @@ func ParseDialect(name string) (Dialect, error) {
 }
 
 // Setting is a setting and its origin.
-type Setting struct{ Name, Value, Origin string }
+type Setting struct {
+	Name, Value, Origin string
+	// Line is the number of the line in a file, or 0.
+	Line int
+}
+
+// Note is a message for the user about a given setting.
+type Note struct {
+	Setting
+	Text string
+}
+
+// String returns the note with the origin and the name of its setting.
+func (n Note) String() string { return n.Origin + ": " + n.Name + ": " + n.Text }
+
+// JavaFile is a file that omnibus.ParseProperties reads as Java's, whatever names it has.
+type JavaFile struct{ io.Reader }
 
 // Result is the result of translating a configuration.
 type Result struct {
 	// Settings have Java's names. Later ones override earlier ones.
 	Settings []Setting
 	// Notes are messages for the user about the settings.
-	Notes []string
+	Notes []Note
 	// Errors are settings that cannot be right.
 	Errors []error
 }
@@ -61,7 +77,7 @@ var loginSettings = []string{"sasl.username", "sasl.password", "sasl.mechanisms"
 var securityName = regexp.MustCompile(`(^|\.)(sasl|ssl|https)\.`)
 
 // Detect detects the dialect of a file from its text. certain reports whether the file also shows whose partitioner applies.
-func Detect(text string) (d Dialect, certain bool, err error) {
+func (n JavaNames) Detect(text string) (d Dialect, certain bool, err error) {
 	if rpkKey.MatchString(text) {
 		return Rpk, true, nil
 	}
@@ -74,15 +90,15 @@ func Detect(text string) (d Dialect, certain bool, err error) {
 	var javas, others string // the first name that only one of them has, with its line
 	login, partitions := false, false
 	lines, _ := javaconfig.ScanProperties(text)
-	java, other := javaNames(), librdkafkaSpec()
+	other := librdkafkaSpec()
 	for _, line := range lines {
 		where := fmt.Sprintf("%s in line %d", line.Name, line.Number)
 		_, isOther := other.canonicalName(line.Name)
-		switch isJava := java.has(line.Name); {
+		switch isJava := n.Has(line.Name); {
 		case slices.Contains(loginSettings, line.Name):
 			login = true
 		case isOther && (!isJava || isLibrdkafkaOnly(line)):
-			others, partitions = cmp.Or(others, where), partitions || impliesLibrdkafkaPartitioner(line)
+			others, partitions = cmp.Or(others, where), partitions || n.impliesLibrdkafkaPartitioner(line)
 		case isJava && !isOther && isJavaOnly(line.Name) && javas == "":
 			javas = where
 		}
@@ -98,13 +114,10 @@ func Detect(text string) (d Dialect, certain bool, err error) {
 }
 
 // impliesLibrdkafkaPartitioner reports whether a setting of librdkafka is a reason to use that client's partitioner. A login is not,
-// because adding one must not move keys. Nor is a setting that the library accepts, because it uses Java's partitioner with that file.
-func impliesLibrdkafkaPartitioner(line javaconfig.Line) bool {
-	if securityName.MatchString(line.Name) {
-		return false
-	}
-	_, _, err := omnibus.ParseProperties(strings.NewReader(line.Name + "=" + line.Value))
-	return err != nil
+// because adding one must not move keys. Nor is a setting that a Java file may have, because the library uses Java's partitioner with
+// that file.
+func (n JavaNames) impliesLibrdkafkaPartitioner(line javaconfig.Line) bool {
+	return !securityName.MatchString(line.Name) && javaconfig.SettingOwner(line.Name) == "" && !n.Ignores(line.Name, line.Value)
 }
 
 // isLibrdkafkaOnly reports whether a name that both dialects have has a value that only librdkafka accepts.
@@ -119,41 +132,51 @@ func isJavaOnly(name string) bool {
 	return !strings.HasPrefix(name, "omnibus.") && (javaconfig.SettingOwner(name) == "" || strings.HasSuffix(name, ".deserializer"))
 }
 
-// settingNameSet has the settings of Java's producer and of omnibus.
-type settingNameSet map[string]bool
+// JavaNames has the names of the settings of Java's producer and of omnibus, with the names of their fields in omnibus.Config.
+// Callers supply them, because the library imports this package.
+type JavaNames map[string]string
 
-func javaNames() settingNameSet {
-	made := make(settingNameSet)
-	for _, p := range (omnibus.Config{}).Properties() {
-		made[p.Name] = true
+// Suggest returns the setting that was probably meant: the one whose field has this name, or the result of
+// javaconfig.SuggestSetting.
+func (n JavaNames) Suggest(name string) string {
+	names := slices.Sorted(maps.Keys(n))
+	if i := slices.IndexFunc(names, func(known string) bool { return n[known] != "" && strings.EqualFold(name, n[known]) }); i >= 0 {
+		return names[i]
 	}
-	return made
+	return javaconfig.SuggestSetting(name, names)
 }
 
-// has reports whether omnibus or one of Kafka's own programs has the setting.
-func (n settingNameSet) has(name string) bool {
+// Ignores reports whether a Java file may have this unknown name, with a warning as from Java's producer.
+func (n JavaNames) Ignores(name, value string) bool {
+	return !n.Has(name) && javaconfig.SettingOwner(name) == "" && n.Suggest(name) == "" && javaconfig.IsIgnorable(name, value)
+}
+
+// Has reports whether omnibus or one of Kafka's own programs has the setting.
+func (n JavaNames) Has(name string) bool {
+	_, own := n[name]
 	owner := javaconfig.SettingOwner(name)
-	return n[name] || strings.HasPrefix(name, "config.providers.") || owner != "" && owner != javaconfig.Librdkafka
+	return own || strings.HasPrefix(name, "config.providers.") || owner != "" && owner != javaconfig.Librdkafka
 }
 
-// Translate translates settings to Java's names. weak has the settings of a file, and strong has those of flags, which
+// Translate translates settings of a dialect to Java's names. weak has the settings of a file, and strong has those of flags, which
 // override them. below is the result of the file alone. above has the settings that differ because of the flags. In each of
 // them, the last of two equal names applies.
-func (d Dialect) Translate(weak, strong []Setting) (below, above Result) {
+func (n JavaNames) Translate(d Dialect, weak, strong []Setting) (below, above Result) {
 	v := d.spec()
 	if v == nil {
 		return Result{Settings: weak}, Result{Settings: strong}
 	}
+	v.java = n
 	below, _ = v.translate(weak, nil)
 	_, above = v.translate(weak, strong)
 	return below, above
 }
 
-// Has reports whether the dialect has a setting with this name.
+// Has reports whether the dialect has a setting with this name. For Java, use JavaNames.Has.
 func (d Dialect) Has(name string) bool {
 	v := d.spec()
 	if v == nil {
-		return javaNames().has(name)
+		return false
 	}
 	_, known := v.canonicalName(name)
 	return known
@@ -180,15 +203,18 @@ func (d Dialect) Settings() []string {
 	return slices.Sorted(maps.Keys(v.rules))
 }
 
-// PartitionerSetting is Java's name of the setting that chooses the partitioner.
-const PartitionerSetting = "partitioner.class"
+// partitionerSetting is Java's name of the setting that chooses the partitioner.
+const partitionerSetting = "partitioner.class"
+
+// IsPartitioner reports whether the setting, with Java's name, chooses the partitioner.
+func (s Setting) IsPartitioner() bool { return s.Name == partitionerSetting }
 
 // Defaults returns the defaults that omnibus adopts from the dialect's client. Any given setting overrides them.
 func (d Dialect) Defaults() []Setting {
 	if d != Librdkafka {
 		return nil
 	}
-	return []Setting{{PartitionerSetting, "consistent_random", "librdkafka's default"}}
+	return []Setting{{Name: partitionerSetting, Value: "consistent_random", Origin: "librdkafka's default"}}
 }
 
 // DefaultsDifferences returns remarks about different defaults in the dialect's client, by the Java names of the settings.
@@ -214,18 +240,15 @@ func (d Dialect) spec() *dialectSpec {
 	}
 }
 
-// Read parses a file and returns its settings, with the dialect's own names. origin converts a line number to the Origin of
+// Read parses a file of Java or librdkafka and returns its settings, with the dialect's own names. origin converts a line number to the Origin of
 // a setting. Invalid lines are returned as mistakes.
 func (d Dialect) Read(text string, origin func(line int) string) (said []Setting, mistakes []error) {
-	switch d {
-	case Librdkafka:
+	if d == Librdkafka {
 		return readLines(text, origin)
-	case Rpk:
-		return readProfile(text, origin)
 	}
 	lines, faults := javaconfig.ScanProperties(text)
 	for _, line := range lines {
-		said = append(said, Setting{line.Name, line.Value, origin(line.Number)})
+		said = append(said, Setting{line.Name, line.Value, origin(line.Number), line.Number})
 	}
 	for _, fault := range faults {
 		mistakes = append(mistakes, fmt.Errorf("%s: %w", origin(fault.Line), fault.Err))
