@@ -176,6 +176,9 @@ func (d Delivery) Stored(ctx context.Context) error {
 	if d.result == nil {
 		return &RecordError{Partition: -1, Err: ErrInvalidRecord, notWritten: true}
 	}
+	if _, fake := d.result.Queue.(fakeQueue); fake {
+		return nil
+	}
 	r, ok := d.result.Queue.(*storedRecord)
 	if !ok {
 		return ErrNoJournal
