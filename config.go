@@ -46,6 +46,9 @@ const exactlyMinusOne = math.MinInt32
 // setting, except for ClientID and SendBufferBytes. The comment of each field ends with the name of the Java setting.
 // ParseProperties and Set use the same names. The few settings that Java does not have are called "omnibus.…" there.
 //
+// A duration below a millisecond is an error, because it is a number without its unit, as in MaxBlock: 60000. Only Linger
+// may be as short as a microsecond.
+//
 // Open validates a Config as Validate does, and copies it: later changes have no effect.
 type Config struct {
 	// Brokers are the addresses for the first connection to the cluster, each "host:port", with an IPv6 address in

@@ -154,7 +154,7 @@ func resolveConfig(c Config) (*settings, []Note) {
 	if c.MaxConnections == 0 && s.MaxInFlight < idempotentInFlightMax { // which asks for fewer requests in flight
 		s.MaxConnections = 1
 	}
-	notes := slices.Concat(s.normalizeBrokers(&c), s.resolveIdempotence(), s.resolveBackoffs(&c), s.resolveTimeouts(&c), s.shortLingerNotes(), s.ignoredPartitionerNotes())
+	notes := slices.Concat(s.normalizeBrokers(&c), s.resolveIdempotence(), s.resolveBackoffs(&c), s.resolveTimeouts(&c), s.ignoredPartitionerNotes())
 	return s, slices.Concat(known, notes, s.resolveTopics())
 }
 
@@ -293,14 +293,6 @@ func minDeliveryTimeout(timeout, linger, request time.Duration) time.Duration {
 		return linger + request
 	}
 	return request
-}
-
-// shortLingerNotes returns a note about a linger that was probably meant in milliseconds.
-func (s *settings) shortLingerNotes() []Note {
-	if s.Linger <= 0 || s.Linger >= time.Microsecond {
-		return nil
-	}
-	return []Note{{Name: "linger.ms", Text: fmt.Sprintf("Config.Linger is %v: write %d * time.Millisecond if you mean milliseconds", s.Linger, s.Linger)}}
 }
 
 // ignoredPartitionerNotes returns notes about settings of the default partitioner that have no effect because another partitioner

@@ -456,7 +456,4 @@ func TestResolve_RequestTimeoutFollowsAShortDeliveryTimeout(t *testing.T) {
 			t.Errorf("DeliveryTimeout %v: RequestTimeout %v, %v; want %v", test.config.DeliveryTimeout, s.RequestTimeout, test.config.Validate(), test.want)
 		}
 	}
-	if _, notes := resolveConfig(Config{Linger: 50}); !noteOn(notes, "linger.ms") {
-		t.Errorf("no note on a linger of 50 ns: %v", notes)
-	}
 }

@@ -90,10 +90,26 @@ func (k *configChecker) allValid(fields ...string) bool {
 func checkRanges[T int | int64 | time.Duration](k *configChecker, limits []numericSetting[T]) {
 	for i := range limits {
 		l := &limits[i]
-		if v := *l.ptr(k.given); !l.inRange(v) {
+		v := *l.ptr(k.given)
+		if want := l.missingUnit(v); want != "" {
+			k.addError(l.field, l.javaName, v, want)
+		} else if !l.inRange(v) {
 			k.addError(l.field, l.javaName, decodeExactly(v), l.describeRange())
 		}
 	}
+}
+
+// missingUnit returns advice if v is so short a duration that it was meant in milliseconds, or else "". Only a linger is of use
+// below a millisecond.
+func (l *numericSetting[T]) missingUnit(v T) string {
+	shortest := time.Millisecond
+	if l.field == "Linger" {
+		shortest = time.Microsecond
+	}
+	if d, isDuration := any(v).(time.Duration); !isDuration || d <= 0 || d >= shortest {
+		return ""
+	}
+	return fmt.Sprintf("at least %v; a time.Duration counts nanoseconds, so write %d * time.Millisecond if you mean milliseconds", max(shortest, time.Duration(l.min)), v)
 }
 
 // decodeExactly returns the number that the program passed to Exactly.
@@ -277,7 +293,9 @@ func (k *configChecker) checkTopicSizes(at string, override TopicConfig, t *topi
 }
 
 func checkTopicRange[T int | int64 | time.Duration](k *configChecker, at string, l *numericSetting[T], v T) {
-	if !l.inRange(v) {
+	if want := l.missingUnit(v); want != "" {
+		k.addError(at+"."+l.field, l.javaName, v, want)
+	} else if !l.inRange(v) {
 		k.addError(at+"."+l.field, l.javaName, decodeExactly(v), strings.Replace(l.describeRange(), "0 for the default", "0 to inherit instead of the default", 1))
 	}
 }

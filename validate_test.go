@@ -2,6 +2,7 @@ package omnibus
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -145,5 +146,26 @@ func TestTopicNames(t *testing.T) {
 		if broker.CheckTopicName(illegal) == "" {
 			t.Errorf("%q passed", illegal)
 		}
+	}
+}
+
+func TestADurationWithoutItsUnitIsRejected(t *testing.T) {
+	for _, l := range durationSettings {
+		for _, n := range []time.Duration{5, 60000} {
+			c := Config{Brokers: []string{"k:1"}}
+			*l.ptr(&c) = n
+			advice := fmt.Sprintf("write %d * time.Millisecond", n)
+			if err := c.Validate(); l.field == "Linger" && n == 60000 {
+				if err != nil {
+					t.Errorf("a linger of %v: %v", n, err)
+				}
+			} else if !strings.Contains(fmt.Sprint(err), advice) {
+				t.Errorf("%s: %d: got %v, want the advice to %s", l.field, n, err, advice)
+			}
+		}
+	}
+	err := Config{Brokers: []string{"k:1"}, Topics: map[string]TopicConfig{"t": {Linger: 5}}}.Validate()
+	if !strings.Contains(fmt.Sprint(err), `Topics["t"].Linger (linger.ms) is 5ns`) {
+		t.Errorf("the linger of a topic: %v", err)
 	}
 }

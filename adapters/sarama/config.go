@@ -11,6 +11,7 @@ import (
 	"net"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -77,7 +78,7 @@ func setLinger(config *omnibus.Config, c *sarama.Config) {
 	case !hasLinger(c):
 		config.Linger = omnibus.None
 	case flush.Frequency > 0:
-		config.Linger = min(flush.Frequency, durationMax/2)
+		config.Linger = min(max(flush.Frequency, time.Microsecond), durationMax/2)
 	}
 }
 

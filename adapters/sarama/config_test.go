@@ -141,6 +141,11 @@ func TestSettingsMeanWhatTheyMeanToSarama(t *testing.T) {
 		"many slow retries": {func(c *sarama.Config) { c.Producer.Retry.Max, c.Producer.Retry.Backoff = 100, time.Minute }, func(c omnibus.Config) bool {
 			return c.RetryBackoffMax == time.Minute && c.DeliveryTimeout > 100*time.Minute
 		}},
+		"nanoseconds": {func(c *sarama.Config) {
+			c.Producer.Flush.Frequency, c.Producer.Retry.Backoff, c.Producer.Timeout = 5, 100, 1000
+		}, func(c omnibus.Config) bool {
+			return c.Linger == time.Microsecond && c.RetryBackoff == time.Millisecond && c.ReplicationTimeout == time.Millisecond
+		}},
 		"longer pauses": {func(c *sarama.Config) {
 			c.Producer.Retry.BackoffFunc = sarama.NewExponentialBackoff(time.Second, 3*time.Second)
 		}, func(c omnibus.Config) bool { return c.RetryBackoff > 0 && c.RetryBackoffMax > c.RetryBackoff }},

@@ -18,6 +18,14 @@ func clampDuration(d time.Duration) time.Duration {
 	return min(max(d, time.Millisecond), durationMax/2)
 }
 
+// backoffSetting returns a pause as omnibus.Config takes it: none, or at least a millisecond.
+func backoffSetting(d time.Duration) time.Duration {
+	if d > 0 {
+		return max(d, time.Millisecond)
+	}
+	return omnibus.Exactly(d)
+}
+
 // backoffSeries describes the pauses of a series of retries.
 type backoffSeries struct {
 	first time.Duration // the shortest first pause whose doubling is never below one of the pauses
@@ -53,10 +61,10 @@ func metadataBackoffs(c *sarama.Config) backoffSeries {
 // age.
 func setTimeouts(config *omnibus.Config, c *sarama.Config) {
 	p := &c.Producer
-	config.RequestTimeout, config.ReplicationTimeout, config.DeliveryTimeout = clampDuration(c.Net.ReadTimeout), min(p.Timeout, durationMax), durationMax
+	config.RequestTimeout, config.ReplicationTimeout, config.DeliveryTimeout = clampDuration(c.Net.ReadTimeout), min(max(p.Timeout, time.Millisecond), durationMax), durationMax
 	b := computeBackoffs(1, p.Retry.Max, p.Retry.Backoff, p.Retry.BackoffFunc)
 	config.Retries, config.ShareRetries = omnibus.Exactly(min(p.Retry.Max, math.MaxInt32)), true
-	config.RetryBackoff, config.RetryBackoffMax = omnibus.Exactly(min(b.first+b.first/4, b.max)), omnibus.Exactly(b.max) // omnibus subtracts up to a fifth
+	config.RetryBackoff, config.RetryBackoffMax = backoffSetting(min(b.first+b.first/4, b.max)), backoffSetting(b.max) // omnibus subtracts up to a fifth
 	// Without a leader, sarama's messages last for their retries or for up to lookupsMax requests for metadata.
 	config.OutageTimeout = clampDuration(max(b.sum, lookupsMax*metadataBackoffs(c).sum+b.first))
 	// ConnectTimeout includes the handshake. Before a retry, sarama waits for a silent broker in one or two rounds of

@@ -158,7 +158,7 @@ func topicConfigOf(t *simgen.TopicConfig) omnibus.TopicConfig {
 		recordbatch.Gzip: omnibus.CompressionGzip, recordbatch.Snappy: omnibus.CompressionSnappy,
 		recordbatch.LZ4: omnibus.CompressionLZ4, recordbatch.Zstd: omnibus.CompressionZstd,
 	}[t.Codec]
-	out := omnibus.TopicConfig{Acks: &acks, Compression: &codec, Linger: max(t.Linger, 1), BatchBytes: t.BatchBytes}
+	out := omnibus.TopicConfig{Acks: &acks, Compression: &codec, Linger: max(t.Linger, time.Microsecond), BatchBytes: t.BatchBytes}
 	if t.OneRecord {
 		out.BatchBytes = omnibus.None
 	}
