@@ -154,7 +154,7 @@ type Config struct {
 	// MaxBlock limits how long Send and Enqueue block, for a topic's metadata and for room in the buffer together. The
 	// context of the call may end the wait sooner. The wait for a topic that does not exist, and that nobody creates,
 	// ends after some seconds. Range 0 and more. Default 1m; None for never blocking, as TryEnqueue does. With None,
-	// the first record of a topic fails with ErrMetadataPending, unless the topic is in Topics and the program has
+	// the first Send to a topic fails with ErrMetadataPending, unless the topic is in Topics and the program has
 	// waited for Ready. Java: max.block.ms.
 	MaxBlock time.Duration
 	// DeliveryTimeout limits the time from the acceptance of a record to its outcome, including lingering and retries.

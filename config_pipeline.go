@@ -132,7 +132,8 @@ func (s *settings) pipelineTopicConfig(name string) pipeline.TopicConfig {
 	return pipeline.TopicConfig{
 		Batching: accumulator.PartitionConfig{
 			BatchBytes: t.batchBytes, BatchBytesMax: t.batchBytesMax, OneRecord: t.batchBytes <= 1, RecordsMax: s.BatchRecordsMax,
-			Compresses: recordbatch.Codec(t.codec) != recordbatch.Uncompressed,
+			AcceptedSpanMax: timeout / 8,
+			Compresses:      recordbatch.Codec(t.codec) != recordbatch.Uncompressed,
 		},
 		Sender: core.TopicConfig{
 			Acks: t.acks.wireValue(), Idempotent: t.idempotent, Codec: recordbatch.Codec(t.codec), Level: t.compressLevel(),

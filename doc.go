@@ -18,12 +18,12 @@
 //	SendAll       all acknowledgements            the outcomes, in the order of the records
 //	Enqueue       room in the buffer              a Delivery, to wait on later or to ignore
 //	EnqueueFunc   room in the buffer              nothing; the outcome goes to a callback
-//	TryEnqueue    nothing                         a Delivery, or ErrBufferFull, or ErrMetadataPending
+//	TryEnqueue    nothing                         a Delivery, or ErrBufferFull
 //
 // Enqueue corresponds to send() in Java. A record may linger for up to [Config.Linger] to share its batch with others.
 // It does not linger if a caller waits for its outcome with Send, [Delivery.Wait] or [Producer.Flush]. The buffer's
 // size is [Config.BufferBytes]. The first record of a topic also waits for the topic's metadata. [Config.MaxBlock] and
-// the context limit both waits together.
+// the context limit both waits together. While no broker responds, [Producer.Enqueue] accepts records without the metadata.
 //
 // [ForTopic] returns a [TopicProducer] for typed keys and values, which uses the same Producer. Package serde has the
 // serializers. [Config.Interceptors] see every record before it is serialized, and its outcome before the callback

@@ -22,9 +22,9 @@ var (
 	// that the journal is full or its disk is behind, and the text says why.
 	ErrBufferFull = errors.New("buffer.memory is full: records are enqueued faster than the brokers accept them; slow down, " +
 		"raise Config.BufferBytes, or check whether a broker is unavailable")
-	// ErrMetadataPending means that TryEnqueue was called for a topic whose metadata is not known yet. The request for
-	// it has been started; try again soon.
-	ErrMetadataPending = errors.New("the topic's metadata is being fetched: try again, or list the topic in Config.Topics to fetch it at startup")
+	// ErrMetadataPending means that a call that may not wait needs metadata that is not known yet, as for a topic that is
+	// being created. The request for it has been started; try again soon.
+	ErrMetadataPending = errors.New("the topic's metadata is being fetched: try again, or wait for it with Producer.PartitionsFor")
 	// ErrRecordTooLarge means that the record exceeds max.request.size or buffer.memory, or that the topic's limit
 	// rejected it. The text names the setting. The error also matches kerr.MessageTooLarge.
 	ErrRecordTooLarge = core.ErrTooLarge
@@ -112,6 +112,8 @@ func describeMemoryUse(account int32) (who, remedy string) {
 	switch account {
 	case bufferpool.NoLeader:
 		return "records for partitions without a leader use", "find out why there is no leader (omnibus doctor)"
+	case bufferpool.Held:
+		return "records that wait for their topic's metadata use", "find out why no broker responds (omnibus doctor)"
 	case bufferpool.Callbacks:
 		return "records enqueued by callbacks use", "enqueue less from callbacks"
 	}
@@ -137,7 +139,8 @@ type RecordError struct {
 	// Where is the stage at which the record failed. For accepted records it is "queue" or "in flight". For rejected
 	// records it is "interceptor", "key serializer", "value serializer", "metadata", "partitioner", "timestamp check",
 	// "size check" or "buffer"; or "closed" if the producer was closed, or "context" if the context had ended. It is
-	// "journal" if Config.Journal did not accept the record, or still has it.
+	// "journal" if Config.Journal did not accept the record, or still has it. A record that was accepted before its topic's
+	// metadata was known can also fail at "metadata", "partitioner" or "buffer".
 	Where string
 	// Err is the cause: one of the package's errors, a *BrokerError, or the error of a connection or a context.
 	Err error

@@ -160,30 +160,20 @@ func ExamplePendingError() {
 func ExampleProducer_TryEnqueue() {
 	brokers, stop := startCluster()
 	defer stop()
-	p, err := omnibus.Open(context.Background(), omnibus.Config{
-		Brokers: brokers,
-		Topics:  map[string]omnibus.TopicConfig{"clicks": {}}, // their metadata is fetched at start
-	})
+	p, err := omnibus.Open(context.Background(), omnibus.Config{Brokers: brokers})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer p.Close()
-	if err := p.Ready(context.Background()); err != nil { // waits for the cluster and the metadata
-		log.Fatal(err)
-	}
 
+	// The record is accepted even if no broker has responded yet.
 	_, err = p.TryEnqueue(context.Background(), omnibus.Record{Topic: "clicks", Value: []byte("click")})
-	fmt.Println("a topic that is known:", err)
-	_, err = p.TryEnqueue(context.Background(), omnibus.Record{Topic: "orders", Value: []byte("a book")})
-	switch {
-	case errors.Is(err, omnibus.ErrMetadataPending):
-		fmt.Println("a topic that is not: its look-up has begun")
-	case errors.Is(err, omnibus.ErrBufferFull):
+	if errors.Is(err, omnibus.ErrBufferFull) {
 		fmt.Println("no room: drop it, or slow down")
 	}
+	fmt.Println("accepted:", err == nil)
 	// Output:
-	// a topic that is known: <nil>
-	// a topic that is not: its look-up has begun
+	// accepted: true
 }
 
 // With HaltOnFailure, no record can overtake one that failed: its partition accepts no more records.

@@ -10,7 +10,8 @@ import (
 
 // Partitioner chooses the partition for records that do not name one (Record.Partition). It is called on the goroutines
 // of callers, concurrently, after serialization and before any part of the record is stored. After a panic, the record
-// is rejected with ErrPanic.
+// is rejected with ErrPanic. For a record that was accepted before its topic's metadata was known, it is called later, on a
+// goroutine of the producer. An error is then the record's outcome, and a zero Timestamp has become the time of the call.
 type Partitioner interface {
 	// Partition returns a number from 0 to p.Count()-1. The record is rejected if it returns an error or any other
 	// number. key and value are the serialized bytes, or nil for null. They must not be changed, or used after the

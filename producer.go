@@ -1,6 +1,7 @@
 package omnibus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type Producer struct {
 	journal  *journalProducer   // nil without Config.Journal
 	// transactions is nil without Config.TransactionalID.
 	transactions *transactionState
+	held         heldRecords // unused with Config.Journal
 	log          *slog.Logger
 	logQueue     *ratelog.Queue
 	failures     failureCounters
@@ -48,7 +50,7 @@ type Producer struct {
 }
 
 // Open validates the configuration and returns a running producer. It does not wait for a connection: if the cluster is
-// unreachable, Ready or the first record fails. Only the values of ctx are used; the producer continues after ctx has
+// unreachable, Ready and Send fail, and Enqueue buffers. Only the values of ctx are used; the producer continues after ctx has
 // ended. The error is that of Config.Validate, or of opening Config.Journal. Every producer must be closed with Close
 // or Shutdown.
 func Open(ctx context.Context, config Config) (*Producer, error) {
@@ -81,6 +83,7 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 		p.transactions = new(transactionState)
 	}
 	p.pipeline = p.openPipeline(ctx, checkpoint.CheckpointerFrom(ctx), p.settings.BufferBytes)
+	p.held.init(ctx, p)
 	return p, nil
 }
 
@@ -160,7 +163,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 	if p.journal != nil {
 		return p.journal.pending.flush(ctx, p.callbacks, p.journal.queue.NextPosition())
 	}
-	return p.pipeline.Callbacks.Flush(ctx, p.pipeline.Sender.Flush)
+	return p.pipeline.Callbacks.Flush(ctx, p.held.flush)
 }
 
 // Close calls Shutdown with a timeout of Config.CloseTimeout.
@@ -209,7 +212,12 @@ func (p *Producer) closePipeline(ctx context.Context) error {
 		return p.journal.shutdown(ctx)
 	}
 	p.endOpenTransaction(ctx)
+	p.pipeline.BeginClose()
+	abandoned := p.held.close(ctx)
 	lost, unsent := p.pipeline.Shutdown(ctx, ErrClosed)
+	if abandoned > 0 {
+		lost.NotWritten, unsent = lost.NotWritten+abandoned, cmp.Or(unsent, context.Cause(ctx))
+	}
 	unreported := p.callbacks.Drain(ctx)
 	p.callbacks.Close()
 	switch {
@@ -243,7 +251,7 @@ type PartitionInfo struct {
 	LeaderEpoch int32
 }
 
-// PartitionsFor returns the partitions of a topic, in order. Like Enqueue, it waits for the topic's metadata for at
+// PartitionsFor returns the partitions of a topic, in order. Like Send, it waits for the topic's metadata for at
 // most max.block.ms. But it never creates the topic: if the topic does not exist, it returns an error after some
 // seconds.
 func (p *Producer) PartitionsFor(ctx context.Context, topic string) ([]PartitionInfo, error) {

@@ -107,6 +107,9 @@ func (d Delivery) Wait(ctx context.Context) (Ack, error) {
 			return Ack{}, &PendingError{Delivery: d, Err: err, Trouble: d.result.DelayReason()}
 		}
 	}
+	if next, ok := d.inBatch(); ok {
+		return next.Wait(ctx)
+	}
 	return d.outcome()
 }
 
@@ -118,7 +121,13 @@ func (d Delivery) skipLinger() {
 }
 
 // Done reports whether the outcome is known, in which case Wait returns immediately.
-func (d Delivery) Done() bool { return d.result != nil && d.result.Done(int(d.index)) }
+func (d Delivery) Done() bool {
+	if d.result == nil || !d.result.Done(int(d.index)) {
+		return false
+	}
+	next, ok := d.inBatch()
+	return !ok || next.Done()
+}
 
 // outcome returns the outcome of the record. It must be known already.
 func (d Delivery) outcome() (Ack, error) {

@@ -18,9 +18,9 @@ import (
 
 // Send sends a record and waits for its acknowledgement. Java's send(), which does not wait, corresponds to Enqueue.
 // The record does not linger: it is sent at once, or with the next response if its partition has requests in flight, and
-// up to 4 ms later if its broker is busy (Config.MaxInFlight). Like Enqueue, Send may block until the record is
-// accepted. If ctx ends before that, the error is a *RecordError and the record is not sent. If ctx ends later, the
-// error is a *PendingError and delivery continues. Any other error is a *RecordError.
+// up to 4 ms later if its broker is busy (Config.MaxInFlight). Send waits for the topic's metadata and for room in the
+// buffer, for at most max.block.ms. If ctx ends before the record is accepted, the error is a *RecordError and the record
+// is not sent. If ctx ends later, the error is a *PendingError and delivery continues. Any other error is a *RecordError.
 func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) {
 	opts := accumulator.AppendOptions{Result: true, Waiter: true, Wait: p.settings.MaxBlock}
 	d, err := p.interceptAndEnqueue(ctx, &r, nil, &opts)
@@ -31,9 +31,12 @@ func (p *Producer) Send(ctx context.Context, r Record) (Ack, error) {
 }
 
 // Enqueue accepts a record and returns its Delivery, to wait on later or to ignore. It blocks while the buffer is full,
-// and for the first record of a topic until the topic's metadata is known, for at most max.block.ms in total or until
-// ctx ends. If ctx has ended before the call, the record is rejected. An error is always a *RecordError. It means that
-// the record was not accepted and has no outcome.
+// for at most max.block.ms or until ctx ends. If ctx has ended before the call, the record is rejected. An error is always
+// a *RecordError. It means that the record was not accepted and has no outcome.
+//
+// The first record of a topic waits for the topic's metadata. If no broker responds within 100 ms, it and later records
+// are accepted without it. They wait in the buffer until Config.DeliveryTimeout, and get their partitions, in order, when
+// the metadata comes. With Config.TransactionalID, HaltOnFailure or OutageTimeout, Enqueue waits for the metadata as Send does.
 func (p *Producer) Enqueue(ctx context.Context, r Record) (Delivery, error) {
 	opts := accumulator.AppendOptions{Result: true, Wait: p.settings.MaxBlock}
 	return p.interceptAndEnqueue(ctx, &r, nil, &opts)
@@ -49,9 +52,9 @@ func (p *Producer) EnqueueFunc(ctx context.Context, r Record, callback func(Ack,
 	return err
 }
 
-// TryEnqueue is like Enqueue, but never blocks. If the buffer is full, the error is ErrBufferFull. If the topic's
-// metadata is not known yet, the error is ErrMetadataPending, and the request for it is started. ctx is only passed to
-// interceptors: the record is accepted even if ctx has ended.
+// TryEnqueue is like Enqueue, but never blocks. If the buffer is full, the error is ErrBufferFull. If Enqueue would
+// wait longer than 100 ms for the topic's metadata, the error is ErrMetadataPending. ctx is only passed to interceptors:
+// the record is accepted even if ctx has ended.
 func (p *Producer) TryEnqueue(ctx context.Context, r Record) (Delivery, error) {
 	opts := accumulator.AppendOptions{Result: true, Wait: dontWait}
 	return p.interceptAndEnqueue(ctx, &r, nil, &opts)
@@ -78,7 +81,7 @@ type Result struct {
 }
 
 // SendAll sends all records, waits for their outcomes, and returns the outcomes in the order of the records. It
-// attempts every record, even if others fail. Like Enqueue, it may block until a record is accepted. Waits that end
+// attempts every record, even if others fail. Like Send, it may block until a record is accepted. Waits that end
 // without success are limited to one Config.MaxBlock for all records together, and after such a wait, later records of
 // the same topic do not wait.
 func (p *Producer) SendAll(ctx context.Context, records []Record) []Result {
@@ -110,7 +113,7 @@ func (p *Producer) enqueueAll(ctx context.Context, records []Record, results []R
 		if hopeless[records[i].Topic] {
 			wait = min(wait, minWait)
 		}
-		opts := accumulator.AppendOptions{Result: true, Wait: wait}
+		opts := accumulator.AppendOptions{Result: true, Synchronous: true, Wait: wait}
 		deliveries[i], results[i].Err = p.interceptAndEnqueue(ctx, &r, nil, &opts)
 		if waited := wait - opts.Wait; waited > 0 && isWaitTimeout(results[i].Err) {
 			hopeless[records[i].Topic] = true
@@ -167,17 +170,20 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, callback func(Ack, er
 	if p.transactions != nil && !opts.Transaction {
 		return Delivery{}, p.rejectRecord(r, opts, "transaction", ErrNoTransaction)
 	}
-	if p.pipeline.Closing() {
+	if p.pipeline.Closing() && opts.AcceptedAt == 0 {
 		return Delivery{}, p.rejectRecord(r, opts, "closed", ErrClosed)
 	}
 	if opts.Wait != dontWait && ctx.Err() != nil {
 		return Delivery{}, p.rejectRecord(r, opts, "context", context.Cause(ctx))
 	}
 	route := p.pipeline.FirstRoute(r.Topic)
-	if route == nil {
+	if route == nil || p.held.count.Load() > 0 {
 		var err error
 		if route, err = p.topicRoute(ctx, r.Topic, opts); err != nil {
 			return Delivery{}, p.rejectRecord(r, opts, "metadata", err)
+		}
+		if route == nil {
+			return p.held.add(ctx, r, opts)
 		}
 	}
 	switch {
@@ -248,16 +254,16 @@ func appendHeaders(dst []byte, headers []Header) []byte {
 	return dst
 }
 
-// topicRoute returns the route to a topic. For a topic that was not used before, it subtracts the time for its metadata from opts.Wait.
+// topicRoute returns the route to a topic, or nil and no error if the record must be held. For a topic that was not used before, it
+// subtracts the time for its metadata from opts.Wait.
 func (p *Producer) topicRoute(ctx context.Context, topic string, opts *accumulator.AppendOptions) (*pipeline.Route, error) {
-	if r := p.pipeline.CachedRoute(topic); r != nil {
+	if r := p.pipeline.CachedRoute(topic); r != nil && (p.held.count.Load() == 0 || p.held.queue(topic) == nil) {
 		return r, nil
 	}
 	if fault := broker.CheckTopicName(topic); fault != "" {
 		return nil, invalidTopicError(topic, fault)
 	}
-	r, left, err := p.pipeline.Route(ctx, topic, opts.Wait)
-	opts.Wait = left
+	r, err := p.held.route(ctx, topic, opts)
 	return r, errClosedIfClosing(p.pipeline, err)
 }
 
@@ -317,7 +323,9 @@ func (p *Producer) rejectRecord(r *Record, opts *accumulator.AppendOptions, stag
 	if opts.Partition != nil {
 		e.Partition = opts.Partition.Number
 	}
-	p.failures.countRejection(e)
+	if opts.AcceptedAt == 0 { // for a held record, this is its outcome
+		p.failures.countRejection(e)
+	}
 	return e
 }
 

@@ -188,7 +188,8 @@ func errorText(err error) string {
 }
 
 // TopicWait describes a topic whose metadata callers are waiting for. Callers can be PartitionsFor, Ready, and Enqueue
-// and similar methods, with the first record for the topic or with a partition that the topic does not have.
+// and similar methods, with the first record for the topic or with a partition that the topic does not have. The
+// records that were accepted without the metadata count as one caller.
 type TopicWait struct {
 	// Topic is the name of the topic, or OtherTopics.
 	Topic string

@@ -1,6 +1,7 @@
 package accumulator
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -31,6 +32,11 @@ type AppendOptions struct {
 	Waiter bool
 	// Transaction means that the caller sends in a transaction. While the producer has one open, it takes no other records.
 	Transaction bool
+	// Synchronous means that the caller will wait for the outcome, after it has appended further records.
+	Synchronous bool
+	// AcceptedAt is the time on the Clock at which a record was accepted that has waited for its topic's metadata, otherwise 0.
+	// Its delivery timeout began then, and it does not wait for callbacks that are behind.
+	AcceptedAt time.Duration
 	// Wait limits how long Append waits for room. 0 means that it does not wait.
 	Wait time.Duration
 }
@@ -127,7 +133,7 @@ func (a *Accumulator) appendSlow(ctx context.Context, t *Topic, e *recordbatch.E
 	defer w.releaseUnused()
 	for {
 		p := opts.partition(t)
-		if opts.Callback != nil {
+		if opts.Callback != nil && opts.AcceptedAt == 0 {
 			if err := a.awaitCallbackSlot(ctx, p, &opts.Wait); err != nil {
 				return AppendResult{}, err
 			}
@@ -162,7 +168,7 @@ func (w *appendState) tryAppend(p *Partition, e *recordbatch.Entry, opts *Append
 	if !opts.stillTargetsPartition(p) {
 		return AppendResult{}, missingMemory{}, nil
 	}
-	if b := p.mu.open; b != nil && (p.Settings.OneRecord || p.Settings.reachedMaxRecords(b) || b.Bytes()+w.sizeMax > p.Topic.BatchLimit()) {
+	if b := p.mu.open; b != nil && (p.Settings.OneRecord || p.Settings.reachedMaxRecords(b) || b.Bytes()+w.sizeMax > p.Topic.BatchLimit() || p.expiresTooEarly(b, opts)) {
 		spare = p.closeBatchLocked()
 		p.notifySenderLocked(eventBatch)
 		if opts.Sticky != nil && p.addStickyBytesLocked(0, true) && p.switchStickyLocked(opts.Sticky) {
@@ -182,6 +188,9 @@ func (w *appendState) tryAppend(p *Partition, e *recordbatch.Entry, opts *Append
 		w.batch.AgedBefore = clock.Millis() - agedMillis
 		w.batch.MayExpireProducerID = e.Timestamp < w.batch.AgedBefore
 		p.openBatchLocked(w.batch, clock.Now())
+		if opts.AcceptedAt != 0 {
+			w.batch.Held = max(w.batch.Created-opts.AcceptedAt, 0)
+		}
 		w.batch = nil
 	}
 	b := p.mu.open
@@ -205,6 +214,12 @@ func (w *appendState) tryAppend(p *Partition, e *recordbatch.Entry, opts *Append
 		p.notifySenderLocked(eventBatch)
 	}
 	return appended, missingMemory{}, nil
+}
+
+// expiresTooEarly reports whether a batch began with a held record that is too much older than this one. All records of a batch have
+// the delivery timeout of the first.
+func (p *Partition) expiresTooEarly(b *recordbatch.Batch, opts *AppendOptions) bool {
+	return b.Held > 0 && cmp.Or(opts.AcceptedAt, p.accumulator.Clock.Now())-(b.Created-b.Held) > p.Settings.AcceptedSpanMax
 }
 
 // chargeMetadataLocked gives the open batch the charge that is due for its manifest, or returns the charge as a shortage.

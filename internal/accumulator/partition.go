@@ -68,6 +68,8 @@ type PartitionConfig struct {
 	OneRecord                 bool
 	// RecordsMax is the largest number of records in a batch, or 0 for no limit.
 	RecordsMax int
+	// AcceptedSpanMax is how much later than a held record another may be accepted and still join its batch.
+	AcceptedSpanMax time.Duration
 	// Compresses means that batches will be compressed, so no checksum is computed while records are appended.
 	Compresses bool
 }
@@ -229,7 +231,7 @@ func (p *Partition) setFullBatchBytesLocked(sizeBytes int) {
 // sender, and the topic does not reject the batch.
 func (p *Partition) updateFastPathLimitLocked() {
 	p.mu.fastBytes = 0
-	if p.mu.open == nil || p.Settings.OneRecord || p.Settings.RecordsMax > 0 || p.rejectErr.Load() != nil {
+	if p.mu.open == nil || p.mu.open.Held > 0 || p.Settings.OneRecord || p.Settings.RecordsMax > 0 || p.rejectErr.Load() != nil {
 		return
 	}
 	if p.mu.fastBytes = int32(p.Topic.BatchLimit()); !p.mu.open.Full.Load() {

@@ -7,6 +7,10 @@ const NoLeader int32 = -1
 // share only if it is passed to SetAccounts.
 const Callbacks int32 = -2
 
+// Held is the id of the account for records that wait for their topic's metadata. It has no share, so the brokers' shares are
+// free for these records when the metadata comes.
+const Held int32 = -3
+
 // Account is an account that memory is charged to: a broker's, NoLeader's or Callbacks'. It exists as long as its pool. There are
 // as many accounts as there ever were broker ids in the cluster.
 type Account struct {

@@ -97,6 +97,43 @@ func (m *Manager) PendingWaits() []TopicWait {
 	return all
 }
 
+// DelayReason returns why a topic is not usable, as a *TopicError, or nil if it is usable or nobody has asked for it.
+func (m *Manager) DelayReason(topic string) error {
+	unheard := m.client.DelayReason()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	in := m.mu.topics[topic]
+	if in == nil || m.snapshot.Load().Topics[topic].hasPartition(-1) {
+		return nil
+	}
+	reason, e := m.waitReasonLocked(&waiter{topic: topic, partition: -1, create: true, interest: in})
+	if reason == WaitResponse && e.Cause == nil {
+		e.Cause = unheard
+	}
+	e.Waited = time.Since(in.awaitedSince)
+	return e
+}
+
+// Rejects reports whether the cluster has just responded with an error for the topic, or has never let this client log in.
+func (m *Manager) Rejects(topic string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	in := m.mu.topics[topic]
+	return in != nil && in.code != 0 && m.heardLocked(in) || !m.mu.ready && broker.IsPermanent(m.mu.lastErr)
+}
+
+// Failing reports whether the last request got no response.
+func (m *Manager) Failing() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.lastErr != nil
+}
+
+// heardLocked reports whether the last response about a topic is still current.
+func (m *Manager) heardLocked(in *topicState) bool {
+	return m.mu.lastErr == nil && time.Since(in.respondedAt) < 2*m.config.Retry.Max+responseStaleAfter
+}
+
 // responseStaleAfter is how long after its backoff a response may be missing before the previous one counts as outdated.
 const responseStaleAfter = time.Second
 
@@ -104,7 +141,7 @@ const responseStaleAfter = time.Second
 func (m *Manager) waitReasonLocked(w *waiter) (WaitReason, *TopicError) {
 	e := m.waitErrorLocked(w)
 	e.Cause = m.mu.lastErr
-	heard := e.Cause == nil && time.Since(w.interest.respondedAt) < 2*m.config.Retry.Max+responseStaleAfter
+	heard := m.heardLocked(w.interest)
 	if !heard {
 		e.Code = 0 // the code is outdated
 	}

@@ -13,7 +13,13 @@ const stopGrace = 500 * time.Millisecond
 // ErrBlocked means that the pipeline had not stopped when Shutdown returned.
 var ErrBlocked = errors.New("the producer has not stopped yet; check whether a Trace, a Compressor or a connection of Config.Dial blocks")
 
-// Closing reports whether Close or Shutdown was called.
+// BeginClose makes batches leave without lingering, and Closing report true. Records can still be appended.
+func (p *Pipeline) BeginClose() {
+	p.closing.Store(true)
+	p.Sender.BeginClose()
+}
+
+// Closing reports whether BeginClose, Close or Shutdown was called.
 func (p *Pipeline) Closing() bool { return p.closing.Load() }
 
 // Stopped reports whether all goroutines of the pipeline have ended.

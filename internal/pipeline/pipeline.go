@@ -90,6 +90,8 @@ type Pipeline struct {
 	Transactions *TxnManager
 	// Network has the counters of all connections.
 	Network *broker.Counters
+	// Held is the number of accepted records that wait for their topic's metadata, or have failed before they were appended.
+	Held atomic.Int64
 
 	config     Config
 	pool       *bufferpool.Pool
@@ -105,10 +107,11 @@ type Pipeline struct {
 	stopped    atomic.Bool
 	mu         struct {
 		sync.Mutex
-		brokers []core.Broker      // the cluster's brokers, as passed to the sender
-		leading map[int32]struct{} // brokers that lead a partition of a topic in use
-		closed  error              // why the pipeline rejects new routes, and records in new partitions; nil while it is open
-		retired int64              // number of records appended to topics that were dropped
+		brokers  []core.Broker      // the cluster's brokers, as passed to the sender
+		leading  map[int32]struct{} // brokers that lead a partition of a topic in use
+		closed   error              // why the pipeline rejects new routes, and records in new partitions; nil while it is open
+		retired  int64              // number of records appended to topics that were dropped
+		accepted int64              // the last result of AcceptedRecords
 	}
 	stop    context.CancelFunc // ends the goroutines in running
 	running sync.WaitGroup     // the metadata manager, the trimming, and the control connections
@@ -258,7 +261,7 @@ func (p *Pipeline) Checkpointer() *checkpoint.Checkpointer { return p.config.Che
 // PoolStats returns the statistics of the buffer pool.
 func (p *Pipeline) PoolStats() bufferpool.Stats { return p.pool.Stats() }
 
-// AcceptedRecords returns the number of records appended so far.
+// AcceptedRecords returns the number of records accepted so far.
 func (p *Pipeline) AcceptedRecords() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -269,5 +272,7 @@ func (p *Pipeline) AcceptedRecords() int64 {
 		}
 		return true
 	})
-	return records
+	// A record on its way from Held to a partition is in neither count.
+	p.mu.accepted = max(p.mu.accepted, records+p.Held.Load())
+	return p.mu.accepted
 }

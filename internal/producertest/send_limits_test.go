@@ -204,7 +204,7 @@ func TestMaxBlockNoneNeverWaits(t *testing.T) {
 	config := smallBuffer()
 	config.MaxBlock = omnibus.None
 	inBubble(t, 1, config, func(r *rig) {
-		_, err := r.producer.Enqueue(r.Context(), record("a"))
+		_, err := r.producer.Send(r.Context(), record("a"))
 		if !errors.Is(err, omnibus.ErrMetadataPending) {
 			t.Error(err)
 		}

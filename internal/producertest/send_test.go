@@ -431,28 +431,29 @@ func TestAMissingTopicCostsSecondsOnce(t *testing.T) {
 
 func TestTryEnqueueTellsThatATopicIsMissing(t *testing.T) {
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
-		_, err := r.producer.TryEnqueue(r.Context(), omnibus.Record{Topic: "missing"})
+		first, err := r.producer.TryEnqueue(r.Context(), omnibus.Record{Topic: "missing"})
+		if err != nil {
+			t.Fatalf("before the cluster has responded: %v", err)
+		}
+		err = omnibus.ErrMetadataPending
 		for errors.Is(err, omnibus.ErrMetadataPending) && time.Since(r.began) < time.Minute {
 			time.Sleep(50 * time.Millisecond)
 			_, err = r.producer.TryEnqueue(r.Context(), omnibus.Record{Topic: "missing"})
 		}
 		r.failed(err, true, "kafka-topics.sh --create --topic missing")
-		if took := time.Since(r.began); took < 5*time.Second || took > 7*time.Second {
+		if took := time.Since(r.began); took < 5*time.Second || took > 8*time.Second {
 			t.Errorf("told after %v", took)
 		}
+		_, err = first.Wait(r.Context())
+		r.failed(err, true, "kafka-topics.sh --create --topic missing")
 	})
 }
 
 func TestTryEnqueueWaitsForNothing(t *testing.T) {
 	inBubble(t, 1, omnibus.Config{BufferBytes: 64 << 10, BatchBytes: 8 << 10}, func(r *rig) {
 		_, err := r.producer.TryEnqueue(r.Context(), record("a"))
-		r.failed(err, true)
-		if !errors.Is(err, omnibus.ErrMetadataPending) {
-			t.Error(err)
-		}
-		synctest.Wait() // for the metadata request that it started
-		if _, err := r.producer.TryEnqueue(r.Context(), record("a")); err != nil {
-			t.Errorf("the look-up was not begun: %v", err)
+		if err != nil {
+			t.Errorf("before the metadata is known: %v", err)
 		}
 		r.flush()
 		r.cluster.SetScript(sim.ScriptAll(sim.Produce, sim.ScriptAction{Delay: time.Second}))
@@ -482,7 +483,7 @@ func TestTryEnqueueFuncWaitsForNothingAndCallsBackOnlyIfAccepted(t *testing.T) {
 					release := make(chan struct{})
 					defer close(release)
 					callback := func(omnibus.Ack, error) { <-release; told.Add(1) }
-					if err := to.TryEnqueueFunc(r.Context(), nil, nil, callback); !errors.Is(err, omnibus.ErrMetadataPending) {
+					if err := to.TryEnqueueFunc(r.Context(), nil, nil, callback); errors.Is(err, omnibus.ErrMetadataPending) != (transactionalID != "") {
 						t.Errorf("the first record: %v", err)
 					}
 					for {

@@ -1,7 +1,6 @@
 package producertest
 
 import (
-	"errors"
 	"fmt"
 	"runtime"
 	"testing"
@@ -98,13 +97,11 @@ func TestATopicThatWasGivenUpIsUsedAgain(t *testing.T) {
 			}
 		}
 		r.settles(2*times, 0, 0)
-		pending := 0
+		before := r.producer.Stats().MetadataWaits
 		for _, topic := range []string{"t", "u"} {
-			if _, err := r.producer.TryEnqueue(r.Context(), omnibus.Record{Topic: topic}); errors.Is(err, omnibus.ErrMetadataPending) {
-				pending++
-			}
+			r.enqueue(omnibus.Record{Topic: topic})
 		}
-		if pending != 1 {
+		if pending := r.producer.Stats().MetadataWaits - before; pending != 1 {
 			t.Errorf("%d of two topics were given up, want the one that is too much", pending)
 		}
 	})

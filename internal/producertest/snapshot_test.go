@@ -144,7 +144,7 @@ func (r *rig) block(topics ...string) (release func()) {
 	ended := make(chan struct{}, len(topics))
 	for _, topic := range topics {
 		go func() {
-			_, _ = r.producer.Enqueue(ctx, omnibus.Record{Topic: topic})
+			_, _ = r.producer.Send(ctx, omnibus.Record{Topic: topic})
 			ended <- struct{}{}
 		}()
 	}

@@ -14,13 +14,15 @@ type Batch struct {
 
 	// Created is when the first record was appended, on the producer's monotonic clock.
 	Created time.Duration
+	// Held is how long before that the record was accepted, if it had to wait for its topic's metadata.
+	Held time.Duration
 	// First is the index of the first record among all records ever appended to the partition.
 	First int64
+	// AgedBefore is the timestamp below which a broker may forget the producer. Each part of a split batch has another first record.
+	AgedBefore int64
 	// MayExpireProducerID is set when the first record is so old that a broker may forget the producer. Brokers forget a producer by the
 	// timestamps of its records (producer.id.expiration.ms, a day), not by the time when the records arrived.
 	MayExpireProducerID bool
-	// AgedBefore is the timestamp below which a record is that old. Each part of a split batch has another first record.
-	AgedBefore int64
 	// Transactional is set for a batch in a transaction.
 	Transactional bool
 	// Full is set while the batch is closed or has the size at which the sender wants it. It is written under the partition's
@@ -68,7 +70,7 @@ func New() *Batch { return new(Batch) }
 // Reset clears a finished batch for reuse. It keeps the memory of the record metadata.
 func (b *Batch) Reset() {
 	b.meta.reset(b.result != nil)
-	b.Created, b.First, b.AgedBefore, b.MayExpireProducerID, b.Transactional = 0, 0, 0, false, false
+	b.Created, b.Held, b.First, b.AgedBefore, b.MayExpireProducerID, b.Transactional = 0, 0, 0, 0, false, false
 	b.building = appendState{}
 	b.body = body{}
 	b.result, b.indexBase, b.parent = nil, 0, nil

@@ -111,7 +111,7 @@ func (b *Batch) buildParts(records []DecodedRecord, cut []recordRange) []SplitPa
 	parts := make([]SplitPart, 0, len(cut))
 	for _, s := range cut {
 		part := New()
-		part.Created, part.First, part.AgedBefore = b.Created, b.First+int64(s.first), b.AgedBefore
+		part.Created, part.Held, part.First, part.AgedBefore = b.Created, b.Held, b.First+int64(s.first), b.AgedBefore
 		part.parent = b
 		b.Retain()
 		bytes := 0

@@ -305,5 +305,11 @@ func (s *Sender) Stop(err error) {
 // Trim frees the compressors that were not used since the last Trim. It is called every few seconds.
 func (s *Sender) Trim() { s.workers.trim() }
 
+// CountNotWritten counts a record that has failed before it was in a batch.
+func (s *Sender) CountNotWritten(topic string) {
+	s.stats.NotWritten.Add(1)
+	s.post(func(time.Duration) { s.stats.Topics.Get(topic).NotWritten.Add(1) })
+}
+
 // Stats returns the sender's counters.
 func (s *Sender) Stats() *Stats { return s.stats }

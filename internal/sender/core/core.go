@@ -140,7 +140,7 @@ func (c *Core) OnAppend(now time.Duration, p *Partition, waiter bool, fresh []*r
 	c.now = now
 	for _, begun := range fresh {
 		b := c.newBatch()
-		*b = Batch{Batch: begun, partition: p, deadline: begun.Created + p.Topic.Config.DeliveryTimeout}
+		*b = Batch{Batch: begun, partition: p, deadline: begun.Created - begun.Held + p.Topic.Config.DeliveryTimeout}
 		c.open.add(b)
 		c.closeAgedAt = earliestTime(c.closeAgedAt, b.Created+p.Topic.Config.maxOpenTime())
 		p.batches = append(p.batches, b)

@@ -230,7 +230,7 @@ func (c *Core) failQueuedBatch(p *Partition, b *Batch, err error, where string) 
 
 // newFailure describes why and where a batch failed.
 func (c *Core) newFailure(b *Batch, err error, where string, notWritten bool) *recordbatch.Failure {
-	return &recordbatch.Failure{Err: err, NotWritten: notWritten, Attempts: b.Attempts, Age: c.now - b.Created, Where: where}
+	return &recordbatch.Failure{Err: err, NotWritten: notWritten, Attempts: b.Attempts, Age: c.now - b.Created + b.Held, Where: where}
 }
 
 // removeAlreadyFailed removes a batch whose failure was reported while it was in flight, for instance because its delivery timeout had

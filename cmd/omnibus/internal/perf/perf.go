@@ -14,6 +14,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/produce"
 	"github.com/omnibus-kafka/omnibus/internal/advice"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 )
 
 // interval is the interval of progress lines.
@@ -155,7 +156,7 @@ func runPerf(ctx context.Context, f *cli.Factory, o *perfOptions) (err error) {
 		return cli.UsageError(fmt.Errorf("--hdr: %w", err))
 	}
 	target.Config.Topics = map[string]omnibus.TopicConfig{o.Topic: {}} // checks its name before the first record
-	producer, err := omnibus.Open(ctx, target.Config)
+	producer, err := omnibus.Open(pipeline.WithoutHolding(ctx), target.Config)
 	if err != nil {
 		return cli.UsageError(errors.Join(err, hdr.close()))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 )
 
 // forceExitAfter is how long after an interrupt the process exits in any case, for example when nobody reads its standard
@@ -251,7 +252,7 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 		}
 		opening = checkpoint.WithCheckpointer(ctx, j.resume.checkpointer)
 	}
-	if j.producer, err = omnibus.Open(opening, j.config); err != nil {
+	if j.producer, err = omnibus.Open(pipeline.WithoutHolding(opening), j.config); err != nil {
 		return cli.UsageError(err)
 	}
 	j.observer.SetProducer(j.producer)

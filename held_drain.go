@@ -1,0 +1,144 @@
+package omnibus
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/goexit"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+)
+
+// drain moves the records of a queue to their partitions, or fails them, until the queue is empty.
+func (h *heldRecords) drain(q *heldQueue) {
+	var partitioning goexit.Coroutine // the application's partitioner may end its goroutine
+	defer partitioning.Stop()
+	pipe := h.producer.pipeline
+	h.mu.Lock()
+	r := q.records[0]
+	h.mu.Unlock()
+	var refusal error // the cluster's response about the topic, which applies to all records accepted until refusedAt
+	var refusedAt time.Duration
+	for ; r != nil; r = h.pop(q) {
+		if r.opts.AcceptedAt <= refusedAt {
+			h.fail(r, "metadata", refusal)
+			continue
+		}
+		err := h.awaitRoute(r)
+		if err == nil {
+			h.move(r, &partitioning)
+			continue
+		}
+		if !errors.Is(err, ErrDeliveryTimeout) {
+			refusal, refusedAt = err, pipe.Accumulator.Clock.Now()
+		}
+		h.fail(r, "metadata", err)
+	}
+}
+
+// pop removes the oldest record of a queue and returns the next. After the last one it removes the queue and returns nil.
+func (h *heldRecords) pop(q *heldQueue) *heldRecord {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := q.records[0]
+	if r.left != nil {
+		close(r.left)
+	}
+	q.records[0], q.records = nil, q.records[1:]
+	if len(q.records) > 0 {
+		return q.records[0]
+	}
+	h.queues.Delete(r.Topic)
+	h.count.Add(-1)
+	close(q.ended)
+	return nil
+}
+
+// age returns the time since a record was accepted.
+func (h *heldRecords) age(r *heldRecord) time.Duration {
+	return h.producer.pipeline.Accumulator.Clock.Now() - r.opts.AcceptedAt
+}
+
+// timeLeft returns the rest of a record's delivery timeout.
+func (h *heldRecords) timeLeft(r *heldRecord) time.Duration {
+	return h.producer.settings.topic(r.Topic).deliveryTimeout - h.age(r)
+}
+
+// awaitRoute waits for the metadata of a record's topic, until the record's delivery timeout.
+func (h *heldRecords) awaitRoute(r *heldRecord) error {
+	pipe := h.producer.pipeline
+	if left := h.timeLeft(r); left > 0 {
+		if _, _, err := pipe.Route(h.ctx, r.Topic, left); !errors.Is(err, pipeline.ErrMaxBlock) {
+			return err
+		}
+	}
+	if cause := pipe.Metadata.DelayReason(r.Topic); cause != nil {
+		return fmt.Errorf("%w; %w", ErrDeliveryTimeout, cause)
+	}
+	return ErrDeliveryTimeout
+}
+
+// move appends a record to its partition, or fails it.
+func (h *heldRecords) move(r *heldRecord, partitioning *goexit.Coroutine) {
+	p := h.producer
+	p.pipeline.Accumulator.Pool().Put(r.charge) // first, because the batch may need this memory
+	r.charge, r.opts.Wait = nil, max(h.timeLeft(r), minWait)
+	p.pipeline.Held.Add(-1)
+	d, err := Delivery{}, error(&RecordError{Where: "partitioner", Err: errGoexit})
+	partitioning.Run(func() { d, err = p.enqueue(h.ctx, &r.Record, nil, &r.opts) })
+	if rejected, ok := errors.AsType[*RecordError](err); ok {
+		p.pipeline.Held.Add(1)
+		if errors.Is(rejected.Err, ErrBufferFull) {
+			rejected.Err = fmt.Errorf("%w; its partition had no room in buffer.memory", ErrDeliveryTimeout)
+		}
+		h.fail(r, rejected.Where, rejected.Err)
+	} else if r.delivery != nil {
+		r.delivery.next = d
+		r.delivery.result.CompleteSingle(-1, recordbatch.Outcome{})
+	}
+}
+
+// fail reports the outcome of a record that will not get into a batch.
+func (h *heldRecords) fail(r *heldRecord, stage string, err error) {
+	p := h.producer
+	if h.ctx.Err() != nil {
+		stage, err = "metadata", ErrClosed
+		h.abandoned.Add(1)
+	}
+	failure := &recordbatch.Failure{Err: err, NotWritten: true, Age: h.age(r), Where: stage}
+	p.pipeline.Sender.CountNotWritten(r.Topic)
+	p.log.Warn("record failed before it had a partition", "topic", r.Topic, "not_written", true, "error", err)
+	if r.delivery != nil {
+		r.delivery.result.CompleteSingle(-1, recordbatch.Outcome{Offset: -1, Failure: failure})
+	}
+	p.callbacks.Submit(&h.callbacks, &heldFailure{p, r, failure})
+}
+
+// heldFailure is the job that reports the failure of a held record to its callback and to Config.OnFailure.
+type heldFailure struct {
+	producer *Producer
+	record   *heldRecord
+	failure  *recordbatch.Failure
+}
+
+// Records implements callbacks.Job.
+func (*heldFailure) Records() int { return 1 }
+
+// Bytes implements callbacks.Job. The record is still charged to the buffer.
+func (*heldFailure) Bytes() int { return 0 }
+
+// Run implements callbacks.Job.
+func (j *heldFailure) Run() {
+	p, r := j.producer, j.record
+	defer p.pipeline.Accumulator.Pool().Put(r.charge)
+	err := newRecordError(r.Topic, -1, r.labels(), j.failure)
+	err.source = &failedRecordView{unbatched: &r.Record, labels: r.labels()}
+	defer err.source.close()
+	if onFailure := p.settings.OnFailure; onFailure != nil {
+		defer p.callWithRecover("Config.OnFailure", func() { onFailure(err) })
+	}
+	if callback, ok := r.opts.Callback.(func(Ack, error)); ok {
+		p.callWithRecover("callback", func() { callback(err.toAck(), err) })
+	}
+}
