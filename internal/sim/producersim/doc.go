@@ -14,6 +14,7 @@
 //	go test ./internal/sim/producersim -run Schedules -v -args -seed 17          # that one, with its trace
 //	go test ./internal/sim/producersim -run Schedules -v -args -seed 17 -shrink  # with the smallest plan that still fails
 //	go test ./internal/sim/producersim -run Schedules -v -args -seed 17 -plan p  # with the plan of a file
+//	go test ./internal/sim/producersim -run Schedules -v -args -seeds 9 -outages # only starts during an outage
 //
 // A panic on a goroutine of the producer ends the process. The stack trace names the bubble, and the nth bubble has the nth seed.
 //
@@ -27,8 +28,8 @@
 //  3. Bytes are copied when the producer writes them, and do not change on the way: if a batch arrives damaged, the
 //     producer is at fault. A connection accepts only a window of bytes, so that writes block and break off.
 //  4. When the last fault is over, and the producer has had time to notice closed connections, records with acks=0 arrive
-//     too. If quotas are the only faults, nothing is sent twice. Distance, a pause and a blocked log are drawn independently of
-//     the faults and of each other.
+//     too. If quotas are the only faults, nothing is sent twice. Distance, a pause, a blocked log and an outage at the start
+//     are drawn independently of the faults and of each other.
 //  5. A producer must survive all faults. A fault that relaxes a promise relaxes it only for its topic (see package coresim).
 //
 // Rejected: goroutines for brokers and connections, as package sim has them, because their order cannot be reproduced;

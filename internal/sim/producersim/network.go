@@ -124,7 +124,8 @@ func (s *schedule) removeDeadLinks() {
 func (s *schedule) scheduleDialResult(p *brokerPeer, d *pendingDial) {
 	p.dials++
 	number := p.dials
-	if max(p.Frozen, p.Blackhole) > s.Now {
+	down := s.Now < s.setup.Whole.DownUntil
+	if max(p.Frozen, p.Blackhole) > s.Now || down && s.setup.Whole.DownSilently {
 		return // until the producer gives up
 	}
 	s.After(p.Rand.DurationUpTo(s.MaxStepTime(harness.ConnectMax)), func() {
@@ -132,7 +133,7 @@ func (s *schedule) scheduleDialResult(p *brokerPeer, d *pendingDial) {
 		if max(p.Frozen, p.Blackhole) > s.Now {
 			return
 		}
-		if !s.model.IsRunning(p.ID) || p.Refusing > s.Now {
+		if !s.model.IsRunning(p.ID) || p.Refusing > s.Now || down {
 			d.complete(nil, &net.OpError{Op: "dial", Net: "whole", Err: syscall.ECONNREFUSED})
 			return
 		}

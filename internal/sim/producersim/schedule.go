@@ -35,6 +35,8 @@ type Result struct {
 	Further int
 	// Inquiries and Alarms are the producer's own counts of queries about partitions, and of losses of acknowledged data.
 	Inquiries, Alarms int64
+	// Held is how many records were accepted before any broker had responded.
+	Held int64
 	// Took is the simulated time of the schedule.
 	Took time.Duration
 }
@@ -50,6 +52,7 @@ func (r *Result) Add(other *Result) {
 	r.Further += other.Further
 	r.Inquiries += other.Inquiries
 	r.Alarms += other.Alarms
+	r.Held += other.Held
 	r.Took += other.Took
 }
 
@@ -102,6 +105,7 @@ func Run(setup *Setup, plan fault.Plan, text io.Writer) *Result {
 	s.ScheduleFaults(plan)
 	s.After(simgen.FaultsEnd, s.ClearFaults)
 	s.scheduleWorkload()
+	s.scheduleOutageChecks()
 	s.runEvents()
 	s.verify()
 	s.result.Trace = s.Sum

@@ -50,6 +50,10 @@ type ProducerOptions struct {
 	NoIdempotence bool
 	// Strangers is set if Config.Topics does not list the topics, so that the first record of each looks it up.
 	Strangers bool
+	// DownUntil is how long after Open no broker can be reached; 0 if they can. With DownSilently, dials get no response, and
+	// otherwise they are refused.
+	DownUntil    time.Duration
+	DownSilently bool
 }
 
 // The purposes of this package's random sources; see simgen.ForSetup.
@@ -59,6 +63,7 @@ const (
 	forTrace   = 10
 	forHooks   = 12
 	forStalls  = 13
+	forOutage  = 15
 	forWriters = 64
 )
 
@@ -86,9 +91,21 @@ func GeneratePlan(seed uint64) (*Setup, fault.Plan) {
 	d = simgen.NewRand(seed, forStalls)
 	s.Whole.LogBlocks, s.Whole.Pause = d.Percent(20), simgen.Pick[time.Duration](d, 0, 0, 0, 0, 1500)*time.Millisecond
 	s.Whole.Distant = d.Percent(40)
+	if d = simgen.NewRand(seed, forOutage); d.Percent(35) && !s.QuotasOnly {
+		s.Whole.DownUntil, s.Whole.DownSilently = d.DurationUpTo(simgen.FaultsEnd), d.Percent(50)
+	}
 	if s.Load.Close > 0 {
 		s.Whole.Pause = 0 // Shutdown would not pause with the loop, and give up on it
 	}
+	return s, plan
+}
+
+// GenerateOutagePlan is like GeneratePlan, but the schedule always starts during an outage, and has few records so that it is quick.
+func GenerateOutagePlan(seed uint64) (*Setup, fault.Plan) {
+	s, plan := GeneratePlan(seed)
+	d := simgen.NewRand(seed, forOutage)
+	s.Whole.DownSilently, s.Whole.DownUntil, s.Whole.Records = d.Percent(50), d.DurationUpTo(simgen.FaultsEnd), simgen.Pick(d, 20, 50, 150)
+	s.QuotasOnly = false
 	return s, plan
 }
 

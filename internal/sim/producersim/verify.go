@@ -2,6 +2,7 @@ package producersim
 
 import (
 	"slices"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
@@ -53,6 +54,32 @@ func (s *schedule) verifyStats() {
 	}
 	if told := stats.Acked + stats.NotWritten + stats.Unknown; told != stats.Accepted {
 		s.ReportViolation("%d records accepted, %d outcomes counted", stats.Accepted, told)
+	}
+}
+
+// heldBytesMin is the least memory that a record takes while it waits for its topic's metadata.
+const heldBytesMin = 256
+
+// scheduleOutageChecks checks the producer during an outage at its start, and while it catches up.
+func (s *schedule) scheduleOutageChecks() {
+	if s.setup.Whole.DownUntil == 0 {
+		return
+	}
+	var accepted int64
+	for quarters := range time.Duration(8) {
+		s.After(s.setup.Whole.DownUntil*(quarters+1)/4, func() {
+			stats := s.producer.Stats()
+			if stats.BufferUsedBytes > stats.BufferBytes || stats.Accepted < accepted {
+				s.ReportViolation("%d of %d bytes are used; %d records are accepted, after %d", stats.BufferUsedBytes, stats.BufferBytes, stats.Accepted, accepted)
+			}
+			if accepted = stats.Accepted; stats.MetadataRefreshes > 0 {
+				return
+			}
+			s.result.Held = accepted
+			if stats.Pending*heldBytesMin > stats.BufferUsedBytes+int64(len(s.topics))<<10 {
+				s.ReportViolation("%d records wait for metadata in %d bytes of the buffer", stats.Pending, stats.BufferUsedBytes)
+			}
+		})
 	}
 }
 

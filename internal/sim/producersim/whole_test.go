@@ -25,10 +25,19 @@ var (
 	from     = flag.Uint64("from", 0, "the first seed; 0 for 1, or for what OMNIBUS_TEST_SEED says")
 	seeds    = flag.Uint64("seeds", 0, "how many seeds; 0 for a few, or for as many as -seconds allows")
 	seconds  = flag.Float64("seconds", 0, "stop after so many seconds; 0 for no bound")
+	outages  = flag.Bool("outages", false, "only small schedules that start during an outage")
 	twice    = flag.Bool("twice", false, "play each seed twice, and compare the traces")
 	failures = flag.Int("failures", 10, "how many seeds may fail before the run is given up")
 	quiet    = flag.Bool("quiet", false, "on a violation print its first line alone")
 )
+
+// generate draws the schedule of a seed, of the kind that the command line asks for.
+func generate(seed uint64) (*Setup, fault.Plan) {
+	if *outages {
+		return GenerateOutagePlan(seed)
+	}
+	return GeneratePlan(seed)
+}
 
 // playIn runs a schedule in its own bubble.
 func playIn(t *testing.T, setup *Setup, plan fault.Plan, text io.Writer) (result *Result) {
@@ -87,7 +96,7 @@ func TestSchedulesKeepEveryPromise(t *testing.T) {
 		if *seconds > 0 && time.Since(began).Seconds() > *seconds {
 			break
 		}
-		setup, plan := GeneratePlan(next)
+		setup, plan := generate(next)
 		result := playIn(t, setup, plan, nil)
 		played++
 		total.Add(result)
@@ -116,9 +125,9 @@ func TestSchedulesKeepEveryPromise(t *testing.T) {
 		explain(t, failed[0])
 	}
 	// The schedules are useless if the faults and outcomes that they are for do not occur. A few fresh seeds may lack some.
-	expected := played >= 1000 || first == 1 && played >= fullSchedules/3
+	expected := !*outages && (played >= 1000 || first == 1 && played >= fullSchedules/3)
 	if len(failed) == 0 && expected && (total.Faults < 15*played || total.Acked < 500*played || total.Inquiries < int64(played) ||
-		total.Unknown == 0 || total.NotWritten == 0 || total.Further == 0 || total.Connections < 4*played) {
+		total.Unknown == 0 || total.NotWritten == 0 || total.Further == 0 || total.Held == 0 || total.Connections < 4*played) {
 		t.Errorf("little happened in %d schedules: %+v", played, total)
 	}
 }
@@ -194,7 +203,7 @@ func (s *Setup) with(records int) *Setup {
 
 // one runs a seed and prints its trace.
 func one(t *testing.T) {
-	setup, plan := GeneratePlan(*seed)
+	setup, plan := generate(*seed)
 	if *planned != "" {
 		text, err := os.ReadFile(*planned)
 		if err == nil {
@@ -212,7 +221,7 @@ func one(t *testing.T) {
 
 // explain shrinks the schedule of a failed seed, and prints it in full.
 func explain(t *testing.T, seed uint64) {
-	setup, plan := GeneratePlan(seed)
+	setup, plan := generate(seed)
 	setup, plan = shrunk(t, setup, plan)
 	show(t, setup, plan)
 }

@@ -131,7 +131,7 @@ const (
 	ForQuotas
 	ForRefusals = 10 // package producersim uses 8 and 9
 	ForRecorded = 11
-	ForQueries  = 14 // package producersim uses 12 and 13
+	ForQueries  = 14 // package producersim uses 12, 13 and 15
 	ForPeers    = 16
 	ForLinks    = 1 << 20
 )
