@@ -41,8 +41,9 @@ type heldRecords struct {
 // heldQueue has the held records of a topic, oldest first. heldRecords.mu guards it. It is never empty.
 type heldQueue struct {
 	records []*heldRecord
-	credit  int           // bytes that are charged to the buffer, and that no record uses yet
-	ended   chan struct{} // closed when the queue was removed
+	credit  int              // bytes that are charged to the buffer, and that no record uses yet
+	ended   chan struct{}    // closed when the queue was removed
+	charge  *bufferpool.Slab // for the queue itself, until the metadata is known; its goroutine owns the field
 }
 
 // heldRecord is a copy of a record, with the arguments of its call.
@@ -55,11 +56,12 @@ type heldRecord struct {
 }
 
 // What a held record is charged in the buffer, besides its bytes: for itself with its callback, for a Delivery, and for
-// each header.
+// each header. A queue is charged for its goroutine, so that the buffer also limits the number of topics.
 const (
 	heldRecordBytes   = 384
 	heldDeliveryBytes = 256
 	heldHeaderBytes   = 48
+	heldQueueBytes    = 16 << 10
 )
 
 // heldDelivery is behind the Delivery of a held record. Its result is complete when the record has failed or is in a batch.
@@ -158,20 +160,30 @@ func (h *heldRecords) add(ctx context.Context, r *Record, opts *accumulator.Appe
 		held.delivery.result.InitSingle(r.Topic, held.delivery, 0, r.labels())
 		d.result = &held.delivery.result
 	}
-	size = int(min(int64(size), p.settings.BufferBytes))
-	for {
-		pushed, err := h.push(held, size)
-		if pushed {
-			return d, nil
-		}
-		if err == nil {
-			held.charge, err = h.charge(ctx, size, opts)
-		}
-		if err != nil {
-			p.pipeline.Accumulator.Pool().Put(held.charge)
-			return Delivery{}, p.rejectRecord(r, opts, "buffer", err)
+	if err := h.chargeAndPush(ctx, held, size); err != nil {
+		return Delivery{}, p.rejectRecord(r, opts, "buffer", err)
+	}
+	return d, nil
+}
+
+// chargeAndPush takes the memory for a record of size bytes, and for its queue if that is new, and appends the record.
+func (h *heldRecords) chargeAndPush(ctx context.Context, r *heldRecord, size int) (err error) {
+	pool, total := h.producer.pipeline.Accumulator.Pool(), h.producer.settings.BufferBytes
+	queueBytes := min(heldQueueBytes, total/8) &^ 1023
+	size = int(min(int64(size), total-queueBytes))
+	var queueCharge *bufferpool.Slab
+	if queueBytes > 0 && h.queue(r.Topic) == nil {
+		queueCharge, err = h.charge(ctx, int(queueBytes), &r.opts)
+	}
+	for pushed := false; err == nil && !pushed; {
+		if pushed, err = h.push(r, size, &queueCharge); err == nil && !pushed {
+			r.charge, err = h.charge(ctx, size, &r.opts)
 		}
 	}
+	if pool.Put(queueCharge); err != nil {
+		pool.Put(r.charge)
+	}
+	return err
 }
 
 // cloneRecord returns a copy that shares no memory with r, and has the time of the call if r has no timestamp.
@@ -187,7 +199,7 @@ func cloneRecord(r *Record) Record {
 	return c
 }
 
-// charge takes size bytes, in whole KiB, from the buffer.
+// charge takes size bytes, in whole KiB, from the buffer. It subtracts the time that it has waited from opts.Wait.
 func (h *heldRecords) charge(ctx context.Context, size int, opts *accumulator.AppendOptions) (*bufferpool.Slab, error) {
 	pool := h.producer.pipeline.Accumulator.Pool()
 	account := pool.Account(bufferpool.Held)
@@ -197,11 +209,14 @@ func (h *heldRecords) charge(ctx context.Context, size int, opts *accumulator.Ap
 	if !h.mayWait(opts) {
 		return nil, pool.ExhaustedError(account, size, 0)
 	}
+	began := time.Now()
+	defer func() { opts.Wait -= time.Since(began) }()
 	return pool.Get(ctx, account, size, bufferpool.ChargeOnly, opts.Wait)
 }
 
-// push appends a record of size bytes to its queue, and reports false if it needs a charge first.
-func (h *heldRecords) push(r *heldRecord, size int) (bool, error) {
+// push appends a record of size bytes to its queue, and reports false if it needs a charge first. A new queue
+// takes queueCharge.
+func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Slab) (bool, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	q := h.queue(r.Topic)
@@ -211,7 +226,7 @@ func (h *heldRecords) push(r *heldRecord, size int) (bool, error) {
 	case r.charge == nil && (q == nil || q.credit < size):
 		return false, nil
 	case q == nil:
-		q = &heldQueue{ended: make(chan struct{})}
+		q, *queueCharge = &heldQueue{ended: make(chan struct{}), charge: *queueCharge}, nil
 		h.queues.Store(r.Topic, q)
 		h.count.Add(1)
 		h.draining.Go(func() { h.drain(q) })

@@ -27,6 +27,7 @@ func (h *heldRecords) drain(q *heldQueue) {
 		}
 		err := h.awaitRoute(r)
 		if err == nil {
+			h.releaseQueueCharge(q)
 			h.move(r, &partitioning)
 			continue
 		}
@@ -49,10 +50,17 @@ func (h *heldRecords) pop(q *heldQueue) *heldRecord {
 	if len(q.records) > 0 {
 		return q.records[0]
 	}
+	h.releaseQueueCharge(q)
 	h.queues.Delete(r.Topic)
 	h.count.Add(-1)
 	close(q.ended)
 	return nil
+}
+
+// releaseQueueCharge frees the memory that was charged for a queue itself.
+func (h *heldRecords) releaseQueueCharge(q *heldQueue) {
+	h.producer.pipeline.Accumulator.Pool().Put(q.charge)
+	q.charge = nil
 }
 
 // age returns the time since a record was accepted.

@@ -130,6 +130,26 @@ func TestHeldRecordsStayWithinTheBufferAndAheadOfLaterOnes(t *testing.T) {
 	})
 }
 
+func TestTheBufferLimitsTheTopicsWithHeldRecords(t *testing.T) {
+	duringOutage(t, 1, omnibus.Config{BufferBytes: 1 << 20}, func(r *rig) {
+		for i := range 100 {
+			_, _ = r.producer.TryEnqueue(r.Context(), omnibus.Record{Topic: fmt.Sprint("t", i)})
+		}
+		if s := r.producer.Stats(); s.Accepted < 16 || s.Accepted > 32 {
+			t.Errorf("%d topics have held records", s.Accepted)
+		}
+	})
+}
+
+func TestAHeldRecordMayBeAlmostAsLargeAsTheBuffer(t *testing.T) {
+	duringOutage(t, 1, omnibus.Config{BufferBytes: 256 << 10}, func(r *rig) {
+		r.enqueue(record(strings.Repeat("x", 255<<10)))
+		r.endOutage()
+		r.flush()
+		r.settles(1, 0, 0)
+	})
+}
+
 func TestHeldRecordsFailOneByOneAtTheirDeliveryTimeout(t *testing.T) {
 	var failed []string
 	config := omnibus.Config{DeliveryTimeout: time.Minute, OnFailure: func(e *omnibus.RecordError) {
