@@ -20,7 +20,7 @@ func block(t *testing.T, p *omnibus.Producer, topics ...string) (release func())
 	waiting := p.Stats().MetadataWaiting + int64(len(topics))
 	for _, topic := range topics {
 		go func() {
-			_, _ = p.Enqueue(ctx, omnibus.Record{Topic: topic})
+			_, _ = p.Send(ctx, omnibus.Record{Topic: topic})
 			ended <- struct{}{}
 		}()
 	}

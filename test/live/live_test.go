@@ -120,7 +120,7 @@ func TestThePageSaysWhatCallersWaitFor(t *testing.T) {
 	await := func(topic string) {
 		go func() {
 			for ctx.Err() == nil { // like a program that retries
-				_, _ = s.producer.Enqueue(ctx, omnibus.Record{Topic: topic})
+				_, _ = s.producer.Send(ctx, omnibus.Record{Topic: topic})
 			}
 		}()
 	}

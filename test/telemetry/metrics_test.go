@@ -129,7 +129,7 @@ func TestCallsThatWaitForATopicAreObservedWithTheReason(t *testing.T) {
 	defer cancel()
 	caller.Go(func() {
 		for ctx.Err() == nil { // a call waits for a missing topic only for some seconds
-			_, _ = p.Enqueue(ctx, omnibus.Record{Topic: "ghost"})
+			_, _ = p.Send(ctx, omnibus.Record{Topic: "ghost"})
 		}
 	})
 	testutil.Eventually(t, "one caller waits, with the reason topic", func() bool {

@@ -335,7 +335,7 @@ func TestTopicsThatCallsWaitForAreBoundedOverAllScrapes(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var waiting sync.WaitGroup
 		for i := range calls {
-			waiting.Go(func() { _, _ = p.Enqueue(ctx, omnibus.Record{Topic: fmt.Sprintf("%d-%d", round, i)}) })
+			waiting.Go(func() { _, _ = p.Send(ctx, omnibus.Record{Topic: fmt.Sprintf("%d-%d", round, i)}) })
 		}
 		testutil.Eventually(t, "all calls wait", func() bool { return p.Stats().MetadataWaiting >= calls })
 		_, body := get(t, regexp.MustCompile(`http://\S+`).FindString(told.String()))
