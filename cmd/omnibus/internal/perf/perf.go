@@ -145,6 +145,7 @@ func runPerf(ctx context.Context, f *cli.Factory, o *perfOptions) (err error) {
 		return cli.UsageError(err)
 	}
 	defer watchers.Close()
+	o.Connect.Keyless = o.Keys == 0
 	target, err := o.Connect.OpenForProduce(ctx, f, settings...)
 	if err != nil {
 		return err

@@ -159,6 +159,23 @@ func TestExitCodeTellsWhatBecameOfTheRecords(t *testing.T) {
 	}
 }
 
+func TestOnlyALoadWithKeysNeedsAPartitioner(t *testing.T) {
+	t.Parallel()
+	c, file := start(t), filepath.Join(t.TempDir(), "client.properties")
+	if err := os.WriteFile(file, []byte("socket.keepalive.enable=true\n"), 0o600); err != nil { // does not show its partitioner
+		t.Fatal(err)
+	}
+	if r := runPerf(t, c, "--records 5 --config "+file); r.Code != 0 {
+		t.Errorf("perf without keys: %+v", r)
+	}
+	if r := perfTest(t, c, "--num-records 5 --record-size 10 --throughput -1 --command-config "+file); r.Code != 0 {
+		t.Errorf("perf-test: %+v", r)
+	}
+	if r := runPerf(t, c, "--records 5 --keys 2 --config "+file); r.Code != cli.ExitUsage || !strings.Contains(r.Err, "partitioner.class=") {
+		t.Errorf("perf with keys: got %+v, want a question for the partitioner", r)
+	}
+}
+
 func TestMistakesInFlagsAreToldTogether(t *testing.T) {
 	r := clitest.Run(t, strings.Fields("perf bench --records 0 --size -1 --throughput 0 --goroutines 0 --summary xml")...)
 	for _, flag := range []string{"--records", "--size", "--throughput", "--goroutines", "--summary"} {

@@ -156,7 +156,7 @@ func runPerfTest(ctx context.Context, f *cli.Factory, o *perfTestOptions) (err e
 	if err := errors.Join(err, planErr); err != nil {
 		return cli.UsageError(err)
 	}
-	flags := connect.Flags{Brokers: o.BootstrapServer, ConfigFile: o.CommandConfig + o.ProducerConfig} // at most one is set
+	flags := connect.Flags{Brokers: o.BootstrapServer, ConfigFile: o.CommandConfig + o.ProducerConfig, Keyless: true} // at most one file is set
 	target, err := flags.OpenForProduce(ctx, f, settings...)
 	if err != nil {
 		return err
