@@ -45,7 +45,7 @@ func (s effects) QueryLeader(n *core.Node, p *core.Partition, round uint64, q id
 	if s.queries.waiting == nil {
 		s.queries.waiting, s.queries.busy = make(map[int32][]leaderQuery), make(map[int32]bool)
 	}
-	q.SinceMillis = min(q.SinceMillis, time.Now().Add(-clockSkewMax-p.Topic.Config.DeliveryTimeout).UnixMilli())
+	q.SinceMillis = min(q.SinceMillis, time.Now().Add(-clockSkewMax-s.core.MaxBatchAge(p)).UnixMilli())
 	s.queries.waiting[n.ID] = append(s.queries.waiting[n.ID], leaderQuery{p, round, q})
 }
 

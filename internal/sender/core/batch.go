@@ -34,6 +34,8 @@ type Batch struct {
 	rejection           *PartitionResponse // set while the leader is asked whether the log has the rejected batch
 	lastErr             error
 	deadline            time.Duration // when the delivery timeout of its records ends (delivery.timeout.ms)
+	// olderAckedAt is when a batch was last acknowledged between this one and its older neighbour, with Config.InputCanWait.
+	olderAckedAt time.Duration
 	// abandoned is the outcome of a batch that failed while its request was being encoded, until the outcome is reported.
 	abandoned *recordbatch.Failure
 

@@ -16,6 +16,10 @@ type Config struct {
 	PartitionInFlightMax int
 	// OutageTimeout, if set, is the least time that a batch waits for a leader; see Core.countOutageAttempt.
 	OutageTimeout time.Duration
+	// InputCanWait means that a slow link must not make batches expire. A batch's delivery timeout restarts whenever an older batch
+	// is acknowledged. Newer batches do not count, or a partition that is stuck while others flow would never fail. And an attempt
+	// that began in time is awaited, also by the newer batches: the request timeout ends it if its bytes stop moving.
+	InputCanWait bool
 	// ShareRetries counts the failed attempts of a partition's oldest batch for all its batches.
 	ShareRetries bool
 	// ConnectionsMax is the maximum number of connections to a broker; see connections.go. 0 means 1.

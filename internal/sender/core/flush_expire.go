@@ -89,6 +89,9 @@ const suspendGrace = time.Second
 // handled before delivery timeouts.
 func (c *Core) OnSuspended(now time.Duration) { c.noExpiryUntil = now + suspendGrace }
 
+// overdueCheckInterval is how often expireBatches runs while overdue batches await an attempt; see Config.InputCanWait.
+const overdueCheckInterval = time.Second
+
 // expireBatches fails the batches whose delivery timeout has passed. It checks every batch, because thousands that are not due may come
 // before those that are.
 func (c *Core) expireBatches() {
@@ -96,13 +99,31 @@ func (c *Core) expireBatches() {
 		return
 	}
 	c.open.earliest = 0
+	var olderAckedAt time.Duration
+	awaitsAttempt := false
 	for b := range c.open.all() {
-		if b.deadline <= c.now {
-			c.abortBatch(b, c.timeoutError(b.partition, b))
-		} else {
+		if olderAckedAt = max(olderAckedAt, b.olderAckedAt); olderAckedAt != 0 {
+			b.deadline = max(b.deadline, olderAckedAt+b.Topic().Config.DeliveryTimeout)
+		}
+		awaitsAttempt = awaitsAttempt || c.Config.InputCanWait && b.State == InFlight && b.sentAt < b.deadline
+		switch {
+		case b.deadline > c.now:
 			c.open.earliest = earliestTime(c.open.earliest, b.deadline)
+		case awaitsAttempt:
+			c.open.earliest = earliestTime(c.open.earliest, c.now+overdueCheckInterval)
+		default:
+			c.abortBatch(b, c.timeoutError(b.partition, b))
 		}
 	}
+}
+
+// MaxBatchAge returns a time that none of the partition's batches has waited longer than.
+func (c *Core) MaxBatchAge(p *Partition) time.Duration {
+	age := p.Topic.Config.DeliveryTimeout
+	if len(p.batches) > 0 {
+		age = max(age, c.now-p.batches[0].Created) // see Config.InputCanWait
+	}
+	return age
 }
 
 // closeAgedBatches closes the open batches that have taken records for maxOpenTime. It also closes those that come close to that,

@@ -98,6 +98,9 @@ func (l *batchList) remove(b *Batch) {
 	if b == l.waiting {
 		l.waiting = b.next
 	}
+	if b.next != nil {
+		b.next.olderAckedAt = max(b.next.olderAckedAt, b.olderAckedAt)
+	}
 	l.linkNeighbors(b.prev, b.next)
 	b.prev, b.next = nil, nil
 }

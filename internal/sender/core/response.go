@@ -161,6 +161,9 @@ func (c *Core) finishBatch(p *Partition, b *Batch, o recordbatch.Outcome) {
 // completeBatch resolves a batch. If the batch is on no request, its records must not be touched afterwards, because the callback
 // worker releases them.
 func (c *Core) completeBatch(p *Partition, b *Batch, o recordbatch.Outcome) {
+	if o.Failure == nil && c.Config.InputCanWait {
+		b.olderAckedAt = c.now // remove passes it on
+	}
 	c.open.remove(b)
 	b.markDequeued()
 	if o.Failure != nil { // before Resolve: a caller that learns of the failure must not be able to add another record

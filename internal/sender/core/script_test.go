@@ -235,6 +235,7 @@ func (s *script) configure(c *command) {
 	config.Encoders = c.number("encoders", config.Encoders)
 	config.HaltOnFailure = config.HaltOnFailure || c.has("halt")
 	config.CheckpointEpochs = config.CheckpointEpochs || c.has("recorded")
+	config.InputCanWait = config.InputCanWait || c.has("canwait")
 	s.aged = s.aged || c.has("aged")
 }
 

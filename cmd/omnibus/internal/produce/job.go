@@ -42,7 +42,6 @@ type job struct {
 	source   *input.Reader
 	dlq      *dlqFile // nil without --dlq
 	outcomes outcomeCounter
-	backlog  backlog
 	errors   *errorPrinter
 	acks     *ackPrinter              // nil without -o
 	callback func(omnibus.Ack, error) // prints a line that needs no key; nil without -o
@@ -100,8 +99,6 @@ func (j *job) run(ctx context.Context) *Summary {
 	reading, j.abort = context.WithCancelCause(ctx)
 	if j.resume != nil {
 		j.resume.checkpointer.OnStop(j.abort)
-	} else { // with --resume no record expires
-		j.backlog.timeout = j.stallTimeout
 	}
 	watch := j.startMonitor(reading, began)
 	j.sendAll(reading)
@@ -153,15 +150,11 @@ func (j *job) sendBuffered(ctx context.Context) bool {
 			err = j.retryEnqueue(ctx, record, nil, err)
 		}
 		if err == nil {
-			j.backlog.add(record)
 			j.own.lastTag = record.Tag
 			j.own.bytes += uint64(len(record.Key) + len(record.Value))
 		}
 		if err != nil && !j.handleEnqueueError(ctx, record, err) || j.stop.Load() {
 			return false
-		}
-		if j.backlog.needsCheck() { // sendNext does that
-			break
 		}
 	}
 	return true
@@ -286,19 +279,13 @@ func (j *job) printAck(ack *omnibus.Ack, key []byte, err error) {
 }
 
 // enqueue enqueues the record, within a transaction if the run uses them.
-func (j *job) enqueue(ctx context.Context, r *omnibus.Record, callback func(omnibus.Ack, error)) (err error) {
-	if j.backlog.needsCheck() {
-		if err := j.awaitBacklog(ctx); err != nil {
-			return err
-		}
-	}
+func (j *job) enqueue(ctx context.Context, r *omnibus.Record, callback func(omnibus.Ack, error)) error {
 	if j.transactions != nil {
-		err = j.transactions.enqueue(ctx, j.producer, r, callback)
-	} else if err = j.producer.EnqueueFunc(ctx, *r, callback); err != nil {
-		err = j.retryEnqueue(ctx, r, callback, err)
+		return j.transactions.enqueue(ctx, j.producer, r, callback)
 	}
-	if err == nil {
-		j.backlog.add(r)
+	err := j.producer.EnqueueFunc(ctx, *r, callback)
+	if err != nil {
+		err = j.retryEnqueue(ctx, r, callback, err)
 	}
 	return err
 }

@@ -245,12 +245,12 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	if j.Topic != "" {
 		j.config.Topics = map[string]omnibus.TopicConfig{j.Topic: {}} // checks the topic and fetches its metadata first
 	}
-	opening := ctx
+	opening := pipeline.WithWaitingInput(ctx)
 	if j.resume != nil {
 		if err := schema.UseStore(&j.Input, j.resume); err != nil {
 			return cli.Fatal(err)
 		}
-		opening = checkpoint.WithCheckpointer(ctx, j.resume.checkpointer)
+		opening = checkpoint.WithCheckpointer(opening, j.resume.checkpointer)
 	}
 	if j.producer, err = omnibus.Open(pipeline.WithoutHolding(opening), j.config); err != nil {
 		return cli.UsageError(err)
