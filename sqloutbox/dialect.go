@@ -70,7 +70,7 @@ func sqliteDialect() *dialect {
 		"{now}", sqliteNow,
 		"{never}", "0",
 		"{heard}", "beat_at > " + sqliteNow + " - 4000",
-		"{created}", "created_at",
+		"{created}", sqliteCreated,
 		"{size}", "coalesce(length(cast(value as blob)), 0)",
 		"{listed}", "in (select value from json_each($1))",
 		"{also listed}", "in (select value from json_each($2))",
@@ -80,6 +80,10 @@ func sqliteDialect() *dialect {
 }
 
 const sqliteNow = "cast((julianday('now') - 2440587.5) * 86400000 as integer)"
+
+// sqliteCreated is created_at in milliseconds. It is text if a record had a timestamp. Text that is no time makes the row invalid.
+const sqliteCreated = `case typeof(created_at) when 'text'
+	then coalesce(cast(round((julianday(created_at) - 2440587.5) * 86400000) as integer), -1) else created_at end`
 
 // standardPhrases apply unless a dialect has others with the same names.
 var standardPhrases = []string{

@@ -5,8 +5,9 @@
 //
 //	sqloutbox.Insert(ctx, tx, omnibus.Record{Topic: "orders", Key: []byte(id), Value: event})
 //
-// A [Relay], or the command `omnibus relay`, sends the committed events, in the order of each key, and deletes them. If the
-// relay or the database is killed, or Kafka is not reachable, no event is lost or written twice.
+// [ForTopic] adds serializers and the caller's trace. A [Relay], or the command `omnibus relay`, sends the committed events, in the
+// order of each key, and deletes them. If the relay or the database is killed, or Kafka is not reachable, no event is
+// lost or written twice.
 //
 // How it works: before the relay sends rows, it saves the order in which it sends them. That gives each row a position. From
 // there on the outbox works like a journal on the disk: package checkpoint asks the leaders how far an earlier relay got.

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -171,8 +172,12 @@ func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]o
 func (q *queue) checkLowerIDsLocked(ctx context.Context, rows []outboxRowRef) error {
 	var later, undated sql.NullInt64
 	lowest := slices.MinFunc(rows, func(a, b outboxRowRef) int { return cmp.Compare(a.id, b.id) }).id
+	created := "r.created_at"
+	if q.lease.isSQLite() {
+		created = strings.ReplaceAll(sqliteCreated, "created_at", created)
+	}
 	err := q.lease.queryRow(ctx, q.lease.db, []any{&later, &undated},
-		`select min(case when r.created_at > f.refused_at then r.id end), min(case when r.created_at is null then r.id end)
+		`select min(case when `+created+` > f.refused_at then r.id end), min(case when r.created_at is null then r.id end)
 		from {rows} r join {_refused} f on `+sameKey+` and f.id > r.id where r.id {listed} and f.id > $2`, q.lease.idListArgument(rows), lowest)
 	switch {
 	case err != nil:

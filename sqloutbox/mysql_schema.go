@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 )
@@ -31,11 +32,13 @@ func (t MySQLTable) Insert(ctx context.Context, tx Execer, records ...omnibus.Re
 
 // Statement is like [Table.Statement].
 func (t MySQLTable) Statement(records ...omnibus.Record) (query string, args []any, err error) {
-	if args, err = insertArgs(records); err != nil {
+	columns, args, err := insertArgs(records, func(at time.Time) any { return at.UnixMilli() })
+	if err != nil {
 		return "", nil, err
 	}
-	values := strings.TrimSuffix(strings.Repeat("(?,?,?,?,?),", len(records)), ",")
-	return "insert into " + t.quotedName("") + " (topic, `key`, value, headers, `partition`) values " + values, args, nil
+	row := "(?" + strings.Repeat(",?", len(columns)-1) + "),"
+	values := strings.TrimSuffix(strings.Repeat(row, len(records)), ",")
+	return "insert into " + t.quotedName("") + " (`" + strings.Join(columns, "`, `") + "`) values " + values, args, nil
 }
 
 // mysqlOptions end each table's definition. Topics that differ in case are different.

@@ -369,7 +369,7 @@ func (o *myOutbox) testAbovePacketSize() {
 
 func TestMySQLTable_Statement(t *testing.T) {
 	query, args, err := sqloutbox.Table("shop.out`box").MySQL().Statement(omnibus.Record{Topic: "a"}, omnibus.Record{Topic: "b"})
-	want := "insert into `shop`.`out``box` (topic, `key`, value, headers, `partition`) values (?,?,?,?,?),(?,?,?,?,?)"
+	want := "insert into `shop`.`out``box` (`topic`, `key`, `value`, `headers`, `partition`) values (?,?,?,?,?),(?,?,?,?,?)"
 	if err != nil || query != want || !slices.Equal(args, []any{"a", nil, nil, nil, nil, "b", nil, nil, nil, nil}) {
 		t.Errorf("got %s, %v, %v", query, args, err)
 	}

@@ -161,6 +161,7 @@ func TestMySQL(t *testing.T) {
 		server := product.Start(t)
 		for name, test := range map[string]func(*myOutbox){
 			"records arrive unchanged":             (*myOutbox).testRecords,
+			"records keep their timestamps":        (*myOutbox).testOwnTimestamps,
 			"late commits keep their place":        (*myOutbox).testLateCommits,
 			"an open transaction delays nothing":   (*myOutbox).testOpenTransaction,
 			"an idle relay keeps its generation":   (*myOutbox).testStandby,
@@ -215,7 +216,8 @@ func (o *myOutbox) testRecords() {
 	}
 	began := time.Now()
 	o.must(sqloutbox.DefaultTable.MySQL().Insert(o.Context(), o.db, records...))
-	if s := o.awaitRows(int64(len(records))); s.Working || s.Oldest.ID != 1 || s.Oldest.CreatedAt.Before(began.Truncate(time.Second)) {
+	if s := o.awaitRows(int64(len(records))); s.Working || s.Oldest.ID != 1 || s.LastID < s.Rows ||
+		s.Oldest.CreatedAt.Before(began.Truncate(time.Second)) {
 		o.Errorf("the status is %+v, %+v", s, s.Oldest)
 	}
 	o.start(&sqloutbox.Relay{})
@@ -230,6 +232,12 @@ func (o *myOutbox) testRecords() {
 	if s := o.awaitRows(0); s.Oldest != nil || s.Refused != 0 || s.Trouble != "" {
 		o.Errorf("the status is %+v", s)
 	}
+}
+
+func (o *myOutbox) testOwnTimestamps() {
+	o.create()
+	o.start(&sqloutbox.Relay{})
+	o.testTimestamps(sqloutbox.DefaultTable.MySQL())
 }
 
 // A search that begins after the last id fails this test.

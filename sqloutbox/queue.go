@@ -26,6 +26,7 @@ type queue struct {
 	lease  *lease
 	resend bool
 	log    *slog.Logger
+	tracer relayTracer // or nil
 
 	timeline string                 // see checkPostgresTimeline
 	created  string                 // see checkReloaded

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
@@ -199,11 +198,5 @@ func finishRecord(record *journal.Record, headers []byte) (err error) {
 	if record.Timestamp < 0 {
 		return errors.New("its created_at is before 1970, which Kafka cannot store")
 	}
-	if wanted := broker.CheckTopicName(record.Topic); wanted != "" {
-		return fmt.Errorf("its topic is %.249q: want %s", record.Topic, wanted)
-	}
-	if broker.IsInternalTopic(record.Topic) {
-		return fmt.Errorf("its topic is %q, which is internal to Kafka: want a topic that accepts records", record.Topic)
-	}
-	return nil
+	return validateTopic(record.Topic)
 }

@@ -20,7 +20,8 @@ type Relay struct {
 	DB *sql.DB
 	// Table is the outbox. The default is [DefaultTable].
 	Table Table
-	// Config is the configuration of the producer. Its Journal must be nil.
+	// Config is the configuration of the producer. Its Journal must be nil. Of its Interceptors only that of package telemetry has an
+	// effect: it records a span for each row of a sampled trace. Others belong in [ForTopic], because a row must be sent as it is.
 	Config omnibus.Config
 	// Again makes the relay send records again from the last saved position if it is not known which of them a partition has.
 	// By default, the records of that topic wait, and the log has the reason.
@@ -128,8 +129,8 @@ func (r *Relay) Stats() omnibus.Stats {
 	return p.Stats()
 }
 
-// Producer returns the producer that sends the rows, for its metrics. It returns nil while this relay stands by, and another
-// producer after each pause.
+// Producer returns the producer that sends the rows. It returns nil while this relay stands by, and another producer after each
+// pause. For Prometheus, metrics.NewRelayCollector follows these changes.
 func (r *Relay) Producer() *omnibus.Producer {
 	if !r.working.Load() {
 		return nil
@@ -198,6 +199,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger) (er
 	if err != nil {
 		return err
 	}
+	q.tracer = findRelayTracer(r.Config.Interceptors)
 	opened.Store(q)
 	config := r.Config
 	config.Journal = q

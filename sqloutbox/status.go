@@ -23,6 +23,8 @@ type Status struct {
 	Refused int64 `json:"refused"`
 	// Oldest is the row with the smallest id, or nil if there are no rows.
 	Oldest *Row `json:"oldest"`
+	// LastID is the largest id of a row, or 0 if there are no rows.
+	LastID int64 `json:"last_id"`
 }
 
 // Row is a row of the outbox.
@@ -30,7 +32,7 @@ type Row struct {
 	// ID and Topic are columns of the row.
 	ID    int64  `json:"id"`
 	Topic string `json:"topic"`
-	// CreatedAt is when the row's transaction began, or nil if the table does not have it.
+	// CreatedAt is the record's timestamp, by default when the row's transaction began. It is nil if the table does not have it.
 	CreatedAt *time.Time `json:"created_at"`
 }
 
@@ -61,8 +63,9 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 			return s, err
 		}
 	}
-	err = l.queryRow(ctx, db, []any{&oldest.ID, &oldest.Topic, &created},
-		`select id, coalesce(topic, ''), case when created_at is not null then {created} end from {rows} where {is event} order by id limit 1`)
+	err = l.queryRow(ctx, db, []any{&oldest.ID, &oldest.Topic, &created, &s.LastID},
+		`select id, coalesce(topic, ''), case when created_at is not null then {created} end, (select max(id) from {rows})
+		from {rows} where {is event} order by id limit 1`)
 	if errors.Is(err, sql.ErrNoRows) {
 		return s, nil
 	}

@@ -1,6 +1,7 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/base64"
@@ -10,9 +11,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
@@ -22,21 +25,41 @@ type Table string
 // DefaultTable is the table of the function [Insert], and of a [Relay] without a table.
 const DefaultTable Table = "omnibus_outbox"
 
-// Execer is a transaction of database/sql.
+// Execer is a transaction of database/sql. For one of pgx, see [Pgx].
 type Execer interface {
 	// ExecContext executes a statement.
 	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 }
 
+// Pgx returns a transaction of pgx as an [Execer], whose results are nil. Tag is inferred, so that this package need not import pgx:
+//
+//	err := sqloutbox.Insert(ctx, sqloutbox.Pgx(tx), record)
+func Pgx[Tag any](tx interface {
+	Exec(ctx context.Context, query string, args ...any) (Tag, error)
+}) Execer {
+	return pgxExecer[Tag](tx.Exec)
+}
+
+type pgxExecer[Tag any] func(ctx context.Context, query string, args ...any) (Tag, error)
+
+// ExecContext implements Execer.
+func (exec pgxExecer[Tag]) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
+	_, err := exec(ctx, query, args...)
+	return nil, err
+}
+
 // Insert writes records into the default table, within the caller's transaction. They are sent to Kafka once the transaction is
 // committed. To keep the order of a key, call Insert after the statement that locks or writes the row which the event is about.
-// For MySQL and MariaDB, see [Table.MySQL].
+// For MySQL and MariaDB, see [Table.MySQL]. For serializers and traces, see [ForTopic].
+//
+// A record's Timestamp becomes the row's created_at. An impossible topic, partition or timestamp is an error that matches
+// [omnibus.ErrInvalidRecord].
 func Insert(ctx context.Context, tx Execer, records ...omnibus.Record) error {
 	return DefaultTable.Insert(ctx, tx, records...)
 }
 
-// insertMax is the number of records in one statement. Postgres and MySQL accept 65,535 parameters.
-const insertMax = 10_000
+// insertMax is the number of records in one statement. SQLite accepts 32,766 parameters, Postgres and MySQL twice as many.
+const insertMax = 5000
 
 // Insert is like the function [Insert], for this table.
 func (t Table) Insert(ctx context.Context, tx Execer, records ...omnibus.Record) error {
@@ -60,53 +83,75 @@ func (t Table) insert(
 	return nil
 }
 
-// Statement returns the statement and arguments that Insert executes, for transactions of other packages:
-//
-//	query, args, err := sqloutbox.DefaultTable.Statement(record)
-//	…
-//	_, err = tx.Exec(ctx, query, args...) // pgx
+// Statement returns the statement and arguments that Insert executes, for example for a batch of pgx.
 func (t Table) Statement(records ...omnibus.Record) (query string, args []any, err error) {
-	if args, err = insertArgs(records); err != nil {
+	// The statement is for Postgres and SQLite, and text is the only form of a time that both read.
+	columns, args, err := insertArgs(records, func(at time.Time) any { return at.UTC().Format("2006-01-02T15:04:05.000Z") })
+	if err != nil {
 		return "", nil, err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "insert into %s (topic, key, value, headers, partition) values ", t.quotedName(""))
-	for i := range records {
-		if i > 0 {
-			b.WriteByte(',')
+	fmt.Fprintf(&b, "insert into %s (%s) values ", t.quotedName(""), strings.Join(columns, ", "))
+	for i := range args {
+		switch {
+		case i == 0:
+			b.WriteString("(")
+		case i%len(columns) == 0:
+			b.WriteString("),(")
+		default:
+			b.WriteString(",")
 		}
-		fmt.Fprintf(&b, "($%d,$%d,$%d,$%d,$%d)", 5*i+1, 5*i+2, 5*i+3, 5*i+4, 5*i+5)
+		fmt.Fprintf(&b, "$%d", i+1)
 	}
-	return b.String(), args, nil
+	return b.String() + ")", args, nil
 }
 
-// insertArgs returns topic, key, value, headers and partition of each record.
-func insertArgs(records []omnibus.Record) (args []any, err error) {
+// insertArgs returns the columns of an insert, and their values for each record. created_at is left to the database unless a record
+// has a timestamp.
+func insertArgs(records []omnibus.Record, encodeTime func(time.Time) any) (columns []string, args []any, err error) {
+	columns = []string{"topic", "key", "value", "headers", "partition"}
+	timed, now := slices.ContainsFunc(records, func(r omnibus.Record) bool { return !r.Timestamp.IsZero() }), time.Now()
+	if timed {
+		columns = append(columns, "created_at")
+	}
 	for i := range records {
 		r := &records[i]
-		if err := validateRecord(r); err != nil {
-			return nil, fmt.Errorf("record %d: %w", i+1, err)
-		}
 		headers, err := encodeHeaders(r.Headers)
-		if err != nil {
-			return nil, fmt.Errorf("record %d: %w", i+1, err)
+		if err = cmp.Or(validateRecord(r), err); err != nil {
+			return nil, nil, fmt.Errorf("record %d: %w: %w", i+1, omnibus.ErrInvalidRecord, err)
 		}
 		var partition any
 		if n, explicit := r.Partition.Explicit(); explicit {
 			partition = n
 		}
 		args = append(args, r.Topic, nullable(r.Key), nullable(r.Value), headers, partition)
+		if !r.Timestamp.IsZero() {
+			args = append(args, encodeTime(r.Timestamp))
+		} else if timed {
+			args = append(args, encodeTime(now))
+		}
 	}
-	return args, nil
+	return columns, args, nil
 }
 
-// validateRecord returns an error if the record could not be sent.
+// validateRecord returns an error if the record could not be stored or sent.
 func validateRecord(r *omnibus.Record) error {
-	if r.Topic == "" {
-		return errors.New("its topic is empty")
-	}
 	if n, explicit := r.Partition.Explicit(); explicit && n < 0 {
 		return fmt.Errorf("its partition is %d: want 0 or more", n)
+	}
+	if year := r.Timestamp.UTC().Year(); !r.Timestamp.IsZero() && (year < 1970 || year > 9999) {
+		return fmt.Errorf("its timestamp is %v: want one from 1970 to 9999, or the zero time for now", r.Timestamp)
+	}
+	return validateTopic(r.Topic)
+}
+
+// validateTopic returns an error if no cluster accepts records for the topic.
+func validateTopic(topic string) error {
+	if wanted := broker.CheckTopicName(topic); wanted != "" {
+		return fmt.Errorf("its topic is %.249q: want %s", topic, wanted)
+	}
+	if broker.IsInternalTopic(topic) {
+		return fmt.Errorf("its topic is %q, which is internal to Kafka: want a topic that accepts records", topic)
 	}
 	return nil
 }

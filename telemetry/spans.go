@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -33,6 +34,9 @@ const (
 //
 // If the record's headers already have a trace context, it is left unchanged, as the conventions require. The span then
 // has a link to it.
+//
+// With an outbox, pass it to sqloutbox.ForTopic, where the span ends with the insert, and to the Config of a sqloutbox.Relay,
+// where it adds a span "relay <topic>" below that one.
 //
 // The interceptor should be the last one in the list, so that it sees the changes of the others.
 func Interceptor(list ...Option) omnibus.Interceptor {
@@ -73,10 +77,7 @@ func (t *tracingInterceptor) Before(ctx context.Context, r *omnibus.Outgoing) (a
 		r.Headers = headers
 		return nil, nil
 	}
-	attributes := make([]attribute.KeyValue, 0, 7)
-	attributes = append(attributes, messagingSystem.String("kafka"), messagingOperationName.String("send"),
-		messagingOperationType.String("send"), messagingDestination.String(r.Topic))
-	attributes = t.appendRecordAttributes(attributes, r)
+	attributes := t.startAttributes("send", r)
 	how := []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(attributes...)}
 	p := t.propagator.get()
 	if creation := (&headerCarrier{headers: r.Headers}).extractSpanContext(p); creation.IsValid() {
@@ -87,8 +88,25 @@ func (t *tracingInterceptor) Before(ctx context.Context, r *omnibus.Outgoing) (a
 	return span, nil
 }
 
-// appendRecordAttributes adds attributes for the record itself.
-func (t *tracingInterceptor) appendRecordAttributes(to []attribute.KeyValue, r *omnibus.Outgoing) []attribute.KeyValue {
+// TraceRelay is for package sqloutbox. It returns the callback for a row that a relay sends now, or nil if the row has no sampled trace.
+// The span starts in the callback, with the earlier time, because a row that does not fit into the buffer gets no callback.
+func (t *tracingInterceptor) TraceRelay(r *omnibus.Outgoing) func(omnibus.Ack, error) {
+	parent := (&headerCarrier{headers: r.Headers}).extractSpanContext(t.propagator.get())
+	if !parent.IsSampled() {
+		return nil
+	}
+	name, attributes, began := "relay "+r.Topic, t.startAttributes("relay", r), time.Now()
+	return func(ack omnibus.Ack, err error) {
+		_, span := t.tracer.Start(trace.ContextWithRemoteSpanContext(context.Background(), parent), name,
+			trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attributes...), trace.WithTimestamp(began))
+		t.After(span, ack, err)
+	}
+}
+
+// startAttributes returns the attributes that are known before the outcome.
+func (t *tracingInterceptor) startAttributes(operation string, r *omnibus.Outgoing) []attribute.KeyValue {
+	to := append(make([]attribute.KeyValue, 0, 7), messagingSystem.String("kafka"), messagingOperationName.String(operation),
+		messagingOperationType.String("send"), messagingDestination.String(r.Topic))
 	if n, chosen := r.Partition.Explicit(); chosen {
 		to = append(to, messagingPartition.String(strconv.Itoa(int(n))))
 	}

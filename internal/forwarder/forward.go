@@ -96,6 +96,9 @@ func (r *queueReader) appendToPartition(
 	entry.Record.Key, entry.Record.Value = stored.Key, stored.Value
 	entry.Record.Headers, entry.Record.HeaderCount = r.encodeHeaders(stored), int32(len(stored.Headers))
 	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.Owner.Callback(position)}
+	if r.table != nil { // its records have no caller
+		how.Callback = r.table.Callback(stored)
+	}
 	return r.pipeline.AppendStored(ctx, stored.Topic, partition, r.clock.sendTimestamp(stored, position), &entry, &how)
 }
 

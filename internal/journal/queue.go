@@ -55,6 +55,8 @@ type ExternalQueue interface {
 	// RecordPartition records the partition to which the record at a position is sent, or was sent. The record is finished when the
 	// partition's checkpoint is after it.
 	RecordPartition(position uint64, topic string, partition int32)
+	// Callback returns the accumulator.AppendOptions.Callback for an attempt to send a record, or nil. It may never be called.
+	Callback(r *Record) any
 	// Reject removes the record at a position from the queue, and stores it with the reason.
 	Reject(position uint64, reason string) error
 	// SequenceGap returns the position of a partition's first rejected record after which no record has a sequence yet, or 0. The next
