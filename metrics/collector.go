@@ -32,16 +32,19 @@ func NewCollector(producers ...*omnibus.Producer) prometheus.Collector {
 	all := new(collector)
 	taken := make(map[string]bool)
 	for _, p := range producers {
-		own := strings.ToValidUTF8(metricdefs.ClientID(p), "\uFFFD") // labels must be valid UTF-8
+		own := toLabel(metricdefs.ClientID(p.Config()))
 		id := own
 		for n := 2; taken[id]; n++ {
 			id = fmt.Sprintf("%s#%d", own, n)
 		}
 		taken[id] = true
-		all.exporters = append(all.exporters, newExporter(p, id))
+		all.exporters = append(all.exporters, newExporter(func() *omnibus.Producer { return p }, id))
 	}
 	return all
 }
+
+// toLabel returns text as valid UTF-8, which labels must be.
+func toLabel(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 // collector has the exporters of several producers. NewCollector returns a pointer to it, so that programs can use
 // collectors as map keys.
@@ -59,7 +62,11 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(out chan<- prometheus.Metric) {
 	for _, e := range c.exporters {
-		stats := e.producer.Stats()
+		p := e.producer()
+		if p == nil {
+			continue
+		}
+		stats := p.Stats()
 		stats.TopicWaits = e.waitTopics.limit(stats.TopicWaits)
 		for i, f := range e.defs {
 			f.read(&stats, seriesWriter{e.descs[i], f.kind, out})
@@ -69,13 +76,13 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 
 // exporter has the constant parts of one producer's metrics.
 type exporter struct {
-	producer   *omnibus.Producer
+	producer   func() *omnibus.Producer // returns nil while there is none
 	defs       []metricDef
 	descs      []*prometheus.Desc // of defs, in the same order
 	waitTopics topicCardinalityLimiter
 }
 
-func newExporter(p *omnibus.Producer, clientID string) *exporter {
+func newExporter(p func() *omnibus.Producer, clientID string) *exporter {
 	e := &exporter{producer: p, defs: allMetrics(), waitTopics: topicCardinalityLimiter{known: make(map[string]bool)}}
 	same := prometheus.Labels{"client_id": clientID}
 	for _, f := range e.defs {

@@ -26,7 +26,7 @@ import (
 func Observe(p *omnibus.Producer, list ...Option) (stop func()) {
 	o := applyOptions(list)
 	meter := o.meters.Meter(scope, metric.WithInstrumentationVersion(omnibus.Version), metric.WithSchemaURL(schema))
-	client := attribute.NewSet(attribute.String("messaging.client.id", metricdefs.ClientID(p)))
+	client := attribute.NewSet(attribute.String("messaging.client.id", metricdefs.ClientID(p.Config())))
 	unwatch := newBatchInstruments(meter, client).watch(p)
 	unregister := observeStats(meter, client, p)
 	return func() {

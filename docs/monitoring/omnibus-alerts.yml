@@ -114,8 +114,15 @@ groups:
         annotations:
           summary: "{{ $labels.table }}: the oldest row waits for {{ $value | humanizeDuration }}"
           description: >-
-            The relay is slower than the transactions, or something holds it up: "omnibus relay status DATABASE" says what. A transaction that has
-            been open for long holds up the rows that came after it.
+            The relay is slower than the transactions, or something holds it up: "omnibus relay status DATABASE" says what.
+
+      - alert: OmnibusOutboxRefused
+        expr: max by (job, table) (omnibus_outbox_refused_rows) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.table }}: {{ $value }} rows were refused, and are not in Kafka"
+          description: >-
+            They are in the table {{ $labels.table }}_refused, with the reason in its column error. Correct and resend them, or delete them.
 
       - alert: OmnibusNoRelay
         expr: sum by (job, table) (omnibus_outbox_working) == 0

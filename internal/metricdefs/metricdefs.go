@@ -29,9 +29,9 @@ func (f Metric) Float(s *omnibus.Stats) float64 {
 	return float64(f.Value(s))
 }
 
-// ClientID returns the producer's client.id. Config.ClientID does not have it if it is the default.
-func ClientID(p *omnibus.Producer) string {
-	for _, property := range p.Config().Properties() {
+// ClientID returns the effective client.id. Config.ClientID does not have it if it is the default.
+func ClientID(c omnibus.Config) string {
+	for _, property := range c.Properties() {
 		if property.Name == "client.id" {
 			return property.Value
 		}

@@ -20,6 +20,7 @@ tests:
       - {series: 'omnibus_panics_total{client_id="a"}', values: '2x30'}
       - {series: 'omnibus_journal_troubled{client_id="a"}', values: '0x10 1x2 0x18'}
       - {series: 'omnibus_outbox_oldest_age_seconds{table="o"}', values: '5x30'}
+      - {series: 'omnibus_outbox_refused_rows{table="o"}', values: '0x30'}
       - {series: 'omnibus_outbox_working{table="o",instance="x"}', values: '1x10 0x20'}
       - {series: 'omnibus_outbox_working{table="o",instance="y"}', values: '0x10 1x20'}
     promql_expr_test:
@@ -43,6 +44,8 @@ tests:
       - {series: 'omnibus_panics_total{client_id="a"}', values: '0x20 1x10'}
       - {series: 'omnibus_journal_troubled{client_id="a"}', values: '1x30'}
       - {series: 'omnibus_outbox_oldest_age_seconds{table="o"}', values: '0+60x30'}
+      - {series: 'omnibus_outbox_refused_rows{table="o",instance="x"}', values: '2x30'}
+      - {series: 'omnibus_outbox_refused_rows{table="o",instance="y"}', values: '2x30'}
       - {series: 'omnibus_outbox_working{table="o",instance="x"}', values: '0x30'}
       - {series: 'omnibus_outbox_working{table="o",instance="y"}', values: '0x30'}
     promql_expr_test:
@@ -59,6 +62,7 @@ tests:
           - {labels: '{alertname="OmnibusPanics"}', value: 1}
           - {labels: '{alertname="OmnibusJournalStuck"}', value: 1}
           - {labels: '{alertname="OmnibusOutboxBehind"}', value: 1}
+          - {labels: '{alertname="OmnibusOutboxRefused"}', value: 1}
           - {labels: '{alertname="OmnibusNoRelay"}', value: 1}
   - name: what went wrong before the first scrape
     interval: 1m

@@ -37,8 +37,9 @@ type Server struct {
 	servers      []*http.Server
 	running      sync.WaitGroup
 	end          context.CancelFunc // cancels all requests
-	current      atomic.Pointer[func() *omnibus.Producer]
-	allowedHosts []string // host names accepted for the live page, in addition to the loopback's
+	measured     atomic.Pointer[omnibus.Producer]
+	current      atomic.Pointer[func() *omnibus.Producer] // of the live page
+	allowedHosts []string                                 // host names accepted for the live page, in addition to the loopback's
 
 	page struct {
 		sync.Mutex
@@ -120,11 +121,14 @@ func allowedHosts(at net.Addr) (names []string) {
 
 // SetProducer makes the pages show this producer.
 func (s *Server) SetProducer(p *omnibus.Producer) {
-	s.SetProducerFunc(func() *omnibus.Producer { return p })
+	if s != nil {
+		s.measured.Store(p)
+	}
+	s.SetLiveProducer(func() *omnibus.Producer { return p })
 }
 
-// SetProducerFunc makes the pages show the producer that current returns at each request. Nil means that there is none.
-func (s *Server) SetProducerFunc(current func() *omnibus.Producer) {
+// SetLiveProducer makes the live page show the producer that current returns at each request. Nil means that there is none.
+func (s *Server) SetLiveProducer(current func() *omnibus.Producer) {
 	if s != nil {
 		s.current.Store(&current)
 	}
@@ -160,7 +164,7 @@ func (s *Server) Close() {
 	s.running.Wait()
 }
 
-// producer returns the current producer, or nil.
+// producer returns the live page's producer, or nil.
 func (s *Server) producer() *omnibus.Producer {
 	if current := s.current.Load(); current != nil {
 		return (*current)()
@@ -193,7 +197,7 @@ func (producerCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (c producerCollector) Collect(out chan<- prometheus.Metric) {
-	p := c.producer()
+	p := c.measured.Load()
 	if p == nil {
 		return
 	}

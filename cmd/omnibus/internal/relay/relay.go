@@ -20,6 +20,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/metrics"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -160,11 +161,11 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	}
 	r := &sqloutbox.Relay{DB: db, Table: sqloutbox.Table(o.Table), Config: target.Config, Again: o.OnDoubt == onDoubtAgain,
 		HoldKeys: o.OnRefused == onRefusedKey, RelaxedDurability: o.RelaxedDurability}
-	watchers.SetProducerFunc(r.Producer)
+	watchers.SetLiveProducer(r.Producer)
 	if o.Observe.Metrics != "" {
-		outbox := watchOutbox(ctx, r)
-		defer outbox.close()
-		watchers.Register(outbox)
+		polling, stop := context.WithCancel(ctx)
+		defer stop()
+		watchers.Register(metrics.NewRelayCollector(polling, r))
 	}
 	return o.wrapError(r.Run(ctx))
 }
