@@ -56,7 +56,7 @@ test-windows-logs:
 test-relay:
 	@$(racetest) $(relay.packages)
 	@$(systemtest) -run '$(relay.tests)' .
-	@$(systemtest) ./sqlite
+	@$(systemtest) ./sqlite ./service
 
 relay.packages := ./sqloutbox ./cmd/omnibus/internal/relay
 

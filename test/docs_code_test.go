@@ -25,6 +25,7 @@ var snippetPackages = map[string]string{
 	"keystore":   "github.com/omnibus-kafka/omnibus/keystore",
 	"journal":    "github.com/omnibus-kafka/omnibus/journal",
 	"sqloutbox":  "github.com/omnibus-kafka/omnibus/sqloutbox",
+	"telemetry":  "github.com/omnibus-kafka/omnibus/telemetry",
 	"transform":  "github.com/omnibus-kafka/omnibus/transform",
 	"embedded":   "github.com/omnibus-kafka/omnibus/embedded",
 	"kgo":        "github.com/twmb/franz-go/pkg/kgo",
