@@ -40,7 +40,6 @@ func (l *slowLink) Write(p []byte) (int, error) {
 }
 
 func TestNoRecordExpiresOnASlowLink(t *testing.T) {
-	const rate = 10_000
 	line := strings.Repeat("x", 1000)
 	for name, test := range map[string]struct {
 		line   string
@@ -51,15 +50,16 @@ func TestNoRecordExpiresOnASlowLink(t *testing.T) {
 		"plain lines":            {line: line},
 		"the bytes are a header": {input: input.Options{EmptyNull: true, Headers: []omnibus.Header{{Key: "h", Value: []byte(line)}}}},
 		"a long linger":          {line: line, linger: time.Minute},
-		"a burst as of a quota":  {line: line, burst: 100_000},
+		"a burst as of a quota":  {line: line, burst: 800_000},
 		"a fast link that slows": {line: line, burst: 8 << 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := kafkatest.Start(t, kafkatest.InMemory(), kafkatest.Nodes(1), kafkatest.Topic("t", 3))
 				config := omnibus.Config{Brokers: c.Brokers(), Linger: test.linger, Logger: slog.New(slog.DiscardHandler)}
-				if test.burst > 0 { // as over TCP, where a request does not time out while its bytes move
-					config.RequestTimeout = 115 * time.Second
+				rate := 10_000
+				if test.burst > 0 { // requests have grown, and a link in memory cannot extend their timeout by reporting progress
+					rate, config.RequestTimeout = 80_000, 115*time.Second
 				}
 				if test.linger > 0 {
 					config.BatchBytes = 1 << 19
@@ -85,7 +85,7 @@ func TestNoRecordExpiresOnASlowLink(t *testing.T) {
 				if s := j.run(t.Context()); s.Acked != uint64(lines) {
 					t.Errorf("%d of %d records were acknowledged", s.Acked, lines)
 				}
-				if took := time.Since(began); took > 330*time.Second && test.burst == 0 { // after a burst, a request is sent twice
+				if took := time.Since(began); took > 330*time.Second {
 					t.Errorf("the link was idle: 300 s of data took %v", took)
 				}
 			})
