@@ -52,8 +52,8 @@ func TestSyncDoesNotLingerUnlessToldTo(t *testing.T) {
 		want  string
 	}{
 		{Flags{}, "[]"},
-		{Flags{Sync: true}, "[{linger.ms 0 --sync}]"},
-		{Flags{Sync: true, Delivery: DeliveryFlags{linger: "7"}}, "[{linger.ms 7 --linger}]"},
+		{Flags{Sync: true}, "[{linger.ms 0 --sync 0}]"},
+		{Flags{Sync: true, Delivery: DeliveryFlags{linger: "7"}}, "[{linger.ms 7 --linger 0}]"},
 	} {
 		if got, err := test.flags.settings(); err != nil || fmt.Sprint(got) != test.want {
 			t.Errorf("%+v: %v, %v; want %s", test.flags, got, err, test.want)
