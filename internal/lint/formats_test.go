@@ -20,7 +20,6 @@ var storedFor = map[string]string{
 	"cmd/omnibus/internal/produce": "cmd/omnibus/internal/envelope",
 	"cmd/omnibus/internal/perf":    "", // HdrHistogram's
 	"embedded/internal/logdir":     "embedded",
-	"cmd/omnibus/internal/logtest": "", // logrotate's
 	"cmd/omnibus/release":          "", // archives and packages
 }
 

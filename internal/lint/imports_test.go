@@ -17,7 +17,7 @@ type layer struct {
 	butMayImport []string
 }
 
-var testSupport = []string{"internal/sim/...", "internal/testutil", "internal/lint", "kafkatest/...", "cmd/omnibus/internal/clitest", "cmd/omnibus/internal/logtest", "test/...", "bench/..."}
+var testSupport = []string{"internal/sim/...", "internal/testutil", "internal/lint", "kafkatest/...", "cmd/omnibus/internal/clitest", "test/...", "bench/..."}
 
 var layers = []layer{
 	{

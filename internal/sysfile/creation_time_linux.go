@@ -32,7 +32,6 @@ type statx struct {
 
 // CreationTime returns the creation time of a file, or zero if the file system has none.
 func CreationTime(path string) time.Time {
-	TestHookAccess(path)
 	return creationTimeAt(atFDCWD, path, 0)
 }
 

@@ -14,13 +14,11 @@ func OpenFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
 
 // Stat is os.Stat.
 func Stat(name string) (fs.FileInfo, error) {
-	TestHookAccess(name)
 	return os.Stat(name)
 }
 
 // Lstat is os.Lstat.
 func Lstat(name string) (fs.FileInfo, error) {
-	TestHookAccess(name)
 	return os.Lstat(name)
 }
 

@@ -21,12 +21,8 @@ import (
 // inUseTimeout is how long Rename and Remove wait for another program to close a file.
 const inUseTimeout = 10 * time.Second
 
-// TestHookAccess is called on Linux before a name is resolved, so that a test can change files between any two system calls.
-var TestHookAccess = func(name string) {}
-
 // Open opens a file for reading.
 func Open(name string) (*os.File, error) {
-	TestHookAccess(name)
 	return OpenFile(name, os.O_RDONLY, 0)
 }
 

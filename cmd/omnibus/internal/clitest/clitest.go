@@ -7,14 +7,12 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 // Command is a command line's environment. The zero value has no environment variables and an empty standard input.
@@ -53,16 +51,6 @@ func (c Command) Run(ctx context.Context, t testing.TB, args ...string) Result {
 func Run(t testing.TB, args ...string) Result {
 	t.Helper()
 	return Command{}.Run(t.Context(), t, args...)
-}
-
-var firstRunWarning = regexp.MustCompile(`.*(` + regexp.QuoteMeta(tail.ScopeWarning) + `| is a new journal, .*)\n`)
-
-// IsFirstRunWarning reports whether every first run prints a message.
-func IsFirstRunWarning(message string) bool { return firstRunWarning.MatchString(message + "\n") }
-
-// WithoutFirstRunWarnings removes the lines that every first run prints from standard error.
-func WithoutFirstRunWarnings(stderr string) string {
-	return firstRunWarning.ReplaceAllString(stderr, "")
 }
 
 // lockedBuffer may be written to while it is read, because a producer's log queue can outlive the command.

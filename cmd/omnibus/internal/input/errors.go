@@ -32,7 +32,7 @@ func (e *BadInputError) Error() string { return fmt.Sprintf("%s: %s: %s", e.Orig
 // DeadLetter returns the piece as a dead letter. It is valid as long as Raw.
 func (e *BadInputError) DeadLetter(topic, class string) *envelope.DeadLetter {
 	return &envelope.DeadLetter{
-		Record: omnibus.Record{Topic: topic, Value: e.Raw}, Raw: true, Names: e.Names, Delimiter: e.Delimiter,
+		Record: omnibus.Record{Topic: topic, Value: e.Raw, Tag: e.Tag}, Raw: true, Names: e.Names, Delimiter: e.Delimiter,
 		SingleValue: e.Origin.ofValues && bytes.HasPrefix(e.Raw, []byte{'['}),
 		File:        e.Origin.File, Line: e.Origin.Line, Error: e.What, Class: class,
 	}

@@ -158,6 +158,9 @@ func (o *Options) format() *format {
 // HasOwnFraming reports whether records end where the format says, and not with the lines of a file.
 func (o *Options) HasOwnFraming() bool { return o.format() != nil && o.format().values != nil }
 
+// IsTable reports whether the format is csv or tsv.
+func (o *Options) IsTable() bool { return o.format().accepts&columnFlags != 0 }
+
 // nullRule defines which keys and values are null.
 type nullRule struct {
 	marker []byte // nil for none

@@ -47,7 +47,6 @@ type multilineJoiner struct {
 	piece   text.Line // the lines so far; Seq is 0 if there are none
 	end     uint64    // Seq of the last of them
 	spare   []byte    // the memory of the piece that was returned last
-	last    uint64    // Seq of that piece's last line
 	delayed text.Line // with err, the result that follows that piece
 	err     error
 }
@@ -69,7 +68,7 @@ func (j *multilineJoiner) hasPending() bool { return j.piece.Seq > 0 }
 // Next returns the next piece, with the Seq and Number of its first line.
 func (j *multilineJoiner) Next(ctx context.Context) (text.Line, error) {
 	if err := j.err; err != nil {
-		j.err, j.last = nil, max(j.last, j.delayed.Seq)
+		j.err = nil
 		return j.delayed, err
 	}
 	for {
@@ -78,19 +77,21 @@ func (j *multilineJoiner) Next(ctx context.Context) (text.Line, error) {
 		case line.Seq > 0 && line.Seq < j.reader.from:
 		case err == errPaused:
 			return j.takeRecord(), nil
-		case err != nil && j.hasPending() && (line.Seq > 0 || err == io.EOF || ctx.Err() != nil):
+		case errors.Is(err, errGrowing) && j.reader.stream.Joining: // the piece stays pending
+			return line, err
+		case err != nil && j.hasPending() && (line.Seq > 0 || err == io.EOF || ctx.Err() != nil || errors.Is(err, errGrowing)):
 			j.delayed, j.err = line, err
 			return j.takeRecord(), nil
 		case err != nil: // after a read error the piece may be incomplete, like a line
-			j.piece.Seq, j.last = 0, max(j.last, line.Seq)
+			j.piece.Seq = 0
 			return line, err
 		case j.hasPending() && j.startsRecord(line):
 			piece := j.takeRecord()
 			j.add(line)
 			return piece, nil
 		default:
-			if !j.hasPending() && (line.Number > 1 || j.reader.continues) && !j.matches(line) {
-				j.reader.warnAt(noteSplit, line.Seq, "the line at %s continues an earlier record, but came after a pause, a rotation or the end of a run, "+
+			if !j.hasPending() && line.Number > 1 && !j.matches(line) {
+				j.reader.warnAt(noteSplit, line.Seq, "the line at %s continues an earlier record, but came after a pause or the end of a run, "+
 					"so a new record begins there: raise --record-timeout, and keep --follow running for a file that is being written")
 			}
 			j.add(line)
@@ -146,6 +147,6 @@ func (j *multilineJoiner) takeRecord() text.Line {
 	if !j.matched && j.end > piece.Seq && piece.Number == 1 {
 		j.reader.warnAt(noteNoStart, piece.Seq, "--record-start matched none of the lines that begin at %s, so they became one record: check the expression")
 	}
-	j.piece, j.spare, j.last = text.Line{Bytes: j.spare}, piece.Bytes, j.end
+	j.piece, j.spare = text.Line{Bytes: j.spare}, piece.Bytes
 	return piece
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
@@ -27,39 +26,14 @@ type Sources struct {
 	// Repeat is how many times to read the files; 0 means once. Open refuses to repeat standard input and pipes, because
 	// they cannot be read again.
 	Repeat uint64
-	// Seen, if not nil, is called with the bytes read from each file, before decompression, and with no bytes at the end of
-	// the file. file is the index in Files.
-	Seen func(file int, p []byte)
-	// Follow opens the only file again after each rotation. Nil reads the file once.
-	Follow *tail.Follower
 	// Stream, if not nil, is the only input.
 	Stream *Stream
-	// First is [Reader.FirstTagPerFile] of an earlier reading of the same files. With it, Origin also knows the tags of that reading.
-	// Nil means none.
-	First []uint64
 	// SignalDelay delays the end of a pipe whose last record may be incomplete, so that the context of Next ends first. A signal to
 	// a whole pipeline can end the writer in the middle of a record, and the end of the input may arrive before the signal.
 	SignalDelay time.Duration
-	// Preambles is [Reader.Preambles] of an earlier reading of the followed log.
-	Preambles []Preamble
-	// Earlier, if not nil, opens the files unless they are followed, and knows which of their lines Next skips. Files may be empty
-	// then.
-	Earlier ResumeSource
-	// SwapColumnNames, if not nil, is called with the column names of each table. It returns those of an earlier one, which another
-	// Reader may have read.
-	SwapColumnNames func([]string) []string
-	// FindOtherHeader, if not nil, is called at the first column names of a followed log. See tail.FindOtherHeader.
-	FindOtherHeader func() string
 	// RecordBytesMax is the maximum size of a record (max.request.size). A longer line is bad input and is never held in
 	// memory. Lines of envelope, csv and tsv may be longer, because these formats need more bytes for the same record.
 	RecordBytesMax int
-}
-
-// ResumeSource knows how earlier runs read the files.
-type ResumeSource interface {
-	text.LineSkipper
-	// OpenFile opens the file with this index in Sources.Files. unpacked reports whether the reader decompresses it.
-	OpenFile(file int) (_ io.ReadCloser, unpacked bool, err error)
 }
 
 // errNoRecord is returned for a piece that has no record and is not bad input, such as a blank line.
@@ -94,21 +68,17 @@ type Reader struct {
 	keyed        bool                       // --key was given and has found a key in each record so far
 	hasJQ        bool                       // expressions give the key or headers
 	encoder      *schemaEncoder             // nil unless keys or values have a schema
-	ended        bool                       // the schema registry failed, or the follower has ended
-	continues    bool                       // Stream.Continues
-	followed     bool                       // the input is a log, whose lines lack an end only after a rotation
-	notes        warningSet
-	follow       *tail.Follower   // or nil
+	ended        bool                       // the schema registry failed, or a stream has ended
+	notes        *WarningSet
 	joiner       *multilineJoiner // nil without --record-start
-	preambles    preambleList
-	otherHeader  func() string // Sources.FindOtherHeader
+	table        *csvParser       // nil for other formats
+	stream       *streamState     // nil without Sources.Stream
 	done         atomic.Int64
 	total        int64 // bytes to read; -1 if unknown
 
 	// owned by the caller of Next
 	from           uint64         // records with lower tags are skipped
 	last           uint64         // tag of the last piece returned by Next, not BufferedRecords
-	hasHeaderRows  bool           // some pieces are rows of column names
 	template       omnibus.Record // fields that all records share
 	record         omnibus.Record // the last record; a field, because a variable would be allocated for each record
 	trimmed        text.Line      // the result of trimCR
@@ -139,18 +109,10 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		stripCR:      o.CRLF == "strip",
 		keyed:        o.KeyPath != "",
 		hasJQ:        o.KeyPath != "" || len(o.HeaderPaths) > 0,
-		follow:       s.Follow,
-		otherHeader:  s.FindOtherHeader,
-		continues:    s.Stream != nil && s.Stream.Continues,
-		followed:     s.isFollowMode() && (s.Stream == nil || !s.Stream.Final),
+		notes:        new(WarningSet),
 		template:     omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},
 	}
-	first := uint64(1)
-	if len(s.First) > 0 {
-		first = s.First[0]
-	}
-	preamble := r.preambles.restore(s.Preambles, first)
-	sources, err := r.open(s, o, preamble.Form)
+	sources, err := r.open(s, o)
 	if err != nil {
 		return nil, err
 	}
@@ -168,34 +130,31 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	if most := o.format().pieceBytesMax; most != nil {
 		pieceBytesMax = most(pieceBytesMax)
 	}
-	config := text.Config{
-		LineBytesMax: pieceBytesMax, Delimiter: o.Delimiter, CR: o.crEndsLines(), Whole: r.whole, Repeat: s.Repeat, First: s.First, Follow: s.Follow != nil,
-		Earlier: s.Earlier, Direct: s.Stream != nil,
-	}
-	if s.isFollowMode() {
-		config.Form = r.recordEncoding
+	config := text.Config{LineBytesMax: pieceBytesMax, Delimiter: o.Delimiter, CR: o.crEndsLines(), Whole: r.whole, Repeat: s.Repeat}
+	if s.Stream != nil {
+		config.Direct, config.FirstSeq, config.LinesBefore = true, s.Stream.Offset+1, s.Stream.LinesBefore
 	}
 	r.lines = text.NewReader(sources, config)
 	if r.terminal != nil {
 		r.terminal.delimiter = o.Delimiter
 	}
-	r.chooseSplitter(o, s, config.LineBytesMax, preamble.Table)
+	r.chooseSplitter(o, s, config.LineBytesMax)
 	return r, nil
 }
 
-// open checks every source. form is that of the file before a followed one.
-func (r *Reader) open(s Sources, o *Options, form text.UnicodeForm) ([]text.Source, error) {
+// open checks every source.
+func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 	if s.Stream != nil {
-		return r.openStream(s.Stream, o, form), nil
+		return r.openStream(s.Stream, o), nil
 	}
 	names := s.Files
-	if len(names) == 0 && s.Earlier == nil {
+	if len(names) == 0 {
 		names = []string{stdinName}
 	}
 	var list []text.Source
 	var errs []error
-	for i, name := range names {
-		source, size, err := newSource(name, s.Stdin, r.contentConfig(o, displayName(name)), s.Follow)
+	for _, name := range names {
+		source, size, err := newSource(name, s.Stdin, r.contentConfig(o, displayName(name)))
 		switch {
 		case err != nil:
 			errs = append(errs, err)
@@ -203,15 +162,9 @@ func (r *Reader) open(s Sources, o *Options, form text.UnicodeForm) ([]text.Sour
 		case size < 0 && s.Repeat > 1:
 			errs = append(errs, fmt.Errorf("%s cannot be read %d times: specify files instead", source.name, s.Repeat))
 		}
-		source.done, source.content.Earlier, source.values = &r.done, form, o.format().values
-		if size < 0 && s.Follow == nil {
+		source.done, source.values = &r.done, o.format().values
+		if size < 0 {
 			source.delayEnd(s.SignalDelay, !r.whole)
-		}
-		if s.Seen != nil {
-			source.seen = func(p []byte) { s.Seen(i, p) }
-		}
-		if s.Earlier != nil && s.Follow == nil {
-			source.setOpener(s.Earlier, i)
 		}
 		if r.terminal == nil {
 			r.terminal = findTerminal(name, s.Stdin)
@@ -239,17 +192,17 @@ func (r *Reader) open(s Sources, o *Options, form text.UnicodeForm) ([]text.Sour
 func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 	for !r.ended {
 		piece, err := r.splitter.Next(ctx)
-		if r.ended = r.follow != nil && errors.Is(err, tail.ErrEnd); r.ended {
+		if r.ended = err != nil && r.stream != nil && errors.Is(err, errGrowing); r.ended {
 			break
 		}
 		if r.lines.SawInvalid() {
 			r.warnInvalidChar(piece)
 		}
 		r.last = max(r.last, piece.Seq)
-		if passed := piece.Seq > 0 && (piece.Seq < r.from || r.lines.Skipped(piece.Seq)) && !isReadError(err); passed && !r.hasHeaderRows {
-			continue
-		} else if passed {
-			r.parser.fillRecord(ctx, &r.record, piece) // reads the column names
+		if r.stream != nil && r.isFinished(piece, err) {
+			if r.table != nil && err == nil {
+				r.parser.fillRecord(ctx, &r.record, piece) // reads the column names
+			}
 			continue
 		}
 		r.from = 0
@@ -294,9 +247,6 @@ func (r *Reader) warnAboutRecord(piece *text.Line) {
 	} else if r.jsonLines && !endsLikeJSON(&r.record) {
 		r.warnIfMultilineJSON(piece)
 	}
-	if r.followed && r.UnterminatedLineTag() > 0 {
-		r.warnPartialLine(piece.Seq)
-	}
 	if r.keyed && r.record.Key == nil {
 		r.warnNoKey(piece.Seq)
 	}
@@ -326,9 +276,6 @@ func isReadError(err error) bool {
 	_, ok := errors.AsType[*text.ReadError](err)
 	return ok
 }
-
-// SkipTo makes Next skip all records before a tag.
-func (r *Reader) SkipTo(tag uint64) { r.from = tag }
 
 // SupportsFastPath reports whether each record is just a line, with a key or headers that are quickly found in it. Only then
 // does BufferedRecords return records.
@@ -399,11 +346,6 @@ func (r *Reader) UnterminatedLineTag() uint64 {
 	return r.last
 }
 
-// IsAppendedLine reports whether the record with this tag was completed after the follower first reached the end of the log. It is
-// never true for a record that was complete when the follower was created, nor without a follower. Once it is true, it is
-// true for all later records. It may be false for the first records that were appended. Only the caller of Next may call it.
-func (r *Reader) IsAppendedLine(tag uint64) bool { return r.lines.Appended(tag) }
-
 // Count returns the number of records and pieces of bad input that Next has returned.
 func (r *Reader) Count() uint64 { return r.count }
 
@@ -417,9 +359,6 @@ func (r *Reader) LocationOf(tag uint64) RecordLocation {
 	return RecordLocation{File: file, Line: line, ofValues: r.ofValues}
 }
 
-// FirstTagPerFile returns the tag of the first line of each file read so far. It is safe for concurrent use.
-func (r *Reader) FirstTagPerFile() []uint64 { return r.lines.FirstSeqPerSource() }
-
 // Progress returns the number of bytes read from the sources, and their total size, both before decompression. total is -1
 // if the size is unknown, as for standard input. The bytes read may be up to a mebibyte ahead of Next.
 func (r *Reader) Progress() (done, total int64) { return r.done.Load(), r.total }
@@ -431,9 +370,4 @@ func (r *Reader) IsTerminal() bool { return r.terminal != nil }
 func (r *Reader) IsTerminalClosed() bool { return r.IsTerminal() && r.terminal.isClosed() }
 
 // Close stops reading. A blocked read, such as that of an idle terminal, ends only with the process.
-func (r *Reader) Close() {
-	r.lines.Close()
-	if r.follow != nil {
-		r.follow.Close()
-	}
-}
+func (r *Reader) Close() { r.lines.Close() }

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
@@ -33,23 +32,14 @@ type source struct {
 	values  func(io.Reader, bool) io.Reader // or nil; from the format
 	resumed bool                            // a later run continues where this one ends
 	done    *atomic.Int64                   // bytes read from all sources, before decompression
-	seen    func(p []byte)
-	follow  *tail.Follower // or nil
 
-	followed bool // it is a Stream of a log
-	appended bool // the last Read returned only text that came after the follower had caught up
-
-	file    io.ReadCloser        // nil unless open
-	counted *countingReader      // of file
-	text    *text.DecodingReader // of counted
-	lines   io.Reader            // text, or its values
+	file  io.ReadCloser        // nil unless open
+	text  *text.DecodingReader // of file; it stays after Close
+	lines io.Reader            // text, or its values
 }
 
 // newSource checks that the file can be read. It returns the source and its size, or -1 if the size is unknown.
-func newSource(name string, stdin io.Reader, config text.DecodingConfig, follow *tail.Follower) (*source, int64, error) {
-	if follow != nil {
-		return &source{name: name, open: follow.Open, content: config, follow: follow}, -1, nil
-	}
+func newSource(name string, stdin io.Reader, config text.DecodingConfig) (*source, int64, error) {
 	if name == stdinName {
 		open := func() (io.ReadCloser, error) { return io.NopCloser(stdin), nil }
 		return &source{name: displayName(name), open: open, content: config}, -1, nil
@@ -83,19 +73,7 @@ func openFile(name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return tail.AppendOnly(file), nil
-}
-
-// setOpener makes earlier open the source, which is the file with this index.
-func (s *source) setOpener(earlier ResumeSource, file int) {
-	s.resumed = true
-	s.open = func() (io.ReadCloser, error) {
-		from, unpacked, err := earlier.OpenFile(file)
-		if unpacked {
-			s.content.Name = "" // its ending no longer applies
-		}
-		return from, err
-	}
+	return appendOnly(file), nil
 }
 
 // delayEnd delays the end of the source. With byLines, it does not if the last byte is a newline.
@@ -130,39 +108,21 @@ func (d *delayedEnd) Read(p []byte) (int, error) {
 
 // Read reads the source's text. It opens the source if necessary.
 func (s *source) Read(p []byte) (int, error) {
-	begins := s.file == nil
-	if begins {
+	if s.file == nil {
 		file, err := s.open()
 		if err != nil {
 			return 0, err
 		}
-		s.file = file
-		s.counted = &countingReader{from: file, done: s.done, seen: s.seen, follow: s.follow}
-		s.text = text.NewDecodingReader(s.counted, s.content)
+		s.file, s.text = file, text.NewDecodingReader(&countingReader{file, s.done}, s.content)
 		if s.lines = s.text; s.values != nil {
 			s.lines = s.values(s.text, s.resumed)
 		}
 	}
-	if begins && s.follow != nil {
-		s.follow.KeepNULs(s.content.Earlier.HasNULs())
-	}
-	n, err := s.lines.Read(p)
-	if begins && (s.follow != nil || s.followed) {
-		s.content.Earlier = s.text.Form()
-	}
-	// Content holds back the beginning of a file until it knows its kind, so its first Read may return old and new lines.
-	s.appended = s.follow != nil && s.follow.CaughtUp() && !(begins && s.counted.old)
-	return n, err
+	return s.lines.Read(p)
 }
 
-// Appended implements the optional method of a text.Source.
-func (s *source) Appended() bool { return s.appended }
-
-// Form implements the optional method of a text.Source.
-func (s *source) Form() text.UnicodeForm { return s.content.Earlier }
-
 // SawInvalid implements the optional method of a text.Source.
-func (s *source) SawInvalid() bool { return s.text != nil && s.text.SawInvalid() }
+func (s *source) SawInvalid() bool { return s.file != nil && s.text.SawInvalid() }
 
 // Close closes the source. The next Read opens it again.
 func (s *source) Close() error {
@@ -174,7 +134,7 @@ func (s *source) Close() error {
 		decoder.Close()
 	}
 	file := s.file
-	s.file, s.text = nil, nil
+	s.file = nil
 	return file.Close()
 }
 
@@ -182,19 +142,11 @@ func (s *source) Close() error {
 type countingReader struct {
 	from io.Reader
 	done *atomic.Int64
-	seen func(p []byte) // or nil
-
-	follow *tail.Follower // or nil
-	old    bool           // some bytes were read before the follower had caught up
 }
 
 // Read reads from the file.
 func (c *countingReader) Read(p []byte) (int, error) {
 	n, err := c.from.Read(p)
 	c.done.Add(int64(n))
-	c.old = c.old || n > 0 && c.follow != nil && !c.follow.CaughtUp()
-	if c.seen != nil && (n > 0 || errors.Is(err, io.EOF)) {
-		c.seen(p[:n])
-	}
 	return n, err
 }

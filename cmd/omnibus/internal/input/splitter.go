@@ -26,16 +26,16 @@ func (s *lineSplitter) Next(ctx context.Context) (_ *text.Line, err error) {
 }
 
 // chooseSplitter sets how lines become pieces.
-func (r *Reader) chooseSplitter(o *Options, s Sources, bytesMax int, earlier *table.Preamble) {
+func (r *Reader) chooseSplitter(o *Options, s Sources, bytesMax int) {
 	r.splitter = &lineSplitter{next: r.lines.Next}
 	if tables, ok := r.parser.(*csvParser); ok {
-		tables.note, tables.sharedNames = r.warnAt, s.SwapColumnNames
+		tables.note = r.warnAt
 		var follow *table.FollowConfig
-		if s.isFollowMode() {
-			follow = &table.FollowConfig{Preamble: earlier, IsNames: tables.isConsumeExport, OnPreamble: r.recordTablePreamble}
+		if r.stream != nil {
+			follow, tables.sharedNames = r.tableConfig(tables), r.stream.SwapColumnNames
 		}
 		tables.setSource(r.lines, bytesMax, follow)
-		r.splitter, r.hasHeaderRows = tables, true
+		r.splitter, r.table = tables, tables
 	}
 	if o.RecordStart != "" {
 		r.joiner = newMultilineJoiner(r, o, bytesMax, r.total < 0 && s.Stream == nil)

@@ -1,91 +1,179 @@
 package input
 
 import (
-	"context"
+	"bytes"
+	"errors"
+	"hash/crc32"
 	"io"
 
-	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
-// Stream is an open file. The goroutine that calls Next reads it, and only after the records of the text so far were returned.
-// Tags are the numbers of its lines.
+// Stream is a part of a file whose other parts are read by other Readers. The goroutine that calls Next reads it, and only after the
+// records of the text so far were returned.
 type Stream struct {
 	// Name is the name of the file in messages.
-	Name   string
+	Name string
+	// Reader has the decompressed text from the beginning of a line on.
 	Reader io.Reader
-	// Followed reports whether it is a file of a log, to which Sources.Preambles apply.
-	Followed bool
-	// Final reports whether the end of its present text ends its last line, although the file may grow.
-	Final bool
-	// Continues reports whether the file has followed a rotated one.
-	Continues bool
+	// LinesBefore is the number of lines that precede that text. Preamble is what they have shown, or else the file before this one.
+	LinesBefore uint64
+	Preamble    Preamble
+	// Finished is the number of lines that are not to become records again. The record Unended is returned again if it has changed.
+	Finished uint64
+	Unended  Unended
+	// Offset is added to the number of a line to get its tag.
+	Offset uint64
+	// Growing reports whether a last line or row without an end is left to a later Reader. Joining also leaves the last record of
+	// --record-start.
+	Growing, Joining bool
+	// Warnings collects the warnings.
+	Warnings *WarningSet
+	// SwapColumnNames is called with the column names of a table, and returns those of an earlier one.
+	SwapColumnNames func([]string) []string
 }
 
-// isFollowMode reports whether the input is a log, whose files continue each other.
-func (s *Sources) isFollowMode() bool { return s.Follow != nil || s.Stream != nil && s.Stream.Followed }
+// Preamble is what the beginning of a file has shown. Package follow stores it as JSON.
+type Preamble struct {
+	// Form is the encoding that a byte order mark or the text has shown.
+	Form text.UnicodeForm `json:"encoding,omitempty"`
+	// Table is nil unless the file is a table. Width is its number of columns.
+	Table *table.Preamble `json:"table,omitempty"`
+	Width int             `json:"width,omitempty"`
+}
+
+// Unended identifies a last record that had no end by its first line and a checksum. The zero value means none.
+type Unended struct {
+	Line uint64 `json:"line"`
+	CRC  uint32 `json:"sum"`
+}
+
+// errGrowing ends the text of a Stream that is growing. As a failure of the source, it makes each stage drop its unfinished piece.
+var errGrowing = errors.New("the rest is not written yet")
+
+// streamState is what a Reader knows of its Stream.
+type streamState struct {
+	*Stream
+	source  *source
+	tables  []tableFrom
+	unended Unended // of this reading
+}
+
+// tableFrom is a table's preamble, and the tag from which it holds.
+type tableFrom struct {
+	tag      uint64
+	preamble *table.Preamble
+}
+
+// Read implements io.Reader.
+func (s *streamState) Read(p []byte) (int, error) {
+	n, err := s.Reader.Read(p)
+	if err == io.EOF && s.Growing {
+		err = errGrowing
+	}
+	return n, err
+}
 
 // openStream returns the only source.
-func (r *Reader) openStream(stream *Stream, o *Options, earlier text.UnicodeForm) []text.Source {
-	s := &source{
-		name: stream.Name, content: r.contentConfig(o, stream.Name), values: o.format().values, done: &r.done,
-		followed: stream.Followed, resumed: true,
-		open: func() (io.ReadCloser, error) { return io.NopCloser(stream.Reader), nil },
+func (r *Reader) openStream(stream *Stream, o *Options) []text.Source {
+	r.notes, r.total = stream.Warnings, -1
+	s := &source{name: stream.Name, content: r.contentConfig(o, stream.Name), values: o.format().values, done: &r.done, resumed: true}
+	s.content.NoDecompress, s.content.Earlier, s.content.Midway = true, stream.Preamble.Form, stream.LinesBefore > 0
+	s.open = func() (io.ReadCloser, error) { return io.NopCloser(r.stream), nil }
+	r.stream = &streamState{Stream: stream, source: s, tables: []tableFrom{{0, stream.Preamble.Table}}}
+	if r.from = stream.Offset + stream.Finished + 1; stream.Unended.Line > 0 {
+		r.from = stream.Offset + stream.Unended.Line
 	}
-	s.content.Earlier, r.total = earlier, -1
 	return []text.Source{{Name: stream.Name, Reader: s}}
 }
 
-// LastTag returns the tag of the last line of the record or bad input that was returned last.
-func (r *Reader) LastTag() uint64 {
-	if r.joiner != nil {
-		return r.joiner.last
+// tableConfig connects the reader of rows to the stream.
+func (r *Reader) tableConfig(parser *csvParser) *table.FollowConfig {
+	s := r.stream
+	config := &table.FollowConfig{Preamble: s.Preamble.Table, Growing: s.Growing, IsNames: parser.isConsumeExport}
+	if s.LinesBefore > 0 {
+		config.Width = s.Preamble.Width
 	}
-	return r.lines.Count()
-}
-
-// Discard drops the text that was read and has not become records, and reports whether there was any. Next must not be called afterwards.
-func (r *Reader) Discard() bool {
-	return r.lines.Discard() || r.lines.HasPartialLine() || r.HasPendingMultiline()
-}
-
-// HasPartialLine reports whether a part of a line or row was read that belongs to no record yet.
-func (r *Reader) HasPartialLine() bool {
-	return r.lines.HasPartialLine() || r.lines.Count() == 0 && r.done.Load() > 0 || r.HasPartialRow()
-}
-
-// HasPartialRow reports whether a table's row waits for a closing quote. Only a Stream's Read may call it.
-func (r *Reader) HasPartialRow() bool {
-	tables, ok := r.parser.(*csvParser)
-	return ok && tables.rows.HasPartialRow()
-}
-
-// IsRowUnclosed reports whether the last piece is a table's row without its closing quote, so that it may continue when the file grows.
-func (r *Reader) IsRowUnclosed() bool {
-	tables, ok := r.parser.(*csvParser)
-	return ok && tables.rows.IsRowUnclosed()
-}
-
-// OpenLongRow is table.Reader.OpenLongRow, or 0 for other formats. Only a Stream's Read may call it.
-func (r *Reader) OpenLongRow() uint64 {
-	if tables, ok := r.parser.(*csvParser); ok {
-		return tables.rows.OpenLongRow()
+	config.OnPreamble = func(tag uint64, p *table.Preamble) {
+		if s.tables = append(s.tables, tableFrom{tag, p}); p.Inherited && s.Finished == 0 {
+			r.warnAt(noteNamesKept, tag, "the first row at %s differs from the log's column names, so it counts as data: using those of the previous file; "+
+				"if it is another table, its records are wrong, so give each table its own file name")
+		}
 	}
-	return 0
+	return config
 }
 
-// HasPendingMultiline reports whether a record of --record-start waits for further lines.
-func (r *Reader) HasPendingMultiline() bool { return r.joiner != nil && r.joiner.hasPending() }
+// isFinished reports whether an earlier Reader has handled a result of the splitter. It records a piece that has no end.
+func (r *Reader) isFinished(piece *text.Line, err error) bool {
+	s := r.stream
+	if piece.Seq == 0 || err != nil && isReadError(err) {
+		return false
+	}
+	line := piece.Seq - s.Offset
+	unended := r.whole || r.UnterminatedLineTag() > 0 || r.table != nil && r.table.rows.IsRowUnclosed()
+	if !unended && line != s.Unended.Line {
+		return piece.Seq < r.from
+	}
+	this := Unended{line, crc32.ChecksumIEEE(piece.Bytes)}
+	if !r.whole { // a carriage return may be the beginning of a line's end
+		this.CRC = crc32.ChecksumIEEE(bytes.TrimSuffix(piece.Bytes, []byte{'\r'}))
+	}
+	if unended {
+		s.unended = this
+	}
+	return piece.Seq < r.from || this == s.Unended
+}
 
-// FlushRecord returns the record that waits for further lines, as Next would. It returns nil and no error if there is none. A
-// Stream's Read may call it.
-func (r *Reader) FlushRecord(ctx context.Context) (*omnibus.Record, error) {
-	if !r.HasPendingMultiline() {
-		return nil, nil
+// Unended returns the last record of a Stream if it had no end.
+func (r *Reader) Unended() Unended { return r.stream.unended }
+
+// FinishedLines returns the number of lines of a Stream's file that precede the text which has not become records.
+func (r *Reader) FinishedLines() uint64 {
+	next := r.lines.Count() + 1
+	switch {
+	case r.joiner != nil && r.joiner.hasPending():
+		next = r.joiner.piece.Seq
+	case r.HasOpenRow():
+		next = r.table.rows.OpenRow()
 	}
-	record, err := r.buildRecord(ctx, new(r.joiner.takeRecord()), nil)
-	if err == errNoRecord {
-		return nil, nil
+	return next - 1 - r.stream.Offset
+}
+
+// HasOpenRow reports whether a Stream has ended within the quotes of a table's row.
+func (r *Reader) HasOpenRow() bool { return r.table != nil && r.table.rows.OpenRow() > 0 }
+
+// HasRest reports whether a Stream has ended with text that is left to a later Reader.
+func (r *Reader) HasRest() bool {
+	return r.stream.Growing && (r.lines.WasCutOff() || r.FinishedLines() == 0 || r.stream.Offset+r.FinishedLines() < r.lines.Count())
+}
+
+// LineEnd returns the bytes that end a line in the Stream's file. They count only at multiples of unit. The result is nil if a later
+// Reader cannot begin at a line, as far as the text so far shows.
+func (r *Reader) LineEnd() (end []byte, unit int) {
+	if r.stream.source.text == nil || r.ofValues || !r.lines.EndsAtDelimiters() || r.table != nil && r.table.width == 0 {
+		return nil, 0
 	}
-	return record, err
+	return r.stream.source.text.EncodedDelimiter()
+}
+
+// PreambleAfter returns the preamble for a Reader that begins after a line of the Stream's file.
+func (r *Reader) PreambleAfter(line uint64) Preamble {
+	p := Preamble{Form: r.stream.source.text.Form()}
+	if r.table != nil {
+		p.Width = r.table.width
+		for _, t := range r.stream.tables {
+			if t.tag <= r.stream.Offset+line {
+				p.Table = t.preamble
+			}
+		}
+	}
+	return p
+}
+
+// CheckIsText returns an error if the options cannot read a decompressed text, such as a workbook.
+func (o *Options) CheckIsText(from io.Reader) error {
+	config := new(Reader).contentConfig(o, "")
+	config.NoDecompress = true
+	return text.CheckIsText(from, config)
 }

@@ -156,7 +156,10 @@ func (t *csvParser) bindColumns() error {
 		return err
 	}
 	t.chosen, t.width = chosen, len(first)
-	if t.row.Header {
+	switch {
+	case t.row.Inherited:
+		return errNoRecord
+	case t.row.Header:
 		t.checkHeaderRow()
 		return errNoRecord
 	}

@@ -23,7 +23,6 @@ const (
 	noteArray       = "json_array"
 	noteTable       = "table_as_lines"
 	noteNamesKept   = "names_kept"
-	noteTorn        = "torn_line"
 	noteEncoding    = "other_encoding"
 	noteXML         = "multiline_xml"
 	noteKeyCut      = "key_cut"
@@ -55,9 +54,9 @@ type Warning struct {
 	Text string `json:"text"`
 }
 
-// IsAboutOneFile reports whether the cause is in one file, and is not a flag or a format that other files share.
-func (w Warning) IsAboutOneFile() bool {
-	return w.isAboutEncoding() || slices.Contains([]string{noteNamesKept, noteOtherNames, noteTorn, noteSplit, noteNoStart}, w.Class)
+// isAboutOneFile reports whether the cause is in one file, and is not a flag or a format that other files share.
+func (w Warning) isAboutOneFile() bool {
+	return w.isAboutEncoding() || slices.Contains([]string{noteNamesKept, noteOtherNames, noteSplit, noteNoStart}, w.Class)
 }
 
 // isAboutEncoding reports whether a file may be sent garbled. One such warning of a class covers all of its lines.
@@ -67,15 +66,15 @@ func (w Warning) isAboutEncoding() bool {
 
 // covers reports whether a further warning of the same class would repeat this one.
 func (w Warning) covers(at RecordLocation) bool {
-	return !w.IsAboutOneFile() || w.File == at.File && (w.Line == at.Line || w.isAboutEncoding())
+	return !w.isAboutOneFile() || w.File == at.File && (w.Line == at.Line || w.isAboutEncoding())
 }
 
 // warningsMax limits the warnings that repeat a class.
 const warningsMax = 1000
 
-// warningSet collects the warnings of two goroutines: one reads ahead, the other makes records. Only the first warning of each class
+// WarningSet collects the warnings of one Reader or several. It is safe for concurrent use. Only the first warning of each class
 // is kept, except for those about one file.
-type warningSet struct {
+type WarningSet struct {
 	mu struct {
 		sync.Mutex
 		list   []Warning
@@ -84,7 +83,7 @@ type warningSet struct {
 }
 
 // add adds a warning with its place in the text, unless it repeats one.
-func (n *warningSet) add(class string, at RecordLocation, format string) {
+func (n *WarningSet) add(class string, at RecordLocation, format string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if slices.ContainsFunc(n.mu.list, func(note Warning) bool {
@@ -95,17 +94,8 @@ func (n *warningSet) add(class string, at RecordLocation, format string) {
 	n.mu.list = append(n.mu.list, Warning{class, at.File, at.Line, fmt.Sprintf(format, at)})
 }
 
-// addAgain adds a warning even if that location has had it, because the files of a log share their name.
-func (n *warningSet) addAgain(class string, at RecordLocation, format string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.mu.list) < warningsMax {
-		n.mu.list = append(n.mu.list, Warning{class, at.File, at.Line, fmt.Sprintf(format, at)})
-	}
-}
-
 // addEncodingWarning adds a warning about a file that does not fit the encoding in which it is read.
-func (n *warningSet) addEncodingWarning(file, encoding, advice string) {
+func (n *WarningSet) addEncodingWarning(file, encoding, advice string) {
 	n.add(noteEncoding, RecordLocation{File: file}, "%s does not look like "+escapePercent(encoding+", and may be sent garbled: "+advice))
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -116,17 +106,20 @@ func (n *warningSet) addEncodingWarning(file, encoding, advice string) {
 }
 
 // encodingHintFor returns the advice that addEncodingWarning got for a file, or "".
-func (n *warningSet) encodingHintFor(file string) string {
+func (n *WarningSet) encodingHintFor(file string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.mu.advice[file]
 }
 
 // Warnings returns warnings about the input read so far, in the order in which they were found.
-func (r *Reader) Warnings() []Warning {
-	r.notes.mu.Lock()
-	defer r.notes.mu.Unlock()
-	return slices.Clip(r.notes.mu.list) // only appended to
+func (r *Reader) Warnings() []Warning { return r.notes.List() }
+
+// List returns the warnings so far. Later calls only add to the result.
+func (n *WarningSet) List() []Warning {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clip(n.mu.list)
 }
 
 // contentConfig returns the configuration for reading the content of a source.
@@ -161,21 +154,13 @@ func (r *Reader) contentConfig(o *Options, name string) text.DecodingConfig {
 // AllowsNULs reports whether lines may contain AllowsNULs, as in UTF-16.
 func (o *Options) AllowsNULs() bool {
 	encoding, _ := text.LookupEncoding(o.Encoding)
-	if encoding == nil {
-		return strings.EqualFold(o.Encoding, text.BinaryName)
-	}
-	return text.HasNULs(encoding)
+	return o.format().binary || strings.EqualFold(o.Encoding, text.BinaryName) || bytes.IndexByte(o.Delimiter, 0) >= 0 ||
+		encoding != nil && text.HasNULs(encoding)
 }
 
 // warnAt adds a warning about the line with a Seq.
 func (r *Reader) warnAt(class string, seq uint64, format string) {
 	r.notes.add(class, r.LocationOf(seq), format)
-}
-
-// warnPartialLine adds a warning about a rotated file's last line, which has no delimiter.
-func (r *Reader) warnPartialLine(seq uint64) {
-	r.notes.add(noteTorn, r.LocationOf(seq), "the line at %s was incomplete when the file was rotated or removed, and was sent as it is: "+
-		"after a rotation, the rest may be at the start of the next file; make the program write whole lines, or rotate by renaming")
 }
 
 // warnNoKey adds a warning about a record in which --key found nothing. Without it, a misspelled field name would silently

@@ -1,7 +1,6 @@
 package produce_test
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,7 +18,7 @@ func TestProduce_GivesAdviceThatFitsTheBadInput(t *testing.T) {
 		{"--format csv --value-json --skip-lines 1", "title\nn,v\n1,a\n2\n", "that line, without --skip-lines"},
 		{"--format csv --value-json", "n,v\n1,a\nv,n\nb,2\n", "send only the rest\n"},
 		{"--format csv --on-bad-input skip", "a,1\nb,\"2\nc,3\nd,\"4, 5\"\ne,6\n", "(the row extends to line 4)"},
-		{"--format csv --resume", "a,1\nb\n", "so send the corrected lines separately"},
+		{"--format csv --resume", "a,1\nb\n", "fix that line and run the command again"},
 		{"--format json", "[1,2 3]", "send only the rest\n"},
 		{"--format json", `{"a":[`, "fix it and run the command again\n"},
 		{"--format avro", "Obj\x01\x02", "fix it and run the command again\n"},
@@ -37,22 +36,9 @@ func TestFollow_ReportsLinesThatWaitForAClosingQuote(t *testing.T) {
 	c, in := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1)), filepath.Join(t.TempDir(), "in")
 	appended(t, in, "a,1\nb,\"2\nc,3\n")
 	line := "produce t " + in + " --format csv --resume --follow --exit-at-end"
-	expect(t, onCluster(t, c, nil, line), 0, "1 0 1 0 0", "in:2 has an unclosed quote")
+	expect(t, onCluster(t, c, nil, line), 0, "1 0 1 0 0", "in:2 has no end yet")
 	appended(t, in, "\"\n")
-	if r := onCluster(t, c, nil, line); r.code != 0 || strings.Contains(r.stderr, "unclosed") {
+	if r := onCluster(t, c, nil, line); r.code != 0 || strings.Contains(r.stderr, "no end") {
 		t.Errorf("code %d, %s", r.code, r.stderr)
 	}
-}
-
-func TestResume_ReportsARotationAfterARunThatSentNothing(t *testing.T) {
-	t.Parallel()
-	c, in := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1)), filepath.Join(t.TempDir(), "in")
-	appended(t, in, "bad\n1:a\n")
-	line := "produce t " + in + " -K : --resume"
-	expect(t, onCluster(t, c, nil, line), cli.ExitBadInput, "1 1 0 0 0")
-	if err := os.Rename(in, in+".1"); err != nil {
-		t.Fatal(err)
-	}
-	appended(t, in, "2:b\n")
-	expect(t, onCluster(t, c, nil, line), 0, "1 0 1 0 0", "if it was rotated, send the old file too")
 }

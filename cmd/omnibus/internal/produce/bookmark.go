@@ -1,27 +1,34 @@
 package produce
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 
 	"github.com/omnibus-kafka/omnibus"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 )
 
-// bookmarkJob describes the work for its bookmark. The settings for following a file are still to be filled in.
-func (w *options) bookmarkJob(f *cli.Factory) bookmark.Job {
-	_, stamped := w.inputFlags["--timestamp"]
-	work := bookmark.Job{
-		Topic: w.Topic, Files: w.Files, Options: w.inputFlags, Delimiter: w.Input.Delimiter, OwnTimestamps: stamped || w.Input.Format != "lines",
-		Whole: w.Input.Format == "raw", SelfDelimited: w.Input.HasOwnFraming(), AsIs: w.Input.NoDecompress, DeadLetterPath: w.Flags.DLQ, Resend: w.resendsInDoubt(),
-		Notify: func(text string) { fmt.Fprintf(f.IO.Err, "omnibus: %s\n", text) },
+// runsUntilSignal reports whether a signal is the normal end of the input.
+func (w *options) runsUntilSignal() bool { return w.Follow && !w.ExitAtEnd }
+
+// followConfig returns the files of --resume, as far as the flags define them.
+func (w *options) followConfig() follow.Config {
+	return follow.Config{
+		Files: w.Files, Exclude: w.Folder.exclude, State: w.Resume, DeadLetters: w.Flags.DLQ, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd,
+		FromEnd: w.Folder.fromEnd, Olddir: w.Olddir, Topic: w.Topic, Input: &w.Input,
 	}
-	if w.Follow {
-		work.Follow = new(bookmark.FollowOptions)
+}
+
+// openBookmark opens the bookmark, and looks at the files.
+func (j *job) openBookmark(ctx context.Context, requestSize int) (*follow.Bookmark, error) {
+	_, stamped := j.inputFlags["--timestamp"]
+	c := follow.BookmarkConfig{
+		Config: j.followConfig(), Options: j.inputFlags, Again: j.resendsInDoubt(), OwnTimestamps: stamped || j.Input.Format != "lines",
+		SyncDeadLetters: func() error { return j.dlq.Sync() },
 	}
-	return work
+	c.RecordBytesMax, c.Recover, c.Notify = requestSize, j.factory.Recover, j.errors.printLine
+	return follow.OpenBookmark(ctx, c)
 }
 
 // restoreFixedHeaders makes this run use the headers of --fixed-header that the bookmark keeps.
@@ -50,32 +57,17 @@ func (j *job) restoreFixedHeaders() error {
 	return nil
 }
 
-// markBadLineDone records that a bad line of a followed file was dead-lettered or skipped. No checkpoint passes it until a later line is sent, so
-// each run would report it again. A line among those that are compared with the log is left to the checkpoint.
-func (j *job) markBadLineDone(position uint64) {
-	if r := j.resume; j.Follow && !j.own.stopped && r.cursor.CaughtUp(position) {
-		r.RecordBadLine(position)
+// olddirFlag rejects a second folder, which would replace the first without a message.
+type olddirFlag string
+
+// Set implements pflag.Value, like String and Type.
+func (f *olddirFlag) Set(folder string) error {
+	if *f != "" && string(*f) != folder {
+		return fmt.Errorf("it is already %s: use a separate command for the logs of each folder", string(*f))
 	}
+	*f = olddirFlag(folder)
+	return nil
 }
 
-// warnPartialLines warns of last lines that may have been read while they were being written. It does so also with --quiet, because
-// half a line in the topic cannot be taken back.
-func (j *job) warnPartialLines() {
-	if j.resume == nil {
-		return
-	}
-	for _, name := range j.resume.UnterminatedFiles() {
-		fmt.Fprintln(j.factory.IO.Err, "omnibus:", tail.UnterminatedMessage(name))
-	}
-}
-
-// warnChangedFiles names the files that must not be deleted yet, although the run may succeed.
-func (j *job) warnChangedFiles(s *Summary) {
-	if j.runsUntilSignal() && (j.source.Discard() || j.own.interrupted || s.Unknown > 0 || j.resume.checkpointer.UnconfirmedRecords() > 0) {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s may have lines that were read but not sent: keep it for the next run\n", j.Files[0])
-		return
-	}
-	for _, name := range j.resume.ChangedFiles() {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s was changed or moved during this run, and may have unread lines: keep it for the next run\n", name)
-	}
-}
+func (f *olddirFlag) String() string { return string(*f) }
+func (*olddirFlag) Type() string     { return "string" }

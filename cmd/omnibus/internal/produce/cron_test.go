@@ -67,7 +67,7 @@ func TestCronRecipe_SendsCompleteLinesOverRotations(t *testing.T) {
 	} {
 		step.happens()
 		r := follow(t, c, line).wait()
-		warns := i == 1 || strings.HasSuffix(step.want, "g") // after a possible and a certain truncation
+		warns := strings.HasSuffix(step.want, "g") // after the truncation
 		if got := valuesOf(c, "orders"); r.code != 0 || (r.stderr != "") != warns || !slices.Equal(got, strings.Fields(step.want)) {
 			t.Fatalf("run %d: the topic has %q, want %q; code %d: %s", i, got, step.want, r.code, r.stderr)
 		}
@@ -127,28 +127,14 @@ func TestFollow_KeepsColumnNamesOverRotationsAndRuns(t *testing.T) {
 	run("4", " --on-doubt again")
 }
 
-func TestFollow_WarnsOfTheBookmarkOfAnotherLog(t *testing.T) {
-	t.Parallel()
-	c, dir := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("logs", 1)), t.TempDir()
-	for i, name := range []string{"a.log", "a.log", "b.log"} {
-		path := filepath.Join(dir, name)
-		appended(t, path, name+"\n")
-		r := follow(t, c, "produce logs "+path+" --follow --exit-at-end --resume="+filepath.Join(dir, "mark")).wait()
-		if warned := strings.Contains(r.stderr, "its own bookmark"); r.code != 0 || warned != (i == 2) {
-			t.Errorf("run %d: code %d: %s", i, r.code, r.stderr)
-		}
-	}
-}
-
 // logrotate also rotates empty logs, and so deletes the last file that had lines.
 func TestCronRecipe_ContinuesAfterTheLastFileOfAQuietLogIsDeleted(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		late, want string
-		code       int
 	}{
-		"quiet":                       {"", "a c", cli.ExitOK},
-		"the logger has not reopened": {"b\n", "a b", cli.ExitUsage},
+		"quiet":                       {"", "a c"},
+		"the logger has not reopened": {"b\n", "a b c"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -171,7 +157,7 @@ func TestCronRecipe_ContinuesAfterTheLastFileOfAQuietLogIsDeleted(t *testing.T) 
 			}
 			appended(t, path, "c\n")
 			r := follow(t, c, line).wait()
-			if got := valuesOf(c, "orders"); r.code != test.code || !strings.Contains(r.stderr, "missing") || !slices.Equal(got, strings.Fields(test.want)) {
+			if got := valuesOf(c, "orders"); r.code != 0 || !strings.Contains(r.stderr, "missing") || !slices.Equal(got, strings.Fields(test.want)) {
 				t.Errorf("the topic has %q, want %q; code %d: %s", got, test.want, r.code, r.stderr)
 			}
 		})

@@ -5,10 +5,10 @@
 //	produce.go, replay.go  the commands and their flags
 //	run.go                 opens cluster, input and producer
 //	job.go                 the path of a record
-//	tally.go, summary.go   outcomes and the exit code
-//	resume.go, in_doubt.go    --resume and --follow, with package bookmark
+//	outcome_counter.go, summary.go  outcomes and the exit code
+//	resume.go, in_doubt.go    --resume and --follow, with a bookmark of package follow
 //	journal.go             --journal
-//	folder.go              --resume with folders and patterns, with package folder
+//	folder.go              --resume with folders and patterns, through a journal
 //	dlq.go                 the dead-letter file
 //	monitor.go             the goroutine that shows progress and gives up
 //

@@ -23,9 +23,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
@@ -35,8 +34,6 @@ type folderFlags struct {
 	fromEnd    bool
 	pathKey    bool
 	pathHeader string
-
-	started time.Time // see folder.Config.Started
 }
 
 var folderFlagNames = []string{"exclude", "from-end", "path-key", "path-header"}
@@ -55,10 +52,10 @@ func (w *options) needsFolderMode(args []string, given func(flag string) bool) b
 		return false
 	}
 	isPattern := func(name string) bool { // on Windows, a simple pattern has always been a list
-		return folder.IsPattern(name) && (runtime.GOOS != "windows" || w.Follow || strings.Contains(name, "**") || folder.IsFolder(w.Resume))
+		return follow.IsPattern(name) && (runtime.GOOS != "windows" || w.Follow || strings.Contains(name, "**") || follow.IsFolder(w.Resume))
 	}
-	return slices.ContainsFunc(args, folder.IsFolder) || slices.ContainsFunc(args, isPattern) || slices.ContainsFunc(folderFlagNames, given) ||
-		w.Follow && len(args) > 1 || w.Input.RecordStart != "" || folder.HasState(w.Resume)
+	return slices.ContainsFunc(args, follow.IsFolder) || slices.ContainsFunc(args, isPattern) || slices.ContainsFunc(folderFlagNames, given) ||
+		w.Follow && len(args) > 1 || w.Input.RecordStart != "" || follow.HasTable(w.Resume)
 }
 
 // flagPosition is a flag's value that records where the flag stands among the arguments.
@@ -76,14 +73,14 @@ func (p *flagPosition) Set(value string) error {
 // argumentsAfter returns the number of arguments that follow the flag.
 func (p *flagPosition) argumentsAfter() int { return p.flags.NArg() - p.before }
 
-// checkFolder returns the mistakes of a command line for package folder.
+// checkFolder returns the mistakes of a command line for folders and patterns.
 func (w *options) checkFolder(given func(flag string) bool) error {
 	var m cli.UsageErrors
 	m.AddIf(len(w.Files) == 0 || slices.Contains(w.Files, "-"), "--resume needs files: standard input cannot be read again; --journal DIR stores it")
 	for _, flag := range []string{"repeat", "transaction", "sync", "progress-interval"} {
 		m.AddIf(given(flag), "--%s cannot be used when --resume sends folders, patterns or --record-start, because their lines go through a journal", flag)
 	}
-	m.AddIf(strings.HasPrefix(w.Resume, "~/") && !folder.HasState(w.Resume), "--resume is %q, because a shell does not expand ~ after =: use $HOME", w.Resume)
+	m.AddIf(strings.HasPrefix(w.Resume, "~/") && !follow.HasTable(w.Resume), "--resume is %q, because a shell does not expand ~ after =: use $HOME", w.Resume)
 	if last := len(w.Files) - 1; w.Resume == defaultBookmarkPath && last > 0 && w.resumeAt.argumentsAfter() == 1 {
 		m.Addf("%s follows --resume, and would be sent: write --resume=%[1]s, or put it beside the other inputs", w.Files[last])
 	}
@@ -100,45 +97,16 @@ func (w *options) checkFolder(given func(flag string) bool) error {
 }
 
 // folderConfig returns the configuration as far as the flags define it.
-func (w *options) folderConfig() folder.Config {
-	c := folder.Config{
-		Patterns: w.Files, Dir: w.Resume, Started: w.Folder.started, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd, Olddir: w.Olddir,
-		FromEnd: w.Folder.fromEnd, PathKey: w.Folder.pathKey, PathHeader: w.Folder.pathHeader, Topic: w.Topic, Input: &w.Input,
-		Once: w.Input.Format == "raw" || w.Input.CheckFollow() != nil, StopAtBadInput: w.Flags.OnBadInput == onBadFail,
-		Exclude: w.Folder.exclude,
-		Fixed:   map[string]string{folder.TopicSetting: w.Topic, "--no-decompress": strconv.FormatBool(w.Input.NoDecompress)},
+func (w *options) folderConfig() follow.JournalConfig {
+	return follow.JournalConfig{
+		Config: w.followConfig(), PathKey: w.Folder.pathKey, PathHeader: w.Folder.pathHeader, StopAtBadInput: w.Flags.OnBadInput == onBadFail,
+		Fixed: map[string]string{follow.TopicSetting: w.Topic, "--no-decompress": strconv.FormatBool(w.Input.NoDecompress)},
 		Syntax: map[string]string{
 			"--format": w.Input.Format, "--delimiter": string(w.Input.Delimiter), "--skip-lines": strconv.FormatUint(w.Input.SkipLines, 10),
 			"--field-separator": string(w.Input.FieldSeparator), "--quotes": w.Input.Quotes, "--escapes": strconv.FormatBool(w.Input.Escapes),
 			"--encoding": text.DelimiterClass(w.Input.Encoding, cmp.Or(string(w.Input.Delimiter), "\n")),
 		},
 	}
-	if w.Flags.DLQ != "" {
-		c.Written = []string{w.Flags.DLQ}
-	}
-	keys := w.keyFlags()
-	c.KeyFlags, c.Ordered = cmp.Or(keys, "no flag for keys"), !c.PathKey && (keys != "" || w.Input.Format != "lines")
-	return c
-}
-
-// keyFlags returns the given flags that define the keys or partitions of records.
-func (w *options) keyFlags() string {
-	var flags []string
-	add := func(names ...string) {
-		for _, name := range names {
-			if value, given := w.inputFlags[name]; given {
-				flags = append(flags, name+"="+value)
-			}
-		}
-	}
-	if add("--key", "--key-column", "--key-separator"); len(flags) > 0 {
-		add("--empty-null", "--encoding", "--null-marker")
-	}
-	add("--fixed-key", "--partition")
-	if w.Folder.pathKey {
-		flags = append(flags, "--path-key")
-	}
-	return strings.Join(flags, " ")
 }
 
 // checkLiteralNames reports an argument that may be a name or a pattern. Files with a bookmark get only a warning, because earlier
@@ -147,7 +115,7 @@ func (w *options) checkLiteralNames(f *cli.Factory) error {
 	if w.Resume == "" {
 		return nil
 	}
-	switch name, found := folder.FindLiteralName(w.Files); {
+	switch name, found := follow.FindLiteralName(w.Files); {
 	case name.Other != "" && w.inFolder:
 		return fmt.Errorf("%s; otherwise write ? in place of each [ and {", name)
 	case name.Other != "" || found && w.runsUntilSignal():
@@ -157,49 +125,38 @@ func (w *options) checkLiteralNames(f *cli.Factory) error {
 }
 
 // prepareFolder chooses the journal's folder, and checks it and the patterns.
-func (w *options) prepareFolder(f *cli.Factory) error {
-	w.Folder.started = time.Now()
+func (w *options) prepareFolder(ctx context.Context) error {
 	advice := ""
-	if root := folder.SearchRoot(w.Files[0]); w.Resume == defaultBookmarkPath {
+	if root := follow.SearchRoot(w.Files[0]); w.Resume == defaultBookmarkPath {
 		advice = "; to choose the folder for --resume, write --resume=DIR, with an equals sign"
-		w.Resume = folder.DefaultDir(root, w.Topic)
-		if slices.ContainsFunc(w.Files, func(name string) bool { return folder.SearchRoot(name) != root }) {
-			fmt.Fprintln(f.IO.Err, "omnibus: the files are in several folders, and the journal is beside the first: if that may change, specify it with --resume=DIR")
-		}
-		if err := w.checkNoOtherProgress(root); err != nil {
+		w.Resume = follow.DefaultDir(root, w.Topic)
+		if err := w.checkNoOtherProgress(ctx, root); err != nil {
 			return err
 		}
 	}
-	if len(w.Files) > 1 && w.runsUntilSignal() && !w.Flags.Quiet && !slices.ContainsFunc(w.Files, folder.IsPattern) && !slices.ContainsFunc(w.Files, folder.IsFolder) {
-		fmt.Fprintf(f.IO.Err, "omnibus: following these %d files and no new ones; if the shell has expanded a pattern, put it in quotes\n", len(w.Files))
-	}
 	for _, name := range w.Files {
-		if !w.Follow && !folder.IsPattern(name) && !exists(name) {
+		if !w.Follow && !follow.IsPattern(name) && !exists(name) {
 			return fmt.Errorf("the file or folder %s does not exist%s", name, advice)
 		}
 	}
 	config := w.folderConfig()
-	return config.Check()
+	return config.Check(ctx)
 }
 
 // checkNoOtherProgress returns an error if the default journal in root would send the files of another command again.
-func (w *options) checkNoOtherProgress(root string) error {
-	config := w.folderConfig()
-	if folder.HasState(w.Resume) {
-		return config.CheckNoOtherJournal()
-	}
-	if w.Folder.fromEnd {
+func (w *options) checkNoOtherProgress(ctx context.Context, root string) error {
+	if w.Folder.fromEnd && !follow.HasTable(w.Resume) {
 		return nil
 	}
 	entries, _ := os.ReadDir(root) // Config.Check reports the error
-	if i := slices.IndexFunc(entries, func(entry os.DirEntry) bool { return strings.HasSuffix(entry.Name(), ".omnibus") }); i >= 0 {
+	if i := slices.IndexFunc(entries, func(entry os.DirEntry) bool { return strings.HasSuffix(entry.Name(), follow.BookmarkSuffix) }); i >= 0 && !follow.HasTable(w.Resume) {
 		return fmt.Errorf("%s is the bookmark of an earlier command, but this command needs a journal, which does not know what was already sent: "+
 			"add --from-end to skip the text that the files have now, sent or not, or --resume=DIR to send all of it", filepath.Join(root, entries[i].Name()))
 	}
-	return config.CheckNoOtherJournal()
+	return follow.CheckNoOtherJournal(ctx, w.followConfig())
 }
 
-// folderRun is a run of package folder. It implements folder.Output.
+// folderRun is a run with folders or patterns. It implements follow.Journal.
 type folderRun struct {
 	*journalRun
 	last     atomic.Pointer[omnibus.Delivery]
@@ -218,11 +175,14 @@ type unsyncedGroup struct {
 // folderSummary is the output of --summary json.
 type folderSummary struct {
 	journalSummary
-	Files   int             `json:"files"`
-	Failed  []string        `json:"failed_files,omitempty"`
-	Missing []tail.DataLoss `json:"missing,omitempty"`
-	Gone    int             `json:"removed_files,omitempty"`
+	Files   int           `json:"files"`
+	Failed  []string      `json:"failed_files,omitempty"`
+	Missing []follow.Loss `json:"missing,omitempty"`
+	Gone    int           `json:"removed_files,omitempty"`
 }
+
+// fileBytes is about the memory that each file needs.
+const fileBytes = 4 << 10
 
 // groupsMax limits the groups that wait for the disk.
 const groupsMax = 1024
@@ -251,14 +211,12 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 		r.awaitSyncLoop(grace)
 	})
 	config := j.folderConfig()
-	config.Output, config.Notify, config.Recover = r, j.errors.printLine, j.factory.Recover
+	config.Notify, config.Recover = j.errors.printLine, j.factory.Recover
 	config.RecordBytesMax, config.GroupMax = int(admin.IntSetting(j.config, "max.request.size")), j.limiter.maxBurstRecords()
-	config.ReserveMemory = func(bytes int64) { j.limitMemory(target.Config, bytes) }
-	config.ReleaseMemory = j.factory.ReleaseMemory
-	if out, isFile := j.factory.IO.Out.(*os.File); isFile && j.Flags.Output != "" {
-		config.Acks, _ = out.Stat() // a closed output is no input
-	}
-	result, err := folder.Run(ctx, config)
+	config.Started = func(files int) { j.limitMemory(target.Config, int64(files)*fileBytes) }
+	config.OnIdle = j.factory.ReleaseMemory
+	config.Output, _ = j.factory.IO.Out.(*os.File)
+	result, err := follow.Run(ctx, config, r)
 	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
 		err = nil // unlike a failure of the last save
 	}
@@ -296,7 +254,7 @@ func awaitShutdown(closed <-chan error, waiting func() int64, notify func(string
 	}
 }
 
-// Store implements folder.Output.
+// Store implements follow.Journal.
 func (r *folderRun) Store(ctx context.Context, path string, records []omnibus.Record, note omnibus.JournalNote) error {
 	if err := r.dlq.Sync(); err != nil { // the note passes them
 		return err
@@ -322,15 +280,12 @@ func (r *folderRun) Store(ctx context.Context, path string, records []omnibus.Re
 	return nil
 }
 
-// Note implements folder.Output.
+// Note implements follow.Journal.
 func (r *folderRun) Note(ctx context.Context, name string) ([]byte, bool, error) {
 	return r.producer.Note(ctx, name)
 }
 
-// NoteCount implements folder.Output.
-func (r *folderRun) NoteCount() int { return int(r.producer.Stats().JournalNotes) }
-
-// Sync implements folder.Output.
+// Sync implements follow.Journal.
 func (r *folderRun) Sync(ctx context.Context) error {
 	if last := r.last.Load(); last != nil {
 		if err := last.Stored(ctx); err != nil {
@@ -340,7 +295,7 @@ func (r *folderRun) Sync(ctx context.Context) error {
 	return r.dlq.Sync()
 }
 
-// Skip implements folder.Output.
+// Skip implements follow.Journal.
 func (r *folderRun) Skip(bad *input.BadInputError) error {
 	r.own.skipped++
 	r.errors.print(fmt.Errorf("%w; the file continues, so put a correction in a new one", bad))
@@ -367,7 +322,7 @@ func (r *folderRun) awaitSyncLoop(ctx context.Context) {
 }
 
 // finish prints the summary. closed is the error of closing the producer.
-func (r *folderRun) finish(ctx context.Context, result folder.Result, closed error) error {
+func (r *folderRun) finish(ctx context.Context, result follow.Result, closed error) error {
 	s := folderSummary{r.summary(r.accepted+r.own.skipped, closed), result.Files, result.Failed, result.Missing, result.Gone}
 	signaled := cli.Interrupted(ctx)
 	code := cli.MostSevere(

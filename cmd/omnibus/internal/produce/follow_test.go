@@ -208,16 +208,3 @@ func TestEachLineOfARotatedLogArrivesOnceAndInOrder(t *testing.T) {
 		})
 	}
 }
-
-func TestFollow_WarnsAtASignalOfLinesThatWereReadAhead(t *testing.T) {
-	t.Parallel()
-	for _, text := range []string{"a\nb\n", "a\nb\nc\n"} {
-		c, path := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1)), filepath.Join(t.TempDir(), "app.log")
-		appended(t, path, text)
-		running := follow(t, c, "produce t "+path+" --resume --follow --quiet --rate 0.001/s")
-		awaitValues(t, c, "t", 1)
-		if r := running.interrupt(t); r.code != 0 || !strings.Contains(r.stderr, "read but not sent") {
-			t.Errorf("code %d: %s", r.code, r.stderr)
-		}
-	}
-}

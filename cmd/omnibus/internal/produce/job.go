@@ -17,6 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
@@ -34,13 +35,26 @@ var errInterrupted = errors.New("interrupted before the record was sent")
 // effect then.
 var errReadingEnded = errors.New("reading has stopped")
 
+// recordSource is an input.Reader or a follow.Bookmark.
+type recordSource interface {
+	Next(ctx context.Context) (*omnibus.Record, error)
+	BufferedRecords(yield func(*omnibus.Record) bool)
+	SupportsFastPath() bool
+	Count() uint64
+	LocationOf(tag uint64) input.RecordLocation
+	Progress() (done, total int64)
+	Warnings() []input.Warning
+	IsTerminal() bool
+}
+
 // job is the state of one run.
 type job struct {
 	*options
 	factory  *cli.Factory
 	producer *omnibus.Producer
-	source   *input.Reader
-	dlq      *dlqFile // nil without --dlq
+	source   recordSource
+	reader   *input.Reader // the source without --resume
+	dlq      *dlqFile      // nil without --dlq
 	outcomes outcomeCounter
 	errors   *errorPrinter
 	acks     *ackPrinter              // nil without -o
@@ -201,24 +215,22 @@ func (j *job) handleReadError(ctx context.Context, err error) bool {
 		return true
 	}
 	if bad, ok := errors.AsType[*input.BadInputError](err); ok {
-		defer j.markBadLineDone(bad.Tag)
 		j.own.lastBad = badInputPlace{tag: bad.Tag, belowHeader: bad.Names != nil, endsFile: bad.EndsFile}
 		return j.handleBadInput(bad.DeadLetter(j.Topic, classBadInput), bad)
 	}
 	// A read that waits when its terminal is closed fails, and a later one returns EOF. Both may precede SIGHUP.
-	j.own.hungUp = j.source.IsTerminal() && syserr.IsIOError(err) || errors.Is(err, io.EOF) && j.source.IsTerminalClosed()
+	j.own.hungUp = j.source.IsTerminal() && (syserr.IsIOError(err) || errors.Is(err, io.EOF) && j.reader.IsTerminalClosed())
 	if j.own.hungUp || errors.Is(err, io.EOF) || ctx.Err() != nil {
 		return false
 	}
 	j.errors.printLine(err.Error())
-	if _, over := errors.AsType[*input.RegistryError](err); over || j.Follow { // a followed input has no other end
+	if !errors.As(err, new(*text.ReadError)) || j.Follow { // the registry or the bookmark has failed, or the input has no other end
 		j.own.fatal = true
 		return false
 	}
 	j.own.badInput, j.own.unread, j.own.lastBad = true, true, badInputPlace{endsFile: true}
 	if j.resume != nil { // the next file's positions depend on the rest of this one
-		j.errors.printLine("stopped here: run the command again when the file is complete and readable; with --on-doubt again, " +
-			"a corrected file is sent from its beginning, and one that is left out is skipped")
+		j.errors.printLine("stopped here: run the command again when the file is complete and readable")
 		return false
 	}
 	return j.continueAfterBadInput()
@@ -375,7 +387,7 @@ func (j *job) newDeadLetter(r *omnibus.Record, text, class string) *envelope.Dea
 
 // writeDeadLetter writes a dead letter to the dead-letter file, unless an earlier run already did.
 func (j *job) writeDeadLetter(letter *envelope.DeadLetter) {
-	if j.resume != nil && j.resume.deadLettered[input.RecordLocation{File: letter.File, Line: letter.Line}] {
+	if j.resume != nil && j.resume.deadLettered[input.RecordLocation{File: letter.File, Line: letter.Line}] && j.resume.IsReplayed(letter.Record.Tag) {
 		return // an earlier run wrote it
 	}
 	err := j.dlq.Write(letter)

@@ -18,10 +18,11 @@ func TestARecordThatIsAcceptedDuringAnInterruptIsTheLast(t *testing.T) {
 		j := idle(io.Discard)
 		j.Topic = "t"
 		var err error
-		if j.source, err = j.Input.Open(input.Sources{Stdin: strings.NewReader("one\ntwo\nthree\n"), RecordBytesMax: 100}); err != nil {
+		if j.reader, err = j.Input.Open(input.Sources{Stdin: strings.NewReader("one\ntwo\nthree\n"), RecordBytesMax: 100}); err != nil {
 			t.Fatal(err)
 		}
-		defer j.source.Close()
+		defer j.reader.Close()
+		j.source = j.reader
 		if j.producer, err = omnibus.Open(t.Context(), omnibus.Config{Brokers: c.Brokers(), Dial: c.Dial}); err != nil {
 			t.Fatal(err)
 		}

@@ -156,7 +156,7 @@ func (r *journalRun) readLines(ctx context.Context) {
 			warned++
 		}
 	}
-	if r.source.UnterminatedLineTag() > 0 {
+	if r.reader.UnterminatedLineTag() > 0 {
 		r.errors.printLine("the last line has no newline: if its writer was stopped, that record is incomplete")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -85,12 +84,7 @@ func (l *logs) send(words string, code int, parts ...string) result {
 
 // killed changes a bookmark to what a run leaves that is killed after its last save.
 func (l *logs) killed(name string) {
-	end := regexp.MustCompile(`,"(complete|settled|finished)":true|,"half":\d+|,"letters_from":\d+`)
-	text := l.read(name)
-	for _, inputs := range regexp.MustCompile(`"earlier":\[.*?\]`).Split(text, -1) {
-		text = strings.Replace(text, inputs, end.ReplaceAllString(inputs, ""), 1)
-	}
-	l.must(os.WriteFile(l.path(name), []byte(text), 0o600))
+	l.must(os.WriteFile(l.path(name), []byte(asIfKilled(l.read(name))), 0o600))
 }
 
 // runLogs runs each story with its own folder and topic, and compares the topic in the end.
@@ -123,39 +117,6 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 				l.send("*.log", 0)
 			}
 		},
-		"a file that was empty is rotated": func(l *logs) {
-			l.write("a.log", "")
-			l.send("*.log", 0)
-			l.must(os.WriteFile(l.path("a.log.1"), []byte("unlisted\n"), 0o600))
-			l.add("a.log", 5)
-			l.send("*.log", 0, "a.log.1 has text that no run has read")
-			l.send("*.log", 0)
-		},
-		"a file that was empty is rotated to a name with a further extension": func(l *logs) {
-			for log, suffix := range map[string]string{"a.log": ".1.old", "b.log": ".bak", "c.log": ".Mon.gz"} {
-				l.write(log, "")
-				args := log + " --resume={d}/" + log + ".state"
-				l.send(args, 0)
-				l.must(os.WriteFile(l.path(log+suffix), []byte(gzipped(l.t, "unlisted\n")), 0o600))
-				l.must(os.Chtimes(l.path(log+".state"), time.Time{}, time.Now().Add(-time.Minute)))
-				l.add(log, 5)
-				l.send(args, 0, log+suffix+" has text that no run has read")
-			}
-		},
-		"a file that was empty is rotated to a name with its extension": func(l *logs) {
-			l.write("a.log", "")
-			l.send("*.log", 0)
-			l.must(os.WriteFile(l.path("a-2026-01-31.log.gz"), []byte(gzipped(l.t, "unlisted\n")), 0o600))
-			l.add("a.log", 5)
-			l.send("*.log", 0, "a-2026-01-31.log.gz has text that no run has read")
-		},
-		"a file that had only its header row is rotated": func(l *logs) {
-			l.write("a.log", "id\n", "id")
-			l.send("*.log", 0)
-			l.must(os.WriteFile(l.path("a.log.1"), []byte("id\nunlisted\n"), 0o600))
-			l.add("a.log", 5)
-			l.send("*.log", 0, "a.log.1 has text that no run has read")
-		},
 		"a short new file with the text and the time of a moved one": func(l *logs) {
 			archived := time.Now().Add(-time.Hour)
 			l.write("a.log", "id\n", "id")
@@ -166,29 +127,14 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.rename("a.log", "done")
 			l.write("b.log", "id\n7\n", "id", "7")
 			l.must(os.Chtimes(l.path("b.log"), time.Time{}, archived))
-			l.send("*.log --resume={d}/mark", 0, "sending it as a new file")
-		},
-		"a file may be overwritten with its text": func(l *logs) {
-			for _, words := range []string{"a.log", "b.log --follow --exit-at-end"} {
-				name := words[:len("a.log")]
-				l.add(name, 2)
-				l.send(words, 0)
-				l.send(words, 0)
-				l.must(os.Chtimes(l.path(name), time.Time{}, time.Now().Add(time.Minute)))
-				l.send(words, 0, name+" was touched, or overwritten with the same text")
-				l.send(words, 0)
-			}
+			l.send("*.log --resume={d}/mark", 0)
 		},
 		"a file is decompressed": func(l *logs) {
 			l.write("a.log.gz", gzipped(l.t, "tea\n"), "tea")
-			l.write("b.log.gz", gzipped(l.t, "gin\n"), "gin")
-			l.send("a* b* --resume={d}/mark", 0)
-			l.write("a.log", "tea\n", "tea")
-			l.send("a* b* --resume={d}/mark", 0, "a.log may be the decompressed form of a.log.gz")
-			l.remove("b.log.gz")
-			l.write("b.log", "gin\n")
-			l.send("a* b* --resume={d}/mark", cli.ExitUsage, "b.log may be the decompressed form of b.log.gz", "leave it out")
 			l.send("a* --resume={d}/mark", 0)
+			l.remove("a.log.gz")
+			l.write("a.log", "tea\ngin\n", "gin")
+			l.send("a* --resume={d}/mark", 0, "[same-text]")
 		},
 		"files are added anywhere and reordered": func(l *logs) {
 			l.add("b.log", 5)
@@ -203,10 +149,10 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 		},
 		"every file grows": func(l *logs) {
 			l.write("b.log", "")
-			for _, warnings := range [][]string{nil, {"b.log had no records when it was last read"}, nil} {
+			for range 3 {
 				l.add("a.log", 1200)
 				l.add("c.log", 2)
-				l.send("*.log", 0, warnings...)
+				l.send("*.log", 0)
 				l.add("b.log", 2)
 			}
 			l.send("*.log", 0)
@@ -255,7 +201,7 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.send("*.log --resume={d}/mark", 0)
 			l.remove("a.log")
 			l.write("b.log", "ok\n", "ok")
-			l.send("*.log --resume={d}/mark", 0, "sending it as a new file")
+			l.send("*.log --resume={d}/mark", 0)
 		},
 		"a new file with the name and the short text of a deleted one": func(l *logs) {
 			l.add("a.log", 1)
@@ -265,15 +211,8 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.remove("a.log")
 			l.write("a.log", text)
 			if l.add("a.log", 1); !sysfile.CreationTime(l.path("a.log")).IsZero() {
-				l.send("a.log", 0, "continues that file")
+				l.send("a.log", 0, "[same-text]")
 			}
-			l.send("a.log", 0)
-		},
-		"a copy": func(l *logs) {
-			l.add("a.log", 1000)
-			l.send("*.log", 0)
-			l.write("b.log", l.read("a.log"))
-			l.send("*.log", cli.ExitUsage, "b.log begins with", "leave it out")
 			l.send("a.log", 0)
 		},
 		"a copied folder": func(l *logs) {
@@ -283,13 +222,12 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.must(os.Chtimes(l.path("old/a.log"), time.Time{}, time.Now().Add(-time.Hour)))
 			l.send("old/*.log", 0)
 			l.must(os.CopyFS(l.path("new"), os.DirFS(l.path("old"))))
-			l.send("old/b.log new/b.log --resume={d}/old/a.log.omnibus", cli.ExitUsage, "if it is a copy")
 			l.add("new/a.log", 3)
-			l.send("new/*.log", 0, "continues that file")
+			l.send("new/*.log", 0, "[same-text]")
 			l.must(os.CopyFS(l.path("last"), os.DirFS(l.path("new"))))
 			l.must(os.RemoveAll(l.path("new")))
 			l.add("last/b.log", 3)
-			l.send("last/*.log", 0, "continues that file")
+			l.send("last/*.log", 0, "[same-text]")
 			l.send("last/*.log", 0)
 		},
 		"a changed file": func(l *logs) {
@@ -298,8 +236,8 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.send("*.log", 0)
 			l.remove("a.log")
 			l.add("a.log", 4)
-			l.send("*.log", cli.ExitUsage, "a.log has changed", "--on-doubt again")
-			l.send("*.log --on-doubt again", 0, "a.log has changed")
+			l.send("*.log", cli.ExitUsage, "[gap]", "--on-doubt again")
+			l.send("*.log --on-doubt again", 0, "[gap]")
 			l.send("*.log", 0)
 		},
 		"files of two bookmarks": func(l *logs) {
@@ -312,19 +250,14 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 		"half a line in an earlier file": func(l *logs) {
 			l.write("a.log", "tea\ncof", "tea", "cof")
 			l.add("b.log", 3)
-			l.send("*.log", 0, "a.log may still grow", "--follow --exit-at-end")
+			l.send("*.log", 0)
 			l.write("a.log", "fee\n", "coffee")
-			l.send("*.log", 0, "; sending the complete record")
+			l.send("*.log", 0, "a.log:2 had no end")
 		},
 		"an old last line without a newline": func(l *logs) {
 			l.write("a.txt", "tea", "tea")
 			l.must(os.Chtimes(l.path("a.txt"), time.Time{}, time.Now().Add(-time.Hour)))
 			l.send("{d}/a.txt", 0)
-		},
-		"a logger has paused within a line": func(l *logs) {
-			l.write("a.log", "tea\ncof", "tea", "cof")
-			l.must(os.Chtimes(l.path("a.log"), time.Time{}, time.Now().Add(-time.Hour)))
-			l.send("a.log", 0, "a.log may still grow")
 		},
 		"whole files": func(l *logs) {
 			l.write("b.log", "tea\ngin\n", "tea\ngin\n")
@@ -333,8 +266,8 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			l.write("a.log", "rum", "rum")
 			l.send("*.log --format raw", 0)
 			l.send("*.log --format raw", 0)
-			l.write("a.log", "\n")
-			l.send("*.log --format raw", cli.ExitUsage, "a.log has changed")
+			l.write("a.log", "\n", "rum\n")
+			l.send("*.log --format raw", 0, "[again]")
 		},
 		"one of the files is followed": func(l *logs) {
 			l.add("a.log", 3)
@@ -346,6 +279,12 @@ func TestResume_SendsAChangedListOnce(t *testing.T) {
 			run := follow(l.t, l.cluster, fmt.Sprintf("produce %s %s --follow --resume=%s", l.topic, l.path("b.log"), l.path("a.log.omnibus")))
 			awaitValues(l.t, l.cluster, l.topic, len(l.want))
 			run.interrupt(l.t)
+		},
+		"a bad line is corrected": func(l *logs) {
+			l.write("a.log", "1:tea\nbad\n3:rum\n", "tea", "gin", "rum")
+			l.send("a.log -K :", cli.ExitBadInput, "a.log:2")
+			l.must(os.WriteFile(l.path("a.log"), []byte("1:tea\n2:gin\n3:rum\n"), 0o600))
+			l.send("a.log -K :", 0)
 		},
 		"the bookmark has no folder yet": func(l *logs) {
 			l.add("a.log", 3)
@@ -364,11 +303,11 @@ func TestResume_SendsAListThatChangedAfterAKillOnce(t *testing.T) {
 			l.add("d.log", 3)
 			l.send("*.log", 0)
 			l.killed("a.log.omnibus")
-			l.remove("a.log")
+			l.rename("a.log", "e.log")
 			l.add("b.log", 3)
 			l.add("c.log", 3)
 			l.add("d.log", 3)
-			l.send("*.log", 0, "a.log was removed")
+			l.send("*.log", 0)
 		},
 		"a file in the middle goes": func(l *logs) {
 			l.add("a.log", 3)
@@ -378,24 +317,23 @@ func TestResume_SendsAListThatChangedAfterAKillOnce(t *testing.T) {
 			l.killed("a.log.omnibus")
 			l.remove("b.log")
 			l.add("c.log", 3)
-			l.send("*.log", 0, "b.log was removed")
+			l.send("*.log", cli.ExitUsage, "b.log was deleted or cut", "--on-doubt again")
+			l.send("*.log --on-doubt again", cli.ExitBadInput, "[lost]")
 		},
 		"half a line grows": func(l *logs) {
 			l.write("a.log", "tea\ncof", "tea", "cof")
-			l.send("a.log", 0, "may still grow")
+			l.send("a.log", 0)
 			l.killed("a.log.omnibus")
 			l.write("a.log", "fee\n", "coffee")
-			l.send("a.log", 0, "; sending the complete record")
+			l.send("a.log", 0, "a.log:2 had no end")
 		},
 		"an unfinished file goes": func(l *logs) {
 			l.write("a.log", "1:tea\n", "tea")
 			l.write("b.log", "2:gin\nbad\n3:never\n", "gin")
 			l.write("c.log", "4:rum\n", "rum")
 			l.send("*.log -K :", cli.ExitBadInput)
-			l.killed("a.log.omnibus")
 			l.remove("b.log")
-			l.send("*.log -K :", cli.ExitUsage, "b.log was not sent completely", "--on-doubt again")
-			l.send("*.log -K : --on-doubt again", 0, "continuing without the rest")
+			l.send("*.log -K :", cli.ExitBadInput, "b.log was deleted or cut, and 12 bytes from its byte 6")
 			l.send("*.log -K :", 0)
 		},
 		"a file cannot be read to its end": func(l *logs) {
@@ -404,10 +342,7 @@ func TestResume_SendsAListThatChangedAfterAKillOnce(t *testing.T) {
 			l.add("c.log", 3)
 			packed := gzipped(l.t, l.read("b.txt"))
 			l.write("b.log", packed[:len(packed)/2])
-			l.send("*.log --on-bad-input skip", cli.ExitBadInput, "stopped here")
-			if slices.Contains(valuesOf(l.cluster, l.topic), l.want[len(l.want)-1]) {
-				l.t.Error("c.log was sent at positions that the rest of b.log needs")
-			}
+			l.send("*.log --on-bad-input skip", cli.ExitBadInput, "b.log is not sent: the compressed data is truncated")
 			l.write("b.log", packed[len(packed)/2:])
 			l.send("*.log --on-bad-input skip", 0)
 		},
@@ -463,7 +398,7 @@ func TestResume_CountsLettersAsProgress(t *testing.T) {
 			l.write("app.log", "1:"+strings.Repeat("x", 3000)+"\n")
 			l.send(flags+" --follow --exit-at-end -X max.request.size=2000", cli.ExitBadInput)
 			l.killed("app.log.omnibus")
-			l.send(flags+" --follow --exit-at-end -X max.request.size=4000", 0, "max.request.size stays 2000")
+			l.send(flags+" --follow --exit-at-end -X max.request.size=4000", cli.ExitBadInput, "max.request.size stays 2000")
 		},
 		"a corrected flag": func(l *logs) {
 			l.write("app.log", "1;tea\n", "tea")
@@ -527,14 +462,14 @@ func TestResume_NamesTheRotatedFileOfALogThatIsEmptyOrMissing(t *testing.T) {
 			if create {
 				l.write("app.log", "")
 			}
-			l.send("*.log", 0, rotated+" has text that no run has read")
+			l.send("*.log", 0, rotated+" has grown, but is not among the files")
 			l.send("a*", 0)
 		}
 	}
 	runLogs(t, map[string]func(*logs){"create": story("app.log.1", true), "nocreate": story("app.log.1", false), "renamed": story("app.bak", false)})
 }
 
-func TestResume_WarnsIfOnlyTheTextShowsWhatBecameOfAFile(t *testing.T) {
+func TestResume_FindsWhatBecameOfAFileByItsText(t *testing.T) {
 	runLogs(t, map[string]func(*logs){
 		"emptied": func(l *logs) {
 			l.add("app.log", 600)
@@ -547,7 +482,7 @@ func TestResume_WarnsIfOnlyTheTextShowsWhatBecameOfAFile(t *testing.T) {
 			l.send("*.log", 0)
 			l.write("paris.log.gz", gzipped(l.t, l.read("berlin.log")))
 			l.remove("berlin.log")
-			l.send("paris*", 0, "and continues that file")
+			l.send("paris*", 0)
 		},
 	})
 }

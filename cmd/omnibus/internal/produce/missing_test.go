@@ -10,8 +10,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
-// TestLinesOfALogThatCannotBeSentAreInTheSummary has a rotated file with an unsupported compression.
-func TestLinesOfALogThatCannotBeSentAreInTheSummary(t *testing.T) {
+func TestFollow_ReportsAnArchiveThatItCannotRead(t *testing.T) {
 	t.Parallel()
 	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("drinks", 1))
 	path := filepath.Join(t.TempDir(), "app.log")
@@ -28,8 +27,7 @@ func TestLinesOfALogThatCannotBeSentAreInTheSummary(t *testing.T) {
 	run = follow(t, c, line)
 	awaitValues(t, c, "drinks", 2)
 	r := run.interrupt(t)
-	if r.code != cli.ExitBadInput || !strings.Contains(r.stderr, path+".1.Z has lines that are not sent") ||
-		len(r.summary.Missing) != 1 || r.summary.Missing[0].File != path+".1.Z" {
+	if r.code != cli.ExitBadInput || !strings.Contains(r.stderr, path+".1.Z is not sent") {
 		t.Errorf("code %d: %s\n%+v", r.code, r.stderr, r.summary)
 	}
 }

@@ -50,7 +50,7 @@ func TestResume_FindsTheBookmarkOfAFileUnderAnotherName(t *testing.T) {
 			l.add("b.log", 3)
 			l.send("*.log", 0)
 			l.send("a.log"+cron, 0)
-			l.send("b.log"+cron, cli.ExitUsage, "which now follows a.log")
+			l.send("b.log"+cron, cli.ExitUsage, "--resume=a.log.omnibus")
 		},
 		"another log with the same text": func(l *logs) {
 			for _, name := range []string{"a.log", "b.log"} {

@@ -14,9 +14,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/folder"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 )
@@ -182,12 +181,12 @@ func (w *options) checkResume(repeatGiven bool) error {
 
 // checkFiles returns an error with the correct spelling if the word after --resume was meant as its file. A followed file may
 // not exist yet.
-func (w *options) checkFiles(f *cli.Factory) error {
+func (w *options) checkFiles(ctx context.Context, f *cli.Factory) error {
 	if err := w.checkLiteralNames(f); err != nil {
 		return err
 	}
 	if w.inFolder {
-		return w.prepareFolder(f)
+		return w.prepareFolder(ctx)
 	}
 	if w.Resume != defaultBookmarkPath || w.Follow {
 		return nil
@@ -250,24 +249,15 @@ func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 	if w.topicLooksLikeFile() {
 		fmt.Fprintf(f.IO.Err, "omnibus: %[1]s is used as the topic name, and standard input is read; to send the file: omnibus produce TOPIC %[1]s\n", w.Topic)
 	}
-	if err := w.checkFiles(f); err != nil {
+	if err := w.checkFiles(ctx, f); err != nil {
 		return cli.UsageError(err)
 	}
 	if w.Resume == defaultBookmarkPath {
-		work := w.bookmarkJob(f)
-		if w.Resume, err = bookmark.Locate(work); err == nil && !exists(w.Resume) {
-			err = folder.CheckNotSent(w.Files, w.Topic, work.Notify)
-		}
-		if err != nil {
+		if w.Resume, err = follow.Locate(ctx, w.followConfig()); err != nil {
 			return cli.UsageError(err)
 		}
 	}
-	w.reportMovedState(f.IO.Err)
-	w.reportEarlierDays(f.IO.Err)
 	w.Schema.InstallEncoders(f, &w.Connect, &w.Input)
-	if w.runsUntilSignal() {
-		defer watchWorkingFolder(w.Files, f.IO.Err)()
-	}
 	return w.runAll(ctx, f)
 }
 

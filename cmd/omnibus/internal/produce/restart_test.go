@@ -171,17 +171,3 @@ func TestLinesAreRecognizedAlthoughAHeaderHasTheTime(t *testing.T) {
 	}
 	expect(t, onCluster(t, c, nil, line), 0, "0 0 0 0 0", "1 more not sent because the topic already has")
 }
-
-func TestAMissingFileIsReportedThoughOnlyNewFilesAreNamed(t *testing.T) {
-	t.Parallel()
-	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("drinks", 1))
-	dir := t.TempDir()
-	first, second := filepath.Join(dir, "1.ndjson"), filepath.Join(dir, "2.ndjson")
-	appended(t, first, "{\"id\":1}\nbroken\n{\"id\":2}\n")
-	expect(t, onCluster(t, c, nil, "produce drinks "+first+" --resume --key .id"), 4, "2 1 1 0 0")
-	if err := os.Rename(first, filepath.Join(t.TempDir(), "gone")); err != nil {
-		t.Fatal(err)
-	}
-	appended(t, second, "{\"id\":3}\n")
-	expect(t, onCluster(t, c, nil, "produce drinks "+second+" --resume --key .id"), 0, "1 0 1 0 0", first+" was not sent completely")
-}

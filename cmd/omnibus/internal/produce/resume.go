@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -13,10 +12,9 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/bookmark"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
@@ -24,7 +22,7 @@ import (
 
 // resumeState is the state of a run with --resume: the open bookmark, and the checkpointer that saves its checkpoint there.
 type resumeState struct {
-	*bookmark.File
+	*follow.Bookmark
 	checkpointer *checkpoint.Checkpointer
 	cursor       *checkpoint.Cursor // set after the log was read
 	// rule is the partitioning rule of the configuration. activeRule is the rule that the run uses: the one with which the input
@@ -45,17 +43,8 @@ type resumeState struct {
 	headers     []byte // memory for the encoded headers of one record
 	// requestSize is the configured max.request.size if the run must keep an earlier value, else 0.
 	requestSize int
-	// finished reports whether nothing was left to send when the run began. It is saved here because input read later would
-	// change the result.
-	finished bool
-	// complete reports whether the last run sent all of the input that existed then. All that follows is new and was never
-	// sent.
-	complete bool
 	// deadLettered has the records that earlier runs wrote to the dead-letter file.
 	deadLettered map[input.RecordLocation]bool
-	// enqueued is nil unless a file is followed. stopWatching then ends job.watchRotations.
-	enqueued     *enqueuedPositions
-	stopWatching context.CancelFunc
 }
 
 // SchemaAt returns the id of the schema that the key or value of a record must have, or 0 for any schema. Lines that an
@@ -64,7 +53,7 @@ func (r *resumeState) SchemaAt(key bool, tag uint64) int {
 	if !key && r.cursor.CaughtUp(tag) {
 		return 0
 	}
-	return r.File.SchemaAt(key, tag)
+	return r.Bookmark.SchemaAt(key, tag)
 }
 
 // hashSchemes are the partitioners that always put a key in the same partition, by name.
@@ -87,26 +76,25 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 	case config.Acks != omnibus.AcksAll || config.DisableIdempotence:
 		return errors.New("--resume requires acks=all and enable.idempotence=true, so that brokers detect duplicates")
 	}
-	requestSize := int(admin.IntSetting(*config, bookmark.RequestSize))
-	j.inputFlags["partitioner.class"], j.inputFlags[bookmark.RequestSize] = name, strconv.Itoa(requestSize)
-	j.inputFlags[bookmark.CRLFEndsLines] = strconv.FormatBool(!j.Input.KeepPlainCRLF)
-	mark, err := j.openBookmark(ctx)
+	requestSize := int(admin.IntSetting(*config, follow.RequestSize))
+	j.inputFlags[follow.PartitionerClass], j.inputFlags[follow.RequestSize] = name, strconv.Itoa(requestSize)
+	j.inputFlags[follow.CRLFEndsLines] = strconv.FormatBool(!j.Input.KeepPlainCRLF)
+	mark, err := j.openBookmark(ctx, requestSize)
 	if err != nil {
 		return err
 	}
-	j.Input.KeepPlainCRLF = mark.Option(bookmark.CRLFEndsLines) != "true"
 	r := &resumeState{
-		File: mark, checkpointer: checkpoint.NewCheckpointer(mark.Checkpoint(), j.saveCheckpoint), finished: mark.NothingLeftToSend(), complete: mark.LastRunCompleted(),
+		Bookmark: mark, checkpointer: checkpoint.NewCheckpointer(mark.Checkpoint(), mark.Save),
 		rule: partitioner.SavedPartitioner{Scheme: hash, IgnoreKeys: config.IgnoreKeys}, sent: make(map[int32]int64), headersVary: j.Input.HeadersVary(),
 	}
 	r.checkpointer.StopOnRejectionIf(j.stopsAtRejection)
-	j.resume = r
-	if kept, err := strconv.Atoi(mark.Option(bookmark.RequestSize)); err == nil && kept != requestSize {
+	j.resume, j.source = r, mark
+	if kept, err := strconv.Atoi(mark.Option(follow.RequestSize)); err == nil && kept != requestSize {
 		config.MaxRequestBytes, r.requestSize = kept, requestSize
 	}
-	r.inFlight = inFlightBatches * max(admin.IntSetting(*config, bookmark.RequestSize), 1<<20)
+	r.inFlight = inFlightBatches * max(admin.IntSetting(*config, follow.RequestSize), 1<<20)
 	bufferBytes := admin.IntSetting(*config, "buffer.memory")
-	if needed, err := mark.BufferMemory(bufferBytes, admin.IntSetting(*config, bookmark.RequestSize)); err != nil {
+	if needed, err := mark.BufferMemory(bufferBytes, admin.IntSetting(*config, follow.RequestSize)); err != nil {
 		return err
 	} else if needed > bufferBytes {
 		config.BufferBytes = needed
@@ -115,10 +103,7 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 		return err
 	}
 	r.checkpointer.SetPartitioner(r.activeRule, 0)
-	if j.Follow {
-		ctx, r.stopWatching = context.WithCancel(ctx)
-		go j.watchRotations(ctx)
-	} else {
+	if !j.Follow { // the files of a log share a name, so a dead letter does not tell which one it is from
 		r.deadLettered, err = readDLQPositions(j.Flags.DLQ, mark.DeadLetterOffset())
 	}
 	return err
@@ -126,14 +111,6 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 
 // inFlightBatches is twice the number of batches that a partition can have in flight.
 const inFlightBatches = 10
-
-// saveCheckpoint saves a checkpoint, after the dead letters of the lines that it passes.
-func (j *job) saveCheckpoint(checkpoints checkpoint.Checkpoint) error {
-	if err := j.dlq.Sync(); err != nil {
-		return err
-	}
-	return j.resume.Save(checkpoints)
-}
 
 // stopsAtRejection reports whether the run ends at a line that a broker rejects, so that the next run sends it again. A line is passed
 // only if it is dead-lettered or the user has chosen to skip it, and only if it is at fault itself.
@@ -144,23 +121,6 @@ func (j *job) stopsAtRejection(rejection error) bool {
 // isLocalClockError reports whether a rejection is about a timestamp that was taken from this machine's clock.
 func (r *resumeState) isLocalClockError(rejection error) bool {
 	return errors.Is(rejection, kerr.InvalidTimestamp) && !r.hasTimestamps.Load()
-}
-
-// openBookmark opens the bookmark. It waits for a followed file that does not exist yet.
-func (j *job) openBookmark(ctx context.Context) (*bookmark.File, error) {
-	work := j.bookmarkJob(j.factory)
-	report := work.Notify
-	if j.Follow {
-		work.Follow = j.followConfig(ctx, report)
-	}
-	mark, err := bookmark.Open(ctx, j.Resume, work)
-	if !j.runsUntilSignal() || !errors.Is(err, fs.ErrNotExist) { // ErrNotExist also means that no rotated file has unsent lines
-		return mark, err
-	}
-	if err := tail.WaitForFile(ctx, j.Files[0], report); err != nil {
-		return nil, err
-	}
-	return bookmark.Open(ctx, j.Resume, work)
 }
 
 // restorePartitioner sets the partitioning rule for the input, which is the same in each run. It is the rule of the first run, as
@@ -182,7 +142,11 @@ func (r *resumeState) checkpointerStopped() bool { return r.checkpointer.Err() !
 // follow at once.
 func (j *job) finishResume(s *Summary) error {
 	r := j.resume
-	j.missing = append(j.missing, r.Losses()...)
+	found := r.Result()
+	j.missing = append(j.missing, found.Missing...)
+	if len(found.Failed) > 0 {
+		s.status.badInput, s.status.unread = true, true
+	}
 	s.Missing, s.Doubts, s.LostByKafka = j.missing, j.doubts, j.producer.Stats().DataLosses > 0
 	unsaved := j.dlq.Sync() != nil
 	if s.Unknown == 0 && !unsaved {
@@ -197,14 +161,13 @@ func (j *job) finishResume(s *Summary) error {
 	case err != nil, s.Unknown > 0, unsaved, r.checkpointer.UnconfirmedRecords() > 0:
 		return nil // the summary reports it
 	}
-	return r.MarkRunEnded(s.Complete, j.source.UnterminatedLineTag())
+	err := r.Settle(follow.End{Complete: s.Complete, Stopped: j.own.stopped, Accepted: j.own.lastTag, CaughtUp: r.cursor.CaughtUp})
+	s.Complete = s.Complete && !s.status.unread
+	return err
 }
 
 // close closes the bookmark, so that another run can open it.
 func (r *resumeState) close() {
-	if r.stopWatching != nil {
-		r.stopWatching()
-	}
 	r.checkpointer.Close()
 	r.Close()
 }
@@ -220,7 +183,7 @@ func (j *job) skipAlreadySent(ctx context.Context) error {
 	case errors.As(err, new(*idempotence.QueryError)): // the bookmark is right, and deleting it would not help
 		return cli.Fatal(fmt.Errorf("--resume: %w; the same command then continues where the last run ended", err))
 	case err != nil:
-		return cli.Fatal(fmt.Errorf("--resume: %w; %s", err, bookmark.ResendAdvice(j.Resume)))
+		return cli.Fatal(fmt.Errorf("--resume: %w; %s", err, follow.ResendAdvice(j.Resume)))
 	}
 	if j.resume.activeRule != j.resume.rule {
 		fmt.Fprintf(j.factory.IO.Err, "omnibus: the earlier run used the partitioner %s, not %s; keeping it, so that each key stays in its partition\n",
@@ -230,11 +193,8 @@ func (j *job) skipAlreadySent(ctx context.Context) error {
 		fmt.Fprintf(j.factory.IO.Err, "omnibus: max.request.size stays %d until the last run's pending records are sent, and is %d from the next run on\n",
 			j.config.MaxRequestBytes, asked)
 	}
-	switch {
-	case j.resume.ResendsPartialRecord():
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: the last record was incomplete when it was sent; sending the complete record\n")
-	case j.resume.finished && !j.Flags.Quiet:
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: the input was already sent, and nothing has been added since; %s\n", bookmark.ResendAdvice(j.Resume))
+	if j.resume.NothingLeftToSend() && !j.Flags.Quiet {
+		fmt.Fprintf(j.factory.IO.Err, "omnibus: the input was already sent, and nothing has been added since; %s\n", follow.ResendAdvice(j.Resume))
 	}
 	return nil
 }
@@ -267,14 +227,10 @@ func (j *job) findResumePosition(ctx context.Context, patience time.Duration) er
 // seekToResumePosition prepares assignPartitionIfUnsent, and skips the input that no partition needs.
 func (j *job) seekToResumePosition(left *checkpoint.Cursor) {
 	r := j.resume
-	if r.cursor = left; r.complete {
+	if r.cursor = left; r.LastRunCompleted() {
 		left.MarkNothingSent()
 	}
-	j.source.SkipTo(left.StartPosition())
-	if j.Follow {
-		r.enqueued = &enqueuedPositions{last: make(map[int32]uint64)}
-		r.SetSentPositionFunc(r.enqueued.firstUnfinishedPosition)
-	}
+	r.SkipTo(left.StartPosition())
 }
 
 // flushUntilCheckpointerStops waits for all outcomes, as flushAndClose does. If the checkpointer stops before that, it closes the producer at once and

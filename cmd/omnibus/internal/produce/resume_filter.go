@@ -21,9 +21,7 @@ func (j *job) assignPartitionIfUnsent(ctx context.Context, record *omnibus.Recor
 	if !explicit {
 		partition = r.cursor.Partition(record.Key, record.Tag)
 	}
-	if r.enqueued != nil {
-		r.enqueued.record(partition, record.Tag)
-	}
+	r.Assigned(partition, record.Tag)
 	if !r.cursor.SendsAllRemaining(partition, record.Tag) || r.ruleGuessed {
 		if record.Partition = given; j.skipIfFinished(ctx, partition, record) { // a dead letter has the given partition
 			j.own.alreadySent++
@@ -38,7 +36,7 @@ func (j *job) assignPartitionIfUnsent(ctx context.Context, record *omnibus.Recor
 // before it wrote the record's dead letter, it is written now.
 func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnibus.Record) bool {
 	r := j.resume
-	if !r.appended && j.source.IsAppendedLine(record.Tag) {
+	if !r.appended && r.IsAppended() {
 		if !j.waitForPendingRecords(ctx) {
 			return true
 		}

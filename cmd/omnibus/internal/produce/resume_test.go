@@ -1,6 +1,7 @@
 package produce_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,8 +28,36 @@ func appended(t *testing.T, path, lines string) {
 	}
 }
 
-// asIfKilled returns the text of a bookmark without what only a clean end writes.
-var asIfKilled = strings.NewReplacer(`,"settled":true`, "", `,"complete":true`, "", `,"closed":true`, "").Replace
+// asIfKilled changes a bookmark to that of a run which is killed before it has dropped its extents. Its files must have been sent one
+// after the other, in the order of their names.
+func asIfKilled(bookmark string) string {
+	var state map[string]json.RawMessage
+	var table struct {
+		Since   int64                        `json:"since"`
+		Streams []map[string]json.RawMessage `json:"streams"`
+	}
+	bookmark = strings.NewReplacer(`,"settled":true`, "", `,"closed":true`, "").Replace(bookmark)
+	if json.Unmarshal([]byte(bookmark), &state) != nil || json.Unmarshal(state["table"], &table) != nil {
+		return bookmark // it is the input
+	}
+	var extents []map[string]any
+	next := uint64(1)
+	for _, stream := range table.Streams {
+		var progress struct {
+			Sent  struct{ N int64 }
+			Lines uint64
+		}
+		json.Unmarshal(stream["progress"], &progress)
+		extents = append(extents, map[string]any{"stream": stream["stream"], "to": progress.Sent.N, "final": true, "first": next, "line": 1})
+		next += progress.Lines
+		delete(stream, "progress")
+	}
+	state["table"], _ = json.Marshal(table)
+	state["extents"], _ = json.Marshal(extents)
+	delete(state, "letters_from")
+	text, _ := json.Marshal(state)
+	return string(text)
+}
 
 // valuesOf returns the sorted values of a topic.
 func valuesOf(c *kafkatest.Cluster, topic string) (values []string) {

@@ -13,10 +13,10 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 )
@@ -64,7 +64,7 @@ type options struct {
 	ExitAtEnd bool
 	// Olddir is --olddir: another folder to which rotations move that file.
 	Olddir string
-	// Folder holds the flags for folders and patterns. inFolder means that package folder sends the files, and that Resume is the
+	// Folder holds the flags for folders and patterns. inFolder means that the files go through a journal, and that Resume is the
 	// folder of its journal.
 	Folder   folderFlags
 	inFolder bool
@@ -78,7 +78,7 @@ type options struct {
 
 	observer *observe.Server    // nil unless Observe has an address
 	doubts   []InDoubtPartition // settled in all runs
-	missing  []tail.DataLoss    // lost logs of all runs
+	missing  []follow.Loss      // lost logs of all runs
 }
 
 // runAll connects to the cluster, sends every record, waits for all outcomes and prints the summary. The error carries the
@@ -99,6 +99,7 @@ func (w *options) runAll(ctx context.Context, f *cli.Factory) error {
 // runOnce is one run, with its own producer.
 func (w *options) runOnce(ctx context.Context, f *cli.Factory) (err error) {
 	j := newJob(w, f)
+	j.errors = &errorPrinter{out: f.IO.Err, origin: func(tag uint64) input.RecordLocation { return j.source.LocationOf(tag) }}
 	if w.Topic != "" {
 		if err := admin.CheckTopic(w.Topic); err != nil {
 			return cli.UsageError(err)
@@ -148,7 +149,6 @@ func (w *options) runOnce(ctx context.Context, f *cli.Factory) (err error) {
 	if err := j.openProducer(ctx, target); err != nil {
 		return err
 	}
-	j.errors = &errorPrinter{out: f.IO.Err, origin: j.source.LocationOf}
 	defer j.startExitDeadline(ctx)()
 	if j.source.IsTerminal() {
 		j.errors.printLine("each line you type is a record; Ctrl-D at the beginning of a line ends the input")
@@ -160,31 +160,27 @@ func (w *options) runOnce(ctx context.Context, f *cli.Factory) (err error) {
 
 // openInput opens the bookmark, the input and the dead-letter file. Its errors are usage errors.
 func (j *job) openInput(ctx context.Context, config *omnibus.Config) (err error) {
-	sources := input.Sources{Files: j.Files, Stdin: j.factory.IO.In, Repeat: j.Repeat, SignalDelay: 100 * time.Millisecond}
-	if j.Resume != "" {
-		if err := j.openResume(ctx, config); err != nil {
+	if j.Resume == "" {
+		j.reader, err = j.Input.Open(input.Sources{
+			Files: j.Files, Stdin: j.factory.IO.In, Repeat: j.Repeat, SignalDelay: 100 * time.Millisecond,
+			RecordBytesMax: int(admin.IntSetting(*config, "max.request.size")),
+		})
+		if j.source = j.reader; err != nil {
 			return err
 		}
-		sources.Preambles = j.resume.Preambles()
-		if err := j.restoreFixedHeaders(); err != nil {
-			return err
-		}
-		sources.Files, sources.First, sources.Earlier = j.resume.Files(), j.resume.FirstPositions(), j.resume.File
-		if j.Follow {
-			sources.Seen, sources.Follow, sources.FindOtherHeader = j.resume.RecordRead, j.resume.Follower(), j.resume.FindOtherHeader
-		} else {
-			sources.SwapColumnNames = j.resume.SwapColumnNames
-		}
+		return j.openDLQ()
 	}
-	sources.RecordBytesMax = int(admin.IntSetting(*config, "max.request.size"))
-	if j.source, err = j.Input.Open(sources); err != nil {
+	if err := j.openResume(ctx, config); err != nil {
 		return err
 	}
-	if j.resume != nil {
-		j.resume.SetFirstPositionsFunc(j.source.FirstTagPerFile)
-		j.resume.SetPreamblesFunc(j.source.Preambles)
+	if err := j.restoreFixedHeaders(); err != nil {
+		return err
 	}
-	return j.openDLQ()
+	if err := j.openDLQ(); err != nil {
+		return err
+	}
+	j.resume.Watch(ctx)
+	return nil
 }
 
 // openDLQ opens the dead-letter file, if there is one.
@@ -206,13 +202,13 @@ func (j *job) openDLQ() (err error) {
 
 // closeInput closes everything that openInput opened.
 func (j *job) closeInput() {
-	j.dlq.Close()
-	if j.source != nil {
-		j.source.Close()
+	if j.reader != nil {
+		j.reader.Close()
 	}
 	if j.resume != nil {
 		j.resume.close()
 	}
+	j.dlq.Close()
 }
 
 // From bulkBytes of input files on, batches are full at bulkBatchBytes. A broker that responds quickly would otherwise get a
@@ -275,12 +271,10 @@ func (j *job) report(summary *Summary) error {
 		if err := j.finishResume(summary); err != nil {
 			return err
 		}
-		j.warnChangedFiles(summary)
 	}
 	j.delays.requests.Wait()
 	j.errors.printHiddenCount()
 	j.printExpiredCounts()
-	j.warnPartialLines()
 	return summary.report(j.factory.IO, &j.Flags)
 }
 

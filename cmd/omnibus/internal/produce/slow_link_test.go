@@ -74,10 +74,11 @@ func TestNoRecordExpiresOnASlowLink(t *testing.T) {
 				j := idle(io.Discard)
 				j.Topic, j.stallTimeout, j.Flags.Quiet = "t", 2*time.Minute, true
 				var err error
-				if j.source, err = test.input.Open(input.Sources{Stdin: strings.NewReader(strings.Repeat(test.line+"\n", lines)), RecordBytesMax: 2000}); err != nil {
+				if j.reader, err = test.input.Open(input.Sources{Stdin: strings.NewReader(strings.Repeat(test.line+"\n", lines)), RecordBytesMax: 2000}); err != nil {
 					t.Fatal(err)
 				}
-				defer j.source.Close()
+				defer j.reader.Close()
+				j.source = j.reader
 				if err := j.openProducer(t.Context(), &connect.Target{Config: config}); err != nil {
 					t.Fatal(err)
 				}

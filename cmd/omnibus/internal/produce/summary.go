@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 )
 
 // Summary is the result of a run. Its JSON form is the output of --summary json.
@@ -53,7 +53,7 @@ type Summary struct {
 	// Doubts lists the partitions to which records were sent again because it was unknown what they had (--on-doubt again).
 	Doubts []InDoubtPartition `json:"sent_again,omitempty"`
 	// Missing lists followed logs of which a part was deleted or unreadable before it was sent.
-	Missing []tail.DataLoss `json:"missing,omitempty"`
+	Missing []follow.Loss `json:"missing,omitempty"`
 	// LostByKafka is set if a run with --resume found acknowledged records to be missing.
 	LostByKafka bool `json:"lost_by_kafka,omitempty"`
 
@@ -266,11 +266,9 @@ func (t *runStatus) text(sent bool) string {
 func (t *runStatus) badInputAdvice(sent bool) string {
 	switch {
 	case t.resumes && t.bad.endsFile:
-		return "fix it and run the command again, because " + t.skipBadInputHint() + " would send none of the rest of that file; " +
-			"once lines were sent, --resume rejects an edited file and other input flags, so send the corrected lines separately"
+		return "fix it, keep the lines that were sent as they are, and run the command again"
 	case t.resumes:
-		return "the same command with " + t.skipBadInputHint() + " continues from there; once lines were sent, --resume rejects an edited file " +
-			"and other input flags, so send the corrected lines separately"
+		return "fix that line and run the command again, or continue past it with " + t.skipBadInputHint()
 	case t.bad.endsFile && sent:
 		return "these counts cover the records before it, so fix it and send only the rest"
 	case t.bad.endsFile:

@@ -92,8 +92,8 @@ func TestTheSummaryForPeopleTellsTheTrouble(t *testing.T) {
 		{runStatus{interrupted: true, fatal: true}, "interrupted, the rest"},
 		{runStatus{fatal: true}, "gave up, the rest"},
 		{runStatus{stopped: true}, "these counts cover the records before it, so fix it and send the input starting at that line"},
-		{runStatus{stopped: true, resumes: true}, "the same command with --on-bad-input skip or dlq continues from there"},
-		{runStatus{stopped: true, resumes: true, bad: badInputPlace{endsFile: true}}, "would send none of the rest of that file"},
+		{runStatus{stopped: true, resumes: true}, "or continue past it with --on-bad-input skip or dlq"},
+		{runStatus{stopped: true, resumes: true, bad: badInputPlace{endsFile: true}}, "keep the lines that were sent as they are"},
 	} {
 		if got := test.trouble.text(true); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 			t.Errorf("%+v: %q, want %q", test.trouble, got, test.want)

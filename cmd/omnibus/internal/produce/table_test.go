@@ -16,9 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/clitest"
+	follower "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/follow"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/root"
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/tail"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
@@ -150,7 +149,7 @@ type result struct {
 
 // summary has the fields of --summary json that the tests check.
 type summary struct {
-	Missing    []tail.DataLoss `json:"missing"`
+	Missing    []follower.Loss `json:"missing"`
 	Read       uint64          `json:"read"`
 	Skipped    uint64          `json:"skipped"`
 	Accepted   uint64          `json:"accepted"`
@@ -192,7 +191,7 @@ func executeEchoing(ctx context.Context, t *testing.T, env map[string]string, in
 		Getenv: func(name string) string { return env[name] },
 	}
 	r := result{code: root.Execute(ctx, f, args)}
-	r.stdout, r.stderr = stdout.String(), clitest.WithoutFirstRunWarnings(stderr.String())
+	r.stdout, r.stderr = stdout.String(), stderr.String()
 	if begin := strings.LastIndex(r.stdout, `{"read":`); begin >= 0 {
 		last := r.stdout[begin:]
 		r.summary = &summary{}

@@ -106,7 +106,7 @@ func (r *Reader) detectQuotes(ctx context.Context, first bool) error {
 	}
 	r.sampleLines = 0
 	if !first || !r.config.Header || !r.forEachSampleRow(*d, r.allFieldsQuoted) {
-		if err := r.fillSample(ctx, 0); err != nil {
+		if err := r.fillSample(ctx); err != nil {
 			return err
 		}
 	}
@@ -235,7 +235,7 @@ func (r *Reader) detectSeparator(ctx context.Context) (string, error) {
 			return found, nil
 		}
 	}
-	if err := r.fillSample(ctx, 0); err != nil {
+	if err := r.fillSample(ctx); err != nil {
 		return "", err
 	}
 	return r.chooseSeparator(usual, others)

@@ -68,7 +68,7 @@ func (r *Reader) checkHeaderIsNotData(ctx context.Context) error {
 			"put a header row above it, or add --csv-header if these are the column names")
 	}
 	if !dataBelow && r.config.Separator == "" {
-		if err := r.fillSample(ctx, 1); err != nil {
+		if err := r.fillSample(ctx); err != nil {
 			return err
 		}
 		if line := r.findHeaderBelow(); line > 0 {

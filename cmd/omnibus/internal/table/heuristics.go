@@ -28,7 +28,6 @@ const (
 	noteQuotedNull  = "quoted_null"
 	noteNoNames     = "names_like_data"
 	noteSeparator   = "longer_separator"
-	noteOpenQuote   = "open_quote"
 	noteLongRow     = "long_row"
 	noteHeaderSent  = "header_as_record"
 	noteOtherHeader = "other_header"
@@ -112,7 +111,7 @@ func (r *Reader) checkTitleRow(ctx context.Context) error {
 	if r.config.Separator != "" || r.firstRowColumnCount(r.dialect) != 1 || len(bytes.Trim(r.row.Bytes, usualSeparators)) == 0 {
 		return nil
 	}
-	if err := r.fillSample(ctx, 1); err != nil {
+	if err := r.fillSample(ctx); err != nil {
 		return err
 	}
 	for _, separator := range separators {

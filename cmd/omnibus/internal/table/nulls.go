@@ -16,11 +16,11 @@ func (r *Reader) QuotesAllFields() bool { return r.quotedNull }
 // from there on, because null deletes a key.
 func (r *Reader) detectQuotedNulls(ctx context.Context, first bool) error {
 	d := &r.dialect
-	wasBare := d.bare
+	wasBare, wasQuotedNull := d.bare, r.quotedNull
 	d.bare = d.bare || r.config.Quotes != "" || hasUnquoted(r.row.Fields)
 	doubtful := !(first && r.config.Header) && slices.ContainsFunc(r.row.Fields, func(f Field) bool { return f.Quoted && r.config.IsNull(f.Text) })
 	if doubtful && !d.bare && !r.quotedNull {
-		if err := r.fillSample(ctx, 0); err != nil {
+		if err := r.fillSample(ctx); err != nil {
 			return err
 		}
 		d.bare = !r.forEachSampleRow(*d, func(_ int, fields []Field) bool { return !hasUnquoted(fields) })
@@ -31,7 +31,7 @@ func (r *Reader) detectQuotedNulls(ctx context.Context, first bool) error {
 			return err
 		}
 	}
-	if d.bare && !wasBare && !first {
+	if d.bare && !wasBare && !first || r.quotedNull && !wasQuotedNull {
 		r.saveQuoteMode()
 	}
 	if doubtful && d.bare && r.quotedNull {

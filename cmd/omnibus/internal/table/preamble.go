@@ -11,7 +11,7 @@ import (
 )
 
 // Preamble is what the beginning of a followed table has shown. It also holds after a rotation, because a program whose log is
-// truncated does not write the names again. Package bookmark stores it as JSON.
+// truncated does not write the names again. Package follow stores it as JSON.
 type Preamble struct {
 	// Separator, Spaced, Quotes and Literal are the dialect.
 	Separator byte `json:"separator"`
@@ -20,6 +20,8 @@ type Preamble struct {
 	Literal   bool `json:"literal,omitempty"`
 	// Bare reports whether some cells have no quotes. It is set only if some text means null.
 	Bare bool `json:"bare,omitempty"`
+	// QuotedNull reports whether a cell in quotes was taken for null.
+	QuotedNull bool `json:"quoted_null,omitempty"`
 	// LongSeparator replaces Separator if that has several bytes.
 	LongSeparator []byte `json:"long_separator,omitempty"`
 	// Names has the fields of the row of names. It is nil for a table without one.
@@ -28,10 +30,14 @@ type Preamble struct {
 	Inherited bool `json:"inherited,omitempty"`
 }
 
-// FollowConfig makes the sources the files of one rotated table.
+// FollowConfig makes the only source a part of a table whose other parts are read by other Readers.
 type FollowConfig struct {
-	// Preamble holds for the first source. Nil means that none is known.
+	// Preamble is that of the part before. Nil means that none is known.
 	Preamble *Preamble
+	// Width is the number of columns if the source begins below the first row of its file. It is 0 at the beginning of a file.
+	Width int
+	// Growing reports whether the source may end within a line.
+	Growing bool
 	// IsNames reports whether a first row has names although ReaderConfig.Header is not set.
 	IsNames func(first []Field) bool
 	// OnPreamble is called with the Preamble of each source, and the Seq of the line from which it holds.
@@ -46,7 +52,7 @@ func (p *Preamble) dialect() dialect {
 // savePreamble keeps what the first row of a source has shown.
 func (r *Reader) savePreamble(inherited bool) {
 	d, follow := r.dialect, r.config.Follow
-	p := &Preamble{Separator: d.separator[0], Spaced: d.spaced, Quotes: d.quotes, Literal: d.literal, Bare: d.bare, Inherited: inherited}
+	p := &Preamble{Separator: d.separator[0], Spaced: d.spaced, Quotes: d.quotes, Literal: d.literal, Bare: d.bare, QuotedNull: r.quotedNull, Inherited: inherited}
 	if len(d.separator) > 1 {
 		p.LongSeparator = []byte(d.separator)
 	}
@@ -65,7 +71,7 @@ func (r *Reader) saveQuoteMode() {
 		return
 	}
 	p := *r.earlier
-	p.Quotes, p.Literal, p.Bare = r.dialect.quotes, r.dialect.literal, r.dialect.bare
+	p.Quotes, p.Literal, p.Bare, p.QuotedNull = r.dialect.quotes, r.dialect.literal, r.dialect.bare, r.quotedNull
 	r.earlier = &p
 	r.config.Follow.OnPreamble(r.baseSeq+1, &p)
 }
@@ -95,10 +101,7 @@ func (r *Reader) inheritPreamble(line lineResult) bool {
 		r.dialect = p.dialect()
 		return false
 	}
-	names := make([]Field, len(p.Names))
-	for i, name := range p.Names {
-		names[i].Text = append([]byte{}, name...)
-	}
+	names := p.fields(len(p.Names))
 	if line.err == nil {
 		old, first := ColumnNamesOf(names), r.firstRow(p.dialect())
 		switch {
@@ -112,13 +115,33 @@ func (r *Reader) inheritPreamble(line lineResult) bool {
 				"if it has names, start with a new --resume path, which sends all of a folder again; if it is data, continue with --on-bad-input dlq")
 		}
 	}
-	r.ahead, r.first, r.dialect, r.width = &line, false, p.dialect(), len(names)
-	r.row.Bytes, r.row.Fields, r.row.Header = nil, names, r.config.Header
+	r.insertFirstRow(names, line)
+	r.savePreamble(true)
+	return true
+}
+
+// resumeMidway makes the first row of the file the current row, and keeps line for the next one.
+func (r *Reader) resumeMidway(line lineResult) {
+	r.insertFirstRow(r.earlier.fields(r.config.Follow.Width), line)
+	r.quotedNull, r.head.left = r.earlier.QuotedNull, 0
+}
+
+// insertFirstRow makes fields the current row, and keeps line for the next one.
+func (r *Reader) insertFirstRow(fields []Field, line lineResult) {
+	r.ahead, r.first, r.dialect, r.width = &line, false, r.earlier.dialect(), len(fields)
+	r.row.Bytes, r.row.Fields, r.row.Header, r.row.Inherited = nil, fields, r.config.Header, true
 	if r.config.Header {
 		r.setHeaderRow()
 	}
-	r.savePreamble(true)
-	return true
+}
+
+// fields returns a first row with the names, or with empty fields if there are none.
+func (p *Preamble) fields(width int) []Field {
+	fields := make([]Field, max(width, len(p.Names)))
+	for i, name := range p.Names {
+		fields[i].Text = append([]byte{}, name...)
+	}
+	return fields
 }
 
 // checkInheritedSeparator adds a note if another separator fits the first rows as well as that of the earlier source.

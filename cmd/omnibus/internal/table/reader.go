@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -92,10 +91,10 @@ type Reader struct {
 	ended       bool   // the source has no text after that which was read ahead
 	inQuotes    bool   // state of endsInsideEscapedField
 
-	joining       bool      // readContinuation waits for a line
-	quoteDeadline time.Time // when that wait is reported; zero until the row has had to wait
-	long          longRow
-	head          firstRows
+	joining bool   // readContinuation waits for a line
+	openSeq uint64 // Seq of the row that is being read, or that a failed source has left open
+	long    longRow
+	head    firstRows
 
 	row    Row
 	joined []byte      // a row with several lines
@@ -151,7 +150,10 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 		}
 		if base := line.Seq - line.Number; base != r.baseSeq {
 			r.endSource()
-			r.resetForNewFile(base)
+			if r.resetForNewFile(base); r.config.Follow != nil && r.config.Follow.Width > 0 {
+				r.resumeMidway(lineResult{*line, err})
+				return &r.row, nil
+			}
 		}
 		untrimmed := line.Bytes
 		if r.config.TrimCR {
@@ -174,9 +176,13 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 				return &r.row, nil
 			}
 		}
-		r.row.Fields, r.row.Header = r.row.Fields[:0], false
+		r.row.Fields, r.row.Header, r.row.Inherited = r.row.Fields[:0], false, false
+		r.openSeq = line.Seq
+		if err = r.readRow(ctx, err); err == nil || !errors.As(err, new(*text.ReadError)) {
+			r.openSeq = 0
+		}
 		skip := false
-		if err = r.readRow(ctx, err); err == nil && r.config.Header {
+		if err == nil && r.config.Header {
 			skip, err = r.isNonDataRow()
 		}
 		if skip {
@@ -350,7 +356,7 @@ func (r *Reader) readContinuation(ctx context.Context) error {
 	}
 	r.joined = append(r.joined[:0], r.row.Bytes...)
 	end, firstLine := r.row.End, len(r.joined)
-	r.row.Bytes, r.quoteDeadline = nil, time.Time{}
+	r.row.Bytes = nil
 	for {
 		next, err := r.nextInQuotes(ctx)
 		switch {
@@ -358,9 +364,6 @@ func (r *Reader) readContinuation(ctx context.Context) error {
 			r.ahead, r.row.Bytes = &lineResult{next, err}, r.joined
 			return errUnclosedQuote()
 		case err != nil:
-			if r.config.Follow != nil && len(r.joined) > firstLine {
-				r.reportOpenQuote()
-			}
 			return err
 		case len(r.joined)+len(next.Bytes) >= r.config.BytesMax:
 			r.beginLongRow()

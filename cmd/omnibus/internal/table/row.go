@@ -26,6 +26,8 @@ type Row struct {
 	Fields []Field
 	// Header reports whether the row has the column names of its source.
 	Header bool
+	// Inherited reports whether the row stands for a first row that was read earlier. It is no data.
+	Inherited bool
 }
 
 // Empty reports whether all fields are empty and without quotes. Spreadsheets write such rows between and below others.

@@ -20,13 +20,9 @@ const (
 const waitingNoteAfter = 2 * time.Second
 
 // fillSample extends the sample to sampleRows lines after the current one, and waits for them or for the end of the source. So the
-// dialect does not depend on how fast the bytes arrive. A followed file may never get that many lines. It waits for only followed
-// of them, and its Preamble keeps the result.
-func (r *Reader) fillSample(ctx context.Context, followed int) error {
+// dialect does not depend on how fast the bytes arrive.
+func (r *Reader) fillSample(ctx context.Context) error {
 	r.sampleLines = sampleRows
-	if r.config.Follow != nil {
-		return r.awaitLines(ctx, followed)
-	}
 	return r.awaitLines(ctx, sampleRows)
 }
 
@@ -44,7 +40,7 @@ func (r *Reader) awaitLines(ctx context.Context, lines int) (err error) {
 			break
 		}
 		more, err = r.source.ExtendLookahead(ctx)
-		r.ended = !more
+		r.ended = !more && (r.config.Follow == nil || !r.config.Follow.Growing)
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package text
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +25,8 @@ type DecodingConfig struct {
 	Encoding encoding.Encoding
 	// Earlier is the form of the text that this input continues, as after a rotation. It holds unless the input shows another.
 	Earlier UnicodeForm
+	// Midway reports whether the input begins within its file, after a line. It is then text in the form Earlier, whatever it looks like.
+	Midway bool
 	// Delimiter ends a record. Empty means a newline.
 	Delimiter []byte
 	// Newlines converts CR LF to a newline. KeepPlainCRLF exempts text that has neither a byte order mark nor a known encoding.
@@ -60,7 +63,11 @@ type DecodingReader struct {
 
 // NewDecodingReader returns the DecodingReader of from.
 func NewDecodingReader(from io.Reader, config DecodingConfig) *DecodingReader {
-	return &DecodingReader{config: config, from: from, form: config.Earlier}
+	r := &DecodingReader{config: config, from: from, form: config.Earlier, begun: config.Midway}
+	if config.Midway && !config.Binary {
+		r.decode()
+	}
+	return r
 }
 
 // CheckIsText returns a *NotTextError if from is not text. It reads the beginning of from.
@@ -185,10 +192,7 @@ func (r *DecodingReader) isFormatKnown(head []byte) bool {
 func (r *DecodingReader) selectDecoder(head []byte) int {
 	form, mark, _ := detectUnicodeForm(head, &r.config)
 	r.form = form
-	encoded := form.encoding()
-	if form == "" {
-		encoded = r.config.Encoding
-	}
+	encoded := r.encoding()
 	if form == "" && r.config.OnWrongEncoding != nil {
 		doubts := &encodingChecker{from: r.from, named: encoded, report: r.config.OnWrongEncoding}
 		doubts.lines, doubts.nuls = encoded != nil && !HasNULs(encoded), bytes.IndexByte(r.config.Delimiter, 0) >= 0
@@ -198,14 +202,31 @@ func (r *DecodingReader) selectDecoder(head []byte) int {
 	if encoded == nil && r.config.OnCarriageReturn != nil && bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(bytes.TrimSuffix(head, []byte{'\r'}), '\r') >= 0 {
 		r.config.OnCarriageReturn()
 	}
-	newlines := r.config.Newlines && !(r.config.KeepPlainCRLF && encoded == nil && form != markedUTF8)
-	if encoded == nil && !newlines {
+	if encoded == nil && !r.convertsCRLF() {
 		return copy(head, head[mark:])
 	}
 	r.from = r.prependHead(head[mark:])
-	if encoded != nil {
+	r.decode()
+	return 0
+}
+
+// encoding returns the encoding of the text, or nil for UTF-8.
+func (r *DecodingReader) encoding() encoding.Encoding {
+	if r.form == "" {
+		return r.config.Encoding
+	}
+	return r.form.encoding()
+}
+
+func (r *DecodingReader) convertsCRLF() bool {
+	return r.config.Newlines && !(r.config.KeepPlainCRLF && r.encoding() == nil && r.form != markedUTF8)
+}
+
+// decode makes the rest of the input UTF-8 with plain newlines.
+func (r *DecodingReader) decode() {
+	if encoded := r.encoding(); encoded != nil {
 		r.replaced = true
-		switch form {
+		switch r.form {
 		case utf16LE:
 			r.from = &utf16Checker{from: r.from, high: 1, report: r.config.OnMixedEncoding}
 		case utf16BE:
@@ -213,10 +234,25 @@ func (r *DecodingReader) selectDecoder(head []byte) int {
 		}
 		r.from = transform.NewReader(r.from, encoded.NewDecoder())
 	}
-	if newlines {
+	if r.convertsCRLF() {
 		r.from = &crlfReader{from: r.from}
 	}
-	return 0
+}
+
+// EncodedDelimiter returns the delimiter as the input has it. It counts only at multiples of unit. The result is nil if its bytes may also
+// be a part of another character. It is known after the first Read.
+func (r *DecodingReader) EncodedDelimiter() (delimiter []byte, unit int) {
+	text, e := cmp.Or(string(r.config.Delimiter), "\n"), r.encoding()
+	if e == nil || r.config.Binary || keepsDelimiter(e, text) {
+		return []byte(text), 1
+	}
+	once, err := e.NewEncoder().String("\n")
+	twice, _ := e.NewEncoder().String("\n\n")
+	both, bothErr := e.NewEncoder().String("\n" + text) // an encoder may begin with a byte order mark
+	if unit = len(twice) - len(once); err != nil || bothErr != nil || unit < 2 {
+		return nil, 0
+	}
+	return []byte(both[len(once):]), unit
 }
 
 // prependHead returns a reader for a copy of head and the rest of the input.

@@ -71,15 +71,16 @@ func HasNULs(e encoding.Encoding) bool {
 
 // DelimiterClass returns a text that is equal for the encodings that find a delimiter at the same bytes of any input.
 func DelimiterClass(name, delimiter string) string {
-	const common = "ASCII-compatible"
-	e, _ := LookupEncoding(name)
-	if e == nil {
-		return common
+	if e, _ := LookupEncoding(name); e != nil && !keepsDelimiter(e, delimiter) {
+		return fmt.Sprint(e)
 	}
+	return "ASCII-compatible"
+}
+
+// keepsDelimiter reports whether a delimiter has the same bytes in an encoding, and no other character has them.
+func keepsDelimiter(e encoding.Encoding, delimiter string) bool {
 	_, singleByte := e.(*charmap.Charmap)
 	isControl := delimiter[0] < ' ' // no other byte is safe from being the second one of a character
-	if encoded, _ := e.NewEncoder().String(delimiter); encoded == delimiter && (singleByte || isControl) {
-		return common
-	}
-	return fmt.Sprint(e)
+	encoded, _ := e.NewEncoder().String(delimiter)
+	return encoded == delimiter && (singleByte || isControl)
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
-	"slices"
 	"sort"
 	"sync"
 
@@ -19,8 +17,7 @@ type Source struct {
 	Name string
 	// Reader is read to its end, and then closed if it is an io.Closer. If the sources are repeated, it is read again after
 	// that and must start from the beginning. If it has a method SawInvalid() bool, that method is called after each Read. It
-	// reports whether the Read found something that Reader.SawInvalid should report. The methods Appended() bool and
-	// Form() Form are called in the same way, for Reader.Appended and Config.Form.
+	// reports whether the Read found something that Reader.SawInvalid should report.
 	Reader io.Reader
 }
 
@@ -37,25 +34,13 @@ type Config struct {
 	Whole bool
 	// Repeat is how many times all sources are read. 0 means once.
 	Repeat uint64
-	// Follow reports whether the only source has a new file each time that it is read again. It is read again without end.
-	Follow bool
-	// First is [Reader.FirstSeqPerSource] of an earlier reading. Nil means none. It may leave gaps between the sources.
-	First []uint64
-	// Form, if not nil, is called by Next with the form of each source that is read, and the Seq of its first line.
-	Form func(first uint64, form UnicodeForm)
-	// Earlier, if not nil, knows the lines that earlier readings have finished.
-	Earlier LineSkipper
+	// FirstSeq is the Seq of the first source's line 1. 0 means 1.
+	FirstSeq uint64
+	// LinesBefore is the number of lines that precede the first source's text in its file. With CR, they have ended with newlines.
+	LinesBefore uint64
 	// Direct makes Next itself read the only source, once, in small chunks. It then does not end when its context does. So the
 	// source knows that all complete lines were returned whenever it is read.
 	Direct bool
-}
-
-// LineSkipper knows which lines of the sources need not be read again. Next calls its methods with the index of a source.
-type LineSkipper interface {
-	// LinesToSkip returns the number of such lines at the beginning of the source, for [Reader.Skipped].
-	LinesToSkip(source int) uint64
-	// SetLineCount gets the number of lines of a source that was read to its end.
-	SetLineCount(source int, lines uint64)
 }
 
 // Line is one line without its newline. Bytes is valid until the next call of Next, and never nil.
@@ -116,16 +101,13 @@ type Reader struct {
 	unterminatedSeq uint64   // Seq of the last line without a delimiter
 	text            lineEnds // state for Config.CR
 	sawInvalid      bool     // a source reported invalid characters since the last call of ResetInvalidChars
-	appended        uint64   // Seq of the first line that ends in appended text; 0 before there is such text
+	cutOff          bool     // the last source failed within a line
 
 	onDiscard func(part Line, last bool) // or nil
 
-	skipTo     uint64 // Seq of this source's last line that Config.Earlier skips
-	skippedAll bool   // it skipped all of the source before this one
-
 	mu struct {
 		sync.Mutex
-		first []uint64 // Seq of each source's first line, including those of an earlier reading
+		first []uint64 // Seq of each source's first line
 		pass  uint64   // number of lines in all sources; 0 until each was read once
 	}
 }
@@ -135,13 +117,8 @@ func NewReader(sources []Source, config Config) *Reader {
 	if len(config.Delimiter) == 0 {
 		config.Delimiter = []byte{'\n'}
 	}
-	if len(config.First) == 0 {
-		config.First = []uint64{1}
-	}
-	if config.Follow {
-		config.Repeat = math.MaxUint64
-	}
-	r := &Reader{config: config, first: config.First[0], seq: config.First[0] - 1}
+	r := &Reader{config: config, first: max(config.FirstSeq, 1)}
+	r.seq, r.text.newlines = r.first-1+config.LinesBefore, config.LinesBefore > 0
 	if config.Direct {
 		r.prefetcher = newPrefetcher(sources, 1)
 	} else {
@@ -150,24 +127,8 @@ func NewReader(sources []Source, config Config) *Reader {
 	for _, source := range sources {
 		r.names = append(r.names, source.Name)
 	}
-	r.mu.first = slices.Clone(config.First)
-	r.loadSkipCount()
+	r.mu.first = []uint64{r.first}
 	return r
-}
-
-// loadSkipCount is called at the beginning of a source.
-func (r *Reader) loadSkipCount() {
-	if r.config.Earlier != nil {
-		r.skipTo = r.seq + r.config.Earlier.LinesToSkip(r.ended)
-	}
-}
-
-// Skipped reports whether Config.Earlier skips all lines of a source from seq to the last one that Next returned.
-func (r *Reader) Skipped(seq uint64) bool {
-	if seq < r.first {
-		return r.skippedAll
-	}
-	return r.seq <= r.skipTo
 }
 
 // Next returns the next line, or io.EOF after the last. A *TooLongError counts as a line, and reading may continue. After a
@@ -354,24 +315,18 @@ func (r *Reader) appendToPartialLine(piece []byte) {
 // case the unfinished line is dropped, because its rest is unknown.
 func (r *Reader) endSource() error {
 	err, source := r.chunk.err, r.chunk.source
+	r.cutOff = r.begun
 	r.chunk.end, r.begun, r.tooLong, r.reported, r.carry = false, false, false, false, r.carry[:0]
-	if r.skippedAll = r.seq <= r.skipTo; r.config.Earlier != nil && err == nil {
-		r.config.Earlier.SetLineCount(r.ended, r.seq+1-r.first)
-	}
 	r.ended++
 	r.mu.Lock()
-	switch {
-	case (r.config.Follow || r.config.Earlier != nil) && err != nil: // the next run reads the rest of this file, so it is unknown where the next one begins
-	case r.ended == len(r.names) && !r.config.Follow:
+	switch r.ended {
+	case len(r.names):
 		r.mu.pass = r.seq
-	case r.ended == len(r.mu.first):
+	case len(r.mu.first):
 		r.mu.first = append(r.mu.first, r.seq+1)
-	case r.ended < len(r.mu.first) && !r.config.Follow:
-		r.seq = max(r.seq, r.mu.first[r.ended]-1)
 	}
 	r.mu.Unlock()
 	r.first = r.seq + 1
-	r.loadSkipCount()
 	if err == nil {
 		return nil
 	}
@@ -386,29 +341,13 @@ func (r *Reader) Position(seq uint64) (name string, line uint64) {
 	if r.mu.pass > 0 && r.config.Repeat > 1 {
 		seq = (seq-1)%r.mu.pass + 1
 	}
-	source := sort.Search(len(r.mu.first), func(i int) bool { return r.mu.first[i] > seq }) - 1
-	switch {
-	case len(r.names) == 0 || source < 0 && r.config.Follow:
-		return "input", seq
-	case source < 0: // the line is of a source that is not read again
-		return r.names[0], 1
-	}
-	return r.names[min(source, len(r.names)-1)], seq - r.mu.first[source] + 1
-}
-
-// FirstSeqPerSource returns the Seq of the first line of each source read so far.
-func (r *Reader) FirstSeqPerSource() []uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.mu.first)
+	source := max(sort.Search(len(r.mu.first), func(i int) bool { return r.mu.first[i] > seq })-1, 0)
+	return r.names[source], max(seq+1, r.mu.first[source]+1) - r.mu.first[source]
 }
 
 // SawInvalid reports whether a source found invalid characters in this line or in a later one. Buffered yields no lines while SawInvalid returns
 // true.
 func (r *Reader) SawInvalid() bool { return r.sawInvalid }
-
-// Appended reports whether line seq ends in text that its source reported as appended, or follows such a line.
-func (r *Reader) Appended(seq uint64) bool { return r.appended > 0 && seq >= r.appended }
 
 // ResetInvalidChars resets SawInvalid.
 func (r *Reader) ResetInvalidChars() { r.sawInvalid = false }
@@ -418,18 +357,13 @@ func (r *Reader) IsUnterminated() bool {
 	return r.unterminatedSeq > 0 && r.unterminatedSeq == r.seq && !r.config.Whole
 }
 
-// Discard drops the text that was read ahead, and reports whether there was any. Next must not be called afterwards.
-func (r *Reader) Discard() (found bool) {
-	for range len(r.prefetcher.full) {
-		found = len((<-r.prefetcher.full).bytes) > 0 || found
-	}
-	return found || r.at < len(r.chunk.bytes)
-}
+// WasCutOff reports whether the last source has failed within a line.
+func (r *Reader) WasCutOff() bool { return r.cutOff }
 
-// HasPartialLine reports whether a part of a line was read that Next has not returned.
-func (r *Reader) HasPartialLine() bool { return r.begun }
+// EndsAtDelimiters reports whether the lines so far have ended only at the delimiter, and not at a carriage return alone.
+func (r *Reader) EndsAtDelimiters() bool { return !r.config.Whole && (!r.config.CR || r.text.newlines) }
 
-// Count returns the number of lines that Next has returned, including those that were too long.
+// Count returns the Seq of the last line that Next has returned, also if that was too long.
 func (r *Reader) Count() uint64 { return r.seq }
 
 // Close stops reading ahead. A blocked read, such as that of an idle terminal, ends only with the process.

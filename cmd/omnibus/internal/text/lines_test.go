@@ -141,20 +141,6 @@ func TestAReadErrorNamesItsSourceAndTheNextOneIsRead(t *testing.T) {
 	}
 }
 
-// A bookmark drops a followed file once all lines before the next file's first are sent.
-func TestAFollowedFileThatFailsDoesNotEnd(t *testing.T) {
-	broken := io.MultiReader(strings.NewReader("a\n"), iotest.ErrReader(errors.New("disk gone")))
-	reader := NewReader([]Source{{Name: "log", Reader: broken}}, Config{LineBytesMax: testLimit, Follow: true})
-	defer reader.Close()
-	var err error
-	for err == nil {
-		_, err = reader.Next(t.Context())
-	}
-	if first := reader.FirstSeqPerSource(); len(first) != 1 {
-		t.Errorf("after %q the files begin at %v", err, first)
-	}
-}
-
 func TestPositionNamesTheSourceAndItsLine(t *testing.T) {
 	reader := NewReader(sources("a\nb\n", "", "c\nd"), limited(testLimit))
 	readAll(t, reader)

@@ -31,16 +31,8 @@ func (r *Reader) receiveChunk(ctx context.Context) (chunk, error) {
 func (r *Reader) refill(ctx context.Context) (err error) {
 	r.prefetcher.release(r.chunk)
 	r.at = 0
-	if r.chunk, err = r.receiveChunk(ctx); err != nil {
-		return err
-	}
-	if r.config.Form != nil && r.seq < r.first && r.chunk.err == nil {
-		r.config.Form(r.first, r.chunk.form)
-	}
-	if r.chunk.appended && r.appended == 0 {
-		r.appended = r.seq + 1
-	}
-	return nil
+	r.chunk, err = r.receiveChunk(ctx)
+	return err
 }
 
 // Lookahead returns the text of this source that was already read after the last line. It may be empty. It is valid until the

@@ -12,7 +12,7 @@ const (
 	chunkBytes = 256 << 10
 	// chunkCount allows one chunk that is in use, one that is ready and one that is being read.
 	chunkCount = 3
-	// directBytes is the size of a read with Config.Direct. Hundreds of such readers may be open.
+	// directBytes is the size of a read with Config.Direct. Such a reader often has only a few lines.
 	directBytes = 32 << 10
 )
 
@@ -21,12 +21,10 @@ type chunk struct {
 	bytes      []byte // empty only if end is set
 	joined     bool   // bytes is not a buffer of the prefetcher, but a copy of several
 	source     int
-	end        bool        // the source has ended
-	err        error       // the error that ended the source, if any
-	sawInvalid bool        // the source found invalid characters in this chunk
-	appended   bool        // the chunk has only text that was appended while the source was being read
-	form       UnicodeForm // of the source
-	panicValue any         // the panic of a source, to be raised again in the reading goroutine
+	end        bool  // the source has ended
+	err        error // the error that ended the source, if any
+	sawInvalid bool  // the source found invalid characters in this chunk
+	panicValue any   // the panic of a source, to be raised again in the reading goroutine
 }
 
 // prefetcher reads ahead in its own goroutine, or on demand for Config.Direct.
@@ -122,12 +120,6 @@ func (p *prefetcher) read(i int, buffer []byte) (c chunk) {
 	c = chunk{bytes: buffer[:n], source: i}
 	if source, ok := reader.(interface{ SawInvalid() bool }); ok {
 		c.sawInvalid = source.SawInvalid()
-	}
-	if source, ok := reader.(interface{ Appended() bool }); ok {
-		c.appended = source.Appended()
-	}
-	if source, ok := reader.(interface{ Form() UnicodeForm }); ok {
-		c.form = source.Form()
 	}
 	if err == nil {
 		return c

@@ -1,0 +1,333 @@
+package follow
+
+// The file of the direct sink. It has the table, the extents whose records may not be in the topic yet, the checkpoints of package
+// checkpoint, and the job that these are for.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+const (
+	// BookmarkSuffix is added to the name of an input to get the default name of its bookmark.
+	BookmarkSuffix = ".omnibus"
+	lockSuffix     = ".lock"
+	formatVersion  = 4
+	// lockTimeout is how long a killed process may take to exit.
+	lockTimeout = 2 * time.Second
+)
+
+var bookmarkHeader = header{Format: "omnibus bookmark", Version: formatVersion, OldestReader: formatVersion}
+
+// hasBookmarkName reports whether a path has the default name of a bookmark, or of a file beside one.
+func hasBookmarkName(path string) bool {
+	return strings.HasSuffix(strings.TrimSuffix(strings.TrimSuffix(path, nextSuffix), lockSuffix), BookmarkSuffix)
+}
+
+// ResendAdvice returns the advice for sending the whole input again.
+func ResendAdvice(path string) string {
+	return fmt.Sprintf("to send the whole input again, including what is already in the topic, delete %s or use another bookmark with --resume=FILE", path)
+}
+
+// BookmarkConfig defines a run with a bookmark.
+type BookmarkConfig struct {
+	Config
+	// Options are the settings that make records of the files, by the names that users give them.
+	Options map[string]string
+	// Again starts although a file has changed or is missing.
+	Again bool
+	// OwnTimestamps reports whether records have other timestamps than the time of sending.
+	OwnTimestamps bool
+	// SyncDeadLetters is called before each save.
+	SyncDeadLetters func() error
+}
+
+// bookmarkState is the content of the file.
+type bookmarkState struct {
+	header
+	Topic    string            `json:"topic"`
+	Options  map[string]string `json:"options"`
+	Followed bool              `json:"followed,omitempty"`
+
+	// The table has the progress that Kafka has acknowledged. Extents has what follows it. Next is the lowest position for further text.
+	Table   table     `json:"table"`
+	Extents []*extent `json:"extents,omitempty"`
+	Next    uint64    `json:"next,omitempty"`
+
+	ClusterID  string                                   `json:"cluster_id,omitempty"`
+	TopicID    checkpoint.TopicID                       `json:"topic_id"`
+	Partitions int32                                    `json:"partitions"`
+	Rule       string                                   `json:"rule,omitempty"`
+	Marks      map[int32]checkpoint.PartitionCheckpoint `json:"marks"`
+	SavedAt    time.Time                                `json:"saved_at"`
+	// Settled is set when each record that was handed over is in the topic or was rejected. With Finished, that was all of the input.
+	Settled  bool `json:"settled,omitempty"`
+	Finished bool `json:"finished"`
+
+	// LettersFrom is the offset in the dead-letter file before which no dead letter is about a line of the extents.
+	LettersFrom int64 `json:"letters_from,omitempty"`
+	// Kept has the values that Bookmark.PinSetting returned last.
+	Kept map[string]string `json:"kept,omitempty"`
+	// Schemas are the schemas that keys and values were written with, by position.
+	Schemas map[string][]schemaAtPosition `json:"schemas,omitempty"`
+	// BufferBytesMin is the buffer.memory that holds every record that was handed over since the bookmark was last settled.
+	BufferBytesMin int64 `json:"buffer_bytes_min,omitempty"`
+	// Created is the creation time of the file that this state was written to, or zero. A copy has another one.
+	Created time.Time `json:"created,omitzero"`
+}
+
+// readBookmark reads a bookmark of any version.
+func readBookmark(ctx context.Context, path string, c *Config) (s bookmarkState, err error) {
+	text, version, err := readStateFile(path, bookmarkHeader, &s)
+	if err == nil && version < bookmarkHeader.Version {
+		err = migrateBookmark(ctx, text, &s, c)
+	}
+	s.Table = s.Table.withPaths(unescapePath)
+	return s, err
+}
+
+// mayHaveSent reports whether a record may have been sent.
+func (s *bookmarkState) mayHaveSent() bool {
+	for _, m := range s.Marks {
+		if m.Started() {
+			return true
+		}
+	}
+	return false
+}
+
+// unusedPosition returns a position after all that the checkpoints know.
+func (s *bookmarkState) unusedPosition() (position uint64) {
+	for _, m := range s.Marks {
+		position = max(position, m.From)
+		for _, rejected := range slices.Concat(m.Rejected, m.DeadLettered) {
+			position = max(position, rejected+1)
+		}
+	}
+	return position
+}
+
+// Bookmark is an open bookmark, and the source of its records. Only one process at a time can have it open.
+type Bookmark struct {
+	rounds
+	source
+	config   BookmarkConfig
+	lock     *flock.Flock
+	lockInfo os.FileInfo // nil if unknown
+	begun    bool        // an earlier run sent some of the input
+	complete bool        // the last run sent all of its input
+	state    bookmarkState
+	closed   bool
+}
+
+// OpenBookmark opens the bookmark, or creates it, and looks at the files. Its errors explain why the job cannot continue from there.
+func OpenBookmark(ctx context.Context, c BookmarkConfig) (*Bookmark, error) {
+	for _, name := range c.Files { // a pattern such as e/* includes them
+		if hasBookmarkName(name) {
+			return nil, fmt.Errorf("%s is a bookmark: remove it from the input files, or store it elsewhere with --resume=FILE", name)
+		}
+		if s, err := statPath(name); err != nil && !c.Follow {
+			return nil, fmt.Errorf("input file %s: %w", name, errors.Unwrap(err))
+		} else if err == nil && !s.regular {
+			return nil, fmt.Errorf("%s is not a regular file: --resume needs input that can be read again", name)
+		}
+	}
+	b := &Bookmark{config: c, lock: flock.New(c.State + lockSuffix)}
+	if err := b.acquire(ctx); err != nil {
+		return nil, err
+	}
+	if err := b.load(ctx); err != nil {
+		b.closed = true
+		return nil, errors.Join(err, b.Close())
+	}
+	return b, nil
+}
+
+// Watch begins to look at a followed log also while Next is not called. It ends with Close.
+func (b *Bookmark) Watch(ctx context.Context) { b.watch(ctx) }
+
+func (b *Bookmark) acquire(ctx context.Context) error {
+	path := b.config.State
+	if _, err := os.Stat(filepath.Dir(b.config.Files[0])); err != nil {
+		return fmt.Errorf("%w: check the name of the log's folder", err)
+	}
+	if err := sysfile.MakeDir(filepath.Dir(path)); err != nil {
+		return fmt.Errorf("create the bookmark's folder: %w: choose another location with --resume=FILE", err)
+	}
+	limited, cancel := context.WithTimeout(ctx, lockTimeout)
+	defer cancel()
+	locked, err := b.lock.TryLockContext(limited, lockTimeout/50)
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil && limited.Err() == nil:
+		return fmt.Errorf("lock the bookmark: %w: choose another location with --resume=FILE", err)
+	case !locked:
+		return fmt.Errorf("%s is in use: another omnibus produce is sending the same input", path)
+	}
+	b.lockInfo, _ = sysfile.Stat(b.lock.Path())
+	return nil
+}
+
+func (b *Bookmark) load(ctx context.Context) (err error) {
+	c := &b.config
+	if err := b.readState(ctx); err != nil {
+		return err
+	}
+	s := &b.state
+	s.header, s.Followed, c.Input.KeepPlainCRLF = bookmarkHeader, c.Follow, s.Options[CRLFEndsLines] != "true"
+	if kept, err := strconv.Atoi(s.Options[RequestSize]); err == nil {
+		c.RecordBytesMax = kept
+	}
+	if b.follower, err = newFollower(ctx, c.Config, s.Table, !c.Follow); err != nil {
+		return err
+	}
+	b.continues, b.save, s.Table = true, b.write, table{}
+	if err := b.start(ctx); err != nil {
+		return err
+	}
+	if b.restoreExtents(); b.stops && b.begun && !c.Again {
+		return fmt.Errorf("the files have changed since the last run, as reported above: if one was rotated or renamed, list it too, or follow the log; "+
+			"--on-doubt again continues without what is missing, and sends each changed file from its beginning; %s", ResendAdvice(c.State))
+	}
+	if err := b.openSource(); err != nil {
+		return err
+	}
+	if err := b.write(); err != nil || b.lastID > 0 || !c.ExitAtEnd || exists(c.Files[0]) {
+		return err
+	}
+	return fmt.Errorf("input file %s: %w", c.Files[0], fs.ErrNotExist)
+}
+
+// readState reads the state, or begins a new one. As long as nothing was sent, the job may change.
+func (b *Bookmark) readState(ctx context.Context) (err error) {
+	c, s := &b.config, &b.state
+	if *s, err = readBookmark(ctx, c.State, &c.Config); err == nil {
+		// A run that was killed while it replaced the file may have left that undone. A power failure would then bring the older one back.
+		err = sysfile.SyncDir(filepath.Dir(c.State))
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if created := sysfile.CreationTime(c.State); !created.IsZero() && !s.Created.IsZero() && !created.Equal(s.Created) {
+		c.Notify(fmt.Sprintf("the bookmark %s was copied or restored: if its original was used after %s, lines may be duplicated; "+
+			"if you return to the original, it cannot know what this copy has sent", c.State, s.Created.Format(time.RFC3339)))
+	}
+	b.begun, b.complete = s.mayHaveSent(), s.Settled && s.Finished
+	switch differs := s.checkSameJob(c); {
+	case b.begun && differs != nil:
+		return fmt.Errorf("%w; %s", differs, ResendAdvice(c.State))
+	case b.begun, differs == nil && (c.Follow || c.deadLetterBytes() > 0): // a dead letter is progress too
+		if c.deadLetterBytes() < s.LettersFrom && c.DeadLetters != "" {
+			s.LettersFrom = 0
+		}
+		return nil
+	}
+	fresh := bookmarkState{Topic: c.Topic, Options: c.Options, LettersFrom: c.deadLetterBytes()}
+	if s.Followed && c.Follow { // the files may have been rotated since
+		fresh.Table = s.Table
+		for i := range fresh.Table.Rows {
+			p := &fresh.Table.Rows[i].Progress
+			*p = progress{Skip: p.Skip}
+		}
+	}
+	*s, b.complete = fresh, false
+	return nil
+}
+
+// deadLetterBytes returns the size of the dead-letter file, or 0 if there is none.
+func (c *Config) deadLetterBytes() int64 {
+	s, _ := statPath(c.DeadLetters)
+	return s.size
+}
+
+// errClosed is the error of a save after the end of the run.
+var errClosed = errors.New("the bookmark was closed")
+
+// write saves the state. The caller holds the lock.
+func (b *Bookmark) write() error {
+	if b.closed {
+		return errClosed
+	}
+	// Another process may have the lock too if its file was deleted and created again.
+	if now, err := sysfile.Stat(b.lock.Path()); err == nil && b.lockInfo != nil && !os.SameFile(b.lockInfo, now) {
+		return fmt.Errorf("%s was replaced while it was locked: if another command has used the bookmark, lines may be duplicated", b.lock.Path())
+	}
+	if err := b.config.SyncDeadLetters(); err != nil {
+		return err
+	}
+	err := writeStateFile(b.State, func(file *os.File) ([]byte, error) {
+		s := b.state
+		s.Table, s.Created = b.table(), sysfile.CreationTimeOfOpen(file)
+		return json.Marshal(&s)
+	})
+	if err != nil {
+		return fmt.Errorf("the bookmark cannot be written: %w", err)
+	}
+	b.markSaved()
+	return nil
+}
+
+// Started reports whether an earlier run sent some of the input.
+func (b *Bookmark) Started() bool { return b.begun }
+
+// LastRunCompleted reports whether the last run sent all of its input, and all outcomes were known.
+func (b *Bookmark) LastRunCompleted() bool { return b.complete }
+
+// DeadLetterOffset returns the offset in the dead-letter file from which on dead letters are about lines that this run may read again.
+func (b *Bookmark) DeadLetterOffset() int64 { return b.state.LettersFrom }
+
+// Checkpoint returns the saved checkpoints.
+func (b *Bookmark) Checkpoint() checkpoint.Checkpoint {
+	s := &b.state
+	topic := checkpoint.TopicCheckpoint{ID: s.TopicID, Partitions: s.Partitions, Rule: s.Rule, ByPartition: s.Marks}
+	c := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{s.Topic: topic}, At: s.SavedAt, OwnTimestamps: b.config.OwnTimestamps}
+	if b.begun {
+		c.ClusterID = s.ClusterID
+	}
+	return c
+}
+
+// Save saves the checkpoints. It is the save function for checkpoint.NewCheckpointer.
+func (b *Bookmark) Save(c checkpoint.Checkpoint) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s := &b.state
+	topic := c.Topics[s.Topic]
+	s.ClusterID, s.TopicID, s.Partitions, s.Marks, s.SavedAt = cmp.Or(c.ClusterID, s.ClusterID), topic.ID, topic.Partitions, topic.ByPartition, c.At
+	if !b.begun { // otherwise the rule is saved already, or is a guess until ConfirmPartitioner
+		s.Rule = topic.Rule
+	}
+	s.Finished, s.Settled = false, false
+	b.acknowledge(b.finishedPoints())
+	return b.write()
+}
+
+// Close releases the files and the bookmark. It does not remove the lock file, because another process may have locked it already.
+func (b *Bookmark) Close() (err error) {
+	if b.follower != nil {
+		b.closeReading()
+		if err = b.close(); err == errClosed {
+			err = nil
+		}
+		b.mu.Lock()
+		defer b.mu.Unlock()
+	}
+	b.closed = true
+	return errors.Join(err, b.lock.Unlock())
+}

@@ -1,0 +1,82 @@
+package follow
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+)
+
+// openSample opens a bookmark with the given text. Its input is in.txt, in the current folder.
+func openSample(t *testing.T, text string, change func(*BookmarkConfig)) (*Bookmark, error) {
+	s := newSite(t, "")
+	t.Chdir(s.dir)
+	s.write("in.txt", "a\nb\n")
+	s.write("in.txt.omnibus", text)
+	c := BookmarkConfig{Config: s.config.Config, Options: map[string]string{"--key": ".id"}, SyncDeadLetters: func() error { return nil }}
+	c.State, c.Files, c.Topic, c.Follow, c.ExitAtEnd = "in.txt.omnibus", []string{"in.txt"}, "t", strings.Contains(text, `"followed"`), false
+	change(&c)
+	b, err := OpenBookmark(t.Context(), c)
+	if err == nil {
+		t.Cleanup(func() { s.must(b.Close()) })
+	}
+	return b, err
+}
+
+func readSample(t *testing.T, name string) string {
+	text, err := os.ReadFile(filepath.Join("testdata", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// TestOpenBookmark_KeepsTheCheckpointsOfEachVersion leaves the records to test/upgrade.
+func TestOpenBookmark_KeepsTheCheckpointsOfEachVersion(t *testing.T) {
+	var first checkpoint.TopicCheckpoint
+	for _, name := range []string{"format-1.json", "format-2.json", "format-3.json", "format-4.json"} {
+		t.Run(name, func(t *testing.T) {
+			b, err := openSample(t, readSample(t, name), func(*BookmarkConfig) {})
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := b.Checkpoint().Topics["t"]
+			if first.Partitions == 0 {
+				first = got
+			}
+			if !b.Started() || got.ByPartition[1].From != 9 || !reflect.DeepEqual(got, first) {
+				t.Errorf("got %+v, want %+v", got, first)
+			}
+			if len(b.state.Extents) != 1 || b.state.Extents[0].To != 4 {
+				t.Errorf("extents %+v, want one with the whole file", b.state.Extents)
+			}
+		})
+	}
+}
+
+func TestOpenBookmark_RejectsWhatItCannotContinue(t *testing.T) {
+	sample, same := readSample(t, "format-4.json"), func(*BookmarkConfig) {}
+	for name, c := range map[string]struct {
+		text   string
+		change func(*BookmarkConfig)
+		want   string
+	}{
+		"a newer version": {strings.Replace(sample, `"version":4,"oldest_reader":4`, `"version":5,"oldest_reader":5`, 1), same, "newer"},
+		"another file":    {`{"name":"package.json"}`, same, "bookmark"},
+		"half a file":     {sample[:100], same, "bookmark"},
+		"another topic":   {sample, func(c *BookmarkConfig) { c.Topic = "u" }, "topic t, not u"},
+		"another option":  {sample, func(c *BookmarkConfig) { c.Options["--key"] = ".name" }, `--key was ".id"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if _, err := openSample(t, c.text, c.change); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want an error with %q", err, c.want)
+			}
+			if text, _ := os.ReadFile("in.txt.omnibus"); string(text) != c.text {
+				t.Errorf("the file was changed to %s", text)
+			}
+		})
+	}
+}

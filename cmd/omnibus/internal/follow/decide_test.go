@@ -1,0 +1,215 @@
+package follow
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+type memoryText string
+
+func (t memoryText) crc(from, to int64) (uint32, bool) {
+	return crc32.Checksum([]byte(t[from:to]), castagnoli), true
+}
+
+// fake is a file of the log app.log. Its inode is also its creation time, in seconds.
+type fake struct {
+	name  string
+	inode uint64
+	text  string
+	at    int64 // modified, in seconds
+}
+
+func (f fake) file() *file {
+	name, isMoved := strings.CutPrefix(f.name, "moved/")
+	text := []byte(f.text)
+	made := &file{text: memoryText(f.text), path: f.name, stamp: stampOf(name, "app.log"), matched: name == "app.log"}
+	made.version = version{
+		ID: fileID{f.inode, int64(f.inode) * 1e9}, Size: int64(len(text)), Modified: f.at * 1e9, Packed: archiveEnding(name) != "",
+		Len: int64(len(text)), Head: sum{}.add(text[:min(len(text), window)]), End: sum{}.add(text[max(0, len(text)-window):]),
+	}
+	switch {
+	case isMoved:
+		made.role = moved
+	case name == "app.log":
+		made.role = live
+	case isInstance(made.stamp):
+		made.form = "-N"
+	}
+	if strings.HasSuffix(f.text, "…") {
+		made.broken = errors.New("truncated")
+	}
+	return made
+}
+
+// step is a snapshot, and what is to be sent and said.
+type step struct {
+	files []fake
+	want  string // the unsent texts in order, and the kinds of the messages
+	lags  bool   // the texts are seen, but not sent
+}
+
+func TestDecide(t *testing.T) {
+	banner := strings.Repeat("#", window+100) + "\n"
+	begun := step{files: []fake{{"app.log", 1, "a\n", 10}}, want: "a"}
+	for name, c := range map[string]struct {
+		situation
+		steps []step
+	}{
+		"a log grows": {steps: []step{begun, {files: []fake{{"app.log", 1, "a\nb\n", 20}}, want: "b"}}},
+		"old files are skipped": {steps: []step{
+			{files: []fake{{"app.log.1", 1, "a\n", 5}, {"app.log", 6, "b\n", 10}}, want: "b [skipped]"},
+			{files: []fake{{"app.log.2.gz", 15, "a\n", 5}, {"app.log.1", 6, "b\n", 10}, {"app.log", 16, "c\n", 20}}, want: "c"},
+		}},
+		"from the end": {situation{fromEnd: true}, []step{{files: begun.files}, {files: []fake{{"app.log", 1, "a\nb\n", 20}}, want: "b"}}},
+		"two renames": {steps: []step{begun,
+			{files: []fake{{"app.log", 30, "d\n", 31}, {"app.log.1", 20, "c\n", 21}, {"app.log.2.gz", 22, "a\nb\n", 11}}, want: "b c d"},
+		}},
+		"dates order files, whatever their times": {steps: []step{begun,
+			{files: []fake{{"app.log-20260103", 3, "c\n", 20}, {"app.log-20260102.gz", 4, "b\n", 25}, {"app.log-20260101.gz", 5, "a\n", 26}}, want: "b c"},
+		}},
+		"an archive is being written": {steps: []step{begun,
+			{files: []fake{{"app.log.1", 1, "a\nb\n", 11}, {"app.log.1.gz", 13, "a\n…", 99}, {"app.log", 12, "c\n", 13}}, want: "b c"},
+			{files: []fake{{"app.log.1", 1, "a\nb\n", 11}, {"app.log.1.gz", 13, "a\nb\n", 99}, {"app.log", 12, "c\n", 13}}},
+			{files: []fake{{"app.log.1.gz", 13, "a\nb\n", 99}, {"app.log", 12, "c\n", 13}}},
+		}},
+		"a damaged archive": {steps: []step{begun, {files: []fake{{"app.log.1.gz", 13, "a\n…", 20}, {"app.log", 12, "c\n", 13}}, want: "c [unreadable]"}}},
+		"copytruncate": {steps: []step{begun,
+			{files: []fake{{"app.log", 1, "a\nb\n", 11}, {"app.log.1", 12, "a\n", 12}}, want: "b"},
+			{files: []fake{{"app.log", 1, "d\n", 14}, {"app.log.1", 12, "a\nb\nc\n", 13}}, want: "c d [truncated]"},
+		}},
+		"the reader was ahead of the copy": {steps: []step{begun,
+			{files: []fake{{"app.log", 1, "a\nb\n", 13}, {"app.log.1", 12, "a\n", 12}}, want: "b"},
+			{files: []fake{{"app.log", 1, "c\n", 14}, {"app.log.1.gz", 15, "a\n", 12}}, want: "c [truncated]"},
+		}},
+		"the copy lacks lines that were seen": {steps: []step{begun,
+			{files: []fake{{"app.log", 1, "a\nb\nc\n", 13}}, want: "b c", lags: true},
+			{files: []fake{{"app.log", 1, "", 14}, {"app.log.1", 12, "a\nb\n", 12}}, want: "b [lost] [truncated]"},
+		}},
+		"a truncated log gets its banner again, twice": {steps: []step{
+			{files: []fake{{"app.log", 1, banner, 10}}, want: "#"},
+			{files: []fake{{"app.log.2", 11, banner + "a\n", 11}, {"app.log.1", 12, banner + "bbb\n", 12}, {"app.log", 1, banner + "c\n", 13}}, want: "a # bbb # c [truncated]"},
+		}},
+		"a pruned banner takes no other archive": {steps: []step{
+			{files: []fake{{"app.log", 1, banner, 10}}, want: "#"},
+			{files: []fake{{"app.log.1.gz", 11, banner, 10}, {"app.log", 12, banner + "a\n", 13}}, want: "# a"},
+			{files: []fake{{"moved/app.log", 12, banner + "a\n", 13}, {"app.log.1.gz", 14, banner + "a\n", 13}, {"app.log", 15, "", 15}}},
+		}},
+		"a deleted file is written to after its archive was made": {steps: []step{begun,
+			{files: []fake{{"moved/app.log", 1, "a\nb\n", 13}, {"app.log.1.gz", 12, "a\n", 10}, {"app.log", 11, "", 11}}, want: "b"},
+			{files: []fake{{"app.log.1.gz", 12, "a\n", 10}, {"app.log", 11, "c\n", 20}}, want: "c"},
+		}},
+		"the file that was read last has expired": {steps: []step{begun,
+			{files: []fake{{"app.log.1", 20, "c\n", 21}, {"app.log", 30, "d\n", 31}}, want: "c d [gap]"},
+		}},
+		"files expire within a short pause": {situation{watched: true}, []step{begun,
+			{files: []fake{{"moved/app.log", 1, "a\n", 10}, {"app.log.1.gz", 20, "", 21}, {"app.log", 30, "d\n", 31}}, want: "d [gap]"},
+		}},
+		"a watched rename to another name": {situation{watched: true}, []step{begun,
+			{files: []fake{{"moved/app.bak", 1, "a\nb\n", 11}, {"app.log", 12, "c\n", 13}}, want: "b c"},
+		}},
+		"an overwritten file":      {steps: []step{begun, {files: []fake{{"app.log", 1, "x\ny\n", 20}}, want: "x y [again]"}}},
+		"an export repeats itself": {steps: []step{begun, {files: []fake{{"app.log", 19, "a\n", 20}}, want: "a [gap]"}}},
+		"a bookmark's file is replaced by its copy": {situation{continues: true}, []step{begun,
+			{files: []fake{{"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+		}},
+		"a restore keeps the time":        {steps: []step{begun, {files: []fake{{"app.log", 19, "a\n", 10}}}}},
+		"another log with a similar name": {steps: []step{begun, {files: []fake{{"app.log", 1, "a\n", 10}, {"app-2.log", 11, "x\n", 12}}}}},
+		"the log moves to such a name": {steps: []step{begun,
+			{files: []fake{{"app-1.log.gz", 11, "a\n", 10}, {"app-2.log.gz", 13, "b\n", 12}, {"app.log", 14, "c\n", 15}}, want: "b c"},
+		}},
+		"its archive proves such a name": {steps: []step{begun,
+			{files: []fake{{"moved/app.log", 1, "a\n", 10}, {"app-1.log.gz", 11, "a\n", 10}, {"app-2.log.gz", 13, "bb\n", 12}, {"app.log", 14, "c\n", 15}}, want: "bb c"},
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var rows []*row
+			var lastID int64
+			for i, step := range c.steps {
+				s := c.situation
+				s.log, s.now, s.first, s.since = "app.log", time.Unix(100, 0), i == 0, 1
+				var files []*file
+				for _, f := range step.files {
+					files = append(files, f.file())
+				}
+				before := fmt.Sprintf("%+v", derefAll(rows))
+				p := decide(rows, files, s)
+				if fmt.Sprintf("%+v", derefAll(rows)) != before {
+					t.Errorf("step %d has changed the rows that it got", i)
+				}
+				var got string
+				if rows, got = carryOut(p, !step.lags, &lastID); got != step.want {
+					t.Fatalf("step %d: got %q, want %q", i, got, step.want)
+				}
+			}
+		})
+	}
+}
+
+func derefAll(rows []*row) (all []row) {
+	for _, r := range rows {
+		all = append(all, *r)
+	}
+	return all
+}
+
+// carryOut returns the rows after a plan, and what it sends and says.
+func carryOut(p plan, sends bool, lastID *int64) (rows []*row, result string) {
+	var words []string
+	for _, s := range p.streams {
+		if s.ID == 0 {
+			*lastID++
+			s.ID = *lastID
+		}
+		if rows = append(rows, &s.row); s.file == nil {
+			continue
+		}
+		text := string(s.file.text.(memoryText))
+		for line := range strings.FieldsSeq(text[s.Progress.finishedBytes():]) {
+			words = append(words, string(slices.CompactFunc([]byte(line), func(a, b byte) bool { return a == '#' && b == '#' })))
+		}
+		if sends && s.isUnfinished() {
+			s.Progress = progress{Sent: sum{}.add([]byte(text))}
+		}
+	}
+	for range p.skipped {
+		words = append(words, "[skipped]")
+	}
+	for range p.losses {
+		words = append(words, "[lost]")
+	}
+	for _, m := range p.messages {
+		words = append(words, "["+string(m.kind)+"]")
+	}
+	return rows, strings.Join(words, " ")
+}
+
+func TestBases(t *testing.T) {
+	for name, want := range map[string]string{
+		"app.log": "", "app.log.bak": "", "app.log.1": "app.log", "app.log.2.gz": "app.log.2 app.log", "app.log-20260131.zst": "app.log-20260131 app.log",
+		"app-2026-01.log": "app-2026.log app.log", "app.log.tmp": "app.log", "0.log.20260131-060001.gz.tmp": "0.log.20260131-060001 0.log.20260131 0.log",
+		"app-2026-01-31T06-00-01.000.log":  "app-2026-01-31T06-00-01.log app-2026-01-31T06-00.log app-2026-01-31T06.log app-2026-01.log app-2026.log app.log",
+		"app.1.log1799426931485916584.tmp": "app.1.log app.log",
+	} {
+		var got []string
+		for _, b := range bases(name) {
+			got = append(got, b.name)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestCompareNatural(t *testing.T) {
+	names := []string{"a", "part-2", "part-09", "part-10", "part-10.1", "part-a"}
+	for i := range names[1:] {
+		if compareNatural(names[i], names[i+1]) >= 0 || compareNatural(names[i+1], names[i]) <= 0 {
+			t.Errorf("%s does not precede %s", names[i], names[i+1])
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package follow
+
+// All that is concluded from names: of which log a file may be a rotated one.
+
+import (
+	"cmp"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// tempSuffix ends the name of a file that a rotation or an upload is writing.
+const tempSuffix = ".tmp"
+
+var (
+	// dated matches a stamp that begins with a year and a month, or with seconds since 1970.
+	dated = regexp.MustCompile(`^[-._](20\d\d[-._]?[01]\d|1\d{9})`)
+	// logbackTemp matches the number with which logback ends the name of a file that it compresses.
+	logbackTemp = regexp.MustCompile(`(\.[a-z]+)\d{6,}$`)
+)
+
+// base is the name that a file had before a rotation, and what the rotation has added.
+type base struct{ name, stamp string }
+
+// bases returns the names of which name may be a rotated form, the longest first. The forms are NAME, NAME·STAMP and STEM·STAMP.EXT,
+// each perhaps with the ending of an archive and .tmp. A stamp is one of . - _ and then digits and separators.
+func bases(name string) (all []base) {
+	plain := uncompressedName(name)
+	if strings.HasSuffix(name, tempSuffix) {
+		plain = logbackTemp.ReplaceAllString(plain, "$1")
+	}
+	if plain != name {
+		all = append(all, base{plain, ""})
+	}
+	all = appendBases(all, plain, "")
+	if ext := filepath.Ext(plain); ext != "" {
+		all = appendBases(all, strings.TrimSuffix(plain, ext), ext)
+	}
+	return all
+}
+
+// appendBases appends a base for each stamp with which stem ends.
+func appendBases(all []base, stem, ext string) []base {
+	end := len(strings.TrimSuffix(stem, "Z"))
+	for i := end - 1; i > 0 && (isDigit(stem[i]) || strings.IndexByte("-._:T", stem[i]) >= 0); i-- {
+		if strings.IndexByte("-._", stem[i]) >= 0 && i+1 < end && isDigit(stem[i+1]) {
+			all = append(all, base{stem[:i] + ext, stem[i:]})
+		}
+	}
+	return all
+}
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+// archiveEnding returns the ending of a compressed file's name, such as .gz, or "".
+func archiveEnding(name string) string {
+	ending := filepath.Ext(strings.TrimSuffix(name, tempSuffix))
+	if _, known := decompressors[ending]; known {
+		return ending
+	}
+	return ""
+}
+
+func uncompressedName(name string) string {
+	return strings.TrimSuffix(strings.TrimSuffix(name, tempSuffix), archiveEnding(name))
+}
+
+// family returns a file's name without its folder and what rotations have added at its end.
+func family(path string) string {
+	name := uncompressedName(filepath.Base(path))
+	if all := appendBases(nil, name, ""); len(all) > 0 {
+		return all[len(all)-1].name
+	}
+	return name
+}
+
+// isInstance reports whether a stamp may as well number the logs of several programs, as in worker-2.log.
+func isInstance(stamp string) bool {
+	return len(stamp) >= 2 && len(stamp) <= 6 && stamp[0] != '.' && strings.TrimLeft(stamp[1:], "0123456789") == ""
+}
+
+// compareNatural compares names with their numbers by value: part-9 precedes part-10.
+func compareNatural(a, b string) int {
+	for a != "" && b != "" {
+		x, y := leadingRun(a), leadingRun(b)
+		a, b = a[len(x):], b[len(y):]
+		if isDigit(x[0]) && isDigit(y[0]) {
+			x, y = strings.TrimLeft(x, "0"), strings.TrimLeft(y, "0")
+			if len(x) != len(y) {
+				return len(x) - len(y)
+			}
+		}
+		if x != y {
+			return cmp.Compare(x, y)
+		}
+	}
+	return len(a) - len(b)
+}
+
+// leadingRun returns the digits with which a name begins, or else its first byte.
+func leadingRun(name string) string {
+	return name[:max(1, len(name)-len(strings.TrimLeft(name, "0123456789")))]
+}

@@ -1,0 +1,524 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+)
+
+const (
+	// Files are polled at an interval between pollMin and pollMax that makes polling take one part in pollShare of the time.
+	pollMin, pollMax = 100 * time.Millisecond, 900 * time.Millisecond
+	pollShare        = 100
+	// watchedWithin is the longest time between two scans in which no file can have come and gone.
+	watchedWithin = 2 * time.Second
+	// lazySaveInterval is how long a change of the table may stay unsaved if only messages depend on it.
+	lazySaveInterval = 5 * time.Second
+
+	streamsMax = 100_000
+)
+
+// Config defines the files, and how they become records.
+type Config struct {
+	// Files has names, folders and patterns. Exclude has patterns for the ends of the paths to leave out.
+	Files, Exclude []string
+	// State is the path of the bookmark, or the folder of the journal. DeadLetters is the path of the dead-letter file, or empty.
+	State, DeadLetters string
+	// Output is a file to which the command prints, or nil.
+	Output *os.File
+	// Follow, ExitAtEnd, FromEnd and Olddir are the flags of these names.
+	Follow, ExitAtEnd, FromEnd bool
+	Olddir                     string
+
+	Topic          string
+	Input          *input.Options
+	RecordBytesMax int
+	// Notify prints a message. It must be safe for concurrent use.
+	Notify func(string)
+	// OnIdle, if not nil, is called every few seconds while there is nothing to read.
+	OnIdle func()
+	// Recover is deferred in each goroutine.
+	Recover func()
+}
+
+func (c *Config) runsForever() bool { return c.Follow && !c.ExitAtEnd }
+
+// log is a path that is named or matches.
+type log struct {
+	name    string
+	streams []*stream   // the oldest first
+	files   []*diskFile // of the last snapshot
+	entries []entry     // for which that was taken
+	stale   bool        // the snapshot is outdated, whatever the entries say
+	due     time.Time   // when to look again in any case, or zero
+	first   bool        // see situation
+	wait    bool        // see plan
+	failed  []string
+}
+
+// stream is a row, and what this process knows about it.
+type stream struct {
+	row
+	log     *log
+	file    *diskFile // holds the row; nil if none does
+	changed time.Time // when the text was last seen to change
+	altered bool      // see placement
+	lost    bool
+	tried   attempt   // the last reading
+	failed  bool      // it has failed
+	late    bool      // lines after those of a newer stream were reported
+	stuck   time.Time // since when its last record has had no end, or zero
+	holding time.Time // since when newer streams wait for its last line
+	// acked is the progress that a bookmark saves while later text has no outcome, or nil.
+	acked *progress
+}
+
+func (l *log) holds(inode uint64) bool {
+	return l != nil && slices.ContainsFunc(l.streams, func(s *stream) bool { return s.Gone == 0 && s.Seen.ID.Inode == inode })
+}
+
+func (l *log) hasForm(form string) bool {
+	return l != nil && slices.ContainsFunc(l.streams, func(s *stream) bool { return s.Form == form })
+}
+
+// lastSeen returns a file of the last snapshot, or nil.
+func (l *log) lastSeen(n inode) *diskFile {
+	for _, f := range l.files {
+		if f.status.inode == n && n.number != 0 {
+			return f
+		}
+	}
+	return nil
+}
+
+// remember keeps what was read of a file for the next snapshot.
+func (l *log) remember(f *diskFile) {
+	if l.lastSeen(f.status.inode) == nil {
+		l.files = append(l.files, f)
+	}
+}
+
+// urgency is how soon the table must be saved.
+type urgency int
+
+const (
+	saved  urgency = iota
+	lazy           // within lazySaveInterval
+	urgent         // before the next line is read
+)
+
+// follower has the table, and keeps it up to date with the files.
+type follower struct {
+	Config
+	selector   *selector
+	continues  bool         // see situation
+	save       func() error // stores the table; mu is held
+	handlesMax int
+	warnings   input.WarningSet
+	watching   sync.WaitGroup
+	stopWatch  context.CancelFunc
+
+	// mu guards the rest. It is held during a scan and a read, but not while records wait for a sink.
+	mu       sync.Mutex
+	disk     diskReader
+	listing  *listing
+	grouped  bool // the rows have been moved to their logs in this listing
+	logs     map[string]*log
+	searched map[string]map[uint64]string // the inodes near a folder, during one scan
+	since    int64
+	lastID   int64
+	columns  [][]string
+	scanned  time.Time
+	interval time.Duration
+	starting bool      // not all logs have had their first look, so nothing is saved
+	deadline time.Time // until when a run that ends by itself waits for files to rest
+	unsaved  urgency
+	savedAt  time.Time
+	err      error  // of the watching goroutine
+	block    []byte // the buffer of the current reading
+
+	said    map[message]bool
+	stops   bool // a message was printed that stops a bookmark
+	skipped []string
+	losses  []Loss
+	gone    int
+}
+
+// newFollower returns a follower that continues a table. onlyNamed means a list of files without their rotated ones.
+func newFollower(ctx context.Context, c Config, t table, onlyNamed bool) (*follower, error) {
+	s, err := newSelector(&c, onlyNamed)
+	if err != nil {
+		return nil, err
+	}
+	f := &follower{
+		Config: c, selector: s, handlesMax: handlesMax(), logs: make(map[string]*log), since: t.Since, lastID: t.LastID, columns: t.Columns,
+		said: make(map[message]bool), starting: true, stopWatch: func() {},
+		disk: diskReader{ctx: ctx, keepsNULs: onlyNamed || c.Input.AllowsNULs(), keepsLive: c.Input.NoDecompress, buffer: make([]byte, blockBytes)},
+	}
+	for _, r := range t.Rows {
+		l := f.logNamed(r.Log)
+		l.streams = append(l.streams, &stream{row: r, log: l})
+	}
+	return f, nil
+}
+
+func (f *follower) logNamed(name string) *log {
+	l := f.logs[name]
+	if l == nil {
+		l = &log{name: name, stale: true, first: f.since == 0}
+		f.logs[name] = l
+	}
+	return l
+}
+
+// table returns the rows as they are to be stored.
+func (f *follower) table() table {
+	t := table{Since: f.since, LastID: f.lastID, Columns: f.columns, Rows: []row{}}
+	for _, name := range slices.Sorted(maps.Keys(f.logs)) {
+		for _, s := range f.logs[name].streams {
+			if t.Rows = append(t.Rows, s.row); s.acked != nil {
+				t.Rows[len(t.Rows)-1].Progress = *s.acked
+			}
+		}
+	}
+	return t.withPaths(escapePath)
+}
+
+// start gives each log its first look. It saves nothing.
+func (f *follower) start(ctx context.Context) error {
+	began := time.Now()
+	for pending := map[*log]bool(nil); pending == nil || len(pending) > 0; {
+		if err := cmp.Or(f.scan(), context.Cause(ctx)); err != nil {
+			return err
+		}
+		unsettled := make(map[*log]bool)
+		for _, l := range f.logs {
+			if l.stale && (pending == nil || pending[l]) {
+				unsettled[l] = true
+			}
+		}
+		if pending = unsettled; f.since == 0 {
+			f.since = began.UnixNano()
+		}
+		if len(pending) > 0 {
+			time.Sleep(pollMin / 10)
+		}
+	}
+	f.starting = false
+	f.reportMissingArguments()
+	return nil
+}
+
+// reportMissingArguments warns of arguments that may be misspelt. A folder that is empty, or a log that was there before, is healthy.
+func (f *follower) reportMissingArguments() {
+	for _, argument := range f.Files {
+		name, isNamed := f.selector.nameOf(argument)
+		if isNamed && f.logs[name] == nil && !exists(name) {
+			f.say(newMessage(kindWaiting, "%s does not exist: check the name; it is sent once it exists", argument))
+		} else if !isNamed && f.lastID == 0 && f.selector.hasOtherFiles(argument) {
+			f.say(newMessage(kindWaiting, "no file has matched %s so far: check the pattern (** matches any folders)", argument))
+		}
+	}
+}
+
+// scan looks at the logs that have changed, and saves the table. A log that changes meanwhile stays stale.
+func (f *follower) scan() error {
+	now := time.Now()
+	f.searched = make(map[string]map[uint64]string)
+	defer func() { f.scanned, f.searched = now, nil }()
+	relisted := f.refreshListing(now)
+	var due []*log
+	for _, l := range f.logs {
+		if f.poll(l, relisted, now) {
+			due = append(due, l)
+		}
+	}
+	f.interval = min(max(pollShare*time.Since(now), pollMin), pollMax)
+	if !f.grouped {
+		return nil
+	}
+	slices.SortFunc(due, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
+	var looks []*look
+	for _, l := range due {
+		k, err := f.look(l, now)
+		if err == nil {
+			looks = append(looks, k)
+		} else if err != errChanged { // such as an error of the disk
+			l.stale, l.entries, l.due, l.failed = false, slices.Clone(f.listing.logs[l.name]), now.Add(settle), []string{l.name}
+			f.say(newMessage(kindUnreadable, "%s is not sent: %v", l.name, err))
+		}
+	}
+	if len(looks) > 0 && !f.listing.isCurrent(time.Now()) {
+		f.listing, f.grouped = list(f.selector, f.logs, f.listing, time.Now()), false
+	}
+	looks = slices.DeleteFunc(looks, func(k *look) bool {
+		same := slices.EqualFunc(k.entries, f.listing.logs[k.log.name], func(a, b entry) bool {
+			return a.path == b.path && a.status.inode == b.status.inode
+		})
+		if !same {
+			k.close()
+		}
+		return !same
+	})
+	f.reportRepeats(looks)
+	for _, k := range looks {
+		f.apply(k, now)
+	}
+	f.reportSkipped()
+	return f.saveIfDue()
+}
+
+// refreshListing lists the folders again if they may have changed, and reports whether it did.
+func (f *follower) refreshListing(now time.Time) (relisted bool) {
+	if relisted = !f.listing.isCurrent(now); relisted {
+		f.listing, f.grouped = list(f.selector, f.logs, f.listing, now), false
+	}
+	for !f.grouped {
+		for name := range f.listing.logs {
+			f.logNamed(name)
+		}
+		relist, err := f.regroup()
+		if f.grouped = err == nil && !relist; err != nil {
+			f.listing.at = time.Time{}
+			break
+		} else if relist {
+			f.listing, relisted = list(f.selector, f.logs, f.listing, now), true
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(f.listing.failed)) {
+		f.say(newMessage(kindUnreadable, "%v: files there are not sent", f.listing.failed[path]))
+	}
+	return relisted
+}
+
+// poll reports whether a log needs a look.
+func (f *follower) poll(l *log, relisted bool, now time.Time) bool {
+	entries := f.listing.logs[l.name]
+	if len(entries) == 0 && f.listing.isBlind(l.name) {
+		l.stale = false
+		return false
+	}
+	for i := 0; i < len(entries) && !relisted; i++ {
+		e := &entries[i]
+		if h := l.lastSeen(e.status.inode).sharedHandle(); h != nil {
+			e.status = statOpen(h.File)
+		} else if s, _ := statPath(e.path); s.inode == e.status.inode {
+			e.status = s
+		} else {
+			f.listing.at, l.stale = time.Time{}, true
+		}
+	}
+	l.stale = l.stale || !slices.Equal(entries, l.entries) || !l.due.IsZero() && !now.Before(l.due)
+	return l.stale
+}
+
+// apply makes a decision the state of its log.
+func (f *follower) apply(k *look, now time.Time) {
+	l := k.log
+	for _, loss := range k.losses {
+		f.reportLoss(loss)
+	}
+	for _, m := range k.messages {
+		f.say(m)
+	}
+	before := make(map[*row]*stream, len(l.streams))
+	for _, s := range l.streams {
+		before[&s.row], s.file = s, nil
+	}
+	streams := make([]*stream, 0, len(k.streams))
+	for _, p := range k.streams {
+		s := before[p.before]
+		if delete(before, p.before); s == nil {
+			f.lastID = max(f.lastID+1, now.UnixMicro()) // a restored table must not give out an ID again
+			s, p.ID = &stream{log: l}, f.lastID
+		}
+		f.place(s, p, now)
+		streams = append(streams, s)
+	}
+	if len(before) > 0 || len(k.losses) > 0 {
+		f.unsaved = urgent
+	}
+	for _, disk := range l.files {
+		disk.close()
+	}
+	l.streams, l.files, l.entries, l.wait, l.failed, l.stale, l.first = streams, k.files, k.entries, k.wait, k.failed, false, false
+	for _, s := range streams {
+		if s.Progress.Start.Line == 0 { // the older streams may be forgotten before it has text
+			s.Progress.Preamble = f.inheritedPreamble(s)
+		}
+	}
+	if l.due, f.skipped = l.nextLook(now), append(f.skipped, k.skipped...); len(streams) == 0 && len(k.entries) == 0 {
+		delete(f.logs, l.name)
+	}
+}
+
+// place updates a stream.
+func (f *follower) place(s *stream, p *placement, now time.Time) {
+	was := &s.row
+	switch {
+	case p.ID != was.ID || p.Gone != was.Gone || p.Seen.ID != was.Seen.ID || p.Role != was.Role || p.Newest != was.Newest || !slices.Equal(p.Copies, was.Copies):
+		f.unsaved = urgent
+	case p.Seen != was.Seen || p.Path != was.Path || p.Growing != was.Growing:
+		f.unsaved = max(f.unsaved, lazy)
+	}
+	if p.Gone != 0 && was.Gone == 0 && was.Role == live && !p.lost {
+		f.gone++
+	}
+	if written := time.Unix(0, p.Seen.Modified); s.changed.IsZero() && written.Before(now) {
+		s.changed = written
+	} else if s.changed.IsZero() || p.Seen.Len != was.Seen.Len { // the file's clock may be another machine's
+		s.changed = now
+	}
+	s.row, s.altered, s.lost = p.row, s.altered || p.altered, s.lost || p.lost
+	if p.file != nil {
+		s.file = p.file.text.(*diskFile)
+	}
+}
+
+// nextLook returns when a log needs a look although its entries stay the same, or zero. The longer it has rested, the later that is.
+func (l *log) nextLook(now time.Time) (due time.Time) {
+	consider := func(changed time.Time) {
+		if at := now.Add(min(now.Sub(changed).Abs()/8, patience/8)); due.IsZero() || at.Before(due) {
+			due = at
+		}
+	}
+	for _, f := range l.files {
+		if f.isPreallocated() {
+			return now
+		} else if f.broken != nil {
+			consider(time.Unix(0, f.Modified))
+		}
+	}
+	for _, s := range l.streams {
+		if s.file != nil && s.Role != dormant && (s.Role == moved || s.Growing || s.isUnfinished()) {
+			consider(s.changed)
+		} else if at := time.Unix(0, s.Gone).Add(memory + settle); s.Gone != 0 && len(s.Copies) == 0 && (due.IsZero() || at.Before(due)) {
+			due = at
+		}
+	}
+	return due
+}
+
+// reportRepeats names each new archive that has the text of a stream which has just vanished from another log.
+func (f *follower) reportRepeats(looks []*look) {
+	vanished := make(map[sum]*placement)
+	for _, k := range looks {
+		for _, p := range k.streams {
+			if p.hasLostItsName() && len(p.copies) == 0 && p.Progress.Sent.N > 0 {
+				vanished[p.Seen.Head] = p
+			}
+		}
+	}
+	for _, k := range looks {
+		for _, p := range k.streams {
+			if old := vanished[p.Seen.Head]; p.before == nil && p.Seen.Packed && old != nil && old.Log != p.Log && p.Seen.Len >= old.Seen.Len {
+				f.say(newMessage(kindAgain, "%s begins like %s, which was sent, but counts as a new file: lines may arrive twice", p.Path, old.Path))
+			}
+		}
+	}
+}
+
+func (f *follower) reportSkipped() {
+	if n := len(f.skipped); n > 0 {
+		f.say(newMessage(kindSkipped, "not sending %s from before the first start, such as %s: to send such files, name them or match them with a pattern",
+			cli.Plural(n, "rotated file"), f.skipped[n-1]))
+		f.skipped = nil
+	}
+}
+
+// saveIfDue saves the table if it has changed.
+func (f *follower) saveIfDue() error {
+	if f.starting || f.unsaved == saved || f.unsaved == lazy && time.Since(f.savedAt) < lazySaveInterval {
+		return nil
+	}
+	return f.save()
+}
+
+// markSaved is called by the sink when it has stored the table.
+func (f *follower) markSaved() { f.unsaved, f.savedAt = saved, time.Now() }
+
+// checkStreamCount returns an error past the limit.
+func checkStreamCount(n int) error {
+	if n > streamsMax {
+		return fmt.Errorf("there are %d files, want at most %d: narrow the pattern, or delete files that were sent", n, streamsMax)
+	}
+	return nil
+}
+
+// watch scans once a second while the reader is busy or waits for a sink, so that files are seen and kept open before they are deleted.
+func (f *follower) watch(ctx context.Context) {
+	if !f.Follow {
+		return
+	}
+	ctx, f.stopWatch = context.WithCancel(ctx)
+	f.watching.Go(func() {
+		defer f.Recover()
+		for sleep(ctx, watchedWithin/4) == nil {
+			f.mu.Lock()
+			if f.err == nil && time.Since(f.scanned) > watchedWithin/2 {
+				f.err = f.scan()
+			}
+			f.mu.Unlock()
+		}
+	})
+}
+
+// close ends the watching, saves the table, and closes the files.
+func (f *follower) close() (err error) {
+	f.stopWatch()
+	f.watching.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.starting && f.unsaved != saved {
+		err = f.save()
+	}
+	for _, l := range f.logs {
+		for _, disk := range l.files {
+			disk.close()
+		}
+	}
+	return err
+}
+
+// Result returns what the run has found so far.
+func (f *follower) Result() Result {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := Result{Missing: f.losses, Gone: f.gone}
+	if f.listing != nil {
+		r.Files, r.Failed = len(f.listing.matched), slices.Collect(maps.Keys(f.listing.failed))
+	}
+	for _, l := range f.logs {
+		r.Failed = append(r.Failed, l.failed...)
+		for _, s := range l.streams {
+			if s.failed && s.file != nil {
+				r.Failed = append(r.Failed, s.Path)
+			}
+		}
+	}
+	slices.Sort(r.Failed)
+	return r
+}
+
+// sleep returns the context's cause if that ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, os.ErrNotExist)
+}
