@@ -51,7 +51,7 @@ test-platforms:
 
 # Under wine, each file operation is a request to its server.
 test-windows-logs:
-	@.ci/platforms test -vet=off -short -timeout 70m ./cmd/omnibus/internal/tail
+	@.ci/platforms test -vet=off -short -timeout 30m ./cmd/omnibus/internal/follow
 
 test-relay:
 	@$(racetest) $(relay.packages)

@@ -14,8 +14,7 @@ import (
 // explainedPackages are the packages, with those below them, whose long messages docs/ERRORS.md must explain.
 var explainedPackages = []string{
 	"journal", "internal/journal", "internal/checkpoint", "internal/forwarder", "sqloutbox", "registry",
-	"cmd/omnibus/internal/agent", "cmd/omnibus/internal/bookmark", "cmd/omnibus/internal/journalcmd", "cmd/omnibus/internal/relay",
-	"cmd/omnibus/internal/folder", "cmd/omnibus/internal/tail",
+	"cmd/omnibus/internal/agent", "cmd/omnibus/internal/follow", "cmd/omnibus/internal/journalcmd", "cmd/omnibus/internal/relay",
 }
 
 const (

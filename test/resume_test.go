@@ -110,7 +110,7 @@ func (r *resumed) judge(t *testing.T, f *sentFile) (records int) {
 	failed, _ := os.ReadFile(f.path + ".failed") // without the file, refused records count as lost
 	refused := numbersIn(failed)
 	for number := range refused {
-		// A line that was too large for one run may fit the next one: see "What a file needs" in docs/files.md.
+		// A line that was too large for one run may fit the next one: see "The state" in docs/files.md.
 		if w := &f.wrote[number]; w.Size == restartsim.Wide {
 			w.Stored, refused[number] = false, false
 		}

@@ -26,38 +26,44 @@ import (
 // killsPerFault is the number of kills for each fault of the broker.
 const killsPerFault = 10
 
-// wrongFollowers must fail the test. The gate runs the first.
-var wrongFollowers = []mutant{
-	{"the note is one group behind", "file_reader.go", "next.Seq+1, lines, last", "next.Seq+1, next.Lines, last"},
-	{"rotations are not followed", "match.go", "e.single = a.isUnfollowable(e) ||", "e.single = true ||"},
-	{"rotated files count as new", "rotated.go", "if len(logs) == 0 {", "if len(logs) >= 0 {"},
+// wrongFollower is the command, made to restart in a way that must fail the test.
+type wrongFollower struct {
+	name    string
+	forgets bool     // its state is deleted at each kill
+	flags   []string // of each restart
 }
 
-// TestFolders_DeliverOnceOverRotationsAndKills creates, writes, rotates and deletes logs, while the command is killed and the broker
-// fails.
+var wrongFollowers = []wrongFollower{
+	{name: "it skips what was written while it was down", forgets: true, flags: []string{"--from-end"}},
+	{name: "it forgets its progress", forgets: true},
+	{name: "it does not read rotated files", flags: []string{"--exclude", "*.[0-9]*", "--exclude", "*.log-*"}},
+}
+
+// TestFolders_DeliverOnceOverRotationsAndKills creates, writes, rotates and deletes logs, while the command is killed and brokers fail.
 func TestFolders_DeliverOnceOverRotationsAndKills(t *testing.T) {
 	kafkatest.RequireKafka(t)
 	testutil.RequireProgram(t, "logrotate")
-	cluster := kafkatest.StartKafka(t, 1, kafkatest.BehindProxies())
+	program, cluster := build(t), kafkatest.StartKafka(t, number(t, "OMNIBUS_TEST_NODES", 1), kafkatest.BehindProxies())
 	t.Run("omnibus", func(t *testing.T) {
-		w := newWorld(t, cluster, build(t), "logs", number(t, "OMNIBUS_TEST_FILES", 2*len(modes)))
-		w.report(w.play(number(t, "OMNIBUS_TEST_KILLS", 20), true))
+		w := newWorld(t, cluster, program, "logs", number(t, "OMNIBUS_TEST_FILES", 2*len(modes)))
+		w.play(number(t, "OMNIBUS_TEST_KILLS", 20), nil)
+		w.report()
 	})
-	for i, m := range wrongFollowers[:number(t, "OMNIBUS_TEST_WRONG", 1)] {
-		t.Run(m.name, func(t *testing.T) {
-			faults := newWorld(t, cluster, m.build(t), fmt.Sprint("wrong", i), 2*len(modes)).play(6, false)
+	for i, wrong := range wrongFollowers[:number(t, "OMNIBUS_TEST_WRONG", 1)] {
+		t.Run(wrong.name, func(t *testing.T) {
+			w := newWorld(t, cluster, program, fmt.Sprint("wrong", i), 2*len(modes))
+			w.play(6, &wrong)
+			faults := w.faults()
 			if len(faults) == 0 {
 				t.Fatal("the wrong follower has passed")
 			}
-			t.Logf("%d faults, such as: %.100s", len(faults), faults[0])
+			t.Logf("%d faults, such as: %.200s", len(faults), faults[0])
 		})
 	}
 }
 
-var (
-	falseAlarm = regexp.MustCompile(`.*(are not sent|is not sent[:,;]|internal error).*`)
-	expected   = regexp.MustCompile(`.*(assumed not to be truncated|truncated after its copy|so they are sent once|another modification time|level=WARN).*\n`)
-)
+// harmless are the kinds of messages that logs may get which are deleted, and written after their rotation. None says that a line is lost.
+var harmless = []string{"skipped", "truncated", "same-text", "again", "late", "gap", "waiting"}
 
 // world is a folder of logs, the command that follows them, and its topic.
 type world struct {
@@ -68,6 +74,7 @@ type world struct {
 	logs     map[string]*log
 	order    []*log
 	follower *follower
+	stops    []string // the processes that have ended with an unexpected exit code
 }
 
 func newWorld(t *testing.T, cluster *kafkatest.Kafka, program, topic string, files int) *world {
@@ -75,36 +82,44 @@ func newWorld(t *testing.T, cluster *kafkatest.Kafka, program, topic string, fil
 	w := &world{t: t, cluster: cluster, topic: topic, state: filepath.Join(root, "state"), logs: make(map[string]*log)}
 	cluster.CreateTopic(topic, 6, nil)
 	for n := range files {
-		l, err := newLog(root, n)
-		must(t, err)
+		l := newLog(root, n)
 		w.logs[l.name], w.order = l, append(w.order, l)
 	}
-	must(t, os.Mkdir(filepath.Join(root, "all"), 0o700))
-	must(t, os.Mkdir(filepath.Join(root, "some"), 0o700))
+	for _, folder := range []string{"all", "some", "old"} {
+		must(t, os.Mkdir(filepath.Join(root, folder), 0o700))
+	}
 	w.follower = newFollower(t, program, "produce", topic, root+"/all/**", root+"/some/**/*.{log,out}", "--resume="+w.state,
-		"--output", ".", "--key-separator", ":", "--brokers", strings.Join(cluster.Brokers(), ","))
+		"--olddir", root+"/old", "--output", ".", "--key-separator", ":", "--brokers", strings.Join(cluster.Brokers(), ","))
 	return w
 }
 
-// report fails the test if there are faults or false alarms.
-func (w *world) report(faults []string) {
+// report fails the test if there are faults, stops or false alarms.
+func (w *world) report() {
+	faults := append(w.faults(), w.stops...)
 	for _, fault := range faults[:min(len(faults), 20)] {
 		w.t.Error(fault)
 	}
-	said := expected.ReplaceAllString(w.follower.said(), "")
-	if alarm := falseAlarm.FindString(said); alarm != "" || w.t.Failed() {
-		w.t.Errorf("%s\nthe command said:\n%.20000s", alarm, said)
+	if said := w.follower.said(); hasMessage(said, "lost", "unreadable") || w.t.Failed() {
+		w.t.Errorf("the command said:\n%.20000s", strings.Join(messagesBut(said, w.topic, harmless...), "\n"))
 	}
 }
 
-// play returns what is wrong with the topic after a number of kills.
-func (w *world) play(kills int, breakBroker bool) (faults []string) {
+// finish lets the command send what is left.
+func (w *world) finish(flags ...string) {
+	if code := w.follower.run(append(flags, "--follow", "--exit-at-end")...); code != 0 {
+		w.stops = append(w.stops, fmt.Sprintf("exit code %d with --exit-at-end", code))
+	}
+}
+
+// play kills the command a number of times. Brokers fail too, unless it is a wrong follower.
+func (w *world) play(kills int, wrong *wrongFollower) {
 	t, random := w.t, rand.New(rand.NewPCG(testutil.Seed(w.t), 0))
+	var flags []string
+	if wrong != nil {
+		flags = wrong.flags
+	}
+	w.finish() // files that are rotated before the first start need not be sent
 	w.follower.start("--follow")
-	testutil.Eventually(t, "the first start", func() bool { // files that were rotated before it need not be sent
-		_, err := os.Stat(filepath.Join(w.state, "files.json"))
-		return err == nil
-	})
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -113,7 +128,7 @@ func (w *world) play(kills int, breakBroker bool) (faults []string) {
 	running.Go(func() { w.watch(ctx) })
 	repair, broken := func() {}, 0
 	for kill := range kills {
-		if kill%killsPerFault == 3 && breakBroker {
+		if kill%killsPerFault == 3 && wrong == nil {
 			repair, broken = w.breakBroker(broken), broken+1
 		} else if kill%killsPerFault == 6 {
 			repair()
@@ -127,33 +142,32 @@ func (w *world) play(kills int, breakBroker bool) (faults []string) {
 			w.pauseRepeatedly(random)
 		}
 		if code := w.follower.end(syscall.SIGKILL); code >= 0 {
-			faults = append(faults, fmt.Sprintf("exit code %d before kill %d", code, kill))
+			w.stops = append(w.stops, fmt.Sprintf("exit code %d before kill %d", code, kill))
+		}
+		if wrong != nil && wrong.forgets {
+			must(t, os.RemoveAll(w.state))
 		}
 		time.Sleep(time.Duration(random.IntN([]int{1, 1, 200, 1500}[random.IntN(4)])) * time.Millisecond)
-		w.follower.start("--follow")
+		w.follower.start(append(flags, "--follow")...)
 	}
 	repair()
 	stop()
 	running.Wait()
 	w.follower.end(syscall.SIGKILL)
 	killed := w.follower.printed.Load()
-	w.follower.start("--follow", "--exit-at-end")
-	if code := w.follower.end(0); code != 0 {
-		faults = append(faults, fmt.Sprintf("exit code %d at the end", code))
-	}
+	w.finish(flags...)
 	t.Logf("%d kills, %d faults of the broker; killed processes confirmed %d lines, the last one %d", kills, broken, killed, w.follower.printed.Load()-killed)
 	if killed == 0 {
 		t.Error("no killed process has stored a line, so the kills prove nothing")
 	}
-	return append(w.judge(), faults...)
 }
 
 // pauseRepeatedly stops the process at arbitrary instructions, as an overloaded machine does, while its files change.
 func (w *world) pauseRepeatedly(random *rand.Rand) {
 	for range 20 {
-		must(w.t, w.follower.process.Process.Signal(syscall.SIGSTOP))
+		w.follower.signal(syscall.SIGSTOP)
 		time.Sleep(time.Duration(random.IntN([]int{50, 300, 2000}[random.IntN(3)])) * time.Millisecond)
-		must(w.t, w.follower.process.Process.Signal(syscall.SIGCONT))
+		w.follower.signal(syscall.SIGCONT)
 		time.Sleep(time.Duration(random.IntN([]int{2, 20, 400}[random.IntN(3)]*1000)) * time.Microsecond)
 	}
 }
@@ -166,9 +180,11 @@ func (w *world) awaitProgress() {
 	}
 }
 
-// breakBroker loses the broker's responses, freezes it, refuses its connections or kills it, in turn.
+// breakBroker loses a broker's responses, freezes it, refuses its connections or kills it, in turn. The brokers take turns too.
 func (w *world) breakBroker(fault int) (repair func()) {
-	node := w.cluster.Nodes()[0]
+	w.cluster.WaitInSync(w.topic) // otherwise Kafka itself may lose acknowledged records
+	nodes := w.cluster.Nodes()
+	node := nodes[fault%len(nodes)]
 	switch proxy := w.cluster.Proxy(node.ID()); fault % 4 {
 	case 0:
 		proxy.SwallowResponses(true)
@@ -238,8 +254,8 @@ func (w *world) parse(record *kgo.Record) (l *log, line int) {
 	return w.logs[string(record.Key)], line
 }
 
-// judge reads the topic with another client.
-func (w *world) judge() (faults []string) {
+// faults reads the topic with another client, and returns what is wrong with it.
+func (w *world) faults() (faults []string) {
 	lines := make(map[*log][]int)
 	kafkatest.EachRecord(w.t, w.cluster.Brokers(), w.topic, func(record *kgo.Record) {
 		if l, n := w.parse(record); l != nil {
@@ -255,22 +271,11 @@ func (w *world) judge() (faults []string) {
 			steps[strings.Fields(step)[3]]++
 		}
 		if got, want := ranges(lines[l]), fmt.Sprint("1-", l.written); got != want && (got != "" || l.written > 0) {
-			messages := regexp.MustCompile(`.*/`+l.name+`\..*`).FindAllString(expected.ReplaceAllString(w.follower.said(), ""), 30)
+			messages := regexp.MustCompile(`.*/`+l.name+`\..*`).FindAllString(w.follower.said(), 30)
 			faults = append(faults, fmt.Sprintf("%s (%s) has lines %s, want %s\n%s\n%s", l.path, l.mode, got, want, strings.Join(l.steps, "; "),
 				strings.Join(messages, "\n")))
 		}
 	}
 	w.t.Logf("%d logs, %d lines, %d rotations, %d deletions", len(w.order), written, steps["rotate"], steps["delete"])
 	return faults
-}
-
-// ranges returns numbers in the form "1-20 15-30".
-func ranges(numbers []int) string {
-	var list []string
-	for from, i := 0, 1; i <= len(numbers); i++ {
-		if i == len(numbers) || numbers[i] != numbers[i-1]+1 {
-			list, from = append(list, fmt.Sprint(numbers[from], "-", numbers[i-1])), i
-		}
-	}
-	return strings.Join(list, " ")
 }

@@ -21,13 +21,14 @@ var modes = []string{
 	"copytruncate", "copytruncate; compress", "copytruncate; compress; delaycompress", "copy", "copy; compress", "renamecopy", "renamecopy; compress",
 	"renamecopy; create", "create; dateext; dateformat -%Y%m%d-%s", "copytruncate; compress; dateext; dateformat -%Y%m%d-%s",
 	"create; extension .log", "create; extension .log; compress; delaycompress",
-	"create; olddir old; createolddir", "copytruncate; compress; olddir old; createolddir",
+	"create; olddir", "copytruncate; compress; olddir",
 }
 
 // log is a path to which a program writes, and its rotated files. A line is the log's name, a colon, and its number.
 type log struct {
 	name, path, mode string
 	config           string // the path of logrotate's configuration
+	olddir           string // for the modes that end with "olddir"
 
 	written  int
 	arrived  atomic.Int64 // the number of the last line in the topic
@@ -37,7 +38,7 @@ type log struct {
 }
 
 // newLog returns a log that does not exist yet. The patterns match all files in the folder "all", and in "some" those named *.log and *.out.
-func newLog(root string, n int) (*log, error) {
+func newLog(root string, n int) *log {
 	l := &log{name: fmt.Sprint("app", n), mode: modes[n%len(modes)]}
 	if each := 4 * len(modes); n/each == 1 { // the log of a second process, with the folder and the mode of the first
 		l.name = fmt.Sprint("app", n-each, "-2")
@@ -47,30 +48,18 @@ func newLog(root string, n int) (*log, error) {
 		ending = ".out"
 	}
 	l.path = filepath.Join(root, []string{"all", "some", "some/sub", "all/sub"}[n/len(modes)%4], l.name+ending)
-	l.config = filepath.Join(root, l.name+".conf")
-	config := fmt.Sprintf("%s {\nrotate 100\nmissingok\n%s\n}\n", l.path, strings.ReplaceAll(l.mode, "; ", "\n"))
-	return l, os.WriteFile(l.config, []byte(config), 0o600)
+	l.config, l.olddir = filepath.Join(root, l.name+".conf"), filepath.Join(root, "old")
+	return l
 }
 
 func (l *log) step(format string, args ...any) {
 	l.steps = append(l.steps, fmt.Sprintf("after line %d: ", l.written)+fmt.Sprintf(format, args...))
 }
 
-func (l *log) open() (*os.File, error) {
-	if err := os.MkdirAll(filepath.Dir(l.path), 0o700); err != nil {
-		return nil, err
-	}
-	return os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-}
+func (l *log) open() (*os.File, error) { return openToAppend(l.path) }
 
 // create opens the log, as a program does before it has a line.
-func (l *log) create() error {
-	file, err := l.open()
-	if err != nil {
-		return err
-	}
-	return file.Close()
-}
+func (l *log) create() error { return appendTo(l.path, nil) }
 
 func (l *log) exists() bool {
 	_, err := os.Stat(l.path)
@@ -98,8 +87,8 @@ func (l *log) write(random *rand.Rand) error {
 	return l.writeTo(file, random)
 }
 
-func (l *log) logrotate() *exec.Cmd {
-	return exec.Command("logrotate", "--force", "--state", "/dev/null", l.config)
+func (l *log) logrotate() (*exec.Cmd, error) {
+	return logrotateCommand(l.config, l.path, strings.Replace(l.mode, "olddir", "olddir "+l.olddir, 1))
 }
 
 func logrotateError(err error, out []byte) error {
@@ -111,12 +100,16 @@ func logrotateError(err error, out []byte) error {
 
 // rotate runs logrotate. Where that only renames, the program then writes to the old file once more, as before it is told to reopen.
 func (l *log) rotate(random *rand.Rand) error {
+	logrotate, err := l.logrotate()
+	if err != nil {
+		return err
+	}
 	file, err := l.open()
 	if err != nil {
 		return err
 	}
 	l.step("rotate")
-	out, err := l.logrotate().CombinedOutput()
+	out, err := logrotate.CombinedOutput()
 	if err = logrotateError(err, out); err != nil {
 		return errors.Join(err, file.Close())
 	}
@@ -129,7 +122,7 @@ func (l *log) rotate(random *rand.Rand) error {
 // remove deletes the log, its rotated files, or both.
 func (l *log) remove(random *rand.Rand) (err error) {
 	what := []string{"the log", "the rotated files", "all"}[random.IntN(3)]
-	if copies := l.mode == "copy" || l.mode == "copy; compress"; copies && what == "the log" { // the manual has this limit
+	if copies := l.mode == "copy" || l.mode == "copy; compress"; copies && what == "the log" { // a copy without its log looks like a rotated file
 		what = "all"
 	}
 	l.step("delete %s", what)
@@ -143,7 +136,7 @@ func (l *log) remove(random *rand.Rand) (err error) {
 
 // files returns the paths of the log and its rotated files.
 func (l *log) files() (paths []string) {
-	for _, folder := range []string{filepath.Join(filepath.Dir(l.path), "old"), filepath.Dir(l.path)} {
+	for _, folder := range []string{l.olddir, filepath.Dir(l.path)} {
 		found, _ := filepath.Glob(filepath.Join(folder, l.name+".*"))
 		paths = append(paths, found...)
 	}

@@ -78,12 +78,7 @@ func (b *bench) add(file, lines int) {
 		b.total++
 		text = fmt.Appendf(text, "%010d %s\n", b.total, strings.Repeat("x", lineBytes-12))
 	}
-	log, err := os.OpenFile(filepath.Join(b.dir, fmt.Sprintf("app%d.log", file)), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err == nil {
-		_, err = log.Write(text)
-		log.Close()
-	}
-	if err != nil {
+	if err := appendTo(filepath.Join(b.dir, fmt.Sprintf("app%d.log", file)), text); err != nil {
 		b.t.Error(err)
 	}
 }
@@ -164,7 +159,8 @@ func TestPerfIdleFiles(t *testing.T) {
 	f := b.omnibus(program)
 	f.start()
 	b.awaitAll()
-	time.Sleep(25 * time.Second) // until the sessions have ended, and their progress is saved
+	t.Logf("the start took %v of CPU time", f.cpuTime().Round(time.Millisecond))
+	time.Sleep(25 * time.Second) // until the files count as idle
 	cpu, began := f.cpuTime(), time.Now()
 	time.Sleep(30 * time.Second)
 	share, resident := float64(f.cpuTime()-cpu)/float64(time.Since(began)), f.megabytes("VmRSS")

@@ -37,13 +37,7 @@ func (m *machine) recipe(expression string) string {
 }
 
 func (m *machine) add(path, text string) {
-	path = filepath.Join(m.root, path)
-	must(m.t, os.MkdirAll(filepath.Dir(path), 0o700))
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	must(m.t, err)
-	defer file.Close()
-	_, err = file.WriteString(text)
-	must(m.t, err)
+	must(m.t, appendTo(filepath.Join(m.root, path), []byte(text)))
 }
 
 func (m *machine) rename(from, to string) {
@@ -101,7 +95,7 @@ func (m *machine) followLogs() {
 	service.start()
 	await(4)
 	want := []string{"/var/log/app/api.log=a1", "/var/log/app/api.log=a2", "/var/log/app/api.log=a3", "/var/log/app/jobs/mail.log=m1"}
-	if code := service.end(syscall.SIGTERM); code != 0 || !slices.Equal(m.records("logs"), want) {
+	if code := service.end(syscall.SIGTERM); code != 0 || messagesBut(service.said(), "logs") != nil || !slices.Equal(m.records("logs"), want) {
 		m.t.Errorf("exit code %d, records %q\n%s", code, m.records("logs"), service.said())
 	}
 }
@@ -109,16 +103,14 @@ func (m *machine) followLogs() {
 // sendSpool runs the job as cron would: in a shell. Any output would become a mail.
 func (m *machine) sendSpool() {
 	job := m.recipe(`(?m)^\* \* \* \* \* (.*)$`)
-	output := regexp.MustCompile(`^.*may get no further warning.*\n.* is a new journal, .*\n$`) // of the first start
 	run := func(want ...string) {
-		if out, err := exec.Command("sh", "-c", job).CombinedOutput(); err != nil || !output.Match(out) || !slices.Equal(m.records("orders"), want) {
+		if out, err := exec.Command("sh", "-c", job).CombinedOutput(); err != nil || len(out) > 0 || !slices.Equal(m.records("orders"), want) {
 			m.t.Fatalf("%v: %s; records %q, want %q", err, out, m.records("orders"), want)
 		}
 	}
 	m.add("var/spool/orders/1.ndjson", "1\n")
 	m.add("var/spool/orders/2.ndjson.part", "2")
 	run("=1")
-	output = regexp.MustCompile(`^$`)
 	m.add("var/spool/orders/2.ndjson.part", "\n3\n")
 	m.rename("var/spool/orders/2.ndjson.part", "var/spool/orders/2.ndjson")
 	must(m.t, os.Remove(filepath.Join(m.root, "var/spool/orders/1.ndjson")))

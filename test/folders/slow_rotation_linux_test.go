@@ -16,6 +16,10 @@ import (
 
 // rotateSlowly pauses logrotate after each of its steps, as a slow disk or a postrotate script would. The program writes meanwhile.
 func (l *log) rotateSlowly(random *rand.Rand, pause func()) error {
+	logrotate, err := l.logrotate()
+	if err != nil {
+		return err
+	}
 	old, err := l.open()
 	if err != nil {
 		return err
@@ -23,7 +27,7 @@ func (l *log) rotateSlowly(random *rand.Rand, pause func()) error {
 	defer old.Close()
 	l.step("rotate slowly")
 	var out bytes.Buffer
-	logrotate, seen := l.logrotate(), l.fileStates(old)
+	seen := l.fileStates(old)
 	logrotate.Stdout, logrotate.Stderr = &out, &out
 	runErr := runStepwise(logrotate, func() {
 		if l.fileStates(old) != seen {
@@ -66,7 +70,7 @@ func (l *log) fileStates(old *os.File) (states string) {
 	if strings.Contains(l.mode, "extension") {
 		first = strings.TrimSuffix(l.path, ".log") + ".1.log"
 	} else if strings.Contains(l.mode, "olddir") {
-		first = filepath.Join(filepath.Dir(l.path), "old", filepath.Base(first))
+		first = filepath.Join(l.olddir, filepath.Base(first))
 	}
 	for _, path := range []string{l.path, first, first + ".gz", presentName(old)} {
 		if info, err := os.Stat(path); err == nil {
@@ -108,7 +112,7 @@ func (l *log) writeDuringRotation(old *os.File, random *rand.Rand) error {
 		l.step("write to %s", filepath.Base(name))
 		return l.writeTo(file, random) // postrotate has not told it to reopen the log yet
 	case isNew, err != nil && !strings.Contains("; "+l.mode, "; create"),
-		l.mode == "copy": // an archive would get an older time than its last line, which the manual calls ambiguous for lines without a time
+		l.mode == "copy": // with compress, an archive would get an older time than its last line
 		return l.write(random)
 	}
 	return nil

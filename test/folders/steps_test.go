@@ -5,10 +5,10 @@ package folders
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -25,7 +25,8 @@ func TestFolders_NewLogsMayBeSeenAtAnySteps(t *testing.T) {
 	kafkatest.RequireKafka(t)
 	testutil.RequireProgram(t, "logrotate")
 	w := newWorld(t, kafkatest.StartKafka(t, 1), build(t), "logs", number(t, "OMNIBUS_TEST_FILES", 4*len(modes)))
-	w.report(w.playInRounds(12))
+	w.playInRounds(12)
+	w.report()
 }
 
 // rounds lets the logs and the command act in turn.
@@ -69,8 +70,8 @@ func (r *rounds) advance(last bool) {
 	r.acting.Wait()
 }
 
-// playInRounds returns what is wrong with the topic after a number of rounds.
-func (w *world) playInRounds(count int) (faults []string) {
+// playInRounds lets the command observe the logs after each round.
+func (w *world) playInRounds(count int) {
 	seed := testutil.Seed(w.t)
 	ctx, stop := context.WithCancel(w.t.Context())
 	var watching sync.WaitGroup
@@ -94,11 +95,7 @@ func (w *world) playInRounds(count int) (faults []string) {
 	if w.follower.process != nil {
 		w.follower.end(syscall.SIGKILL)
 	}
-	w.follower.start("--follow", "--exit-at-end")
-	if code := w.follower.end(0); code != 0 {
-		faults = append(faults, fmt.Sprintf("exit code %d at the end", code))
-	}
-	return append(w.judge(), faults...)
+	w.finish()
 }
 
 // observe lets the command see the files, and returns how. The process may keep running.
@@ -107,15 +104,14 @@ func (w *world) observe(random *rand.Rand) string {
 	if w.follower.process != nil && how != "keep following" {
 		w.follower.end(syscall.SIGKILL)
 	}
-	state := filepath.Join(w.state, "files.json")
-	before, _ := os.Stat(state)
+	before := w.stateFiles()
 	if w.follower.process == nil && how == "run once" {
 		w.follower.start()
 	} else if w.follower.process == nil {
 		w.follower.start("--follow")
 	}
 	for began := time.Now(); time.Since(began) < 5*time.Second; time.Sleep(time.Millisecond) { // a round may change nothing
-		if now, _ := os.Stat(state); now != nil && !os.SameFile(now, before) {
+		if !slices.EqualFunc(w.stateFiles(), before, os.SameFile) {
 			break
 		}
 	}
@@ -126,6 +122,17 @@ func (w *world) observe(random *rand.Rand) string {
 		w.follower.end(syscall.SIGKILL)
 	}
 	return how
+}
+
+// stateFiles returns the JSON files of the state. One of them is replaced when a scan finds a new file, before any of that is read.
+func (w *world) stateFiles() (files []os.FileInfo) {
+	paths, _ := filepath.Glob(filepath.Join(w.state, "*.json"))
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil {
+			files = append(files, info)
+		}
+	}
+	return files
 }
 
 // live writes and rotates a log a few times, and may delete it in between. Half of the logs exist at the first start.
@@ -146,7 +153,7 @@ func (l *log) live(random *rand.Rand, r *rounds, delayMax int) (err error) {
 			err = errors.Join(err, l.write(random))
 			pause()
 		}
-		if r.isFirst() && strings.Contains(l.path, "/some/") { // such files need not be sent if they were rotated before the first start
+		if r.isFirst() && (strings.Contains(l.path, "/some/") || strings.Contains(l.mode, "olddir")) { // such files need not be sent if they were rotated before the first start
 			r.wait()
 		}
 		err = errors.Join(err, l.rotateSlowly(random, pause))
