@@ -68,7 +68,7 @@ test-folders:
 
 # All of the module test that no other step has. New tests and packages are here unless they are named above.
 test-kafka:
-	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite|folders)(/|$$)') && \
+	@packages=$$(go -C test list ./... | grep -vE '/test/(registry|live|metrics|telemetry|platforms|sqlite|service|folders)(/|$$)') && \
 	$(systemtest) -skip '$(subst $() ,|,$(foreach step,round-trip kafka-core old-brokers docs install relay,$($(step).tests)))' $$packages
 
 test-bench:

@@ -308,10 +308,10 @@ func TestNothingRunsOnAfterClose(t *testing.T) {
 	silent := kafkatest.NewProxy(t, cluster.Brokers()[0])
 	silent.Pause(kafkatest.Up | kafkatest.Down)
 	waitForMetadata := func(p *omnibus.Producer) {
-		go p.Enqueue(context.Background(), omnibus.Record{Topic: sharingTopic})
+		go p.Send(context.Background(), omnibus.Record{Topic: sharingTopic})
 		testutil.Eventually(t, "a caller waits for metadata", func() bool {
 			return slices.ContainsFunc(producerGoroutines(), func(stack string) bool {
-				return strings.Contains(stack, "[select") && strings.Contains(stack, "(*Producer).Enqueue")
+				return strings.Contains(stack, "[select") && strings.Contains(stack, "(*Producer).Send")
 			})
 		})
 	}
@@ -332,6 +332,9 @@ func TestNothingRunsOnAfterClose(t *testing.T) {
 		}},
 		{name: "nobody listens", brokers: []string{gone.Addr()}, stuck: true, prepare: waitForMetadata},
 		{name: "nobody answers", brokers: []string{silent.Addr()}, stuck: true, prepare: waitForMetadata},
+		{name: "a record is held", brokers: []string{silent.Addr()}, unsent: true, stuck: true, prepare: func(p *omnibus.Producer) {
+			p.Enqueue(context.Background(), omnibus.Record{Topic: sharingTopic})
+		}},
 		{name: "answers swallowed", brokers: cluster.Brokers(), unsent: true, stuck: true, prepare: func(p *omnibus.Producer) {
 			swallowed := cluster.Swallow(0, 1<<30) // Produce
 			p.Enqueue(context.Background(), omnibus.Record{Topic: sharingTopic})

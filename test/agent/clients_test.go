@@ -50,15 +50,21 @@ func (to target) record(stream string, n int) (topic, key, value string) {
 	return to.topics[n%len(to.topics)], fmt.Sprint(stream, " ", n%keys), fmt.Sprint(stream, " ", n, " ", strings.Repeat("x", 200))
 }
 
+// allClients installs only the clients that are chosen.
 func allClients(t *testing.T) []client {
-	python := filepath.Join(installed(t, "python-producers-1", "python3", func(dir string) {
-		run(t, dir, "python3", "-m", "venv", "--copies", ".")
-		run(t, dir, "bin/python", "-m", "pip", "install", "-q", "--disable-pip-version-check", "confluent-kafka==2.16.2",
-			"kafka-python[lz4,snappy,zstd]==3.0.13")
-	}), "bin", "python")
-	t.Setenv("NODE_PATH", filepath.Join(installed(t, "kafkajs-2.2.4", "npm", func(dir string) {
-		run(t, dir, "npm", "install", "--prefix", ".", "--no-audit", "--no-fund", "--ignore-scripts", "kafkajs@2.2.4")
-	}), "node_modules"))
+	var python string
+	if isChosen("librdkafka") || isChosen("kafka-python") {
+		python = filepath.Join(installed(t, "python-producers-1", "python3", func(dir string) {
+			run(t, dir, "python3", "-m", "venv", "--copies", ".")
+			run(t, dir, "bin/python", "-m", "pip", "install", "-q", "--disable-pip-version-check", "confluent-kafka==2.16.2",
+				"kafka-python[lz4,snappy,zstd]==3.0.13")
+		}), "bin", "python")
+	}
+	if isChosen("kafkajs") {
+		t.Setenv("NODE_PATH", filepath.Join(installed(t, "kafkajs-2.2.4", "npm", func(dir string) {
+			run(t, dir, "npm", "install", "--prefix", ".", "--no-audit", "--no-fund", "--ignore-scripts", "kafkajs@2.2.4")
+		}), "node_modules"))
+	}
 	codecs := []string{"none", "gzip", "snappy", "lz4", "zstd"}
 	return []client{
 		{"java", codecs, java(t)},
@@ -231,8 +237,8 @@ func postUntilAnswered(url, key, body string) error {
 	}
 }
 
-// chosen reports whether OMNIBUS_TEST_CLIENTS is empty or has the client.
-func (c client) chosen() bool {
+// isChosen reports whether OMNIBUS_TEST_CLIENTS is empty or has the client.
+func isChosen(client string) bool {
 	names := os.Getenv("OMNIBUS_TEST_CLIENTS")
-	return names == "" || strings.Contains(","+names+",", ","+c.name+",")
+	return names == "" || strings.Contains(","+names+",", ","+client+",")
 }

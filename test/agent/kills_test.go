@@ -32,7 +32,7 @@ const (
 // TestAgent_DeliversOnceOverKills lets all clients send while the agent is killed, its responses are lost, and brokers fail.
 func TestAgent_DeliversOnceOverKills(t *testing.T) {
 	kafkatest.RequireKafka(t)
-	clients := slices.DeleteFunc(allClients(t), func(c client) bool { return !c.chosen() })
+	clients := slices.DeleteFunc(allClients(t), func(c client) bool { return !isChosen(c.name) })
 	kills, random := number(t, "OMNIBUS_TEST_KILLS", killsDefault), rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	cluster := kafkatest.StartKafka(t, number(t, "OMNIBUS_TEST_NODES", 3))
 	to := target{abandoned: new(sync.Map)}
