@@ -206,8 +206,21 @@ func (d *decision) isUnchanged(f *file, r *row) bool {
 	if !f.isInode(r) || !f.has(r.Seen) {
 		return false
 	}
-	replaced := f.role == moved && d.live != nil && d.isHeir(d.live, r) && d.live.beginsWith(f) // as by sed -i or rsync
-	return !replaced
+	return f.role == live || f.role == rotated || !slices.ContainsFunc(d.files, func(g *file) bool { return d.replaces(g, f, r) })
+}
+
+// replaces reports whether a file has taken the place of a row's old one, as with an editor or rsync. Nobody can correct a file whose
+// name another has, so its bad input does not hold up the log.
+func (d *decision) replaces(f, old *file, r *row) bool {
+	if r.mayBeCorrectedIn(f) {
+		return f.begins(r.Progress.Sent) || f.path == old.path && !old.beginsWith(f)
+	}
+	return f.role == live && d.isHeir(f, r) && f.beginsWith(old)
+}
+
+// mayBeCorrectedIn reports whether a stream has stopped at bad input, and a file has the name under which the user would correct it.
+func (r *row) mayBeCorrectedIn(f *file) bool {
+	return r.Stopped && (f.role == live && r.Role != rotated || f.role == rotated && f.path == r.Path && r.Gone == 0)
 }
 
 // isHeir reports whether another file has all that was seen of a stream, and continues it.
@@ -221,10 +234,10 @@ func (d *decision) isHeir(f *file, r *row) bool {
 func (d *decision) hasSentText(f *file, r *row) bool {
 	sent := r.Progress.Sent
 	switch {
-	case r.Progress.Skip > sent.N || r.Gone != 0:
+	case r.Progress.Skip > sent.N:
 		return false
-	case f.isInode(r) || r.Stopped && f.role == live:
-	case !d.mayInherit(f, r) || !f.begins(r.Seen.Head) && (sent.N == 0 || f.Len >= r.Seen.Head.N):
+	case r.mayBeCorrectedIn(f) || r.Gone == 0 && f.isInode(r) && !f.has(r.Seen):
+	case r.Gone != 0 || !d.mayInherit(f, r) || !f.begins(r.Seen.Head) && (sent.N == 0 || f.Len >= r.Seen.Head.N):
 		return false
 	}
 	return f.begins(sent)
@@ -309,8 +322,8 @@ func (d *decision) originalOf(f *file) *placement {
 // isCopy reports whether a file has only a beginning of a stream. The live file may have many copies, none older than itself. A rotated
 // file has one: its archive. A copy that was seen earlier is trusted once all of its text is finished.
 func isCopy(f *file, p *placement) bool {
-	if f.role == live {
-		return false
+	if f.role == live { // a correction that is being written
+		return p.mayBeCorrectedIn(f) && p.file != nil && p.file.role == moved && p.file.beginsWith(f)
 	}
 	if f.Len <= p.Progress.finishedBytes() && slices.ContainsFunc(p.Copies, func(c version) bool { return c.Len == f.Len && f.has(c) }) {
 		return true
@@ -351,7 +364,7 @@ func (d *decision) say(k kind, stops bool, format string, args ...any) {
 // report says what has happened to a known stream, unless that was an ordinary rotation.
 func (d *decision) report(p *placement) {
 	f, r := p.file, p.before
-	if p.altered = f == nil || !f.has(r.Seen); r.Gone != 0 || r.Seen.Len == 0 || f == nil && len(d.broken) > 0 {
+	if p.altered = f == nil || !f.has(r.Seen); r.Gone != 0 && (f == nil || !r.Stopped) || r.Seen.Len == 0 || f == nil && len(d.broken) > 0 {
 		return
 	}
 	if p.lost = p.altered && r.isUnfinished() && (f == nil || !r.Stopped); p.lost {

@@ -26,8 +26,9 @@ type fake struct {
 
 func (f fake) file() *file {
 	name, isMoved := strings.CutPrefix(f.name, "moved/")
+	name, isDormant := strings.CutPrefix(name, "dormant/")
 	text := []byte(f.text)
-	made := &file{text: memoryText(f.text), path: f.name, stamp: stampOf(name, "app.log"), matched: name == "app.log"}
+	made := &file{text: memoryText(f.text), path: name, stamp: stampOf(name, "app.log"), matched: name == "app.log"}
 	made.version = version{
 		ID: fileID{f.inode, int64(f.inode) * 1e9}, Size: int64(len(text)), Modified: f.at * 1e9, Packed: archiveEnding(name) != "",
 		Len: int64(len(text)), Head: sum{}.add(text[:min(len(text), window)]), End: sum{}.add(text[max(0, len(text)-window):]),
@@ -35,6 +36,8 @@ func (f fake) file() *file {
 	switch {
 	case isMoved:
 		made.role = moved
+	case isDormant:
+		made.role = dormant
 	case name == "app.log":
 		made.role = live
 	case isInstance(made.stamp):
@@ -51,11 +54,13 @@ type step struct {
 	files []fake
 	want  string // the unsent texts in order, and the kinds of the messages
 	lags  bool   // the texts are seen, but not sent
+	stops bool   // and the oldest of them begins with bad input
 }
 
 func TestDecide(t *testing.T) {
 	banner := strings.Repeat("#", window+100) + "\n"
 	begun := step{files: []fake{{"app.log", 1, "a\n", 10}}, want: "a"}
+	stopped := step{files: []fake{{"app.log", 1, "a\nbad\n", 11}}, want: "bad", lags: true, stops: true}
 	for name, c := range map[string]struct {
 		situation
 		steps []step
@@ -117,6 +122,27 @@ func TestDecide(t *testing.T) {
 		"a bookmark's file is replaced by its copy": {situation{continues: true}, []step{begun,
 			{files: []fake{{"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
 		}},
+		"a listed file is replaced, and kept under another name": {situation{continues: true, list: true}, []step{begun,
+			{files: []fake{{"dormant/app.log~", 1, "a\n", 10}, {"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+		}},
+		"a correction leaves a backup": {situation{continues: true, list: true}, []step{begun, stopped,
+			{files: []fake{{"dormant/app.log~", 1, "a\nbad\n", 11}, {"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+		}},
+		"a correction is written while the old file is open": {situation{watched: true}, []step{begun, stopped,
+			{files: []fake{{"moved/app.log", 1, "a\nbad\n", 11}, {"app.log", 19, "a", 19}}, want: "bad", lags: true},
+			{files: []fake{{"moved/app.log", 1, "a\nbad\n", 11}, {"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+		}},
+		"a rotated file is corrected": {steps: []step{begun, stopped,
+			{files: []fake{{"app.log.1", 1, "a\nbad\n", 11}, {"app.log", 12, "c\n", 13}}, want: "bad c", lags: true},
+			{files: []fake{{"app.log.1", 19, "a\nbetter\n", 20}, {"app.log", 12, "c\n", 13}}, want: "better c"},
+		}},
+		"a file is corrected elsewhere": {steps: []step{begun, stopped,
+			{want: "[lost] [gap]"},
+			{files: []fake{{"app.log", 19, "a\nb\n", 20}}, want: "b [same-text]"},
+		}},
+		"another file replaces an open one with bad input": {situation{watched: true}, []step{begun, stopped,
+			{files: []fake{{"moved/app.log", 1, "a\nbad\n", 11}, {"app.log", 19, "x\n", 20}}, want: "x [lost] [gap]"},
+		}},
 		"a restore keeps the time":        {steps: []step{begun, {files: []fake{{"app.log", 19, "a\n", 10}}}}},
 		"another log with a similar name": {steps: []step{begun, {files: []fake{{"app.log", 1, "a\n", 10}, {"app-2.log", 11, "x\n", 12}}}}},
 		"the log moves to such a name": {steps: []step{begun,
@@ -144,6 +170,9 @@ func TestDecide(t *testing.T) {
 				var got string
 				if rows, got = carryOut(p, !step.lags, &lastID); got != step.want {
 					t.Fatalf("step %d: got %q, want %q", i, got, step.want)
+				}
+				if step.stops {
+					rows[slices.IndexFunc(rows, (*row).isUnfinished)].Stopped = true
 				}
 			}
 		})
