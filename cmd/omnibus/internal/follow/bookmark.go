@@ -224,7 +224,7 @@ func (b *Bookmark) readState(ctx context.Context) (err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if created := sysfile.CreationTime(c.State); !created.IsZero() && !s.Created.IsZero() && !created.Equal(s.Created) {
+	if isCopiedState(c.State, s.Created) {
 		c.Notify(fmt.Sprintf("the bookmark %s was copied or restored: if its original was used after %s, lines may be duplicated; "+
 			"if you return to the original, it cannot know what this copy has sent", c.State, s.Created.Format(time.RFC3339)))
 	}

@@ -73,6 +73,11 @@ func (f *file) isInode(r *row) bool {
 	return f.ID.Inode == r.Seen.ID.Inode && (f.ID.Born == r.Seen.ID.Born || f.ID.Born == 0 || r.Seen.ID.Born == 0)
 }
 
+// hasTimeOf reports whether the file has the modification time that a row's had. tar keeps only its whole seconds.
+func (f *file) hasTimeOf(r *row) bool {
+	return f.Modified == r.Seen.Modified || f.Modified == r.Seen.Modified-r.Seen.Modified%int64(time.Second)
+}
+
 // situation is what a decision depends on, besides rows and files.
 type situation struct {
 	log, origin string
@@ -147,7 +152,7 @@ func decide(rows []*row, files []*file, s situation) plan {
 
 	d.assign(d.isUnchanged)
 	d.assign(func(f *file, r *row) bool {
-		return d.isHeir(f, r) && f.Len == r.Seen.Len && f.Modified == r.Seen.Modified
+		return d.isHeir(f, r) && f.Len == r.Seen.Len && f.hasTimeOf(r)
 	})
 	d.assign(d.isHeir)
 	d.assign(d.hasSentText)
@@ -249,7 +254,7 @@ func (d *decision) mayInherit(f *file, r *row) bool {
 	switch {
 	case r.Seen.Len == 0 || f.role == moved || f.role == dormant:
 		return false
-	case f.Modified == r.Seen.Modified && (f.role == rotated || hadLogsName):
+	case f.hasTimeOf(r) && (f.role == rotated || hadLogsName):
 		return true
 	case f.role == live:
 		return hadLogsName && (r.Stopped || d.continues && (r.Gone == 0 || d.list))
@@ -380,7 +385,7 @@ func (d *decision) report(p *placement) {
 		d.say(kindTruncated, false, "%s was truncated after it was copied, which destroys any lines in between: prefer a rotation that renames", d.log)
 	case f == nil && slices.ContainsFunc(d.files, func(g *file) bool { return g.isInode(r) && g.role != moved && r.Seen.ID.Born != 0 }), cut:
 		d.say(kindAgain, d.hasNewText(), "%s no longer has the text that was read, and counts as a new file: lines may be missing, or arrive twice", r.Path)
-	case f != nil && (f.role == live || d.mayBeInput(f)) && !f.Packed && !f.isInode(r) && f.Modified != r.Seen.Modified && r.Progress.Sent.N > 0:
+	case f != nil && (f.role == live || d.mayBeInput(f)) && !f.Packed && !f.isInode(r) && !f.hasTimeOf(r) && r.Progress.Sent.N > 0:
 		d.say(kindSameText, false, "%s is another file that begins with the %d bytes that were sent: continuing after them", f.path, r.Progress.Sent.N)
 	case f != nil && f.role == dormant:
 		if d.list && f.Len > r.Seen.Len {

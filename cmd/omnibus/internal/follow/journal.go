@@ -21,6 +21,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 const (
@@ -72,6 +73,8 @@ type journalState struct {
 	// Begun is set if records were stored that no note shows, because an older version stored them.
 	Begun bool  `json:"begun,omitempty"`
 	Table table `json:"table"`
+	// Created is as in a bookmark.
+	Created time.Time `json:"created,omitzero"`
 }
 
 // note is what changes in a row with its records.
@@ -202,9 +205,9 @@ func Run(ctx context.Context, c JournalConfig, journal Journal) (Result, error) 
 	if err != nil {
 		return Result{}, err
 	}
-	state.Table = table{}
+	state.Table, f.copied = table{}, isCopiedState(filepath.Join(c.State, tableName), state.Created)
 	j := &journalRun{rounds: rounds{follower: f}, config: &c, journal: journal, state: state}
-	if f.save = func() error { return j.saveTable(ctx) }; changed || migrated {
+	if f.save = func() error { return j.saveTable(ctx) }; changed || migrated || f.copied {
 		f.unsaved = urgent
 	}
 	err = j.run(ctx)
@@ -249,9 +252,9 @@ func (j *journalRun) saveTable(ctx context.Context) error {
 	err := j.assignSlots()
 	for err == nil {
 		if err = j.syncJournal(ctx); err == nil {
-			err = writeStateFile(filepath.Join(j.State, tableName), func(*os.File) ([]byte, error) {
+			err = writeStateFile(filepath.Join(j.State, tableName), func(file *os.File) ([]byte, error) {
 				s := j.state
-				s.Table = j.table()
+				s.Table, s.Created = j.table(), sysfile.CreationTimeOfOpen(file)
 				return json.Marshal(&s)
 			})
 		}

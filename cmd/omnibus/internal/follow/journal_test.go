@@ -7,6 +7,7 @@ import (
 	"compress/gzip"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -27,6 +28,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
@@ -386,6 +388,50 @@ func TestRun(t *testing.T) {
 			s.write("a", "x\ny\x00")
 			s.write("b", "")
 			s.expect("x\ny\x00", "")
+			s.expect()
+		}},
+		"tar restores whole seconds": {"", "", func(s *site) {
+			at := time.Now().Truncate(time.Second).Add(-time.Hour)
+			s.write("a.log", "a\n")
+			s.must(os.Chtimes(s.path("a.log"), at, at.Add(time.Second/2)))
+			s.expect("a")
+			s.write(".restored", "a\n")
+			s.must(os.Chtimes(s.path(".restored"), at, at))
+			s.rename(".restored", "a.log")
+			s.expect()
+		}},
+		"a log that has grown is copied with its journal": {"", "old", func(s *site) {
+			s.write("old/a.log", "a\n")
+			if s.expect("a"); sysfile.CreationTime(s.path("old")).IsZero() {
+				s.t.Skip("the file system has no creation times")
+			}
+			time.Sleep(pollMin) // creation times are coarse
+			s.write("new/a.log", "a\nb\n")
+			s.must(os.CopyFS(s.path("state"), os.DirFS(s.config.State)))
+			s.config.Files, s.config.State = []string{s.path("new")}, s.path("state")
+			s.expect("b", "[same-text]")
+			s.write("new/.next", "a\nb\n")
+			s.rename("new/.next", "new/a.log")
+			s.expect("a", "b", "[gap]")
+		}},
+		"a log is compressed and gets another path": {"", "old/*.log", func(s *site) {
+			s.write("old/a.log", "a\n")
+			s.expect("a")
+			s.write("old/a.log", "b\n")
+			s.write("old/a.log.new", "c\n")
+			s.compress("old/a.log", "old/a.log.1.gz")
+			s.rename("old/a.log.new", "old/a.log")
+			s.rename("old", "new")
+			s.config.Files = []string{s.path("new/*.log")}
+			s.expect("b", "c")
+		}},
+		"an empty file that version 1 has sent": {"--format raw", "", func(s *site) {
+			s.write("a", "")
+			info, _ := statPath(s.path("a"))
+			text := fmt.Sprintf(`{"format":"omnibus-folder","version":1,"oldest_reader":1,"since":"2026-01-01T00:00:00Z",`+
+				`"files":[{"path":%q,"file":{"inode":%d},"lines":1,"unended":{"line":1}}]}`, escapePath(s.path("a")), info.number)
+			s.must(os.WriteFile(filepath.Join(s.config.State, tableName), []byte(text), 0o600))
+			s.config.Follow, s.config.ExitAtEnd = false, false
 			s.expect()
 		}},
 		"the journal is older than the table": {"", "", func(s *site) {

@@ -96,7 +96,7 @@ func knownFiles(ctx context.Context, t table, names []string, keepsLive bool) (k
 			same, rotatedFrom, copied := byInode[s.number], byFamily[family(name)], byHead[f.Head]
 			if same != nil && f.isInode(same) && f.begins(same.Seen.Head) ||
 				rotatedFrom != nil && !exists(rotatedFrom.Path) && f.begins(rotatedFrom.Seen.Head) ||
-				copied != nil && !exists(copied.Path) && (copied.Seen.Modified == f.Modified || f.Head.N == window) {
+				copied != nil && !exists(copied.Path) && (f.hasTimeOf(copied) || f.Head.N == window) {
 				known = append(known, name)
 			}
 		}

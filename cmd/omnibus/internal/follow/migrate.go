@@ -147,7 +147,7 @@ func (m *migration) addSlot(s oldSlot) {
 	switch p.Preamble, r.Stopped = s.Preamble, s.Stopped; {
 	case s.From > 0:
 		*p = progress{Skip: s.From}
-	case s.Pending || s.Unended.Line == 0: // a finished record without an end gets its checksum when the lines are counted
+	case s.Pending || s.Unended.Line == 0 || s.File.Bytes == 0: // a finished record without an end gets its checksum when the lines are counted
 		p.Skip, p.Lines, p.Pending, p.Unended = 0, s.Lines, s.Pending, s.Unended
 	}
 	if s.Closed && !s.Gone.IsZero() {

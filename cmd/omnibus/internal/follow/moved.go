@@ -55,7 +55,7 @@ func (f *follower) regroup() (relist bool, err error) {
 	for name, entries := range f.listing.logs {
 		l := f.logNamed(name)
 		for _, e := range entries {
-			if err == nil && (isNew[name] || f.selector.onlyNamed) && !l.holds(e.status.number) && (f.continues || byFamily[family(e.path)] != nil) {
+			if err == nil && (isNew[name] || f.selector.onlyNamed) && !l.holds(e.status.number) && (f.trustsText() || byFamily[family(e.path)] != nil) {
 				err = follow(l, e, func(file *file) []*stream { return slices.Concat(byFamily[family(e.path)], byHead[file.Head]) }, f.isCopiedFrom)
 			}
 		}
@@ -90,12 +90,15 @@ func (f *follower) isCopiedFrom(file *file, s *stream) bool {
 	if file.broken != nil || !file.has(s.Seen) {
 		return false
 	}
-	sameTime, sameName := file.Modified == s.Seen.Modified, family(file.path) == family(s.Path)
+	sameTime, sameName := file.hasTimeOf(&s.row), family(file.path) == family(s.Path)
 	if now, _ := statPath(s.Path); !sameName && now.number == s.Seen.ID.Inode {
 		return false
 	}
+	if sameName && file.role == rotated && !f.selector.includes(s.Log) { // the log's path is spelled in another way now
+		return file.begins(s.Progress.Sent)
+	}
 	sameName = sameName && (sameTime || uncompressedName(filepath.Base(file.path)) == uncompressedName(filepath.Base(s.Path)))
-	return (sameName && sameTime || f.continues && (sameName || sameTime || s.Seen.Len >= window)) && file.begins(s.Progress.Sent)
+	return (sameName && sameTime || f.trustsText() && (sameName || sameTime || s.Seen.Len >= window)) && file.begins(s.Progress.Sent)
 }
 
 // move gives a stream to the log of an entry that has it. If the entry is like app-1.log and the stream is app.log's, that proves such

@@ -121,6 +121,7 @@ type follower struct {
 	Config
 	selector   *selector
 	continues  bool         // see situation
+	copied     bool         // the table was copied or restored, and so the files may have been
 	save       func() error // stores the table; mu is held
 	handlesMax int
 	warnings   input.WarningSet
@@ -170,6 +171,9 @@ func newFollower(ctx context.Context, c Config, t table, onlyNamed bool) (*follo
 	}
 	return f, nil
 }
+
+// trustsText returns situation.continues. After a copy, other inodes and times are no sign of other files.
+func (f *follower) trustsText() bool { return f.continues || f.copied && f.starting }
 
 func (f *follower) logNamed(name string) *log {
 	l := f.logs[name]

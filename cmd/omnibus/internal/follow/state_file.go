@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -35,6 +36,12 @@ func readStateFile(path string, want header, state any) (text []byte, version in
 		return nil, 0, fmt.Errorf("%s is not an %s file: choose another path with --resume=PATH", path, want.Format)
 	}
 	return text, h.Version, nil
+}
+
+// isCopiedState reports whether a file is known to be another than the one to which its state was written, which had a creation time.
+func isCopiedState(path string, created time.Time) bool {
+	now := sysfile.CreationTime(path)
+	return !now.IsZero() && !created.IsZero() && !now.Equal(created)
 }
 
 // writeStateFile replaces a file as a whole, so that a crash leaves the old or the new one. encode gets the new file, which is still empty.
