@@ -166,23 +166,28 @@ func (h *heldRecords) add(ctx context.Context, r *Record, opts *accumulator.Appe
 	return d, nil
 }
 
-// chargeAndPush takes the memory for a record of size bytes, and for its queue if that is new, and appends the record.
-func (h *heldRecords) chargeAndPush(ctx context.Context, r *heldRecord, size int) (err error) {
+// chargeAndPush takes the memory for a record of size bytes, and for its queue if that is new, and appends the record. It asks for
+// both at once: callers that waited while they had a part could use up the buffer, and then wait for each other.
+func (h *heldRecords) chargeAndPush(ctx context.Context, r *heldRecord, size int) error {
 	pool, total := h.producer.pipeline.Accumulator.Pool(), h.producer.settings.BufferBytes
-	queueBytes := min(heldQueueBytes, total/8) &^ 1023
-	size = int(min(int64(size), total-queueBytes))
+	queueBytes := int(min(heldQueueBytes, total/8) &^ 1023)
+	size = int(min(int64(size), total-int64(queueBytes)))
 	var queueCharge *bufferpool.Slab
-	if queueBytes > 0 && h.queue(r.Topic) == nil {
-		queueCharge, err = h.charge(ctx, int(queueBytes), &r.opts)
+	pushed, err := h.push(r, size, &queueCharge)
+	if pushed || err != nil {
+		return err
 	}
-	for pushed := false; err == nil && !pushed; {
-		if pushed, err = h.push(r, size, &queueCharge); err == nil && !pushed {
-			r.charge, err = h.charge(ctx, size, &r.opts)
-		}
+	if h.queue(r.Topic) != nil {
+		queueBytes = 0
 	}
-	if pool.Put(queueCharge); err != nil {
+	if r.charge, err = h.charge(ctx, size+queueBytes, &r.opts); err != nil {
+		return err
+	}
+	queueCharge = r.charge.SplitCharge(queueBytes)
+	if _, err = h.push(r, size, &queueCharge); err != nil {
 		pool.Put(r.charge)
 	}
+	pool.Put(queueCharge)
 	return err
 }
 

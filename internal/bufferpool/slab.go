@@ -48,6 +48,12 @@ type Slab struct {
 	charged int32 // bytes, if the slab has no arena: see ChargeOnly
 }
 
+// SplitCharge moves a part of a ChargeOnly slab to a new one, so that the two can be returned separately.
+func (s *Slab) SplitCharge(bytes int) *Slab {
+	s.charged -= int32(bytes)
+	return &Slab{account: s.account, charged: int32(bytes)}
+}
+
 // arenaMask returns the bits of s in its arena.
 func (s *Slab) arenaMask() uint64 { return allFree >> (64 - cap(s.Buf)>>10) << s.first }
 

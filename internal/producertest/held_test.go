@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -137,6 +138,30 @@ func TestTheBufferLimitsTheTopicsWithHeldRecords(t *testing.T) {
 		}
 		if s := r.producer.Stats(); s.Accepted < 16 || s.Accepted > 32 {
 			t.Errorf("%d topics have held records", s.Accepted)
+		}
+	})
+}
+
+func TestCallersThatWaitToBeginAQueueGoOnAfterTheOutage(t *testing.T) {
+	duringOutage(t, 1, omnibus.Config{BufferBytes: 256 << 10}, func(r *rig) {
+		r.cluster.AddTopic("other", 1, sim.TopicOptions{})
+		for err := error(nil); err == nil; {
+			_, err = r.producer.TryEnqueue(r.Context(), record("fills the buffer"))
+		}
+		var callers sync.WaitGroup
+		for range 20 {
+			callers.Go(func() {
+				if _, err := r.producer.Enqueue(r.Context(), omnibus.Record{Topic: "other"}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		r.endOutage()
+		callers.Wait()
+		r.flush()
+		if got, used := len(r.cluster.Records("other", 0)), r.producer.Stats().BufferUsedBytes; got != 20 || used != 0 {
+			t.Errorf("%d records were written, and %d bytes are still in use", got, used)
 		}
 	})
 }
