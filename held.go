@@ -17,9 +17,8 @@ import (
 
 // heldRecords has the records that were accepted before their topic's metadata was known, in a queue for each topic.
 //
-// The invariant: while a topic has a queue, no new record of it goes to a partition. It joins the queue or waits for its
-// end. One goroutine for each queue passes the oldest record to Producer.enqueue, as its caller would have done
-// (held_drain.go), and removes the queue when it is empty.
+// The invariant: while a topic has a queue, no new record of it goes to a partition. One goroutine for each queue passes the
+// oldest record to Producer.enqueue, as its caller would have done (held_drain.go), and removes the queue when it is empty.
 type heldRecords struct {
 	producer *Producer
 	enabled  bool
@@ -42,7 +41,6 @@ type heldRecords struct {
 type heldQueue struct {
 	records []*heldRecord
 	credit  int              // bytes that are charged to the buffer, and that no record uses yet
-	ended   chan struct{}    // closed when the queue was removed
 	charge  *bufferpool.Slab // for the queue itself, until the metadata is known; its goroutine owns the field
 }
 
@@ -52,7 +50,7 @@ type heldRecord struct {
 	opts     accumulator.AppendOptions
 	delivery *heldDelivery    // nil if the caller got none
 	charge   *bufferpool.Slab // nil if the queue's credit was enough
-	left     chan struct{}    // made by Flush; closed when the record has left the queue
+	left     chan struct{}    // made for a waiter; closed when the record has left the queue
 }
 
 // What a held record is charged in the buffer, besides its bytes: for itself with its callback, for a Delivery, and for
@@ -117,22 +115,35 @@ func (h *heldRecords) route(ctx context.Context, topic string, opts *accumulator
 	default:
 		r, opts.Wait, err = pipe.RouteUnlessSilent(ctx, topic, opts.Wait, silenceWait)
 	}
-	q := h.queue(topic)
-	if r == nil || q == nil || opts.AcceptedAt != 0 {
+	if r == nil || h.queue(topic) == nil || opts.AcceptedAt != 0 {
 		return r, err
 	}
-	// The queue is being emptied. Callers that joined it instead of waiting could keep it from ever ending.
 	if h.mayWait(opts) {
-		began := time.Now()
-		defer func() { opts.Wait = max(opts.Wait-time.Since(began), 0) }()
-		select {
-		case <-q.ended:
-			return r, nil
-		case <-ctx.Done():
-		case <-time.After(opts.Wait):
-		}
+		h.awaitEarlier(ctx, topic, opts)
 	}
-	return nil, nil
+	if h.queue(topic) != nil {
+		return nil, nil
+	}
+	return r, nil
+}
+
+// awaitEarlier waits for the records that are in a topic's queue now. Callers that joined at once could keep the queue from ever
+// ending. The Try calls do, so nobody waits for the end itself. It subtracts the time that it has waited from opts.Wait.
+func (h *heldRecords) awaitEarlier(ctx context.Context, topic string, opts *accumulator.AppendOptions) {
+	h.mu.Lock()
+	q := h.queue(topic)
+	if q == nil {
+		h.mu.Unlock()
+		return
+	}
+	left, began := q.watchNewest(), time.Now()
+	h.mu.Unlock()
+	select {
+	case <-left:
+	case <-ctx.Done():
+	case <-time.After(opts.Wait):
+	}
+	opts.Wait = max(opts.Wait-time.Since(began), 0)
 }
 
 // mayWait reports whether a call may wait for held records to leave. They may be waiting for a callback to return.
@@ -231,7 +242,7 @@ func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Sla
 	case r.charge == nil && (q == nil || q.credit < size):
 		return false, nil
 	case q == nil:
-		q, *queueCharge = &heldQueue{ended: make(chan struct{}), charge: *queueCharge}, nil
+		q, *queueCharge = &heldQueue{charge: *queueCharge}, nil
 		h.queues.Store(r.Topic, q)
 		h.count.Add(1)
 		h.draining.Go(func() { h.drain(q) })
@@ -267,14 +278,18 @@ func (h *heldRecords) watchNewest() (left []chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, q := range h.queues.Range {
-		records := q.(*heldQueue).records
-		newest := records[len(records)-1]
-		if newest.left == nil {
-			newest.left = make(chan struct{})
-		}
-		left = append(left, newest.left)
+		left = append(left, q.(*heldQueue).watchNewest())
 	}
 	return left
+}
+
+// watchNewest returns a channel that is closed when the newest record has left the queue.
+func (q *heldQueue) watchNewest() chan struct{} {
+	newest := q.records[len(q.records)-1]
+	if newest.left == nil {
+		newest.left = make(chan struct{})
+	}
+	return newest.left
 }
 
 // close waits until all records have left their queues. When ctx ends, the rest fail, and close returns their number.

@@ -44,7 +44,7 @@ func (h *heldRecords) pop(q *heldQueue) *heldRecord {
 	defer h.mu.Unlock()
 	r := q.records[0]
 	if r.left != nil {
-		close(r.left)
+		defer close(r.left) // last, so that a waiter sees whether the queue has ended
 	}
 	q.records[0], q.records = nil, q.records[1:]
 	if len(q.records) > 0 {
@@ -53,7 +53,6 @@ func (h *heldRecords) pop(q *heldQueue) *heldRecord {
 	h.releaseQueueCharge(q)
 	h.queues.Delete(r.Topic)
 	h.count.Add(-1)
-	close(q.ended)
 	return nil
 }
 

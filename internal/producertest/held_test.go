@@ -131,6 +131,27 @@ func TestHeldRecordsStayWithinTheBufferAndAheadOfLaterOnes(t *testing.T) {
 	})
 }
 
+func TestSendWaitsOnlyForTheRecordsThatWereHeldBeforeIt(t *testing.T) {
+	slow := omnibus.PartitionerFunc(func(omnibus.Record, omnibus.Partitions) (int32, error) {
+		time.Sleep(10 * time.Millisecond)
+		return 0, nil
+	})
+	inBubble(t, 1, omnibus.Config{Partitioner: slow, BufferBytes: 64 << 10}, func(r *rig) {
+		var callers sync.WaitGroup
+		callers.Go(func() {
+			time.Sleep(time.Second)
+			if _, err := r.producer.Send(r.within(5*time.Second), record("a")); err != nil {
+				t.Error(err)
+			}
+		})
+		for range 2000 { // faster than held records get their partitions, so the queue does not end
+			_, _ = r.producer.TryEnqueue(r.Context(), omnibus.Record{Topic: "t"})
+			time.Sleep(5 * time.Millisecond)
+		}
+		callers.Wait()
+	})
+}
+
 func TestTheBufferLimitsTheTopicsWithHeldRecords(t *testing.T) {
 	duringOutage(t, 1, omnibus.Config{BufferBytes: 1 << 20}, func(r *rig) {
 		for i := range 100 {
