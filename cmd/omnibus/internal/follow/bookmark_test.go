@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -78,5 +79,27 @@ func TestOpenBookmark_RejectsWhatItCannotContinue(t *testing.T) {
 				t.Errorf("the file was changed to %s", text)
 			}
 		})
+	}
+}
+
+func TestBookmark_ContinuesAfterASyntaxErrorIsCorrected(t *testing.T) {
+	s := newSite(t, "--format json", "a.json")
+	c := BookmarkConfig{Config: s.config.Config, SyncDeadLetters: func() error { return nil }}
+	c.State, c.Topic, c.Follow, c.ExitAtEnd = s.path("mark"), "t", false, false
+	for _, run := range []struct{ text, want string }{{`["a", "b" "c"]`, `"a""b"`}, {`["a", "b", "c"]`, `"c"`}} {
+		s.write(".edited", run.text)
+		s.rename(".edited", "a.json")
+		b, err := OpenBookmark(t.Context(), c)
+		s.must(err)
+		got, end := "", End{CaughtUp: func(uint64) bool { return true }}
+		for record, err := b.Next(t.Context()); err == nil; record, err = b.Next(t.Context()) {
+			got, end.Accepted = got+string(record.Value), record.Tag
+			b.Assigned(0, record.Tag)
+		}
+		b.state.Marks = map[int32]checkpoint.PartitionCheckpoint{0: {ProducerID: 1, Next: 1, From: end.Accepted + 1}}
+		s.must(errors.Join(b.Settle(end), b.Close()))
+		if got != run.want {
+			t.Fatalf("got %s, want %s; %q", got, run.want, s.messages)
+		}
 	}
 }

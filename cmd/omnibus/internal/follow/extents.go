@@ -68,6 +68,7 @@ type source struct {
 	tag      uint64 // of the last record or bad input
 	tagOf    int32  // its partition; -1 if it has none, or is in last
 	retrying bool
+	failed   bool // the current extent has a syntax error, or cannot be read
 
 	plain    bool                 // see input.Reader.SupportsFastPath
 	location input.RecordLocation // has the form of locations
@@ -218,6 +219,7 @@ func (b *Bookmark) Next(ctx context.Context) (*omnibus.Record, error) {
 			return nil, err
 		}
 		if err != io.EOF && !(b.Follow && errors.Is(err, errChanged)) {
+			b.failed = ctx.Err() == nil && !errors.Is(err, errChanged) && errors.As(err, new(*decoding.ReadError))
 			return nil, err
 		}
 		if b.retrying = err != io.EOF; b.retrying {
@@ -440,8 +442,8 @@ func (b *Bookmark) Settle(end End) error {
 		b.dropExtents(len(s.Extents))
 		s.LettersFrom = b.deadLetterBytes()
 	}
-	if end.Stopped && b.current != nil {
-		b.current.stream.Stopped = true
+	if (end.Stopped || b.failed) && b.current != nil {
+		b.stop(b.current.stream)
 	}
 	s.Settled, s.Finished = true, end.Complete
 	return b.write()

@@ -330,7 +330,7 @@ func (j *journalRun) finish(ctx context.Context, t task, err error) (blocks bool
 		s.tried = attempt{s.Seen, t.ending}
 	}
 	if err != nil {
-		s.Stopped, j.unsaved = true, urgent
+		j.stop(s)
 		j.say(newMessage(kindUnreadable, "%v; the file is not sent from there on, until it is corrected", err))
 	}
 	return err != nil, j.saveIfDue()

@@ -366,6 +366,17 @@ func TestRun(t *testing.T) {
 			s.rename(".edited", "a.log")
 			s.expect("2=b", "3=c", "[same-text]")
 		}},
+		"a JSON value is corrected": {"--format json", "", func(s *site) {
+			s.config.Follow, s.config.ExitAtEnd = false, false
+			s.write("a.json", `[{"a": 1}, {"a": 2}, {"a": 3,}, 4]`)
+			s.expect(`{"a":1}`, `{"a":2}`, "[unreadable]")
+			s.write(".edited", `[{"a": 1}, {"a": 2}, {"a": 3} 4]`)
+			s.rename(".edited", "a.json")
+			s.expect(`{"a":3}`, "[same-text]", "[unreadable]")
+			s.write(".other", `[{"a": 1}, {"a": 2}, {"a": 5}]`)
+			s.rename(".other", "a.json")
+			s.expect(`{"a":1}`, `{"a":2}`, `{"a":5}`, "[lost]", "[gap]")
+		}},
 		"a stopped file is deleted": {"-K :", "", func(s *site) {
 			s.write("a.log", "1:a\nbad\n")
 			s.expect("1=a", "[unreadable]")
