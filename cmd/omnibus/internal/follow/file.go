@@ -142,11 +142,11 @@ func (f *diskFile) readSum(from, to int64) (sum, error) {
 		return sum{}, err
 	}
 	text, err := f.from(from)
-	defer text.Close()
 	var s summer
 	if err == nil {
 		_, err = f.reader.copy(&s, io.LimitReader(text, to-from))
 	}
+	text.Close() // it exists after an error too
 	return s.sum, err
 }
 
