@@ -40,6 +40,30 @@ func TestReadyWaitsForTheFirstAnswer(t *testing.T) {
 	})
 }
 
+// slowToClose is a connection whose Close takes a second.
+type slowToClose struct{ Requester }
+
+func (c slowToClose) Close(reason error) {
+	time.Sleep(time.Second)
+	c.Requester.Close(reason)
+}
+
+// The connection to the bootstrap address is closed between the first response and its snapshot.
+func TestReadyMeansThatTheSnapshotHasTheCluster(t *testing.T) {
+	run(t, func(t *testing.T, s *scripted) {
+		time.Sleep(500 * time.Millisecond)
+		if err := s.manager.WaitReady(t.Context()); err != nil || s.manager.Snapshot().ClusterID != "test" {
+			t.Errorf("the cluster's id is %q: %v", s.manager.Snapshot().ClusterID, err)
+		}
+	}, func(_ *Config, c *ClientConfig) {
+		connect := c.Connect
+		c.Connect = func(ctx context.Context, address string, dialing *broker.DialState) (Requester, error) {
+			conn, err := connect(ctx, address, dialing)
+			return slowToClose{conn}, err
+		}
+	})
+}
+
 func TestNewTopicsAreLookedUpAtOnceAndAlone(t *testing.T) {
 	run(t, func(t *testing.T, s *scripted) {
 		s.setTopic("old", 1, 0, 1)

@@ -230,7 +230,6 @@ func (m *Manager) handleResponse(r metadataResult) {
 	next, ch := previous.merge(r.response, reset, forget)
 	m.recordResponsesLocked(r, next, ch)
 	m.recordFullRefreshLocked(r.request, ch)
-	m.mu.ready = true
 	m.mu.lastErr = nil
 	m.mu.stats.Refreshes++
 	m.mu.Unlock()
@@ -334,6 +333,7 @@ func (m *Manager) publish(previous, next *Snapshot, ch metadataDiff) {
 		m.snapshot.Store(next)
 	}
 	m.mu.Lock()
+	m.mu.ready = true // not before the snapshot, which callers of WaitReady read next
 	m.mu.stats.PartitionsAdded += uint64(ch.partitionsAdded)
 	m.mu.stats.LeaderChanges += uint64(ch.leaderChanges)
 	m.notifyWaitersLocked()
