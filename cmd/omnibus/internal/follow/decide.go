@@ -102,6 +102,7 @@ func (s *situation) isOld(f *file) bool {
 type placement struct {
 	row
 	before  *row  // nil for a new stream
+	rank    int   // of before among the log's rows
 	file    *file // nil if none does
 	copies  []*file
 	altered bool // the text that was seen is not all there
@@ -142,8 +143,8 @@ func decide(rows []*row, files []*file, s situation) plan {
 		}
 	}
 	slices.SortStableFunc(d.files, func(a, b *file) int { return compareFiles(a, b, cmp.Compare(a.Modified, b.Modified)) })
-	for _, r := range rows {
-		d.streams = append(d.streams, &placement{row: *r, before: r})
+	for i, r := range rows {
+		d.streams = append(d.streams, &placement{row: *r, before: r, rank: i})
 	}
 	slices.SortStableFunc(d.streams, func(a, b *placement) int { // a short text is a prefix of more files, so it chooses last
 		return cmp.Or(cmp.Compare(b.Seen.Len, a.Seen.Len), cmp.Compare(b.ID, a.ID))
@@ -314,14 +315,21 @@ func (d *decision) addIfCopy(f *file) bool {
 	return original != nil
 }
 
-// originalOf returns the stream of which a file is a copy, or nil.
-func (d *decision) originalOf(f *file) *placement {
+// originalOf returns the stream of which a file is a copy, or nil. A banner is the beginning of many, so the shortest counts.
+func (d *decision) originalOf(f *file) (original *placement) {
 	for _, p := range d.streams {
-		if isCopy(f, p) {
-			return p
+		if (original == nil || p.length() < original.length()) && isCopy(f, p) {
+			original = p
 		}
 	}
-	return nil
+	return original
+}
+
+func (p *placement) length() int64 {
+	if p.file == nil {
+		return 0
+	}
+	return p.file.Len
 }
 
 // isCopy reports whether a file has only a beginning of a stream. The live file may have many copies, none older than itself. A rotated
@@ -369,7 +377,11 @@ func (d *decision) say(k kind, stops bool, format string, args ...any) {
 // report says what has happened to a known stream, unless that was an ordinary rotation.
 func (d *decision) report(p *placement) {
 	f, r := p.file, p.before
-	if p.altered = f == nil || !f.has(r.Seen); r.Gone != 0 && (f == nil || !r.Stopped) || r.Seen.Len == 0 || f == nil && len(d.broken) > 0 {
+	if p.altered = f == nil || !f.has(r.Seen); r.Seen.Len == 0 || f == nil && len(d.broken) > 0 {
+		return
+	}
+	if r.Gone != 0 && (f == nil || !r.Stopped) {
+		d.reportGap(p)
 		return
 	}
 	if p.lost = p.altered && r.isUnfinished() && (f == nil || !r.Stopped); p.lost {
@@ -391,21 +403,32 @@ func (d *decision) report(p *placement) {
 		if d.list && f.Len > r.Seen.Len {
 			d.say(kindGap, d.hasNewText(), "%s has grown, but is not among the files: list it too, or use --follow --exit-at-end", f.path)
 		}
-	case d.mayHaveGap(p):
-		d.say(kindGap, r.Role == live && d.hasNewText(), "the file that was read last as %s is not among its rotated files, so later lines may be missing: "+
-			"keep files for longer, or name them with a pattern or --olddir", d.log)
+	default:
+		d.reportGap(p)
+	}
+}
+
+func (d *decision) reportGap(p *placement) {
+	if r := p.before; d.mayHaveGap(p) {
+		d.say(kindGap, r.Role == live && r.Gone == 0 && d.hasNewText(), "the file that was read last as %s is not among its rotated files, "+
+			"so later lines may be missing: keep files for longer, or name them with a pattern or --olddir", d.log)
 	}
 }
 
 // mayHaveGap reports whether whole files may have come and gone unseen. Loggers delete the oldest file first, so there is no gap while the
 // one that was read last is there.
 func (d *decision) mayHaveGap(p *placement) bool {
-	switch r := p.before; {
-	case !r.Newest || r.Role == moved || r.Role == dormant || len(p.copies) > 0:
+	r := p.before
+	if !r.Newest || r.Role == dormant || len(p.copies) > 0 {
 		return false
+	}
+	hasLeft := p.file == nil || p.file.role == moved
+	sawAll := d.watched && !slices.ContainsFunc(d.files, func(f *file) bool { return f.role == rotated && (d.holds[f] == nil || d.holds[f].before == nil) })
+	switch {
+	case r.Role == moved || r.Gone != 0: // it had left before, so only the empty file in its place has shown where the log was
+		return hasLeft && !sawAll && slices.ContainsFunc(d.streams, func(next *placement) bool { return next.hasLostItsName() && next.before.Role == live })
 	case p.file != nil:
-		sawAll := d.watched && !slices.ContainsFunc(d.files, func(f *file) bool { return f.role == rotated && (d.holds[f] == nil || d.holds[f].before == nil) })
-		return p.file.role == moved && !sawAll && len(d.broken) == 0 && d.isReplaced(p) || d.isRelinked(r)
+		return hasLeft && !sawAll && len(d.broken) == 0 && d.isReplaced(p) || d.isRelinked(r)
 	default:
 		return r.Growing || d.isReplaced(p)
 	}
@@ -450,7 +473,7 @@ func (d *decision) update() {
 		case p.file != nil:
 			d.recordHolder(p)
 		case p.Gone == 0 && len(d.broken) == 0: // a file that cannot be read may hold the row
-			p.Gone, p.Newest, p.Growing = d.now.UnixNano(), false, false
+			p.Gone, p.Growing = d.now.UnixNano(), false
 			if slices.ContainsFunc(d.files, func(f *file) bool { return f.isInode(&p.row) }) {
 				p.Seen.ID, p.Seen.Modified, p.Role = fileID{}, 0, rotated // it was overwritten, and cannot return
 			}
@@ -462,10 +485,8 @@ func (d *decision) update() {
 	slices.SortStableFunc(d.streams, compareStreams)
 	newest := true
 	for _, p := range slices.Backward(d.streams) {
-		if p.file != nil {
-			p.Newest = newest && p.file.Len > 0
-			newest = newest && !p.Newest
-		}
+		p.Newest = newest && (p.length() > 0 || p.file == nil && p.Newest)
+		newest = newest && !p.Newest
 	}
 }
 
@@ -476,14 +497,14 @@ func compareStreams(a, b *placement) int {
 	}
 	aBegun, bBegun := a.before != nil && a.Progress.finishedBytes() > 0, b.before != nil && b.Progress.finishedBytes() > 0
 	if aBegun && bBegun {
-		return compareFiles(a.file, b.file, cmp.Compare(a.ID, b.ID))
+		return compareFiles(a.file, b.file, cmp.Compare(a.rank, b.rank))
 	}
 	return compareFiles(a.file, b.file, cmp.Or(trueLast(bBegun, aBegun), cmp.Compare(a.Written, b.Written)))
 }
 
 func (d *decision) recordHolder(p *placement) {
 	f := p.file
-	if f.Len != p.Seen.Len || p.before == nil {
+	if f.Len != p.Seen.Len && !f.Packed || p.before == nil {
 		p.Written = f.Modified
 	}
 	if f.Len < p.Progress.Sent.N { // the reader had got past the end of this copy

@@ -93,7 +93,7 @@ type row struct {
 	Role  role    `json:"role,omitempty"`
 	// Form is the doubtful form of name that the stream has got, which proves it to be the log's.
 	Form string `json:"form,omitempty"`
-	// Written is the modification time when the text was first seen at its length. An archive may have the time of its compression.
+	// Written is the modification time when the text was last seen to grow, except in an archive, which may have the time of its compression.
 	Written int64 `json:"written"`
 
 	Progress progress `json:"progress,omitzero"`
