@@ -71,15 +71,16 @@ func (r *run) check() {
 	if r.has(truncating) {
 		kinds = append(kinds, "truncated")
 	}
-	if r.has(truncating) && r.has(busy) && r.excuseTruncation(&f, said) {
-		kinds, codes = append(kinds, "lost"), append(codes, 4)
+	destroyed := r.has(truncating) && r.has(busy) && r.excuseTruncation(&f, said)
+	if (destroyed || r.has(lossy)) && strings.Contains(said, "possibly duplicated") { // the user has chosen --on-doubt again
+		f.twice = nil
 	}
 
 	switch {
 	case r.has(lossy):
 		r.excuseAnnounced(&f, said)
 		codes = []int{0, 1, 4}
-	case inherited.count() > 0: // the current command may report these
+	case inherited.count() > 0, destroyed && hasMessage(said, "lost"): // the current command may report these
 		codes = []int{0, 1, 4}
 	default:
 		r.checkBanners(topic)
