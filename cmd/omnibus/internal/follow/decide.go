@@ -459,10 +459,16 @@ func (d *decision) reportBroken() {
 		case !f.Packed || f.broken == errUnsupported || age > patience:
 			d.failed = append(d.failed, f.path)
 			d.say(kindUnreadable, false, "%s is not sent: %v", f.path, f.broken)
-		case f.Head.N == 0 || !slices.ContainsFunc(d.files, func(g *file) bool { return g.begins(f.Head) }):
+		case !slices.ContainsFunc(d.streams, func(p *placement) bool { return p.isCompressedTo(f) }):
 			d.wait = true
 		}
 	}
+}
+
+// isCompressedTo reports whether an incomplete archive is being made of a stream's file.
+func (p *placement) isCompressedTo(archive *file) bool {
+	f := p.file
+	return f != nil && !f.Packed && f.role == rotated && f.stamp == archive.stamp && f.begins(archive.Head)
 }
 
 // update records the snapshot in the rows, sorts them, and removes those that are forgotten.
@@ -490,16 +496,22 @@ func (d *decision) update() {
 	}
 }
 
-// compareStreams orders a log's streams. Those that were begun keep their order, whatever times their files get.
+// compareStreams orders a log's streams. Those that had text keep their order, whatever times their files get. Of new ones, archives are
+// first: the oldest file is compressed first, perhaps after the last write to the next.
 func compareStreams(a, b *placement) int {
 	if a.file == nil || b.file == nil {
 		return cmp.Or(trueLast(a.file != nil, b.file != nil), cmp.Compare(a.ID, b.ID))
 	}
-	aBegun, bBegun := a.before != nil && a.Progress.finishedBytes() > 0, b.before != nil && b.Progress.finishedBytes() > 0
-	if aBegun && bBegun {
-		return compareFiles(a.file, b.file, cmp.Compare(a.rank, b.rank))
+	var order int
+	switch aNew, bNew := a.before == nil || a.before.Seen.Len == 0, b.before == nil || b.before.Seen.Len == 0; {
+	case aNew && bNew:
+		order = trueLast(b.file.Packed, a.file.Packed)
+	case aNew || bNew:
+		order = trueLast(!bNew && b.Progress.finishedBytes() > 0, !aNew && a.Progress.finishedBytes() > 0)
+	default:
+		order = cmp.Compare(a.rank, b.rank)
 	}
-	return compareFiles(a.file, b.file, cmp.Or(trueLast(bBegun, aBegun), cmp.Compare(a.Written, b.Written)))
+	return compareFiles(a.file, b.file, cmp.Or(order, cmp.Compare(a.Written, b.Written)))
 }
 
 func (d *decision) recordHolder(p *placement) {

@@ -27,7 +27,7 @@ type fake struct {
 func (f fake) file() *file {
 	name, isMoved := strings.CutPrefix(f.name, "moved/")
 	name, isDormant := strings.CutPrefix(name, "dormant/")
-	text := []byte(f.text)
+	text := []byte(strings.TrimSuffix(f.text, "…"))
 	made := &file{text: memoryText(f.text), path: name, stamp: stampOf(name, "app.log"), matched: name == "app.log"}
 	made.version = version{
 		ID: fileID{f.inode, int64(f.inode) * 1e9}, Size: int64(len(text)), Modified: f.at * 1e9, Packed: archiveEnding(name) != "",
@@ -122,6 +122,13 @@ func TestDecide(t *testing.T) {
 		}},
 		"an archive has the time of its compression": {steps: []step{{files: begun.files, want: "a", lags: true},
 			{files: []fake{{"app.log.2.gz", 14, "a\nb\n", 15}, {"app.log.1", 12, "c\n", 13}, {"app.log", 13, "", 13}}, want: "a b c"},
+		}},
+		"so has a new one": {steps: []step{begun,
+			{files: []fake{{"app.log.3.gz", 12, "a\n", 12}, {"app.log.2.gz", 14, "b\n", 15}, {"app.log.1", 13, "c\n", 13}}, want: "b c", lags: true},
+			{files: []fake{{"app.log.3.gz", 12, "a\n", 12}, {"app.log.2.gz", 14, "b\n", 15}, {"moved/app.log.1", 13, "c\n", 13}}, want: "b c"},
+		}},
+		"an unknown archive is being written": {steps: []step{{files: []fake{{"app.log", 1, banner + "a\n", 10}}, want: "# a"},
+			{files: []fake{{"app.log.2", 1, banner + "a\n", 10}, {"app.log.1.gz", 14, banner + "…", 99}, {"app.log", 13, banner + "c\n", 13}}, want: "# c wait", lags: true},
 		}},
 		"a copy is found after the file that follows it": {steps: []step{
 			{files: []fake{{"app.log", 1, "", 10}}},
@@ -226,6 +233,9 @@ func carryOut(p plan, sends bool, lastID *int64) (rows []*row, result string) {
 		if sends && s.isUnfinished() {
 			s.Progress = progress{Sent: sum{}.add([]byte(text))}
 		}
+	}
+	if p.wait {
+		words = append(words, "wait")
 	}
 	for range p.skipped {
 		words = append(words, "[skipped]")
