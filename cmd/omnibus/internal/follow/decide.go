@@ -78,6 +78,9 @@ func (f *file) hasTimeOf(r *row) bool {
 	return f.Modified == r.Seen.Modified || f.Modified == r.Seen.Modified-r.Seen.Modified%int64(time.Second)
 }
 
+// awaitsCompression reports whether a rotated file is plain, and has not been deleted in favor of an archive.
+func (f *file) awaitsCompression() bool { return f.role == rotated && !f.Packed }
+
 // situation is what a decision depends on, besides rows and files.
 type situation struct {
 	log, origin string
@@ -333,12 +336,13 @@ func (p *placement) length() int64 {
 }
 
 // isCopy reports whether a file has only a beginning of a stream. The live file may have many copies, none older than itself. A rotated
-// file has one: its archive. A copy that was seen earlier is trusted once all of its text is finished.
+// file has one: its archive. A copy that was seen earlier stays one while the stream has its text, or has finished it.
 func isCopy(f *file, p *placement) bool {
 	if f.role == live { // a correction that is being written
 		return p.mayBeCorrectedIn(f) && p.file != nil && p.file.role == moved && p.file.beginsWith(f)
 	}
-	if f.Len <= p.Progress.finishedBytes() && slices.ContainsFunc(p.Copies, func(c version) bool { return c.Len == f.Len && f.has(c) }) {
+	wasCopy := slices.ContainsFunc(p.Copies, func(c version) bool { return c.Len == f.Len && f.has(c) })
+	if wasCopy && (f.Len <= p.Progress.finishedBytes() || p.file != nil && p.file.beginsWith(f)) {
 		return true
 	}
 	switch original := p.file; {
@@ -468,7 +472,7 @@ func (d *decision) reportBroken() {
 // isCompressedTo reports whether an incomplete archive is being made of a stream's file.
 func (p *placement) isCompressedTo(archive *file) bool {
 	f := p.file
-	return f != nil && !f.Packed && f.role == rotated && f.stamp == archive.stamp && f.begins(archive.Head)
+	return f != nil && f.awaitsCompression() && f.stamp == archive.stamp && f.begins(archive.Head)
 }
 
 // update records the snapshot in the rows, sorts them, and removes those that are forgotten.
@@ -505,7 +509,7 @@ func compareStreams(a, b *placement) int {
 	var order int
 	switch aNew, bNew := a.before == nil || a.before.Seen.Len == 0, b.before == nil || b.before.Seen.Len == 0; {
 	case aNew && bNew:
-		order = trueLast(b.file.Packed, a.file.Packed)
+		order = trueLast(a.file.awaitsCompression(), b.file.awaitsCompression())
 	case aNew || bNew:
 		order = trueLast(!bNew && b.Progress.finishedBytes() > 0, !aNew && a.Progress.finishedBytes() > 0)
 	default:

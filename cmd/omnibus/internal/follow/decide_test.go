@@ -130,6 +130,13 @@ func TestDecide(t *testing.T) {
 		"an unknown archive is being written": {steps: []step{{files: []fake{{"app.log", 1, banner + "a\n", 10}}, want: "# a"},
 			{files: []fake{{"app.log.2", 1, banner + "a\n", 10}, {"app.log.1.gz", 14, banner + "…", 99}, {"app.log", 13, banner + "c\n", 13}}, want: "# c wait", lags: true},
 		}},
+		"an open file precedes later archives": {steps: []step{{files: []fake{{"app.log", 1, "", 10}}},
+			{files: []fake{{"moved/app.log", 1, "a\n", 11}, {"app.log.2.gz", 12, "a\n", 11}, {"app.log.1.gz", 14, "b\n", 13}}, want: "a b"},
+		}},
+		"a copy outlasts the rotation of unsent text": {steps: []step{begun,
+			{files: []fake{{"app.log", 1, "a\nb\nc\n", 13}, {"app.log.1", 12, "a\nb\n", 12}}, want: "b c", lags: true},
+			{files: []fake{{"app.log.1", 1, "a\nb\nc\n", 13}, {"app.log.2", 12, "a\nb\n", 12}}, want: "b c"},
+		}},
 		"a copy is found after the file that follows it": {steps: []step{
 			{files: []fake{{"app.log", 1, "", 10}}},
 			{files: []fake{{"app.log.1", 12, "a\n", 12}, {"app.log", 1, "b\n", 13}}, want: "a b"},
