@@ -349,7 +349,7 @@ func isCopy(f *file, p *placement) bool {
 	case original == nil:
 		return false
 	case original.role == live:
-		return f.Modified > original.ID.Born && (f.Packed || f.ID.Born >= original.ID.Born) && original.beginsWith(f)
+		return f.Modified >= original.ID.Born && (f.Packed || f.ID.Born >= original.ID.Born) && original.beginsWith(f)
 	default:
 		return len(p.copies) == 0 && (original.stamp == f.stamp || original.stamp == "") && original.beginsWith(f)
 	}
@@ -460,7 +460,7 @@ func (d *decision) reportBroken() {
 	for _, f := range d.broken {
 		age := d.now.Sub(time.Unix(0, f.Modified)).Abs()
 		switch {
-		case !f.Packed || f.broken == errUnsupported || age > patience:
+		case !f.Packed || f.broken == errUnsupported || age > patience && f.broken != errArchiveGrowing: // logrotate ends by setting an old time
 			d.failed = append(d.failed, f.path)
 			d.say(kindUnreadable, false, "%s is not sent: %v", f.path, f.broken)
 		case !slices.ContainsFunc(d.streams, func(p *placement) bool { return p.isCompressedTo(f) }):

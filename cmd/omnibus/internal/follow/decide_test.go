@@ -45,6 +45,8 @@ func (f fake) file() *file {
 	}
 	if strings.HasSuffix(f.text, "…") {
 		made.broken = errors.New("truncated")
+	} else if f.text == "growing" {
+		made.broken = errArchiveGrowing
 	}
 	return made
 }
@@ -82,10 +84,15 @@ func TestDecide(t *testing.T) {
 			{files: []fake{{"app.log.1", 1, "a\nb\n", 11}, {"app.log.1.gz", 13, "a\nb\n", 99}, {"app.log", 12, "c\n", 13}}},
 			{files: []fake{{"app.log.1.gz", 13, "a\nb\n", 99}, {"app.log", 12, "c\n", 13}}},
 		}},
+		"an archive has grown, and got an old time": {steps: []step{begun, {files: []fake{{"app.log.1.gz", 13, "growing", 20}}, want: "wait"}}},
 		"a damaged archive": {steps: []step{begun, {files: []fake{{"app.log.1.gz", 13, "a\n…", 20}, {"app.log", 12, "c\n", 13}}, want: "c [unreadable]"}}},
 		"copytruncate": {steps: []step{begun,
 			{files: []fake{{"app.log", 1, "a\nb\n", 11}, {"app.log.1", 12, "a\n", 12}}, want: "b"},
 			{files: []fake{{"app.log", 1, "d\n", 14}, {"app.log.1", 12, "a\nb\nc\n", 13}}, want: "c d [truncated]"},
+		}},
+		"a copy has the time of a log that was written at its creation": {steps: []step{
+			{files: []fake{{"app.log", 10, "a\n", 10}}, want: "a"},
+			{files: []fake{{"app.log", 10, "a\nb\n", 13}, {"app.log.1.gz", 12, "a\n", 10}}, want: "b"},
 		}},
 		"the reader was ahead of the copy": {steps: []step{begun,
 			{files: []fake{{"app.log", 1, "a\nb\n", 13}, {"app.log.1", 12, "a\n", 12}}, want: "b"},

@@ -59,8 +59,6 @@ type JournalConfig struct {
 	StopAtBadInput bool
 	// GroupMax limits the records of one call of Journal.Store. 0 means no limit.
 	GroupMax int
-	// Started is called with the number of files when they have been looked at.
-	Started func(files int)
 }
 
 // journalState is the content of the table's file.
@@ -225,7 +223,6 @@ func (j *journalRun) run(ctx context.Context) error {
 	if err := j.saveIfDue(); err != nil {
 		return err
 	}
-	j.config.Started(len(j.logs))
 	j.watch(ctx)
 	for {
 		tasks, err := j.next(ctx)

@@ -54,7 +54,7 @@ func newSite(t *testing.T, flags string, files ...string) *site {
 	s.must(set.Parse(strings.Fields(flags)))
 	s.config = JournalConfig{
 		Config: Config{State: t.TempDir(), Input: options, RecordBytesMax: 1 << 20, Follow: true, ExitAtEnd: true, Recover: func() {}},
-		Fixed:  map[string]string{TopicSetting: "t"}, StopAtBadInput: true, Started: func(int) {},
+		Fixed:  map[string]string{TopicSetting: "t"}, StopAtBadInput: true,
 	}
 	s.config.Notify = func(text string) { s.messages = append(s.messages, text) }
 	for _, name := range files {
@@ -256,6 +256,36 @@ func TestRun(t *testing.T) {
 			s.expect("b")
 			s.config.Olddir = s.path("done")
 			s.expect("c")
+		}},
+		"two numbered logs share an olddir": {"", "*.log", func(s *site) {
+			s.config.Olddir = s.path("old")
+			s.write("app.log", "a\n")
+			s.write("app-2.log", "b\n")
+			s.write("old/README", "")
+			s.expect("a", "b")
+			s.write("old/app-2.log.1", "c\n")
+			s.expect("c", "[late]")
+		}},
+		"renamecopy of a log that was never seen": {"", "", func(s *site) {
+			s.write("app.log.tmp", "a\n")
+			s.expect("a")
+			s.write("app.log.1", "a\n")
+			s.expect()
+		}},
+		"a new log waits for renamecopy": {"", "*.log", func(s *site) {
+			s.expect()
+			s.write("app.log.tmp", "a\n")
+			s.age("app.log.tmp", time.Second)
+			s.write("app.log", "b\n")
+			if sysfile.CreationTime(s.path("app.log")).IsZero() {
+				s.t.Skip("the file system has no creation times")
+			}
+			s.write(".copy", "a\n")
+			time.AfterFunc(2*pollMin, func() {
+				os.Rename(s.path(".copy"), s.path("app.log.1")) // expect notices a failure
+				os.Remove(s.path("app.log.tmp"))
+			})
+			s.expect("a", "b")
 		}},
 		"a subfolder with another log": {"", "*.log", func(s *site) {
 			s.write("app.log", "a\n")
@@ -523,7 +553,7 @@ func (s *site) runOneRound() {
 	defer stop()
 	c := s.config
 	if c.Input.RecordStart != "" {
-		c.Started = func(int) { time.AfterFunc(pollMin, stop) }
+		time.AfterFunc(pollMin, stop)
 	}
 	if _, err := Run(ctx, c, s); err != errKilled && !errors.Is(err, context.Canceled) {
 		s.must(err)

@@ -188,6 +188,9 @@ func (l *listing) selectFile(path string, mode fs.FileMode) {
 func (l *listing) findHomes(now time.Time) (targets map[string]string) {
 	for path := range l.matched {
 		l.home[path] = path
+		if log := strings.TrimSuffix(path, tempSuffix); log != path && !l.selector.onlyNamed && l.selector.includes(log) {
+			l.home[log] = log
+		}
 	}
 	for name, known := range l.known {
 		if len(known.streams) == 0 || !l.matched[name] && !l.selector.onlyNamed && !l.selector.includes(name) {
@@ -297,7 +300,7 @@ func (l *listing) owner(dir, name string) (string, entry) {
 			}
 			log, original := l.owner(from, b.name)
 			e.stamp, e.form = original.stamp+b.stamp, cmp.Or(formOf(dir, from, b.stamp), original.form)
-			if l.home[e.path] != e.path || !isInstance(b.stamp) || archiveEnding(name) != "" || l.known[log].hasForm(e.form) {
+			if filepath.Base(l.home[e.path]) != name || !isInstance(b.stamp) || archiveEnding(name) != "" || l.known[log].hasForm(e.form) {
 				return log, e
 			}
 		}

@@ -47,8 +47,19 @@ func (f *follower) look(l *log, now time.Time) (k *look, err error) {
 		k.close()
 		return nil, err
 	}
+	k.wait = k.wait || slices.ContainsFunc(k.entries, func(e entry) bool { return k.isBeingRotated(e, now) })
 	f.closeSpareFiles(k)
 	return k, nil
+}
+
+// isBeingRotated reports whether an unknown file has just got a temporary name, and is older than the live one.
+func (k *look) isBeingRotated(e entry, now time.Time) bool {
+	holds := func(p *placement) bool { return p.file != nil && p.file.ID.Inode == e.status.number }
+	follows := func(p *placement) bool {
+		return p.file != nil && p.file.role == live && e.status.modified <= p.file.ID.Born
+	}
+	return e.form == tempSuffix && now.Sub(time.Unix(0, e.status.changed)) < patience &&
+		!slices.ContainsFunc(k.streams, holds) && slices.ContainsFunc(k.streams, follows)
 }
 
 func (p *placement) hasLostItsName() bool {

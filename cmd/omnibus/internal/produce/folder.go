@@ -181,9 +181,6 @@ type folderSummary struct {
 	Gone    int           `json:"removed_files,omitempty"`
 }
 
-// fileBytes is about the memory that each file needs.
-const fileBytes = 4 << 10
-
 // groupsMax limits the groups that wait for the disk.
 const groupsMax = 1024
 
@@ -213,7 +210,6 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 	config := j.folderConfig()
 	config.Notify, config.Recover = j.errors.printLine, j.factory.Recover
 	config.RecordBytesMax, config.GroupMax = int(admin.IntSetting(j.config, "max.request.size")), j.limiter.maxBurstRecords()
-	config.Started = func(files int) { j.limitMemory(target.Config, int64(files)*fileBytes) }
 	config.OnIdle = j.factory.ReleaseMemory
 	config.Output, _ = j.factory.IO.Out.(*os.File)
 	result, err := follow.Run(ctx, config, r)

@@ -33,6 +33,9 @@ const lastMessageTimeout = time.Second
 // process grows.
 const memoryOverhead = 30 << 20
 
+// journalGCPercent is the default of GOGC with a journal.
+const journalGCPercent = 25
+
 // options holds the arguments and flags of produce or replay. It lasts over all runs of the command: with --resume, another
 // run may have to follow at once.
 type options struct {
@@ -128,7 +131,7 @@ func (w *options) runOnce(ctx context.Context, f *cli.Factory) (err error) {
 	}
 	defer func() { err = JoinCloseError(f, err, target.Close()) }()
 	target.LogNotes(f.Logger())
-	j.limitMemory(target.Config, 0)
+	j.limitMemory(target.Config)
 	j.outcomes.sentOnly = target.Config.Acks == omnibus.AcksNone
 	j.stallTimeout = time.Duration(admin.IntSetting(target.Config, "delivery.timeout.ms")) * time.Millisecond
 	defer j.closeInput()
@@ -324,9 +327,14 @@ func JoinCloseError(f *cli.Factory, err, closed error) error {
 	return &cli.ExitError{Code: cli.MostSevere(cli.ExitCodeOf(err), cli.ExitFatal), Err: closed}
 }
 
-// limitMemory sets the garbage collector's limit. further is what the input needs beyond memoryOverhead.
-func (j *job) limitMemory(config omnibus.Config, further int64) {
-	if j.factory.LimitMemory != nil && !j.Connect.Embedded {
-		j.factory.LimitMemory(admin.IntSetting(config, "buffer.memory") + memoryOverhead + further)
+// limitMemory tunes the garbage collector. A journal's backlog takes memory beyond buffer.memory, and a limit below what is in use would
+// keep the collector running.
+func (j *job) limitMemory(config omnibus.Config) {
+	switch {
+	case j.factory.LimitMemory == nil || j.Connect.Embedded:
+	case j.inFolder || j.Journal != "":
+		j.factory.SetGCDefault(journalGCPercent)
+	default:
+		j.factory.LimitMemory(admin.IntSetting(config, "buffer.memory") + memoryOverhead)
 	}
 }
