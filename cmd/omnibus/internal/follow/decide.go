@@ -541,6 +541,9 @@ func (d *decision) mayBeInput(f *file) bool {
 
 // recordCopies keeps the copies that may outlive their original. The archive of a rotated file inherits its row instead.
 func (d *decision) recordCopies(p *placement) {
+	if len(d.broken) > 0 && len(p.copies) < len(p.Copies) { // a file that cannot be read may be one of them
+		return
+	}
 	p.Copies = nil
 	for _, c := range p.copies {
 		if p.file == nil || p.file.role == live || p.file.Len > c.Len {
