@@ -85,7 +85,7 @@ func TestDecide(t *testing.T) {
 			{files: []fake{{"app.log.1.gz", 13, "a\nb\n", 99}, {"app.log", 12, "c\n", 13}}},
 		}},
 		"an archive has grown, and got an old time": {steps: []step{begun, {files: []fake{{"app.log.1.gz", 13, "growing", 20}}, want: "wait"}}},
-		"a damaged archive": {steps: []step{begun, {files: []fake{{"app.log.1.gz", 13, "a\n…", 20}, {"app.log", 12, "c\n", 13}}, want: "c [unreadable]"}}},
+		"a damaged archive":                         {steps: []step{begun, {files: []fake{{"app.log.1.gz", 13, "a\n…", 20}, {"app.log", 12, "c\n", 13}}, want: "c [unreadable]"}}},
 		"copytruncate": {steps: []step{begun,
 			{files: []fake{{"app.log", 1, "a\nb\n", 11}, {"app.log.1", 12, "a\n", 12}}, want: "b"},
 			{files: []fake{{"app.log", 1, "d\n", 14}, {"app.log.1", 12, "a\nb\nc\n", 13}}, want: "c d [truncated]"},

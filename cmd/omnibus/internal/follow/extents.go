@@ -286,7 +286,8 @@ func (b *Bookmark) rescan(ctx context.Context) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.current
-	e.stream.log.stale, b.retrying, b.again = true, false, true
+	b.markStale(e.stream.log)
+	b.retrying, b.again = false, true
 	if err := b.scan(); err != nil {
 		return err
 	}

@@ -320,7 +320,8 @@ func (j *journalRun) finish(ctx context.Context, t task, err error) (blocks bool
 	defer j.mu.Unlock()
 	s := t.stream
 	if errors.Is(err, errChanged) {
-		s.log.stale, j.again = true, true
+		j.markStale(s.log)
+		j.again = true
 		return true, nil
 	}
 	if s.failed = err != nil; s.Seen.Len == t.to && !errors.As(err, new(*fs.PathError)) { // the disk's error may pass

@@ -262,7 +262,9 @@ func (r *reading) commit(m mark) {
 		s.stuck = time.Time{}
 	}
 	r.from, s.Progress, s.Stopped = m.progress, m.progress, false
-	s.log.stale = s.log.stale || m.Sent.N > s.Seen.Len // a scan has found a shorter copy meanwhile
+	if m.Sent.N > s.Seen.Len { // a scan has found a shorter copy meanwhile
+		r.follower.markStale(s.log)
+	}
 	if r.drop(m.at, m.n); m.ends && m.finishedBytes() < r.to {
 		r.noteRest()
 	}

@@ -85,7 +85,9 @@ func (r *rounds) collect(now time.Time) []task {
 	if r.count++; r.count == 1 {
 		r.deadline = now.Add(max(settle, r.recordTimeout()) + pollMax)
 	}
-	r.again = false
+	if r.again = false; r.calm != nil && r.calm.done {
+		return nil
+	}
 	var logs [][]task
 	for _, l := range r.logs {
 		r.again = r.again || l.stale
@@ -148,14 +150,14 @@ func (r *rounds) collectLog(l *log, now time.Time) (tasks []task) {
 }
 
 // hasWork reports whether a stream needs a reading.
-func (r *rounds) hasWork(s *stream) bool {
+func (f *follower) hasWork(s *stream) bool {
 	switch p := &s.Progress; {
 	case s.file == nil || s.Role == dormant:
 		return false
 	case p.Skip > 0: // the files after it may need its column names
-		return s.isUnfinished() || s.Role == live && r.FromEnd && r.Input.IsTable()
+		return s.isUnfinished() || s.Role == live && f.FromEnd && f.Input.IsTable()
 	default:
-		return s.isUnfinished() || r.Input.Format == "raw" && p.Lines == 0 && s.file.matched
+		return s.isUnfinished() || f.Input.Format == "raw" && p.Lines == 0 && s.file.matched
 	}
 }
 

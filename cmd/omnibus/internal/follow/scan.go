@@ -134,6 +134,7 @@ type follower struct {
 	listing  *listing
 	grouped  bool // the rows have been moved to their logs in this listing
 	logs     map[string]*log
+	calm     *calm                        // nil unless the last scan has found nothing
 	searched map[string]map[uint64]string // the inodes near a folder, during one scan
 	since    int64
 	lastID   int64
@@ -183,6 +184,9 @@ func (f *follower) logNamed(name string) *log {
 	}
 	return l
 }
+
+// markStale makes the next scan look at a log.
+func (f *follower) markStale(l *log) { l.stale, f.calm = true, nil }
 
 // table returns the rows as they are to be stored.
 func (f *follower) table() table {
@@ -237,7 +241,11 @@ func (f *follower) reportMissingArguments() {
 // scan looks at the logs that have changed, and saves the table. A log that changes meanwhile stays stale.
 func (f *follower) scan() error {
 	now := time.Now()
-	f.searched = make(map[string]map[uint64]string)
+	if f.calm != nil && f.listing.isCurrent(now) && f.calm.lasts(now) {
+		f.scanned = now
+		return f.saveIfDue()
+	}
+	f.calm, f.searched = nil, make(map[string]map[uint64]string)
 	defer func() { f.scanned, f.searched = now, nil }()
 	relisted := f.refreshListing(now)
 	var due []*log
@@ -249,6 +257,9 @@ func (f *follower) scan() error {
 	f.interval = min(max(pollShare*time.Since(now), pollMin), pollMax)
 	if !f.grouped {
 		return nil
+	}
+	if len(due) == 0 && !relisted {
+		f.calm = f.newCalm()
 	}
 	slices.SortFunc(due, func(a, b *log) int { return cmp.Compare(a.name, b.name) })
 	var looks []*look
