@@ -24,7 +24,7 @@ type Status struct {
 	// Oldest is the row with the smallest id, or nil if there are no rows.
 	Oldest *Row `json:"oldest"`
 	// LastID is the largest id of a row, or 0 if there are no rows.
-	LastID int64 `json:"last_id"`
+	LastID int64 `json:"-"`
 }
 
 // Row is a row of the outbox.
