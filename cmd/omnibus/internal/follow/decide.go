@@ -336,7 +336,7 @@ func (p *placement) length() int64 {
 }
 
 // isCopy reports whether a file has only a beginning of a stream. The live file may have many copies, none older than itself. A rotated
-// file has one: its archive. A copy that was seen earlier stays one while the stream has its text, or has finished it.
+// file has them under one stamp. A copy that was seen earlier stays one while the stream has its text, or has finished it.
 func isCopy(f *file, p *placement) bool {
 	if f.role == live { // a correction that is being written
 		return p.mayBeCorrectedIn(f) && p.file != nil && p.file.role == moved && p.file.beginsWith(f)
@@ -351,7 +351,7 @@ func isCopy(f *file, p *placement) bool {
 	case original.role == live:
 		return f.Modified >= original.ID.Born && (f.Packed || f.ID.Born >= original.ID.Born) && original.beginsWith(f)
 	default:
-		return len(p.copies) == 0 && (original.stamp == f.stamp || original.stamp == "") && original.beginsWith(f)
+		return (len(p.copies) == 0 || p.copies[0].stamp == f.stamp) && (original.stamp == f.stamp || original.stamp == "") && original.beginsWith(f)
 	}
 }
 
