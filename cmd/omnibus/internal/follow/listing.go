@@ -280,10 +280,14 @@ func (l *listing) add(dir, name string) {
 
 func (l *listing) addEntry(log string, e entry) {
 	var err error
-	if e.status, err = statPath(e.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	e.status, err = statPath(e.path)
+	vanished := errors.Is(err, fs.ErrNotExist)
+	if vanished { // its text may have a name that this listing lacks, so the entry stays and fails the look
+		l.at = time.Time{}
+	} else if err != nil {
 		l.failed[e.path] = err
 	}
-	if e.status.regular && e.status.inode != l.selector.output {
+	if vanished || e.status.regular && e.status.inode != l.selector.output {
 		l.logs[log] = append(l.logs[log], e)
 	}
 }
