@@ -189,7 +189,7 @@ func trueLast(a, b bool) int {
 	return -1
 }
 
-// assign gives each row without a file the oldest free one that fits, or a rotated one that has all of that file's text too.
+// assign gives each row without a file the oldest free one that fits, unless that is only a copy of another one that does.
 func (d *decision) assign(fits func(*file, *row) bool) {
 	for _, p := range d.streams {
 		if p.file != nil {
@@ -199,7 +199,7 @@ func (d *decision) assign(fits func(*file, *row) bool) {
 			if d.holds[f] != nil || !fits(f, &p.row) {
 				continue
 			}
-			if best := p.file; best == nil || f.role == rotated && (f.Len > best.Len || best.Packed && !f.Packed) && f.beginsWith(best) {
+			if p.file == nil || p.prefers(f, p.file) {
 				p.file = f
 			}
 		}
@@ -207,6 +207,16 @@ func (d *decision) assign(fits func(*file, *row) bool) {
 			d.holds[p.file] = p
 		}
 	}
+}
+
+// prefers reports whether a rotated file is the original of an older one. Equal text alone may be a banner.
+func (r *row) prefers(f, older *file) bool {
+	return f.role == rotated && (f.Len > older.Len || older.Packed && !f.Packed) && (f.stamp == older.stamp || r.hadCopy(older)) && f.beginsWith(older)
+}
+
+// hadCopy reports whether a file has the text of a copy that was seen earlier.
+func (r *row) hadCopy(f *file) bool {
+	return slices.ContainsFunc(r.Copies, func(c version) bool { return c.Len == f.Len && f.has(c) })
 }
 
 // isUnchanged reports whether a file is the row's, and has only been appended to. A deleted file stays the row's while its archive
@@ -256,7 +266,7 @@ func (d *decision) hasSentText(f *file, r *row) bool {
 func (d *decision) mayInherit(f *file, r *row) bool {
 	hadLogsName := r.Role == live || r.Seen.Packed && r.Stamp == ""
 	switch {
-	case r.Seen.Len == 0 || f.role == moved || f.role == dormant:
+	case r.Seen.Len == 0 || f.role == moved || f.role == dormant || f.Len > r.Seen.Len && d.originalOf(f) != nil:
 		return false
 	case f.hasTimeOf(r) && (f.role == rotated || hadLogsName):
 		return true
@@ -265,7 +275,7 @@ func (d *decision) mayInherit(f *file, r *row) bool {
 	case r.Gone != 0 || dated.MatchString(r.Stamp) && r.Stamp != f.stamp[:min(len(r.Stamp), len(f.stamp))]:
 		return false
 	}
-	return f.Len <= r.Seen.Len || (r.Role == live || r.Newest || !d.isBanner(r)) && d.originalOf(f) == nil
+	return f.Len <= r.Seen.Len || r.Role == live || r.Newest || !d.isBanner(r)
 }
 
 // isBanner reports whether the file of another stream begins with all of a stream's text.
@@ -341,8 +351,7 @@ func isCopy(f *file, p *placement) bool {
 	if f.role == live { // a correction that is being written
 		return p.mayBeCorrectedIn(f) && p.file != nil && p.file.role == moved && p.file.beginsWith(f)
 	}
-	wasCopy := slices.ContainsFunc(p.Copies, func(c version) bool { return c.Len == f.Len && f.has(c) })
-	if wasCopy && (f.Len <= p.Progress.finishedBytes() || p.file != nil && p.file.beginsWith(f)) {
+	if p.hadCopy(f) && (f.Len <= p.Progress.finishedBytes() || p.file != nil && p.file.beginsWith(f)) {
 		return true
 	}
 	switch original := p.file; {
@@ -503,11 +512,12 @@ func (d *decision) update() {
 // compareStreams orders a log's streams. Those that had text keep their order, whatever times their files get. Of new ones, archives are
 // first: the oldest file is compressed first, perhaps after the last write to the next.
 func compareStreams(a, b *placement) int {
-	if a.file == nil || b.file == nil {
-		return cmp.Or(trueLast(a.file != nil, b.file != nil), cmp.Compare(a.ID, b.ID))
-	}
 	var order int
 	switch aNew, bNew := a.before == nil || a.before.Seen.Len == 0, b.before == nil || b.before.Seen.Len == 0; {
+	case a.Gone != 0 || b.Gone != 0:
+		return cmp.Or(trueLast(a.Gone == 0, b.Gone == 0), cmp.Compare(a.ID, b.ID))
+	case a.file == nil || b.file == nil: // a file that cannot be read yet may hold it
+		return cmp.Or(trueLast(aNew, bNew), cmp.Compare(a.rank, b.rank))
 	case aNew && bNew:
 		order = trueLast(a.file.awaitsCompression(), b.file.awaitsCompression())
 	case aNew || bNew:

@@ -192,6 +192,8 @@ func (f *follower) closeSpareFiles(k *look) {
 			disk.close()
 		case f.disk.open > f.handlesMax && k.log.lastSeen(disk.status.inode).sharedHandle() == nil:
 			disk.close()
+		default:
+			disk.open() // it is closed if an earlier look has read it; a failure shows at the next one
 		}
 	}
 }
