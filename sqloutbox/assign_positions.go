@@ -73,7 +73,7 @@ const (
 )
 
 // runPositionAssigner gives positions to rows until ctx ends or another relay takes over.
-func (q *queue) runPositionAssigner(ctx context.Context) error {
+func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) error {
 	p := &positionAssigner{queue: q, seen: noID, begin: noID, writers: make(map[string]*openWriteTransaction), started: time.Now()}
 	pause, failures := pollIntervalMin, 0
 	for {
@@ -106,7 +106,7 @@ func (q *queue) runPositionAssigner(ctx context.Context) error {
 			return err
 		case err != nil:
 			q.lastErr.Store(new(err))
-			q.log.Warn("cannot process the outbox; retrying", "error", err)
+			trouble.failed(err)
 			failures++
 			pause = retryPause(failures)
 		case found == pageMax:
@@ -120,6 +120,7 @@ func (q *queue) runPositionAssigner(ctx context.Context) error {
 		}
 		if err == nil {
 			q.lastErr.Store(nil)
+			trouble.worked()
 		}
 		select {
 		case <-time.After(pause):

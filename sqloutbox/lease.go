@@ -190,9 +190,14 @@ func (l *lease) readState(ctx context.Context) (s relayState, err error) {
 	return s, l.explainMissingStateRow(ctx, l.pinnedConnection(), err)
 }
 
+// relayName returns the name of this relay in the status and the log.
+func relayName() string {
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%s, process %d", host, os.Getpid())
+}
+
 // takeOver begins a generation, unless another relay did so since the state was read.
 func (l *lease) takeOver(ctx context.Context, seen relayState) error {
-	host, _ := os.Hostname()
 	d := l.dialect
 	if seen.hasView {
 		var err error
@@ -208,7 +213,7 @@ func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 	l.swept = seen.version == 1 && seen.resigned
 	n, err := l.exec(ctx, l.db, `update {_relay} set generation = generation + 1, beat = $1, beat_at = {now}, trouble = '', relay = $2,
 		version = $3 where generation = $4 and beat = $5`,
-		beat, fmt.Sprintf("%s, process %d", host, os.Getpid()), formatVersion, seen.generation, seen.beat)
+		beat, relayName(), formatVersion, seen.generation, seen.beat)
 	if err != nil {
 		return err
 	}

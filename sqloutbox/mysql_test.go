@@ -275,7 +275,7 @@ func (o *myOutbox) testOpenTransaction() {
 	o.must(tx.Commit())
 	o.awaitRows(0)
 	o.wantValues(slices.Concat(slices.Repeat([]string{"early"}, 50*rounds), slices.Repeat([]string{"late"}, rounds))...)
-	if o.log.has("is restarting") {
+	if o.log.has("lost the lease") {
 		o.Error("the relay had an error")
 	}
 }

@@ -61,9 +61,10 @@ func (r *Relay) Run(ctx context.Context) error {
 	if r.Config.IgnoreKeys {
 		log.Warn("the partitioner ignores keys, so the rows of a key do not stay in order")
 	}
+	trouble := &troubleLog{log: log}
 	for failures := 0; ; {
 		began := time.Now()
-		err := explainPreparedStatementError(r.runLease(ctx, table, log))
+		err := explainPreparedStatementError(r.runLease(ctx, table, log, trouble))
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -72,7 +73,6 @@ func (r *Relay) Run(ctx context.Context) error {
 			return err
 		}
 		if errors.Is(err, errTakenOver) {
-			log.Warn("another relay took over; standing by")
 			wait = handoverDelay
 		} else {
 			if time.Since(began) > retryMax {
@@ -80,7 +80,9 @@ func (r *Relay) Run(ctx context.Context) error {
 			}
 			failures++
 			wait = retryPause(failures)
-			log.Warn("the relay is restarting", "error", err)
+			if !errors.Is(err, errTableReplaced) && !errors.Is(err, errUnackedRowChanged) {
+				trouble.failed(err)
+			}
 		}
 		select {
 		case <-time.After(wait):
@@ -165,13 +167,14 @@ func withShutdownGrace(ctx context.Context) (statements context.Context, end con
 
 // runLease waits until this relay may become active, and then relays rows until ctx ends, another relay takes over, or an error
 // occurs.
-func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger) (err error) {
+func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, trouble *troubleLog) (err error) {
 	working, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	statements, end := withShutdownGrace(working)
 	defer end()
 	l, err := table.acquire(ctx, statements, r.DB, r.RelaxedDurability, func(relay, warning string) {
-		log.Info("standing by", "working", relay)
+		trouble.worked()
+		log.Info("standing by", "relay", relayName(), "working", relay)
 		if warning != "" {
 			log.Warn(warning)
 		}
@@ -218,8 +221,12 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger) (er
 	r.producer.Store(p)
 	r.working.Store(true)
 	defer r.working.Store(false)
-	log.Info("relaying", "generation", l.generation)
-	err = q.runPositionAssigner(working)
+	log.Info("relaying", "relay", relayName(), "generation", l.generation)
+	if err = q.runPositionAssigner(working, trouble); ctx.Err() != nil || isFatal(err) {
+		log.Info("stopped relaying", "relay", relayName(), "generation", l.generation)
+	} else {
+		log.Warn("lost the lease", "relay", relayName(), "generation", l.generation, "error", err)
+	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()
 	defer time.AfterFunc(shutdownTimeout, end).Stop()

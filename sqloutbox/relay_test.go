@@ -475,3 +475,26 @@ func TestWhatIsNewToAnOlderDatabaseIsSent(t *testing.T) {
 	defer o.run(&sqloutbox.Relay{})()
 	o.read("orders", 90)
 }
+
+func TestRelay_LogsWhoWorksAndWhenTheDatabaseFails(t *testing.T) {
+	t.Parallel()
+	o := newOutbox(t)
+	o.create()
+	first, second := new(logged), new(logged)
+	await := func(log *logged, text string) {
+		t.Helper()
+		testutil.Eventually(t, "the log has "+text, func() bool { return log.has(text) })
+	}
+	end := o.run(&sqloutbox.Relay{Config: omnibus.Config{Logger: first.logger()}})
+	await(first, `msg=relaying outbox=omnibus_outbox relay="`)
+	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Logger: second.logger()}})()
+	await(second, `msg="standing by" outbox=omnibus_outbox relay="`)
+	end()
+	await(first, `msg="stopped relaying" outbox=omnibus_outbox relay="`)
+	await(second, `msg=relaying`)
+	o.server.Kill()
+	await(second, `msg="lost the lease" outbox=omnibus_outbox relay="`)
+	await(second, "cannot use the database")
+	o.server.Run()
+	await(second, "the database works again")
+}
