@@ -70,7 +70,7 @@ func (p *Producer) openJournal(ctx context.Context) error {
 			return errors.Join(fmt.Errorf("Config.Journal: %w", err), queue.Close())
 		}
 		j.log.OnDiskError(j.logDiskState)
-		j.warnOfMissingData()
+		j.warnOfAlterations()
 		j.saveFirstCheckpoint()
 	}
 	var end context.CancelFunc
@@ -107,39 +107,27 @@ func (j *journalProducer) saveFirstCheckpoint() {
 	}
 }
 
-// warnOfMissingData logs that the journal is not as its last process left it.
-func (j *journalProducer) warnOfMissingData() {
-	if records := j.log.Count(0); records > 0 && j.log.Checkpoint() == nil && !j.log.WasOverwritten() {
-		j.producer.log.Warn("the journal has records, but its checkpoint file, named marks, is missing: sending all records, "+
-			"which duplicates those that were already sent", "dir", j.log.Dir(), "records", records)
+// warnOfAlterations logs that the journal is not as its last process left it.
+func (j *journalProducer) warnOfAlterations() {
+	verdict := j.log.Verdict()
+	for _, a := range verdict.Reportable() {
+		args := []any{"dir", j.log.Dir()}
+		switch a {
+		case journal.MissingCheckpoint:
+			args = append(args, "records", j.log.Count(0))
+		case journal.MissingRecords:
+			args = append(args, "first", verdict.First, "last", verdict.Last)
+		case journal.Copied:
+			saved, _ := checkpoint.Parse(j.log.Checkpoint()) // the forwarder reports an error
+			args = append(args, "checkpoint", saved.At)
+		case journal.MissingRefused:
+			args = append(args, "records", verdict.LostRefused)
+			j.log.AcceptLostRefused() // after an error, the next start warns again
+		}
+		j.producer.log.Warn(a.Warning(), args...)
 	}
-	if j.log.LostSinceCheckpoint() {
-		j.producer.log.Warn("records that the checkpoint does not count as sent are missing from the journal: the checkpoint file, named marks, is an older copy, "+
-			"or a segment was deleted or truncated; if these records were not sent, they are lost, and their notes may stay: a retry with the same "+
-			"idempotency key or sequence then counts as a repetition", "dir", j.log.Dir())
-	}
-	if j.log.WasDeleted() {
-		j.producer.log.Warn("the files of an earlier journal in this folder were deleted: its waiting records are lost, and retries of "+
-			"its records are stored again", "dir", j.log.Dir())
-	}
-	if j.log.DroppedEnd() {
-		j.producer.log.Warn("unreadable records were dropped from the end of the journal: after a crash that is an unfinished write, "+
-			"which was never confirmed; if the disk has damaged them instead, they are lost", "dir", j.log.Dir())
-	}
-	if j.log.LostNotes() {
-		j.producer.log.Warn("the journal's file notes was emptied: records that it has stored before may be stored again", "dir", j.log.Dir())
-	}
-	if j.log.WasOverwritten() {
-		j.producer.log.Warn(journal.OverwrittenWarning, "dir", j.log.Dir())
-	} else if j.log.WasCopied() {
-		saved, _ := checkpoint.Parse(j.log.Checkpoint()) // the forwarder reports an error
-		j.producer.log.Warn(journal.CopiedWarning, "dir", j.log.Dir(), "checkpoint", saved.At)
-	}
-	if lost, err := j.log.CountLostRefused(); err != nil {
-		j.producer.log.Warn("cannot read the journal's subfolder refused", "dir", j.log.Dir(), "error", err)
-	} else if lost > 0 {
-		j.producer.log.Warn("rejected records are missing from the journal's subfolder refused: it is an older copy, or was deleted",
-			"dir", j.log.Dir(), "records", lost)
+	if verdict.RefusedErr != nil {
+		j.producer.log.Warn("cannot read the journal's subfolder refused", "dir", j.log.Dir(), "error", verdict.RefusedErr)
 	}
 }
 

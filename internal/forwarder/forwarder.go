@@ -105,7 +105,7 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 		f.clock.given.Store(f.table != nil)
 	}
 	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
-	f.queueComplete = !before.Volatile || f.disk == nil || f.disk.WasCleanShutdown()
+	f.queueComplete = !before.Volatile || f.disk == nil || !f.disk.Verdict().Crashed
 	f.sent.Store(newProgress(c.Queue.Oldest())) // the first checkpointer may save its checkpoints before its session is the current one
 	first, err := f.openSession(ctx)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // A record that waits must not hold the space of the finished records around it and after it. So a segment that Save cannot
 // remove is compacted: replaced by one that has only its unfinished records, under their positions. Small compacted segments are
 // joined with the next one. A compacted segment covers all positions of those that it replaces, even if it has no record left, so
-// that a missing file can be noticed (see segmentInventory).
+// that a missing file can be noticed (see manifest).
 
 const (
 	// compactAfter is how long the oldest segment must have stayed before any is compacted. Usually Save removes it sooner,

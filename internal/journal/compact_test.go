@@ -307,7 +307,7 @@ func TestVanished_CountsWhatTheMarksMayNeed(t *testing.T) {
 					l.Close()
 					l = mustOpen(t, dir, o)
 					all, one := l.CountLost(0, math.MaxUint64), l.CountLost(gone, gone+1)
-					if want := min(int(gone), 1); one != want || all > 200*want || l.LostSinceCheckpoint() != (want > 0 && process == 0) {
+					if want := min(int(gone), 1); one != want || all > 200*want || l.Verdict().Has(MissingRecords) != (want > 0 && process == 0) {
 						t.Errorf("process %d: %d have vanished, %d at %d", process, all, one, gone)
 					}
 					if err := l.Save([]byte(`{"sent":1}`), 30); err != nil {

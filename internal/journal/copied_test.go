@@ -16,7 +16,7 @@ func useOnce(t *testing.T, dir string) bool {
 	must(t, l.Save([]byte(`{"sent":0}`), 0))
 	mustStore(t, l, "waiting")
 	must(t, l.Close())
-	return l.WasCopied()
+	return l.Verdict().Has(Copied)
 }
 
 // awaitLaterFileTime waits until new files get a later time than the existing ones. The clock of file systems is coarse.

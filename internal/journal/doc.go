@@ -40,8 +40,8 @@
 //
 // Several records and a note can be stored atomically: see RecordGroup, and notefile.go for how the note outlives them.
 //
-// A record that waits holds only its own bytes: see compact.go. lost_records.go finds records that are gone although the checkpoints
-// need them.
+// A record that waits holds only its own bytes: see compact.go. Open compares the folder with the manifest
+// that each checkpoint has, and gives one [Verdict].
 //
 // Rejected: one file that is used as a ring buffer, in which one partition that cannot be sent holds the space of all; appending
 // waiting records again, because the checkpoints count the records of a partition in the order of their positions.

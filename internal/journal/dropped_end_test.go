@@ -25,8 +25,8 @@ func TestOpen_ReportsUnreadableRecordsAtTheEnd(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, filepath.Base(segment)), content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if l := mustOpen(t, dir, Options{}); l.DroppedEnd() != damaged {
-			t.Errorf("damaged is %v, and DroppedEnd is %v", damaged, l.DroppedEnd())
+		if l := mustOpen(t, dir, Options{}); l.Verdict().Has(DroppedEnd) != damaged {
+			t.Errorf("damaged is %v, and DroppedEnd is %v", damaged, l.Verdict().Has(DroppedEnd))
 		}
 	}
 }

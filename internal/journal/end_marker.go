@@ -99,13 +99,13 @@ func (m *endMarker) times() fileTimes {
 
 // isForeign reports whether a checkpoint was saved by another process than the last one that used the folder. It then says nothing
 // about these records.
-func (m *endMarker) isForeign(saved *segmentInventory) bool {
+func (m *endMarker) isForeign(saved *manifest) bool {
 	return saved.Process != 0 && !slices.Contains(m.names, saved.Inherited) &&
 		slices.ContainsFunc(m.names, func(n markerName) bool { return n.Process != saved.Process })
 }
 
 // showsOlderFiles reports whether the checkpoint and the segments are older than the marker, or a second marker came with them.
-func (m *endMarker) showsOlderFiles(saved *segmentInventory, segments []*segment) bool {
+func (m *endMarker) showsOlderFiles(saved *manifest, segments []*segment) bool {
 	if len(m.names) != 1 {
 		return len(m.names) > 1
 	}
@@ -117,12 +117,12 @@ func (m *endMarker) showsOlderFiles(saved *segmentInventory, segments []*segment
 // checkSingle returns an error if there are several markers. That explains damage: a backup of a running log has an unfinished segment.
 func (m *endMarker) checkSingle() error {
 	if len(m.names) > 1 {
-		return errors.New(OverwrittenWarning)
+		return errors.New(Overwritten.Warning())
 	}
 	return nil
 }
 
-// checkpointSaved is called when a checkpoint is on the disk whose inventory ends with a position.
+// checkpointSaved is called when a checkpoint is on the disk whose manifest ends with a position.
 func (m *endMarker) checkpointSaved(position uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -188,11 +188,3 @@ func (m *endMarker) create(name markerName) error {
 	}
 	return f.Close()
 }
-
-// OverwrittenWarning says what WasOverwritten means for the user.
-const OverwrittenWarning = "the journal's files are from different times or copies, as after a restore over the folder: records may " +
-	"be duplicated, or are lost if they were waiting in an overwritten file"
-
-// WasOverwritten reports whether the files of the log do not belong together, as after a backup was unpacked over the folder. The
-// next checkpoint removes the evidence.
-func (l *Log) WasOverwritten() bool { return l.overwritten }

@@ -15,14 +15,8 @@ type Log struct {
 	dir           string
 	options       Options
 	unlock        func() error
-	cleanShutdown bool        // see WasCleanShutdown
+	verdict       Verdict
 	holes         []lostRange // see CountLost
-	droppedEnd    bool        // see DroppedEnd
-	notesEmptied  bool        // see LostNotes
-	newHoles      bool        // see LostSinceCheckpoint
-	deleted       bool        // see WasDeleted
-	overwritten   bool        // see WasOverwritten
-	copied        bool        // see WasCopied
 	end           *endMarker
 	ownTimestamps ownTimestamps
 	completed     CompletedSet
@@ -53,7 +47,7 @@ type Log struct {
 		checkpointed      uint64 // the same, according to saved checkpoints
 		proven            uint64 // all records before here have an outcome
 		claimed           uint64 // all records before here should have an outcome
-		serial            uint64 // see segmentInventory
+		serial            uint64 // see manifest
 		done              uint64
 		unsynced          int64 // bytes that are not synced
 		bytes             int64 // size of all segments, with the records still to be written
@@ -70,7 +64,7 @@ type Log struct {
 		closing           bool // nothing more can be appended
 		closed            bool
 		keepShutdownState bool   // see PreserveShutdownState
-		refused           uint64 // see segmentInventory.Refused
+		refused           uint64 // see manifest.Refused
 		diskErr           error  // the disk's last error; the writer tries again
 		// unsyncedNotes has, for the names of notes that are not on the disk yet, the first position of the latest group.
 		unsyncedNotes map[string]uint64

@@ -121,7 +121,7 @@ func TestOpen_RejectsLostNotesUntilTheFileIsEmptied(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, notesName), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if l = mustOpen(t, dir, Options{}); !l.LostNotes() {
+		if l = mustOpen(t, dir, Options{}); !l.Verdict().Has(EmptiedNotes) {
 			t.Errorf("%s: the loss is not reported", name)
 		}
 		mustStoreGroup(t, l, groupWith("a", "2"))

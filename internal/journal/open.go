@@ -57,16 +57,11 @@ func (w *writer) load() error {
 		return err
 	}
 	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.options.Files, l.dir)
-	inventory := parseInventory(checkpoint)
-	l.copied = isCopy(l.dir, l.end, &inventory)
-	if l.overwritten = l.end.isForeign(&inventory); l.overwritten {
-		l.mu.checkpoint, inventory = nil, segmentInventory{}
-	}
-	if err := cmp.Or(l.noteFile.load(), l.noteFile.checkComplete(inventory.Notes), l.loadOwnTimestamps()); err != nil {
+	listed := l.judgeCheckpoint()
+	if err := cmp.Or(l.noteFile.load(), l.noteFile.checkComplete(listed.Notes), l.loadOwnTimestamps()); err != nil {
 		return err
 	}
-	l.notesEmptied = l.noteFile.emptied && inventory.Notes > 0
-	last, covered, err := l.loadSegments(found, &inventory)
+	last, covered, err := l.loadSegments(found, &listed)
 	if err != nil {
 		return err
 	}
@@ -74,17 +69,13 @@ func (w *writer) load() error {
 	if last != nil {
 		next = last.last + 1
 	}
-	if err := l.noteFile.checkNotAheadOfLog(max(next, inventory.Done)); err != nil {
+	if err := l.noteFile.checkNotAheadOfLog(max(next, listed.Done)); err != nil {
 		return err
 	}
 	if err := cmp.Or(l.cleanUpAfterCrash(covered), l.end.sync(), l.noteFile.rewriteLastFrame()); err != nil {
 		return withDiskErrorHint(err)
 	}
-	l.findLostRanges(&inventory)
-	l.deleted = last == nil && checkpoint == nil && l.end.inherited.Position > 0
-	l.cleanShutdown, l.droppedEnd = last == nil || last.closed, last != nil && last.unfinished
-	l.overwritten = l.overwritten || l.end.showsOlderFiles(&inventory, l.mu.segments) ||
-		last != nil && next < inventory.End && !l.newHoles // the records that it lacks were sent, but their notes may be lost
+	l.judgeContents(&listed, last)
 	if last != nil && !last.compacted {
 		if err := w.reopenLastSegment(last); err != nil {
 			return withDiskErrorHint(err)
@@ -95,7 +86,7 @@ func (w *writer) load() error {
 		return withDiskErrorHint(err)
 	}
 	// The checkpoints and the notes also know the positions of a segment that was deleted.
-	begin := l.options.firstPosition(max(next, inventory.End, inventory.Done, l.noteFile.through.Load()+1))
+	begin := l.options.firstPosition(max(next, listed.End, listed.Done, l.noteFile.through.Load()+1))
 	l.mu.next, l.mu.synced, l.mu.checkpointed = begin, begin-1, begin
 	if w.file == nil || w.segmentFull() || begin > next {
 		err := w.startSegment(begin)
@@ -108,11 +99,11 @@ func (w *writer) load() error {
 }
 
 // loadSegments reads the segments and adds them to the log. It returns the last one, and the files that a compacted segment has replaced.
-func (l *Log) loadSegments(found []segmentScan, inventory *segmentInventory) (last *segmentScan, covered []string, err error) {
+func (l *Log) loadSegments(found []segmentScan, listed *manifest) (last *segmentScan, covered []string, err error) {
 	for i := range found {
 		s := &found[i]
 		if last != nil && last.supersedes(s.segment) {
-			if err := inventory.checkNotReturned(s.segment, false); err != nil {
+			if err := listed.checkNotReturned(s.segment, false); err != nil {
 				return nil, nil, err
 			}
 			covered = append(covered, s.path)
@@ -122,7 +113,7 @@ func (l *Log) loadSegments(found []segmentScan, inventory *segmentInventory) (la
 		if err := s.findRecords(l.options.Files); err != nil {
 			return nil, nil, errors.Join(s.annotateError(err), l.end.checkSingle())
 		}
-		if err := inventory.checkNotReturned(s.segment, true); err != nil {
+		if err := listed.checkNotReturned(s.segment, true); err != nil {
 			return nil, nil, err
 		}
 		last, l.mu.segments = s, append(l.mu.segments, s.segment)

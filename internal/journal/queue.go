@@ -82,18 +82,18 @@ func (l *Log) ReadFrom(position uint64) QueueReader { return l.Reader(position) 
 // records (removablePosition). The newest segment stays. The forwarder calls Save with the position before which all topics are finished;
 // Compact frees the space after it. Only one goroutine at a time may call Save.
 func (l *Log) Save(checkpoint []byte, before uint64) error {
-	inventory, segments := l.buildInventory(before)
-	if err := l.SaveCheckpoint(inventory.addTo(checkpoint)); err != nil {
+	listed, segments := l.buildManifest(before)
+	if err := l.SaveCheckpoint(listed.addTo(checkpoint)); err != nil {
 		return err
 	}
 	l.mu.Lock()
-	l.mu.serial, l.mu.done = inventory.Serial, inventory.Done
+	l.mu.serial, l.mu.done = listed.Serial, listed.Done
 	if before >= l.mu.next { // a busy log keeps its blocks, to reuse them
 		l.mu.tail.shrink(l.mu.synced)
 	}
 	l.mu.Unlock()
-	l.end.checkpointSaved(inventory.End - 1)
-	if inventory.Marker != l.end.times() { // the marker was just created
+	l.end.checkpointSaved(listed.End - 1)
+	if listed.Marker != l.end.times() { // the marker was just created
 		return l.Save(checkpoint, before)
 	}
 	l.SetCheckpointPosition(before)

@@ -109,9 +109,17 @@ func (l *RefusedLog) WaitStored(ctx context.Context, at uint64) error {
 	return nil
 }
 
-// CountLostRefused returns the number of records that RefusedDir had when the checkpoints were saved, and no longer has. The next
+// AcceptLostRefused returns the number of records that RefusedDir had when the checkpoints were saved, and no longer has. The next
 // checkpoints do not count them again.
-func (l *Log) CountLostRefused() (lost uint64, err error) {
+func (l *Log) AcceptLostRefused() (lost uint64, err error) {
+	lost, err = l.countLostRefused()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.refused -= lost
+	return lost, err
+}
+
+func (l *Log) countLostRefused() (lost uint64, err error) {
 	l.mu.Lock()
 	known := l.mu.refused
 	l.mu.Unlock()
@@ -122,9 +130,6 @@ func (l *Log) CountLostRefused() (lost uint64, err error) {
 	if err != nil || last >= known {
 		return 0, err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.mu.refused = last
 	return known - last, nil
 }
 

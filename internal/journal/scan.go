@@ -42,15 +42,15 @@ func Inspect(dir string) (*Contents, error) {
 	if c.Checkpoint, err = loadCheckpoint(c.files, dir); err != nil { // first, so that the listing has the segments that it names
 		c.Damage = append(c.Damage, err)
 	}
-	inventory := parseInventory(c.Checkpoint)
-	if copied := isCopy(dir, c.end, &inventory); slices.Equal(c.end.list(), c.end.names) { // no process has just renamed the marker
-		if c.Copied, c.foreign = copied, c.end.isForeign(&inventory); c.foreign {
+	listed := parseManifest(c.Checkpoint)
+	if copied := isCopy(dir, c.end, &listed); slices.Equal(c.end.list(), c.end.names) { // no process has just renamed the marker
+		if c.Copied, c.foreign = copied, c.end.isForeign(&listed); c.foreign {
 			c.Checkpoint = nil
 		}
 	}
 	if path, err := filepath.Abs(dir); err == nil && filepath.Base(path) == RefusedDir {
 		parent, _ := loadCheckpoint(c.files, filepath.Dir(path))
-		c.refusedThrough = parseInventory(parent).Refused
+		c.refusedThrough = parseManifest(parent).Refused
 	}
 	if c.found, err = listSegments(c.files, dir); err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func Inspect(dir string) (*Contents, error) {
 		return nil, fmt.Errorf("journal: %s is not a journal: specify the folder in which a producer stores its records", dir)
 	}
 	c.notes = noteFile{files: c.files, dir: dir, table: newNoteTable()}
-	c.NotesErr = cmp.Or(c.notes.load(), c.notes.checkComplete(parseInventory(c.Checkpoint).Notes))
+	c.NotesErr = cmp.Or(c.notes.load(), c.notes.checkComplete(parseManifest(c.Checkpoint).Notes))
 	return c, nil
 }
 
@@ -73,7 +73,7 @@ func (c *Contents) NoteCount() int { return c.notes.table.stats().Count }
 // valid until visit returns. An error of visit ends Read, which returns it.
 func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
 	var last *segment
-	inventory := parseInventory(c.Checkpoint)
+	listed := parseManifest(c.Checkpoint)
 	for len(c.found) > 0 {
 		s := &c.found[0]
 		c.found = c.found[1:]
@@ -82,7 +82,7 @@ func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
 		if !superseded {
 			err = c.read(s, visit)
 		}
-		if returned := inventory.checkNotReturned(s.segment, !superseded); returned != nil && err == nil {
+		if returned := listed.checkNotReturned(s.segment, !superseded); returned != nil && err == nil {
 			c.Damage = append(c.Damage, returned)
 		}
 		if superseded {

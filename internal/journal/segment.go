@@ -34,7 +34,7 @@ type segment struct {
 	compacted bool
 	runs      []positionRange
 	records   uint64 // number of positions in runs
-	serial    uint64 // see segmentInventory.Serial
+	serial    uint64 // see manifest.Serial
 	stats     segmentCompactionStats
 
 	fileMu  sync.RWMutex // held while the file is read, because some systems cannot remove an open file

@@ -30,10 +30,7 @@ func (o *Options) firstPosition(next uint64) uint64 {
 
 func (o *Options) spills() bool { return o.SpillAfter > 0 }
 
-// WasCleanShutdown reports whether the previous process closed the log, so that the log has all records that the process kept.
-func (l *Log) WasCleanShutdown() bool { return l.cleanShutdown }
-
-// PreserveShutdownState makes the next process get the same result from WasCleanShutdown. It is for a process that sends nothing, and so does not deal
+// PreserveShutdownState makes the next process get the same Verdict.Crashed. It is for a process that sends nothing, and so does not deal
 // with the requests of one that crashed.
 func (l *Log) PreserveShutdownState() {
 	l.mu.Lock()
@@ -130,7 +127,7 @@ func (l *Log) canMarkCleanShutdown() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.mu.keepShutdownState {
-		return l.cleanShutdown
+		return !l.verdict.Crashed
 	}
 	return !l.options.spills() || l.mu.released <= l.mu.checkpointed
 }

@@ -89,7 +89,7 @@ func newCmdEmptyRefused(f *cli.Factory) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return withLockedJournal(cmd.Context(), f, args[0], func(log *journal.Log) error {
 				dir := filepath.Join(args[0], journal.RefusedDir)
-				lost, err := log.CountLostRefused()
+				lost, err := log.AcceptLostRefused()
 				if err != nil {
 					return err
 				}
@@ -128,7 +128,7 @@ func emptyRefused(log *journal.Log, reportedLoss bool) (kept []string, err error
 	if kept, err = journal.Remove(filepath.Join(log.Dir(), journal.RefusedDir)); err != nil { // first, because the disk may be full
 		return nil, err
 	}
-	deleted, err := log.CountLostRefused() // so that the next producer does not warn of them
+	deleted, err := log.AcceptLostRefused() // so that the next producer does not warn of them
 	if changed := checkpoints.MarkDeadLettered(slices.Sorted(maps.Keys(copies))); err != nil || !changed && deleted == 0 && !reportedLoss {
 		return kept, err
 	}
@@ -152,13 +152,13 @@ func withLockedJournal(ctx context.Context, f *cli.Factory, dir string, do func(
 	}
 	log := queue.(*journal.Log)
 	log.PreserveShutdownState()
-	if log.LostSinceCheckpoint() { // once this command has saved the checkpoint, no producer reports it
-		fmt.Fprintf(f.IO.Err, "omnibus: records are missing from %s: a file was truncated or deleted, or is an older copy\n", dir)
-	}
-	if log.WasOverwritten() {
-		fmt.Fprintf(f.IO.Err, "omnibus: %s: %s\n", dir, journal.OverwrittenWarning)
-	} else if log.WasCopied() {
-		fmt.Fprintf(f.IO.Err, "omnibus: %s: %s\n", dir, journal.CopiedWarning)
+	for _, a := range log.Verdict().Reportable() { // once this command has saved the checkpoint, no producer reports these
+		switch a {
+		case journal.MissingRecords:
+			fmt.Fprintf(f.IO.Err, "omnibus: records are missing from %s: a file was truncated or deleted, or is an older copy\n", dir)
+		case journal.Overwritten, journal.Copied:
+			fmt.Fprintf(f.IO.Err, "omnibus: %s: %s\n", dir, a.Warning())
+		}
 	}
 	return cli.ErrorUnlessInterrupted(ctx, errors.Join(do(log), log.Close()))
 }
@@ -170,7 +170,7 @@ func rejectPendingRecords(ctx context.Context, log *journal.Log, topic string) (
 	if err != nil {
 		return 0, 0, fmt.Errorf("the journal's checkpoint: %w", err)
 	}
-	states := newRecordStates(&checkpoints, log.Checkpoint() == nil || log.WasCopied())
+	states := newRecordStates(&checkpoints, log.Checkpoint() == nil || log.Verdict().Has(journal.Copied))
 	if moved, inDoubt, err = copyPendingToDeadLetters(ctx, log, states, topic); err != nil || moved == 0 {
 		return 0, 0, err
 	}

@@ -130,8 +130,8 @@ func TestChange_DoesNotHideACrash(t *testing.T) {
 		if log, err = journal.Open(dir, journal.Options{}); err != nil {
 			t.Fatal(err)
 		}
-		if log.Close(); log.WasCleanShutdown() != want {
-			t.Errorf("orderly is %v, want %v", log.WasCleanShutdown(), want)
+		if log.Close(); log.Verdict().Crashed == want {
+			t.Errorf("orderly is %v, want %v", !log.Verdict().Crashed, want)
 		}
 	}
 }
@@ -296,7 +296,7 @@ func TestCommands_ReportRecordsThatAreMissing(t *testing.T) {
 					t.Errorf("%s: %+v", command, got)
 				}
 			}
-			if got := clitest.Run(t, "journal", "refuse", dir, "other"); !strings.Contains(got.Err, journal.CopiedWarning) {
+			if got := clitest.Run(t, "journal", "refuse", dir, "other"); !strings.Contains(got.Err, journal.Copied.Warning()) {
 				t.Errorf("in a restored journal: %+v", got)
 			}
 		}

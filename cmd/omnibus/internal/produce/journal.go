@@ -68,7 +68,7 @@ type checkedJournal struct {
 func (j *checkedJournal) Open() (stored.Queue, error) {
 	queue, err := j.Journal.Open()
 	if log, ok := queue.(*stored.Log); ok && err == nil {
-		j.incomplete = log.LostSinceCheckpoint()
+		j.incomplete = log.Verdict().Has(stored.MissingRecords)
 		j.refused, _ = stored.CountRefused(j.Dir) // the producer logs the error
 	}
 	return queue, err

@@ -9,11 +9,11 @@ import (
 	"slices"
 )
 
-// segmentInventory is what the log had when checkpoints were saved. Open compares it with the folder, to find records that are gone although
+// manifest is what the log had when checkpoints were saved. Open compares it with the folder, to find records that are gone although
 // these checkpoints may need them: the checkpoints are an older copy, or a segment was deleted.
 //
 // It is the member "log" of the checkpoints, which are a JSON object, so that versions without it can read them.
-type segmentInventory struct {
+type manifest struct {
 	// Serial counts the saves. A compacted segment has the number of the save that allowed its gaps.
 	Serial uint64 `json:"serial"`
 	// Done is the position before which no record is needed.
@@ -47,7 +47,7 @@ const holesMax = 16
 // CountLost returns an upper bound for the number of positions in [from, to) whose records the log lacks, although the checkpoints that
 // it was opened with may not count them as finished. It is 0 after a crash and after Close. The bound may be very large.
 //
-// It does not count records that a log that spills never wrote. Checkpoints of format 2 and older have no inventory, so with them only
+// It does not count records that a log that spills never wrote. Checkpoints of format 2 and older have no manifest, so with them only
 // the gaps of later compactions are known.
 func (l *Log) CountLost(from, to uint64) int {
 	var count uint64
@@ -59,18 +59,6 @@ func (l *Log) CountLost(from, to uint64) int {
 	return int(min(count, math.MaxInt32))
 }
 
-// LostSinceCheckpoint reports whether records have vanished since the checkpoints were saved.
-func (l *Log) LostSinceCheckpoint() bool { return l.newHoles }
-
-// WasDeleted reports whether only the end marker was left of a journal with records, as after rm DIR/*.
-func (l *Log) WasDeleted() bool { return l.deleted }
-
-// DroppedEnd reports whether Open has removed unreadable records from the end. Their write was interrupted, or they were damaged after it.
-func (l *Log) DroppedEnd() bool { return l.droppedEnd }
-
-// LostNotes reports whether the notes file was emptied since the checkpoints were saved.
-func (l *Log) LostNotes() bool { return l.notesEmptied }
-
 // CheckComplete returns an error if the folder lacks records that its checkpoints list, or those of its parent if it is a RefusedDir.
 // It must be called after Read.
 func (c *Contents) CheckComplete() error {
@@ -78,14 +66,14 @@ func (c *Contents) CheckComplete() error {
 	for i, s := range c.Segments {
 		segments[i] = &segment{first: s.First, last: s.Last}
 	}
-	inventory := parseInventory(c.Checkpoint)
+	listed := parseManifest(c.Checkpoint)
 	now, _ := loadCheckpoint(c.files, c.dir) // if it has changed, a running process may have removed segments
 	unchanged := bytes.Equal(now, c.Checkpoint) && slices.Equal(c.end.list(), c.end.names)
 	switch {
-	case unchanged && len(inventory.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
+	case unchanged && len(listed.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
 		return missingRecordsError(c.dir)
-	case c.foreign, unchanged && c.end.showsOlderFiles(&inventory, segments):
-		return fmt.Errorf("journal: %s: %s", c.dir, OverwrittenWarning)
+	case c.foreign, unchanged && c.end.showsOlderFiles(&listed, segments):
+		return fmt.Errorf("journal: %s: %s", c.dir, Overwritten.Warning())
 	}
 	return nil
 }
@@ -93,7 +81,7 @@ func (c *Contents) CheckComplete() error {
 // CheckRefused returns an error if the folder's RefusedDir lacks records that its checkpoints list.
 func (c *Contents) CheckRefused() error {
 	last, err := lastRefused(c.files, c.dir)
-	if known := parseInventory(c.Checkpoint).Refused; err == nil && last < known {
+	if known := parseManifest(c.Checkpoint).Refused; err == nil && last < known {
 		return missingRecordsError(filepath.Join(c.dir, RefusedDir))
 	}
 	return err
@@ -105,7 +93,7 @@ func missingRecordsError(dir string) error {
 
 // checkNotReturned returns an error if a segment has records that were found to be lost. The checkpoints may have moved past them since,
 // so they would be deleted as sent. If the segment was not read, only its first position is known.
-func (v *segmentInventory) checkNotReturned(s *segment, read bool) error {
+func (v *manifest) checkNotReturned(s *segment, read bool) error {
 	for _, h := range v.Holes {
 		empty := h.Count == h.Last+1-h.First // other holes are within ranges that have records too
 		if empty && (read && s.count(h.First) > s.count(h.Last+1) || !read && h.First <= s.first && s.first <= h.Last) {
@@ -116,17 +104,17 @@ func (v *segmentInventory) checkNotReturned(s *segment, read bool) error {
 	return nil
 }
 
-// parseInventory returns the inventory in saved checkpoints, or the zero value.
-func parseInventory(checkpoint []byte) segmentInventory {
-	var object struct{ Log segmentInventory }
+// parseManifest returns the manifest in saved checkpoints, or the zero value.
+func parseManifest(checkpoint []byte) manifest {
+	var object struct{ Log manifest }
 	if json.Unmarshal(checkpoint, &object) != nil {
-		return segmentInventory{}
+		return manifest{}
 	}
 	return object.Log
 }
 
-// addTo returns the checkpoints with the inventory. Checkpoints that are not a JSON object with members stay as they are.
-func (v *segmentInventory) addTo(checkpoint []byte) []byte {
+// addTo returns the checkpoints with the manifest. Checkpoints that are not a JSON object with members stay as they are.
+func (v *manifest) addTo(checkpoint []byte) []byte {
 	n := len(checkpoint)
 	if n <= 2 || checkpoint[0] != '{' || checkpoint[n-1] != '}' {
 		return checkpoint
@@ -135,13 +123,13 @@ func (v *segmentInventory) addTo(checkpoint []byte) []byte {
 	return slices.Concat(checkpoint[:n-1], []byte(`,"log":`), text, []byte("}"))
 }
 
-// buildInventory returns the inventory for checkpoints that need no record before a position, and the segments in it.
-func (l *Log) buildInventory(before uint64) (segmentInventory, []*segment) {
+// buildManifest returns the manifest for checkpoints that need no record before a position, and the segments in it.
+func (l *Log) buildManifest(before uint64) (manifest, []*segment) {
 	process, inherited := l.end.owner()
 	marker := l.end.times()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := segmentInventory{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.noteFile.through.Load(), Refused: l.mu.refused}
+	v := manifest{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.noteFile.through.Load(), Refused: l.mu.refused}
 	v.Process, v.Inherited, v.Marker = process, inherited, marker
 	for _, s := range l.mu.segments {
 		v.End = s.last + 1
@@ -156,9 +144,9 @@ func (l *Log) buildInventory(before uint64) (segmentInventory, []*segment) {
 	return v, slices.Clone(l.mu.segments)
 }
 
-// findLostRanges sets the log's holes from the inventory of its checkpoints and the segments that Open has found.
-func (l *Log) findLostRanges(v *segmentInventory) {
-	holes := v.missingIn(l.mu.segments)
+// findLostRanges sets the log's holes from the manifest of its checkpoints and the segments that Open has found. It returns the new ones.
+func (l *Log) findLostRanges(v *manifest) (holes []lostRange) {
+	holes = v.missingIn(l.mu.segments)
 	l.mu.serial, l.mu.done, l.mu.refused = v.Serial, v.Done, v.Refused
 	for _, s := range l.mu.segments {
 		if gaps := s.last + 1 - s.first - s.count(0); s.serial > v.Serial && gaps > 0 {
@@ -166,20 +154,18 @@ func (l *Log) findLostRanges(v *segmentInventory) {
 		}
 		l.mu.serial = max(l.mu.serial, s.serial)
 	}
-	if l.newHoles = len(holes) > 0; l.newHoles {
+	if len(holes) > 0 {
 		l.mu.serial++ // a compaction may cover the holes before they are saved: its gaps must then count as well
 	}
-	holes = slices.Concat(v.Holes, holes)
-	for len(holes) > holesMax {
-		a, b := holes[0], holes[1]
-		holes = holes[1:]
-		holes[0] = lostRange{min(a.First, b.First), max(a.Last, b.Last), a.Count + b.Count}
+	for l.holes = slices.Concat(v.Holes, holes); len(l.holes) > holesMax; l.holes = l.holes[1:] {
+		a, b := l.holes[0], l.holes[1]
+		l.holes[1] = lostRange{min(a.First, b.First), max(a.Last, b.Last), a.Count + b.Count}
 	}
-	l.holes = holes
+	return holes
 }
 
 // missingIn returns the positions from Done on that no segment covers, although they had records or may have got some since.
-func (v *segmentInventory) missingIn(segments []*segment) (holes []lostRange) {
+func (v *manifest) missingIn(segments []*segment) (holes []lostRange) {
 	if v.End == 0 {
 		return nil
 	}

@@ -18,6 +18,9 @@ func TestOpen_RejectsASegmentThatIsBackAfterItsLoss(t *testing.T) {
 		t.Fatal(err)
 	}
 	l = mustOpen(t, dir, options)
+	if got, want := l.Verdict(), (Verdict{Altered: MissingRecords, First: 1, Last: 1}); got != want {
+		t.Errorf("the verdict is %+v, want %+v", got, want)
+	}
 	if err := errors.Join(l.Save([]byte(`{"done":3}`), 3), l.Close(), os.Rename(away, segment)); err != nil {
 		t.Fatal(err)
 	}
@@ -55,8 +58,8 @@ func TestOpen_ReportsThatOnlyTheEndMarkerIsLeft(t *testing.T) {
 	dir := t.TempDir()
 	for i, want := range []bool{false, true, false} {
 		l := mustOpen(t, dir, Options{})
-		if l.WasDeleted() != want {
-			t.Errorf("start %d: WasDeleted is %v", i, !want)
+		if l.Verdict().Has(Deleted) != want {
+			t.Errorf("start %d: Deleted is %v", i, !want)
 		}
 		mustStore(t, l, "waiting")
 		if err := errors.Join(l.Save([]byte(`{"done":1}`), 1), l.Close()); err != nil {
