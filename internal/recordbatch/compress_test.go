@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -264,6 +265,17 @@ func TestDecompressRefusesMoreThanItsLimit(t *testing.T) {
 	}
 }
 
+func TestDecompressAllocatesNoZstdWindow(t *testing.T) {
+	src := []byte("\x28\xb5\x2f\xfd\x00\x68" + "\x09\x00\x00a") // a window of 8 MiB, and a raw block
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	got, err := Decompress(Zstd, nil, src, testLimit)
+	runtime.ReadMemStats(&after)
+	if n := after.TotalAlloc - before.TotalAlloc; string(got) != "a" || err != nil || n > 1<<20 {
+		t.Errorf("got %q, %v; %d bytes were allocated", got, err, n)
+	}
+}
+
 func TestDecompressRefusesDamage(t *testing.T) {
 	for codec := Gzip; codec <= Zstd; codec++ {
 		src, _ := mustNew(t, codec, Level{}).Append(nil, [][]byte{records(5000)})
@@ -309,7 +321,7 @@ func FuzzDecompress(f *testing.F) {
 		limit &= 1<<20 - 1
 		codec := Codec(id)
 		plain, err := Decompress(codec, nil, src, limit)
-		if len(plain) > limit || cap(plain) > 2*limit+8192 {
+		if len(plain) > limit || cap(plain) > 2*limit+512<<10 { // zstd makes room for whole blocks
 			t.Fatalf("%s: %d bytes in %d for a limit of %d", codec, len(plain), cap(plain), limit)
 		}
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/s2"
@@ -34,8 +35,7 @@ const (
 )
 
 // Decompress decompresses src, the records of one batch, and appends the result to dst. If that would append more than limit
-// bytes, it returns ErrTooLarge. It accepts both kinds of snappy. After an error, dst is returned unchanged. Each call sets up a
-// decoder, which is fast enough for tools but not for a consumer.
+// bytes, it returns ErrTooLarge. It accepts both kinds of snappy. After an error, dst is returned unchanged.
 func Decompress(codec Codec, dst, src []byte, limit int) ([]byte, error) {
 	limit = max(0, min(limit, math.MaxInt32-1)) // no batch holds more
 	var out []byte
@@ -67,16 +67,29 @@ func decompress(codec Codec, dst, src []byte, limit int) ([]byte, error) {
 	case LZ4:
 		return readAll(dst, lz4.NewReader(bytes.NewReader(src)), limit)
 	case Zstd:
-		r, err := zstd.NewReader(bytes.NewReader(src),
-			zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
-			zstd.WithDecoderMaxMemory(uint64(max(limit, zstdWindowMax))))
-		if err != nil {
-			return nil, noEOF(err)
-		}
-		defer r.Close()
-		return readAll(dst, r, limit)
+		return decompressZstd(dst, src, limit)
 	}
 	return readAll(dst, bytes.NewReader(src), limit)
+}
+
+// zstdDecoders has idle decoders. They start no goroutines, so they need no Close.
+var zstdDecoders = sync.Pool{New: func() any {
+	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)) // only an invalid option fails
+	return d
+}}
+
+// decompressZstd decodes straight into dst. A stream would allocate the frame's window, which is megabytes even for a small batch.
+func decompressZstd(dst, src []byte, limit int) ([]byte, error) {
+	d := zstdDecoders.Get().(*zstd.Decoder)
+	if err := d.ResetWithOptions(nil, zstd.WithDecoderMaxMemory(uint64(max(limit, zstdWindowMax)))); err != nil {
+		return nil, err
+	}
+	out, err := d.DecodeAll(src, slices.Grow(dst, 1))
+	zstdDecoders.Put(d) // not deferred: a decoder that has panicked is dropped
+	if errors.Is(err, zstd.ErrDecoderSizeExceeded) || len(out)-len(dst) > limit {
+		return nil, ErrTooLarge
+	}
+	return out, noEOF(err)
 }
 
 // noEOF replaces io.EOF, so that input that ends too early is not mistaken for the end of the data.
