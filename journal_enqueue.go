@@ -24,8 +24,8 @@ type JournalNote struct {
 	Name string
 	// Value has up to 64 KiB.
 	Value []byte
-	// Keep is how long the note stays. A journal has at most a million notes with a Keep, and then evicts the oldest
-	// tenth. Default 0: until it is replaced.
+	// Keep is how long the note stays. A journal has at most a million notes with a Keep of up to 24 hours, and a million
+	// with a longer one. Beyond that it evicts the oldest tenth of that kind. Default 0: until it is replaced.
 	Keep time.Duration
 }
 

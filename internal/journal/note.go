@@ -69,22 +69,34 @@ type NoteStats struct {
 func (l *Log) NoteStats() NoteStats { return l.notes.stats() }
 
 const (
-	// expiringNotesMax limits the number of notes with an expiry. Beyond it, the oldest tenth is evicted.
+	// expiringNotesMax limits the number of shortLived notes, and that of longLived ones. Beyond it, their oldest tenth is evicted.
 	expiringNotesMax = 1_000_000
+	// shortLife is the longest life of a shortLived note.
+	shortLife = 24 * time.Hour
 	// sweepInterval is the time between two searches for expired notes.
 	sweepInterval = time.Minute
 )
 
+// lifetime is a class of notes. Each has its own limit, so that a flood of short-lived notes evicts no long-lived one.
+type lifetime int
+
+const (
+	permanent lifetime = iota
+	shortLived
+	longLived
+	lifetimes
+)
+
 // noteTable has the latest note of each name whose group is on the disk.
 type noteTable struct {
-	mu       sync.Mutex
-	byName   map[string]noteEntry
-	limit    int   // expiringNotesMax, except in tests
-	expiring int   // number of notes with an expiry
-	bytes    int64 // upper bound for the encoded size of all notes
-	oldest   int64 // when the oldest note with an expiry was written
-	evicted  int64
-	swept    time.Time
+	mu      sync.Mutex
+	byName  map[string]noteEntry
+	limit   int // expiringNotesMax, except in tests
+	counts  [lifetimes]int
+	bytes   int64 // upper bound for the encoded size of all notes
+	oldest  int64 // when the oldest note with an expiry was written
+	evicted int64
+	swept   time.Time
 }
 
 // noteEntry is a Note without its name.
@@ -94,6 +106,16 @@ type noteEntry struct {
 }
 
 func (e noteEntry) toNote(name string) *Note { return &Note{name, e.value, e.written, e.expires} }
+
+func (e noteEntry) lifetime() lifetime {
+	switch {
+	case e.expires == 0:
+		return permanent
+	case e.expires-e.written <= shortLife.Milliseconds():
+		return shortLived
+	}
+	return longLived
+}
 
 func newNoteTable() *noteTable {
 	return &noteTable{byName: make(map[string]noteEntry), limit: expiringNotesMax}
@@ -113,16 +135,18 @@ func (t *noteTable) put(n Note) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.deleteLocked(n.Name)
-	t.byName[n.Name] = noteEntry{n.Value, n.Written, n.Expires}
+	e := noteEntry{n.Value, n.Written, n.Expires}
+	t.byName[n.Name] = e
 	t.bytes += int64(n.maxEncodedSize())
-	if n.Expires == 0 {
+	class := e.lifetime()
+	if t.counts[class]++; class == permanent {
 		return
 	}
-	if t.expiring++; t.expiring == 1 {
+	if len(t.byName) == t.counts[permanent]+1 {
 		t.oldest = n.Written
 	}
-	if t.expiring > t.limit {
-		t.evictLocked()
+	if t.counts[class] > t.limit {
+		t.evictLocked(class)
 	}
 }
 
@@ -133,36 +157,37 @@ func (t *noteTable) deleteLocked(name string) {
 	}
 	delete(t.byName, name)
 	t.bytes -= int64(e.toNote(name).maxEncodedSize())
-	if e.expires != 0 {
-		t.expiring--
-	}
+	t.counts[e.lifetime()]--
 }
 
 // evictLocked makes room for a tenth of the limit, so that its cost is shared by many notes.
-func (t *noteTable) evictLocked() {
+func (t *noteTable) evictLocked(class lifetime) {
 	t.deleteExpiredLocked()
-	excess := t.expiring - (t.limit - t.limit/10)
+	excess := t.counts[class] - (t.limit - t.limit/10)
 	if excess <= 0 {
 		return
 	}
-	times := make([]int64, 0, t.expiring)
+	times := make([]int64, 0, t.counts[class])
 	for _, e := range t.byName {
-		if e.expires != 0 {
+		if e.lifetime() == class {
 			times = append(times, e.written)
 		}
 	}
 	slices.Sort(times)
-	t.oldest = times[excess]
-	older, _ := slices.BinarySearch(times, t.oldest)
+	firstKept := times[excess]
+	older, _ := slices.BinarySearch(times, firstKept)
 	ties := excess - older
+	t.oldest = firstKept
 	for name, e := range t.byName {
-		if e.expires == 0 || e.written > t.oldest || e.written == t.oldest && ties == 0 {
-			continue
-		}
-		if e.written == t.oldest {
+		switch {
+		case e.lifetime() == class && e.written < firstKept:
+			t.deleteLocked(name)
+		case e.lifetime() == class && e.written == firstKept && ties > 0:
+			t.deleteLocked(name)
 			ties--
+		case e.lifetime() != permanent:
+			t.oldest = min(t.oldest, e.written)
 		}
-		t.deleteLocked(name)
 	}
 	t.evicted += int64(excess)
 }
@@ -191,7 +216,7 @@ func (t *noteTable) stats() NoteStats {
 	defer t.mu.Unlock()
 	t.deleteExpiredIfDueLocked()
 	s := NoteStats{Count: len(t.byName), Evicted: t.evicted}
-	if t.expiring > 0 {
+	if len(t.byName) > t.counts[permanent] {
 		s.Age = time.Since(time.UnixMilli(t.oldest))
 	}
 	return s

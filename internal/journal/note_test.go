@@ -195,3 +195,24 @@ func TestNoteTable_ExpiresAndEvictsTheOldest(t *testing.T) {
 		}
 	})
 }
+
+func TestNoteTable_EvictsOnlyNotesOfTheSameLifetime(t *testing.T) {
+	for _, lives := range [][2]time.Duration{{7 * shortLife, shortLife}, {shortLife, 7 * shortLife}} {
+		synctest.Test(t, func(t *testing.T) {
+			table := newNoteTable()
+			table.limit = 100
+			put := func(name string, life time.Duration) {
+				table.put(Note{Name: name, Written: time.Now().UnixMilli(), Expires: time.Now().Add(life).UnixMilli()})
+				time.Sleep(time.Second)
+			}
+			put("quiet", lives[0])
+			for i := range 101 {
+				put(fmt.Sprint(i), lives[1])
+			}
+			_, kept := table.get("quiet")
+			if s := table.stats(); !kept || s.Count != 91 || s.Evicted != 11 {
+				t.Errorf("lives of %v: kept the oldest note: %v; %+v", lives, kept, s)
+			}
+		})
+	}
+}
