@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +28,7 @@ type batch struct {
 	id        int64 // 0 means no idempotence
 	epoch     int16
 	sequence  int32
+	keys      [][]byte // nil, or one for each value
 	values    []string
 	change    func(*kmsg.RecordBatch)
 }
@@ -39,6 +41,9 @@ func (b batch) encode() []byte {
 	}
 	for i, value := range b.values {
 		record := kmsg.Record{OffsetDelta: int32(i), Value: []byte(value)}
+		if b.keys != nil {
+			record.Key = b.keys[i]
+		}
 		record.Length = int32(len(record.AppendTo(nil)) - 1)
 		encoded.Records = record.AppendTo(encoded.Records)
 	}
@@ -51,6 +56,14 @@ func (b batch) encode() []byte {
 }
 
 func produceRequest(acks int16, batches ...batch) []byte {
+	return encodeRequest(newProduceRequest(acks, batches...))
+}
+
+func encodeRequest(request kmsg.Request) []byte {
+	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, request, 1)
+}
+
+func newProduceRequest(acks int16, batches ...batch) *kmsg.ProduceRequest {
 	request := kmsg.NewPtrProduceRequest()
 	request.Version, request.Acks = 8, acks
 	for _, b := range batches {
@@ -58,7 +71,7 @@ func produceRequest(acks int16, batches ...batch) []byte {
 			Topic: b.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: b.partition, Records: b.encode()}},
 		})
 	}
-	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, request, 1)
+	return request
 }
 
 func (r *rig) dial(address string) net.Conn {
@@ -72,10 +85,9 @@ func (r *rig) dial(address string) net.Conn {
 	return c
 }
 
-// produce sends a request, and returns the error of each batch.
-func (r *rig) produce(c net.Conn, batches ...batch) (errs []error) {
+func (r *rig) roundTrip(c net.Conn, request kmsg.Request) kmsg.Response {
 	r.Helper()
-	if _, err := c.Write(produceRequest(-1, batches...)); err != nil {
+	if _, err := c.Write(encodeRequest(request)); err != nil {
 		r.Fatal(err)
 	}
 	var size int32
@@ -84,11 +96,20 @@ func (r *rig) produce(c net.Conn, batches ...batch) (errs []error) {
 	if _, readErr := io.ReadFull(c, body); err != nil || readErr != nil {
 		r.Fatal(err, readErr, &r.log)
 	}
-	response := kmsg.ProduceResponse{Version: 8}
-	if err := response.ReadFrom(body[4:]); err != nil {
+	if body = body[4:]; request.IsFlexible() {
+		body = body[1:] // the header's tagged fields
+	}
+	response := request.ResponseKind()
+	if err := response.ReadFrom(body); err != nil {
 		r.Fatal(err)
 	}
-	for _, topic := range response.Topics {
+	return response
+}
+
+// produce sends a request, and returns the error of each batch.
+func (r *rig) produce(c net.Conn, batches ...batch) (errs []error) {
+	r.Helper()
+	for _, topic := range r.roundTrip(c, newProduceRequest(-1, batches...)).(*kmsg.ProduceResponse).Topics {
 		errs = append(errs, kerr.ErrorForCode(topic.Partitions[0].ErrorCode))
 	}
 	return errs
@@ -144,8 +165,6 @@ func TestKafka_StoresEachSequenceOnceOverRestarts(t *testing.T) {
 		want     error
 		restart  bool
 	}{
-		{0, 2, "c", kerr.UnknownProducerID, false},
-		{0, 3, "d", kerr.OutOfOrderSequenceNumber, false}, // behind a rejected batch
 		{0, 0, "a b", nil, false},
 		{0, 0, "a b", nil, false},
 		{0, 3, "d", kerr.OutOfOrderSequenceNumber, false},
@@ -174,6 +193,77 @@ func TestKafka_StoresEachSequenceOnceOverRestarts(t *testing.T) {
 	r.produce(c, batch{topic: "orders", partition: 1, id: 7, values: []string{"other partition"}},
 		batch{topic: "orders", id: 8, values: []string{"other producer"}})
 	r.wantValues("orders", "a", "b", "c", "d", "e", "other producer", "other partition")
+}
+
+func TestKafka_AcceptsAForgottenProducerInOrder(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.kafka)
+	at := func(id int64, sequence int32, value string) batch {
+		return batch{topic: "orders", id: id, sequence: sequence, values: []string{value}}
+	}
+	// The first batch is rejected before it is read, as when the agent is full.
+	got := r.produce(c, at(7, 100, strings.Repeat("x", 8<<20)), at(7, 101, "c"), at(8, 500, "a"), at(7, 102, "d"),
+		at(7, 100, "b"), at(7, 100, "b"), at(7, 101, "c"), at(7, 103, "e"))
+	gap := kerr.OutOfOrderSequenceNumber
+	if want := []error{kerr.MessageTooLarge, gap, nil, gap, nil, nil, nil, gap}; !slices.Equal(got, want) {
+		t.Errorf("got %v", got)
+	}
+	r.wantValues("orders", "a", "b", "c")
+}
+
+func TestKafka_NamesRejectedRecords(t *testing.T) {
+	r := newRig(t)
+	request := newProduceRequest(-1, batch{topic: "compacted", keys: [][]byte{{}, nil, {}, nil}, values: strings.Fields("a b c d")})
+	got := r.roundTrip(r.dial(r.kafka), request).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	if named := got.ErrorRecords; got.ErrorCode != kerr.InvalidRecord.Code || len(named) != 2 || named[0].RelativeOffset != 1 || named[1].RelativeOffset != 3 {
+		t.Errorf("got %+v", got)
+	}
+	r.wantNothingStored()
+}
+
+// A client with a fixed version of Kafka does not ask which versions the agent has.
+func TestKafka_AnswersEveryVersion(t *testing.T) {
+	r := newRig(t)
+	c := r.dial(r.kafka)
+	var id [16]byte
+	metadata := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}}
+	for ; metadata.Version <= metadata.MaxVersion(); metadata.Version++ {
+		got := r.roundTrip(c, metadata).(*kmsg.MetadataResponse)
+		if id = got.Topics[0].TopicID; len(got.Topics[0].Partitions) != 2 {
+			t.Errorf("Metadata %d: %+v", metadata.Version, got)
+		}
+	}
+	for init := kmsg.NewPtrInitProducerIDRequest(); init.Version <= init.MaxVersion(); init.Version++ {
+		if got := r.roundTrip(c, init).(*kmsg.InitProducerIDResponse); got.ErrorCode != 0 || got.ProducerID < 0 {
+			t.Errorf("InitProducerId %d: %+v", init.Version, got)
+		}
+	}
+	r.restart() // a topic's id stays
+	c = r.dial(r.kafka)
+	var want []string
+	for version := int16(3); version <= new(kmsg.ProduceRequest).MaxVersion(); version++ {
+		b := batch{topic: "orders", values: []string{fmt.Sprint(version)}}
+		request := newProduceRequest(-1, b, b, b)
+		request.Version, request.Topics[0].TopicID, request.Topics[2].TopicID, request.Topics[1].Topic = version, id, id, "missing"
+		request.Topics[0].UnknownTags.Set(99, []byte("topic"))
+		request.Topics[0].Partitions[0].UnknownTags.Set(99, []byte("partition"))
+		got := r.roundTrip(c, request).(*kmsg.ProduceResponse).Topics
+		if got[0].Partitions[0].ErrorCode != 0 || !kerr.IsRetriable(kerr.ErrorForCode(got[1].Partitions[0].ErrorCode)) || got[2].Topic == "" && got[2].TopicID != id {
+			t.Errorf("Produce %d: %+v", version, got)
+		}
+		want = append(want, b.values[0], b.values[0])
+	}
+	r.wantValues("orders", want...)
+	byID := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{TopicID: [16]byte{1}}, {TopicID: id}}}
+	if got := r.roundTrip(c, byID).(*kmsg.MetadataResponse).Topics; got[0].ErrorCode != kerr.UnknownTopicID.Code || *got[1].Topic != "orders" {
+		t.Errorf("Metadata by id: %+v", got)
+	}
+	for version, all := range []bool{true, false} {
+		empty := &kmsg.MetadataRequest{Version: int16(version), Topics: []kmsg.MetadataRequestTopic{}}
+		if got := r.roundTrip(c, empty).(*kmsg.MetadataResponse).Topics; all != (len(got) > 0) {
+			t.Errorf("Metadata %d with an empty list: %d topics", version, len(got))
+		}
+	}
 }
 
 func TestKafka_RecognizesAllBatchesThatCanBeInFlight(t *testing.T) {

@@ -182,6 +182,10 @@ func (c *scriptedConn) Write(b []byte) (int, error) { return c.out.Write(b) }
 func FuzzKafka(f *testing.F) {
 	valid := batch{topic: "orders", id: 1, values: []string{"a", "b"}}
 	f.Add(slices.Concat(produceRequest(-1, valid, valid), produceRequest(0, valid)), uint8(0), uint8(1))
+	flexible := newProduceRequest(-1, valid)
+	for flexible.Version = 12; flexible.Version <= 13; flexible.Version++ {
+		f.Add(encodeRequest(flexible), uint8(0), uint8(1))
+	}
 	f.Add(valid.encode()[61:], uint8(0), uint8(2))
 	f.Add([]byte(gzipped(string(valid.encode()[61:]))), uint8(1), uint8(2))
 	for _, key := range []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata, kmsg.InitProducerID, kmsg.FindCoordinator, kmsg.Fetch} {
@@ -222,6 +226,8 @@ func FuzzHTTP(f *testing.F) {
 	f.Add("", "application/x-ndjson", "", "", []byte("1\r\n\n[]"))
 	f.Add("", "application/vnd.kafka.json.v2+json", "", "", []byte(`{"records":[{"key":{"a": 1},"value":null,"partition":1}]}`))
 	f.Add("", "application/vnd.kafka.binary.v2+json", "", "", []byte(`{"records":[{"value":"YQ=="},{"key":""}]}`))
+	f.Add("", "application/vnd.kafka.text.v2+json", "", "", []byte(`{"records":[{"timestamp":1,"headers":[{"key":"a","value":"YQ"}]}]}`))
+	f.Add("", "application/vnd.omnibus.envelope+ndjson", "", "", []byte(`{"key":"a","value":1,"headers":[{"key":"a","value":"b"}]}`))
 	o := openOffline(f)
 	handler := httpapi.Handler(o.Store)
 	f.Fuzz(func(t *testing.T, query, contentType, encoding, key string, body []byte) {
@@ -230,6 +236,9 @@ func FuzzHTTP(f *testing.F) {
 		request.Header = http.Header{"Content-Type": {contentType}, "Content-Encoding": {encoding}, "Idempotency-Key": strings.Fields(key)}
 		before := o.records()
 		handler.ServeHTTP(response, request)
+		if response.Code == http.StatusNoContent {
+			return
+		}
 		var got struct {
 			Records  int64
 			Repeated bool

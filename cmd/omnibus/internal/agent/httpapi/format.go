@@ -3,10 +3,11 @@ package httpapi
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -21,8 +22,15 @@ const (
 	formatRaw        bodyFormat = "raw"
 	formatJSON       bodyFormat = "json"
 	formatNDJSON     bodyFormat = "ndjson"
+	formatEnvelope   bodyFormat = "envelope"
 	formatRESTJSON   bodyFormat = "rest-json"
 	formatRESTBinary bodyFormat = "rest-binary"
+	formatRESTText   bodyFormat = "rest-text"
+)
+
+const (
+	typeEnvelope = "application/vnd.omnibus.envelope+ndjson"
+	typeRESTJSON = "application/vnd.kafka.json.v2+json"
 )
 
 func formatForContentType(contentType string) (bodyFormat, error) {
@@ -32,31 +40,52 @@ func formatForContentType(contentType string) (bodyFormat, error) {
 		return formatJSON, nil
 	case "application/x-ndjson", "application/ndjson", "application/jsonl", "application/jsonlines", "application/x-jsonlines":
 		return formatNDJSON, nil
-	case "application/vnd.kafka.json.v2+json":
+	case typeEnvelope:
+		return formatEnvelope, nil
+	case typeRESTJSON:
 		return formatRESTJSON, nil
 	case "application/vnd.kafka.binary.v2+json":
 		return formatRESTBinary, nil
+	case "application/vnd.kafka.text.v2+json":
+		return formatRESTText, nil
 	}
-	if strings.HasPrefix(mediaType, "application/vnd.kafka") || strings.HasPrefix(mediaType, "multipart/") || strings.Contains(mediaType, ",") {
-		return "", intake.Unsupported.Errorf("Content-Type is %q, want application/vnd.kafka.json.v2+json, "+
-			"application/vnd.kafka.binary.v2+json, application/x-ndjson, or the type of one value", contentType)
+	if strings.HasPrefix(mediaType, "application/vnd.kafka") || strings.HasPrefix(mediaType, "application/vnd.omnibus") ||
+		strings.HasPrefix(mediaType, "multipart/") || strings.Contains(mediaType, ",") {
+		return "", intake.Unsupported.Errorf("Content-Type is %q, want %s (or binary or text in place of json), %s, application/x-ndjson, "+
+			"or the type of one value", contentType, typeRESTJSON, typeEnvelope)
 	}
 	return formatRaw, nil
 }
 
-// decode adds the records of a body to the workspace. They point into the body, which may be changed.
+func (f bodyFormat) isREST() bool {
+	return f == formatRESTJSON || f == formatRESTBinary || f == formatRESTText
+}
+
+// decode adds the records of a body to the workspace. They point into the body or the workspace.
 func (f bodyFormat) decode(body []byte, defaults omnibus.Record, w *intake.DecodeWorkspace) error {
 	if f != formatRaw {
 		body = bytes.TrimPrefix(body, []byte("\uFEFF")) // the byte order mark that programs on Windows write
 	}
-	switch f {
-	case formatNDJSON:
-		return decodeLines(body, defaults, w)
-	case formatRESTJSON, formatRESTBinary:
-		return decodeREST(body, f == formatRESTBinary, defaults, w)
-	case formatJSON:
+	switch {
+	case f.isREST():
+		return decodeREST(body, f, defaults, w)
+	case f == formatEnvelope:
+		return decodeEnvelopes(body, defaults, w)
+	case f == formatNDJSON:
+		return forEachLine(body, func(line []byte) error {
+			if err := checkJSON(line); err != nil {
+				return fmt.Errorf("is not valid JSON: %w", err)
+			}
+			defaults.Value = line
+			return addRecord(w, defaults)
+		})
+	case f == formatJSON:
 		if err := checkJSON(body); err != nil {
 			return intake.Malformed.Errorf("the body is not valid JSON: %v", err)
+		}
+		if isRESTBody(body) {
+			return intake.Unsupported.Errorf("the body has REST Proxy's records, but application/json is one value: "+
+				"send Content-Type: %s, or application/octet-stream if it is meant as one value", typeRESTJSON)
 		}
 	}
 	if defaults.Value = body; body == nil {
@@ -65,32 +94,40 @@ func (f bodyFormat) decode(body []byte, defaults omnibus.Record, w *intake.Decod
 	return addRecord(w, defaults)
 }
 
-// decodeLines makes a record of each line that is not blank.
-func decodeLines(body []byte, r omnibus.Record, w *intake.DecodeWorkspace) error {
+// forEachLine calls decode for each line that is not blank. The text of a plain error continues a sentence about the line.
+func forEachLine(body []byte, decode func(line []byte) error) error {
 	number := 0
 	for line := range bytes.Lines(body) {
 		number++
-		if r.Value = bytes.TrimRight(line, "\r\n"); len(bytes.Trim(r.Value, " \t")) == 0 {
+		if line = bytes.TrimRight(line, "\r\n"); len(bytes.Trim(line, " \t")) == 0 {
 			continue
 		}
-		if err := checkJSON(r.Value); err != nil {
-			return intake.Malformed.Errorf("line %d is not valid JSON: %v", number, err)
-		}
-		if err := addRecord(w, r); err != nil {
+		if err := decode(line); err == intake.ErrTooManyRecords {
 			return err
+		} else if err != nil {
+			return intake.Malformed.Errorf("line %d %v", number, err)
 		}
 	}
 	return nil
 }
 
-// allowDuplicateNames leaves the names within a value to its consumers.
-var allowDuplicateNames = jsontext.AllowDuplicateNames(true)
+// anyJSON accepts all that JSON's grammar does. Duplicate names and halves of surrogate pairs are left to a value's consumers. The
+// option for the latter also accepts bytes that are not UTF-8, which need a check of their own.
+var anyJSON = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
+
+var (
+	errNotUTF8      = errors.New("it has bytes that are not UTF-8")
+	errTrailingText = errors.New("unexpected text after the value")
+)
 
 func checkJSON(text []byte) error {
-	if jsontext.Value(text).IsValid(allowDuplicateNames) {
+	switch {
+	case !utf8.Valid(text):
+		return errNotUTF8
+	case jsontext.Value(text).IsValid(anyJSON...):
 		return nil
 	}
-	_, err := jsontext.NewDecoder(bytes.NewReader(text), allowDuplicateNames).ReadValue()
+	_, err := jsontext.NewDecoder(bytes.NewReader(text), anyJSON...).ReadValue()
 	return cmp.Or(err, errTrailingText)
 }
 
@@ -102,19 +139,20 @@ func addRecord(w *intake.DecodeWorkspace, r omnibus.Record) error {
 	return nil
 }
 
+func addHeader(w *intake.DecodeWorkspace, h omnibus.Header) error {
+	if len(w.Headers) == intake.RecordsMax {
+		return intake.ErrTooManyRecords
+	}
+	w.Headers = append(w.Headers, h)
+	return nil
+}
+
 // respond writes the response to a request that is stored.
 func (f bodyFormat) respond(w http.ResponseWriter, records int, repeated bool) {
-	if f != formatRESTJSON && f != formatRESTBinary {
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"records":%d,"repeated":%t}`+"\n", records, repeated)
+	if f.isREST() {
+		respondREST(w, records)
 		return
 	}
-	// Clients of REST Proxy expect an entry for each record. Partitions and offsets are not known yet.
-	const entry = `{"partition":-1,"offset":-1}`
-	w.Header().Set("Content-Type", "application/vnd.kafka.v2+json")
-	io.WriteString(w, `{"offsets":[`+entry)
-	for range records - 1 {
-		io.WriteString(w, ","+entry)
-	}
-	io.WriteString(w, "]}\n")
+	w.Header().Set("Content-Type", "application/json")
+	fmt.Fprintf(w, `{"records":%d,"repeated":%t}`+"\n", records, repeated)
 }

@@ -34,10 +34,12 @@ var (
 
 // request is a POST without its body.
 type request struct {
-	defaults       omnibus.Record // the topic, and key and partition from the query
+	defaults       omnibus.Record // the topic, and key and partition from the path and the query
 	format         bodyFormat
 	codec          recordbatch.Codec
 	idempotencyKey string
+	trace          []omnibus.Header
+	async          bool // Strimzi's parameter for a response without a body
 }
 
 // handlePost stores the records of a request and responds, or returns the rejection.
@@ -60,7 +62,11 @@ func handlePost(w http.ResponseWriter, r *http.Request, store *intake.Store) err
 		store.Log.Error("closed an HTTP connection: its request may not be on disk", "client", r.UserAgent(), "error", err)
 		panic(http.ErrAbortHandler) // any status would claim to know the outcome
 	}
-	q.format.respond(w, records, receipt.Duplicate)
+	if q.async {
+		w.WriteHeader(http.StatusNoContent)
+	} else {
+		q.format.respond(w, records, receipt.Duplicate)
+	}
 	return nil
 }
 
@@ -79,7 +85,7 @@ func parseRequest(r *http.Request) (q request, err error) {
 		return q, intake.Unsupported.Errorf("Content-Encoding is %q, want gzip or none", encoding)
 	}
 	switch keys := r.Header["Idempotency-Key"]; {
-	case len(keys) > 1 || len(keys) == 1 && keys[0] == "":
+	case len(keys) > 1 || len(keys) == 1 && (keys[0] == "" || keys[0] == `""`):
 		return q, intake.Malformed.Errorf("Idempotency-Key is %q, want one value that is not empty", keys)
 	case len(keys) == 1:
 		q.idempotencyKey = keys[0]
@@ -87,27 +93,34 @@ func parseRequest(r *http.Request) (q request, err error) {
 	if q.format, err = formatForContentType(r.Header.Get("Content-Type")); err != nil {
 		return q, err
 	}
-	q.defaults.Topic = r.PathValue("topic")
-	return q, q.parseQuery(r.URL.RawQuery)
+	q.defaults.Topic, q.trace = r.PathValue("topic"), traceHeaders(r.Header)
+	return q, q.parseParameters(r)
 }
 
-func (q *request) parseQuery(text string) error {
-	query, err := url.ParseQuery(text)
+// parseParameters reads the query, and the partition of the path.
+func (q *request) parseParameters(r *http.Request) error {
+	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return intake.Malformed.Errorf("the query cannot be read: %v", err)
+	}
+	if partition := r.PathValue("partition"); partition != "" {
+		query.Add("partition", partition)
 	}
 	for name, values := range query {
 		switch {
 		case len(values) > 1:
-			return intake.Malformed.Errorf("the query has %q more than once", name)
+			return intake.Malformed.Errorf("the request has the parameter %q more than once", name)
 		case name == "key":
 			q.defaults.Key = []byte(values[0])
 		case name == "partition":
 			if q.defaults.Partition, err = parsePartition(values[0]); err != nil {
 				return err
 			}
+		case name == "async" && (values[0] == "true" || values[0] == "false"):
+			q.async = values[0] == "true"
 		default:
-			return intake.Malformed.Errorf("the query has %q, want only key and partition", name)
+			return intake.Malformed.Errorf("the query has %q, want only key, partition and async=true; "+
+				"for headers and timestamps, send Content-Type: %s", name, typeEnvelope)
 		}
 	}
 	return nil
@@ -137,22 +150,32 @@ func (q *request) storeRecords(from io.Reader, store *intake.Store) (receipt int
 		return receipt, 0, err
 	}
 	defer workspace.Release()
-	plain, err := workspace.Decompress(q.codec, body.Bytes)
+	plain, err := q.decode(body.Bytes, workspace)
 	if err != nil {
 		return receipt, 0, err
 	}
-	id := q.dedupKey(plain)
-	if err := q.format.decode(plain, q.defaults, workspace); err != nil {
-		return receipt, 0, err
-	}
-	if len(workspace.Records) == 0 {
-		return receipt, 0, intake.Malformed.Errorf("the body has no records")
-	}
-	receipt, err = store.Put(topic, workspace.Records, id)
+	receipt, err = store.Put(topic, workspace.Records, q.dedupKey(plain))
 	return receipt, len(workspace.Records), err
 }
 
-// dedupKey returns the identity of the request. Its note has a hash of all that determines the records.
+// decode adds the records of a body to the workspace, and returns the body without its compression.
+func (q *request) decode(body []byte, w *intake.DecodeWorkspace) (plain []byte, err error) {
+	defer w.RecoverDecoder(&err)
+	if plain, err = w.Decompress(q.codec, body); err != nil {
+		return nil, err
+	}
+	if err := q.format.decode(plain, q.defaults, w); err != nil {
+		return nil, err
+	}
+	if len(w.Records) == 0 {
+		return nil, intake.Malformed.Errorf("the body has no records")
+	}
+	addTrace(w, q.trace)
+	return plain, nil
+}
+
+// dedupKey returns the identity of the request. Its note has a hash of all that determines the records, except for the trace context:
+// a retry has a new span.
 func (q *request) dedupKey(body []byte) intake.DedupKey {
 	if q.idempotencyKey == "" {
 		return intake.DedupKey{}

@@ -1,9 +1,10 @@
-// Package httpapi serves the agent's HTTP interface: POST /topics/TOPIC with one record, with NDJSON, or with a body of REST
-// Proxy's v2. A response with status 200 means that the journal's disk has all records of the request.
+// Package httpapi serves the agent's HTTP interface: POST /topics/TOPIC with one record, with NDJSON, with envelopes, or with a
+// body of REST Proxy's v2. A response with status 200 means that the journal's disk has all records of the request.
 package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,11 @@ const (
 	tooManyConnections = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 )
 
+var (
+	noRoute     = intake.Reason{Status: http.StatusNotFound}
+	fromWebPage = intake.Reason{Status: http.StatusForbidden}
+)
+
 // Serve accepts requests until ctx ends. It returns when those in progress have their responses, or after intake.WaitTimeout.
 func Serve(ctx context.Context, l net.Listener, store *intake.Store) {
 	server := &http.Server{
@@ -46,23 +52,25 @@ func Serve(ctx context.Context, l net.Listener, store *intake.Store) {
 func Handler(store *intake.Store) http.Handler {
 	routes := http.NewServeMux()
 	routes.HandleFunc(intake.HealthPattern, store.ServeHealth)
-	routes.HandleFunc("POST /topics/{topic}", func(w http.ResponseWriter, r *http.Request) {
+	post := func(w http.ResponseWriter, r *http.Request) {
 		if err := handlePost(w, r, store); err != nil {
 			store.Log.Warn("rejected an HTTP request", "client", r.UserAgent(), "error", err)
 			reject(w, r, err)
 		}
-	})
+	}
+	routes.HandleFunc("POST /topics/{topic}", post)
+	routes.HandleFunc("POST /topics/{topic}/partitions/{partition}", post)
 	routes.HandleFunc("POST /topics/{topic}/", func(w http.ResponseWriter, r *http.Request) {
-		reject(w, r, intake.NotFound.Errorf("the path is %.200q, want /topics/NAME, or /topics/NAME?partition=N", r.URL.Path))
+		reject(w, r, noRoute.Errorf("the path is %.200q, want /topics/NAME or /topics/NAME/partitions/N", r.URL.Path))
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// Any web page can make its browser post to localhost, but not without this header.
 		if _, fromPage := r.Header["Origin"]; fromPage {
-			writeError(w, intake.Forbidden.Errorf("the request has an Origin header, but the agent does not accept requests from web pages"))
+			writeError(w, fromWebPage.Errorf("the request has an Origin header, but the agent does not accept requests from web pages"))
 			return
 		}
 		if r.URL.Path != path.Clean(r.URL.Path) { // routes would redirect it, which curl takes for a success
-			writeError(w, intake.NotFound.Errorf("the path is %.200q, want /topics/NAME", r.URL.Path))
+			writeError(w, noRoute.Errorf("the path is %.200q, want /topics/NAME", r.URL.Path))
 			return
 		}
 		routes.ServeHTTP(w, r)
@@ -85,8 +93,8 @@ func reject(w http.ResponseWriter, r *http.Request, err error) {
 
 // writeError responds in the form of REST Proxy's errors.
 func writeError(w http.ResponseWriter, err error) {
-	status := intake.ReasonOf(err).Status
-	if status == http.StatusServiceUnavailable {
+	reason := intake.ReasonOf(err)
+	if reason.Status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -94,8 +102,8 @@ func writeError(w http.ResponseWriter, err error) {
 	json.NewEncoder(&body).Encode(struct { // a number and a string cannot fail
 		Code    int    `json:"error_code"`
 		Message string `json:"message"`
-	}{status, err.Error()})
+	}{cmp.Or(reason.REST, reason.Status), err.Error()})
 	w.Header().Set("Content-Length", strconv.Itoa(body.Len()))
-	w.WriteHeader(status)
+	w.WriteHeader(reason.Status)
 	w.Write(body.Bytes()) // an error means that the client has gone
 }

@@ -45,8 +45,9 @@ type TopicCatalog struct {
 	limitsWarned bool
 
 	mu     sync.Mutex
-	topics map[string]*Topic // those that exist
-	outage bool              // the last request to the cluster failed
+	topics map[string]*Topic  // those that exist
+	names  map[TopicID]string // of all topics that have existed
+	outage bool               // the last request to the cluster failed
 	next   *metadataLookup
 }
 
@@ -63,7 +64,8 @@ func newMetadataLookup() *metadataLookup {
 
 // OpenCatalog returns a catalog with the topics that an earlier process has stored.
 func OpenCatalog(config CatalogConfig) *TopicCatalog {
-	c := &TopicCatalog{CatalogConfig: config, wake: make(chan struct{}, 1), topics: make(map[string]*Topic), next: newMetadataLookup()}
+	c := &TopicCatalog{CatalogConfig: config, wake: make(chan struct{}, 1), next: newMetadataLookup()}
+	c.topics, c.names = make(map[string]*Topic), make(map[TopicID]string)
 	if err := c.load(); err != nil {
 		c.Log.Warn("the stored topics cannot be read: Kafka clients wait until the cluster is reached", "error", err)
 	}
@@ -89,6 +91,18 @@ func (c *TopicCatalog) All() []*Topic {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.SortedFunc(maps.Values(c.topics), func(a, b *Topic) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+func (c *TopicCatalog) addLocked(topic *Topic) {
+	c.topics[topic.Name], c.names[topic.ID()] = topic, topic.Name
+}
+
+// NameOf returns the name of the topic with an id.
+func (c *TopicCatalog) NameOf(id TopicID) (name string, found bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	name, found = c.names[id]
+	return name, found
 }
 
 // Topic returns one topic, like Topics.
@@ -203,7 +217,7 @@ func (c *TopicCatalog) update(ctx context.Context, found map[string]*Topic, err 
 	}
 	for name, topic := range found {
 		if delete(c.topics, name); topic.Partitions > 0 {
-			c.topics[name] = topic
+			c.addLocked(topic)
 		}
 	}
 	c.mu.Unlock()

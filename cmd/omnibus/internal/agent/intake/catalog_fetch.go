@@ -48,7 +48,7 @@ func (c *TopicCatalog) fetchMetadata(ctx context.Context, names []string, create
 func (c *TopicCatalog) topicFromMetadata(name string, t *kmsg.MetadataResponseTopic) *Topic {
 	switch t.ErrorCode {
 	case kerr.UnknownTopicOrPartition.Code:
-		return &Topic{Name: name, err: NotFound.Errorf("the cluster has no topic %q: create it, for example with omnibus topic create", name)}
+		return &Topic{Name: name, err: NoTopic.Errorf("the cluster has no topic %q: create it, for example with omnibus topic create", name)}
 	case kerr.TopicAuthorizationFailed.Code:
 		return &Topic{Name: name, err: Forbidden.Errorf("the cluster denies the agent access to topic %q: see omnibus doctor", name)}
 	}
@@ -89,6 +89,7 @@ func (c *TopicCatalog) fetchLimits(ctx context.Context, topics map[string]*Topic
 
 var limitNames = []string{
 	"max.message.bytes", "cleanup.policy", "message.timestamp.type", "message.timestamp.before.max.ms", "message.timestamp.after.max.ms",
+	"message.timestamp.difference.max.ms",
 }
 
 func limitsFromConfigs(configs []kmsg.DescribeConfigsResponseResourceConfig) Limits {
@@ -107,7 +108,9 @@ func limitsFromConfigs(configs []kmsg.DescribeConfigsResponseResourceConfig) Lim
 	}
 	limits := Limits{BatchBytes: int(limit("max.message.bytes")), Compacted: strings.Contains(settings["cleanup.policy"], "compact")}
 	if settings["message.timestamp.type"] != "LogAppendTime" {
-		limits.BeforeMillis, limits.AfterMillis = limit("message.timestamp.before.max.ms"), limit("message.timestamp.after.max.ms")
+		both := limit("message.timestamp.difference.max.ms") // before Kafka 4.0, it holds where a newer setting has no limit
+		limits.BeforeMillis = cmp.Or(limit("message.timestamp.before.max.ms"), both)
+		limits.AfterMillis = cmp.Or(limit("message.timestamp.after.max.ms"), both)
 	}
 	return limits
 }

@@ -46,7 +46,7 @@ func (c *TopicCatalog) load() error {
 	}
 	for _, topic := range file.Topics {
 		if topic != nil && topic.Partitions > 0 && topic.Partitions <= partitionsMax && c.Allowed.allows(topic.Name) {
-			c.topics[topic.Name] = topic
+			c.addLocked(topic)
 		}
 	}
 	c.saved = text

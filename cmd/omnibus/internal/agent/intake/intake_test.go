@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/omnibus-kafka/omnibus"
 )
 
@@ -48,10 +50,34 @@ func TestCatalog_ReplacesOnlyItsOwnFiles(t *testing.T) {
 func TestTopic_ChecksTimestamps(t *testing.T) {
 	topic := Topic{Partitions: 1, Limits: Limits{BeforeMillis: 2 * time.Hour.Milliseconds(), AfterMillis: time.Hour.Milliseconds()}}
 	for minutes, valid := range map[time.Duration]bool{-150: false, -90: true, 30: true, 90: false} {
-		err := topic.checkRecord([]omnibus.Record{{}, {Timestamp: time.Now().Add(minutes * time.Minute)}})
+		err := topic.checkRecords([]omnibus.Record{{}, {Timestamp: time.Now().Add(minutes * time.Minute)}})
 		if valid != (err == nil) || !valid && ReasonOf(err) != InvalidTime {
 			t.Errorf("%d minutes: %v", minutes, err)
 		}
+	}
+}
+
+func TestLimits_KnowTheOlderTimestampSetting(t *testing.T) {
+	got := limitsFromConfigs([]kmsg.DescribeConfigsResponseResourceConfig{
+		{Name: "message.timestamp.difference.max.ms", Value: new("3600000")},
+		{Name: "message.timestamp.before.max.ms", Value: new("9223372036854775807")},
+		{Name: "message.timestamp.after.max.ms", Value: new("7200000")},
+	})
+	if got != (Limits{BeforeMillis: 3600000, AfterMillis: 7200000}) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestWorkspace_TurnsADecodersPanicIntoARejection(t *testing.T) {
+	var log bytes.Buffer
+	w, _ := NewStore(nil, nil, slog.New(slog.NewTextHandler(&log, nil))).AcquireWorkspace()
+	defer w.Release()
+	decode := func() (err error) {
+		defer w.RecoverDecoder(&err)
+		panic("index out of range")
+	}
+	if err := decode(); err == nil || ReasonOf(err) != Malformed || !strings.Contains(log.String(), "intake_test.go") {
+		t.Errorf("got %v, and the log %s", err, &log)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math/bits"
+	"runtime/debug"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
@@ -114,9 +115,11 @@ func recycleBuffer(buffer []byte) {
 type DecodeWorkspace struct {
 	Records []omnibus.Record
 	Headers []omnibus.Header
+	// Bytes has the keys and values that are not in the body as they are.
+	Bytes []byte
 
 	plain []byte
-	slots *semaphore.Weighted
+	store *Store
 }
 
 var workspaces = sync.Pool{New: func() any { return new(DecodeWorkspace) }}
@@ -127,7 +130,7 @@ func (s *Store) AcquireWorkspace() (*DecodeWorkspace, error) {
 		return nil, err
 	}
 	w := workspaces.Get().(*DecodeWorkspace)
-	w.slots = s.decoding
+	w.store = s
 	return w, nil
 }
 
@@ -146,11 +149,20 @@ func (w *DecodeWorkspace) Decompress(codec recordbatch.Codec, b []byte) (plain [
 	return w.plain, nil
 }
 
+// RecoverDecoder turns a panic into the rejection of the request. A function that decodes a client's bytes defers it: such a function
+// changes only the workspace, so other requests can go on.
+func (w *DecodeWorkspace) RecoverDecoder(err *error) {
+	if broken := recover(); broken != nil {
+		w.store.Log.Error("a decoder failed on a request: please report it", "panic", broken, "stack", string(debug.Stack()))
+		*err = Malformed.Errorf("the records cannot be decoded: %v", broken)
+	}
+}
+
 // Release returns the workspace.
 func (w *DecodeWorkspace) Release() {
 	clear(w.Records) // they point into the body
 	clear(w.Headers)
-	w.Records, w.Headers = w.Records[:0], w.Headers[:0]
-	w.slots.Release(1)
+	w.Records, w.Headers, w.Bytes = w.Records[:0], w.Headers[:0], w.Bytes[:0]
+	w.store.decoding.Release(1)
 	workspaces.Put(w)
 }

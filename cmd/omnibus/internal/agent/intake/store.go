@@ -124,8 +124,8 @@ func (s *Store) dedupValue(note *dedupEntry) ([]byte, error) {
 }
 
 func (s *Store) enqueue(topic *Topic, records []omnibus.Record, note omnibus.JournalNote) (omnibus.Delivery, error) {
-	if topic.checkRecord(records) != nil { // a limit may have been raised, or a partition added
-		if err := s.Topics.refreshIfStale(topic).checkRecord(records); err != nil {
+	if topic.checkRecords(records) != nil { // a limit may have been raised, or a partition added
+		if err := s.Topics.refreshIfStale(topic).checkRecords(records); err != nil {
 			return omnibus.Delivery{}, err
 		}
 	}

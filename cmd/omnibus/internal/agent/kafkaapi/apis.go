@@ -3,7 +3,6 @@ package kafkaapi
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -15,11 +14,15 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
 )
 
-// versionsMax has the advertised requests. Except for ApiVersions, each version is the last one without tagged fields; later ones
-// add nothing for this broker. Clients choose their record format and codecs by Fetch and FindCoordinator, so these are listed too.
+// versionsMax has the requests that are served, with their latest versions. A client with a fixed version of Kafka sends those
+// without asking. Clients choose their record format and codecs by Fetch and FindCoordinator, so these are listed too.
 var versionsMax = map[kmsg.Key]int16{
-	kmsg.Produce: 8, kmsg.Fetch: 11, kmsg.Metadata: 8, kmsg.FindCoordinator: 2, kmsg.ApiVersions: 4, kmsg.InitProducerID: 1,
+	kmsg.Produce: 13, kmsg.Fetch: 11, kmsg.Metadata: 13, kmsg.FindCoordinator: 2, kmsg.ApiVersions: 4, kmsg.InitProducerID: 5,
 }
+
+// produceByID is the first version of Produce that has topic ids in place of names. It is served, but not advertised: by its name,
+// a repeated batch is recognized even if the topic is no longer known, and a client needs no fresh metadata to send it.
+const produceByID = 13
 
 const (
 	nodeID    = 1
@@ -35,19 +38,25 @@ func (c *conn) handleRequest(key kmsg.Key, version int16, in *requestReader, r *
 	versionMax, advertised := versionsMax[key]
 	switch {
 	case key == kmsg.ApiVersions:
-		in.readSection(in.remaining, func(io.Reader) {})
+		in.skip(in.remaining)
 		return apiVersions(version), in.err
 	case !advertised || key == kmsg.Fetch:
 		return nil, fmt.Errorf("the request %s is not supported: %s", key.Name(), producersOnlyMessage)
 	case version < 0 || version > versionMax:
 		return nil, fmt.Errorf("version %d of %s is not supported, want at most %d", version, key.Name(), versionMax)
+	}
+	request := key.Request()
+	request.SetVersion(version)
+	in.flexible, r.flexible = request.IsFlexible(), request.IsFlexible()
+	in.skipTags() // of the header
+	switch {
 	case key == kmsg.Produce:
 		return c.handleProduce(version, in, r)
 	case in.remaining > controlBytesMax:
 		return nil, fmt.Errorf("the request %s has %d bytes, and the limit is %d", key.Name(), in.remaining, controlBytesMax)
+	case in.err != nil:
+		return nil, in.err
 	}
-	request := key.Request()
-	request.SetVersion(version)
 	if err := cmp.Or(request.ReadFrom(in.readFull(make([]byte, in.remaining))), in.err); err != nil {
 		return nil, fmt.Errorf("the request %s cannot be read: %w", key.Name(), cmp.Or(in.err, err))
 	}
@@ -66,6 +75,9 @@ func apiVersions(version int16) kmsg.Response {
 		response.Version, response.ErrorCode = 0, kerr.UnsupportedVersion.Code // the client tries again with a listed version
 	}
 	for key, versionMax := range versionsMax {
+		if key == kmsg.Produce {
+			versionMax = produceByID - 1
+		}
 		response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: versionMax})
 	}
 	return response
@@ -100,12 +112,20 @@ func (c *conn) handleMetadata(request *kmsg.MetadataRequest) kmsg.Response {
 	response.Brokers = []kmsg.MetadataResponseBroker{{NodeID: nodeID, Host: host, Port: int32(port)}}
 	response.ClusterID, response.ControllerID = new(clusterID), nodeID
 	replicas := []int32{nodeID}
-	for _, topic := range c.requestedTopics(request) {
+	topics, unknownIDs := c.requestedTopics(request)
+	for _, id := range unknownIDs {
+		t := kmsg.NewMetadataResponseTopic()
+		t.TopicID, t.ErrorCode = id, kerr.UnknownTopicID.Code
+		response.Topics = append(response.Topics, t)
+	}
+	for _, topic := range topics {
 		t := kmsg.NewMetadataResponseTopic()
 		t.Topic = &topic.Name
 		if err := topic.Err(); err != nil {
 			t.ErrorCode = intake.ReasonOf(err).Kafka.Code
 			c.Store.Log.Warn("a Kafka client cannot use a topic", "client", c.clientID, "error", err)
+		} else {
+			t.TopicID = topic.ID()
 		}
 		for partition := range topic.Partitions {
 			t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{
@@ -117,16 +137,20 @@ func (c *conn) handleMetadata(request *kmsg.MetadataRequest) kmsg.Response {
 	return response
 }
 
-func (c *conn) requestedTopics(request *kmsg.MetadataRequest) []*intake.Topic {
-	if request.Topics == nil {
-		return c.Store.Topics.All()
+func (c *conn) requestedTopics(request *kmsg.MetadataRequest) (topics []*intake.Topic, unknownIDs []intake.TopicID) {
+	if request.Topics == nil || request.Version == 0 && len(request.Topics) == 0 { // version 0 has no null
+		return c.Store.Topics.All(), nil
 	}
 	var names []string
 	for _, t := range request.Topics {
-		if t.Topic != nil {
+		if t.Topic != nil && t.TopicID == (intake.TopicID{}) {
 			names = append(names, *t.Topic)
+		} else if name, found := c.Store.Topics.NameOf(t.TopicID); found {
+			names = append(names, name)
+		} else {
+			unknownIDs = append(unknownIDs, t.TopicID)
 		}
 	}
 	slices.Sort(names)
-	return c.Store.Topics.Topics(slices.Compact(names))
+	return c.Store.Topics.Topics(slices.Compact(names)), unknownIDs
 }

@@ -13,9 +13,12 @@ import (
 
 // Offsets in a batch, and bits of its attributes. See recordbatch.BatchHeaderLen.
 const (
-	lengthEnd = 12
-	magicAt   = 16
-	crcEnd    = 21
+	lengthEnd  = 12
+	magicAt    = 16
+	crcEnd     = 21
+	producerAt = 43
+	epochAt    = 51
+	sequenceAt = 53
 
 	codecBits  = 0x07
 	controlBit = 0x20
@@ -24,7 +27,8 @@ const (
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // decodeBatch checks the one batch in b, and adds its records to the workspace. They point into b.
-func decodeBatch(b []byte, topic string, partition int32, w *intake.DecodeWorkspace) (*kmsg.RecordBatch, error) {
+func decodeBatch(b []byte, topic string, partition int32, w *intake.DecodeWorkspace) (_ *kmsg.RecordBatch, err error) {
+	defer w.RecoverDecoder(&err)
 	batch := new(kmsg.RecordBatch)
 	switch {
 	case len(b) > magicAt && b[magicAt] != 2:
@@ -50,7 +54,7 @@ func decodeBatch(b []byte, topic string, partition int32, w *intake.DecodeWorksp
 	for i := range batch.NumRecords {
 		w.Records = append(w.Records, omnibus.Record{Topic: topic, Partition: omnibus.At(partition)})
 		if err := decodeRecord(in.Bytes(int(in.Varint())), batch.FirstTimestamp, &w.Records[i], w); err != nil {
-			return nil, intake.ReasonOf(err).Errorf("record %d: %v", i+1, err)
+			return nil, intake.ReasonOf(err).RecordErrorf(int(i), "is invalid: %v", err)
 		}
 	}
 	if err := in.ExpectEnd("batch"); err != nil {

@@ -31,13 +31,14 @@ type conn struct {
 	socket   net.Conn
 	in       *bufio.Reader
 	clientID string
-	rejected map[topicPartition]bool // those whose last batch was rejected
+	rejected rejectedBatches
 }
 
 // response is what remains to be done for a request.
 type response struct {
 	receipts    []intake.Receipt
 	correlation int32
+	flexible    bool          // the header has tagged fields
 	body        kmsg.Response // nil if there is none to send
 }
 
@@ -45,7 +46,7 @@ type response struct {
 func (s *Server) ServeConn(ctx context.Context, socket net.Conn) {
 	defer socket.Close()
 	defer context.AfterFunc(ctx, func() { socket.SetReadDeadline(time.Now()) })()
-	c := &conn{Server: s, stopping: ctx, socket: socket, in: bufio.NewReader(socket)}
+	c := &conn{Server: s, stopping: ctx, socket: socket, in: bufio.NewReader(socket), rejected: make(rejectedBatches)}
 	responses, responded := make(chan response, inFlightMax), make(chan struct{})
 	go func() {
 		defer s.Recover()
@@ -115,6 +116,9 @@ func (s *Server) respond(socket net.Conn, responses <-chan response) {
 			continue
 		}
 		out = binary.BigEndian.AppendUint32(append(out[:0], 0, 0, 0, 0), uint32(r.correlation))
+		if r.flexible {
+			out = append(out, 0)
+		}
 		out = r.body.AppendTo(out)
 		binary.BigEndian.PutUint32(out, uint32(len(out)-4))
 		socket.SetWriteDeadline(time.Now().Add(intake.TransferTimeout))

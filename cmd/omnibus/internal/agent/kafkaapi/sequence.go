@@ -25,9 +25,8 @@ const (
 
 // These rejections have no HTTP status.
 var (
-	outOfOrder      = intake.Reason{Kafka: kerr.OutOfOrderSequenceNumber}
-	unknownProducer = intake.Reason{Kafka: kerr.UnknownProducerID}
-	oldEpoch        = intake.Reason{Kafka: kerr.InvalidProducerEpoch}
+	outOfOrder = intake.Reason{Kafka: kerr.OutOfOrderSequenceNumber}
+	oldEpoch   = intake.Reason{Kafka: kerr.InvalidProducerEpoch}
 )
 
 // storedBatch identifies a batch of a producer in a partition. Their note has the latest ones, newest first.
@@ -38,38 +37,31 @@ type storedBatch struct {
 	Checksum uint32 // of the keys and values
 }
 
-type topicPartition struct {
-	topic     string
-	partition int32
-}
-
 // dedupKey returns the identity of a batch.
-func (c *conn) dedupKey(batch *kmsg.RecordBatch, topic string, partition int32, records []omnibus.Record) intake.DedupKey {
+func (c *conn) dedupKey(batch *kmsg.RecordBatch, topic string, partition int32, records []omnibus.Record, start int32) intake.DedupKey {
 	if batch.ProducerID < 0 {
 		c.Store.WarnAtLeastOnce(c.clientID, "set enable.idempotence=true")
 		return intake.DedupKey{}
 	}
 	b := storedBatch{batch.ProducerEpoch, int64(batch.FirstSequence), batch.NumRecords, checksum(records)}
-	afterRejection := c.rejected[topicPartition{topic, partition}]
 	return intake.DedupKey{
 		Name: fmt.Sprintf("producer %d %s %d", batch.ProducerID, topic, partition), TTL: producerExpiry,
-		Next: func(previous []byte) ([]byte, error) { return b.checkSequence(previous, afterRejection) },
+		Next: func(previous []byte) ([]byte, error) { return b.checkSequence(previous, start) },
 	}
 }
 
 // checkSequence implements intake.DedupKey.Next. Only an equal batch is a repetition: some clients reuse the sequences of a batch that
-// they have given up on.
-func (b storedBatch) checkSequence(note []byte, afterRejection bool) ([]byte, error) {
+// they have given up on. A producer without a note begins at start: as in Kafka, it may have been forgotten.
+func (b storedBatch) checkSequence(note []byte, start int32) ([]byte, error) {
 	latest := make([]storedBatch, len(note)/binary.Size(b))
 	if _, err := binary.Decode(note, binary.LittleEndian, latest); err != nil {
 		return nil, err
 	}
 	var next int64
 	switch {
-	case len(latest) == 0 && b.First != 0 && !afterRejection:
-		// Kafka would accept it, although earlier batches may be missing.
-		return nil, unknownProducer.Errorf("the batch has sequence %d, but the agent does not know its producer", b.First)
-	case len(latest) == 0 || b.Epoch > latest[0].Epoch:
+	case len(latest) == 0:
+		next = int64(start)
+	case b.Epoch > latest[0].Epoch:
 		latest = nil
 	case b.Epoch < latest[0].Epoch:
 		return nil, oldEpoch.Errorf("the batch has epoch %d, but the producer has reached %d", b.Epoch, latest[0].Epoch)
@@ -100,13 +92,4 @@ func addField(sum uint32, field []byte) uint32 {
 		return crc32.Update(sum, castagnoli, nullField)
 	}
 	return crc32.Update(sum+uint32(len(field))+1, castagnoli, field)
-}
-
-// markRejected records that the client will send a partition's batch again. The batches after it must then get the error for a
-// gap, which clients retry in order, even if no batch of the producer is stored yet.
-func (c *conn) markRejected(topic string, partition int32) {
-	if c.rejected == nil || len(c.rejected) >= elementsMax {
-		c.rejected = make(map[topicPartition]bool)
-	}
-	c.rejected[topicPartition{topic, partition}] = true
 }
