@@ -14,7 +14,6 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/envelope"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -65,15 +64,6 @@ func (r *Reader) warnIfMultilineJSON(piece *text.Line) bool {
 	r.warnAt(noteJSON, piece.Seq, "multi-line JSON begins at %s, but each line became a record: "+
 		"--format json makes a record of each value or array element, and --format raw of the whole file")
 	return true
-}
-
-// endsLikeJSON reports whether a value ends like an object or an array. It is cheap enough for each line.
-func endsLikeJSON(record *omnibus.Record) bool {
-	n := len(record.Value)
-	if n > 0 && record.Value[n-1] == '\r' {
-		n--
-	}
-	return n == 0 || record.Value[n-1] == '}' || record.Value[n-1] == ']'
 }
 
 // isJSONPrefix reports whether a line is the valid beginning of an object or an array, without its end.

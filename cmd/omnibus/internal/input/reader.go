@@ -244,8 +244,6 @@ func (r *Reader) warnAboutRecord(piece *text.Line) {
 		if r.onlyBlankSoFar = isBlank(piece.Bytes); !r.onlyBlankSoFar {
 			r.checkFirstLine(piece)
 		}
-	} else if r.jsonLines && !endsLikeJSON(&r.record) {
-		r.warnIfMultilineJSON(piece)
 	}
 	if r.keyed && r.record.Key == nil {
 		r.warnNoKey(piece.Seq)
@@ -290,11 +288,7 @@ func (r *Reader) BufferedRecords(yield func(*omnibus.Record) bool) {
 	before := r.lines.Count()
 	defer func() { r.count += r.lines.Count() - before }()
 	r.record = r.template
-	split := r.split
-	if r.jsonLines {
-		split = endsLikeJSON
-	}
-	r.lines.BufferedLines(&r.record, split, yield)
+	r.lines.BufferedLines(&r.record, r.split, yield)
 }
 
 // trimCR returns the piece without a carriage return at its end, if the options strip it. The result is valid until the next call.
