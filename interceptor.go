@@ -3,6 +3,8 @@ package omnibus
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
@@ -16,6 +18,7 @@ type Interceptor interface {
 	// Before may change the record's topic, partition, timestamp and headers, and replace key and value by others of
 	// the same type. The state that it returns is passed to After. If it returns an error, the record is rejected: the
 	// caller of Enqueue gets the error, and so does After of the interceptors that have already run.
+	// Before must not keep r, except in the state that it returns.
 	Before(ctx context.Context, r *Outgoing) (state any, err error)
 	// After is called with the outcome, before the record's callback runs. It is also called for rejected records.
 	After(state any, ack Ack, err error)
@@ -51,9 +54,23 @@ type Outgoing struct {
 type interceptorChain struct {
 	producer *Producer
 	states   []interceptorState // the interceptors whose Before has run, in order
-	key      any                // as changed by the interceptors
-	value    any
-	settled  bool // whether the record was accepted or rejected
+	callback func(Ack, error)   // the record's own, or nil
+	report   func(Ack, error)   // reportOutcome; kept because a method value is an allocation
+}
+
+// interceptorChains and outgoingRecords have the memory of earlier records.
+var (
+	interceptorChains = sync.Pool{New: func() any { return new(interceptorChain) }}
+	outgoingRecords   = sync.Pool{New: func() any { return new(Outgoing) }}
+)
+
+// newInterceptorChain returns a chain for one record. The callback that wrapCallback returns releases it.
+func (p *Producer) newInterceptorChain() *interceptorChain {
+	c := interceptorChains.Get().(*interceptorChain)
+	if c.producer = p; c.report == nil {
+		c.report = c.reportOutcome
+	}
+	return c
 }
 
 // interceptorBytes is what a record is charged in the buffer for each interceptor that waits for its outcome: the chain, and a
@@ -67,29 +84,46 @@ type interceptorState struct {
 }
 
 // runBefore runs Before of the interceptors in order, starting with next, which wants the record, until one returns an
-// error. The caller must defer reportIfGoexit.
-func (c *interceptorChain) runBefore(ctx context.Context, next int, out *Outgoing) error {
+// error. It changes r, also then, and returns the key and the value that the interceptors have left.
+func (c *interceptorChain) runBefore(ctx context.Context, next int, r *Record, key, value any) (_, _ any, err error) {
 	p, all := c.producer, c.producer.settings.Interceptors
-	c.states = make([]interceptorState, 0, len(all)-next)
-	for next < len(all) {
-		state, err := p.callInterceptorBefore(ctx, all[next], out)
-		if err != nil {
-			return interceptorError(next, all[next], err)
-		}
-		c.states = append(c.states, interceptorState{next, state})
-		if next, out.Headers, err = p.nextInterceptor(ctx, next+1, out.Headers); err != nil {
-			return err
-		}
+	out, kept := outgoingRecords.Get().(*Outgoing), false
+	*out = Outgoing{
+		Topic: r.Topic, Partition: r.Partition, Timestamp: r.Timestamp, Headers: r.Headers, Tag: r.Tag, Opaque: r.Opaque,
+		Key: key, Value: value,
 	}
-	c.key, c.value = out.Key, out.Value
-	return nil
+	for next < len(all) && err == nil {
+		var state any
+		if state, err = p.callInterceptorBefore(ctx, all[next], out); err != nil {
+			err = interceptorError(next, all[next], err)
+			break
+		}
+		c.states, kept = append(c.states, interceptorState{next, state}), kept || state != nil
+		next, out.Headers, err = p.nextInterceptor(ctx, next+1, out.Headers)
+	}
+	*r = Record{Topic: out.Topic, Partition: out.Partition, Timestamp: out.Timestamp, Headers: out.Headers, Tag: out.Tag, Opaque: out.Opaque}
+	key, value = out.Key, out.Value
+	if !kept {
+		*out = Outgoing{}
+		outgoingRecords.Put(out)
+	}
+	return key, value, err
 }
 
-// reportIfGoexit reports an error to the interceptors if the call does not return, because a function in it ended the goroutine.
-func (c *interceptorChain) reportIfGoexit(r *Record, opts *accumulator.AppendOptions) {
-	if !c.settled {
-		c.runAfter(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag, Opaque: r.Opaque}, c.producer.rejectRecord(r, opts, "interceptor", errGoexit))
+// interceptKeyValue is runBefore for a key and a value of known types. It fails if an interceptor changed a type.
+func interceptKeyValue[K, V any](ctx context.Context, c *interceptorChain, next int, r *Record, key *K, value *V, tombstone bool) error {
+	var given any
+	if !tombstone {
+		given = *value
 	}
+	k, v, err := c.runBefore(ctx, next, r, *key, given)
+	if err == nil {
+		err = assignWithTypeCheck(key, k, "key")
+	}
+	if err == nil {
+		err = assignWithTypeCheck(value, v, "value")
+	}
+	return err
 }
 
 // nextInterceptor returns the index of the first interceptor, from next on, that wants the record, or the number of
@@ -141,7 +175,7 @@ func (c *interceptorChain) runAfter(ack Ack, err error) {
 	}()
 	for len(c.states) > 0 {
 		last := c.states[len(c.states)-1]
-		c.states = c.states[:len(c.states)-1]
+		c.states = slices.Delete(c.states, len(c.states)-1, len(c.states))
 		interceptor := c.producer.settings.Interceptors[last.index]
 		c.producer.callWithRecover("Interceptor.After", func() { interceptor.After(last.state, ack, err) })
 	}
@@ -153,83 +187,60 @@ func (p *Producer) runInterceptors(
 	ctx context.Context, r *Record, callback func(Ack, error), opts *accumulator.AppendOptions,
 ) (Delivery, error) {
 	next, headers, err := p.nextInterceptor(ctx, 0, r.Headers)
-	r.Headers = headers
-	if err != nil {
-		return p.enqueueIntercepted(ctx, r, callback, opts, interceptResult{&interceptorChain{producer: p}, err, "interceptor"})
+	if r.Headers = headers; err != nil {
+		return Delivery{}, p.rejectRecord(r, opts, "interceptor", err)
 	}
 	if next == len(p.settings.Interceptors) {
 		return p.enqueue(ctx, r, callback, opts)
 	}
-	out := r.toOutgoing(r.Key, r.Value)
-	c := &interceptorChain{producer: p}
-	defer c.reportIfGoexit(r, opts)
-	err = c.runBefore(ctx, next, out)
-	*r = out.toRecord() // also needed for the error if the record is rejected
-	if err == nil {
-		err = extractKeyValue(c, &r.Key, &r.Value)
-	}
-	return p.enqueueIntercepted(ctx, r, callback, opts, interceptResult{c, err, "interceptor"})
+	return p.enqueueIntercepted(ctx, r, callback, opts, func(c *interceptorChain) (string, error) {
+		return "interceptor", interceptKeyValue(ctx, c, next, r, &r.Key, &r.Value, false)
+	})
 }
 
-// interceptResult is the result of the interceptors, and of serialization after them.
-type interceptResult struct {
-	chain *interceptorChain
-	err   error
-	stage string
-}
-
-// enqueueIntercepted enqueues an intercepted record, or rejects it. In both cases the interceptors get the outcome.
+// enqueueIntercepted enqueues the record that prepare has passed through a chain, or rejects it. In both cases the interceptors get
+// the outcome, also if a function of the application ends the goroutine.
 func (p *Producer) enqueueIntercepted(
-	ctx context.Context, r *Record, callback func(Ack, error), opts *accumulator.AppendOptions, i interceptResult,
-) (Delivery, error) {
-	d, err := Delivery{}, i.err
+	ctx context.Context, r *Record, callback func(Ack, error), opts *accumulator.AppendOptions,
+	prepare func(*interceptorChain) (stage string, err error),
+) (d Delivery, err error) {
+	c, returned := p.newInterceptorChain(), false
+	defer func() {
+		if !returned {
+			err = p.rejectRecord(r, opts, "interceptor", errGoexit)
+		}
+		if err != nil {
+			c.runAfter(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag, Opaque: r.Opaque}, err)
+		}
+	}()
+	stage, err := prepare(c)
 	if err != nil {
-		err = p.rejectRecord(r, opts, i.stage, err)
+		err = p.rejectRecord(r, opts, stage, err)
 	} else {
-		i.chain.key, i.chain.value = nil, nil // the chain outlives the call, and the batch has its own copy
-		opts.KeptBytes = int32(len(i.chain.states)) * interceptorBytes
-		d, err = p.enqueue(ctx, r, i.chain.wrapCallback(callback), opts)
+		opts.KeptBytes = int32(len(c.states)) * interceptorBytes
+		d, err = p.enqueue(ctx, r, c.wrapCallback(callback), opts)
 	}
-	if i.chain.settled = true; err == nil {
-		return d, nil
-	}
-	i.chain.runAfter(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag, Opaque: r.Opaque}, err)
-	return Delivery{}, err
+	returned = true
+	return d, err
 }
 
 // wrapCallback returns a callback that reports the outcome to the interceptors and then calls the record's own callback,
-// which may be nil.
+// which may be nil. Once a record was accepted with it, the chain belongs to that callback.
 func (c *interceptorChain) wrapCallback(callback func(Ack, error)) func(Ack, error) {
 	if len(c.states) == 0 {
 		return callback
 	}
-	return func(ack Ack, err error) {
-		if callback != nil {
-			defer callback(ack, err) // deferred, so that it is called even if an interceptor ends the goroutine
-		}
-		c.runAfter(ack, err)
-	}
+	c.callback = callback
+	return c.report
 }
 
-// toOutgoing returns the record for the interceptors, with key and value as the caller passed them.
-func (r *Record) toOutgoing(key, value any) *Outgoing {
-	return &Outgoing{
-		Topic: r.Topic, Partition: r.Partition, Timestamp: r.Timestamp, Headers: r.Headers, Tag: r.Tag, Opaque: r.Opaque,
-		Key: key, Value: value,
+func (c *interceptorChain) reportOutcome(ack Ack, err error) {
+	if c.callback != nil {
+		defer c.callback(ack, err) // deferred, so that it is called even if an interceptor ends the goroutine
 	}
-}
-
-// toRecord returns the record as changed by the interceptors, without key and value.
-func (o *Outgoing) toRecord() Record {
-	return Record{Topic: o.Topic, Partition: o.Partition, Timestamp: o.Timestamp, Headers: o.Headers, Tag: o.Tag, Opaque: o.Opaque}
-}
-
-// extractKeyValue copies key and value from the chain. It fails if an interceptor changed their types.
-func extractKeyValue[K, V any](c *interceptorChain, key *K, value *V) error {
-	if err := assignWithTypeCheck(key, c.key, "key"); err != nil {
-		return err
-	}
-	return assignWithTypeCheck(value, c.value, "value")
+	c.runAfter(ack, err)
+	c.producer, c.callback = nil, nil
+	interceptorChains.Put(c)
 }
 
 func assignWithTypeCheck[T any](dst *T, value any, what string) error {

@@ -53,16 +53,17 @@ func (p *Producer) EnqueueAll(ctx context.Context, records []Record, note Journa
 		return p.journal.enqueueAll(ctx, records, nil, note, opts)
 	}
 	records = slices.Clone(records) // interceptors change them
-	chains := make([]interceptorChain, len(records))
+	chains := make([]*interceptorChain, len(records))
 	err = errGoexit // replaced unless an interceptor ends the goroutine
 	defer func() {
-		for i := 0; err != nil && i < len(records); i++ {
+		for i := 0; err != nil && i < len(records) && chains[i] != nil; i++ {
 			r := &records[i]
 			chains[i].runAfter(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag, Opaque: r.Opaque}, err)
 		}
 	}()
 	for i := range records {
-		if err := p.interceptInPlace(ctx, &records[i], &chains[i]); err != nil {
+		chains[i] = p.newInterceptorChain()
+		if err := p.interceptInPlace(ctx, &records[i], chains[i]); err != nil {
 			return Delivery{}, p.rejectRecord(&records[i], opts, "interceptor", err)
 		}
 	}
@@ -123,19 +124,12 @@ func (n *JournalNote) toJournal() *journal.Note {
 }
 
 // interceptInPlace passes a record through the interceptors, and leaves their states in c.
-func (p *Producer) interceptInPlace(ctx context.Context, r *Record, c *interceptorChain) (err error) {
-	c.producer = p
+func (p *Producer) interceptInPlace(ctx context.Context, r *Record, c *interceptorChain) error {
 	next, headers, err := p.nextInterceptor(ctx, 0, r.Headers)
 	if r.Headers = headers; err != nil || next == len(p.settings.Interceptors) {
 		return err
 	}
-	out := r.toOutgoing(r.Key, r.Value)
-	err = c.runBefore(ctx, next, out)
-	if *r = out.toRecord(); err == nil {
-		err = extractKeyValue(c, &r.Key, &r.Value)
-	}
-	c.key, c.value = nil, nil // the chain outlives the call
-	return err
+	return interceptKeyValue(ctx, c, next, r, &r.Key, &r.Value, false)
 }
 
 // enqueue does the work of Producer.enqueue.
@@ -166,7 +160,7 @@ var groupRecords = sync.Pool{New: func() any { return new([]journal.Record) }}
 
 // enqueueAll does the work of Producer.EnqueueAll. chains has the interceptors of each record, or is nil.
 func (j *journalProducer) enqueueAll(
-	ctx context.Context, records []Record, chains []interceptorChain, note JournalNote, opts *accumulator.AppendOptions,
+	ctx context.Context, records []Record, chains []*interceptorChain, note JournalNote, opts *accumulator.AppendOptions,
 ) (Delivery, error) {
 	scratch := groupRecords.Get().(*[]journal.Record)
 	*scratch = slices.Grow((*scratch)[:0], len(records))[:len(records)]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -469,6 +470,63 @@ func TestRecordsThatNoInterceptorWantsCostNoMemory(t *testing.T) {
 			t.Errorf("%v allocations a record", n)
 		}
 	})
+}
+
+func TestTypedRecordsAndInterceptorsAllocateNothingOfTheirOwn(t *testing.T) {
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		t.Skip("the race detector empties pools at random")
+	}
+	type order struct{ ID int }
+	const records = 500
+	for _, interceptors := range [][]omnibus.Interceptor{nil, {stateless{}, stateless{}}} {
+		inBubble(t, 1, omnibus.Config{Interceptors: interceptors}, func(r *rig) {
+			orders, value := omnibus.ForTopic(r.producer, "t", serde.NoKey, serde.JSON[*order]), &order{7}
+			n := testing.AllocsPerRun(5, func() {
+				for range records {
+					if err := orders.EnqueueFunc(r.Context(), struct{}{}, value, func(omnibus.Ack, error) {}); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if err := r.producer.Flush(r.Context()); err != nil {
+					t.Fatal(err)
+				}
+			})
+			if n >= records { // the requests and the broker allocate
+				t.Errorf("%d interceptors: %v allocations for %d records", len(interceptors), n, records)
+			}
+		})
+	}
+}
+
+// stateless is an interceptor that does nothing.
+type stateless struct{}
+
+func (stateless) Before(context.Context, *omnibus.Outgoing) (any, error) { return nil, nil }
+func (stateless) After(any, omnibus.Ack, error)                          {}
+
+func TestAnInterceptorMayKeepTheRecordInItsState(t *testing.T) {
+	d := new(diary)
+	inBubble(t, 1, omnibus.Config{Interceptors: []omnibus.Interceptor{recordKeeper{d}, stateless{}}}, func(r *rig) {
+		for _, value := range []string{"a", "b"} {
+			if _, err := r.producer.Enqueue(r.Context(), omnibus.Record{Topic: "t", Value: []byte(value)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := r.producer.Flush(r.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if got := d.read(); got != "a, b" {
+			t.Error(got)
+		}
+	})
+}
+
+// recordKeeper is an interceptor whose state is the record.
+type recordKeeper struct{ *diary }
+
+func (recordKeeper) Before(_ context.Context, r *omnibus.Outgoing) (any, error) { return r, nil }
+func (k recordKeeper) After(state any, _ omnibus.Ack, _ error) {
+	k.note("%s", state.(*omnibus.Outgoing).Value)
 }
 
 // disinterested is an interceptor that wants no records.
