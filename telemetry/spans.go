@@ -2,8 +2,10 @@ package telemetry
 
 import (
 	"context"
+	"hash/maphash"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -42,7 +44,8 @@ const (
 func Interceptor(list ...Option) omnibus.Interceptor {
 	o := applyOptions(list)
 	tracer := o.tracers.Tracer(scope, trace.WithInstrumentationVersion(omnibus.Version), trace.WithSchemaURL(schema))
-	t := &tracingInterceptor{tracer: tracer, keys: o.keys, carriers: sync.Pool{New: func() any { return new(headerCarrier) }}}
+	t := &tracingInterceptor{tracer: tracer, keys: o.keys, seed: maphash.MakeSeed()}
+	t.carriers.New = func() any { return new(headerCarrier) }
 	if o.propagator != nil {
 		t.propagator.known.Store(inspectPropagator(o.propagator))
 	}
@@ -54,7 +57,9 @@ type tracingInterceptor struct {
 	tracer     trace.Tracer
 	propagator lazyPropagator
 	keys       bool
-	carriers   sync.Pool // of *carrier, because propagators take an interface
+	carriers   sync.Pool                      // of *carrier, because propagators take an interface
+	starts     [256]atomic.Pointer[spanStart] // by a hash of the topic, so that many topics take no more memory
+	seed       maphash.Seed
 }
 
 // Select selects the records of sampled callers. For all others it only writes the trace context to the headers.
@@ -77,13 +82,15 @@ func (t *tracingInterceptor) Before(ctx context.Context, r *omnibus.Outgoing) (a
 		r.Headers = headers
 		return nil, nil
 	}
-	attributes := t.startAttributes("send", r)
-	how := []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(attributes...)}
-	p := t.propagator.get()
-	if creation := (&headerCarrier{headers: r.Headers}).extractSpanContext(p); creation.IsValid() {
+	start, p := t.spanStartOf(r.Topic), t.propagator.get()
+	how := start.options
+	if own := t.appendRecordAttributes(nil, r); own != nil {
+		how = append(how, trace.WithAttributes(own...))
+	}
+	if creation := t.extract(p, r.Headers); creation.IsValid() {
 		how = append(how, trace.WithSpanKind(trace.SpanKindClient), trace.WithLinks(trace.Link{SpanContext: creation}))
 	}
-	ctx, span := t.tracer.Start(ctx, "send "+r.Topic, how...)
+	ctx, span := t.tracer.Start(ctx, start.name, how...)
 	r.Headers = t.inject(ctx, p, r.Headers)
 	return span, nil
 }
@@ -91,11 +98,11 @@ func (t *tracingInterceptor) Before(ctx context.Context, r *omnibus.Outgoing) (a
 // TraceRelay is for package sqloutbox. It returns the callback for a row that a relay sends now, or nil if the row has no sampled trace.
 // The span starts in the callback, with the earlier time, because a row that does not fit into the buffer gets no callback.
 func (t *tracingInterceptor) TraceRelay(r *omnibus.Outgoing) func(omnibus.Ack, error) {
-	parent := (&headerCarrier{headers: r.Headers}).extractSpanContext(t.propagator.get())
+	parent := t.extract(t.propagator.get(), r.Headers)
 	if !parent.IsSampled() {
 		return nil
 	}
-	name, attributes, began := "relay "+r.Topic, t.startAttributes("relay", r), time.Now()
+	name, attributes, began := "relay "+r.Topic, t.appendRecordAttributes(topicAttributes("relay", r.Topic), r), time.Now()
 	return func(ack omnibus.Ack, err error) {
 		_, span := t.tracer.Start(trace.ContextWithRemoteSpanContext(context.Background(), parent), name,
 			trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attributes...), trace.WithTimestamp(began))
@@ -103,10 +110,31 @@ func (t *tracingInterceptor) TraceRelay(r *omnibus.Outgoing) func(omnibus.Ack, e
 	}
 }
 
-// startAttributes returns the attributes that are known before the outcome.
-func (t *tracingInterceptor) startAttributes(operation string, r *omnibus.Outgoing) []attribute.KeyValue {
-	to := append(make([]attribute.KeyValue, 0, 7), messagingSystem.String("kafka"), messagingOperationName.String(operation),
-		messagingOperationType.String("send"), messagingDestination.String(r.Topic))
+// spanStart is what the "send" spans of a topic have in common. It is never changed.
+type spanStart struct {
+	topic, name string
+	options     []trace.SpanStartOption // full, so that append copies it
+}
+
+// spanStartOf returns the spanStart of a topic, usually that of an earlier record.
+func (t *tracingInterceptor) spanStartOf(topic string) *spanStart {
+	slot := &t.starts[maphash.String(t.seed, topic)%uint64(len(t.starts))]
+	start := slot.Load()
+	if start == nil || start.topic != topic {
+		start = &spanStart{topic, "send " + topic,
+			[]trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(topicAttributes("send", topic)...)}}
+		slot.Store(start)
+	}
+	return start
+}
+
+func topicAttributes(operation, topic string) []attribute.KeyValue {
+	return []attribute.KeyValue{messagingSystem.String("kafka"), messagingOperationName.String(operation),
+		messagingOperationType.String("send"), messagingDestination.String(topic)}
+}
+
+// appendRecordAttributes appends the attributes of one record that are known before the outcome.
+func (t *tracingInterceptor) appendRecordAttributes(to []attribute.KeyValue, r *omnibus.Outgoing) []attribute.KeyValue {
 	if n, chosen := r.Partition.Explicit(); chosen {
 		to = append(to, messagingPartition.String(strconv.Itoa(int(n))))
 	}
@@ -125,6 +153,16 @@ func (t *tracingInterceptor) startAttributes(operation string, r *omnibus.Outgoi
 		}
 	}
 	return to
+}
+
+// extract returns the trace context in the headers. It is not valid if they have none.
+func (t *tracingInterceptor) extract(p propagation.TextMapPropagator, headers []omnibus.Header) trace.SpanContext {
+	c := t.carriers.Get().(*headerCarrier)
+	c.headers = headers
+	found := c.extractSpanContext(p)
+	*c = headerCarrier{}
+	t.carriers.Put(c)
+	return found
 }
 
 // inject returns the headers with the trace context of ctx. It returns them unchanged if ctx has none, or if the
