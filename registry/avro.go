@@ -227,15 +227,11 @@ func withSortedMaps[T any](s *Schema, encode encoder[T]) encoder[T] {
 		if err != nil {
 			return nil, withPackagePrefix(err)
 		}
-		parsed, err := parseJSON(text)
-		if err != nil {
-			return nil, withPackagePrefix(err)
-		}
 		tree, err := s.avroTypeTree()
 		if err != nil {
 			return nil, withPackagePrefix(err)
 		}
-		out, err = tree.append(dst, parsed)
+		out, err = tree.appendJSON(dst, text, false)
 		return out, withPackagePrefix(err)
 	}
 }

@@ -1,9 +1,10 @@
 package registry
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // AvroJSON makes [JSON] and [Codec] read Avro's own JSON encoding, as avro-tools and Java's JsonEncoder write it. A decimal is
@@ -24,37 +25,35 @@ func (s *Schema) AppendAvroAsJSON(dst, data []byte) (json, rest []byte, err erro
 
 // fromAvroJSON converts a value in Avro's JSON encoding to the form that append reads. It changes v. It leaves values of the wrong
 // kind to append, which reports them.
-func (t *avroType) fromAvroJSON(v any) (_ any, err error) {
-	switch v := v.(type) {
-	case []any:
-		for i := 0; t.kind == "array" && i < len(v); i++ {
-			if v[i], err = t.items.fromAvroJSON(v[i]); err != nil {
-				return nil, prependPath(itemPathSegment(i), err)
+func (t *avroType) fromAvroJSON(v *jsonValue) error {
+	switch {
+	case v.isArray() && t.kind == "array":
+		for i, item := range v.parts() {
+			if err := t.items.fromAvroJSON(item); err != nil {
+				return prependPath(itemPathSegment(i), err)
 			}
 		}
-	case map[string]any:
-		for name, value := range v {
-			if inner := t.innerType(name); inner != nil {
-				if v[name], err = inner.fromAvroJSON(value); err != nil {
-					return nil, prependPath(fieldPathSegment(name), err)
+	case v.isObject():
+		for _, member := range v.parts() {
+			if inner := t.innerType(member.key); inner != nil {
+				if err := inner.fromAvroJSON(member); err != nil {
+					return prependPath(fieldPathSegment(member.key), err)
 				}
 			}
 		}
-	case string:
-		if !t.isBytesLogical() {
-			break
-		}
+	case v.isString() && t.isBytesLogical():
 		raw, ok := decodeLatin1(v)
-		if converted, valid := t.logicalFromBytes(raw); ok && valid {
-			return converted, nil
+		converted, valid := t.logicalFromBytes(raw)
+		if !ok || !valid {
+			return newMismatchError(t.String()+" with one character per byte, as in Avro's JSON encoding", v)
 		}
-		return nil, newMismatchError(t.String()+" with one character per byte, as in Avro's JSON encoding", v)
-	case json.Number:
-		if n, ok := t.parseInteger(v); ok && strings.Contains(t.logical, "timestamp-") && isTimeInRange(t, n) {
-			return t.formatTime(n), nil // the writer had the schema, so the unit is not in doubt
+		v.kind, v.text = converted.kind, converted.text
+	case v.isNumber() && strings.Contains(t.logical, "timestamp-"):
+		if n, ok := t.parseInteger(v); ok && isTimeInRange(t, n) {
+			v.kind, v.text = jsontext.KindString, t.formatTime(n) // the writer had the schema, so the unit is not in doubt
 		}
 	}
-	return v, nil
+	return nil
 }
 
 // innerType returns the type of the member of an object, or nil if there is none.
@@ -77,17 +76,17 @@ func (t *avroType) isBytesLogical() bool {
 }
 
 // logicalFromBytes converts the bytes of such a type to its usual JSON form.
-func (t *avroType) logicalFromBytes(raw []byte) (v any, ok bool) {
+func (t *avroType) logicalFromBytes(raw []byte) (v *jsonValue, ok bool) {
 	switch {
 	case len(raw) == 0, t.kind == "fixed" && len(raw) != t.size:
 		return nil, false
 	case t.logical == "decimal":
-		return json.Number(formatDecimal(raw, t.scale)), true
+		return jsonNumber(formatDecimal(raw, t.scale)), true
 	case t.logical == "uuid":
-		return formatGUID(raw), true
+		return jsonString(formatGUID(raw)), true
 	}
 	text, err := formatBigDecimal(raw)
-	return json.Number(text), err == nil
+	return jsonNumber(text), err == nil
 }
 
 // avroEncoder returns the encoder for JSON text.
@@ -95,13 +94,7 @@ func (s *Schema) avroEncoder(o *options) (encoder[[]byte], error) {
 	tree, err := s.avroTypeTree()
 	avroJSON := o.avroJSON
 	return func(dst, text []byte) ([]byte, error) {
-		v, err := parseJSON(text)
-		if err == nil && avroJSON {
-			v, err = tree.fromAvroJSON(v)
-		}
-		if err == nil {
-			dst, err = tree.append(dst, v)
-		}
+		dst, err := tree.appendJSON(dst, text, avroJSON)
 		return dst, withPackagePrefix(err)
 	}, err
 }

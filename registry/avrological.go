@@ -18,7 +18,7 @@ const (
 )
 
 // appendLogical writes a value of a logical type. Times may be text or Avro's number, decimals are numbers.
-func (t *avroType) appendLogical(dst []byte, v any) ([]byte, error) {
+func (t *avroType) appendLogical(dst []byte, v *jsonValue) ([]byte, error) {
 	switch t.logical {
 	case "decimal":
 		return t.appendDecimal(dst, v)
@@ -27,8 +27,8 @@ func (t *avroType) appendLogical(dst []byte, v any) ([]byte, error) {
 	case "uuid":
 		return t.appendUUID(dst, v)
 	}
-	if s, ok := v.(string); ok {
-		if n, ok := t.parseTime(s); ok {
+	if v.isString() {
+		if n, ok := t.parseTime(v.text); ok {
 			return binary.AppendVarint(dst, n), nil
 		}
 	}
@@ -50,14 +50,14 @@ var timestampUnits = map[string]time.Duration{"millis": time.Millisecond, "micro
 // exampleTime is a time since 1970 for errors.
 const exampleTime = 1_767_323_045 * time.Second
 
-func (t *avroType) timeMismatchError(got any) error {
+func (t *avroType) timeMismatchError(got *jsonValue) error {
 	example := int64(1e9)
 	if t.logical == "date" {
 		example = 20_000 // days
 	}
 	want := t.String() + " such as " + strconv.Quote(t.formatTime(example))
-	if s, ok := got.(string); ok && strings.HasPrefix(t.logical, "timestamp-") {
-		if _, zoned, ok := timestamp.ParseAny(s); ok && !zoned {
+	if got.isString() && strings.HasPrefix(t.logical, "timestamp-") {
+		if _, zoned, ok := timestamp.ParseAny(got.text); ok && !zoned {
 			want += ", with its time zone"
 		}
 	}
@@ -124,9 +124,9 @@ func (t *avroType) formatTime(n int64) string {
 	}
 }
 
-func (t *avroType) appendUUID(dst []byte, v any) ([]byte, error) {
-	s, _ := v.(string)
-	if !isUUID(s) {
+func (t *avroType) appendUUID(dst []byte, v *jsonValue) ([]byte, error) {
+	s := v.text
+	if !v.isString() || !isUUID(s) {
 		return nil, t.uuidMismatchError(v)
 	}
 	if t.kind == "string" {
@@ -153,7 +153,7 @@ func (t *avroType) uuidMismatchError(got any) error {
 }
 
 // appendDecimal writes a decimal number. It must not have more digits than the type.
-func (t *avroType) appendDecimal(dst []byte, v any) ([]byte, error) {
+func (t *avroType) appendDecimal(dst []byte, v *jsonValue) ([]byte, error) {
 	text, ok := numberString(v)
 	if !ok {
 		return nil, newMismatchError(t.String(), v)
@@ -174,7 +174,7 @@ func (t *avroType) appendDecimal(dst []byte, v any) ([]byte, error) {
 }
 
 // appendBigDecimal writes a decimal number of any length, together with its scale.
-func (t *avroType) appendBigDecimal(dst []byte, v any) ([]byte, error) {
+func (t *avroType) appendBigDecimal(dst []byte, v *jsonValue) ([]byte, error) {
 	text, ok := numberString(v)
 	mantissa, exponent := text, 0
 	if i := strings.IndexAny(text, "eE"); ok && i >= 0 {

@@ -36,7 +36,7 @@ func (t *avroType) checkPrecision(v reflect.Value) error {
 	case t.isExactFast(v):
 		return nil
 	case v.Kind() == reflect.String:
-		_, err := t.parseFloatValue(json.Number(v.String()))
+		_, err := t.parseFloatValue(jsonNumber(v.String()))
 		return err
 	case v.CanFloat():
 		_, err := t.parseFloat(numberText(v))
@@ -109,7 +109,7 @@ func (t *avroType) unionBranchForNumber(v reflect.Value) *avroType {
 	if null, ok := t.nullBranch(); ok && len(t.branches) == 2 {
 		return t.branches[1-null]
 	}
-	text, own := json.Number(numberText(v)), ""
+	text, own := jsonNumber(numberText(v)), ""
 	switch v.Kind() {
 	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Uint8, reflect.Uint16:
 		own = "int"
@@ -143,24 +143,27 @@ func (t *avroType) unionBranchForNumber(v reflect.Value) *avroType {
 
 // parseFloatValue parses a float or double, and the three values for which JSON has no number. A whole number may be an id, so it must
 // keep its digits. A fraction is rounded to the nearest value, as in other JSON parsers.
-func (t *avroType) parseFloatValue(v any) (float64, error) {
-	switch v {
-	case "NaN":
-		return math.Float64frombits(0x7ff8 << 48), nil // Java's NaN; other bytes could mean another partition
-	case "Infinity":
-		return math.Inf(1), nil
-	case "-Infinity":
-		return math.Inf(-1), nil
+func (t *avroType) parseFloatValue(v *jsonValue) (float64, error) {
+	if v.isString() {
+		switch v.text {
+		case "NaN":
+			return math.Float64frombits(0x7ff8 << 48), nil // Java's NaN; other bytes could mean another partition
+		case "Infinity":
+			return math.Inf(1), nil
+		case "-Infinity":
+			return math.Inf(-1), nil
+		}
 	}
 	text, ok := numberString(v)
 	if !ok {
 		return 0, newMismatchError(t.String(), v)
 	}
 	f, err := t.parseFloat(text)
-	if err != nil || strings.ContainsAny(text, ".eE") {
+	if err != nil || len(text) < len("16777217") || strings.ContainsAny(text, ".eE") {
 		return f, err
 	}
-	// The number must be equal only in the digits that the text has: JavaScript writes 2^70 as 1180591620717411300000.
+	// 16777217 is the first integer that a float rounds. The number must be equal only in the digits that the text has:
+	// JavaScript writes 2^70 as 1180591620717411300000.
 	digits := significantDigits(text)
 	if significantDigits(strconv.FormatFloat(f, 'e', max(len(digits), 1)-1, 64)) != digits {
 		return 0, t.roundingError(text, f)

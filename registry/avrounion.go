@@ -2,13 +2,12 @@ package registry
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"strings"
 )
 
 // appendUnion writes a value as one of a union's branches. The branch is given by Avro's own tag, {"long": 5}, or by the form
 // of the value.
-func (t *avroType) appendUnion(dst []byte, v any) ([]byte, error) {
+func (t *avroType) appendUnion(dst []byte, v *jsonValue) ([]byte, error) {
 	branch, value, err := t.chooseBranch(v)
 	if err != nil {
 		return nil, err
@@ -16,24 +15,23 @@ func (t *avroType) appendUnion(dst []byte, v any) ([]byte, error) {
 	return t.branches[branch].append(binary.AppendVarint(dst, int64(branch)), value)
 }
 
-func (t *avroType) chooseBranch(v any) (branch int, value any, err error) {
+func (t *avroType) chooseBranch(v *jsonValue) (branch int, value *jsonValue, err error) {
 	if branch, value, ok, err := t.parseTaggedUnion(v); ok || err != nil {
 		return branch, value, err
 	}
 	null, optional := t.nullBranch()
-	if v == nil && optional {
-		return null, nil, nil
+	if v.isNull() && optional {
+		return null, v, nil
 	}
-	if len(t.branches) == 2 && optional && v != nil {
+	if len(t.branches) == 2 && optional {
 		return 1 - null, v, nil // the error of the branch is more helpful than an error of this union
 	}
-	_, number := v.(json.Number)
 	best, limit, equals := 0, 0, 0
 	for i, b := range t.branches {
 		switch l := b.matchScore(v); {
 		case l > limit:
 			best, limit, equals = i, l, 1
-		case l == limit && !(l == matchExact && number): // an int is a long, too: the first branch is used
+		case l == limit && !(l == matchExact && v.isNumber()): // an int is a long, too: the first branch is used
 			equals++
 		}
 	}
@@ -49,12 +47,12 @@ func (t *avroType) chooseBranch(v any) (branch int, value any, err error) {
 
 // closestUnionBranch returns the only branch of the value's kind, so that the error of that branch is reported. If there is not exactly
 // one, it returns an error of the union.
-func (t *avroType) closestUnionBranch(v any) (int, any, error) {
+func (t *avroType) closestUnionBranch(v *jsonValue) (int, *jsonValue, error) {
 	kind := ""
-	switch v.(type) {
-	case map[string]any:
+	switch {
+	case v.isObject():
 		kind = "record"
-	case []any:
+	case v.isArray():
 		kind = "array"
 	}
 	var alike []int
@@ -71,36 +69,31 @@ func (t *avroType) closestUnionBranch(v any) (int, any, error) {
 
 // parseTaggedUnion reads Avro's own form of a union value. An object with a branch's name as its only key is not in that form if its
 // value does not fit the branch.
-func (t *avroType) parseTaggedUnion(v any) (branch int, value any, ok bool, err error) {
-	object, _ := v.(map[string]any)
-	if len(object) != 1 {
+func (t *avroType) parseTaggedUnion(v *jsonValue) (branch int, value *jsonValue, ok bool, err error) {
+	if !v.isObject() || v.count != 1 {
 		return 0, nil, false, nil
 	}
-	for tag, value := range object {
-		i, ok := t.branchByTag(tag)
-		if !ok {
-			continue
-		}
-		b := t.branches[i]
-		if s, isText := value.(string); isText && tag != b.kind+"."+b.logical {
-			if value, err = b.convertTaggedString(s); err != nil {
-				return 0, nil, false, prependPath(fieldPathSegment(tag), err)
-			}
-		}
-		if b.matchScore(value) > 0 {
-			return i, value, true, nil
+	value = &v.inner[0]
+	tag := value.key
+	if branch, ok = t.branchByTag(tag); !ok {
+		return 0, nil, false, nil
+	}
+	b := t.branches[branch]
+	if value.isString() && b.isBytesLogical() && tag != b.kind+"."+b.logical {
+		if value, err = b.convertTaggedString(value); err != nil {
+			return 0, nil, false, prependPath(fieldPathSegment(tag), err)
 		}
 	}
-	return 0, nil, false, nil
+	return branch, value, b.matchScore(value) > 0, nil
 }
 
 // convertTaggedString converts a string below a tag. Avro's own JSON has a character for each byte there, also for decimals and UUIDs.
-func (t *avroType) convertTaggedString(s string) (any, error) {
+func (t *avroType) convertTaggedString(s *jsonValue) (*jsonValue, error) {
 	raw, ok := decodeLatin1(s)
-	if !ok || !t.isBytesLogical() {
+	if !ok {
 		return s, nil
 	}
-	if _, isNumber := numberString(s); isNumber && t.logical != "uuid" && strings.Contains(s, ".") {
+	if _, isNumber := numberString(s); isNumber && t.logical != "uuid" && strings.Contains(s.text, ".") {
 		return nil, &mismatchError{text: "want " + t.String() + ", got " + excerpt(s) +
 			", which could be a number or Avro-encoded bytes: write a number without quotes"}
 	}
@@ -139,19 +132,19 @@ const (
 )
 
 // matchScore returns how well a value fits a type. It does not check inner values.
-func (t *avroType) matchScore(v any) int {
-	switch v := v.(type) {
-	case nil:
+func (t *avroType) matchScore(v *jsonValue) int {
+	switch {
+	case v.isNull():
 		return exactMatchScoreIf(t.kind == "null")
-	case bool:
+	case v.isBool():
 		return exactMatchScoreIf(t.kind == "boolean")
-	case []any:
+	case v.isArray():
 		return exactMatchScoreIf(t.kind == "array")
-	case map[string]any:
+	case v.isObject():
 		return exactMatchScoreIf(t.kind == "map" || t.kind == "record" && t.matchesFields(v))
-	case json.Number:
+	case v.isNumber():
 		return t.numberMatchScore(v)
-	case string:
+	case t.kind != "null":
 		if t.kind == "string" && t.logical == "" {
 			return matchExact
 		}
@@ -169,7 +162,7 @@ func exactMatchScoreIf(ok bool) int {
 	return matchNone
 }
 
-func (t *avroType) numberMatchScore(v json.Number) int {
+func (t *avroType) numberMatchScore(v *jsonValue) int {
 	switch {
 	case t.kind == "double":
 		return matchDouble
@@ -190,15 +183,13 @@ func (t *avroType) numberMatchScore(v json.Number) int {
 }
 
 // matchesFields reports whether an object has the keys of a record: all required ones, and no others.
-func (t *avroType) matchesFields(object map[string]any) bool {
-	found := 0
-	for i := range t.fields {
+func (t *avroType) matchesFields(object *jsonValue) bool {
+	members, all := object.membersByField(make([]*jsonValue, 0, inlineMembers), len(t.fields), t.fieldIndex)
+	for i, value := range members {
 		f := &t.fields[i]
-		if _, ok := object[f.name]; ok {
-			found++
-		} else if _, optional := f.typ.nullBranch(); f.encodedDefault == nil && !optional {
+		if _, optional := f.typ.nullBranch(); value == nil && f.encodedDefault == nil && !optional {
 			return false
 		}
 	}
-	return found == len(object)
+	return all
 }

@@ -3,6 +3,7 @@ package registry
 import (
 	"encoding/binary"
 	"reflect"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
@@ -86,7 +87,7 @@ func (l *avroWireLayout) checkValue(b []byte, at int, v *reflect.Value) (end int
 	case avroDate:
 		days, at := readAvroLong(b, at)
 		if timestamp.IsCompactDate(int64(days)) {
-			err = l.typ.timeMismatchError(days)
+			err = l.typ.timeMismatchError(jsonNumber(strconv.Itoa(days)))
 		}
 		return at, err
 	case avroBytes, avroString, avroUUID:

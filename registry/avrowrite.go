@@ -1,99 +1,36 @@
 package registry
 
 import (
-	"bytes"
 	"encoding/binary"
-	"encoding/json"
-	"errors"
-	"io"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus/internal/number"
 )
 
-// parseJSON parses one value. Numbers keep their digits.
-func parseJSON(text []byte) (any, error) {
-	if half := findLoneSurrogate(text); half != "" { // encoding/json would replace it with another character
-		return nil, &mismatchError{text: "invalid JSON: " + half + " is half of a surrogate pair, and the other half is missing"}
+// appendJSON encodes a JSON text as Avro. avroJSON is set if the text is in Avro's own JSON encoding.
+func (t *avroType) appendJSON(dst, text []byte, avroJSON bool) ([]byte, error) {
+	p := newJSONParser()
+	defer p.release()
+	v, err := p.parse(text)
+	switch {
+	case err != nil:
+		err = describeInvalidJSON(text, err)
+	case p.depth > depthMax:
+		err = &mismatchError{text: "want at most " + strconv.Itoa(depthMax) + " levels of nesting, so that the value can be read back"}
+	case avroJSON:
+		err = t.fromAvroJSON(v)
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	var v any
-	if err := d.Decode(&v); err != nil {
-		if errors.Is(err, io.EOF) {
-			err = errors.New("it is empty")
-		}
-		return nil, &mismatchError{text: "invalid JSON: " + err.Error()}
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, &mismatchError{text: "more than one JSON value"}
-	}
-	if err := checkDuplicateKeys(text); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	if bytes.Count(text, []byte("{"))+bytes.Count(text, []byte("[")) >= depthMax && exceedsDepth(v, depthMax) {
-		return nil, &mismatchError{text: "want at most " + strconv.Itoa(depthMax) + " levels of nesting, so that the value can be read back"}
-	}
-	return v, nil
-}
-
-// exceedsDepth reports whether values are nested more than limit deep.
-func exceedsDepth(v any, limit int) bool {
-	if limit == 0 {
-		return true
-	}
-	switch v := v.(type) {
-	case []any:
-		return slices.ContainsFunc(v, func(one any) bool { return exceedsDepth(one, limit-1) })
-	case map[string]any:
-		for _, one := range v {
-			if exceedsDepth(one, limit-1) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// findLoneSurrogate finds an escaped surrogate without its other half. Programs that truncate text anywhere produce these.
-func findLoneSurrogate(text []byte) string {
-	for {
-		at := bytes.IndexByte(text, '\\')
-		if at < 0 || at+1 == len(text) {
-			return ""
-		}
-		text = text[at:]
-		first := parseUnicodeEscape(text)
-		switch {
-		case !utf16.IsSurrogate(first):
-			text = text[2:]
-		case utf16.DecodeRune(first, parseUnicodeEscape(text[6:])) == utf8.RuneError:
-			return string(text[:6])
-		default:
-			text = text[12:]
-		}
-	}
-}
-
-// parseUnicodeEscape returns the value of an escape \uXXXX at the start of the text, otherwise 0.
-func parseUnicodeEscape(text []byte) rune {
-	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
-		return 0
-	}
-	unit, err := strconv.ParseUint(string(text[2:6]), 16, 16)
-	if err != nil {
-		return 0
-	}
-	return rune(unit)
+	return t.append(dst, v)
 }
 
 // append encodes a JSON value as Avro. docs/schemas.md lists the JSON forms that each type accepts.
-func (t *avroType) append(dst []byte, v any) ([]byte, error) {
+func (t *avroType) append(dst []byte, v *jsonValue) ([]byte, error) {
 	switch t.kind {
 	case "union":
 		return t.appendUnion(dst, v)
@@ -104,10 +41,8 @@ func (t *avroType) append(dst []byte, v any) ([]byte, error) {
 	case "map":
 		return t.appendMap(dst, v)
 	case "enum":
-		if s, ok := v.(string); ok {
-			if i, ok := t.symbolIndex[s]; ok {
-				return binary.AppendVarint(dst, int64(i)), nil
-			}
+		if i, ok := t.symbolIndex[v.text]; ok && v.isString() {
+			return binary.AppendVarint(dst, int64(i)), nil
 		}
 		return nil, newMismatchError(t.String(), v)
 	default:
@@ -115,16 +50,14 @@ func (t *avroType) append(dst []byte, v any) ([]byte, error) {
 	}
 }
 
-func (t *avroType) appendRecord(dst []byte, v any) ([]byte, error) {
-	given, ok := v.(map[string]any)
-	if !ok {
+func (t *avroType) appendRecord(dst []byte, v *jsonValue) ([]byte, error) {
+	if !v.isObject() {
 		return nil, newMismatchError(t.String(), v)
 	}
-	found := 0
-	for i := range t.fields {
+	members, all := v.membersByField(make([]*jsonValue, 0, inlineMembers), len(t.fields), t.fieldIndex)
+	for i, value := range members {
 		f := &t.fields[i]
-		value, ok := given[f.name]
-		if !ok {
+		if value == nil {
 			branch, optional := f.typ.nullBranch()
 			switch {
 			case f.encodedDefault != nil:
@@ -136,14 +69,13 @@ func (t *avroType) appendRecord(dst []byte, v any) ([]byte, error) {
 			}
 			continue
 		}
-		found++
 		var err error
 		if dst, err = f.typ.append(dst, value); err != nil {
 			return nil, prependPath(fieldPathSegment(f.name), err)
 		}
 	}
-	if found < len(given) {
-		return nil, t.unknownFieldError(given)
+	if !all {
+		return nil, t.unknownFieldError(v.toAny().(map[string]any))
 	}
 	return dst, nil
 }
@@ -167,16 +99,15 @@ func (t *avroType) unknownFieldError(given map[string]any) error {
 	return prependPath(fieldPathSegment(unknown[0]), &mismatchError{text: "no such field, want " + want})
 }
 
-func (t *avroType) appendArray(dst []byte, v any) ([]byte, error) {
-	list, ok := v.([]any)
-	if !ok {
+func (t *avroType) appendArray(dst []byte, v *jsonValue) ([]byte, error) {
+	if !v.isArray() {
 		return nil, newMismatchError(t.String(), v)
 	}
-	if len(list) > 0 {
-		dst = binary.AppendVarint(dst, int64(len(list)))
+	if v.count > 0 {
+		dst = binary.AppendVarint(dst, int64(v.count))
 	}
 	var err error
-	for i, value := range list {
+	for i, value := range v.parts() {
 		if dst, err = t.items.append(dst, value); err != nil {
 			return nil, prependPath(itemPathSegment(i), err)
 		}
@@ -184,24 +115,18 @@ func (t *avroType) appendArray(dst []byte, v any) ([]byte, error) {
 	return append(dst, 0), nil
 }
 
-func (t *avroType) appendMap(dst []byte, v any) ([]byte, error) {
-	entries, ok := v.(map[string]any)
-	if !ok {
+func (t *avroType) appendMap(dst []byte, v *jsonValue) ([]byte, error) {
+	if !v.isObject() {
 		return nil, newMismatchError(t.String(), v)
 	}
-	if len(entries) > 0 {
-		dst = binary.AppendVarint(dst, int64(len(entries)))
+	if v.count > 0 {
+		dst = binary.AppendVarint(dst, int64(v.count))
 	}
-	keys := make([]string, 0, len(entries))
-	for key := range entries {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys) // the same JSON must give the same bytes, because the bytes of a key determine its partition
 	var err error
-	for _, key := range keys {
-		dst = appendAvroString(dst, key)
-		if dst, err = t.items.append(dst, entries[key]); err != nil {
-			return nil, prependPath(entryPathSegment(key), err)
+	// The same JSON must give the same bytes, because the bytes of a key determine its partition.
+	for _, entry := range v.sortedMembers(make([]*jsonValue, 0, inlineMembers)) {
+		if dst, err = t.items.append(appendAvroString(dst, entry.key), entry); err != nil {
+			return nil, prependPath(entryPathSegment(entry.key), err)
 		}
 	}
 	return append(dst, 0), nil
@@ -212,21 +137,18 @@ func appendAvroString[T string | []byte](dst []byte, s T) []byte {
 }
 
 // appendScalar encodes a value of a type that has no inner types and is not an enum.
-func (t *avroType) appendScalar(dst []byte, v any) ([]byte, error) {
+func (t *avroType) appendScalar(dst []byte, v *jsonValue) ([]byte, error) {
 	if t.logical != "" {
 		return t.appendLogical(dst, v)
 	}
 	switch t.kind {
 	case "null":
-		if v == nil {
+		if v.isNull() {
 			return dst, nil
 		}
 	case "boolean":
-		if b, ok := v.(bool); ok {
-			if b {
-				return append(dst, 1), nil
-			}
-			return append(dst, 0), nil
+		if v.isBool() {
+			return append(dst, v.boolByte()), nil
 		}
 	case "int", "long":
 		if n, ok := t.parseInteger(v); ok {
@@ -242,8 +164,8 @@ func (t *avroType) appendScalar(dst []byte, v any) ([]byte, error) {
 		}
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f)), nil
 	case "string":
-		if s, ok := v.(string); ok {
-			return appendAvroString(dst, s), nil
+		if v.isString() {
+			return appendAvroString(dst, v.text), nil
 		}
 	case "bytes", "fixed":
 		if raw, ok := decodeLatin1(v); ok && t.kind == "bytes" {
@@ -257,12 +179,12 @@ func (t *avroType) appendScalar(dst []byte, v any) ([]byte, error) {
 
 // numberString returns the text of a number. The number may also be a string, because JavaScript programs write large numbers that
 // way.
-func numberString(v any) (string, bool) {
-	switch v := v.(type) {
-	case json.Number:
-		return string(v), true
-	case string:
-		unsigned, negative := number.CutSign(v)
+func numberString(v *jsonValue) (string, bool) {
+	switch {
+	case v.isNumber():
+		return v.text, true
+	case v.isString():
+		unsigned, negative := number.CutSign(v.text)
 		whole, fraction, _ := strings.Cut(unsigned, ".")
 		text := number.JoinDecimal(whole, fraction)
 		if text == "" || text[0] < '0' || text[0] > '9' || strings.Trim(text, "0123456789.+-eE") != "" {
@@ -277,7 +199,7 @@ func numberString(v any) (string, bool) {
 }
 
 // parseInteger parses an int or a long.
-func (t *avroType) parseInteger(v any) (int64, bool) {
+func (t *avroType) parseInteger(v *jsonValue) (int64, bool) {
 	text, ok := numberString(v)
 	if !ok {
 		return 0, false
@@ -299,13 +221,12 @@ func (t *avroType) parseInteger(v any) (int64, bool) {
 }
 
 // decodeLatin1 converts Avro's JSON form of bytes: a character up to \u00ff for each byte.
-func decodeLatin1(v any) ([]byte, bool) {
-	s, ok := v.(string)
-	if !ok {
+func decodeLatin1(v *jsonValue) ([]byte, bool) {
+	if !v.isString() {
 		return nil, false
 	}
-	raw := make([]byte, 0, len(s))
-	for _, r := range s {
+	raw := make([]byte, 0, len(v.text))
+	for _, r := range v.text {
 		if r > math.MaxUint8 {
 			return nil, false
 		}

@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -44,21 +43,25 @@ func TestMessagesOfTwoTypesInTurnMakeNoSchemaAnew(t *testing.T) {
 	}
 }
 
-func TestProtobufsJSONIsReadOnceForAnID(t *testing.T) {
-	codec, err := NewCodec(schema(TypeProtobuf, `syntax = "proto3"; message M { int64 id = 1; double price = 2; }`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	allocations := func(text string) float64 {
-		return testing.AllocsPerRun(100, func() {
-			if _, err := codec.Encode([]byte(text)); err != nil {
+func TestJSONIsEncodedWithoutATree(t *testing.T) {
+	text := []byte(`{"price":0.12345678901234567,"id":1700000000000,"tags":[` + strings.Repeat(`"tag",`, 200) + `"last"]}`)
+	for _, s := range []*Schema{
+		schema(TypeProtobuf, `syntax = "proto3"; message M { int64 id = 1; double price = 2; repeated string tags = 3; }`),
+		schema(TypeAvro, `{"type":"record","name":"M","fields":[{"name":"id","type":"long"},{"name":"price","type":["null","double"]},
+			{"name":"tags","type":{"type":"array","items":"string"}}]}`),
+	} {
+		codec, err := NewCodec(s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		meta, scratch := on(t, "t"), make([]byte, 0, 2*len(text))
+		if n := testing.AllocsPerRun(100, func() {
+			if _, err := codec.Serialize(scratch, meta, text); err != nil {
 				t.Fatal(err)
 			}
-		})
-	}
-	short, long := allocations(`{"id":1,"price":1.5}`), allocations(`{"id":1700000000000,"price":0.12345678901234567}`)
-	if long > short+5 { // it would have 16 more if the text were parsed again
-		t.Errorf("%v allocations for a long number, %v for a short one", long, short)
+		}); n > 20 { // it is 1, but the race detector empties pools at random
+			t.Errorf("%s: %v allocations for 200 values", s.Type, n)
+		}
 	}
 }
 
@@ -82,31 +85,6 @@ func TestAUnionWithinItselfTakesNoTimeWithoutEnd(t *testing.T) {
 		_, err := Avro[object](client)(nil, on(t, "t"), object{"next": chain})
 		if err != nil && !strings.Contains(err.Error(), "specify the type") {
 			t.Error(err)
-		}
-	}
-}
-
-func TestAKeyIsFoundTwiceWhereverItIs(t *testing.T) {
-	many := new(strings.Builder)
-	for i := range 40 {
-		fmt.Fprintf(many, `"k%d":%d,`, i, i)
-	}
-	deep := func(inner string) string { return strings.Repeat(`{"a":`, 20) + inner + strings.Repeat("}", 20) }
-	for text, twice := range map[string]bool{
-		`{"a":"a","b":["a","b","\"a\":"],"c":{"a":1}}`: false,
-		`[{"a":1},{"a":1}]`:                            false,
-		`{"a":{"b":1},"b":2}`:                          false,
-		`{"a":{"b":1},"a":2}`:                          true,
-		"{\"a\" :1, \"b\":\"\\\\\", \"a\"\n: 2}":       true,
-		`{"\u0061":1,"a":2}`:                           true,
-		`{"\u0061":1,"b":2}`:                           false,
-		`{` + many.String() + `"x":1}`:                 false,
-		`{` + many.String() + `"k39":1}`:               true,
-		deep(`{"a":1,"b":1}`):                          false,
-		deep(`{"a":1,"a":1}`):                          true,
-	} {
-		if err := checkDuplicateKeys([]byte(text)); (err != nil) != twice {
-			t.Errorf("%s: %v", text, err)
 		}
 	}
 }

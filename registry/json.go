@@ -4,6 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"io"
+	"strconv"
+	"unicode/utf16"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -11,9 +15,6 @@ import (
 // checkDuplicateKeys returns an error if an object has a key twice. JSON parsers use the first or the last one, so the other value would
 // be lost.
 func checkDuplicateKeys(text []byte) error {
-	if !mayHaveDuplicateKeys(text) || jsontext.Value(text).IsValid() {
-		return nil
-	}
 	err := jsontext.NewDecoder(bytes.NewBuffer(text)).SkipValue()
 	wrong := new(jsontext.SyntacticError)
 	if !errors.Is(err, jsontext.ErrDuplicateName) || !errors.As(err, &wrong) {
@@ -23,57 +24,56 @@ func checkDuplicateKeys(text []byte) error {
 	return &mismatchError{path, "duplicate key: remove one"}
 }
 
-// mayHaveDuplicateKeys is a fast check for repeated keys. If it returns false, no object has a key twice. If there are many keys, or
-// escapes in them, it returns true without checking.
-func mayHaveDuplicateKeys(text []byte) bool {
-	var (
-		keys   [32][]byte // the keys of all objects around the current place
-		begins [16]int    // for each of these objects, the index of its first key
-		count  int
-		depth  int
-	)
-	for i := 0; i < len(text); i++ {
-		switch text[i] {
-		case '{':
-			if depth == len(begins) {
-				return true
-			}
-			begins[depth] = count
-			depth++
-		case '}':
-			if depth == 0 {
-				return true
-			}
-			depth--
-			count = begins[depth]
-		case '"':
-			start, escaped := i+1, false
-			for i++; i < len(text) && text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-					escaped = true
-				}
-			}
-			end := i
-			for i+1 < len(text) && (text[i+1] == ' ' || text[i+1] == '\t' || text[i+1] == '\n' || text[i+1] == '\r') {
-				i++
-			}
-			if i+1 >= len(text) || text[i+1] != ':' {
-				continue
-			}
-			if escaped || depth == 0 || count == len(keys) {
-				return true
-			}
-			for _, before := range keys[begins[depth-1]:count] {
-				if bytes.Equal(before, text[start:end]) {
-					return true
-				}
-			}
-			keys[count] = text[start:end]
-			count++
+// describeInvalidJSON returns the mismatch for a text that parse has rejected with cause.
+func describeInvalidJSON(text []byte, cause error) error {
+	if half := findLoneSurrogate(text); half != "" {
+		return &mismatchError{text: "invalid JSON: " + half + " is half of a surrogate pair, and the other half is missing"}
+	}
+	d := json.NewDecoder(bytes.NewReader(text))
+	if err := d.Decode(new(json.RawMessage)); errors.Is(err, io.EOF) {
+		return &mismatchError{text: "invalid JSON: it is empty"}
+	} else if err != nil {
+		return &mismatchError{text: "invalid JSON: " + err.Error()}
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return &mismatchError{text: "more than one JSON value"}
+	}
+	if err := checkDuplicateKeys(text); err != nil {
+		return err
+	}
+	return &mismatchError{text: "invalid JSON: " + cause.Error()}
+}
+
+// findLoneSurrogate finds an escaped surrogate without its other half. Programs that truncate text anywhere produce these.
+func findLoneSurrogate(text []byte) string {
+	for {
+		at := bytes.IndexByte(text, '\\')
+		if at < 0 || at+1 == len(text) {
+			return ""
+		}
+		text = text[at:]
+		first := parseUnicodeEscape(text)
+		switch {
+		case !utf16.IsSurrogate(first):
+			text = text[2:]
+		case utf16.DecodeRune(first, parseUnicodeEscape(text[6:])) == utf8.RuneError:
+			return string(text[:6])
+		default:
+			text = text[12:]
 		}
 	}
-	return false
+}
+
+// parseUnicodeEscape returns the value of an escape \uXXXX at the start of the text, otherwise 0.
+func parseUnicodeEscape(text []byte) rune {
+	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
+		return 0
+	}
+	unit, err := strconv.ParseUint(string(text[2:6]), 16, 16)
+	if err != nil {
+		return 0
+	}
+	return rune(unit)
 }
 
 // appendJSONString appends s in quotes. It escapes only characters that must be escaped.

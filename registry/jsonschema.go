@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"golang.org/x/text/language"
 	"golang.org/x/text/message"
@@ -79,47 +80,65 @@ func (s *Schema) title() (string, error) {
 
 // jsonEncoder returns an encoder that copies JSON if it fits the schema.
 func (s *Schema) jsonEncoder(o *options) (encoder[[]byte], error) {
-	check, err := s.validateFunc(o, false)
+	v, err := s.jsonValidator(o)
 	if err != nil {
 		return nil, err
 	}
 	return func(dst, text []byte) ([]byte, error) {
-		if err := cmp.Or(check(text), checkDuplicateKeys(text)); err != nil {
+		var err error
+		switch {
+		case jsontext.Value(text).IsValid():
+			err = v.check(text)
+		case json.Valid(text): // it has a key twice, or half a surrogate pair
+			err = cmp.Or(v.check(text), checkDuplicateKeys(text))
+		case v == nil:
+			err = &mismatchError{text: "invalid JSON"}
+		default:
+			err = v.checkWithLibrary(text)
+		}
+		if err != nil {
 			return nil, withPackagePrefix(err)
 		}
 		return append(dst, text...), nil
 	}, nil
 }
 
-// validateFunc returns a function that checks whether JSON fits the schema. knownValid is set if the text was written by encoding/json and
-// is therefore valid JSON.
-func (s *Schema) validateFunc(o *options, knownValid bool) (func(text []byte) error, error) {
+// jsonValidator checks whether JSON fits a schema. A nil one accepts any value.
+type jsonValidator struct {
+	schema *jsonschema.Schema
+	fast   *fastValidator
+}
+
+// jsonValidator returns the schema's validator, or nil if the options turn validation off.
+func (s *Schema) jsonValidator(o *options) (*jsonValidator, error) {
 	if o.skipValidation {
-		return func(text []byte) error {
-			if !json.Valid(text) {
-				return &mismatchError{text: "invalid JSON"}
-			}
-			return nil
-		}, nil
+		return nil, nil
 	}
 	schema, err := s.validator()
 	if err != nil {
 		return nil, err
 	}
-	look := compileFast(schema, make(map[*jsonschema.Schema]*fastValidator))
-	return func(text []byte) error {
-		if (knownValid || json.Valid(text)) && look.validate(text) == verdictValid {
-			return nil
-		}
-		v, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
-		if err != nil {
-			return &mismatchError{text: "invalid JSON: " + err.Error()}
-		}
-		if err := checkExponents(v); err != nil {
-			return err
-		}
-		return mismatchFromValidation(schema.Validate(v))
-	}, nil
+	return &jsonValidator{schema, compileFast(schema, make(map[*jsonschema.Schema]*fastValidator))}, nil
+}
+
+// check checks a text, which must be valid JSON.
+func (v *jsonValidator) check(text []byte) error {
+	if v == nil || v.fast.validate(text) == verdictValid {
+		return nil
+	}
+	return v.checkWithLibrary(text)
+}
+
+// checkWithLibrary checks any text with the jsonschema package.
+func (v *jsonValidator) checkWithLibrary(text []byte) error {
+	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
+	if err != nil {
+		return &mismatchError{text: "invalid JSON: " + err.Error()}
+	}
+	if err := checkExponents(value); err != nil {
+		return err
+	}
+	return mismatchFromValidation(v.schema.Validate(value))
 }
 
 // checkExponents returns an error for a number with a very large exponent. The jsonschema package converts numbers to exact fractions,

@@ -95,7 +95,7 @@ func (q *fastValidator) compileEnum(s *jsonschema.Schema) {
 // compileLimits converts the keywords for the form of strings, the size of numbers and the length of arrays.
 func (q *fastValidator) compileLimits(s *jsonschema.Schema) {
 	if s.Format != nil {
-		q.format = s.Format.Validate
+		q.format = s.Format
 		q.incomplete = q.incomplete || s.Format.Name == "regex"
 	}
 	if s.Pattern != nil {

@@ -48,10 +48,11 @@ func (jsonSchemaFormat[T]) schemaFromType(_ context.Context, _ *Client, _ T, o *
 }
 
 func (jsonSchemaFormat[T]) newEncoder(s *Schema, _ T, o *options) (encoder[T], []int, error) {
-	check, err := s.validateFunc(o, true)
+	validator, err := s.jsonValidator(o)
 	if err != nil {
 		return nil, nil, err
 	}
+	guarantee := validator.guaranteeOf(reflect.TypeFor[T]())
 	return func(dst []byte, v T) ([]byte, error) {
 		out, err := serde.JSON(dst, serde.Meta{}, v)
 		if err != nil {
@@ -61,8 +62,8 @@ func (jsonSchemaFormat[T]) newEncoder(s *Schema, _ T, o *options) (encoder[T], [
 		if mayHaveReplacementChars(text) {
 			err = cmp.Or(checkJSONUTF8(reflect.ValueOf(v)), checkUTF8(text))
 		}
-		if err == nil && !o.skipValidation {
-			err = check(text)
+		if err == nil && !guarantee.covers(text) {
+			err = validator.check(text)
 		}
 		return out, withPackagePrefix(err)
 	}, nil, nil

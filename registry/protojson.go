@@ -34,19 +34,42 @@ func (s *Schema) protoEncoder(o *options) (encoder[[]byte], []int, error) {
 	}
 	from := protojson.UnmarshalOptions{Resolver: linker.ResolverFromFile(file)}
 	digits := minInexactDigits(message, make(map[protoreflect.FullName]bool))
+	writer := newProtoWriter(message, from, make(map[protoreflect.FullName]*protoWriter))
 	return func(dst, text []byte) ([]byte, error) {
-		m := dynamicpb.NewMessage(message)
-		if err := from.Unmarshal(text, m); err != nil {
-			m = dynamicpb.NewMessage(message)
-			if from.Unmarshal(normalizeProtoTimes(text, message), m) != nil {
-				return nil, fmt.Errorf("registry: %w", mismatchFromProtoJSON(text, err))
+		p := newJSONParser()
+		defer p.release()
+		v, invalid := p.parse(text)
+		if invalid == nil {
+			if out, ok := writer.appendMessage(dst, v); ok {
+				return out, nil
 			}
 		}
-		if err := checkProtoNumbers(text, message, digits); err != nil {
+		out, err := writer.appendWithProtoJSON(dst, text)
+		if err != nil && invalid == nil {
+			normalizeMessageTimes(message, v)
+			if again, errAgain := writer.appendWithProtoJSON(dst, appendJSON(nil, v)); errAgain == nil {
+				out, err = again, nil
+			}
+		}
+		if err != nil {
+			err = mismatchFromProtoJSON(text, err)
+		} else if invalid == nil && hasLongNumber(text, digits) {
+			err = checkMessageNumbers(message, v)
+		}
+		if err != nil {
 			return nil, withPackagePrefix(err)
 		}
-		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, m)
+		return out, nil
 	}, indexes, nil
+}
+
+// appendWithProtoJSON encodes a message's JSON with the protojson package.
+func (w *protoWriter) appendWithProtoJSON(dst, text []byte) ([]byte, error) {
+	m := dynamicpb.NewMessage(w.descriptor)
+	if err := w.options.Unmarshal(text, m); err != nil {
+		return nil, err
+	}
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, m)
 }
 
 // protoToJSON converts a record's message to JSON, with the field names of the schema.

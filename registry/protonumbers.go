@@ -1,27 +1,10 @@
 package registry
 
 import (
-	"bytes"
-	"encoding/json"
 	"math"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
-
-// checkProtoNumbers returns an error if protojson would round a number in a message's JSON for a float or a double. It checks only
-// messages with a number of at least the given number of digits, which most do not have.
-func checkProtoNumbers(text []byte, d protoreflect.MessageDescriptor, digits int) error {
-	if !hasLongNumber(text, digits) {
-		return nil
-	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	var v any
-	if decoder.Decode(&v) != nil {
-		return nil // protojson reports that error
-	}
-	return checkMessageNumbers(d, v)
-}
 
 // minInexactDigits returns the number of digits of the first integer that a message may round: 16777217 for a float,
 // 9007199254740993 for a double.
@@ -64,38 +47,37 @@ func hasLongNumber(text []byte, digits int) bool {
 	return false
 }
 
-// checkMessageNumbers is checkProtoNumbers for the parsed JSON of a message.
-func checkMessageNumbers(d protoreflect.MessageDescriptor, v any) error {
+// checkMessageNumbers returns an error if protojson would round a number in a message's JSON for a float or a double.
+func checkMessageNumbers(d protoreflect.MessageDescriptor, v *jsonValue) error {
 	switch d.FullName() {
 	case "google.protobuf.Struct", "google.protobuf.Value", "google.protobuf.ListValue":
 		return checkUntypedNumbers(v)
 	case "google.protobuf.FloatValue", "google.protobuf.DoubleValue":
 		return checkValueNumbers(d.Fields().ByName("value"), v)
 	}
-	object, _ := v.(map[string]any)
-	for key, value := range object {
-		f := findField(d, key)
+	for _, value := range v.parts() {
+		f := findField(d, value.key)
 		if f == nil {
 			continue
 		}
 		if err := checkFieldNumbers(f, value); err != nil {
-			return prependPath(fieldPathSegment(key), err)
+			return prependPath(fieldPathSegment(value.key), err)
 		}
 	}
 	return nil
 }
 
-func checkFieldNumbers(f protoreflect.FieldDescriptor, v any) error {
-	if entries, ok := v.(map[string]any); ok && f.IsMap() {
-		for key, value := range entries {
+func checkFieldNumbers(f protoreflect.FieldDescriptor, v *jsonValue) error {
+	if f.IsMap() {
+		for _, value := range v.parts() {
 			if err := checkValueNumbers(f.MapValue(), value); err != nil {
-				return prependPath(entryPathSegment(key), err)
+				return prependPath(entryPathSegment(value.key), err)
 			}
 		}
 		return nil
 	}
-	if list, ok := v.([]any); ok && f.IsList() {
-		for i, value := range list {
+	if f.IsList() {
+		for i, value := range v.parts() {
 			if err := checkValueNumbers(f, value); err != nil {
 				return prependPath(itemPathSegment(i), err)
 			}
@@ -105,37 +87,34 @@ func checkFieldNumbers(f protoreflect.FieldDescriptor, v any) error {
 	return checkValueNumbers(f, v)
 }
 
-func checkValueNumbers(f protoreflect.FieldDescriptor, v any) error {
-	kind := f.Kind().String()
+func checkValueNumbers(f protoreflect.FieldDescriptor, v *jsonValue) error {
+	var err error
 	switch {
-	case v == nil:
-		return nil
+	case v.isNull():
 	case f.Message() != nil:
-		return checkMessageNumbers(f.Message(), v)
-	case kind != "float" && kind != "double":
-		return nil
+		err = checkMessageNumbers(f.Message(), v)
+	case f.Kind() == protoreflect.FloatKind:
+		_, err = floatType.parseFloatValue(v)
+	case f.Kind() == protoreflect.DoubleKind:
+		_, err = doubleType.parseFloatValue(v)
 	}
-	_, err := (&avroType{kind: kind}).parseFloatValue(v)
 	return err
 }
 
-// checkUntypedNumbers is checkProtoNumbers for JSON without a type, in which all numbers become doubles.
-func checkUntypedNumbers(v any) error {
-	switch v := v.(type) {
-	case json.Number:
-		_, err := (&avroType{kind: "double"}).parseFloatValue(v)
+// Protobuf's floats follow the same rules as Avro's.
+var floatType, doubleType = &avroType{kind: "float"}, &avroType{kind: "double"}
+
+// checkUntypedNumbers is checkMessageNumbers for JSON without a type, in which all numbers become doubles.
+func checkUntypedNumbers(v *jsonValue) error {
+	if v.isNumber() {
+		_, err := doubleType.parseFloatValue(v)
 		return err
-	case []any:
-		for i, one := range v {
-			if err := checkUntypedNumbers(one); err != nil {
-				return prependPath(itemPathSegment(i), err)
-			}
-		}
-	case map[string]any:
-		for key, one := range v {
-			if err := checkUntypedNumbers(one); err != nil {
-				return prependPath(fieldPathSegment(key), err)
-			}
+	}
+	for i, part := range v.parts() {
+		if err := checkUntypedNumbers(part); err != nil && v.isArray() {
+			return prependPath(itemPathSegment(i), err)
+		} else if err != nil {
+			return prependPath(fieldPathSegment(part.key), err)
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"encoding/json"
 	"time"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -9,55 +8,43 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
-// normalizeProtoTimes converts the timestamps in a message's JSON to the form that protojson accepts, because databases and programs
-// write other forms. If it cannot parse the text, it returns it unchanged.
-func normalizeProtoTimes(text []byte, d protoreflect.MessageDescriptor) []byte {
-	v, err := parseJSON(text)
-	if err != nil {
-		return text
+// normalizeMessageTimes converts the timestamps in a message's JSON to the form that protojson accepts, because databases and programs
+// write other forms.
+func normalizeMessageTimes(d protoreflect.MessageDescriptor, v *jsonValue) {
+	if d == nil {
+		return
 	}
-	again, err := json.Marshal(normalizeMessageTimes(d, v))
-	if err != nil {
-		return text
-	}
-	return again
-}
-
-func normalizeMessageTimes(d protoreflect.MessageDescriptor, v any) any {
-	switch v := v.(type) {
-	case string:
-		if at, zoned, ok := timestamp.ParseAny(v); ok && zoned && d.FullName() == "google.protobuf.Timestamp" {
-			return at.UTC().Format(time.RFC3339Nano)
+	if d.FullName() == timestampMessage {
+		if at, ok := parseProtoTime(v); ok {
+			v.text = at.UTC().Format(time.RFC3339Nano)
 		}
-	case map[string]any:
-		for key, value := range v {
-			f := findField(d, key)
-			if f != nil && f.IsMap() {
-				f = f.MapValue()
-				entries, _ := value.(map[string]any)
-				for key, value := range entries {
-					entries[key] = normalizeFieldTimes(f, value)
-				}
-			} else if f != nil {
-				v[key] = normalizeFieldTimes(f, value)
+	}
+	for _, member := range v.parts() {
+		switch f := findField(d, member.key); {
+		case f == nil:
+		case f.IsMap():
+			for _, value := range member.parts() {
+				normalizeMessageTimes(f.MapValue().Message(), value)
 			}
+		case f.IsList():
+			for _, item := range member.parts() {
+				normalizeMessageTimes(f.Message(), item)
+			}
+		default:
+			normalizeMessageTimes(f.Message(), member)
 		}
 	}
-	return v
 }
 
-// normalizeFieldTimes is normalizeMessageTimes for a field's value, or for each value of a list.
-func normalizeFieldTimes(f protoreflect.FieldDescriptor, v any) any {
-	if f.Message() == nil {
-		return v
+const timestampMessage = "google.protobuf.Timestamp"
+
+// parseProtoTime parses a time, which must have a zone.
+func parseProtoTime(v *jsonValue) (time.Time, bool) {
+	if !v.isString() {
+		return time.Time{}, false
 	}
-	if list, ok := v.([]any); ok && f.IsList() {
-		for i, one := range list {
-			list[i] = normalizeMessageTimes(f.Message(), one)
-		}
-		return list
-	}
-	return normalizeMessageTimes(f.Message(), v)
+	at, zoned, ok := timestamp.ParseAny(v.text)
+	return at, ok && zoned
 }
 
 // findField finds a field by its JSON name or text name. It returns nil if there is none.

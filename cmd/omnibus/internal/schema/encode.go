@@ -33,6 +33,7 @@ const unknownID = math.MaxInt32
 type encoder struct {
 	serialize     serde.Serializer[[]byte]
 	meta          serde.Meta
+	scratch       []byte
 	forms         cellTypes
 	onlyText      bool          // the schema accepts only text
 	headers       serde.Headers // headers of the last record
@@ -168,7 +169,12 @@ func (e *encoder) encode(ctx context.Context, headers []omnibus.Header, content 
 	}
 	meta := e.meta
 	meta.Context, meta.Headers = ctx, &e.headers
-	return e.serialize(nil, meta, content)
+	made, err := e.serialize(e.scratch[:0], meta, content)
+	if err != nil {
+		return nil, err
+	}
+	e.scratch = made
+	return bytes.Clone(made), nil // one allocation, where appending to nil takes several
 }
 
 // updatedHeaders returns the headers as the serializer changed them for the last record.
