@@ -22,18 +22,11 @@ import "fmt"
 //  2. LZ4 blocks are independent, as Kafka's Lz4BlockInputStream requires. They have 64 KiB, as Java's, if the batch fits into
 //     one, otherwise 256 KiB. That is 3 % smaller, and within 1 % of the 4 MiB blocks of other clients, for which each reader
 //     must have a buffer of that size. There is no content checksum, because the batch's CRC covers every byte. Rejected: the
-//     library's frame writer, whose nine levels all behave alike, because even the lowest searches as far as is useful. The fast
-//     compressor is our own (lz4block.go). The library's has 64 Ki table entries and a bitmap of those in use, which cost more
-//     than they gain. Ours takes 5 to 15 % less time for JSON in blocks of 64 KiB, 20 to 25 % less in blocks of 256 KiB, and a
-//     third less for source code. Its output is 0.5 to 1 % larger for JSON and 2 to 3 % larger for source. Rejected: a second
-//     table for matches of twelve bytes and more. It made JSON 13 % smaller but took 20 % longer, and users who prefer size to
-//     speed have the levels and zstd.
+//     library's frame writer, whose nine levels all behave alike, because even the lowest searches as far as is useful.
 //  3. Zstd and gzip are used as streams, so the pieces of a batch need not be joined. The zstd stream has the size and speed of
 //     the one-shot encoder, runs on the caller's goroutine, and holds no more than one window of the batch. A larger window
-//     gained 1 % on source and lost on JSON; a smaller one lost 4 % on source. Two thirds of the time is the library's search for
-//     matches, with tables of 1.25 MiB. None of its settings changes that: smaller blocks, less memory, other windows and
-//     one-shot encoding are within 3 % of each other. Rejected: its fastest speed, which is a quarter faster but makes 5 to 6 %
-//     more bytes. It is level 1, and Java's default means 3.
+//     gained 1 % on source and lost on JSON; a smaller one lost 4 % on source. The default is level 1, where Java has 3: the library's
+//     search for matches takes half as long again at level 3, and saves only up to 6 % of the bytes.
 //  4. The default level of gzip is 6, as in Java's zlib. The default of lz4 is the fast compressor, and so is level 9. In Java,
 //     Lz4BlockOutputStream has 9 as its default with that meaning, and "9" in a Java configuration must mean the same here. The
 //     other levels search 2^(level-1) candidates, as lz4's high compressor does. Zstd's levels are those of the reference
@@ -74,7 +67,7 @@ func ExplicitLevel(n int) Level { return Level{n: n, explicit: true} }
 // Explicit returns the level and whether it was set explicitly.
 func (l Level) Explicit() (n int, ok bool) { return l.n, l.explicit }
 
-// ForCodec returns the level as the codec's own libraries count it, with Java's defaults resolved.
+// ForCodec returns the level as the codec's own libraries count it, with the defaults resolved.
 func (l Level) ForCodec(codec Codec) int {
 	switch {
 	case codec == Gzip && (!l.explicit || l.n == gzipLevelJavaDefault):
@@ -98,7 +91,7 @@ const (
 	zstdLevelJavaDefault = 0
 
 	gzipLevelDefault = 6
-	zstdLevelDefault = 3
+	zstdLevelDefault = 1
 )
 
 // ValidateLevel returns an error for an unknown codec and for a level that the codec does not have. The default level is valid

@@ -352,3 +352,16 @@ func BenchmarkAppend(b *testing.B) {
 		}
 	}
 }
+
+func TestZstdUsesItsFastestLevelUnlessOneIsSet(t *testing.T) {
+	compressed := func(level Level) []byte {
+		out, err := mustNew(t, Zstd, level).Append(nil, [][]byte{records(100_000)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	if unset := compressed(Level{}); !bytes.Equal(unset, compressed(ExplicitLevel(1))) || bytes.Equal(unset, compressed(ExplicitLevel(3))) {
+		t.Error("the default is not level 1")
+	}
+}

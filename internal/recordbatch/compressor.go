@@ -17,21 +17,23 @@ const zstdWindow = 256 << 10
 
 // CompressorMemoryBytes returns about how much memory a Compressor keeps after batches of up to batchBytes, without the CompressScratch.
 func CompressorMemoryBytes(codec Codec, level Level, batchBytes int) int {
-	switch n, explicit := level.Explicit(); {
+	switch n := level.ForCodec(codec); {
 	case codec == Uncompressed:
 		return 0
 	case codec == Snappy:
 		return batchBytes
-	case codec == LZ4 && (!explicit || n == lz4LevelJavaDefault):
-		return 320 << 10
+	case codec == LZ4 && n == 0:
+		return 400 << 10
 	case codec != Zstd:
 		return 1280 << 10
 	case n >= 10:
 		return 36 << 20
 	case n >= 6:
 		return 5632 << 10
+	case n >= 3:
+		return 2 << 20
 	}
-	return 2 << 20
+	return 1 << 20
 }
 
 // Compressor compresses with one codec at one level. It reuses its memory: see CompressorMemoryBytes. It is not safe for concurrent use.

@@ -22,18 +22,19 @@ const (
 
 // lz4Encoder writes LZ4 frames block by block.
 type lz4Encoder struct {
-	block lz4Block          // collects the bytes of the pieces until they fill a block
-	high  *lz4.CompressorHC // nil for the fast compressor
+	compressor interface {
+		CompressBlock(src, dst []byte) (int, error)
+	}
+	block []byte // collects the bytes of the pieces until they fill a block
 }
 
 func newLZ4(level Level) *lz4Encoder {
-	e := &lz4Encoder{}
-	if n, explicit := level.Explicit(); explicit && n != lz4LevelJavaDefault {
+	if n := level.ForCodec(LZ4); n != 0 {
 		// Level 1 asks for one candidate. That compresses worse than the fast compressor and takes longer. The reference
 		// implementation begins with two as well.
-		e.high = &lz4.CompressorHC{Level: lz4.CompressionLevel(1 << (max(n, 2) - 1))}
+		return &lz4Encoder{compressor: &lz4.CompressorHC{Level: lz4.CompressionLevel(1 << (max(n, 2) - 1))}}
 	}
-	return e
+	return &lz4Encoder{compressor: new(lz4.Compressor)}
 }
 
 func (e *lz4Encoder) Append(dst []byte, pieces [][]byte) ([]byte, error) {
@@ -42,50 +43,35 @@ func (e *lz4Encoder) Append(dst []byte, pieces [][]byte) ([]byte, error) {
 		size, header = lz4BlockLarge, lz4Header256K
 	}
 	dst = append(dst, header...)
-	e.block.size = 0
+	block := slices.Grow(e.block[:0], size)
+	e.block = block
 	for _, piece := range pieces {
 		for len(piece) > 0 {
-			n := copy(e.block.src[e.block.size:size], piece)
-			piece = piece[n:]
-			if e.block.size += n; e.block.size == size {
-				dst = e.appendBlock(dst)
+			n := min(len(piece), size-len(block))
+			block, piece = append(block, piece[:n]...), piece[n:]
+			if len(block) == size {
+				dst, block = e.appendBlock(dst, block), block[:0]
 			}
 		}
 	}
-	if e.block.size > 0 {
-		dst = e.appendBlock(dst)
+	if len(block) > 0 {
+		dst = e.appendBlock(dst, block)
 	}
 	return append(dst, 0, 0, 0, 0), nil
 }
 
-// appendBlock appends the collected bytes as one block and starts the next one. If compression does not make the block smaller,
-// it is stored uncompressed.
-func (e *lz4Encoder) appendBlock(dst []byte) []byte {
+// appendBlock appends src as one block. If compression does not make the block smaller, it is stored uncompressed.
+func (e *lz4Encoder) appendBlock(dst, src []byte) []byte {
 	at := len(dst)
-	src := e.block.src[:e.block.size]
-	dst = slices.Grow(dst, 4+lz4Bound(len(src)))
-	room := dst[at+4 : at+4+lz4Bound(len(src))]
-	n := e.compress(src, room)
+	dst = slices.Grow(dst, 4+len(src))
+	room := dst[at+4 : at+4+len(src)]
+	n, err := e.compressor.CompressBlock(src, room) // running out of room is 0 or an error
 	length := uint32(n)
-	if n == 0 || n >= len(src) {
+	if err != nil || n == 0 || n == len(src) {
 		n = copy(room, src)
 		length = uint32(n) | lz4Stored
 	}
-	e.block.size = 0
 	dst = dst[:at+4+n]
 	binary.LittleEndian.PutUint32(dst[at:], length)
 	return dst
-}
-
-// compress returns the compressed size, or 0 if the block does not get smaller. The high compressor reports that by running out
-// of room.
-func (e *lz4Encoder) compress(src, room []byte) int {
-	if e.high == nil {
-		return e.block.compress(room)
-	}
-	n, err := e.high.CompressBlock(src, room[:len(src)])
-	if err != nil {
-		return 0
-	}
-	return n
 }
