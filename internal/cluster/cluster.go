@@ -16,7 +16,7 @@ type Snapshot struct {
 	// Brokers are the live brokers by id.
 	Brokers map[int32]Broker
 	// Topics are the topics in use by name, including those for which the last response had an error: see Topic.Code.
-	Topics map[string]*Topic
+	Topics TopicMap
 }
 
 // Broker is a live broker with its endpoint.

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"strings"
 	"testing"
@@ -176,18 +177,18 @@ func FuzzDecode(f *testing.F) {
 		if version < 0 || version > kmsg.NewPtrMetadataResponse().MaxVersion() {
 			return
 		}
-		picture := &Snapshot{Topics: map[string]*Topic{}}
+		picture := &Snapshot{}
 		for _, body := range [][]byte{first, second, first} {
 			if a := fuzzedAnswer(t, version, body); a != nil {
-				alone, _ := (&Snapshot{Topics: map[string]*Topic{}}).merge(a, false, nil)
+				alone, _ := (&Snapshot{}).merge(a, false, nil)
 				wantLeaders(t, alone)
 				picture, _ = picture.merge(a, false, nil)
 				picture, _ = picture.applyHints(map[broker.TopicPartition]LeaderHint{{Topic: "t"}: {Topic: "t", Leader: 7, LeaderEpoch: 1 << 30,
 					Nodes: []Broker{NewBroker(7, string(body[:min(len(body), 300)]), int32(len(body)), "")}}})
 			}
 		}
-		if len(picture.Topics) > 1 {
-			t.Fatalf("one topic was asked for: %v", picture.Topics)
+		if topics := maps.Collect(picture.Topics.All()); len(topics) > 1 {
+			t.Fatalf("one topic was asked for: %v", topics)
 		}
 		for _, b := range picture.Brokers {
 			if err := b.validateAddress(); err != nil {
@@ -199,7 +200,7 @@ func FuzzDecode(f *testing.F) {
 
 // wantLeaders fails the test unless every available partition has a leader that can be dialed.
 func wantLeaders(t *testing.T, picture *Snapshot) {
-	for name, topic := range picture.Topics {
+	for name, topic := range picture.Topics.All() {
 		for _, p := range topic.Available {
 			if leader, ok := picture.Leader(name, p); !ok || leader.validateAddress() != nil {
 				t.Fatalf("partition %d is available, but its leader is %+v", p, leader)

@@ -29,7 +29,7 @@ func (c *Snapshot) applyHints(hints map[broker.TopicPartition]LeaderHint) (*Snap
 	brokers := c.Brokers
 	replaced := make(map[string]*Topic)
 	for _, h := range hints {
-		t := cmp.Or(replaced[h.Topic], c.Topics[h.Topic])
+		t := cmp.Or(replaced[h.Topic], c.Topics.Get(h.Topic))
 		node, reachable := h.leader(brokers)
 		if !reachable || !h.isNewer(t) {
 			continue
@@ -57,7 +57,7 @@ func (c *Snapshot) applyHints(hints map[broker.TopicPartition]LeaderHint) (*Snap
 	}
 	slices.Sort(ch.topics)
 	ch.differs = true
-	return &Snapshot{ClusterID: c.ClusterID, Brokers: brokers, Topics: withTopicsReplaced(c.Topics, replaced)}, ch
+	return &Snapshot{ClusterID: c.ClusterID, Brokers: brokers, Topics: c.Topics.with(replaced)}, ch
 }
 
 // leader returns the hinted leader. The endpoints in the response come first, because they are newer.

@@ -117,7 +117,7 @@ func NewManager(client *Client, config Config) *Manager {
 	config.Retry.Min = max(config.Retry.Min, retryMin)
 	config.Retry.Max = max(config.Retry.Max, retryMin)
 	m := &Manager{config: config, client: client, started: time.Now(), wake: make(chan struct{}, 1)}
-	m.snapshot.Store(&Snapshot{Brokers: map[int32]Broker{}, Topics: map[string]*Topic{}})
+	m.snapshot.Store(&Snapshot{Brokers: map[int32]Broker{}})
 	m.mu.topics = make(map[string]*topicState)
 	m.mu.pending = make(map[string]refreshReason)
 	m.mu.hints = make(map[broker.TopicPartition]LeaderHint)

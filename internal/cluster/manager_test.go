@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"strings"
 	"sync"
@@ -317,7 +318,7 @@ func TestFailedLookUpIsRepeatedWithoutWaiters(t *testing.T) {
 		s.pass(time.Second)
 		s.setDown(false, b1)
 		s.pass(3 * time.Second)
-		if topic := s.manager.Snapshot().Topics["t"]; topic == nil || !topic.Usable() {
+		if topic := s.manager.Snapshot().Topics.Get("t"); topic == nil || !topic.Usable() {
 			t.Fatalf("topic %+v, want it found", topic)
 		}
 	})
@@ -419,12 +420,12 @@ func TestIdleTopicsAreForgottenAndUsedOnesAreNot(t *testing.T) {
 			s.pass(time.Minute)
 			s.manager.AddTopic("used")
 		}
-		topics := s.manager.Snapshot().Topics
+		topics := maps.Collect(s.manager.Snapshot().Topics.All())
 		if topics["idle"] != nil || topics["used"] == nil {
 			t.Fatalf("known topics %v, want only the used one", topics)
 		}
 		last := s.updates[len(s.updates)-1]
-		if !reflect.DeepEqual(last.changed, []string{"idle"}) || last.previous.Topics["idle"] == nil {
+		if !reflect.DeepEqual(last.changed, []string{"idle"}) || last.previous.Topics.Get("idle") == nil {
 			t.Fatalf("last update told of %v, want the forgotten topic", last.changed)
 		}
 		s.mustWait("idle")
@@ -445,7 +446,7 @@ func TestFailingRequestsBackOffAndRecover(t *testing.T) {
 			t.Errorf("%d dials of 3 addresses in a minute, want about one a second for each", dials)
 		}
 		stats := s.manager.Stats()
-		if stats.Failures < 20 || s.manager.Snapshot().Topics["t"] == nil || len(s.manager.Snapshot().Brokers) != 2 {
+		if stats.Failures < 20 || s.manager.Snapshot().Topics.Get("t") == nil || len(s.manager.Snapshot().Brokers) != 2 {
 			t.Errorf("after %d failures the picture is %+v, want the last one kept", stats.Failures, s.manager.Snapshot())
 		}
 		s.setTopic("t", 1, 1, 2)

@@ -51,7 +51,7 @@ func (c *Snapshot) merge(a *metadataResponse, reset bool, forget []string) (*Sna
 	}
 	replaced := make(map[string]*Topic, len(a.topics))
 	for name, reported := range a.topics {
-		old := c.Topics[name]
+		old := c.Topics.Get(name)
 		merged := old.merge(reported, reset, &ch)
 		if merged != old {
 			replaced[name] = merged
@@ -62,7 +62,7 @@ func (c *Snapshot) merge(a *metadataResponse, reset bool, forget []string) (*Sna
 		}
 	}
 	for _, name := range forget {
-		if _, ok := c.Topics[name]; ok {
+		if c.Topics.Get(name) != nil {
 			replaced[name] = nil
 			ch.topics = append(ch.topics, name)
 			ch.differs = true
@@ -72,27 +72,8 @@ func (c *Snapshot) merge(a *metadataResponse, reset bool, forget []string) (*Sna
 		return c, ch
 	}
 	slices.Sort(ch.topics)
-	next.Topics = withTopicsReplaced(c.Topics, replaced)
+	next.Topics = c.Topics.with(replaced)
 	return next, ch
-}
-
-// withTopicsReplaced returns a copy of topics with some of them replaced; nil removes one. It builds a new map, because maps do not shrink.
-func withTopicsReplaced(topics, with map[string]*Topic) map[string]*Topic {
-	if len(with) == 0 {
-		return topics
-	}
-	next := make(map[string]*Topic)
-	for name, t := range topics {
-		if _, replaced := with[name]; !replaced {
-			next[name] = t
-		}
-	}
-	for name, t := range with {
-		if t != nil {
-			next[name] = t
-		}
-	}
-	return next
 }
 
 // merge returns the topic after a response about it, or t if nothing has changed. t is nil if the topic was unknown.

@@ -10,7 +10,7 @@ import (
 
 // leader returns the leader and epoch of a partition in the picture.
 func (s *scripted) leader(topic string, partition int32) (int32, int32) {
-	p := s.manager.Snapshot().Topics[topic].Partitions[partition]
+	p := s.manager.Snapshot().Topics.Get(topic).Partitions[partition]
 	return p.Leader, p.LeaderEpoch
 }
 
@@ -59,12 +59,12 @@ func TestRecreatedTopicIsTakenWithItsOlderEpochs(t *testing.T) {
 		s.mustWait("t")
 		s.setTopic("t", 2, 0, 2)
 		s.refresh("t")
-		topic := s.manager.Snapshot().Topics["t"]
+		topic := s.manager.Snapshot().Topics.Get("t")
 		if topic.ID != [16]byte{2} || len(topic.Partitions) != 1 || topic.Partitions[0].LeaderEpoch != 0 {
 			t.Fatalf("topic %+v, want the new one", topic)
 		}
 		last := s.updates[len(s.updates)-1]
-		if !reflect.DeepEqual(last.changed, []string{"t"}) || last.previous.Topics["t"].ID == last.next.Topics["t"].ID {
+		if !reflect.DeepEqual(last.changed, []string{"t"}) || last.previous.Topics.Get("t").ID == last.next.Topics.Get("t").ID {
 			t.Fatalf("update %+v does not show the new id", last)
 		}
 	})
@@ -119,7 +119,7 @@ func TestShrunkenTopicOfTheSameIDKeepsItsPartitions(t *testing.T) {
 		s.mustWait("t")
 		s.setTopic("t", 1, 0, 1, 1)
 		s.refresh("t")
-		if n := len(s.manager.Snapshot().Topics["t"].Partitions); n != 3 {
+		if n := len(s.manager.Snapshot().Topics.Get("t").Partitions); n != 3 {
 			t.Fatalf("%d partitions, want 3: Kafka never takes any away", n)
 		}
 	})
@@ -133,13 +133,13 @@ func TestKnownTopicSurvivesAnswersThatDoNotKnowIt(t *testing.T) {
 		s.pass(2 * time.Second)
 		s.manager.Refresh("t")
 		s.pass(50 * time.Millisecond)
-		topic := s.manager.Snapshot().Topics["t"]
+		topic := s.manager.Snapshot().Topics.Get("t")
 		if !topic.Usable() || topic.Code != 3 || topic.ID != known.ID {
 			t.Fatalf("after one such answer the topic is %+v, want it usable", topic)
 		}
 		// There is no further call, but the doubt is settled.
 		s.pass(2 * time.Second)
-		if topic := s.manager.Snapshot().Topics["t"]; topic.Usable() || topic.Code != 3 || len(topic.Available) != 0 {
+		if topic := s.manager.Snapshot().Topics.Get("t"); topic.Usable() || topic.Code != 3 || len(topic.Available) != 0 {
 			t.Fatalf("after %d such answers the topic is %+v, want it gone", goneAfter, topic)
 		}
 		n := len(s.requests())
@@ -157,7 +157,7 @@ func TestTopicJustMadeIsAskedForAgainWithoutWaiters(t *testing.T) {
 		s.pass(time.Second)
 		s.setTopic("t", 1, 0, 1)
 		s.pass(1100 * time.Millisecond)
-		if topic := s.manager.Snapshot().Topics["t"]; topic == nil || !topic.Usable() {
+		if topic := s.manager.Snapshot().Topics.Get("t"); topic == nil || !topic.Usable() {
 			t.Fatalf("topic %+v, want it found without anybody waiting", topic)
 		}
 	})
@@ -175,7 +175,7 @@ func TestLeaderlessPartitionsAreNotAvailable(t *testing.T) {
 		}
 		s.setTopic("t", 1, 0, 1, 1, 2, 2)
 		s.refresh("t")
-		if topic := s.manager.Snapshot().Topics["t"]; len(topic.Available) != 4 {
+		if topic := s.manager.Snapshot().Topics.Get("t"); len(topic.Available) != 4 {
 			t.Fatalf("topic %+v, want all available", topic)
 		}
 	})
@@ -204,7 +204,7 @@ func TestPublishedPicturesNeverChange(t *testing.T) {
 		s.setTopic("t", 1, 9, 2, 2, 2)
 		s.refresh("t")
 		want := []Partition{{Leader: 1}, {Leader: 1}}
-		if before.Topics["t"] != topic || !reflect.DeepEqual(topic.Partitions, want) || !reflect.DeepEqual(topic.Available, []int32{0, 1}) {
+		if before.Topics.Get("t") != topic || !reflect.DeepEqual(topic.Partitions, want) || !reflect.DeepEqual(topic.Available, []int32{0, 1}) {
 			t.Fatalf("the old picture became %+v", topic)
 		}
 	})
@@ -268,7 +268,7 @@ func TestUselessHintsAreIgnored(t *testing.T) {
 				s.manager.AddLeaderHint(hint)
 				s.pass(time.Millisecond)
 				if s.manager.Snapshot() != before {
-					t.Fatalf("the picture became %+v", s.manager.Snapshot().Topics["t"])
+					t.Fatalf("the picture became %+v", s.manager.Snapshot().Topics.Get("t"))
 				}
 			})
 		})
@@ -311,7 +311,7 @@ func TestRebootstrapRequiredIsObeyedAtOnce(t *testing.T) {
 		if n := s.manager.Stats().Rebootstraps; n != 1 {
 			t.Fatalf("%d rebootstraps, want 1", n)
 		}
-		if s.manager.Snapshot().Topics["t"] == nil {
+		if s.manager.Snapshot().Topics.Get("t") == nil {
 			t.Fatal("the picture was emptied")
 		}
 	})
@@ -356,7 +356,7 @@ func TestKeepBrokersStaysWithThem(t *testing.T) {
 
 // Leader returns the broker that leads a partition, or false if the topic, the partition or its leader is not known.
 func (c *Snapshot) Leader(topic string, partition int32) (Broker, bool) {
-	t := c.Topics[topic]
+	t := c.Topics.Get(topic)
 	if t == nil || partition < 0 || int(partition) >= len(t.Partitions) {
 		return Broker{}, false
 	}

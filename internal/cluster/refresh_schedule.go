@@ -98,9 +98,9 @@ func (m *Manager) nextRequestLocked(now time.Time) (*metadataRequest, time.Time)
 // dropStaleAutoCreatesLocked withdraws the permission to create a topic that has become usable. A caller may have missed the topic
 // just before its response was published, and no record waits for it any more.
 func (m *Manager) dropStaleAutoCreatesLocked() {
-	topics := m.snapshot.Load().Topics
+	topics := &m.snapshot.Load().Topics
 	for name, d := range m.mu.pending {
-		if t := topics[name]; d.create && !d.byError && t != nil && t.Usable() && m.mu.topics[name].waiters == 0 {
+		if t := topics.Get(name); d.create && !d.byError && t != nil && t.Usable() && m.mu.topics[name].waiters == 0 {
 			m.mu.pending[name] = refreshReason{}
 		}
 	}
@@ -214,7 +214,7 @@ func (m *Manager) handleResponse(r metadataResult) {
 	previous := m.snapshot.Load()
 	var forget []string
 	if r.request.full {
-		for name := range previous.Topics {
+		for name := range previous.Topics.All() {
 			if m.mu.topics[name] == nil {
 				forget = append(forget, name)
 			}
@@ -269,7 +269,7 @@ func (m *Manager) recordResponsesLocked(r metadataResult, next *Snapshot, ch met
 			in.noGrowthWaitUntil = time.Time{}
 		}
 		d, pending := m.mu.pending[name]
-		switch t := next.Topics[name]; {
+		switch t := next.Topics.Get(name); {
 		case reported != nil && needsRecheck(reported.Code, t):
 			m.mu.pending[name] = d
 		case pending && !d.byError && t != nil && t.Usable():

@@ -13,7 +13,7 @@ import (
 // then create the topic. AddTopic never blocks. For a usable topic it costs a map look-up and, once a second, a write. It should be
 // called now and then while the topic is in use.
 func (m *Manager) AddTopic(topic string) {
-	if t := m.snapshot.Load().Topics[topic]; t != nil {
+	if t := m.snapshot.Load().Topics.Get(topic); t != nil {
 		t.touch(time.Since(m.started))
 		if t.Usable() {
 			return
@@ -70,7 +70,7 @@ func (m *Manager) addPendingLocked(topic string, d refreshReason) *topicState {
 	in := m.mu.topics[topic]
 	if in == nil {
 		in = &topicState{used: new(atomic.Int64)}
-		if t := m.snapshot.Load().Topics[topic]; t != nil {
+		if t := m.snapshot.Load().Topics.Get(topic); t != nil {
 			in.used = t.lastUsed
 		}
 		m.mu.topics[topic] = in
@@ -162,7 +162,7 @@ type waiter struct {
 }
 
 func (m *Manager) waitForTopic(ctx context.Context, w *waiter) (*Topic, error) {
-	if t := m.snapshot.Load().Topics[w.topic]; t.hasPartition(w.partition) {
+	if t := m.snapshot.Load().Topics.Get(w.topic); t.hasPartition(w.partition) {
 		t.touch(time.Since(m.started))
 		return t, nil
 	}
@@ -230,7 +230,7 @@ func (t *Topic) hasPartition(partition int32) bool {
 func (m *Manager) checkWait(w *waiter) (*Topic, chan struct{}, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t, in := m.snapshot.Load().Topics[w.topic], w.interest
+	t, in := m.snapshot.Load().Topics.Get(w.topic), w.interest
 	switch {
 	case t.hasPartition(w.partition):
 		in.awaitedSince = time.Now()
@@ -291,7 +291,7 @@ func (m *Manager) waitErrorLocked(w *waiter) *TopicError {
 		Topic: w.topic, Partition: w.partition, Code: w.interest.code, From: w.interest.from, client: m.config.Client,
 		lookupOnly: !w.create, autoCreateDisabled: m.config.DisableAutoCreate,
 	}
-	if t := m.snapshot.Load().Topics[w.topic]; t != nil {
+	if t := m.snapshot.Load().Topics.Get(w.topic); t != nil {
 		e.Partitions = len(t.Partitions)
 	}
 	return e

@@ -103,7 +103,7 @@ func (m *Manager) DelayReason(topic string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	in := m.mu.topics[topic]
-	if in == nil || m.snapshot.Load().Topics[topic].hasPartition(-1) {
+	if in == nil || m.snapshot.Load().Topics.Get(topic).hasPartition(-1) {
 		return nil
 	}
 	reason, e := m.waitReasonLocked(&waiter{topic: topic, partition: -1, create: true, interest: in})

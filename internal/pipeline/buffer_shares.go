@@ -22,7 +22,7 @@ func (p *Pipeline) addBufferSharesLocked(known *cluster.Topic) {
 func (p *Pipeline) resetBufferSharesLocked(cluster *cluster.Snapshot) {
 	leading := make(map[int32]struct{})
 	p.routes.Range(func(name, _ any) bool {
-		if known := cluster.Topics[name.(string)]; known != nil {
+		if known := cluster.Topics.Get(name.(string)); known != nil {
 			addLeaders(known, leading)
 		}
 		return true

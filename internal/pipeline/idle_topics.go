@@ -11,7 +11,7 @@ func (p *Pipeline) removeIdleTopics() {
 	cluster, kept := p.Metadata.Snapshot(), 0
 	p.routes.Range(func(_, route any) bool {
 		r := route.(*Route)
-		known := cluster.Topics[r.Topic.Name]
+		known := cluster.Topics.Get(r.Topic.Name)
 		deleted := known != nil && len(known.Partitions) == 0
 		switch {
 		case deleted, known == nil && kept > idlePartitionsKept:
@@ -28,7 +28,7 @@ func (p *Pipeline) removeIdleTopics() {
 func (p *Pipeline) removeTopicIfIdle(r *Route) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	known := p.Metadata.Snapshot().Topics[r.Topic.Name]
+	known := p.Metadata.Snapshot().Topics.Get(r.Topic.Name)
 	return p.mu.closed == nil && (known == nil || len(known.Partitions) == 0) && p.removeRouteLocked(r)
 }
 

@@ -68,7 +68,7 @@ func (p *Pipeline) Route(ctx context.Context, topic string, wait time.Duration) 
 
 // routeWithoutWait is Route for a call that may not wait.
 func (p *Pipeline) routeWithoutWait(topic string) (r *Route, left time.Duration, err error) {
-	if known := p.Metadata.Snapshot().Topics[topic]; known != nil && known.Usable() {
+	if known := p.Metadata.Snapshot().Topics.Get(topic); known != nil && known.Usable() {
 		r, err = p.addRoute(known)
 		return r, 0, err
 	}
@@ -123,7 +123,7 @@ func (p *Pipeline) updateRoute(r *Route, known *cluster.Topic) error {
 // onMetadataChanged was already called with the newer one and will not be called again.
 func (p *Pipeline) latestMetadataLocked(known *cluster.Topic) (*cluster.Topic, *cluster.Snapshot) {
 	cluster := p.Metadata.Snapshot()
-	if newest := cluster.Topics[known.Name]; newest != nil && len(newest.Partitions) > 0 {
+	if newest := cluster.Topics.Get(known.Name); newest != nil && len(newest.Partitions) > 0 {
 		known = newest
 	}
 	return known, cluster
@@ -250,13 +250,19 @@ func (p *Pipeline) onMetadataChanged(previous, next *cluster.Snapshot, changed [
 	if p.updateBrokersLocked(next) {
 		p.Sender.UpdateLeaders(p.mu.brokers, nil)
 	}
+	moved := false // a broker may have lost its last partition; only then are all topics visited
 	for _, name := range changed {
 		r := p.CachedRoute(name)
-		if known := next.Topics[name]; r != nil && known != nil && len(known.Partitions) > 0 {
+		if known := next.Topics.Get(name); r != nil && known != nil && len(known.Partitions) > 0 {
 			p.updateRouteLocked(r, known, next)
+			p.addBufferSharesLocked(known)
 		}
+		was := previous.Topics.Get(name)
+		moved = moved || was != nil && len(was.Available) > 0
 	}
-	p.resetBufferSharesLocked(next)
+	if moved {
+		p.resetBufferSharesLocked(next)
+	}
 	p.mu.Unlock()
 	p.metrics.Start()
 	p.config.OnMetadata(changed)

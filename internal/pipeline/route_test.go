@@ -66,7 +66,7 @@ func TestARouteIsNotMadeFromAnOldPicture(t *testing.T) {
 		cluster.MoveLeader("t", 0, 3-old.Partitions[0].Leader)
 		p.Metadata.Refresh("t")
 		time.Sleep(5 * time.Second)
-		if now := p.Metadata.Snapshot().Topics["t"].Partitions[0]; now.Leader == old.Partitions[0].Leader {
+		if now := p.Metadata.Snapshot().Topics.Get("t").Partitions[0]; now.Leader == old.Partitions[0].Leader {
 			t.Fatal("the leader has not moved")
 		}
 		began := time.Now()

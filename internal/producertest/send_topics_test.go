@@ -128,3 +128,25 @@ func TestADeletedTopicComesBackForRecordsThatNobodyAcknowledges(t *testing.T) {
 		}
 	})
 }
+
+func TestTheFirstUseOfATopicCostsTheSameAmongManyOthers(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
+		const step = 100
+		var allocated []uint64
+		for from := 0; from < 8*step; from += step {
+			for i := range step {
+				r.cluster.AddTopic(fmt.Sprint("topic-", from+i), 1, sim.TopicOptions{})
+			}
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			for i := range step {
+				r.enqueue(omnibus.Record{Topic: fmt.Sprint("topic-", from+i)})
+			}
+			runtime.ReadMemStats(&after)
+			allocated = append(allocated, after.TotalAlloc-before.TotalAlloc)
+		}
+		if last := allocated[len(allocated)-1]; last > allocated[1]*3/2 {
+			t.Errorf("bytes allocated for each %d topics: %d", step, allocated)
+		}
+	})
+}
