@@ -3,6 +3,7 @@ package omnibus
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -127,8 +128,8 @@ func (h *heldRecords) route(ctx context.Context, topic string, opts *accumulator
 	return r, nil
 }
 
-// awaitEarlier waits for the records that are in a topic's queue now. Callers that joined at once could keep the queue from ever
-// ending. The Try calls do, so nobody waits for the end itself. It subtracts the time that it has waited from opts.Wait.
+// awaitEarlier waits for the records that are in a topic's queue now. Callers that joined at once could keep the queue from
+// ending. The Try calls do join, so nobody waits for the end itself. It subtracts the time that it has waited from opts.Wait.
 func (h *heldRecords) awaitEarlier(ctx context.Context, topic string, opts *accumulator.AppendOptions) {
 	h.mu.Lock()
 	q := h.queue(topic)
@@ -171,11 +172,18 @@ func (h *heldRecords) add(ctx context.Context, r *Record, opts *accumulator.Appe
 		held.delivery.result.InitSingle(r.Topic, held.delivery, 0, r.labels())
 		d.result = &held.delivery.result
 	}
-	if err := h.chargeAndPush(ctx, held, size); err != nil {
+	switch err := h.chargeAndPush(ctx, held, size); {
+	case errors.Is(err, errQueueEnded):
+		opts.Wait = held.opts.Wait
+		return p.retryEnqueue(ctx, r, opts)
+	case err != nil:
 		return Delivery{}, p.rejectRecord(r, opts, "buffer", err)
 	}
 	return d, nil
 }
+
+// errQueueEnded means that a record need not be held any more. If it began a new queue, its caller's next record would join that.
+var errQueueEnded = errors.New("the topic is known and has no queue")
 
 // chargeAndPush takes the memory for a record of size bytes, and for its queue if that is new, and appends the record. It asks for
 // both at once: callers that waited while they had a part could use up the buffer, and then wait for each other.
@@ -239,6 +247,8 @@ func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Sla
 	switch {
 	case h.mu.closed:
 		return false, ErrClosed
+	case q == nil && h.producer.pipeline.CachedRoute(r.Topic) != nil:
+		return false, errQueueEnded
 	case r.charge == nil && (q == nil || q.credit < size):
 		return false, nil
 	case q == nil:

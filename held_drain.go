@@ -20,28 +20,40 @@ func (h *heldRecords) drain(q *heldQueue) {
 	h.mu.Unlock()
 	var refusal error // the cluster's response about the topic, which applies to all records accepted until refusedAt
 	var refusedAt time.Duration
-	for ; r != nil; r = h.pop(q) {
+	for r != nil {
+		moved := false
 		if r.opts.AcceptedAt <= refusedAt {
 			h.fail(r, "metadata", refusal)
-			continue
-		}
-		err := h.awaitRoute(r)
-		if err == nil {
+		} else if err := h.awaitRoute(r); err != nil {
+			if !errors.Is(err, ErrDeliveryTimeout) {
+				refusal, refusedAt = err, pipe.Accumulator.Clock.Now()
+			}
+			h.fail(r, "metadata", err)
+		} else {
 			h.releaseQueueCharge(q)
-			h.move(r, &partitioning)
-			continue
+			moved = h.move(r, &partitioning)
 		}
-		if !errors.Is(err, ErrDeliveryTimeout) {
-			refusal, refusedAt = err, pipe.Accumulator.Clock.Now()
-		}
-		h.fail(r, "metadata", err)
+		r = h.advance(q, moved)
 	}
 }
 
-// pop removes the oldest record of a queue and returns the next. After the last one it removes the queue and returns nil.
-func (h *heldRecords) pop(q *heldQueue) *heldRecord {
+// burstRecords is the number of records that advance moves at most, in a few hundred microseconds.
+const burstRecords = 1024
+
+// advance removes the oldest record of a queue, and returns the next one that drain must handle, or nil. If the oldest was moved, it
+// also moves the following ones that need no wait. Callers cannot join the queue meanwhile, so it ends however fast they are.
+func (h *heldRecords) advance(q *heldQueue, moved bool) *heldRecord {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	r := h.popLocked(q)
+	for n := 0; moved && n < burstRecords && r != nil && h.tryMove(r); n++ {
+		r = h.popLocked(q)
+	}
+	return r
+}
+
+// popLocked removes the oldest record of a queue and returns the next. After the last one it removes the queue and returns nil.
+func (h *heldRecords) popLocked(q *heldQueue) *heldRecord {
 	r := q.records[0]
 	if r.left != nil {
 		defer close(r.left) // last, so that a waiter sees whether the queue has ended
@@ -86,24 +98,48 @@ func (h *heldRecords) awaitRoute(r *heldRecord) error {
 	return ErrDeliveryTimeout
 }
 
-// move appends a record to its partition, or fails it.
-func (h *heldRecords) move(r *heldRecord, partitioning *goexit.Coroutine) {
-	p := h.producer
+// move appends a record to its partition and returns true, or fails it.
+func (h *heldRecords) move(r *heldRecord, partitioning *goexit.Coroutine) bool {
+	rejected := &RecordError{Where: "partitioner", Err: errGoexit}
+	partitioning.Run(func() { rejected = h.enqueue(r, max(h.timeLeft(r), minWait)) })
+	if rejected == nil {
+		return true
+	}
+	if errors.Is(rejected.Err, ErrBufferFull) {
+		rejected.Err = fmt.Errorf("%w; its partition had no room in buffer.memory", ErrDeliveryTimeout)
+	}
+	h.fail(r, rejected.Where, rejected.Err)
+	return false
+}
+
+// tryMove appends a record to its partition if that needs neither a wait nor the application's code, and reports whether it did.
+func (h *heldRecords) tryMove(r *heldRecord) bool {
+	partitioner := h.producer.settings.Partitioner
+	_, builtIn := partitioner.(hashPartitioner)
+	return (partitioner == nil || builtIn) && h.enqueue(r, dontWait) == nil
+}
+
+// enqueue passes a record to Producer.enqueue. If it is rejected, it still counts as held.
+func (h *heldRecords) enqueue(r *heldRecord, wait time.Duration) *RecordError {
+	p, opts, appended := h.producer, r.opts, false
 	p.pipeline.Accumulator.Pool().Put(r.charge) // first, because the batch may need this memory
-	r.charge, r.opts.Wait = nil, max(h.timeLeft(r), minWait)
+	r.charge, opts.Wait = nil, wait
 	p.pipeline.Held.Add(-1)
-	d, err := Delivery{}, error(&RecordError{Where: "partitioner", Err: errGoexit})
-	partitioning.Run(func() { d, err = p.enqueue(h.ctx, &r.Record, nil, &r.opts) })
-	if rejected, ok := errors.AsType[*RecordError](err); ok {
-		p.pipeline.Held.Add(1)
-		if errors.Is(rejected.Err, ErrBufferFull) {
-			rejected.Err = fmt.Errorf("%w; its partition had no room in buffer.memory", ErrDeliveryTimeout)
+	defer func() { // also if the partitioner ends the goroutine
+		if !appended {
+			p.pipeline.Held.Add(1)
 		}
-		h.fail(r, rejected.Where, rejected.Err)
-	} else if r.delivery != nil {
+	}()
+	d, err := p.enqueue(h.ctx, &r.Record, nil, &opts)
+	if rejected, ok := errors.AsType[*RecordError](err); ok {
+		return rejected
+	}
+	appended = true
+	if r.delivery != nil {
 		r.delivery.next = d
 		r.delivery.result.CompleteSingle(-1, recordbatch.Outcome{})
 	}
+	return nil
 }
 
 // fail reports the outcome of a record that will not get into a batch.
