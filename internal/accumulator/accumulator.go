@@ -29,8 +29,9 @@ type Accumulator struct {
 
 // New returns an accumulator that takes memory from the pool. Callbacks of its records run on callbacks.
 func New(pool *bufferpool.Pool, callbacks *callbacks.Dispatcher) *Accumulator {
+	clock := NewClock()
 	return &Accumulator{
-		Clock: NewClock(), Inbox: NewInbox(), pool: pool, reserve: pool.Account(bufferpool.Callbacks), callbacks: callbacks,
+		Clock: clock, Inbox: NewInbox(clock), pool: pool, reserve: pool.Account(bufferpool.Callbacks), callbacks: callbacks,
 	}
 }
 

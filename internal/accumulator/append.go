@@ -113,7 +113,6 @@ type appendState struct {
 	accumulator *Accumulator
 	sizeMax     int // upper bound of the record's size in a batch, at any position
 
-	batch     *recordbatch.Batch // to be opened if the partition has no open batch
 	chain     *bufferpool.Slab
 	account   *bufferpool.Account // the account that the chain was charged to
 	allocated missingMemory       // what the chain was taken for
@@ -183,15 +182,14 @@ func (w *appendState) tryAppend(p *Partition, e *recordbatch.Entry, opts *Append
 		return AppendResult{}, need, nil
 	}
 	begins := p.mu.open == nil
-	if begins { // there was no open batch in the previous attempt either, so allocate has set w.batch
-		clock := w.accumulator.Clock
-		w.batch.AgedBefore = clock.Millis() - agedMillis
-		w.batch.MayExpireProducerID = e.Timestamp < w.batch.AgedBefore
-		p.openBatchLocked(w.batch, clock.Now())
+	if begins {
+		b, clock := w.accumulator.getFreeBatch(), w.accumulator.Clock
+		b.AgedBefore = clock.Millis() - agedMillis
+		b.MayExpireProducerID = e.Timestamp < b.AgedBefore
+		p.openBatchLocked(b, clock.Now())
 		if opts.AcceptedAt != 0 {
-			w.batch.Held = max(w.batch.Created-opts.AcceptedAt, 0)
+			b.Held = max(b.Created-opts.AcceptedAt, 0)
 		}
-		w.batch = nil
 	}
 	b := p.mu.open
 	if need.bytes > 0 {
@@ -208,12 +206,21 @@ func (w *appendState) tryAppend(p *Partition, e *recordbatch.Entry, opts *Append
 		p.switchStickyLocked(opts.Sticky)
 	}
 	p.updateFastPathLimitLocked()
-	if opts.Waiter {
+	switch {
+	case opts.Waiter:
 		p.notifySenderLocked(eventWaiter)
-	} else if begins || full {
+	case begins && !full && p.mayDelayNotice(b):
+		p.notifySenderLocked(eventLinger)
+	case begins || full:
 		p.notifySenderLocked(eventBatch)
 	}
 	return appended, missingMemory{}, nil
+}
+
+// mayDelayNotice reports whether the sender has nothing to do for a new batch but to let it linger. For a partition's first batch it
+// may have to get a producer id, and the delivery timeout of a held record may be almost over.
+func (p *Partition) mayDelayNotice(b *recordbatch.Batch) bool {
+	return p.Settings.NoticeDelay > 0 && b.First > 0 && b.Held == 0
 }
 
 // expiresTooEarly reports whether a batch began with a held record that is too much older than this one. All records of a batch have
@@ -267,9 +274,6 @@ func (w *appendState) allocate(ctx context.Context, p *Partition, need missingMe
 		a.pool.Put(w.chain)
 	}
 	w.allocated = need
-	if w.batch == nil {
-		w.batch = a.getFreeBatch()
-	}
 	try := func(account *bufferpool.Account) bool { // Get below waits for the last account tried
 		w.account, w.chain = account, a.pool.TryGet(account, need.bytes, need.hint)
 		return w.chain != nil
@@ -306,10 +310,6 @@ func (w *appendState) releaseUnused() {
 	if w.chain != nil {
 		w.accumulator.pool.Put(w.chain)
 		w.chain = nil
-	}
-	if w.batch != nil {
-		w.accumulator.putFreeBatch(w.batch)
-		w.batch = nil
 	}
 }
 

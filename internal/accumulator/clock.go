@@ -8,20 +8,23 @@ import (
 // clockTick is the interval at which the coarse clock reads the system's clock.
 const clockTick = time.Millisecond
 
-// burstReadings is the number of readings within a millisecond that starts the ticking. A caller that was paused for a moment,
-// and so let the ticking stop, may have thousands of records before the next request announces them.
-const burstReadings = 128
+// burstReadings is the number of readings within a millisecond that starts the ticking, and burstTicks the number of ticks that follow.
+const (
+	burstReadings = 128
+	burstTicks    = 32
+)
 
 // Clock returns the timestamps of records. Reading the system's clock costs tens of nanoseconds, a considerable part of the cost
-// of a small record. So while many records come, a timer reads it once a millisecond for all of them. The timer runs from StartTicking or a
-// burst until a millisecond passes without a call of Millis, because a tick wakes a sleeping process, which costs as much as some
-// hundred readings. While the timer is stopped, the system's clock is read for each record.
+// of a small record. So while many records come, a timer reads it once a millisecond for all of them. A tick wakes a sleeping
+// process, which costs as much as some hundred readings. So only a burst starts the timer, and it stops after burstTicks, or when a
+// millisecond passes without a call of Millis. While the timer is stopped, the system's clock is read for each record.
 type Clock struct {
 	start time.Time
 	timer *time.Timer // runs tick every clockTick while the clock ticks
 	// coarse is the time of the last tick in milliseconds since the Unix epoch. It is negative until the first call of Millis
 	// after that tick, and 0 while the clock does not tick.
 	coarse  atomic.Int64
+	ticks   atomic.Uint32
 	stopped atomic.Bool
 	// exact is the last reading of the system's clock for a record, and readings counts how often it came out the same.
 	exact, readings atomic.Int64
@@ -54,7 +57,7 @@ func (c *Clock) millisSlow() int64 {
 		c.exact.Store(ms)
 		c.readings.Store(0)
 	} else if c.readings.Add(1) == burstReadings {
-		c.StartTicking()
+		c.startTicking()
 	}
 	return ms
 }
@@ -72,16 +75,16 @@ func (c *Clock) Stop() {
 	}
 }
 
-// StartTicking announces many records. The clock then ticks for as long as they come.
-func (c *Clock) StartTicking() {
+func (c *Clock) startTicking() {
 	if c.coarse.Load() == 0 && !c.stopped.Load() && c.coarse.CompareAndSwap(0, exactMillis()) {
+		c.ticks.Store(0)
 		c.timer.Reset(clockTick)
 	}
 }
 
 // tick runs every clockTick. A tick that began before Stop may set the timer once more.
 func (c *Clock) tick() {
-	if c.coarse.Load() < 0 || c.stopped.Load() {
+	if c.coarse.Load() < 0 || c.stopped.Load() || c.ticks.Add(1) == burstTicks {
 		c.coarse.Store(0)
 		return
 	}

@@ -21,7 +21,8 @@
 //
 // 3. The sender is notified twice for a batch: of its first record, and when it reaches the size set by Partition.SetFullBatchBytes. The
 // records in between cost only the copy. While the partition's broker has as many requests in flight as it may have, the event
-// waits until one of them ends and does not wake the send loop (Leader.SetSaturated).
+// waits until one of them ends and does not wake the send loop (Leader.SetSaturated). Nor does a batch that will linger: its
+// caller only makes sure that the loop's alarm rings in time (Inbox.WakeBy). At modest rates most records begin a batch.
 //
 // # Rejected
 //

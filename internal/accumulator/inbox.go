@@ -2,7 +2,9 @@ package accumulator
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Inbox is the list of partitions that have partition events for the send loop. Adding a partition takes no lock, so it may be done under the
@@ -12,10 +14,23 @@ type Inbox struct {
 	// parked is set while the send loop sleeps. The goroutine that clears it wakes the loop.
 	parked atomic.Bool
 	wake   chan struct{}
+
+	clock *Clock
+	alarm struct {
+		sync.Mutex // makes at and the timer change together
+		timer      *time.Timer
+		at         atomic.Int64 // on the clock; 0 while the alarm is not set
+		delay      atomic.Int64 // of the last ring
+	}
 }
 
-// NewInbox returns an empty inbox.
-func NewInbox() *Inbox { return &Inbox{wake: make(chan struct{}, 1)} }
+// NewInbox returns an empty inbox, whose alarm goes by the clock.
+func NewInbox(clock *Clock) *Inbox {
+	i := &Inbox{wake: make(chan struct{}, 1), clock: clock}
+	i.alarm.timer = time.AfterFunc(time.Hour, i.ring)
+	i.alarm.timer.Stop()
+	return i
+}
 
 // put adds a partition without waking the send loop. A partition is on the list at most once: notifySenderLocked adds it when it has no
 // other partition events, and it can be added again after Take and TakeEvents.
@@ -54,6 +69,34 @@ func (i *Inbox) Wake() {
 		}
 	}
 }
+
+// WakeBy makes the alarm call Wake at due or before. An alarm that rings too early costs an idle turn. Moving it in every turn
+// costs more, because the runtime then often wakes a thread.
+func (i *Inbox) WakeBy(due time.Duration) {
+	inTime := func() bool { at := i.alarm.at.Load(); return at != 0 && at <= int64(due) }
+	if inTime() {
+		return
+	}
+	i.alarm.Lock()
+	defer i.alarm.Unlock()
+	if !inTime() {
+		i.alarm.at.Store(int64(due))
+		i.alarm.timer.Reset(due - i.clock.Now())
+	}
+}
+
+func (i *Inbox) ring() {
+	if at := i.alarm.at.Swap(0); at != 0 {
+		i.alarm.delay.Store(int64(i.clock.Now()) - at)
+	}
+	i.Wake()
+}
+
+// TakeAlarmDelay returns how late the alarm has rung since the last call, or 0.
+func (i *Inbox) TakeAlarmDelay() time.Duration { return time.Duration(i.alarm.delay.Swap(0)) }
+
+// StopAlarm stops the alarm when the send loop ends.
+func (i *Inbox) StopAlarm() { i.alarm.timer.Stop() }
 
 // Park announces that the send loop is about to sleep on C. Between Park and sleeping, the loop must check all its inputs once
 // more, because callers of Wake before Park did not wake it.

@@ -14,6 +14,7 @@ import (
 // Bits of Partition.events. A bit that is raised again before the sender has read it is seen once.
 const (
 	eventBatch  = 1 << iota // a batch got its first record, became full or was closed
+	eventLinger             // a batch got its first record, and the sender need not know before PartitionConfig.NoticeDelay
 	eventWaiter             // a caller waits for the queued batches
 )
 
@@ -70,6 +71,8 @@ type PartitionConfig struct {
 	RecordsMax int
 	// AcceptedSpanMax is how much later than a held record another may be accepted and still join its batch.
 	AcceptedSpanMax time.Duration
+	// NoticeDelay is how long the sender may sleep on after a batch has begun. It must not exceed the linger.
+	NoticeDelay time.Duration
 	// Compresses means that batches will be compressed, so no checksum is computed while records are appended.
 	Compresses bool
 }
@@ -312,12 +315,15 @@ func (p *Partition) openBatchLocked(b *recordbatch.Batch, now time.Duration) {
 // The partition is put on the list before saturated is read. If the leader is not saturated, the send loop is woken, since it may
 // have read the list already. If the leader is saturated, the loop reads the list again before it sleeps.
 func (p *Partition) notifySenderLocked(events uint32) {
-	if p.events.Or(events) != 0 {
-		return
+	inbox, before := p.accumulator.Inbox, p.events.Or(events)
+	if before == 0 {
+		inbox.put(p)
 	}
-	inbox := p.accumulator.Inbox
-	inbox.put(p)
-	if !p.leader.Load().saturated.Load() {
+	switch {
+	case before&^eventLinger != 0, p.leader.Load().saturated.Load():
+	case events == eventLinger:
+		inbox.WakeBy(p.mu.open.Created + p.Settings.NoticeDelay)
+	default:
 		inbox.Wake()
 	}
 }

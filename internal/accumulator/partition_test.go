@@ -238,7 +238,7 @@ func TestClockCountsFromItsStart(t *testing.T) {
 	})
 }
 
-func TestTheClockTicksWhileItIsAskedAndElseIsExact(t *testing.T) {
+func TestTheClockTicksAfterABurstAndElseIsExact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewClock()
 		exact := func() int64 { return time.Now().UnixMilli() }
@@ -249,27 +249,30 @@ func TestTheClockTicksWhileItIsAskedAndElseIsExact(t *testing.T) {
 			}
 			time.Sleep(7 * time.Millisecond)
 		}
-		c.StartTicking()
-		c.StartTicking()
-		for range 200 {
-			time.Sleep(300 * time.Microsecond)
-			if late := exact() - c.Millis(); late < 0 || late > 1 || !ticking() {
-				t.Fatalf("%d ms late, ticking %v", late, ticking())
+		burst := func() {
+			for range burstReadings + 1 {
+				c.Millis()
+			}
+			if !ticking() {
+				t.Error("a burst does not start the ticking")
 			}
 		}
+		burst()
+		for began := time.Now(); time.Since(began) < 2*burstTicks*clockTick; time.Sleep(300 * time.Microsecond) {
+			if late := exact() - c.Millis(); late < 0 || late > 1 || ticking() != (time.Since(began) < burstTicks*clockTick) {
+				t.Fatalf("after %v: %d ms late, ticking %v", time.Since(began), late, ticking())
+			}
+		}
+		time.Sleep(clockTick)
+		burst()
 		time.Sleep(3 * clockTick)
 		if ticking() || c.Millis() != exact() {
 			t.Error("it ticks on although nobody asks")
 		}
-		for range burstReadings {
-			c.Millis()
-		}
-		if !ticking() {
-			t.Error("a burst does not start the ticking")
-		}
+		burst()
 		time.Sleep(clockTick / 2)
 		c.Stop()
-		if c.StartTicking(); ticking() || c.Millis() != exact() {
+		if c.startTicking(); ticking() || c.Millis() != exact() {
 			t.Error("a stopped clock is not exact")
 		}
 	})

@@ -216,4 +216,5 @@ func (r *replay) drainInbox() {
 		}
 		r.core.OnAppend(r.now, r.core.Partition(p), waiter, r.fresh)
 	}
+	r.core.SendAppended(r.now)
 }

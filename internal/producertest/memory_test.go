@@ -117,7 +117,7 @@ func TestCompressors_AreLimitedByTheBufferAndFreedWhenIdle(t *testing.T) {
 		}{{0, 2}, {9 * time.Second, 2}, {9 * time.Second, 2}, {21 * time.Second, 4}} {
 			time.Sleep(step.pause)
 			for n := range int32(32) {
-				r.enqueue(omnibus.Record{Topic: "t", Partition: omnibus.At(n), Value: []byte(strings.Repeat("a", 900))})
+				r.enqueue(omnibus.Record{Topic: "t", Partition: omnibus.At(n), Value: []byte(strings.Repeat("a", 9000))})
 			}
 			if r.flush(); made.Load() != step.want {
 				r.Fatalf("%d compressors after a pause of %v, want %d", made.Load(), step.pause, step.want)

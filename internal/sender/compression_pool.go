@@ -17,17 +17,22 @@ type compressionResult struct {
 	err           error            // why the records were not compressed
 }
 
-// compressionPool compress batches on worker goroutines, so that neither the send loop nor a connection waits for compression. A worker
+// workerBytes is the amount of work that is worth another worker. Less is compressed in about the time that a thread takes to wake up.
+const workerBytes = 32 << 10
+
+// compressionPool compresses batches on worker goroutines, so that neither the send loop nor a connection waits for compression. A worker
 // ends when no batch is left. Its compressors are kept for the next worker, until trim finds them unused.
 type compressionPool struct {
 	workersMax int
 	done       func(r *core.Request, e compressionResult) // called on the worker
+	wake       func()                                     // called after done, unless the worker goes on with the same request
 	custom     func(recordbatch.Codec, recordbatch.Level) *recordbatch.Compressor
 	workers    sync.WaitGroup
 
 	mu struct {
 		sync.Mutex
 		jobs    []compressionJob
+		bytes   int // of the batches in jobs and on workers
 		running int
 		idle    []*compressionWorker
 		unused  int // number of encoders at the front of idle that were not used since the last trim
@@ -38,6 +43,7 @@ type compressionPool struct {
 type compressionJob struct {
 	request     *core.Request
 	batch       *recordbatch.Batch
+	bytes       int // before compression
 	compression compressorKey
 }
 
@@ -51,8 +57,9 @@ type compressorKey struct {
 func (e *compressionPool) submit(r *core.Request, b *recordbatch.Batch, t core.TopicConfig) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.mu.jobs = append(e.mu.jobs, compressionJob{r, b, compressorKey{t.Codec, t.Level}})
-	if e.mu.running == e.workersMax {
+	e.mu.jobs = append(e.mu.jobs, compressionJob{r, b, b.Bytes(), compressorKey{t.Codec, t.Level}})
+	e.mu.bytes += b.Bytes()
+	if e.mu.running == e.workersMax || e.mu.bytes < e.mu.running*workerBytes {
 		return
 	}
 	e.mu.running++
@@ -83,26 +90,33 @@ func (e *compressionPool) runWorker(worker *compressionWorker) {
 	defer func() {
 		if busy {
 			delete(worker.compressors, job.compression)
-			size := job.batch.Bytes()
-			e.done(job.request, compressionResult{before: size, after: size, err: fmt.Errorf("the compressor did not return: %v", recover())})
+			e.done(job.request, compressionResult{before: job.bytes, after: job.bytes, err: fmt.Errorf("the compressor did not return: %v", recover())})
+			e.wake()
 			e.workers.Go(worker.work)
 		}
 	}()
-	for ; busy; job, busy = e.nextJob(worker) {
-		e.done(job.request, worker.compress(job.batch, job.compression))
+	for busy {
+		request := job.request
+		e.done(request, worker.compress(job.batch, job.compression))
+		if job, busy = e.nextJob(worker); !busy || job.request != request {
+			e.wake()
+		}
 	}
 }
 
-// nextJob returns the worker's next batch, or false if there is none. The worker must then end.
+// nextJob ends the worker's last job. It returns the next one, or false if there is none. The worker must then end.
 func (e *compressionPool) nextJob(worker *compressionWorker) (job compressionJob, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.mu.bytes -= worker.jobBytes
+	worker.jobBytes = 0
 	if len(e.mu.jobs) == 0 {
 		e.mu.running--
 		e.mu.idle = append(e.mu.idle, worker)
 		return compressionJob{}, false
 	}
 	job, e.mu.jobs[0] = e.mu.jobs[0], compressionJob{}
+	worker.jobBytes = job.bytes
 	if len(e.mu.jobs) == 1 {
 		e.mu.jobs = e.mu.jobs[:0] // the usual case, in which nothing is allocated for the next job
 	} else {
@@ -115,6 +129,7 @@ func (e *compressionPool) nextJob(worker *compressionWorker) (job compressionJob
 type compressionWorker struct {
 	work        func()                                    // runs until no job is left
 	compressors map[compressorKey]*recordbatch.Compressor // made at first use
+	jobBytes    int                                       // of its current job
 	scratch     recordbatch.CompressScratch
 	custom      func(recordbatch.Codec, recordbatch.Level) *recordbatch.Compressor
 }

@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,27 +11,31 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
-func TestBatchesThatComeTogetherAreCompressedSideBySide(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		e := &compressionPool{workersMax: 4, done: func(*core.Request, compressionResult) { time.Sleep(time.Second) }}
-		config := core.TopicConfig{Codec: recordbatch.LZ4}
-		e.submit(nil, record(), config)
-		e.workers.Wait()
-		began := time.Now()
-		for range 4 {
-			e.submit(nil, record(), config)
-		}
-		e.workers.Wait()
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("4 workers took %v for 4 batches of a second each", took)
-		}
-	})
+func TestWorkersStartForTheWorkThatWaits(t *testing.T) {
+	for valueBytes, want := range map[int]int{workerBytes: 4, workerBytes / 8: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			var wakes atomic.Int32
+			e := &compressionPool{
+				workersMax: 4, done: func(*core.Request, compressionResult) { time.Sleep(time.Second) }, wake: func() { wakes.Add(1) },
+			}
+			for range 2 { // the first round leaves nothing behind
+				began, request := time.Now(), new(core.Request)
+				for range 4 {
+					e.submit(request, batchOf(valueBytes), core.TopicConfig{Codec: recordbatch.LZ4})
+				}
+				e.workers.Wait()
+				if took, wakes := time.Since(began), int(wakes.Swap(0)); took != 4*time.Second/time.Duration(want) || wakes != want {
+					t.Errorf("4 batches of %d bytes and a second each took %v and %d wake-ups, want %d workers", valueBytes, took, wakes, want)
+				}
+			}
+		})
+	}
 }
 
-func record() *recordbatch.Batch {
+func batchOf(valueBytes int) *recordbatch.Batch {
 	b := recordbatch.New()
-	b.AddSlabs(&bufferpool.Slab{Buf: make([]byte, 0, 1024)})
-	b.Append(&recordbatch.Entry{}, nil, 0)
+	b.AddSlabs(&bufferpool.Slab{Buf: make([]byte, 0, valueBytes+1024)})
+	b.Append(&recordbatch.Entry{Record: recordbatch.Record{Value: make([]byte, valueBytes)}}, nil, 0)
 	b.Close()
 	return b
 }

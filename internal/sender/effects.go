@@ -11,10 +11,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
 
-// busyRecords is the number of records in a request from which on the clock switches to its coarse mode. Batches are not counted,
-// because over 1,000 partitions they stay small however busy the producer is.
-const busyRecords = 32
-
 // expectedAttemptsMax is the number of attempts that an election or a restart may cost a batch. With the default backoff they take 7
 // seconds.
 const expectedAttemptsMax = 10
@@ -30,21 +26,18 @@ func (s effects) Encode(r *core.Request, b *core.Batch) {
 	s.workers.submit(r, b.Batch, b.Topic().Config)
 }
 
-// onEncoded is called on a worker that is done with a batch.
+// onEncoded is called on a worker that is done with a batch. The worker wakes the loop.
 func (s *Sender) onEncoded(r *core.Request, outcome compressionResult) {
 	s.deps.Accumulator.Pool().Put(outcome.spare)
 	s.stats.countEncoded(outcome)
 	if outcome.err != nil {
 		s.deps.Logger.Error("compression failed; the batch is sent uncompressed", "error", outcome.err)
 	}
-	s.post(func(now time.Duration) { s.core.OnBatchCompressed(now, r) })
+	s.queue(func(now time.Duration) { s.core.OnBatchCompressed(now, r) })
 }
 
 func (s effects) Send(n *core.Node, r *core.Request) bool {
 	r.BuildWire(s.core.Config.ProduceTimeoutMillis)
-	if r.Records() >= busyRecords {
-		s.clock.StartTicking()
-	}
 	s.stats.addInFlight(n, 1)
 	if n.Conn.Produce(&r.ProduceCall) {
 		return true
@@ -257,6 +250,7 @@ func (k *connHandler) Done(p *broker.ProduceCall, resp *broker.ProduceResponse, 
 // flushIfBlocked makes more batches leave early when callers are still blocked for memory after all the earlier ones have left.
 func (s *Sender) flushIfBlocked(now time.Duration, n *core.Node) {
 	if n.Idle() && s.deps.Accumulator.Pool().HasWaiters() {
+		s.drainInbox(now)
 		s.core.OnMemoryPressure(now)
 	}
 }

@@ -104,7 +104,7 @@ func Start(config core.Config, deps Dependencies) *Sender {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.core = core.New(config, effects{s})
-	s.workers = &compressionPool{workersMax: config.Encoders, done: s.onEncoded, custom: deps.Compressor}
+	s.workers = &compressionPool{workersMax: config.Encoders, done: s.onEncoded, wake: s.inbox.Wake, custom: deps.Compressor}
 	go s.run()
 	return s
 }
@@ -115,8 +115,7 @@ func (s *Sender) run() {
 	if ended := s.deps.Hooks.Stopped; ended != nil {
 		defer ended()
 	}
-	alarm := newWakeTimer(s.inbox.Wake)
-	defer alarm.timer.Stop()
+	defer s.inbox.StopAlarm()
 	for {
 		s.runOnce()
 		s.inbox.Park()
@@ -129,7 +128,7 @@ func (s *Sender) run() {
 			return
 		}
 		if s.due = s.core.NextTick(); s.due != 0 {
-			alarm.fireNoLaterThan(s.due, s.clock.Now())
+			s.inbox.WakeBy(s.due)
 		}
 		<-s.inbox.C()
 		s.inbox.Unpark()
@@ -145,7 +144,7 @@ func (s *Sender) runOnce() {
 	s.mu.Unlock()
 	s.now = s.clock.Now()
 	now := s.now
-	if s.due != 0 && now-s.due > suspendThreshold {
+	if s.inbox.TakeAlarmDelay() > suspendThreshold || s.due != 0 && now-s.due > suspendThreshold {
 		s.core.OnSuspended(now)
 	}
 	s.due = now // run sets it again if the loop sleeps
@@ -164,6 +163,9 @@ func (s *Sender) runOnce() {
 // processPartitionEvents passes the events of s.partitions to the core. A partition that the core does not know yet, because the event that adds
 // it is still queued, is kept for the next turn.
 func (s *Sender) processPartitionEvents(now time.Duration) {
+	if len(s.partitions) == 0 {
+		return
+	}
 	later := s.partitions[:0]
 	for _, part := range s.partitions {
 		if part.ID == 0 {
@@ -185,6 +187,7 @@ func (s *Sender) processPartitionEvents(now time.Duration) {
 	}
 	clear(s.partitions[len(later):])
 	s.partitions = later
+	s.core.SendAppended(now)
 }
 
 // drainInbox passes the events that came since the turn began to the core.
@@ -193,14 +196,19 @@ func (s *Sender) drainInbox(now time.Duration) {
 	s.processPartitionEvents(now)
 }
 
-// post queues an event for the loop.
+// post queues an event for the loop, and wakes it.
 func (s *Sender) post(run event) {
+	s.queue(run)
+	s.inbox.Wake()
+}
+
+// queue queues an event for the loop's next turn.
+func (s *Sender) queue(run event) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if !s.mu.stopped { // otherwise nothing would ever run it
 		s.mu.events = append(s.mu.events, run)
 	}
-	s.mu.Unlock()
-	s.inbox.Wake()
 }
 
 // postAndWait posts an event and returns when the loop has run it. It is for events that must be handled before records appended

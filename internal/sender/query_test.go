@@ -17,7 +17,7 @@ func TestABrokerIsAskedAboutThousandsOfPartitionsInLittleTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const partitions, each = 800, 10 * time.Millisecond // all must be done before queryTimeout
 		var told, most, now atomic.Int32
-		s := &Sender{ctx: t.Context(), inbox: accumulator.NewInbox(), stats: new(Stats), deps: Dependencies{
+		s := &Sender{ctx: t.Context(), inbox: accumulator.NewInbox(accumulator.NewClock()), stats: new(Stats), deps: Dependencies{
 			Logger: slog.New(slog.DiscardHandler),
 			QueryLeader: func(_ context.Context, _ int32, questions []idempotence.StateQuery, tell func(int, idempotence.LeaderState)) {
 				most.Store(max(most.Load(), now.Add(1)))

@@ -139,7 +139,8 @@ func New(config Config, do Effects) *Core {
 	}
 }
 
-// OnAppend handles the events of a partition: the batches begun since the last call, and whether a caller waits.
+// OnAppend handles the events of a partition: the batches begun since the last call, and whether a caller waits. It
+// sends nothing, so that partitions whose events come together share a request. SendAppended must follow the last of them.
 func (c *Core) OnAppend(now time.Duration, p *Partition, waiter bool, fresh []*recordbatch.Batch) {
 	c.now = now
 	for _, begun := range fresh {
@@ -159,7 +160,12 @@ func (c *Core) OnAppend(now time.Duration, p *Partition, waiter bool, fresh []*r
 		p.skipLingerUpTo(p.batches[len(p.batches)-1].id, recordbatch.ReasonWaiter)
 	}
 	c.requeuePartition(p)
-	c.maybeSendToLeader(p)
+}
+
+// SendAppended sends what the preceding calls of OnAppend have made ready.
+func (c *Core) SendAppended(now time.Duration) {
+	c.now = now
+	c.maybeSendAll()
 }
 
 // requeuePartition puts the partition into the queue where it belongs: the ready or the lingering partitions of its leader, or none.

@@ -121,3 +121,24 @@ func TestRequestAllocatesNothingForABatch(t *testing.T) {
 		t.Errorf("%v objects for 1,000 batches", allocs)
 	}
 }
+
+// Thousands of batches may be ready while callers block, one after the other.
+func TestTheSearchUnderMemoryPressureVisitsEachBatchOnce(t *testing.T) {
+	s := newTrips(t, 3*pressureBatches)
+	s.core.Nodes[0].state = connDialing // so that the batches stay
+	for _, part := range s.topics[0].acc.Partitions() {
+		if _, err := s.appendRecord(part, nil, false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.news()
+	for call := 1; call <= 3; call++ {
+		if next := s.core.open.firstUnsearched(); next.partition.slot.isReady() {
+			t.Errorf("call %d begins at batch %d, which is ready already", call, next.id)
+		}
+		s.core.OnMemoryPressure(s.now)
+		if ready := s.core.Nodes[0].ready.waiting; ready != call*pressureBatches {
+			t.Errorf("%d partitions are ready after call %d", ready, call)
+		}
+	}
+}

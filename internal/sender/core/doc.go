@@ -31,7 +31,7 @@
 //   - It is a retry whose backoff is over.
 //   - The producer closes.
 //
-// A request also takes batches that would leave within a quarter of their linger anyway (piggyback). While many small batches or
+// A request also takes batches that would leave soon anyway (piggyback; see addLingeringBatches). While many small batches or
 // two requests are in flight to a broker, the next request waits briefly for a response (Config.BackpressureBatches). Two
 // requests hold it back only while no full batch is ready. For distant brokers, requests grow (window.go) and leave less often,
 // and a broker may get more connections (connections.go).

@@ -39,8 +39,8 @@ func TestNewsForABrokerWithAllItsRequestsWakesNobody(t *testing.T) {
 		t.Error("the loop sleeps on although there is room for a request again")
 	}
 	s.news()
-	if got := len(s.requests[s.core.Config.InFlightMax].Batches); got != 1 {
-		t.Errorf("%d batches left with the next request", got)
+	if got := len(s.requests[s.core.Config.InFlightMax].Batches); got != 2 {
+		t.Errorf("%d of the 2 batches that came together left with the next request", got)
 	}
 }
 

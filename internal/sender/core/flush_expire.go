@@ -40,11 +40,13 @@ func (c *Core) completeFlushes() {
 }
 
 // OnMemoryPressure makes the oldest batches that can be sent leave early, because a caller is blocked for memory. It takes only
-// pressureBatches at a time. Otherwise a small buffer would make all batches small.
+// pressureBatches at a time. Otherwise a small buffer would make all batches small. Each call goes on where the last one ended,
+// because thousands of batches may be ready already, until a response, a connection or a leader changes what can be sent.
 func (c *Core) OnMemoryPressure(now time.Duration) {
 	c.now, c.memoryPressure = now, true
 	hurried := 0
-	for b := c.open.oldestWaiting(); b != nil && hurried < pressureBatches; b = b.next {
+	for b := c.open.firstUnsearched(); b != nil && hurried < pressureBatches; b = b.next {
+		c.open.searched = b
 		if p := b.partition; b.isWaiting() && p.leader != nil && !p.leader.isDown() && !p.slot.isReady() {
 			p.skipLingerUpTo(b.id, recordbatch.ReasonPressure)
 			c.requeuePartition(p)

@@ -56,7 +56,7 @@ func (c *Core) Partition(part *accumulator.Partition) *Partition {
 
 // UpdateLeaders handles new leaders of partitions.
 func (c *Core) UpdateLeaders(now time.Duration, updates []Leader) {
-	c.now = now
+	c.now, c.open.searched = now, nil
 	for i := range updates {
 		c.updateLeader(&updates[i])
 	}
@@ -203,7 +203,7 @@ func (c *Core) updateAddress(n *Node, address string) {
 
 // OnConnected handles a new connection to the node.
 func (c *Core) OnConnected(now time.Duration, n *Node, conn *broker.Conn) {
-	c.now = now
+	c.now, c.open.searched = now, nil
 	n.state, n.Failures, n.Conn = connUp, 0, conn
 	c.verifyAfterReconnect(n)
 	n.acks0Closes.onConnect(now)

@@ -17,7 +17,9 @@ type batchList struct {
 	// waiting is a batch such that no older one waits to leave, or nil if no batch waits. With it, oldestWaiting need not walk
 	// past the thousands of batches in flight that may come first.
 	waiting *Batch
-	waiters []flushWaiter
+	// searched is the last batch that Core.OnMemoryPressure has looked at, or nil to begin again.
+	searched *Batch
+	waiters  []flushWaiter
 }
 
 // flushWaiter is a caller that waits for all batches up to an id.
@@ -85,6 +87,14 @@ func (l *batchList) oldestWaiting() *Batch {
 	return l.waiting
 }
 
+// firstUnsearched returns the batch after searched, or nil.
+func (l *batchList) firstUnsearched() *Batch {
+	if l.searched == nil {
+		return l.oldestWaiting()
+	}
+	return l.searched.next
+}
+
 // insertBetween inserts b between two neighbours.
 func (l *batchList) insertBetween(prev, b, next *Batch) {
 	b.prev, b.next = prev, next
@@ -97,6 +107,9 @@ func (l *batchList) insertBetween(prev, b, next *Batch) {
 func (l *batchList) remove(b *Batch) {
 	if b == l.waiting {
 		l.waiting = b.next
+	}
+	if b == l.searched {
+		l.searched = b.prev
 	}
 	if b.next != nil {
 		b.next.olderAckedAt = max(b.next.olderAckedAt, b.olderAckedAt)

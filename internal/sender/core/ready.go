@@ -115,12 +115,24 @@ func (c *Core) backpressureUntil(n *Node) time.Duration {
 	return since + n.window.lastLatency/time.Duration(2*c.Config.InFlightMax)
 }
 
-// addLingeringBatches adds batches of lingering partitions to the request if they would leave within a quarter of their linger anyway. A
-// request of their own would cost more than the few records that they might still get are worth.
+// smallRequestBatches is the number of batches that together cost about as much as a request does.
+const smallRequestBatches = 64
+
+// addLingeringBatches adds batches of lingering partitions to the request if they would leave soon anyway. A request of their own
+// would cost more than the few records that they might still get are worth. Soon is within a quarter of their linger. For a small
+// request that leaves because a linger is over, it is within that linger: at a steady rate, a broker gets one request for each.
 func (c *Core) addLingeringBatches(r *Request) {
 	n := r.Node
+	var lingered time.Duration
+	if first := r.Batches[0].Partition; first.reason == recordbatch.ReasonLinger {
+		lingered = first.Topic.Config.Linger
+	}
 	soon := func(p *Partition) bool {
-		return p.reason == recordbatch.ReasonLinger && (p.slot.due <= c.now+p.Topic.Config.Linger/4 || c.memoryPressure && c.hasWindowGrown(n))
+		within := p.Topic.Config.Linger / 4
+		if len(r.Batches)+n.lingering.waiting <= smallRequestBatches && r.Bytes < r.maxBytes/2 {
+			within = max(within, lingered)
+		}
+		return p.reason == recordbatch.ReasonLinger && (p.slot.due <= c.now+within || c.memoryPressure && c.hasWindowGrown(n))
 	}
 	for p := n.lingering.first(); p != nil && !r.full && soon(p); p = n.lingering.first() {
 		if !c.addToRequest(r, p, recordbatch.ReasonPiggyback) {

@@ -22,7 +22,7 @@ var errPartitionMissing = errors.New("the broker's response omits the partition"
 // HandleResponse handles the end of a request: its response if err is nil, otherwise the reason why there will be none. written is false if
 // the broker cannot have received any of it.
 func (c *Core) HandleResponse(now time.Duration, r *Request, throttle time.Duration, written bool, err error) {
-	c.now = now
+	c.now, c.open.searched = now, nil
 	n := r.Node
 	n.inFlightRequests--
 	n.inFlightBytes -= r.Bytes

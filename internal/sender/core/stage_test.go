@@ -103,6 +103,7 @@ func (s *stage) news() {
 		}
 		s.core.OnAppend(s.now, s.core.Partition(part), waiter, fresh)
 	}
+	s.core.SendAppended(s.now)
 }
 
 // next returns when the core wants to be called, but never a time in the past.

@@ -208,6 +208,7 @@ func (s *schedule) deliverPartitionEvents() {
 		}
 		s.core.OnAppend(s.Now, partition, waiter, s.client.fresh)
 	}
+	s.core.SendAppended(s.Now)
 }
 
 // flush starts a flush. The verification checks that it ends.
