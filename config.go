@@ -90,8 +90,9 @@ type Config struct {
 	// LZ4Level is the level for LZ4, from 1 to 17. Default 9, which selects the fast compressor, as in Java. All other
 	// levels, including 1, search harder and save little. Java: compression.lz4.level.
 	LZ4Level int
-	// ZstdLevel is the level for zstd, from -131072 (fast) to 22 (small). Default 3, which zstd also uses for 0. Here
-	// -1 is a level, not None. Java: compression.zstd.level.
+	// ZstdLevel is the level for zstd, from -131072 (fast) to 22 (small). Default 1, also for 0; the built-in
+	// compressor has no faster one. Java's default of 3 takes half as much time again, and saves up to 6 % of the bytes.
+	// Here -1 is a level, not None. Java: compression.zstd.level.
 	ZstdLevel int
 	// NewCompressor lets a program replace the implementation of a codec, for example by a C library. Each compression
 	// worker calls it when it first needs a codec and level, possibly concurrently. Compressors are dropped after 10 to
@@ -117,7 +118,7 @@ type Config struct {
 	// more. Default 5ms; None for no lingering. Java: linger.ms.
 	Linger time.Duration
 	// BufferBytes is the memory for records that are not yet acknowledged, in bytes, both compressed and uncompressed,
-	// and for their callbacks and labels. Compressors may take half as much again.
+	// and for their callbacks and labels. If it is set, compressors may take half as much again.
 	// When it is used up, Enqueue blocks for up to MaxBlock. It limits how many records accumulate during an outage,
 	// and how many are lost if the program crashes. Range BatchBytes and more. Default 33554432 (32 MiB), or an eighth
 	// of the container's memory limit if that is less, but always enough for two of the largest records.

@@ -66,7 +66,7 @@ var durationSettings = []numericSetting[time.Duration]{
 var countSettings = []numericSetting[int]{
 	{"GzipLevel", "compression.gzip.level", func(c *Config) *int { return &c.GzipLevel }, -1, 1, 9, -1, "the codec's default"},
 	{"LZ4Level", "compression.lz4.level", func(c *Config) *int { return &c.LZ4Level }, 9, 1, 17, 0, ""},
-	{"ZstdLevel", "compression.zstd.level", func(c *Config) *int { return &c.ZstdLevel }, 3, -131072, 22, 0, ""},
+	{"ZstdLevel", "compression.zstd.level", func(c *Config) *int { return &c.ZstdLevel }, 1, -131072, 22, 0, ""},
 	{"BatchBytes", "batch.size", func(c *Config) *int { return &c.BatchBytes }, 16384, 1, math.MaxInt32, 1, "one record per batch"},
 	// The default of BatchBytesMax depends on other fields, see settings.resolveBatchBytesMax.
 	{"BatchBytesMax", "omnibus.batch.size.max", func(c *Config) *int { return &c.BatchBytesMax }, 0, 1, math.MaxInt32, 0, ""},
@@ -124,6 +124,8 @@ type settings struct {
 	schemes      []string                 // the schemes that were written before Brokers
 	defaultTopic *topicSettings
 	topics       map[string]*topicSettings
+	// compressorsBytes is the memory for all compression workers.
+	compressorsBytes int64
 }
 
 // newSettings resolves and validates c. The notes are for the log: they list effects that the configuration does not
@@ -204,9 +206,10 @@ func (s *settings) resolveCompressionLevels(given *Config) {
 }
 
 // applyMemoryLimit reduces the default buffer size if the process has a low memory limit. Two of the largest records always
-// fit.
+// fit. Compressors get half of the buffer's size. With the default size, they get half of what the limit would allow.
 func (s *settings) applyMemoryLimit(given *Config, limitBytes int64) {
 	if given.BufferBytes != 0 {
+		s.compressorsBytes = s.BufferBytes / 2
 		return
 	}
 	largest := max(s.MaxRequestBytes, s.BatchBytes)
@@ -214,6 +217,7 @@ func (s *settings) applyMemoryLimit(given *Config, limitBytes int64) {
 		largest = max(largest, own.BatchBytes)
 	}
 	s.BufferBytes = min(s.BufferBytes, max(limitBytes/bufferMemoryDivisor, 2*int64(largest)))
+	s.compressorsBytes = max(s.BufferBytes, limitBytes/bufferMemoryDivisor) / 2
 }
 
 // resolveBatchBytesMax sets the default of BatchBytesMax, which depends on three other fields.

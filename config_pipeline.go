@@ -95,7 +95,7 @@ func (s *settings) senderConfig() core.Config {
 	}
 }
 
-// compressionWorkersMax returns how many compression workers fit into half of the buffer's size, and at least 1. A worker keeps a compressor
+// compressionWorkersMax returns how many compression workers fit into their memory, and at least 1. A worker keeps a compressor
 // for each codec and level, and room for its largest output.
 func (s *settings) compressionWorkersMax() int {
 	type compression struct {
@@ -113,7 +113,7 @@ func (s *settings) compressionWorkersMax() int {
 	for c := range used {
 		workerBytes += int64(recordbatch.CompressorMemoryBytes(c.codec, c.level, batchBytes))
 	}
-	return int(min(max(s.BufferBytes/2/workerBytes, 1), math.MaxInt32))
+	return int(min(max(s.compressorsBytes/workerBytes, 1), math.MaxInt32))
 }
 
 // produceTimeout returns how long a broker waits for its replicas. It is shorter than the request timeout, so that the
@@ -122,6 +122,10 @@ func produceTimeout(request time.Duration) time.Duration {
 	return max(request-5*time.Second, request/2)
 }
 
+// noticeDelayMax limits how long the sender does not know of a batch with a long linger. The batch may need a leader, or its
+// partition may be gone.
+const noticeDelayMax = 100 * time.Millisecond
+
 // pipelineTopicConfig returns the pipeline's configuration for a topic.
 func (s *settings) pipelineTopicConfig(name string) pipeline.TopicConfig {
 	t := s.topic(name)
@@ -129,15 +133,20 @@ func (s *settings) pipelineTopicConfig(name string) pipeline.TopicConfig {
 	if s.Journal != nil { // as for the retries
 		timeout = max(timeout, javaIntMax)
 	}
+	linger := core.AdjustLinger(t.linger)
+	noticeDelay := min(linger, noticeDelayMax)
+	if s.TransactionalID != "" { // a partition joins the transaction while its batch lingers
+		noticeDelay = 0
+	}
 	return pipeline.TopicConfig{
 		Batching: accumulator.PartitionConfig{
 			BatchBytes: t.batchBytes, BatchBytesMax: t.batchBytesMax, OneRecord: t.batchBytes <= 1, RecordsMax: s.BatchRecordsMax,
-			AcceptedSpanMax: timeout / 8,
-			Compresses:      recordbatch.Codec(t.codec) != recordbatch.Uncompressed,
+			AcceptedSpanMax: timeout / 8, NoticeDelay: noticeDelay,
+			Compresses: recordbatch.Codec(t.codec) != recordbatch.Uncompressed,
 		},
 		Sender: core.TopicConfig{
 			Acks: t.acks.wireValue(), Idempotent: t.idempotent, Codec: recordbatch.Codec(t.codec), Level: t.compressLevel(),
-			Linger: core.AdjustLinger(t.linger), DeliveryTimeout: timeout,
+			Linger: linger, DeliveryTimeout: timeout,
 		},
 	}
 }
@@ -153,7 +162,7 @@ func (a Acks) wireValue() int16 {
 	return -1
 }
 
-// compressLevel returns the topic's level for the codec. Java's defaults are also the codecs' own.
+// compressLevel returns the topic's level for the codec.
 func (t *topicSettings) compressLevel() recordbatch.Level {
 	switch {
 	case t.codec == CompressionNone || t.codec == CompressionSnappy,

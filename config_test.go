@@ -457,3 +457,16 @@ func TestResolve_RequestTimeoutFollowsAShortDeliveryTimeout(t *testing.T) {
 		}
 	}
 }
+
+func TestALargeHostGetsMoreCompressionWorkersUnlessTheBufferIsSet(t *testing.T) {
+	for _, c := range []struct {
+		buffer, limit int64
+		want          int
+	}{{0, 256 << 20, 7}, {0, 4 << 30, 127}, {32 << 20, 4 << 30, 7}} {
+		config := Config{Compression: CompressionZstd, BufferBytes: c.buffer}
+		s, _ := resolved(t, config)
+		if s.applyMemoryLimit(&config, c.limit); s.compressionWorkersMax() != c.want {
+			t.Errorf("%+v: %d workers", c, s.compressionWorkersMax())
+		}
+	}
+}

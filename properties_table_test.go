@@ -70,8 +70,9 @@ func TestTableHoldsNothingTwiceAndNothingInvented(t *testing.T) {
 // otherDefaults returns the settings whose default deliberately differs from Java's.
 func otherDefaults() map[string]string {
 	return map[string]string{
-		"client.id":         "omnibus", // Java numbers its producers
-		"send.buffer.bytes": "0",       // the default depends on the distance to the broker
+		"client.id":              "omnibus", // Java numbers its producers
+		"compression.zstd.level": "1",       // level 3 costs much more in Go than in C
+		"send.buffer.bytes":      "0",       // the default depends on the distance to the broker
 	}
 }
 
