@@ -2,9 +2,13 @@ package omnibus
 
 import (
 	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/sender"
 )
@@ -28,6 +32,8 @@ type Stats struct {
 	// TopicWaits lists the topics whose metadata callers are waiting for, longest wait first. It has at most 1,000
 	// topics by name, and a summary of the others.
 	TopicWaits []TopicWait
+	// JournalWaits lists the topics whose records stay in the journal because they cannot be sent, sorted by name.
+	JournalWaits []JournalWait
 	// Brokers has the statistics of the Produce requests to each broker, by broker id. If there are more than 1,000
 	// brokers, the later ones share the entry OtherBrokers.
 	Brokers map[int32]BrokerStats
@@ -188,6 +194,16 @@ type JournalStats struct {
 	JournalOldestNote                 time.Duration
 }
 
+// JournalWait describes a topic whose records stay in the journal.
+type JournalWait struct {
+	// Topic is the name of the topic.
+	Topic string
+	// InDoubt is set if it is unknown which records the topic has. The records then wait for an operator.
+	InDoubt bool
+	// Trouble is the reason, with advice.
+	Trouble string
+}
+
 // Stats returns the current statistics.
 func (p *Producer) Stats() Stats {
 	var s Stats
@@ -200,7 +216,18 @@ func (p *Producer) Stats() Stats {
 	if p.journal != nil {
 		s.JournalStats = p.journal.stats()
 	}
+	if s.JournalRecords > 0 {
+		s.JournalWaits = journalWaits(p.journal.forwarder.TopicErrors())
+	}
 	return s
+}
+
+func journalWaits(reasons map[string]error) (waits []JournalWait) {
+	for _, topic := range slices.Sorted(maps.Keys(reasons)) {
+		_, inDoubt := errors.AsType[*checkpoint.InDoubtError](reasons[topic])
+		waits = append(waits, JournalWait{Topic: topic, InDoubt: inDoubt, Trouble: reasons[topic].Error()})
+	}
+	return waits
 }
 
 func (s *Stats) fillFromSender(from *sender.Stats) {

@@ -22,8 +22,8 @@ const (
 	pollTimeout = time.Minute
 )
 
-// relayCollector collects the metrics of a relay: those of its current producer, whether it works, and the database's last response.
-type relayCollector struct {
+// RelayCollector collects the metrics of a relay: those of its current producer, whether it works, and the database's last response.
+type RelayCollector struct {
 	relay    *sqloutbox.Relay
 	producer collector
 
@@ -34,19 +34,19 @@ type relayCollector struct {
 		status sqloutbox.Status
 		at     time.Time // of the status; zero before the first one
 		since  time.Time // when its oldest row began to wait; zero if that is not known
-		failed bool      // to ask again
+		err    error     // of the last query
 	}
 }
 
 // NewRelayCollector returns a collector with the metrics of `omnibus relay --metrics`. Those of the table, omnibus_outbox_*, exist also
 // while the relay stands by. They have the label table, and come from a query every 5 seconds, until ctx ends. Those of the relay's
 // producer exist while it is active. Give it a client.id of its own: a registry rejects a second collector with the same one.
-func NewRelayCollector(ctx context.Context, r *sqloutbox.Relay) prometheus.Collector {
+func NewRelayCollector(ctx context.Context, r *sqloutbox.Relay) *RelayCollector {
 	table := cmp.Or(r.Table, sqloutbox.DefaultTable)
 	about := func(name, help string) *prometheus.Desc {
 		return prometheus.NewDesc("omnibus_outbox_"+name, help, nil, prometheus.Labels{"table": toLabel(string(table))})
 	}
-	o := &relayCollector{
+	o := &RelayCollector{
 		relay:    r,
 		producer: collector{[]*exporter{newExporter(r.Producer, toLabel(metricdefs.ClientID(r.Config)))}},
 		working:  about("working", "1 if this relay is active, 0 if it is on standby."),
@@ -59,7 +59,7 @@ func NewRelayCollector(ctx context.Context, r *sqloutbox.Relay) prometheus.Colle
 	return o
 }
 
-func (o *relayCollector) pollStatus(ctx context.Context, table sqloutbox.Table) {
+func (o *RelayCollector) pollStatus(ctx context.Context, table sqloutbox.Table) {
 	var history pollHistory
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -68,7 +68,7 @@ func (o *relayCollector) pollStatus(ctx context.Context, table sqloutbox.Table) 
 		cancel()
 		pause := pollInterval
 		o.mu.Lock()
-		if o.mu.failed = err != nil; err == nil {
+		if o.mu.err = err; err == nil {
 			o.mu.status, o.mu.at, o.mu.since = status, time.Now(), history.add(began, &status)
 			pause = max(pause, pollIntervalFactor*time.Since(began))
 		}
@@ -78,6 +78,13 @@ func (o *relayCollector) pollStatus(ctx context.Context, table sqloutbox.Table) 
 		case <-ctx.Done():
 		}
 	}
+}
+
+// Status returns the result of the last successful query, or the zero value, and the error of the last query.
+func (o *RelayCollector) Status() (sqloutbox.Status, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.mu.status, o.mu.err
 }
 
 // pollHistory has earlier polls, with rising times and ids. A row has not waited since before a poll that found only smaller ids. Its
@@ -108,7 +115,7 @@ func (h *pollHistory) add(at time.Time, s *sqloutbox.Status) (since time.Time) {
 }
 
 // Describe implements prometheus.Collector.
-func (o *relayCollector) Describe(out chan<- *prometheus.Desc) {
+func (o *RelayCollector) Describe(out chan<- *prometheus.Desc) {
 	o.producer.Describe(out)
 	for _, desc := range []*prometheus.Desc{o.working, o.answered, o.rows, o.oldest, o.refused} {
 		out <- desc
@@ -116,13 +123,13 @@ func (o *relayCollector) Describe(out chan<- *prometheus.Desc) {
 }
 
 // Collect implements prometheus.Collector.
-func (o *relayCollector) Collect(out chan<- prometheus.Metric) {
+func (o *RelayCollector) Collect(out chan<- prometheus.Metric) {
 	o.producer.Collect(out)
 	add := func(desc *prometheus.Desc, value float64) {
 		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value)
 	}
 	o.mu.Lock()
-	status, at, since, failed := o.mu.status, o.mu.at, o.mu.since, o.mu.failed
+	status, at, since, failed := o.mu.status, o.mu.at, o.mu.since, o.mu.err != nil
 	o.mu.Unlock()
 	add(o.working, boolToFloat(o.relay.Producer() != nil))
 	add(o.answered, boolToFloat(!failed && !at.IsZero()))

@@ -21,7 +21,7 @@ func (t *troubleLog) failed(err error) {
 	switch now := time.Now(); {
 	case t.since.IsZero():
 		t.since, t.logged, t.cause = now, now, err.Error()
-		t.log.Warn("cannot use the database; retrying", "error", err)
+		t.log.Warn("cannot use the database; retrying", "trouble", "database", "event", "began", "error", err)
 	case err.Error() != t.cause && now.Sub(t.logged) >= troubleReminder:
 		t.logged, t.cause = now, err.Error()
 		t.log.Warn("still cannot use the database", "error", err)
@@ -33,7 +33,7 @@ func (t *troubleLog) failed(err error) {
 // worked records a successful attempt.
 func (t *troubleLog) worked() {
 	if !t.since.IsZero() {
-		t.log.Info("the database works again", "after", time.Since(t.since).Round(time.Millisecond))
+		t.log.Info("the database works again", "trouble", "database", "event", "ended", "lasted", time.Since(t.since).Round(time.Millisecond))
 		t.since = time.Time{}
 	}
 }

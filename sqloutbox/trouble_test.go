@@ -22,10 +22,10 @@ func TestTroubleLog_HasItsBeginningANewCauseAndItsEnd(t *testing.T) {
 		trouble.worked()
 		trouble.worked()
 		trouble.failed(errors.New("refused"))
-		const want = `WARN msg="cannot use the database; retrying" error=refused
+		const want = `WARN msg="cannot use the database; retrying" trouble=database event=began error=refused
 WARN msg="still cannot use the database" error=replica
-INFO msg="the database works again" after=3m0s
-WARN msg="cannot use the database; retrying" error=refused
+INFO msg="the database works again" trouble=database event=ended lasted=3m0s
+WARN msg="cannot use the database; retrying" trouble=database event=began error=refused
 `
 		if got := regexp.MustCompile(`time=\S+ level=`).ReplaceAllString(log.String(), ""); got != want {
 			t.Errorf("the log is\n%swant\n%s", got, want)

@@ -2,6 +2,7 @@ package forwarder
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -77,6 +78,14 @@ func (p *progress) setTopicErr(topic string, err error) {
 	if p.mu.topics[topic] = err; err == nil {
 		delete(p.mu.topics, topic)
 	}
+}
+
+// TopicErrors returns the topics whose records are not passed on, each with the reason.
+func (f *Forwarder) TopicErrors() map[string]error {
+	p := f.sent.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.mu.topics)
 }
 
 // WaitReason returns the reason why records of a topic are not acknowledged, or nil if none is known.

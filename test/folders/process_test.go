@@ -140,6 +140,9 @@ func (t *transcript) String() string {
 	return t.text.String()
 }
 
+// linePrefix matches the beginning of a message, or of a line of the log with --follow.
+var linePrefix = regexp.MustCompile(`^(omnibus:|\S+ (INFO|WARN)) `)
+
 var bracketedKind = regexp.MustCompile(`\[([a-z-]+)\]$`)
 
 // aboutSignals matches what the command says because the test has stopped or killed it.
@@ -150,7 +153,8 @@ func messagesBut(said, topic string, kinds ...string) (others []string) {
 	for line := range strings.Lines(said) {
 		line = strings.TrimSpace(line)
 		kind := bracketedKind.FindStringSubmatch(line)
-		isSummary := strings.HasPrefix(line, "omnibus: "+topic+": ") || strings.HasPrefix(line, "omnibus: "+topic+" on ")
+		text := linePrefix.ReplaceAllString(line, "")
+		isSummary := strings.HasPrefix(text, topic+": ") || strings.HasPrefix(text, topic+" on ")
 		if kind == nil && !isSummary && !aboutSignals.MatchString(line) || kind != nil && !slices.Contains(kinds, kind[1]) {
 			others = append(others, line)
 		}

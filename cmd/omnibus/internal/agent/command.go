@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
@@ -32,6 +33,8 @@ type Options struct {
 	OnDoubt string
 	// Observe holds the flags for watching the producer from outside.
 	Observe observe.Flags
+	// Log holds the flags for the log.
+	Log service.LogFlags
 	// Connect holds the flags for the connection to the cluster.
 	Connect connect.Flags
 }
@@ -81,6 +84,7 @@ func NewCmdAgent(f *cli.Factory) *cobra.Command {
 	flags.StringVar(&o.OnDoubt, "on-doubt", onDoubtStop, "`what` to do if it is unknown which records a partition has: "+
 		"stop keeps its records, again resends those of the last second")
 	o.Observe.AddTo(flags)
+	o.Log.AddTo(flags)
 	o.Connect.AddTo(flags)
 	return cmd
 }

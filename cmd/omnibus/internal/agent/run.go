@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"sync"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/journal"
 )
@@ -32,7 +32,7 @@ const (
 	// responsesTimeout and closeTimeoutDefault limit the two steps of a shutdown. `docker stop` kills the process after 10 s.
 	responsesTimeout    = 3 * time.Second
 	closeTimeoutDefault = 5 * time.Second
-	// printTimeout limits each wait for standard error.
+	// printTimeout limits the wait for standard error at the end.
 	printTimeout = time.Second
 )
 
@@ -42,7 +42,7 @@ type agent struct {
 	factory     *cli.Factory
 	log         *slog.Logger
 	kafka, http net.Listener // http is nil without --http
-	watchers    *observe.Server
+	service     *service.Service
 }
 
 // Run serves until ctx ends. The error carries the exit code.
@@ -51,13 +51,20 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 		return err
 	}
 	f.SetGCDefault(gcPercent)
+	s, err := service.Start(f, o.Log, o.Observe)
+	if _, taken := errors.AsType[*observe.AddrInUseError](err); taken {
+		return cli.Fatal(err)
+	} else if err != nil {
+		return err
+	}
+	defer s.Close()
 	log, lines := ratelog.New(f.Logger()) // clients must not be able to flood the log
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.Background(), printTimeout)
 		defer cancel()
 		lines.Drain(ctx)
 	}()
-	a := &agent{Options: o, factory: f, log: log}
+	a := &agent{Options: o, factory: f, log: log, service: s}
 	defer a.closeListeners()
 	if err := a.listen(); err != nil {
 		return err
@@ -77,18 +84,11 @@ func (a *agent) listen() (err error) {
 	if a.kafka, err = a.listenTCP("--listen", a.Listen); err != nil {
 		return err
 	}
-	if a.http, err = a.listenHTTP(); err != nil {
-		return err
-	}
-	a.watchers, err = a.Observe.Listen(a.factory.IO.Err)
-	if _, taken := errors.AsType[*observe.AddrInUseError](err); taken {
-		return cli.Fatal(err)
-	}
+	a.http, err = a.listenHTTP()
 	return err
 }
 
 func (a *agent) closeListeners() {
-	a.watchers.Close()
 	for _, l := range []net.Listener{a.kafka, a.http} {
 		if l != nil {
 			l.Close()
@@ -130,7 +130,7 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	}
 	defer cluster.Close()
 	rejected := intake.NewRejectedRecords(a.Dir, a.log)
-	config.OnFailure, config.Trace = rejected.OnFailure, &omnibus.Trace{DataLost: a.adviseOnLoss}
+	config.OnFailure, config.Trace = rejected.OnFailure, &omnibus.Trace{DataLost: a.onDataLost}
 	if a.Connect.HasUnassignedBacklog(a.Dir) {
 		a.log.Warn(connect.BacklogWarning)
 	}
@@ -140,16 +140,20 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 	}
 	topics := intake.OpenCatalog(intake.CatalogConfig{Allowed: a.allowlist(), Cluster: cluster, Create: a.Connect.Embedded, Dir: a.Dir, Log: a.log})
 	store := intake.NewStore(producer, topics, a.log)
-	store.Rejected = rejected
-	a.watchers.SetProducer(producer)
-	a.watchers.Handle(intake.HealthPattern, http.HandlerFunc(store.ServeHealth))
+	store.Health = a.service
+	a.service.SetProducer(producer)
+	a.service.Register(store.Rejections)
+	a.service.Watch(func() service.State {
+		return service.State{Producer: producer, Rejected: rejected.Total(), JournalErr: store.Err()}
+	})
 	a.printAddresses()
 	a.serve(ctx, store, producer)
 	return a.close(producer, rejected)
 }
 
-// adviseOnLoss adds to the producer's advice to send lost records again.
-func (a *agent) adviseOnLoss(omnibus.DataLoss) {
+// onDataLost adds to the producer's advice to send lost records again.
+func (a *agent) onDataLost(loss omnibus.DataLoss) {
+	a.service.OnDataLost(loss)
 	a.log.Warn("the lost records need new idempotency keys: with their old ones they count as repetitions, and are not stored")
 }
 
@@ -162,9 +166,9 @@ func (a *agent) printAddresses() {
 		fmt.Fprintln(out, httpAddress(a.http))
 		addresses += " and HTTP at " + httpAddress(a.http)
 	}
-	a.print("omnibus: the agent accepts %s; its journal is in %s\n", addresses, a.Dir)
+	a.log.Info("the agent accepts "+addresses, "journal", a.Dir)
 	if a.UnsafeListen {
-		a.print("omnibus: --unsafe-listen: anyone who can reach these ports can write to --topics with the agent's permissions\n")
+		a.log.Info("--unsafe-listen: anyone who can reach these ports can write to --topics with the agent's permissions")
 	}
 }
 
@@ -202,29 +206,16 @@ func (a *agent) serve(ctx context.Context, store *intake.Store, producer *omnibu
 func (a *agent) close(producer *omnibus.Producer, rejected *intake.RejectedRecords) error {
 	err := producer.Close()
 	if n := rejected.Added(); n > 0 {
-		a.print("omnibus: Kafka rejected %s; to export: %s\n", cli.Plural(int(n), "record"), cli.ExportRefusedCommand(a.Dir))
+		a.log.Warn(fmt.Sprintf("Kafka rejected %s; to export: %s", cli.Plural(int(n), "record"), cli.ExportRefusedCommand(a.Dir)))
 	}
 	if unsent, ok := errors.AsType[*omnibus.UnsentError](err); ok {
-		a.print("omnibus: the journal keeps %s for the next start\n", cli.Plural(int(unsent.Kept), "record"))
+		a.log.Info(fmt.Sprintf("the journal keeps %s for the next start", cli.Plural(int(unsent.Kept), "record")))
 		return nil
 	}
 	if err != nil {
 		return cli.Fatal(err)
 	}
 	return nil
-}
-
-// print prints a message, but does not let a blocked standard error stop the agent.
-func (a *agent) print(format string, args ...any) {
-	printed := make(chan struct{})
-	go func() {
-		defer close(printed)
-		fmt.Fprintf(a.factory.IO.Err, format, args...)
-	}()
-	select {
-	case <-printed:
-	case <-time.After(printTimeout):
-	}
 }
 
 const evictionCheckInterval = time.Minute

@@ -17,7 +17,7 @@ func (f *Factory) Recover() {
 
 // ReportPanic reports a panic with the caller's stack.
 func (f *Factory) ReportPanic(broken any) {
-	fmt.Fprintf(f.IO.Err, "omnibus: internal error, please report it: %v\n%s", broken, debug.Stack())
+	f.PrintError(fmt.Sprintf("internal error, please report it: %v\n%s", broken, debug.Stack()))
 }
 
 // ExitNow ends the process at once.

@@ -247,6 +247,12 @@ func EnvVar(setting string) string {
 	return variablePrefix + strings.TrimPrefix(name, variablePrefix)
 }
 
+// ReadsVariable reports whether this package reads an environment variable itself, in its own order of precedence.
+func ReadsVariable(name string) bool {
+	return slices.Contains([]string{brokersVariable, configVariable, dialectVariable, userVariable, passwordVariable}, name) ||
+		slices.ContainsFunc((omnibus.Config{}).Properties(), func(p omnibus.Property) bool { return EnvVar(p.Name) == name })
+}
+
 // LogNotes logs the notes as warnings.
 func (t *Target) LogNotes(logger *slog.Logger) {
 	for _, note := range t.Notes {

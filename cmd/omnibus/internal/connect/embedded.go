@@ -33,11 +33,11 @@ func (t *Target) startEmbedded(ctx context.Context, dir string, factory *cli.Fac
 	if err != nil {
 		return cli.UsageError(err)
 	}
-	t.interrupted, t.stderr = ctx.Done(), factory.IO.Err
+	t.interrupted, t.stderr = ctx.Done(), factory.IO.Notes()
 	config := embedded.Config{Dir: dir, Logger: factory.Logger()}
 	broker, err := openEmbedded(ctx, config)
 	if inUse, ok := errors.AsType[*embedded.InUseError](err); ok && inUse.Addr != "" {
-		fmt.Fprintf(factory.IO.Err, "omnibus: using the embedded broker of process %d (%s)\n", inUse.PID, inUse.Addr)
+		fmt.Fprintf(factory.IO.Notes(), "omnibus: using the embedded broker of process %d (%s)\n", inUse.PID, inUse.Addr)
 		t.Config.Brokers = []string{inUse.Addr}
 		t.Cluster = fmt.Sprintf("embedded broker at %s, of process %d", dir, inUse.PID)
 		t.Attached = true

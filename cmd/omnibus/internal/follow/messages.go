@@ -71,6 +71,9 @@ func lossOf(r *row, kept int64) Loss {
 
 func (f *follower) reportLoss(l Loss) {
 	f.losses = append(f.losses, l)
+	if f.OnLoss != nil {
+		f.OnLoss(l)
+	}
 	f.say(newMessage(kindLost, "%s was deleted or cut, and %d bytes from its byte %d on may not have been sent: keep files until they are sent",
 		l.File, l.Bytes, l.From))
 }

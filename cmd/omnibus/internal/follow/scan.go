@@ -44,6 +44,8 @@ type Config struct {
 	RecordBytesMax int
 	// Notify prints a message. It must be safe for concurrent use.
 	Notify func(string)
+	// OnLoss, if not nil, is called for each loss, in addition to Notify.
+	OnLoss func(Loss)
 	// OnIdle, if not nil, is called every few seconds while there is nothing to read.
 	OnIdle func()
 	// Recover is deferred in each goroutine.

@@ -33,7 +33,7 @@ const (
 // Server serves the addresses of Flags.
 type Server struct {
 	registry     *prometheus.Registry
-	routes       *http.ServeMux // of --metrics
+	health       atomic.Pointer[http.Handler]
 	servers      []*http.Server
 	running      sync.WaitGroup
 	end          context.CancelFunc // cancels all requests
@@ -75,8 +75,8 @@ func serve(forMetrics, forLive net.Listener, host string) *Server {
 	}
 	options := promhttp.HandlerOpts{MaxRequestsInFlight: scrapesMax, DisableCompression: true} // as metrics.Handler
 	metricsPages.Handle(metricsPath, promhttp.HandlerFor(s.registry, options))
+	metricsPages.HandleFunc("GET /health", s.serveHealth)
 	livePages.HandleFunc("/", s.serveLive)
-	s.routes = metricsPages
 	s.start(ctx, forMetrics, metricsPages)
 	if forLive != forMetrics {
 		s.start(ctx, forLive, livePages)
@@ -141,11 +141,19 @@ func (s *Server) Register(c prometheus.Collector) {
 	}
 }
 
-// Handle adds a route to the address of --metrics.
-func (s *Server) Handle(pattern string, handler http.Handler) {
+// SetHealth sets the handler of /health at the address of --metrics. Until then, the status is 503.
+func (s *Server) SetHealth(handler http.Handler) {
 	if s != nil {
-		s.routes.Handle(pattern, handler)
+		s.health.Store(&handler)
 	}
+}
+
+func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
+	if handler := s.health.Load(); handler != nil {
+		(*handler).ServeHTTP(w, r)
+		return
+	}
+	http.Error(w, "The command is not a service, or is still starting.", http.StatusServiceUnavailable)
 }
 
 // Close ends all requests. It waits a moment for a running scrape.

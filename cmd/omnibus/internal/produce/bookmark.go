@@ -17,6 +17,7 @@ func (w *options) followConfig() follow.Config {
 	return follow.Config{
 		Files: w.Files, Exclude: w.Folder.exclude, State: w.Resume, DeadLetters: w.Flags.DLQ, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd,
 		FromEnd: w.Folder.fromEnd, Olddir: w.Olddir, Topic: w.Topic, Input: &w.Input,
+		OnLoss: func(l follow.Loss) { w.service.OnFileLost(l.File, l.From, l.Bytes) },
 	}
 }
 

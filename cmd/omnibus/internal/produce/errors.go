@@ -74,8 +74,11 @@ func (p *errorPrinter) allow(now time.Time) bool {
 }
 
 // printLine prints one line, without a rate limit.
-func (p *errorPrinter) printLine(text string) {
-	fmt.Fprintf(p.out, "omnibus: %s\n", p.words.Rewrite(text))
+func (p *errorPrinter) printLine(text string) { p.printTo(p.out, text) }
+
+// printTo is printLine with another writer.
+func (p *errorPrinter) printTo(out io.Writer, text string) {
+	fmt.Fprintf(out, "omnibus: %s\n", p.words.Rewrite(text))
 }
 
 // printHiddenCount prints the number of errors that were hidden since its last call. It must be called at the end of a run.

@@ -329,7 +329,7 @@ func (r *folderRun) finish(ctx context.Context, result follow.Result, closed err
 		cli.ExitCodeIf(s.Skipped > 0 || len(s.Failed) > 0 || len(s.Missing) > 0, cli.ExitBadInput),
 	)
 	if !r.Flags.Quiet || code != cli.ExitOK {
-		r.errors.printLine(s.text(r.journalRun) + s.filesText())
+		r.errors.printTo(summaryOutput(r.factory.IO, code), s.text(r.journalRun)+s.filesText())
 	}
 	if r.Flags.Summary == summaryJSON {
 		if err := json.NewEncoder(r.factory.IO.Out).Encode(s); err != nil {

@@ -117,6 +117,7 @@ func (r *journalRun) open(ctx context.Context, target *connect.Target) (err erro
 	r.config = target.Config
 	r.queue.Journal = journal.Journal{Dir: r.dir, Again: r.resendsInDoubt()}
 	r.config.Journal, r.config.OnFailure = &r.queue, r.onFailure
+	r.config.Trace = &omnibus.Trace{DataLost: r.service.OnDataLost}
 	r.errors = &errorPrinter{out: r.factory.IO.Err}
 	if err := r.config.Validate(); err != nil {
 		return cli.UsageError(err)
@@ -127,7 +128,7 @@ func (r *journalRun) open(ctx context.Context, target *connect.Target) (err erro
 	if r.producer, err = omnibus.Open(ctx, r.config); err != nil {
 		return cli.Fatal(err)
 	}
-	r.observer.SetProducer(r.producer)
+	r.watch(func() int64 { return r.queue.refused + int64(r.rejected.Load()) })
 	r.earlier = r.producer.Stats().JournalRecords
 	if n := r.queue.refused; n > 0 { // the run that stored them may have been killed before its report
 		r.errors.printLine(fmt.Sprintf("%s has %s of earlier runs; to export: %s", r.dir, cli.Plural(int(n), "rejected record"), cli.ExportRefusedCommand(r.dir)))
@@ -247,7 +248,7 @@ func (r *journalRun) finish(ctx context.Context, closed error) error {
 		cli.ExitCodeIf(r.own.badInput, cli.ExitBadInput),
 	)
 	if !r.Flags.Quiet || code != cli.ExitOK {
-		r.errors.printLine(s.text(r))
+		r.errors.printTo(summaryOutput(r.factory.IO, code), s.text(r))
 	}
 	if r.Flags.Summary == summaryJSON {
 		if err := json.NewEncoder(r.factory.IO.Out).Encode(s); err != nil {

@@ -72,7 +72,7 @@ func (w *monitor) run(ctx context.Context) {
 		case <-missing:
 			w.checkTopicCreation(ctx)
 		case <-silent:
-			if !w.anyBrokerResponded() {
+			if !w.anyBrokerResponded() && w.job.service == nil { // a service logs the outage
 				w.job.errors.printLine(w.job.startupLog.text(w.job.cluster))
 			}
 		case <-reading:
@@ -146,7 +146,7 @@ func (w *monitor) showProgress() {
 	text := now.text(w.job.Topic, &w.last)
 	w.last = now
 	if w.job.factory.IO.Status == nil {
-		w.job.errors.printLine(text)
+		w.job.errors.printTo(w.job.factory.IO.Notes(), text)
 		return
 	}
 	w.showStatus(text)

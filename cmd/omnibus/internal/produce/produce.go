@@ -68,6 +68,7 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	w.Flags.AddTo(flags)
 	w.Folder.addTo(flags)
 	w.Observe.AddTo(flags)
+	w.Log.AddTo(flags)
 }
 
 const longHelp = `Write files, or standard input, to a topic: one record per line.
@@ -239,10 +240,11 @@ func (w *options) produce(ctx context.Context, f *cli.Factory) (err error) {
 		f.IO.Err = stderr
 		defer func() { err = cmp.Or(err, stderr.err()) }()
 	}
-	if w.observer, err = w.Observe.Listen(f.IO.Err); err != nil {
+	stop, err := w.startObserving(f)
+	if err != nil {
 		return cli.UsageError(err)
 	}
-	defer w.observer.Close()
+	defer stop()
 	if path := string(w.Input.Key); jqPath.MatchString(path) {
 		fmt.Fprintf(f.IO.Err, "omnibus: every record gets the same key, %q; use --key to take it from each record's JSON\n", path)
 	}

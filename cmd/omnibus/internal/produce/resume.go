@@ -194,7 +194,7 @@ func (j *job) skipAlreadySent(ctx context.Context) error {
 			j.config.MaxRequestBytes, asked)
 	}
 	if j.resume.NothingLeftToSend() && !j.Flags.Quiet {
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: the input was already sent, and nothing has been added since; %s\n", follow.ResendAdvice(j.Resume))
+		fmt.Fprintf(j.factory.IO.Notes(), "omnibus: the input was already sent, and nothing has been added since; %s\n", follow.ResendAdvice(j.Resume))
 	}
 	return nil
 }
@@ -220,7 +220,9 @@ func (j *job) findResumePosition(ctx context.Context, patience time.Duration) er
 		case !away:
 			return err
 		}
-		fmt.Fprintf(j.factory.IO.Err, "omnibus: still waiting for the cluster: %v\n", err)
+		if j.service == nil { // a service logs the outage
+			fmt.Fprintf(j.factory.IO.Err, "omnibus: still waiting for the cluster: %v\n", err)
+		}
 	}
 }
 

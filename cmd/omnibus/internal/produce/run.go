@@ -17,6 +17,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 )
@@ -53,6 +54,8 @@ type options struct {
 	Flags Flags
 	// Observe holds the flags for watching the producer from outside.
 	Observe observe.Flags
+	// Log holds the flags for the log.
+	Log service.LogFlags
 	// Repeat is how many times the files are sent.
 	Repeat uint64
 	// Resume is --resume: the path of the bookmark, or defaultBookmarkPath for the default path. Empty means that the flag was not
@@ -79,6 +82,7 @@ type options struct {
 	// inputFlags has the given flags that affect how files become records.
 	inputFlags map[string]string
 
+	service  *service.Service   // nil unless the command runs as one
 	observer *observe.Server    // nil unless Observe has an address
 	doubts   []InDoubtPartition // settled in all runs
 	missing  []follow.Loss      // lost logs of all runs
@@ -234,7 +238,7 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	j.startupLog = &startupLogFilter{Handler: j.config.Logger.Handler()}
 	j.config.Logger = slog.New(j.startupLog)
 	j.config.OnFailure = j.onFailure
-	j.config.Trace = &omnibus.Trace{BatchDone: func(b omnibus.BatchOutcome) {
+	j.config.Trace = &omnibus.Trace{DataLost: j.service.OnDataLost, BatchDone: func(b omnibus.BatchOutcome) {
 		j.checkDelay(b)
 		j.outcomes.addBatch(b)
 	}}
@@ -254,7 +258,7 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	if j.producer, err = omnibus.Open(pipeline.WithoutHolding(opening), j.config); err != nil {
 		return cli.UsageError(err)
 	}
-	j.observer.SetProducer(j.producer)
+	j.watch(func() int64 { return j.producer.Stats().NotWritten })
 	if j.resume == nil {
 		return nil
 	}

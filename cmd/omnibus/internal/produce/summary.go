@@ -299,7 +299,7 @@ func (t *runStatus) skipBadInputHint() string {
 func (s *Summary) report(io *cli.IO, flags *Flags) error {
 	code := s.exitCode()
 	if !flags.Quiet || code != cli.ExitOK {
-		fmt.Fprintln(io.Err, s.text())
+		fmt.Fprintln(summaryOutput(io, code), s.text())
 	}
 	if flags.Summary == summaryJSON {
 		if err := json.NewEncoder(io.Out).Encode(s); err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
-	"github.com/omnibus-kafka/omnibus/metrics"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -37,6 +37,8 @@ type Options struct {
 	RelaxedDurability bool
 	// Observe holds the flags for watching the producer from outside.
 	Observe observe.Flags
+	// Log holds the flags for the log.
+	Log service.LogFlags
 }
 
 // Database is the database with the outbox.
@@ -128,6 +130,7 @@ Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 th
 	flags.BoolVar(&o.RelaxedDurability, "relaxed-durability", false, "run even if MySQL or MariaDB does not sync each commit; "+
 		"after a crash of the database, rows may be sent twice")
 	o.Observe.AddTo(flags)
+	o.Log.AddTo(flags)
 	o.Connect.AddTo(flags)
 	cmd.AddCommand(newCmdInit(f), newCmdStatus(f))
 	return cmd
@@ -135,7 +138,7 @@ Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 th
 
 // Run relays rows until ctx ends. The error carries the exit code.
 func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
-	watchers, err := o.Observe.Listen(f.IO.Err)
+	watchers, err := service.Start(f, o.Log, o.Observe)
 	if err != nil {
 		return cli.UsageError(err)
 	}
@@ -161,12 +164,9 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	}
 	r := &sqloutbox.Relay{DB: db, Table: sqloutbox.Table(o.Table), Config: target.Config, Again: o.OnDoubt == onDoubtAgain,
 		HoldKeys: o.OnRefused == onRefusedKey, RelaxedDurability: o.RelaxedDurability}
-	watchers.SetLiveProducer(r.Producer)
-	if o.Observe.Metrics != "" {
-		polling, stop := context.WithCancel(ctx)
-		defer stop()
-		watchers.Register(metrics.NewRelayCollector(polling, r))
-	}
+	polling, stop := context.WithCancel(ctx)
+	defer stop()
+	o.watch(polling, watchers, r)
 	return o.wrapError(r.Run(ctx))
 }
 

@@ -4,6 +4,7 @@ package root
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -23,6 +24,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/produce"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/relay"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/serve"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 )
 
 // NewCmdRoot returns the command omnibus with all of its subcommands.
@@ -40,7 +42,9 @@ try and for development.`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		DisableAutoGenTag: true,
-		PersistentPreRunE: cli.RejectEmptyFlags,
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+			return errors.Join(cli.RejectEmptyFlags(cmd, args), service.ReadEnvironment(cmd, f.Getenv))
+		},
 	}
 	asked := cmd.Flags().Bool("version", false, "print the version")
 	// Cobra's own --version needs text/template. With that package the linker keeps every exported method, which adds 7 MB.
@@ -134,8 +138,8 @@ func Execute(ctx context.Context, f *cli.Factory, args []string) (code int) {
 	if err == nil || err.Error() == "" {
 		return code
 	}
-	fmt.Fprintf(f.IO.Err, "omnibus: %s\n", cli.MoveHintToOwnLine(new(cli.ErrorRewriter).Rewrite(err.Error())))
-	if code == cli.ExitUsage {
+	f.PrintError(new(cli.ErrorRewriter).Rewrite(err.Error()))
+	if code == cli.ExitUsage && f.Log == nil {
 		fmt.Fprintf(f.IO.Err, "Run '%s --help' for usage.\n", used.CommandPath())
 	}
 	return code

@@ -20,6 +20,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/embedded"
 	"github.com/omnibus-kafka/omnibus/embedded/registry"
 )
@@ -48,6 +49,8 @@ type Options struct {
 	UnsafeListen bool
 	// Observe holds the flag for the broker's metrics.
 	Observe observe.Flags
+	// Log holds the flags for the log.
+	Log service.LogFlags
 	// Registry is the host:port of a schema registry for the same directory. Empty means none.
 	Registry string
 }
@@ -112,6 +115,7 @@ func NewCmdServe(f *cli.Factory) *cobra.Command {
 	flags.BoolVar(&o.UnsafeListen, "unsafe-listen", false, "allow a --listen address that other machines can reach; there is no authentication")
 	flags.StringVar(&o.Advertise, "advertise", "", "`host:port` to advertise to clients (default: the listen address)")
 	o.Observe.AddMetricsTo(flags)
+	o.Log.AddTo(flags)
 	flags.StringVar(&o.Registry, "registry", "", "also run a schema registry at `host:port` (default "+registryListen+")")
 	flags.Lookup("registry").NoOptDefVal = registryListen
 	cli.EnableFlagSections(cmd)
@@ -127,7 +131,7 @@ func (o *Options) config(f *cli.Factory) (embedded.Config, error) {
 	config := embedded.Config{
 		Dir: dir, Listen: o.Listen, Advertise: o.Advertise, PartitionsDefault: o.Partitions,
 		Retention: time.Duration(o.Retention), RetentionBytes: o.RetentionBytes,
-		NoSync: o.NoSync, UnsafeListen: o.UnsafeListen, Logger: f.Logger(),
+		NoSync: o.NoSync, UnsafeListen: o.UnsafeListen,
 	}
 	if err := config.Validate(); err != nil {
 		return config, errors.New(replaceFieldsWithFlags(err.Error()))
@@ -136,8 +140,8 @@ func (o *Options) config(f *cli.Factory) (embedded.Config, error) {
 }
 
 // registry returns the configuration of the schema registry.
-func (o *Options) registry(f *cli.Factory, dir string) (registry.Config, error) {
-	config := registry.Config{Dir: dir, Listen: o.Registry, UnsafeListen: o.UnsafeListen, Logger: f.Logger()}
+func (o *Options) registry(dir string) (registry.Config, error) {
+	config := registry.Config{Dir: dir, Listen: o.Registry, UnsafeListen: o.UnsafeListen}
 	if err := config.Validate(); err != nil {
 		return config, errors.New(strings.NewReplacer("registry: ", "", "UnsafeListen", "--unsafe-listen", "Listen is", "--registry is").Replace(err.Error()))
 	}
@@ -153,22 +157,24 @@ func replaceFieldsWithFlags(text string) string {
 // Run serves until ctx ends, which is the normal end, or until the disk fails. The error carries the exit code.
 func Run(ctx context.Context, f *cli.Factory, o *Options) error {
 	config, err := o.config(f)
-	schemas, registryErr := o.registry(f, config.Dir)
+	schemas, registryErr := o.registry(config.Dir)
 	if err := errors.Join(err, registryErr); err != nil {
 		return cli.UsageError(err)
 	}
-	watchers, err := o.Observe.Listen(f.IO.Err)
+	watchers, err := service.Start(f, o.Log, o.Observe)
 	if _, taken := errors.AsType[*observe.AddrInUseError](err); taken {
 		return cli.Fatal(err)
 	} else if err != nil {
 		return cli.UsageError(err)
 	}
 	defer watchers.Close()
+	config.Logger, schemas.Logger = f.Logger(), f.Logger()
 	broker, err := embedded.Open(config)
 	if err != nil {
 		return cli.Fatal(err)
 	}
 	watchers.Register(newCollector(broker))
+	watchers.Watch(func() service.State { return service.State{} }) // a broker whose disk fails ends
 	if err := serve(ctx, f, broker, schemas); err != nil {
 		return cli.Fatal(errors.Join(err, broker.Close()))
 	}
@@ -181,14 +187,14 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) error {
 // serve starts the registry if one is configured, prints the addresses, and waits for the end.
 func serve(ctx context.Context, f *cli.Factory, broker *embedded.Broker, schemas registry.Config) (err error) {
 	addresses := broker.Addr() + "\n"
-	printBanner(f.IO.Err, broker)
+	printBanner(f.IO.Notes(), broker)
 	if schemas.Listen != "" {
 		beside, failed := registry.Open(schemas)
 		if failed != nil {
 			return failed
 		}
 		defer func() { err = errors.Join(err, beside.Close()) }()
-		fmt.Fprintf(f.IO.Err, "omnibus: schema registry on %s\n", beside.URL())
+		fmt.Fprintf(f.IO.Notes(), "omnibus: schema registry on %s\n", beside.URL())
 		addresses += beside.URL() + "\n"
 	}
 	if _, err := io.WriteString(f.IO.Out, addresses); err != nil {

@@ -51,9 +51,10 @@ func Serve(ctx context.Context, l net.Listener, store *intake.Store) {
 // Handler returns the routes.
 func Handler(store *intake.Store) http.Handler {
 	routes := http.NewServeMux()
-	routes.HandleFunc(intake.HealthPattern, store.ServeHealth)
+	routes.HandleFunc("GET /health", func(w http.ResponseWriter, r *http.Request) { store.Health.ServeHTTP(w, r) })
 	post := func(w http.ResponseWriter, r *http.Request) {
 		if err := handlePost(w, r, store); err != nil {
+			store.CountRejection(err)
 			store.Log.Warn("rejected an HTTP request", "client", r.UserAgent(), "error", err)
 			reject(w, r, err)
 		}

@@ -208,7 +208,7 @@ func (c *TopicCatalog) lookUpUnknownTopics(ctx context.Context) {
 // update applies the result of fetchMetadata. complete means that topics that are not in found do not exist.
 func (c *TopicCatalog) update(ctx context.Context, found map[string]*Topic, err error, complete bool) {
 	if err != nil && !c.outage && ctx.Err() == nil {
-		c.Log.Warn("the cluster is unavailable: records are stored, and sent when it is back", "error", err)
+		c.Log.Debug("the topics cannot be refreshed: the stored ones are used", "error", err)
 	}
 	c.mu.Lock()
 	c.outage = err != nil

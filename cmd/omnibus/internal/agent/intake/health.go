@@ -1,11 +1,13 @@
 package intake
 
 import (
-	"encoding/json"
-	"net/http"
+	"errors"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
@@ -36,33 +38,31 @@ func replaceFieldsWithFlags(text string) string {
 
 var words cli.ErrorRewriter
 
-// Health is the response of the health check.
-type Health struct {
-	// Error is why the journal rejects records. An outage of the cluster is not an error: the agent exists to accept records then.
-	Error string `json:"error,omitempty"`
-	// Waiting is the number of records that Kafka does not have yet, and WaitingFor the reason, if one is known.
-	Waiting    int64  `json:"waiting"`
-	WaitingFor string `json:"waiting_for,omitempty"`
-	// Rejected is the number of records that Kafka rejected after the agent had accepted them, until an operator deletes them.
-	Rejected int64 `json:"rejected"`
+// Err returns why requests cannot be stored, or nil.
+func (s *Store) Err() error {
+	if f := s.failure.Load(); f != nil && time.Since(f.at) < failureLifetime && s.producer.Stats().JournalBytes >= f.bytes {
+		return f.err
+	}
+	return nil
 }
 
-// HealthPattern is the route of ServeHealth.
-const HealthPattern = "GET /health"
+// newRejectionCounter returns the metric of CountRejection. Its series exist from the start, or the first rejection would be no increase.
+func newRejectionCounter() *prometheus.CounterVec {
+	counter := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "omnibus_agent_rejections_total", Help: "HTTP requests and Kafka batches that the agent rejected, by the reason's HTTP status.",
+	}, []string{"status"})
+	for _, status := range []string{"400", "403", "404", "413", "415", "422", "503"} {
+		counter.WithLabelValues(status)
+	}
+	return counter
+}
 
-// ServeHealth responds with a Health. The status is 503 if that has an error.
-func (s *Store) ServeHealth(w http.ResponseWriter, _ *http.Request) {
-	stats := s.producer.Stats()
-	health := Health{Waiting: stats.JournalRecords, WaitingFor: replaceFieldsWithFlags(stats.JournalTrouble)}
-	if s.Rejected != nil {
-		health.Rejected = s.Rejected.Total()
+// CountRejection counts an HTTP request or a Kafka batch that was rejected with err.
+func (s *Store) CountRejection(err error) {
+	s.Rejections.WithLabelValues(strconv.Itoa(ReasonOf(err).Status)).Inc()
+	if errors.Is(err, errBusy) {
+		s.failure.Store(&journalFailure{err: err, at: time.Now()})
 	}
-	w.Header().Set("Content-Type", "application/json")
-	if f := s.failure.Load(); f != nil && time.Since(f.at) < failureLifetime && stats.JournalBytes >= f.bytes {
-		health.Error = f.err.Error()
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}
-	json.NewEncoder(w).Encode(health) // an error means that the client has gone
 }
 
 // WarnAtLeastOnce logs, once for each client, that its repeated requests cannot be recognized.

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -17,8 +19,10 @@ import (
 type Store struct {
 	Topics *TopicCatalog
 	Log    *slog.Logger
-	// Rejected, if set, is counted in the health check.
-	Rejected *RejectedRecords
+	// Health serves GET /health.
+	Health http.Handler
+	// Rejections is the metric of CountRejection.
+	Rejections *prometheus.CounterVec
 
 	producer *omnibus.Producer
 	buffered *semaphore.Weighted // bytes of bodies
@@ -44,7 +48,7 @@ type dedupEntry struct {
 // NewStore returns a store. The producer must have a journal, and a MaxBlock of WaitTimeout.
 func NewStore(producer *omnibus.Producer, topics *TopicCatalog, log *slog.Logger) *Store {
 	return &Store{
-		Topics: topics, Log: log, producer: producer, active: make(map[string]*dedupEntry),
+		Topics: topics, Log: log, Rejections: newRejectionCounter(), producer: producer, active: make(map[string]*dedupEntry),
 		buffered: semaphore.NewWeighted(bufferedBytesMax), decoding: semaphore.NewWeighted(workspacesMax),
 	}
 }

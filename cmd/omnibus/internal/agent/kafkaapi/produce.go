@@ -119,6 +119,7 @@ func (r *produceRequest) reject(response *kmsg.ProduceResponseTopicPartition, er
 	if r.err = err; reason == intake.NoSpace {
 		r.noSpace = err
 	}
+	r.Store.CountRejection(err)
 	response.BaseOffset, response.ErrorCode, response.ErrorMessage = -1, reason.Kafka.Code, new(err.Error())
 	if rejection, ok := errors.AsType[*intake.Rejection](err); ok && (reason == intake.Invalid || reason == intake.InvalidTime) {
 		for _, i := range rejection.Records[:min(len(rejection.Records), elementsMax-r.named)] {

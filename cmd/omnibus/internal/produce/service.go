@@ -1,0 +1,35 @@
+package produce
+
+import (
+	"io"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
+)
+
+// startObserving opens --metrics and --live. A command that only a signal ends, or that has a flag for the log, runs as a service.
+func (w *options) startObserving(f *cli.Factory) (stop func(), err error) {
+	if !w.runsUntilSignal() && w.Log == (service.LogFlags{}) {
+		w.observer, err = w.Observe.Listen(f.IO.Err)
+		return w.observer.Close, err
+	}
+	if w.service, err = service.Start(f, w.Log, w.Observe); err != nil {
+		return nil, err
+	}
+	w.observer = w.service.Server
+	return w.service.Close, nil
+}
+
+// watch shows the run's producer to those who observe it. rejected returns the number of records that Kafka has rejected.
+func (j *job) watch(rejected func() int64) {
+	j.observer.SetProducer(j.producer)
+	j.service.Watch(func() service.State { return service.State{Producer: j.producer, Rejected: rejected()} })
+}
+
+// summaryOutput returns the writer for a summary, which is a warning unless the exit code is 0.
+func summaryOutput(streams *cli.IO, code int) io.Writer {
+	if code == cli.ExitOK {
+		return streams.Notes()
+	}
+	return streams.Err
+}

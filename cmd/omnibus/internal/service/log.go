@@ -1,0 +1,134 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+)
+
+const logLevelFlag = "log-level"
+
+// LogFlags holds --log-level and --log-format. Empty means the default.
+type LogFlags struct{ Level, Format string }
+
+// AddTo registers the flags, which marks the command as a service.
+func (l *LogFlags) AddTo(flags *pflag.FlagSet) {
+	flags.StringVar(&l.Level, logLevelFlag, "", "lowest `level` that is logged: debug, info, warn or error (default info)")
+	flags.StringVar(&l.Format, "log-format", "", "`format` of the log: text, or json for one JSON object per line (default text)")
+}
+
+var levels = map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError}
+
+// install makes everything that the command writes to standard error a line of the log.
+func (l LogFlags) install(f *cli.Factory) (*logHandler, error) {
+	level, known := levels[strings.ToLower(cmp.Or(l.Level, "info"))]
+	if !known {
+		return nil, fmt.Errorf("--log-level is %q, want debug, info, warn or error", l.Level)
+	}
+	h := &logHandler{level: level, counts: new(lineCounts)}
+	switch l.Format {
+	case "", "text":
+		h.out = newTextHandler(f.IO.Err)
+	case "json":
+		h.out = slog.NewJSONHandler(f.IO.Err, &slog.HandlerOptions{ReplaceAttr: readableAttr})
+	default:
+		return nil, fmt.Errorf("--log-format is %q, want text or json", l.Format)
+	}
+	f.Log, f.IO.Err, f.IO.Info = slog.New(h), logWriter{h, slog.LevelWarn}, logWriter{h, slog.LevelInfo}
+	return h, nil
+}
+
+// readableAttr writes errors in the command's words, and durations and addresses as text.
+func readableAttr(_ []string, a slog.Attr) slog.Attr {
+	a = cli.RewriteAttr(a)
+	if value, ok := a.Value.Any().(fmt.Stringer); ok && a.Value.Kind() != slog.KindTime {
+		return slog.String(a.Key, value.String())
+	}
+	return a
+}
+
+// attemptMessages are logged for each failed attempt during a Trouble, whose own lines replace them.
+var attemptMessages = []string{
+	"broker cannot be reached",
+	"connection lost",
+	"falling back to the bootstrap brokers",
+	"metadata request failed",
+	"no producer id yet",
+	"querying the leader's producer state failed",
+	"records are waiting for their topic",
+	"retrying batch",
+}
+
+// logHandler decides which lines are written, and counts warnings and errors.
+type logHandler struct {
+	out    slog.Handler
+	level  slog.Level
+	counts *lineCounts
+}
+
+type lineCounts struct{ warnings, errors atomic.Int64 }
+
+// levelKey is the context key for a level that decides, in place of a line's own, whether the line is written.
+type levelKey struct{}
+
+// Enabled implements slog.Handler. Warnings are counted even if they are not written.
+func (h *logHandler) Enabled(ctx context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn || h.writes(ctx, level)
+}
+
+func (h *logHandler) writes(ctx context.Context, level slog.Level) bool {
+	if other, ok := ctx.Value(levelKey{}).(slog.Level); ok {
+		level = other
+	}
+	return level >= h.level
+}
+
+// Handle implements slog.Handler.
+func (h *logHandler) Handle(ctx context.Context, r slog.Record) error {
+	switch {
+	case slices.Contains(attemptMessages, r.Message):
+		r.Level = slog.LevelDebug
+	case r.Level >= slog.LevelError:
+		h.counts.errors.Add(1)
+	case r.Level >= slog.LevelWarn:
+		h.counts.warnings.Add(1)
+	}
+	if !h.writes(ctx, r.Level) {
+		return nil
+	}
+	return h.out.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (h *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return &logHandler{h.out.WithAttrs(attrs), h.level, h.counts}
+}
+
+// WithGroup implements slog.Handler.
+func (h *logHandler) WithGroup(name string) slog.Handler {
+	return &logHandler{h.out.WithGroup(name), h.level, h.counts}
+}
+
+// logWriter logs each Write as one message. It serves the code that interactive commands share with services.
+type logWriter struct {
+	handler slog.Handler
+	level   slog.Level
+}
+
+// Write implements io.Writer.
+func (w logWriter) Write(p []byte) (int, error) {
+	message := strings.TrimPrefix(strings.TrimPrefix(strings.TrimSpace(string(p)), "omnibus: "), "warning: ")
+	if err := w.handler.Handle(context.Background(), slog.NewRecord(time.Now(), w.level, message, 0)); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
