@@ -60,10 +60,18 @@ func allClients(t *testing.T) []client {
 				"kafka-python[lz4,snappy,zstd]==3.0.13")
 		}), "bin", "python")
 	}
-	if isChosen("kafkajs") {
-		t.Setenv("NODE_PATH", filepath.Join(installed(t, "kafkajs-2.2.4", "npm", func(dir string) {
-			run(t, dir, "npm", "install", "--prefix", ".", "--no-audit", "--no-fund", "--ignore-scripts", "kafkajs@2.2.4")
+	if isChosen("kafkajs") || isChosen("platformatic") {
+		t.Setenv("NODE_PATH", filepath.Join(installed(t, "node-producers-1", "npm", func(dir string) {
+			run(t, dir, "npm", "install", "--prefix", ".", "--no-audit", "--no-fund", "--ignore-scripts", "kafkajs@2.2.4", "@platformatic/kafka@1.35.0")
 		}), "node_modules"))
+	}
+	oldSarama := filepath.Join(t.TempDir(), "sarama")
+	if isChosen("sarama-1.45") {
+		module := installed(t, "sarama-1.45.2", "go", func(dir string) {
+			run(t, dir, "go", "mod", "init", "client")
+			run(t, dir, "go", "get", "github.com/IBM/sarama@v1.45.2")
+		})
+		run(t, ".", "go", "build", "-modfile", filepath.Join(module, "go.mod"), "-o", oldSarama, "testdata/produce_sarama.go")
 	}
 	codecs := []string{"none", "gzip", "snappy", "lz4", "zstd"}
 	return []client{
@@ -71,7 +79,9 @@ func allClients(t *testing.T) []client {
 		{"librdkafka", codecs, program(t, python, "testdata/produce.py", "librdkafka")},
 		{"kafka-python", codecs, program(t, python, "testdata/produce.py", "kafka-python")},
 		{"kafkajs", codecs[:2], program(t, "node", "testdata/produce.js")},
+		{"platformatic", codecs[:4], program(t, "node", "testdata/produce_platformatic.js")},
 		{"sarama", codecs, withSarama},
+		{"sarama-1.45", codecs, program(t, oldSarama)},
 		{"franz-go", codecs, withFranz},
 		{"http", codecs[:1], withHTTP},
 	}
@@ -84,7 +94,8 @@ func endsWith(ctx context.Context) io.Reader {
 	return r
 }
 
-// program returns a client that stops at the end of its standard input, and prints the length of its streams.
+// program returns a client that stops at the end of its standard input, and prints the values that it has abandoned, and then
+// the length of its streams.
 func program(t *testing.T, line ...string) func(context.Context, target, []string) (int, error) {
 	return func(stop context.Context, to target, codecs []string) (int, error) {
 		cmd := exec.CommandContext(t.Context(), line[0], append(line[1:], to.kafka, strings.Join(to.topics, ","), strings.Join(codecs, ","))...)
@@ -94,7 +105,11 @@ func program(t *testing.T, line ...string) func(context.Context, target, []strin
 		if err != nil {
 			return 0, fmt.Errorf("%w: %s", err, tail(messages.Bytes()))
 		}
-		return strconv.Atoi(strings.TrimSpace(string(out)))
+		lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+		for _, value := range lines[:len(lines)-1] {
+			to.abandoned.Store(value, true)
+		}
+		return strconv.Atoi(lines[len(lines)-1])
 	}
 }
 
