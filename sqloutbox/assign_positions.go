@@ -136,7 +136,7 @@ func (p *positionAssigner) runPeriodicChecks(ctx context.Context) error {
 	if began.Before(p.auditAt) {
 		return nil
 	}
-	if err := p.watchRowSecurity(ctx, p.lease.pinnedConnection()); err != nil {
+	if err := p.checkTables(ctx, p.lease.pinnedConnection()); err != nil {
 		return err
 	}
 	err := cmp.Or(p.recheckPendingRows(ctx), p.pruneIDHoles(ctx, began))
@@ -159,7 +159,7 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	if err != nil {
 		return 0, err
 	}
-	holes := p.remainingIDHoles(rows, outOfOrder, began)
+	holes := p.lease.dialect.remainingHoles(p, rows, outOfOrder, began)
 	fresh, upTo := p.filterNewRows(rows, from)
 	switch {
 	case len(fresh) > 0 && from != noID && p.wasQuiet(began):
@@ -173,9 +173,9 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 		upTo = max(upTo, p.seen)
 	}
 	holes = holes.upTo(upTo).merged()
-	writing := make(map[string]bool)
-	if p.lease.isPostgres() && (len(fresh)+len(p.writers) > 0 || p.begin != upTo) {
-		if writing, err = p.queryOpenWriteTransactions(ctx); err != nil {
+	var writing map[string]bool
+	if len(fresh)+len(p.writers) > 0 || p.begin != upTo {
+		if writing, err = p.lease.dialect.openWriters(ctx, p.lease); err != nil {
 			return 0, err
 		}
 	}
@@ -183,7 +183,7 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 		return p.pollNewRows(ctx)
 	}
 	if len(fresh) > 0 {
-		if err := p.reportOmittedInHoles(ctx, holes); err != nil {
+		if err := p.lease.dialect.reportOmittedInHoles(ctx, p, holes); err != nil {
 			return 0, err
 		}
 		first := fresh[0].id
@@ -255,27 +255,13 @@ func (p *positionAssigner) advanceScanStart(writing map[string]bool, upTo int64)
 		}
 	}
 	p.begin, p.seen = min(p.seen, upTo), upTo
-	if !p.lease.isPostgres() {
+	if writing == nil { // no writer can have ids up to there, or the holes have them
 		p.begin = upTo
 	}
 }
 
 // preparedTxPrefix is the beginning of the names of transactions that wait for COMMIT PREPARED.
 const preparedTxPrefix = "-1/"
-
-// hasRoom reports whether more rows may get positions now.
-func (q *queue) hasRoom() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.countLocked(q.mu.read) < unreadMax && q.pendingRowsLocked() < openRowsMax
-}
-
-func (q *queue) pendingRowsLocked() (rows int) {
-	for _, page := range q.mu.pages {
-		rows += len(page.rows)
-	}
-	return rows
-}
 
 // queryVisibleRows returns the rows after from and in the holes, in order. They include pageMax new ones, if there are that many. all is set if there are
 // no others. Only rows that are likely to be new have checksums.
@@ -333,18 +319,31 @@ func (p *positionAssigner) filterNewRows(rows []outboxRowRef, from int64) (fresh
 	return fresh, upTo
 }
 
-// queryOpenWriteTransactions returns the transactions that may have rows that are not visible yet: an insert takes this lock of the table or of a
-// partition. Other locks do not matter.
-func (p *positionAssigner) queryOpenWriteTransactions(ctx context.Context) (transactions map[string]bool, err error) {
-	transactions = make(map[string]bool)
-	transaction := ""
-	err = p.lease.queryInTx(ctx, p.lease.pinnedConnection(), func() error {
-		transactions[transaction] = true
-		return nil
-	}, []any{&transaction}, `select distinct virtualtransaction from pg_locks
-		where relation in (select {regclass} union all select relid from pg_partition_tree({regclass})) and mode = 'RowExclusiveLock'
-			and database = (select oid from pg_database where datname = current_database())`)
-	return transactions, err
+// reportOutOfOrderRows warns of new rows that only a search from the first id could find, and reports whether there are any. Their ids
+// were set by hand or set back, or they were hidden or restored.
+func (p *positionAssigner) reportOutOfOrderRows(ctx context.Context, visible []outboxRowRef) (found bool, err error) {
+	passed := p.begin
+	for _, w := range p.writers {
+		passed = min(passed, w.from)
+	}
+	var rows []outboxRowRef
+	p.mu.Lock()
+	for _, r := range visible {
+		if r.id <= passed && !p.mu.known.has(r.id) && !p.holes.has(r.id) {
+			rows = append(rows, r)
+		}
+	}
+	p.mu.Unlock()
+	if len(rows) == 0 {
+		return false, nil
+	}
+	rows, err = p.lease.withCurrentChecksums(ctx, p.lease.pinnedConnection(), rows) // they may have been rejected since the search
+	i := slices.IndexFunc(rows, func(r outboxRowRef) bool { return r.sum != 0 })
+	if i >= 0 {
+		p.log.Warn("a row appeared below the ids that were sent: later rows of its key may have been sent before it, "+
+			"and it may be sent twice if it was hidden or restored", "row", rows[i].id)
+	}
+	return i >= 0, err
 }
 
 // assignPositions saves the positions of rows, and then makes them available to the producer. It adds none if revoked rows come first.

@@ -5,103 +5,107 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 )
 
-// dialect has the differences between the databases. Its phrases replace their names in statements. A statement uses its
-// parameters in the order of their numbers, which all drivers accept.
-type dialect struct {
-	product  databaseKind
-	list     string // the brackets around a list of numbers
-	phrases  []string
-	identity func(hasView bool) tableIdentity
-	checksum func(hasView bool) string // the expression for {checksum}
-	serial   string                    // the column of a view's table that has the ids
-	// eventColumns are the columns of that table that the checksum covers.
-	eventColumns []string
+// dialect has all that differs between the databases, and between a table of records and one with a view. The dialects are postgres,
+// postgresView, mysql, mysqlView and sqlite.
+type dialect interface {
+	statementDialect
+	tableDialect
+	sessionDialect
+	rowDialect
+	checkDialect
 }
 
-// databaseKind is a kind of database. In SQLite, transactions commit in the order of their ids. In the others they do not, and a lock
-// can be bound to a session.
-type databaseKind string
-
-const (
-	productPostgres databaseKind = "Postgres"
-	productMySQL    databaseKind = "MySQL" // or MariaDB
-	productSQLite   databaseKind = "SQLite"
-)
-
-func postgresDialect() *dialect {
-	return &dialect{product: productPostgres, list: "{}", identity: postgresIdentity, checksum: postgresChecksum, serial: "omnibus_id", phrases: []string{
-		"{id}", "bigint generated always as identity primary key",
-		"{bytes}", "bytea",
-		"{json}", "json", // not jsonb, which does not keep the order of headers
-		"{time}", "timestamptz",
-		"{numbers}", "bigint[]",
-		"{as numbers}", "as bigint[]",
-		"{as bytes}", "as bytea",
-		"{now}", "now()",
-		"{never}", "'epoch'",
-		"{heard}", "beat_at > now() - interval '4 seconds'",
-		"{created}", "(date_part('epoch', case when isfinite(created_at) then created_at else now() end) * 1000)::bigint", // extract is slower
-		"{size}", "coalesce(octet_length(value), 0)",
-		"{listed}", "= any ($1::bigint[])",
-		"{also listed}", "= any ($2::bigint[])",
-		"{wanted}", "unnest($1::bigint[]) with ordinality wanted (id, n)",
-		"{locked}", "for update",
-		"{timeline}", "left(pg_walfile_name(pg_current_wal_lsn()), 8)",
-		"{lock}", "pg_try_advisory_lock($1::integer, $2::regclass::oid::integer), pg_backend_pid()",
-		"{unlock}", "pg_advisory_unlock($1::integer, $2::regclass::oid::integer)",
-	}}
+// statementDialect has the parts of statements. A statement uses its parameters in the order of their numbers, which all drivers accept.
+type statementDialect interface {
+	// phrases returns names in braces, each followed by the text that replaces it in statements. The first of a name counts.
+	phrases(t Table) []string
+	// formatArray returns the text form of numbers, which every driver can send.
+	formatArray(numbers []int64) string
+	// idCondition returns the condition that a row has the id of one of rows, which are also the first argument.
+	idCondition(rows []outboxRowRef) string
 }
 
-func sqliteDialect() *dialect {
-	return &dialect{product: productSQLite, list: "[]", identity: sqliteIdentity, checksum: sqliteChecksum, phrases: []string{
-		"{id}", "integer primary key autoincrement",
-		"{bytes}", "blob",
-		"{json}", "text",
-		"{time}", "integer", // milliseconds
-		"{numbers}", "text",
-		"{as numbers}", "as text",
-		"{as bytes}", "as blob",
-		"{now}", sqliteNow,
-		"{never}", "0",
-		"{heard}", "beat_at > " + sqliteNow + " - 4000",
-		"{created}", sqliteCreated,
-		"{size}", "coalesce(length(cast(value as blob)), 0)",
-		"{listed}", "in (select value from json_each($1))",
-		"{also listed}", "in (select value from json_each($2))",
-		"{wanted}", "(select value as id, key + 1 as n from json_each($1)) wanted",
-		"{locked}", "",
-	}}
+// tableDialect creates and recognizes tables.
+type tableDialect interface {
+	// create is Table.Create.
+	create(ctx context.Context, l *lease, layout Layout) error
+	// forTable returns the dialect with what it must know of an existing outbox, and withView the one for its view.
+	forTable(ctx context.Context, l *lease) (dialect, error)
+	withView(ctx context.Context, l *lease) (dialect, error)
+	identity() tableIdentity
 }
 
-const sqliteNow = "cast((julianday('now') - 2440587.5) * 86400000 as integer)"
-
-// sqliteCreated is created_at in milliseconds. It is text if a record had a timestamp. Text that is no time makes the row invalid.
-const sqliteCreated = `case typeof(created_at) when 'text'
-	then coalesce(cast(round((julianday(created_at) - 2440587.5) * 86400000) as integer), -1) else created_at end`
-
-// standardPhrases apply unless a dialect has others with the same names.
-var standardPhrases = []string{
-	"{as integer}", "as bigint",
-	"{as text}", "as text",
-	"{touch}", "",
-	"{exactly}", "",
-	"{sent key}", "r.key",
-	"{sent value}", "r.value",
-	"{is event}", "true",
-	"{table has event}", "true",
+// sessionDialect begins sessions and transactions.
+type sessionDialect interface {
+	// connect opens lease.session, if the database has locks of sessions. It returns a warning about the server's settings.
+	connect(ctx context.Context, l *lease) (warning string, err error)
+	// begin begins a transaction, and returns where it runs.
+	begin(ctx context.Context, l *lease, on connection) (transaction, sessionID, error)
+	// autocommits reports whether a statement may run outside a transaction, because there is no pooler.
+	autocommits() bool
 }
+
+// rowDialect finds, reads and removes rows. Transactions need not commit in the order of their ids, so a database has either
+// openWriters or remainingHoles, unless they do.
+type rowDialect interface {
+	// openWriters returns the transactions that may have rows that are not visible yet, or nil if the database does not show them.
+	openWriters(ctx context.Context, l *lease) (map[string]bool, error)
+	// remainingHoles returns the holes that are left once the visible rows have positions.
+	remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles
+	// readRows calls each for the wanted rows that the table has, in their order. It asks for the first n of them, and may end once
+	// their values have readBytesMax.
+	readRows(ctx context.Context, l *lease, wanted []outboxRowRef, each func(*storedRow)) (n int, err error)
+	// deleteUnchanged deletes those rows that still have their checksums.
+	deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error)
+	// deleteCountIsReliable reports whether the outbox has no trigger or rule that could count a row as deleted although it stays.
+	deleteCountIsReliable(ctx context.Context, l *lease, tx querier) (bool, error)
+	// insertRefused runs an insert into {_refused} of rows that are listed in its first argument, and returns their ids.
+	insertRefused(ctx context.Context, l *lease, tx querier, insert string, args []any) (idSet, error)
+}
+
+// checkDialect finds what would break the relay's promise.
+type checkDialect interface {
+	// checkNotReplica returns errReplica if the server is one on which the relay could write.
+	checkNotReplica(ctx context.Context, l *lease, on connection) error
+	// checkIDsMonotonic returns an error unless ids follow the order in which rows are inserted.
+	checkIDsMonotonic(ctx context.Context, l *lease) error
+	// checkRowSecurity returns errHidden if row level security keeps the relay from working. It returns a warning if a policy has a
+	// condition, which may or may not be true for all rows. It checks the statements with one verb, or all for "".
+	checkRowSecurity(ctx context.Context, l *lease, on querier, only string) (warning string, err error)
+	// checkReloaded warns if rows wait in a copy of the tables that has their identity.
+	checkReloaded(ctx context.Context, q *queue, before *checkpointExtras) error
+	// periodicChecks returns what is checked at the start, and then now and again.
+	periodicChecks(q *queue) []periodicCheck
+	// checkRead returns an error unless rows that were just read may be sent. last is the last row that the statement returned.
+	checkRead(ctx context.Context, q *queue, last outboxRowRef, rows []row) error
+	// checkStable returns errVolatileView if an updated row is different again each time it is read.
+	checkStable(ctx context.Context, l *lease, revoked []outboxRowRef) error
+	// reportOmittedInHoles warns of a committed row that a search has passed because the view omits it.
+	reportOmittedInHoles(ctx context.Context, p *positionAssigner, holes idHoles) error
+}
+
+// periodicCheck returns an error if the relay must not work, or else a warning.
+type periodicCheck struct {
+	run  func(ctx context.Context, l *lease, on connection) (warning string, err error)
+	risk string // what the warning means
+}
+
+const riskUnsent, riskTwice = "rows may remain unsent", "rows may be sent twice"
+
+// errUnsupported means that a setting of the server, or a property of a table, would break the relay's promise.
+var errUnsupported = errors.New("the relay cannot work with this database")
 
 // errUnknownDatabase means that there is no dialect for the database.
 var errUnknownDatabase = errors.New("an outbox must be in Postgres, MySQL 8.0.23 or newer, MariaDB 10.6 or newer, or SQLite")
 
 // detectDialect asks the database for its version, and returns its dialect.
-func detectDialect(ctx context.Context, db *sql.DB) (*dialect, error) {
+func detectDialect(ctx context.Context, db *sql.DB) (dialect, error) {
 	version := ""
 	tx, err := db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err != nil {
@@ -111,19 +115,82 @@ func detectDialect(ctx context.Context, db *sql.DB) (*dialect, error) {
 	tx.Rollback()
 	switch {
 	case err == nil && strings.HasPrefix(version, "PostgreSQL"):
-		return postgresDialect(), nil
+		return postgres{}, nil
 	case err == nil && supportedMySQL(version):
-		return mysqlDialect(serialColumn{}), checkSessionModes(ctx, db)
+		return mysql{}, checkSessionModes(ctx, db)
 	case err == nil:
 		return nil, fmt.Errorf("%w, but this is %.60q", errUnknownDatabase, version)
 	case db.QueryRowContext(ctx, `select sqlite_version()`).Scan(&version) == nil:
-		return sqliteDialect(), nil
+		return sqlite{}, nil
 	}
 	return nil, err
 }
 
-// formatArray returns the text form of numbers, which every driver can send.
-func (d *dialect) formatArray(numbers []int64) string { return formatNumbers(numbers, d.list) }
+// standard has the methods that most dialects share, and the checks that find nothing.
+type standard struct{}
+
+// standardPhrases returns the phrases that apply unless a dialect has others, with the tables' names in the given quotes.
+func standardPhrases(quoted func(ending string) string) []string {
+	return []string{
+		"{table}", quoted(""), "{rows}", quoted(""), "{_relay}", quoted("_relay"), "{_order}", quoted("_order"), "{_refused}", quoted("_refused"),
+		"{has_view}", "false",
+		"{serial}", "id",
+		"{as integer}", "as bigint",
+		"{as text}", "as text",
+		"{touch}", "",
+		"{exactly}", "",
+		"{sent key}", "r.key",
+		"{sent value}", "r.value",
+		"{created of r}", "r.created_at",
+		"{is event}", "true",
+		"{table has event}", "true",
+		"{elsewhere}", "false",
+		"{newer than page}", "false, false", // whether the row r, and whether the view, was written after the page
+	}
+}
+
+func (standard) formatArray(numbers []int64) string { return formatNumbers(numbers, "[]") }
+func (standard) idCondition([]outboxRowRef) string  { return `id {listed}` }
+func (standard) autocommits() bool                  { return false }
+
+func (standard) forTable(_ context.Context, l *lease) (dialect, error)        { return l.dialect, nil }
+func (standard) openWriters(context.Context, *lease) (map[string]bool, error) { return nil, nil }
+func (standard) remainingHoles(*positionAssigner, []outboxRowRef, bool, time.Time) idHoles {
+	return nil
+}
+
+func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, each func(*storedRow)) (n int, err error) {
+	var s storedRow
+	last := int64(0)
+	// The innermost order keeps Postgres from computing a view's value again for each use of it.
+	return len(wanted), l.queryInTx(ctx, l.db, func() error {
+		if s.n == last {
+			return l.repeatedIDError(wanted[s.n-1].id)
+		}
+		last = s.n
+		each(&s)
+		return nil
+	}, s.columns(), `select n, `+storedColumns+` from (
+			select *, sum({size}) over (order by n) - {size} as before from (
+				select wanted.n, t.* from {wanted} join {rows} t using (id) where {same} order by n
+			) found
+		) chunk where before < $2 order by n`, l.idListArgument(wanted), readBytesMax)
+}
+
+func (standard) insertRefused(ctx context.Context, l *lease, tx querier, insert string, args []any) (idSet, error) {
+	return l.queryIDs(ctx, tx, insert+` returning id`, args...)
+}
+
+func (standard) checkNotReplica(context.Context, *lease, connection) error { return nil }
+func (standard) checkIDsMonotonic(context.Context, *lease) error           { return nil }
+func (standard) checkRowSecurity(context.Context, *lease, querier, string) (string, error) {
+	return "", nil
+}
+func (standard) checkReloaded(context.Context, *queue, *checkpointExtras) error         { return nil }
+func (standard) periodicChecks(*queue) []periodicCheck                                  { return nil }
+func (standard) checkRead(context.Context, *queue, outboxRowRef, []row) error           { return nil }
+func (standard) checkStable(context.Context, *lease, []outboxRowRef) error              { return nil }
+func (standard) reportOmittedInHoles(context.Context, *positionAssigner, idHoles) error { return nil }
 
 func formatNumbers(numbers []int64, brackets string) string {
 	buffer := numberBuffers.Get().(*[]byte)
@@ -141,8 +208,9 @@ func formatNumbers(numbers []int64, brackets string) string {
 
 var numberBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-func (d *dialect) parseArray(text string) (numbers []int64, err error) {
-	for part := range strings.SplitSeq(strings.Trim(text, d.list), ",") {
+// parseArray is the reverse of dialect.formatArray.
+func parseArray(text string) (numbers []int64, err error) {
+	for part := range strings.SplitSeq(strings.Trim(text, "{}[]"), ",") {
 		n, err := strconv.ParseInt(part, 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("the outbox's saved positions are damaged: %w", err)
@@ -151,41 +219,3 @@ func (d *dialect) parseArray(text string) (numbers []int64, err error) {
 	}
 	return numbers, nil
 }
-
-// outboxTables are an outbox and the relay's tables for it, in a given database.
-type outboxTables struct {
-	Table
-	dialect       *dialect
-	hasView       bool   // the outbox has a view that returns its rows as records
-	savedIdentity string // the identity of the outbox that statements apply to, or "" for any
-	names         *strings.Replacer
-}
-
-// forDialect returns the tables with the names and phrases of a database.
-func (t Table) forDialect(d *dialect, hasView bool, noted string) *outboxTables {
-	rows := ""
-	if hasView {
-		rows = "_rows"
-	}
-	quoted := t.quotedName
-	if d.product == productMySQL {
-		quoted = t.MySQL().quotedName
-	}
-	names := slices.Concat([]string{
-		"{table}", quoted(""), "{rows}", quoted(rows), "{_rows}", quoted("_rows"), "{_relay}", quoted("_relay"),
-		"{_order}", quoted("_order"), "{_refused}", quoted("_refused"), "{has_view}", fmt.Sprint(hasView),
-		"{_ids}", t.quotedName("_ids"), "{ids}", quoteLiteral(t.quotedName("_ids")), "{_text}", t.quotedName("_text"),
-		"{_guard}", t.quotedName("_guard"),
-		"{insert trigger}", t.MySQL().trigger("insert").MySQL().quotedName(""), "{delete trigger}", t.MySQL().trigger("delete").MySQL().quotedName(""),
-		"{checksum}", strings.Replace(d.checksum(hasView), "{event}", d.eventExpression(quoted("")), 1),
-	}, d.phrases, standardPhrases)
-	names = append(names, d.identity(hasView).sqlFragments(t, noted, names)...)
-	return &outboxTables{Table: t, dialect: d, hasView: hasView, savedIdentity: noted, names: strings.NewReplacer(names...)}
-}
-
-func (t *outboxTables) isPostgres() bool { return t.dialect.product == productPostgres }
-func (t *outboxTables) isMySQL() bool    { return t.dialect.product == productMySQL }
-func (t *outboxTables) isSQLite() bool   { return t.dialect.product == productSQLite }
-
-// expandSQL returns a statement in which the names and phrases in braces are replaced.
-func (t *outboxTables) expandSQL(statement string) string { return t.names.Replace(statement) }

@@ -1,7 +1,6 @@
 package sqloutbox
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,64 +25,6 @@ const (
 	holesMax   = 100
 	holePeriod = 10 * time.Second
 )
-
-// remainingIDHoles returns the holes that are left once the visible rows have positions.
-func (p *positionAssigner) remainingIDHoles(visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles {
-	if !p.lease.isMySQL() || len(visible) == 0 {
-		return p.holes
-	}
-	before, seen := p.holes, p.seen
-	if outOfOrder {
-		before, seen = nil, noID
-	}
-	if last := max(visible[len(visible)-1].id, p.seen); last > seen {
-		before = append(slices.Clip(before), idHole{seen + 1, last, now.Sub(p.started).Truncate(holePeriod)})
-	}
-	return before.without(visible)
-}
-
-// pruneIDHoles shortens each old hole to begin at its first row without a position, committed or not, and drops it if there is none.
-// The ids after such a row stay, because a statement that inserts many rows reserves ids in advance.
-func (p *positionAssigner) pruneIDHoles(ctx context.Context, now time.Time) error {
-	old := func(h idHole) bool { return now.Sub(p.started)-h.period > holeAge+holePeriod }
-	if !slices.ContainsFunc(p.holes, old) {
-		return nil
-	}
-	dirty := *p.lease
-	dirty.readUncommitted = true
-	return dirty.withTx(ctx, dirty.pinnedConnection(), func(tx querier) (err error) {
-		var left idHoles
-		for _, h := range p.holes {
-			if old(h) {
-				if h.first, err = p.firstUnassignedID(ctx, tx, h); err != nil {
-					return err
-				}
-			}
-			if h.first <= h.last {
-				left = append(left, h)
-			}
-		}
-		p.holes = left
-		return nil
-	})
-}
-
-// firstUnassignedID returns the first id in a hole whose row has no position, or the id after the hole.
-func (p *positionAssigner) firstUnassignedID(ctx context.Context, tx querier, h idHole) (first int64, err error) {
-	p.mu.Lock()
-	most := p.mu.known.countIn(idHoles{h}) + 1
-	p.mu.Unlock()
-	first, id := h.last+1, int64(0)
-	err = p.lease.query(ctx, tx, func() error {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if !p.mu.known.has(id) {
-			first = min(first, id)
-		}
-		return nil
-	}, []any{&id}, `select id from {rows} where id between $1 and $2 and {is event} order by id limit $3`, h.first, h.last, most)
-	return first, err
-}
 
 func (s idHoles) has(id int64) bool {
 	return slices.ContainsFunc(s, func(h idHole) bool { return h.first <= id && id <= h.last })

@@ -8,7 +8,8 @@ import (
 // idSet is a set of ids, most of which are consecutive.
 type idSet map[int64]uint64
 
-func (s idSet) add(id int64)      { s[id>>6] |= 1 << (id & 63) }
+func (s idSet) add(id int64) { s[id>>6] |= 1 << (id & 63) }
+
 func (s idSet) has(id int64) bool { return s[id>>6]&(1<<(id&63)) != 0 }
 
 // countIn returns the number of ids that are in the ranges, which are in order.

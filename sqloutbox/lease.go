@@ -39,7 +39,7 @@ type lease struct {
 	pooled          bool      // a pooler shares the session with other clients
 	locked          bool      // the session has the lock
 	lockSession     sessionID // the session at the time when it got the lock
-	setupStatement  string    // the first statement of each transaction
+	moreSetup       string    // continues sessionSetupQuery
 	swept           bool      // the earlier relay was of format 1, and has resigned
 	readOnly        bool      // transactions are read-only, and can run on a standby server
 	readUncommitted bool      // transactions of MySQL see rows that are not committed
@@ -69,11 +69,8 @@ func (t Table) acquire(ctx, statements context.Context, db *sql.DB, relaxed bool
 	l := &lease{db: db, relaxed: relaxed}
 	err := l.loadTables(statements, t)
 	var warning string
-	if err == nil && l.isMySQL() {
-		warning, err = l.checkMySQLSettings(statements, db)
-	}
-	if err == nil && !l.isSQLite() {
-		err = l.connect(statements)
+	if err == nil {
+		warning, err = l.dialect.connect(statements, l)
 	}
 	if err == nil {
 		err = l.waitForTakeover(ctx, statements, func(relay string) { standby(relay, warning) })
@@ -91,14 +88,38 @@ func (l *lease) loadTables(ctx context.Context, t Table) error {
 	if err != nil {
 		return err
 	}
-	if l.outboxTables = t.forDialect(d, false, ""); !l.isMySQL() {
+	l.outboxTables = t.forDialect(d, "")
+	if d, err = d.forTable(ctx, l); err == nil {
+		l.outboxTables = t.forDialect(d, "")
+	}
+	return err
+}
+
+// useView makes the lease read rows through the view, if {_relay} says that the outbox has one.
+func (l *lease) useView(ctx context.Context, hasView bool) error {
+	if !hasView {
 		return nil
 	}
-	s, err := l.findSerialColumn(ctx)
-	if err == nil && s.column == "" {
-		err = l.noSerialError()
+	d, err := l.dialect.withView(ctx, l)
+	if err == nil {
+		l.outboxTables = l.forDialect(d, "")
 	}
-	l.outboxTables = t.forDialect(mysqlDialect(s), false, "")
+	return err
+}
+
+// withIdentity returns the lease for the rows of the outbox with a given identity.
+func (l *lease) withIdentity(noted string) *lease {
+	same := *l
+	same.outboxTables = l.forDialect(l.dialect, noted)
+	return &same
+}
+
+// openSession opens the session that takes the lock.
+func (l *lease) openSession(ctx context.Context) (err error) {
+	if l.db.Stats().MaxOpenConnections == 1 {
+		return errOneConnection
+	}
+	l.session, err = l.db.Conn(ctx)
 	return err
 }
 
@@ -121,10 +142,13 @@ func (l *lease) waitForTakeover(ctx, statements context.Context, standby func(re
 			seen, since = now, time.Now()
 		}
 		if now.resigned || time.Since(since) > leaseTimeout || l.locked && now.holdsLock() {
-			if err := l.checkNotReplica(statements, l.db); err != nil { // it may have become one while this relay stood by
+			if err := l.dialect.checkNotReplica(statements, l, l.db); err != nil { // it may have become one while this relay stood by
 				return err
 			}
-			if err := l.checkIDsMonotonic(statements, now.hasView); err != nil {
+			if err := l.useView(statements, now.hasView); err != nil {
+				return err
+			}
+			if err := l.dialect.checkIDsMonotonic(statements, l); err != nil {
 				return err
 			}
 			err = l.takeOver(statements, now)
@@ -178,16 +202,23 @@ func (l *lease) reacquireLock(ctx context.Context) error {
 }
 
 func (l *lease) readState(ctx context.Context) (s relayState, err error) {
-	elsewhere := `false`
-	if l.isMySQL() {
-		elsewhere = `coalesce(json_unquote(json_extract(marks, '$.timeline')) not in ('', {timeline}), false)`
-	}
 	err = l.queryRow(ctx, l.pinnedConnection(), []any{&s.version, &s.hasView, &s.generation, &s.beat, &s.relay, &s.resigned, &s.elsewhere},
-		`select version, has_view, generation, beat, relay, beat_at = {never}, `+elsewhere+` from {_relay}`)
+		`select version, has_view, generation, beat, relay, beat_at = {never}, {elsewhere} from {_relay}`)
 	if err == nil && s.version > formatVersion {
 		err = fmt.Errorf("%s belongs to a newer relay (version %d, this one supports %d): use the newer relay", l.Table, s.version, formatVersion)
 	}
 	return s, l.explainMissingStateRow(ctx, l.pinnedConnection(), err)
+}
+
+// explainMissingStateRow explains sql.ErrNoRows from a query of {_relay}. It returns other errors as they are.
+func (l *lease) explainMissingStateRow(ctx context.Context, on connection, err error) error {
+	if !errors.Is(err, sql.ErrNoRows) {
+		return err
+	}
+	if _, err := rowSecurityWarning(ctx, l, on); err != nil {
+		return err
+	}
+	return fmt.Errorf("%s_relay has no visible row: it was deleted or not restored (run omnibus relay init again), or a row level security policy hides it", l.Table)
 }
 
 // relayName returns the name of this relay in the status and the log.
@@ -198,14 +229,7 @@ func relayName() string {
 
 // takeOver begins a generation, unless another relay did so since the state was read.
 func (l *lease) takeOver(ctx context.Context, seen relayState) error {
-	d := l.dialect
-	if seen.hasView {
-		var err error
-		if d, err = l.withEventColumns(ctx); err != nil {
-			return err
-		}
-	}
-	l.outboxTables, l.generation = l.forDialect(d, seen.hasView, ""), seen.generation+1
+	l.generation = seen.generation + 1
 	beat := int64(0)
 	if !l.locked {
 		beat = firstBeatWithoutLock
@@ -221,7 +245,7 @@ func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 	case err != nil:
 		return err
 	case now == seen:
-		if _, err := l.rowSecurityWarning(ctx, l.db); err != nil {
+		if _, err := rowSecurityWarning(ctx, l, l.db); err != nil {
 			return err
 		}
 		return l.noRowsAffectedError("update", "_relay")
@@ -229,22 +253,6 @@ func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 		return errTakenOver
 	}
 	return nil
-}
-
-// pinnedConnection returns the connection for the goroutine that remembers which rows exist. Its session ends if the server crashes, after
-// which the database may have fewer rows.
-func (l *lease) pinnedConnection() connection {
-	if l.session != nil {
-		return l.session
-	}
-	return l.db
-}
-
-// isSessionLost reports whether an error means that the session is lost: it is not a response from Postgres. Drivers of MySQL have no
-// common way to show that, so there the relay begins again after every error, deadlocks and lock timeouts included.
-func (l *lease) isSessionLost(err error) bool {
-	var response interface{ SQLState() string }
-	return l.session != nil && !errors.As(err, &response)
 }
 
 // heartbeatLoop updates the heartbeat every second, with the rate of sent rows and the current error. It returns errTakenOver, the
@@ -272,6 +280,40 @@ func (l *lease) heartbeatLoop(ctx, statements context.Context, report func() (se
 			return err
 		}
 	}
+}
+
+// updateState runs an update of {_relay} that applies only to this relay's generation. It returns errTakenOver if that has ended.
+func (l *lease) updateState(ctx context.Context, on querier, statement string, args ...any) error {
+	if n, err := l.execRowsAffected(ctx, on, statement, args...); err != nil || n > 0 {
+		return err
+	}
+	if err := l.checkStillActive(ctx, on); err != nil {
+		return err
+	}
+	return l.noRowsAffectedError("update", "_relay")
+}
+
+// updateStateInTx is updateState in a transaction of its own.
+func (l *lease) updateStateInTx(ctx context.Context, on connection, statement string, args ...any) error {
+	return l.withTx(ctx, on, func(on querier) error { return l.updateState(ctx, on, statement, args...) })
+}
+
+// lockState locks the row of {_relay}, so that no other relay takes over until the transaction ends.
+func (l *lease) lockState(ctx context.Context, tx querier) error {
+	return l.updateState(ctx, tx, `update {_relay} set generation = generation{touch} where generation = $1`, l.generation)
+}
+
+// checkStillActive returns errTakenOver or errHidden if that is why a statement found no row of this generation.
+func (l *lease) checkStillActive(ctx context.Context, on querier) error {
+	if err := l.checkNotHidden(ctx, on); err != nil {
+		return err
+	}
+	generation := int64(0)
+	err := on.QueryRowContext(ctx, l.expandSQL(`select generation from {_relay}`)).Scan(&generation)
+	if errors.Is(err, sql.ErrNoRows) || err == nil && generation != l.generation {
+		return errTakenOver
+	}
+	return err
 }
 
 // resign records that this relay is no longer active, so that others need not wait for leaseTimeout. If it ends with an

@@ -7,15 +7,23 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
-// mysqlDialect returns the dialect of MySQL and MariaDB for an outbox. Their reserved words are in double quotes in statements.
-func mysqlDialect(s serialColumn) *dialect {
-	column := quoteMySQL(s.column)
-	lock := fmt.Sprintf("'omnibus %x'", sha256.Sum224([]byte(strings.ToLower(s.table)))) // at most 64 characters
-	return &dialect{product: productMySQL, list: "[]", identity: mysqlIdentity, checksum: mysqlChecksum, serial: column, phrases: []string{
+// mysql is the dialect of a table of records in MySQL or MariaDB. Their reserved words are in double quotes in statements.
+type mysql struct {
+	standard
+	serial serialColumn
+}
+
+func (d mysql) phrases(t Table) []string {
+	column := quoteMySQL(d.serial.column)
+	lock := fmt.Sprintf("'omnibus %x'", sha256.Sum224([]byte(strings.ToLower(d.serial.table)))) // at most 64 characters
+	const timeline = "concat('server_id ', @@server_id)"
+	return append([]string{
 		`"`, "`",
 		"{serial}", column,
+		"{checksum}", mysqlChecksum(`'v', crc32(value), 'h', crc32(headers), 't', created_at`),
 		"{as integer}", "as signed",
 		"{as text}", "as char",
 		"{as numbers}", "as char",
@@ -32,15 +40,22 @@ func mysqlDialect(s serialColumn) *dialect {
 		// Statements that lock rows look up each id. With a list they may scan, and wait for rows that are not committed. MySQL
 		// rejects "for update" with a json_table outside a subquery.
 		"{each listed}", "(select id from json_table('[$*1]', '$[*]' columns (id bigint path '$')) ids) listed straight_join",
-		"{by id}", "t force index (" + quoteMySQL(s.index) + ") on t." + column + " = listed.id",
+		"{by id}", "t force index (" + quoteMySQL(d.serial.index) + ") on t." + column + " = listed.id",
 		"{locked}", "for update",
 		"{lock}", "coalesce(get_lock(" + lock + ", 0), 0), connection_id()",
 		"{unlock}", "release_lock(" + lock + ")",
-		"{timeline}", "concat('server_id ', @@server_id)",
+		"{timeline}", timeline,
+		"{elsewhere}", "coalesce(json_unquote(json_extract(marks, '$.timeline')) not in ('', " + timeline + "), false)",
 		"{touch}", ", updates = updates + 1", // MySQL does not count a row that an update leaves as it is
 		"{is event}", "id <> -1",
 		"{table has event}", column + " <> -1",
-	}}
+	}, standardPhrases(t.MySQL().quotedName)...)
+}
+
+// mysqlChecksum returns the expression for a checksum, given the hashes of the contents. Columns are hashed one by one, because a
+// concatenation that is larger than max_allowed_packet is null. The labels show which columns are null.
+func mysqlChecksum(contents string) string {
+	return "cast(crc32(concat_ws(' ', crc32(topic), 'k', crc32(`key`))) >> 1 << 32 | crc32(concat_ws(' ', 'p', `partition`, " + contents + ")) | 1 as signed)"
 }
 
 // mysqlSentBytes returns the expression for a column as Kafka gets it: text is in UTF-8. Text that already is stays unconverted,
@@ -52,24 +67,10 @@ func mysqlSentBytes(column string) string {
 // mysqlNow is the time in milliseconds. unix_timestamp(now()) is ambiguous when daylight saving time ends.
 const mysqlNow = "(timestampdiff(microsecond, '1970-01-01 00:00:00', utc_timestamp(3)) div 1000)"
 
-// mysqlIdentity is a token in a row with the id -1, which TRUNCATE and DROP remove. MySQL has no id of a table that every account
-// may read. With "ignore", further columns of Debezium's layout need no defaults. The token is not a valid topic, so that a copy of the
-// row with another id is rejected.
-func mysqlIdentity(hasView bool) tableIdentity {
-	token, value := markerColumns(hasView)
-	now := `(select coalesce(max(hex(` + token + `)), '') from {table} where {serial} = -1)`
-	return tableIdentity{current: now, same: now + ` = {noted}`, uniqueIDs: `true`, comparable: !hasView, begin: []string{
-		`insert ignore into {table} ({serial}, ` + token + `, ` + value + `)
-			select -1, replace(uuid(), '-', ' '), json_quote('` + markerText + `')
-			from dual where not exists (select 1 from {table} where {serial} = -1)`,
-	}}
-}
-
 // quoteMySQL returns a quoted identifier.
 func quoteMySQL(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
-// toMySQLQuotes replaces the double quotes of a phrase.
-func toMySQLQuotes(phrase string) string { return strings.ReplaceAll(phrase, `"`, "`") }
+func (mysql) idCondition(rows []outboxRowRef) string { return idRangesCondition(rows) }
 
 // runGapMax is the largest distance between two ids of one run. Passing that many rows costs about as much as another range.
 const runGapMax = 32
@@ -103,12 +104,23 @@ func idRangesCondition(rows []outboxRowRef) string {
 	return condition
 }
 
+func (mysql) remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles {
+	if len(visible) == 0 {
+		return p.holes
+	}
+	before, seen := p.holes, p.seen
+	if outOfOrder {
+		before, seen = nil, noID
+	}
+	if last := max(visible[len(visible)-1].id, p.seen); last > seen {
+		before = append(slices.Clip(before), idHole{seen + 1, last, now.Sub(p.started).Truncate(holePeriod)})
+	}
+	return before.without(visible)
+}
+
 // limitToReadSize returns the first of the wanted rows, until they have readBytesMax. Other databases apply that limit as they read. MySQL
 // would copy all values to a temporary table for that.
-func (l *lease) limitToReadSize(ctx context.Context, wanted []outboxRowRef) ([]outboxRowRef, error) {
-	if !l.isMySQL() {
-		return wanted, nil
-	}
+func (mysql) limitToReadSize(ctx context.Context, l *lease, wanted []outboxRowRef) ([]outboxRowRef, error) {
 	sizes := make(map[int64]int64, len(wanted))
 	var id, size int64
 	err := l.queryInTx(ctx, l.db, func() error {
@@ -125,11 +137,14 @@ func (l *lease) limitToReadSize(ctx context.Context, wanted []outboxRowRef) ([]o
 	return wanted, err
 }
 
-// readRowsMySQL is readRows for all wanted rows. It sorts them itself, because large rows do not fit into MySQL's sort buffer.
-func (l *lease) readRowsMySQL(ctx context.Context, wanted []outboxRowRef, each func(*storedRow)) error {
+// readRows sorts the rows itself, because large rows do not fit into MySQL's sort buffer.
+func (d mysql) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, each func(*storedRow)) (n int, err error) {
+	if wanted, err = d.limitToReadSize(ctx, l, wanted); err != nil {
+		return 0, err
+	}
 	var s storedRow
 	rows, byID := make([]storedRow, 0, len(wanted)), make(map[int64]int, len(wanted))
-	err := l.withTx(ctx, l.db, func(tx querier) error {
+	err = l.withTx(ctx, l.db, func(tx querier) error {
 		err := l.query(ctx, tx, func() error {
 			if _, repeated := byID[s.n]; repeated {
 				return l.repeatedIDError(s.n)
@@ -140,10 +155,10 @@ func (l *lease) readRowsMySQL(ctx context.Context, wanted []outboxRowRef, each f
 		if err != nil {
 			return err
 		}
-		return l.checkWarnings(ctx, tx)
+		return d.checkWarnings(ctx, l, tx)
 	})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	for n, r := range wanted {
 		if i, there := byID[r.id]; there {
@@ -152,7 +167,7 @@ func (l *lease) readRowsMySQL(ctx context.Context, wanted []outboxRowRef, each f
 			each(&s)
 		}
 	}
-	return nil
+	return len(wanted), nil
 }
 
 // harmlessWarnings are the codes of warnings about deprecated syntax, and about the plan of a query.
@@ -160,7 +175,7 @@ var harmlessWarnings = []int{1287, 1681, 1739, 3170, 3719, 3720, 3778}
 
 // checkWarnings returns an error if the last statement may have changed a value. Where a function of a view fails, or a text exceeds a
 // limit of the server, MySQL returns null or a part, and only warns.
-func (l *lease) checkWarnings(ctx context.Context, tx querier) error {
+func (mysql) checkWarnings(ctx context.Context, l *lease, tx querier) error {
 	remedies := map[int]string{1260: "raise group_concat_max_len", 1301: "raise max_allowed_packet"}
 	level, code, message := "", 0, ""
 	return l.query(ctx, tx, func() error {
@@ -172,8 +187,8 @@ func (l *lease) checkWarnings(ctx context.Context, tx querier) error {
 	}, []any{&level, &code, &message}, `show warnings`)
 }
 
-// deleteUnchangedMySQL is deleteUnchanged. It locks the rows in the table, because a view takes no index hint.
-func (l *lease) deleteUnchangedMySQL(ctx context.Context, tx querier, rows []outboxRowRef) (deleted int, err error) {
+// deleteUnchanged locks the rows in the table, because a view takes no index hint.
+func (mysql) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {
 	if _, err := l.execRowsAffected(ctx, tx, `select count(*) from {each listed} {table} {by id} for update`, l.idListArgument(rows)); err != nil {
 		return 0, err
 	}
@@ -181,4 +196,24 @@ func (l *lease) deleteUnchangedMySQL(ctx context.Context, tx querier, rows []out
 		return 0, err
 	}
 	return l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(rows))
+}
+
+// deleteCountIsReliable is true, because triggers can only fail.
+func (mysql) deleteCountIsReliable(context.Context, *lease, querier) (bool, error) { return true, nil }
+
+func (d mysql) insertRefused(ctx context.Context, l *lease, tx querier, insert string, args []any) (idSet, error) {
+	const listed = `select id from {_refused} where id {listed}`
+	before, err := l.queryIDs(ctx, tx, listed, args[0])
+	if err != nil {
+		return nil, err
+	}
+	if _, err := l.execRowsAffected(ctx, tx, insert, args...); err != nil {
+		return nil, err
+	}
+	if err := d.checkWarnings(ctx, l, tx); err != nil {
+		return nil, err
+	}
+	copied, err := l.queryIDs(ctx, tx, listed, args[0])
+	copied.removeAll(before)
+	return copied, err
 }

@@ -1,45 +1,13 @@
 package sqloutbox
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/omnibus-kafka/omnibus"
 )
-
-// MySQLTable is an outbox table in MySQL or MariaDB, whose statements have other quotes and parameters. [Relay], [Table.Create]
-// and [Table.Status] do not need it, because they ask the database what it is.
-type MySQLTable struct{ table Table }
-
-// MySQL returns the table for statements of MySQL and MariaDB:
-//
-//	err := sqloutbox.DefaultTable.MySQL().Insert(ctx, tx, record)
-func (t Table) MySQL() MySQLTable { return MySQLTable{t} }
-
-func (t MySQLTable) quotedName(ending string) string {
-	return t.table.quotedNameWith(quoteMySQL, ending)
-}
-
-// Insert is like [Table.Insert].
-func (t MySQLTable) Insert(ctx context.Context, tx Execer, records ...omnibus.Record) error {
-	return t.table.insert(ctx, tx, t.Statement, records)
-}
-
-// Statement is like [Table.Statement].
-func (t MySQLTable) Statement(records ...omnibus.Record) (query string, args []any, err error) {
-	columns, args, err := insertArgs(records, func(at time.Time) any { return at.UnixMilli() })
-	if err != nil {
-		return "", nil, err
-	}
-	row := "(?" + strings.Repeat(",?", len(columns)-1) + "),"
-	values := strings.TrimSuffix(strings.Repeat(row, len(records)), ",")
-	return "insert into " + t.quotedName("") + " (`" + strings.Join(columns, "`, `") + "`) values " + values, args, nil
-}
 
 // mysqlOptions end each table's definition. Topics that differ in case are different.
 const mysqlOptions = ` engine = InnoDB, character set utf8mb4, collate utf8mb4_bin`
@@ -54,30 +22,6 @@ const mysqlRecordTable = `create table if not exists {table} (
   "partition" integer,
   created_at  bigint not null default {now}
 )` + mysqlOptions
-
-const (
-	mysqlDebeziumTable = `create table if not exists {table} (
-  id            char(36) not null default (uuid()) primary key,
-  aggregatetype varchar(255) not null,
-  aggregateid   varchar(255) not null,
-  type          varchar(255) not null,
-  payload       json
-)` + mysqlOptions
-	// mysqlAddSerial is for a table without an auto_increment column. Inserts that name no columns skip an invisible one.
-	mysqlAddSerial = `alter table {table} add column omnibus_id bigint not null auto_increment invisible, add unique key (omnibus_id)`
-	// mysqlDebeziumView returns bytes as they are, and text in UTF-8. The payload is converted only as it is read (mysqlSettings),
-	// because a function would return null above max_allowed_packet.
-	mysqlDebeziumView = `create sql security invoker view {_rows} as select
-  {serial} as id,
-  concat('outbox.event.', aggregatetype) as topic,
-  if(charset(aggregateid) = 'binary', cast(concat(aggregateid) as binary), cast(convert(aggregateid using utf8mb4) as binary)) as "key",
-  payload as value,
-  if(charset(id) = 'binary', concat('{', json_quote('id'), ':', json_object('base64', to_base64(id)), '}'),
-    concat(json_object('id', convert(id using utf8mb4)))) as headers,
-  cast(null as signed) as "partition",
-  cast(null as signed) as created_at
-from {table}`
-)
 
 // mysqlRelayTables are like relayTables. The row of {_relay} comes last, because a relay starts once it is there.
 var mysqlRelayTables = []string{`create table if not exists {_order} (
@@ -111,42 +55,47 @@ var mysqlRelayTables = []string{`create table if not exists {_order} (
   on duplicate key update one = one`,
 }
 
-// Schema returns the statements that create the outbox and the relay's tables. Those for [LayoutDebezium] can run only once, and
-// are for a table without an auto_increment column. They end with triggers, between `delimiter` lines for MySQL's client.
-// [Table.Create] has none of these limits.
-func (t MySQLTable) Schema(l Layout) string {
-	outbox, guard := []string{mysqlRecordTable}, ""
-	if l == LayoutDebezium {
-		outbox, guard = []string{mysqlDebeziumTable, mysqlAddSerial, mysqlDebeziumView}, mysqlGuardScript()
+// schema is MySQLTable.Schema.
+func (d mysql) schema(t Table, layout Layout) string {
+	if layout == LayoutDebezium {
+		return mysqlView{}.schema(t)
 	}
-	return t.table.forDialect(mysqlDialect(serialColumn{column: "omnibus_id"}), l == LayoutDebezium, "").
-		expandSQL(strings.Join(slices.Concat(outbox, mysqlRelayTables), ";\n") + ";\n" + guard)
+	return t.forDialect(d, "").expandSQL(mysqlScript(mysqlRecordTable))
 }
 
-// create is Table.Create. Each statement commits by itself, so each step first checks whether it is still needed.
-func (t MySQLTable) create(ctx context.Context, db *sql.DB, layout Layout) (err error) {
-	l := &lease{outboxTables: t.table.forDialect(mysqlDialect(serialColumn{}), layout == LayoutDebezium, ""), db: db}
-	if l.hasView {
-		err = l.createDebeziumOutbox(ctx)
-	} else {
-		err = l.execDDL(ctx, mysqlRecordTable)
-	}
-	if err == nil {
-		err = l.execDDL(ctx, mysqlRelayTables...)
-	}
-	if err == nil {
-		err = l.saveCreated(ctx)
-	}
-	if err == nil && l.hasView {
-		err = l.withTx(ctx, db, func(tx querier) error { return l.createMySQLGuard(ctx, tx) })
-	}
-	if err != nil {
-		return fmt.Errorf("create %s: %w", t.table, err)
-	}
-	return nil
+// mysqlScript returns statements for an outbox, followed by the relay's tables.
+func mysqlScript(outbox ...string) string {
+	return strings.Join(slices.Concat(outbox, mysqlRelayTables), ";\n") + ";\n"
 }
 
-func (l *lease) execDDL(ctx context.Context, statements ...string) error {
+// create has steps that first check whether they are still needed, because each statement commits by itself.
+func (d mysql) create(ctx context.Context, l *lease, layout Layout) error {
+	if layout == LayoutDebezium {
+		return mysqlView{}.createOutbox(ctx, l)
+	}
+	if err := checkColumns(ctx, l, "topic", "value"); err != nil {
+		return err
+	}
+	if err := execEach(ctx, l, mysqlRecordTable); err != nil {
+		return err
+	}
+	return d.createRelayTables(ctx, l)
+}
+
+// createRelayTables also saves the creation times of new tables, because a dump may be made before the first relay starts.
+func (mysql) createRelayTables(ctx context.Context, l *lease) error {
+	if err := execEach(ctx, l, mysqlRelayTables...); err != nil {
+		return err
+	}
+	created := ""
+	if err := l.queryRow(ctx, l.db, []any{&created}, `select `+mysqlCreated, l.createdArgs()...); err != nil {
+		return err
+	}
+	_, err := l.exec(ctx, l.db, `update {_relay} set marks = json_object('created', $1) where marks is null`, created)
+	return err
+}
+
+func execEach(ctx context.Context, l *lease, statements ...string) error {
 	for _, statement := range statements {
 		if _, err := l.exec(ctx, l.db, statement); err != nil {
 			return err
@@ -155,41 +104,124 @@ func (l *lease) execDDL(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// createDebeziumOutbox creates the outbox of LayoutDebezium and its view. A statement may fail because another process was first.
-func (l *lease) createDebeziumOutbox(ctx context.Context) error {
-	if err := l.execDDL(ctx, mysqlDebeziumTable); err != nil {
-		return err
-	}
-	s, err := l.findSerialColumn(ctx)
-	if err == nil && s.column == "" {
-		failed := l.addAutoIncrementColumn(ctx)
-		if s, err = l.findSerialColumn(ctx); s.column == "" {
-			err = cmp.Or(failed, err, errNoSerial)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	l.outboxTables = l.forDialect(mysqlDialect(s), true, "")
-	const probe = `select 1 from {_rows} limit 0`
-	if l.execDDL(ctx, probe) == nil {
-		return nil
-	}
-	if err := l.execDDL(ctx, mysqlDebeziumView); err != nil && l.execDDL(ctx, probe) != nil {
-		return err
-	}
-	return nil
+// serialColumn is the auto_increment column of an outbox.
+type serialColumn struct {
+	table         string // with its database
+	column, index string
 }
 
-func (l *lease) addAutoIncrementColumn(ctx context.Context) error {
-	statement, partitioned := mysqlAddSerial, false
-	err := l.queryRow(ctx, l.db, []any{&partitioned}, `select create_options like '%partitioned%' from information_schema.tables where `+tableCondition,
-		l.schemaArgs("")...)
+// tableCondition is the condition for a table in information_schema, with the arguments of Table.schemaArgs.
+const tableCondition = `table_schema = coalesce(nullif($1, ''), database()) and table_name = $2`
+
+func (t Table) schemaArgs(ending string) []any {
+	schema, name := t.splitSchemaName()
+	return []any{strings.TrimSuffix(schema, "."), name + ending}
+}
+
+func (d mysql) forTable(ctx context.Context, l *lease) (_ dialect, err error) {
+	if d.serial, err = d.findSerialColumn(ctx, l); err == nil && d.serial.column == "" {
+		err = noSerialError(l.Table)
+	}
+	return d, err
+}
+
+// findSerialColumn finds the auto_increment column of the outbox. It returns the zero value if there is none.
+func (mysql) findSerialColumn(ctx context.Context, l *lease) (s serialColumn, err error) {
+	err = l.withTx(ctx, l.db, func(tx querier) error {
+		// information_schema does not say whether a table or a right is missing.
+		if _, err := l.execRowsAffected(ctx, tx, `select 1 from {table} limit 0`); err != nil {
+			return err
+		}
+		columnType := ""
+		err := tx.QueryRowContext(ctx, `select concat(table_schema, '.', table_name), column_name, column_type
+			from information_schema.columns where `+tableCondition+` and extra like '%auto_increment%'`, l.schemaArgs("")...).
+			Scan(&s.table, &s.column, &columnType)
+		if err != nil {
+			return err
+		}
+		if strings.Contains(columnType, "unsigned") {
+			return fmt.Errorf("%w: the column %s of the outbox is unsigned, and the relay needs a row with -1: execute "+
+				"`alter table %s modify %[2]s bigint not null auto_increment`, or replace a generated my_row_id by another primary key", errUnsupported, s.column, s.table)
+		}
+		return tx.QueryRowContext(ctx, `select index_name from information_schema.statistics
+			where `+tableCondition+` and column_name = $3 and seq_in_index = 1 order by non_unique limit 1`, append(l.schemaArgs(""), s.column)...).
+			Scan(&s.index)
+	})
+	if errors.Is(err, sql.ErrNoRows) {
+		return serialColumn{}, nil
+	}
+	return s, err
+}
+
+var errNoSerial = errors.New("the outbox has no auto_increment column that is the first column of an index")
+
+func noSerialError(t Table) error {
+	return fmt.Errorf("%w: %w (%s): run omnibus relay init; if a migration has changed that column, make it `bigint not null auto_increment` again",
+		errUnsupported, errNoSerial, t)
+}
+
+func (mysql) identity() tableIdentity {
+	i := mysqlMarker{"topic", "value"}.identity()
+	i.comparable = true
+	return i
+}
+
+// mysqlMarker is a row with the id -1, which TRUNCATE and DROP remove. It has the identity of the outbox, because MySQL has no id of a
+// table that every account may read.
+type mysqlMarker struct {
+	// token is the column for the identity. That is not a valid topic, so that a copy of the row with another id is rejected.
+	token string
+	text  string // the column for markerText
+}
+
+const markerText = "omnibus relay needs this row, and does not send it"
+
+// identity inserts the row with "ignore", so that further columns of Debezium's layout need no defaults.
+func (m mysqlMarker) identity() tableIdentity {
+	now := `(select coalesce(max(hex(` + m.token + `)), '') from {table} where {serial} = -1)`
+	return tableIdentity{current: now, same: now + ` = {noted}`, uniqueIDs: `true`, repair: m.replaceCopy, begin: []string{
+		`insert ignore into {table} ({serial}, ` + m.token + `, ` + m.text + `)
+			select -1, replace(uuid(), '-', ' '), json_quote('` + markerText + `')
+			from dual where not exists (select 1 from {table} where {serial} = -1)`,
+	}}
+}
+
+// replaceCopy inserts the marker after that had no effect, and returns the identity. If the rows were copied from
+// another table, the old marker has got another id, and its other unique columns conflict with those of the new one.
+func (m mysqlMarker) replaceCopy(ctx context.Context, l *lease, tx querier) (identity string, err error) {
+	var copies []outboxRowRef
+	var id int64
+	err = l.query(ctx, tx, func() error {
+		copies = append(copies, outboxRowRef{id: id})
+		return nil
+	}, []any{&id}, `select {serial} from {table}
+		where `+m.token+` like '________ ____ ____ ____ ____________' and cast(`+m.text+` as char) = json_quote('`+markerText+`')`)
+	if err == nil {
+		_, err = l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(copies))
+	}
+	if err == nil {
+		_, err = l.execRowsAffected(ctx, tx, m.identity().begin[0])
+	}
 	if err != nil {
-		return err
+		return "", err
 	}
-	if partitioned { // its unique keys must have the partitioning columns
-		statement = strings.Replace(statement, "unique key", "key", 1)
+	var reasons []string
+	code, reason := 0, ""
+	err = l.query(ctx, tx, func() error {
+		if noDefault := 1364; code != noDefault {
+			reasons = append(reasons, reason)
+		}
+		return nil
+	}, []any{new(string), &code, &reason}, `show warnings`)
+	if err == nil {
+		err = tx.QueryRowContext(ctx, l.expandSQL(`select {identity}`)).Scan(&identity)
 	}
-	return l.execDDL(ctx, statement)
+	if err == nil && identity == "" && len(reasons) == 0 {
+		err = fmt.Errorf("%w: %s rejects the row with the id -1, which the relay needs: make its column %s a text of at least 36 characters",
+			errUnsupported, l.Table, m.token)
+	} else if err == nil && identity == "" {
+		err = fmt.Errorf("%w: %s rejects the row with the id -1, which the relay needs (%s): change that constraint or trigger, or delete the conflicting row",
+			errUnsupported, l.Table, strings.Join(reasons, "; "))
+	}
+	return identity, err
 }

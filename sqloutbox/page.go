@@ -1,9 +1,12 @@
 package sqloutbox
 
 import (
-	"context"
+	"bytes"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"slices"
+	"strconv"
 )
 
 // page has the rows of consecutive positions, in the order of their ids. It is a row of {_order}, whose column rows has the ids,
@@ -87,41 +90,35 @@ type pageUpdate struct {
 	numbers []int64
 }
 
-// updatePages saves pages that have changed. The transaction must have locked {_relay}.
-func (l *lease) updatePages(ctx context.Context, tx querier, pages []pageUpdate) error {
-	for _, p := range pages {
-		n, err := l.execRowsAffected(ctx, tx, `update {_order} set "rows" = $1{touch} where first = $2`, l.dialect.formatArray(p.numbers), int64(p.first))
-		if err == nil && n == 0 {
-			err = l.checkPagesDeleted(ctx, tx, "update", []int64{int64(p.first)})
-		}
-		if err != nil {
+// checksum identifies the contents of a row. Its upper half covers the topic and the key, its lower half the other columns. Of
+// a view it does not cover value, headers and time, which may be different each time they are read, but the event's columns in its
+// table. It is 0 for no row.
+//
+// Checksums are saved with the positions. If their definition changed, all rows would count as updated.
+type checksum int64
+
+// topicAndKeyHash returns the part that is equal for rows with the same topic and key.
+func (c checksum) topicAndKeyHash() int32 { return int32(c >> 32) }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Scan implements sql.Scanner for the phrase {checksum}.
+func (c *checksum) Scan(column any) error {
+	switch column := column.(type) {
+	case nil:
+		*c = 0
+	case int64:
+		*c = checksum(column)
+	case []byte:
+		key, rest, halves := bytes.Cut(column, []byte(" "))
+		if !halves { // some drivers of MySQL return numbers as text
+			n, err := strconv.ParseInt(string(column), 10, 64)
+			*c = checksum(n)
 			return err
 		}
+		*c = checksum(crc32.Checksum(key, castagnoli))<<32 | checksum(crc32.Checksum(rest, castagnoli)) | 1
+	default:
+		return fmt.Errorf("the driver returned a checksum of type %T: want int64 or []byte", column)
 	}
 	return nil
-}
-
-// deletePages deletes pages by their first positions. The transaction must have locked {_relay}.
-func (l *lease) deletePages(ctx context.Context, tx querier, pages []int64) error {
-	if len(pages) == 0 {
-		return nil
-	}
-	n, err := l.execRowsAffected(ctx, tx, `delete from {_order} where first {listed}`, l.dialect.formatArray(pages))
-	if err == nil && n < len(pages) {
-		err = l.checkPagesDeleted(ctx, tx, "delete", pages)
-	}
-	return err
-}
-
-// checkPagesDeleted returns an error unless a statement missed pages because somebody had deleted them.
-func (l *lease) checkPagesDeleted(ctx context.Context, tx querier, verb string, pages []int64) error {
-	if _, err := l.checkRowSecurity(ctx, tx); err != nil {
-		return err
-	}
-	there := false
-	query := l.expandSQL(`select exists (select 1 from {_order} where first {listed})`)
-	if err := tx.QueryRowContext(ctx, query, l.dialect.formatArray(pages)).Scan(&there); err != nil || !there {
-		return err
-	}
-	return l.noRowsAffectedError(verb, "_order")
 }

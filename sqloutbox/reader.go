@@ -1,7 +1,6 @@
 package sqloutbox
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -86,10 +85,6 @@ func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, er
 
 // read reads the rows with the next positions, in order. It revokes the positions of rows that are missing or different.
 func (r *reader) read(places []outboxRowRef) error {
-	places, err := r.queue.lease.limitToReadSize(r.queue.ctx, places)
-	if err != nil {
-		return err
-	}
 	at, bytes, others := 0, 0, 0
 	var different []outboxRowRef
 	missing := func(rows []outboxRowRef) {
@@ -100,7 +95,8 @@ func (r *reader) read(places []outboxRowRef) error {
 	r.buffer = slices.Grow(r.buffer, len(places))
 	r.ready = r.buffer
 	broken := make(map[uint64]error)
-	err = r.queue.lease.readRows(r.queue.ctx, places, func(s *storedRow) {
+	l := r.queue.lease
+	asked, err := l.dialect.readRows(r.queue.ctx, l, places, func(s *storedRow) {
 		if others >= readBytesMax { // the statement limits only values: the next one reads this row again
 			return
 		}
@@ -116,20 +112,17 @@ func (r *reader) read(places []outboxRowRef) error {
 		}
 	})
 	if err == nil && at > 0 {
-		err = r.queue.checkView(r.queue.ctx, places[at-1])
-	}
-	if err == nil && slices.ContainsFunc(r.ready, func(r row) bool { return r.record.Key == nil || r.record.Value == nil }) {
-		err = r.queue.lease.checkTextColumns(r.queue.ctx)
+		err = l.dialect.checkRead(r.queue.ctx, r.queue, places[at-1], r.ready)
 	}
 	if err != nil {
 		r.ready = nil
 		return err
 	}
 	if max(bytes, others) < readBytesMax { // no row was left out
-		missing(places[at:])
-		at = len(places)
+		missing(places[at:asked])
+		at = asked
 	}
-	if err := r.queue.revokePositions(r.queue.ctx, r.queue.lease.db, different); err != nil {
+	if err := r.queue.revokePositions(r.queue.ctx, l.db, different); err != nil {
 		r.ready = nil
 		return err
 	}
@@ -137,7 +130,7 @@ func (r *reader) read(places []outboxRowRef) error {
 	r.next, r.limit = places[at-1].position+1, min(fit+1, readGrowth*r.limit, readMax)
 	r.queue.markReadUpTo(r.next)
 	for position, err := range broken {
-		if err := r.queue.Reject(position, err.Error()); err != nil {
+		if err := r.queue.refuse(position, err.Error()); err != nil {
 			return err
 		}
 	}
@@ -160,28 +153,6 @@ func (s *storedRow) columns() []any {
 		integer[int64]{&s.n}, &s.sum, &s.record.Topic, &s.record.Key, &s.record.Value, &s.headers,
 		integer[int32]{&s.record.Partition}, integer[int64]{&s.record.Timestamp},
 	}
-}
-
-// readRows calls each for the wanted rows that the table has, in their order. It may end once their values have readBytesMax.
-func (l *lease) readRows(ctx context.Context, wanted []outboxRowRef, each func(*storedRow)) error {
-	if l.isMySQL() {
-		return l.readRowsMySQL(ctx, wanted, each)
-	}
-	var s storedRow
-	last := int64(0)
-	// The innermost order keeps Postgres from computing a view's value again for each use of it.
-	return l.queryInTx(ctx, l.db, func() error {
-		if s.n == last {
-			return l.repeatedIDError(wanted[s.n-1].id)
-		}
-		last = s.n
-		each(&s)
-		return nil
-	}, s.columns(), `select n, `+storedColumns+` from (
-			select *, sum({size}) over (order by n) - {size} as before from (
-				select wanted.n, t.* from {wanted} join {rows} t using (id) where {same} order by n
-			) found
-		) chunk where before < $2 order by n`, l.idListArgument(wanted), readBytesMax)
 }
 
 // finishRecord adds the headers to a record, and returns an error if the record could not be sent.

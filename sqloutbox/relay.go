@@ -202,10 +202,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 	if err != nil {
 		return err
 	}
-	q.tracer = findRelayTracer(r.Config.Interceptors)
 	opened.Store(q)
-	config := r.Config
-	config.Journal = q
 	if r.HoldKeys {
 		err = q.enableKeyHolding(r.Config.IgnoreKeys)
 	} else {
@@ -214,7 +211,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 	if err != nil {
 		return err
 	}
-	p, err := omnibus.Open(working, config)
+	p, err := q.openProducer(working, r.Config)
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ type Row struct {
 
 // Status reads the status from the database.
 func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
-	l := &lease{db: db, setupStatement: sessionSetupQuery, readOnly: true}
+	l := &lease{db: db, readOnly: true}
 	if err := l.loadTables(ctx, t); err != nil {
 		return s, err
 	}
@@ -51,15 +51,17 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 	}
 	if !s.Working {
 		s.Rate = 0
-		if err := l.checkNotReplica(ctx, db); errors.Is(err, errReplica) { // a relay writes nothing there
+		if err := l.dialect.checkNotReplica(ctx, l, db); errors.Is(err, errReplica) { // a relay writes nothing there
 			s.Trouble = err.Error()
 		}
 	}
 	var oldest Row
 	created := sql.NullInt64{}
-	l.outboxTables = t.forDialect(l.dialect, hasView, "")
+	if err := l.useView(ctx, hasView); err != nil {
+		return s, err
+	}
 	if s.Trouble == "" {
-		if s.Trouble, err = l.hiddenRowsWarning(ctx); err != nil {
+		if s.Trouble, err = hiddenRowsWarning(ctx, l); err != nil {
 			return s, err
 		}
 	}
@@ -77,9 +79,9 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 }
 
 // hiddenRowsWarning returns a warning if row level security may hide rows from the role that reads the status.
-func (l *lease) hiddenRowsWarning(ctx context.Context) (warning string, err error) {
+func hiddenRowsWarning(ctx context.Context, l *lease) (warning string, err error) {
 	err = l.withTx(ctx, l.db, func(on querier) error {
-		warning, err = l.checkRowSecurityFor(ctx, on, "select")
+		warning, err = l.dialect.checkRowSecurity(ctx, l, on, "select")
 		return err
 	})
 	if errors.Is(err, errHidden) {

@@ -4,19 +4,13 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
 // Table is the name of an outbox table, with its schema unless that is on the search path.
@@ -106,6 +100,31 @@ func (t Table) Statement(records ...omnibus.Record) (query string, args []any, e
 	return b.String() + ")", args, nil
 }
 
+// MySQLTable is an outbox table in MySQL or MariaDB, whose statements have other quotes and parameters. [Relay], [Table.Create]
+// and [Table.Status] do not need it, because they ask the database what it is.
+type MySQLTable struct{ table Table }
+
+// MySQL returns the table for statements of MySQL and MariaDB:
+//
+//	err := sqloutbox.DefaultTable.MySQL().Insert(ctx, tx, record)
+func (t Table) MySQL() MySQLTable { return MySQLTable{t} }
+
+// Insert is like [Table.Insert].
+func (t MySQLTable) Insert(ctx context.Context, tx Execer, records ...omnibus.Record) error {
+	return t.table.insert(ctx, tx, t.Statement, records)
+}
+
+// Statement is like [Table.Statement].
+func (t MySQLTable) Statement(records ...omnibus.Record) (query string, args []any, err error) {
+	columns, args, err := insertArgs(records, func(at time.Time) any { return at.UnixMilli() })
+	if err != nil {
+		return "", nil, err
+	}
+	row := "(?" + strings.Repeat(",?", len(columns)-1) + "),"
+	values := strings.TrimSuffix(strings.Repeat(row, len(records)), ",")
+	return "insert into " + t.quotedName("") + " (`" + strings.Join(columns, "`, `") + "`) values " + values, args, nil
+}
+
 // insertArgs returns the columns of an insert, and their values for each record. created_at is left to the database unless a record
 // has a timestamp.
 func insertArgs(records []omnibus.Record, encodeTime func(time.Time) any) (columns []string, args []any, err error) {
@@ -164,8 +183,24 @@ func nullable(b []byte) any {
 	return b
 }
 
+// nameMax is the maximum length of a table's name. Postgres would truncate the names of the relay's tables if it were longer.
+const nameMax = 63 - len("_refused")
+
+// Validate returns an error if a table cannot have the name.
+func (t Table) Validate() error {
+	_, name := t.splitSchemaName()
+	if name == "" || len(name) > nameMax {
+		return fmt.Errorf("the name of the outbox is %q: want 1 to %d bytes", name, nameMax)
+	}
+	return nil
+}
+
 // quotedName returns the quoted name of the table, or of one of the relay's tables for it.
 func (t Table) quotedName(ending string) string { return t.quotedNameWith(quote, ending) }
+
+func (t MySQLTable) quotedName(ending string) string {
+	return t.table.quotedNameWith(quoteMySQL, ending)
+}
 
 func (t Table) quotedNameWith(quote func(string) string, ending string) string {
 	parts := strings.Split(string(t), ".")
@@ -185,135 +220,5 @@ func (t Table) splitSchemaName() (schema, name string) {
 // quote returns a quoted identifier.
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// encodeHeaders encodes headers as a JSON object, in their order. A name may appear twice. A value is a string, null, or
-// {"base64":"…"} if it is not valid text.
-func encodeHeaders(headers []omnibus.Header) (any, error) {
-	if len(headers) == 0 {
-		return nil, nil
-	}
-	b := []byte{'{'}
-	for i, h := range headers {
-		if !utf8.ValidString(h.Key) {
-			return nil, fmt.Errorf("the name of header %d is not UTF-8", i+1)
-		}
-		var value any
-		switch {
-		case h.Value == nil:
-		case utf8.Valid(h.Value) && !strings.ContainsRune(string(h.Value), 0):
-			value = string(h.Value)
-		default:
-			value = binaryHeader{h.Value}
-		}
-		name, err := json.Marshal(h.Key)
-		if err != nil {
-			return nil, err
-		}
-		text, err := json.Marshal(value)
-		if err != nil {
-			return nil, err
-		}
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(append(append(b, name...), ':'), text...)
-	}
-	return string(append(b, '}')), nil
-}
-
-// binaryHeader is the JSON form of a header value that is not text.
-type binaryHeader struct {
-	Base64 []byte `json:"base64"`
-}
-
-// decodeHeaders reads the output of encodeHeaders, or headers that an application's own statement wrote.
-func decodeHeaders(text []byte) (headers []journal.Header, err error) {
-	if text == nil || string(text) == "null" {
-		return nil, nil
-	}
-	if headers, ok := decodePlainHeaders(string(text)); ok {
-		return headers, nil
-	}
-	d := json.NewDecoder(strings.NewReader(string(text)))
-	d.UseNumber()
-	if begin, err := d.Token(); err != nil || begin != json.Delim('{') || !json.Valid(text) {
-		return nil, errors.New("its headers are not a JSON object")
-	}
-	for d.More() {
-		name, err := d.Token()
-		if err != nil {
-			return nil, fmt.Errorf("its headers: %w", err)
-		}
-		var raw json.RawMessage
-		if err := d.Decode(&raw); err != nil {
-			return nil, fmt.Errorf("its headers: %w", err)
-		}
-		value, err := decodeHeader(raw)
-		if err != nil {
-			return nil, fmt.Errorf("its header %q: %w", name, err)
-		}
-		if replaced := strings.ContainsRune(name.(string)+string(value), utf8.RuneError); replaced && hasLoneSurrogate(text) {
-			return nil, fmt.Errorf("its header %q has half of a surrogate pair, which UTF-8 cannot encode", name)
-		}
-		headers = append(headers, journal.Header{Key: name.(string), Value: value})
-	}
-	return headers, nil
-}
-
-// jsonEscape matches a surrogate pair, half of one, or the beginning of another escape.
-var jsonEscape = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|ud[89a-f]..|.)`)
-
-// hasLoneSurrogate reports whether JSON has an escape that encoding/json replaces by U+FFFD.
-func hasLoneSurrogate(text []byte) bool {
-	return slices.ContainsFunc(jsonEscape.FindAll(text, -1), func(escape []byte) bool { return len(escape) == len(`\ud800`) })
-}
-
-// decodePlainHeaders decodes an object of strings without escapes, as most are, in a tenth of the time.
-func decodePlainHeaders(text string) (headers []journal.Header, ok bool) {
-	text, ok = strings.CutPrefix(strings.TrimSpace(text), "{")
-	for more := true; ok && more; {
-		var name, value string
-		if name, text, ok = cutPlainString(text, ':'); ok {
-			value, text, more = cutPlainString(text, ',')
-			if !more {
-				value, text, ok = cutPlainString(text, '}')
-			}
-			headers = append(headers, journal.Header{Key: name, Value: []byte(value)})
-		}
-	}
-	return headers, ok && text == ""
-}
-
-// cutPlainString cuts a JSON string without escapes, and the separator after it, off the beginning of from.
-func cutPlainString(from string, sign byte) (text, rest string, ok bool) {
-	if from = strings.TrimLeft(from, " "); !strings.HasPrefix(from, `"`) {
-		return "", from, false
-	}
-	text, rest, ok = strings.Cut(from[1:], `"`)
-	rest = strings.TrimLeft(rest, " ")
-	if !ok || len(rest) == 0 || rest[0] != sign || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == '\\' || r == utf8.RuneError }) {
-		return "", from, false
-	}
-	return text, rest[1:], true
-}
-
-// decodeHeader decodes a value. A value that is neither a string nor binary is returned as its JSON.
-func decodeHeader(raw json.RawMessage) ([]byte, error) {
-	switch raw[0] {
-	case 'n':
-		return nil, nil
-	case '"':
-		var text string
-		err := json.Unmarshal(raw, &text)
-		return []byte(text), err
-	case '{':
-		var members map[string]*string // a struct would ignore other members, and the case of the name
-		if err := json.Unmarshal(raw, &members); err == nil && len(members) == 1 && members["base64"] != nil {
-			value, err := base64.StdEncoding.DecodeString(*members["base64"])
-			if err != nil {
-				return nil, fmt.Errorf("%w: want standard base64 with padding", err)
-			}
-			return value, nil
-		}
-	}
-	return raw, nil
-}
+// quoteLiteral returns a string literal for a statement.
+func quoteLiteral(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

@@ -5,25 +5,78 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 )
 
-// Users may replace the view of an outbox. It must return each row of the table once.
+// view is the part of a dialect for an outbox that is read through a view. Users may replace the view. It must return each row of the
+// table once.
+type view struct {
+	// eventColumns are the columns of the table that the checksum covers. They tell a row from a later one with its id and key.
+	eventColumns []string
+}
 
-// errRepeatedID means that an id does not identify a row. Only one of its rows would be sent before all are deleted.
-var errRepeatedID = errors.New("the outbox has several rows with one id")
+// eventColumnNames are the candidates for view.eventColumns. A user who wrote the view may have other columns than Debezium's.
+const eventColumnNames = `('id', 'payload', 'type')`
 
-func (t *outboxTables) repeatedIDError(id int64) error {
-	return fmt.Errorf("%w (id %d of %s): a view must return one row for each event, so insert a row for each topic; give a copied row a new id",
-		errRepeatedID, id, t.Table)
+// loadView returns the view with the eventColumns that a query returns.
+func loadView(ctx context.Context, l *lease, query string, args ...any) (v view, err error) {
+	column := ""
+	err = l.queryInTx(ctx, l.db, func() error {
+		v.eventColumns = append(v.eventColumns, column)
+		return nil
+	}, []any{&column}, query, args...)
+	return v, err
+}
+
+// viewPhrases returns the phrases that a view changes in every database.
+func viewPhrases(quoted func(ending string) string) []string {
+	return []string{"{rows}", quoted("_rows"), "{has_view}", "true"}
+}
+
+// eventExpression returns a hash of the eventColumns for a row of the view.
+func (v view) eventExpression(table, serial, hash string) string {
+	if len(v.eventColumns) == 0 {
+		return "0"
+	}
+	// The inner query hides the table's own column id from the condition.
+	return `coalesce((select omnibus_hash from (select ` + serial + ` as omnibus_serial, ` + hash + ` as omnibus_hash from ` + table + `) event
+		where omnibus_serial = id limit 1), 0)`
+}
+
+// errWrongView means that the view returns other data than the events of the outbox, which would be deleted unsent.
+var errWrongView = errors.New("the view does not return the events of the outbox")
+
+// errVolatileView means that rows would get new positions forever.
+var errVolatileView = errors.New("the view of the outbox returns a different topic, key or partition each time a row is read: " +
+	"compute them from the row's columns only")
+
+func (view) checkStable(ctx context.Context, l *lease, revoked []outboxRowRef) error {
+	i := slices.IndexFunc(revoked, func(r outboxRowRef) bool { return r.sum != 0 })
+	if i < 0 {
+		return nil
+	}
+	last := revoked[i]
+	for range 5 {
+		now, err := l.withCurrentChecksums(ctx, l.pinnedConnection(), []outboxRowRef{last})
+		if err != nil || now[0] == last {
+			return err
+		}
+		last = now[0]
+	}
+	return fmt.Errorf("%w (row %d)", errVolatileView, last.id)
+}
+
+// viewChecks returns the periodic checks of every view.
+func viewChecks(q *queue, g guard) []periodicCheck {
+	return []periodicCheck{{omittedRowWarning, riskUnsent}, {func(ctx context.Context, _ *lease, on connection) (string, error) {
+		return guardWarning(ctx, q, g, on)
+	}, "events may be lost"}}
 }
 
 // omittedRowWarning returns a warning if the view lacks the oldest row of its table. A row that it omits soon is the oldest.
-func (l *lease) omittedRowWarning(ctx context.Context, on connection) (string, error) {
-	if !l.hasView {
-		return "", nil
-	}
+func omittedRowWarning(ctx context.Context, l *lease, on connection) (string, error) {
 	var id int64
-	err := l.queryRow(ctx, on, []any{&id}, `select oldest from (select min(`+l.dialect.serial+`) as oldest from {table} where {table has event}) o
+	err := l.queryRow(ctx, on, []any{&id}, `select oldest from (select min({serial}) as oldest from {table} where {table has event}) o
 		where oldest is not null and not exists (select 1 from {rows} where id = oldest)`)
 	if errors.Is(err, sql.ErrNoRows) {
 		return "", nil
@@ -31,87 +84,43 @@ func (l *lease) omittedRowWarning(ctx context.Context, on connection) (string, e
 	if err != nil {
 		return "", err
 	}
-	return l.describeOmittedRow(id), nil
+	return describeOmittedRow(l.Table, id), nil
 }
 
-func (t *outboxTables) describeOmittedRow(id int64) string {
+func describeOmittedRow(t Table, id int64) string {
 	return fmt.Sprintf("the view omits row %d of %s, so later rows of its key are sent before it: correct the view, also if it still reads a renamed table, "+
-		"or delete the row", id, t.Table)
+		"or delete the row", id, t)
 }
 
-// reportOmittedInHoles warns of a committed row that a search of MySQL has passed because the view omits it. If it appears later, it
-// looks like a late commit.
-func (p *positionAssigner) reportOmittedInHoles(ctx context.Context, holes idHoles) error {
-	if !p.lease.hasView || len(holes) == 0 {
-		return nil
-	}
-	var id int64
-	err := p.lease.queryRow(ctx, p.lease.pinnedConnection(), []any{&id}, `select coalesce(max(id), 0) from (select {serial} as id from {table}) t
-		where (`+holes.sqlCondition()+`) and {is event} and (select 1 from {rows} v where v.id = t.id limit 1) is null`)
-	if id != 0 && id != p.lastOmitted {
-		p.lastOmitted = id
-		p.log.Warn("rows may be sent out of order", "error", p.lease.describeOmittedRow(id))
-	}
-	return err
+// guard is a pair of triggers. Debezium reads the database's log, so its programs may delete an event in the transaction that inserts
+// it. No relay would see that row. So one trigger notes the first id that a transaction inserts, and the other rejects deletes from that id on.
+type guard interface {
+	// findGuard reports whether the table has the guard or lacks it. Neither may be known.
+	findGuard(ctx context.Context, l *lease, on connection) (guarded, missing bool, err error)
+	// addGuard creates the guard, unless it has to wait for the table for more than a second.
+	addGuard(ctx context.Context, l *lease, tx querier) error
 }
 
-// errWrongView means that the view returns other data than the events of the outbox, which would be deleted unsent.
-var errWrongView = errors.New("the view does not return the events of the outbox")
+// guardMessage is the error of such a delete. MySQL allows 128 characters.
+const guardMessage = "omnibus relay cannot send an event that its own transaction deletes: keep the row (in Quarkus, remove-after-insert=false)"
 
-// checkView returns errWrongView unless a row that the view has just returned may be sent.
-func (q *queue) checkView(ctx context.Context, row outboxRowRef) error {
-	switch {
-	case q.lease.hasView && q.lease.isPostgres():
-		return q.lease.checkViewColumns(ctx)
-	case q.lease.hasView && q.lease.isMySQL() && !q.viewChecked.Load():
-		proven, err := q.lease.checkViewTable(ctx, row)
-		q.viewChecked.Store(proven)
-		return err
+// guardWarning adds the guard to a table that lacks it, as those of earlier releases do. It returns a warning if that is not possible.
+func guardWarning(ctx context.Context, q *queue, g guard, on connection) (string, error) {
+	if q.guarded {
+		return "", nil
 	}
-	return nil
-}
-
-// checkViewColumns finds a column of Debezium's that was renamed and added again. A view of Postgres keeps reading the old one. The
-// new one follows all that the view reads. omnibus_id follows the four original ones, unless the user has defined the table.
-func (l *lease) checkViewColumns(ctx context.Context) error {
-	added, others := "", ""
-	err := l.queryRow(ctx, l.db, []any{&added, &others}, `with columns as (
-			select attnum, attname::text, attname in ('id', 'aggregatetype', 'aggregateid', 'payload') as of_event, attnum in (
-				select refobjsubid from pg_rewrite r join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid
-				where ev_class = to_regclass({view}) and refclassid = 'pg_class'::regclass and refobjid = {regclass}) as is_read
-			from pg_attribute where attrelid = {regclass} and attnum > 0)
-		select added.attname, string_agg(other.attname, ', ' order by other.attnum) from columns added, columns other
-		where added.of_event and added.attnum > all (select attnum from columns where is_read)
-			and other.is_read and not other.of_event and other.attname not in ('omnibus_id', 'type')
-			and (select attnum > 4 from columns where attname = 'omnibus_id')
-		group by 1 order by 1 limit 1`)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil
+	guarded, missing, err := g.findGuard(ctx, q.lease, on)
+	if q.guarded = guarded; err != nil || !missing {
+		return "", err
 	}
-	if err != nil {
-		return err
+	if q.guardErr == nil { // only once, because inserts wait while this waits for its lock
+		q.guardErr = q.lease.withTx(ctx, q.lease.db, func(tx querier) error { return g.addGuard(ctx, q.lease, tx) })
+		if q.guardErr == nil {
+			q.log.Info("added the triggers that keep a transaction from deleting its own events")
+			q.guarded = true
+			return "", nil
+		}
 	}
-	return fmt.Errorf("%w: it reads %s of %s, and not the newer column %s: fill that column in the rows that wait, drop the view %[3]s_rows, "+
-		"and recreate it (omnibus relay init creates the default one)", errWrongView, others, l.Table, added)
-}
-
-// checkViewTable checks that a view of MySQL reads the table from which the relay deletes. Its definition needs a further right, so this
-// deletes a row, looks for it in the view, and rolls back. proven is false if another session has deleted the row.
-func (l *lease) checkViewTable(ctx context.Context, row outboxRowRef) (proven bool, err error) {
-	tx, err := l.beginTx(ctx, l.db)
-	if err != nil {
-		return false, err
-	}
-	defer tx.Rollback()
-	rows := []outboxRowRef{row}
-	deleted, err := l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(rows))
-	if err != nil {
-		return false, err
-	}
-	left, err := l.checksums(ctx, tx, rows)
-	if len(left) > 0 {
-		err = fmt.Errorf("%w: its row %d is from another table than %s, as after a dump was loaded into another database: correct the view %[3]s_rows",
-			errWrongView, row.id, l.Table)
-	}
-	return deleted > 0 && err == nil, err
+	return fmt.Sprintf("%s lacks the triggers that keep a transaction from deleting its own events, which are then lost: "+
+		"run omnibus relay init --layout debezium as the table's owner (%v)", q.lease.Table, q.guardErr), nil
 }

@@ -6,11 +6,6 @@ import (
 	"errors"
 )
 
-// Every statement for Postgres runs in a transaction, and changes nothing in its session. Behind a pooler each transaction may
-// run in another session, which applications use before and after it. Outside a transaction the session may even change between
-// a statement and its arguments, because many drivers send these in two round trips: the arguments are then used for an
-// application's statement.
-
 // querier executes statements.
 type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
@@ -37,34 +32,31 @@ type sessionID struct {
 	session int64 // the id of the session's process
 }
 
-// sessionSetupQuery is the first statement of each transaction. If the relay is stopped during the transaction, the server ends it after
-// leaseTimeout, because its locks would keep other relays from taking over. Its commit is synchronous even if others are not,
-// because the server must still have the positions of rows that are in Kafka.
-//
-// An outbox's statistics are usually missing or out of date. With them the planner sorts a whole backlog to find its first page, and
-// compiles statements that take a few milliseconds. The last two settings prevent that.
-const sessionSetupQuery = `select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint, pg_backend_pid(),
-	set_config('idle_in_transaction_session_timeout', '4000', true) ||
-	set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true) ||
-	set_config('enable_sort', 'off', true) || set_config('jit', 'off', true)`
-
 var (
 	errRestarted      = errors.New("the database was restarted, or another server replaced it")
 	errSessionChanged = errors.New("a pooler gave the relay a different session")
 )
 
+// pinnedConnection returns the connection for the goroutine that remembers which rows exist. Its session ends if the server crashes, after
+// which the database may have fewer rows.
+func (l *lease) pinnedConnection() connection {
+	if l.session != nil {
+		return l.session
+	}
+	return l.db
+}
+
+// isSessionLost reports whether an error means that the session is lost: it is not a response from Postgres. Drivers of MySQL have no
+// common way to show that, so there the relay begins again after every error, deadlocks and lock timeouts included.
+func (l *lease) isSessionLost(err error) bool {
+	var response interface{ SQLState() string }
+	return l.session != nil && !errors.As(err, &response)
+}
+
 // beginTx begins a transaction. It returns an error if the server was restarted, because it may have lost changes that the relay
 // knows. It also returns an error if a pooler has changed the session, because the lock belongs to the old one.
-func (l *lease) beginTx(ctx context.Context, on connection) (tx transaction, err error) {
-	var at sessionID
-	switch l.dialect.product {
-	case productSQLite:
-		return on.BeginTx(ctx, nil)
-	case productMySQL:
-		tx, at, err = l.beginMySQLTx(ctx, on)
-	case productPostgres:
-		tx, at, err = l.beginPostgresTx(ctx, on)
-	}
+func (l *lease) beginTx(ctx context.Context, on connection) (transaction, error) {
+	tx, at, err := l.dialect.begin(ctx, l, on)
 	switch {
 	case err != nil:
 		return nil, err
@@ -79,25 +71,25 @@ func (l *lease) beginTx(ctx context.Context, on connection) (tx transaction, err
 	return nil, err
 }
 
-// beginPostgresTx begins a transaction of Postgres, and returns where it runs.
-func (l *lease) beginPostgresTx(ctx context.Context, on connection) (tx *sql.Tx, at sessionID, err error) {
-	tx, err = on.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted, ReadOnly: l.readOnly})
-	if err != nil {
-		return nil, at, err
-	}
-	if err := tx.QueryRowContext(ctx, l.setupStatement).Scan(&at.server, &at.session, new(string)); err != nil {
-		tx.Rollback()
-		return nil, at, err
-	}
-	return tx, at, nil
-}
-
-// withTx runs statements in a transaction. In SQLite, where there is no pooler, each statement is committed by itself.
+// withTx runs statements in a transaction. If the dialect autocommits, each statement is one.
 func (l *lease) withTx(ctx context.Context, on connection, f func(querier) error) error {
-	if l.isSQLite() {
+	if l.dialect.autocommits() {
 		return f(on)
 	}
 	return l.withAtomicTx(ctx, on, f)
+}
+
+// withAtomicTx runs statements in one transaction, also in SQLite.
+func (l *lease) withAtomicTx(ctx context.Context, on connection, f func(tx querier) error) error {
+	tx, err := l.beginTx(ctx, on)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if err := f(tx); err != nil {
+		return err
+	}
+	return tx.Commit()
 }
 
 // exec runs one statement.
@@ -107,6 +99,16 @@ func (l *lease) exec(ctx context.Context, on connection, statement string, args 
 		return err
 	})
 	return rows, err
+}
+
+// execRowsAffected runs a statement, and returns the number of rows that it changed.
+func (l *lease) execRowsAffected(ctx context.Context, on querier, statement string, args ...any) (int, error) {
+	result, err := on.ExecContext(ctx, l.expandSQL(statement), args...)
+	if err != nil {
+		return 0, err
+	}
+	rows, err := result.RowsAffected()
+	return int(rows), err
 }
 
 // queryRow runs one query, and scans its row.
@@ -137,15 +139,26 @@ func (l *lease) query(ctx context.Context, on querier, each func() error, to []a
 	return rows.Err()
 }
 
-// withAtomicTx runs statements in one transaction, also in SQLite.
-func (l *lease) withAtomicTx(ctx context.Context, on connection, f func(tx querier) error) error {
-	tx, err := l.beginTx(ctx, on)
-	if err != nil {
+// queryIDs returns the result of a query with one column.
+func (l *lease) queryIDs(ctx context.Context, on querier, query string, args ...any) (idSet, error) {
+	ids, id := make(idSet), int64(0)
+	return ids, l.query(ctx, on, func() error {
+		ids.add(id)
+		return nil
+	}, []any{&id}, query, args...)
+}
+
+// checkNotHidden returns errHidden if row level security keeps the relay from working.
+func (l *lease) checkNotHidden(ctx context.Context, on querier) error {
+	_, err := l.dialect.checkRowSecurity(ctx, l, on, "")
+	return err
+}
+
+// rowSecurityWarning is checkRowSecurity in a transaction of its own.
+func rowSecurityWarning(ctx context.Context, l *lease, on connection) (warning string, err error) {
+	err = l.withTx(ctx, on, func(on querier) error {
+		warning, err = l.dialect.checkRowSecurity(ctx, l, on, "")
 		return err
-	}
-	defer tx.Rollback()
-	if err := f(tx); err != nil {
-		return err
-	}
-	return tx.Commit()
+	})
+	return warning, err
 }

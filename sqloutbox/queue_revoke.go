@@ -1,9 +1,8 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 )
 
@@ -59,7 +58,7 @@ func (q *queue) excludeRejected(ctx context.Context, on connection, rows []outbo
 	}
 	var refused idSet
 	err := q.lease.withTx(ctx, on, func(on querier) (err error) {
-		if _, err := q.lease.checkRowSecurity(ctx, on); err != nil {
+		if err := q.lease.checkNotHidden(ctx, on); err != nil {
 			return err
 		}
 		refused, err = q.lease.queryIDs(ctx, on, `select id from {_refused} where id {listed}`, q.lease.idListArgument(rows))
@@ -121,36 +120,6 @@ func (q *queue) revokePositionLocked(r outboxRowRef) {
 	q.mu.rekeyed = q.mu.rekeyed || r.sum != 0 && r.sum.topicAndKeyHash() != p.sums[i].topicAndKeyHash()
 }
 
-// releaseRevokedRows is step 3.
-func (p *positionAssigner) releaseRevokedRows(ctx context.Context) error {
-	for {
-		p.mu.Lock()
-		revoked, rekeyed := p.mu.revoked, p.mu.rekeyed
-		p.mu.rekeyed = false
-		p.mu.Unlock()
-		if len(revoked) == 0 {
-			return nil
-		}
-		if rekeyed { // the same update may have changed earlier rows of the key
-			if err := errors.Join(p.checkViewIsStable(ctx, revoked), p.recheckPendingRows(ctx)); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := p.flush(ctx, p.lease.pinnedConnection()); err != nil {
-			return err
-		}
-		p.mu.Lock()
-		for _, r := range revoked {
-			p.mu.known.remove(r.id)
-			p.begin = min(p.begin, r.id-1)
-		}
-		p.mu.revoked = slices.Clone(p.mu.revoked[len(revoked):])
-		p.mu.Unlock()
-		return nil
-	}
-}
-
 // recheckPendingRows compares the rows that were read and could not be sent yet. Readers compare rows when they read them, and sweep
 // when it removes them, but a reader returns to only the first of those that wait.
 func (q *queue) recheckPendingRows(ctx context.Context) error {
@@ -178,23 +147,33 @@ func (q *queue) revokeChangedRows(ctx context.Context, on connection, end uint64
 	}
 }
 
-// errVolatileView means that rows would get new positions forever.
-var errVolatileView = errors.New("the view of the outbox returns a different topic, key or partition each time a row is read: " +
-	"compute them from the row's columns only")
+// revokedSpan has the number of revoked positions in [From, To).
+type revokedSpan struct {
+	From uint64 `json:"from"`
+	To   uint64 `json:"to"`
+	Rows int    `json:"rows"`
+}
 
-// checkViewIsStable returns errVolatileView if an updated row is different again each time it is read.
-func (q *queue) checkViewIsStable(ctx context.Context, revoked []outboxRowRef) error {
-	i := slices.IndexFunc(revoked, func(r outboxRowRef) bool { return r.sum != 0 })
-	if !q.lease.hasView || i < 0 {
-		return nil
-	}
-	last := revoked[i]
-	for range 5 {
-		now, err := q.lease.withCurrentChecksums(ctx, q.lease.pinnedConnection(), []outboxRowRef{last})
-		if err != nil || now[0] == last {
-			return err
+// revokedSpans are in the order of From. They are never dropped, because the checkpoint of an idle partition may be before any of them.
+type revokedSpans []revokedSpan
+
+// spansMax bounds the number of spans, which are saved with all checkpoints.
+const spansMax = 32
+
+// add adds a span. If there are too many then, it merges the two that are closest.
+func (s *revokedSpans) add(from, to uint64, rows int) {
+	all := *s
+	i, _ := slices.BinarySearchFunc(all, from, func(s revokedSpan, from uint64) int { return cmp.Compare(s.From, from) })
+	if all = slices.Insert(all, i, revokedSpan{from, to, rows}); len(all) > spansMax {
+		distance := func(i int) int64 { return int64(all[i].From - all[i-1].To) }
+		i = 1
+		for k := 2; k < len(all); k++ {
+			if distance(k) < distance(i) {
+				i = k
+			}
 		}
-		last = now[0]
+		all[i-1].To, all[i-1].Rows = max(all[i-1].To, all[i].To), all[i-1].Rows+all[i].Rows
+		all = slices.Delete(all, i, i+1)
 	}
-	return fmt.Errorf("%w (row %d)", errVolatileView, last.id)
+	*s = all
 }

@@ -11,6 +11,25 @@ import (
 	"strings"
 )
 
+// connect does not look for a pooler: MySQL's proxies keep a session that has a lock for its client.
+func (d mysql) connect(ctx context.Context, l *lease) (warning string, err error) {
+	if warning, err = d.checkServer(ctx, l, l.db); err != nil {
+		return "", err
+	}
+	if err := l.openSession(ctx); err != nil {
+		return "", err
+	}
+	tx, at, err := d.begin(ctx, l, l.session)
+	if l.lockSession = at; err != nil {
+		return "", err
+	}
+	return warning, tx.Rollback()
+}
+
+func (mysql) begin(ctx context.Context, l *lease, on connection) (transaction, sessionID, error) {
+	return beginMySQLTx(ctx, l, on)
+}
+
 // mysqlSettings apply during a transaction. With the timeouts, the server ends that of a frozen relay after leaseTimeout. The others
 // keep results complete and unchanged, whatever the connection is configured for.
 var mysqlSettings = [...]struct{ name, value string }{
@@ -35,7 +54,8 @@ type mysqlTransaction struct {
 }
 
 // beginMySQLTx begins a transaction, and returns where it runs. READ COMMITTED takes no gap locks, for which inserts would wait.
-func (l *lease) beginMySQLTx(ctx context.Context, on connection) (_ transaction, at sessionID, err error) {
+// The resets are assignments for its beginning and its end.
+func beginMySQLTx(ctx context.Context, l *lease, on connection, resets ...string) (_ transaction, at sessionID, err error) {
 	tx := &mysqlTransaction{ctx: ctx}
 	if tx.conn, _ = on.(*sql.Conn); tx.conn == nil {
 		if tx.conn, err = l.db.Conn(ctx); err != nil {
@@ -48,7 +68,7 @@ func (l *lease) beginMySQLTx(ctx context.Context, on connection) (_ transaction,
 		isolation = "read uncommitted"
 	}
 	if err = tx.execAll("set transaction isolation level "+isolation, "start transaction"); err == nil {
-		at, err = tx.applySessionSettings(l.readOnly, l.hasView)
+		at, err = tx.applySessionSettings(l.readOnly, resets)
 	}
 	if err != nil {
 		tx.releaseConn(err)
@@ -58,7 +78,7 @@ func (l *lease) beginMySQLTx(ctx context.Context, on connection) (_ transaction,
 }
 
 // applySessionSettings checks the server, and applies mysqlSettings. Outside the transaction, a proxy might send its query to a replica.
-func (tx *mysqlTransaction) applySessionSettings(reads, guarded bool) (at sessionID, err error) {
+func (tx *mysqlTransaction) applySessionSettings(reads bool, resets []string) (at sessionID, err error) {
 	var before [len(mysqlSettings)]sql.NullString
 	readOnly := ""
 	query := `select crc32(concat_ws(' ', @@server_id, @@hostname, @@port)) + 1, connection_id(), @@global.read_only`
@@ -76,9 +96,7 @@ func (tx *mysqlTransaction) applySessionSettings(reads, guarded bool) (at sessio
 	for i, s := range mysqlSettings {
 		during, after = append(during, s.name+" = "+s.value), append(after, s.name+" = "+cmp.Or(before[i].String, "null"))
 	}
-	if guarded {
-		during, after = append(during, mysqlResetGuard), append(after, mysqlResetGuard)
-	}
+	during, after = append(during, resets...), append(after, resets...)
 	tx.restore = "set session " + strings.Join(after, ", ")
 	return at, tx.execAll("set session " + strings.Join(during, ", "))
 }
@@ -117,7 +135,8 @@ func (tx *mysqlTransaction) commitOrRollback(verb string) error {
 }
 
 // Commit implements transaction, like the following methods.
-func (tx *mysqlTransaction) Commit() error   { return tx.commitOrRollback("commit") }
+func (tx *mysqlTransaction) Commit() error { return tx.commitOrRollback("commit") }
+
 func (tx *mysqlTransaction) Rollback() error { return tx.commitOrRollback("rollback") }
 
 func (tx *mysqlTransaction) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
@@ -162,4 +181,10 @@ func bindMySQLArgs(query string, args []any) (bound string, left []any) {
 		}
 	}
 	return b.String(), left
+}
+
+// setForSession changes a variable of MySQL until restore is called.
+func setForSession(ctx context.Context, tx querier, name, value string) (restore func(), err error) {
+	_, err = tx.ExecContext(ctx, fmt.Sprintf(`set @omnibus_%s = @@session.%[1]s, session %[1]s = %s`, name, value))
+	return func() { tx.ExecContext(ctx, fmt.Sprintf(`set session %s = @omnibus_%[1]s`, name)) }, err
 }

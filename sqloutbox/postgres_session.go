@@ -7,6 +7,34 @@ import (
 	"fmt"
 )
 
+// Every statement for Postgres runs in a transaction, and changes nothing in its session. Behind a pooler each transaction may
+// run in another session, which applications use before and after it. Outside a transaction the session may even change between
+// a statement and its arguments, because many drivers send these in two round trips: the arguments are then used for an
+// application's statement.
+
+// sessionSetupQuery is the first statement of each transaction. If the relay is stopped during the transaction, the server ends it after
+// leaseTimeout, because its locks would keep other relays from taking over. Its commit is synchronous even if others are not,
+// because the server must still have the positions of rows that are in Kafka.
+//
+// An outbox's statistics are usually missing or out of date. With them the planner sorts a whole backlog to find its first page, and
+// compiles statements that take a few milliseconds. The last two settings prevent that.
+const sessionSetupQuery = `select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint, pg_backend_pid(),
+	set_config('idle_in_transaction_session_timeout', '4000', true) ||
+	set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true) ||
+	set_config('enable_sort', 'off', true) || set_config('jit', 'off', true)`
+
+func (postgres) begin(ctx context.Context, l *lease, on connection) (_ transaction, at sessionID, err error) {
+	tx, err := on.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted, ReadOnly: l.readOnly})
+	if err != nil {
+		return nil, at, err
+	}
+	if err := tx.QueryRowContext(ctx, sessionSetupQuery+l.moreSetup).Scan(&at.server, &at.session, new(string)); err != nil {
+		tx.Rollback()
+		return nil, at, err
+	}
+	return tx, at, nil
+}
+
 // poolerTries is how often the relay checks for a pooler. One check in four does not detect a busy pooler.
 const poolerTries = 8
 
@@ -19,44 +47,33 @@ var (
 		"or max_prepared_statements in PgBouncer 1.21 or newer")
 )
 
-// connect opens the relay's session, and finds out whether a pooler shares it with other clients.
-func (l *lease) connect(ctx context.Context) (err error) {
-	if l.db.Stats().MaxOpenConnections == 1 {
-		return errOneConnection
+// connect also finds out whether a pooler shares the session with other clients.
+func (d postgres) connect(ctx context.Context, l *lease) (warning string, err error) {
+	if err := l.openSession(ctx); err != nil {
+		return "", err
 	}
-	if l.session, err = l.db.Conn(ctx); err != nil {
-		return err
-	}
-	if l.isMySQL() { // its proxies keep a session that has a lock for its client
-		tx, at, err := l.beginMySQLTx(ctx, l.session)
-		if l.lockSession = at; err != nil {
-			return err
-		}
-		return tx.Rollback()
-	}
-	l.setupStatement = sessionSetupQuery
 	for range poolerTries {
-		if l.pooled, err = l.detectPooler(ctx); err != nil || l.pooled {
+		if l.pooled, err = d.detectPooler(ctx, l); err != nil || l.pooled {
 			break
 		}
 	}
 	if err != nil || !l.pooled {
-		return err
+		return "", err
 	}
 	// An application may have set another search path in a session that the relay gets later.
 	path := ""
 	if err := l.queryRow(ctx, l.session, []any{&path}, `select reset_val from pg_settings where name = 'search_path'`); err != nil {
-		return err
+		return "", err
 	}
-	l.setupStatement += ` || set_config('search_path', ` + quoteLiteral(path) + `, true)`
-	return nil
+	l.moreSetup = ` || set_config('search_path', ` + quoteLiteral(path) + `, true)`
+	return "", nil
 }
 
 // detectPooler reports whether the relay's connection moved to another session, or another connection ran a transaction in its
 // session.
-func (l *lease) detectPooler(ctx context.Context) (bool, error) {
+func (d postgres) detectPooler(ctx context.Context, l *lease) (bool, error) {
 	for range 2 {
-		tx, at, err := l.beginPostgresTx(ctx, l.session)
+		tx, at, err := d.begin(ctx, l, l.session)
 		if err != nil {
 			return false, err
 		}
@@ -68,7 +85,7 @@ func (l *lease) detectPooler(ctx context.Context) (bool, error) {
 		}
 		l.lockSession = at
 	}
-	other, at, err := l.beginPostgresTx(ctx, l.db)
+	other, at, err := d.begin(ctx, l, l.db)
 	if err != nil {
 		return false, err
 	}

@@ -17,14 +17,143 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
+// Both queries select rows for {_refused}, and lock the row of the active relay in {_relay}. If another relay has taken over,
+// they select no rows, because that relay has already read the rejected ones.
+const (
+	refusedColumns = `select r.id, coalesce(r.topic, '') as topic, {sent key} as "key", {sent value} as value, r.headers, r.partition,
+		coalesce(r.created_at, {now}) as created_at, `
+	// rejectRowsQuery selects the given rows, with a reason.
+	rejectRowsQuery = refusedColumns + `cast($2 {as text}) as error
+		from {rows} r cross join (select 1 from {_relay} where generation = $3 {locked}) working
+		where r.id {listed} and {same}`
+	// holdRowsQuery selects those of the given rows that follow one of the given rejected rows with the same key. Its partition
+	// argument selects rows that name that partition, rows that name none (-1), or all (anyPartition).
+	holdRowsQuery = refusedColumns + `replace('` + heldReason + `# of its key, which was refused', '#', cast(f.id {as text})) as error
+		from {rows} r join {_refused} f on ` + sameKey + ` and f.id < r.id
+			cross join (select 1 from {_relay} where generation = $4 {locked}) working
+		where r.id {listed} and f.id {also listed} and cast($3 {as integer}) in (coalesce(r.partition, -1), -2) and {same}`
+	anyPartition = -2
+	// sameKey is the condition that a row r and a rejected row f have the same topic and key.
+	sameKey = `f.topic = {exactly}r.topic and cast(f.key {as bytes}) = cast({sent key} {as bytes})`
+)
+
+// refuse moves the row at a position to the rejected ones.
+func (q *queue) refuse(position uint64, reason string) error {
+	if q.held != nil {
+		q.held.Lock()
+		defer q.held.Unlock()
+	}
+	row, ok := q.row(position)
+	if !ok { // the row was rejected twice, or was deleted
+		return nil
+	}
+	rows := []outboxRowRef{row}
+	if err := q.avoidIDCollisions(q.ctx, rows); err != nil {
+		return err
+	}
+	behind := strings.HasPrefix(reason, heldReason) // the row is held back by another one, which was logged
+	if q.held != nil && !behind {
+		if err := q.holdKeyLocked(row.id); err != nil {
+			return err
+		}
+	}
+	q.recordSequenceGap(position) // before the row is removed, because readers of the rows after it check for the gap
+	moved, err := q.deadLetterRows(q.ctx, q.lease.db, rejectRowsQuery, rows, withoutFourByteRunes(reason))
+	if err != nil {
+		return err
+	}
+	if len(moved) > 0 {
+		if !behind {
+			q.log.Warn("a row was rejected, and moved to the table of rejected rows", "table", q.lease.quotedName("_refused"), "row", row.id, "error", reason)
+		}
+		return nil
+	}
+	q.log.Warn("a row was rejected, but not moved: it was updated or deleted, or another relay took over", "row", row.id, "error", reason)
+	if rows, err = q.lease.withCurrentChecksums(q.ctx, q.lease.db, rows); err == nil {
+		err = q.revokePositions(q.ctx, q.lease.db, rows)
+	}
+	if errors.Is(err, errTakenOver) {
+		return nil
+	}
+	return err
+}
+
+// withoutFourByteRunes escapes the characters that a session of MySQL with utf8mb3 cannot send.
+func withoutFourByteRunes(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if r > 0xffff {
+			fmt.Fprintf(&b, `\U%08x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
+
+// deadLetterRows moves those rows to the rejected ones that a query selects, and returns them. In the same transaction it saves the gaps
+// that the table does not have yet. If another relay has taken over, it moves none.
+func (q *queue) deadLetterRows(
+	ctx context.Context, on connection, query string, rows []outboxRowRef, args ...any,
+) (moved []outboxRowRef, err error) {
+	q.saving.Lock()
+	defer q.saving.Unlock()
+	unnoted := q.hasUnsavedGaps()
+	err = q.lease.withAtomicTx(ctx, on, func(tx querier) (err error) {
+		if unnoted {
+			_, err = q.writeCheckpoint(ctx, tx, q.Checkpoint())
+		}
+		if err == nil {
+			moved, err = q.lease.moveRowsToDeadLetters(ctx, tx, query, rows, args...)
+		}
+		return err
+	})
+	if err != nil && unnoted {
+		q.markGapsUnsaved()
+	}
+	if errors.Is(err, errTakenOver) {
+		return nil, nil
+	}
+	if err != nil {
+		q.stopIfFatal(err)
+		return nil, err
+	}
+	q.markRowsRemoved(moved...)
+	return moved, nil
+}
+
+// avoidIDCollisions renumbers the rejected rows if a rejected row has the id of a row that may be moved, because the ids were set back.
+func (q *queue) avoidIDCollisions(ctx context.Context, rows []outboxRowRef) error {
+	taken := false
+	err := q.lease.queryRow(ctx, q.lease.db, []any{&taken},
+		`select exists (select 1 from {rows} join {_refused} using (id) where id {listed})`, q.lease.idListArgument(rows))
+	if err != nil || !taken {
+		return err
+	}
+	return q.moveRejectedToFront(ctx)
+}
+
+// moveRejectedToFront calls renumberRejected in a transaction of its own.
+func (q *queue) moveRejectedToFront(ctx context.Context) error {
+	tx, err := q.lease.beginTx(ctx, q.lease.db)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if err := q.lease.renumberRejected(ctx, tx); err != nil {
+		return err
+	}
+	if err := tx.Commit(); err != nil || q.held == nil {
+		return err
+	}
+	return q.reloadHeldKeysLocked(ctx)
+}
+
 // If queue.held is set, a rejected row holds back later rows with the same key.
 //
 // Rows that have no position yet are moved to the rejected ones together. Of the rows with a position, Kafka may have some
-// although the outcome is not known yet. So HoldReason is called for the first row that Kafka does not have, and later rows of the
+// although the outcome is not known yet. So holdReason is called for the first row that Kafka does not have, and later rows of the
 // same partition are moved with it.
-
-// HoldsKeys implements journal.ExternalQueue.
-func (q *queue) HoldsKeys() bool { return q.held != nil }
 
 // heldKeys has the keys with rejected rows.
 type heldKeys struct {
@@ -92,9 +221,9 @@ func (q *queue) queryHeldKeysLocked(ctx context.Context) (map[topicKey]int64, er
 	return *q.held.first.Load(), nil
 }
 
-// HoldReason implements journal.ExternalQueue. Kafka does not have the record at position, and so no later record of its partition. The
+// holdReason returns why a record must not be sent, or "". Kafka does not have it, and so no later record of its partition. The
 // record may still be under way if the rejected one belongs to another partition.
-func (q *queue) HoldReason(position uint64, r *journal.Record) (reason string, err error) {
+func (q *queue) holdReason(position uint64, r *journal.Record) (reason string, err error) {
 	row, ok := q.row(position)
 	at := topicKey{r.Topic, string(r.Key)}
 	if first, held := (*q.held.first.Load())[at]; !ok || r.Key == nil || !held || row.id <= first {
@@ -114,7 +243,7 @@ func (q *queue) HoldReason(position uint64, r *journal.Record) (reason string, e
 	return fmt.Sprint(heldReason, first, " of its key, which was refused"), err
 }
 
-// keySpansPartitions reports whether the rows of one key may be in several partitions. Then HoldReason must decide about each of them. An
+// keySpansPartitions reports whether the rows of one key may be in several partitions. Then holdReason must decide about each of them. An
 // earlier relay may have ignored keys even if this one does not.
 func (q *queue) keySpansPartitions(topic string, position uint64) bool {
 	spread, _ := q.mappingAt(topic, position)
@@ -172,12 +301,8 @@ func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]o
 func (q *queue) checkLowerIDsLocked(ctx context.Context, rows []outboxRowRef) error {
 	var later, undated sql.NullInt64
 	lowest := slices.MinFunc(rows, func(a, b outboxRowRef) int { return cmp.Compare(a.id, b.id) }).id
-	created := "r.created_at"
-	if q.lease.isSQLite() {
-		created = strings.ReplaceAll(sqliteCreated, "created_at", created)
-	}
 	err := q.lease.queryRow(ctx, q.lease.db, []any{&later, &undated},
-		`select min(case when `+created+` > f.refused_at then r.id end), min(case when r.created_at is null then r.id end)
+		`select min(case when {created of r} > f.refused_at then r.id end), min(case when r.created_at is null then r.id end)
 		from {rows} r join {_refused} f on `+sameKey+` and f.id > r.id where r.id {listed} and f.id > $2`, q.lease.idListArgument(rows), lowest)
 	switch {
 	case err != nil:
@@ -191,7 +316,7 @@ func (q *queue) checkLowerIDsLocked(ctx context.Context, rows []outboxRowRef) er
 	return nil
 }
 
-// holdKeyLocked makes a row hold back its key. It must be called before the row is moved, because HoldReason first reads the map
+// holdKeyLocked makes a row hold back its key. It must be called before the row is moved, because holdReason first reads the map
 // without the lock.
 func (q *queue) holdKeyLocked(id int64) error {
 	var topic string

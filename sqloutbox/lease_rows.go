@@ -1,0 +1,185 @@
+package sqloutbox
+
+import (
+	"context"
+	"slices"
+)
+
+// checksums returns the current checksums of those rows that the table has, by id.
+func (l *lease) checksums(ctx context.Context, on querier, rows []outboxRowRef) (map[int64]checksum, error) {
+	sums := make(map[int64]checksum)
+	var id int64
+	var sum checksum
+	err := l.query(ctx, on, func() error {
+		if _, repeated := sums[id]; repeated {
+			return l.repeatedIDError(id)
+		}
+		sums[id] = sum
+		return nil
+	}, []any{&id, &sum}, `select id, {checksum} from {rows} where `+l.dialect.idCondition(rows)+` and {comparable}`, l.idListArgument(rows))
+	return sums, err
+}
+
+// withCurrentChecksums returns rows with the checksums that they have now.
+func (l *lease) withCurrentChecksums(ctx context.Context, on connection, rows []outboxRowRef) (now []outboxRowRef, err error) {
+	err = l.withTx(ctx, on, func(on querier) error {
+		sums, err := l.checksums(ctx, on, rows)
+		for _, r := range rows {
+			now = append(now, outboxRowRef{r.position, r.id, sums[r.id]})
+		}
+		return err
+	})
+	return now, err
+}
+
+// changedRows returns the rows that are different or missing, with the checksums that they have now.
+func (l *lease) changedRows(ctx context.Context, on connection, rows []outboxRowRef) (changed []outboxRowRef, err error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	now, err := l.withCurrentChecksums(ctx, on, rows)
+	if err != nil {
+		return nil, err
+	}
+	for i := range now {
+		if now[i] != rows[i] {
+			changed = append(changed, now[i])
+		}
+	}
+	return changed, nil
+}
+
+// filterUnchanged returns the rows that still have their checksums.
+func (l *lease) filterUnchanged(ctx context.Context, tx querier, rows []outboxRowRef) ([]outboxRowRef, error) {
+	now, err := l.checksums(ctx, tx, rows)
+	return slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return now[r.id] != r.sum }), err
+}
+
+// deleteRows deletes those rows that still have their checksums. It returns the others that the table has, with their current
+// checksums.
+func (l *lease) deleteRows(ctx context.Context, tx querier, rows []outboxRowRef) (updated []outboxRowRef, err error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	deleted, err := l.dialect.deleteUnchanged(ctx, l, tx, rows)
+	if err != nil {
+		return nil, err
+	}
+	if deleted < len(rows) {
+		if err := l.checkNotHidden(ctx, tx); err != nil {
+			return nil, err
+		}
+	} else if reliable, err := l.dialect.deleteCountIsReliable(ctx, l, tx); err != nil || reliable {
+		return nil, err
+	}
+	left, err := l.checksums(ctx, tx, rows)
+	if err != nil || len(left) == 0 {
+		return nil, err
+	}
+	for _, r := range rows {
+		switch sum := left[r.id]; sum {
+		case 0:
+		case r.sum:
+			return nil, l.noRowsAffectedError("delete", "")
+		default:
+			updated = append(updated, outboxRowRef{r.position, r.id, sum})
+		}
+	}
+	return updated, nil
+}
+
+// moveRowsToDeadLetters moves the rows that a query selects, except those that no longer have their checksums.
+func (l *lease) moveRowsToDeadLetters(ctx context.Context, tx querier, query string, rows []outboxRowRef, args ...any) (moved []outboxRowRef, err error) {
+	args = slices.Concat([]any{l.idListArgument(rows)}, args, []any{l.generation})
+	const insert = `insert into {_refused} (id, topic, "key", value, headers, "partition", created_at, error) `
+	copied, err := l.dialect.insertRefused(ctx, l, tx, insert+query, args)
+	if err != nil {
+		return nil, err
+	}
+	if len(rows) > 1 || len(copied) == 0 {
+		skipped := 0
+		check := l.expandSQL(`select count(*) from (` + query + `) selected where id not in (select id from {_refused} where id {listed})`)
+		if err := tx.QueryRowContext(ctx, check, args...).Scan(&skipped); err != nil {
+			return nil, err
+		}
+		if skipped > 0 {
+			return nil, l.noRowsAffectedError("insert", "_refused")
+		}
+	}
+	moved = slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return !copied.has(r.id) })
+	updated, err := l.deleteRows(ctx, tx, moved)
+	if err != nil || len(updated) == 0 {
+		return moved, err
+	}
+	n, err := l.execRowsAffected(ctx, tx, `delete from {_refused} where id {listed}`, l.idListArgument(updated))
+	if err == nil && n < len(updated) {
+		err = l.noRowsAffectedError("delete", "_refused")
+	}
+	return excludeRows(moved, updated), err
+}
+
+// renumberRejected gives rejected rows ids below all ids that other rows can get, in the same order.
+func (l *lease) renumberRejected(ctx context.Context, tx querier) error {
+	var lowest, highest int64
+	rows := 0
+	query := l.expandSQL(`select coalesce(min(id), 0), coalesce(max(id), 0), count(*) from {_refused}`)
+	if err := tx.QueryRowContext(ctx, query).Scan(&lowest, &highest, &rows); err != nil {
+		return err
+	}
+	n, err := l.execRowsAffected(ctx, tx, `update {_refused} set id = id - $1`, max(highest, 0)-min(lowest, 1)+1)
+	if err != nil || n >= rows {
+		return err
+	}
+	if err := tx.QueryRowContext(ctx, query).Scan(&lowest, &highest, &rows); err != nil || n >= rows { // somebody deleted rows
+		return err
+	}
+	return l.noRowsAffectedError("update", "_refused")
+}
+
+// excludeRows removes the rows that have the ids of others.
+func excludeRows(rows, others []outboxRowRef) []outboxRowRef {
+	ids := make(idSet)
+	for _, r := range others {
+		ids.add(r.id)
+	}
+	return slices.DeleteFunc(rows, func(r outboxRowRef) bool { return ids.has(r.id) })
+}
+
+// updatePages saves pages that have changed. The transaction must have locked {_relay}.
+func (l *lease) updatePages(ctx context.Context, tx querier, pages []pageUpdate) error {
+	for _, p := range pages {
+		n, err := l.execRowsAffected(ctx, tx, `update {_order} set "rows" = $1{touch} where first = $2`, l.dialect.formatArray(p.numbers), int64(p.first))
+		if err == nil && n == 0 {
+			err = l.checkPagesDeleted(ctx, tx, "update", []int64{int64(p.first)})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deletePages deletes pages by their first positions. The transaction must have locked {_relay}.
+func (l *lease) deletePages(ctx context.Context, tx querier, pages []int64) error {
+	if len(pages) == 0 {
+		return nil
+	}
+	n, err := l.execRowsAffected(ctx, tx, `delete from {_order} where first {listed}`, l.dialect.formatArray(pages))
+	if err == nil && n < len(pages) {
+		err = l.checkPagesDeleted(ctx, tx, "delete", pages)
+	}
+	return err
+}
+
+// checkPagesDeleted returns an error unless a statement missed pages because somebody had deleted them.
+func (l *lease) checkPagesDeleted(ctx context.Context, tx querier, verb string, pages []int64) error {
+	if err := l.checkNotHidden(ctx, tx); err != nil {
+		return err
+	}
+	there := false
+	query := l.expandSQL(`select exists (select 1 from {_order} where first {listed})`)
+	if err := tx.QueryRowContext(ctx, query, l.dialect.formatArray(pages)).Scan(&there); err != nil || !there {
+		return err
+	}
+	return l.noRowsAffectedError(verb, "_order")
+}

@@ -1,0 +1,184 @@
+package sqloutbox
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// supportedMySQL reports whether a result of version() is that of MySQL with invisible columns, or of MariaDB with json_table. The
+// ids of TiDB and Vitess do not follow the order of inserts.
+func supportedMySQL(version string) bool {
+	v, least := make([]int, 3), []int{8, 0, 23}
+	if _, err := fmt.Sscanf(version, "%d.%d.%d", &v[0], &v[1], &v[2]); err != nil {
+		return false
+	}
+	if strings.Contains(version, "MariaDB") {
+		least = []int{10, 6, 0}
+	}
+	return slices.Compare(v, least) >= 0 && !strings.Contains(version, "TiDB") && !strings.Contains(version, "Vitess")
+}
+
+func (d mysql) periodicChecks(*queue) []periodicCheck {
+	return []periodicCheck{{run: d.checkNoCascade}, {d.checkServer, riskTwice}}
+}
+
+// mysqlCascade matches the name of a foreign key and the table that it refers to.
+var mysqlCascade = regexp.MustCompile(`(?m)^ *CONSTRAINT (.+) FOREIGN KEY \(.+\) REFERENCES (.+) \(.+\) ON DELETE CASCADE`)
+
+// checkNoCascade reads the table's definition, because MariaDB's information_schema hides foreign keys from an account with rights only to tables.
+func (mysql) checkNoCascade(ctx context.Context, l *lease, on connection) (string, error) {
+	name, definition := "", ""
+	if err := l.queryRow(ctx, on, []any{&name, &definition}, `show create table {table}`); err != nil {
+		return "", err
+	}
+	for _, key := range mysqlCascade.FindAllStringSubmatch(definition, -1) {
+		if strings.Trim(key[2], "`\"") == name {
+			return "", l.cascadeError(key[1])
+		}
+	}
+	return "", nil
+}
+
+// checkServer returns errUnsupported if the settings of the server or the engines of the tables break the relay's promise. It returns
+// a warning instead if commits are not durable and that was accepted, and errReplica for a replica.
+func (d mysql) checkServer(ctx context.Context, l *lease, on connection) (warning string, err error) {
+	if err := d.checkNotReplica(ctx, l, on); err != nil {
+		return "", err
+	}
+	settings := make(map[string]string)
+	err = l.withTx(ctx, on, func(tx querier) error {
+		for _, ending := range []string{"", "_relay", "_order", "_refused"} {
+			engine := ""
+			err := l.query(ctx, tx, func() error {
+				return fmt.Errorf("%w: %s%s has the engine %s: execute `alter table %[2]s%[3]s engine = InnoDB`", errUnsupported, l.Table, ending, engine)
+			}, []any{&engine}, `select engine from information_schema.tables where `+tableCondition+` and engine <> 'InnoDB'`, l.schemaArgs(ending)...)
+			if err != nil {
+				return err
+			}
+		}
+		err := l.query(ctx, tx, func() error { return noSerialError(l.Table) }, []any{new(int)}, `select 1 from information_schema.columns where `+tableCondition+
+			` and column_name = $3 and extra not like '%auto_increment%'`, append(l.schemaArgs(""), d.serial.column)...)
+		if err != nil {
+			return err
+		}
+		name, value := "", ""
+		return l.query(ctx, tx, func() error {
+			settings[name] = value
+			return nil
+		}, []any{&name, &value}, `show variables where variable_name in ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog',
+			'binlog_format', 'wsrep_on', 'group_replication_single_primary_mode')`)
+	})
+	if err != nil {
+		return "", err
+	}
+	return checkSettings(settings, l.relaxed)
+}
+
+// checkSessionModes must precede all transactions that set their isolation level.
+func checkSessionModes(ctx context.Context, db *sql.DB) error {
+	completion, modes := "", ""
+	switch err := db.QueryRowContext(ctx, `select @@completion_type, concat(',', @@sql_mode) limit 1`).Scan(&completion, &modes); {
+	case err != nil:
+		return err
+	case completion == "CHAIN":
+		return fmt.Errorf("%w: it has completion_type=CHAIN, so a commit begins another transaction: set it to NO_CHAIN", errUnsupported)
+	case strings.Contains(modes, ",EMPTY_STRING_IS_NULL"):
+		return fmt.Errorf("%w: remove EMPTY_STRING_IS_NULL from its sql_mode", errUnsupported)
+	}
+	return nil
+}
+
+func checkSettings(settings map[string]string, relaxed bool) (warning string, err error) {
+	const several = "%w: it has %s, and ids from several primaries do not follow the order of a key's changes: use a single primary"
+	logs, lax := settings["log_bin"] == "ON", ""
+	switch flush := settings["innodb_flush_log_at_trx_commit"]; {
+	case settings["wsrep_on"] == "ON":
+		return "", fmt.Errorf(several+" without Galera", errUnsupported, "wsrep_on=ON")
+	case settings["group_replication_single_primary_mode"] == "OFF":
+		return "", fmt.Errorf(several, errUnsupported, "group_replication_single_primary_mode=OFF")
+	case logs && settings["binlog_format"] == "STATEMENT":
+		return "", fmt.Errorf("%w: it has binlog_format=STATEMENT, which does not allow READ COMMITTED: set it to ROW or MIXED", errUnsupported)
+	case flush != "1" && flush != "3": // MariaDB's 3 syncs more often than 1
+		lax = "innodb_flush_log_at_trx_commit"
+	case logs && settings["sync_binlog"] != "1":
+		lax = "sync_binlog"
+	default:
+		return "", nil
+	}
+	warning = fmt.Sprintf("with %s=%s, a crash of the database can undo the relay's commits, and rows are sent twice", lax, settings[lax])
+	if relaxed {
+		return warning, nil
+	}
+	return "", fmt.Errorf("%w: %s: set it to 1, or accept this risk with omnibus relay --relaxed-durability (Relay.RelaxedDurability)",
+		errUnsupported, warning)
+}
+
+// errReplica makes a relay wait. On a replica it would send the rows that the source's relay sends, and its deletes would break the
+// replication. Stopped threads do not show a promotion, because they may start again.
+var errReplica = errors.New("the server is a replica, where no relay works: connect to its source, " +
+	"or execute `reset replica all` if it was promoted")
+
+// checkNotReplica returns errReplica if the server has a source. MariaDB shows every account whether it is applying changes. The rest
+// needs the right REPLICATION CLIENT, or REPLICA MONITOR.
+func (mysql) checkNotReplica(ctx context.Context, l *lease, on connection) error {
+	return l.withTx(ctx, on, func(tx querier) error {
+		threads, listSources := 0, `show replica status`
+		err := l.query(ctx, tx, func() error {
+			if listSources = `show all replicas status`; threads > 0 { // only MariaDB has this variable
+				return errReplica
+			}
+			return nil
+		}, []any{new(string), &threads}, `show global status like 'Slaves_running'`)
+		if err != nil {
+			return err
+		}
+		sources, err := tx.QueryContext(ctx, listSources)
+		if err != nil {
+			if strings.Contains(err.Error(), "Error 1227") { // the right is missing
+				return nil
+			}
+			return err
+		}
+		defer sources.Close()
+		if sources.Next() {
+			return errReplica
+		}
+		return sources.Err()
+	})
+}
+
+// mysqlCreated is an expression for the creation times of the outbox and the relay's table, with the arguments of Table.createdArgs. A
+// dump has the times that were saved, but loading it creates new tables. Some forms of ALTER TABLE change them too.
+const mysqlCreated = `coalesce((select group_concat(unix_timestamp(create_time) order by table_name separator ' ')
+	from information_schema.tables where table_schema = coalesce(nullif($1, ''), database()) and table_name in ($2, $3)), '')`
+
+func (t Table) createdArgs() []any { return append(t.schemaArgs(""), t.schemaArgs("_relay")[1]) }
+
+// checkReloaded warns if rows wait in tables that are not those of the last checkpoint.
+func (mysql) checkReloaded(ctx context.Context, q *queue, before *checkpointExtras) error {
+	hasRows, hasMarker := false, false
+	err := q.lease.queryRow(ctx, q.lease.db, []any{&q.created, &hasRows, &hasMarker},
+		`select `+mysqlCreated+`, exists (select 1 from {table} where {table has event}), {identity} <> ''`, q.lease.createdArgs()...)
+	switch {
+	case err != nil || !hasRows:
+	case hasMarker && before.Outbox == "":
+		q.log.Warn("a relay has worked on this outbox, but its checkpoint is gone: rows that it sent and did not delete are sent again")
+	case before.Created != "" && q.created != before.Created:
+		q.log.Warn("the outbox's tables were recreated or altered: if they were loaded from a dump, rows sent after that state may be sent again; " +
+			"if ids were set back after a kill, a new row that equals a sent one with its id counts as sent")
+	}
+	return err
+}
+
+// fatalMySQLErrors are MySQL's errors for a missing database, table, column or right, a rejected login and an invalid view. Drivers
+// have no common interface for the number, so this is the text of go-sql-driver/mysql.
+var fatalMySQLErrors = regexp.MustCompile(`\bError (1044|1045|1046|1049|1054|1130|1142|1143|1146|1356|1449|1698|1820|1862|3118|3159|4151)\b`)
+
+func isFatalMySQLError(err error) bool {
+	return err != nil && fatalMySQLErrors.MatchString(err.Error())
+}

@@ -1,0 +1,259 @@
+package sqloutbox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+)
+
+// mysqlView is the dialect of LayoutDebezium in MySQL or MariaDB.
+type mysqlView struct {
+	mysql
+	view
+}
+
+func (d mysql) withView(ctx context.Context, l *lease) (dialect, error) {
+	v, err := loadView(ctx, l, `select lower(column_name) from information_schema.columns
+		where `+tableCondition+` and column_name in `+eventColumnNames+` order by 1`, l.schemaArgs("")...)
+	return mysqlView{d, v}, err
+}
+
+func (d mysqlView) phrases(t Table) []string {
+	quoted, hash := t.MySQL().quotedName, `crc32(concat_ws(' ', crc32(`+strings.Join(d.eventColumns, `), '', crc32(`)+`)))`
+	return slices.Concat([]string{
+		"{checksum}", mysqlChecksum(d.eventExpression(quoted(""), quoteMySQL(d.serial.column), hash)),
+		"{insert trigger}", mysqlTriggerName(t, "insert").MySQL().quotedName(""),
+		"{delete trigger}", mysqlTriggerName(t, "delete").MySQL().quotedName(""),
+	}, viewPhrases(quoted), d.mysql.phrases(t))
+}
+
+func (mysqlView) identity() tableIdentity { return mysqlMarker{"aggregatetype", "payload"}.identity() }
+
+func (mysqlView) begin(ctx context.Context, l *lease, on connection) (transaction, sessionID, error) {
+	return beginMySQLTx(ctx, l, on, mysqlResetGuard)
+}
+
+const (
+	mysqlDebeziumTable = `create table if not exists {table} (
+  id            char(36) not null default (uuid()) primary key,
+  aggregatetype varchar(255) not null,
+  aggregateid   varchar(255) not null,
+  type          varchar(255) not null,
+  payload       json
+)` + mysqlOptions
+	// mysqlAddSerial is for a table without an auto_increment column. Inserts that name no columns skip an invisible one.
+	mysqlAddSerial = `alter table {table} add column omnibus_id bigint not null auto_increment invisible, add unique key (omnibus_id)`
+	// mysqlDebeziumView returns bytes as they are, and text in UTF-8. The payload is converted only as it is read (mysqlSettings),
+	// because a function would return null above max_allowed_packet.
+	mysqlDebeziumView = `create sql security invoker view {rows} as select
+  {serial} as id,
+  concat('outbox.event.', aggregatetype) as topic,
+  if(charset(aggregateid) = 'binary', cast(concat(aggregateid) as binary), cast(convert(aggregateid using utf8mb4) as binary)) as "key",
+  payload as value,
+  if(charset(id) = 'binary', concat('{', json_quote('id'), ':', json_object('base64', to_base64(id)), '}'),
+    concat(json_object('id', convert(id using utf8mb4)))) as headers,
+  cast(null as signed) as "partition",
+  cast(null as signed) as created_at
+from {table}`
+)
+
+// schema is MySQLTable.Schema.
+func (d mysqlView) schema(t Table) string {
+	d.serial.column = "omnibus_id"
+	script := mysqlScript(mysqlDebeziumTable, mysqlAddSerial, mysqlDebeziumView) + "delimiter //\n"
+	for _, trigger := range mysqlTriggers {
+		script += trigger.create + "//\n"
+	}
+	return t.forDialect(d, "").expandSQL(script + "delimiter ;\n")
+}
+
+// createOutbox is Table.Create. A statement may fail because another process was first.
+func (d mysqlView) createOutbox(ctx context.Context, l *lease) (err error) {
+	if err := checkColumns(ctx, l, "aggregatetype", "payload"); err != nil {
+		return err
+	}
+	if err := execEach(ctx, l, mysqlDebeziumTable); err != nil {
+		return err
+	}
+	if d.serial, err = d.findSerialColumn(ctx, l); err == nil && d.serial.column == "" {
+		failed := d.addAutoIncrementColumn(ctx, l)
+		if d.serial, err = d.findSerialColumn(ctx, l); d.serial.column == "" {
+			err = cmp.Or(failed, err, errNoSerial)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	l.outboxTables = l.forDialect(d, "")
+	const probe = `select 1 from {rows} limit 0`
+	if execEach(ctx, l, probe) != nil {
+		if err := execEach(ctx, l, mysqlDebeziumView); err != nil && execEach(ctx, l, probe) != nil {
+			return err
+		}
+	}
+	if err := d.createRelayTables(ctx, l); err != nil {
+		return err
+	}
+	return l.withTx(ctx, l.db, func(tx querier) error { return d.createGuard(ctx, l, tx) })
+}
+
+func (mysqlView) addAutoIncrementColumn(ctx context.Context, l *lease) error {
+	statement, partitioned := mysqlAddSerial, false
+	err := l.queryRow(ctx, l.db, []any{&partitioned}, `select create_options like '%partitioned%' from information_schema.tables where `+tableCondition,
+		l.schemaArgs("")...)
+	if err != nil {
+		return err
+	}
+	if partitioned { // its unique keys must have the partitioning columns
+		statement = strings.Replace(statement, "unique key", "key", 1)
+	}
+	return execEach(ctx, l, statement)
+}
+
+func (d mysqlView) periodicChecks(q *queue) []periodicCheck {
+	return append(d.mysql.periodicChecks(q), viewChecks(q, d)...)
+}
+
+// reportOmittedInHoles is needed because a row that the view returns later looks like a late commit.
+func (mysqlView) reportOmittedInHoles(ctx context.Context, p *positionAssigner, holes idHoles) error {
+	if len(holes) == 0 {
+		return nil
+	}
+	var id int64
+	err := p.lease.queryRow(ctx, p.lease.pinnedConnection(), []any{&id}, `select coalesce(max(id), 0) from (select {serial} as id from {table}) t
+		where (`+holes.sqlCondition()+`) and {is event} and (select 1 from {rows} v where v.id = t.id limit 1) is null`)
+	if id != 0 && id != p.lastOmitted {
+		p.lastOmitted = id
+		p.log.Warn("rows may be sent out of order", "error", describeOmittedRow(p.lease.Table, id))
+	}
+	return err
+}
+
+func (d mysqlView) checkRead(ctx context.Context, q *queue, last outboxRowRef, _ []row) error {
+	if q.viewChecked.Load() {
+		return nil
+	}
+	proven, err := d.checkViewTable(ctx, q.lease, last)
+	q.viewChecked.Store(proven)
+	return err
+}
+
+// checkViewTable checks that a view of MySQL reads the table from which the relay deletes. Its definition needs a further right, so this
+// deletes a row, looks for it in the view, and rolls back. proven is false if another session has deleted the row.
+func (mysqlView) checkViewTable(ctx context.Context, l *lease, row outboxRowRef) (proven bool, err error) {
+	tx, err := l.beginTx(ctx, l.db)
+	if err != nil {
+		return false, err
+	}
+	defer tx.Rollback()
+	rows := []outboxRowRef{row}
+	deleted, err := l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(rows))
+	if err != nil {
+		return false, err
+	}
+	left, err := l.checksums(ctx, tx, rows)
+	if len(left) > 0 {
+		err = fmt.Errorf("%w: its row %d is from another table than %s, as after a dump was loaded into another database: correct the view %[3]s_rows",
+			errWrongView, row.id, l.Table)
+	}
+	return deleted > 0 && err == nil, err
+}
+
+// mysqlFindTransaction sets a value that differs between the transactions of a session, because MySQL's variables outlast them. It stays
+// null without performance_schema, and then the whole session counts as one transaction. Each product skips the other's comment.
+const mysqlFindTransaction = `/*M! set this_transaction = if(@@in_transaction, (select sum(variable_value) from information_schema.session_status
+      where variable_name in ('COM_BEGIN', 'COM_COMMIT', 'COM_ROLLBACK', 'COM_XA_START')), now(6)); */
+    /*!80016 begin
+      declare continue handler for sqlexception begin end;
+      set this_transaction = (select event_id from performance_schema.events_transactions_current where thread_id = ps_current_thread_id());
+    end; */`
+
+// mysqlTriggers are the guard of MySQL. Finding the transaction is slow, so an insert does it for its first row only.
+var mysqlTriggers = []struct{ event, create string }{
+	{"insert", `create trigger {insert trigger} after insert on {table} for each row begin
+  declare this_transaction varbinary(32);
+  if not @omnibus_statement <=> now(6) then
+    ` + mysqlFindTransaction + `
+    if this_transaction <> @omnibus_transaction then
+      set @omnibus_first_event = null;
+    end if;
+    set @omnibus_statement = now(6), @omnibus_transaction = this_transaction;
+  end if;
+  if (new.{serial} >= @omnibus_first_event) is not true then
+    set @omnibus_first_event = new.{serial};
+  end if;
+end`},
+	{"delete", `create trigger {delete trigger} after delete on {table} for each row begin
+  declare this_transaction varbinary(32);
+  if old.{serial} >= @omnibus_first_event then
+    ` + mysqlFindTransaction + `
+    if (this_transaction <> @omnibus_transaction) is not true then
+      signal sqlstate '45000' set message_text = '` + guardMessage + `';
+    end if;
+  end if;
+end`},
+}
+
+// mysqlResetGuard is an assignment that lets the relay delete rows in a session that it shares with the program that inserted them.
+const mysqlResetGuard = `@omnibus_first_event = null`
+
+// mysqlTriggerName returns the name of a trigger, which must be unique in the table's database.
+func mysqlTriggerName(t Table, event string) Table {
+	schema, name := t.splitSchemaName()
+	return Table(fmt.Sprintf("%somnibus_%s_%08x", schema, event, crc32.ChecksumIEEE([]byte(name))))
+}
+
+// createGuard creates the triggers that are missing. A statement may fail because another process was first.
+func (mysqlView) createGuard(ctx context.Context, l *lease, tx querier) error {
+	restore, err := setForSession(ctx, tx, "sql_mode", `'STRICT_ALL_TABLES'`) // MariaDB's mode ORACLE has another syntax
+	if err != nil {
+		return err
+	}
+	defer restore()
+	for _, trigger := range mysqlTriggers {
+		exists, onOutbox := false, false
+		find := func() error {
+			return tx.QueryRowContext(ctx, `select count(*), coalesce(max(event_object_table = $3), false) from information_schema.triggers
+				where trigger_schema = coalesce(nullif($1, ''), database()) and trigger_name = $2`,
+				append(mysqlTriggerName(l.Table, trigger.event).schemaArgs(""), l.schemaArgs("")[1])...).Scan(&exists, &onOutbox)
+		}
+		err := find()
+		if err == nil && exists && !onOutbox { // it has followed a renamed table
+			_, err = l.execRowsAffected(ctx, tx, `drop trigger if exists {`+trigger.event+` trigger}`)
+		}
+		if err == nil && !onOutbox {
+			_, err = l.execRowsAffected(ctx, tx, trigger.create)
+		}
+		if err != nil && (find() != nil || !onOutbox) {
+			return fmt.Errorf("its triggers need the right TRIGGER, and with a binary log SUPER or log_bin_trust_function_creators: %w", err)
+		}
+	}
+	return nil
+}
+
+// findGuard poses as the transaction that inserted the row with the id -1, deletes that, and rolls back. MySQL hides triggers from the
+// relay's account.
+func (mysqlView) findGuard(ctx context.Context, l *lease, on connection) (guarded, missing bool, err error) {
+	tx, err := l.beginTx(ctx, on)
+	if err != nil {
+		return false, false, err
+	}
+	defer tx.Rollback()
+	if _, err := tx.ExecContext(ctx, `set @omnibus_first_event = -1, @omnibus_transaction = null`); err != nil {
+		return false, false, err
+	}
+	deleted, rejected := l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument([]outboxRowRef{{id: -1}}))
+	return rejected != nil && strings.Contains(rejected.Error(), guardMessage), deleted > 0, nil
+}
+
+func (d mysqlView) addGuard(ctx context.Context, l *lease, tx querier) error {
+	restore, err := setForSession(ctx, tx, "lock_wait_timeout", "1")
+	if err != nil {
+		return err
+	}
+	defer restore()
+	return d.createGuard(ctx, l, tx)
+}

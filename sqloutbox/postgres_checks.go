@@ -1,0 +1,165 @@
+package sqloutbox
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+func (d postgres) periodicChecks(*queue) []periodicCheck {
+	return []periodicCheck{
+		{run: d.checkNoCascade}, {rowSecurityWarning, riskUnsent}, {d.unloggedWarning, "rows may be lost or sent twice"},
+		{d.subscriberWarning, riskTwice}, {d.hiddenTableWarning, riskUnsent}, {d.cyclingIDsWarning, "rows may be sent out of order"},
+	}
+}
+
+func (postgres) checkNoCascade(ctx context.Context, l *lease, on connection) (string, error) {
+	name := ""
+	return "", l.queryInTx(ctx, on, func() error { return l.cascadeError(name) }, []any{&name},
+		`select conname::text from pg_constraint where conrelid = {regclass} and confrelid = conrelid and confdeltype = 'c'`)
+}
+
+// unloggedWarning returns a warning if Postgres resets the outbox, its sequence, a partition of it or one of the relay's tables after a crash.
+func (postgres) unloggedWarning(ctx context.Context, l *lease, on connection) (string, error) {
+	table := ""
+	err := l.queryRow(ctx, on, []any{&table}, `select oid::regclass::text from pg_class where relpersistence = 'u' and oid in (
+		select {regclass} union all select relid from pg_partition_tree({regclass})
+		union all select objid from pg_depend join pg_sequence on seqrelid = objid
+			where classid = 'pg_class'::regclass and refclassid = 'pg_class'::regclass and refobjid = {regclass}
+		union all values (to_regclass($1)), (to_regclass($2)), (to_regclass($3))) order by relkind = 'S', 1 limit 1`,
+		l.quotedName("_relay"), l.quotedName("_order"), l.quotedName("_refused"))
+	if errors.Is(err, sql.ErrNoRows) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s is unlogged, so a crash of Postgres resets it: stop the relays with SIGTERM, and execute "+
+		"`alter table %[1]s set logged`", table), nil
+}
+
+// subscriberWarning returns a warning if the outbox gets rows by logical replication.
+func (postgres) subscriberWarning(ctx context.Context, l *lease, on connection) (string, error) {
+	subscribed := false
+	err := l.queryRow(ctx, on, []any{&subscribed}, `select exists (select from pg_subscription_rel
+		where srrelid in (select {regclass} union all select relid from pg_partition_tree({regclass})))`)
+	if err != nil || !subscribed {
+		return "", err
+	}
+	return "a subscription copies rows into the outbox, and their source keeps them: run a relay on one side only", nil
+}
+
+// hiddenTableWarning returns a warning if the outbox hides a table of its name in a later schema of search_path.
+func (postgres) hiddenTableWarning(ctx context.Context, l *lease, on connection) (string, error) {
+	if strings.Contains(string(l.Table), ".") {
+		return "", nil
+	}
+	table := ""
+	err := l.queryRow(ctx, on, []any{&table}, `select coalesce(min(hidden.oid::regclass::text), '')
+		from pg_class own join pg_class hidden using (relname) join pg_namespace n on n.oid = hidden.relnamespace
+		where own.oid = {regclass} and hidden.oid <> own.oid and hidden.relkind in ('r', 'p') and nspname = any (current_schemas(false))`)
+	if err != nil || table == "" {
+		return "", err
+	}
+	return fmt.Sprintf("the outbox hides %s in search_path, and this relay does not send that table's rows: "+
+		"move them, or give each relay its table with the schema", table), nil
+}
+
+// cyclingIDsWarning returns a warning if a sequence of the outbox starts again after its last value.
+func (d postgres) cyclingIDsWarning(ctx context.Context, l *lease, on connection) (string, error) {
+	sequence, err := d.findIDSequence(ctx, l, on, "seqcycle and attname in ('id', 'omnibus_id')")
+	if err != nil || sequence == "" {
+		return "", err
+	}
+	return fmt.Sprintf("%s cycles, and new rows then overtake waiting ones: use bigint ids, and execute `alter sequence %[1]s no cycle`", sequence), nil
+}
+
+// errCachedIDs means that ids do not follow the order of the rows. Each session that inserts rows reserves several ids, and
+// uses them up while other sessions get larger ones.
+var errCachedIDs = errors.New("the outbox's id sequence has a cache, so ids may not follow the order of inserts")
+
+func (d postgres) checkIDsMonotonic(ctx context.Context, l *lease) error {
+	sequence, err := d.findIDSequence(ctx, l, l.db, "seqcache > 1 and attname = '{serial}'")
+	if err != nil || sequence == "" {
+		return err
+	}
+	return fmt.Errorf("%w: execute `alter sequence %s cache 1`, and reconnect all sessions that insert into the outbox", errCachedIDs, sequence)
+}
+
+// findIDSequence returns a sequence that belongs to a column of the outbox, or that its default value names, or "". The condition is
+// about pg_sequence and pg_attribute.
+func (postgres) findIDSequence(ctx context.Context, l *lease, on connection, condition string) (sequence string, err error) {
+	err = l.queryRow(ctx, on, []any{&sequence}, `select coalesce(min(seqrelid::regclass::text), '')
+		from pg_attribute a join pg_sequence on seqrelid in (
+			select objid from pg_depend where classid = 'pg_class'::regclass and refclassid = 'pg_class'::regclass
+				and refobjid = a.attrelid and refobjsubid = a.attnum
+			union all select refobjid from pg_attrdef d join pg_depend on classid = 'pg_attrdef'::regclass and objid = d.oid
+				where adrelid = a.attrelid and adnum = a.attnum and refclassid = 'pg_class'::regclass)
+		where attrelid = {regclass} and `+condition)
+	return sequence, err
+}
+
+// policiesQuery finds a statement of the relay that row level security does not allow for all rows, and whether it allows it for none.
+// An insert that it does not allow fails by itself. A view accesses its table as the view's owner.
+const policiesQuery = `select c.oid::regclass::text, verb, rolname::text, count(*) filter (where polpermissive) = 0
+	from (values ({regclass}, 'r', 'select'), ({regclass}, 'd', 'delete'),
+		(to_regclass($1), 'r', 'select'), (to_regclass($1), 'w', 'update'),
+		(to_regclass($2), 'r', 'select'), (to_regclass($2), 'w', 'update'), (to_regclass($2), 'd', 'delete'),
+		(to_regclass($3), 'r', 'select')) needed (relation, command, verb)
+	join pg_class c on c.oid = relation and relrowsecurity
+	join pg_roles r on rolname = coalesce((select pg_get_userbyid(v.relowner) from pg_class v
+		where {has_view} and relation = {regclass} and v.oid = to_regclass({view}) and not exists (
+			select from pg_options_to_table(v.reloptions)
+			where case when option_name = 'security_invoker' then option_value::boolean end)), current_user)
+	left join pg_policy on polrelid = c.oid and polcmd::text in (command, '*') and polqual is not null and exists (
+		select from unnest(polroles) grantee where case when grantee = 0 then true else pg_has_role(r.oid, grantee, 'usage') end)
+	where $4::text in (verb, '') and not (rolsuper or rolbypassrls) and (relforcerowsecurity or not pg_has_role(r.oid, relowner, 'usage'))
+	group by 1, 2, 3
+	having count(*) filter (where polpermissive and pg_get_expr(polqual, polrelid) = 'true') = 0
+		or bool_or(not polpermissive and pg_get_expr(polqual, polrelid) <> 'true')
+	order by 4 desc, 1, 2 desc limit 1`
+
+func (postgres) checkRowSecurity(ctx context.Context, l *lease, on querier, only string) (warning string, err error) {
+	table, verb, role, all := "", "", "", false
+	err = on.QueryRowContext(ctx, l.expandSQL(policiesQuery), l.quotedName("_relay"), l.quotedName("_order"), l.quotedName("_refused"), only).
+		Scan(&table, &verb, &role, &all)
+	if errors.Is(err, sql.ErrNoRows) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	allow := fmt.Sprintf("execute `create policy omnibus_relay on %s to %s using (true)`", table, quote(role))
+	if all {
+		return "", fmt.Errorf("%w: role %s has no policy for %s on %s: %s", errHidden, role, verb, table, allow)
+	}
+	return fmt.Sprintf("row level security may hide rows: the policies of role %s for %s on %s have conditions; to allow all rows, %s, "+
+		"and exempt the role from restrictive policies", role, verb, table, allow), nil
+}
+
+// errTextNotMoved means that rows have text that the relay does not read, because the table was recreated without its trigger and check.
+var errTextNotMoved = errors.New("the outbox lacks the trigger for key_text and value_text")
+
+// checkRead returns errTextNotMoved unless a row without a key or a value may be sent as it is.
+func (postgres) checkRead(ctx context.Context, q *queue, _ outboxRowRef, rows []row) error {
+	if !slices.ContainsFunc(rows, func(r row) bool { return r.record.Key == nil || r.record.Value == nil }) {
+		return nil
+	}
+	l, unchecked, hasText := q.lease, false, false
+	err := l.queryRow(ctx, l.db, []any{&unchecked}, `select count(*) = 2 and not exists (
+			select from pg_constraint where conrelid = {regclass} and conname = 'omnibus_text_or_bytes' and convalidated)
+		from pg_attribute where attrelid = {regclass} and attname in ('key_text', 'value_text')`)
+	if err != nil || !unchecked {
+		return err
+	}
+	err = l.queryRow(ctx, l.db, []any{&hasText}, `select exists (
+		select from {table} where key is null and key_text is not null or value is null and value_text is not null)`)
+	if err != nil || !hasText {
+		return err
+	}
+	return fmt.Errorf(`%w: run "alter table %s add constraint omnibus_text_or_bytes check (key_text is null and value_text is null) not valid", `+
+		`then omnibus relay init, then "update %[2]s set topic = topic; alter table %[2]s validate constraint omnibus_text_or_bytes"`, errTextNotMoved, l.Table)
+}

@@ -1,0 +1,157 @@
+package sqloutbox
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// postgresView is the dialect of LayoutDebezium in Postgres.
+type postgresView struct {
+	postgres
+	view
+}
+
+func (postgres) withView(ctx context.Context, l *lease) (dialect, error) {
+	v, err := loadView(ctx, l, `select attname::text from pg_attribute where attrelid = {regclass} and attname in `+eventColumnNames+`
+		and has_column_privilege(attrelid, attnum, 'select') order by 1`)
+	return postgresView{view: v}, err
+}
+
+func (d postgresView) phrases(t Table) []string {
+	table, hash := t.quotedName(""), `hashtextextended(concat_ws(' ', `+strings.Join(d.eventColumns, ", ")+`) collate "C", 7)`
+	return slices.Concat([]string{
+		"{serial}", "omnibus_id",
+		"{_ids}", t.quotedName("_ids"),
+		"{ids}", quoteLiteral(t.quotedName("_ids")),
+		"{_guard}", t.quotedName("_guard"),
+		// The key may be json, which has no hash function.
+		"{checksum}", postgresChecksum(`record_send(row(key))`, d.eventExpression(table, "omnibus_id", hash)),
+		"{newer than page}", `exists (select from ` + table + ` t where t.omnibus_id = r.id and age(t.xmin) < age(page.xmin)),
+			exists (select from pg_rewrite v where ev_class = to_regclass(` + quoteLiteral(t.quotedName("_rows")) + `) and age(v.xmin) < age(page.xmin))`,
+	}, viewPhrases(t.quotedName), d.postgres.phrases(t))
+}
+
+// debeziumTableDDL is the outbox of LayoutDebezium. Ids and payloads may have any type, so the view checks it; coalesce
+// gives the base type of a domain. A partitioned table cannot have an identity column, so roles that insert rows need a right to its
+// sequence.
+const debeziumTableDDL = `create table if not exists {table} (
+  id            uuid primary key default gen_random_uuid(),
+  aggregatetype varchar(255) not null,
+  aggregateid   varchar(255) not null,
+  type          varchar(255) not null,
+  payload       jsonb
+);
+do $do$ begin
+  if exists (select from pg_attribute where attrelid = {regclass} and attname = 'omnibus_id') then
+    return;
+  end if;
+  if exists (select from pg_partitioned_table where partrelid = {regclass}) then
+    create sequence {_ids};
+    grant usage on sequence {_ids} to public;
+    alter table {table} add column omnibus_id bigint not null default nextval({ids});
+    alter sequence {_ids} owned by {table}.omnibus_id;
+    create index on {table} (omnibus_id);
+  else
+    alter table {table} add column omnibus_id bigint generated always as identity unique;
+  end if;
+end $do$;
+do $do$ begin
+  create view {rows} as select
+    omnibus_id as id,
+    'outbox.event.' || aggregatetype as topic,
+    case pg_typeof(coalesce(aggregateid, null))::text when 'bytea' then aggregateid::text::bytea
+      when 'character' then convert_to(nullif(concat(aggregateid), ''), 'UTF8') -- a cast would remove the padding
+      else convert_to(aggregateid::text, 'UTF8') end as key,
+    case pg_typeof(coalesce(payload, null))::text when 'bytea' then payload::text::bytea
+      else convert_to(payload::text, 'UTF8') end as value,
+    case pg_typeof(coalesce(id, null))::text when 'bytea' then json_build_object('id', json_build_object('base64', encode(id::text::bytea, 'base64')))
+      else json_build_object('id', id) end as headers,
+    null::integer as partition,
+    null::timestamptz as created_at
+  from {table}; exception when duplicate_table then null; end $do$;
+`
+
+// deleteUnchanged locks the rows first. After a wait for an update, the delete would compare the new row, but the subquery of
+// eventExpression would still read the old one.
+func (d postgresView) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {
+	if len(d.eventColumns) > 0 {
+		const lock = `select count(*) from (select from {table} where {serial} {listed} for update) locked`
+		if _, err := l.execRowsAffected(ctx, tx, lock, l.idListArgument(rows)); err != nil {
+			return 0, err
+		}
+	}
+	return d.postgres.deleteUnchanged(ctx, l, tx, rows)
+}
+
+func (postgresView) deleteCountIsReliable(context.Context, *lease, querier) (bool, error) {
+	return false, nil
+}
+
+func (d postgresView) periodicChecks(q *queue) []periodicCheck {
+	return append(d.postgres.periodicChecks(q), viewChecks(q, d)...)
+}
+
+// checkRead finds a column of Debezium's that was renamed and added again. A view of Postgres keeps reading the old one. The
+// new one follows all that the view reads. omnibus_id follows the four original ones, unless the user has defined the table.
+func (postgresView) checkRead(ctx context.Context, q *queue, _ outboxRowRef, _ []row) error {
+	l, added, others := q.lease, "", ""
+	err := l.queryRow(ctx, l.db, []any{&added, &others}, `with columns as (
+			select attnum, attname::text, attname in ('id', 'aggregatetype', 'aggregateid', 'payload') as of_event, attnum in (
+				select refobjsubid from pg_rewrite r join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid
+				where ev_class = to_regclass({view}) and refclassid = 'pg_class'::regclass and refobjid = {regclass}) as is_read
+			from pg_attribute where attrelid = {regclass} and attnum > 0)
+		select added.attname, string_agg(other.attname, ', ' order by other.attnum) from columns added, columns other
+		where added.of_event and added.attnum > all (select attnum from columns where is_read)
+			and other.is_read and not other.of_event and other.attname not in ('omnibus_id', 'type')
+			and (select attnum > 4 from columns where attname = 'omnibus_id')
+		group by 1 order by 1 limit 1`)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: it reads %s of %s, and not the newer column %s: fill that column in the rows that wait, drop the view %[3]s_rows, "+
+		"and recreate it (omnibus relay init creates the default one)", errWrongView, others, l.Table, added)
+}
+
+const (
+	postgresFirstEvent = `nullif(current_setting('omnibus.first_event', true), '')::bigint`
+	postgresIsGuarded  = `(select count(*) = 2 from pg_trigger
+    where tgrelid = {regclass} and tgname in ('omnibus_insert', 'omnibus_delete') and tgenabled in ('O', 'A'))`
+)
+
+// postgresGuard also checks the row's age, because an update that moves older rows to another partition inserts and deletes them.
+const postgresGuard = `do $do$ begin
+  if ` + postgresIsGuarded + ` then
+    return;
+  end if;
+  create or replace function {_guard}() returns trigger language plpgsql as $function$ begin
+    if tg_op = 'DELETE' then
+      raise '` + guardMessage + `';
+    end if;
+    perform set_config('omnibus.first_event', new.omnibus_id::text, true);
+    return new;
+  end $function$;
+  drop trigger if exists omnibus_insert on {table};
+  drop trigger if exists omnibus_delete on {table};
+  create trigger omnibus_insert before insert on {table} for each row
+    when ((new.omnibus_id >= ` + postgresFirstEvent + `) is not true) execute function {_guard}();
+  create trigger omnibus_delete after delete on {table} for each row
+    when (old.omnibus_id >= ` + postgresFirstEvent + ` and age(old.xmin) <= 0) execute function {_guard}();
+end $do$;
+`
+
+func (postgresView) findGuard(ctx context.Context, l *lease, on connection) (guarded, missing bool, err error) {
+	err = l.queryRow(ctx, on, []any{&guarded}, `select `+postgresIsGuarded)
+	return guarded, !guarded, err
+}
+
+func (postgresView) addGuard(ctx context.Context, l *lease, tx querier) error {
+	_, err := l.execRowsAffected(ctx, tx, `set local lock_timeout = '1s'; `+postgresGuard)
+	return err
+}
