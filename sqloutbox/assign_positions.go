@@ -20,6 +20,9 @@ const (
 	pollIntervalMin    = 5 * time.Millisecond
 	pollIntervalMax    = 50 * time.Millisecond
 	pollIntervalFactor = 4
+	// After idleAfter without new rows, a cheaper query replaces the search, once in idleInterval. A row still reaches Kafka in 250 ms.
+	idleAfter    = 3 * time.Second
+	idleInterval = 190 * time.Millisecond
 	// retryMin and retryMax bound the pause between attempts to reach a database that does not respond.
 	retryMin = 100 * time.Millisecond
 	retryMax = 5 * time.Second
@@ -65,9 +68,10 @@ const (
 	// were inserted. If such searches take long, the pause is fullScanFactor times as long.
 	fullScanInterval = 10 * time.Second
 	fullScanFactor   = 200
-	// After quietMin without new rows, the next ones cause a search from the first id, unless that takes longer than quietScanMax.
-	quietMin     = time.Second
-	quietScanMax = 250 * time.Millisecond
+	// After quietMin without new rows, a search begins lookBack ids earlier. If the ids were set back meanwhile and have passed the
+	// last one again, new rows are there too. A search from the first id would visit all dead rows that an old snapshot keeps.
+	quietMin = time.Second
+	lookBack = 256
 	// auditFactor is like fullScanFactor, for audits.
 	auditFactor = 50
 )
@@ -93,8 +97,11 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 		if err == nil {
 			err = p.releaseRevokedRows(q.ctx)
 		}
-		began, found := time.Now(), 0
-		if err == nil && p.hasRoom() {
+		began, found, idle := time.Now(), 0, false
+		if err == nil {
+			idle, err = p.isIdle(q.ctx, began)
+		}
+		if err == nil && !idle && p.hasRoom() {
 			found, err = p.pollNewRows(q.ctx)
 		}
 		switch {
@@ -113,6 +120,8 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 			pause, failures = 0, 0
 		case p.sweepDue():
 			pause, failures = pollIntervalMin, 0
+		case idle:
+			pause, failures = max(idleInterval, pollIntervalFactor*time.Since(began)), 0
 		case found > 0:
 			pause, failures = max(pollIntervalMin, pollIntervalFactor*time.Since(began)), 0
 		default:
@@ -144,6 +153,17 @@ func (p *positionAssigner) runPeriodicChecks(ctx context.Context) error {
 	return err
 }
 
+// isIdle reports whether no row was found for idleAfter, and a search would neither find one nor change anything.
+func (p *positionAssigner) isIdle(ctx context.Context, now time.Time) (idle bool, err error) {
+	if now.Sub(p.lastFound) < idleAfter || len(p.writers) > 0 || p.begin != p.seen || now.After(p.nextFullScan) {
+		return false, nil
+	}
+	// Unlike exists, min makes Postgres use the index.
+	err = p.lease.queryRow(ctx, p.lease.pinnedConnection(), []any{&idle},
+		`select {same} and (select min(id) from {rows} where (id > $1`+p.holes.orCondition()+`) and {is event}) is null`, p.begin)
+	return idle, err
+}
+
 // pollNewRows gives positions to new rows, and returns their number.
 func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err error) {
 	began := time.Now()
@@ -155,17 +175,18 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	if from == noID {
 		p.nextFullScan = began.Add(p.fullScanPause(time.Since(began)))
 	}
-	outOfOrder, err := p.reportOutOfOrderRows(ctx, rows)
+	late := p.lateRows(rows)
+	if len(late) > 0 && from != noID { // they may follow others with even smaller ids
+		p.nextFullScan = time.Time{}
+		return p.pollNewRows(ctx)
+	}
+	outOfOrder, err := p.reportLateRows(ctx, late)
 	if err != nil {
 		return 0, err
 	}
 	holes := p.lease.dialect.remainingHoles(p, rows, outOfOrder, began)
 	fresh, upTo := p.filterNewRows(rows, from)
 	switch {
-	case len(fresh) > 0 && from != noID && p.wasQuiet(began):
-		// The ids may have been set back meanwhile. Then these rows follow others with smaller ids.
-		p.nextFullScan = time.Time{}
-		return p.pollNewRows(ctx)
 	case from == noID && len(fresh) > 0 && fresh[len(fresh)-1].id < p.seen && !p.holes.has(fresh[len(fresh)-1].id):
 		// The ids were set back, and more will follow.
 		upTo = fresh[len(fresh)-1].id
@@ -198,11 +219,11 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	return len(fresh), nil
 }
 
-// wasQuiet reports whether the outbox was empty or got no rows for some time, and a search from the first id is quick.
+// wasQuiet reports whether the outbox was empty or got no rows for some time.
 func (p *positionAssigner) wasQuiet(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return (len(p.mu.known) == 0 || now.Sub(p.lastFound) >= quietMin) && p.fullScanTook <= quietScanMax
+	return len(p.mu.known) == 0 || now.Sub(p.lastFound) >= quietMin
 }
 
 // fullScanPause returns the pause after a search from the first id. The shorter of the last two searches counts: one that waited
@@ -217,6 +238,8 @@ func (p *positionAssigner) scanStart(now time.Time) int64 {
 	from := p.begin
 	if now.After(p.nextFullScan) {
 		from = noID
+	} else if p.wasQuiet(now) {
+		from = max(from, noID+lookBack) - lookBack
 	}
 	for _, w := range p.writers {
 		if w.ended || now.Sub(w.since) < longTxAge {
@@ -266,10 +289,7 @@ const preparedTxPrefix = "-1/"
 // queryVisibleRows returns the rows after from and in the holes, in order. They include pageMax new ones, if there are that many. all is set if there are
 // no others. Only rows that are likely to be new have checksums.
 func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (rows []outboxRowRef, all bool, err error) {
-	holes, orInHoles := p.holes.upTo(from), ""
-	if len(holes) > 0 {
-		orInHoles = " or " + holes.sqlCondition()
-	}
+	holes := p.holes.upTo(from)
 	p.mu.Lock()
 	most := p.mu.known.countIn(append(holes, idHole{first: from + 1, last: math.MaxInt64})) + pageMax
 	p.mu.Unlock()
@@ -284,7 +304,7 @@ func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (ro
 		rows = append(rows, outboxRowRef{id: id, sum: sum})
 		return nil
 	}, []any{integer[int64]{&id}, &sum}, `select null, null from (select 1) one where not {same} union all select * from (
-		select id, case when id > $1 then {checksum} end as sum from {rows} where (id > $2`+orInHoles+`) and {is event}
+		select id, case when id > $1 then {checksum} end as sum from {rows} where (id > $2`+holes.orCondition()+`) and {is event}
 		order by id limit $3) visible`, newAbove, from, most)
 	if errors.Is(err, errNullInteger) {
 		return nil, false, errTableReplaced
@@ -319,21 +339,24 @@ func (p *positionAssigner) filterNewRows(rows []outboxRowRef, from int64) (fresh
 	return fresh, upTo
 }
 
-// reportOutOfOrderRows warns of new rows that only a search from the first id could find, and reports whether there are any. Their ids
-// were set by hand or set back, or they were hidden or restored.
-func (p *positionAssigner) reportOutOfOrderRows(ctx context.Context, visible []outboxRowRef) (found bool, err error) {
+// lateRows returns the new rows with ids that searches have passed. These were set by hand or set back, or the rows were hidden or restored.
+func (p *positionAssigner) lateRows(visible []outboxRowRef) (rows []outboxRowRef) {
 	passed := p.begin
 	for _, w := range p.writers {
 		passed = min(passed, w.from)
 	}
-	var rows []outboxRowRef
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	for _, r := range visible {
 		if r.id <= passed && !p.mu.known.has(r.id) && !p.holes.has(r.id) {
 			rows = append(rows, r)
 		}
 	}
-	p.mu.Unlock()
+	return rows
+}
+
+// reportLateRows warns of the result of lateRows, and reports whether the table still has one of them.
+func (p *positionAssigner) reportLateRows(ctx context.Context, rows []outboxRowRef) (found bool, err error) {
 	if len(rows) == 0 {
 		return false, nil
 	}

@@ -81,3 +81,34 @@ func TestATransactionThatInsertsIntoAPartitionIsNotPassedOver(t *testing.T) {
 	}
 	find("the transaction's row")
 }
+
+// An old snapshot keeps the sent rows, and a search visits those above its start.
+func TestScanStart_StaysNearTheLastIDOfAnEmptyOutbox(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Start(t).Open()
+	defer db.Close()
+	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+		t.Fatal(err)
+	}
+	p := &positionAssigner{queue: work(t, db), seen: 5000, begin: 5000, nextFullScan: time.Now().Add(time.Hour)}
+	step := func(statement string, wantIdle bool, wantFound int, wantFullScan bool) {
+		t.Helper()
+		if _, err := db.Exec(statement); err != nil {
+			t.Fatal(err)
+		}
+		p.lastFound, p.begin = time.Time{}, p.seen
+		idle, err := p.isIdle(t.Context(), time.Now())
+		if err != nil || idle != wantIdle {
+			t.Fatalf("%s: idle is %v (%v)", statement, idle, err)
+		}
+		before := p.nextFullScan
+		found, err := p.pollNewRows(t.Context())
+		if fullScan := !p.nextFullScan.Equal(before); err != nil || found != wantFound || fullScan != wantFullScan {
+			t.Fatalf("%s: %d rows were found (%v); from the first id: %v", statement, found, err, fullScan)
+		}
+	}
+	step(`select setval('omnibus_outbox_id_seq', 6000)`, true, 0, false)
+	step(`insert into omnibus_outbox (topic) values ('a')`, false, 1, false)
+	step(`select setval('omnibus_outbox_id_seq', 5000); delete from omnibus_outbox;
+		insert into omnibus_outbox (topic) select 'a' from generate_series(1, 1002)`, false, 1001, true)
+}

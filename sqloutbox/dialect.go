@@ -59,8 +59,8 @@ type rowDialect interface {
 	// remainingHoles returns the holes that are left once the visible rows have positions.
 	remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles
 	// readRows calls each for the wanted rows that the table has, in their order. It asks for the first n of them, and may end once
-	// their values have readBytesMax.
-	readRows(ctx context.Context, l *lease, wanted []outboxRowRef, each func(*storedRow)) (n int, err error)
+	// their values have readBytesMax. Of a row whose {row size} is above most, it reads only storedRow.oversize.
+	readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error)
 	// deleteUnchanged deletes those rows that still have their checksums.
 	deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error)
 	// deleteCountIsReliable reports whether the outbox has no trigger or rule that could count a row as deleted although it stays.
@@ -159,7 +159,7 @@ func (standard) remainingHoles(*positionAssigner, []outboxRowRef, bool, time.Tim
 	return nil
 }
 
-func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, each func(*storedRow)) (n int, err error) {
+func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error) {
 	var s storedRow
 	last := int64(0)
 	// The innermost order keeps Postgres from computing a view's value again for each use of it.
@@ -170,8 +170,8 @@ func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, e
 		last = s.n
 		each(&s)
 		return nil
-	}, s.columns(), `select n, `+storedColumns+` from (
-			select *, sum({size}) over (order by n) - {size} as before from (
+	}, s.columns(), `select n, `+boundedColumns("row_size", most)+` from (
+			select *, {row size} as row_size, sum({size}) over (order by n) - {size} as before from (
 				select wanted.n, t.* from {wanted} join {rows} t using (id) where {same} order by n
 			) found
 		) chunk where before < $2 order by n`, l.idListArgument(wanted), readBytesMax)

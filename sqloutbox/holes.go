@@ -69,11 +69,11 @@ func (s idHoles) merged() (merged idHoles) {
 	return merged
 }
 
-// sqlCondition returns the condition that a row is in one of the holes.
-func (s idHoles) sqlCondition() string {
-	runs := make([]string, len(s))
-	for i, h := range s {
-		runs[i] = fmt.Sprintf("id between %d and %d", h.first, h.last)
+// orCondition returns the end of a condition, which adds the rows in the holes to it.
+func (s idHoles) orCondition() string {
+	var b strings.Builder
+	for _, h := range s {
+		fmt.Fprintf(&b, " or id between %d and %d", h.first, h.last)
 	}
-	return strings.Join(runs, " or ")
+	return b.String()
 }

@@ -44,6 +44,7 @@ type lease struct {
 	readOnly        bool      // transactions are read-only, and can run on a standby server
 	readUncommitted bool      // transactions of MySQL see rows that are not committed
 	relaxed         bool      // see Relay.RelaxedDurability
+	rowBytesMax     int64     // see sizeLimit
 }
 
 // relayState is the state of the active relay, as in the table.

@@ -35,6 +35,8 @@ func (d mysql) phrases(t Table) []string {
 		"{never}", "0",
 		"{heard}", "beat_at > " + mysqlNow + " - 4000",
 		"{created}", "coalesce(created_at, " + mysqlNow + ")",
+		// Text may have fewer bytes in UTF-8 than in its column.
+		"{row size}", "coalesce(char_length(`key`), 0) + coalesce(char_length(value), 0) + coalesce(char_length(headers), 0) div 6",
 		"{listed}", "in ($*1)",
 		"{also listed}", "in ($*2)",
 		// Statements that lock rows look up each id. With a list they may scan, and wait for rows that are not committed. MySQL
@@ -120,27 +122,31 @@ func (mysql) remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOr
 
 // limitToReadSize returns the first of the wanted rows, until they have readBytesMax. Other databases apply that limit as they read. MySQL
 // would copy all values to a temporary table for that.
-func (mysql) limitToReadSize(ctx context.Context, l *lease, wanted []outboxRowRef) ([]outboxRowRef, error) {
+func (mysql) limitToReadSize(ctx context.Context, l *lease, wanted []outboxRowRef) (_ []outboxRowRef, bytes int64, err error) {
 	sizes := make(map[int64]int64, len(wanted))
 	var id, size int64
-	err := l.queryInTx(ctx, l.db, func() error {
+	err = l.queryInTx(ctx, l.db, func() error {
 		sizes[id] = size
 		return nil
 	}, []any{&id, &size}, `select id, coalesce(length("key"), 0) + coalesce(length(value), 0) + coalesce(length(headers), 0)
 		from {rows} where `+idRangesCondition(wanted))
-	total := int64(0)
 	for i, r := range wanted {
-		if total += sizes[r.id]; total >= readBytesMax {
-			return wanted[:i+1], err
+		if bytes += sizes[r.id]; bytes >= readBytesMax {
+			return wanted[:i+1], bytes, err
 		}
 	}
-	return wanted, err
+	return wanted, bytes, err
 }
 
 // readRows sorts the rows itself, because large rows do not fit into MySQL's sort buffer.
-func (d mysql) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, each func(*storedRow)) (n int, err error) {
-	if wanted, err = d.limitToReadSize(ctx, l, wanted); err != nil {
+func (d mysql) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error) {
+	wanted, bytes, err := d.limitToReadSize(ctx, l, wanted)
+	if err != nil {
 		return 0, err
+	}
+	columns := storedColumns
+	if bytes > most { // the condition would cost each row time
+		columns = boundedColumns("{row size}", most)
 	}
 	var s storedRow
 	rows, byID := make([]storedRow, 0, len(wanted)), make(map[int64]int, len(wanted))
@@ -151,7 +157,7 @@ func (d mysql) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, ea
 			}
 			byID[s.n], rows = len(rows), append(rows, s)
 			return nil
-		}, s.columns(), `select id, `+storedColumns+` from {rows} where {comparable} and `+idRangesCondition(wanted))
+		}, s.columns(), `select id, `+columns+` from {rows} where {comparable} and `+idRangesCondition(wanted))
 		if err != nil {
 			return err
 		}

@@ -124,7 +124,7 @@ func (mysqlView) reportOmittedInHoles(ctx context.Context, p *positionAssigner, 
 	}
 	var id int64
 	err := p.lease.queryRow(ctx, p.lease.pinnedConnection(), []any{&id}, `select coalesce(max(id), 0) from (select {serial} as id from {table}) t
-		where (`+holes.sqlCondition()+`) and {is event} and (select 1 from {rows} v where v.id = t.id limit 1) is null`)
+		where (false`+holes.orCondition()+`) and {is event} and (select 1 from {rows} v where v.id = t.id limit 1) is null`)
 	if id != 0 && id != p.lastOmitted {
 		p.lastOmitted = id
 		p.log.Warn("rows may be sent out of order", "error", describeOmittedRow(p.lease.Table, id))

@@ -28,6 +28,7 @@ func (postgres) phrases(t Table) []string {
 		"{heard}", "beat_at > now() - interval '4 seconds'",
 		"{created}", "(date_part('epoch', case when isfinite(created_at) then created_at else now() end) * 1000)::bigint", // extract is slower
 		"{size}", "coalesce(octet_length(value), 0)",
+		"{row size}", postgresRowSize(`octet_length(key)`),
 		"{listed}", "= any ($1::bigint[])",
 		"{also listed}", "= any ($2::bigint[])",
 		"{wanted}", "unnest($1::bigint[]) with ordinality wanted (id, n)",
@@ -40,6 +41,11 @@ func (postgres) phrases(t Table) []string {
 }
 
 func (postgres) formatArray(numbers []int64) string { return formatNumbers(numbers, "{}") }
+
+// postgresRowSize returns the phrase {row size}, given the size of the key.
+func postgresRowSize(key string) string {
+	return `coalesce(` + key + `, 0)::bigint + coalesce(octet_length(value), 0) + coalesce(octet_length(headers::text), 0) / 6`
+}
 
 // postgresChecksum returns the expression for a checksum, given the key and a hash of the contents. These hash functions are stable,
 // because partitioning depends on them. The one for arrays takes bytea, text and null alike.

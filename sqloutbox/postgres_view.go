@@ -28,7 +28,8 @@ func (d postgresView) phrases(t Table) []string {
 		"{_ids}", t.quotedName("_ids"),
 		"{ids}", quoteLiteral(t.quotedName("_ids")),
 		"{_guard}", t.quotedName("_guard"),
-		// The key may be json, which has no hash function.
+		// The key may be json, which has no functions for a size or a hash. A record has 12 bytes before its column.
+		"{row size}", postgresRowSize(`octet_length(record_send(row(key))) - 12`),
 		"{checksum}", postgresChecksum(`record_send(row(key))`, d.eventExpression(table, "omnibus_id", hash)),
 		"{newer than page}", `exists (select from ` + table + ` t where t.omnibus_id = r.id and age(t.xmin) < age(page.xmin)),
 			exists (select from pg_rewrite v where ev_class = to_regclass(` + quoteLiteral(t.quotedName("_rows")) + `) and age(v.xmin) < age(page.xmin))`,

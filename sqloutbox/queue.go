@@ -28,15 +28,16 @@ type queue struct {
 	log    *slog.Logger
 	tracer relayTracer // or nil
 
-	timeline string                 // see checkTimeline
-	created  string                 // see checkReloaded
-	held     *heldKeys              // nil unless rejected rows hold back their keys
-	lastErr  atomic.Pointer[error]  // why rows get no positions
-	fatal    atomic.Pointer[error]  // see stopIfFatal
-	warning  atomic.Pointer[string] // see checkTables
-	guarded  bool                   // the outbox is known to have its guard
-	guardErr error                  // why the guard could not be added
-	readers  atomic.Int64           // how many there have been
+	sizeLimit sizeLimit
+	timeline  string                 // see checkTimeline
+	created   string                 // see checkReloaded
+	held      *heldKeys              // nil unless rejected rows hold back their keys
+	lastErr   atomic.Pointer[error]  // why rows get no positions
+	fatal     atomic.Pointer[error]  // see stopIfFatal
+	warning   atomic.Pointer[string] // see checkTables
+	guarded   bool                   // the outbox is known to have its guard
+	guardErr  error                  // why the guard could not be added
+	readers   atomic.Int64           // how many there have been
 
 	viewChecked atomic.Bool // see checkViewTable
 

@@ -26,6 +26,8 @@ type checkpointExtras struct {
 	// that of a relay that has ended.
 	Unsent uint64 `json:"unsent"`
 	Closed int64  `json:"closed"`
+	// SizeLimit is zero in the checkpoints of earlier versions.
+	SizeLimit sizeLimit `json:"size_limit"`
 }
 
 // loadCheckpointExtras loads the checkpointExtras of the earlier relay.
@@ -92,7 +94,7 @@ func (q *queue) writeCheckpoint(ctx context.Context, tx querier, checkpoints []b
 	q.mu.Lock()
 	next, q.mu.gapsUnsaved = q.mu.next, false
 	now := checkpointExtras{Outbox: q.lease.savedIdentity, Gaps: slices.Collect(maps.Values(q.mu.gaps)), Vanished: q.mu.vanished, Timeline: q.timeline}
-	now.Created, now.Inventory = q.created, inventoryOf(q.mu.pages, next)
+	now.Created, now.Inventory, now.SizeLimit = q.created, inventoryOf(q.mu.pages, next), q.sizeLimit
 	if q.mu.closed {
 		now.Unsent, now.Closed = max(q.mu.unsent, q.mu.lastForwarded+1), q.lease.generation
 	}

@@ -48,6 +48,7 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 	if q.mu.unsent = q.mu.next; before.Closed != 0 && before.Closed+1 == l.generation {
 		q.mu.unsent = before.Unsent
 	}
+	q.sizeLimit = before.SizeLimit.next(l.rowBytesMax, l.generation, q.mu.unsent)
 	restored, err := q.hasRestoredPages(ctx, &before)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,7 @@ package sqloutbox
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/journal"
@@ -85,6 +86,7 @@ func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, er
 
 // read reads the rows with the next positions, in order. It revokes the positions of rows that are missing or different.
 func (r *reader) read(places []outboxRowRef) error {
+	places, most := r.queue.sizeLimit.apply(places)
 	at, bytes, others := 0, 0, 0
 	var different []outboxRowRef
 	missing := func(rows []outboxRowRef) {
@@ -96,15 +98,17 @@ func (r *reader) read(places []outboxRowRef) error {
 	r.ready = r.buffer
 	broken := make(map[uint64]error)
 	l := r.queue.lease
-	asked, err := l.dialect.readRows(r.queue.ctx, l, places, func(s *storedRow) {
+	asked, err := l.dialect.readRows(r.queue.ctx, l, places, most, func(s *storedRow) {
 		if others >= readBytesMax { // the statement limits only values: the next one reads this row again
 			return
 		}
 		missing(places[at : s.n-1])
-		bytes, others = bytes+len(s.record.Value), others+len(s.record.Key)+len(s.headers)
+		bytes, others = bytes+len(s.record.Value)+int(min(s.oversize, readBytesMax)), others+len(s.record.Key)+len(s.headers)
 		at = int(s.n)
 		if p := places[at-1]; s.sum != p.sum {
 			different = append(different, outboxRowRef{p.position, p.id, s.sum})
+		} else if s.oversize > 0 {
+			broken[p.position] = fmt.Errorf("it is too large: it has at least %d bytes, and max.request.size is %d", s.oversize, most)
 		} else if err := finishRecord(&s.record, s.headers); err != nil {
 			broken[p.position] = err
 		} else {
@@ -129,8 +133,8 @@ func (r *reader) read(places []outboxRowRef) error {
 	fit := readBytesMax / ((bytes+others)/at + 1)
 	r.next, r.limit = places[at-1].position+1, min(fit+1, readGrowth*r.limit, readMax)
 	r.queue.markReadUpTo(r.next)
-	for position, err := range broken {
-		if err := r.queue.refuse(position, err.Error()); err != nil {
+	for _, position := range slices.Sorted(maps.Keys(broken)) {
+		if err := r.queue.refuse(position, broken[position].Error()); err != nil {
 			return err
 		}
 	}
@@ -143,15 +147,24 @@ type storedRow struct {
 	sum     checksum
 	record  journal.Record
 	headers []byte
+	// oversize is the {row size} of a row that was too large to be read, or 0. That is the least that its record would have: JSON takes
+	// up to 6 bytes for one of a header.
+	oversize int64
 }
 
 // storedColumns are the columns for storedRow.columns, after the first.
-const storedColumns = `{checksum}, coalesce(topic, ''), "key", value, headers, coalesce("partition", -1), {created}`
+const storedColumns = `{checksum}, coalesce(topic, ''), coalesce("partition", -1), {created}, "key", value, headers, 0`
+
+// boundedColumns are storedColumns without the contents of a row whose size is above most.
+func boundedColumns(size string, most int64) string {
+	return fmt.Sprintf(`{checksum}, coalesce(topic, ''), coalesce("partition", -1), {created}, case when %s then "key" end,
+		case when %[1]s then value end, case when %[1]s then headers end, case when %[1]s then 0 else %s end`, fmt.Sprint(size, " <= ", most), size)
+}
 
 func (s *storedRow) columns() []any {
 	return []any{
-		integer[int64]{&s.n}, &s.sum, &s.record.Topic, &s.record.Key, &s.record.Value, &s.headers,
-		integer[int32]{&s.record.Partition}, integer[int64]{&s.record.Timestamp},
+		integer[int64]{&s.n}, &s.sum, &s.record.Topic, integer[int32]{&s.record.Partition}, integer[int64]{&s.record.Timestamp},
+		&s.record.Key, &s.record.Value, &s.headers, integer[int64]{&s.oversize},
 	}
 }
 

@@ -183,6 +183,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 		return err
 	}
 	defer l.close()
+	l.rowBytesMax = requestBytesMax(r.Config)
 	defer func() {
 		stop(nil) // limits the time for resign
 		lastErr := ""
