@@ -220,11 +220,7 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 	r.working.Store(true)
 	defer r.working.Store(false)
 	log.Info("relaying", "relay", relayName(), "generation", l.generation)
-	if err = q.runPositionAssigner(working, trouble); ctx.Err() != nil || isFatal(err) {
-		log.Info("stopped relaying", "relay", relayName(), "generation", l.generation)
-	} else {
-		log.Warn("lost the lease", "relay", relayName(), "generation", l.generation, "error", err)
-	}
+	err = q.runPositionAssigner(working, trouble)
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTimeout)
 	defer cancel()
 	defer time.AfterFunc(shutdownTimeout, end).Stop()
@@ -232,5 +228,10 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 		cancel()
 	}
 	p.Shutdown(last) // records without an outcome are left to the next relay
+	if ctx.Err() != nil || isFatal(err) {
+		log.Info("stopped relaying", "relay", relayName(), "generation", l.generation)
+	} else {
+		log.Warn("lost the lease", "relay", relayName(), "generation", l.generation, "error", err)
+	}
 	return err
 }
