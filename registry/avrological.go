@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math/big"
+	"math/bits"
 	"strconv"
 	"strings"
 	"time"
@@ -158,11 +159,14 @@ func (t *avroType) appendDecimal(dst []byte, v *jsonValue) ([]byte, error) {
 	if !ok {
 		return nil, newMismatchError(t.String(), v)
 	}
+	var raw []byte
 	unscaled, ok := t.unscaledDecimal(text)
+	if ok {
+		raw, ok = appendTwosComplement(make([]byte, 0, 16), unscaled, t.size)
+	}
 	if !ok {
 		return nil, newMismatchError(t.String()+": "+strconv.Itoa(t.precision)+" digits, "+strconv.Itoa(t.scale)+" of them after the decimal point", v)
 	}
-	raw := twosComplement(unscaled, t.size)
 	switch {
 	case t.kind == "bytes":
 		return appendAvroString(dst, raw), nil
@@ -183,11 +187,11 @@ func (t *avroType) appendBigDecimal(dst []byte, v *jsonValue) ([]byte, error) {
 		mantissa, exponent = text[:i], e
 	}
 	whole, fraction, _ := strings.Cut(mantissa, ".")
-	unscaled, isNumber := new(big.Int).SetString(whole+fraction, 10)
+	unscaled, isNumber := appendTwosComplement(nil, whole+fraction, 1)
 	if !ok || !isNumber {
 		return nil, newMismatchError(t.String(), v)
 	}
-	inner := binary.AppendVarint(appendAvroString(nil, twosComplement(unscaled, 1)), int64(len(fraction)-exponent))
+	inner := binary.AppendVarint(appendAvroString(nil, unscaled), int64(len(fraction)-exponent))
 	return appendAvroString(dst, inner), nil
 }
 
@@ -211,29 +215,29 @@ func formatBigDecimal(raw []byte) (string, error) {
 // exponentMax bounds the number of zeros that an exponent can stand for.
 const exponentMax = 1000
 
-// unscaledDecimal returns the number without its decimal point: with a scale of 2, 12.3 is 1230.
-func (t *avroType) unscaledDecimal(text string) (*big.Int, bool) {
+// unscaledDecimal returns the number without its decimal point: with a scale of 2, 12.3 is 1230. The caller must check that these are digits.
+func (t *avroType) unscaledDecimal(text string) (string, bool) {
 	mantissa, exponent := text, 0
 	if i := strings.IndexAny(text, "eE"); i >= 0 {
 		e, err := strconv.Atoi(text[i+1:])
 		if err != nil || e > exponentMax || e < -exponentMax {
-			return nil, false
+			return "", false
 		}
 		mantissa, exponent = text[:i], e
 	}
 	if strings.LastIndexByte(mantissa, '-') > 0 { // some programs write -5.00 as 5.00-, which must not become 5.00
-		return nil, false
+		return "", false
 	}
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	all := whole + fraction
 	if strings.TrimLeft(all, "-") == "" { // "-" is not a number, but would become 0 with the zeros for the scale
-		return nil, false
+		return "", false
 	}
 	zeros := t.scale - len(fraction) + exponent
 	if zeros < 0 {
 		cut := max(len(all)+zeros, 0)
 		if strings.Trim(all[cut:], "-0") != "" {
-			return nil, false
+			return "", false
 		}
 		if all = all[:cut]; all == "" || all == "-" {
 			all = "0"
@@ -242,13 +246,23 @@ func (t *avroType) unscaledDecimal(text string) (*big.Int, bool) {
 		all += strings.Repeat("0", zeros)
 	}
 	if len(strings.TrimLeft(all, "-0")) > t.precision {
-		return nil, false
+		return "", false
 	}
-	return new(big.Int).SetString(all, 10)
+	return all, true
 }
 
-// twosComplement returns n in two's complement, big endian, in at least size bytes.
-func twosComplement(n *big.Int, size int) []byte {
+// appendTwosComplement appends an integer in two's complement, big endian, in at least size bytes.
+func appendTwosComplement(dst []byte, digits string, size int) (_ []byte, ok bool) {
+	if n, err := strconv.ParseInt(digits, 10, 64); err == nil { // a big.Int would take several allocations
+		for i := max(bits.Len64(uint64(n^n>>63))/8+1, size) - 1; i >= 0; i-- {
+			dst = append(dst, byte(n>>(8*i)))
+		}
+		return dst, true
+	}
+	n, ok := new(big.Int).SetString(digits, 10)
+	if !ok {
+		return nil, false
+	}
 	length := n.BitLen()/8 + 1
 	if n.Sign() < 0 {
 		length = new(big.Int).Not(n).BitLen()/8 + 1
@@ -257,7 +271,7 @@ func twosComplement(n *big.Int, size int) []byte {
 	if n.Sign() < 0 {
 		n = new(big.Int).Add(n, new(big.Int).Lsh(big.NewInt(1), uint(8*length)))
 	}
-	return n.FillBytes(make([]byte, length))
+	return append(dst, n.FillBytes(make([]byte, length))...), true
 }
 
 // formatDecimal returns the text form of a decimal's bytes.

@@ -14,10 +14,11 @@ import (
 func (t *avroType) appendJSON(dst, text []byte, avroJSON bool) ([]byte, error) {
 	p := newJSONParser()
 	defer p.release()
-	v, err := p.parse(text)
+	var err error
+	v := p.parse(text)
 	switch {
-	case err != nil:
-		err = describeInvalidJSON(text, err)
+	case v == nil:
+		err = describeInvalidJSON(text)
 	case p.depth > depthMax:
 		err = &mismatchError{text: "want at most " + strconv.Itoa(depthMax) + " levels of nesting, so that the value can be read back"}
 	case avroJSON:
@@ -214,10 +215,8 @@ func (t *avroType) parseInteger(v *jsonValue) (int64, bool) {
 	}
 	// 1e3 and 5.0 are integers as well. A float64 would round some of them.
 	whole, ok := (&avroType{precision: len("9223372036854775807")}).unscaledDecimal(text)
-	if !ok || !whole.IsInt64() || bits == 32 && whole.Int64() != int64(int32(whole.Int64())) {
-		return 0, false
-	}
-	return whole.Int64(), true
+	n, err = strconv.ParseInt(whole, 10, bits)
+	return n, ok && err == nil
 }
 
 // decodeLatin1 converts Avro's JSON form of bytes: a character up to \u00ff for each byte.

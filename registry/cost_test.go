@@ -59,7 +59,7 @@ func TestJSONIsEncodedWithoutATree(t *testing.T) {
 			if _, err := codec.Serialize(scratch, meta, text); err != nil {
 				t.Fatal(err)
 			}
-		}); n > 20 { // it is 1, but the race detector empties pools at random
+		}); n > 20 { // it is 0, but the race detector empties pools at random
 			t.Errorf("%s: %v allocations for 200 values", s.Type, n)
 		}
 	}

@@ -24,8 +24,8 @@ func checkDuplicateKeys(text []byte) error {
 	return &mismatchError{path, "duplicate key: remove one"}
 }
 
-// describeInvalidJSON returns the mismatch for a text that parse has rejected with cause.
-func describeInvalidJSON(text []byte, cause error) error {
+// describeInvalidJSON returns the mismatch for a text that jsonParser has rejected.
+func describeInvalidJSON(text []byte) error {
 	if half := findLoneSurrogate(text); half != "" {
 		return &mismatchError{text: "invalid JSON: " + half + " is half of a surrogate pair, and the other half is missing"}
 	}
@@ -41,7 +41,7 @@ func describeInvalidJSON(text []byte, cause error) error {
 	if err := checkDuplicateKeys(text); err != nil {
 		return err
 	}
-	return &mismatchError{text: "invalid JSON: " + cause.Error()}
+	return &mismatchError{text: "invalid JSON"}
 }
 
 // findLoneSurrogate finds an escaped surrogate without its other half. Programs that truncate text anywhere produce these.

@@ -1,13 +1,10 @@
 package registry
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"iter"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -49,7 +46,7 @@ func (v *jsonValue) parts() iter.Seq2[int, *jsonValue] {
 	}
 }
 
-// inlineMembers is the number of members of an object that an encoder orders without an allocation.
+// inlineMembers is the number of members of an object that are handled without an allocation.
 const inlineMembers = 32
 
 // sortedMembers appends the members of an object to an empty list, in the order of their keys.
@@ -59,6 +56,24 @@ func (v *jsonValue) sortedMembers(list []*jsonValue) []*jsonValue {
 	}
 	slices.SortFunc(list, func(a, b *jsonValue) int { return strings.Compare(a.key, b.key) })
 	return list
+}
+
+// hasKeyTwice reports whether two members of an object have the same key.
+func (v *jsonValue) hasKeyTwice() bool {
+	if v.count > inlineMembers {
+		keys := make(map[string]struct{}, v.count)
+		for _, member := range v.parts() {
+			keys[member.key] = struct{}{}
+		}
+		return len(keys) < v.count
+	}
+	var keys [inlineMembers]string
+	for i, member := range v.parts() {
+		if keys[i] = member.key; slices.Contains(keys[:i], member.key) {
+			return true
+		}
+	}
+	return false
 }
 
 // membersByField returns, for each of a schema's fields, the member of an object with its name, or nil. It uses the memory of
@@ -96,89 +111,4 @@ func (v *jsonValue) toAny() any {
 		return object
 	}
 	return json.RawMessage(v.text)
-}
-
-// jsonParser reads a text in one pass. Its values are valid until release.
-type jsonParser struct {
-	input   bytes.Buffer
-	decoder jsontext.Decoder
-	text    string // a copy of the input, which the values share
-	values  []jsonValue
-	depth   int // the deepest level of nesting, from 1
-}
-
-var jsonParsers = sync.Pool{New: func() any { return new(jsonParser) }}
-
-func newJSONParser() *jsonParser { return jsonParsers.Get().(*jsonParser) }
-
-func (p *jsonParser) release() {
-	clear(p.values)
-	jsonParsers.Put(p)
-}
-
-// parse returns the only value of a text. A repeated key, invalid UTF-8 and half a surrogate pair are errors.
-func (p *jsonParser) parse(text []byte) (*jsonValue, error) {
-	p.input = *bytes.NewBuffer(text)
-	p.decoder.Reset(&p.input)
-	p.text, p.values, p.depth = string(text), p.values[:0], 0
-	if err := p.readValue("", 1); err != nil {
-		return nil, err
-	}
-	if strings.TrimLeft(p.text[p.decoder.InputOffset():], " \t\r\n") != "" {
-		return nil, errors.New("unexpected data after its end")
-	}
-	return &p.values[0], nil
-}
-
-func (p *jsonParser) readValue(key string, depth int) (err error) {
-	p.depth = max(p.depth, depth)
-	at, kind := len(p.values), p.decoder.PeekKind()
-	p.values = append(p.values, jsonValue{kind: kind, key: key})
-	if kind != jsontext.KindBeginObject && kind != jsontext.KindBeginArray {
-		p.values[at].text, err = p.readScalar()
-		return err
-	}
-	if _, err := p.decoder.ReadToken(); err != nil {
-		return err
-	}
-	start, count := p.decoder.InputOffset()-1, 0
-	for ; !p.atEnd(); count++ {
-		name := ""
-		if kind == jsontext.KindBeginObject {
-			if name, err = p.readScalar(); err != nil {
-				return err
-			}
-		}
-		if err := p.readValue(name, depth+1); err != nil {
-			return err
-		}
-	}
-	_, err = p.decoder.ReadToken()
-	v := &p.values[at]
-	v.text, v.count, v.inner = p.text[start:p.decoder.InputOffset()], count, p.values[at+1:]
-	return err
-}
-
-// atEnd reports whether the end of an object or array comes next.
-func (p *jsonParser) atEnd() bool {
-	next := p.decoder.PeekKind()
-	return next == jsontext.KindEndObject || next == jsontext.KindEndArray
-}
-
-// readScalar returns the jsonValue.text of the next value or key.
-func (p *jsonParser) readScalar() (string, error) {
-	raw, err := p.decoder.ReadValue()
-	if err != nil {
-		return "", err
-	}
-	end := int(p.decoder.InputOffset())
-	text := p.text[end-len(raw) : end]
-	switch {
-	case text[0] != '"':
-		return text, nil
-	case strings.IndexByte(text, '\\') < 0:
-		return text[1 : len(text)-1], nil
-	}
-	content, err := jsontext.AppendUnquote(make([]byte, 0, len(raw)), raw)
-	return string(content), err
 }

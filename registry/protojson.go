@@ -38,14 +38,14 @@ func (s *Schema) protoEncoder(o *options) (encoder[[]byte], []int, error) {
 	return func(dst, text []byte) ([]byte, error) {
 		p := newJSONParser()
 		defer p.release()
-		v, invalid := p.parse(text)
-		if invalid == nil {
+		v := p.parse(text)
+		if v != nil {
 			if out, ok := writer.appendMessage(dst, v); ok {
 				return out, nil
 			}
 		}
 		out, err := writer.appendWithProtoJSON(dst, text)
-		if err != nil && invalid == nil {
+		if err != nil && v != nil {
 			normalizeMessageTimes(message, v)
 			if again, errAgain := writer.appendWithProtoJSON(dst, appendJSON(nil, v)); errAgain == nil {
 				out, err = again, nil
@@ -53,7 +53,7 @@ func (s *Schema) protoEncoder(o *options) (encoder[[]byte], []int, error) {
 		}
 		if err != nil {
 			err = mismatchFromProtoJSON(text, err)
-		} else if invalid == nil && hasLongNumber(text, digits) {
+		} else if v != nil && hasLongNumber(text, digits) {
 			err = checkMessageNumbers(message, v)
 		}
 		if err != nil {

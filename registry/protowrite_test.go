@@ -122,8 +122,8 @@ func TestProtoWriterWritesTheBytesOfProtoJSON(t *testing.T) {
 		valid, written := 0, 0
 		for range 10_000 {
 			text := g.message(d)
-			v, err := p.parse([]byte(text))
-			if err != nil {
+			v := p.parse([]byte(text))
+			if v == nil {
 				continue // a key is there twice
 			}
 			got, ok := w.appendMessage([]byte("frame"), v)

@@ -137,7 +137,7 @@ func schemaOf(ctx context.Context, client *registryClient, wanted *schemaSpec, o
 // CellTypeOf returns the form of the schema's field with the name of a table's column.
 func (e *encoder) CellTypeOf(column string) table.CellType { return e.forms.lookup(column) }
 
-// Encode encodes JSON, or text without quotes.
+// Encode encodes JSON, or text without quotes. The bytes are valid until the next call.
 func (e *encoder) Encode(
 	ctx context.Context, tag uint64, headers []omnibus.Header, content []byte, text bool,
 ) ([]byte, []omnibus.Header, error) {
@@ -170,11 +170,10 @@ func (e *encoder) encode(ctx context.Context, headers []omnibus.Header, content 
 	meta := e.meta
 	meta.Context, meta.Headers = ctx, &e.headers
 	made, err := e.serialize(e.scratch[:0], meta, content)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		e.scratch = made
 	}
-	e.scratch = made
-	return bytes.Clone(made), nil // one allocation, where appending to nil takes several
+	return made, err
 }
 
 // updatedHeaders returns the headers as the serializer changed them for the last record.
