@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
@@ -343,8 +344,9 @@ func formatDuration(d time.Duration) string {
 // the size of the buffer.
 const bufferMemoryDivisor = 8
 
-// containerMemoryLimit returns the memory limit of the process's container, in bytes.
-func containerMemoryLimit() int64 { return cgroupMemoryLimit(os.DirFS("/")) }
+// containerMemoryLimit returns the memory limit of the process's container, in bytes. It reads the files once, because each call of
+// Config.Properties needs it.
+var containerMemoryLimit = sync.OnceValue(func() int64 { return cgroupMemoryLimit(os.DirFS("/")) })
 
 // cgroupMemoryLimit returns the lowest memory limit of the process's control group and its parents, or math.MaxInt64 if
 // there is none or if root does not have Linux's files.

@@ -90,17 +90,23 @@ type Property struct {
 func (c Config) Properties() []Property {
 	s, _ := resolveConfig(c)
 	list := make([]Property, 0, len(javaProperties))
-	for i := range javaProperties {
-		key := &javaProperties[i]
+	for _, key := range sortedJavaProperties() {
 		value := key.def
 		if key.get != nil {
 			value = key.get(s)
 		}
 		list = append(list, Property{key.name, key.field, key.typ, value, key.def, key.support, key.reason})
 	}
-	slices.SortFunc(list, func(a, b Property) int { return cmp.Compare(a.Name, b.Name) })
 	return list
 }
+
+var sortedJavaProperties = sync.OnceValue(func() (keys []*javaProperty) {
+	for i := range javaProperties {
+		keys = append(keys, &javaProperties[i])
+	}
+	slices.SortFunc(keys, func(a, b *javaProperty) int { return cmp.Compare(a.name, b.name) })
+	return keys
+})
 
 // Notes returns the effects of c that its fields do not show, because of Java's implicit rules. Open logs them. Notes
 // does not validate c. The notes have no line numbers.

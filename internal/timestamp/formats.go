@@ -71,16 +71,16 @@ const (
 )
 
 // datePatterns match the dates in which day and month cannot be confused, and the text after them.
-var datePatterns = []*regexp.Regexp{
-	regexp.MustCompile(`^(?P<year>\d{4}) ?[-/.年년] ?(?P<month>\d\d?) ?[-/.月월] ?(?P<day>\d\d?)(?:(?: ?[日일]|\.?[t _-]|\.?$)(?P<rest>.*))$`),
-	regexp.MustCompile(`^(?P<year>\d{4})(?P<month>\d\d)(?P<day>\d\d)[t _-](?P<rest>.+)$`),
-	regexp.MustCompile(`^` + weekday + `(?P<day>\d\d?)[ /-]` + monthName + `[ /-](?P<year>\d{4})(?:,?[ :](?P<rest>.+))?$`),
-	regexp.MustCompile(`^` + weekday + monthName + ` +(?P<day>\d\d?),? (?P<year>\d{4})(?:,? (?P<rest>.+))?$`),
-	regexp.MustCompile(`^` + weekday + monthName + ` +(?P<day>\d\d?) (?P<rest>.+) (?P<year>\d{4})$`), // as date(1) prints it
+var datePatterns = []func() *regexp.Regexp{
+	lazyPattern(`^(?P<year>\d{4}) ?[-/.年년] ?(?P<month>\d\d?) ?[-/.月월] ?(?P<day>\d\d?)(?:(?: ?[日일]|\.?[t _-]|\.?$)(?P<rest>.*))$`),
+	lazyPattern(`^(?P<year>\d{4})(?P<month>\d\d)(?P<day>\d\d)[t _-](?P<rest>.+)$`),
+	lazyPattern(`^` + weekday + `(?P<day>\d\d?)[ /-]` + monthName + `[ /-](?P<year>\d{4})(?:,?[ :](?P<rest>.+))?$`),
+	lazyPattern(`^` + weekday + monthName + ` +(?P<day>\d\d?),? (?P<year>\d{4})(?:,? (?P<rest>.+))?$`),
+	lazyPattern(`^` + weekday + monthName + ` +(?P<day>\d\d?) (?P<rest>.+) (?P<year>\d{4})$`), // as date(1) prints it
 }
 
 // clockPattern matches a time of day and its zone. The name of a zone counts only after an offset: CST is one of three zones.
-var clockPattern = regexp.MustCompile(`^(?:(?P<before>[上下]午|午[前後]|오[전후]) ?)?` +
+var clockPattern = lazyPattern(`^(?:(?P<before>[上下]午|午[前後]|오[전후]) ?)?` +
 	`(?:(?P<hour>\d\d?)(?:[:时時시] ?(?:(?P<minute>\d\d?)(?:[:分분] ?(?P<second>\d\d?)?)?)?)|(?P<hour>\d\d)(?P<minute>\d\d)(?P<second>\d\d)?)` +
 	`(?P<fraction>[.,]\d+)?[秒초]? ?(?P<half>[ap]m)? ?` +
 	`(?:(?P<utc>z|utc|gmt)|(?:utc|gmt)?(?P<offset>[+-]\d\d(?::?\d\d)?)(?: [a-z]{2,5}| [+-]\d+| \(.+\))?)?(?P<region>\[.+\])?(?: m=[+-][\d.]+)?$`)
@@ -105,7 +105,7 @@ func toISO(text string) string {
 		text = text[:n] + "t00:00" + text[n:]
 	}
 	for _, pattern := range datePatterns {
-		if date := namedGroups(pattern, text); date != nil {
+		if date := namedGroups(pattern(), text); date != nil {
 			if rest, ok := timeOfDayToISO(strings.TrimSpace(date["rest"])); ok {
 				return fmt.Sprintf("%s-%02s-%02s%s", date["year"], monthNumber(date["month"]), date["day"], rest)
 			}
@@ -128,23 +128,23 @@ var (
 	// meridiems has the words for am and pm that stand before the hour in China, Japan and Korea.
 	meridiems = map[string]string{"上午": "am", "下午": "pm", "午前": "am", "午後": "pm", "오전": "am", "오후": "pm"}
 	// shortOffset matches an offset with one digit for the hours, as in GMT+8.
-	shortOffset = regexp.MustCompile(`((?:utc|gmt)[+-])(\d)\b`)
+	shortOffset = lazyPattern(`((?:utc|gmt)[+-])(\d)\b`)
 	// wordAfterOffset matches words that change the time, and must not be ignored like the name of a zone.
-	wordAfterOffset = regexp.MustCompile(`[+-][\d:]+ (bce?|[ap]m)$`)
+	wordAfterOffset = lazyPattern(`[+-][\d:]+ (bce?|[ap]m)$`)
 	// dottedClock matches a time of day as DB2 and Oracle write it. colonFraction matches one with a colon before the fraction, as
 	// SQL Server writes it; two digits there would be the frames of a video.
-	dottedClock   = regexp.MustCompile(`^(\d\d?)\.(\d\d)\.(\d\d)`)
-	colonFraction = regexp.MustCompile(`^(\d\d?:\d\d:\d\d):((?:\d{3})+(?:\D|$))`)
+	dottedClock   = lazyPattern(`^(\d\d?)\.(\d\d)\.(\d\d)`)
+	colonFraction = lazyPattern(`^(\d\d?:\d\d:\d\d):((?:\d{3})+(?:\D|$))`)
 )
 
 func timeOfDayToISO(text string) (_ string, ok bool) {
-	if wordAfterOffset.MatchString(text) {
+	if wordAfterOffset().MatchString(text) {
 		return "", false
 	}
-	text = shortOffset.ReplaceAllString(text, "${1}0$2")
-	c := namedGroups(clockPattern, text)
+	text = shortOffset().ReplaceAllString(text, "${1}0$2")
+	c := namedGroups(clockPattern(), text)
 	if c == nil && text != "" {
-		c = namedGroups(clockPattern, colonFraction.ReplaceAllString(dottedClock.ReplaceAllString(text, "$1:$2:$3"), "$1.$2"))
+		c = namedGroups(clockPattern(), colonFraction().ReplaceAllString(dottedClock().ReplaceAllString(text, "$1:$2:$3"), "$1.$2"))
 	}
 	if c == nil {
 		return "", text == ""

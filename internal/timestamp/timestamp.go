@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -199,16 +200,21 @@ func localToInstant(zone *time.Location, clock time.Time, text string) (time.Tim
 	return at, nil
 }
 
+// lazyPattern compiles a regular expression when it is first needed, which in most programs is never.
+func lazyPattern(expression string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
+}
+
 // zoneName matches the abbreviation of a zone after a time of day.
-var zoneName = regexp.MustCompile(`(:\d\d(?:[.,]\d+)?(?: [AP]M)?) ([A-Z]{3,5})( \d{4})?$`)
+var zoneName = lazyPattern(`(:\d\d(?:[.,]\d+)?(?: [AP]M)?) ([A-Z]{3,5})( \d{4})?$`)
 
 // parseWithZoneName is ParseInZone for a time such as Java's "Mon Mar 02 06:10:00 CST 2026". CST is one of three zones, so zone decides.
 func parseWithZoneName(text string, zone *time.Location) (time.Time, error) {
-	match := zoneName.FindStringSubmatch(text[:min(len(text), timeTextMax)])
+	match := zoneName().FindStringSubmatch(text[:min(len(text), timeTextMax)])
 	if match == nil {
 		return time.Time{}, ErrNoTime
 	}
-	clock, zoned, ok := ParseAny(zoneName.ReplaceAllString(text, "$1$3"))
+	clock, zoned, ok := ParseAny(zoneName().ReplaceAllString(text, "$1$3"))
 	if !ok || zoned {
 		return time.Time{}, ErrNoTime
 	}

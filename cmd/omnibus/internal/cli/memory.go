@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/firstgc"
 )
 
 // MemoryReleaser returns garbage to the operating system. The runtime of an idle process would keep it for minutes.
@@ -37,6 +39,6 @@ func retainedMemory() uint64 {
 // SetGCDefault sets GOGC if the command owns the process, and the user has not tuned its memory.
 func (f *Factory) SetGCDefault(percent int) {
 	if f.LimitMemory != nil && f.Getenv("GOGC") == "" {
-		debug.SetGCPercent(percent)
+		firstgc.SetPercent(percent)
 	}
 }
