@@ -22,13 +22,16 @@
 //	serializer.go, frame.go, contract.go  shared by all serializers
 //	codec.go, deserializer.go             JSON for any schema, and reading records
 //	avro.go, avrofields.go, avroutf8.go   Go values as Avro, and checks that nothing of them is lost
-//	avroexact.go, protonumbers.go         numbers that a float or a double would round
+//	avroprecision.go, protonumbers.go     numbers that a float or a double would round
 //	avrobranch.go, avrotext.go            the branch of a union for a Go value
+//	jsonparser.go, jsonvalue.go           JSON as a list of values, for Avro and Protobuf
 //	avrotype.go and other avro*.go        JSON as Avro, and Avro as JSON
-//	protobuf.go, protojson.go             Go messages as Protobuf, and JSON
+//	protobuf.go                           Go messages as Protobuf
+//	protojson.go, protowrite.go           JSON as Protobuf, and a faster writer for most of it
 //	protofile.go, prototext.go            .proto files, read and written
-//	jsontyped.go, jsonschema_generate.go              Go values as JSON, and their schemas
-//	jsonschema.go, jsonschema_fast.go               validation of JSON, and a faster check that decides most cases
+//	jsontyped.go, jsonschema_generate.go  Go values as JSON, and their schemas
+//	jsonschema.go, jsonschema_fast.go     validation of JSON, and a faster check that decides most cases
+//	jsonschema_guarantee.go               Go types whose JSON needs no validation
 //
 // # Invariants
 //
@@ -44,5 +47,6 @@
 //
 // Rejected: franz-go's sr.Serde, in which every id and type must be registered in advance; its types for schemas, which drop
 // rules that they do not know; validating each JSON value with the jsonschema package, which takes ten times as long as
-// checking the bytes first.
+// checking the bytes first; protojson for all JSON, and a tree of it for Avro, with which a line of the command takes three to nine
+// times as long.
 package registry
