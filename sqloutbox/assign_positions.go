@@ -23,6 +23,8 @@ const (
 	// After idleAfter without new rows, a cheaper query replaces the search, once in idleInterval. A row still reaches Kafka in 250 ms.
 	idleAfter    = 3 * time.Second
 	idleInterval = 190 * time.Millisecond
+	// idleAuditDelay postpones an audit while the outbox is idle and empty.
+	idleAuditDelay = 20 * time.Second
 	// retryMin and retryMax bound the pause between attempts to reach a database that does not respond.
 	retryMin = 100 * time.Millisecond
 	retryMax = 5 * time.Second
@@ -142,7 +144,7 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 // runPeriodicChecks checks now and then what no statement would notice: changes of the policies, and of rows that wait.
 func (p *positionAssigner) runPeriodicChecks(ctx context.Context) error {
 	began := time.Now()
-	if began.Before(p.auditAt) {
+	if began.Before(p.auditAt) || began.Before(p.auditAt.Add(idleAuditDelay)) && began.Sub(p.lastFound) >= idleAfter && p.isEmpty() {
 		return nil
 	}
 	if err := p.checkTables(ctx, p.lease.pinnedConnection()); err != nil {
@@ -154,14 +156,11 @@ func (p *positionAssigner) runPeriodicChecks(ctx context.Context) error {
 }
 
 // isIdle reports whether no row was found for idleAfter, and a search would neither find one nor change anything.
-func (p *positionAssigner) isIdle(ctx context.Context, now time.Time) (idle bool, err error) {
+func (p *positionAssigner) isIdle(ctx context.Context, now time.Time) (bool, error) {
 	if now.Sub(p.lastFound) < idleAfter || len(p.writers) > 0 || p.begin != p.seen || now.After(p.nextFullScan) {
 		return false, nil
 	}
-	// Unlike exists, min makes Postgres use the index.
-	err = p.lease.queryRow(ctx, p.lease.pinnedConnection(), []any{&idle},
-		`select {same} and (select min(id) from {rows} where (id > $1`+p.holes.orCondition()+`) and {is event}) is null`, p.begin)
-	return idle, err
+	return p.lease.dialect.isUnchanged(ctx, p.lease, p.begin, p.holes)
 }
 
 // pollNewRows gives positions to new rows, and returns their number.
@@ -221,9 +220,7 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 
 // wasQuiet reports whether the outbox was empty or got no rows for some time.
 func (p *positionAssigner) wasQuiet(now time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return len(p.mu.known) == 0 || now.Sub(p.lastFound) >= quietMin
+	return p.isEmpty() || now.Sub(p.lastFound) >= quietMin
 }
 
 // fullScanPause returns the pause after a search from the first id. The shorter of the last two searches counts: one that waited

@@ -1,6 +1,7 @@
 package sqloutbox
 
 import (
+	"database/sql"
 	"log/slog"
 	"testing"
 	"time"
@@ -111,4 +112,30 @@ func TestScanStart_StaysNearTheLastIDOfAnEmptyOutbox(t *testing.T) {
 	step(`insert into omnibus_outbox (topic) values ('a')`, false, 1, false)
 	step(`select setval('omnibus_outbox_id_seq', 5000); delete from omnibus_outbox;
 		insert into omnibus_outbox (topic) select 'a' from generate_series(1, 1002)`, false, 1001, true)
+}
+
+func TestIsUnchanged_NoticesNewRowsAndAnotherTable(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	for i, db := range []*sql.DB{server.Open(), server.StartPooler("transaction", 4).Open(t)} {
+		defer db.Close()
+		for _, change := range []string{
+			`insert into omnibus_outbox (topic) values ('a')`, `truncate omnibus_outbox restart identity`,
+			`drop table omnibus_outbox; ` + DefaultTable.Schema(LayoutRecord),
+		} {
+			if _, err := db.Exec(`drop table if exists omnibus_outbox, omnibus_outbox_relay; ` + DefaultTable.Schema(LayoutRecord)); err != nil {
+				t.Fatal(err)
+			}
+			l := work(t, db).lease
+			for _, want := range []bool{true, false} {
+				if got, err := l.dialect.isUnchanged(t.Context(), l, noID, nil); got != want || err != nil {
+					t.Fatalf("connection %d, %.30s: got %v (%v), want %v", i, change, got, err, want)
+				}
+				if _, err := db.Exec(change); err != nil {
+					t.Fatal(err)
+				}
+			}
+			l.close()
+		}
+	}
 }

@@ -58,6 +58,8 @@ type rowDialect interface {
 	openWriters(ctx context.Context, l *lease) (map[string]bool, error)
 	// remainingHoles returns the holes that are left once the visible rows have positions.
 	remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles
+	// isUnchanged reports whether the outbox is the saved one, and has no row after an id or in the holes. An idle relay does little else.
+	isUnchanged(ctx context.Context, l *lease, after int64, holes idHoles) (bool, error)
 	// readRows calls each for the wanted rows that the table has, in their order. It asks for the first n of them, and may end once
 	// their values have readBytesMax. Of a row whose {row size} is above most, it reads only storedRow.oversize.
 	readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error)
@@ -157,6 +159,12 @@ func (standard) forTable(_ context.Context, l *lease) (dialect, error)        { 
 func (standard) openWriters(context.Context, *lease) (map[string]bool, error) { return nil, nil }
 func (standard) remainingHoles(*positionAssigner, []outboxRowRef, bool, time.Time) idHoles {
 	return nil
+}
+
+func (standard) isUnchanged(ctx context.Context, l *lease, after int64, holes idHoles) (unchanged bool, err error) {
+	err = l.queryRow(ctx, l.pinnedConnection(), []any{&unchanged},
+		`select {same} and not exists (select 1 from {rows} where (id > $1`+holes.orCondition()+`) and {is event})`, after)
+	return unchanged, err
 }
 
 func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error) {

@@ -58,7 +58,9 @@ func (c *observedConn) note(statement string) {
 }
 
 func (c *observedConn) ExecContext(ctx context.Context, statement string, args []driver.NamedValue) (driver.Result, error) {
-	c.note(statement)
+	if len(args) > 0 { // otherwise it is one message, and so a transaction
+		c.note(statement)
+	}
 	return c.pqConn.ExecContext(ctx, statement, args)
 }
 

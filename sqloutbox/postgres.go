@@ -3,6 +3,7 @@ package sqloutbox
 import (
 	"context"
 	"fmt"
+	"strings"
 )
 
 // postgres is the dialect of a table of records in Postgres.
@@ -125,6 +126,27 @@ func (postgres) openWriters(ctx context.Context, l *lease) (transactions map[str
 		where relation in (select {regclass} union all select relid from pg_partition_tree({regclass})) and mode = 'RowExclusiveLock'
 			and database = (select oid from pg_database where datname = current_database())`)
 	return transactions, err
+}
+
+// isUnchanged takes one round trip instead of six: drivers send an Exec without arguments as one message, which is a transaction by
+// itself. Planning {same} would take most of the rest, so this looks up the parts of the identity.
+func (postgres) isUnchanged(ctx context.Context, l *lease, after int64, _ idHoles) (bool, error) {
+	oids := strings.Fields(l.savedIdentity)
+	// Unlike exists, min uses the index whatever the statistics say.
+	query := fmt.Sprintf(`select 1 where (select min(id) from {rows} where id > '%d'::bigint) is null and {regclass}::oid = %s`, after, quoteLiteral(oids[0]))
+	for _, file := range oids[1:] {
+		query += ` and pg_filenode_relation(0, ` + quoteLiteral(file) + `) is not null`
+	}
+	query = l.expandSQL(query)
+	if l.moreSetup != "" {
+		query = `select ''` + l.moreSetup + `; ` + query
+	}
+	result, err := l.session.ExecContext(ctx, query)
+	if err != nil {
+		return false, err
+	}
+	rows, err := result.RowsAffected()
+	return rows == 1, err
 }
 
 func (postgres) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {

@@ -131,6 +131,13 @@ func (q *queue) pendingRowsLocked() (rows int) {
 	return rows
 }
 
+// isEmpty reports whether no row has a position.
+func (q *queue) isEmpty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.mu.known) == 0
+}
+
 // hasRoom reports whether more rows may get positions now.
 func (q *queue) hasRoom() bool {
 	q.mu.Lock()
