@@ -22,7 +22,7 @@ const (
 	pollIntervalFactor = 4
 	// After idleAfter without new rows, a cheaper query replaces the search, once in idleInterval. A row still reaches Kafka in 250 ms.
 	idleAfter    = 3 * time.Second
-	idleInterval = 190 * time.Millisecond
+	idleInterval = 170 * time.Millisecond
 	// idleAuditDelay postpones an audit while the outbox is idle and empty.
 	idleAuditDelay = 20 * time.Second
 	// retryMin and retryMax bound the pause between attempts to reach a database that does not respond.

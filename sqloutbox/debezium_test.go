@@ -74,17 +74,27 @@ func TestATableOfDebeziumIsRelayedAsItsRouterDid(t *testing.T) {
 			if status, err := table.Status(t.Context(), o.db); err != nil || !status.Working {
 				t.Errorf("the status is %+v (%v)", status, err)
 			}
+			o.exec(`insert into shop.outbox (id, aggregatetype, aggregateid, type, payload)
+				values ('00000000-0000-0000-0000-000000000003', 'no topic', '` + c.key + `', 'Sent', '{"n": 3}')`)
+			testutil.Eventually(t, "the event is rejected", func() bool { return o.count("shop.outbox_refused") == 1 })
+			o.exec(`update shop.outbox_refused set topic = 'outbox.event.again'`)
+			if _, _, err := table.Retry(t.Context(), o.db, sqloutbox.RetryOptions{}); err != nil {
+				t.Fatal(err)
+			}
+			if r := o.read("outbox.event.again", 1)[0]; string(r.Key) != c.key || string(r.Value) != `{"n": 3}` {
+				t.Errorf("got %q: %q from the refused row", r.Key, r.Value)
+			}
 		})
 	}
 }
 
-func TestRelay_SendsBinaryColumnsOfAnyTypeAsBytes(t *testing.T) {
+func TestRelay_RecognizesBinaryColumnsOfAnyType(t *testing.T) {
 	t.Parallel()
 	o := newOutbox(t)
 	o.exec(`create domain blob as bytea; create table omnibus_outbox (id blob, aggregatetype text, aggregateid blob, type text, payload blob)`,
 		sqloutbox.DefaultTable.Schema(sqloutbox.LayoutDebezium), `insert into omnibus_outbox values ('ABC', 'order', '17', 'Paid', 'paid')`)
 	defer o.relay()()
-	if r := o.read("outbox.event.order", 1)[0]; string(r.Key) != "17" || string(r.Value) != "paid" || string(r.Headers[0].Value) != "ABC" {
+	if r := o.read("outbox.event.order", 1)[0]; string(r.Key) != "17" || string(r.Value) != "paid" || string(r.Headers[0].Value) != "QUJD" {
 		t.Errorf("got key %q, value %q and headers %q", r.Key, r.Value, r.Headers)
 	}
 }

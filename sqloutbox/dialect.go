@@ -33,11 +33,12 @@ type statementDialect interface {
 
 // tableDialect creates and recognizes tables.
 type tableDialect interface {
-	// create is Table.Create.
-	create(ctx context.Context, l *lease, layout Layout) error
+	// create creates what is missing of LayoutRecord, and createDebezium of LayoutDebezium. That saves the settings if they are new.
+	create(ctx context.Context, l *lease) error
+	createDebezium(ctx context.Context, l *lease, settings, saved Debezium) error
 	// forTable returns the dialect with what it must know of an existing outbox, and withView the one for its view.
 	forTable(ctx context.Context, l *lease) (dialect, error)
-	withView(ctx context.Context, l *lease) (dialect, error)
+	withView(ctx context.Context, l *lease, settings Debezium) (dialect, error)
 	identity() tableIdentity
 }
 
@@ -69,6 +70,8 @@ type rowDialect interface {
 	deleteCountIsReliable(ctx context.Context, l *lease, tx querier) (bool, error)
 	// insertRefused runs an insert into {_refused} of rows that are listed in its first argument, and returns their ids.
 	insertRefused(ctx context.Context, l *lease, tx querier, insert string, args []any) (idSet, error)
+	// reinsert inserts refused rows into the outbox as new ones, in their order.
+	reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error
 }
 
 // checkDialect finds what would break the relay's promise.
@@ -135,6 +138,7 @@ type standard struct{}
 func standardPhrases(quoted func(ending string) string) []string {
 	return []string{
 		"{table}", quoted(""), "{rows}", quoted(""), "{_relay}", quoted("_relay"), "{_order}", quoted("_order"), "{_refused}", quoted("_refused"),
+		"{_rows}", quoted("_rows"),
 		"{has_view}", "false",
 		"{serial}", "id",
 		"{as integer}", "as bigint",
@@ -187,6 +191,19 @@ func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, m
 
 func (standard) insertRefused(ctx context.Context, l *lease, tx querier, insert string, args []any) (idSet, error) {
 	return l.queryIDs(ctx, tx, insert+` returning id`, args...)
+}
+
+func (standard) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
+	columns := `topic, "key", value, headers, "partition"`
+	if keepTimestamps {
+		columns += `, created_at`
+	}
+	n, err := l.execRowsAffected(ctx, tx, `insert into {table} (`+columns+`) select `+columns+` from {_refused} where id {listed} order by id`,
+		l.dialect.formatArray(ids))
+	if err == nil && n < len(ids) {
+		err = errRetryRaced
+	}
+	return err
 }
 
 func (standard) checkNotReplica(context.Context, *lease, connection) error { return nil }

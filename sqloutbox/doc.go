@@ -28,13 +28,16 @@
 //     that was saved with its position. Otherwise it gets a new position (revoke).
 //  5. If a row was handed over and then rejected, the rows after it get sequences of a new epoch, whichever relay sends them
 //     (sequenceGap).
-//  6. A statement for Postgres or MySQL runs in a transaction that leaves nothing in its session except the active relay's lock,
+//  6. A statement for Postgres or MySQL runs in a transaction, or is one. That leaves nothing in its session except the active relay's lock,
 //     because a pooler may give each transaction another session.
 //  7. A statement that succeeds and changes fewer rows than it should is an error (errNoEffect).
 //
 // Rows with the same key are sent in the order of their ids. That order is right if a transaction inserts the event after it
 // has locked or written the business row. A transaction may commit small ids late, so a search for new rows does not skip ids
 // that may still appear (positionAssigner, idHoles).
+//
+// The code: a lease runs the statements, a queue has the positions, and a positionAssigner and readers work on the queue. source.go
+// offers the queue to the forwarder. What differs between the databases, or if there is a view, is in a dialect.
 //
 // Rejected: sending only rows that are older than the oldest running transaction, in the order of transactions. The transaction
 // that began first may have waited for a lock of the other one, and a long transaction would delay all events.

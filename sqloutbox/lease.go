@@ -101,7 +101,11 @@ func (l *lease) useView(ctx context.Context, hasView bool) error {
 	if !hasView {
 		return nil
 	}
-	d, err := l.dialect.withView(ctx, l)
+	settings, err := loadDebezium(ctx, l)
+	if err != nil {
+		return err
+	}
+	d, err := l.dialect.withView(ctx, l, settings)
 	if err == nil {
 		l.outboxTables = l.forDialect(d, "")
 	}

@@ -148,6 +148,20 @@ func (l *lease) queryIDs(ctx context.Context, on querier, query string, args ...
 	}, []any{&id}, query, args...)
 }
 
+// columnsOf returns the names of a table's columns.
+func (l *lease) columnsOf(ctx context.Context, table string) (names []string, err error) {
+	err = l.withTx(ctx, l.db, func(tx querier) error {
+		rows, err := tx.QueryContext(ctx, l.expandSQL(`select * from `+table+` limit 0`))
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		names, err = rows.Columns()
+		return err
+	})
+	return names, err
+}
+
 // checkNotHidden returns errHidden if row level security keeps the relay from working.
 func (l *lease) checkNotHidden(ctx context.Context, on querier) error {
 	_, err := l.dialect.checkRowSecurity(ctx, l, on, "")

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -55,38 +54,19 @@ var mysqlRelayTables = []string{`create table if not exists {_order} (
   on duplicate key update one = one`,
 }
 
-// schema is MySQLTable.Schema.
-func (d mysql) schema(t Table, layout Layout) string {
-	if layout == LayoutDebezium {
-		return mysqlView{}.schema(t)
-	}
-	return t.forDialect(d, "").expandSQL(mysqlScript(mysqlRecordTable))
+func (d mysql) schema(t Table) string {
+	return t.forDialect(d, "").expandSQL(strings.Join(append([]string{mysqlRecordTable}, mysqlRelayTables...), ";\n") + ";\n")
 }
 
-// mysqlScript returns statements for an outbox, followed by the relay's tables.
-func mysqlScript(outbox ...string) string {
-	return strings.Join(slices.Concat(outbox, mysqlRelayTables), ";\n") + ";\n"
+func (d mysql) create(ctx context.Context, l *lease) error {
+	if err := execEach(ctx, l, append([]string{mysqlRecordTable}, mysqlRelayTables...)...); err != nil {
+		return err
+	}
+	return d.saveCreated(ctx, l)
 }
 
-// create has steps that first check whether they are still needed, because each statement commits by itself.
-func (d mysql) create(ctx context.Context, l *lease, layout Layout) error {
-	if layout == LayoutDebezium {
-		return mysqlView{}.createOutbox(ctx, l)
-	}
-	if err := checkColumns(ctx, l, "topic", "value"); err != nil {
-		return err
-	}
-	if err := execEach(ctx, l, mysqlRecordTable); err != nil {
-		return err
-	}
-	return d.createRelayTables(ctx, l)
-}
-
-// createRelayTables also saves the creation times of new tables, because a dump may be made before the first relay starts.
-func (mysql) createRelayTables(ctx context.Context, l *lease) error {
-	if err := execEach(ctx, l, mysqlRelayTables...); err != nil {
-		return err
-	}
+// saveCreated saves the creation times of new tables, because a dump may be made before the first relay starts.
+func (mysql) saveCreated(ctx context.Context, l *lease) error {
 	created := ""
 	if err := l.queryRow(ctx, l.db, []any{&created}, `select `+mysqlCreated, l.createdArgs()...); err != nil {
 		return err
@@ -178,9 +158,9 @@ const markerText = "omnibus relay needs this row, and does not send it"
 
 // identity inserts the row with "ignore", so that further columns of Debezium's layout need no defaults.
 func (m mysqlMarker) identity() tableIdentity {
-	now := `(select coalesce(max(hex(` + m.token + `)), '') from {table} where {serial} = -1)`
+	now := `(select coalesce(max(hex(` + quote(m.token) + `)), '') from {table} where {serial} = -1)`
 	return tableIdentity{current: now, same: now + ` = {noted}`, uniqueIDs: `true`, repair: m.replaceCopy, begin: []string{
-		`insert ignore into {table} ({serial}, ` + m.token + `, ` + m.text + `)
+		`insert ignore into {table} ({serial}, ` + quote(m.token) + `, ` + quote(m.text) + `)
 			select -1, replace(uuid(), '-', ' '), json_quote('` + markerText + `')
 			from dual where not exists (select 1 from {table} where {serial} = -1)`,
 	}}
@@ -195,7 +175,7 @@ func (m mysqlMarker) replaceCopy(ctx context.Context, l *lease, tx querier) (ide
 		copies = append(copies, outboxRowRef{id: id})
 		return nil
 	}, []any{&id}, `select {serial} from {table}
-		where `+m.token+` like '________ ____ ____ ____ ____________' and cast(`+m.text+` as char) = json_quote('`+markerText+`')`)
+		where `+quote(m.token)+` like '________ ____ ____ ____ ____________' and cast(`+quote(m.text)+` as char) = json_quote('`+markerText+`')`)
 	if err == nil {
 		_, err = l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(copies))
 	}

@@ -197,7 +197,7 @@ func (o *myOutbox) testDebezium() {
 		},
 		"bytes": {
 			`(id binary(2) primary key, aggregatetype text, aggregateid varbinary(9), type text, payload blob)`,
-			`x'ff00', 'order', x'fe', 'Paid', x'00ff'`, "\xff\x00", "\xfe", "\x00\xff",
+			`x'ff00', 'order', x'fe', 'Paid', x'00ff'`, "/wA=", "\xfe", "\x00\xff",
 		},
 		"numbers and JSON": {
 			`(id bigint auto_increment primary key, aggregatetype text, aggregateid integer, type text, payload json not null)`,
@@ -221,7 +221,7 @@ func (o *myOutbox) testDebezium() {
 			o.must(sqloutbox.DefaultTable.Create(o.Context(), o.db, sqloutbox.LayoutDebezium))
 			o.exec(`insert into omnibus_outbox values (` + c.values + `)`)
 			_, err := o.begin().Exec(`insert into omnibus_outbox (id, aggregatetype, aggregateid, type, payload) values (?, 'open', ?, '', '1')`,
-				strings.NewReplacer("1", "2", "5", "8", "a", "b", "\xff", "a").Replace(c.id), c.key)
+				strings.NewReplacer("1", "2", "5", "8", "a", "b", "/wA=", "a").Replace(c.id), c.key)
 			o.must(err)
 			o.start(&sqloutbox.Relay{})
 			r := o.read("outbox.event.order", 1)[0]
@@ -235,6 +235,11 @@ func (o *myOutbox) testDebezium() {
 			o.must(o.db.QueryRow("select `key`, value from omnibus_outbox_refused").Scan(&key, &value))
 			if key != c.key || value != c.value {
 				o.Errorf("the refused row has %q: %q", key, value)
+			}
+			o.exec(`update omnibus_outbox_refused set topic = 'outbox.event.again'`)
+			o.retry(sqloutbox.RetryOptions{}, 1, 0)
+			if r := o.read("outbox.event.again", 1)[0]; string(r.Key) != c.key || string(r.Value) != c.value {
+				o.Errorf("got %q: %q from the refused row", r.Key, r.Value)
 			}
 		})
 	}

@@ -15,9 +15,9 @@ type mysqlView struct {
 	view
 }
 
-func (d mysql) withView(ctx context.Context, l *lease) (dialect, error) {
-	v, err := loadView(ctx, l, `select lower(column_name) from information_schema.columns
-		where `+tableCondition+` and column_name in `+eventColumnNames+` order by 1`, l.schemaArgs("")...)
+func (d mysql) withView(ctx context.Context, l *lease, settings Debezium) (dialect, error) {
+	v, err := loadView(ctx, l, settings, quoteMySQL, `select lower(column_name) from information_schema.columns
+		where `+tableCondition+` and column_name in %s order by 1`, l.schemaArgs("")...)
 	return mysqlView{d, v}, err
 }
 
@@ -30,52 +30,59 @@ func (d mysqlView) phrases(t Table) []string {
 	}, viewPhrases(quoted), d.mysql.phrases(t))
 }
 
-func (mysqlView) identity() tableIdentity { return mysqlMarker{"aggregatetype", "payload"}.identity() }
+func (d mysqlView) identity() tableIdentity {
+	return mysqlMarker{d.settings.RouteColumn, d.settings.PayloadColumn}.identity()
+}
 
 func (mysqlView) begin(ctx context.Context, l *lease, on connection) (transaction, sessionID, error) {
 	return beginMySQLTx(ctx, l, on, mysqlResetGuard)
 }
 
 const (
-	mysqlDebeziumTable = `create table if not exists {table} (
-  id            char(36) not null default (uuid()) primary key,
-  aggregatetype varchar(255) not null,
-  aggregateid   varchar(255) not null,
-  type          varchar(255) not null,
-  payload       json
-)` + mysqlOptions
+	mysqlAddSettings = `alter table {_relay} add column debezium text`
 	// mysqlAddSerial is for a table without an auto_increment column. Inserts that name no columns skip an invisible one.
 	mysqlAddSerial = `alter table {table} add column omnibus_id bigint not null auto_increment invisible, add unique key (omnibus_id)`
 	// mysqlDebeziumView returns bytes as they are, and text in UTF-8. The payload is converted only as it is read (mysqlSettings),
-	// because a function would return null above max_allowed_packet.
+	// because a function would return null above max_allowed_packet. A binary id is sent as Connect's converter for headers sends it.
 	mysqlDebeziumView = `create sql security invoker view {rows} as select
   {serial} as id,
-  concat('outbox.event.', aggregatetype) as topic,
-  if(charset(aggregateid) = 'binary', cast(concat(aggregateid) as binary), cast(convert(aggregateid using utf8mb4) as binary)) as "key",
-  payload as value,
-  if(charset(id) = 'binary', concat('{', json_quote('id'), ':', json_object('base64', to_base64(id)), '}'),
-    concat(json_object('id', convert(id using utf8mb4)))) as headers,
+  concat(<topic>) as topic,
+  if(charset(<key>) = 'binary', cast(concat(<key>) as binary), cast(convert(<key> using utf8mb4) as binary)) as "key",
+  <payload> as value,
+  concat(json_object('id', if(charset(concat(<id>)) = 'binary', convert(replace(to_base64(<id>), char(10), '') using utf8mb4),
+    convert(<id> using utf8mb4)))) as headers,
   cast(null as signed) as "partition",
   cast(null as signed) as created_at
 from {table}`
 )
 
-// schema is MySQLTable.Schema.
-func (d mysqlView) schema(t Table) string {
-	d.serial.column = "omnibus_id"
-	script := mysqlScript(mysqlDebeziumTable, mysqlAddSerial, mysqlDebeziumView) + "delimiter //\n"
+// mysqlDebeziumDDL returns the statements for the table and for its view.
+func mysqlDebeziumDDL(settings Debezium) (table, view string) {
+	return settings.tableDDL("char(36) not null default (uuid()) primary key", "json") + mysqlOptions,
+		strings.Replace(settings.complete(mysqlDebeziumView), "<topic>", strings.Join(settings.topicParts(), ", "), 1)
+}
+
+func (d mysql) debeziumSchema(t Table, settings Debezium) string {
+	table, view := mysqlDebeziumDDL(settings)
+	statements := append([]string{table, mysqlAddSerial, view}, mysqlRelayTables...)
+	if settings != (Debezium{}).withDefaults() {
+		statements = append(statements, mysqlAddSettings, settings.saveStatement())
+	}
+	script := strings.Join(statements, ";\n") + ";\ndelimiter //\n"
 	for _, trigger := range mysqlTriggers {
 		script += trigger.create + "//\n"
 	}
-	return t.forDialect(d, "").expandSQL(script + "delimiter ;\n")
+	d.serial.column = "omnibus_id"
+	return t.forDialect(mysqlView{mysql: d}, "").expandSQL(script + "delimiter ;\n")
 }
 
-// createOutbox is Table.Create. A statement may fail because another process was first.
-func (d mysqlView) createOutbox(ctx context.Context, l *lease) (err error) {
-	if err := checkColumns(ctx, l, "aggregatetype", "payload"); err != nil {
+// createDebezium has steps that check whether they are still needed, because each statement commits by itself.
+func (d mysql) createDebezium(ctx context.Context, l *lease, settings, saved Debezium) (err error) {
+	if err := settings.checkColumns(ctx, l, settings.RouteColumn, settings.PayloadColumn); err != nil { // for the mysqlMarker
 		return err
 	}
-	if err := execEach(ctx, l, mysqlDebeziumTable); err != nil {
+	table, createView := mysqlDebeziumDDL(settings)
+	if err := execEach(ctx, l, table); err != nil {
 		return err
 	}
 	if d.serial, err = d.findSerialColumn(ctx, l); err == nil && d.serial.column == "" {
@@ -87,20 +94,38 @@ func (d mysqlView) createOutbox(ctx context.Context, l *lease) (err error) {
 	if err != nil {
 		return err
 	}
-	l.outboxTables = l.forDialect(d, "")
-	const probe = `select 1 from {rows} limit 0`
-	if execEach(ctx, l, probe) != nil {
-		if err := execEach(ctx, l, mysqlDebeziumView); err != nil && execEach(ctx, l, probe) != nil {
-			return err
-		}
-	}
-	if err := d.createRelayTables(ctx, l); err != nil {
+	withView := mysqlView{d, view{settings: settings}}
+	l.outboxTables = l.forDialect(withView, "")
+	if err := execUnless(ctx, l, `select 1 from {rows} limit 0`, createView); err != nil {
 		return err
 	}
-	return l.withTx(ctx, l.db, func(tx querier) error { return d.createGuard(ctx, l, tx) })
+	err = execEach(ctx, l, mysqlRelayTables...)
+	if err == nil && settings != saved {
+		if err = execUnless(ctx, l, `select debezium from {_relay} limit 0`, mysqlAddSettings); err == nil {
+			err = execEach(ctx, l, settings.saveStatement())
+		}
+	}
+	if err == nil {
+		err = d.saveCreated(ctx, l)
+	}
+	if err != nil {
+		return err
+	}
+	return l.withTx(ctx, l.db, func(tx querier) error { return withView.createGuard(ctx, l, tx) })
 }
 
-func (mysqlView) addAutoIncrementColumn(ctx context.Context, l *lease) error {
+// execUnless runs a statement unless a probe works. The statement may fail because another process was first.
+func execUnless(ctx context.Context, l *lease, probe, statement string) error {
+	if execEach(ctx, l, probe) == nil {
+		return nil
+	}
+	if err := execEach(ctx, l, statement); err != nil && execEach(ctx, l, probe) != nil {
+		return err
+	}
+	return nil
+}
+
+func (mysql) addAutoIncrementColumn(ctx context.Context, l *lease) error {
 	statement, partitioned := mysqlAddSerial, false
 	err := l.queryRow(ctx, l.db, []any{&partitioned}, `select create_options like '%partitioned%' from information_schema.tables where `+tableCondition,
 		l.schemaArgs("")...)
@@ -111,6 +136,24 @@ func (mysqlView) addAutoIncrementColumn(ctx context.Context, l *lease) error {
 		statement = strings.Replace(statement, "unique key", "key", 1)
 	}
 	return execEach(ctx, l, statement)
+}
+
+func (d mysqlView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
+	columns, err := queryTableColumns(ctx, l, tx, `select column_name, data_type, data_type like '%binary' or data_type like '%blob',
+			data_type in ('date', 'datetime', 'timestamp'), is_nullable = 'NO' and column_default is null, extra like '%auto_increment%'
+		from information_schema.columns where `+tableCondition+` and coalesce(generation_expression, '') = ''`, l.schemaArgs("")...)
+	if err != nil {
+		return err
+	}
+	return d.rebuildEvents(ctx, l, tx, ids, keepTimestamps, columns, func(_ tableColumn, parameter string) string {
+		return parameter
+	}, func(names, values string, args []any) (int64, error) {
+		result, err := tx.ExecContext(ctx, l.expandSQL(`insert into {table} (`+names+`) values (`+values+`)`), args...)
+		if err != nil {
+			return 0, err
+		}
+		return result.LastInsertId()
+	})
 }
 
 func (d mysqlView) periodicChecks(q *queue) []periodicCheck {

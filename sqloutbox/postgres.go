@@ -97,22 +97,15 @@ const textTrigger = `do $do$ begin
 end $do$;
 `
 
-// schema is Table.Schema.
-func (d postgres) schema(t Table, layout Layout) string {
-	if layout == LayoutDebezium {
-		return t.forDialect(postgresView{}, "").expandSQL(debeziumTableDDL + postgresGuard + relayTables)
-	}
+func (d postgres) schema(t Table) string {
 	return t.forDialect(d, "").expandSQL(recordTableDDL + textTrigger + relayTables)
 }
 
-func (d postgres) create(ctx context.Context, l *lease, layout Layout) error {
-	if layout != LayoutDebezium { // there only the view reads the table
-		if err := checkColumns(ctx, l, "topic", "value"); err != nil {
-			return err
-		}
-	}
-	// "if not exists" fails if another process creates the table at the same time.
-	return execScript(ctx, l.db, fmt.Sprintf(`select pg_advisory_xact_lock(%d)`, lockClass), d.schema(l.Table, layout))
+// postgresCreateLock precedes a schema, because "if not exists" fails if another process creates the table at the same time.
+var postgresCreateLock = fmt.Sprintf(`select pg_advisory_xact_lock(%d)`, lockClass)
+
+func (d postgres) create(ctx context.Context, l *lease) error {
+	return execScript(ctx, l.db, postgresCreateLock, d.schema(l.Table))
 }
 
 // openWriters looks for the lock that an insert takes of the table or of a partition. Other locks do not matter.

@@ -15,8 +15,8 @@ type postgresView struct {
 	view
 }
 
-func (postgres) withView(ctx context.Context, l *lease) (dialect, error) {
-	v, err := loadView(ctx, l, `select attname::text from pg_attribute where attrelid = {regclass} and attname in `+eventColumnNames+`
+func (postgres) withView(ctx context.Context, l *lease, settings Debezium) (dialect, error) {
+	v, err := loadView(ctx, l, settings, quote, `select attname::text from pg_attribute where attrelid = {regclass} and attname in %s
 		and has_column_privilege(attrelid, attnum, 'select') order by 1`)
 	return postgresView{view: v}, err
 }
@@ -36,17 +36,9 @@ func (d postgresView) phrases(t Table) []string {
 	}, viewPhrases(t.quotedName), d.postgres.phrases(t))
 }
 
-// debeziumTableDDL is the outbox of LayoutDebezium. Ids and payloads may have any type, so the view checks it; coalesce
-// gives the base type of a domain. A partitioned table cannot have an identity column, so roles that insert rows need a right to its
-// sequence.
-const debeziumTableDDL = `create table if not exists {table} (
-  id            uuid primary key default gen_random_uuid(),
-  aggregatetype varchar(255) not null,
-  aggregateid   varchar(255) not null,
-  type          varchar(255) not null,
-  payload       jsonb
-);
-do $do$ begin
+// postgresAddSerial adds the column for the ids. A partitioned table cannot have an identity column, so roles that insert rows need a
+// right to its sequence.
+const postgresAddSerial = `do $do$ begin
   if exists (select from pg_attribute where attrelid = {regclass} and attname = 'omnibus_id') then
     return;
   end if;
@@ -60,21 +52,61 @@ do $do$ begin
     alter table {table} add column omnibus_id bigint generated always as identity unique;
   end if;
 end $do$;
-do $do$ begin
+`
+
+// postgresDebeziumView creates the view unless the table's schema has it. Ids and payloads may have any type, so the view checks it;
+// coalesce gives the base type of a domain. A binary id is sent as Connect's converter for headers sends it.
+const postgresDebeziumView = `do $do$ begin
+  if exists (select from pg_class v join pg_class t using (relnamespace) where v.oid = to_regclass({view}) and t.oid = {regclass}) then
+    return;
+  end if;
   create view {rows} as select
     omnibus_id as id,
-    'outbox.event.' || aggregatetype as topic,
-    case pg_typeof(coalesce(aggregateid, null))::text when 'bytea' then aggregateid::text::bytea
-      when 'character' then convert_to(nullif(concat(aggregateid), ''), 'UTF8') -- a cast would remove the padding
-      else convert_to(aggregateid::text, 'UTF8') end as key,
-    case pg_typeof(coalesce(payload, null))::text when 'bytea' then payload::text::bytea
-      else convert_to(payload::text, 'UTF8') end as value,
-    case pg_typeof(coalesce(id, null))::text when 'bytea' then json_build_object('id', json_build_object('base64', encode(id::text::bytea, 'base64')))
-      else json_build_object('id', id) end as headers,
+    <topic> as topic,
+    case pg_typeof(coalesce(<key>, null))::text when 'bytea' then <key>::text::bytea
+      when 'character' then convert_to(nullif(concat(<key>), ''), 'UTF8') -- a cast would remove the padding
+      else convert_to(<key>::text, 'UTF8') end as key,
+    case pg_typeof(coalesce(<payload>, null))::text when 'bytea' then <payload>::text::bytea
+      else convert_to(<payload>::text, 'UTF8') end as value,
+    case pg_typeof(coalesce(<id>, null))::text when 'bytea' then json_build_object('id', replace(encode(<id>::text::bytea, 'base64'), chr(10), ''))
+      else json_build_object('id', <id>) end as headers,
     null::integer as partition,
     null::timestamptz as created_at
-  from {table}; exception when duplicate_table then null; end $do$;
+  from {table};
+end $do$;
 `
+
+func (postgres) debeziumSchema(t Table, settings, saved Debezium) string {
+	view := strings.Replace(settings.complete(postgresDebeziumView), "<topic>", strings.Join(settings.topicParts(), "::text || ")+"::text", 1)
+	script := settings.tableDDL("uuid primary key default gen_random_uuid()", "jsonb") + ";\n" + postgresAddSerial + view + postgresGuard + relayTables
+	if settings != saved {
+		script += "alter table {_relay} add column if not exists debezium text;\n" + settings.saveStatement() + ";\n"
+	}
+	return t.forDialect(postgresView{}, "").expandSQL(script)
+}
+
+func (d postgres) createDebezium(ctx context.Context, l *lease, settings, saved Debezium) error {
+	return execScript(ctx, l.db, postgresCreateLock, d.debeziumSchema(l.Table, settings, saved))
+}
+
+func (d postgresView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
+	columns, err := queryTableColumns(ctx, l, tx, `select attname::text, format_type(atttypid, atttypmod),
+			'bytea'::regtype in (t.oid, typbasetype), typcategory = 'D', attnotnull and not atthasdef and attidentity = '', false
+		from pg_attribute join pg_type t on t.oid = atttypid where attrelid = {regclass} and attnum > 0 and attgenerated = ''`)
+	if err != nil {
+		return err
+	}
+	return d.rebuildEvents(ctx, l, tx, ids, keepTimestamps, columns, func(c tableColumn, parameter string) string {
+		if c.binary {
+			return parameter + "::bytea"
+		}
+		return parameter + "::text::" + c.dataType
+	}, func(names, values string, args []any) (id int64, err error) {
+		insert := l.expandSQL(`insert into {table} (` + names + `) overriding system value values (` + values + `) returning {serial}`)
+		err = tx.QueryRowContext(ctx, insert, args...).Scan(&id)
+		return id, err
+	})
+}
 
 // deleteUnchanged locks the rows first. After a wait for an update, the delete would compare the new row, but the subquery of
 // eventExpression would still read the old one.
@@ -98,10 +130,10 @@ func (d postgresView) periodicChecks(q *queue) []periodicCheck {
 
 // checkRead finds a column of Debezium's that was renamed and added again. A view of Postgres keeps reading the old one. The
 // new one follows all that the view reads. omnibus_id follows the four original ones, unless the user has defined the table.
-func (postgresView) checkRead(ctx context.Context, q *queue, _ outboxRowRef, _ []row) error {
+func (d postgresView) checkRead(ctx context.Context, q *queue, _ outboxRowRef, _ []row) error {
 	l, added, others := q.lease, "", ""
 	err := l.queryRow(ctx, l.db, []any{&added, &others}, `with columns as (
-			select attnum, attname::text, attname in ('id', 'aggregatetype', 'aggregateid', 'payload') as of_event, attnum in (
+			select attnum, attname::text, attname in `+literalList(d.settings.readColumns()...)+` as of_event, attnum in (
 				select refobjsubid from pg_rewrite r join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid
 				where ev_class = to_regclass({view}) and refclassid = 'pg_class'::regclass and refobjid = {regclass}) as is_read
 			from pg_attribute where attrelid = {regclass} and attnum > 0)

@@ -1,6 +1,7 @@
 package sqloutbox
 
 import (
+	"database/sql"
 	"errors"
 	"fmt"
 	"maps"
@@ -103,12 +104,12 @@ func (r *reader) read(places []outboxRowRef) error {
 			return
 		}
 		missing(places[at : s.n-1])
-		bytes, others = bytes+len(s.record.Value)+int(min(s.oversize, readBytesMax)), others+len(s.record.Key)+len(s.headers)
+		bytes, others = bytes+len(s.record.Value)+int(min(s.oversize.Int64, readBytesMax)), others+len(s.record.Key)+len(s.headers)
 		at = int(s.n)
 		if p := places[at-1]; s.sum != p.sum {
 			different = append(different, outboxRowRef{p.position, p.id, s.sum})
-		} else if s.oversize > 0 {
-			broken[p.position] = fmt.Errorf("it is too large: it has at least %d bytes, and max.request.size is %d", s.oversize, most)
+		} else if s.oversize.Valid {
+			broken[p.position] = fmt.Errorf("it is too large: it has at least %d bytes, and max.request.size is %d", s.oversize.Int64, most)
 		} else if err := finishRecord(&s.record, s.headers); err != nil {
 			broken[p.position] = err
 		} else {
@@ -147,24 +148,24 @@ type storedRow struct {
 	sum     checksum
 	record  journal.Record
 	headers []byte
-	// oversize is the {row size} of a row that was too large to be read, or 0. That is the least that its record would have: JSON takes
+	// oversize is the {row size} of a row that was too large to be read. That is the least that its record would have: JSON takes
 	// up to 6 bytes for one of a header.
-	oversize int64
+	oversize sql.NullInt64
 }
 
 // storedColumns are the columns for storedRow.columns, after the first.
-const storedColumns = `{checksum}, coalesce(topic, ''), coalesce("partition", -1), {created}, "key", value, headers, 0`
+const storedColumns = `{checksum}, coalesce(topic, ''), coalesce("partition", -1), {created}, "key", value, headers, null`
 
 // boundedColumns are storedColumns without the contents of a row whose size is above most.
 func boundedColumns(size string, most int64) string {
 	return fmt.Sprintf(`{checksum}, coalesce(topic, ''), coalesce("partition", -1), {created}, case when %s then "key" end,
-		case when %[1]s then value end, case when %[1]s then headers end, case when %[1]s then 0 else %s end`, fmt.Sprint(size, " <= ", most), size)
+		case when %[1]s then value end, case when %[1]s then headers end, case when not %[1]s then %s end`, fmt.Sprintf("(%s <= %d)", size, most), size)
 }
 
 func (s *storedRow) columns() []any {
 	return []any{
 		integer[int64]{&s.n}, &s.sum, &s.record.Topic, integer[int32]{&s.record.Partition}, integer[int64]{&s.record.Timestamp},
-		&s.record.Key, &s.record.Value, &s.headers, integer[int64]{&s.oversize},
+		&s.record.Key, &s.record.Value, &s.headers, &s.oversize,
 	}
 }
 

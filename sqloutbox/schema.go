@@ -20,7 +20,7 @@ const (
 	LayoutRecord Layout = ""
 	// LayoutDebezium is the table of Debezium's outbox event router, with one more column that fills itself. A view converts
 	// its rows to records. The view's name is the table's name with _rows, and users may change it. Two triggers make
-	// a transaction fail that deletes its own event.
+	// a transaction fail that deletes its own event. For other names than the default ones, see [Debezium].
 	LayoutDebezium Layout = "debezium"
 )
 
@@ -73,15 +73,41 @@ create table if not exists {_refused} (
 
 // Schema returns the statements that create the outbox in Postgres, and the relay's tables. They do not change existing tables,
 // except that a table of [LayoutDebezium] gets the additional column and the triggers.
-func (t Table) Schema(l Layout) string { return postgres{}.schema(t, l) }
+func (t Table) Schema(l Layout) string {
+	if d := (Debezium{}).withDefaults(); l == LayoutDebezium {
+		return postgres{}.debeziumSchema(t, d, d)
+	}
+	return postgres{}.schema(t)
+}
 
 // Schema returns the statements that create the outbox and the relay's tables. Those for [LayoutDebezium] can run only once, and
 // are for a table without an auto_increment column. They end with triggers, between `delimiter` lines for MySQL's client.
 // [Table.Create] has none of these limits.
-func (t MySQLTable) Schema(l Layout) string { return mysql{}.schema(t.table, l) }
+func (t MySQLTable) Schema(l Layout) string {
+	if l == LayoutDebezium {
+		return mysql{}.debeziumSchema(t.table, Debezium{}.withDefaults())
+	}
+	return mysql{}.schema(t.table)
+}
 
 // Create creates the tables of Schema, in Postgres, MySQL, MariaDB or SQLite.
 func (t Table) Create(ctx context.Context, db *sql.DB, layout Layout) error {
+	if layout == LayoutDebezium {
+		return t.CreateDebezium(ctx, db, Debezium{})
+	}
+	return t.create(ctx, db, func(l *lease) error {
+		// A table with other columns is rejected before the relay's tables record its layout.
+		columns := existingColumns(ctx, l, "{table}")
+		if name := missingColumn(columns, "topic", "value"); name != "" && existingColumns(ctx, l, "{_relay}") == nil {
+			return fmt.Errorf("it has no column %s, which this layout needs: choose the layout that fits its columns (%s) with "+
+				"omnibus relay init --layout", name, strings.Join(columns, ", "))
+		}
+		return l.dialect.create(ctx, l)
+	})
+}
+
+// create calls steps with the dialect of the database.
+func (t Table) create(ctx context.Context, db *sql.DB, steps func(*lease) error) error {
 	if err := t.Validate(); err != nil {
 		return err
 	}
@@ -89,7 +115,7 @@ func (t Table) Create(ctx context.Context, db *sql.DB, layout Layout) error {
 	if err != nil {
 		return err
 	}
-	if err := d.create(ctx, &lease{outboxTables: t.forDialect(d, ""), db: db}, layout); err != nil {
+	if err := steps(&lease{outboxTables: t.forDialect(d, ""), db: db}); err != nil {
 		return fmt.Errorf("create %s: %w", t, err)
 	}
 	return nil
@@ -110,27 +136,18 @@ func execScript(ctx context.Context, db *sql.DB, scripts ...string) error {
 	return tx.Commit()
 }
 
-// checkColumns rejects an existing table that lacks a column before the relay's tables record its layout.
-func checkColumns(ctx context.Context, l *lease, wanted ...string) error {
-	columnsOf := func(table string) (names []string) { // Create reports any error but that of a missing table
-		tx, err := l.db.BeginTx(ctx, nil)
-		if err != nil {
-			return nil
-		}
-		defer tx.Rollback()
-		if rows, err := tx.QueryContext(ctx, l.expandSQL(`select * from `+table+` limit 0`)); err == nil {
-			names, _ = rows.Columns()
-			rows.Close()
-		}
-		return names
-	}
-	columns := columnsOf("{table}")
+// existingColumns returns the columns of a table, or nil. The statements that follow report any error but that of a missing table.
+func existingColumns(ctx context.Context, l *lease, table string) []string {
+	names, _ := l.columnsOf(ctx, table)
+	return names
+}
+
+// missingColumn returns the first wanted column that an existing table lacks, or "".
+func missingColumn(columns []string, wanted ...string) string {
 	for _, want := range wanted {
-		found := slices.ContainsFunc(columns, func(name string) bool { return strings.EqualFold(name, want) })
-		if len(columns) > 0 && !found && len(columnsOf("{_relay}")) == 0 {
-			return fmt.Errorf("it has no column %s, which this layout needs: choose the layout that fits (omnibus relay init --layout), "+
-				"or rename one of its columns: %s", want, strings.Join(columns, ", "))
+		if columns != nil && !slices.ContainsFunc(columns, func(name string) bool { return strings.EqualFold(name, want) }) {
+			return want
 		}
 	}
-	return nil
+	return ""
 }

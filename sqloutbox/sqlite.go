@@ -68,19 +68,15 @@ func (sqlite) identity() tableIdentity {
 
 var errSQLiteView = fmt.Errorf("the layout %s is for Postgres and MySQL, but this is SQLite", LayoutDebezium)
 
-func (sqlite) create(ctx context.Context, l *lease, layout Layout) error {
-	if layout == LayoutDebezium {
-		return errSQLiteView
-	}
-	if err := checkColumns(ctx, l, "topic", "value"); err != nil {
-		return err
-	}
+func (sqlite) create(ctx context.Context, l *lease) error {
 	return execScript(ctx, l.db, l.expandSQL(recordTableDDL+relayTables))
 }
 
-func (sqlite) withView(context.Context, *lease) (dialect, error) { return nil, errSQLiteView }
-func (sqlite) connect(context.Context, *lease) (string, error)   { return "", nil }
-func (sqlite) autocommits() bool                                 { return true }
+func (sqlite) createDebezium(context.Context, *lease, Debezium, Debezium) error { return errSQLiteView }
+
+func (sqlite) withView(context.Context, *lease, Debezium) (dialect, error) { return nil, errSQLiteView }
+func (sqlite) connect(context.Context, *lease) (string, error)             { return "", nil }
+func (sqlite) autocommits() bool                                           { return true }
 
 func (sqlite) begin(ctx context.Context, _ *lease, on connection) (transaction, sessionID, error) {
 	tx, err := on.BeginTx(ctx, nil)

@@ -6,26 +6,35 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // view is the part of a dialect for an outbox that is read through a view. Users may replace the view. It must return each row of the
 // table once.
 type view struct {
-	// eventColumns are the columns of the table that the checksum covers. They tell a row from a later one with its id and key.
+	settings Debezium
+	// eventColumns are the quoted columns of the table that the checksum covers. They tell a row from a later one with its id and key.
 	eventColumns []string
 }
 
-// eventColumnNames are the candidates for view.eventColumns. A user who wrote the view may have other columns than Debezium's.
-const eventColumnNames = `('id', 'payload', 'type')`
-
-// loadView returns the view with the eventColumns that a query returns.
-func loadView(ctx context.Context, l *lease, query string, args ...any) (v view, err error) {
-	column := ""
-	err = l.queryInTx(ctx, l.db, func() error {
-		v.eventColumns = append(v.eventColumns, column)
+// loadView returns the view of an outbox. A user who wrote it may have other columns than Debezium's, so a query selects the
+// eventColumns from a list of names, which replaces its %s.
+func loadView(ctx context.Context, l *lease, settings Debezium, quote func(string) string, query string, args ...any) (view, error) {
+	v, column := view{settings: settings}, ""
+	err := l.queryInTx(ctx, l.db, func() error {
+		v.eventColumns = append(v.eventColumns, quote(column))
 		return nil
-	}, []any{&column}, query, args...)
+	}, []any{&column}, fmt.Sprintf(query, literalList(settings.IDColumn, settings.PayloadColumn, "type")), args...)
 	return v, err
+}
+
+// literalList returns texts for the operator "in".
+func literalList(texts ...string) string {
+	literals := make([]string, len(texts))
+	for i, text := range texts {
+		literals[i] = quoteLiteral(text)
+	}
+	return "(" + strings.Join(literals, ", ") + ")"
 }
 
 // viewPhrases returns the phrases that a view changes in every database.

@@ -38,7 +38,7 @@ func (m *mended) mendAll(ctx context.Context) {
 	}
 }
 
-// mend sends the refused events of an account again, as docs/outbox.md describes. Meanwhile it locks the account against
+// mend sends the refused events of an account again, as omnibus relay retry does. Meanwhile it locks the account against
 // new events, and it waits until the outbox has no earlier ones.
 func (m *mended) mend(ctx context.Context) error {
 	tx, err := m.db.BeginTx(ctx, nil)

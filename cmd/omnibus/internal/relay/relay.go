@@ -8,7 +8,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/go-sql-driver/mysql"
@@ -132,7 +131,7 @@ Exit codes: 0 stopped by Ctrl-C or SIGTERM, 1 wrong usage or configuration, 3 th
 	o.Observe.AddTo(flags)
 	o.Log.AddTo(flags)
 	o.Connect.AddTo(flags)
-	cmd.AddCommand(newCmdInit(f), newCmdStatus(f))
+	cmd.AddCommand(newCmdInit(f), newCmdStatus(f), newCmdRetry(f))
 	return cmd
 }
 
@@ -185,85 +184,6 @@ func (d *Database) wrapError(err error) error {
 const sqlStateNoTable = "42P01"
 
 var errMySQLNoTable = &mysql.MySQLError{Number: 1146}
-
-// layoutRecord is the flag's value for sqloutbox.LayoutRecord.
-const layoutRecord = "record"
-
-func newCmdInit(f *cli.Factory) *cobra.Command {
-	d := &Database{}
-	show, layout := false, ""
-	cmd := &cobra.Command{
-		Use:   "init DATABASE",
-		Short: "Create the outbox table and the relay's own tables",
-		Long: `Create the outbox table and the relay's own tables. Existing tables are not changed,
-except that --layout debezium adds a column and two triggers to the outbox.
-
-` + databaseHelp + `
-
-With --print, the statements are printed for your own migration, and no database is needed. They are for
-Postgres, unless DATABASE begins with mysql://.
-
-Exit codes: 0 done, 1 wrong usage, 3 failed.`,
-		Example: `  omnibus relay init postgres://localhost/shop
-  omnibus relay init --print --table shop.outbox
-  omnibus relay init --print mysql://`,
-		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			table, columns := sqloutbox.Table(d.Table), sqloutbox.Layout(layout)
-			switch columns {
-			case layoutRecord:
-				columns = sqloutbox.LayoutRecord
-			case sqloutbox.LayoutDebezium:
-			default:
-				return cli.UsageError(fmt.Errorf("--layout is %q, want %s or %s", layout, layoutRecord, sqloutbox.LayoutDebezium))
-			}
-			if err := table.Validate(); err != nil {
-				return cli.UsageError(err)
-			}
-			if columns == sqloutbox.LayoutDebezium {
-				fmt.Fprintln(f.IO.Err, "omnibus: if the table gets the column omnibus_id, lastval() and last_insert_id() return that after an "+
-					"insert into it: programs must read their own ids before they insert the event; a transaction that deletes its own event fails "+
-					"(in Quarkus, set remove-after-insert=false)")
-			}
-			if show {
-				schema := table.Schema
-				if len(args) > 0 && isMySQL(args[0]) {
-					schema = table.MySQL().Schema
-				}
-				_, err := fmt.Fprint(f.IO.Out, schema(columns))
-				return fatal(err)
-			}
-			if len(args) == 0 {
-				return cli.UsageError(errors.New("no DATABASE: specify one, or add --print"))
-			}
-			d.URL = args[0]
-			db, err := d.open()
-			if err != nil {
-				return err
-			}
-			defer db.Close()
-			if err := table.Create(cmd.Context(), db, columns); err != nil || columns != sqloutbox.LayoutDebezium {
-				return fatal(err)
-			}
-			return fatal(warnOfExistingRows(cmd.Context(), f.IO.Err, table, db))
-		},
-	}
-	d.addFlags(cmd.Flags())
-	cmd.Flags().StringVar(&layout, "layout", layoutRecord, "`columns` of the outbox: record (topic, key, value, headers), "+
-		"or debezium (aggregatetype, aggregateid, payload), as used by Debezium's event router")
-	cmd.Flags().BoolVar(&show, "print", false, "print the statements instead of running them")
-	return cmd
-}
-
-// warnOfExistingRows warns if a table of Debezium has rows before its first relay. Only the database's log has their order.
-func warnOfExistingRows(ctx context.Context, out io.Writer, table sqloutbox.Table, db *sql.DB) error {
-	status, err := table.Status(ctx, db)
-	if err == nil && status.Rows > 0 && status.Relay == "" {
-		fmt.Fprintf(out, "omnibus: %s has %s, which a relay would send, possibly out of order: let the connector send them, and delete them "+
-			"before you start a relay\n", table, cli.Plural(int(status.Rows), "row"))
-	}
-	return err
-}
 
 // fatal adds the exit code to err.
 func fatal(err error) error {
