@@ -50,11 +50,15 @@ func (p *Producer) completeBatch(from *pipeline.Pipeline, part *accumulator.Part
 		p.transactions.failOpenTransaction(newRecordError(part.Topic.Name, part.Number, b.Labels(0), o.Failure))
 	}
 	b.Resolve(0, b.Count(), o)
-	if j := p.journal; j != nil && j.forwarder.RecordOutcome(part, b, o) {
-		j.pending.Lock() // until the callbacks are submitted: a Flush that finds no open record must find them
-		defer j.pending.Unlock()
-		j.pending.completeBatchLocked(part.Number, b, o)
+	if p.journal != nil {
+		p.journal.forwarder.CompleteBatch(part, b, o, func() { p.submitInOrder(from, part, b, o) })
+		return
 	}
+	p.submitInOrder(from, part, b, o)
+}
+
+// submitInOrder submits the callbacks of a batch once those of the partition's older batches are submitted.
+func (p *Producer) submitInOrder(from *pipeline.Pipeline, part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) {
 	if !part.Order.AdvanceOrDefer(b, o) {
 		return
 	}
@@ -205,7 +209,7 @@ func (j *callbackJob) reportFailure(at int, callback func(Ack, error)) {
 func (j *callbackJob) callOnFailure(err *RecordError) {
 	switch p := j.producer; {
 	case p.journal != nil:
-		p.callWithRecover("Config.OnFailure", func() { p.journal.handleFailure(j.from, err) })
+		p.callWithRecover("Config.OnFailure", func() { p.journal.handleFailure(j.from, err, j.outcome.Failure) })
 	case p.settings.OnFailure != nil:
 		p.callWithRecover("Config.OnFailure", func() { p.settings.OnFailure(err) })
 	}
@@ -249,19 +253,6 @@ func (s *failedRecordView) read(index int32) (Record, bool) {
 // toAck returns the Ack that a callback gets together with the error.
 func (e *RecordError) toAck() Ack {
 	return Ack{Topic: e.Topic, Partition: e.Partition, Offset: -1, Tag: e.Tag, Opaque: e.Opaque}
-}
-
-// setLabels replaces the labels of the error, and of the record that it returns, by the record's own. In the batches of a
-// journal, Tag is the record's position.
-func (e *RecordError) setLabels(labels recordbatch.Labels) {
-	e.Tag, e.Opaque = labels.Tag, labels.Opaque
-	if s := e.source; s != nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if e.index == s.index {
-			s.labels = labels
-		}
-	}
 }
 
 // close is called when the callback has returned. The record cannot be read after that.

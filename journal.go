@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
@@ -24,124 +22,119 @@ type Journal interface {
 	// Validate returns the error that Config.Validate should report. It does not access the disk.
 	Validate() error
 	// Open opens the journal for one producer, which closes it.
-	Open() (journal.Queue, error)
+	Open() (forwarder.Source, error)
 }
 
-// journalProducer is the part of a producer with Config.Journal. Callers append records to the journal, the forwarder sends them,
-// and their outcomes come back by position (journal_callbacks.go).
+// journalProducer is the part of a producer with Config.Journal. Callers append records to the journal, and the forwarder sends them and
+// keeps track of their outcomes. This type converts between them and the types of the API.
 type journalProducer struct {
 	producer  *Producer
-	queue     journal.Queue
-	log       *journal.Log // the queue if it is a *journal.Log, to which callers append; else nil
+	source    forwarder.Source
+	disk      *journalsource.Source // the source if callers can append to it, else nil
 	forwarder forwarder.Forwarder
-
-	pending         pendingRecords
-	oldest          atomic.Pointer[oldestPending] // see oldestPendingRecord
-	hasCallbacks    atomic.Bool                   // set before the first record with a callback is appended; until then, the forwarder need not lock pending
-	ackCallback     func(Ack, error)              // the callback in batches, for all records with a callback of their own
-	unsentCallbacks *callbacks.Queue              // for records that the current pipeline does not send; the forwarder's goroutine owns the field
-	deadLetters     struct {
-		sync.Mutex
-		log    *journal.RefusedLog // opened with the first dead letter
-		closed bool
-	}
-	unstored struct { // records that were not on the disk when the producer was closed
-		from uint64
-		err  error // nil if there are none
-	}
-
-	canceledCtx context.Context // a context that has already ended
-	ctx         context.Context // ends when records without an outcome are given up
-	cancel      context.CancelCauseFunc
-	closing     chan struct{} // closed when no more records are accepted
+	cancel    context.CancelCauseFunc // gives up the records without an outcome
 }
 
 // openJournal opens the journal, and starts to send its records.
 func (p *Producer) openJournal(ctx context.Context) error {
-	queue, err := p.settings.Journal.Open()
+	source, err := p.settings.Journal.Open()
 	if err != nil {
 		return fmt.Errorf("Config.Journal: %w", err)
 	}
-	j := &journalProducer{producer: p, queue: queue, closing: make(chan struct{})}
-	p.journal, j.ackCallback = j, j.reportAcked
-	if j.log, _ = queue.(*journal.Log); j.log != nil {
-		if err := j.log.CheckNoMove(""); err != nil {
-			j.log.PreserveShutdownState()
-			return errors.Join(fmt.Errorf("Config.Journal: %w", err), queue.Close())
+	j := &journalProducer{producer: p, source: source}
+	p.journal = j
+	if j.disk, _ = source.(*journalsource.Source); j.disk != nil {
+		if err := j.disk.Prepare(p.log); err != nil {
+			return errors.Join(fmt.Errorf("Config.Journal: %w", err), source.Close())
 		}
-		j.log.OnDiskError(j.logDiskState)
-		j.warnOfAlterations()
-		j.saveFirstCheckpoint()
 	}
-	var end context.CancelFunc
-	j.canceledCtx, end = context.WithCancel(context.Background())
-	end()
-	j.ctx, j.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	ctx, j.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	rule := partitioner.SavedPartitioner{IgnoreKeys: p.settings.IgnoreKeys}
 	if s, ok := p.settings.Partitioner.(hashPartitioner); ok {
 		rule.Scheme = s.hash
 	}
-	err = j.forwarder.Start(j.ctx, forwarder.Config{Queue: queue, Rule: rule, Owner: j, Closing: j.closing, Closed: errLeftInJournal, Logger: p.log})
+	err = j.forwarder.Start(ctx, forwarder.Config{
+		Source: source, Rule: rule, Owner: j, Callbacks: p.callbacks, AckCallback: j.reportAcked, Interrupted: errLeftInJournal, Logger: p.log,
+	})
 	if err != nil {
 		j.cancel(err)
-		return errors.Join(err, queue.Close())
+		return errors.Join(err, source.Close())
 	}
-	if j.log != nil {
-		go j.forwarder.Compact(j.log)
+	if j.disk != nil {
+		j.disk.Start(&j.forwarder, errJournalFull)
 	}
 	return nil
 }
 
-// saveFirstCheckpoint saves the checkpoint before this process stores a record. So records without a checkpoint show that it was
-// deleted, and the end marker follows the records from the first one on.
-func (j *journalProducer) saveFirstCheckpoint() {
-	cp := checkpoint.Checkpoint{At: time.Now(), Done: j.log.Oldest()}
-	if saved := j.log.Checkpoint(); saved != nil {
-		var err error
-		if cp, err = checkpoint.Parse(saved); err != nil {
-			return // the forwarder reports it
-		}
-	}
-	if text, err := cp.Encode(); err == nil {
-		j.log.Save(text, 0) // if the disk is full, the forwarder saves a checkpoint before it sends
-	}
-}
-
-// warnOfAlterations logs that the journal is not as its last process left it.
-func (j *journalProducer) warnOfAlterations() {
-	verdict := j.log.Verdict()
-	for _, a := range verdict.Reportable() {
-		args := []any{"dir", j.log.Dir()}
-		switch a {
-		case journal.MissingCheckpoint:
-			args = append(args, "records", j.log.Count(0))
-		case journal.MissingRecords:
-			args = append(args, "first", verdict.First, "last", verdict.Last)
-		case journal.Copied:
-			saved, _ := checkpoint.Parse(j.log.Checkpoint()) // the forwarder reports an error
-			args = append(args, "checkpoint", saved.At)
-		case journal.MissingRefused:
-			args = append(args, "records", verdict.LostRefused)
-			j.log.AcceptLostRefused() // after an error, the next start warns again
-		}
-		j.producer.log.Warn(a.Warning(), args...)
-	}
-	if verdict.RefusedErr != nil {
-		j.producer.log.Warn("cannot read the journal's subfolder refused", "dir", j.log.Dir(), "error", verdict.RefusedErr)
-	}
-}
-
-// logDiskState logs that the disk no longer accepts records, or that it does again.
-func (j *journalProducer) logDiskState(diskErr error) {
-	if diskErr != nil {
-		j.producer.log.Error("the journal rejects new records until its disk is writable again; stored records are still sent", "error", diskErr)
-		return
-	}
-	j.producer.log.Info("the journal accepts records again")
-}
+// errJournalFull ends a wait for the journal. The text of ErrBufferFull is about buffer.memory, which does not help here.
+var errJournalFull = &detailedError{"the journal did not accept the record within max.block.ms", []error{ErrBufferFull}}
 
 // errLeftInJournal is the error of the batches of a pipeline that is closed, usually to be replaced. Logs and traces show it.
 var errLeftInJournal = &detailedError{"sending was interrupted; the records stay stored, and will be sent when it resumes", []error{ErrClosed}}
+
+// OpenPipeline implements forwarder.Owner.
+func (j *journalProducer) OpenPipeline(ctx context.Context, checkpointer *checkpoint.Checkpointer, bufferBytesMin int64) *pipeline.Pipeline {
+	return j.producer.openPipeline(ctx, checkpointer, max(j.producer.settings.BufferBytes, bufferBytesMin))
+}
+
+// CountRejection implements forwarder.Owner.
+func (j *journalProducer) CountRejection(topic string, partition int32, failure *recordbatch.Failure) {
+	failure.Err = j.producer.toPublicError(failure.Err)
+	j.producer.failures.countRejection(newRecordError(topic, partition, recordbatch.Labels{}, failure))
+}
+
+// Report implements forwarder.Owner.
+func (j *journalProducer) Report(r forwarder.Report) {
+	p := j.producer
+	ack, err := newAck(r.Topic, r.Partition, r.Labels, recordbatch.Outcome{Offset: -1, LogAppendTime: -1}, r.Timestamp), error(nil)
+	if r.Failure != nil {
+		failure := newRecordError(r.Topic, r.Partition, r.Labels, r.Failure)
+		if ack, err = failure.toAck(), failure; r.Rejected != nil {
+			failure.source = &failedRecordView{unbatched: recordFromJournal(r.Rejected), labels: r.Labels}
+			defer failure.source.close()
+			if f := p.settings.OnFailure; f != nil {
+				defer p.callWithRecover("Config.OnFailure", func() { f(failure) }) // deferred, in case the callback does not return
+			}
+		}
+	}
+	if callback, ok := r.Callback.(func(Ack, error)); ok {
+		p.callWithRecover("callback", func() { callback(ack, err) })
+	}
+}
+
+func recordFromJournal(stored *journal.Record) *Record {
+	r := &Record{Topic: stored.Topic, Partition: At(stored.Partition), Key: stored.Key, Value: stored.Value, Timestamp: time.UnixMilli(stored.Timestamp)}
+	for _, h := range stored.Headers {
+		r.Headers = append(r.Headers, Header(h))
+	}
+	return r
+}
+
+// reportAcked is the forwarder.Config.AckCallback. The tag of ack is the record's position. Failures are left to handleFailure.
+func (j *journalProducer) reportAcked(ack Ack, err error) {
+	if err != nil {
+		return
+	}
+	w := j.forwarder.TakeWaiter(ack.Tag)
+	if callback, ok := w.Callback.(func(Ack, error)); ok {
+		ack.Tag, ack.Opaque = w.Labels.Tag, w.Labels.Opaque
+		callback(ack, nil)
+	}
+}
+
+// handleFailure is called for each record of a batch that failed, while the record can be read. The tag of e is its position. Records that
+// Kafka did not reject permanently are left to the next pipeline.
+func (j *journalProducer) handleFailure(from *pipeline.Pipeline, e *RecordError, failure *recordbatch.Failure) {
+	if !j.forwarder.IsFinalFailure(failure) {
+		return
+	}
+	r, _ := e.Record()
+	stored := &journal.Record{Topic: e.Topic, Partition: e.Partition, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		stored.Headers = append(stored.Headers, journal.Header(h))
+	}
+	j.forwarder.RejectSent(from.Checkpointer(), e.Tag, stored, failure)
+}
 
 // storedRecord connects a Delivery to its record in the journal.
 type storedRecord struct {
@@ -171,10 +164,10 @@ func (d Delivery) Stored(ctx context.Context) error {
 	if !ok {
 		return ErrNoJournal
 	}
-	if r.journal.forwarder.SpillsToDisk() {
+	if r.journal.disk.Spills() {
 		return d.waitStoredOrSent(ctx, r)
 	}
-	return r.journal.log.WaitSynced(ctx, r.position)
+	return r.journal.disk.Log().WaitSynced(ctx, r.position)
 }
 
 // waitStoredOrSent does the work of Stored for a journal that spills.
@@ -186,7 +179,7 @@ func (d Delivery) waitStoredOrSent(ctx context.Context, r *storedRecord) error {
 			stop()
 		}
 	}()
-	err := r.journal.log.WaitSynced(either, r.position)
+	err := r.journal.disk.Log().WaitSynced(either, r.position)
 	if err != nil && d.Done() {
 		if _, failure := d.outcome(); failure == nil {
 			return nil
@@ -197,13 +190,11 @@ func (d Delivery) waitStoredOrSent(ctx context.Context, r *storedRecord) error {
 
 // shutdown does the work of Producer.Shutdown. Records without an outcome when ctx ends stay in the journal.
 func (j *journalProducer) shutdown(ctx context.Context) error {
-	j.pending.Lock()
-	close(j.closing)
-	j.pending.Unlock()
+	j.forwarder.BeginClose()
 	stop := context.AfterFunc(ctx, func() { j.cancel(context.Cause(ctx)) })
 	defer stop()
 	// Only the pipeline can be blocked by the application. Waiting for the disk is not given up.
-	if !pipeline.RunWithGracePeriod(ctx, j.forwarder.Wait) && !j.forwarder.Pipeline().Stopped() {
+	if !pipeline.RunWithGracePeriod(ctx, func() { <-j.forwarder.Done() }) && !j.forwarder.Pipeline().Stopped() {
 		kept := j.forwarder.PendingRecords()
 		go func() { _ = j.closeJournal(ctx) }()
 		return &UnsentError{Kept: kept, Err: fmt.Errorf("%w: %w", context.Cause(ctx), pipeline.ErrBlocked)}
@@ -213,15 +204,14 @@ func (j *journalProducer) shutdown(ctx context.Context) error {
 
 // closeJournal reports the remaining records and closes the journal, once the forwarder has ended.
 func (j *journalProducer) closeJournal(ctx context.Context) error {
-	j.forwarder.Wait()
-	j.syncRemaining()
-	j.failPending()
+	<-j.forwarder.Done()
+	j.failRemaining()
 	unreported := j.producer.callbacks.Drain(ctx)
 	j.producer.callbacks.Close()
 	j.cancel(ErrClosed) // a callback worker may be waiting for the disk
 	missing := j.forwarder.SaveMissing()
 	kept := j.forwarder.PendingRecords()
-	if err := errors.Join(missing, j.closeDeadLetters(), j.queue.Close()); err != nil { // the queue last: its lock covers both
+	if err := errors.Join(missing, j.source.Close()); err != nil {
 		return fmt.Errorf("Config.Journal: %w", err)
 	}
 	switch {
@@ -244,30 +234,27 @@ func (j *journalProducer) shutdownAsync(ctx context.Context) {
 	}()
 }
 
-// syncTimeout limits how long syncRemaining waits for a disk that neither accepts nor rejects records.
+// syncTimeout limits how long failRemaining waits for a disk that neither accepts nor rejects records.
 const syncTimeout = 5 * time.Second
-
-// syncRemaining has the remaining records written to disk, because failPending reports which of them are there.
-func (j *journalProducer) syncRemaining() {
-	if j.log == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), syncTimeout)
-	defer cancel()
-	if err := j.log.WaitWritten(ctx); err != nil {
-		j.unstored.from, j.unstored.err = j.log.SyncedPosition()+1, fmt.Errorf("%w: %w", errNotOnDisk, err)
-	}
-}
 
 // errNotOnDisk is the error of a record that the journal's disk had not accepted when the producer was closed.
 var errNotOnDisk = errors.New("the producer was closed before the record was written to the journal's disk, so it may be lost")
 
-// closeErrorFor returns the error for a record without an outcome when the producer is closed.
-func (j *journalProducer) closeErrorFor(position uint64) error {
-	if j.unstored.err != nil && position >= j.unstored.from {
-		return j.unstored.err
+// failRemaining has the records without an outcome written to disk, and tells their callers which of them are there.
+func (j *journalProducer) failRemaining() {
+	if j.disk == nil { // there are no callers
+		return
 	}
-	return ErrKept
+	ctx, cancel := context.WithTimeout(context.Background(), syncTimeout)
+	defer cancel()
+	err, synced := j.disk.Log().WaitWritten(ctx), j.disk.Log().SyncedPosition()
+	kept := &recordbatch.Failure{Err: ErrKept, Where: forwarder.InSource}
+	j.forwarder.FailRemaining(func(position uint64) *recordbatch.Failure {
+		if err != nil && position > synced {
+			return &recordbatch.Failure{Err: fmt.Errorf("%w: %w", errNotOnDisk, err), Where: forwarder.InSource}
+		}
+		return kept
+	})
 }
 
 func (j *journalProducer) stats() JournalStats {
@@ -275,17 +262,18 @@ func (j *journalProducer) stats() JournalStats {
 	if err := j.forwarder.BlockedErr(); err != nil && s.JournalRecords > 0 {
 		s.JournalTrouble = err.Error()
 	}
-	if rejected := j.pending.deadLetterOverflowCount(); rejected > 0 {
-		s.JournalRecords, s.JournalTrouble = s.JournalRecords+rejected, cmp.Or(s.JournalTrouble, j.deadLettersFullError().Error())
+	if j.disk == nil {
+		return s
 	}
-	if j.log != nil {
-		// The sum could count a record twice. 0 must mean that nothing is left to do.
-		s.JournalRecords = max(s.JournalRecords, j.forwarder.UnstoredRejections())
-		for _, segment := range j.log.Segments() {
-			s.JournalBytes += segment.Bytes
-		}
-		notes := j.log.NoteStats()
-		s.JournalNotes, s.JournalNotesEvicted, s.JournalOldestNote = int64(notes.Count), notes.Evicted, notes.Age
+	if rejected := j.forwarder.OverflowCount(); rejected > 0 {
+		s.JournalRecords, s.JournalTrouble = s.JournalRecords+rejected, cmp.Or(s.JournalTrouble, j.disk.OverflowError().Error())
 	}
+	// The sum could count a record twice. 0 must mean that nothing is left to do.
+	s.JournalRecords = max(s.JournalRecords, j.forwarder.Checkpointer().UnstoredRejections())
+	for _, segment := range j.disk.Log().Segments() {
+		s.JournalBytes += segment.Bytes
+	}
+	notes := j.disk.Log().NoteStats()
+	s.JournalNotes, s.JournalNotesEvicted, s.JournalOldestNote = int64(notes.Count), notes.Evicted, notes.Age
 	return s
 }

@@ -7,14 +7,13 @@ import (
 	"slices"
 	"sync"
 	"time"
-	"weak"
 
 	"github.com/omnibus-kafka/omnibus/internal/accumulator"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
-	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // JournalNote is a named value that EnqueueAll stores with records, such as the position of their source. It replaces
@@ -76,7 +75,7 @@ func (p *Producer) Note(ctx context.Context, name string) (value []byte, found b
 	if err := p.checkNotesSupported(); err != nil {
 		return nil, false, err
 	}
-	text, found, err := p.journal.log.Note(ctx, name)
+	text, found, err := p.journal.disk.Log().Note(ctx, name)
 	if errors.Is(err, journal.ErrClosed) {
 		err = ErrClosed
 	}
@@ -90,7 +89,7 @@ var errNotesUnsupported = &detailedError{"EnqueueAll and Note need a journal tha
 	[]error{ErrNoJournal}}
 
 func (p *Producer) checkNotesSupported() error {
-	if j := p.journal; j == nil || j.log == nil || j.forwarder.SpillsToDisk() {
+	if j := p.journal; j == nil || j.disk == nil || j.disk.Spills() {
 		return errNotesUnsupported
 	}
 	return nil
@@ -136,19 +135,19 @@ func (p *Producer) interceptInPlace(ctx context.Context, r *Record, c *intercept
 func (j *journalProducer) enqueue(
 	ctx context.Context, r *Record, callback func(Ack, error), opts *accumulator.AppendOptions,
 ) (Delivery, error) {
-	if j.log == nil {
-		return Delivery{}, j.producer.rejectRecord(r, opts, "journal", errReadOnlyQueue)
+	if j.disk == nil {
+		return Delivery{}, j.producer.rejectRecord(r, opts, "journal", errReadOnlySource)
 	}
 	var stored [1]journal.Record
 	if stage, err := j.convertRecord(&stored[0], r, time.Now()); err != nil {
 		return Delivery{}, j.producer.rejectRecord(r, opts, stage, err)
 	}
-	if callback != nil && !j.hasCallbacks.Load() {
-		j.hasCallbacks.Store(true)
+	w := forwarder.Waiter{Topic: r.Topic, Labels: r.labels()}
+	if callback != nil {
+		w.Callback = callback
+		j.forwarder.ExpectCallbacks()
 	}
-	d, err := j.appendOrWait(ctx, journal.RecordGroup{Records: stored[:]}, opts, func(int) pendingRecord {
-		return pendingRecord{callback: callback, labels: r.labels()}
-	})
+	d, err := j.append(ctx, journal.RecordGroup{Records: stored[:]}, w.Labels, opts, func(int) forwarder.Waiter { return w })
 	if err != nil {
 		return Delivery{}, j.producer.rejectRecord(r, opts, "journal", err)
 	}
@@ -174,16 +173,16 @@ func (j *journalProducer) enqueueAll(
 			return Delivery{}, j.producer.rejectRecord(&records[i], opts, stage, err)
 		}
 	}
-	if err := j.log.CheckSize(group); err != nil {
+	if err := j.disk.Log().CheckSize(group); err != nil {
 		return Delivery{}, j.producer.rejectRecord(&records[0], opts, "size check", &detailedError{err.Error(), []error{ErrRecordTooLarge}})
 	}
 	if chains != nil {
-		j.hasCallbacks.Store(true)
+		j.forwarder.ExpectCallbacks()
 	}
-	d, err := j.appendOrWait(ctx, group, opts, func(i int) pendingRecord {
-		w := pendingRecord{labels: records[i].labels()}
+	d, err := j.append(ctx, group, records[len(records)-1].labels(), opts, func(i int) forwarder.Waiter {
+		w := forwarder.Waiter{Topic: records[i].Topic, Labels: records[i].labels()}
 		if chains != nil {
-			w.callback = chains[i].wrapCallback(nil)
+			w.Callback = chains[i].wrapCallback(nil)
 		}
 		return w
 	})
@@ -193,56 +192,23 @@ func (j *journalProducer) enqueueAll(
 	return d, nil
 }
 
-// appendOrWait calls append, and waits for room or for the disk as long as opts allows.
-func (j *journalProducer) appendOrWait(
-	ctx context.Context, group journal.RecordGroup, opts *accumulator.AppendOptions, waiterOf func(i int) pendingRecord,
-) (Delivery, error) {
-	var result *storedRecord
-	if opts.Result {
-		result = &storedRecord{journal: j}
-		last := len(group.Records) - 1
-		result.result.InitSingle(group.Records[last].Topic, result, group.Records[last].Timestamp, waiterOf(last).labels)
+// append adds a group to the journal, and waits for room or for the disk as long as opts allows. The Delivery is that of the last
+// record, which has the labels.
+func (j *journalProducer) append(
+	ctx context.Context, group journal.RecordGroup, labels recordbatch.Labels, opts *accumulator.AppendOptions, waiterOf func(i int) forwarder.Waiter,
+) (d Delivery, err error) {
+	if !opts.Result {
+		_, err = j.disk.Append(ctx, group, &opts.Wait, waiterOf, nil)
+		return d, err
 	}
-	var room <-chan struct{}
-	for ; ; room = j.forwarder.SpaceFreed() { // before the append, so that room made in the meantime ends the wait
-		d, err := j.append(group, waiterOf, result)
-		if err == nil {
-			return d, nil
-		}
-		switch full, isFull := errors.AsType[*journal.FullError](err); {
-		case isFull && room == nil:
-			continue
-		case isFull:
-			err = j.waitWithinMaxBlock(ctx, opts, func(ctx context.Context) error {
-				select {
-				case <-room:
-					return nil
-				case <-j.closing:
-					return ErrClosed
-				case <-ctx.Done():
-					return j.fullError(context.Cause(ctx), full)
-				}
-			})
-		case errors.Is(err, errDiskBehind):
-			err = j.waitWithinMaxBlock(ctx, opts, func(ctx context.Context) error {
-				err := j.log.WaitForSpace(ctx, group)
-				if err != nil && j.log.Err() == nil {
-					return fmt.Errorf("%w: %w", err, errDiskBehind)
-				}
-				return err
-			})
-		}
-		if err != nil {
-			return Delivery{}, err
-		}
-	}
+	r, last := &storedRecord{journal: j}, &group.Records[len(group.Records)-1]
+	r.result.InitSingle(last.Topic, r, last.Timestamp, labels)
+	r.position, err = j.disk.Append(ctx, group, &opts.Wait, waiterOf, &r.result)
+	return Delivery{result: &r.result}, err
 }
 
-// errReadOnlyQueue means that callers cannot add records to this queue.
-var errReadOnlyQueue = errors.New("this producer relays rows from a table, and does not accept records")
-
-// errDiskBehind means that too much data is waiting to be written to disk.
-var errDiskBehind = errors.New("the journal's disk is not keeping up")
+// errReadOnlySource means that callers cannot add records to this source.
+var errReadOnlySource = errors.New("this producer relays rows from a table, and does not accept records")
 
 // convertRecord sets the fields of the journal's record, and checks early for everything that would prevent it from
 // being sent.
@@ -261,7 +227,7 @@ func (j *journalProducer) convertRecord(to *journal.Record, r *Record, now time.
 	}
 	if to.Timestamp = now.UnixMilli(); !r.Timestamp.IsZero() {
 		to.Timestamp = pipeline.Millis(r.Timestamp)
-		j.forwarder.MarkUserTimestamp()
+		j.disk.Log().MarkOwnTimestamps()
 	}
 	if to.Timestamp < 0 {
 		return "timestamp check", pipeline.InvalidTimestampError(r.Timestamp)
@@ -274,114 +240,4 @@ func (j *journalProducer) convertRecord(to *journal.Record, r *Record, now time.
 		return "size check", s.tooLargeError(size, most)
 	}
 	return "", nil
-}
-
-// append adds a group to the journal, and registers its callbacks before a record can have an outcome. result, if not
-// nil, becomes the Delivery of the last record.
-func (j *journalProducer) append(group journal.RecordGroup, waiterOf func(i int) pendingRecord, result *storedRecord) (Delivery, error) {
-	var delivery weak.Pointer[storedRecord]
-	if result != nil {
-		delivery = weak.Make(result)
-	}
-	j.pending.Lock()
-	defer j.pending.Unlock()
-	select {
-	case <-j.closing:
-		return Delivery{}, ErrClosed
-	default:
-	}
-	first, err := j.log.AppendGroup(j.canceledCtx, group)
-	if errors.Is(err, context.Canceled) {
-		return Delivery{}, errDiskBehind
-	}
-	if err != nil {
-		return Delivery{}, err
-	}
-	last := len(group.Records) - 1
-	for i := range group.Records {
-		w := waiterOf(i)
-		if i == last {
-			w.delivery = delivery
-		}
-		j.pending.addLocked(first+uint64(i), group.Records[i].Topic, w)
-	}
-	if result == nil {
-		return Delivery{}, nil
-	}
-	result.position = first + uint64(last)
-	return Delivery{result: &result.result}, nil
-}
-
-// waitWithinMaxBlock calls something with the remaining time of opts.Wait, and subtracts the time that it took.
-func (j *journalProducer) waitWithinMaxBlock(
-	ctx context.Context, opts *accumulator.AppendOptions, something func(context.Context) error,
-) error {
-	began := time.Now()
-	ctx, cancel := context.WithTimeoutCause(ctx, max(opts.Wait, 0), errJournalFull)
-	defer cancel()
-	err := something(ctx)
-	if opts.Wait != dontWait {
-		opts.Wait = max(opts.Wait-time.Since(began), 0)
-	}
-	return err
-}
-
-// errJournalFull ends a wait for the journal. The text of ErrBufferFull is about buffer.memory, which does not help here.
-var errJournalFull = &detailedError{"the journal did not accept the record within max.block.ms", []error{ErrBufferFull}}
-
-// oldestPending is the first record of a journal that has no outcome.
-type oldestPending struct {
-	position uint64
-	topic    string
-}
-
-// fullError returns the error for a record that did not fit into the journal before a wait ended with cause.
-func (j *journalProducer) fullError(cause error, full *journal.FullError) error {
-	text := fmt.Sprintf("the journal is full, with %d bytes of BytesMax (%d): ", full.Bytes, full.BytesMax)
-	switch oldest := j.oldestPendingRecord(); {
-	case full.Needed > full.BytesMax:
-		text = fmt.Sprintf("the record needs %d bytes, but the journal's BytesMax is %d: raise it", full.Needed, full.BytesMax)
-	case oldest == nil:
-		text += "its records were sent, and their space is being freed; slow down or raise BytesMax"
-	case j.pending.isDeadLetterOverflow(oldest.position):
-		text += fmt.Sprintf("its oldest record, number %d for topic %q, was rejected, and %v", oldest.position, oldest.topic, j.deadLettersFullError())
-	default:
-		text += fmt.Sprintf("its oldest record, number %d for topic %q, ", oldest.position, oldest.topic)
-		if why := j.forwarder.WaitReason(oldest.topic); why != nil {
-			text += fmt.Sprintf("is waiting: %v; fix that, or stop the program and set the topic's records aside: omnibus journal refuse %s %s",
-				why, sysfile.QuotePath(j.log.Dir()), oldest.topic)
-		} else {
-			text += "is not acknowledged yet; slow down or raise BytesMax"
-		}
-	}
-	if !errors.Is(cause, errJournalFull) {
-		text = fmt.Sprintf("%v: %s", cause, text)
-	}
-	return &detailedError{text, []error{cause}}
-}
-
-// oldestPendingRecord returns the journal's first record without an outcome, or nil.
-func (j *journalProducer) oldestPendingRecord() *oldestPending {
-	position, ok := j.log.OldestPending()
-	if !ok {
-		return nil
-	}
-	if known := j.oldest.Load(); known != nil && known.position == position { // TryEnqueue may fail millions of times
-		return known
-	}
-	reader := j.log.Reader(position)
-	defer reader.Seek(0) // releases its memory
-	r, position, ok, _ := reader.TryNext()
-	if !ok {
-		return nil
-	}
-	oldest := &oldestPending{position, r.Topic}
-	j.oldest.Store(oldest)
-	return oldest
-}
-
-// deadLettersFullError returns the reason why rejected records stay in the journal.
-func (j *journalProducer) deadLettersFullError() error {
-	return fmt.Errorf("the journal's subfolder refused has reached BytesMax, so rejected records stay in the journal: stop the program, "+
-		"export that folder, and empty it: omnibus journal empty-refused %s", sysfile.QuotePath(j.log.Dir()))
 }

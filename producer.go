@@ -161,7 +161,7 @@ func (p *Producer) Ping(ctx context.Context) error {
 // callback must not wait for another goroutine that has called Flush.
 func (p *Producer) Flush(ctx context.Context) error {
 	if p.journal != nil {
-		return p.journal.pending.flush(ctx, p.callbacks, p.journal.queue.NextPosition())
+		return p.journal.forwarder.Flush(ctx)
 	}
 	return p.pipeline.Callbacks.Flush(ctx, p.held.flush)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/cluster"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
@@ -340,7 +341,7 @@ func (p *Producer) toPublicError(err error) error {
 		return p.settings.bufferFullError(timeout)
 	case errors.As(err, &tooLarge):
 		return p.settings.tooLargeError(int(tooLarge.Wanted), int(tooLarge.Max))
-	case errors.Is(err, bufferpool.ErrClosed), errors.Is(err, callbacks.ErrClosed), errors.Is(err, cluster.ErrClosed):
+	case errors.Is(err, bufferpool.ErrClosed), errors.Is(err, callbacks.ErrClosed), errors.Is(err, cluster.ErrClosed), errors.Is(err, forwarder.ErrClosed):
 		return ErrClosed
 	case errors.Is(err, callbacks.ErrQueueFull):
 		return ErrCallbacksBehind

@@ -14,7 +14,9 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -25,7 +27,7 @@ type Journal struct {
 	Dir string
 	// BytesMax limits the disk space for records. When it is used up, Enqueue waits for room, as it does for memory
 	// without a journal. A waiting record keeps little more than its own bytes. Rejected records, in the directory
-	// rejected, may take as much again; further ones stay in the journal. Default 1073741824 (1 GiB).
+	// refused, may take as much again; further ones stay in the journal. Default 1073741824 (1 GiB).
 	BytesMax int64
 	// Spill sends records from memory. They are written to disk only while Kafka is unavailable or too slow, and when
 	// the producer is closed before all were sent. An outage then loses no records, but a crash may lose those that are
@@ -57,7 +59,7 @@ func (j *Journal) Validate() error {
 }
 
 // Open is called by omnibus.Open.
-func (j *Journal) Open() (journal.Queue, error) {
+func (j *Journal) Open() (forwarder.Source, error) {
 	if err := journal.CheckNoForeignFiles(j.Dir); err != nil {
 		return nil, err
 	}
@@ -69,7 +71,7 @@ func (j *Journal) Open() (journal.Queue, error) {
 	if j.Spill {
 		o.SpillAfter = spillAfter
 	}
-	return journal.Open(j.Dir, o)
+	return journalsource.Open(j.Dir, o)
 }
 
 // spillAfter is how long records wait in memory for Kafka before they are written to disk. It may take up to twice as

@@ -20,7 +20,7 @@ import (
 // openRowsMax is the number of rows that may have a position at the same time. It bounds the memory for them.
 const openRowsMax = 1_000_000
 
-// queue gives a producer access to the table's rows by their positions. It implements journal.Queue.
+// queue gives a producer access to the table's rows by their positions. It implements forwarder.Source.
 type queue struct {
 	ctx    context.Context // context of the relay's statements
 	lease  *lease

@@ -20,7 +20,7 @@ const (
 	readGrowth = 4
 )
 
-// reader reads rows by their positions. It implements journal.QueueReader.
+// reader reads rows by their positions. It implements forwarder.Reader.
 type reader struct {
 	queue  *queue
 	number int64 // unique in the queue
@@ -37,7 +37,7 @@ type row struct {
 	record   journal.Record
 }
 
-// Seek implements journal.QueueReader, like TryNext.
+// Seek implements forwarder.Reader, like TryNext.
 func (r *reader) Seek(position uint64) {
 	r.next, r.ready, r.buffer, r.limit = position, nil, nil, readFirst
 	r.markReturned(0)

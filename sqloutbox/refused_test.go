@@ -31,7 +31,7 @@ func TestARelayThatWasReplacedRefusesNothing(t *testing.T) {
 	}{{replaced, "refuses", 0}, {working, "refuses", 1}, {replaced, "holds", 1}, {working, "holds", 3}} {
 		first, err := working.mu.pages[0].first, error(nil)
 		if step.what == "refuses" {
-			err = step.who.Reject(first, "too large")
+			err = step.who.refuse(first, "too large")
 		} else {
 			err = step.who.holdLaterRowsLocked(first, topicKey{"orders", "a"}, -1)
 		}
@@ -64,7 +64,7 @@ func TestARelayThatWasReplacedForgetsNoPosition(t *testing.T) {
 		t.Fatal(err)
 	}
 	position := work(t, db).Oldest()
-	if err := replaced.Reject(position, "too large"); err != nil {
+	if err := replaced.refuse(position, "too large"); err != nil {
 		t.Fatal(err)
 	}
 	if err := replaced.Close(); !errors.Is(err, errTakenOver) {
@@ -98,7 +98,7 @@ func TestARefusedRowIsNotCountedAmongThoseThatWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	sweep()
-	if err := q.Reject(q.Oldest(), "too large"); err != nil {
+	if err := q.refuse(q.Oldest(), "too large"); err != nil {
 		t.Fatal(err)
 	}
 	if sweep(); q.Count(0) != 0 {
@@ -148,11 +148,11 @@ func TestWhereHeldRowsAreMissingIsNotedWhenTheyAreMoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(q.Save(text, 0), q.Reject(refused, "too large")); err != nil {
+	if err := errors.Join(q.Save(text, 0), q.refuse(refused, "too large")); err != nil {
 		t.Fatal(err)
 	}
 	q.RecordPartition(refused+1, "orders", 1)
-	reason, err := q.HoldReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1})
+	reason, err := q.holdReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1})
 	if err != nil || reason == "" {
 		t.Fatalf("the second row is not held: %v", err)
 	}
@@ -181,10 +181,10 @@ func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) 
 				t.Fatal(err)
 			}
 			refused := q.Oldest()
-			if err := errors.Join(q.Save(text, 0), q.Reject(refused, "too large")); err != nil {
+			if err := errors.Join(q.Save(text, 0), q.refuse(refused, "too large")); err != nil {
 				t.Fatal(err)
 			}
-			reason, err := q.HoldReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: -1})
+			reason, err := q.holdReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: -1})
 			if err != nil || reason == "" {
 				t.Fatalf("the second row is not held: %v", err)
 			}
@@ -219,11 +219,11 @@ func TestAHeldRowLeavesNoGapBehindWhichRecordsHaveNumbers(t *testing.T) {
 		text, err := marks.Encode()
 		return errors.Join(err, q.Save(text, 0))
 	}
-	if err := errors.Join(q.Reject(refused, "too large"), save(refused+1)); err != nil {
+	if err := errors.Join(q.refuse(refused, "too large"), save(refused+1)); err != nil {
 		t.Fatal(err)
 	}
 	q.RecordPartition(refused+1, "orders", 1)
-	if _, err := q.HoldReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1}); err != nil {
+	if _, err := q.holdReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if gap := q.SequenceGap("orders", 1); gap != refused+1 {

@@ -65,7 +65,7 @@ func TestOnlyRowsThatOthersRemovedOrUpdatedHaveVanished(t *testing.T) {
 	q := work(t, db)
 	first := q.Oldest()
 	finish(t, q, 2)
-	if err := errors.Join(q.sweepFinishedRows(t.Context()), q.Reject(first+2, "too large")); err != nil {
+	if err := errors.Join(q.sweepFinishedRows(t.Context()), q.refuse(first+2, "too large")); err != nil {
 		t.Fatal(err)
 	}
 	q = work(t, db)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
@@ -13,17 +15,55 @@ import (
 
 // openProducer returns the producer that sends the rows.
 func (q *queue) openProducer(ctx context.Context, config omnibus.Config) (*omnibus.Producer, error) {
-	q.tracer, config.Journal = findRelayTracer(config.Interceptors), q
+	q.tracer, config.Journal = findRelayTracer(config.Interceptors), source{q}
 	return omnibus.Open(ctx, config)
 }
 
-// Validate implements omnibus.Journal.
-func (q *queue) Validate() error { return nil }
+// source is the queue as a forwarder.Source, and as the omnibus.Journal of the relay's producer.
+type source struct{ *queue }
 
-// Open implements omnibus.Journal.
-func (q *queue) Open() (journal.Queue, error) { return q, nil }
+func (s source) Validate() error                 { return nil }
+func (s source) Open() (forwarder.Source, error) { return s, nil }
 
-// Oldest implements journal.Queue, like the following methods.
+func (s source) Traits() forwarder.Traits {
+	return forwarder.Traits{Resend: s.resend, ResendOption: "omnibus relay --on-doubt again (Relay.Again)", HoldsKeys: s.held != nil}
+}
+
+func (s source) State() forwarder.State {
+	oldest, next := s.Oldest(), s.NextPosition()
+	return forwarder.State{Oldest: oldest, Readable: next - 1, Next: next, OwnTimestamps: true, Err: s.Err()}
+}
+
+// Tag returns the position, because a row has no tag.
+func (s source) Tag(position uint64) uint64 { return position }
+
+func (s source) Assign(position uint64, topic string, partition int32) (gap uint64) {
+	s.RecordPartition(position, topic, partition)
+	return s.SequenceGap(topic, partition)
+}
+
+func (s source) Admit(position uint64, r *journal.Record, _ bool) (a forwarder.Admission, err error) {
+	if s.held != nil {
+		a.Reject, err = s.holdReason(position, r)
+	}
+	a.Callback = s.Callback(r)
+	return a, err
+}
+
+func (s source) Save(cp checkpoint.Checkpoint) error {
+	text, err := cp.Encode()
+	if err != nil {
+		return err
+	}
+	return s.queue.Save(text, cp.Done)
+}
+
+// Reject moves the row in one transaction, so its rejection need not be saved first.
+func (s source) Reject(_ context.Context, position uint64, _ journal.Record, reason string, _ func() error) error {
+	return s.refuse(position, reason)
+}
+
+// Oldest returns the first position that may have a row.
 func (q *queue) Oldest() uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -38,8 +78,6 @@ func (q *queue) NextPosition() uint64 {
 	defer q.mu.Unlock()
 	return q.mu.next
 }
-
-func (q *queue) ReadablePosition() uint64 { return q.NextPosition() - 1 }
 
 func (q *queue) WaitReadable(ctx context.Context, position uint64) error {
 	for {
@@ -57,7 +95,7 @@ func (q *queue) WaitReadable(ctx context.Context, position uint64) error {
 	}
 }
 
-func (q *queue) ReadFrom(position uint64) journal.QueueReader {
+func (q *queue) ReadFrom(position uint64) forwarder.Reader {
 	return &reader{queue: q, number: q.readers.Add(1), next: position, limit: readFirst}
 }
 
@@ -96,10 +134,10 @@ func (q *queue) Checkpoint() []byte {
 	return q.mu.checkpoint
 }
 
-// Completed implements journal.Queue.
+// Completed implements forwarder.Source.
 func (q *queue) Completed() *journal.CompletedSet { return &q.completed }
 
-// MissingPositions implements journal.Queue.
+// MissingPositions implements forwarder.Source.
 func (q *queue) MissingPositions() []uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -112,11 +150,6 @@ func (q *queue) Save(text []byte, _ uint64) error {
 	defer q.saving.Unlock()
 	return q.saveLocked(q.ctx, q.lease.db, text)
 }
-
-func (q *queue) ResendsInDoubt() bool { return q.resend }
-
-// ResendOptionName returns the name of the option that makes Again return true.
-func (q *queue) ResendOptionName() string { return "omnibus relay --on-doubt again (Relay.Again)" }
 
 func (q *queue) Err() error {
 	q.mu.Lock()
@@ -137,7 +170,7 @@ func (q *queue) Close() (err error) {
 	return q.Save(q.Checkpoint(), 0)
 }
 
-// RecordPartition implements journal.ExternalQueue.
+// RecordPartition records the partition of a row. The row is finished when the partition's checkpoint is after it.
 func (q *queue) RecordPartition(position uint64, topic string, partition int32) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -148,7 +181,7 @@ func (q *queue) RecordPartition(position uint64, topic string, partition int32) 
 	}
 }
 
-// SequenceGap implements journal.ExternalQueue.
+// SequenceGap returns the position of a partition's gap, or 0.
 func (q *queue) SequenceGap(topic string, partition int32) uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -158,18 +191,7 @@ func (q *queue) SequenceGap(topic string, partition int32) uint64 {
 	return q.mu.gaps[broker.TopicPartition{Topic: topic, Partition: partition}].Position
 }
 
-// HoldsKeys implements journal.ExternalQueue.
-func (q *queue) HoldsKeys() bool { return q.held != nil }
-
-// Reject implements journal.ExternalQueue.
-func (q *queue) Reject(position uint64, reason string) error { return q.refuse(position, reason) }
-
-// HoldReason implements journal.ExternalQueue.
-func (q *queue) HoldReason(position uint64, r *journal.Record) (string, error) {
-	return q.holdReason(position, r)
-}
-
-// Callback implements journal.ExternalQueue.
+// Callback returns the callback for an attempt to send a row, or nil.
 func (q *queue) Callback(r *journal.Record) any {
 	if q.tracer == nil || len(r.Headers) == 0 {
 		return nil

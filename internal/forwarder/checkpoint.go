@@ -13,25 +13,25 @@ import (
 
 // loadCheckpoint returns the checkpoints that earlier sessions saved.
 func (f *Forwarder) loadCheckpoint() (checkpoint.Checkpoint, error) {
-	if last := f.checkpointer.Load(); last != nil && f.SpillsToDisk() { // older checkpoints may refer to records that were already released
+	if last := f.checkpointer.Load(); last != nil && f.traits.Volatile { // older checkpoints may refer to records that were already released
 		return last.Checkpoint(), nil
 	}
-	cp, err := checkpoint.Parse(f.Queue.Checkpoint())
+	cp, err := checkpoint.Parse(f.Source.Checkpoint())
 	if err != nil {
 		return cp, fmt.Errorf("Config.Journal: its checkpoint: %w", err)
 	}
 	cp.OwnTimestamps = true // a record may have waited for days
-	cp.Done = cmp.Or(cp.Done, f.Queue.Oldest())
+	cp.Done = cmp.Or(cp.Done, f.Source.State().Oldest)
 	f.dropLostRejections(&cp)
 	return cp, nil
 }
 
-// dropLostRejections removes rejected records from the checkpoints that are not in the queue. They were never written to disk, so they
+// dropLostRejections removes rejected records from the checkpoints that are not in the source. They were never written to disk, so they
 // can no longer be stored.
 func (f *Forwarder) dropLostRejections(cp *checkpoint.Checkpoint) {
 	for _, topic := range cp.Topics {
 		for partition, m := range topic.ByPartition {
-			m.Rejected = slices.DeleteFunc(m.Rejected, func(position uint64) bool { return !f.Queue.Has(position) })
+			m.Rejected = slices.DeleteFunc(m.Rejected, func(position uint64) bool { return !f.Source.Has(position) })
 			topic.ByPartition[partition] = m
 		}
 	}
@@ -39,18 +39,9 @@ func (f *Forwarder) dropLostRejections(cp *checkpoint.Checkpoint) {
 
 // saveCheckpoint stores the checkpoints durably, and removes the records that are no longer needed. atEnd means that the forwarder has ended.
 func (f *Forwarder) saveCheckpoint(cp checkpoint.Checkpoint, atEnd bool) error {
-	begin := f.releaseFinished(&cp)
-	cp.Done, cp.Volatile, cp.GivenTimestamps = begin, f.SpillsToDisk(), f.disk != nil && f.clock.given.Load()
+	cp.Done, cp.Volatile = f.sent.Load().FirstNeededPosition(&cp), f.traits.Volatile
 	f.recordMissing(&cp, atEnd)
-	text, err := cp.Encode()
-	if err != nil {
-		return err
-	}
-	if err := f.Queue.Save(text, begin); err != nil {
-		return err
-	}
-	f.spaceFreed.broadcast()
-	return nil
+	return f.Source.Save(cp)
 }
 
 // saveRetryPause is the pause between two attempts to save checkpoints on a full disk.
@@ -79,7 +70,7 @@ func (s *session) saveWithRetry(cp checkpoint.Checkpoint) error {
 const missingAfter = 3 * time.Second
 
 // missingRecords has the records that were skipped: they are before the checkpoints, but never had an outcome. This can only be
-// caused by a bug in omnibus. The queue keeps them, and later processes do not assume that they were sent.
+// caused by a bug in omnibus. The source keeps them, and later processes do not assume that they were sent.
 type missingRecords struct {
 	sync.Mutex
 	first     uint64 // the first record without an outcome at the last check
@@ -89,7 +80,7 @@ type missingRecords struct {
 
 // MissingPositions returns the positions of the records that were skipped, by this process or by earlier ones.
 func (f *Forwarder) MissingPositions() []uint64 {
-	missing := f.Queue.MissingPositions()
+	missing := f.Source.MissingPositions()
 	if len(f.lost) == 0 {
 		return missing
 	}
@@ -131,7 +122,7 @@ func (f *Forwarder) SaveMissing() error {
 // countByTopic returns the number of records at the given positions, by topic.
 func (f *Forwarder) countByTopic(positions []uint64) map[string]int {
 	topics := make(map[string]int)
-	reader := f.Queue.ReadFrom(positions[0])
+	reader := f.Source.ReadFrom(positions[0])
 	for {
 		record, position, ok, err := reader.TryNext()
 		if !ok || err != nil || position > positions[len(positions)-1] {
@@ -140,31 +131,5 @@ func (f *Forwarder) countByTopic(positions []uint64) map[string]int {
 		if _, missing := slices.BinarySearch(positions, position); missing {
 			topics[record.Topic]++
 		}
-	}
-}
-
-// spaceFreedSignal lets callers wait until a segment of the queue is removed.
-type spaceFreedSignal struct {
-	sync.Mutex
-	freed chan struct{}
-}
-
-// SpaceFreed returns a channel that is closed when records have been removed from the queue.
-func (f *Forwarder) SpaceFreed() <-chan struct{} {
-	r := &f.spaceFreed
-	r.Lock()
-	defer r.Unlock()
-	if r.freed == nil {
-		r.freed = make(chan struct{})
-	}
-	return r.freed
-}
-
-func (r *spaceFreedSignal) broadcast() {
-	r.Lock()
-	defer r.Unlock()
-	if r.freed != nil {
-		close(r.freed)
-		r.freed = nil
 	}
 }

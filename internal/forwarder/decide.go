@@ -11,14 +11,12 @@ import (
 
 // decideAction asks the topic's cursor what to do with a record, and renews the sequences or settles a doubt if it can. With
 // checkpoint.Renew and checkpoint.Stop the record has to wait.
-func (r *queueReader) decideAction(t *topicState, p *partitionState, partition int32, stored *journal.Record, position uint64) checkpoint.Action {
-	if r.table != nil {
-		if gap := r.table.SequenceGap(stored.Topic, partition); gap != 0 && gap != p.gap && gap < position {
-			p.gap = gap
-			t.cursor.MarkSourceGap(partition, gap, r.holdsKeys)
-		}
+func (r *sourceReader) decideAction(t *topicState, p *partitionState, partition int32, stored *journal.Record, position, gap uint64) checkpoint.Action {
+	if gap != 0 && gap != p.gap && gap < position {
+		p.gap = gap
+		t.cursor.MarkSourceGap(partition, gap, r.traits.HoldsKeys)
 	}
-	// An epoch has the records of one generation. So no record of a later generation than the checkpoint's was sent, even if the queue has lost the
+	// An epoch has the records of one generation. So no record of a later generation than the checkpoint's was sent, even if the source has lost the
 	// last records of the checkpoint's generation.
 	life := journal.Generation(position)
 	if life > p.generation {
@@ -62,21 +60,21 @@ func (r *queueReader) decideAction(t *topicState, p *partitionState, partition i
 // allowResend reports whether err is a doubt whose records are to be sent again, and logs that.
 func (f *Forwarder) allowResend(topic string, err error) bool {
 	doubt, ok := errors.AsType[*checkpoint.InDoubtError](err)
-	if !ok || !f.Queue.ResendsInDoubt() {
+	if !ok || !f.traits.Resend {
 		return false
 	}
 	f.Logger.WarnContext(ratelog.Unlimited(), "resending records from the last saved position, which may duplicate some of them",
-		"topic", topic, "error", err, "partitions", doubt.PartitionNumbers(), "option", f.Queue.ResendOptionName())
+		"topic", topic, "error", err, "partitions", doubt.PartitionNumbers(), "option", f.traits.ResendOption)
 	return true
 }
 
 // allowMove moves the checkpoints to the brokers' cluster if the operator has asked for that, and logs it.
 func (s *session) allowMove(other *checkpoint.OtherClusterError) bool {
-	if !s.Queue.ResendsInDoubt() {
+	if !s.traits.Resend {
 		return false
 	}
 	s.Logger.WarnContext(ratelog.Unlimited(), "records go to this cluster from now on, and earlier ones are not sent again",
-		"error", other, "option", s.Queue.ResendOptionName())
+		"error", other, "option", s.traits.ResendOption)
 	s.checkpointer.MoveToCluster(other)
 	return true
 }
@@ -86,11 +84,11 @@ func (f *Forwarder) recordWaitReason(topic string, err error, log bool) {
 	args := []any{"topic", topic, "error", err}
 	switch doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); {
 	case ok && doubt.Cluster != nil:
-		args = append(args, "option", f.Queue.ResendOptionName())
-		err = fmt.Errorf("%w; check the brokers' address, or send the records here with %s", err, f.Queue.ResendOptionName())
+		args = append(args, "option", f.traits.ResendOption)
+		err = fmt.Errorf("%w; check the brokers' address, or send the records here with %s", err, f.traits.ResendOption)
 	case ok:
-		args = append(args, "partitions", doubt.PartitionNumbers(), "option", f.Queue.ResendOptionName())
-		err = fmt.Errorf("%w; %s resends its records, which may duplicate some of them", err, f.Queue.ResendOptionName())
+		args = append(args, "partitions", doubt.PartitionNumbers(), "option", f.traits.ResendOption)
+		err = fmt.Errorf("%w; %s resends its records, which may duplicate some of them", err, f.traits.ResendOption)
 	}
 	f.lastErr.Store(&err)
 	f.sent.Load().setTopicErr(topic, err)

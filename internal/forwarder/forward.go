@@ -18,19 +18,17 @@ import (
 
 // forward passes a record to the pipeline, unless an earlier session has dealt with it. taken is false if there was no
 // room within the time.
-func (r *queueReader) forward(
+func (r *sourceReader) forward(
 	ctx context.Context, t *topicState, p *partitionState, partition int32, stored *journal.Record, position uint64,
 	wait time.Duration,
 ) (taken bool, err error) {
-	if r.table != nil {
-		r.table.RecordPartition(position, stored.Topic, partition)
-	}
+	gap := r.Source.Assign(position, stored.Topic, partition)
 	if _, lost := slices.BinarySearch(r.lost, position); lost {
 		return true, nil
 	}
-	switch r.decideAction(t, p, partition, stored, position) {
+	switch r.decideAction(t, p, partition, stored, position, gap) {
 	case checkpoint.DeadLetter:
-		return true, r.Owner.Reject(stored, partition, position, InQueue, errRejectedEarlier)
+		return true, r.rejectUnsent(stored, partition, position, InSource, errRejectedEarlier)
 	case checkpoint.Skip:
 		if position < t.cursor.PartitionStartPosition(partition) { // it may just have moved the checkpoint, which is not saved yet
 			p.acked.Store(max(p.acked.Load(), position))
@@ -38,36 +36,29 @@ func (r *queueReader) forward(
 		if position >= p.savedFrom {
 			r.retention.add(stored.Topic, time.Since(time.UnixMilli(stored.Timestamp)))
 		}
-		r.markCompleted(position)
-		r.Owner.ReportFinished(stored, partition, position)
+		r.completeFinished(stored, partition, position)
 		return true, nil
 	case checkpoint.Renew, checkpoint.Stop:
 		return false, nil
 	}
-	// A copy of the journal may use the same inherited id, and then an acknowledgement proves nothing until it is read back. The
-	// application gets it at once, so the record must survive a crash.
-	if r.SpillsToDisk() && t.cursor.UsesInheritedID(partition) && position > r.disk.SyncedPosition() {
-		r.requestSpill()
+	if r.traits.HoldsKeys && !r.isPreviousMappingDrained(t, position) {
 		return false, nil
 	}
-	if r.holdsKeys {
-		if !r.isPreviousMappingDrained(t, position) {
-			return false, nil
-		}
-		reason, err := r.table.HoldReason(position, stored)
-		if err != nil {
-			return false, err
-		}
-		if reason != "" {
-			return r.reject(t, p, partition, stored, position, InQueue, errors.New(reason))
-		}
+	admission, err := r.Source.Admit(position, stored, t.cursor.UsesInheritedID(partition))
+	switch {
+	case err != nil, admission.Wait:
+		return false, err
+	case admission.Reject != "":
+		return r.reject(t, p, partition, stored, position, InSource, errors.New(admission.Reject))
+	case admission.Callback == nil:
+		admission.Callback = r.callback(position)
 	}
 	route := r.pipeline.CachedRoute(stored.Topic)
 	if r.waitsForNewPartition(p, route, stored.Topic, partition) {
 		return false, nil
 	}
 	p.open.Add(1)
-	where, err := r.appendToPartition(ctx, partition, stored, position, wait)
+	where, err := r.appendToPartition(ctx, partition, stored, &accumulator.AppendOptions{Wait: wait, Tag: position, Callback: admission.Callback})
 	if err == nil {
 		p.last.Store(position) // before progress says that it was passed on
 		return true, nil
@@ -88,22 +79,18 @@ func (r *queueReader) forward(
 	return false, fmt.Errorf("record for topic %q (%s): %w", stored.Topic, where, err)
 }
 
-// appendToPartition appends a record to its partition, with its position as the tag.
-func (r *queueReader) appendToPartition(
-	ctx context.Context, partition int32, stored *journal.Record, position uint64, wait time.Duration,
+// appendToPartition appends a record to its partition. The tag in opts is its position.
+func (r *sourceReader) appendToPartition(
+	ctx context.Context, partition int32, stored *journal.Record, opts *accumulator.AppendOptions,
 ) (where string, err error) {
 	var entry recordbatch.Entry
 	entry.Record.Key, entry.Record.Value = stored.Key, stored.Value
 	entry.Record.Headers, entry.Record.HeaderCount = r.encodeHeaders(stored), int32(len(stored.Headers))
-	how := accumulator.AppendOptions{Wait: wait, Tag: position, Callback: r.Owner.Callback(position)}
-	if r.table != nil { // its records have no caller
-		how.Callback = r.table.Callback(stored)
-	}
-	return r.pipeline.AppendStored(ctx, stored.Topic, partition, r.clock.sendTimestamp(stored, position), &entry, &how)
+	return r.pipeline.AppendStored(ctx, stored.Topic, partition, r.sendTimestamp(stored, opts.Tag), &entry, opts)
 }
 
 // encodeHeaders returns the headers of a record as a batch has them. They are valid until the next call.
-func (r *queueReader) encodeHeaders(stored *journal.Record) []byte {
+func (r *sourceReader) encodeHeaders(stored *journal.Record) []byte {
 	r.headers = r.headers[:0]
 	for _, h := range stored.Headers {
 		r.headers = recordbatch.AppendHeader(r.headers, h.Key, h.Value)
@@ -121,7 +108,7 @@ var errSmallBuffer = errors.New("a stored record is larger than buffer.memory, w
 
 // growBufferIfNeeded reports whether a record of an earlier process needs a larger buffer, and records the size. That process may have
 // a request with it in flight. Rejecting the record would be wrong then, and would duplicate the records after it.
-func (r *queueReader) growBufferIfNeeded(err error, position uint64) bool {
+func (r *sourceReader) growBufferIfNeeded(err error, position uint64) bool {
 	large, is := errors.AsType[*bufferpool.TooLargeError](err)
 	if !is || position >= r.firstPosition || large.Wanted+recordbatch.BatchHeaderLen <= r.bufferBytesMin {
 		return false
@@ -131,13 +118,13 @@ func (r *queueReader) growBufferIfNeeded(err error, position uint64) bool {
 }
 
 // reject rejects a record that must not be sent. taken is false if this has to wait.
-func (r *queueReader) reject(
+func (r *sourceReader) reject(
 	t *topicState, p *partitionState, number int32, stored *journal.Record, position uint64, where string, why error,
 ) (taken bool, err error) {
 	if !t.cursor.MarkRejected(number, position, isTooLarge(why), p.open.Load() > 0) {
 		return false, nil
 	}
-	if err := r.Owner.Reject(stored, number, position, where, why); err != nil {
+	if err := r.rejectUnsent(stored, number, position, where, why); err != nil {
 		return false, err
 	}
 	// This must be saved before the next record of the partition gets the sequence number of this one.

@@ -1,16 +1,18 @@
 package forwarder
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/omnibus-kafka/omnibus/internal/accumulator"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
@@ -20,101 +22,83 @@ import (
 
 // Config is the configuration of a Forwarder.
 type Config struct {
-	Queue journal.Queue
-	// Rule picks the partitions of the records from Queue.NextPosition on. Earlier records keep the rule in the checkpoints.
+	Source Source
+	// Rule picks the partitions of the records from State.Next on. Earlier records keep the rule in the checkpoints.
 	Rule  partitioner.SavedPartitioner
 	Owner Owner
-	// Closing is closed when the queue gets no more records. The forwarder ends once it has sent them all.
-	Closing <-chan struct{}
-	// Closed is the error of the batches that a pipeline gives up when it is closed.
-	Closed error
-	Logger *slog.Logger
+	// Callbacks runs the reports. It is that of the owner's pipelines.
+	Callbacks *callbacks.Dispatcher
+	// AckCallback is the accumulator.AppendOptions.Callback of all records with a callback of their own. If the record is acknowledged,
+	// it must call that one, which [Forwarder.TakeWaiter] returns.
+	AckCallback any
+	// Interrupted is the error of the batches that a pipeline gives up when it is closed.
+	Interrupted error
+	Logger      *slog.Logger
 }
 
-// Owner is the producer that a Forwarder works for. One goroutine at a time calls its methods. Records are valid during the call.
+// Owner is the producer that a Forwarder works for.
 type Owner interface {
-	// OpenPipeline opens a pipeline that keeps its checkpoints in the checkpointer. Its records must not fail before a broker has responded,
-	// and it must pass the outcome of each batch to [Forwarder.RecordOutcome]. Its buffer has at least bufferBytesMin.
+	// OpenPipeline opens a pipeline that keeps its checkpoints in the checkpointer. Its records must not fail before a broker has responded.
+	// It must pass the outcome of each batch to [Forwarder.CompleteBatch], and each record of a final failure to [Forwarder.RejectSent].
+	// Its buffer has at least bufferBytesMin.
 	OpenPipeline(ctx context.Context, checkpointer *checkpoint.Checkpointer, bufferBytesMin int64) *pipeline.Pipeline
-	// Callback returns the accumulator.AppendOptions.Callback for the record at a position, or nil.
-	Callback(position uint64) any
-	// ReportFinished reports a record that an earlier session has finished.
-	ReportFinished(r *journal.Record, partition int32, position uint64)
-	// Reject stores and reports a record that will not be sent, and calls [Forwarder.MarkDeadLettered]. where is [InQueue], or the step of
-	// pipeline.Put that failed. An error ends the session.
-	Reject(r *journal.Record, partition int32, position uint64, where string, why error) error
+	// CountRejection counts a record that a pipeline did not accept. It may replace the failure's error by one for the application.
+	CountRejection(topic string, partition int32, failure *recordbatch.Failure)
+	// Report tells the application an outcome. It is called on a callback worker.
+	Report(r Report)
 }
 
-// InQueue is the step for a record that is rejected before it is offered to the pipeline.
-const InQueue = "journal"
-
-// Forwarder sends the records of a queue. After Start, its methods may be called from any goroutine.
+// Forwarder sends the records of a source. After Start, its methods may be called from any goroutine.
 type Forwarder struct {
 	Config
-	ctx context.Context // see Start
-	// The queue is either a disk or a table; the other one is nil. holdsKeys is table.HoldsKeys.
-	disk      *journal.Log
-	table     journal.ExternalQueue
-	holdsKeys bool
-	clock     timestampAdjuster
+	ctx    context.Context // see Start
+	traits Traits
 
-	firstPosition uint64   // the position of the first record of this process
-	queueComplete bool     // whether the queue has every record that the previous process may have sent
-	lost          []uint64 // records that earlier processes skipped, in order
+	firstPosition  uint64   // the position of the first record of this process
+	sourceComplete bool     // whether the source has every record that the previous process may have sent
+	lost           []uint64 // records that earlier processes skipped, in order
 
 	verified, warnedOfReusedID bool // see verify.go; one session at a time uses them
 
-	bufferBytesMin int64 // see growBufferIfNeeded; the forwarder's goroutine owns the field
+	// The forwarder's goroutine owns these.
+	bufferBytesMin int64             // see growBufferIfNeeded
+	staleBefore    map[string]uint64 // see markStale
 
 	// These belong to the current session.
 	pipeline     atomic.Pointer[pipeline.Pipeline]
-	sent         atomic.Pointer[progress]
+	sent         atomic.Pointer[Progress]
 	checkpointer atomic.Pointer[checkpoint.Checkpointer]
 
-	spaceFreed spaceFreedSignal
-	lastErr    atomic.Pointer[error] // the latest error that stopped the sending
-	released   struct {              // if the queue spills
-		sync.Mutex
-		begin uint64    // records before this position are not needed any more
-		at    time.Time // according to checkpoints from this time or later
-	}
-	spillRequested chan struct{}
-	missing        missingRecords
-	retention      *retentionChecker
-	ended          chan struct{}
+	pending      *pendingRecords
+	hasCallbacks atomic.Bool           // see ExpectCallbacks
+	lastErr      atomic.Pointer[error] // the latest error that stopped the sending
+	missing      missingRecords
+	retention    *retentionChecker
+	closing      chan struct{}
+	ended        chan struct{}
 }
 
-// Start reads the queue's checkpoints, opens the first pipeline and starts to send. When ctx ends, the forwarder ends, and records without an
-// outcome stay in the queue.
+// Start reads the source's checkpoint, opens the first pipeline and starts to send. When ctx ends, the forwarder ends, and records without an
+// outcome stay in the source.
 func (f *Forwarder) Start(ctx context.Context, c Config) error {
-	f.Config, f.ctx, f.firstPosition, f.ended = c, ctx, c.Queue.NextPosition(), make(chan struct{})
-	f.spillRequested = make(chan struct{}, 1)
-	f.retention = newRetentionChecker()
-	f.disk, _ = c.Queue.(*journal.Log)
-	f.table, _ = c.Queue.(journal.ExternalQueue)
-	f.holdsKeys = f.table != nil && f.table.HoldsKeys()
+	state := c.Source.State()
+	f.Config, f.ctx, f.traits, f.firstPosition = c, ctx, c.Source.Traits(), state.Next
+	f.closing, f.ended, f.staleBefore = make(chan struct{}), make(chan struct{}), make(map[string]uint64)
+	f.pending, f.retention = newPendingRecords(), newRetentionChecker()
 	before, err := f.loadCheckpoint()
 	if err != nil {
 		return err
 	}
 	f.warnOfChangedRule(&before)
 	f.warnOfReportedLosses(&before)
-	if f.disk != nil && (before.GivenTimestamps || f.disk.HasOwnTimestamps()) {
-		f.MarkUserTimestamp()
-	} else {
-		f.clock.given.Store(f.table != nil)
-	}
-	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Queue.Has(position) })
-	f.queueComplete = !before.Volatile || f.disk == nil || !f.disk.Verdict().Crashed
-	f.sent.Store(newProgress(c.Queue.Oldest())) // the first checkpointer may save its checkpoints before its session is the current one
+	f.lost = slices.DeleteFunc(before.Missing, func(position uint64) bool { return !c.Source.Has(position) })
+	f.sourceComplete = !before.Volatile || !f.traits.Crashed
+	f.sent.Store(newProgress(c.Source.State().Oldest)) // the first checkpointer may save its checkpoints before its session is the current one
 	first, err := f.openSession(ctx)
 	if err != nil {
 		return err
 	}
 	go f.run(ctx, first)
-	if f.SpillsToDisk() {
-		go f.spillLoop()
-	}
 	return nil
 }
 
@@ -128,74 +112,43 @@ func (f *Forwarder) warnOfChangedRule(before *checkpoint.Checkpoint) {
 	}
 }
 
-// Wait waits until the forwarder has ended and its last pipeline is closed.
-func (f *Forwarder) Wait() { <-f.ended }
+// BeginClose makes Append fail. The forwarder ends once it has sent all records.
+func (f *Forwarder) BeginClose() {
+	f.pending.Lock()
+	defer f.pending.Unlock()
+	close(f.closing)
+}
+
+// Closing returns a channel that BeginClose closes.
+func (f *Forwarder) Closing() <-chan struct{} { return f.closing }
+
+// Done returns a channel that is closed when the forwarder has ended and its last pipeline is closed.
+func (f *Forwarder) Done() <-chan struct{} { return f.ended }
+
+// Checkpointer returns the checkpointer of the current session.
+func (f *Forwarder) Checkpointer() *checkpoint.Checkpointer { return f.checkpointer.Load() }
+
+// Progress returns the progress of the current session.
+func (f *Forwarder) Progress() *Progress { return f.sent.Load() }
 
 // Pipeline returns the current pipeline. Between two sessions it is closed.
 func (f *Forwarder) Pipeline() *pipeline.Pipeline { return f.pipeline.Load() }
-
-// IsFinalFailure reports whether a failure is the final outcome of its records. Otherwise the next session sends them again.
-func (f *Forwarder) IsFinalFailure(failure *recordbatch.Failure) bool {
-	return failure.NotWritten && idempotence.IsRecordError(failure.Err) && !f.clock.isTimestampRejection(failure.Err)
-}
-
-// RecordOutcome records the outcome of a batch, whose tags are positions, and reports whether it is final. It must be called on the send
-// loop, which ends before the next session begins.
-func (f *Forwarder) RecordOutcome(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome) (final bool) {
-	if o.Failure != nil && !f.IsFinalFailure(o.Failure) {
-		return false
-	}
-	p := f.sent.Load().partition(part.Topic.Name, part.Number)
-	if o.Failure == nil {
-		p.acked.Store(max(p.acked.Load(), b.Tag(b.Count()-1))) // before the records cease to be open
-	}
-	if !f.holdsKeys || o.Failure == nil { // else this session ends, and no record may be sent as if the rejected one had never existed
-		p.open.Add(-int64(b.Count()))
-	}
-	if o.Failure == nil {
-		f.Queue.Completed().Add(b.Count(), b.Tag)
-	}
-	if o.Failure == nil && o.LogAppendTime < 0 {
-		f.retention.add(part.Topic.Name, time.Since(time.UnixMilli(b.BaseTimestamp())))
-	}
-	return true
-}
-
-// MarkDeadLettered records that a rejected record has been stored with the rejected records.
-func (f *Forwarder) MarkDeadLettered(position uint64) {
-	f.markCompleted(position)
-	f.ReapplyDeadLettered(position)
-}
-
-// ReapplyDeadLettered records that MarkDeadLettered was called for a record in an earlier session, whose checkpoints may not have it. The checkpointer may be that
-// of a later session than the rejection, if callbacks took long.
-func (f *Forwarder) ReapplyDeadLettered(position uint64) {
-	f.checkpointer.Load().MarkDeadLettered(position)
-}
-
-// markCompleted is called when a record has its final outcome, so that the queue may remove it.
-func (f *Forwarder) markCompleted(position uint64) {
-	f.Queue.Completed().Add(1, func(int) uint64 { return position })
-}
 
 // PendingRecords returns the number of records that Kafka does not have, as far as the current session knows. It may be too high
 // for a moment, but never too low: a record is added to its next stage before it leaves the last, and the stages are read in their order.
 func (f *Forwarder) PendingRecords() int64 {
 	checkpointer := f.checkpointer.Load() // first: a new session's has nothing unconfirmed, which its progress counts as unread
 	p := f.sent.Load()
-	records := f.Queue.Count(max(p.read.Load(), p.done))
+	records := f.Source.Count(max(p.read.Load(), p.done))
 	records += p.lagging.Load()
 	records += p.pendingRecords()
 	records += checkpointer.UnconfirmedRecords()
 	return records + int64(len(f.MissingPositions()))
 }
 
-// UnstoredRejections returns the number of rejected records that are not dead-lettered yet. PendingRecords may not include them.
-func (f *Forwarder) UnstoredRejections() int64 { return f.checkpointer.Load().UnstoredRejections() }
-
 // Err returns the error that stops the sending of all records or of a topic, or nil.
 func (f *Forwarder) Err() error {
-	if err := f.Queue.Err(); err != nil {
+	if err := f.Source.State().Err; err != nil {
 		return err
 	}
 	if err := f.lastErr.Load(); err != nil {
@@ -210,4 +163,41 @@ func (f *Forwarder) BlockedErr() error {
 		return err
 	}
 	return f.sent.Load().blockedErr(f.Pipeline())
+}
+
+// WaitReason returns the reason why records of a topic are not acknowledged, or nil if none is known.
+func (f *Forwarder) WaitReason(topic string) error {
+	through := f.Pipeline()
+	if err := cmp.Or(f.Source.State().Err, f.sent.Load().topicBlockedErr(through, topic)); err != nil {
+		return err
+	}
+	for _, wait := range through.Metadata.PendingWaits() {
+		if wait.Topic == topic {
+			return wait.Err
+		}
+	}
+	return through.UnreachableError()
+}
+
+const wrongClockWarning = "brokers reject timestamps from this machine's clock, so the records wait and will be sent with the current time; " +
+	"either they have waited longer than the topic's message.timestamp.before.max.ms, or the clock differs from the brokers'"
+
+// isClockRejection reports whether an error is a broker's rejection of a timestamp that the source gave a record.
+func (f *Forwarder) isClockRejection(err error) bool {
+	return errors.Is(err, kerr.InvalidTimestamp) && !f.Source.State().OwnTimestamps
+}
+
+// markStale has the records that a topic has now sent with the current time. It reports whether the topic is marked for the first time.
+func (f *Forwarder) markStale(topic string) (first bool) {
+	first = f.staleBefore[topic] == 0
+	f.staleBefore[topic] = f.Source.State().Next
+	return first
+}
+
+// sendTimestamp returns the time with which a stored record is sent.
+func (f *Forwarder) sendTimestamp(r *journal.Record, position uint64) time.Time {
+	if position < f.staleBefore[r.Topic] && !f.Source.State().OwnTimestamps {
+		return time.Now()
+	}
+	return time.UnixMilli(r.Timestamp)
 }

@@ -1,7 +1,6 @@
 package forwarder
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -12,8 +11,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 )
 
-// progress is how much of the queue a session has processed.
-type progress struct {
+// Progress is how much of the source a session has processed.
+type Progress struct {
 	// All records before next have been passed on, and all records before read have been read. lagging is the number of
 	// records that were read and wait for room.
 	next, read atomic.Uint64
@@ -28,8 +27,8 @@ type progress struct {
 	}
 }
 
-func newProgress(first uint64) *progress {
-	p := new(progress)
+func newProgress(first uint64) *Progress {
+	p := new(Progress)
 	p.next.Store(first)
 	p.read.Store(first)
 	p.mu.partitions = make(map[broker.TopicPartition]*partitionState)
@@ -38,14 +37,14 @@ func newProgress(first uint64) *progress {
 }
 
 // partition returns a partition for which records were passed on, or nil.
-func (p *progress) partition(topic string, partition int32) *partitionState {
+func (p *Progress) partition(topic string, partition int32) *partitionState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.partitions[broker.TopicPartition{Topic: topic, Partition: partition}]
 }
 
 // pendingRecords returns the number of records that were passed on and have no outcome.
-func (p *progress) pendingRecords() (records int64) {
+func (p *Progress) pendingRecords() (records int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, partition := range p.mu.partitions {
@@ -55,7 +54,7 @@ func (p *progress) pendingRecords() (records int64) {
 }
 
 // blockedErr returns the reason why a partition does not acknowledge records, or why no topic can be found, or nil.
-func (p *progress) blockedErr(through *pipeline.Pipeline) error {
+func (p *Progress) blockedErr(through *pipeline.Pipeline) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for at, partition := range p.mu.partitions {
@@ -72,7 +71,7 @@ func (p *progress) blockedErr(through *pipeline.Pipeline) error {
 }
 
 // setTopicErr records why the records of a topic are not passed on, or nil if they are.
-func (p *progress) setTopicErr(topic string, err error) {
+func (p *Progress) setTopicErr(topic string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.topics[topic] = err; err == nil {
@@ -103,7 +102,7 @@ func (f *Forwarder) WaitReason(topic string) error {
 }
 
 // topicBlockedErr is like blockedErr, for one topic.
-func (p *progress) topicBlockedErr(through *pipeline.Pipeline, topic string) error {
+func (p *Progress) topicBlockedErr(through *pipeline.Pipeline, topic string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	err := p.mu.topics[topic]
@@ -115,8 +114,8 @@ func (p *progress) topicBlockedErr(through *pipeline.Pipeline, topic string) err
 	return err
 }
 
-// firstNeededPosition returns the position before which no record will be sent again once the checkpoints are saved.
-func (p *progress) firstNeededPosition(cp *checkpoint.Checkpoint) uint64 {
+// FirstNeededPosition returns the position before which no record will be sent again once the checkpoints are saved.
+func (p *Progress) FirstNeededPosition(cp *checkpoint.Checkpoint) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	begin := p.next.Load()
@@ -135,8 +134,8 @@ func (p *progress) firstNeededPosition(cp *checkpoint.Checkpoint) uint64 {
 	return begin
 }
 
-// allFinished reports whether the checkpoints count all records as finished that were passed on, at the positions from first to last.
-func (p *progress) allFinished(cp *checkpoint.Checkpoint, first, last uint64) bool {
+// AllFinished reports whether the checkpoints count all records as finished that were passed on, at the positions from first to last.
+func (p *Progress) AllFinished(cp *checkpoint.Checkpoint, first, last uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for at, partition := range p.mu.partitions {

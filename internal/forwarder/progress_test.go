@@ -6,18 +6,17 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
 )
 
-// countedQueue has records at the positions from 1 to last.
-type countedQueue struct {
-	journal.Queue
+// countedSource has records at the positions from 1 to last.
+type countedSource struct {
+	Source
 	last uint64
 }
 
-func (q countedQueue) Count(from uint64) int64  { return int64(q.last + 1 - from) }
-func (countedQueue) MissingPositions() []uint64 { return nil }
+func (q countedSource) Count(from uint64) int64  { return int64(q.last + 1 - from) }
+func (countedSource) MissingPositions() []uint64 { return nil }
 
 // The reader is held where it waits for the checkpointer's lock, after it has read all records and passed on none.
 func TestPendingRecords_IncludesRecordsWhileTheReaderPublishesThem(t *testing.T) {
@@ -27,11 +26,11 @@ func TestPendingRecords_IncludesRecordsWhileTheReaderPublishesThem(t *testing.T)
 		t.Cleanup(l.Close)
 		return l
 	}
-	f := &Forwarder{Config: Config{Queue: countedQueue{last: records}}}
+	f := &Forwarder{Config: Config{Source: countedSource{last: records}}}
 	s := &session{Forwarder: f, progress: newProgress(1), checkpointer: newCheckpointer()}
 	f.sent.Store(s.progress)
 	f.checkpointer.Store(newCheckpointer()) // another one, so that PendingRecords is not held too
-	reader := &queueReader{session: s, next: records + 1, skipped: records}
+	reader := &sourceReader{session: s, next: records + 1, skipped: records}
 
 	s.checkpointer.Stop(errors.New("OnStop calls at once, with the lock held"))
 	s.checkpointer.OnStop(func(error) {
@@ -70,7 +69,7 @@ func TestProgress_ReleasesOnlyWhatTheMarksCountAsFinished(t *testing.T) {
 		partition.acked.Store(test.acked)
 		partition.open.Store(test.open)
 		cp := &checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"t": {ByPartition: map[int32]checkpoint.PartitionCheckpoint{0: test.mark}}}}
-		if begin, finished := p.firstNeededPosition(cp), p.allFinished(cp, first, last); begin != test.begin || finished != test.finished {
+		if begin, finished := p.FirstNeededPosition(cp), p.AllFinished(cp, first, last); begin != test.begin || finished != test.finished {
 			t.Errorf("%s: begin %d, finished %v; want %d, %v", name, begin, finished, test.begin, test.finished)
 		}
 	}

@@ -10,16 +10,16 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
-// queueReader reads the queue and passes its records to the pipeline, in order for each partition. A
+// sourceReader reads the source and passes its records to the pipeline, in order for each partition. A
 // partition that accepts no more records, because its broker is unavailable, falls behind. The first reader then
 // continues with the other partitions, and a second reader returns to the records that it skipped.
-type queueReader struct {
+type sourceReader struct {
 	*session
 	topics  map[string]*topicState
 	active  []*topicState // the topics that had records since the last call of checkPartitionCounts
 	headers []byte        // memory for the encoded headers of one record
 
-	first, second journal.QueueReader
+	first, second Reader
 	next          uint64 // the next position of the first reader
 	skipped       int64  // how many pending records the first reader skipped
 	lagging       map[*partitionState]bool
@@ -45,28 +45,28 @@ const (
 	noWait = -1
 )
 
-func newQueueReader(s *session) *queueReader {
-	return &queueReader{
+func newSourceReader(s *session) *sourceReader {
+	return &sourceReader{
 		session: s, topics: make(map[string]*topicState), lagging: make(map[*partitionState]bool),
-		first: s.Queue.ReadFrom(0), second: s.Queue.ReadFrom(0), next: s.progress.next.Load(), pause: pauseMin, putTimeout: putTimeoutMax,
+		first: s.Source.ReadFrom(0), second: s.Source.ReadFrom(0), next: s.progress.next.Load(), pause: pauseMin, putTimeout: putTimeoutMax,
 	}
 }
 
-// run returns nil when the queue is closed and all of its records have been passed on.
-func (r *queueReader) run(ctx context.Context) error {
+// run returns nil when the source is closed and all of its records have been passed on.
+func (r *sourceReader) run(ctx context.Context) error {
 	more, stop := context.WithCancelCause(ctx)
 	defer r.recovering.Wait()
 	defer stop(nil)
 	go func() {
 		select {
-		case <-r.Closing:
-			r.Queue.WaitReadable(more, r.Queue.NextPosition()-1)
+		case <-r.closing:
+			r.Source.WaitReadable(more, r.Source.State().Next-1)
 			stop(nil)
 		case <-more.Done():
 		}
 	}()
 	for {
-		drained, readable := more.Err() != nil, r.Queue.ReadablePosition() // before reading, so that later records start another round
+		drained, readable := more.Err() != nil, r.Source.State().Readable // before reading, so that later records start another round
 		moved, err := r.readNewRecords(ctx)
 		if err == nil && len(r.lagging) > 0 {
 			var caught bool
@@ -89,7 +89,7 @@ func (r *queueReader) run(ctx context.Context) error {
 		case len(r.lagging) > 0:
 			r.waitForWork(ctx, more, readable)
 		default:
-			if err := r.Queue.WaitReadable(more, readable+1); err != nil && more.Err() == nil {
+			if err := r.Source.WaitReadable(more, readable+1); err != nil && more.Err() == nil {
 				return err
 			}
 		}
@@ -97,11 +97,11 @@ func (r *queueReader) run(ctx context.Context) error {
 }
 
 // waitForWork waits until it is time to retry the partitions that are behind, or for new records.
-func (r *queueReader) waitForWork(ctx, more context.Context, readable uint64) {
+func (r *sourceReader) waitForWork(ctx, more context.Context, readable uint64) {
 	if more.Err() == nil {
 		bounded, cancel := context.WithDeadline(more, r.nextRoundAt)
 		defer cancel()
-		r.Queue.WaitReadable(bounded, readable+1)
+		r.Source.WaitReadable(bounded, readable+1)
 		return
 	}
 	select {
@@ -111,22 +111,22 @@ func (r *queueReader) waitForWork(ctx, more context.Context, readable uint64) {
 }
 
 // updateProgress publishes how far the readers have got.
-func (r *queueReader) updateProgress() {
+func (r *sourceReader) updateProgress() {
 	next := r.next
 	for p := range r.lagging {
 		next = min(next, p.next)
 	}
 	r.progress.lagging.Store(r.skipped) // before read: see Forwarder.PendingRecords
-	// The queue removes records only at a save, and no acknowledgement may follow a rejected record. A save also records where a
+	// The source removes records only at a save, and no acknowledgement may follow a rejected record. A save also records where a
 	// journal ends, so that the next process notices if it is shorter.
 	moved, grown := r.progress.next.Swap(next) != next, r.progress.read.Swap(r.next) != r.next
-	if moved || grown && r.disk != nil {
+	if moved || grown && r.traits.Log {
 		r.checkpointer.SaveSoon()
 	}
 }
 
 // readNewRecords is the turn of the first reader. moved is false if there was nothing to read.
-func (r *queueReader) readNewRecords(ctx context.Context) (moved bool, err error) {
+func (r *sourceReader) readNewRecords(ctx context.Context) (moved bool, err error) {
 	for range recordsPerTurn {
 		record, position, ok, err := r.first.TryNext()
 		if err != nil || !ok {
@@ -173,7 +173,7 @@ func (r *queueReader) readNewRecords(ctx context.Context) (moved bool, err error
 
 // skipIfFinished skips a record that the saved checkpoints show as finished. Such a record must not wait for its topic, which may have
 // been deleted.
-func (r *queueReader) skipIfFinished(record *journal.Record, position uint64) bool {
+func (r *sourceReader) skipIfFinished(record *journal.Record, position uint64) bool {
 	if _, lost := slices.BinarySearch(r.lost, position); r.saved == nil || lost {
 		return false
 	}
@@ -181,26 +181,25 @@ func (r *queueReader) skipIfFinished(record *journal.Record, position uint64) bo
 	if state != checkpoint.Finished {
 		return false
 	}
-	r.markCompleted(position)
-	r.Owner.ReportFinished(record, partition, position)
+	r.completeFinished(record, partition, position)
 	return true
 }
 
-func (r *queueReader) markLagging(p *partitionState, position uint64) {
+func (r *sourceReader) markLagging(p *partitionState, position uint64) {
 	p.next = position
 	r.lagging[p] = true
 	p.caughtUp.Store(false)
 	r.countSkipped(position, 1)
 }
 
-func (r *queueReader) countSkipped(position uint64, change int64) {
+func (r *sourceReader) countSkipped(position uint64, change int64) {
 	if position >= r.progress.done {
 		r.skipped += change
 	}
 }
 
 // catchUpLaggingPartitions is the turn of the second reader.
-func (r *queueReader) catchUpLaggingPartitions(ctx context.Context) (moved bool, err error) {
+func (r *sourceReader) catchUpLaggingPartitions(ctx context.Context) (moved bool, err error) {
 	if !r.catchingUp {
 		if time.Now().Before(r.nextRoundAt) {
 			return false, nil
@@ -234,7 +233,7 @@ func (r *queueReader) catchUpLaggingPartitions(ctx context.Context) (moved bool,
 
 // seek moves the second reader to the first record, starting at from, whose partition may accept it. It reports whether
 // there is one.
-func (r *queueReader) seek(from uint64) bool {
+func (r *sourceReader) seek(from uint64) bool {
 	next := r.next
 	for p := range r.lagging {
 		if !p.waits {
@@ -247,7 +246,7 @@ func (r *queueReader) seek(from uint64) bool {
 
 // finishCatchUp ends a round of the second reader. Partitions that accepted all of their records continue with the first
 // reader. The others wait for the next round.
-func (r *queueReader) finishCatchUp() {
+func (r *sourceReader) finishCatchUp() {
 	r.catchingUp = false
 	for p := range r.lagging {
 		if !p.waits {
@@ -256,7 +255,7 @@ func (r *queueReader) finishCatchUp() {
 		}
 	}
 	if len(r.lagging) == 0 {
-		r.skipped = 0 // some of them may have been removed from the queue in the meantime
+		r.skipped = 0 // some of them may have been removed from the source in the meantime
 	}
 	if r.pause = min(2*r.pause, pauseMax); r.moved {
 		r.pause = pauseMin
@@ -265,7 +264,7 @@ func (r *queueReader) finishCatchUp() {
 }
 
 // forwardSkipped passes on a record if the first reader skipped it. waits reports that its partition accepts no more records.
-func (r *queueReader) forwardSkipped(ctx context.Context, record *journal.Record, position uint64) (waits bool, err error) {
+func (r *sourceReader) forwardSkipped(ctx context.Context, record *journal.Record, position uint64) (waits bool, err error) {
 	if r.topics[record.Topic] == nil { // see skipIfFinished
 		return false, nil
 	}

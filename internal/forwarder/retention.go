@@ -8,7 +8,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
-// Retention counts from a record's timestamp, so the wait in the queue counts too. Brokers acknowledge a record that is past its
+// Retention counts from a record's timestamp, so the wait in the source counts too. Brokers acknowledge a record that is past its
 // topic's retention, and delete it at their next check.
 const (
 	expiredWarning = "records were older than the topic's retention.ms when their delivery was confirmed, so Kafka may delete them " +

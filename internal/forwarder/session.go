@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
@@ -15,19 +16,20 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
-// session sends the records of the queue through one pipeline, until an outcome stays unknown or the queue is closed.
+// session sends the records of the source through one pipeline, until an outcome stays unknown or the source is closed.
 type session struct {
 	*Forwarder
 	pipeline     *pipeline.Pipeline
 	checkpointer *checkpoint.Checkpointer
-	progress     *progress
+	progress     *Progress
 	saved        *checkpoint.SavedView // of the checkpoints that the session began with
 	newFrom      uint64                // the first position that no earlier session can have read
 	ending       chan struct{}         // closed when no more records are sent
+	unsent       *callbacks.Queue      // for the reports of records that this session does not send
 	suspected    []checkpoint.Loss     // see verify
 }
 
-// run sends records until the queue is closed and all of them have been sent, or until ctx ends.
+// run sends records until the source is closed and all of them have been sent, or until ctx ends.
 func (f *Forwarder) run(ctx context.Context, s *session) {
 	defer close(f.ended)
 	for failures := 1; ; failures++ {
@@ -42,8 +44,8 @@ func (f *Forwarder) run(ctx context.Context, s *session) {
 		}
 		if errors.Is(err, idempotence.ErrLateRequests) && !errors.Is(err, checkpoint.ErrUnconfirmed) || errors.Is(err, checkpoint.ErrRejected) {
 			failures = 0
-		} else if rejected, ok := errors.AsType[*checkpoint.RejectedError](err); ok && f.clock.isTimestampRejection(err) {
-			if f.clock.markStale(rejected.Topic, f.Queue.NextPosition()) { // many topics must not wait for each other's pauses
+		} else if rejected, ok := errors.AsType[*checkpoint.RejectedError](err); ok && f.isClockRejection(err) {
+			if f.markStale(rejected.Topic) { // many topics must not wait for each other's pauses
 				failures = 0
 			}
 			f.lastErr.Store(new(fmt.Errorf("%s: %w", wrongClockWarning, err)))
@@ -83,23 +85,24 @@ func (f *Forwarder) openSession(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &session{Forwarder: f, progress: newProgress(f.Queue.Oldest()), newFrom: f.Queue.NextPosition(), ending: make(chan struct{})}
-	if f.disk != nil {
+	state := f.Source.State()
+	s := &session{Forwarder: f, progress: newProgress(state.Oldest), newFrom: state.Next, ending: make(chan struct{}), unsent: new(callbacks.Queue)}
+	if f.traits.Log {
 		s.progress.done, s.saved = cp.Done, checkpoint.NewSavedView(&cp)
 	}
 	s.checkpointer = checkpoint.NewCheckpointer(cp, s.saveWithRetry)
 	s.checkpointer.SetPartitioner(f.Rule, f.firstPosition)
-	if !f.queueComplete {
+	if !f.sourceComplete {
 		s.checkpointer.FenceEarlierProcess(f.firstPosition)
 	}
-	if f.SpillsToDisk() && f.checkpointer.Load() != nil { // the last changes of the previous checkpointer may not have been saved
+	if f.traits.Volatile && f.checkpointer.Load() != nil { // the last changes of the previous checkpointer may not have been saved
 		if err := s.checkpointer.Sync(); err != nil {
 			s.end()
 			return nil, err
 		}
 	}
-	s.checkpointer.StopOnRejectionIf(f.clock.isTimestampRejection)
-	if f.holdsKeys {
+	s.checkpointer.StopOnRejectionIf(f.isClockRejection)
+	if f.traits.HoldsKeys {
 		s.checkpointer.StopOnRejection()
 	}
 	f.sent.Store(s.progress)
@@ -109,7 +112,7 @@ func (f *Forwarder) openSession(ctx context.Context) (*session, error) {
 	return s, nil
 }
 
-// run sends the records of the queue. If it returns an error, another session must take over.
+// run sends the records of the source. If it returns an error, another session must take over.
 func (s *session) run(ctx context.Context) error {
 	sending, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -120,7 +123,7 @@ func (s *session) run(ctx context.Context) error {
 	var verifying sync.WaitGroup
 	started, stopVerifying := context.WithCancel(sending)
 	verifying.Go(func() { s.verifyAtStart(started) })
-	err := newQueueReader(s).run(sending)
+	err := newSourceReader(s).run(sending)
 	if err == nil {
 		err = s.pipeline.Callbacks.Flush(sending, s.pipeline.Sender.Flush)
 	}
@@ -137,7 +140,7 @@ func (s *session) run(ctx context.Context) error {
 	s.reportSuspected()
 	close(finish)
 	checking.Wait()
-	s.pipeline.Close(sending, s.Closed) // immediately, if sending has ended
+	s.pipeline.Close(sending, s.Interrupted) // immediately, if sending has ended
 	if s.progress.pendingRecords() == 0 {
 		s.checkpointer.MarkFinished()
 	}
@@ -152,9 +155,9 @@ func (s *session) run(ctx context.Context) error {
 // end saves the checkpoints for the last time.
 func (s *session) end() {
 	close(s.ending)
-	if s.SpillsToDisk() {
+	if s.traits.Volatile {
 		s.checkpointer.Sync() // even without changes: the saved checkpoints must cover all records that were released
-	} else if s.disk != nil {
+	} else if s.traits.Log {
 		s.checkpointer.SaveSoon() // records where the journal ends
 	}
 	s.checkpointer.Close()

@@ -13,16 +13,16 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
-// topicState is a topic that has records in the queue.
+// topicState is a topic that has records in the source.
 type topicState struct {
 	name       string
 	checkpoint *checkpoint.Topic
 	recovered  chan struct{} // closed when recoverTopic has finished
 	ready      bool
-	active     bool // whether it is in queueReader.active
+	active     bool // whether it is in sourceReader.active
 	cursor     *checkpoint.Cursor
 	// settled is the latest result of cursor.MappingStartPosition before which all records are known to have an outcome. It is used
-	// with a journal.ExternalQueue.
+	// with Traits.HoldsKeys.
 	settled uint64
 
 	all        partitionState // behind while the topic is not ready, and until it has caught up
@@ -48,18 +48,18 @@ type partitionState struct {
 	// missingSince is when a record first needed this partition although the topic did not have it.
 	missingSince time.Time
 	acked        atomic.Uint64 // position of the last record that is known to be in the log
-	// caughtUp is set when no record is left behind. If the topic is not ready then, its records were removed from the queue.
+	// caughtUp is set when no record is left behind. If the topic is not ready then, its records were removed from the source.
 	caughtUp atomic.Bool
 }
 
 // checkPartitionCounts looks for added partitions in the topics that just had records. The pipeline forgets idle topics, so a later check
 // might not find them.
-func (r *queueReader) checkPartitionCounts() error {
+func (r *sourceReader) checkPartitionCounts() error {
 	for _, t := range r.active {
 		t.active = false
 		if route := r.pipeline.CachedRoute(t.name); t.ready && route != nil {
 			if count := int32(len(route.Topic.CurrentPartitions())); count > t.cursor.PartitionCount() {
-				if err := r.usePartitions(t.name, t.cursor, r.Queue.NextPosition(), count); err != nil {
+				if err := r.usePartitions(t.name, t.cursor, r.Source.State().Next, count); err != nil {
 					return err
 				}
 			}
@@ -79,7 +79,7 @@ func (s *session) usePartitions(topic string, cursor *checkpoint.Cursor, from ui
 }
 
 // topic returns the topic of the record at a position. For a new topic, recoverTopic runs in the background.
-func (r *queueReader) topic(ctx context.Context, name string, position uint64) *topicState {
+func (r *sourceReader) topic(ctx context.Context, name string, position uint64) *topicState {
 	t := r.topics[name]
 	if t == nil {
 		t = &topicState{
@@ -102,7 +102,7 @@ func (r *queueReader) topic(ctx context.Context, name string, position uint64) *
 }
 
 // recoverTopic determines which records of a topic were already sent, and retries until it succeeds. Its records before first are finished.
-func (r *queueReader) recoverTopic(ctx context.Context, name string, t *topicState, first uint64) {
+func (r *sourceReader) recoverTopic(ctx context.Context, name string, t *topicState, first uint64) {
 	noted := false
 	for failures := 1; ; failures++ {
 		cursor, err := t.checkpoint.Recover(ctx)
@@ -110,7 +110,7 @@ func (r *queueReader) recoverTopic(ctx context.Context, name string, t *topicSta
 			err = r.usePartitions(name, cursor, r.newFrom, cursor.RecoveredPartitionCount())
 		}
 		if err == nil {
-			cursor.Vanished = r.Queue.CountLost
+			cursor.Vanished = r.Source.CountLost
 			t.cursor = cursor
 			r.lastErr.Store(nil)
 			r.progress.setTopicErr(name, nil)
@@ -142,7 +142,7 @@ func (r *queueReader) recoverTopic(ctx context.Context, name string, t *topicSta
 }
 
 // waitsForNewPartition reports whether a record has to wait for its partition, which may have been added recently.
-func (r *queueReader) waitsForNewPartition(p *partitionState, route *pipeline.Route, topic string, number int32) bool {
+func (r *sourceReader) waitsForNewPartition(p *partitionState, route *pipeline.Route, topic string, number int32) bool {
 	if route == nil || int(number) < len(route.Topic.CurrentPartitions()) {
 		return false
 	}
@@ -153,7 +153,7 @@ func (r *queueReader) waitsForNewPartition(p *partitionState, route *pipeline.Ro
 	return time.Since(p.missingSince) < pipeline.GrowthWait
 }
 
-func (r *queueReader) partition(t *topicState, topic string, number int32) *partitionState {
+func (r *sourceReader) partition(t *topicState, topic string, number int32) *partitionState {
 	p := t.partitions[number]
 	if p == nil {
 		from := t.cursor.PartitionStartPosition(number)
@@ -177,7 +177,7 @@ func (t *topicState) partitionOf(record *journal.Record, position uint64) int32 
 
 // isPreviousMappingDrained reports whether all records from before the last change of the partition count or rule are finished.
 // Until then this record waits: an earlier record with its key may be in another partition, and may be rejected there.
-func (r *queueReader) isPreviousMappingDrained(t *topicState, position uint64) bool {
+func (r *sourceReader) isPreviousMappingDrained(t *topicState, position uint64) bool {
 	from := t.cursor.MappingStartPosition(position)
 	if from <= t.settled {
 		return true

@@ -12,7 +12,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
-// The queue keeps no copy of an acknowledged record, so a loss in Kafka must be reported even if the partition gets no further
+// The source keeps no copy of an acknowledged record, so a loss in Kafka must be reported even if the partition gets no further
 // record. All partitions are verified at the start and at a clean end. In between, the sender does it after elections.
 
 const (
@@ -31,7 +31,7 @@ func (s *session) verifyAtStart(ctx context.Context) {
 		return
 	}
 	if other, ok := errors.AsType[*checkpoint.OtherClusterError](s.checkpointer.CheckCluster(ctx)); ok && !s.allowMove(other) {
-		s.Logger.Error("no records are sent to this cluster: check the brokers' address", "error", other, "option", s.Queue.ResendOptionName())
+		s.Logger.Error("no records are sent to this cluster: check the brokers' address", "error", other, "option", s.traits.ResendOption)
 		return
 	}
 	for failures := 1; !s.verified; failures++ {

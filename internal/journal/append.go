@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 )
 
@@ -54,23 +55,31 @@ func (l *Log) AppendContext(ctx context.Context, r *Record) (position uint64, er
 // AppendGroup is like AppendContext for a group, and returns the position of its first record. A log that spills must not be
 // given a note, because it may never write the group.
 func (l *Log) AppendGroup(ctx context.Context, g RecordGroup) (first uint64, err error) {
+	for {
+		if first, err = l.TryAppendGroup(g); !errors.Is(err, ErrWouldBlock) {
+			return first, err
+		}
+		if err := l.WaitForSpace(ctx, g); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// TryAppendGroup is like AppendGroup, but returns ErrWouldBlock instead of waiting.
+func (l *Log) TryAppendGroup(g RecordGroup) (first uint64, err error) {
 	size, err := g.maxFrameSize()
 	if err != nil {
 		return 0, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for {
-		if err := l.appendErrLocked(int64(size)); err != nil {
-			return 0, err
-		}
-		if l.hasSpaceLocked(size) {
-			return l.appendLocked(g, size), nil
-		}
-		if err := l.waitLocked(ctx, &l.mu.changed); err != nil {
-			return 0, err
-		}
+	if err := l.appendErrLocked(int64(size)); err != nil {
+		return 0, err
 	}
+	if !l.hasSpaceLocked(size) {
+		return 0, ErrWouldBlock
+	}
+	return l.appendLocked(g, size), nil
 }
 
 // hasSpaceLocked reports whether there is memory for a record, and a disk that accepts it. Logs that spill do not need the disk.

@@ -115,3 +115,34 @@ func loadCheckpoint(files FileSystem, dir string) ([]byte, error) {
 func damagedCheckpointError(path string) error {
 	return fmt.Errorf("journal: %s is damaged: move it away to continue; records that were already sent will be sent again", path)
 }
+
+// Save saves the checkpoints. Then it removes the segments that end before a position, if the CompletedSet has an outcome for each of their
+// records (removablePosition). The newest segment stays. The forwarder calls Save with the position before which all topics are finished;
+// Compact frees the space after it. Only one goroutine at a time may call Save.
+func (l *Log) Save(checkpoint []byte, before uint64) error {
+	listed, segments := l.buildManifest(before)
+	if err := l.SaveCheckpoint(listed.addTo(checkpoint)); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	l.mu.serial, l.mu.done = listed.Serial, listed.Done
+	if before >= l.mu.next { // a busy log keeps its blocks, to reuse them
+		l.mu.tail.shrink(l.mu.synced)
+	}
+	l.mu.Unlock()
+	l.end.checkpointSaved(listed.End - 1)
+	if listed.Marker != l.end.times() { // the marker was just created
+		return l.Save(checkpoint, before)
+	}
+	l.SetCheckpointPosition(before)
+	before = l.removablePosition(before)
+	for _, s := range segments[:len(segments)-1] {
+		if s.last >= before {
+			break
+		}
+		if err := l.remove(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}

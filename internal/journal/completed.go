@@ -189,7 +189,7 @@ func (l *Log) OldestPending() (position uint64, ok bool) {
 // MissingMax bounds the number of positions that MissingPositions returns.
 const MissingMax = 100_000
 
-// MissingPositions implements [Queue].
+// MissingPositions returns the positions of records that lack an outcome although the checkpoints count them as finished.
 func (l *Log) MissingPositions() (positions []uint64) {
 	l.mu.Lock()
 	claimed := l.mu.claimed

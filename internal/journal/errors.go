@@ -9,6 +9,9 @@ import (
 // ErrClosed means that the log was closed.
 var ErrClosed = errors.New("journal: closed")
 
+// ErrWouldBlock means that a record cannot be appended before WaitForSpace has returned.
+var ErrWouldBlock = errors.New("journal: the append would block")
+
 // ErrInUse means that another process uses the folder.
 var ErrInUse = errors.New("in use by another process")
 

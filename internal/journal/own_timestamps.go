@@ -18,7 +18,11 @@ type ownTimestamps struct {
 }
 
 // MarkOwnTimestamps must be called before a record is appended whose timestamp is not from this machine's clock. It does not block.
-func (l *Log) MarkOwnTimestamps() { l.ownTimestamps.marked.Store(true) }
+func (l *Log) MarkOwnTimestamps() {
+	if !l.HasOwnTimestamps() { // a store for each record would make callers contend
+		l.ownTimestamps.marked.Store(true)
+	}
+}
 
 // HasOwnTimestamps reports whether this process or an earlier one has called MarkOwnTimestamps for a record that the log may have.
 func (l *Log) HasOwnTimestamps() bool { return l.ownTimestamps.marked.Load() }

@@ -1,9 +1,11 @@
 package journal
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 )
 
 // recordBytesMax bounds the size of a record, including its topic and headers.
@@ -18,6 +20,15 @@ type Record struct {
 	Key       []byte
 	Value     []byte
 	Headers   []Header
+}
+
+// Clone returns a copy of the record that shares no memory with it.
+func (r Record) Clone() *Record {
+	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	for i := range r.Headers {
+		r.Headers[i].Value = bytes.Clone(r.Headers[i].Value)
+	}
+	return &r
 }
 
 // Header is a header of a record. Its value may be nil, which is not the same as empty.

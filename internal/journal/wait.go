@@ -58,6 +58,13 @@ func (l *Log) NextPosition() uint64 {
 	return l.mu.next
 }
 
+// Bounds returns the first position that may have a record, ReadablePosition and NextPosition.
+func (l *Log) Bounds() (oldest, readable, next uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.segments[0].first, l.readablePositionLocked(), l.mu.next
+}
+
 // SyncedPosition returns the position up to which all records are on the disk, or were released.
 func (l *Log) SyncedPosition() uint64 {
 	l.mu.Lock()

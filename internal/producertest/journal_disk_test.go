@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
 )
 
@@ -31,7 +33,7 @@ func newSmallDisk(spill bool) smallDisk {
 
 func (d smallDisk) Validate() error { return nil }
 
-func (d smallDisk) Open() (stored.Queue, error) { return stored.Open("journal", d.options) }
+func (d smallDisk) Open() (forwarder.Source, error) { return journalsource.Open("journal", d.options) }
 
 // TestAJournalGoesOnWhenItsDiskHasRoomAgain runs with a disk that becomes full after each possible number of
 // operations.

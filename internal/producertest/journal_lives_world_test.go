@@ -21,7 +21,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
@@ -128,7 +130,7 @@ type livesJournal struct {
 
 func (j *livesJournal) Validate() error { return nil }
 
-func (j *livesJournal) Open() (stored.Queue, error) {
+func (j *livesJournal) Open() (forwarder.Source, error) {
 	o := stored.Options{
 		SegmentBytes: 700, TailBytes: 1 << 18, Generations: true, Files: j.disk, Lock: j.disk.Lock, Resend: j.again,
 		SpillAfter: j.life.SpillAfter,
@@ -136,7 +138,7 @@ func (j *livesJournal) Open() (stored.Queue, error) {
 	if j.life.TailBytes > 0 {
 		o.TailBytes = int64(j.life.TailBytes)
 	}
-	return stored.Open("journal", o)
+	return journalsource.Open("journal", o)
 }
 
 // makeTopics creates the topics that should exist by now. For the last process these are all topics. It also schedules

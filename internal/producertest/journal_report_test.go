@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
 	"github.com/omnibus-kafka/omnibus/journal"
@@ -44,8 +46,8 @@ func (d *fullDisk) Open(path string, flag int) (stored.File, error) {
 // onDisk is a journal on a fullDisk.
 type onDisk struct{ *fullDisk }
 
-func (d onDisk) Open() (stored.Queue, error) {
-	return stored.Open("journal", stored.Options{Files: d.fullDisk, Lock: d.Lock})
+func (d onDisk) Open() (forwarder.Source, error) {
+	return journalsource.Open("journal", stored.Options{Files: d.fullDisk, Lock: d.Lock})
 }
 
 func TestCloseOfAJournalDoesNotWaitForCallbacksThatBlock(t *testing.T) {

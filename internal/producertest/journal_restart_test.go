@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
@@ -375,29 +376,29 @@ type leakyJournal struct {
 	passed uint64
 }
 
-func (j *leakyJournal) Open() (stored.Queue, error) {
+func (j *leakyJournal) Open() (forwarder.Source, error) {
 	queue, err := j.Journal.Open()
 	return &leakyQueue{queue, j.passed}, err
 }
 
 type leakyQueue struct {
-	stored.Queue
+	forwarder.Source
 	passed uint64
 }
 
-func (q *leakyQueue) ReadFrom(position uint64) stored.QueueReader {
-	return &leakyReader{q.Queue.ReadFrom(position), q.passed}
+func (q *leakyQueue) ReadFrom(position uint64) forwarder.Reader {
+	return &leakyReader{q.Source.ReadFrom(position), q.passed}
 }
 
 type leakyReader struct {
-	stored.QueueReader
+	forwarder.Reader
 	passed uint64
 }
 
 func (r *leakyReader) TryNext() (*stored.Record, uint64, bool, error) {
-	record, position, ok, err := r.QueueReader.TryNext()
+	record, position, ok, err := r.Reader.TryNext()
 	if ok && position == r.passed {
-		return r.QueueReader.TryNext()
+		return r.Reader.TryNext()
 	}
 	return record, position, ok, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
@@ -102,9 +103,9 @@ func TestJournal_ARejectedRecordMakesItSpillNothing(t *testing.T) {
 // bareLog hides that a journal can be compacted, so that it is left as versions without compaction left it.
 type bareLog struct{ smallDisk }
 
-func (d bareLog) Open() (stored.Queue, error) {
+func (d bareLog) Open() (forwarder.Source, error) {
 	queue, err := d.smallDisk.Open()
-	return struct{ stored.Queue }{queue}, err
+	return struct{ forwarder.Source }{queue}, err
 }
 
 // No mark changes after such a start.

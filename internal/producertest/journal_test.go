@@ -15,7 +15,9 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
@@ -335,8 +337,8 @@ type slowDisk struct {
 	files *disk.Disk
 }
 
-func (s slowDisk) Open() (stored.Queue, error) {
-	return stored.Open("journal", stored.Options{TailBytes: 4000, Files: s.files, Lock: s.files.Lock})
+func (s slowDisk) Open() (forwarder.Source, error) {
+	return journalsource.Open("journal", stored.Options{TailBytes: 4000, Files: s.files, Lock: s.files.Lock})
 }
 
 func TestADiskThatIsBehindHoldsUpNobodyLongerThanMaxBlock(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/journal"
@@ -21,7 +22,7 @@ type pausingJournal struct {
 	pause func()
 }
 
-func (j *pausingJournal) Open() (stored.Queue, error) {
+func (j *pausingJournal) Open() (forwarder.Source, error) {
 	queue, err := j.Journal.Open()
 	if err != nil {
 		return nil, err
@@ -30,27 +31,27 @@ func (j *pausingJournal) Open() (stored.Queue, error) {
 }
 
 type pausingQueue struct {
-	stored.Queue
+	forwarder.Source
 	journal *pausingJournal
 }
 
-func (q *pausingQueue) ReadFrom(position uint64) stored.QueueReader {
-	return &pausingReader{QueueReader: q.Queue.ReadFrom(position), journal: q.journal}
+func (q *pausingQueue) ReadFrom(position uint64) forwarder.Reader {
+	return &pausingReader{Reader: q.Source.ReadFrom(position), journal: q.journal}
 }
 
 type pausingReader struct {
-	stored.QueueReader
+	forwarder.Reader
 	journal *pausingJournal
 	back    bool
 }
 
 func (r *pausingReader) Seek(position uint64) {
 	r.back = true
-	r.QueueReader.Seek(position)
+	r.Reader.Seek(position)
 }
 
 func (r *pausingReader) TryNext() (*stored.Record, uint64, bool, error) {
-	record, position, ok, err := r.QueueReader.TryNext()
+	record, position, ok, err := r.Reader.TryNext()
 	if r.back != r.journal.early && position == r.journal.at && r.journal.pause != nil {
 		r.journal.pause()
 		r.journal.pause = nil

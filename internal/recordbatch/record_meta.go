@@ -86,7 +86,7 @@ func runValueAt[T any](runs []runLengthEntry[T], index, count int) (value T, end
 // sameAsLastRecord reports whether the record has the same callback and timestamp as the previous one, so that add would change nothing.
 // That is so for nearly all records, and this method is inlined.
 func (m *recordMeta) sameAsLastRecord(delta int32, callback any) bool {
-	return len(m.callbacks) > 0 && m.delta == delta && sameCallback(&m.callback, &callback)
+	return len(m.callbacks) > 0 && m.delta == delta && SameValue(&m.callback, &callback)
 }
 
 // add adds the callback and the timestamp delta of the record at index, which is the last one in the batch.
@@ -94,7 +94,7 @@ func (m *recordMeta) add(index, delta int32, callback any) {
 	if m.callbacks == nil {
 		m.callbacks, m.times = m.inlineCallbacks[:0], m.inlineTimes[:0]
 	}
-	if len(m.callbacks) == 0 || !sameCallback(&m.callback, &callback) {
+	if len(m.callbacks) == 0 || !SameValue(&m.callback, &callback) {
 		m.callbacks = append(m.callbacks, runLengthEntry[any]{callback, index})
 		m.callback, m.hasCallbacks = callback, m.hasCallbacks || callback != nil
 		m.uncharged += callbackBytes
@@ -143,9 +143,9 @@ func (b *Batch) SetOpaque(opaque any) {
 	e.opaques = append(e.opaques, opaque)
 }
 
-// sameCallback reports whether two callbacks are the same value. Go does not compare functions. But an interface with a function is
+// SameValue reports whether two callbacks are the same value. Go does not compare functions. But an interface with a function is
 // two words, its type and a pointer to the function with its variables. If both words are equal, so are the functions.
-func sameCallback(a, b *any) bool {
+func SameValue(a, b *any) bool {
 	return *(*[2]uintptr)(unsafe.Pointer(a)) == *(*[2]uintptr)(unsafe.Pointer(b))
 }
 

@@ -27,7 +27,9 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/httpapi"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/intake"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/agent/kafkaapi"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sim/disk"
 )
 
@@ -36,12 +38,12 @@ type offline struct {
 	*intake.Store
 	producer *omnibus.Producer
 	disk     *disk.Disk
-	queue    stored.Queue
+	queue    forwarder.Source
 }
 
 func (o *offline) Validate() error { return nil }
-func (o *offline) Open() (_ stored.Queue, err error) {
-	o.queue, err = stored.Open("journal", stored.Options{Files: o.disk})
+func (o *offline) Open() (_ forwarder.Source, err error) {
+	o.queue, err = journalsource.Open("journal", stored.Options{Files: o.disk})
 	return o.queue, err
 }
 

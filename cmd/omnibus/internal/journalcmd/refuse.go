@@ -16,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	journaldir "github.com/omnibus-kafka/omnibus/journal"
 )
 
@@ -143,14 +144,14 @@ func withLockedJournal(ctx context.Context, f *cli.Factory, dir string, do func(
 	if err := journal.CheckNotRefusedDir(dir); err != nil {
 		return cli.UsageError(err)
 	}
-	queue, err := (&journaldir.Journal{Dir: dir, BytesMax: math.MaxInt64}).Open()
+	source, err := (&journaldir.Journal{Dir: dir, BytesMax: math.MaxInt64}).Open()
 	if errors.Is(err, journal.ErrInUse) {
 		return cli.Fatal(fmt.Errorf("%s is %w: stop that program first; an earlier export may lack its newest records", dir, journal.ErrInUse))
 	}
 	if err != nil {
 		return cli.Fatal(err)
 	}
-	log := queue.(*journal.Log)
+	log := source.(*journalsource.Source).Log()
 	log.PreserveShutdownState()
 	for _, a := range log.Verdict().Reportable() { // once this command has saved the checkpoint, no producer reports these
 		switch a {

@@ -15,7 +15,9 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/journal"
 )
 
@@ -65,13 +67,13 @@ type checkedJournal struct {
 }
 
 // Open implements omnibus.Journal.
-func (j *checkedJournal) Open() (stored.Queue, error) {
-	queue, err := j.Journal.Open()
-	if log, ok := queue.(*stored.Log); ok && err == nil {
-		j.incomplete = log.Verdict().Has(stored.MissingRecords)
+func (j *checkedJournal) Open() (forwarder.Source, error) {
+	source, err := j.Journal.Open()
+	if err == nil {
+		j.incomplete = source.(*journalsource.Source).Log().Verdict().Has(stored.MissingRecords)
 		j.refused, _ = stored.CountRefused(j.Dir) // the producer logs the error
 	}
-	return queue, err
+	return source, err
 }
 
 type unsyncedLine struct {

@@ -1,0 +1,108 @@
+package forwarder
+
+import (
+	"context"
+	"errors"
+
+	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+)
+
+// Source stores records until Kafka has them. The forwarder reads it, saves its checkpoint there, and completes or rejects each record.
+// The methods may be called from any goroutine.
+type Source interface {
+	Records
+	// Traits returns what never changes while the source is open.
+	Traits() Traits
+
+	// Assign tells the source the partition of a record, before the checkpoint is asked about the record. It returns the position of
+	// the partition's first record that the source has dropped although it may have had a sequence, or 0. No other record may get that
+	// sequence: older requests, which may still be under way, would follow it.
+	Assign(position uint64, topic string, partition int32) (gap uint64)
+	// Admit is called before each attempt to send a record. inherited is set if it would go under an earlier process's producer id.
+	Admit(position uint64, r *journal.Record, inherited bool) (Admission, error)
+
+	// Checkpoint returns the checkpoint that was saved last, encoded, or nil.
+	Checkpoint() []byte
+	// Save makes a checkpoint durable. The source may then remove the records that are both finished in it and in Completed.
+	Save(cp checkpoint.Checkpoint) error
+
+	// Completed returns the set to which the forwarder adds the records that have their final outcome.
+	Completed() *journal.CompletedSet
+	// MissingPositions returns the positions of records that are not in Completed although the checkpoint counts them as finished.
+	// Unless there is a fault, such records exist only for a moment.
+	MissingPositions() []uint64
+
+	// Reject stores a record as a dead letter. If that is not atomic with removing the record, it first calls saveRejection, which
+	// keeps the next process from sending it. The error is ErrNoRoom if the record has to stay where it is.
+	Reject(ctx context.Context, position uint64, r journal.Record, reason string, saveRejection func() error) error
+
+	Close() error
+}
+
+// Records are the records of a source, in the order of their positions, which begin at 1.
+type Records interface {
+	State() State
+	// WaitReadable blocks until a reader can read the record at a position. It returns the context's cause, or an error if
+	// there will be no such record.
+	WaitReadable(ctx context.Context, position uint64) error
+	// ReadFrom returns a reader that starts at a position.
+	ReadFrom(position uint64) Reader
+	// Has reports whether there is a record at a position.
+	Has(position uint64) bool
+	// Tag returns the tag with which the rejection of the record at a position is reported.
+	Tag(position uint64) uint64
+	// Count returns the number of records from a position on.
+	Count(from uint64) int64
+	// CountLost returns an upper bound for the number of records in [from, to) that have vanished although the checkpoint does not
+	// count them as finished.
+	CountLost(from, to uint64) int
+}
+
+// Reader reads a source. Only one goroutine at a time may use it. It need not be closed.
+type Reader interface {
+	// TryNext returns the next record and its position. The record is valid until the next call. ok is false if there is no
+	// record yet.
+	TryNext() (record *journal.Record, position uint64, ok bool, err error)
+	// Seek continues at a position, which may be an earlier one.
+	Seek(position uint64)
+}
+
+// State is a source at one moment.
+type State struct {
+	// Oldest is the first position that may have a record, Readable the last one that can be read, and Next that of the next record.
+	Oldest, Readable, Next uint64
+	// OwnTimestamps is set if records may have timestamps that were not taken from this machine's clock.
+	OwnTimestamps bool
+	// Err is why nothing more can be read or saved, or nil.
+	Err error
+}
+
+// Traits are the properties of a source that the forwarder has to allow for.
+type Traits struct {
+	// Resend means that records in doubt are sent again. ResendOption is the name of the user's option for that.
+	Resend       bool
+	ResendOption string
+	// Volatile means that records can be read before they are durable, and are dropped by checkpoints that are not saved yet.
+	Volatile bool
+	// Crashed means that the previous process did not close the source.
+	Crashed bool
+	// Log means that the source only grows at its end and shrinks in ranges. So finished and rejected records are read again, and a
+	// checkpoint also saves where the source ends.
+	Log bool
+	// HoldsKeys means that a rejected record holds back later records with its key: see Admission.Reject.
+	HoldsKeys bool
+}
+
+// Admission is what a source says about a record that is about to be sent. The zero value lets it pass.
+type Admission struct {
+	// Wait means that the record cannot be sent yet.
+	Wait bool
+	// Reject is the reason why the record must never be sent, or "".
+	Reject string
+	// Callback, if not nil, is the accumulator.AppendOptions.Callback of this attempt. It may never be called.
+	Callback any
+}
+
+// ErrNoRoom means that a source's dead letters are full.
+var ErrNoRoom = errors.New("no room for another dead letter")

@@ -1,0 +1,154 @@
+package journalsource
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
+	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+)
+
+// errDiskBehind means that too much data is waiting to be written to disk.
+var errDiskBehind = errors.New("the journal's disk is not keeping up")
+
+// Append adds a group to the journal: see forwarder.Forwarder.Append. It waits for room or for the disk for up to *wait, and subtracts the
+// time that it took. If *wait is negative, it does not wait.
+func (s *Source) Append(
+	ctx context.Context, group journal.RecordGroup, wait *time.Duration, waiterOf func(i int) forwarder.Waiter, result *recordbatch.Result,
+) (last uint64, err error) {
+	var room <-chan struct{}
+	for ; ; room = s.spaceFreed.next() { // before the append, so that room made in the meantime ends the wait
+		last, err := s.forwarder.Append(len(group.Records), func() (uint64, error) { return s.log.TryAppendGroup(group) }, waiterOf, result)
+		if err == nil {
+			return last, nil
+		}
+		switch full, isFull := errors.AsType[*journal.FullError](err); {
+		case isFull && room == nil:
+			continue
+		case isFull:
+			err = s.within(ctx, wait, func(ctx context.Context) error {
+				select {
+				case <-room:
+					return nil
+				case <-s.forwarder.Closing():
+					return forwarder.ErrClosed
+				case <-ctx.Done():
+					return s.fullError(context.Cause(ctx), full)
+				}
+			})
+		case errors.Is(err, journal.ErrWouldBlock):
+			err = s.within(ctx, wait, func(ctx context.Context) error {
+				err := s.log.WaitForSpace(ctx, group)
+				if err != nil && s.log.Err() == nil {
+					return fmt.Errorf("%w: %w", err, errDiskBehind)
+				}
+				return err
+			})
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// within calls block with a timeout of *wait, and subtracts the time that it took.
+func (s *Source) within(ctx context.Context, wait *time.Duration, block func(context.Context) error) error {
+	began := time.Now()
+	ctx, cancel := context.WithTimeoutCause(ctx, max(*wait, 0), s.timeout)
+	defer cancel()
+	err := block(ctx)
+	if *wait >= 0 {
+		*wait = max(*wait-time.Since(began), 0)
+	}
+	return err
+}
+
+// waitError is why an Append has failed. It matches the cause that ended its wait.
+type waitError struct {
+	text  string
+	cause error
+}
+
+func (e *waitError) Error() string { return e.text }
+func (e *waitError) Unwrap() error { return e.cause }
+
+// oldestPending is the first record of a journal that has no outcome.
+type oldestPending struct {
+	position uint64
+	topic    string
+}
+
+// fullError returns the error for a record that did not fit into the journal before a wait ended with cause.
+func (s *Source) fullError(cause error, full *journal.FullError) error {
+	text := fmt.Sprintf("the journal is full, with %d bytes of BytesMax (%d): ", full.Bytes, full.BytesMax)
+	switch oldest := s.oldestPendingRecord(); {
+	case full.Needed > full.BytesMax:
+		text = fmt.Sprintf("the record needs %d bytes, but the journal's BytesMax is %d: raise it", full.Needed, full.BytesMax)
+	case oldest == nil:
+		text += "its records were sent, and their space is being freed; slow down or raise BytesMax"
+	case s.forwarder.IsOverflow(oldest.position):
+		text += fmt.Sprintf("its oldest record, number %d for topic %q, was rejected, and %v", oldest.position, oldest.topic, s.OverflowError())
+	default:
+		text += fmt.Sprintf("its oldest record, number %d for topic %q, ", oldest.position, oldest.topic)
+		if why := s.forwarder.WaitReason(oldest.topic); why != nil {
+			text += fmt.Sprintf("is waiting: %v; fix that, or stop the program and set the topic's records aside: omnibus journal refuse %s %s",
+				why, sysfile.QuotePath(s.log.Dir()), oldest.topic)
+		} else {
+			text += "is not acknowledged yet; slow down or raise BytesMax"
+		}
+	}
+	if !errors.Is(cause, s.timeout) {
+		text = fmt.Sprintf("%v: %s", cause, text)
+	}
+	return &waitError{text, cause}
+}
+
+// oldestPendingRecord returns the journal's first record without an outcome, or nil.
+func (s *Source) oldestPendingRecord() *oldestPending {
+	position, ok := s.log.OldestPending()
+	if !ok {
+		return nil
+	}
+	if known := s.oldest.Load(); known != nil && known.position == position { // TryEnqueue may fail millions of times
+		return known
+	}
+	reader := s.log.Reader(position)
+	defer reader.Seek(0) // releases its memory
+	r, position, ok, _ := reader.TryNext()
+	if !ok {
+		return nil
+	}
+	oldest := &oldestPending{position, r.Topic}
+	s.oldest.Store(oldest)
+	return oldest
+}
+
+// spaceFreedSignal lets callers wait until a segment of the journal is removed.
+type spaceFreedSignal struct {
+	sync.Mutex
+	freed chan struct{}
+}
+
+// next returns a channel that is closed when records have been removed.
+func (r *spaceFreedSignal) next() <-chan struct{} {
+	r.Lock()
+	defer r.Unlock()
+	if r.freed == nil {
+		r.freed = make(chan struct{})
+	}
+	return r.freed
+}
+
+func (r *spaceFreedSignal) broadcast() {
+	r.Lock()
+	defer r.Unlock()
+	if r.freed != nil {
+		close(r.freed)
+		r.freed = nil
+	}
+}
