@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -163,6 +164,14 @@ func (f *Forwarder) BlockedErr() error {
 		return err
 	}
 	return f.sent.Load().blockedErr(f.Pipeline())
+}
+
+// TopicErrors returns the topics whose records are not passed on, each with the reason.
+func (f *Forwarder) TopicErrors() map[string]error {
+	p := f.sent.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.mu.topics)
 }
 
 // WaitReason returns the reason why records of a topic are not acknowledged, or nil if none is known.

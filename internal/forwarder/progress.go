@@ -1,7 +1,6 @@
 package forwarder
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -77,28 +76,6 @@ func (p *Progress) setTopicErr(topic string, err error) {
 	if p.mu.topics[topic] = err; err == nil {
 		delete(p.mu.topics, topic)
 	}
-}
-
-// TopicErrors returns the topics whose records are not passed on, each with the reason.
-func (f *Forwarder) TopicErrors() map[string]error {
-	p := f.sent.Load()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return maps.Clone(p.mu.topics)
-}
-
-// WaitReason returns the reason why records of a topic are not acknowledged, or nil if none is known.
-func (f *Forwarder) WaitReason(topic string) error {
-	through := f.Pipeline()
-	if err := cmp.Or(f.Queue.Err(), f.sent.Load().topicBlockedErr(through, topic)); err != nil {
-		return err
-	}
-	for _, wait := range through.Metadata.PendingWaits() {
-		if wait.Topic == topic {
-			return wait.Err
-		}
-	}
-	return through.UnreachableError()
 }
 
 // topicBlockedErr is like blockedErr, for one topic.
