@@ -264,9 +264,19 @@ func (d *decision) hasSentText(f *file, r *row) bool {
 
 // mayInherit reports whether names and times let another file continue a stream. Equal text alone may be a banner, or a repeated export.
 func (d *decision) mayInherit(f *file, r *row) bool {
+	return d.mayFollow(f, r) && !d.isClaimed(f, r)
+}
+
+// isClaimed reports whether a file is the copy of a stream that it fits better than a row, by its length or by its time.
+func (d *decision) isClaimed(f *file, r *row) bool {
+	original := d.originalOf(f)
+	return original != nil && (f.Len > r.Seen.Len || f.hasTimeOf(&original.row) && !f.hasTimeOf(r))
+}
+
+func (d *decision) mayFollow(f *file, r *row) bool {
 	hadLogsName := r.Role == live || r.Seen.Packed && r.Stamp == ""
 	switch {
-	case r.Seen.Len == 0 || f.role == moved || f.role == dormant || f.Len > r.Seen.Len && d.originalOf(f) != nil:
+	case r.Seen.Len == 0 || f.role == moved || f.role == dormant:
 		return false
 	case f.hasTimeOf(r) && (f.role == rotated || hadLogsName):
 		return true
@@ -303,10 +313,11 @@ func (d *decision) classifyRest() {
 	rest := slices.DeleteFunc(slices.Clone(d.files), func(f *file) bool {
 		return d.holds[f] != nil || f.role != live && (f.role != rotated || f.Len == 0)
 	})
-	slices.SortStableFunc(rest, func(a, b *file) int { // an original before its copies
-		return cmp.Or(trueLast(b.role == live, a.role == live), cmp.Compare(b.Len, a.Len), trueLast(a.Packed, b.Packed))
-	})
-	for _, f := range slices.DeleteFunc(rest, d.addIfCopy) { // the copy of a known stream may prove a form
+	longestFirst := func(a, b *file) int { return cmp.Or(trueLast(b.role == live, a.role == live), cmp.Compare(b.Len, a.Len)) }
+	slices.SortStableFunc(rest, longestFirst)
+	rest = slices.DeleteFunc(rest, d.addIfCopy) // first, because the copy of a known stream may prove a form
+	slices.SortStableFunc(rest, func(a, b *file) int { return cmp.Or(longestFirst(a, b), trueLast(a.Packed, b.Packed)) })
+	for _, f := range rest { // an original before its copies
 		if d.addIfCopy(f) || !f.matched && !d.isProven(f.form) {
 			continue
 		}

@@ -171,6 +171,17 @@ func TestDecide(t *testing.T) {
 			{files: []fake{{"app.log", 1, banner, 10}}, want: "#"},
 			{files: []fake{{"app.log.3.gz", 12, banner, 12}, {"app.log.2.gz", 14, banner + "a\n", 14}, {"app.log.1", 13, banner, 15}}, want: "# a #"},
 		}},
+		"a pruned banner does not take the archive of the next": {steps: []step{
+			{files: []fake{{"app.log", 1, banner, 10}}, want: "#"},
+			{files: []fake{{"app.log.1.gz", 11, banner, 10}, {"app.log", 12, banner, 13}}, want: "#", lags: true},
+			{files: []fake{{"moved/app.log", 12, banner, 13}, {"app.log.1.gz", 14, banner, 13}}, want: "#", lags: true},
+			{files: []fake{{"app.log.1.gz", 14, banner, 13}}, want: "#"},
+		}},
+		"a banner's archive stays its copy beside a newer banner": {steps: []step{
+			{files: []fake{{"app.log", 1, banner, 10}}, want: "#"},
+			{files: []fake{{"moved/app.log", 1, banner, 10}, {"app.log.2.gz", 12, banner, 10}, {"app.log.1", 11, banner, 13}}, want: "#"},
+			{files: []fake{{"moved/app.log", 1, banner, 10}, {"app.log.2.gz", 12, banner, 10}, {"app.log.1", 11, banner + "a\n", 14}}, want: "a"},
+		}},
 		"a log is compressed after a copy was made": {steps: []step{begun,
 			{files: []fake{{"app.log", 1, "a\n", 10}, {"app.log.1", 12, "a\n", 12}}},
 			{files: []fake{{"app.log.2", 12, "a\n", 12}, {"app.log.1.gz", 14, "a\nb\n", 13}}, want: "b"},
