@@ -81,6 +81,9 @@ func (f *file) hasTimeOf(r *row) bool {
 // awaitsCompression reports whether a rotated file is plain, and has not been deleted in favor of an archive.
 func (f *file) awaitsCompression() bool { return f.role == rotated && !f.Packed }
 
+// wasJustLive reports whether a rotation has given the live file a temporary name.
+func (f *file) wasJustLive() bool { return f.form == tempSuffix && f.stamp == "" }
+
 // situation is what a decision depends on, besides rows and files.
 type situation struct {
 	log, origin string
@@ -176,7 +179,7 @@ func compareFiles(a, b *file, otherwise int) int {
 	if a.stamp != "" && b.stamp != "" && dated.MatchString(a.stamp) && dated.MatchString(b.stamp) {
 		byDate = compareNatural(a.stamp, b.stamp)
 	}
-	return cmp.Or(byDate, trueLast(a.role == live, b.role == live), otherwise, compareNatural(b.stamp, a.stamp))
+	return cmp.Or(byDate, trueLast(a.role == live, b.role == live), trueLast(a.wasJustLive(), b.wasJustLive()), otherwise, compareNatural(b.stamp, a.stamp))
 }
 
 func trueLast(a, b bool) int {
@@ -270,7 +273,7 @@ func (d *decision) mayInherit(f *file, r *row) bool {
 // isClaimed reports whether a file is the copy of a stream that it fits better than a row, by its length or by its time.
 func (d *decision) isClaimed(f *file, r *row) bool {
 	original := d.originalOf(f)
-	return original != nil && (f.Len > r.Seen.Len || f.hasTimeOf(&original.row) && !f.hasTimeOf(r))
+	return original != nil && (f.Len > r.Seen.Len || original.hasLostItsName() && f.hasTimeOf(&original.row) && !f.hasTimeOf(r))
 }
 
 func (d *decision) mayFollow(f *file, r *row) bool {
@@ -382,14 +385,19 @@ func (d *decision) isProven(form string) bool {
 
 // newForm returns the doubtful form of the name that a known stream has just got, or of the archive that has replaced it. It may be "".
 func (p *placement) newForm() string {
-	f := p.file
-	if f != nil && f.role == moved && len(p.copies) > 0 {
-		f = p.copies[0]
-	}
+	f := p.namedFile()
 	if p.before == nil || f == nil || f.path == p.before.Path || f.form == tempSuffix {
 		return ""
 	}
 	return f.form
+}
+
+// namedFile returns the file that holds a stream, or the copy that has replaced it among the log's names.
+func (p *placement) namedFile() *file {
+	if p.file != nil && p.file.role == moved && len(p.copies) > 0 {
+		return p.copies[0]
+	}
+	return p.file
 }
 
 func (d *decision) say(k kind, stops bool, format string, args ...any) {
@@ -530,19 +538,22 @@ func compareStreams(a, b *placement) int {
 	case a.file == nil || b.file == nil: // a file that cannot be read yet may hold it
 		return cmp.Or(trueLast(aNew, bNew), cmp.Compare(a.rank, b.rank))
 	case aNew && bNew:
-		order = trueLast(a.file.awaitsCompression(), b.file.awaitsCompression())
+		order = trueLast(a.namedFile().awaitsCompression(), b.namedFile().awaitsCompression())
 	case aNew || bNew:
 		order = trueLast(!bNew && b.Progress.finishedBytes() > 0, !aNew && a.Progress.finishedBytes() > 0)
 	default:
 		order = cmp.Compare(a.rank, b.rank)
 	}
-	return compareFiles(a.file, b.file, cmp.Or(order, cmp.Compare(a.Written, b.Written)))
+	return compareFiles(a.namedFile(), b.namedFile(), cmp.Or(order, cmp.Compare(a.Written, b.Written)))
 }
 
 func (d *decision) recordHolder(p *placement) {
 	f := p.file
 	if f.Len != p.Seen.Len && !f.Packed || p.before == nil {
 		p.Written = f.Modified
+	}
+	if named := p.namedFile(); named != f && !named.Packed { // the files before it have the times of their copying too
+		p.Written = named.Modified
 	}
 	if f.Len < p.Progress.Sent.N { // the reader had got past the end of this copy
 		p.Progress = progress{Skip: f.Len}
