@@ -316,7 +316,9 @@ func (d *decision) classifyRest() {
 	rest := slices.DeleteFunc(slices.Clone(d.files), func(f *file) bool {
 		return d.holds[f] != nil || f.role != live && (f.role != rotated || f.Len == 0)
 	})
-	longestFirst := func(a, b *file) int { return cmp.Or(trueLast(b.role == live, a.role == live), cmp.Compare(b.Len, a.Len)) }
+	longestFirst := func(a, b *file) int {
+		return cmp.Or(trueLast(b.role == live, a.role == live), cmp.Compare(b.Len, a.Len))
+	}
 	slices.SortStableFunc(rest, longestFirst)
 	rest = slices.DeleteFunc(rest, d.addIfCopy) // first, because the copy of a known stream may prove a form
 	slices.SortStableFunc(rest, func(a, b *file) int { return cmp.Or(longestFirst(a, b), trueLast(a.Packed, b.Packed)) })

@@ -33,7 +33,7 @@ type world struct {
 	rows   []*row
 	open   []uint64 // the inodes that the follower keeps open
 	lastID int64
-	sent   int // the last numbered line
+	sent   int             // the last numbered line
 	steps  []func() string // formatted only after a fault
 	fault  string
 }
@@ -206,7 +206,9 @@ func (w *world) look(sends bool) {
 			w.send(s)
 		}
 	}
-	w.steps = append(w.steps, func() string { return fmt.Sprintf("%s, held as %v", strings.ReplaceAll(fmt.Sprint(seen), "\n", ","), held) })
+	w.steps = append(w.steps, func() string {
+		return fmt.Sprintf("%s, held as %v", strings.ReplaceAll(fmt.Sprint(seen), "\n", ","), held)
+	})
 }
 
 // send takes the whole lines of a stream.
