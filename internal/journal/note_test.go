@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -214,5 +215,22 @@ func TestNoteTable_EvictsOnlyNotesOfTheSameLifetime(t *testing.T) {
 				t.Errorf("lives of %v: kept the oldest note: %v; %+v", lives, kept, s)
 			}
 		})
+	}
+}
+
+func TestNoteTable_FreesTheMemoryOfReplacedNotes(t *testing.T) {
+	table, want := newNoteTable(), make(map[string]string)
+	for i := range 20_000 {
+		name := fmt.Sprint(i % (1 + i/100))
+		want[name] = fmt.Sprintf("%0*d", i%50, i)
+		table.put(Note{Name: name, Value: want[name]})
+	}
+	got := make(map[string]string)
+	table.forEach(func(n *Note) error {
+		got[n.Name] = n.Value
+		return nil
+	})
+	if value, _ := table.get("7"); value != want["7"] || !maps.Equal(got, want) || len(table.texts) > 2*unusedTextBytesMin {
+		t.Errorf("got %v in %d bytes", got, len(table.texts))
 	}
 }

@@ -61,6 +61,7 @@ func (n *noteFile) load() error {
 		return withDiskErrorHint(err)
 	}
 	n.emptied = n.extent == 0
+	n.table.reserve(n.extent)
 	err = n.read(f)
 	if _, newer := errors.AsType[*newerFormatError](err); newer {
 		return fmt.Errorf("journal: %s %w", n.path(), err)
