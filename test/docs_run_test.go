@@ -242,13 +242,13 @@ func (c *clone) compare(t *testing.T, d document, addresses *strings.Replacer, o
 
 var omnibusProgram = regexp.MustCompile(`(?s)^package main\b.*omnibus\.Open`)
 
-// TestDocumentedProgramsRun runs the complete programs of the README and the Chinese guide.
+// TestDocumentedProgramsRun runs the complete programs of the README and the guides.
 func TestDocumentedProgramsRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds programs")
 	}
 	c := newClone(t, t.TempDir())
-	for _, name := range []string{"README.md", "docs/guide.zh-CN.md"} {
+	for _, name := range []string{"README.md", "docs/guide.md", "docs/guide.zh-CN.md"} {
 		d := documentNamed(t, name)
 		at := slices.IndexFunc(d.blocks, func(b block) bool { return b.lang == "go" && omnibusProgram.MatchString(b.body) })
 		if at < 0 {
