@@ -154,7 +154,7 @@ func (j *callbackJob) runAckedCallbacks() {
 	b, o, labelled := j.batch, j.outcome, j.batch.HasLabels()
 	for j.next < b.Count() {
 		run := b.CallbackRangeAt(j.next)
-		callback, _ := run.Callback.(func(Ack, error))
+		callback := j.producer.callbackOf(run.Callback)
 		if callback == nil {
 			j.next = run.End
 			continue
@@ -179,7 +179,7 @@ func (j *callbackJob) runFailureCallbacks() {
 	for j.next < j.batch.Count() {
 		at := j.next
 		j.next++
-		callback, _ := j.batch.Callback(at).(func(Ack, error))
+		callback := j.producer.callbackOf(j.batch.Callback(at))
 		if callback == nil && !j.producer.hasFailureHandler() {
 			continue
 		}

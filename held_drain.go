@@ -181,7 +181,7 @@ func (j *heldFailure) Run() {
 	if onFailure := p.settings.OnFailure; onFailure != nil {
 		defer p.callWithRecover("Config.OnFailure", func() { onFailure(err) })
 	}
-	if callback, ok := r.opts.Callback.(func(Ack, error)); ok {
+	if callback := p.callbackOf(r.opts.Callback); callback != nil {
 		p.callWithRecover("callback", func() { callback(err.toAck(), err) })
 	}
 }

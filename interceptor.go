@@ -3,7 +3,6 @@ package omnibus
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -53,9 +52,11 @@ type Outgoing struct {
 // interceptorChain runs the interceptors for one record, and keeps their states until the outcome.
 type interceptorChain struct {
 	producer *Producer
-	states   []interceptorState // the interceptors whose Before has run, in order
-	callback func(Ack, error)   // the record's own, or nil
-	report   func(Ack, error)   // reportOutcome; kept because a method value is an allocation
+	states   []interceptorState  // the interceptors whose Before has run, in order
+	hasState bool                // one of the states is not nil
+	inline   [1]interceptorState // the memory of states for one interceptor
+	callback func(Ack, error)    // the record's own, or nil
+	report   func(Ack, error)    // reportOutcome; kept because a method value is an allocation
 }
 
 // interceptorChains and outgoingRecords have the memory of earlier records.
@@ -64,11 +65,11 @@ var (
 	outgoingRecords   = sync.Pool{New: func() any { return new(Outgoing) }}
 )
 
-// newInterceptorChain returns a chain for one record. The callback that wrapCallback returns releases it.
+// newInterceptorChain returns a chain for one record.
 func (p *Producer) newInterceptorChain() *interceptorChain {
 	c := interceptorChains.Get().(*interceptorChain)
 	if c.producer = p; c.report == nil {
-		c.report = c.reportOutcome
+		c.states, c.report = c.inline[:0], c.reportOutcome
 	}
 	return c
 }
@@ -87,7 +88,7 @@ type interceptorState struct {
 // error. It changes r, also then, and returns the key and the value that the interceptors have left.
 func (c *interceptorChain) runBefore(ctx context.Context, next int, r *Record, key, value any) (_, _ any, err error) {
 	p, all := c.producer, c.producer.settings.Interceptors
-	out, kept := outgoingRecords.Get().(*Outgoing), false
+	out := outgoingRecords.Get().(*Outgoing)
 	*out = Outgoing{
 		Topic: r.Topic, Partition: r.Partition, Timestamp: r.Timestamp, Headers: r.Headers, Tag: r.Tag, Opaque: r.Opaque,
 		Key: key, Value: value,
@@ -98,12 +99,12 @@ func (c *interceptorChain) runBefore(ctx context.Context, next int, r *Record, k
 			err = interceptorError(next, all[next], err)
 			break
 		}
-		c.states, kept = append(c.states, interceptorState{next, state}), kept || state != nil
+		c.states, c.hasState = append(c.states, interceptorState{next, state}), c.hasState || state != nil
 		next, out.Headers, err = p.nextInterceptor(ctx, next+1, out.Headers)
 	}
 	*r = Record{Topic: out.Topic, Partition: out.Partition, Timestamp: out.Timestamp, Headers: out.Headers, Tag: out.Tag, Opaque: out.Opaque}
 	key, value = out.Key, out.Value
-	if !kept {
+	if !c.hasState {
 		*out = Outgoing{}
 		outgoingRecords.Put(out)
 	}
@@ -165,19 +166,26 @@ func (p *Producer) callInterceptorBefore(ctx context.Context, i Interceptor, out
 	return i.Before(ctx, out)
 }
 
-// runAfter runs After of the interceptors whose Before has run, in reverse order. If one ends the goroutine, the deferred
-// function calls the remaining ones.
+// runAfter runs After of the interceptors whose Before has run.
 func (c *interceptorChain) runAfter(ack Ack, err error) {
+	c.producer.runAfter(len(c.states), c.states, ack, err)
+}
+
+// runAfter runs After for the first n states in reverse order, or without states for the first n interceptors. If one ends the
+// goroutine, the deferred function calls the remaining ones.
+func (p *Producer) runAfter(n int, states []interceptorState, ack Ack, err error) {
 	defer func() {
-		if len(c.states) > 0 {
-			c.runAfter(ack, err)
+		if n > 0 {
+			p.runAfter(n, states, ack, err)
 		}
 	}()
-	for len(c.states) > 0 {
-		last := c.states[len(c.states)-1]
-		c.states = slices.Delete(c.states, len(c.states)-1, len(c.states))
-		interceptor := c.producer.settings.Interceptors[last.index]
-		c.producer.callWithRecover("Interceptor.After", func() { interceptor.After(last.state, ack, err) })
+	for n > 0 {
+		n--
+		last := interceptorState{index: n}
+		if states != nil {
+			last = states[n]
+		}
+		p.callWithRecover("Interceptor.After", func() { p.settings.Interceptors[last.index].After(last.state, ack, err) })
 	}
 }
 
@@ -214,9 +222,15 @@ func (p *Producer) enqueueIntercepted(
 		}
 	}()
 	stage, err := prepare(c)
-	if err != nil {
+	switch {
+	case err != nil:
 		err = p.rejectRecord(r, opts, stage, err)
-	} else {
+	case !c.hasState && len(c.states) == len(p.settings.Interceptors) && p.journal == nil:
+		opts.Callback = statelessCallback(callback)
+		if d, err = p.enqueue(ctx, r, nil, opts); err == nil {
+			c.release()
+		}
+	default:
 		opts.KeptBytes = int32(len(c.states)) * interceptorBytes
 		d, err = p.enqueue(ctx, r, c.wrapCallback(callback), opts)
 	}
@@ -235,12 +249,36 @@ func (c *interceptorChain) wrapCallback(callback func(Ack, error)) func(Ack, err
 }
 
 func (c *interceptorChain) reportOutcome(ack Ack, err error) {
-	if c.callback != nil {
-		defer c.callback(ack, err) // deferred, so that it is called even if an interceptor ends the goroutine
+	c.producer.reportIntercepted(len(c.states), c.states, c.callback, ack, err)
+	c.release()
+}
+
+// reportIntercepted calls runAfter, and then the record's own callback, which may be nil.
+func (p *Producer) reportIntercepted(n int, states []interceptorState, callback func(Ack, error), ack Ack, err error) {
+	if callback != nil {
+		defer callback(ack, err) // deferred, so that it is called even if an interceptor ends the goroutine
 	}
-	c.runAfter(ack, err)
-	c.producer, c.callback = nil, nil
+	p.runAfter(n, states, ack, err)
+}
+
+func (c *interceptorChain) release() {
+	clear(c.states)
+	clear(c.inline[:])
+	c.producer, c.states, c.hasState, c.callback = nil, c.states[:0], false, nil
 	interceptorChains.Put(c)
+}
+
+// statelessCallback is the callback, possibly nil, of a record for which all interceptors have returned a nil state. Such a record
+// needs no chain until its outcome, which would cost more than the rest of its way.
+type statelessCallback func(Ack, error)
+
+// callbackOf returns the function to call for the AppendOptions.Callback of a record, or nil.
+func (p *Producer) callbackOf(stored any) func(Ack, error) {
+	if own, ok := stored.(statelessCallback); ok {
+		return func(ack Ack, err error) { p.reportIntercepted(len(p.settings.Interceptors), nil, own, ack, err) }
+	}
+	callback, _ := stored.(func(Ack, error))
+	return callback
 }
 
 func assignWithTypeCheck[T any](dst *T, value any, what string) error {

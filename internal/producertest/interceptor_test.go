@@ -478,7 +478,7 @@ func TestTypedRecordsAndInterceptorsAllocateNothingOfTheirOwn(t *testing.T) {
 	}
 	type order struct{ ID int }
 	const records = 500
-	for _, interceptors := range [][]omnibus.Interceptor{nil, {stateless{}, stateless{}}} {
+	for _, interceptors := range [][]omnibus.Interceptor{nil, {idleInterceptor{}, idleInterceptor{}}} {
 		inBubble(t, 1, omnibus.Config{Interceptors: interceptors}, func(r *rig) {
 			orders, value := omnibus.ForTopic(r.producer, "t", serde.NoKey, serde.JSON[*order]), &order{7}
 			n := testing.AllocsPerRun(5, func() {
@@ -498,15 +498,48 @@ func TestTypedRecordsAndInterceptorsAllocateNothingOfTheirOwn(t *testing.T) {
 	}
 }
 
-// stateless is an interceptor that does nothing.
-type stateless struct{}
+func TestInterceptorsWithoutStateGetEachOutcome(t *testing.T) {
+	for _, outcome := range []string{"acknowledged", "refused", "expired while held"} {
+		d, run := new(diary), inBubble
+		if outcome == "expired while held" {
+			run = duringOutage
+		}
+		run(t, 1, omnibus.Config{Interceptors: []omnibus.Interceptor{outcomeNoter{"a", d}, outcomeNoter{"b", d}}}, func(r *rig) {
+			if outcome == "refused" {
+				r.cluster.SetScript(sim.ScriptAll(sim.Produce, refuse(kerr.PolicyViolation.Code)))
+			}
+			callback := func(ack omnibus.Ack, err error) {
+				if d.note("callback %d", ack.Tag); (err == nil) != (outcome == "acknowledged") {
+					t.Errorf("%s: %v", outcome, err)
+				}
+			}
+			for tag, own := range []func(omnibus.Ack, error){callback, callback, nil} {
+				if err := r.producer.EnqueueFunc(r.Context(), omnibus.Record{Topic: "t", Tag: uint64(tag)}, own); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if err := r.producer.Flush(r.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if got := d.read(); got != "b 0, a 0, callback 0, b 1, a 1, callback 1, b 2, a 2" {
+				t.Errorf("%s: %s", outcome, got)
+			}
+		})
+	}
+}
 
-func (stateless) Before(context.Context, *omnibus.Outgoing) (any, error) { return nil, nil }
-func (stateless) After(any, omnibus.Ack, error)                          {}
+// outcomeNoter is an interceptor without a state.
+type outcomeNoter struct {
+	name string
+	*diary
+}
+
+func (outcomeNoter) Before(context.Context, *omnibus.Outgoing) (any, error) { return nil, nil }
+func (n outcomeNoter) After(_ any, ack omnibus.Ack, _ error)                { n.note("%s %d", n.name, ack.Tag) }
 
 func TestAnInterceptorMayKeepTheRecordInItsState(t *testing.T) {
 	d := new(diary)
-	inBubble(t, 1, omnibus.Config{Interceptors: []omnibus.Interceptor{recordKeeper{d}, stateless{}}}, func(r *rig) {
+	inBubble(t, 1, omnibus.Config{Interceptors: []omnibus.Interceptor{recordKeeper{d}, idleInterceptor{}}}, func(r *rig) {
 		for _, value := range []string{"a", "b"} {
 			if _, err := r.producer.Enqueue(r.Context(), omnibus.Record{Topic: "t", Value: []byte(value)}); err != nil {
 				t.Fatal(err)

@@ -17,10 +17,10 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 )
 
-type idleInterceptor struct{}
+type idleInterceptor struct{ state any }
 
-func (idleInterceptor) Before(context.Context, *omnibus.Outgoing) (any, error) { return nil, nil }
-func (idleInterceptor) After(any, omnibus.Ack, error)                          {}
+func (i idleInterceptor) Before(context.Context, *omnibus.Outgoing) (any, error) { return i.state, nil }
+func (idleInterceptor) After(any, omnibus.Ack, error)                            {}
 
 func TestBuffer_ChargesWhatIsKeptForEachRecord(t *testing.T) {
 	const bufferBytes = 1 << 20
@@ -38,7 +38,8 @@ func TestBuffer_ChargesWhatIsKeptForEachRecord(t *testing.T) {
 			callback: func(i int) func(omnibus.Ack, error) { return func(omnibus.Ack, error) { sum.Add(int64(i)) } },
 			least:    130, most: 180,
 		},
-		"an interceptor": {interceptors: []omnibus.Interceptor{idleInterceptor{}}, least: 250, most: 320},
+		"an interceptor":              {interceptors: []omnibus.Interceptor{idleInterceptor{}}, least: 15, most: 25},
+		"an interceptor with a state": {interceptors: []omnibus.Interceptor{idleInterceptor{"x"}}, least: 250, most: 320},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, 1, omnibus.Config{BufferBytes: bufferBytes, Interceptors: c.interceptors}, func(r *rig) {
