@@ -19,43 +19,43 @@ import (
 // intended is the table of docs/from-kafka-go.md.
 var intended = differential.AllowedDifferences{
 	{
-		Case: "a message by itself", Original: "waits for `BatchTimeout`, a second by default",
-		Adapter: "leaves at once, and its attempts end that much sooner; with `Async` it waits, 5 ms by default",
+		Case: "a single message", Original: "waits for `BatchTimeout`, a second by default",
+		Adapter: "is sent at once; with `Async` it waits, 5 ms by default",
 		Allows: func(d differential.Difference) bool {
 			return d.Kind == differential.Fails && d.During && d.Plan.Lasts > 0 && d.Plan.Lasts <= time.Second+d.Adapter.Took
 		},
 	},
-	{Case: "one call's messages for a partition", Original: "are adjacent, and one batch if they fit", Adapter: "keep their order, but those of a concurrent call may come between them; they may be several batches, and `WriteErrors` says which failed"},
+	{Case: "the messages of one call, in one partition", Original: "are adjacent", Adapter: "keep their order, but those of a concurrent call may come between them; `WriteErrors` says which failed"},
 	{
-		Case: "`AllowAutoTopicCreation`, and a missing topic", Original: "may fail the first call while the topic is created", Adapter: "waits for it once, up to 0.4 s",
+		Case: "`AllowAutoTopicCreation`, and a missing topic", Original: "may fail the first call while the topic is created", Adapter: "waits up to 0.4 s for the topic",
 		Allows: func(d differential.Difference) bool {
 			return d.Kind == differential.Slow && d.Adapter.Err == kafka.UnknownTopicOrPartition && d.Adapter.Took <= 2*d.Original.Took+creationTime+d.Plan.TimeAllowance()
 		},
 	},
-	{Case: "a lost response", Original: "duplicates messages", Adapter: "duplicates none with `kafka.RequireAll`: it asks the leader before a retry, which takes a few round trips; with `kafka.RequireOne` it duplicates a request, which has batches of several partitions", Allows: differential.AllowLeaderQuery},
+	{Case: "a lost response", Original: "duplicates messages", Adapter: "duplicates none with `kafka.RequireAll`, because it asks the leader before a retry; with `kafka.RequireOne` it may duplicate a whole request", Allows: differential.AllowLeaderQuery},
 	{
-		Case: "a fault outlasts `MaxAttempts`", Original: "fails one batch after the other",
-		Adapter: "does too, but its batches may have other messages, and with `kafka.RequireNone` at most 16 KiB",
+		Case: "an outage outlasts `MaxAttempts`", Original: "fails one batch after the other",
+		Adapter: "the same, but its batches may have other messages",
 		Allows: func(d differential.Difference) bool {
 			moreBatches := d.Kind == differential.Slow && d.Plan.Lasts != 0 && len(d.Plan.During) > 1 && d.Adapter.Took <= 8*d.Original.Took+d.Plan.TimeAllowance()
 			return moreBatches || differential.AllowBatchFailsTogether(d)
 		},
 	},
 	{
-		Case: "brokers stay silent beyond `WriteTimeout`", Original: "retries, but may fail a message sooner, although it may be written",
-		Adapter: "uses all attempts; with `kafka.RequireOne` each may write it again", Allows: differential.AllowLongerRetries,
+		Case: "brokers do not respond within `WriteTimeout`", Original: "may fail a message before its last attempt",
+		Adapter: "uses all attempts; with `kafka.RequireOne` each may duplicate the message", Allows: differential.AllowLongerRetries,
 	},
-	{Case: "a fault ends near the last attempt", Original: "may just succeed, or just give up", Adapter: "may do the other: it keeps all pauses, but its attempts come at other times", Allows: differential.AllowLastAttempt},
+	{Case: "an outage ends near the last retry", Original: "the message may succeed or fail", Adapter: "the same, but not always with the same result", Allows: differential.AllowLastAttempt},
 	{
-		Case: "with `kafka.RequireNone`, a broker rejects a message", Original: "loses it, and those that follow until it sees the connection closed",
-		Adapter: "does too; with both, chance decides which and how many", Allows: differential.AllowClosedConnection,
+		Case: "with `kafka.RequireNone`, a broker rejects a message", Original: "loses it and some that follow",
+		Adapter: "the same, but not always the same messages", Allows: differential.AllowClosedConnection,
 	},
-	{Case: "a batch is too large for the topic", Original: "fails it", Adapter: "splits it, which takes round trips, and fails only what is still too large", Allows: differential.AllowBatchSplit},
-	{Case: "memory", Original: "has no bound", Adapter: "32 MiB, or twice `BatchBytes`; then calls wait, also with `Async`, until their context ends, which may leave a call half written"},
+	{Case: "a batch is too large for the topic", Original: "fails the batch", Adapter: "splits the batch, and fails only messages that are too large", Allows: differential.AllowBatchSplit},
+	{Case: "memory", Original: "has no bound", Adapter: "is limited to 32 MiB, or twice `BatchBytes`; then calls wait, also with `Async`; if the context ends meanwhile, a part of the call may be written"},
 	{Case: "a panic in `Completion`", Original: "ends the program", Adapter: "is logged"},
-	{Case: "limits, timeouts or `RequiredAcks` change after the first use", Original: "advises against it, but follows", Adapter: "keeps the first values; other acks are an error"},
+	{Case: "limits, timeouts or `RequiredAcks` change after the first use", Original: "uses the new values", Adapter: "keeps the first values; changed acks are an error"},
 	{Case: "a `Time` before 1970", Original: "is written", Adapter: "fails the message"},
-	{Case: "`Completion` and `Stats`", Original: "leave a zero `Time`, and count the bytes of messages", Adapter: "have the record's time, and count the bytes of batches"},
+	{Case: "`Time` in `Completion`, and bytes in `Stats`", Original: "a zero `Time` stays zero; bytes are those of messages", Adapter: "`Time` is the record's; bytes are those of batches"},
 	{Case: "a `Transport` of another type, or a network other than TCP", Original: "works", Adapter: "is an error that names the field"},
 }
 

@@ -16,38 +16,38 @@ import (
 
 // intended is the table of docs/from-sarama.md.
 var intended = differential.AllowedDifferences{
-	{Case: "a lost response", Original: "may duplicate messages, unless `Producer.Idempotent` is set", Adapter: "duplicates none with `sarama.WaitForAll` and retries: it asks the leader before a retry, which takes a few round trips", Allows: differential.AllowLeaderQuery},
+	{Case: "a lost response", Original: "may duplicate messages, unless `Producer.Idempotent` is set", Adapter: "duplicates none with `sarama.WaitForAll` and retries, because it asks the leader before a retry", Allows: differential.AllowLeaderQuery},
 	{
 		Case: "no leader can be reached, or the topic was deleted", Original: "fails a message after one to three rounds of `Metadata.Retry`",
-		Adapter: "after three rounds, or after all pauses of `Producer.Retry` if they are longer", Allows: differential.AllowWithinTimeout,
+		Adapter: "fails it after three rounds, or after all pauses of `Producer.Retry` if they are longer", Allows: differential.AllowWithinTimeout,
 	},
 	{
-		Case: "a fault outlasts the retries", Original: "fails some messages, and may write later ones", Adapter: "fails all that have waited as long",
+		Case: "an outage outlasts the retries", Original: "fails some messages, and may write later ones", Adapter: "fails all messages that have waited that long",
 		Allows: differential.AllowBatchFailsTogether,
 	},
 	{
-		Case: "brokers stay silent beyond `Net.ReadTimeout`", Original: "retries, and fails a message sooner or later, by chance; it may be written",
-		Adapter: "uses all retries; with `sarama.WaitForLocal` each may write it again", Allows: differential.AllowOtherPatience,
+		Case: "brokers do not respond within `Net.ReadTimeout`", Original: "may fail a message before its last retry",
+		Adapter: "uses all retries; with `sarama.WaitForLocal` each may duplicate the message", Allows: differential.AllowOtherPatience,
 	},
-	{Case: "a fault ends near the last attempt", Original: "may just succeed, or just give up", Adapter: "may do the other: it keeps all pauses, but its attempts come at other times", Allows: differential.AllowLastAttempt},
+	{Case: "an outage ends near the last retry", Original: "the message may succeed or fail", Adapter: "the same, but not always with the same result", Allows: differential.AllowLastAttempt},
 	{
-		Case: "repeated failures", Original: "\"circuit breaker is open\", `ErrNotConnected` or `ErrOutOfOrderSequenceNumber`", Adapter: "their cause",
+		Case: "the error after repeated failures", Original: "\"circuit breaker is open\", `ErrNotConnected` or `ErrOutOfOrderSequenceNumber`", Adapter: "the cause of the failures",
 		Allows: func(d differential.Difference) bool {
 			return d.Kind == differential.OtherErr && (d.Original.Class == breaker || d.Original.Class == "code 45" || errors.Is(d.Original.Err, sarama.ErrNotConnected))
 		},
 	},
 	{
-		Case: "with `sarama.NoResponse`, a broker rejects a message", Original: "loses it, and those that follow until it sees the connection closed",
-		Adapter: "does too; with both, chance decides which and how many", Allows: differential.AllowClosedConnection,
+		Case: "with `sarama.NoResponse`, a broker rejects a message", Original: "loses it and some that follow",
+		Adapter: "the same, but not always the same messages", Allows: differential.AllowClosedConnection,
 	},
-	{Case: "a batch is too large for the topic", Original: "fails it", Adapter: "splits it, which takes round trips, and fails only what is still too large", Allows: differential.AllowBatchSplit},
+	{Case: "a batch is too large for the topic", Original: "fails the batch", Adapter: "splits the batch, and fails only messages that are too large", Allows: differential.AllowBatchSplit},
 	{Case: "`SendMessage`", Original: "waits for `Producer.Flush.Frequency`", Adapter: "sends at once"},
 	{Case: "`Flush.Messages` or `Flush.Bytes` alone", Original: "waits for enough messages", Adapter: "waits for 5 ms at most"},
-	{Case: "memory", Original: "retries have no bound", Adapter: "32 MiB, `Retry.MaxBufferBytes` or twice `MaxMessageBytes`, whichever is most; then sending waits"},
+	{Case: "memory", Original: "has no bound during retries", Adapter: "is limited to the largest of 32 MiB, `Retry.MaxBufferBytes` and twice `MaxMessageBytes`; then sending waits"},
 	{Case: "`Input`, `Successes`, `Errors`", Original: "have no buffer", Adapter: "buffer `ChannelBufferSize` messages; with transactions only `Input` does"},
 	{Case: "`SendMessage` after `Close`", Original: "panics", Adapter: "returns `sarama.ErrShuttingDown`"},
-	{Case: "the `Config` changes after the constructor", Original: "may follow it", Adapter: "ignores the change"},
-	{Case: "offsets in a transaction", Original: "are committed with their `LeaderEpoch`", Adapter: "without one"},
+	{Case: "the `Config` changes after the constructor", Original: "may use the change", Adapter: "ignores the change"},
+	{Case: "offsets in a transaction", Original: "are committed with their `LeaderEpoch`", Adapter: "are committed without it"},
 	{Case: "a transaction has timed out", Original: "the producer is fenced", Adapter: "the transaction can be aborted, and the producer continues"},
 }
 

@@ -18,28 +18,28 @@ import (
 
 // intended is the table of docs/from-watermill.md.
 var intended = differential.AllowedDifferences{
-	{Case: "a lost response", Original: "duplicates the message", Adapter: "does not with `sarama.WaitForAll`: it asks the leader before a retry, which takes a few round trips", Allows: differential.AllowLeaderQuery},
+	{Case: "a lost response", Original: "duplicates the message", Adapter: "does not with `sarama.WaitForAll`, because it asks the leader before a retry", Allows: differential.AllowLeaderQuery},
 	{
-		Case: "no leader can be reached, or the topic was deleted", Original: "fails after one to three rounds of `Metadata.Retry`", Adapter: "after three rounds: 18 s by default",
+		Case: "no leader can be reached, or the topic was deleted", Original: "fails after one to three rounds of `Metadata.Retry`", Adapter: "fails after three rounds: 18 s by default",
 		Allows: differential.AllowWithinTimeout,
 	},
-	{Case: "a fault outlasts the retries", Original: "fails some messages", Adapter: "fails all that have waited as long", Allows: differential.AllowBatchFailsTogether},
+	{Case: "an outage outlasts the retries", Original: "fails some messages", Adapter: "fails all messages that have waited that long", Allows: differential.AllowBatchFailsTogether},
 	{
-		Case: "brokers stay silent beyond `Net.ReadTimeout`", Original: "retries, and fails a message sooner or later, by chance; it may be written",
-		Adapter: "uses all retries; with `sarama.WaitForLocal` each may write it again", Allows: differential.AllowOtherPatience,
+		Case: "brokers do not respond within `Net.ReadTimeout`", Original: "may fail a message before its last retry",
+		Adapter: "uses all retries; with `sarama.WaitForLocal` each may duplicate the message", Allows: differential.AllowOtherPatience,
 	},
-	{Case: "a fault ends near the last attempt", Original: "may just succeed, or just give up", Adapter: "may do the other: it keeps all pauses, but its attempts come at other times", Allows: differential.AllowLastAttempt},
+	{Case: "an outage ends near the last retry", Original: "the message may succeed or fail", Adapter: "the same, but not always with the same result", Allows: differential.AllowLastAttempt},
 	{
-		Case: "repeated failures", Original: "\"circuit breaker is open\", or `ErrNotConnected`", Adapter: "their cause",
+		Case: "the error after repeated failures", Original: "\"circuit breaker is open\", or `ErrNotConnected`", Adapter: "the cause of the failures",
 		Allows: func(d differential.Difference) bool {
 			return d.Kind == differential.OtherErr && (d.Original.Class == breaker || errors.Is(d.Original.Err, sarama.ErrNotConnected))
 		},
 	},
 	{
-		Case: "with `sarama.NoResponse`, a broker rejects a message", Original: "loses it, and those that follow until it sees the connection closed",
-		Adapter: "does too; with both, chance decides which and how many", Allows: differential.AllowClosedConnection,
+		Case: "with `sarama.NoResponse`, a broker rejects a message", Original: "loses it and some that follow",
+		Adapter: "the same, but not always the same messages", Allows: differential.AllowClosedConnection,
 	},
-	{Case: "a batch is too large for the topic", Original: "fails it", Adapter: "splits it, which takes round trips, and fails only what is still too large", Allows: differential.AllowBatchSplit},
+	{Case: "a batch is too large for the topic", Original: "fails the batch", Adapter: "splits the batch, and fails only messages that are too large", Allows: differential.AllowBatchSplit},
 }
 
 var suite = differential.Suite{Draw: drawProgram, Intended: intended}
