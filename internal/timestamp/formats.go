@@ -1,7 +1,6 @@
 package timestamp
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"regexp"
@@ -165,23 +164,4 @@ func timeOfDayToISO(text string) (_ string, ok bool) {
 		hour = at.Format("15")
 	}
 	return fmt.Sprintf("T%02s:%02s:%02s%s%s", hour, cmp.Or(c["minute"], "0"), cmp.Or(c["second"], "0"), c["fraction"], zone), true
-}
-
-// dateWithOffset matches a date with an offset west of UTC, and the byte after it.
-var dateWithOffset = regexp.MustCompile(`^\d{4}-\d\d-\d\d-(?:(?:0\d|1[0-2]):00|0[239]:30)(?:[^:\w ]|$)`)
-
-// FindDateWithOffset returns the first text such as 2026-03-02-05:00 in a line, or nil. Logs mean a time of day by that, and so
-// does ParseAny. XML means a date with an offset.
-func FindDateWithOffset(line []byte) []byte {
-	const colon, size = len("2006-01-02-07"), len("2006-01-02-07:00")
-	for ; len(line) >= size; line = line[1:] {
-		at := bytes.IndexByte(line[colon:], ':')
-		if at < 0 {
-			break
-		}
-		if line = line[at:]; line[len(time.DateOnly)] == '-' && dateWithOffset.Match(line) {
-			return line[:size]
-		}
-	}
-	return nil
 }

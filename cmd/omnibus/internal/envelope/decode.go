@@ -48,6 +48,9 @@ func (d *Decoder) Decode(line []byte) (omnibus.Record, error) {
 	return d.result.Record, err
 }
 
+// HasRawLine reports whether a Raw dead letter has a text that can stand among others.
+func (l *DeadLetter) HasRawLine() bool { return l.Record.Value != nil && l.Line > 0 }
+
 // IsDeadLetter reports whether a line is one of a dead-letter file.
 func IsDeadLetter(line []byte) bool {
 	if !bytes.Contains(line, []byte(`"in_doubt"`)) {

@@ -70,7 +70,7 @@ func TestTheRecordIsWhatTheFlagsSay(t *testing.T) {
 		{"headers in their order, twice the same", []string{"--line", "", "-H", "b=1", "-H", "a=", "-H", "b=1"}, "", "22 00 00 00 01 00 06 02 62 02 31 02 61 00 02 62 02 31"},
 		{"a header without a value", []string{"--line", "", "-H", "a"}, "", "12 00 00 00 01 00 02 02 61 01"},
 		{"an envelope", []string{"--format", "envelope"}, `{"key":"k","value":"hi"}`, "12 00 00 00 02 6b 04 68 69 00"},
-		{"bytes beyond UTF-8", nil, "\xff\x00", "10 00 00 00 01 04 ff 00 00"},
+		{"bytes beyond UTF-8", []string{"--encoding", "binary"}, "\xff\x00", "10 00 00 00 01 04 ff 00 00"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			e, result := runExplain(t, cluster, test.stdin, test.args...)

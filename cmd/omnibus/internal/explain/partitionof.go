@@ -123,7 +123,7 @@ func eachKey(ctx context.Context, streams *cli.IO, args []string, f func(key []b
 	if len(args) > 0 {
 		return nil
 	}
-	keys, err := (&input.Options{CRLF: "strip"}).Open(input.Sources{Stdin: streams.In, RecordBytesMax: keyBytesMax})
+	keys, err := (&input.Options{CRLF: "strip", ExpectsNULs: true}).Open(input.Sources{Stdin: streams.In, RecordBytesMax: keyBytesMax})
 	if err != nil {
 		return err
 	}

@@ -65,8 +65,8 @@ func TestEveryKeyOfTheJavaTableLiesWhereJavaPutsIt(t *testing.T) {
 	for scanner := bufio.NewScanner(file); scanner.Scan(); {
 		columns := strings.Split(scanner.Text(), "\t")
 		key, err := hex.DecodeString(columns[2])
-		if err != nil || bytes.ContainsRune(key, '\n') {
-			continue // the table's header, and keys with a newline
+		if err != nil || bytes.ContainsRune(key, '\n') || bytes.HasPrefix(key, []byte("\xff\xfe")) {
+			continue // the table's header, and keys with a newline or a byte order mark
 		}
 		got := clitest.Command{Stdin: string(key) + "\n"}.Run(t.Context(), t, "partition-of", "--partitions", "100")
 		if want := string(key) + "\t" + columns[11] + "\n"; got.Out != want {

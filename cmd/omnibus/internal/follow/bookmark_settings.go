@@ -17,6 +17,11 @@ const (
 	RequestSize = "max.request.size"
 )
 
+// addsQuotes reports whether a changed option is --quotes for tsv that had none. That is allowed, because any row can ask for it.
+func addsQuotes(name, before string, options map[string]string) bool {
+	return name == "--quotes" && before == "" && options["--format"] == "tsv"
+}
+
 // checkSameJob returns an error if the topic or the options differ from those that the job was begun with.
 func (s *bookmarkState) checkSameJob(c *BookmarkConfig) error {
 	if s.Topic != c.Topic {
@@ -29,7 +34,7 @@ func (s *bookmarkState) checkSameJob(c *BookmarkConfig) error {
 		before, now := s.Options[name], c.Options[name]
 		switch {
 		case before == now || name == PartitionerClass || name == CRLFEndsLines || name == RequestSize && !s.Settled:
-		case name == RequestSize:
+		case name == RequestSize, addsQuotes(name, before, s.Options):
 			s.Options[name] = now
 		default:
 			return fmt.Errorf("%s was %q in the earlier run, but is now %q", name, before, now)

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -100,6 +101,41 @@ func TestBookmark_ContinuesAfterASyntaxErrorIsCorrected(t *testing.T) {
 		s.must(errors.Join(b.Settle(end), b.Close()))
 		if got != run.want {
 			t.Fatalf("got %s, want %s; %q", got, run.want, s.messages)
+		}
+	}
+}
+
+func TestOpenBookmark_GoesOnWithAFileThatNowNeedsAnEncoding(t *testing.T) {
+	for text, want := range map[string]string{wide("tea\r\n上海\n"): "tea 上海 ", "\x00" + wide("tea\ngin\n")[:15]: "tea gin ", "a\x00b\nc\n": "a\x00b c "} {
+		s := newSite(t, "")
+		t.Chdir(s.dir)
+		s.write("in.txt", text)
+		s.write("mark", fmt.Sprintf(`{"format":"omnibus bookmark","version":3,"oldest_reader":3,"topic":"t","options":{},"partitions":1,`+
+			`"marks":{"0":{"producer_id":7,"epoch":2,"next":5,"from":1}},"inputs":[{"name":"in.txt","bytes":%d,"sum":%d,"head":%[2]d,"first":1}]}`,
+			len(text), sum{}.add([]byte(text)).CRC))
+		c := BookmarkConfig{Config: s.config.Config, SyncDeadLetters: func() error { return nil }}
+		c.State, c.Files, c.Topic, c.Follow, c.ExitAtEnd = "mark", []string{"in.txt"}, "t", false, false
+		b, err := OpenBookmark(t.Context(), c)
+		s.must(err)
+		got := ""
+		for record, err := b.Next(t.Context()); err == nil; record, err = b.Next(t.Context()) {
+			got += string(record.Value) + " "
+		}
+		if s.must(b.Close()); got != want {
+			t.Errorf("got %q, want %q; %q", got, want, s.messages)
+		}
+	}
+}
+
+func TestCheckSameJob_LetsOnlyTSVAddQuotes(t *testing.T) {
+	for _, test := range []struct {
+		format, before string
+		ok             bool
+	}{{"tsv", "", true}, {"tsv", "double", false}, {"csv", "", false}} {
+		s := bookmarkState{Options: map[string]string{"--format": test.format, "--quotes": test.before}}
+		err := s.checkSameJob(&BookmarkConfig{Options: map[string]string{"--format": test.format, "--quotes": "none"}})
+		if (err == nil) != test.ok || test.ok && s.Options["--quotes"] != "none" {
+			t.Errorf("%+v: %v, and the options %v", test, err, s.Options)
 		}
 	}
 }

@@ -168,7 +168,7 @@ func (b *Bookmark) checkIsText(s *stream) error {
 	defer disk.close()
 	text, _ := disk.from(0)
 	defer text.Close()
-	if err := b.Input.CheckIsText(text); err != nil {
+	if err := b.Input.CheckIsText(text, s.Progress.Preamble); err != nil {
 		return fmt.Errorf("%s: %w", b.selector.displayName(s), err)
 	}
 	return nil

@@ -136,7 +136,7 @@ func (c *JournalConfig) checkSettings(s *journalState) error {
 		fixed = c.settings()
 	}
 	for _, name := range slices.Sorted(maps.Keys(fixed)) {
-		if before, known := s.Settings[name]; known && before != fixed[name] {
+		if before, known := s.Settings[name]; known && before != fixed[name] && !addsQuotes(name, before, s.Settings) {
 			return fmt.Errorf("%s is %q, but was %q when %s was created: keep the old value, or choose another folder with --resume=DIR to send all files again; "+
 				"move files that need the new value to a folder of their own, with its own journal", name, fixed[name], before, c.State)
 		}

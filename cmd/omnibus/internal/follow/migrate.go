@@ -4,6 +4,7 @@ package follow
 // CRC-32C of the text that was read, and count lines instead of bytes. So their rows have no Start, and their first reading finds it.
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
+	decoding "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // oldFile is a file as the old formats identify it.
@@ -208,6 +210,7 @@ func migrateBookmark(ctx context.Context, text []byte, s *bookmarkState, c *Conf
 		m.addList(&old, s)
 		m.unpackRows(ctx, s, c)
 	}
+	m.keepUnmarkedForms(ctx, c)
 	if len(s.Extents) == 0 {
 		s.Next = max(s.Next, s.unusedPosition())
 	}
@@ -332,6 +335,47 @@ func (m *migration) unpackRows(ctx context.Context, s *bookmarkState, c *Config)
 		raw.close()
 		f.close()
 	}
+}
+
+// keepUnmarkedForms stores how a file with NULs near its beginning was read. Earlier versions recognized UTF-16 without a byte order mark,
+// and took other such files as bytes. Now they need --encoding, which a job cannot add.
+func (m *migration) keepUnmarkedForms(ctx context.Context, c *Config) {
+	if c.Input.AllowsNULs() {
+		return
+	}
+	reader := &diskReader{ctx: ctx, keepsNULs: true, buffer: make([]byte, blockBytes)}
+	for i := range m.Rows {
+		r := &m.Rows[i]
+		status, _ := statPath(r.Path)
+		f := reader.newFile(entry{path: r.Path, role: live, status: status}, nil)
+		if r.Progress.Preamble.Form != "" || !status.regular || f.open() != nil {
+			continue
+		}
+		text := decoding.NewDecodingReader(io.NewSectionReader(f.handle, 0, status.size), decoding.DecodingConfig{Binary: true, NoDecompress: c.Input.NoDecompress})
+		head, _ := io.ReadAll(io.LimitReader(text, 512))
+		r.Progress.Preamble.Form = unmarkedForm(head)
+		text.Close()
+		f.close()
+	}
+}
+
+// unmarkedForm tells UTF-16 by the high bytes of its ASCII characters. A byte order mark holds against the result.
+func unmarkedForm(head []byte) decoding.UnicodeForm {
+	var nuls [2]int
+	for i, b := range head {
+		if b == 0 {
+			nuls[i%2]++
+		}
+	}
+	switch {
+	case nuls[1] > 2*nuls[0] && bytes.Contains(head, []byte("\n\x00")), nuls[1] > len(head)/3 && nuls[0] == 0:
+		return decoding.UTF16LE
+	case nuls[0] > 2*nuls[1] && bytes.Contains(head, []byte("\x00\n")), nuls[0] > len(head)/3 && nuls[1] == 0:
+		return decoding.UTF16BE
+	case nuls != [2]int{}:
+		return decoding.AnyBytes
+	}
+	return ""
 }
 
 func (r *row) unpack(v version, extents []*extent) {

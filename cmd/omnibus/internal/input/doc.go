@@ -13,12 +13,13 @@
 //
 //  1. Anything that the input does not give is missing, not empty. A record without a key has a null key; only an empty key
 //     in the input makes an empty key. Nothing is trimmed, skipped or replaced unless an option or the format requires it.
-//     In lines, empty lines, lone carriage returns, NULs and invalid UTF-8 are data.
+//     In lines, empty lines, lone carriage returns, invalid UTF-8, and NULs after the first line are data.
 //  2. A piece that does not fit the options is bad input. The error has the file, the line, the problem and the fix. Such a
 //     piece never becomes a nearly right record, such as one with the whole line as value because the separator is missing.
 //     It never ends the reading either.
 //  3. Memory is bounded for any input. A piece that is too long for a record is counted and skipped, not held.
 //  4. A plain line costs no allocation and no copy.
+//  5. Every note is an entry of the table checks. None delays or changes a record.
 //
 // Package table reads csv and tsv. encoding/csv was rejected because it holds rows of any length, turns CRLF inside quotes
 // into LF, and knows only one separator. For all other inputs, the tests compare the results with encoding/csv.

@@ -2,55 +2,51 @@ package input
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
 )
 
-func TestReader_NotesSingleByteTextInUTF16(t *testing.T) {
-	for _, form := range []string{"utf-16le", "utf-16be"} {
-		begin := encoded(t, form, "\ufeffbackup\r\n")
-		for rest, want := range map[string]bool{
-			"ok\r\n": true, "copied 12 files\nremoved 3 files.\n\n": true, "exit code 0\r\n\n" + encoded(t, form, "next\r\n"): true,
-			encoded(t, form, "あいうえお上の《かき》」\r\n上不上\n"): false, encoded(t, form, "ਪੰਜਾਬੀ “ਸਤ” ગુજરાતી\nമലയാളം ഊണ്\r\n"): false,
-		} {
-			for _, from := range []io.Reader{strings.NewReader(begin + rest), iotest.OneByteReader(strings.NewReader(begin + rest))} {
-				if got := outcomeOf(t, from); strings.Contains(got.notes[noteEncoding], "begins as UTF-16") != want {
-					t.Errorf("%s, %q from %T: %q", form, rest, from, got.said())
-				}
-			}
-		}
-	}
-}
-
-func TestReader_AdvisesAnEncodingForJSONThatSeemsBroken(t *testing.T) {
-	for name, content := range map[string]string{
-		"shift_jis": `{"text":"新しい機能"}`, "big5": "[\n" + `{"text":"訂單處理成功"}` + "\n]\n",
-	} {
-		content = encoded(t, name, content)
-		for _, from := range []io.Reader{strings.NewReader(content), iotest.OneByteReader(strings.NewReader(content))} {
-			if got := outcomeOf(t, from, "--format", "json"); !strings.Contains(strings.Join(got.problems, "\n"), "--encoding "+name) {
-				t.Errorf("%s from %T: %q", name, from, got.said())
-			}
-		}
-		if got := outcomeOf(t, strings.NewReader(content), "--format", "json", "--encoding", name); len(got.records) != 1 || got.said() != "" {
-			t.Errorf("with --encoding %s: %q, %s", name, got.records, got.said())
-		}
-	}
-}
-
-func TestReader_NotesKoreanUnderAnotherEncoding(t *testing.T) {
-	const korean = "오늘 회의는 세 시에 시작합니다\n자료를 미리 준비해 주세요\n"
+func TestReader_NamesTheLineAndTheFlagForInvalidBytes(t *testing.T) {
+	const hint = "--encoding, such as gb18030"
+	many := strings.Repeat("plain\n", 2*earlyLines)
 	for _, test := range []struct {
-		content, saved, read string
-		noted                bool
+		args, input string
+		records     int
+		want        []string // parts of the errors
 	}{
-		{korean, "euc-kr", "gbk", true}, {korean, "euc-kr", "euc-jp", true}, {korean, "euc-kr", "euc-kr", false},
-		{strings.Repeat("北京,广东,海南\n", 50), "gbk", "gbk", false}, {"今天的会议三点开始，请大家提前准备好各部门的材料\n", "gbk", "gbk", false},
+		{objects, "n,v\n1,tea\n2,K\xf6ln\n", 1, []string{"input:3", hint}},
+		{"--key .k", "{\"k\":\"\xb6\xa9\"}\n", 0, []string{"input:1", hint}},
+		{"--format envelope", "{\"value\":\"\xb6\"}\n", 0, []string{"input:1", hint}},
+		{"--format json", encoded(t, "shift_jis", `{"text":"新しい機能"}`), 0, []string{hint}},
+		{"--format json", encoded(t, "big5", "[\n"+`{"text":"訂單處理成功"}`+"\n]\n"), 0, []string{"line 2", hint}},
+		{"--encoding shift_jis", many + "a\x81\nb\n\x81\n", 2*earlyLines + 1, []string{"input:20001: it has bytes that are invalid in shift_jis", "input:20003", hint}},
+		{objects + " --encoding euc-kr", "n,\xff\nann,tea\nbob,gin\n", 0, []string{"input:1: it has bytes", "input:3: it has bytes"}},
+		{"", encoded(t, "utf-16le", "tea\ngin\n"), 0, []string{"line 1", "--encoding utf-16le"}},
+		{objects + " --encoding gbk", encoded(t, "utf-16be", "京,v\n1,2\n"), 0, []string{"line 1", "utf-16be"}},
 	} {
-		got := outcomeOf(t, strings.NewReader(encoded(t, test.saved, test.content)), "--encoding", test.read)
-		if strings.Contains(got.said(), "--encoding euc-kr reads") != test.noted {
-			t.Errorf("%.20q read as %s: %q", test.content, test.read, got.said())
+		for _, from := range []io.Reader{strings.NewReader(test.input), iotest.OneByteReader(strings.NewReader(test.input))} {
+			got := outcomeOf(t, from, strings.Fields(test.args)...)
+			problems := strings.Join(got.problems, "\n")
+			if len(got.records) != test.records || slices.ContainsFunc(test.want, func(part string) bool { return !strings.Contains(problems, part) }) {
+				t.Errorf("%s: %.40q from %T: %d records, %s", test.args, test.input, from, len(got.records), got.said())
+			}
+		}
+	}
+}
+
+func TestReader_DecodesTheNamedEncoding(t *testing.T) {
+	for name, sentence := range map[string]string{
+		"gbk": "张伟的订单已经发货", "big5": "訂單處理成功", "shift_jis": "新しい機能", "euc-jp": "東京の倉庫", "euc-kr": "주문이 발송되었습니다", "win1251": "Заказ отправлен",
+		"koi8-r": "Заказ отправлен", "866": "Заказ отправлен", "cp1252": "Größe", "iso-2022-jp": "本日発送", "utf-16le": "上海", "UTF_16BE": "上海",
+	} {
+		object := `{"v":"` + sentence + `"}`
+		for args, content := range map[string]string{"": object + "\n", objects: "v\n" + sentence + "\n", "--format json": "[" + object + "]"} {
+			got := outcomeOf(t, strings.NewReader(encoded(t, name, content)), append(strings.Fields(args), "--encoding", name)...)
+			if !slices.Equal(got.records, []string{object}) || got.said() != "" {
+				t.Errorf("%s with %q: %q, %s", name, args, got.records, got.said())
+			}
 		}
 	}
 }

@@ -187,6 +187,7 @@ type lineParser struct {
 	nulls     nullRule
 	mapping   *jqMapping // nil for none
 	json      bool       // each line is JSON
+	jsonKeys  bool       // keys have a schema
 }
 
 func newLineParser(o *Options, nulls nullRule) (parser, error) {
@@ -196,7 +197,7 @@ func newLineParser(o *Options, nulls nullRule) (parser, error) {
 // buildLineParser returns the parser. checks makes a piece that is not JSON bad input, even if no flag reads it.
 func buildLineParser(o *Options, nulls nullRule, checks bool) (parser, error) {
 	mapping, err := newJQMapping(o, checks)
-	return &lineParser{separator: o.KeySeparator, nulls: nulls, mapping: mapping, json: o.isJSONLines() || mapping != nil}, err
+	return &lineParser{separator: o.KeySeparator, nulls: nulls, mapping: mapping, json: o.isJSONLines() || mapping != nil, jsonKeys: o.KeyEncoder != nil}, err
 }
 
 // supportsFastPath reports whether each piece is a value, or a key and a value, as it stands, and sets at most a key and headers that are
@@ -215,7 +216,7 @@ func (t *lineParser) keyValueSplitFunc(r *Reader) func(*omnibus.Record) bool {
 	case t.mapping != nil:
 		return func(record *omnibus.Record) bool {
 			record.Headers = r.template.Headers
-			return t.mapping.applyFast(record) && (record.Key != nil || !r.keyed) // Next warns about the first line without a key
+			return t.mapping.applyFast(record) && (record.Key != nil || r.options.KeyPath == "" || r.checked.keyless) // Next notes the first line without a key
 		}
 	case t.separator != nil:
 		return func(record *omnibus.Record) (found bool) {
@@ -235,7 +236,7 @@ func (t *lineParser) fillRecord(ctx context.Context, record *omnibus.Record, pie
 		}
 	}
 	if t.separator != nil {
-		at := bytes.Index(value, t.separator)
+		at := t.findSeparator(value)
 		if at < 0 && isBlank(value) {
 			return errNoRecord
 		}
@@ -249,6 +250,17 @@ func (t *lineParser) fillRecord(ctx context.Context, record *omnibus.Record, pie
 		return nil
 	}
 	return t.mapping.apply(ctx, record, value)
+}
+
+// findSeparator returns the index of the key separator, or -1. A key with a schema is JSON, which may contain the separator.
+func (t *lineParser) findSeparator(line []byte) int {
+	if t.jsonKeys && len(line) > 0 && strings.IndexByte(`{["`, line[0]) >= 0 {
+		end := (&jsonScanner{text: line}).skipValue(0, nil, 0)
+		if at := bytes.Index(line[max(end, 0):], t.separator); end > 0 && at >= 0 {
+			return end + at
+		}
+	}
+	return bytes.Index(line, t.separator)
 }
 
 // byteOrderMark begins a line where files were concatenated. It is not a part of JSON.

@@ -87,7 +87,7 @@ func TestWhatBecomesOfTheInput(t *testing.T) {
 		{"no final newline", "", "a\nb", []string{v("a"), v("b")}},
 		{"empty lines are records", "", "\na\n\n", []string{v(""), v("a"), v("")}},
 		{"nothing is no record", "", "", nil},
-		{"NUL, invalid UTF-8, a byte order mark are data", "", "a\x00b\n\xff\n\ufeffc\n", []string{v(`a\u0000b`), `{"key":null,"value64":"/w=="}`, v("\ufeffc")}},
+		{"NUL, invalid UTF-8, a byte order mark are data", "", "\xff\na\x00b\n\ufeffc\n", []string{`{"key":null,"value64":"/w=="}`, v(`a\u0000b`), v("\ufeffc")}},
 		{"CR LF ends a line", "", "a\r\n\r\nb\rc\nd\r\r\ne\r", []string{v("a"), v(""), v(`b\rc`), v(`d\r`), v(`e\r`)}},
 		{"--crlf keep", "--crlf keep", "a\r\n", []string{v(`a\r`)}},
 		{"--crlf strip", "--crlf strip", "a\r\n\r\nb\rc\nd\r\r\ne\r", []string{v("a"), v(""), v(`b\rc`), v(`d\r`), v("e")}},
@@ -180,7 +180,7 @@ func TestWhatBecomesOfTheInput(t *testing.T) {
 		// csv.
 		{"csv: key and value", "--format csv", "k,v\n\"a,\"\"b\",\"x\ny\"\r\n,\n", []string{kv("k", "v"), kv(`a,\"b`, `x\ny`), kv("", "")}},
 		{"csv: CRLF inside of quotes is data", "--format csv", "k,\"x\r\ny\r\n\"\r\n", []string{kv("k", `x\r\ny\r\n`)}},
-		{"csv: invalid UTF-8 and NUL are data", "--format csv", "\x00,\xff\n", []string{`{"key":"\u0000","value64":"/w=="}`}},
+		{"csv: invalid UTF-8 and NUL are data", "--format csv --encoding binary", "\x00,\xff\n", []string{`{"key":"\u0000","value64":"/w=="}`}},
 		{"csv: other numbers of fields are bad input", "--format csv", "k,v\nk\n\na,b,c\nk,w\n", []string{kv("k", "v"), "standard input:2: the row has 1 field, but the first row has 2",
 			"standard input:4: the row has 3 fields", kv("k", "w")}},
 		{"csv: the first row may be bad", "--format csv", "a,b,c\nk,v\n", []string{"standard input:1: the row has 3 fields, want 2, key and value", kv("k", "v")}},
@@ -204,14 +204,14 @@ func TestWhatBecomesOfTheInput(t *testing.T) {
 		{"csv: columns that nobody asked for", "--format csv --csv-header", "key,value,when\nk,v,w\n", []string{
 			`standard input:1: some columns would not be sent: "key", "value", "when": choose`, "standard input:2: some columns"}},
 		{"csv: no such name", "--format csv --csv-header --value-column body", "id,text\n1,b\n", []string{
-			`standard input:1: no column is named "body"; the columns are "id", "text"`, "standard input:2: no column is named"}},
-		{"csv: a name that stands twice", "--format csv --csv-header --value-column a", "a,a\n1,2\n", []string{`standard input:1: two columns are named "a"`, "standard input:2: two"}},
-		{"csv: a number beyond the names", "--format csv --csv-header --value-column 3", "a,b\n1,2\n", []string{"standard input:1: the first row names 2 columns, so there is no column 3", "standard input:2:"}},
+			`standard input:1: --value-column: no column is named "body"; the columns are "id", "text"`, "standard input:2: --value-column"}},
+		{"csv: a name that stands twice", "--format csv --csv-header --value-column a", "a,a\n1,2\n", []string{`standard input:1: --value-column: two columns are named "a"`, "standard input:2: --value-column"}},
+		{"csv: a number beyond the names", "--format csv --csv-header --value-column 3", "a,b\n1,2\n", []string{"standard input:1: the row has 2 fields, so there is no column 3", "standard input:2:"}},
 		{"csv: a broken first row", "--format csv --csv-header", "\"key\"x,value\nk,v\n", []string{"standard input:1: unexpected text", "standard input:2: the file's first row"}},
 		{"csv: names alone", "--format csv --csv-header", "key,value\n", nil},
 
 		// tsv.
-		{"tsv: no quotes", "--format tsv", "k\t{\"a\": \"b\"}\n\"k\"\t\"\n", []string{kv("k", `{\"a\": \"b\"}`), kv(`\"k\"`, `\"`)}},
+		{"tsv: no quotes", "--format tsv --quotes none", "k\t{\"a\": \"b\"}\n\"k\"\t\"\n", []string{kv("k", `{\"a\": \"b\"}`), kv(`\"k\"`, `\"`)}},
 		{"tsv: carriage returns", "--format tsv", "k\tv\rk\tw\r\nk\tx", []string{kv("k", "v"), kv("k", "w"), kv("k", "x")}},
 		{"tsv: a carriage return inside of a field", "--format tsv", "k\tv\r\nk\tw\rx\r\n", []string{kv("k", "v"), kv("k", `w\rx`)}},
 		{"tsv: --crlf keep", "--format tsv --crlf keep", "k\tv\r\n", []string{kv("k", `v\r`)}},

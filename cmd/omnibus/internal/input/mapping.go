@@ -90,12 +90,10 @@ func compileJQ(flag, text string) (*jqExpression, error) {
 	}
 	switch {
 	case err == nil:
-	case toJQBracketPath(text) != "":
-		err = fmt.Errorf("%w; for a field with that name, write '%s'", err, toJQBracketPath(text))
-	case flag == "--key" && oneWord.MatchString(text):
-		err = fmt.Errorf("%w; for a field with that name, write .%s; --fixed-key gives every record the same key", err, text)
+	case strings.HasPrefix(text, ".") && !strings.ContainsAny(text, `[]|"()`):
+		err = fmt.Errorf(`%w; for a field with that name, write '.["%s"]'`, err, strings.ReplaceAll(text[1:], ".", `"]["`))
 	case flag == "--key" && query != nil:
-		err = fmt.Errorf("%w; --fixed-key gives every record the same key", err)
+		err = fmt.Errorf("%w; a field's name follows a dot, as in .%s; --fixed-key gives every record the same key", err, text)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is %q, want a jq expression such as .user.id: %w", flag, text, err)
@@ -237,11 +235,13 @@ func (e *jqExpression) evalTime(ctx context.Context, line jsonLine, zone *time.L
 		}
 	} else if n, ok := toFloat(result); ok {
 		unit, wrong := errors.AsType[*timestamp.UnitError](timestamp.CheckMillis(n))
-		if millis, ok := toInt(result); ok && millis >= 0 && !wrong {
-			return time.UnixMilli(millis), nil
-		}
-		if wrong {
-			fix = unit.Error() + ": write " + e.withSuffix(unit.ToMillis+jqRoundingSuffix(result, unit))
+		switch whole := n == math.Trunc(n); {
+		case whole && n >= 0 && !wrong: // a float64 is exact for these
+			return time.UnixMilli(int64(n)), nil
+		case wrong && whole && unit.Unit == "seconds":
+			fix = unit.Error() + ": write " + e.withSuffix(unit.ToMillis)
+		case wrong:
+			fix = unit.Error() + ": write " + e.withSuffix(unit.ToMillis+"|floor")
 		}
 	}
 	return time.Time{}, cli.BadInput(fmt.Sprintf("%s yields %.60s", e.flag, gojq.Preview(result)), fix)
@@ -253,14 +253,6 @@ func (e *jqExpression) withSuffix(more string) string {
 		return "(" + e.text + ")" + more
 	}
 	return e.text + more
-}
-
-// jqRoundingSuffix returns the jq code that rounds a converted timestamp to whole milliseconds. It is empty if none is needed.
-func jqRoundingSuffix(result any, unit *timestamp.UnitError) string {
-	if _, ok := toInt(result); ok && unit.Unit == "seconds" {
-		return ""
-	}
-	return "|floor"
 }
 
 // toFloat converts a numeric result.
@@ -276,23 +268,6 @@ func toFloat(result any) (float64, bool) {
 	case *big.Int:
 		f, _ := n.Float64()
 		return f, true
-	}
-	return 0, false
-}
-
-// toInt converts a result that is a whole number.
-func toInt(result any) (int64, bool) {
-	switch n := result.(type) {
-	case int:
-		return int64(n), true
-	case float64:
-		return int64(n), n == math.Trunc(n) && math.Abs(n) < 1<<53
-	case json.Number:
-		if i, err := strconv.ParseInt(string(n), 10, 64); err == nil {
-			return i, true
-		}
-		f, err := strconv.ParseFloat(string(n), 64)
-		return int64(f), err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53
 	}
 	return 0, false
 }

@@ -35,7 +35,7 @@ func (o *Options) checkRecordStart() error {
 	return nil
 }
 
-// multilineJoiner is the splitter of --record-start. A piece ends before the next line that matches, with its source, or after a pause.
+// multilineJoiner joins the lines of --record-start. A piece ends before the next line that matches, with its source, or after a pause.
 type multilineJoiner struct {
 	reader    *Reader
 	start     *regexp.Regexp
@@ -91,8 +91,7 @@ func (j *multilineJoiner) Next(ctx context.Context) (text.Line, error) {
 			return piece, nil
 		default:
 			if !j.hasPending() && line.Number > 1 && !j.matches(line) {
-				j.reader.warnAt(noteSplit, line.Seq, "the line at %s continues an earlier record, but came after a pause or the end of a run, "+
-					"so a new record begins there: raise --record-timeout, and keep --follow running for a file that is being written")
+				j.reader.note(noteSplit, line.Seq, "it came after a pause or the end of a run: raise --record-timeout, and keep --follow running for a file that is being written")
 			}
 			j.add(line)
 		}
@@ -120,7 +119,7 @@ func (j *multilineJoiner) startsRecord(line text.Line) bool {
 	if len(j.piece.Bytes)+len(j.delimiter)+len(line.Bytes) <= j.bytesMax {
 		return false
 	}
-	j.reader.warnAt(noteSplit, line.Seq, "joined lines would exceed max.request.size, so a new record begins at %s: check --record-start")
+	j.reader.note(noteSplit, line.Seq, "joined lines would exceed max.request.size: check --record-start")
 	return true
 }
 
@@ -145,7 +144,7 @@ func (j *multilineJoiner) add(line text.Line) {
 func (j *multilineJoiner) takeRecord() text.Line {
 	piece := j.piece
 	if !j.matched && j.end > piece.Seq && piece.Number == 1 {
-		j.reader.warnAt(noteNoStart, piece.Seq, "--record-start matched none of the lines that begin at %s, so they became one record: check the expression")
+		j.reader.note(noteNoStart, piece.Seq)
 	}
 	j.piece, j.spare = text.Line{Bytes: j.spare}, piece.Bytes
 	return piece

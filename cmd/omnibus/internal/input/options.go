@@ -2,6 +2,10 @@ package input
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -67,6 +71,8 @@ type Options struct {
 	// Encoding is the encoding of text without a byte order mark, such as "windows-1252". Empty means UTF-8. With "binary"
 	// the input is never treated as text.
 	Encoding string
+	// ExpectsNULs allows NULs in the first line. It has no flag.
+	ExpectsNULs bool
 	// DLQ, if not nil, makes the format envelope read a dead-letter file. It has no flags here.
 	DLQ *DLQOptions
 	// NoDecompress keeps gzip and zstd inputs compressed.
@@ -79,6 +85,8 @@ type Options struct {
 	// have no flags.
 	KeySerializer, ValueSerializer string
 	Warn                           func(text string)
+
+	hasValueSchema bool
 }
 
 // Encoder encodes keys or values by a schema.
@@ -105,7 +113,7 @@ func (e *SchemaMismatchError) Error() string { return e.Text }
 // EnableValueSchema must be called before Validate if values have a schema. The rows of a table then become objects, unless a
 // column is the value.
 func (o *Options) EnableValueSchema() {
-	o.Columns.BySchema = (o.Format == "csv" || o.Format == "tsv") && o.ValueColumn == ""
+	o.hasValueSchema, o.Columns.BySchema = true, (o.Format == "csv" || o.Format == "tsv") && o.ValueColumn == ""
 }
 
 // AddTo registers the flags with a command. The one-letter flags are the same as kcat's.
@@ -117,7 +125,7 @@ func (o *Options) AddTo(flags *pflag.FlagSet) {
 		"a `regexp` for the first line of a record, such as '^\\S'; other lines, such as those of a stack trace, are joined to the previous record")
 	flags.DurationVar(&o.RecordTimeout, "record-timeout", 0, "with --record-start: how long the last record waits for further lines (default 1s)")
 	flags.StringVar(&o.CRLF, "crlf", "", "carriage returns at the end of lines: keep (they are data) or strip (default: CR LF ends a line)")
-	flags.StringVar(&o.Encoding, "encoding", "", "the `encoding` of text that is not UTF-8 or UTF-16, such as "+text.CommonEncodings+"; binary for data that is not text")
+	flags.StringVar(&o.Encoding, "encoding", "", "the `encoding` of text that is not UTF-8 and has no byte order mark, such as "+text.CommonEncodings+"; binary for data that is not text")
 	flags.BoolVar(&o.NoDecompress, "no-decompress", false, "do not decompress input, such as gzip or zstd")
 	flags.VarP(&cli.TextFlag{To: &o.KeySeparator, Escapes: true}, "key-separator", "K", `separator between a line's key and its value, such as : or \t; a line without it is bad input`)
 	flags.Var(&cli.TextFlag{To: &o.NullMarker}, "null-marker", "treat a key, value or table cell with this text as null; a null value is a tombstone")
@@ -142,3 +150,67 @@ func (o *Options) AddTo(flags *pflag.FlagSet) {
 	cli.BeginFlagSection(flags, "key-separator", "Record fields")
 	cli.BeginFlagSection(flags, "csv-header", "Tables, with --format "+tables)
 }
+
+// headersFlag collects headers in the order of the command line.
+type headersFlag struct{ to *[]omnibus.Header }
+
+// String returns nothing, because there is no default to show.
+func (f *headersFlag) String() string { return "" }
+
+// Set adds a header.
+func (f *headersFlag) Set(text string) error {
+	name, value, ok := strings.Cut(text, "=")
+	if name == "" {
+		return errors.New("want name=value, or name for a null header")
+	}
+	if meant := suggestHeaderSyntax(text, name, ok); meant != "" {
+		return fmt.Errorf("want name=value: %s", meant)
+	}
+	header := omnibus.Header{Key: name}
+	if ok {
+		header.Value = []byte(value)
+	}
+	*f.to = append(*f.to, header)
+	return nil
+}
+
+// suggestHeaderSyntax returns the correct form of a header that is written with a colon, as for curl. It returns an empty string for
+// any other header. Without this check, such a header would become a null header with a strange name.
+func suggestHeaderSyntax(text, name string, hasValue bool) (meant string) {
+	before, _, ok := strings.Cut(name, ":")
+	if !ok || before == "" || hasValue && !strings.HasPrefix(name[len(before):], ": ") {
+		return ""
+	}
+	return before + "=" + strings.TrimLeft(text[len(before)+1:], " ")
+}
+
+// Type returns the argument's name for help texts.
+func (f *headersFlag) Type() string { return "name=value" }
+
+// partitionFlag is a partition, or none if the flag was not given.
+type partitionFlag struct{ to *omnibus.Partition }
+
+// String returns the partition as errors show it.
+func (f *partitionFlag) String() string {
+	if f.to == nil {
+		return ""
+	}
+	n, ok := f.to.Explicit()
+	if !ok {
+		return ""
+	}
+	return fmt.Sprint(n)
+}
+
+// Set parses the partition.
+func (f *partitionFlag) Set(text string) error {
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n < 0 {
+		return errors.New("want a whole number, 0 or more: omit the flag to partition by key")
+	}
+	*f.to = omnibus.At(int32(n))
+	return nil
+}
+
+// Type returns the argument's name for help texts.
+func (f *partitionFlag) Type() string { return "number" }

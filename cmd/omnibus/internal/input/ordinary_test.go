@@ -111,28 +111,37 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{objects, "n；v\n1；\"tea\"\n", tea, ""},
 		{objects + ` --field-separator \002`, "n\x02v\n1\x02tea\n", tea, ""},
 		{objects + " --field-separator ::", "n::v\n1::\"a::\n\"\"b\"\n2:x::\n", `{"n":"1","v":"a::\n\"b"} ¶ {"n":"2:x","v":""}`, ""},
-		{objects, "n\n1\n", `{"n":"1"}`, "one_column"},
-		{objects, "n,v\n1,tea\n\ufeff\"n\",\"v\"\nn,w\n", tea + ` ¶ {"n":"n","v":"w"}`, "names_repeated other_header"},
+		{objects, "n\n1\n", `{"n":"1"}`, ""},
+		{objects, "n,v\n1,tea\n\ufeff\"n\",\"v\"\n2,w\n", tea + ` ¶ {"n":"2","v":"w"}`, "names_repeated"},
 		{objects, "n\tv\nn\tv\n1\ttea\n", tea, "names_repeated"},
 		{objects, "n,v\nN,V\n1,tea\n", tea, "names_repeated"},
-		{objects, "Имя,v\nимя,V\nv,v\n", `{"Имя":"v","v":"v"}`, "names_repeated"},
-		{objects, "region,2025\nnorth,n/a\nsouth,5\n", `{"region":"south","2025":"5"}`, "names_like_data"},
+		{objects, "Имя,v\nимя,V\n1,v2\n", `{"Имя":"1","v":"v2"}`, "names_repeated"},
+		{objects, "region,2025\nnorth,n/a\nsouth,5\n", `{"region":"south","2025":"5"}`, ""},
 		{objects, "2025,2026\n1000,2000\n", `{"2025":"1000","2026":"2000"}`, "names_like_data"},
 		{objects, "# by x, v2\nn,v\none,tea\n", `{"# by x":"one","v2":"tea"}`, "names_like_data"},
 		{objects, "# x,y\n1,2\n", `{"# x":"1","y":"2"}`, ""},
 		{objects + " --csv-header", "1,tea\n2,mug\n", `{"1":"2","tea":"mug"}`, ""},
 		{objects, "id,@at\n1,2\n", `{"id":"1","@at":"2"}`, ""},
-		{objects, "n|v\n-|---\n1|tea\n", tea, "rule_skipped"},
+		{objects, "n|v\n-|---\n1|tea\n", tea, ""},
 		{objects, "n,v\n--,\n", `{"n":"--","v":""}`, ""},
 		{objects, ",,\nn,v\n1,tea\n", tea, ""},
 		{objects + " --skip-lines 2", "\"Stock\n\nn,v\n1,tea\n", tea, ""},
-		{objects + " -k n", "n,v\n1,tea\n", "n=" + tea, "fixed_key"},
 		{"--format csv --key-column v", "n,v\n1,tea\n", "tea=" + tea, ""},
 		{"--format csv --key-column 2 --csv-header", "n,v\n1,tea\n", "tea=" + tea, ""},
 
 		{"--format tsv", "1\t\"x\"\n2\t\"a \"\"b\"\"\"\n", `1=x ¶ 2=a "b"`, ""},
-		{"--format tsv", late + "1\t\"x\"\n2\t\"a, b\"\n", `1="x" ¶ 2="a, b"`, "quotes_kept"},
-		{"--format tsv", "1\t\"a, b\"\n" + late + "2\t\"x\"\n", `2=x`, "quotes_removed"},
+		{"--format tsv", late + "1\t\"a \"\"b\"\"\"\n2\t\"two\nlines\"\n3\t\"Al\" Y\n", `1=a "b" ¶ 2=two` + "\n" + `lines ¶ 3="Al" Y`, ""},
+		{objects, "n|^v\n1|^tea\n", `{"n":"1","^v":"^tea"}`, "other_separator"},
+		{objects, "n^v\n1^tea\n", `{"n^v":"1^tea"}`, "other_separator"},
+		{objects, "id name price\n1 tea 3\n", `{"id name price":"1 tea 3"}`, "other_separator"},
+		{objects, "first-name\nAnn\n", `{"first-name":"Ann"}`, ""},
+		{objects, "region,2024\nNorth,A+2\nSouth,B+7\n", `{"region":"South","2024":"B+7"}`, ""},
+		{objects, ",v\n0,a\n1,b\n", `{"v":"b"}`, ""},
+		{objects, ",v\n17,a\n", `{"v":"a"}`, "row_numbers"},
+		{"", strings.Repeat("line\n", 2000) + "K\xf6ln\n", "K\xf6ln", "not_utf8"},
+		{"--format csv", strings.Repeat("k,v\n", 2*earlyLines) + "k,K\xf6ln\n", "k=K\xf6ln", "not_utf8"},
+		{"--encoding binary", "a\x00\xff\n", "a\x00\xff", ""},
+		{"", "a\rb\r", "a\rb\r", "carriage_returns"},
 		{"--format tsv", "k\t\"Hi, Bob\"\n", `k=Hi, Bob`, "quotes_removed"},
 		{"--format tsv --value-json", "n\tv\n1\t\"Go, Went, Gone\"\n", `{"n":"1","v":"Go, Went, Gone"}`, "quotes_removed"},
 		{"--format tsv --quotes none", "k\t\"Hi, Bob\"\n", `k="Hi, Bob"`, ""},
@@ -141,9 +150,9 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{"--format tsv --value-column 1", "PID|7|x\nPID|8|y\n", "PID", "other_separator"},
 		{"--format csv --value-column 1", "on;off\n", "on", "other_separator"},
 		{`--format tsv --value-column 1 --field-separator \t`, "59.33,18.07\n", "59.33,18.07", ""},
-		{"--format tsv --value-column 1", "x\n\ny\n", "x ¶ y", "empty_rows"},
-		{"--format tsv --value-column 1", "\nx\n", "x", "empty_rows"},
-		{"--format csv --csv-header --value-column v", "v\nx\n \n", "x", "empty_rows"},
+		{"--format tsv --value-column 1", "x\n\ny\n", "x ¶ y", ""},
+		{"--format tsv --value-column 1", "\nx\n", "x", ""},
+		{"--format csv --csv-header --value-column v", "v\nx\n \n", "x", ""},
 		{"--format tsv", "\nk\tv\n\n", "k=v", ""},
 		{"", strings.Repeat("line\n", 2000) + "a\x00\n\x00", "a\x00 ¶ \x00", "nul_bytes"},
 		{"", "\ufeffone\r\nb\x00\n", "b\x00", "nul_bytes"},
@@ -152,16 +161,11 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{"--format tsv --escapes", "k\t" + `["5\\" disk"]` + "\n", `k=["5\" disk"]`, ""},
 		{"--format tsv", "k\t" + `["C:\\a\n"]` + "\n", `k=["C:\\a\n"]`, ""},
 		{"", `{"n": 1}{"n": 2}` + "\n", `{"n": 1}{"n": 2}`, "json_array"},
-		{"--encoding windows-1252", "Gen\xe8ve\nMalmö\nN\xeemes\n", "MalmÃ¶ ¶ Nîmes", "other_encoding"},
-		{"--encoding windows-1250", "Krak\xf3w\nBrno\nPísek\nKrak\xf3w\n", "Kraków", "other_encoding"},
 		{`-D \000`, "one\x00two\x00", "one ¶ two", ""},
 		{"--format tsv", "1\t\"two\nlines\"\n", "1=two\nlines", ""},
-		{"--format tsv", "1\t\"a, b\"\n" + late + "2\t\"Weird\n3\tplain\n4\tdisc 12\"\n", "2=Weird\n3\tplain\n4\tdisc 12", "quotes_removed rows_joined"},
-		{"--format tsv", "0\tx\n1\t\"Heroes\n\n3\tvinyl 12\"\n", "1=Heroes\n\n3\tvinyl 12", "rows_joined"},
 		{"--format csv", "0,x\n1,\"cut\n2,monitor 24\"\n", "1=cut\n2,monitor 24", "rows_joined"},
 		{"--format csv", "0,x\n1,\"two\nlines\"\n", "1=two\nlines", ""},
 		{"--format tsv --quotes double", "0\tx\n1\t\"a\nb\tc\"\n", "1=a\nb\tc", ""},
-		{"--format tsv", "0\tx\n1\t\"first line\nsecond\tpart\"\n", `second=part"`, "quotes_kept"},
 		{"--format csv --quotes none", "\"a,b\"\n", `"a=b"`, ""},
 		{"--format csv --quotes backslash", `a\b,"c\\\",\n` + "\n" + `"` + "\n", `a\b=c\",\n` + "\n", ""},
 		{"--format tsv --escapes", `a\tb` + "\t" + `\N` + "\n" + `"\\N` + "\tc\\\nd\\\te\\n\n", "a\tb=<null> ¶ \"\\N=c\nd\te\n", ""},
@@ -179,19 +183,15 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{"--format csv -Z --quotes double", "\"a\",\"\"\n", "a=", ""},
 		{"--format csv --csv-header -Z", "value\na\n\n\"\"\n", "a ¶ <null> ¶ ", ""},
 
-		{objects + " --timestamp-column n", "n\n32503680000000\n", `{"n":"32503680000000"}`, "timestamp_century one_column"},
-		{"--timestamp .t --time-zone UTC", `{"a":"b:c","t":"2025-07-04-08:00"}`, `{"a":"b:c","t":"2025-07-04-08:00"}`, "date_with_offset"},
-		{objects + " --timestamp-column t --time-zone UTC", "n,t\n1,2025-07-04-03:30\n", `{"n":"1","t":"2025-07-04-03:30"}`, "date_with_offset"},
+		{objects + " --timestamp-column n", "n\n32503680000000\n", `{"n":"32503680000000"}`, "timestamp_century"},
 		{objects + " --timestamp-column t --time-zone UTC", "n,t\n1,2025-07-04-08:00:00\n2,2025-07-04-08:17\n", `{"n":"2","t":"2025-07-04-08:17"}`, ""},
 		{"--timestamp .Time", `{"time":1772431800000}`, `{"time":1772431800000}`, "no_timestamp"},
 		{objects + " --timestamp-column t", "n,t\n1,1772431800123.0\n2,\n", `{"n":"2","t":""}`, "no_timestamp"},
 		{"--record-start ^2026", "[2026] a\n[2026] b\n", "[2026] a\n[2026] b", "no_record_start"},
 		{"--record-start ^2026", "2026 a\n b\n", "2026 a\n b", ""},
 		{"--format csv", "Key,Value\nann,hello\n", "ann=hello", "header_as_record"},
-		{"--key length", `{"length":7}`, `1={"length":7}`, "jq_function"},
-		{"--header h=type", `{"type":"x"}`, `{"type":"x"}`, "jq_function"},
 		{"--key tojson", `{"a":1}`, `{"a":1}={"a":1}`, ""},
-		{objects + " -Z", "n,v\n,\n1,tea\n", tea, "empty_rows"},
+		{objects + " -Z", "n,v\n,\n1,tea\n", tea, ""},
 		{"-K :", "a:1\nb:2\n\ufeffc:3\n", "\ufeffc=3", "byte_order_mark"},
 		{"", "{}\n{}\n\ufeff{}\n", "\ufeff{}", "byte_order_mark"},
 		{"", "one\ntwo\n\ufeffthree\n", "\ufeffthree", "byte_order_mark"},
@@ -212,7 +212,6 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{"--timestamp .t --time-zone UTC", `{"t":20260302061000123456}`, `{"t":20260302061000123456}`, ""},
 		{"--format envelope", "{\"topic\":\"t\",\"ts\":-1,\"key\":\"\xff\",\"payload\":\"\\u0000\xc0\\n\xe0\xe2é\"}", "\xff=\x00\xc0\n\xe0\xe2é", ""},
 		{"", "[[1,\n2]]\n", "2]]", "multiline_json"},
-		{"", "<feed xmlns=\"x\">\n</feed>\n", "</feed>", "multiline_xml"},
 		{"", "[INFO started\n<13>up\n", "<13>up", ""},
 		{"", `{"topic":"t","partition":2,"offset":9,"ts":5,"key":null,"payload":"p"}` + "\nx\n", "x", "envelopes_as_lines"},
 		{"", `{"key":"k","value":"v","partition":0,"offset":1}` + "\nx\n", "x", "envelopes_as_lines"},
@@ -228,9 +227,9 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{"--format envelope", `{"Partition":0,"Offset":1,"Headers":{"a":"1"},"Key":"k","Value":"v","Timestamp":"2026-01-02T03:04:05+01:00"}`, "k=v", ""},
 
 		{"", "\xff\xfe" + encoded(t, "utf-16le", "上海"), "上海", ""},
-		{"", encoded(t, "utf-16be", "a\nbc\n日本語の文章です\n"), "a ¶ bc ¶ 日本語の文章です", ""},
-		{"", encoded(t, "utf-16le", "06:10:01 上海仓库已经收到通知，准备发货\r\n06:10:02 好\r\n"), "06:10:01 上海仓库已经收到通知，准备发货 ¶ 06:10:02 好", ""},
-		{"", encoded(t, "utf-16le", "上海 ab cd ef gh\ncd\n"), "上海 ab cd ef gh ¶ cd", ""},
+		{"--encoding utf-16be", encoded(t, "utf-16be", "a\nbc\n日本語の文章です\n"), "a ¶ bc ¶ 日本語の文章です", ""},
+		{"--encoding utf-16le", encoded(t, "utf-16le", "06:10:01 上海仓库已经收到通知，准备发货\r\n06:10:02 好\r\n"), "06:10:01 上海仓库已经收到通知，准备发货 ¶ 06:10:02 好", ""},
+		{"--encoding utf-16le", encoded(t, "utf-16le", "上海 ab cd ef gh\ncd\n"), "上海 ab cd ef gh ¶ cd", ""},
 		{"--encoding windows-1251", encoded(t, "windows-1251", "МОСКВА,ООО РОМАШКА\nЕё\n"), "Её", ""},
 		{"--encoding cp866", encoded(t, "cp866", "станок\nтанцор\n"), "танцор", ""},
 		{"", "\x1b[31mred\x1b(B\x1b[m\n", "\x1b[31mred\x1b(B\x1b[m", ""},
@@ -292,6 +291,9 @@ func TestReader_RejectsARowThatContradictsTheEarlierOnes(t *testing.T) {
 		{numbers, "n,v\n1,\"1.234,50\"\n2,1.234\n", "--decimal-sign ,"},
 		{numbers, "n,v\n1,-12.500\n2,\"3,2\"\n", "--decimal-sign ,"},
 		{objects, "n,v\n1,tea\n(1 row)\n", "footer"},
+		{"--format tsv", "0\tx\n1\t\"x\"\n", "--quotes double to remove them, or --quotes none"},
+		{"--format tsv", "0\tx\n1\t\"Heroes\n\n3\tvinyl 12\"\n", "--quotes none"},
+		{"--format tsv", "0\tx\n1\t\"Weird\n3\tplain\n", "--quotes none"},
 	} {
 		got := outcomeOf(t, strings.NewReader(test.input), strings.Fields(test.args)...)
 		if len(got.records) != 1 || len(got.problems) != 1 || !strings.Contains(got.problems[0], test.want) {
@@ -301,7 +303,7 @@ func TestReader_RejectsARowThatContradictsTheEarlierOnes(t *testing.T) {
 }
 
 // advisedFlag matches the first flag that a message advises, with its argument.
-var advisedFlag = regexp.MustCompile(`--(?:encoding|skip-lines|quotes|format) [\w-]+|--field-separator '[^']+'|--escapes|--value-json`)
+var advisedFlag = regexp.MustCompile(`--(?:encoding|quotes|format) [\w-]+|--skip-lines \d+|--field-separator '[^']+'|--escapes|--value-json`)
 
 func TestReader_GivesAdviceThatWorks(t *testing.T) {
 	type test struct{ args, input, want string }
@@ -310,15 +312,11 @@ func TestReader_GivesAdviceThatWorks(t *testing.T) {
 		{objects, "Stock,,\nDate:,today,\nn,v,w\n1,tea,x\n", `{"n":"1","v":"tea","w":"x"}`},
 		{objects, "# exported\nn\tv\n1\ttea\n", tea},
 		{objects, "n~|~v\n1~|~tea\n", tea},
-		{objects, "n|^v\n1|^tea\n", tea},
-		{objects, "n%;v\n1%;tea\n", tea},
 		{objects, "Report date,2026-03-02\n\nn,v\n1,tea\n", tea},
 		{objects, "# exported by x, v2\nn;v\n1;tea\n", tea},
 		{objects, "Rows,1\nShop,North\nn,v,w\n1,tea,x\n", `{"n":"1","v":"tea","w":"x"}`},
 		{objects, "Shop,North\n\nn,v\n1,tea\n", tea},
 		{"--format csv -Z", "\"a\",\"\"\n" + strings.Repeat("\"k\",\"v\"\n", 150) + "\"b\",\n\"c\",\"\"\n", "a="},
-		{objects, "n^v\n1^tea\n", tea},
-		{objects, "n\x02v\n1\x02tea\n", tea},
 		{"--format csv", `k,"19\" wide"` + "\n", `k=19" wide`},
 		{"--format csv", `k,"a\"b` + "\n" + `c"` + "\n", "k=a\"b\nc"},
 		{"--format tsv", "k\t\\N\n", "k=<null>"},
@@ -328,23 +326,7 @@ func TestReader_GivesAdviceThatWorks(t *testing.T) {
 		{"", "[\n  1\n]\n", "1"},
 		{"--key .id", `[{"id":1},{"id":2}]`, `1={"id":1}`},
 		{"--key .a", "{\"a\":\n1}\n", `1={"a":1}`},
-		{"--encoding windows-1252", encoded(t, "gbk", "订单已经发货\n"), "订单已经发货"},
-		{"--encoding ansi", encoded(t, "windows-1251", "Заказ отправлен\n"), "Заказ отправлен"},
-		{"", encoded(t, "utf-16le", "北京的天气很好\n"), "北京的天气很好"},
-		{"", encoded(t, "utf-16le", "上海仓库已经收到通知\n准备发货\n"), "上海仓库已经收到通知"},
-		{"--encoding utf-16be", encoded(t, "utf-16le", "中不同的名字\n"), "中不同的名字"},
-		{"--encoding koi8-r", encoded(t, "windows-1251", "Заказ отправлен\n"), "Заказ отправлен"},
-		{"--encoding koi8-r", encoded(t, "windows-1251", "привет мир\n"), "привет мир"},
-		{"--encoding windows-1251", encoded(t, "koi8-r", "товар на складе\n"), "товар на складе"},
-	}
-	for name, sentence := range map[string]string{
-		"gbk": "张伟的订单已经发货", "big5": "訂單已經出貨了", "shift_jis": "ご注文を発送しました", "euc-jp": "東京都渋谷区の倉庫から発送", "euc-kr": "주문이 발송되었습니다",
-		"windows-1251": "Заказ отправлен", "koi8-r": "Заказ отправлен", "cp866": "Заказ отправлен", "windows-1252": "Größe für Müller",
-		"iso-2022-jp": "本日発送",
-	} {
-		tests = append(tests, test{"", encoded(t, name, sentence+"\n"), sentence},
-			test{objects, encoded(t, name, "n,v\n1,"+sentence+"\n"), `{"n":"1","v":"` + sentence + `"}`},
-			test{"--key .k", encoded(t, name, `{"k":"`+sentence+`"}`), sentence + `={"k":"` + sentence + `"}`})
+		{"", encoded(t, "utf-16le", "tea\n"), "tea"},
 	}
 	for _, test := range tests {
 		args := strings.Fields(test.args)
@@ -353,27 +335,6 @@ func TestReader_GivesAdviceThatWorks(t *testing.T) {
 		got := outcomeOf(t, strings.NewReader(test.input), append(args, advice...)...)
 		if len(advice) == 0 || got.said() != "" || len(got.records) == 0 || got.records[0] != test.want {
 			t.Errorf("%s: %q\nsays %s\nwith %q: %q, %s\nwant %q", test.args, test.input, first.said(), advice, got.records, got.said(), test.want)
-		}
-	}
-}
-
-func TestReader_NotesUTF8UnderAnotherEncoding(t *testing.T) {
-	for name, content := range map[string]string{"shift_jis": "街道\n", "latin1": "Málaga\n", "koi8-r": "Тверь\n"} {
-		got := outcomeOf(t, strings.NewReader(content), "--encoding", name)
-		if note := got.notes[noteEncoding]; !strings.Contains(note, "it is UTF-8") || !strings.Contains(note, strings.TrimSpace(content)) {
-			t.Errorf("%s: %q", name, got.said())
-		}
-	}
-}
-
-func TestReader_NotesAPartInUTF8(t *testing.T) {
-	for name, word := range map[string]string{"gbk": "订单发货", "shift_jis": "東京倉庫", "windows-1251": "Тверь", "latin1": "Größe"} {
-		first := encoded(t, name, strings.Repeat("1,"+word+"\n", 2000))
-		if got := outcomeOf(t, strings.NewReader(first), "--encoding", name); got.said() != "" {
-			t.Errorf("%s alone: %s", name, got.said())
-		}
-		if got := outcomeOf(t, strings.NewReader(first+"2,"+word+"\n"), "--encoding", name); !strings.Contains(got.notes[noteEncoding], word) {
-			t.Errorf("%s: %q", name, got.said())
 		}
 	}
 }

@@ -98,7 +98,7 @@ func TestReader_ReadsDrawnTablesExactlyOrRejectsThem(t *testing.T) {
 				want = append(want, "{"+strings.Join(fields, ",")+"}")
 			}
 		}
-		if readDrawn(t, random, e, strings.TrimSuffix(content, pick(random, "", end)), args, want, noteOneColumn) {
+		if readDrawn(t, random, e, strings.TrimSuffix(content, pick(random, "", end)), args, want, "other_separator") {
 			exact++
 		}
 	}
@@ -141,33 +141,6 @@ func TestReader_ReadsDrawnJSONExactly(t *testing.T) {
 		}
 		if !readDrawn(t, random, e, content.String(), []string{"--format", "json"}, want) {
 			t.Errorf("%q was rejected", content.String())
-		}
-	}
-}
-
-// UTF-16 without a mark cannot always be recognized in its first line. It is then read as bytes, with advice that works.
-func TestReader_ReadsDrawnUTF16WithoutAMarkExactlyOrAdvisesIt(t *testing.T) {
-	random := rand.New(rand.NewPCG(testutil.Seed(t), 3))
-	for range 300 {
-		e := drawnEncoding{name: pick(random, "utf-16le", "utf-16be")}
-		want := make([]string, 2+random.IntN(3))
-		for i := range want {
-			for range 1 + random.IntN(6) {
-				want[i] += pick(random, "上海", "不", "名", "一月", "中", "仓库", "Тверь", " ab", "cd", " 06:10:01", "，")
-			}
-		}
-		end := pick(random, "\n", "\r\n")
-		input := encoded(t, e.name, pick(random, "", "", "\ufeff")+strings.Join(want, end)+end)
-		whole := outcomeOf(t, strings.NewReader(input))
-		if pieces := outcomeOf(t, &inPieces{input, pick(random, 1, 3, 7), random}); !slices.Equal(whole.records, pieces.records) {
-			t.Errorf("%q in %s:\nat once %q\nin pieces %q", want, e.name, whole.records, pieces.records)
-		}
-		if slices.Equal(whole.records, want) {
-			continue
-		}
-		advice := strings.Fields(advisedFlag.FindString(whole.said()))
-		if got := outcomeOf(t, &inPieces{input, 3, random}, advice...); !slices.Equal(got.records, want) || got.said() != "" {
-			t.Errorf("%q in %s: %s\nwith %q: %q %s", want, e.name, whole.said(), advice, got.records, got.said())
 		}
 	}
 }

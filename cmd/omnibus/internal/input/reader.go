@@ -8,9 +8,9 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -49,47 +49,33 @@ type parser interface {
 // Reader returns records from the input. Only one goroutine may call Next and Count; Origin and Progress are safe for
 // concurrent use.
 type Reader struct {
-	lines        *text.Reader
-	splitter     splitter
-	parser       parser
-	delimiter    []byte                     // nil for a newline
-	whole        bool                       // each source is one record
-	ofValues     bool                       // lines are the values of a format, not those of a file
-	separated    bool                       // lines begin with a key
-	checkCentury bool                       // a flag gives timestamps, and all were in this century so far
-	timed        bool                       // a flag gives timestamps, and has found one in each record so far
-	functions    []jqExpression             // expressions that are one word; nil after the first record
-	checkOffsets bool                       // times without a zone are read, and none could be a date with an offset so far
-	stripCR      bool                       // a carriage return at the end of a piece is removed
-	isText       bool                       // pieces are lines of any text
-	plain        bool                       // each piece is a value, or a key and a value, as it stands; split or template has the other fields
-	split        func(*omnibus.Record) bool // for BufferedRecords
-	terminal     *terminal                  // nil unless an input is a terminal
-	keyed        bool                       // --key was given and has found a key in each record so far
-	hasJQ        bool                       // expressions give the key or headers
-	encoder      *schemaEncoder             // nil unless keys or values have a schema
-	ended        bool                       // the schema registry failed, or a stream has ended
-	notes        *WarningSet
-	joiner       *multilineJoiner // nil without --record-start
-	table        *csvParser       // nil for other formats
-	stream       *streamState     // nil without Sources.Stream
-	done         atomic.Int64
-	total        int64 // bytes to read; -1 if unknown
+	options  *Options
+	lines    *text.Reader
+	parser   parser
+	whole    bool                       // each source is one record
+	ofValues bool                       // lines are the values of a format, not those of a file
+	decodes  bool                       // --encoding names an encoding, whose decoder replaces invalid bytes
+	plain    bool                       // each piece is a value, or a key and a value, as it stands; split or template has the other fields
+	split    func(*omnibus.Record) bool // for BufferedRecords
+	terminal *terminal                  // nil unless an input is a terminal
+	encoder  *schemaEncoder             // nil unless keys or values have a schema
+	ended    bool                       // the schema registry failed, or a stream has ended
+	notes    *WarningSet
+	joiner   *multilineJoiner // nil without --record-start
+	table    *csvParser       // nil for other formats
+	stream   *streamState     // nil without Sources.Stream
+	done     atomic.Int64
+	total    int64 // bytes to read; -1 if unknown
 
 	// owned by the caller of Next
-	from           uint64         // records with lower tags are skipped
-	last           uint64         // tag of the last piece returned by Next, not BufferedRecords
-	template       omnibus.Record // fields that all records share
-	record         omnibus.Record // the last record; a field, because a variable would be allocated for each record
-	trimmed        text.Line      // the result of trimCR
-	count          uint64
-	formatImplied  bool     // no flag says that the input is lines
-	jsonLines      bool     // the source's first line is JSON, and no flag reads the lines
-	onlyBlankSoFar bool     // the source's lines were all blank so far
-	advice         struct { // the result of suggestEncodings
-		source uint64
-		text   string
-	}
+	from     uint64         // records with lower tags are skipped
+	last     uint64         // tag of the last piece returned by Next, not BufferedRecords
+	template omnibus.Record // fields that all records share
+	record   omnibus.Record // the last record; a field, because a variable would be allocated for each record
+	piece    text.Line      // the last piece, unless it is a row
+	trimmed  text.Line      // the result of trimCR
+	count    uint64
+	checked  checkState
 }
 
 // Open checks the options and every file, and begins to read. All files are checked first, so that a misspelled name is
@@ -99,18 +85,8 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{
-		whole:        o.format().whole,
-		ofValues:     o.HasOwnFraming(),
-		delimiter:    o.Delimiter,
-		separated:    o.KeySeparator != nil,
-		checkCentury: o.TimestampPath != "" || o.Columns.Timestamp != "",
-		timed:        o.TimestampPath != "" || o.Columns.Timestamp != "",
-		checkOffsets: o.Columns.TimeZone != "",
-		stripCR:      o.CRLF == "strip",
-		keyed:        o.KeyPath != "",
-		hasJQ:        o.KeyPath != "" || len(o.HeaderPaths) > 0,
-		notes:        new(WarningSet),
-		template:     omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},
+		options: o, whole: o.format().whole, ofValues: o.HasOwnFraming(), decodes: o.contentConfig().Encoding != nil, notes: new(WarningSet), checked: o.checkState(),
+		template: omnibus.Record{Key: o.Key, Partition: o.Partition, Headers: slices.Clip(o.Headers)},
 	}
 	sources, err := r.open(s, o)
 	if err != nil {
@@ -121,10 +97,8 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		return nil, err
 	}
 	if text, ok := r.parser.(*lineParser); ok {
-		r.isText = !r.whole && !r.ofValues
-		r.formatImplied = !o.FormatGiven && o.KeySeparator == nil && o.Delimiter == nil
-		r.split, r.functions = text.keyValueSplitFunc(r), text.mapping.oneWordExpressions()
-		r.plain = text.supportsFastPath() && !r.stripCR && r.terminal == nil && r.encoder == nil && o.RecordStart == ""
+		r.split = text.keyValueSplitFunc(r)
+		r.plain = text.supportsFastPath() && o.CRLF != "strip" && r.terminal == nil && r.encoder == nil && o.RecordStart == ""
 	}
 	pieceBytesMax := s.RecordBytesMax
 	if most := o.format().pieceBytesMax; most != nil {
@@ -138,7 +112,12 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	if r.terminal != nil {
 		r.terminal.delimiter = o.Delimiter
 	}
-	r.chooseSplitter(o, s, config.LineBytesMax)
+	if r.table, _ = r.parser.(*csvParser); r.table != nil {
+		r.table.setSource(r, pieceBytesMax)
+	}
+	if o.RecordStart != "" {
+		r.joiner = newMultilineJoiner(r, o, pieceBytesMax, r.total < 0 && s.Stream == nil)
+	}
 	return r, nil
 }
 
@@ -154,7 +133,7 @@ func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 	var list []text.Source
 	var errs []error
 	for _, name := range names {
-		source, size, err := newSource(name, s.Stdin, r.contentConfig(o, displayName(name)))
+		source, size, err := newSource(name, s.Stdin, o.contentConfig())
 		switch {
 		case err != nil:
 			errs = append(errs, err)
@@ -191,12 +170,9 @@ func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 // cause.
 func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 	for !r.ended {
-		piece, err := r.splitter.Next(ctx)
+		piece, err := r.nextPiece(ctx)
 		if r.ended = err != nil && r.stream != nil && errors.Is(err, errGrowing); r.ended {
 			break
-		}
-		if r.lines.SawInvalid() {
-			r.warnInvalidChar(piece)
 		}
 		r.last = max(r.last, piece.Seq)
 		if r.stream != nil && r.isFinished(piece, err) {
@@ -216,8 +192,34 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 	return nil, io.EOF
 }
 
-// buildRecord returns the result of Next for a result of the splitter, or errNoRecord.
+// nextPiece returns the next line, row or group of lines. It returns a pointer, because copying a piece at each step would cost a
+// twentieth of a row's CPU time.
+func (r *Reader) nextPiece(ctx context.Context) (_ *text.Line, err error) {
+	switch {
+	case r.table != nil:
+		r.table.row, err = r.table.rows.Next(ctx)
+		return &r.table.row.Line, err
+	case r.joiner != nil:
+		r.piece, err = r.joiner.Next(ctx)
+	default:
+		r.piece, err = r.lines.Next(ctx)
+	}
+	return &r.piece, err
+}
+
+// isUndecoded reports whether a piece has had bytes that --encoding does not have.
+func (r *Reader) isUndecoded(piece []byte) bool {
+	return r.decodes && bytes.Contains(piece, []byte("\ufffd"))
+}
+
+// buildRecord returns the result of Next for a result of nextPiece, or errNoRecord.
 func (r *Reader) buildRecord(ctx context.Context, piece *text.Line, err error) (*omnibus.Record, error) {
+	if err == nil && r.isUndecoded(piece.Bytes) {
+		err = cli.BadInput("it has bytes that are invalid in "+r.options.Encoding, text.EncodingHint)
+		if r.table != nil && r.table.row.Header {
+			r.table.tableState = tableState{base: piece.Seq - piece.Number, sourceErr: err}
+		}
+	}
 	if err == nil {
 		r.record = r.template
 		r.record.Tag = piece.Seq
@@ -233,46 +235,9 @@ func (r *Reader) buildRecord(ctx context.Context, piece *text.Line, err error) (
 	if err != nil {
 		return nil, r.wrapLineError(piece, err)
 	}
-	r.warnAboutRecord(piece)
+	r.runChecks(piece)
 	r.count++
 	return &r.record, nil
-}
-
-// warnAboutRecord adds the warnings about the record that was made of a piece.
-func (r *Reader) warnAboutRecord(piece *text.Line) {
-	if r.isText && (piece.Number == 1 || r.onlyBlankSoFar) {
-		if r.onlyBlankSoFar = isBlank(piece.Bytes); !r.onlyBlankSoFar {
-			r.checkFirstLine(piece)
-		}
-	}
-	if r.keyed && r.record.Key == nil {
-		r.warnNoKey(piece.Seq)
-	}
-	if r.timed && r.record.Timestamp.IsZero() {
-		r.timed = false
-		r.warnAt(noteNoTimestamp, piece.Seq, "some records have no timestamp, the first at %s: they got the current time")
-	}
-	if r.functions != nil {
-		r.warnOfFunctions(piece)
-	}
-	if r.encoder != nil && r.hasJQ {
-		r.warnOfUnions(piece)
-	}
-	if beginsWithBOM(piece.Bytes) && !r.whole && (beginsWithBOM(r.record.Key) || beginsWithBOM(r.record.Value)) {
-		r.warnAt(noteBOM, piece.Seq, "a byte order mark at %s became a part of the record: if files were concatenated, name them as arguments instead")
-	}
-	if r.checkOffsets && r.record.Timestamp.Second() == 0 {
-		r.warnDateWithOffset(piece)
-	}
-	if r.checkCentury {
-		r.warnImplausibleYear(piece.Seq, r.record.Timestamp)
-	}
-}
-
-// isReadError reports whether err has ended a source early.
-func isReadError(err error) bool {
-	_, ok := errors.AsType[*text.ReadError](err)
-	return ok
 }
 
 // SupportsFastPath reports whether each record is just a line, with a key or headers that are quickly found in it. Only then
@@ -282,18 +247,25 @@ func (r *Reader) SupportsFastPath() bool { return r.plain }
 // BufferedRecords yields the records that were already read, as Next would return them. Only plain readers have such records. The
 // caller must call Next for the records that follow. Count includes the yielded records only after BufferedRecords has returned.
 func (r *Reader) BufferedRecords(yield func(*omnibus.Record) bool) {
-	if !r.plain || r.from > 0 || r.onlyBlankSoFar {
+	if !r.plain || r.from > 0 || !r.checked.begun {
 		return
 	}
 	before := r.lines.Count()
 	defer func() { r.count += r.lines.Count() - before }()
 	r.record = r.template
-	r.lines.BufferedLines(&r.record, r.split, yield)
+	split := r.split
+	if r.decodes || r.checked.isText && before-r.checked.base < earlyLines { // Next reports the lines that this declines
+		split = func(record *omnibus.Record) bool {
+			line := record.Value
+			return utf8.Valid(line) && bytes.IndexByte(line, 0) < 0 && !r.isUndecoded(line) && (r.split == nil || r.split(record))
+		}
+	}
+	r.lines.BufferedLines(&r.record, split, yield)
 }
 
 // trimCR returns the piece without a carriage return at its end, if the options strip it. The result is valid until the next call.
 func (r *Reader) trimCR(piece *text.Line) *text.Line {
-	if !r.stripCR {
+	if r.options.CRLF != "strip" {
 		return piece
 	}
 	r.trimmed = *piece
@@ -310,12 +282,8 @@ func (r *Reader) wrapLineError(piece *text.Line, err error) error {
 	}
 	if wrong, ok := errors.AsType[*cli.InputError](err); ok {
 		r.count++
-		fix := wrong.Fix
-		if before, ok := strings.CutSuffix(fix, text.EncodingHint); ok {
-			fix = before + r.suggestEncodings(piece)
-		}
-		bad := &BadInputError{Origin: r.LocationOf(piece.Seq), Tag: piece.Seq, What: wrong.What, Fix: fix, Raw: piece.Bytes, Delimiter: r.delimiter}
-		if tables, ok := r.parser.(*csvParser); ok {
+		bad := &BadInputError{Origin: r.LocationOf(piece.Seq), Tag: piece.Seq, What: wrong.What, Fix: wrong.Fix, Raw: piece.Bytes, Delimiter: r.options.Delimiter}
+		if tables := r.table; tables != nil {
 			if more := bytes.Count(piece.Bytes, []byte{'\n'}); more > 0 { // a stray quote joins many rows
 				bad.What += fmt.Sprintf(" (the row extends to line %d)", piece.Number+uint64(more))
 			}

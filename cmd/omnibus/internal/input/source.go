@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -121,9 +123,6 @@ func (s *source) Read(p []byte) (int, error) {
 	return s.lines.Read(p)
 }
 
-// SawInvalid implements the optional method of a text.Source.
-func (s *source) SawInvalid() bool { return s.file != nil && s.text.SawInvalid() }
-
 // Close closes the source. The next Read opens it again.
 func (s *source) Close() error {
 	if s.file == nil {
@@ -149,4 +148,27 @@ func (c *countingReader) Read(p []byte) (int, error) {
 	n, err := c.from.Read(p)
 	c.done.Add(int64(n))
 	return n, err
+}
+
+// contentConfig returns the configuration for reading the content of a source.
+func (o *Options) contentConfig() text.DecodingConfig {
+	encoding, _ := text.LookupEncoding(o.Encoding)
+	return text.DecodingConfig{
+		NoDecompress: o.NoDecompress, Binary: o.isBinary(), Encoding: encoding, Delimiter: o.Delimiter, ExpectsNULs: o.expectsNULs(),
+		Newlines: o.format().crEndsLine == nil && o.format().values == nil && o.CRLF == "" && o.Delimiter == nil, KeepPlainCRLF: o.KeepPlainCRLF,
+	}
+}
+
+func (o *Options) isBinary() bool {
+	return o.format().binary || strings.EqualFold(o.Encoding, text.BinaryName)
+}
+
+func (o *Options) expectsNULs() bool {
+	return o.ExpectsNULs || slices.Contains(o.Delimiter, 0) || slices.Contains(o.KeySeparator, 0) || slices.Contains(o.FieldSeparator, 0)
+}
+
+// AllowsNULs reports whether the bytes of a file may end in NULs, as in UTF-16.
+func (o *Options) AllowsNULs() bool {
+	c := o.contentConfig()
+	return c.Binary || slices.Contains(o.Delimiter, 0) || c.Encoding != nil && text.HasNULs(c.Encoding)
 }

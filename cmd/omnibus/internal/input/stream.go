@@ -78,7 +78,7 @@ func (s *streamState) Read(p []byte) (int, error) {
 // openStream returns the only source.
 func (r *Reader) openStream(stream *Stream, o *Options) []text.Source {
 	r.notes, r.total = stream.Warnings, -1
-	s := &source{name: stream.Name, content: r.contentConfig(o, stream.Name), values: o.format().values, done: &r.done, resumed: true}
+	s := &source{name: stream.Name, content: o.contentConfig(), values: o.format().values, done: &r.done, resumed: true}
 	s.content.NoDecompress, s.content.Earlier, s.content.Midway = true, stream.Preamble.Form, stream.LinesBefore > 0
 	s.open = func() (io.ReadCloser, error) { return io.NopCloser(r.stream), nil }
 	r.stream = &streamState{Stream: stream, source: s, tables: []tableFrom{{0, stream.Preamble.Table}}}
@@ -91,23 +91,22 @@ func (r *Reader) openStream(stream *Stream, o *Options) []text.Source {
 // tableConfig connects the reader of rows to the stream.
 func (r *Reader) tableConfig(parser *csvParser) *table.FollowConfig {
 	s := r.stream
-	config := &table.FollowConfig{Preamble: s.Preamble.Table, Growing: s.Growing, IsNames: parser.isConsumeExport}
+	config := &table.FollowConfig{Preamble: s.Preamble.Table, IsNames: func(first []table.Field) bool { return r.options.exportReader(first) != nil }}
 	if s.LinesBefore > 0 {
-		config.Width = s.Preamble.Width
+		config.Width, parser.midway = s.Preamble.Width, true
 	}
 	config.OnPreamble = func(tag uint64, p *table.Preamble) {
 		if s.tables = append(s.tables, tableFrom{tag, p}); p.Inherited && s.Finished == 0 {
-			r.warnAt(noteNamesKept, tag, "the first row at %s differs from the log's column names, so it counts as data: using those of the previous file; "+
-				"if it is another table, its records are wrong, so give each table its own file name")
+			r.note(noteKept, tag)
 		}
 	}
 	return config
 }
 
-// isFinished reports whether an earlier Reader has handled a result of the splitter. It records a piece that has no end.
+// isFinished reports whether an earlier Reader has handled a result of nextPiece. It records a piece that has no end.
 func (r *Reader) isFinished(piece *text.Line, err error) bool {
 	s := r.stream
-	if piece.Seq == 0 || err != nil && isReadError(err) {
+	if piece.Seq == 0 || err != nil && errors.As(err, new(*text.ReadError)) {
 		return false
 	}
 	line := piece.Seq - s.Offset
@@ -172,8 +171,8 @@ func (r *Reader) PreambleAfter(line uint64) Preamble {
 }
 
 // CheckIsText returns an error if the options cannot read a decompressed text, such as a workbook.
-func (o *Options) CheckIsText(from io.Reader) error {
-	config := new(Reader).contentConfig(o, "")
-	config.NoDecompress = true
+func (o *Options) CheckIsText(from io.Reader, p Preamble) error {
+	config := o.contentConfig()
+	config.NoDecompress, config.Earlier = true, p.Form
 	return text.CheckIsText(from, config)
 }

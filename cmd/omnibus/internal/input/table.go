@@ -1,10 +1,12 @@
 package input
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -20,28 +22,38 @@ type csvParser struct {
 	columns table.Columns
 	rows    *table.Reader
 	row     *table.Row // the last row
-	note    func(class string, seq uint64, format string)
-	// lastNames are the column names of the last source that had some.
-	lastNames   table.ColumnNames
-	sharedNames func([]string) []string // Sources.SwapColumnNames
+	note    func(class string, seq uint64, details ...any)
+	midway  bool // the rows begin below the first ones of their file
+	// swapNames records the column names of a file, and returns those of an earlier one.
+	swapNames func([]string) []string
+	tableState
+}
 
-	// These fields are for the current source.
-	base              uint64              // Seq before the source's first line
-	width             int                 // number of fields in the first valid row; 0 before it
-	chosen            keyValueColumns     // columns of key and value
-	sourceErr         error               // why no row of the source can be a record
-	others            *table.RowMapper    // the further columns
-	numberingReported bool                // the numbered rows were reported
-	exportNames       []byte              // the first row, if export is set
-	export            *table.ExportReader // reads whole records from a table written by consume; nil for other tables
-	marked            *table.ExportReader // reads keys and values from such a table if options choose the columns; nil for other tables
+// tableState is what a csvParser knows of the current source.
+type tableState struct {
+	base        uint64              // Seq before the source's first line
+	width       int                 // number of fields in the first valid row; 0 before it
+	chosen      keyValueColumns     // columns of key and value
+	sourceErr   error               // why no row of the source can be a record
+	others      *table.RowMapper    // the further columns
+	exportNames []byte              // the first row, if export is set
+	export      *table.ExportReader // reads whole records from a table written by consume; nil for other tables
+	marked      *table.ExportReader // reads keys and values from such a table if options choose the columns; nil for other tables
+
+	// These are for checks.
+	count            int               // records so far
+	inherited        bool              // the names are those of an earlier file
+	namesAt, firstAt uint64            // lines of the names, or 0, and of the first record
+	first            table.ColumnNames // the cells of that record
+	valueRows        int               // if it has only words: the rows since then that have values, and none like it; else -1
+	valueColumn      int               // the number, from 1, of a column in which it has a number or a time, or 0
 }
 
 // keyValueColumns has the indexes of columns in a row, from 0. -1 means none.
 type keyValueColumns struct{ key, value int }
 
 func newCSVParser(o *Options, nulls nullRule, tabs bool) *csvParser {
-	t := &csvParser{options: o, tabs: tabs, nulls: nulls, columns: o.Columns, base: ^uint64(0)}
+	t := &csvParser{options: o, tabs: tabs, nulls: nulls, columns: o.Columns, tableState: tableState{base: ^uint64(0)}}
 	if nulls.enabled() {
 		t.columns.IsNull = t.isNull
 	}
@@ -64,32 +76,30 @@ func (t *csvParser) cellBytes(column int) []byte {
 	return nil
 }
 
-// setSource sets the lines from which rows are read.
-func (t *csvParser) setSource(lines *text.Reader, bytesMax int, follow *table.FollowConfig) {
+// setSource makes the parser read the rows from the lines of r.
+func (t *csvParser) setSource(r *Reader, bytesMax int) {
+	var follow *table.FollowConfig
+	var last []string
+	t.note, t.swapNames = r.note, func(names []string) (earlier []string) {
+		earlier, last = last, names
+		return earlier
+	}
+	if r.stream != nil {
+		follow, t.swapNames = r.tableConfig(t), r.stream.SwapColumnNames
+	}
 	var isNull func([]byte) bool
 	if t.nulls.enabled() {
 		isNull = t.nulls.isNull
 	}
-	t.rows = table.NewReader(lines, table.ReaderConfig{
+	t.rows = table.NewReader(r.lines, table.ReaderConfig{
 		Tabs: t.tabs, Separator: string(t.options.FieldSeparator), Header: t.options.needsHeaderRow(), BytesMax: bytesMax,
 		TrimCR: t.options.CRLF == "strip", Follow: follow, Note: t.note, HeaderGiven: t.options.CSVHeader, IsNull: isNull,
-		Quotes: t.options.Quotes, Escapes: t.options.Escapes, SkipLines: t.options.SkipLines, EmptyRows: t.nulls.empty, NullMarker: t.nulls.marker,
+		Quotes: t.options.Quotes, Escapes: t.options.Escapes, SkipLines: t.options.SkipLines, EmptyRows: t.nulls.empty,
 		Fits: func(first []table.Field) bool {
 			_, err := t.options.chooseColumns(first)
 			return err == nil || t.options.exportReader(first) != nil
 		},
 	})
-}
-
-// isConsumeExport reports whether a first row is that of a table written by consume.
-func (t *csvParser) isConsumeExport(first []table.Field) bool {
-	return t.options.exportReader(first) != nil
-}
-
-// Next reads the next row and returns its line.
-func (t *csvParser) Next(ctx context.Context) (piece *text.Line, err error) {
-	t.row, err = t.rows.Next(ctx)
-	return &t.row.Line, err
 }
 
 // headerRow returns the row of names above the last row, or nil if there is none.
@@ -106,7 +116,7 @@ func (t *csvParser) headerRow() []byte {
 // fillRecord makes a record from the row that Next read last.
 func (t *csvParser) fillRecord(_ context.Context, record *omnibus.Record, piece *text.Line) error {
 	if base := piece.Seq - piece.Number; base != t.base {
-		t.base, t.width, t.sourceErr, t.numberingReported = base, 0, nil, false
+		t.tableState = tableState{base: base}
 	}
 	if t.sourceErr != nil {
 		return t.sourceErr
@@ -141,34 +151,44 @@ func (t *csvParser) bindColumns() error {
 	first := t.row.Fields
 	if t.export = t.options.exportReader(first); t.export != nil {
 		t.width, t.exportNames = len(first), t.rows.RawRow()
-		t.rows.StopComparingRows()
 		return errNoRecord
 	}
 	chosen, err := t.chooseColumns(first)
 	if t.columns.Key = chosen.key; err == nil {
-		t.others, err = t.columns.NewRowMapper(t.rows.ColumnNames(), len(first), t.rows.Separator())
+		t.others, err = t.columns.NewRowMapper(t.rows.ColumnNames(), len(first), t.rows.Dialect().Separator)
 	}
 	if t.row.Header {
 		t.sourceErr = err
 	}
 	if err != nil { // without column names, the next row may be valid
-		t.rows.StopComparingRows()
 		return err
 	}
 	t.chosen, t.width = chosen, len(first)
-	switch {
-	case t.row.Inherited:
-		return errNoRecord
-	case t.row.Header:
-		t.checkHeaderRow()
+	if t.inherited = t.row.Inherited; t.row.Header && !t.inherited {
+		t.namesAt = t.row.Number + uint64(bytes.Count(t.row.Bytes, []byte{'\n'}))
+		t.compareNames()
+	}
+	if t.row.Header || t.inherited {
 		return errNoRecord
 	}
 	return nil
 }
 
+// compareNames adds a note if a file seems to be a part of an earlier one's table, or has moved a column that is chosen by its number.
+func (t *csvParser) compareNames() {
+	names := t.rows.ColumnNames()
+	last := t.swapNames(names)
+	moved := func(column string) bool {
+		n, _ := strconv.Atoi(column)
+		return n > 0 && n <= min(len(names), len(last)) && names[n-1] != last[n-1] && slices.Contains(names, last[n-1])
+	}
+	if len(names) == len(last) && names.CountShared(last) < len(names) || moved(t.options.KeyColumn) || moved(t.options.ValueColumn) {
+		t.note(noteOther, t.row.Seq)
+	}
+}
+
 // chooseColumns finds the columns of key and value. It also detects a table written by consume.
 func (t *csvParser) chooseColumns(first []table.Field) (keyValueColumns, error) {
-	t.marked = nil
 	export := table.NewExportReader(first)
 	if t.row.Header && export.HasAllColumns() {
 		t.marked = export
@@ -198,21 +218,7 @@ func (t *csvParser) fillColumns(record *omnibus.Record) error {
 	if t.chosen.value >= 0 {
 		record.Value = t.cellBytes(t.chosen.value)
 	}
-	if !t.numberingReported && t.others.HasRowNumber(t.row.Fields) {
-		t.numberingReported = true
-		t.note(noteNumbers, t.row.Seq, fmt.Sprintf("the first column has no name and was omitted, for example %.20s at %%s: "+
-			"if it is more than the row numbers of pandas or R, give it a name in the first row to keep it", t.row.Fields[0].Text))
-	}
-	noted := t.others.Rounded != ""
-	err := t.others.FillRecord(record, t.row.Fields)
-	for _, doubt := range t.others.TakeDoubts() {
-		t.note(doubt.Class, t.row.Seq, doubt.Format)
-	}
-	if !noted && t.others.Rounded != "" {
-		t.note(noteRounded, t.row.Seq, t.others.Rounded+" at %s looks like a long number that a spreadsheet has rounded: "+
-			"if it had more digits, export the table again with that column formatted as text")
-	}
-	return err
+	return t.others.FillRecord(record, t.row.Fields)
 }
 
 // exportReader returns the reader for a table written by consume, if first is the first row of one and no option chooses columns.
@@ -227,80 +233,36 @@ func (o *Options) exportReader(first []table.Field) *table.ExportReader {
 }
 
 // chooseColumns finds the columns of key and value in the first row.
-func (o *Options) chooseColumns(first []table.Field) (keyValueColumns, error) {
-	key, value, _ := o.columnIndexes()
-	if o.needsHeaderRow() {
-		return o.chooseColumnsByName(table.ColumnNamesOf(first), keyValueColumns{key, value})
-	}
-	return o.chooseColumnsByNumber(len(first), keyValueColumns{key, value})
-}
-
-func (o *Options) chooseColumnsByNumber(n int, c keyValueColumns) (keyValueColumns, error) {
+func (o *Options) chooseColumns(first []table.Field) (c keyValueColumns, err error) {
 	const choose = "choose columns with --value-column and --key-column, or add --value-json to send each row as an object with the first row's names"
+	var names table.ColumnNames
+	if o.needsHeaderRow() {
+		names = table.ColumnNamesOf(first)
+	}
+	n, c := len(first), keyValueColumns{-1, -1}
+	if o.KeyColumn != "" {
+		c.key, err = names.Resolve("--key-column", o.KeyColumn, n)
+	}
 	switch {
-	case c.value >= 0 && max(c.key, c.value) >= n:
-		return c, cli.BadInput(fmt.Sprintf("the row has %s, so there is no column %d", cli.Plural(n, "field"), max(c.key, c.value)+1), choose)
-	case c.value >= 0:
-	case o.Key != nil:
-		if c.value = 0; n != 1 {
-			return c, cli.BadInput(fmt.Sprintf("the row has %d fields, want 1, the value", n), choose)
-		}
-	default:
-		if c = (keyValueColumns{0, 1}); n != 2 {
-			return c, cli.BadInput(fmt.Sprintf("the row has %s, want 2, key and value", cli.Plural(n, "field")), choose)
-		}
-	}
-	return c, nil
-}
-
-func (o *Options) chooseColumnsByName(names table.ColumnNames, c keyValueColumns) (_ keyValueColumns, err error) {
-	if c.key, err = resolveColumn(names, c.key, "--key-column", o.KeyColumn); err != nil {
-		return c, err
-	}
-	if c.value, err = resolveColumn(names, c.value, "--value-column", o.ValueColumn); err != nil {
-		return c, err
-	}
-	object := o.Columns.BuildsJSONObject()
-	if c.value < 0 && o.ValueColumn == "" && len(names) == 1 {
+	case err != nil || o.Columns.BuildsJSONObject():
+	case o.ValueColumn != "":
+		c.value, err = names.Resolve("--value-column", o.ValueColumn, n)
+	case n == 1 && (names != nil || o.Key != nil):
 		c.value = 0
-	}
-	if c.value < 0 && !object {
-		c.value, err = names.Find(cmp.Or(o.ValueColumn, "value"))
-		if wrong, ok := errors.AsType[*cli.InputError](err); ok && o.ValueColumn == "" {
-			wrong.Fix += "; choose with --value-column and --key-column, or send all columns with --value-json"
+	case names == nil && o.Key != nil:
+		err = cli.BadInput(fmt.Sprintf("the row has %d fields, want 1, the value", n), choose)
+	case names == nil && n != 2:
+		err = cli.BadInput(fmt.Sprintf("the row has %s, want 2, key and value", cli.Plural(n, "field")), choose)
+	case names == nil:
+		c = keyValueColumns{0, 1}
+	default:
+		c.value, err = names.Find("value")
+		if wrong, ok := errors.AsType[*cli.InputError](err); ok {
+			return c, cli.BadInput(wrong.What, choose)
 		}
-		if err != nil {
-			return c, err
-		}
+		c.key, err = o.defaultKeyColumn(names)
 	}
-	switch {
-	case c.key >= 0:
-	case o.KeyColumn != "":
-		if c.key, err = names.Find(o.KeyColumn); err != nil {
-			return c, err
-		}
-	case o.ValueColumn == "" && !object:
-		if c.key, err = o.defaultKeyColumn(names); err != nil {
-			return c, err
-		}
-	}
-	if n := len(names); max(c.key, c.value) >= n {
-		return c, cli.BadInput(fmt.Sprintf("the first row names %d columns, so there is no column %d", n, max(c.key, c.value)+1), "choose another")
-	}
-	return c, nil
-}
-
-// resolveColumn resolves a column that was chosen by number. The text may also be a name that looks like a number, such as 2024.
-func resolveColumn(names table.ColumnNames, index int, flag, text string) (int, error) {
-	at, err := names.Find(text)
-	switch {
-	case index < 0 || err != nil || at == index:
-		return index, nil
-	case index < len(names):
-		return index, cli.BadInput(fmt.Sprintf("%s is %s, which is the number of column %q and the name of column %d", flag, text, names[index], at+1),
-			"choose the first by its name, or rename the other one")
-	}
-	return at, nil
+	return c, err
 }
 
 // defaultKeyColumn returns the column "key", or -1 if the value is the only column left. Any further column that no option uses

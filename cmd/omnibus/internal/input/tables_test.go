@@ -51,13 +51,13 @@ func TestReader_EndsALongRowWithItsFile(t *testing.T) {
 }
 
 func TestReader_NotesAMisplacedHeaderRow(t *testing.T) {
-	const pairs, asHeader, asData, other = "--format csv", "was used as the header row", "may be the header row", "another table"
+	const pairs, asHeader, asData, other = "--format csv", "was used as the header row", "line 2 is a header row", "another table"
 	for _, test := range []struct{ args, input, want string }{
-		{objects, "Lager;Nord\nArtikel;Menge\nTee;4\nTasse;12\n", "add --skip-lines 1;"},
+		{objects, "Lager;Nord\nArtikel;Menge\nTee;4\nTasse;12\n", "line 2 is a header row, but it was sent as data: --skip-lines 1 "},
 		{objects, "Staff,Berlin\nname,mail\n" + strings.Repeat("ann,ann@example.org\n", 30), asData},
 		{objects + " --csv-header", "Lager;Nord\nArtikel;Menge\nTee;4\nTasse;12\n", ""},
 		{objects, "name,score\nann,N/A\nbob,4\ncy,5\n", ""},
-		{objects, "name,size\nann,small\nbob,4\ncy,5\ndi,large\n", ""},
+		{objects, "name,size\nann,small\nbob,4\ndi,large\ncy,5\n", ""},
 		{objects, "code,result\nT1,failed\nT2,4\nT3,5\n", ""},
 
 		{objects, "ann,ann@example.org\nbob,b@example.com\n", asHeader},
@@ -69,12 +69,11 @@ func TestReader_NotesAMisplacedHeaderRow(t *testing.T) {
 		{objects, "address1,ipv4,e-mail,price $\nMain St 1,10.0.0.1,a@example.org,$4\n", ""},
 
 		{pairs, "sku,stock\ntea,4\nmug,\njar,12\n", "--skip-lines 1 skips it"},
-		{"--format tsv --value-column 3", "who\twhen\twhat\nann\t2026-03-02\tin\nbob\t2026-03-03\tout\n", "looks like a header row"},
+		{"--format tsv --value-column 3", "who\twhen\twhat\nann\t2026-03-02\tin\nbob\t2026-03-03\tout\n", "line 1 is a header row"},
 		{pairs, "color,red\nsize,5\nshape,round\nweight,7\n", ""},
 		{pairs, "partition,offset,value\n0,1,a\n0,2,b\n", ""},
 
 		{objects, "sku,name,price\nA,tea,3\nvendor,sku,price\nacme,B,4\n", other},
-		{objects + " --pad-rows", "a,b,c,d\nw,x,y,z\nA,D\nw,z\n", other},
 		{objects, "sku,price\nA,3\nsku,cost\nB,4\n", other},
 		{objects + " --csv-header", "field,type,size\nid,int,4\ntype,size,8\nfield,text,n/a\n", ""},
 	} {
@@ -83,17 +82,6 @@ func TestReader_NotesAMisplacedHeaderRow(t *testing.T) {
 			if len(got.problems) > 0 || len(got.notes) != min(len(test.want), 1) || !strings.Contains(got.said(), test.want) {
 				t.Errorf("%s: %.80q from %T: %q, want %q", test.args, test.input, from, got.said(), test.want)
 			}
-		}
-	}
-}
-
-func TestReader_NotesAFileWhoseLinesAreAllSkipped(t *testing.T) {
-	short, long := written(t, "short", []byte("a\nb\n\n")), written(t, "long", []byte("a\nb\nk,v\n"))
-	for _, files := range [][]string{{short}, {short, long}, {long, short}, {long, long}} {
-		r := open(t, Sources{Files: files}, "--format", "csv", "--skip-lines", "2")
-		all(t, r)
-		if notes := r.Warnings(); slices.Contains(files, short) != (len(notes) == 1 && notes[0].File == short) {
-			t.Errorf("%q: %v", files, notes)
 		}
 	}
 }
@@ -108,7 +96,7 @@ func TestReader_NotesAPartWithoutTheNamesOfItsTable(t *testing.T) {
 		r := open(t, Sources{Files: files}, strings.Fields(objects)...)
 		for _, err := r.Next(t.Context()); err == nil; _, err = r.Next(t.Context()) {
 		}
-		if notes := r.Warnings(); (len(notes) == 1 && notes[0].Class == noteOtherNames) != noted {
+		if notes := r.Warnings(); (len(notes) == 1 && notes[0].Class == noteOther) != noted {
 			t.Errorf("%q: got %v", second, notes)
 		}
 	}
@@ -130,5 +118,18 @@ func TestReader_NamesEachPartThatLosesItsFirstRow(t *testing.T) {
 	}
 	if !slices.Equal(named, files[1:]) {
 		t.Errorf("got %v", r.Warnings())
+	}
+}
+
+func TestChecks_HaveOneEntryForEachClass(t *testing.T) {
+	classes := make(map[string]bool)
+	for _, c := range checks {
+		if classes[c.class] || !strings.Contains(c.text, "%s") || (c.found == nil) != (c.at&^perFile == 0) {
+			t.Errorf("%s is there twice, lacks its place, or has only one of a test and a scope", c.class)
+		}
+		classes[c.class] = true
+	}
+	if len(checks) > 64 {
+		t.Error("checkState.done has too few bits")
 	}
 }

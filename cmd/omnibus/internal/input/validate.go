@@ -57,12 +57,10 @@ func (o *Options) Validate() error {
 	m.Add(err)
 	m.Add(o.inapplicableFlagErrors()...)
 	m.Add(o.checkRecordStart())
-	_, _, err = o.columnIndexes()
-	m.Add(err)
+	m.Add(o.checkColumns())
 	m.Add(o.Columns.Validate())
 	m.AddIf(o.Columns.BuildsJSONObject() && o.ValueColumn != "", "--value-column cannot be used when the value is a JSON object of the row")
-	m.AddIf(o.Columns.TimeZone != "" && o.Columns.Timestamp == "" && o.TimestampPath == "" && !o.Columns.BySchema,
-		"--time-zone has no effect without --timestamp-column or --timestamp, or a table with --value-schema")
+	m.AddIf(o.Columns.TimeZone != "" && !o.isTimed() && !o.hasValueSchema, "--time-zone has no effect without --timestamp-column, --timestamp or --value-schema")
 	_, err = newJQMapping(o, false)
 	m.Add(err)
 	return m.Err()
@@ -116,13 +114,8 @@ func (o *Options) inapplicableFlagErrors() []error {
 		if o.format().accepts&group != 0 {
 			return
 		}
-		fitting := formatsAccepting(group)
-		if group == encodingFlags { // keeps the order of an existing message
-			at := slices.Index(fitting, "envelope")
-			fitting = append(slices.Delete(fitting, at, at+1), "envelope")
-		}
 		for _, name := range givenFlagNames(options) {
-			errs = append(errs, fmt.Errorf("%s has no effect with --format %s, only with %s", name, o.format().name, strings.Join(fitting, ", ")))
+			errs = append(errs, fmt.Errorf("%s has no effect with --format %s, only with %s", name, o.format().name, strings.Join(formatsAccepting(group), ", ")))
 		}
 	}
 	only(separatorFlags, flagUse{"--key-separator", o.KeySeparator != nil}, flagUse{"--record-start", o.RecordStart != ""})
@@ -141,30 +134,17 @@ func (o *Options) inapplicableFlagErrors() []error {
 	return errs
 }
 
-// columnIndexes returns the indexes of key and value as far as the options define them. -1 means that the first row must decide,
-// or that there is no such column.
-func (o *Options) columnIndexes() (key, value int, err error) {
-	if o.ValueColumn == "" && o.KeyColumn != "" && !o.Columns.BuildsJSONObject() {
-		if o.format().accepts&columnFlags == 0 {
-			return 0, 0, nil // misplaced reports it
-		}
-		return 0, 0, fmt.Errorf("--key-column is %q without --value-column: specify both, or add --value-json if the first row names the columns", o.KeyColumn)
+// checkColumns returns the mistakes in --key-column and --value-column.
+func (o *Options) checkColumns() error {
+	var m cli.UsageErrors
+	m.AddIf(o.IsTable() && o.ValueColumn == "" && o.KeyColumn != "" && !o.Columns.BuildsJSONObject(),
+		"--key-column is %q without --value-column: specify both, or add --value-json if the first row names the columns", o.KeyColumn)
+	for _, flag := range [][2]string{{"--key-column", o.KeyColumn}, {"--value-column", o.ValueColumn}} {
+		n, err := strconv.Atoi(flag[1])
+		m.AddIf(o.IsTable() && flag[1] != "" && err != nil && !o.needsHeaderRow(), "%s is %q, want a number from 1: column names require --csv-header", flag[0], flag[1])
+		m.AddIf(err == nil && n < 1, "%s is %d, want a number from 1", flag[0], n)
 	}
-	number := func(flag, text string) int {
-		n, notNumber := strconv.Atoi(text)
-		switch {
-		case text == "", notNumber != nil && o.needsHeaderRow():
-			return -1
-		case notNumber != nil:
-			err = errors.Join(err, fmt.Errorf("%s is %q, want a number from 1: column names require --csv-header", flag, text))
-		case n < 1:
-			err = errors.Join(err, fmt.Errorf("%s is %d, want a number from 1", flag, n))
-		}
-		return n - 1
-	}
-	key, value = number("--key-column", o.KeyColumn), number("--value-column", o.ValueColumn)
-	if err == nil && key >= 0 && key == value {
-		err = fmt.Errorf("--key-column and --value-column are both %s, want two columns", o.KeyColumn)
-	}
-	return key, value, err
+	_, err := strconv.Atoi(o.KeyColumn)
+	m.AddIf(err == nil && o.KeyColumn == o.ValueColumn, "--key-column and --value-column are both %s, want two columns", o.KeyColumn)
+	return m.Err()
 }

@@ -132,7 +132,7 @@ func TestWhatFailedIsWholeAfterItsReplay(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "dlq")
 	in := "\xff\x00:\xfe\nk:\n:\n"
 	fault := cluster.Fail(kafkatest.Produce, 87, kafkatest.Always)
-	r := onCluster(t, cluster, strings.NewReader(in), "produce t -K : -H a=1 -H a --dlq "+file)
+	r := onCluster(t, cluster, strings.NewReader(in), "produce t --encoding binary -K : -H a=1 -H a --dlq "+file)
 	expect(t, r, cli.ExitFatal, "3 0 0 3 0")
 	fault.Remove()
 	r = onCluster(t, cluster, nil, "replay "+file)

@@ -76,8 +76,8 @@ const longHelp = `Write files, or standard input, to a topic: one record per lin
 The LF or CR LF that ends a line is not part of the record. An empty line is a record with an empty value. A record has no key
 (null) unless a flag gives it one. All other bytes are kept as they are. --format selects other formats.
 
-A file's type is detected from its first bytes: UTF-8 or UTF-16, gzip or zstd, or binary data such as a workbook, which is
-rejected. A byte order mark is removed. Other encodings, such as gb18030, shift_jis, euc-kr and windows-1251, need --encoding.
+A file's type is detected from its first bytes: gzip or zstd, or binary data such as a workbook, which is rejected. Text is UTF-8,
+unless it has a byte order mark, or --encoding names another encoding, such as gb18030, shift_jis, euc-kr or windows-1251.
 --format json reads multi-line JSON and arrays. With --format raw any file is one record, byte for byte.
 
 With --resume, FILE may be a folder, or a quoted pattern such as '/var/log/app/**/*.log'. Files that match now or later are sent,
@@ -125,7 +125,7 @@ func (w *options) parseArgs(args []string, given func(flag string) bool) error {
 	}
 	var m cli.UsageErrors
 	if w.Files, w.inFolder = args, w.needsFolderMode(args, given); !w.inFolder {
-		files, err := input.ExpandGlobs(args)
+		files, err := expandGlobsOnWindows(args)
 		w.Files = files
 		m.Add(err)
 	}

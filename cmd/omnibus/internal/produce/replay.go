@@ -37,7 +37,7 @@ says that the input was not read to the end, the unread records are only in the 
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if printsBad {
-				return input.PrintBadInput(cmd.Context(), input.Sources{Files: args, Stdin: f.IO.In}, f.IO.Out)
+				return printBadInput(cmd.Context(), input.Sources{Files: args, Stdin: f.IO.In}, f.IO.Out)
 			}
 			w.Files, w.Input.DLQ.AnyTopic = args, w.Topic != ""
 			if cmd.Flags().Changed("topic") && w.Topic == "" {

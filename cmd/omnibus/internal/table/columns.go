@@ -1,11 +1,13 @@
 package table
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
+	"github.com/spf13/pflag"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
@@ -80,10 +82,8 @@ func (f CellType) has(one CellType) bool { return f&one != 0 }
 
 // RowMapper converts the rows of one table to records. The fields that FillRecord sets are valid until its next call.
 type RowMapper struct {
-	// Rounded is the first cell of a number column that a spreadsheet seems to have rounded, or "".
-	Rounded string
-	doubts  []Doubt
-	doubted map[string]bool // by class
+	// Rounded reports whether a number column has had a cell that a spreadsheet seems to have rounded.
+	Rounded bool
 
 	columns   *Columns
 	numbers   numberFormat
@@ -117,23 +117,23 @@ func (c *Columns) NewRowMapper(names ColumnNames, count int, separator string) (
 	if r.zone, err = c.Zone(); err != nil {
 		return nil, err
 	}
-	h := header{names, count}
 	if c.Timestamp != "" {
-		index, err := h.find("--timestamp-column", c.Timestamp)
-		if err != nil {
+		if r.timestamp.index, err = names.Resolve("--timestamp-column", c.Timestamp, count); err != nil {
 			return nil, err
 		}
-		r.timestamp = column{index: index, name: h.name(index)}
+		if r.timestamp.name = c.Timestamp; names != nil {
+			r.timestamp.name = names[r.timestamp.index]
+		}
 	}
 	for _, text := range c.Headers {
-		column, err := h.kafkaHeader(text)
+		column, err := names.resolveHeader(text, count)
 		if err != nil {
 			return nil, err
 		}
 		r.headers = append(r.headers, column)
 	}
 	if c.BuildsJSONObject() {
-		err = r.mapJSONFields(h)
+		err = r.mapJSONFields(names)
 		r.precomputeJSONKeys()
 	}
 	return r, err
@@ -152,12 +152,12 @@ func (r *RowMapper) precomputeJSONKeys() {
 
 // MetadataColumnCount returns the number of columns that become headers or the timestamp.
 func (c *Columns) MetadataColumnCount(names ColumnNames) int {
-	h, taken := header{names, len(names)}, make(map[int]bool)
-	if index, err := h.find("", c.Timestamp); err == nil && c.Timestamp != "" {
+	taken := make(map[int]bool)
+	if index, err := names.Resolve("", c.Timestamp, len(names)); err == nil && c.Timestamp != "" {
 		taken[index] = true
 	}
 	for _, text := range c.Headers {
-		if column, err := h.kafkaHeader(text); err == nil {
+		if column, err := names.resolveHeader(text, len(names)); err == nil {
 			taken[column.index] = true
 		}
 	}
@@ -165,17 +165,17 @@ func (c *Columns) MetadataColumnCount(names ColumnNames) int {
 }
 
 // mapJSONFields finds the columns of the JSON object.
-func (r *RowMapper) mapJSONFields(h header) error {
-	chosen, err := h.findAll("--json-columns", r.columns.JSONColumns)
+func (r *RowMapper) mapJSONFields(names ColumnNames) error {
+	chosen, err := names.resolveAll("--json-columns", r.columns.JSONColumns)
 	if err != nil {
 		return err
 	}
-	numeric, err := h.findAll("--number-columns", r.columns.NumberColumns)
+	numeric, err := names.resolveAll("--number-columns", r.columns.NumberColumns)
 	if err != nil {
 		return err
 	}
 	seen := make(map[string]int)
-	for i, name := range h.names {
+	for i, name := range names {
 		switch other, twice := seen[name]; {
 		case len(chosen) > 0 && !chosen[i]:
 			if numeric[i] {
@@ -231,4 +231,65 @@ func (r *RowMapper) usesColumn(index int) bool {
 
 func errNotUTF8(what string) error {
 	return cli.BadInput(what+" is not valid UTF-8, which JSON requires", text.EncodingHint)
+}
+
+// AddTo registers the flags with a command.
+func (c *Columns) AddTo(flags *pflag.FlagSet) {
+	flags.BoolVar(&c.JSON, "value-json", false, "send each csv or tsv row as a JSON object; the first row names its fields")
+	flags.StringSliceVar(&c.JSONColumns, "json-columns", nil, "include only these `columns` in that object, name,… (repeatable)")
+	flags.StringSliceVar(&c.NumberColumns, "number-columns", nil, "treat these `columns` as numbers in that object, name,…; all others are strings (repeatable)")
+	flags.StringVar(&c.DecimalSign, "decimal-sign", "", "the decimal `sign` of these numbers: . or ,")
+	flags.StringArrayVar(&c.Headers, "header-column", nil, "send this csv or tsv `column` as a header with the same name; name=column for another name (repeatable)")
+	flags.StringVar(&c.Timestamp, "timestamp-column", "", "the `column` of csv or tsv that is the timestamp: RFC 3339, or milliseconds since 1970")
+	flags.StringVar(&c.TimeZone, "time-zone", "", "the time `zone` for times that have none, such as UTC, Europe/Berlin or +01:00")
+	flags.BoolVar(&c.OmitEmpty, "omit-empty", false, "omit empty cells from JSON objects and headers")
+}
+
+// BuildsJSONObject reports whether rows become JSON objects.
+func (c *Columns) BuildsJSONObject() bool {
+	return c.JSON || c.BySchema || len(c.JSONColumns) > 0 || len(c.NumberColumns) > 0
+}
+
+// GivenFlags returns the names of the flags that were given.
+func (c *Columns) GivenFlags() []string {
+	var given []string
+	for _, flag := range []struct {
+		name string
+		is   bool
+	}{
+		{"--value-json", c.JSON}, {"--json-columns", len(c.JSONColumns) > 0}, {"--number-columns", len(c.NumberColumns) > 0},
+		{"--decimal-sign", c.DecimalSign != ""}, {"--header-column", len(c.Headers) > 0}, {"--timestamp-column", c.Timestamp != ""},
+		{"--omit-empty", c.OmitEmpty},
+	} {
+		if flag.is {
+			given = append(given, flag.name)
+		}
+	}
+	return given
+}
+
+// Validate reports mistakes that can be found in the flags alone.
+func (c *Columns) Validate() error {
+	var m cli.UsageErrors
+	m.AddIf(c.DecimalSign != "" && c.DecimalSign != "." && c.DecimalSign != ",", "--decimal-sign is %q, want . or ,", c.DecimalSign)
+	m.AddIf(c.DecimalSign != "" && len(c.NumberColumns) == 0 && !c.BySchema, "--decimal-sign has no effect without --number-columns")
+	m.AddIf(c.OmitEmpty && !c.BuildsJSONObject() && len(c.Headers) == 0, "--omit-empty has no effect without --value-json or --header-column")
+	_, err := c.Zone()
+	return errors.Join(m.Err(), err)
+}
+
+// Zone returns the time zone, or nil if none was given.
+func (c *Columns) Zone() (*time.Location, error) {
+	if c.TimeZone == "" {
+		return nil, nil
+	}
+	if at, err := time.Parse("Z07:00", c.TimeZone); err == nil {
+		_, offset := at.Zone()
+		return time.FixedZone(c.TimeZone, offset), nil
+	}
+	zone, err := time.LoadLocation(c.TimeZone)
+	if err != nil {
+		return nil, fmt.Errorf("--time-zone is %q, which this machine does not know: want a name such as Europe/Berlin, or an offset such as +01:00", c.TimeZone)
+	}
+	return zone, nil
 }

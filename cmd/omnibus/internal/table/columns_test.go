@@ -63,14 +63,14 @@ func TestWhatARowBecomes(t *testing.T) {
 		{Columns{JSON: true}, "a||", "1||", `{"a":"1"}`, ""},
 		{Columns{JSON: true}, "a||", "1||x", "", `column 3 has "x" here, but has no name`},
 		{Columns{JSON: true, Key: -1}, "|a", "0|x", `{"a":"x"}`, ""}, // the first column has the row number
-		{Columns{JSON: true, Key: -1}, "|a", "Mazda|x", "", `column 1 has "Mazda" here, but has no name`},
+		{Columns{JSON: true, Key: -1}, "|a", "Mazda|x", "", `column 1 has "Mazda" here, but has no name: --key-column 1 sends it`},
 		{Columns{JSON: true, JSONColumns: []string{"1", "2"}, Key: -1}, "|a", "0|x", "", `column 1 has "0" here, but has no name`},
 		{Columns{JSON: true, Timestamp: "1", Key: -1}, "|a", "2026-11-22T19:00:00Z|x", `{"a":"x"} @2026-11-22T19:00:00Z`, ""},
 		{Columns{JSON: true}, "|a", "Mazda|x", `{"a":"x"}`, ""}, // the first column is the key
 		{Columns{JSON: true}, "price|a|price", "1|2|3", "", `columns 1 and 3 are both named "price"`},
 		{Columns{JSON: true, JSONColumns: []string{"3", "a"}}, "price|a|price", "1|2|3", `{"a":"2","price":"3"}`, ""},
 		{Columns{JSON: true, JSONColumns: []string{"price"}}, "price|a|price", "1|2|3", "", "two columns are named \"price\": choose one by its number"},
-		{Columns{JSON: true, JSONColumns: []string{"2"}}, "2|3|2024", "1|2|3", "", "the number of one column and the name of column 1"},
+		{Columns{JSON: true, JSONColumns: []string{"2"}}, "2|3|2024", "1|2|3", "", "the number of column \"3\" and the name of column 1"},
 		{Columns{JSON: true, JSONColumns: []string{"2024"}}, "2|3|2024", "1|2|3", `{"2024":"3"}`, ""},
 		{Columns{JSON: true, JSONColumns: []string{"item"}}, "Order No| Item", "7|tea", `{"Item":"tea"}`, ""},
 		{Columns{JSON: true, JSONColumns: []string{"Oder  no"}}, "Order No|Item", "7|tea", "", `did you mean "Order No"`},
@@ -149,34 +149,6 @@ func TestFillRecord_ReadsTheDecimalSignWhereTextIsAllowedToo(t *testing.T) {
 			if got, err := filledFrom(t, &columns, "n", test.cell, ';'); got != test.want || (err != nil) != (test.want == "") {
 				t.Errorf("form %d, %+v: got %s (%v)", form, test, got, err)
 			}
-		}
-	}
-}
-
-func TestFillRecord_DoubtsCellsWithAnotherLikelyMeaning(t *testing.T) {
-	for _, test := range []struct {
-		form              CellType
-		sign, cell, class string
-	}{
-		{OrNull, "", `\x00ff`, noteHex}, {Text, "", `\xcafe`, noteHex}, {OrNull, "", `\xyz`, ""},
-		{TimeOfDay, "", "235959", noteClock}, {TimeOfDay, "", "0815", noteClock}, {TimeOfDay, "", "52200000", ""}, {Number, "", "0815", ""},
-		{OrNull | OrNumber, "", "3,75", noteNumberText}, {Any, "", "-9.000,10", noteNumberText}, {OrNull | OrNumber, ",", "3,75", ""},
-		{Text, ",", "9.000", noteNumberText}, {Text, "", "3,75", ""},
-	} {
-		columns := Columns{JSON: true, BySchema: true, DecimalSign: test.sign, TypeOf: func(string) CellType { return test.form }}
-		mapper, err := columns.NewRowMapper(ColumnNames{"n"}, 1, ";")
-		if err != nil {
-			t.Fatal(err)
-		}
-		var classes string
-		for range 2 {
-			mapper.FillRecord(new(omnibus.Record), fields(test.cell, "|"))
-			for _, doubt := range mapper.TakeDoubts() {
-				classes += doubt.Class
-			}
-		}
-		if classes != test.class {
-			t.Errorf("%+v: got %q", test, classes)
 		}
 	}
 }

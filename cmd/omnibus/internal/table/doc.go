@@ -3,14 +3,12 @@
 //
 // # Reading rows
 //
-// Reader reads csv and tsv as written by databases, spreadsheets and people. It detects the separator, joins the lines of
-// quoted fields, and returns one row after the other.
+// Reader reads csv and tsv as written by databases, spreadsheets and people. Rules, each with its test:
 //
-// Rules, each with its test:
-//
-//  1. A row is never silently cut in the wrong place. Text that fits no rule is a *cli.InputError for its row.
-//  2. The same bytes give the same rows, however they arrive. Separator and quotes are decided once, at their first sign. A
-//     row is returned as soon as it is complete, unless that sign leaves a doubt: then the 100 lines after it decide.
+//  1. decideDialect decides the dialect once, from the flags and a sample at the table's beginning. After that a row fits it, or is a
+//     *cli.InputError.
+//  2. The same bytes give the same rows, however they arrive. The sample ends with the first row of data, unless that leaves a
+//     doubt: then it has 100 lines. Each later row is returned as soon as it is complete.
 //  3. Memory is limited by BytesMax, by ColumnsMax and by the buffer of text.Reader.
 //  4. A row costs no allocation.
 //

@@ -7,30 +7,30 @@ import (
 	"unicode/utf8"
 )
 
-// splitRowFast splits a line in one pass if it is a simple row, as nearly all are: it is complete, it is UTF-8 without control
-// characters and backslashes, and its only quotes are those around whole fields of csv. Otherwise it returns false.
-func (r *Reader) splitRowFast(line []byte) bool {
-	separator := r.dialect.separator[0]
-	if r.dialect.spaced || len(r.dialect.separator) > 1 || separator != ',' && separator != ';' && separator != '\t' && separator != '|' {
+// splitFast splits a row in one pass if it is simple, as nearly all are: it is complete, it is UTF-8 without control characters and
+// backslashes, and its only quotes are those around whole fields of csv. Otherwise it returns false.
+func (d *Dialect) splitFast(row *Row) bool {
+	line, separator := row.Bytes, d.Separator[0]
+	if d.spaced || len(d.Separator) > 1 || separator != ',' && separator != ';' && separator != '\t' && separator != '|' {
 		return false
 	}
-	s := fastSplitState{fields: r.row.Fields[:0], separator: separator, quotes: !r.config.Tabs && !r.dialect.literal}
+	s := fastSplitState{fields: row.Fields[:0], separator: separator, quotes: !d.tabs && d.Quotes != QuotesNone}
 	ascii := true
 	for at := 0; at < len(line); at += blockBytes {
 		marks, wide := specialByteBitmap(line, at, separator)
 		ascii = ascii && wide&highs == 0
 		s.fields = slices.Grow(s.fields, blockBytes)
 		if !s.splitBlock(line, at, marks) || len(s.fields) >= ColumnsMax {
-			r.row.Fields = s.fields // keeps the memory
+			row.Fields = s.fields // keeps the memory
 			return false
 		}
 	}
-	r.row.Fields = append(s.fields, Field{})
-	r.row.Fields[len(s.fields)].setFromFastSplit(line[s.begin:])
+	row.Fields = append(s.fields, Field{})
+	row.Fields[len(s.fields)].setFromFastSplit(line[s.begin:])
 	return !s.open && (ascii || utf8.Valid(line))
 }
 
-// fastSplitState is the state of splitRowFast between blocks.
+// fastSplitState is the state of splitFast between blocks.
 type fastSplitState struct {
 	fields    []Field
 	begin     int  // of the current field

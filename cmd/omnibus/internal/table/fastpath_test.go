@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 func TestASimpleRowIsSplitAsAnyOther(t *testing.T) {
@@ -19,19 +21,19 @@ func TestASimpleRowIsSplitAsAnyOther(t *testing.T) {
 		for range random.IntN(10) {
 			line = append(line, pieces[random.IntN(len(pieces))]...)
 		}
-		r := &Reader{config: ReaderConfig{Tabs: random.IntN(4) == 0}, dialect: dialect{separator: string(",,;\t"[random.IntN(4)])}}
-		if !r.splitRowFast(line) {
+		config, row := ReaderConfig{Tabs: random.IntN(4) == 0}, Row{Line: text.Line{Bytes: line}}
+		p := splitter{Dialect: config.dialect(string(",,;\t"[random.IntN(4)]))}
+		if !p.splitFast(&row) {
 			continue
 		}
 		simple++
-		got := slices.Clone(r.row.Fields)
-		err := r.split(line)
+		want, err := p.split(nil, line)
 		same := func(a, b Field) bool {
 			quoted, err := jsontext.AppendQuote(nil, b.Text)
 			return err == nil && string(quoted) == `"`+string(a.Text)+`"` && a.Quoted == b.Quoted
 		}
-		if err != nil || r.endsInsideQuotes(line, false) || !slices.EqualFunc(got, r.row.Fields, same) {
-			t.Fatalf("%q with %q: %+v, want %+v, %v", line, r.dialect.separator, got, r.row.Fields, err)
+		if err != nil || !slices.EqualFunc(row.Fields, want, same) {
+			t.Fatalf("%q with %q: %+v, want %+v, %v", line, p.Separator, row.Fields, want, err)
 		}
 	}
 	if simple < 15_000 {
@@ -47,10 +49,11 @@ func TestTheObjectOfASimpleRowHasNamesAndCellsOfAnyLength(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := &Reader{dialect: dialect{separator: ","}}
+		d, row := new(ReaderConfig).dialect(","), Row{}
 		for cellBytes := range 2 * shortBytes {
 			first, second := letters[:cellBytes], letters[2*cellBytes%20:20]
-			if line := first + `,"` + second + `"`; !r.splitRowFast([]byte(line)[:len(line):len(line)]) || !bound.buildJSONObjectFast(r.row.Fields) {
+			line := first + `,"` + second + `"`
+			if row.Bytes = slices.Clip([]byte(line)); !d.splitFast(&row) || !bound.buildJSONObjectFast(row.Fields) {
 				t.Fatalf("%q is not simple", line)
 			}
 			if want := fmt.Sprintf(`{%q:%q,"1":%q}`, names[0], first, second); string(bound.object) != want {

@@ -2,7 +2,6 @@ package table
 
 import (
 	"bytes"
-	"regexp"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -83,11 +82,11 @@ func (n numberFormat) differsFromJSON(cell []byte) bool {
 }
 
 // roundedNumber matches what a spreadsheet saves for a whole number of 12 to 20 digits, such as an id.
-var roundedNumber = regexp.MustCompile(`^-?\d([.,]\d{1,8})?E\+1[1-9]$`)
+var roundedNumber = lazyRegexp(`^-?\d([.,]\d{1,8})?E\+1[1-9]$`)
 
 // isRounded reports whether a cell looks like a long number whose last digits a spreadsheet has dropped.
 func isRounded(cell []byte) bool {
-	return len(cell) > 4 && cell[len(cell)-3] == '+' && roundedNumber.Match(cell)
+	return len(cell) > 4 && cell[len(cell)-3] == '+' && roundedNumber().Match(cell)
 }
 
 // appendConverted is append for a number in any form.

@@ -3,7 +3,7 @@ package table
 import (
 	"bytes"
 	"cmp"
-	"fmt"
+	"context"
 	"slices"
 	"strings"
 
@@ -36,84 +36,96 @@ type FollowConfig struct {
 	Preamble *Preamble
 	// Width is the number of columns if the source begins below the first row of its file. It is 0 at the beginning of a file.
 	Width int
-	// Growing reports whether the source may end within a line.
-	Growing bool
 	// IsNames reports whether a first row has names although ReaderConfig.Header is not set.
 	IsNames func(first []Field) bool
 	// OnPreamble is called with the Preamble of each source, and the Seq of the line from which it holds.
 	OnPreamble func(first uint64, p *Preamble)
 }
 
-func (p *Preamble) dialect() dialect {
-	separator := cmp.Or(string(p.LongSeparator), string([]byte{p.Separator}))
-	return dialect{known: true, separator: separator, spaced: p.Spaced, quotes: p.Quotes, literal: p.Literal, bare: p.Bare}
+// dialect returns the stored dialect. Flags hold against it.
+func (p *Preamble) dialect(c *ReaderConfig) Dialect {
+	d := c.dialect(cmp.Or(string(p.LongSeparator), string([]byte{p.Separator})))
+	d.spaced, d.bare = p.Spaced, d.bare || p.Bare
+	switch {
+	case d.Quotes != QuotesAsNeeded:
+	case p.Quotes:
+		d.Quotes = QuotesDouble
+	case p.Literal:
+		d.Quotes = QuotesNone
+	}
+	return d
 }
 
 // savePreamble keeps what the first row of a source has shown.
 func (r *Reader) savePreamble(inherited bool) {
-	d, follow := r.dialect, r.config.Follow
-	p := &Preamble{Separator: d.separator[0], Spaced: d.spaced, Quotes: d.quotes, Literal: d.literal, Bare: d.bare, QuotedNull: r.quotedNull, Inherited: inherited}
-	if len(d.separator) > 1 {
-		p.LongSeparator = []byte(d.separator)
+	d := r.Dialect()
+	p := Preamble{
+		Separator: d.Separator[0], Spaced: d.spaced, Quotes: d.tabs && d.Quotes == QuotesDouble, Literal: d.Quotes == QuotesNone,
+		Bare: d.bare, QuotedNull: r.source.quotedNull, Inherited: inherited,
 	}
-	if r.config.Header || follow.IsNames(r.row.Fields) {
-		for _, field := range r.row.Fields {
-			p.Names = append(p.Names, bytes.Clone(field.Text))
-		}
+	if len(d.Separator) > 1 {
+		p.LongSeparator = []byte(d.Separator)
 	}
-	r.earlier = p
-	follow.OnPreamble(r.baseSeq+1, p)
+	if r.config.Header || r.config.Follow.IsNames(r.row.Fields) {
+		p.Names = r.row.texts()
+	}
+	r.save(r.source.baseSeq+1, p)
 }
 
-// saveQuoteMode adds the meaning of quotes, which a later row has shown.
-func (r *Reader) saveQuoteMode() {
-	if r.earlier == nil {
-		return
-	}
-	p := *r.earlier
-	p.Quotes, p.Literal, p.Bare, p.QuotedNull = r.dialect.quotes, r.dialect.literal, r.dialect.bare, r.quotedNull
+func (r *Reader) save(from uint64, p Preamble) {
 	r.earlier = &p
-	r.config.Follow.OnPreamble(r.baseSeq+1, &p)
+	r.config.Follow.OnPreamble(from, &p)
+}
+
+// saveQuotedNulls adds what a later row has shown about cells in quotes.
+func (r *Reader) saveQuotedNulls() {
+	if r.earlier != nil {
+		p := *r.earlier
+		p.Bare, p.QuotedNull = r.splitter.bare, r.source.quotedNull
+		r.save(r.source.baseSeq+1, p)
+	}
 }
 
 // saveLaterNames makes the current row the names of later files that have none.
 func (r *Reader) saveLaterNames() {
-	if r.earlier == nil {
-		return
+	if r.earlier != nil {
+		p := *r.earlier
+		p.Names, p.Inherited = r.row.texts(), false
+		r.save(r.row.Seq, p)
 	}
-	p := *r.earlier
-	p.Names, p.Inherited = nil, false
-	for _, field := range r.row.Fields {
-		p.Names = append(p.Names, bytes.Clone(field.Text))
+}
+
+// texts returns a copy of the fields.
+func (r *Row) texts() (list [][]byte) {
+	for _, field := range r.Fields {
+		list = append(list, bytes.Clone(field.Text))
 	}
-	r.earlier = &p
-	r.config.Follow.OnPreamble(r.row.Seq, &p)
+	return list
 }
 
 // inheritPreamble applies the preamble of the earlier source to the first row of the next one, which begins with line. If that row
-// has no names, inherit makes the earlier names the current row, keeps line for the next one, and returns true.
-func (r *Reader) inheritPreamble(line lineResult) bool {
-	p := r.earlier
-	if p.Names == nil {
-		if line.err == nil && r.dialect.separator == "" {
-			r.checkInheritedSeparator(p.Separator)
-		}
-		r.dialect = p.dialect()
-		return false
+// has no names, it makes the earlier names the current row, keeps line for the next one, and returns true.
+func (r *Reader) inheritPreamble(ctx context.Context, line lineResult) bool {
+	d, names := r.earlier.dialect(&r.config), r.earlier.fields(0)
+	var head sample
+	if line.Bytes = bytes.Clone(line.Bytes); line.err == nil && len(names) > 0 { // the names may have line breaks
+		head, line.err = r.sample(ctx, 1+bytes.Count(bytes.Join(r.earlier.Names, nil), []byte{'\n'}))
 	}
-	names := p.fields(len(p.Names))
-	if line.err == nil {
-		old, first := ColumnNamesOf(names), r.firstRow(p.dialect())
-		switch {
-		case slices.Equal(first, old):
-			r.dialect = p.dialect()
-			return false
-		case first.containsMostOf(old) || slices.ContainsFunc(separators, func(s byte) bool { return r.firstRow(r.newDialect(string(s))).containsMostOf(old) }):
-			return false // the program has changed its columns
-		case first.sharesColumn(old):
-			line.err = cli.BadInput("the first row after a rotation may be data or new column names: it has some of the earlier names, "+old.String(),
-				"if it has names, start with a new --resume path, which sends all of a folder again; if it is data, continue with --on-bad-input dlq")
+	namesIn := func(d Dialect) ColumnNames {
+		if rows, _ := head.rows(d); len(rows) > 0 {
+			return ColumnNamesOf(rows[0].Fields)
 		}
+		return nil
+	}
+	switch old, first := ColumnNamesOf(names), namesIn(d); {
+	case len(names) == 0, slices.Equal(first, old):
+		r.splitter.Dialect, r.source.decided = d, true
+		return false
+	case first.containsMostOf(old), strings.ContainsFunc(usualSeparators, func(s rune) bool { return namesIn(r.config.dialect(string(s))).containsMostOf(old) }):
+		return false // the program has changed its columns
+	case first.sharesColumn(old):
+		line.err = cli.BadInput("the first row after a rotation may be data or new column names: it has some of the earlier names, "+old.String(),
+			"if it has names, start with a new --resume path, which sends all of a folder again; if it is data, continue with --on-bad-input dlq")
 	}
 	r.insertFirstRow(names, line)
 	r.savePreamble(true)
@@ -123,12 +135,13 @@ func (r *Reader) inheritPreamble(line lineResult) bool {
 // resumeMidway makes the first row of the file the current row, and keeps line for the next one.
 func (r *Reader) resumeMidway(line lineResult) {
 	r.insertFirstRow(r.earlier.fields(r.config.Follow.Width), line)
-	r.quotedNull, r.head.left = r.earlier.QuotedNull, 0
+	r.source.quotedNull = r.earlier.QuotedNull
 }
 
 // insertFirstRow makes fields the current row, and keeps line for the next one.
 func (r *Reader) insertFirstRow(fields []Field, line lineResult) {
-	r.ahead, r.first, r.dialect, r.width = &line, false, r.earlier.dialect(), len(fields)
+	r.ahead, r.splitter.Dialect = &line, r.earlier.dialect(&r.config)
+	r.source.rows, r.source.decided, r.source.width = 2, true, len(fields) // no underline follows
 	r.row.Bytes, r.row.Fields, r.row.Header, r.row.Inherited = nil, fields, r.config.Header, true
 	if r.config.Header {
 		r.setHeaderRow()
@@ -142,30 +155,6 @@ func (p *Preamble) fields(width int) []Field {
 		fields[i].Text = append([]byte{}, name...)
 	}
 	return fields
-}
-
-// checkInheritedSeparator adds a note if another separator fits the first rows as well as that of the earlier source.
-func (r *Reader) checkInheritedSeparator(separator byte) {
-	r.sampleLines = sampleRows
-	for _, candidate := range separators {
-		if candidate == separator || bytes.IndexByte(r.row.Bytes, candidate) < 0 {
-			continue
-		}
-		if own, other := r.scoreSeparator(separator), r.scoreSeparator(candidate); own.better(&other, separator, true) != &own {
-			r.warn(noteSplit, fmt.Sprintf("the rows from %%s on were split at %q like the earlier ones, but may be separated by %q: "+
-				"give each table its own file name", separator, candidate))
-		}
-	}
-}
-
-// firstRow returns the fields of the current row as names, or nil if it cannot be read in this dialect.
-func (r *Reader) firstRow(d dialect) (names ColumnNames) {
-	r.sampleLines = sampleRows
-	r.forEachSampleRow(d, func(_ int, fields []Field) bool {
-		names = ColumnNamesOf(fields)
-		return false
-	})
-	return names
 }
 
 // containsMostOf reports whether more than half of the other names are among these.

@@ -26,7 +26,7 @@ func TestTablesAreReadWithTheSeparatorTheyWereWrittenWith(t *testing.T) {
 	refused := 0
 	for i := range 600 {
 		named := i%2 == 0
-		separator := separators[random.IntN(len(separators))]
+		separator := usualSeparators[random.IntN(len(usualSeparators))]
 		var text strings.Builder
 		var want []string
 		w := csv.NewWriter(&text)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
@@ -15,8 +17,7 @@ import (
 
 // ReaderConfig describes a table.
 type ReaderConfig struct {
-	// Tabs reports whether the table is tsv. The separator is then a tab unless there are signs of another one, and quotes
-	// have a meaning only where a spreadsheet would have written them. Otherwise the table is csv.
+	// Tabs reports whether the table is tsv, and not csv.
 	Tabs bool
 	// Separator separates the fields. Empty means that it is detected for each source.
 	Separator string
@@ -28,12 +29,10 @@ type ReaderConfig struct {
 	SkipLines uint64
 	// EmptyRows makes an empty line a row if the table has one column.
 	EmptyRows bool
-	// NullMarker is the text that the caller takes for null, or nil.
-	NullMarker []byte
 	// IsNull, if not nil, reports whether the caller takes a text for null. See Reader.QuotesAllFields.
 	IsNull func(text []byte) bool
-	// Note, if not nil, gets warnings about the row with a Seq. format has a %s for its place. It must be safe for concurrent use.
-	Note func(class string, seq uint64, format string)
+	// Note is told what the Reader has done at the line with a Seq. It must be safe for concurrent use.
+	Note func(class string, seq uint64, details ...any)
 	// Header reports whether the first row of each source has the column names.
 	Header bool
 	// HeaderGiven reports whether the user has said so, and the names may look like data.
@@ -46,63 +45,55 @@ type ReaderConfig struct {
 	Fits func(first []Field) bool
 	// Follow is nil if each source is a table of its own.
 	Follow *FollowConfig
+
+	declared string // the separator in Excel's line "sep=;" of the current source
 }
 
-// source provides the lines. It is a text.Reader with text.Config.CR, or without it if carriage returns are data.
-type source interface {
-	NextBuffered(line *text.Line) bool
-	Next(ctx context.Context) (text.Line, error)
-	Lookahead() []byte
-	ExtendLookahead(ctx context.Context) (more bool, err error)
-}
+// These are the classes for ReaderConfig.Note. The detail of NoteLongRow is the row's last line.
+const (
+	NoteLongRow       = "long_row"
+	NoteNamesRepeated = "names_repeated"
+	NoteQuotedNull    = "quoted_null"
+	NoteWaiting       = "waiting_for_rows"
+)
 
 // ColumnsMax is the maximum number of fields in a row. It is four times that of a spreadsheet.
 const ColumnsMax = 1 << 16
 
+// waitingNoteAfter is how long the Reader waits for a whole sample before it says so.
+const waitingNoteAfter = 2 * time.Second
+
 // Reader returns the rows. Only one goroutine may use it.
 type Reader struct {
-	source  source
-	config  ReaderConfig
-	earlier *Preamble // holds for the next source; nil without ReaderConfig.Follow
+	lines    *text.Reader
+	config   ReaderConfig
+	earlier  *Preamble // holds for the next source; nil without ReaderConfig.Follow
+	splitter splitter
+	source   sourceState
 
-	// These fields are for the current source.
-	baseSeq   uint64 // Seq of its first line minus 1; ^0 before the first source
-	skipped   uint64 // lines that ReaderConfig.SkipLines has skipped
-	blankSeq  uint64 // Seq of the first blank line that may be a row, or 0
-	first     bool   // the next row is its first
-	sourceErr error  // why none of its rows can be read
-	names     ColumnNames
-	width     int // fields in the last row; 0 if there is none
-	dialect   dialect
-
-	namesRow        []byte // the names as they were written
-	namesAt         uint64 // number of their line
-	nameFilter      headerBloomFilter
-	hadBOM          bool // the current line began with a byte order mark
-	quotedNull      bool // a cell in quotes was taken for null
-	padded          bool // the names have blanks before bars, as in a drawn table
-	belowNames      bool // the next row is the first after the names
-	escapesReported bool
-	quotesReported  bool
-	emptyReported   bool
-
-	sampleLines int    // number of lines after the current one that forEachSampleRow may use
-	sampledLine uint64 // number of the line that forEachSampleRow is at; 1 is the current one
-	ended       bool   // the source has no text after that which was read ahead
-	inQuotes    bool   // state of endsInsideEscapedField
-
-	joining bool   // readContinuation waits for a line
-	openSeq uint64 // Seq of the row that is being read, or that a failed source has left open
+	row     Row
+	joined  []byte      // a row with several lines
+	joining bool        // readContinuation waits for a line
+	openSeq uint64      // Seq of the row that is being read, or that a failed source has left open
+	ahead   *lineResult // the first line of a source, if it was read while looking for a closing quote or for names
 	long    longRow
-	head    firstRows
-
-	row    Row
-	joined []byte      // a row with several lines
-	text   []byte      // text of fields in this row that contain escaped quotes
-	ahead  *lineResult // the first line of a source, if it was read while looking for a closing quote or for names
 }
 
-// lineResult is a result of the source.
+// sourceState is what a Reader knows of the current source.
+type sourceState struct {
+	baseSeq    uint64 // Seq of its first line minus 1; ^0 before the first source
+	rows       int    // rows that were begun
+	decided    bool   // the dialect is known
+	err        error  // why none of its rows can be read
+	width      int    // fields in the last row
+	quotedNull bool   // a cell in quotes was taken for null
+
+	names      ColumnNames
+	namesRow   []byte     // the names as they were written
+	nameFilter [32]uint64 // rules out nearly every cell that is not a name: a bit for each first byte and length
+}
+
+// lineResult is a result of the text.Reader.
 type lineResult struct {
 	text.Line
 	err error
@@ -110,7 +101,7 @@ type lineResult struct {
 
 // NewReader returns a Reader for lines.
 func NewReader(lines *text.Reader, config ReaderConfig) *Reader {
-	r := &Reader{source: lines, config: config, baseSeq: ^uint64(0)}
+	r := &Reader{lines: lines, config: config, source: sourceState{baseSeq: ^uint64(0)}}
 	if config.Follow != nil {
 		r.earlier = config.Follow.Preamble
 	}
@@ -120,27 +111,45 @@ func NewReader(lines *text.Reader, config ReaderConfig) *Reader {
 
 // ColumnNames returns the column names of this source, without blanks around them. It returns nil without ReaderConfig.Header. The
 // names do not change later.
-func (r *Reader) ColumnNames() ColumnNames { return r.names }
+func (r *Reader) ColumnNames() ColumnNames { return r.source.names }
 
 // HeaderRow returns the row with the names as it was written, or nil.
-func (r *Reader) HeaderRow() []byte { return r.namesRow }
+func (r *Reader) HeaderRow() []byte { return r.source.namesRow }
 
 // Unreadable reports whether all remaining rows of this source are bad input.
-func (r *Reader) Unreadable() bool { return r.sourceErr != nil }
+func (r *Reader) Unreadable() bool { return r.source.err != nil }
 
-// Separator returns the separator of this source.
-func (r *Reader) Separator() string { return r.dialect.separator }
+// Dialect returns the dialect of this source.
+func (r *Reader) Dialect() *Dialect { return &r.splitter.Dialect }
+
+// QuotesAllFields reports whether a cell in quotes may be null. Databases put quotes around a text that would look like null. Other
+// programs put them around every cell, also around null.
+func (r *Reader) QuotesAllFields() bool { return r.source.quotedNull }
+
+// OpenRow returns the Seq of a row that was begun and needs further text, or 0.
+func (r *Reader) OpenRow() uint64 {
+	if r.long.open && r.long.last > r.long.first {
+		return r.long.first
+	}
+	return r.openSeq
+}
+
+// IsRowUnclosed reports whether the last row has ended with the input, within quotes.
+func (r *Reader) IsRowUnclosed() bool { return r.ahead != nil && errors.Is(r.ahead.err, io.EOF) }
 
 // Next returns the next row, with the Seq and Number of its first line. It skips blank lines, and with ReaderConfig.Header also
 // empty rows. If the error is a *cli.InputError or a *text.TooLongError, it concerns this row, and Line is set. Other errors
 // are those of text.Reader.
-func (r *Reader) Next(ctx context.Context) (*Row, error) {
+func (r *Reader) Next(ctx context.Context) (_ *Row, err error) {
 	for line := &r.row.Line; ; {
-		err := r.readFirstLine(ctx)
+		if ahead := r.ahead; ahead != nil {
+			*line, err, r.ahead = ahead.Line, ahead.err, nil
+		} else if err = nil; !r.lines.NextBuffered(line) {
+			*line, err = r.lines.Next(ctx)
+		}
 		if line.Seq == 0 { // the end, or an unreadable source
 			if errors.Is(err, io.EOF) {
 				r.endLongRow()
-				r.endSource()
 			}
 			r.row = Row{}
 			return &r.row, err
@@ -148,9 +157,9 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 		if r.long.first != 0 && r.continuesLongRow(*line) {
 			continue
 		}
-		if base := line.Seq - line.Number; base != r.baseSeq {
-			r.endSource()
-			if r.resetForNewFile(base); r.config.Follow != nil && r.config.Follow.Width > 0 {
+		if base := line.Seq - line.Number; base != r.source.baseSeq {
+			r.source, r.config.declared, r.splitter.Dialect = sourceState{baseSeq: base}, "", r.config.dialect(r.config.Separator)
+			if r.config.Follow != nil && r.config.Follow.Width > 0 {
 				r.resumeMidway(lineResult{*line, err})
 				return &r.row, nil
 			}
@@ -159,95 +168,221 @@ func (r *Reader) Next(ctx context.Context) (*Row, error) {
 		if r.config.TrimCR {
 			line.Bytes = bytes.TrimSuffix(line.Bytes, []byte{'\r'})
 		}
-		if line.Number <= r.config.SkipLines && err != nil { // a line that is too long may never end
-			r.row.Fields, r.row.Header = r.row.Fields[:0], false
+		r.row.Fields, r.row.Header, r.row.Inherited = r.row.Fields[:0], false, false
+		marked := r.config.Header && len(line.Bytes) >= len(byteOrderMark) && string(line.Bytes[:len(byteOrderMark)]) == byteOrderMark
+		if marked { // a concatenated file begins here
+			line.Bytes = line.Bytes[len(byteOrderMark):]
+		}
+		switch {
+		case err == nil && r.isNoRow(line):
+			continue
+		case line.Number <= r.config.SkipLines: // it is too long, and may never end
 			return &r.row, err
-		}
-		if line.Number <= r.config.SkipLines {
-			r.skipped = line.Number
-			continue
-		}
-		if r.hadBOM = false; err == nil && r.skipLine(line) {
-			continue
-		}
-		if r.first && r.earlier != nil {
+		case r.source.rows == 0 && r.earlier != nil:
 			next := lineResult{*line, err}
-			if next.Bytes = untrimmed; r.inheritPreamble(next) {
+			if next.Bytes = untrimmed; r.inheritPreamble(ctx, next) {
 				return &r.row, nil
 			}
 		}
-		r.row.Fields, r.row.Header, r.row.Inherited = r.row.Fields[:0], false, false
 		r.openSeq = line.Seq
 		if err = r.readRow(ctx, err); err == nil || !errors.As(err, new(*text.ReadError)) {
 			r.openSeq = 0
 		}
-		skip := false
-		if err == nil && r.config.Header {
-			skip, err = r.isNonDataRow()
+		if err != nil || !r.config.Header || r.row.Header {
+			return &r.row, err
 		}
-		if skip {
-			continue
+		if r.isData(marked) || r.source.err != nil {
+			return &r.row, r.source.err
 		}
-		if r.head.left > 0 && err == nil && !r.row.Header {
-			r.compareFirstRows()
-		}
-		return &r.row, err
 	}
 }
 
-// skipLine reports whether a line is not a row. It removes the byte order mark that a concatenated file begins with.
-func (r *Reader) skipLine(line *text.Line) bool {
-	if len(line.Bytes) == 0 && r.config.EmptyRows && r.width == 1 {
+// isNoRow reports whether a line is blank, or stands above the table.
+func (r *Reader) isNoRow(line *text.Line) bool {
+	switch {
+	case line.Number <= r.config.SkipLines:
+		return true
+	case isBlank(line.Bytes):
+		return len(line.Bytes) > 0 || !r.config.EmptyRows || r.source.width != 1
+	case r.source.rows > 0:
 		return false
 	}
-	if len(line.Bytes) > 0 && line.Bytes[0] == byteOrderMark[0] && r.config.Header {
-		line.Bytes, r.hadBOM = bytes.CutPrefix(line.Bytes, []byte(byteOrderMark))
+	if bare := bytes.Trim(line.Bytes, `"`); len(bare) == len("sep=;") && bytes.EqualFold(bare[:4], []byte("sep=")) {
+		r.config.declared = string(bare[4:])
+		return true
 	}
-	if !isBlank(line.Bytes) {
-		return r.first && r.parseSepLine(line.Bytes)
-	}
-	if r.blankSeq == 0 && (!r.first || !r.config.Header) {
-		r.blankSeq = line.Seq
-		r.reportBlankRows()
-	}
-	return true
+	return r.config.Header && len(bytes.Trim(line.Bytes, usualSeparators+r.config.Separator+r.config.declared)) == 0
 }
 
-// reportBlankRows adds a note if blank lines were skipped in a table of one column, where they may be rows.
-func (r *Reader) reportBlankRows() {
-	if r.blankSeq != 0 && r.width == 1 {
-		r.warnAt(noteEmptyRows, r.blankSeq, "blank lines in a table of one column were skipped, the first at %s: "+
-			"if they are rows, export the table as csv with quotes; --empty-null sends the empty ones after the first row as null")
-	}
+func isBlank(line []byte) bool {
+	return len(line) == 0 || line[0] == ' ' && len(bytes.TrimLeft(line, " ")) == 0
 }
 
-// isNonDataRow reports whether a row of a table with names is not data.
-func (r *Reader) isNonDataRow() (skip bool, err error) {
+// readRow splits the row that begins with the current line into fields. err is the line's.
+func (r *Reader) readRow(ctx context.Context, err error) error {
+	s := &r.source
+	if s.rows++; err == nil && s.err == nil && !s.decided {
+		s.err = r.decide(ctx)
+	}
+	if err == nil {
+		err = s.err
+	}
+	if err == nil && !r.splitter.splitFast(&r.row) {
+		err = r.readRowSlow(ctx)
+	}
+	if err == nil && r.config.IsNull != nil && (!r.splitter.bare || s.quotedNull) && (s.rows > 1 || !r.config.Header) {
+		err = r.checkQuotedNulls()
+	}
+	if err == nil {
+		s.width = len(r.row.Fields)
+	}
+	if s.rows == 1 && err == nil && r.config.Follow != nil && !r.row.Empty() {
+		r.savePreamble(false)
+	}
+	if s.rows == 1 && r.config.Header {
+		if r.setHeaderRow(); err != nil && s.err == nil {
+			s.err = cli.BadInput("the file's first row, which should name the columns, cannot be read", "fix it")
+		}
+	}
+	return err
+}
+
+// decide sets the dialect. It waits for the whole sample only if a short one leaves a doubt, but then however long it takes. So
+// the dialect does not depend on how fast the bytes arrive.
+func (r *Reader) decide(ctx context.Context) error {
+	s, err := r.sample(ctx, r.config.headLines())
+	if s.short = true; err == nil {
+		r.splitter.Dialect, err = decideDialect(&r.config, s)
+	}
+	if seq := r.row.Seq; err == errShortSample {
+		defer time.AfterFunc(waitingNoteAfter, func() { r.config.Note(NoteWaiting, seq) }).Stop()
+		if s, err = r.sample(ctx, sampleLines); err == nil {
+			r.splitter.Dialect, err = decideDialect(&r.config, s)
+		}
+	}
+	r.source.decided = true
+	return err
+}
+
+// sample returns up to n lines from the current one on.
+func (r *Reader) sample(ctx context.Context, n int) (sample, error) {
+	r.row.Bytes = bytes.Clone(r.row.Bytes)
+	ahead, err := r.lines.Peek(ctx, n-1, sampleBytes)
+	return sample{lines: append([][]byte{r.row.Bytes}, ahead...), number: r.row.Number}, err
+}
+
+// readRowSlow reads a row that splitFast has declined.
+func (r *Reader) readRowSlow(ctx context.Context) (err error) {
+	p, row := &r.splitter, &r.row
+	firstLine := len(row.Bytes)
+	row.Fields, err = p.split(row.Fields, row.Bytes)
+	if end := p.continuation(row.Bytes, err); end != nil {
+		if err = r.readContinuation(ctx, end); err == nil {
+			row.Fields, err = p.split(row.Fields, row.Bytes)
+		}
+	}
+	if err == nil {
+		if p.Quotes == QuotesAsNeeded && (slices.ContainsFunc(row.Fields, Field.IsInQuotes) || len(row.Bytes) > firstLine && p.MayBeSeveralRows(row.Bytes, r.source.width)) {
+			return cli.BadInput("quotes may enclose a field here, or be data: the first row has none", "add --quotes double to remove them, or --quotes none to keep them")
+		}
+		return nil
+	}
+	if wrong, ok := errors.AsType[*cli.InputError](err); ok && !p.usesBackslashes() && bytes.Contains(row.Bytes[:firstLine], []byte(`\"`)) {
+		return cli.BadInput(wrong.What, "a backslash precedes a quote: add --quotes backslash (Spark), or --escapes (MySQL); otherwise "+wrong.Fix)
+	}
+	return err
+}
+
+// readContinuation reads the further lines of a row. If its quote is never closed, the row ends with its source.
+func (r *Reader) readContinuation(ctx context.Context, end *rowEnd) error {
+	r.joined, r.row.Bytes = append(r.joined[:0], r.row.Bytes...), nil
+	for lineEnd := r.row.End; end.open; {
+		r.joining = true
+		next, err := r.lines.Next(ctx)
+		switch r.joining = false; {
+		case next.Number == 1, errors.Is(err, io.EOF):
+			r.ahead, r.row.Bytes = &lineResult{next, err}, r.joined
+			return errUnclosedQuote
+		case err != nil:
+			return err
+		case len(r.joined)+len(next.Bytes) >= r.config.BytesMax:
+			r.long = longRow{rowEnd: *end, first: r.row.Seq}
+			r.long.add(next, true)
+			return &text.TooLongError{Limit: r.config.BytesMax}
+		}
+		if r.joined = append(r.joined, cmp.Or(lineEnd, "\n")...); next.Late {
+			r.joined = append(r.joined, '\n')
+		}
+		r.joined, lineEnd = append(r.joined, next.Bytes...), next.End
+		end.scan(next.Bytes, true)
+	}
+	r.row.Bytes = r.joined
+	return nil
+}
+
+// checkQuotedNulls is called for a table whose sample has quotes around all cells. Once a cell has had none, one in quotes is text. If
+// such cells were taken for null before, they are bad input instead, because null deletes a key.
+func (r *Reader) checkQuotedNulls() error {
+	d, s := &r.splitter.Dialect, &r.source
+	if !d.bare && hasUnquoted(r.row.Fields) {
+		d.bare = true
+		r.saveQuotedNulls()
+	}
 	switch {
-	case len(r.row.Fields) > 1 && r.row.Empty():
-		if r.row.Header { // an empty row above the names
-			r.first, r.names, r.dialect.known = true, nil, false
-		} else if !r.emptyReported {
-			r.emptyReported = true
-			r.warn(noteEmptyRows, "rows whose cells are all empty were skipped, the first at %s")
-		}
-		return true, nil
-	case r.row.Header:
-		return false, nil
-	case r.belowNames:
-		r.belowNames = false
-		if skip, err = r.checkHeaderUnderline(); skip || err != nil {
-			return skip, err
-		}
-		r.checkFirstDataRow()
+	case !slices.ContainsFunc(r.row.Fields, func(f Field) bool { return f.Quoted && r.config.IsNull(f.Text) }):
+	case d.bare && s.quotedNull:
+		return cli.BadInput("a quoted cell could be null or text: all cells of the first rows are quoted, but later ones are not",
+			"--quotes double treats such cells as text; those before this row were sent as null")
+	case !d.bare && !s.quotedNull:
+		s.quotedNull = true
+		r.config.Note(NoteQuotedNull, r.row.Seq)
+		r.saveQuotedNulls()
 	}
-	return r.checkRepeatedHeader()
+	return nil
 }
 
 // setHeaderRow makes the current row the names.
 func (r *Reader) setHeaderRow() {
-	r.row.Header, r.names, r.namesAt = true, ColumnNamesOf(r.row.Fields), r.row.Number
-	r.namesRow, r.nameFilter = r.RawRow(), newHeaderBloomFilter(r.row.Fields)
+	s := &r.source
+	r.row.Header, s.names, s.namesRow = true, ColumnNamesOf(r.row.Fields), r.RawRow()
+	for i, name := range s.names {
+		for _, spelled := range []string{string(r.row.Fields[i].Text), name, strings.ToLower(name), strings.ToUpper(name)} {
+			word, bit := nameBit([]byte(spelled))
+			s.nameFilter[word] |= bit
+		}
+	}
+}
+
+func nameBit(cell []byte) (word byte, bit uint64) {
+	if len(cell) == 0 {
+		return 0, 1
+	}
+	return cell[0] & 31, 1 << (len(cell) & 63)
+}
+
+// isData reports whether a row below the names is neither empty nor names again, as where files were concatenated. After other
+// names, no row can be read. marked reports whether the row began with a byte order mark.
+func (r *Reader) isData(marked bool) bool {
+	s, fields := &r.source, r.row.Fields
+	if len(fields) > 1 && r.row.Empty() || s.rows == 2 && isUnderline(r.row) {
+		return false
+	}
+	if word, bit := nameBit(fields[0].Text); s.nameFilter[word]&bit == 0 && !marked {
+		return true
+	}
+	if !marked && slices.ContainsFunc(fields, func(f Field) bool { word, bit := nameBit(f.Text); return s.nameFilter[word]&bit == 0 }) {
+		return true
+	}
+	switch names := ColumnNamesOf(fields); {
+	case slices.Equal(names, s.names), len(names) > 1 && slices.EqualFunc(names, s.names, strings.EqualFold):
+		r.config.Note(NoteNamesRepeated, r.row.Seq)
+		return false
+	case len(names) > 1 && (slices.Equal(names.lowercaseSorted(), s.names.lowercaseSorted()) || marked && strings.Trim(kindsOf(r.row), "w") == ""):
+		s.err = cli.BadInput(fmt.Sprintf("another table begins at line %d, with the columns %s", r.row.Number, names),
+			"pass the files as arguments instead of concatenating them")
+		r.saveLaterNames()
+	}
+	return true
 }
 
 // RawRow returns a copy of the current row as it was written. Names that an earlier source had are formatted again.
@@ -255,150 +390,9 @@ func (r *Reader) RawRow() []byte {
 	row := bytes.Clone(r.row.Bytes)
 	for i := 0; r.row.Bytes == nil && i < len(r.row.Fields); i++ {
 		if i > 0 {
-			row = append(row, r.dialect.separator...)
+			row = append(row, r.splitter.Separator...)
 		}
 		row = appendQuoted(row, r.row.Fields[i].Text)
 	}
 	return row
-}
-
-// endSource adds the notes that need the end of the source.
-func (r *Reader) endSource() {
-	r.reportFirstRows()
-	if r.skipped > 0 && r.first {
-		r.warnAt(noteAllSkipped, r.baseSeq+r.skipped, fmt.Sprintf("--skip-lines %d left no rows of the file, whose last skipped line is %%s: "+
-			"specify the number of lines above the table", r.config.SkipLines))
-	}
-}
-
-// resetForNewFile resets the state for a new source.
-func (r *Reader) resetForNewFile(base uint64) {
-	r.baseSeq, r.first, r.sourceErr, r.names, r.namesRow, r.width = base, true, nil, nil, nil, 0
-	r.dialect, r.belowNames, r.ended, r.quotedNull = r.newDialect(r.config.Separator), false, false, false
-	r.head, r.skipped, r.blankSeq = firstRows{left: comparedRows}, 0, 0
-}
-
-// readRow splits the row that begins with the current line into fields.
-func (r *Reader) readRow(ctx context.Context, err error) error {
-	first := r.first
-	r.first = false
-	if err == nil && r.sourceErr == nil && !r.dialect.known {
-		r.sourceErr = r.detectDialect(ctx)
-	}
-	if err == nil {
-		err = r.sourceErr
-	}
-	if err == nil && !r.splitRowFast(r.row.Bytes) {
-		err = r.readRowSlow(ctx, first)
-	}
-	if err == nil && r.config.IsNull != nil && (!r.dialect.bare || r.quotedNull) {
-		err = r.detectQuotedNulls(ctx, first)
-	}
-	if err == nil {
-		r.width = len(r.row.Fields)
-	}
-	if err == nil && r.config.Escapes && !r.quotesReported {
-		r.checkEscapedQuotes()
-	}
-	if first {
-		r.reportBlankRows()
-	}
-	if first && err == nil && r.config.Follow != nil && !r.row.Empty() {
-		r.savePreamble(false)
-	}
-	if first && r.config.Header {
-		r.setHeaderRow()
-		r.belowNames, r.padded = true, bytes.Contains(r.row.Bytes, []byte(" |"))
-		if err != nil && r.sourceErr == nil {
-			r.sourceErr = cli.BadInput("the file's first row, which should name the columns, cannot be read", "fix it")
-		}
-	}
-	return err
-}
-
-// readRowSlow reads a row that splitRowFast has declined.
-func (r *Reader) readRowSlow(ctx context.Context, first bool) error {
-	r.row.Fields = r.row.Fields[:0]
-	if err := r.detectQuotes(ctx, first); err != nil {
-		return err
-	}
-	firstLine := len(r.row.Bytes)
-	err := r.readContinuation(ctx)
-	if err == nil {
-		err = r.split(r.row.Bytes)
-	}
-	if wrong, ok := errors.AsType[*cli.InputError](err); ok && r.parsesWithBackslashEscapes(r.row.Bytes[:firstLine]) {
-		return cli.BadInput(wrong.What, `a backslash precedes a quote: add --quotes backslash (Spark), or --escapes (MySQL)`)
-	}
-	if err == nil && !r.escapesReported && !r.config.Escapes && bytes.IndexByte(r.row.Bytes, '\\') >= 0 && slices.ContainsFunc(r.row.Fields, r.looksEscaped) {
-		r.escapesReported = true
-		r.warn(noteEscapes, `backslashes as in \N and \t were kept, the first at %s: if Postgres, MySQL or Hive wrote them, --escapes reads them; `+
-			`the CSV format of Postgres has no escapes, and needs --null-marker '\N' instead`)
-	}
-	return err
-}
-
-// readFirstLine begins the row with the line that was read ahead, or with the next one.
-func (r *Reader) readFirstLine(ctx context.Context) (err error) {
-	if ahead := r.ahead; ahead != nil {
-		r.row.Line, err, r.ahead = ahead.Line, ahead.err, nil
-	} else if !r.source.NextBuffered(&r.row.Line) {
-		r.row.Line, err = r.source.Next(ctx)
-	}
-	return err
-}
-
-// readContinuation reads further lines until the row's last quoted field is closed. If it is never closed, the row ends with its
-// source.
-func (r *Reader) readContinuation(ctx context.Context) error {
-	if !r.rowContinues() {
-		return nil
-	}
-	r.joined = append(r.joined[:0], r.row.Bytes...)
-	end, firstLine := r.row.End, len(r.joined)
-	r.row.Bytes = nil
-	for {
-		next, err := r.nextInQuotes(ctx)
-		switch {
-		case next.Number == 1, errors.Is(err, io.EOF):
-			r.ahead, r.row.Bytes = &lineResult{next, err}, r.joined
-			return errUnclosedQuote()
-		case err != nil:
-			return err
-		case len(r.joined)+len(next.Bytes) >= r.config.BytesMax:
-			r.beginLongRow()
-			r.scanLongRow(next, true)
-			return &text.TooLongError{Limit: r.config.BytesMax}
-		}
-		r.joined = append(r.joined, cmp.Or(end, "\n")...)
-		if next.Late {
-			r.joined = append(r.joined, '\n')
-		}
-		r.joined, end = append(r.joined, next.Bytes...), next.End
-		if !r.endsInsideQuotes(next.Bytes, true) {
-			r.row.Bytes = r.joined
-			r.checkJoinedRows(r.joined[:firstLine], next.Bytes)
-			return nil
-		}
-	}
-}
-
-// rowContinues reports whether the row continues after its first line.
-func (r *Reader) rowContinues() bool {
-	if r.usesBackslashes() {
-		return r.endsInsideEscapedField(r.row.Bytes, false)
-	}
-	if r.dialect.literal || bytes.IndexByte(r.row.Bytes, '"') < 0 || !r.endsInsideQuotes(r.row.Bytes, false) {
-		return false
-	}
-	if r.config.Tabs && !r.dialect.quotes { // only while detectQuotes reads its sample
-		r.dialect.quotes = r.quoteClosesOnLaterLine()
-		return r.dialect.quotes
-	}
-	return true
-}
-
-// isBlank reports whether a line has only spaces.
-func isBlank(line []byte) bool {
-	return len(line) == 0 || line[0] == ' ' && len(bytes.TrimLeft(line, " ")) == 0
 }

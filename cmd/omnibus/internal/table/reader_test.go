@@ -20,7 +20,7 @@ func readRows(t *testing.T, text string, config ReaderConfig, f func(row *Row, e
 
 func readFrom(t *testing.T, from io.Reader, config ReaderConfig, f func(row *Row, err error)) {
 	t.Helper()
-	config.BytesMax = 1 << 20
+	config.BytesMax, config.Note = 1<<20, func(string, uint64, ...any) {}
 	reader := text.NewReader([]text.Source{{Name: "f", Reader: from}}, text.Config{LineBytesMax: 1 << 20, CR: true})
 	defer reader.Close()
 	for rows := NewReader(reader, config); ; {
@@ -98,7 +98,7 @@ func TestWhatIsARow(t *testing.T) {
 		{"numbers and lists of numbers", csv, "1001,3;4\n1002,5;6\n", []string{"[1001][3;4]", "[1002][5;6]"}},
 		{"both fit, and the user knows", ReaderConfig{Separator: ";"}, "a,b;c\nd,e;f\n", []string{"[a,b][c]", "[d,e][f]"}},
 		{"rows of separators below a table", named, "sku,price\nA,1\n,\n\"\",\n,\n", []string{"#[sku][price]", "[A][1]", "<>[]"}},
-		{"psql's aligned output", named, " id | name\n----+-----\n  1 | tea\n", []string{"#[ id ][ name]", "this table is formatted", "this table is formatted"}},
+		{"psql's aligned output", named, " id | name\n----+-----\n  1 | tea\n", slices.Repeat([]string{"this table is formatted"}, 3)},
 		{"comments above and between rows", named, "# shop\nsku;price\n# tea\n# rum\n", slices.Repeat([]string{"this is not a header row"}, 4)},
 		{"semicolons, and names that cannot be read", named, "sku;\"a \"b\" c\"\nA;1\n", []string{"unexpected text between", "the file's first row"}},
 		{"a title above the names", named, "Sales of May\nsku;price\nA;1\nB;2\n", slices.Repeat([]string{"this is not a header row"}, 4)},
@@ -109,8 +109,9 @@ func TestWhatIsARow(t *testing.T) {
 		{"blanks without a header are data", csv, "sku, price\nA, 1\n", []string{"[sku][ price]", "[A][ 1]"}},
 
 		{"tsv", tsv, "a\tb, c\n\t\n", []string{"[a][b, c]", "[][]"}},
-		{"tsv: JSON", tsv, "k\t{\"a\": \"b\", \"c\": 1}\nk\t\"text\"\nk\t\"a, b\"\nk\t[1,2]\n", []string{
-			`[k][{"a": "b", "c": 1}]`, `[k]["text"]`, `[k]["a, b"]`, "[k][[1,2]]"}},
+		{"tsv: JSON", tsv, "k\t{\"a\": \"b\", \"c\": 1}\nk\t[1,2]\nk\t\"a \\\"b\\\"\"\n", []string{`[k][{"a": "b", "c": 1}]`, "[k][[1,2]]", `[k]["a \"b\""]`}},
+		{"tsv: texts of JSON", tsv, "k\t\"text\"\nk\t\"a, b\"\n", []string{`[k]["text"]`, `[k]["a, b"]`}},
+		{"tsv: later quotes that are not needed", tsv, "k\tv\nk\t\"text\"\nk\tw\n", []string{"[k][v]", "quotes may enclose a field here", "[k][w]"}},
 		{"tsv: JSON without a tab", tsv, "{\"a\":1,\"b\":2}\n{\"a\":3,\"b\":4}\n", []string{`[{"a":1,"b":2}]`, `[{"a":3,"b":4}]`}},
 		{"tsv: a spreadsheet's quotes", tsv, "A\tbeans\nB\t\"kettle, 19\"\" tall\"\nC\t\"tea, green\"\n", []string{"[A][beans]", `[B]<kettle, 19" tall>`, "[C]<tea, green>"}},
 		{"tsv: lines and tabs in quotes", tsv, "A\t\"two\r\nlines\"\r\nB\t\"a\ttab\"\r\n", []string{"[A]<two\r\nlines>", "[B]<a\ttab>"}},
@@ -140,7 +141,7 @@ func TestARowDoesNotWaitForTheNext(t *testing.T) {
 		defer write.Close()
 		reader := text.NewReader([]text.Source{{Name: "f", Reader: come}}, text.Config{LineBytesMax: 1 << 10, CR: true})
 		defer reader.Close()
-		rows := NewReader(reader, ReaderConfig{BytesMax: 1 << 10})
+		rows := NewReader(reader, ReaderConfig{BytesMax: 1 << 10, Note: func(string, uint64, ...any) {}})
 		go io.WriteString(write, "A-1001;15,40"+end)
 		row, err := rows.Next(t.Context())
 		if err != nil || len(row.Fields) != 2 || string(row.Fields[1].Text) != "15,40" {

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -33,6 +34,14 @@ type Row struct {
 // Empty reports whether all fields are empty and without quotes. Spreadsheets write such rows between and below others.
 func (r *Row) Empty() bool {
 	return !slices.ContainsFunc(r.Fields, Field.isPresent)
+}
+
+// IsSimple reports whether the row has no backslash, no control character, and no quotes but those around whole fields of csv.
+func (r *Row) IsSimple() bool { return r.Fields[0].simple }
+
+// IsInQuotes reports whether the text of a field that counts as unquoted has quotes around it, and none within.
+func (f Field) IsInQuotes() bool {
+	return !f.Quoted && len(f.Text) > 1 && f.Text[0] == '"' && bytes.IndexByte(f.Text[1:], '"') == len(f.Text)-2
 }
 
 // isPresent reports whether anything was written for the field.

@@ -52,12 +52,11 @@ func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
 	if err := checkUnnamedColumnsEmpty(r.nameless, row); err != nil {
 		return nil, err
 	}
-	if r.numbered && !isRowNumber(row[0].Text) {
-		if err := checkUnnamedColumnsEmpty([]int{0}, row); err != nil {
-			return nil, err
-		}
+	if r.numbered && len(row[0].Text) > 0 && !isRowNumber(row[0].Text) {
+		return nil, cli.BadInput("column 1 has "+quoteCell(row[0].Text)+" here, but has no name",
+			"--key-column 1 sends it as the key, and --json-columns omits it; or name it in the first row, and if that row is a title, add --skip-lines")
 	}
-	if r.textual && (!r.columns.BySchema || r.numbers.decimalSign == "") && r.buildJSONObjectFast(row) {
+	if r.textual && r.buildJSONObjectFast(row) {
 		return r.object, nil
 	}
 	object := append(r.object[:0], '{')
@@ -71,9 +70,6 @@ func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
 			object = append(object, ',')
 		}
 		object = append(object, field.field...)
-		if r.columns.BySchema {
-			r.checkMeaning(field.form, cell)
-		}
 		if r.isNull(row[field.index]) {
 			object = append(object, "null"...)
 		} else if field.form == Text && row[field.index].simple {
@@ -123,9 +119,7 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 		if err := r.numbers.checkSigns(&field.signs, cell); err != nil {
 			return nil, field.wrapError(err)
 		}
-		if r.Rounded == "" && isRounded(cell) {
-			r.Rounded = string(cell)
-		}
+		r.Rounded = r.Rounded || isRounded(cell)
 		object, err := r.numbers.append(object, cell)
 		return object, field.wrapError(err)
 	case field.form == Boolean && isBoolean(cell):
@@ -181,8 +175,8 @@ func (r *RowMapper) isNull(cell Field) bool {
 	return cell.Text == nil || r.columns.IsNull != nil && r.columns.IsNull(cell)
 }
 
-// HasRowNumber reports whether the row has a row number in an unnamed first column, which the object omits.
-func (r *RowMapper) HasRowNumber(row []Field) bool { return r.numbered && isRowNumber(row[0].Text) }
+// OmitsFirstColumn reports whether the object lacks the first column because it has no name.
+func (r *RowMapper) OmitsFirstColumn() bool { return r.numbered }
 
 func isRowNumber(cell []byte) bool {
 	count, rest := leadingDigits(cell)
@@ -194,7 +188,7 @@ func checkUnnamedColumnsEmpty(nameless []int, row []Field) error {
 	for _, index := range nameless {
 		if len(row[index].Text) > 0 {
 			return cli.BadInput(fmt.Sprintf("column %d has %s here, but has no name", index+1, quoteCell(row[index].Text)),
-				"name it in the first row, or choose columns without it; if that row is a title, add --skip-lines")
+				"name it in the first row, or choose columns without it, as with --json-columns; if that row is a title, add --skip-lines")
 		}
 	}
 	return nil

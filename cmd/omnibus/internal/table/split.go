@@ -2,206 +2,152 @@ package table
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
-// split splits a row into its fields.
-func (r *Reader) split(row []byte) (err error) {
-	r.row.Fields, r.text = r.row.Fields[:0], r.text[:0]
+// NullEscape is null in the text formats of Postgres, MySQL and Hive.
+const NullEscape = `\N`
+
+// escapeLetters are the escapes of these formats, and escapedBytes their values.
+const escapeLetters, escapedBytes = "ntrbfv0Z", "\n\t\r\b\f\v\x00\x1a"
+
+var errUnclosedQuote error = &cli.InputError{What: "unterminated quote", Fix: `close it, and write a quote inside a field as "", or add --quotes none if quotes are data`}
+
+// splitter splits rows into fields.
+type splitter struct {
+	Dialect
+	text []byte // of the fields in the last row that contain escapes
+	end  rowEnd // the result of continuation
+}
+
+// split returns the fields of a row, in the memory of fields.
+func (p *splitter) split(fields []Field, row []byte) (_ []Field, err error) {
+	fields, p.text = fields[:0], p.text[:0]
 	for more := true; more; {
-		if r.dialect.spaced && len(r.row.Fields) > 0 {
+		if p.spaced && len(fields) > 0 {
 			row = bytes.TrimLeft(row, " ")
 		}
 		var field Field
 		switch {
-		case len(r.row.Fields) == ColumnsMax:
-			return cli.BadInput(fmt.Sprintf("the row has more than %s fields, which is the limit", cli.FormatCount(ColumnsMax)), "check the separator and the line endings")
-		case r.usesBackslashes():
-			field, row, more, err = r.readEscapedField(row)
-		case r.startsQuoted(row):
-			field, row, more, err = r.readQuotedField(row[1:])
+		case len(fields) == ColumnsMax:
+			err = cli.BadInput(fmt.Sprintf("the row has more than %s fields, which is the limit", cli.FormatCount(ColumnsMax)), "check the separator and the line endings")
+		case p.usesBackslashes():
+			field, row, more, err = p.readEscapedField(row)
+		case p.startsQuoted(row):
+			field, row, more, err = p.readQuotedField(row)
 		default:
-			field, row, more, err = r.readPlainField(row)
+			field, row, more, err = p.readPlainField(row)
 		}
 		if err != nil {
-			return err
+			return fields, err
 		}
-		r.row.Fields = append(r.row.Fields, field)
+		fields = append(fields, field)
 	}
-	return nil
+	return fields, nil
 }
 
-// startsQuoted reports whether the field at the beginning of row is quoted. In csv, every field that begins with a quote is
-// quoted. In tsv a quote is data, as the media type defines, so that JSON text is safe. But spreadsheets quote fields with
-// a quote, a separator or a newline. Only detectQuotes judges single fields, to decide for the whole source.
-func (r *Reader) startsQuoted(row []byte) bool {
-	if len(row) == 0 || row[0] != '"' || r.dialect.literal {
-		return false
-	}
-	if !r.config.Tabs || r.dialect.quotes {
-		return true
-	}
-	text, closed := r.findClosingQuote(row[1:])
-	switch {
-	case !closed:
-		return false
-	case bytes.IndexByte(text, '"') >= 0, bytes.Contains(text, []byte(r.dialect.separator)), bytes.IndexByte(text, '\n') >= 0:
-		return true
-	}
-	return bytes.IndexByte(text, ',') >= 0
-}
+// usesBackslashes reports whether a backslash has a meaning.
+func (d *Dialect) usesBackslashes() bool { return d.escapes || d.Quotes == QuotesBackslash }
 
-// findClosingQuote returns the text before a field's closing quote. row begins after the opening quote.
-func (r *Reader) findClosingQuote(row []byte) (text []byte, closed bool) {
-	for at := 0; ; {
-		quote := bytes.IndexByte(row[at:], '"')
-		if quote < 0 {
-			return nil, false
-		}
-		at += quote
-		switch {
-		case at+1 == len(row), r.hasSeparatorPrefix(row[at+1:]):
-			return row[:at], true
-		case row[at+1] != '"':
-			return nil, false
-		}
-		at += 2
-	}
+func (d *Dialect) startsQuoted(row []byte) bool {
+	return len(row) > 0 && row[0] == '"' && d.Quotes != QuotesNone
 }
 
 // readPlainField reads a field without quotes around it, and the separator after it. A quote within the field is data, as in 19".
-func (r *Reader) readPlainField(row []byte) (field Field, rest []byte, more bool, err error) {
+func (p *splitter) readPlainField(row []byte) (field Field, rest []byte, more bool, err error) {
 	field.Text = row
-	if at := bytes.Index(row, []byte(r.dialect.separator)); at >= 0 {
-		field.Text, rest, more = row[:at], row[at+len(r.dialect.separator):], true
+	if at := bytes.Index(row, []byte(p.Separator)); at >= 0 {
+		field.Text, rest, more = row[:at], row[at+len(p.Separator):], true
 	}
-	if !r.config.Tabs && !r.dialect.literal && len(field.Text) > 0 && field.Text[0] == ' ' && bytes.HasPrefix(bytes.TrimLeft(field.Text, " "), []byte{'"'}) {
+	if !p.tabs && len(field.Text) > 0 && field.Text[0] == ' ' && p.startsQuoted(bytes.TrimLeft(field.Text, " ")) {
 		err = cli.BadInput("a space precedes a field's opening quote", "delete the space")
 	}
 	return field, rest, more, err
 }
 
-// readQuotedField reads a quoted field and the separator after it. row begins after the opening quote.
-func (r *Reader) readQuotedField(row []byte) (field Field, rest []byte, more bool, err error) {
-	field.Quoted = true
-	begin := len(r.text)
+// readQuotedField reads a field that begins with a quote, and the separator after it.
+func (p *splitter) readQuotedField(row []byte) (field Field, rest []byte, more bool, err error) {
+	field.Quoted, rest = true, row[1:]
+	begin := len(p.text)
 	for {
-		part, behind, closed := bytes.Cut(row, []byte{'"'})
+		part, behind, closed := bytes.Cut(rest, []byte{'"'})
 		if !closed {
-			return field, nil, false, errUnclosedQuote()
+			return field, nil, false, errUnclosedQuote
 		}
-		row = behind
-		if len(row) > 0 && row[0] == '"' { // two quotes are one quote in the field
-			r.text, row = append(append(r.text, part...), '"'), row[1:]
+		if rest = behind; len(rest) > 0 && rest[0] == '"' { // two quotes are one quote in the field
+			p.text, rest = append(append(p.text, part...), '"'), rest[1:]
 			continue
 		}
-		if field.Text = part; begin < len(r.text) {
-			r.text = append(r.text, part...)
-			field.Text = r.text[begin:]
+		if field.Text = part; begin < len(p.text) {
+			p.text = append(p.text, part...)
+			field.Text = p.text[begin:]
 		}
-		return r.readSeparator(field, row)
+		if p.Quotes != QuotesAsNeeded {
+			return p.readSeparator(field, rest)
+		}
+		ends := len(rest) == 0 || p.hasSeparatorPrefix(rest)
+		if ends && (p.NeedsQuotes(field.Text) || bytes.IndexByte(field.Text, ',') >= 0) || bytes.IndexByte(field.Text, '\n') >= 0 {
+			return p.readSeparator(field, rest)
+		}
+		return p.readPlainField(row)
 	}
 }
 
-// readSeparator reads the separator after a field whose end is known.
-func (r *Reader) readSeparator(field Field, row []byte) (_ Field, rest []byte, more bool, err error) {
-	switch row = r.trimBlanks(row); {
+// readEscapedField reads a field in which backslashes have a meaning, and the separator after it.
+func (p *splitter) readEscapedField(row []byte) (field Field, rest []byte, more bool, err error) {
+	if rest, isNull := bytes.CutPrefix(row, []byte(NullEscape)); isNull && p.escapes && (len(rest) == 0 || p.hasSeparatorPrefix(rest)) {
+		return p.readSeparator(Field{}, rest)
+	}
+	if field.Quoted = p.startsQuoted(row); field.Quoted {
+		row = row[1:]
+	} else if !p.escapes {
+		return p.readPlainField(row)
+	}
+	begin := len(p.text)
+	p.text = slices.Grow(p.text, 1) // so that an empty text is not nil
+	for ; len(row) > 0 && (field.Quoted || !p.hasSeparatorPrefix(row)); row = row[1:] {
+		c := row[0]
+		switch {
+		case c == '\\' && len(row) > 1 && (p.escapes || row[1] == '"' || row[1] == '\\'):
+			row = row[1:]
+			if c = row[0]; strings.IndexByte(escapeLetters, c) >= 0 {
+				c = escapedBytes[strings.IndexByte(escapeLetters, c)]
+			}
+		case c != '"' || !field.Quoted:
+		case len(row) > 1 && row[1] == '"':
+			row = row[1:]
+		default:
+			field.Text = p.text[begin:]
+			return p.readSeparator(field, row[1:])
+		}
+		p.text = append(p.text, c)
+	}
+	if field.Text = p.text[begin:]; field.Quoted {
+		return field, nil, false, errUnclosedQuote
+	}
+	return p.readSeparator(field, row)
+}
+
+// readSeparator reads the separator after a field whose end is known, and the blanks before it.
+func (d *Dialect) readSeparator(field Field, row []byte) (_ Field, rest []byte, more bool, err error) {
+	for len(row) > 0 && row[0] == ' ' && !d.hasSeparatorPrefix(row) {
+		row = row[1:]
+	}
+	switch {
 	case len(row) == 0:
 		return field, nil, false, nil
-	case r.hasSeparatorPrefix(row):
-		return field, row[len(r.dialect.separator):], true, nil
+	case d.hasSeparatorPrefix(row):
+		return field, row[len(d.Separator):], true, nil
 	}
 	return field, nil, false, cli.BadInput("unexpected text between a closing quote and the separator",
 		`write a quote inside a field as "", or add --quotes none if quotes are data`)
 }
 
-// trimBlanks removes the blanks before a separator.
-func (r *Reader) trimBlanks(text []byte) []byte {
-	for len(text) > 0 && text[0] == ' ' && !r.hasSeparatorPrefix(text) {
-		text = text[1:]
-	}
-	return text
-}
-
-// hasSeparatorPrefix reports whether a text begins with the separator.
-func (r *Reader) hasSeparatorPrefix(text []byte) bool {
-	separator := r.dialect.separator
+func (d *Dialect) hasSeparatorPrefix(text []byte) bool {
+	separator := d.Separator
 	return len(text) >= len(separator) && text[0] == separator[0] && (len(separator) == 1 || string(text[:len(separator)]) == separator)
-}
-
-// endsInsideQuotes reports whether a quoted field continues after the line. quoted reports whether the line begins within a
-// quoted field. An invalid line ends its row, and split returns the error.
-func (r *Reader) endsInsideQuotes(line []byte, quoted bool) bool {
-	if r.usesBackslashes() {
-		return r.endsInsideEscapedField(line, quoted)
-	}
-	for {
-		switch {
-		case quoted:
-			end := bytes.IndexByte(line, '"')
-			if end < 0 {
-				return true
-			}
-			line = line[end+1:]
-			if quoted = len(line) > 0 && line[0] == '"'; quoted {
-				line = line[1:]
-			} else if line = r.trimBlanks(line); !r.hasSeparatorPrefix(line) {
-				return false
-			}
-		case len(line) > 0 && line[0] == '"':
-			line, quoted = line[1:], true
-		default:
-			end := bytes.Index(line, []byte(r.dialect.separator))
-			if end < 0 {
-				return false
-			}
-			if line = line[end+len(r.dialect.separator):]; r.dialect.spaced {
-				line = bytes.TrimLeft(line, " ")
-			}
-		}
-	}
-}
-
-// quoteClosesOnLaterLine reports whether an open quote in a tsv row is the beginning of a quoted field with several lines. It is if
-// the text read ahead closes the quote, and the two lines are not valid rows by themselves. Any other open quote is data.
-func (r *Reader) quoteClosesOnLaterLine() bool {
-	ahead := r.source.Lookahead()
-	next := ahead
-	if end := bytes.IndexAny(ahead, "\r\n"); end >= 0 {
-		next = ahead[:end]
-	}
-	here := r.countFields(r.row.Bytes)
-	if width := cmp.Or(r.width, here); here == width && r.countFields(next) == width {
-		return false
-	}
-	for {
-		_, behind, found := bytes.Cut(ahead, []byte{'"'})
-		if !found {
-			return false
-		}
-		if len(behind) == 0 || behind[0] != '"' {
-			return len(behind) == 0 || r.hasSeparatorPrefix(behind) || behind[0] == '\r' || behind[0] == '\n'
-		}
-		ahead = behind[1:]
-	}
-}
-
-// checkJoinedRows adds a note if quotes that no flag has chosen have joined two lines that are complete rows by themselves.
-func (r *Reader) checkJoinedRows(first, last []byte) {
-	if r.config.Quotes == "" && !r.config.Escapes && r.width > 1 && r.countFields(first) == r.width && r.countFields(last) == r.width {
-		r.warn(noteJoined, "several lines became one row, because a quote at %s is closed on a later line: if they are separate rows, "+
-			"add --quotes none; --quotes double silences this note")
-	}
-}
-
-// countFields returns the number of fields in a line, ignoring quotes.
-func (r *Reader) countFields(line []byte) int {
-	return bytes.Count(line, []byte(r.dialect.separator)) + 1
-}
-
-func errUnclosedQuote() error {
-	return cli.BadInput("unterminated quote", `close it, and write a quote inside a field as ""`)
 }

@@ -23,7 +23,7 @@ type DecodingConfig struct {
 	Binary bool
 	// Encoding is the encoding of text without a byte order mark. Nil means UTF-8.
 	Encoding encoding.Encoding
-	// Earlier is the form of the text that this input continues, as after a rotation. It holds unless the input shows another.
+	// Earlier is the form of the text that this input continues, as after a rotation. It holds unless the input has a mark, or cannot have it.
 	Earlier UnicodeForm
 	// Midway reports whether the input begins within its file, after a line. It is then text in the form Earlier, whatever it looks like.
 	Midway bool
@@ -31,14 +31,8 @@ type DecodingConfig struct {
 	Delimiter []byte
 	// Newlines converts CR LF to a newline. KeepPlainCRLF exempts text that has neither a byte order mark nor a known encoding.
 	Newlines, KeepPlainCRLF bool
-	// OnCarriageReturn, if not nil, is called if the first lines end with "\r" alone.
-	OnCarriageReturn func()
-	// OnWrongEncoding, if not nil, is called once if the text is probably not in Encoding, with the flags that fit it better.
-	OnWrongEncoding func(advice string)
-	// OnMixedEncoding, if not nil, is called once if a text in UTF-16 has lines that are not.
-	OnMixedEncoding func()
-	// OnNUL, if not nil, is called once if the decoded text has a NUL, as a part in UTF-16 has within other text.
-	OnNUL func()
+	// ExpectsNULs allows NULs, as where they separate records. Otherwise one in the first line shows that the input is not text.
+	ExpectsNULs bool
 }
 
 const (
@@ -54,11 +48,7 @@ type DecodingReader struct {
 	from    io.Reader
 	begun   bool
 	closers []func() // release the decompressors
-
-	form       UnicodeForm
-	replaced   bool // characters unknown to the encoding are replaced by U+FFFD
-	check      utf8Validator
-	sawInvalid bool
+	form    UnicodeForm
 }
 
 // NewDecodingReader returns the DecodingReader of from.
@@ -72,7 +62,6 @@ func NewDecodingReader(from io.Reader, config DecodingConfig) *DecodingReader {
 
 // CheckIsText returns a *NotTextError if from is not text. It reads the beginning of from.
 func CheckIsText(from io.Reader, config DecodingConfig) error {
-	config.OnCarriageReturn, config.OnWrongEncoding, config.OnMixedEncoding, config.OnNUL = nil, nil, nil, nil
 	r := NewDecodingReader(from, config)
 	defer r.Close()
 	_, err := r.Read(make([]byte, 8<<10))
@@ -92,23 +81,8 @@ func (r *DecodingReader) Read(p []byte) (n int, err error) {
 	if errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, errTruncated) { // it may read from another DecodingReader
 		err = fmt.Errorf("%w (%w)", errTruncated, err)
 	}
-	switch {
-	case r.config.Binary:
-	case r.replaced:
-		r.sawInvalid = bytes.Contains(p[:n], []byte("\ufffd"))
-	default:
-		r.sawInvalid = !r.check.valid(p[:n]) || err != nil && r.check.midRune()
-	}
-	if r.config.OnNUL != nil && bytes.IndexByte(p[:n], 0) >= 0 {
-		r.config.OnNUL()
-		r.config.OnNUL = nil
-	}
 	return n, err
 }
-
-// SawInvalid reports whether the last Read found invalid characters: bytes that are not UTF-8, or that the encoding does not have.
-// Such a character may have begun in the Read before.
-func (r *DecodingReader) SawInvalid() bool { return r.sawInvalid }
 
 // Form returns the form of the text. It is known after the first Read.
 func (r *DecodingReader) Form() UnicodeForm { return r.form }
@@ -145,7 +119,7 @@ func (r *DecodingReader) detectFormat(p []byte) (int, error) {
 		if err := checkSignatures(head); err != nil {
 			return 0, err
 		}
-		return r.selectDecoder(head), nil
+		return r.selectDecoder(head)
 	}
 	return 0, errors.New("it has too many layers of compression: decompress it first")
 }
@@ -182,37 +156,44 @@ func (r *DecodingReader) isFormatKnown(head []byte) bool {
 	case r.config.Binary:
 		return !open
 	}
-	if _, _, open := detectUnicodeForm(head, &r.config); open {
+	if _, _, open := r.config.formOf(head); open {
 		return false
 	}
-	return len(r.config.Delimiter) > 0 && bytes.Contains(head, r.config.Delimiter) || bytes.ContainsAny(head, "\r\n") && !isSignaturePrefix(head)
+	return len(r.firstLine(head)) < len(head) && !isSignaturePrefix(head)
+}
+
+// firstLine returns the part of head before the first end of a line or record. Its first byte is none: in UTF-16, 上 begins with a newline.
+func (r *DecodingReader) firstLine(head []byte) []byte {
+	if len(r.config.Delimiter) > 0 {
+		head, _, _ = bytes.Cut(head, r.config.Delimiter)
+	}
+	if end := bytes.IndexAny(head[min(1, len(head)):], "\r\n"); end >= 0 {
+		return head[:end+1]
+	}
+	return head
 }
 
 // selectDecoder returns the number of text bytes in p, where head was read. It returns 0 if the text must be decoded.
-func (r *DecodingReader) selectDecoder(head []byte) int {
-	form, mark, _ := detectUnicodeForm(head, &r.config)
-	r.form = form
+func (r *DecodingReader) selectDecoder(head []byte) (int, error) {
+	var mark int
+	r.form, mark, _ = r.config.formOf(head)
 	encoded := r.encoding()
-	if form == "" && r.config.OnWrongEncoding != nil {
-		doubts := &encodingChecker{from: r.from, named: encoded, report: r.config.OnWrongEncoding}
-		doubts.lines, doubts.nuls = encoded != nil && !HasNULs(encoded), bytes.IndexByte(r.config.Delimiter, 0) >= 0
-		doubts.check(head, false)
-		r.from = doubts
-	}
-	if encoded == nil && r.config.OnCarriageReturn != nil && bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(bytes.TrimSuffix(head, []byte{'\r'}), '\r') >= 0 {
-		r.config.OnCarriageReturn()
+	hasNULs := r.form == AnyBytes || r.config.ExpectsNULs || encoded != nil && HasNULs(encoded)
+	if !hasNULs && mark == 0 && bytes.IndexByte(r.firstLine(head[:min(len(head), headBytes)]), 0) >= 0 {
+		return 0, &NotTextError{"data with NUL bytes in line 1",
+			"for UTF-16 without a byte order mark, add --encoding utf-16le or utf-16be; --encoding binary keeps the bytes"}
 	}
 	if encoded == nil && !r.convertsCRLF() {
-		return copy(head, head[mark:])
+		return copy(head, head[mark:]), nil
 	}
 	r.from = r.prependHead(head[mark:])
 	r.decode()
-	return 0
+	return 0, nil
 }
 
 // encoding returns the encoding of the text, or nil for UTF-8.
 func (r *DecodingReader) encoding() encoding.Encoding {
-	if r.form == "" {
+	if r.form == "" || r.form == AnyBytes {
 		return r.config.Encoding
 	}
 	return r.form.encoding()
@@ -225,13 +206,6 @@ func (r *DecodingReader) convertsCRLF() bool {
 // decode makes the rest of the input UTF-8 with plain newlines.
 func (r *DecodingReader) decode() {
 	if encoded := r.encoding(); encoded != nil {
-		r.replaced = true
-		switch r.form {
-		case utf16LE:
-			r.from = &utf16Checker{from: r.from, high: 1, report: r.config.OnMixedEncoding}
-		case utf16BE:
-			r.from = &utf16Checker{from: r.from, report: r.config.OnMixedEncoding}
-		}
 		r.from = transform.NewReader(r.from, encoded.NewDecoder())
 	}
 	if r.convertsCRLF() {

@@ -48,7 +48,7 @@ func wide(order binary.AppendByteOrder, text string) string {
 }
 
 // read reads an input to its end.
-func read(t *testing.T, from io.Reader, config DecodingConfig) (text string, odd bool, err error) {
+func read(t *testing.T, from io.Reader, config DecodingConfig) (text string, err error) {
 	t.Helper()
 	r := NewDecodingReader(from, config)
 	defer r.Close()
@@ -56,12 +56,11 @@ func read(t *testing.T, from io.Reader, config DecodingConfig) (text string, odd
 	for p := make([]byte, 64<<10); ; {
 		n, err := r.Read(p)
 		b.Write(p[:n])
-		odd = odd || r.SawInvalid()
 		if err == io.EOF {
-			return b.String(), odd, nil
+			return b.String(), nil
 		}
 		if err != nil {
-			return b.String(), odd, err
+			return b.String(), err
 		}
 	}
 }
@@ -82,43 +81,41 @@ func TestWhatAnInputHolds(t *testing.T) {
 		name, input string
 		config      DecodingConfig
 		want        string
-		odd         bool
 	}{
-		{"UTF-8", text, DecodingConfig{}, text, false},
-		{"nothing", "", DecodingConfig{}, "", false},
-		{"a mark", "\ufeff" + text, DecodingConfig{}, text, false},
-		{"a mark alone", "\ufeff", DecodingConfig{}, "", false},
-		{"a mark further on is data", "a\n\ufeffb", DecodingConfig{}, "a\n\ufeffb", false},
-		{"a mark and newlines", "\ufeff" + text + "a\rb\r", DecodingConfig{Newlines: true}, unix + "a\rb\r", false},
-		{"no mark and newlines", text, DecodingConfig{Newlines: true}, unix, false},
-		{"plain text may keep its ends", text, DecodingConfig{Newlines: true, KeepPlainCRLF: true}, text, false},
-		{"marked text is not plain", "\ufeff" + text, DecodingConfig{Newlines: true, KeepPlainCRLF: true}, unix, false},
-		{"UTF-16, little-endian", wide(little, "\ufeff"+text), DecodingConfig{}, text, false},
-		{"UTF-16, big-endian", wide(big, "\ufeff"+text), DecodingConfig{Newlines: true}, unix, false},
-		{"UTF-16 without a mark", wide(little, text), DecodingConfig{}, text, false},
-		{"UTF-16 without a mark, big-endian", wide(big, text), DecodingConfig{}, text, false},
-		{"UTF-16, one line", wide(little, "\ufeff京都"), DecodingConfig{}, "京都", false},
-		{"UTF-16, one letter a line", wide(little, "\ufeff京\n都\n"), DecodingConfig{}, "京\n都\n", false},
-		{"bytes that begin like a mark", "\xff\xfe\xfd\nkey\n", DecodingConfig{}, "\xff\xfe\xfd\nkey\n", true},
-		{"a line of a NUL", "\x00\n", DecodingConfig{}, "\x00\n", false},
-		{"UTF-16 that is cut off", wide(little, "\ufefftea\n")[:9], DecodingConfig{}, "tea\ufffd", true},
-		{"UTF-32", utf32LE, DecodingConfig{}, text, false},
-		{"NULs are no UTF-16", "a\x00b\nc\x00\n", DecodingConfig{}, "a\x00b\nc\x00\n", false},
-		{"a NUL that ends a line is no UTF-16", "a\x00\nb\x00\n", DecodingConfig{}, "a\x00\nb\x00\n", false},
-		{"NULs that end records are no UTF-16", "a\x00b\x00c\x00d\x00e\x00f\x00g\x00h\x00\n\x00", DecodingConfig{Delimiter: []byte{0}}, "a\x00b\x00c\x00d\x00e\x00f\x00g\x00h\x00\n\x00", false},
-		{"a code page", "K\xf6ln\n", DecodingConfig{Encoding: windows}, "Köln\n", false},
-		{"a code page nobody told of", "K\xf6ln\n", DecodingConfig{}, "K\xf6ln\n", true},
-		{"a mark in spite of a code page", "\ufeffKöln\n", DecodingConfig{Encoding: windows}, "Köln\n", false},
-		{"a character that is cut off", "K\xc3", DecodingConfig{}, "K\xc3", true},
-		{"gzip", gzipped(t, text), DecodingConfig{}, text, false},
-		{"zstd", zstandard(t, text), DecodingConfig{}, text, false},
-		{"UTF-16 in gzip", gzipped(t, wide(little, "\ufeff"+text)), DecodingConfig{}, text, false},
-		{"gzip in zstd", zstandard(t, gzipped(t, text)), DecodingConfig{}, text, false},
-		{"bytes in gzip", gzipped(t, "\ufeffPK\x03\x04"), DecodingConfig{Binary: true}, "\ufeffPK\x03\x04", false},
-		{"gzip as it is", gzipped(t, text), DecodingConfig{NoDecompress: true, Binary: true}, gzipped(t, text), false},
-		{"bytes", wide(little, "\ufeff"+text), DecodingConfig{Binary: true}, wide(little, "\ufeff"+text), false},
-		{"words that begin like magic", "BM;1\nGIF;2\nPAR1\n%PDF\nObj\nBZh9\n7z\nII*\nOggS\n", DecodingConfig{}, "BM;1\nGIF;2\nPAR1\n%PDF\nObj\nBZh9\n7z\nII*\nOggS\n", false},
-		{"a word like magic", "PAR1\n", DecodingConfig{}, "PAR1\n", false},
+		{"UTF-8", text, DecodingConfig{}, text},
+		{"nothing", "", DecodingConfig{}, ""},
+		{"a mark", "\ufeff" + text, DecodingConfig{}, text},
+		{"a mark alone", "\ufeff", DecodingConfig{}, ""},
+		{"a mark further on is data", "a\n\ufeffb", DecodingConfig{}, "a\n\ufeffb"},
+		{"a mark and newlines", "\ufeff" + text + "a\rb\r", DecodingConfig{Newlines: true}, unix + "a\rb\r"},
+		{"no mark and newlines", text, DecodingConfig{Newlines: true}, unix},
+		{"plain text may keep its ends", text, DecodingConfig{Newlines: true, KeepPlainCRLF: true}, text},
+		{"marked text is not plain", "\ufeff" + text, DecodingConfig{Newlines: true, KeepPlainCRLF: true}, unix},
+		{"UTF-16, little-endian", wide(little, "\ufeff"+text), DecodingConfig{}, text},
+		{"UTF-16, big-endian", wide(big, "\ufeff"+text), DecodingConfig{Newlines: true}, unix},
+		{"UTF-16, one line", wide(little, "\ufeff京都"), DecodingConfig{}, "京都"},
+		{"UTF-16, one letter a line", wide(little, "\ufeff京\n都\n"), DecodingConfig{}, "京\n都\n"},
+		{"UTF-16 that is cut off", wide(little, "\ufefftea\n")[:9], DecodingConfig{}, "tea\ufffd"},
+		{"UTF-16 by its name", wide(big, text), DecodingConfig{Encoding: UTF16BE.encoding()}, text},
+		{"UTF-16 like the file before", wide(little, "上海\n"), DecodingConfig{Earlier: UTF16LE}, "上海\n"},
+		{"UTF-8 after a file in UTF-16", "the writer was replaced\n", DecodingConfig{Earlier: UTF16LE}, "the writer was replaced\n"},
+		{"NULs after the first line", "a\nb\x00\n", DecodingConfig{}, "a\nb\x00\n"},
+		{"NULs that an earlier run accepted", "a\x00b\n", DecodingConfig{Earlier: AnyBytes}, "a\x00b\n"},
+		{"UTF-32", utf32LE, DecodingConfig{}, text},
+		{"NULs that end records are no UTF-16", "a\x00b\x00c\x00d\x00e\x00f\x00g\x00h\x00\n\x00", DecodingConfig{Delimiter: []byte{0}, ExpectsNULs: true}, "a\x00b\x00c\x00d\x00e\x00f\x00g\x00h\x00\n\x00"},
+		{"a code page", "K\xf6ln\n", DecodingConfig{Encoding: windows}, "Köln\n"},
+		{"a code page nobody told of", "K\xf6ln\n", DecodingConfig{}, "K\xf6ln\n"},
+		{"a mark in spite of a code page", "\ufeffKöln\n", DecodingConfig{Encoding: windows}, "Köln\n"},
+		{"a character that is cut off", "K\xc3", DecodingConfig{}, "K\xc3"},
+		{"gzip", gzipped(t, text), DecodingConfig{}, text},
+		{"zstd", zstandard(t, text), DecodingConfig{}, text},
+		{"UTF-16 in gzip", gzipped(t, wide(little, "\ufeff"+text)), DecodingConfig{}, text},
+		{"gzip in zstd", zstandard(t, gzipped(t, text)), DecodingConfig{}, text},
+		{"bytes in gzip", gzipped(t, "\ufeffPK\x03\x04"), DecodingConfig{Binary: true}, "\ufeffPK\x03\x04"},
+		{"gzip as it is", gzipped(t, text), DecodingConfig{NoDecompress: true, Binary: true}, gzipped(t, text)},
+		{"bytes", wide(little, "\ufeff"+text), DecodingConfig{Binary: true}, wide(little, "\ufeff"+text)},
+		{"words that begin like magic", "BM;1\nGIF;2\nPAR1\n%PDF\nObj\nBZh9\n7z\nII*\nOggS\n", DecodingConfig{}, "BM;1\nGIF;2\nPAR1\n%PDF\nObj\nBZh9\n7z\nII*\nOggS\n"},
+		{"a word like magic", "PAR1\n", DecodingConfig{}, "PAR1\n"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			for name, from := range map[string]io.Reader{
@@ -126,9 +123,9 @@ func TestWhatAnInputHolds(t *testing.T) {
 				"one byte at a time":  iotest.OneByteReader(strings.NewReader(test.input)),
 				"with the end beside": iotest.DataErrReader(strings.NewReader(test.input)),
 			} {
-				got, odd, err := read(t, from, test.config)
-				if got != test.want || odd != test.odd || err != nil {
-					t.Errorf("%s: %q, odd %v, %v; want %q, %v", name, got, odd, err, test.want, test.odd)
+				got, err := read(t, from, test.config)
+				if got != test.want || err != nil {
+					t.Errorf("%s: %q, %v; want %q", name, got, err, test.want)
 				}
 			}
 		})
@@ -162,6 +159,8 @@ func TestWhatIsNoTextIsRefusedByItsName(t *testing.T) {
 		{"7z\xbc\xaf\x27\x1c\x00", "7z", "7z x"},
 		{tar, "tar archive", "tar -xOf"},
 		{gzipped(t, tar), "tar archive", "tar -xOf"},
+		{wide(binary.LittleEndian, "上海 tea\n"), "line 1", "--encoding utf-16le"},
+		{wide(binary.BigEndian, "京都\n"), "line 1", "utf-16be"},
 		{"%PDF-1.7\n", "PDF", "--format raw"},
 		{"PAR1\x15\x04\x15", "Parquet", "JSON"},
 		{"Obj\x01\x04\x14avro.codec", "Avro", "--format avro"},
@@ -170,7 +169,7 @@ func TestWhatIsNoTextIsRefusedByItsName(t *testing.T) {
 		{"SQLite format 3\x00", "SQLite", "sqlite3"},
 	} {
 		for name, from := range map[string]io.Reader{"at once": strings.NewReader(test.input), "byte by byte": iotest.OneByteReader(strings.NewReader(test.input))} {
-			got, _, err := read(t, from, DecodingConfig{})
+			got, err := read(t, from, DecodingConfig{})
 			refused, ok := errors.AsType[*NotTextError](err)
 			if !ok || got != "" || name == "at once" && !strings.Contains(refused.What, test.is) || name == "at once" && !strings.Contains(refused.Fix, test.fix) {
 				t.Errorf("%.20q, %s: read %q, error %v; want a refusal that says %q and %q", test.input, name, got, err, test.is, test.fix)
@@ -179,7 +178,7 @@ func TestWhatIsNoTextIsRefusedByItsName(t *testing.T) {
 		if err := CheckIsText(strings.NewReader(test.input), DecodingConfig{}); err == nil {
 			t.Errorf("%.20q is not refused before it is read", test.input)
 		}
-		if got, _, err := read(t, strings.NewReader(test.input), DecodingConfig{Binary: true, NoDecompress: true}); err != nil || got != test.input {
+		if got, err := read(t, strings.NewReader(test.input), DecodingConfig{Binary: true, NoDecompress: true}); err != nil || got != test.input {
 			t.Errorf("%.20q is not kept byte for byte: %v", test.input, err)
 		}
 	}
@@ -190,7 +189,7 @@ func TestAnInputThatIsCompressedWithoutEndIsRefused(t *testing.T) {
 	for range layersMax {
 		text = gzipped(t, text)
 	}
-	if got, _, err := read(t, strings.NewReader(text), DecodingConfig{}); err == nil {
+	if got, err := read(t, strings.NewReader(text), DecodingConfig{}); err == nil {
 		t.Errorf("read %q", got)
 	}
 }

@@ -1,17 +1,15 @@
-// Package text is the first stage of the command: bytes to lines. Content unpacks an input and converts it to UTF-8. Reader
+// Package text is the first stage of the command: bytes to lines. DecodingReader unpacks an input and converts it to UTF-8. Reader
 // cuts inputs into lines, or records with another delimiter, fast and in bounded memory.
 //
 // # Content
 //
-// DecodingReader detects the kind of an input by its first bytes. It removes a byte order mark, decompresses gzip and zstd, and
-// decodes UTF-16. It also decodes code pages if the configuration names them. Input that is not text is rejected with the
-// name of its format.
+// DecodingReader recognizes gzip and zstd by the first bytes, and rejects input that is not text with the name of its format. The
+// encoding is that of the byte order mark, else the configured one, else UTF-8. It is never guessed.
 //
 //  1. Decompressed input is examined again.
 //  2. The kind of the input is decided at the latest when the first record is complete, so that a user who types records
 //     does not wait. Later bytes are not used even if they were read, so a pipe gives the same text as a file.
-//  3. Input without any mark is UTF-8 text. It is passed on byte for byte, even if it is not valid UTF-8. SawInvalid reports
-//     invalid bytes.
+//  3. UTF-8 is passed on byte for byte, even if it is not valid. In other encodings, invalid bytes become U+FFFD.
 //
 // The list of signatures is our own, because the existing libraries take a text that begins with "BM" for an image.
 //

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"unicode/utf8"
 )
 
 // jsonSplitter converts a text of JSON values to one line for each. It only finds where values end, in constant memory, and leaves their
@@ -18,9 +17,6 @@ type jsonSplitter struct {
 	grows  bool   // the text may continue after its end
 	word   []byte // the beginning of the last word outside of brackets
 	blanks int    // bytes of whitespace since the last token
-
-	tail    []byte // the last bytes of the previous Read, which may begin a character
-	invalid []byte // a sample from the first characters that are not UTF-8
 
 	depth    int  // of brackets within the current value
 	inString bool // within a string
@@ -34,6 +30,9 @@ type jsonSplitter struct {
 
 // blanksMax limits the whitespace between two tokens of a value, which does not count for the length of its line.
 const blanksMax = 1 << 20
+
+// orEncoding follows the errors about an open string. In Shift JIS, GBK and Big5, the second byte of a character may be a backslash.
+const orEncoding = "; if the text is not UTF-8, " + EncodingHint
 
 // SplitJSON returns a reader with a line for each JSON value of from, without the whitespace between its tokens. Of an array that is
 // not within another value, each element is a line. If the text grows, a number at its very end is not complete.
@@ -49,51 +48,25 @@ func (v *jsonSplitter) Read(p []byte) (int, error) {
 		v.buffer = make([]byte, size)
 	}
 	n, err := v.from.Read(v.buffer[:size])
-	v.sampleInvalid(v.buffer[:n])
 	out := p[:0]
 	for _, c := range v.buffer[:n] {
 		var problem string
 		if v.inString && c != '"' && c != '\\' && c >= ' ' { // most bytes
 			out, v.escaped = append(out, c), false
 		} else if out, problem = v.add(out, c); problem != "" {
-			return len(out), v.syntaxError(fmt.Sprintf("line %d is not valid JSON: %s", v.line+1, problem), "")
+			return len(out), fmt.Errorf("line %d is not valid JSON: %s", v.line+1, problem)
 		}
 	}
 	switch {
 	case !errors.Is(err, io.EOF):
 	case v.depth > 0 || v.inString || v.inArray:
-		err = v.syntaxError("it ends in the middle of a JSON value", ": get the complete file")
+		err = errors.New("it ends in the middle of a JSON value: get the complete file" + orEncoding)
 	case v.inWord && v.grows && !slices.Contains([]string{"true", "false", "null"}, string(v.word)):
 		err = errors.New("its last value may still grow: end it with a newline")
 	case v.inWord:
 		out = v.endValue(out)
 	}
 	return len(out), err
-}
-
-// sampleInvalid keeps the text from the first Read on in which the source has found invalid characters.
-func (v *jsonSplitter) sampleInvalid(read []byte) {
-	if v.invalid != nil {
-		v.invalid = append(v.invalid, read[:min(len(read), SampleBytes-len(v.invalid))]...)
-		return
-	}
-	if source, ok := v.from.(*DecodingReader); ok && source.SawInvalid() && !source.replaced {
-		read = slices.Concat(v.tail, read)
-		read = read[max(slices.IndexFunc(read, func(b byte) bool { return b >= utf8.RuneSelf }), 0):]
-		v.invalid = read[:min(len(read), SampleBytes)]
-		return
-	}
-	v.tail = append(v.tail, read[max(len(read)-utf8.UTFMax, 0):]...)
-	v.tail = v.tail[max(len(v.tail)-utf8.UTFMax, 0):]
-}
-
-// syntaxError returns the error for a problem. In Shift JIS, GBK and Big5, the second byte of a character may be a backslash. So if
-// the text is not UTF-8, that is the first thing to fix.
-func (v *jsonSplitter) syntaxError(problem, fix string) error {
-	if v.invalid != nil {
-		fix = ", and the text is not UTF-8: " + SuggestEncoding(v.invalid)
-	}
-	return errors.New(problem + fix)
 }
 
 // endValue ends the line of a value.
@@ -147,7 +120,7 @@ func (v *jsonSplitter) add(out []byte, c byte) (_ []byte, problem string) {
 
 func (v *jsonSplitter) addToString(out []byte, c byte) (_ []byte, problem string) {
 	if c == '\n' {
-		return out, "a string has no closing quote"
+		return out, "a string has no closing quote" + orEncoding
 	}
 	out = append(out, c)
 	v.inString, v.escaped = v.escaped || c != '"', !v.escaped && c == '\\'

@@ -1,9 +1,6 @@
 package text
 
-import (
-	"bytes"
-	"context"
-)
+import "bytes"
 
 // lineEnds is the state for lines that may end in "\n", "\r" or "\r\n".
 type lineEnds struct {
@@ -16,38 +13,6 @@ type lineEnds struct {
 // loneCRIsData reports whether a carriage return alone is part of a line. This is so if the source's first line ends with
 // a newline, because databases write Windows texts in this way.
 func (r *Reader) loneCRIsData() bool { return r.text.newlines && r.seq >= r.first }
-
-// nextWithCR implements Next with Config.CR.
-func (r *Reader) nextWithCR(ctx context.Context) (Line, error) {
-	for {
-		r.skipLFAfterCR()
-		if rest := r.chunk.bytes[r.at:]; len(rest) > 0 {
-			if size, end := r.findLineEnd(); size > 0 {
-				r.at += size
-				return r.finishLineWithEnd(rest[:size], end)
-			}
-			r.appendToPartialLine(rest)
-			r.at = len(r.chunk.bytes)
-		}
-		if r.tooLong && !r.reported {
-			return r.reportTooLong()
-		}
-		if r.chunk.end {
-			if r.begun && r.chunk.err == nil {
-				line, err := r.finishLineWithEnd(nil, 0)
-				r.unterminatedSeq = line.Seq
-				return line, err // the next call ends the source
-			}
-			r.text.pending, r.text.late = false, false
-			if err := r.endSource(); err != nil {
-				return Line{}, err
-			}
-		}
-		if err := r.refill(ctx); err != nil {
-			return Line{}, err
-		}
-	}
-}
 
 // skipLFAfterCR skips the newline of a "\r\n" whose "\r" was at the end of the last chunk.
 func (r *Reader) skipLFAfterCR() {
@@ -65,6 +30,9 @@ func (r *Reader) skipLFAfterCR() {
 // the chunk. It remembers the position of the next newline. Otherwise a chunk without newlines would be searched again for
 // each line.
 func (r *Reader) findLineEnd() (size, end int) {
+	if !r.config.CR {
+		return r.findDelimiter(r.chunk.bytes[r.at:]), len(r.config.Delimiter)
+	}
 	newline := r.indexByte(&r.text.newline, '\n')
 	if r.loneCRIsData() {
 		return r.findNewlineEnd(newline)
@@ -105,8 +73,11 @@ func (r *Reader) indexByte(known *int, b byte) int {
 	return *known
 }
 
-// finishLineWithEnd is like finishLine, but also sets End and Late.
+// finishLineWithEnd is finishLine, but with Config.CR it also sets End and Late.
 func (r *Reader) finishLineWithEnd(piece []byte, end int) (Line, error) {
+	if !r.config.CR {
+		return r.finishLine(piece, end)
+	}
 	line, err := r.finishLine(piece[:len(piece)-end], 0)
 	line.End, line.Late = lineEndString(piece[len(piece)-end:]), r.text.late
 	r.text.late = false

@@ -16,8 +16,7 @@ type Source struct {
 	// Name is the name of the source in errors.
 	Name string
 	// Reader is read to its end, and then closed if it is an io.Closer. If the sources are repeated, it is read again after
-	// that and must start from the beginning. If it has a method SawInvalid() bool, that method is called after each Read. It
-	// reports whether the Read found something that Reader.SawInvalid should report.
+	// that and must start from the beginning.
 	Reader io.Reader
 }
 
@@ -100,7 +99,6 @@ type Reader struct {
 	ended           int      // number of finished sources
 	unterminatedSeq uint64   // Seq of the last line without a delimiter
 	text            lineEnds // state for Config.CR
-	sawInvalid      bool     // a source reported invalid characters since the last call of ResetInvalidChars
 	cutOff          bool     // the last source failed within a line
 
 	onDiscard func(part Line, last bool) // or nil
@@ -152,15 +150,12 @@ func (r *Reader) reportTooLong() (Line, error) {
 
 // next is Next, but returns a line that was reported as too long again at its end.
 func (r *Reader) next(ctx context.Context) (Line, error) {
-	if r.config.CR {
-		return r.nextWithCR(ctx)
-	}
 	for {
+		r.skipLFAfterCR()
 		if rest := r.chunk.bytes[r.at:]; len(rest) > 0 {
-			end := r.findDelimiter(rest)
-			if end > 0 {
-				r.at += end
-				return r.finishLine(rest[:end], len(r.config.Delimiter))
+			if size, end := r.findLineEnd(); size > 0 {
+				r.at += size
+				return r.finishLineWithEnd(rest[:size], end)
 			}
 			r.appendToPartialLine(rest)
 			r.at = len(r.chunk.bytes)
@@ -170,7 +165,7 @@ func (r *Reader) next(ctx context.Context) (Line, error) {
 		}
 		if r.chunk.end {
 			if (r.begun || r.config.Whole) && r.chunk.err == nil {
-				line, err := r.finishLine(nil, 0)
+				line, err := r.finishLineWithEnd(nil, 0)
 				r.unterminatedSeq = line.Seq
 				if r.config.Whole {
 					r.endSource()
@@ -220,7 +215,7 @@ func (r *Reader) NextBuffered(line *Line) bool {
 // BufferedLines searches for the end of the next line between changing the record and yielding it. Without this order, code that
 // copies the record waits until the processor has written it, which took as long as everything else here.
 func (r *Reader) BufferedLines(record *omnibus.Record, split, yield func(*omnibus.Record) bool) {
-	if r.begun || r.sawInvalid || r.config.Whole || r.config.CR || len(r.config.Delimiter) != 1 {
+	if r.begun || r.config.Whole || r.config.CR || len(r.config.Delimiter) != 1 {
 		return
 	}
 	delimiter, rest := r.config.Delimiter[0], r.chunk.bytes[r.at:]
@@ -315,7 +310,7 @@ func (r *Reader) appendToPartialLine(piece []byte) {
 // case the unfinished line is dropped, because its rest is unknown.
 func (r *Reader) endSource() error {
 	err, source := r.chunk.err, r.chunk.source
-	r.cutOff = r.begun
+	r.cutOff, r.text.pending, r.text.late = r.begun, false, false
 	r.chunk.end, r.begun, r.tooLong, r.reported, r.carry = false, false, false, false, r.carry[:0]
 	r.ended++
 	r.mu.Lock()
@@ -344,13 +339,6 @@ func (r *Reader) Position(seq uint64) (name string, line uint64) {
 	source := max(sort.Search(len(r.mu.first), func(i int) bool { return r.mu.first[i] > seq })-1, 0)
 	return r.names[source], max(seq+1, r.mu.first[source]+1) - r.mu.first[source]
 }
-
-// SawInvalid reports whether a source found invalid characters in this line or in a later one. Buffered yields no lines while SawInvalid returns
-// true.
-func (r *Reader) SawInvalid() bool { return r.sawInvalid }
-
-// ResetInvalidChars resets SawInvalid.
-func (r *Reader) ResetInvalidChars() { r.sawInvalid = false }
 
 // IsUnterminated reports whether the last line returned by Next has no delimiter, so that it may continue if its source grows.
 func (r *Reader) IsUnterminated() bool {

@@ -1,9 +1,12 @@
 package text
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"io"
+	"slices"
 )
 
 const (
@@ -23,7 +26,6 @@ type chunk struct {
 	source     int
 	end        bool  // the source has ended
 	err        error // the error that ended the source, if any
-	sawInvalid bool  // the source found invalid characters in this chunk
 	panicValue any   // the panic of a source, to be raised again in the reading goroutine
 }
 
@@ -118,9 +120,6 @@ func (p *prefetcher) read(i int, buffer []byte) (c chunk) {
 	reader := p.sources[i].Reader
 	n, err := reader.Read(buffer[:cap(buffer)])
 	c = chunk{bytes: buffer[:n], source: i}
-	if source, ok := reader.(interface{ SawInvalid() bool }); ok {
-		c.sawInvalid = source.SawInvalid()
-	}
 	if err == nil {
 		return c
 	}
@@ -147,3 +146,97 @@ func (p *prefetcher) release(c chunk) {
 
 // stop ends the prefetcher when its current read returns.
 func (p *prefetcher) stop() { close(p.stopped) }
+
+// receiveChunk waits for the next chunk.
+func (r *Reader) receiveChunk(ctx context.Context) (chunk, error) {
+	done := ctx.Done()
+	if r.prefetcher.readOnDemand(); r.config.Direct {
+		done = nil // the chunk must be used before the source is read again
+	}
+	select {
+	case next, ok := <-r.prefetcher.full:
+		if !ok {
+			return next, io.EOF
+		}
+		if next.panicValue != nil {
+			panic(next.panicValue) // invariant: a source that panics does so where its reader can recover
+		}
+		r.text.newline, r.text.cr = -1, -1
+		return next, nil
+	case <-done:
+		return chunk{}, context.Cause(ctx)
+	}
+}
+
+// refill replaces the used chunk by the next one.
+func (r *Reader) refill(ctx context.Context) (err error) {
+	r.prefetcher.release(r.chunk)
+	r.at = 0
+	r.chunk, err = r.receiveChunk(ctx)
+	return err
+}
+
+// Peek returns copies of the next count lines of this source, without their ends, and leaves them to Next. It waits for them. There
+// are fewer if the source ends, or if they exceed bytesMax. The bytes of the last line that Next has returned are invalid afterwards.
+func (r *Reader) Peek(ctx context.Context, count, bytesMax int) (lines [][]byte, err error) {
+	end := r.config.Delimiter
+	if r.config.CR && !r.loneCRIsData() {
+		end = []byte{'\r'}
+	}
+	for used := 0; len(lines) < count; {
+		ahead := r.chunk.bytes[r.at:]
+		line, _, ended := bytes.Cut(ahead[used:min(len(ahead), bytesMax)], end)
+		switch {
+		case ended:
+			used += len(line) + len(end)
+		case len(ahead) >= bytesMax, r.chunk.end && (len(line) == 0 || r.chunk.err != nil):
+			return lines, nil
+		case r.chunk.end: // the last line needs no end
+			used += len(line)
+		default:
+			if err := r.extendChunk(ctx); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		if r.config.CR {
+			line = bytes.TrimSuffix(bytes.TrimPrefix(line, []byte{'\n'}), []byte{'\r'})
+		}
+		lines = append(lines, bytes.Clone(line))
+	}
+	return lines, nil
+}
+
+// extendChunk waits for more text of this source, and adds it to the rest of the chunk.
+func (r *Reader) extendChunk(ctx context.Context) error {
+	next, err := r.receiveChunk(ctx)
+	if err != nil {
+		return err
+	}
+	joined := next
+	if joined.joined = true; r.chunk.joined {
+		joined.bytes = append(r.chunk.bytes[r.at:], next.bytes...)
+	} else {
+		joined.bytes = slices.Concat(r.chunk.bytes[r.at:], next.bytes)
+	}
+	r.prefetcher.release(r.chunk)
+	r.prefetcher.release(next)
+	r.chunk, r.at = joined, 0
+	return nil
+}
+
+// OnDiscard makes Next call f with the parts of each line that is too long, in order. They may include the line's end. The last
+// parts may come after the line's error, but come before the next line.
+func (r *Reader) OnDiscard(f func(part Line, last bool)) { r.onDiscard = f }
+
+// discard passes on a part of the unfinished line.
+func (r *Reader) discard(part []byte, last bool) {
+	if r.onDiscard == nil {
+		return
+	}
+	seq := r.seq
+	if !r.reported {
+		seq++
+	}
+	r.onDiscard(Line{Bytes: part, Seq: seq, Number: seq - r.first + 1}, last)
+}

@@ -1,4 +1,4 @@
-package input
+package produce
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// ExpandGlobs replaces patterns such as *.log by the files that match, on Windows, whose shells leave that to the program.
-func ExpandGlobs(names []string) ([]string, error) {
+// expandGlobsOnWindows replaces patterns such as *.log by the files that match. Only the shells of Windows leave that to the program.
+func expandGlobsOnWindows(names []string) ([]string, error) {
 	if runtime.GOOS != "windows" {
 		return names, nil
 	}
