@@ -150,6 +150,11 @@ func unwrapRecordError(err error) error {
 	return err
 }
 
+// asSkipped returns the error of a record that the producer did not accept, with the word that the summary has for such a record.
+func asSkipped(err error) string {
+	return strings.Replace(err.Error(), " was not written", " was skipped", 1)
+}
+
 // loginFailure returns the failed login in a record's error, without the steps that led to it, or nil.
 func loginFailure(err error) error {
 	if failed, ok := errors.AsType[*broker.ConnectError](err); ok && failed.Phase == broker.PhaseSASL {

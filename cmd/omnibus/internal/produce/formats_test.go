@@ -53,7 +53,7 @@ func TestWhatEnvelopesBecome(t *testing.T) {
 		good("what consume adds", `{"value":"v","partition":0,"offset":7}`, `-="v"`),
 		{name: "its partition is not used", line: "--format envelope -o %p", partitions: 3, in: `{"key":"b","value":"v","partition":0}`, want: []string{`2: "b"="v"`}, stdout: "2"},
 		{name: "its partition is used on demand", line: "--format envelope --keep-partition -o %p", partitions: 3, in: `{"key":"b","value":"v","partition":0}`, want: []string{`0: "b"="v"`}, stdout: "0"},
-		{name: "a partition beyond the last", line: "--format envelope --keep-partition", partitions: 3, in: `{"value":"v","partition":7}`, code: 4, sum: "1 1 0 0 0", stderr: []string{"partition 7"}},
+		{name: "a partition beyond the last", line: "--format envelope --keep-partition", partitions: 3, in: `{"value":"v","partition":7}`, code: 4, sum: "1 1 0 0 0", stderr: []string{"partition 7", "was skipped", "1 skipped", "!was not written"}},
 		{name: "headers of the command line come behind", line: "--format envelope -H src=a", in: `{"value":"v","headers":[{"key":"h","value":"1"}]}`, want: []string{`-="v" h="1" src="a"`}},
 		{name: "a byte order mark", line: "--format envelope", in: "\ufeff" + `{"value":"v"}`, want: []string{`-="v"`}},
 		{name: "a key of the command line", line: "--format envelope -k id", in: "", code: 1, stderr: []string{"cannot be used together"}},

@@ -74,6 +74,7 @@ type job struct {
 	cluster       string                  // the cluster's name for messages
 	delays        delayCheck
 	startupLog    *startupLogFilter
+	pacedBytes    atomic.Int64           // if isPaced: the keys, values and line ends of the accepted records
 	tooLargeTopic atomic.Pointer[string] // a topic that has rejected a record for its size
 
 	// own is accessed only by the goroutine of run.
@@ -199,7 +200,10 @@ func (j *job) sendNext(ctx context.Context) bool {
 	}
 	j.own.lastTag = record.Tag
 	j.own.bytes += uint64(len(record.Key) + len(record.Value))
-	return !j.Flags.Sync || j.awaitOutcome(ctx)
+	if j.isPaced() {
+		j.pacedBytes.Store(int64(j.own.bytes + j.recordsRead()))
+	}
+	return (!j.Flags.Sync || j.awaitOutcome(ctx)) && (j.transactions == nil || j.commitIfFull(ctx))
 }
 
 // handleReadError handles an error of input.Reader.Next and reports whether to continue. Input that was read is counted even if the
@@ -333,7 +337,7 @@ func (j *job) handleEnqueueError(ctx context.Context, r *omnibus.Record, err err
 		j.own.skipped++
 		if j.own.unread = true; !cli.Interrupted(ctx) {
 			j.own.fatal = true
-			j.errors.printLine(cli.MoveHintToOwnLine(fmt.Sprintf("%s: gave up here: %v", origin, err)))
+			j.errors.printLine(cli.MoveHintToOwnLine(fmt.Sprintf("%s: gave up here: %s", origin, asSkipped(err))))
 		}
 		return false
 	}
@@ -342,7 +346,7 @@ func (j *job) handleEnqueueError(ctx context.Context, r *omnibus.Record, err err
 		if j.resume != nil && j.Flags.OnBadInput != onBadFail {
 			defer j.markRejected(ctx, r, errors.Is(err, omnibus.ErrRecordTooLarge))()
 		}
-		return j.handleBadInput(letter, fmt.Errorf("%s: %w", origin, err))
+		return j.handleBadInput(letter, fmt.Errorf("%s: %s", origin, asSkipped(err)))
 	}
 	j.own.skipped++
 	switch {
@@ -361,7 +365,7 @@ func (j *job) handleEnqueueError(ctx context.Context, r *omnibus.Record, err err
 		default:
 			err = cmp.Or(loginFailure(err), err)
 		}
-		j.errors.printLine(cli.MoveHintToOwnLine(fmt.Sprintf("%s: gave up here: %v", origin, err)))
+		j.errors.printLine(cli.MoveHintToOwnLine(fmt.Sprintf("%s: gave up here: %s", origin, asSkipped(err))))
 	}
 	if j.resume == nil { // with --resume the next run sends the record
 		j.writeDeadLetter(letter)

@@ -36,7 +36,8 @@ type outcomeCounter struct {
 }
 
 // outcomeCounts are numbers of records. timeouts are those of notWritten and unknown that failed with ErrDeliveryTimeout.
-type outcomeCounts struct{ acked, notWritten, unknown, timeouts uint64 }
+// ackedBytes is the size of the acked ones before compression.
+type outcomeCounts struct{ acked, notWritten, unknown, timeouts, ackedBytes uint64 }
 
 func (c outcomeCounts) total() uint64 { return c.acked + c.notWritten + c.unknown }
 
@@ -54,6 +55,7 @@ func (t *outcomeCounter) addBatch(b omnibus.BatchOutcome) {
 		t.mu.partitions[key] = p
 	}
 	t.mu.acked += uint64(b.Records)
+	t.mu.ackedBytes += uint64(b.RecordsBytes)
 	p.Acked += uint64(b.Records)
 	if p.FirstOffset >= 0 && b.Offset >= 0 {
 		p.LastOffset = b.Offset + int64(b.Records) - 1

@@ -20,8 +20,9 @@ const (
 type progress struct {
 	elapsed       time.Duration // since the beginning
 	acked, failed uint64
-	bytes         int64 // sent to brokers
-	done, total   int64 // bytes of the input; total is -1 if it is unknown
+	accepted      uint64
+	bytes         int64 // of the acknowledged records
+	done, total   int64 // bytes of this run's input that the accepted records came from, and all of them; total is -1 if it is unknown
 	p50, p99      time.Duration
 	inFlight      int64 // requests
 	buffer        float64
@@ -31,18 +32,26 @@ type progress struct {
 	sentOnly      bool // acks=0: there are no acknowledgements
 }
 
+// readAheadMax is how far a source's progress may be from its last record.
+const readAheadMax = 1 << 20
+
+// isPaced reports whether records may be taken so slowly that readAheadMax is a long time. Their own size then estimates the progress.
+func (j *job) isPaced() bool { return j.limiter != nil || j.Flags.Sync }
+
 // progress takes a snapshot.
 func (j *job) progress(began time.Time) progress {
 	stats := j.producer.Stats()
 	p := progress{
 		elapsed: time.Since(began), acked: uint64(stats.Acked), failed: uint64(stats.NotWritten + stats.Unknown),
-		bytes: stats.RecordsBytes, retries: stats.Retries, inFlight: stats.RequestsInFlight, throttled: stats.Throttled,
+		accepted: uint64(stats.Accepted), bytes: int64(j.outcomes.counts().ackedBytes), retries: stats.Retries, inFlight: stats.RequestsInFlight, throttled: stats.Throttled,
 		p50: stats.AckLatency.Quantile(0.50), p99: stats.AckLatency.Quantile(0.99), sentOnly: j.outcomes.sentOnly,
 	}
 	if stats.BufferBytes > 0 {
 		p.buffer = float64(stats.BufferUsedBytes) / float64(stats.BufferBytes)
 	}
-	p.done, p.total = j.source.Progress()
+	if p.done, p.total = j.source.Progress(); j.isPaced() {
+		p.done = min(max(j.pacedBytes.Load(), p.done-readAheadMax), p.done+readAheadMax, p.total)
+	}
 	p.deadLetters, _ = j.dlq.Counts()
 	return p
 }
@@ -73,12 +82,14 @@ func (p *progress) text(topic string, earlier *progress) string {
 	return b.String()
 }
 
-// eta estimates the remaining time from the average speed so far.
+// eta estimates the remaining time from the average rate of outcomes so far.
 func (p *progress) eta() string {
-	if p.done <= 0 {
+	finished := float64(p.acked + p.failed)
+	if p.done <= 0 || finished == 0 {
 		return "-"
 	}
-	rest := time.Duration(float64(p.elapsed) / float64(p.done) * float64(max(p.total-p.done, 0))).Round(time.Second)
+	records := float64(p.accepted) * max(float64(p.total)/float64(p.done), 1)
+	rest := time.Duration(float64(p.elapsed) * max(records-finished, 0) / finished).Round(time.Second)
 	if rest >= time.Hour {
 		return fmt.Sprintf("%d:%02d:%02d", int(rest.Hours()), int(rest.Minutes())%60, int(rest.Seconds())%60)
 	}

@@ -8,7 +8,7 @@ import (
 func TestProgressIsOneLine(t *testing.T) {
 	earlier := progress{elapsed: time.Second, acked: 1_000_000, bytes: 100e6}
 	now := progress{
-		elapsed: 3 * time.Second, acked: 1_240_000, failed: 2, bytes: 224e6, done: 300, total: 900,
+		elapsed: 3 * time.Second, accepted: 1_240_002, acked: 1_240_000, failed: 2, bytes: 224e6, done: 300, total: 900,
 		p50: 3142 * time.Microsecond, p99: 18_849 * time.Millisecond, inFlight: 5, buffer: 0.384, retries: 1500, deadLetters: 2,
 	}
 	want := "orders: 1.24M acked, 120k/s, 62 MB/s, ETA 0:06, 2 failed, ack p50 3.14 ms, p99 18.8 s, in flight 5, buffer 38%, retries 1.50k, dlq 2"
@@ -27,12 +27,15 @@ func TestETA(t *testing.T) {
 		p    progress
 		want string
 	}{
-		{progress{elapsed: time.Second, done: 0, total: 10}, "-"},
-		{progress{elapsed: time.Second, done: 10, total: 10}, "0:00"},
-		{progress{elapsed: time.Second, done: 11, total: 10}, "0:00"},
-		{progress{elapsed: time.Second, done: 1, total: 42}, "0:41"},
-		{progress{elapsed: time.Minute, done: 1, total: 60}, "59:00"},
-		{progress{elapsed: time.Minute, done: 1, total: 151}, "2:30:00"},
+		{progress{elapsed: time.Second, accepted: 5, acked: 5, done: 0, total: 10}, "-"},
+		{progress{elapsed: time.Second, accepted: 5, acked: 5, done: 10, total: 10}, "0:00"},
+		{progress{elapsed: time.Second, accepted: 5, acked: 5, done: 11, total: 10}, "0:00"},
+		{progress{elapsed: time.Second, accepted: 5, acked: 5, done: 1, total: 42}, "0:41"},
+		{progress{elapsed: time.Minute, accepted: 5, acked: 5, done: 1, total: 60}, "59:00"},
+		{progress{elapsed: time.Minute, accepted: 5, acked: 5, done: 1, total: 151}, "2:30:00"},
+		{progress{elapsed: time.Second, accepted: 5, done: 10, total: 10}, "-"},
+		{progress{elapsed: time.Second, accepted: 100, acked: 4, failed: 1, done: 10, total: 10}, "0:19"}, // all was read, and waits
+		{progress{elapsed: time.Second, accepted: 100, acked: 10, done: 10, total: 20}, "0:19"},
 	} {
 		if got := test.p.eta(); got != test.want {
 			t.Errorf("%+v: %q, want %q", test.p, got, test.want)

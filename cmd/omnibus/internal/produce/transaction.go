@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 )
 
 // TransactionAll is the value of --transaction for one transaction with all of the input.
@@ -65,13 +66,8 @@ func configureTransactions(config *omnibus.Config, id string) {
 	config.MaxBlock = cmp.Or(config.MaxBlock, config.TransactionTimeout)
 }
 
-// enqueue enqueues a record in the open transaction. It begins and commits transactions as needed.
+// enqueue enqueues a record in the open transaction. It begins one if there is none.
 func (t *transactions) enqueue(ctx context.Context, p *omnibus.Producer, r *omnibus.Record, callback func(omnibus.Ack, error)) (err error) {
-	if t.tx != nil && t.open == t.size && t.size > 0 {
-		if err := t.commit(ctx); err != nil {
-			return err
-		}
-	}
 	if t.tx == nil {
 		if t.tx, err = p.Begin(ctx); err != nil {
 			return err
@@ -108,6 +104,21 @@ func (t *transactions) abort(ctx context.Context) {
 		t.tx.Abort(ctx)
 		t.aborted, t.tx, t.open = t.open, nil, 0
 	}
+}
+
+// commitIfFull commits a transaction as soon as it has all its records, since the next one may be long in coming. It reports whether
+// to continue.
+func (j *job) commitIfFull(ctx context.Context) bool {
+	t := j.transactions
+	if t.open != t.size {
+		return true
+	}
+	err := t.commit(ctx)
+	if j.own.unread = j.own.unread || err != nil; err != nil && !cli.Interrupted(ctx) {
+		j.own.fatal = true
+		j.errors.printLine(cli.MoveHintToOwnLine(fmt.Sprintf("%s: gave up here: %v", j.source.LocationOf(j.own.lastTag), err)))
+	}
+	return err == nil
 }
 
 // endTransaction commits the open transaction if it has all of its input. Otherwise it aborts it.

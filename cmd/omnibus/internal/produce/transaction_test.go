@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/testutil"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -113,4 +114,16 @@ func TestTransactionsExcludeWhatTellsOfRecords(t *testing.T) {
 			t.Errorf("%s: code %d, %s", flags, r.code, r.stderr)
 		}
 	}
+}
+
+func TestAFullTransactionIsCommittedWithoutWaitingForTheNextLine(t *testing.T) {
+	t.Parallel()
+	c := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("drinks", 1))
+	out, in := io.Pipe()
+	ended := make(chan result, 1)
+	go func() { ended <- onCluster(t, c, out, "produce drinks --transaction 3") }()
+	io.WriteString(in, "tea\ngin\nrum\n")
+	testutil.Eventually(t, "the three records are committed", func() bool { return committed(t, c, "drinks") == 3 })
+	in.Close()
+	expect(t, <-ended, 0, "3 0 3 0 0")
 }
