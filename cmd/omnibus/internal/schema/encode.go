@@ -43,6 +43,8 @@ type encoder struct {
 	newSerializer func(more ...registry.Option) serde.Serializer[[]byte]
 	decimals      decimalAmbiguityCheck
 	times         avroTimeCheck
+	local         localTimes
+	converts      bool // the schema is not a JSON Schema, whose records are the input itself
 	file          bool // the schema is from a file, which the user may have changed
 }
 
@@ -85,7 +87,7 @@ func newEncoder(ctx context.Context, client *registryClient, wanted *schemaSpec,
 	}
 	found := schemaOf(ctx, client, wanted, own, meta)
 	e.forms, e.onlyText = cellTypesOf(found, wanted.message), isStringSchema(found)
-	e.times = newAvroTimeCheck(found)
+	e.times, e.converts = newAvroTimeCheck(found), found != nil && found.Type != registry.TypeJSONSchema
 	if !wanted.avroJSON {
 		e.decimals = newDecimalAmbiguityCheck(found)
 	}
@@ -141,6 +143,12 @@ func (e *encoder) CellTypeOf(column string) table.CellType { return e.forms.look
 func (e *encoder) Encode(
 	ctx context.Context, tag uint64, headers []omnibus.Header, content []byte, text bool,
 ) ([]byte, []omnibus.Header, error) {
+	if e.local.zone != nil {
+		var err error
+		if content, err = e.local.withOffsets(content, e.forms); err != nil {
+			return nil, nil, err
+		}
+	}
 	made, err := e.encodeWithSavedSchema(ctx, tag, headers, content)
 	if err != nil && text && (e.onlyText || !looksLikeJSON(content)) {
 		if quoted, quoteErr := jsontext.AppendQuote(nil, content); quoteErr == nil {

@@ -165,6 +165,9 @@ func (f *Flags) open(ctx context.Context, factory *cli.Factory, cluster *connect
 			return missing, cli.UsageError(err)
 		}
 		made.decimals.warn, made.times.warn = to.Warn, to.Warn
+		if made.converts && !of.key && !to.Columns.BySchema { // the cells of a table have their offsets already
+			made.local.zone, _ = to.Columns.Zone() // Validate has checked it
+		}
 		if of.key {
 			missing.Key = made.unregistered
 		} else {
