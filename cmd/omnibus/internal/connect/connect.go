@@ -173,6 +173,13 @@ func (f *Flags) OpenForProduce(ctx context.Context, factory *cli.Factory, overri
 	return target, err
 }
 
+// ProducerConfig returns the configuration that OpenForProduce would use. It needs no cluster, and starts none.
+func (f *Flags) ProducerConfig(factory *cli.Factory, overrides ...Setting) (omnibus.Config, error) {
+	f.Sends = true
+	config, _, err := f.configure(factory.Getenv, overrides)
+	return config, err
+}
+
 // configure combines the file, the environment, -X and flags. It returns all mistakes in them.
 func (f *Flags) configure(getenv func(string) string, overrides []Setting) (config omnibus.Config, notes []string, err error) {
 	s, errs := f.collectSettings(getenv)

@@ -9,6 +9,7 @@
 //	resume.go, in_doubt.go    --resume and --follow, with a bookmark of package follow
 //	journal.go             --journal
 //	folder.go              --resume with folders and patterns, through a journal
+//	dry_run.go             --dry-run
 //	dlq.go                 the dead-letter file
 //	monitor.go             the goroutine that shows progress and gives up
 //

@@ -34,6 +34,9 @@ func NewCmdProduce(f *cli.Factory) *cobra.Command {
 			}
 			w.inputFlags, w.Input.KeepPlainCRLF = givenInputFlags(cmd.Flags()), w.Connect.LikeKcat(f.Getenv)
 			w.Connect.Keyless = !w.Input.PartitionsByKey() && !w.Folder.pathKey
+			if w.DryRun {
+				return w.dryRun(cmd.Context(), f)
+			}
 			return w.produce(cmd.Context(), f)
 		},
 	}
@@ -51,6 +54,7 @@ func (w *options) addTo(flags *pflag.FlagSet) {
 	w.Input.AddTo(flags)
 	w.Schema.AddTo(flags)
 	flags.Uint64Var(&w.Repeat, "repeat", 1, "send the files this many `times`")
+	flags.BoolVar(&w.DryRun, "dry-run", false, "read and encode all of the input and list its bad lines, but send, register and store nothing")
 	flags.StringVar(&w.Resume, "resume", "", "continue where the last run ended, exactly once and even after kill -9; `FILE` stores the position (default: next to the first input)")
 	resume := flags.Lookup("resume")
 	w.resumeAt = flagPosition{Value: resume.Value, flags: flags}
@@ -148,6 +152,7 @@ func (w *options) parseArgs(args []string, given func(flag string) bool) error {
 		m.AddIf(given(flag) && !w.inFolder, "--%s requires --resume with files%s", flag, fixedFlagHints[flag])
 	}
 	m.AddIf(w.Olddir != "" && !w.Follow && !w.inFolder, "--olddir requires --follow, or --resume with a folder or a pattern in quotes")
+	m.AddIf(w.DryRun && (w.Follow || w.inFolder), "--dry-run reads files once and keeps no state: name the files, without --resume, --follow and the flags for folders")
 	m.AddIf(w.ExitAtEnd && !w.Follow, "--exit-at-end requires --follow")
 	if w.Schema.Value != "" {
 		w.Input.EnableValueSchema()

@@ -58,6 +58,8 @@ type options struct {
 	Log service.LogFlags
 	// Repeat is how many times the files are sent.
 	Repeat uint64
+	// DryRun is --dry-run: make the records, but send none.
+	DryRun bool
 	// Resume is --resume: the path of the bookmark, or defaultBookmarkPath for the default path. Empty means that the flag was not
 	// given.
 	Resume   string

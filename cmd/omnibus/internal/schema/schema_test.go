@@ -145,6 +145,12 @@ func TestTimesAreReadAsInTablesWithoutASchema(t *testing.T) {
 		if got := w.read(file); got != want {
 			t.Errorf("%s: %s", file, got)
 		}
+		const local = `{"at": "2026-03-02 06:10:00.5"}` + "\n" + `{"at":"2026-03-02T06:10:00Z"}` + "\n{}\n" + `{"at":"2026-03-29 02:30"}`
+		r := w.run(local, strings.Replace(produce, " ", " json-", 1)+" --time-zone Europe/Berlin")
+		if got := w.read("json-" + file); !strings.HasPrefix(got, `{"at":"2026-03-02T05:10:00.5`) || !strings.Contains(got, `T06:10:00Z"`) ||
+			strings.Count(got, "\n") != 3 || !strings.Contains(r.Err, "input:4: the value has no valid time at at: ") {
+			t.Errorf("%s, JSON: %s\n%s", file, got, r.Err)
+		}
 		if r := w.run("at\n2026-03-02 06:10\n", produce+" --format csv"); r.Code != cli.ExitBadInput || !strings.Contains(r.Err, `"2026-03-02 06:10" has no time zone: specify --time-zone`) {
 			t.Errorf("%s: exit code %d\n%s", file, r.Code, r.Err)
 		}
@@ -178,11 +184,14 @@ func TestKeysHaveSchemasAndNeedNoQuotes(t *testing.T) {
 	w := newWorld(t)
 	w.file("name.avsc", `"string"`)
 	w.file("number.avsc", `"long"`)
+	w.file("key.avsc", `{"type":"record","name":"Key","fields":[{"name":"customer","type":"int"}]}`)
 	for _, test := range []struct{ topic, flags, in, out string }{
 		{"a", "--key-schema {d}/name.avsc --key .name", `{"name":"Ann"}`, `"Ann"=`},
 		{"b", "--key-schema {d}/name.avsc --key .id", `{"id":42}`, `"42"=`},
 		{"c", "--key-schema {d}/number.avsc --key-separator :", `42:{}`, `42=`},
 		{"d", "--key-schema {d}/name.avsc", `{}`, `=`},
+		{"f", "--key-schema {d}/key.avsc --key-separator :", `{"customer": 1}:a:b`, `{"customer":1}=a:b`},
+		{"g", "--key-schema {d}/name.avsc --key-separator :", `"urn:x":a`, `"urn:x"=a`},
 		{"e", "--key-schema {d}/name.avsc --key-separator |", `[x] {1}|{}`, `"[x] {1}"=`},
 	} {
 		r := w.run(test.in+"\n", "produce "+test.topic+" --register "+test.flags)
@@ -202,7 +211,7 @@ func TestWhatDoesNotFitIsBadInput(t *testing.T) {
 		}
 	}
 	ansi := w.file("ansi.ndjson", "{\"id\":1,\"name\":\"K\xf6ln\"}\n")
-	if r := w.run("", "produce users "+ansi+" --value-schema latest"); r.Code != cli.ExitBadInput || !strings.Contains(r.Err, "--encoding windows-1252") {
+	if r := w.run("", "produce users "+ansi+" --value-schema latest"); r.Code != cli.ExitBadInput || !strings.Contains(r.Err, "--encoding, such as") {
 		t.Errorf("text of Windows: exit code %d, want %d and --encoding\n%s", r.Code, cli.ExitBadInput, r.Err)
 	}
 	r = w.run("", "produce users "+in+" --value-schema latest --on-bad-input dlq --dlq {d}/bad --summary json")
@@ -240,6 +249,18 @@ func TestASchemaIsRegisteredOnlyIfAskedFor(t *testing.T) {
 		if r := w.run(user, "produce users "+test.flags); r.Code != test.code || !strings.Contains(r.Err, test.want) {
 			t.Errorf("%s: exit code %d, want %d and %q\n%s", test.flags, r.Code, test.code, test.want, r.Err)
 		}
+	}
+}
+
+func TestADryRunEncodesButRegistersNothing(t *testing.T) {
+	w := newWorld(t)
+	w.file("number.avsc", `"long"`)
+	if r := w.run("1\ntrue\n2\n", "produce t --dry-run --register --value-schema {d}/number.avsc"); r.Code != cli.ExitBadInput ||
+		!strings.Contains(r.Err, "input:2: the value") || !strings.Contains(r.Err, "2 of 3 records are valid") {
+		t.Errorf("exit code %d\n%s", r.Code, r.Err)
+	}
+	if r := w.run("1\n", "produce t --dry-run --value-schema latest"); r.Code != cli.ExitUsage {
+		t.Errorf("the registry has a schema: exit code %d\n%s", r.Code, r.Err)
 	}
 }
 
