@@ -27,6 +27,7 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 	if w.noAcks && stats.ConnectionsLost > then.stats.ConnectionsLost {
 		list = append(list, finding{Kind: "unconfirmed"})
 	}
+	list = append(list, doubtFindings(stats.JournalWaits)...)
 	brokers := brokerFindings(s.Brokers)
 	list = append(list, brokers...)
 	list = append(list, partitionFindings(snapshot.Partitions)...)
@@ -43,8 +44,8 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 	if pending := stats.CallbacksPending; float64(pending) > callbackBacklogSeconds*s.Flow.Records && stats.CallbacksHeld > then.stats.CallbacksHeld {
 		list = append(list, finding{Kind: "callbacks", Records: pending})
 	}
-	if w.noBrokerResponds(stats, snapshot.At) {
-		list = append(list, finding{Kind: "no cluster"})
+	if err := w.cluster.err(stats.LastAnswer); err != nil {
+		list = append(list, finding{Kind: "no cluster", Error: errorText(err)})
 	}
 	if stats.JournalTrouble != "" {
 		list = append(list, finding{Kind: "journal", Records: stats.JournalRecords, Error: truncate(stats.JournalTrouble)})
@@ -58,18 +59,13 @@ func (w *monitor) findings(s *pageState, stats omnibus.Stats, snapshot omnibus.S
 	return list
 }
 
-// noBrokerResponds reports whether no broker responds: either none ever did, or none has since a metadata request failed. That is
-// reported even if no records wait yet.
-func (w *monitor) noBrokerResponds(stats omnibus.Stats, now time.Time) bool {
-	failures := w.failures
-	w.failures = stats.MetadataFailures
-	if stats.MetadataAge < 0 {
-		return stats.MetadataFailures > 0
+// doubtFindings returns one finding for the topics in doubt, however many there are.
+func doubtFindings(waits []omnibus.JournalWait) []finding {
+	doubts := slices.DeleteFunc(slices.Clone(waits), func(w omnibus.JournalWait) bool { return !w.InDoubt })
+	if len(doubts) == 0 {
+		return nil
 	}
-	if stats.MetadataFailures > failures && !stats.LastAnswer.Before(w.failingSince) {
-		w.failingSince = now
-	}
-	return stats.LastAnswer.Before(w.failingSince) && now.Sub(w.failingSince) >= silentAfter
+	return []finding{{Kind: "doubt", Topic: doubts[0].Topic, Topics: len(doubts), Error: truncate(doubts[0].Trouble)}}
 }
 
 // lossFindings returns findings about records that failed or were lost.

@@ -324,7 +324,7 @@ func TestRefusalsAreToldWithTheReason(t *testing.T) {
 
 func TestAnAnswerAfterTheSnapshotMakesNoNegativeSilence(t *testing.T) {
 	inBubble(t, 1, omnibus.Config{}, func(r *rig) {
-		w := startMonitor(r.producer, 0)
+		w := startMonitor(r.producer, 0, strings.Clone)
 		defer w.stop()
 		at := time.Now()
 		time.Sleep(time.Second)

@@ -26,3 +26,16 @@ func TestState_ShowsTheJournalAsAStage(t *testing.T) {
 		}
 	})
 }
+
+func TestState_CountsTheJournalsRecordsThatAreInBatches(t *testing.T) {
+	inBubble(t, 1, omnibus.Config{Journal: journal.Dir(t.TempDir())}, func(r *rig) {
+		r.enqueue(0, 1)
+		time.Sleep(time.Second)
+		r.cluster.StopBroker(0, 1, 2)
+		r.enqueue(0, 37)
+		time.Sleep(time.Minute)
+		if stage := get[pageState](r, "state").Stages.Journal; stage.Records != 37 {
+			t.Errorf("got %+v", stage)
+		}
+	})
+}

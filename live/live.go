@@ -22,7 +22,14 @@ func Hosts(names ...string) Option {
 	return func(h *handler) { h.hosts = append(h.hosts, names...) }
 }
 
+// RewriteErrors passes the text of each error through rewrite before the page shows it. An application can thereby name its own
+// settings in place of the fields of Config.
+func RewriteErrors(rewrite func(text string) string) Option {
+	return func(h *handler) { h.observer.rewrite = rewrite }
+}
+
 type handler struct {
+	observer      *stateObserver // of state
 	hosts         []string
 	state, advice *responseCache
 }
@@ -31,7 +38,8 @@ type handler struct {
 // page is read-only. It shows the names of topics and brokers to everyone who can reach it, so serve it on an address that only
 // you can reach.
 func Handler(p *omnibus.Producer, options ...Option) http.Handler {
-	h := &handler{state: newStateCache(p), advice: newAdviceCache(p)}
+	h := &handler{observer: newStateObserver(p), advice: newAdviceCache(p)}
+	h.state = newResponseCache(h.observer, pollInterval, stateIdleTimeout) // rates need two readings
 	for _, option := range options {
 		option(h)
 	}
@@ -52,9 +60,11 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "":
 		serveFile(w, "index.html")
 	case "state":
-		serveJSON(w, r, h.state)
+		serveJSON(w, r, h.state, nil)
+	case "partitions":
+		serveJSON(w, r, h.state, func() any { return h.observer.monitor.findPartitions(r.URL.Query().Get("find")) })
 	case "advice":
-		serveJSON(w, r, h.advice)
+		serveJSON(w, r, h.advice, nil)
 	default:
 		serveFile(w, name)
 	}
@@ -72,9 +82,9 @@ func serveFile(w http.ResponseWriter, name string) {
 	_, _ = w.Write(data)
 }
 
-func serveJSON(w http.ResponseWriter, r *http.Request, from *responseCache) {
+func serveJSON(w http.ResponseWriter, r *http.Request, from *responseCache, derive func() any) {
 	extendWriteDeadline(w, r, from.warmup)
-	data, err := from.get(r.Context())
+	data, err := from.get(r.Context(), derive)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return

@@ -30,9 +30,12 @@ type monitor struct {
 	filling float64                        // fraction of a batch's time before it is sent in which it fills, smoothed
 	shown   map[broker.TopicPartition]bool // the busiest partitions of the last sample
 
-	noAcks       bool      // brokers do not acknowledge records
-	failures     int64     // number of failed metadata requests at the last sample
-	failingSince time.Time // time of the first failure since a broker responded
+	shownAt time.Time      // when they were last chosen afresh
+	rows    []partitionRow // of the last sample
+
+	noAcks  bool                // brokers do not acknowledge records
+	rewrite func(string) string // see RewriteErrors
+	cluster clusterCheck
 }
 
 // statsSample has the counters at a point in time.
@@ -41,14 +44,32 @@ type statsSample struct {
 	stats omnibus.Stats
 }
 
-func startMonitor(p *omnibus.Producer, linger time.Duration) *monitor {
+func startMonitor(p *omnibus.Producer, linger time.Duration, rewrite func(string) string) *monitor {
 	now := time.Now()
 	w := &monitor{traced: newTraceStats(linger), last: now, filling: 1, shown: make(map[broker.TopicPartition]bool)}
 	w.samples = []statsSample{{now, p.Stats()}}
-	w.noAcks, w.failures = p.Config().Acks == omnibus.AcksNone, w.samples[0].stats.MetadataFailures
+	w.noAcks, w.rewrite = p.Config().Acks == omnibus.AcksNone, rewrite
 	w.journal = p.Config().Journal != nil
 	w.stop = p.Watch(w.traced.trace())
+	w.cluster.producer = p
+	w.cluster.refresh(w.samples[0].stats)
 	return w
+}
+
+// rewriteErrors applies RewriteErrors to everything but the partitions, see partitionRow.state.
+func (w *monitor) rewriteErrors(s *pageState) {
+	for i := range s.Findings {
+		s.Findings[i].Error = w.rewrite(s.Findings[i].Error)
+	}
+	for i := range s.Brokers {
+		s.Brokers[i].Error = w.rewrite(s.Brokers[i].Error)
+	}
+	for i := range s.Slowest {
+		s.Slowest[i].Error = w.rewrite(s.Slowest[i].Error)
+	}
+	for i := range s.Events {
+		s.Events[i].Error = w.rewrite(s.Events[i].Error)
+	}
 }
 
 // buildState returns the state for the producer's current counters, and adds them to the history.
@@ -66,14 +87,16 @@ func (w *monitor) buildState(stats omnibus.Stats, snapshot omnibus.Snapshot, clo
 	s.Brokers = w.brokerStates(now, snapshot)
 	s.Stages = w.computeStageStats(now, snapshot, s.Brokers)
 	if w.journal {
-		s.Stages.Journal = journalStageOf(&stats, &s.Stages)
+		s.Stages.Journal = &journalStage{Records: stats.JournalRecords, Bytes: stats.JournalBytes, Held: stats.JournalTrouble != ""}
 	}
 	s.Partitions = w.summarizePartitions(snapshot)
 	w.traced.mu.Lock()
 	s.Slowest = w.traced.mu.slowest.list(now.at)
 	s.Events = append([]event{}, w.traced.mu.events.list...)
 	w.traced.mu.Unlock()
+	w.cluster.refresh(stats)
 	s.Findings = w.findings(s, stats, snapshot)
+	w.rewriteErrors(s)
 	w.addSample(now)
 	s.History = append([]historyPoint{}, w.history...)
 	w.last = now.at
@@ -176,12 +199,6 @@ func (w *monitor) computeStageStats(now statsSample, snapshot omnibus.Snapshot, 
 		s.Memory.Millis = millis((now.stats.BlockedTime - then.stats.BlockedTime) / time.Duration(accepted))
 	}
 	return s
-}
-
-// journalStageOf returns the journal's stage. Its records stay stored until they are acknowledged, so those in later stages are subtracted.
-func journalStageOf(stats *omnibus.Stats, later *stageSummary) *journalStage {
-	records := max(stats.JournalRecords-later.Filling.Records-later.Ready.Records-later.InFlight.Records, 0)
-	return &journalStage{Records: records, Bytes: stats.JournalBytes, Held: records > 0 && stats.JournalTrouble != ""}
 }
 
 func (w *monitor) brokerStates(now statsSample, snapshot omnibus.Snapshot) []brokerState {

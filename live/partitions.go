@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -16,6 +19,9 @@ const (
 	// rates of all partitions are shown in groupsMax groups.
 	namedMax  = 8
 	groupsMax = 96
+	// shownFor is how long the busiest partitions stay the same. foundMax limits the result of a search.
+	shownFor = 10 * time.Second
+	foundMax = 200
 	// lateAfter is the time after linger.ms from which on a batch without an outcome counts as delayed.
 	lateAfter = time.Second
 )
@@ -45,12 +51,12 @@ func (w *monitor) isDelayed(p *omnibus.PartitionSnapshot) bool {
 	return p.Trouble != "" || p.Age > w.traced.linger+lateAfter
 }
 
-func (r *partitionRow) state() partitionState {
+func (r *partitionRow) state(rewrite func(string) string) partitionState {
 	s := partitionState{Topic: r.at.Topic, Partition: r.at.Partition, Leader: -1, Held: r.held}
 	if p := r.now; p != nil {
 		s.Leader, s.Records, s.InFlight, s.Wait = p.Leader, p.Records, p.InFlight, p.Wait
 		s.Fill = float64(p.RecordsBytes) / float64(max(p.BatchBytes, 1))
-		s.Due, s.Age, s.Error = millis(p.Due), millis(p.Age), truncate(p.Trouble)
+		s.Due, s.Age, s.Error = millis(p.Due), millis(p.Age), truncate(rewrite(p.Trouble))
 	}
 	if l := r.counters; l != nil {
 		s.Rate, s.Reason = l.rate, l.mostCommonSendReason()
@@ -72,10 +78,31 @@ func (w *monitor) summarizePartitions(snapshot omnibus.Snapshot) partitionSummar
 	}
 	w.traced.mu.Lock()
 	defer w.traced.mu.Unlock()
-	rows := w.partitionRows(snapshot)
-	all.Strip = groupPartitions(rows)
-	all.Troubled, all.Busiest = w.selectListedPartitions(rows)
+	w.rows = w.partitionRows(snapshot)
+	all.Strip = groupPartitions(w.rows)
+	all.Troubled, all.Busiest = w.selectListedPartitions(w.rows, snapshot.At)
 	return all
+}
+
+// findPartitions returns the partitions of the last sample that match: a number, a part of a topic's name, or both as topic/number.
+func (w *monitor) findPartitions(text string) foundPartitions {
+	topic, number, both := strings.Cut(strings.TrimSpace(text), "/")
+	if _, err := strconv.Atoi(topic); err == nil && !both {
+		topic, number = "", topic
+	}
+	found := foundPartitions{Partitions: []partitionState{}}
+	w.traced.mu.Lock()
+	defer w.traced.mu.Unlock()
+	for i := range w.rows {
+		r := &w.rows[i]
+		if !strings.Contains(r.at.Topic, topic) || number != "" && number != strconv.Itoa(int(r.at.Partition)) {
+			continue
+		}
+		if found.Total++; found.Total <= foundMax {
+			found.Partitions = append(found.Partitions, r.state(w.rewrite))
+		}
+	}
+	return found
 }
 
 // partitionRows returns the partitions, sorted by name.
@@ -105,10 +132,14 @@ func (w *monitor) partitionRows(snapshot omnibus.Snapshot) []partitionRow {
 }
 
 // selectListedPartitions selects the partitions that are shown by name: the first ones that are delayed, beginning with those that have an
-// error, and the busiest ones. A partition that was among the busiest stays until another one is 1.5 times as busy, because
-// rows that keep changing places are hard to read.
-func (w *monitor) selectListedPartitions(rows []partitionRow) (troubled, busiest []partitionState) {
+// error, and the busiest ones. Rows that keep changing are hard to read. So the busiest ones stay for shownFor, and then until another
+// one is 1.5 times as busy.
+func (w *monitor) selectListedPartitions(rows []partitionRow, now time.Time) (troubled, busiest []partitionState) {
 	var held, busy topRows
+	keep := now.Sub(w.shownAt) < shownFor
+	if !keep {
+		w.shownAt = now
+	}
 	for i := range rows {
 		r := &rows[i]
 		switch {
@@ -116,6 +147,8 @@ func (w *monitor) selectListedPartitions(rows []partitionRow) (troubled, busiest
 			held.add(r, 2)
 		case r.held:
 			held.add(r, 1)
+		case w.shown[r.at] && keep:
+			busy.add(r, math.Inf(1))
 		case w.shown[r.at]:
 			busy.add(r, 1.5*r.rate())
 		default:
@@ -125,10 +158,10 @@ func (w *monitor) selectListedPartitions(rows []partitionRow) (troubled, busiest
 	clear(w.shown)
 	for _, r := range busy.sorted() {
 		w.shown[r.at] = true
-		busiest = append(busiest, r.state())
+		busiest = append(busiest, r.state(w.rewrite))
 	}
 	for _, r := range held.sorted() {
-		troubled = append(troubled, r.state())
+		troubled = append(troubled, r.state(w.rewrite))
 	}
 	return append([]partitionState{}, troubled...), append([]partitionState{}, busiest...)
 }

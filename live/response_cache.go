@@ -35,35 +35,47 @@ func newResponseCache(o observer, first, idle time.Duration) *responseCache {
 	return &responseCache{observer: o, warmup: first, idleTimeout: idle, lock: make(chan struct{}, 1)}
 }
 
-// get returns the current response, or a new one if that is too old.
-func (s *responseCache) get(ctx context.Context) ([]byte, error) {
+// get returns the current response, or a new one if that is too old. If derive is not nil, get returns its result instead. derive may
+// use the observer.
+func (s *responseCache) get(ctx context.Context, derive func() any) ([]byte, error) {
 	select {
 	case s.lock <- struct{}{}:
 		defer s.unlock()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+	if err := s.refresh(ctx); err != nil {
+		return nil, err
+	}
+	if derive != nil {
+		return json.Marshal(derive())
+	}
+	return s.body, nil
+}
+
+// refresh makes a new response if the last one is too old.
+func (s *responseCache) refresh(ctx context.Context) error {
 	if s.started.IsZero() {
 		s.observer.start()
 		s.started = time.Now()
 	}
 	if time.Now().Before(s.expiresAt) {
-		return s.body, nil
+		return nil
 	}
 	if err := sleep(ctx, s.warmup-time.Since(s.started)); err != nil {
-		return nil, err
+		return err
 	}
 	began := time.Now()
 	resp, fresh, err := s.observer.poll(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	encoded, err := json.Marshal(resp)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	s.body, s.expiresAt = encoded, began.Add(fresh)
-	return encoded, nil
+	return nil
 }
 
 // unlock releases the lock, and schedules the end of the observer in case no other request follows.

@@ -22,7 +22,7 @@ func TestAnObserverIsStoppedOnceForEachStart(t *testing.T) {
 		answer := newResponseCache(observer, 0, idle)
 		for round := range 200 {
 			for range 2 { // the second request arrives just when the observer is to be stopped
-				if _, err := answer.get(t.Context()); err != nil {
+				if _, err := answer.get(t.Context(), nil); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(idle)

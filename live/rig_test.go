@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
@@ -35,6 +36,7 @@ func inBubble(t *testing.T, partitions int, config omnibus.Config, test func(r *
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // gives up records that the test left without an outcome
 		_ = p.Shutdown(ctx)
+		time.Sleep(5 * time.Second) // a check of the cluster may be in its backoff
 	})
 }
 

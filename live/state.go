@@ -68,7 +68,7 @@ type stageStats struct {
 	Held bool `json:"held"`
 }
 
-// journalStage has the stored records that are not in a batch yet, and the journal's size on disk.
+// journalStage has the stored records, including those in later stages, and the journal's size on disk.
 type journalStage struct {
 	Records int64 `json:"records"`
 	Bytes   int64 `json:"bytes"`
@@ -116,6 +116,12 @@ type partitionSummary struct {
 	Troubled []partitionState `json:"troubled"`
 	Busiest  []partitionState `json:"busiest"`
 	Strip    []partitionGroup `json:"strip"`
+}
+
+// foundPartitions is the result of a search. Total counts also the partitions that are not listed.
+type foundPartitions struct {
+	Total      int              `json:"total"`
+	Partitions []partitionState `json:"partitions"`
 }
 
 type partitionState struct {

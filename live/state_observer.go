@@ -23,18 +23,19 @@ const (
 type stateObserver struct {
 	producer     *omnibus.Producer
 	settings     []setting
+	rewrite      func(string) string // see RewriteErrors
 	linger       time.Duration
 	monitor      *monitor      // nil while stopped
 	pollDuration time.Duration // duration of a sample
 }
 
-func newStateCache(p *omnibus.Producer) *responseCache {
-	r := &stateObserver{producer: p}
+func newStateObserver(p *omnibus.Producer) *stateObserver {
+	r := &stateObserver{producer: p, rewrite: func(text string) string { return text }}
 	r.settings, r.linger = visibleSettings(p.Config())
-	return newResponseCache(r, pollInterval, stateIdleTimeout) // rates need two readings
+	return r
 }
 
-func (r *stateObserver) start() { r.monitor = startMonitor(r.producer, r.linger) }
+func (r *stateObserver) start() { r.monitor = startMonitor(r.producer, r.linger, r.rewrite) }
 
 func (r *stateObserver) stop() {
 	r.monitor.stop()

@@ -3,9 +3,12 @@
 import { each, el, say } from './draw.js';
 import * as panels from './panels.js';
 import { sentence, tell } from './sentence.js';
-import { speak, spoken, word } from './words.js';
+import { clock, explain, speak, spoken, word } from './words.js';
 
-/** @typedef {import('./state').State} State */
+/**
+ * @typedef {import('./state').State} State
+ * @typedef {import('./state').Finding} Finding
+ */
 
 /** @param {string} id */
 const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
@@ -21,61 +24,113 @@ let advised = null;
 let shown = [];
 let adviser = panels.advice();
 let paused = false;
+/** @type {'lost' | 'nobody' | 'unseen' | undefined} why the state is not current, other than a pause */
+let missing;
+/** @type {number | undefined} */
+let expiry;
 let announced = '';
+
+/** How long an answer may be late until the figures count as old, in milliseconds. */
+const patience = 3000;
+/** The pause after a request without an answer. */
+const retry = 2000;
+
+// It outlives the panels, so that a search survives a change of the language.
+const search = /** @type {HTMLInputElement} */ (el('input', { type: 'search', id: 'find', spellcheck: 'false' }));
 
 /** Makes all panels anew, in the language of the moment. */
 function build() {
   document.documentElement.lang = spoken() === 'zh' ? 'zh-CN' : 'en';
-  for (const old of main.querySelectorAll('section, details')) old.remove();
+  for (const old of main.querySelectorAll(':scope > section, :scope > details')) old.remove();
   adviser = panels.advice();
   const [way, brokers, reasons, partitions, slowest, events, settings] = [
-    panels.way(), panels.brokers(), panels.reasons(), panels.partitions(), panels.slowest(), panels.events(), panels.settings(),
+    panels.way(), panels.brokers(), panels.reasons(), panels.partitions(search), panels.slowest(), panels.events(), panels.settings(),
   ];
   shown = [way, brokers, reasons, partitions, slowest, events, settings];
   main.append(way.element, brokers.element, reasons.element, partitions.element, adviser.element, events.element, slowest.element, settings.element);
   const language = byId('language');
   say(language, word('other'));
   language.lang = spoken() === 'zh' ? 'en' : 'zh-CN';
-  say(byId('pause'), word(paused ? 'resume' : 'pause'));
   adviser.show(advised);
-  if (state) show(state);
+  show();
 }
 
-/** @param {State} s */
-function show(s) {
-  const says = sentence(s);
-  say(byId('sentence'), says);
-  const name = `omnibus · ${s.settings.find((p) => p.name === 'client.id')?.value ?? ''}`;
+/** Shows the last state, and whether it is still current. Nothing else changes the heading. */
+function show() {
+  const stale = paused || missing !== undefined;
+  const gone = !paused && (missing === 'lost' || missing === 'nobody') ? missing : undefined;
+  const findings = gone ? [] : (state?.findings ?? []);
+  const says = gone ? word(gone) : state ? sentence(state) : '…';
+  const mood = gone ? 'held' : stale || !state ? 'still' : findings.length > 0 ? 'held' : 'well';
+  const client = state?.settings.find((p) => p.name === 'client.id')?.value ?? 'omnibus';
+  const name = client === 'omnibus' ? client : `omnibus · ${client}`;
+  document.body.className = stale ? `${mood} stale` : mood;
+  document.title = `${{ held: '✕', still: '‖', well: '✓' }[mood]} ${name}`;
   say(byId('name'), name);
-  document.body.className = s.findings.length > 0 ? 'held' : 'well';
-  document.title = `${s.findings.length > 0 ? '✕' : '✓'} ${name}`;
-  /** @param {State['findings'][0]} f */
-  const kind = (f) => `${spoken()} ${f.kind} ${f.broker} ${f.reason}`;
-  each(byId('findings'), s.findings, kind, () => {
-    const [what, means, error] = [el('b'), el('span'), el('code')];
-    /** @param {State['findings'][0]} f */
-    const update = (f) => {
-      const told = tell(f);
-      say(what, told.says);
-      say(means, told.means ?? '');
-      say(error, f.error ?? '');
-    };
-    return { element: el('li', null, what, means, error), show: update };
-  });
-  for (const panel of shown) panel.show(s);
+  say(byId('sentence'), says);
+  say(byId('pause'), word(paused ? 'resume' : 'pause'));
+  byId('stale').hidden = !stale || !state;
+  if (state) say(byId('stale'), word(paused ? 'paused' : 'stale', { n: clock(state.at, true) }));
+  showFindings(findings);
+  if (state) for (const panel of shown) panel.show(state);
   // Who listens instead of looking hears what is new, not each figure.
-  const kinds = spoken() + s.findings.map(kind).join();
+  const kinds = [spoken(), gone, !state, ...findings.map(kind)].join();
   if (kinds !== announced) say(byId('spoken'), says);
   announced = kinds;
 }
 
-/** @param {'lost' | 'nobody'} why */
-function showLost(why) {
-  say(byId('sentence'), word(why));
-  say(byId('spoken'), word(why));
-  announced = '';
-  document.body.className = 'held';
-  document.title = `✕ ${word(why)}`;
+/** @param {Finding} f */
+const kind = (f) => `${spoken()} ${f.kind} ${f.broker} ${f.reason}`;
+
+/**
+ * Lists the findings. Each error is shown once.
+ * @param {Finding[]} findings
+ */
+function showFindings(findings) {
+  const cause = findings.find((f) => f.error);
+  each(byId('findings'), findings, kind, () => {
+    const [what, means, why, error] = [el('b'), el('span'), el('span.why'), el('code')];
+    const original = spoken() === 'zh' ? el('details', null, el('summary', null, word('original')), error) : error;
+    /** @param {Finding} f */
+    const update = (f) => {
+      const told = tell(f, Boolean(state?.stages.journal));
+      const own = f === findings.find((other) => other.error && other.error === f.error) && (f === cause || !effects.has(f.kind));
+      say(what, told.says);
+      say(means, told.means ?? '');
+      say(why, (own && explain(f.error)) || '');
+      say(error, f.error ?? '');
+      original.hidden = !own;
+    };
+    return { element: el('li', null, what, means, why, original), show: update };
+  });
+}
+
+/** These findings repeat the error of an earlier one in other words. */
+const effects = new Set(['no cluster', 'journal']);
+
+/** Asks for the state, and for the partitions that are searched for. */
+async function getState() {
+  const text = search.value.trim();
+  const [answer, found] = await Promise.all([get('state'), text && get(`partitions?find=${encodeURIComponent(text)}`)]);
+  return answer && { ...answer, found: found || undefined };
+}
+
+/**
+ * Shows an answer until the next one is overdue.
+ * @param {State | null | undefined} answer
+ */
+function takeState(answer) {
+  clearTimeout(expiry);
+  state = answer ?? state;
+  missing = answer ? undefined : answer === null ? 'nobody' : 'lost';
+  show();
+  if (!answer) return retry;
+  const next = Math.max(answer.next_ms, calm.matches ? 1000 : 0);
+  expiry = setTimeout(() => {
+    missing = paused || document.hidden ? 'unseen' : 'lost';
+    show();
+  }, next + patience);
+  return next;
 }
 
 /**
@@ -94,10 +149,10 @@ async function get(path) {
 
 /**
  * Asks for something, again and again, while somebody can see the answers.
- * @param {string} path
+ * @param {() => Promise<any>} request
  * @param {(answer: any) => number} take shows the answer, and says in how many milliseconds to ask again
  */
-function ask(path, take) {
+function ask(request, take) {
   /** @type {number | undefined} */
   let timer;
   let busy = false;
@@ -105,34 +160,47 @@ function ask(path, take) {
     clearTimeout(timer);
     if (busy || paused || document.hidden) return;
     busy = true;
-    const answer = await get(path);
+    const answer = await request();
     busy = false;
-    timer = setTimeout(look, answer && !paused ? take(answer) : 2000);
-    if (!answer && path === 'state') showLost(answer === null ? 'nobody' : 'lost');
+    if (!paused) timer = setTimeout(look, take(answer));
   };
   document.addEventListener('visibilitychange', look);
   byId('pause').addEventListener('click', look);
   look();
 }
 
+/**
+ * Stores the chosen language, if there is one, and returns the stored one.
+ * @param {string} [chosen]
+ */
+function storedLanguage(chosen) {
+  try {
+    if (chosen) localStorage.setItem('omnibus.language', chosen);
+    return localStorage.getItem('omnibus.language');
+  } catch {
+    return null; // the browser forbids storage
+  }
+}
+
 byId('language').addEventListener('click', () => {
   speak(spoken() === 'zh' ? 'en' : 'zh');
+  storedLanguage(spoken());
   build();
 });
 byId('pause').addEventListener('click', () => {
   paused = !paused;
-  say(byId('pause'), word(paused ? 'resume' : 'pause'));
+  missing ??= 'unseen'; // until the first answer after the pause
+  show();
+});
+search.addEventListener('input', () => {
+  if (paused) byId('pause').click(); // only the application knows all partitions
 });
 
-speak(navigator.language.toLowerCase().startsWith('zh') ? 'zh' : 'en');
+speak((storedLanguage() ?? navigator.language).toLowerCase().startsWith('zh') ? 'zh' : 'en');
 build();
-ask('state', (/** @type {State} */ answer) => {
-  state = answer;
-  show(answer);
-  return Math.max(answer.next_ms, calm.matches ? 1000 : 0);
-});
-ask('advice', (answer) => {
-  advised = answer;
-  adviser.show(answer);
-  return 10_000;
+ask(getState, takeState);
+ask(() => get('advice'), (answer) => {
+  advised = answer ?? null;
+  adviser.show(advised);
+  return answer ? 10_000 : retry;
 });

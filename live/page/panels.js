@@ -1,7 +1,7 @@
 // The parts of the page. Each is made once, and shows one state after another.
 
 import { each, el, say } from './draw.js';
-import { bytes, number, percent, spoken, time, word } from './words.js';
+import { bytes, clock, explain, number, percent, spoken, time, word } from './words.js';
 
 /**
  * @typedef {import('./state').State} State
@@ -58,6 +58,9 @@ function timeBar() {
  */
 const stay = (s) => (s.held ? word('since', { n: time(s.oldest_ms ?? 0) }) : time(s.ms));
 
+/** @param {number | undefined} n */
+const records = (n) => word(n === 1 ? 'record' : 'records');
+
 /** The stages that a record goes through. @returns {Panel} */
 export function way() {
   const stages = ['journal', 'memory', 'filling', 'ready', 'on_the_way', 'acked'].map((name) => {
@@ -75,11 +78,11 @@ export function way() {
     const full = word('free', { n: percent(s.memory.used_bytes / Math.max(s.memory.bytes, 1)) });
     /** @type {Record<string, [string, string, string]>} */
     const figures = {
-      journal: [number(journal?.records ?? 0), word('records'), word('onDisk', { n: bytes(journal?.bytes ?? 0) })],
+      journal: [number(journal?.records ?? 0), records(journal?.records), word('onDisk', { n: bytes(journal?.bytes ?? 0) })],
       memory: [number(memory.records), word(memory.records === 1 ? 'caller' : 'callers'), [memory.ms > 0 && time(memory.ms), full].filter(Boolean).join(' · ')],
-      filling: [number(filling.records), word('records'), time(filling.ms)],
-      ready: [number(ready.records), word('records'), stay(ready)],
-      on_the_way: [number(sent.records), word('records'), stay(sent)],
+      filling: [number(filling.records), records(filling.records), time(filling.ms)],
+      ready: [number(ready.records), records(ready.records), stay(ready)],
+      on_the_way: [number(sent.records), records(sent.records), stay(sent)],
       acked: [word('perSecond', { n: number(s.flow.records_per_s) }), '', `${word('perSecond', { n: bytes(s.flow.bytes_per_s) })}`],
     };
     for (const { name, count, unit, note, element } of stages) {
@@ -197,14 +200,20 @@ export function reasons() {
   return { element, show };
 }
 
-/** Partitions by name, and all in a strip. @returns {Panel} */
-export function partitions() {
+/**
+ * Partitions by name, and all in a strip.
+ * @param {HTMLInputElement} search
+ * @returns {Panel}
+ */
+export function partitions(search) {
   const { body, scrolls } = table('partitions', ['partition', 'fill', 'now', 'leaves', '#size', '#rate']);
   const summary = el('p');
   const drawing = el('svg', { preserveAspectRatio: 'none', 'aria-hidden': 'true' });
   const label = el('figcaption');
   const strip = el('figure.strip', null, drawing, label);
-  const element = section('partitions', summary, strip, scrolls);
+  const result = el('span.quiet');
+  search.placeholder = word('findHint');
+  const element = section('partitions', summary, strip, el('p.find', null, el('label', { for: search.id }, word('find')), search, result), scrolls);
   const make = () => {
     const [name, fill, bar, now, leaves, size, rate] = [el('th', { scope: 'row' }), el('i'), el('td'), el('td'), el('td'), el('td.number'), el('td.number')];
     bar.append(el('span.bar', { 'aria-hidden': 'true' }, fill));
@@ -230,12 +239,16 @@ export function partitions() {
     const { total, waits, troubled, busiest, strip: groups } = s.partitions;
     const counted = Object.entries(waits).sort((a, b) => b[1] - a[1]);
     say(summary, total === 0 ? word('noPartitions') : counted.map(([wait, n]) => `${number(n)} ${word(`wait ${wait}`)}`).join(' · '));
-    scrolls.hidden = total === 0;
-    each(body, [...troubled, ...busiest], (p) => `${p.topic}/${p.partition}`, make);
-    strip.hidden = total <= troubled.length + busiest.length;
+    const listed = s.found?.partitions ?? [...troubled, ...busiest];
+    const active = groups.reduce((sum, g) => sum + g.partitions, 0);
+    const unlisted = (s.found?.total ?? active) - listed.length;
+    say(result, s.found?.total === 0 ? word('notFound') : unlisted > 0 ? word('unlisted', { n: number(unlisted) }) : '');
+    scrolls.hidden = listed.length === 0;
+    each(body, listed, (p) => `${p.topic}/${p.partition}`, make);
+    strip.hidden = active <= troubled.length + busiest.length;
     if (!strip.hidden) drawStrip(drawing, groups);
     const held = groups.reduce((sum, g) => sum + (g.troubled ?? 0), 0);
-    say(label, word('all', { n: number(total) }) + (held > 0 ? ` · ✕ ${word('troubled', { n: number(held) })}` : ''));
+    say(label, word(active < total ? 'active' : 'all', { n: number(total), count: number(active) }) + (held > 0 ? ` · ✕ ${word('troubled', { n: number(held) })}` : ''));
   };
   return { element, show };
 }
@@ -249,12 +262,12 @@ function drawStrip(drawing, groups) {
   const most = Math.max(...groups.map((g) => g.records_per_s), 1e-9);
   drawing.setAttribute('viewBox', `0 0 ${groups.length * 10} 50`);
   drawing.style.maxWidth = `${groups.length * 1.5}rem`;
-  const items = groups.map((group, at) => ({ group, at }));
+  const items = groups.map((group, at) => ({ group, at, most }));
   each(drawing, items, ({ at }) => String(at), ({ at }) => {
     const [title, bar, cross] = [el('title'), el('rect', { x: at * 10 + 1, width: 8 }), el('path', { d: `M${at * 10 + 2},43l6,6m0,-6l-6,6` })];
     const element = el('g', null, title, bar, cross);
     /** @param {typeof items[0]} item */
-    const show = ({ group }) => {
+    const show = ({ group, most }) => {
       const height = Math.max(1, (38 * group.records_per_s) / most);
       bar.setAttribute('height', height.toFixed(1));
       bar.setAttribute('y', (40 - height).toFixed(1));
@@ -301,21 +314,26 @@ export function events() {
   const empty = el('p', null, word('noEvents'));
   const list = el('ul');
   const element = section('events', empty, list);
+  /** @type {State['findings']} */
+  let findings = [];
+  /** @param {State['events'][0]} e */
+  const repeated = (e) => findings.some((f) => f.error?.includes(e.error ?? ''));
   const make = () => {
     const [at, what, why] = [el('time'), el('span'), el('small')];
     /** @param {State['events'][0]} e */
     const show = (e) => {
-      say(at, new Date(e.at).toLocaleTimeString(spoken() === 'zh' ? 'zh-CN' : 'en-GB'));
+      say(at, clock(e.at));
       const where = e.broker >= 0 ? `${word('broker')} ${e.broker}` : '';
       const place = e.topic ? `${e.topic}/${e.partition}` : '';
       say(what, [[where, place].filter(Boolean).join(', '), word(`event ${e.kind}`)].join(': ') + (e.times > 1 ? ` · ${word('times', { n: number(e.times) })}` : ''));
-      say(why, e.error ?? '');
+      say(why, repeated(e) ? '' : (explain(e.error) ?? e.error ?? ''));
       why.title = e.error ?? '';
     };
     return { element: el('li', null, at, what, why), show };
   };
   /** @param {State} s */
   const show = (s) => {
+    findings = s.findings;
     const latest = s.events.slice(-6).reverse();
     empty.hidden = latest.length > 0;
     each(list, latest, (e) => `${e.kind} ${e.broker} ${e.error}`, make);

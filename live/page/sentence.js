@@ -39,6 +39,10 @@ const english = {
     says: 'a partition lost records that it had acknowledged',
     means: 'An unclean leader election or a restored disk does that. The log tells the offsets: send them again if you still have them.',
   }),
+  doubt: (f) => ({
+    says: `topic ${f.topic}${more(f)} ${(f.topics ?? 1) > 1 ? 'are' : 'is'} in doubt`,
+    means: 'It is unknown which records it has, so the others wait for an operator.',
+  }),
   failed: (f) => ({ says: `${count(f.records, 'record')} failed in the last ten seconds`, means: 'The application is told of each.' }),
   unconfirmed: () => ({
     says: 'a connection was lost in the last ten seconds, and maybe records with it',
@@ -56,7 +60,7 @@ const english = {
     says: `${count(f.partitions, 'partition')} ${f.partitions === 1 ? 'has' : 'have'} records older than a second: answers take ${time(f.for_ms ?? 0)}`,
     means: 'The brokers, or the way to them, are slower than the records come.',
   }),
-  slow: () => ({ says: 'some batches took long', means: 'Nothing holds them up now. Below stands where the time of the slowest went.' }),
+  slow: () => ({ says: 'some batches took long', means: 'Nothing holds them up now. The slowest batches below show where the time went.' }),
   throttled: (f) => ({
     says: `${who(f)} ${(f.brokers ?? 1) > 1 ? 'ask' : 'asks'} for a pause of ${time(f.for_ms ?? 0)}: ${waiting(f)}`,
     means: 'The client is over its quota.',
@@ -90,6 +94,7 @@ const english = {
 const chinese = {
   closed: () => ({ says: '生产者已关闭' }),
   'data lost': () => ({ says: '有分区丢失了已确认的消息', means: '原因通常是 unclean leader 选举或磁盘恢复。日志里有 offset 范围：如果还有原始数据，请重新发送。' }),
+  doubt: (f) => ({ says: `主题 ${f.topic}${moreZh(f)}状态存疑`, means: '无法确定其中已有哪些消息，其余消息在等待运维人员处理。' }),
   failed: (f) => ({ says: `最近十秒有 ${number(f.records ?? 0)} 条消息发送失败`, means: '每一条的结果都会告知应用。' }),
   unconfirmed: () => ({ says: '最近十秒有连接中断，可能丢失了消息', means: 'acks=0 时没有任何确认。broker 拒绝消息时也会断开连接：原因见 broker 的日志。' }),
   unreachable: (f) => ({
@@ -126,13 +131,34 @@ const chinese = {
 };
 
 /**
+ * What differs with a journal, in English and Chinese: nobody waits for the brokers, and no record times out.
+ * @param {Finding} f
+ * @returns {Partial<Told>[] | undefined}
+ */
+function withJournal(f) {
+  const safe = [{ means: 'The records are safe in the journal, for as long as it takes.' }, { means: '消息安全地保存在 journal 中，不会超时。' }];
+  const [why, since] = [word(`awaited ${f.reason}`), time(f.for_ms ?? 0)];
+  return {
+    unreachable: safe,
+    silent: safe,
+    memory: safe,
+    topic: [
+      { ...safe[0], says: `records have waited ${since} for topic ${f.topic}${more(f)}: ${why}` },
+      { ...safe[1], says: `消息等待主题 ${f.topic}${moreZh(f)}已 ${since}：${why}` },
+    ],
+    failed: [{ means: 'They are kept with the rejected records.' }, { means: '它们和其他被拒绝的消息保存在一起。' }],
+  }[f.kind];
+}
+
+/**
  * Words a finding.
  * @param {Finding} f
+ * @param {boolean} journal whether the producer has one
  * @returns {Told}
  */
-export function tell(f) {
+export function tell(f, journal) {
   const say = (spoken() === 'zh' ? chinese : english)[f.kind];
-  return say ? say(f) : { says: f.kind };
+  return { ...(say ? say(f) : { says: f.kind }), ...(journal && withJournal(f)?.[spoken() === 'zh' ? 1 : 0]) };
 }
 
 /**
@@ -145,11 +171,11 @@ export function sentence(s) {
   if (s.closed) return zh ? '生产者已关闭。' : 'The producer is closed.';
   const rate = number(s.flow.records_per_s);
   const p99 = time(s.flow.p99_ms);
-  let flow = zh ? `每秒 ${rate} 条消息，p99 为 ${p99}` : `${rate} records/s, p99 ${p99}`;
+  let flow = zh ? `每秒 ${rate} 条消息，p99 为 ${p99}` : `${rate} ${rate === '1' ? 'record' : 'records'}/s, p99 ${p99}`;
   const failed = s.flow.failed_records; // findings cover only the last ten seconds, and nothing before the page was opened
   const earlier = failed > 0 && (zh ? `此前有 ${number(failed)} 条消息发送失败` : `${count(failed, 'record')} failed earlier`);
   if (s.flow.records_per_s < 0.5) {
-    const pending = s.flow.pending_records;
+    const pending = s.stages.journal?.records ?? s.flow.pending_records;
     if (!first) {
       const end = zh ? `${earlier ? `；${earlier}` : ''}。` : `${earlier ? `; ${earlier}` : ''}.`;
       if (pending === 0) return (zh ? '没有消息在等待：已接受的消息都有了结果' : 'Nothing waits: every accepted record has its outcome') + end;
@@ -158,6 +184,6 @@ export function sentence(s) {
     flow = zh ? '没有消息被确认' : 'Nothing is being acknowledged';
     if (pending > 0) flow += zh ? `，${number(pending)} 条在等待` : `, and ${count(pending, 'record')} ${wait(pending)}`;
   }
-  const trouble = first ? tell(first).says : earlier || (zh ? '一切正常' : 'all is well');
+  const trouble = first ? tell(first, Boolean(s.stages.journal)).says : earlier || (zh ? '一切正常' : 'all is well');
   return zh ? `${flow}；${trouble}。` : `${flow}; ${trouble}.`;
 }

@@ -1,4 +1,4 @@
-// What the handler answers at `state` and `advice`: live/state.go and internal/advice say it in Go.
+// What the handler answers at `state`, `partitions` and `advice`: live/state.go and internal/advice say it in Go.
 
 export interface State {
   at: string;
@@ -15,6 +15,8 @@ export interface State {
   events: Event[];
   history: { records_per_s: number; p99_ms: number }[];
   settings: { name: string; value: string; default: string }[];
+  /** The page adds the answer at `partitions` while something is searched for. */
+  found?: { total: number; partitions: Partition[] };
 }
 
 export interface Finding {

@@ -6,9 +6,12 @@
 const words = {
   other: ['中文', 'English'],
   pause: ['Pause', '暂停'],
-  resume: ['Go on', '继续'],
+  resume: ['Resume', '继续'],
   lost: ['The application does not answer; trying again.', '应用没有响应，正在重试。'],
   nobody: ['The application has no producer at the moment; trying again.', '应用目前没有生产者，正在重试。'],
+  stale: ['The figures below are from {n}.', '下面是 {n} 的数据。'],
+  paused: ['Paused. The figures are from {n}.', '已暂停。页面上是 {n} 的数据。'],
+  original: ['Original error', '英文原文'],
 
   way: ['The way of a record', '一条消息的旅程'],
   average: ['A batch takes {n} on average', '一个批次平均用时 {n}'],
@@ -22,6 +25,7 @@ const words = {
   acked: ['Acknowledged', '已确认'],
   caller: ['caller', '个调用者'],
   callers: ['callers', '个调用者'],
+  record: ['record', '条消息'],
   records: ['records', '条消息'],
   recordsEach: ['Records', '消息数'],
   since: ['oldest {n}', '最早 {n}'],
@@ -86,6 +90,11 @@ const words = {
   size: ['Records each', '每批消息数'],
   rate: ['Records/s', '消息/秒'],
   all: ['All {n}, side by side: taller is busier', '全部 {n} 个分区并排显示：越高越忙'],
+  active: ['{count} of {n} had records lately, side by side: taller is busier', '{n} 个分区中有 {count} 个最近有消息，并排显示：越高越忙'],
+  find: ['Find a partition', '查找分区'],
+  findHint: ['137, orders or orders/137', '137、orders 或 orders/137'],
+  notFound: ['No such partition has had records in the last minute.', '最近一分钟没有这样的分区收到消息。'],
+  unlisted: ['Not listed: {n}', '另有 {n} 个未列出。'],
   troubled: ['{n} held up', '{n} 个受阻'],
   'wait idle': ['idle', '空闲'],
   'wait linger': ['filling', '攒批中'],
@@ -126,7 +135,7 @@ const words = {
   attempts: ['{n} attempts', '共 {n} 次尝试'],
 
   events: ['Failures, retries, connections', '失败、重试和连接'],
-  noEvents: ['None since this page is open.', '打开本页以来没有。'],
+  noEvents: ['None since this page was opened.', '打开本页以来没有。'],
   times: ['{n} times', '{n} 次'],
   'event retried': ['sent again', '重试'],
   'event failed': ['failed', '失败'],
@@ -139,6 +148,28 @@ const words = {
   settings: ['Settings for batching and delivery', '攒批与投递的设置'],
   default: ['default', '默认值'],
 };
+
+/** @type {[RegExp, string][]} the usual errors in Chinese; the producer words them in English */
+const causes = [
+  [/connection refused|actively refused/, '连接被拒绝：这个地址上没有程序在监听。请确认 broker 在运行，地址和端口正确。'],
+  [/no such host/, '无法解析主机名。请检查地址和 broker 的 advertised.listeners。'],
+  [/x509|certificate/, 'TLS 证书有问题。请检查信任的 CA 和主机名。'],
+  [/SASL/, '登录失败。请检查 SASL 机制、用户名和密码。'],
+  [/AUTHORIZATION_FAILED/, '没有权限。请检查 ACL。'],
+  [/NOT_ENOUGH_REPLICAS/, '同步副本少于 min.insync.replicas。请恢复停止的 broker。'],
+  [/NOT_LEADER|LEADER_NOT_AVAILABLE/, '分区的 leader 正在变更。'],
+  [/UNKNOWN_TOPIC/, '主题不存在。请先创建主题。'],
+  [/TOO_LARGE/, '消息超过了主题的 max.message.bytes。'],
+  [/recreated/, '主题被删除后重建，或者这是另一个集群：之前发送的消息不在其中。'],
+  [/EOF|connection reset|broken pipe|closed the connection/, 'broker 断开了连接，可能正在重启。'],
+  [/timeout|timed out|deadline exceeded/, '等待超时。请检查网络和 broker 的负载。'],
+];
+
+/**
+ * Explains an error in Chinese. It returns nothing in English, and for an unusual error.
+ * @param {string | undefined} error
+ */
+export const explain = (error) => (language === 'zh' ? causes.find(([pattern]) => pattern.test(error ?? ''))?.[1] : undefined);
 
 /** @type {Language} */
 let language = 'en';
@@ -178,6 +209,15 @@ export function time(ms) {
   const [n, en, zh] = ms < 1000 ? [ms, 'ms', '毫秒'] : ms < 120_000 ? [ms / 1000, 's', '秒'] : [ms / 60_000, 'min', '分钟'];
   const digits = n < 1 ? 2 : n < 10 ? 1 : 0;
   return `${Number(n.toFixed(digits)).toLocaleString('en')} ${language === 'zh' ? zh : en}`;
+}
+
+/**
+ * Writes a time of day.
+ * @param {string} at
+ * @param {boolean} [dated]
+ */
+export function clock(at, dated) {
+  return new Date(at).toLocaleString(language === 'zh' ? 'zh-CN' : 'en-GB', { timeStyle: 'medium', dateStyle: dated ? 'medium' : undefined });
 }
 
 /**

@@ -67,7 +67,7 @@ func TestThePageSumsUpThousandsOfPartitions(t *testing.T) {
 	s := start(t, load{topics: 100, partitions: 100, rate: 3000})
 	tab := browser(t, "en-US")
 	tab.do(chromedp.Navigate(s.url))
-	tab.says(".partitions figcaption", `^All 10,000, side by side`)
+	tab.says(".partitions figcaption", `^(All|[\d,]+ of) 10,000\b.* side by side`)
 	rows := tab.value("document.querySelectorAll('.partitions tr').length + 1000 * document.querySelectorAll('.strip g').length")
 	if rows < 96_002 || rows > 96_017 {
 		t.Errorf("%v groups and rows", rows)
@@ -223,7 +223,7 @@ func TestThePageIsSmallAndLoadsNothingFromElsewhere(t *testing.T) {
 	paint := tab.firstPaint()
 	files := `performance.getEntriesByType('resource').filter(e => !/state$|advice$/.test(e.name))`
 	size := tab.value(files + `.reduce((sum, e) => sum + e.decodedBodySize, 0) + performance.getEntriesByType('navigation')[0].decodedBodySize`)
-	if foreign := tab.value(files + `.filter(e => !e.name.startsWith(location.href)).length`); foreign > 0 || size < 10_000 || size > 60_000 {
+	if foreign := tab.value(files + `.filter(e => !e.name.startsWith(location.href)).length`); foreign > 0 || size < 10_000 || size > 65_000 {
 		t.Errorf("%v bytes are loaded, and %v files from elsewhere", size, foreign)
 	}
 	t.Logf("first paint after %.0f ms, %v bytes", paint, size)

@@ -51,17 +51,7 @@ func start(t *testing.T, l load) *scene {
 		t.Fatal(err)
 	}
 	s.producer = p
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		l.send(ctx, p)
-	}()
-	t.Cleanup(func() {
-		stop()
-		<-ended
-		p.Shutdown(ctx) // the remaining records are given up
-	})
+	l.run(t, p)
 	mux := http.NewServeMux()
 	handler := live.Handler(p)
 	mux.Handle("/debug/omnibus/", handler)
@@ -84,6 +74,21 @@ func topicName(i int) string {
 		return names[i]
 	}
 	return fmt.Sprint("topic-", i)
+}
+
+// run sends the load until the test ends, and then closes the producer.
+func (l load) run(t *testing.T, p *omnibus.Producer) {
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		l.send(ctx, p)
+	}()
+	t.Cleanup(func() {
+		stop()
+		<-ended
+		p.Shutdown(ctx) // the remaining records are given up
+	})
 }
 
 // send distributes records over topics and keys. It sends a batch every few milliseconds to keep the rate.

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/live"
 	"github.com/omnibus-kafka/omnibus/metrics"
 )
@@ -190,7 +191,7 @@ func (s *Server) serveLive(w http.ResponseWriter, r *http.Request) {
 	}
 	s.page.Lock()
 	if s.page.producer != p {
-		s.page.producer, s.page.Handler = p, live.Handler(p, live.Hosts(s.allowedHosts...))
+		s.page.producer, s.page.Handler = p, live.Handler(p, live.Hosts(s.allowedHosts...), live.RewriteErrors(new(cli.ErrorRewriter).Rewrite))
 	}
 	page := s.page.Handler
 	s.page.Unlock()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/outage"
 )
 
 const (
@@ -64,7 +65,7 @@ type openTrouble struct {
 type watcher struct {
 	log     *slog.Logger
 	words   cli.ErrorRewriter
-	cluster clusterProbe
+	cluster outage.Probe
 	open    map[troubleKey]*openTrouble
 }
 
@@ -76,18 +77,18 @@ func (w *watcher) update(found findings, known bool) {
 		if t == nil {
 			t = &openTrouble{Trouble: Trouble{Kind: key.kind, Topic: key.topic, Since: now}, counted: now}
 			if key.kind == kindCluster { // the probe may have waited for a response
-				t.Since, t.counted = w.cluster.downSince, w.cluster.downSince
+				t.Since, t.counted = w.cluster.Since(), w.cluster.Since()
 			}
 			w.open[key] = t
 		}
 		t.Error, t.seen = w.words.Rewrite(reason), now
 	}
-	_, outage := found[troubleKey{kind: kindCluster}]
+	_, down := found[troubleKey{kind: kindCluster}]
 	for _, key := range w.sortedKeys() {
 		t := w.open[key]
 		_, present := found[key]
 		switch {
-		case outage && (key.kind == kindTopic || key.kind == kindSending): // the outage explains it
+		case down && (key.kind == kindTopic || key.kind == kindSending): // the outage explains it
 			t.counted = now
 		case present && !t.logged && now.Sub(t.counted) >= settleTime:
 			t.logged = true

@@ -51,7 +51,7 @@ func newRejectionCounter() *prometheus.CounterVec {
 	counter := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "omnibus_agent_rejections_total", Help: "HTTP requests and Kafka batches that the agent rejected, by the reason's HTTP status.",
 	}, []string{"status"})
-	for _, status := range []string{"400", "403", "404", "413", "415", "422", "503"} {
+	for _, status := range []string{"400", "403", "404", "408", "413", "415", "422", "503"} {
 		counter.WithLabelValues(status)
 	}
 	return counter

@@ -1,0 +1,56 @@
+// Package outage finds out whether a producer's cluster responds, for the live page and the log of a service.
+package outage
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/broker"
+)
+
+const (
+	// pingTimeout is how long all brokers must be silent for an outage.
+	pingTimeout = 5 * time.Second
+	// loginPause is the pause after a rejected login, so that the account is not locked.
+	loginPause = time.Minute
+)
+
+// Probe finds outages. It sends requests only after a sign of one, so an idle producer stays silent. The zero value is ready, and
+// is for one goroutine.
+type Probe struct {
+	failures            int64 // closed connections and failed metadata requests at the last check
+	err                 error // of the last ping
+	downSince, failedAt time.Time
+}
+
+// Since returns when the current outage was first seen.
+func (c *Probe) Since() time.Time { return c.downSince }
+
+// Check returns why no broker responds, or nil. stats are the current ones of p. It may block for some seconds.
+func (c *Probe) Check(ctx context.Context, p *omnibus.Producer, stats *omnibus.Stats) error {
+	before := c.failures
+	c.failures = stats.ConnectionsClosed + stats.MetadataFailures
+	if stats.LastAnswer.After(c.failedAt) {
+		c.err = nil
+	}
+	suspected := c.err != nil || c.failures != before || stats.Pending > 0 || len(stats.TopicWaits) > 0 || stats.LastAnswer.IsZero()
+	if !suspected || broker.IsPermanent(c.err) && time.Since(c.failedAt) < loginPause {
+		return c.err
+	}
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	switch err := p.Ping(ctx); {
+	case errors.Is(err, omnibus.ErrClosed): // says nothing about the cluster
+	case err == nil || p.Stats().LastAnswer.After(began):
+		c.err = nil
+	default:
+		if c.err == nil {
+			c.downSince = began
+		}
+		c.err, c.failedAt = err, time.Now()
+	}
+	return c.err
+}
