@@ -256,7 +256,7 @@ func TestAllThatIsCountedHasAMetric(t *testing.T) {
 	}
 }
 
-// The metrics named in the documents, the dashboard and the alerts must exist. Those of the commands relay and serve
+// The metrics named in the documents, the dashboard and the alerts must exist. Those of the commands
 // have their own tests.
 func TestWhatTheDocumentsNameExists(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Nodes(1), kafkatest.Topic("t", 1))
@@ -276,7 +276,7 @@ func TestWhatTheDocumentsNameExists(t *testing.T) {
 		}
 		for _, metric := range named {
 			base := regexp.MustCompile(`_(sum|count|bucket)$`).ReplaceAllString(metric, "")
-			if found[base] == nil && !strings.HasPrefix(base, "omnibus_outbox_") {
+			if found[base] == nil && !regexp.MustCompile(`^omnibus_(outbox|service|agent)_`).MatchString(base) {
 				t.Errorf("%s names %s, which there is not", name, metric)
 			}
 		}

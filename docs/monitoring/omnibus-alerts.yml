@@ -122,7 +122,8 @@ groups:
         annotations:
           summary: "{{ $labels.table }}: {{ $value }} rows were refused, and are not in Kafka"
           description: >-
-            They are in the table {{ $labels.table }}_refused, with the reason in its column error. Correct and resend them, or delete them.
+            They are in the table {{ $labels.table }}_refused, with the reason in its column error. Correct them and run "omnibus relay retry",
+            or delete them.
 
       - alert: OmnibusNoRelay
         expr: sum by (job, table) (omnibus_outbox_working) == 0
@@ -132,3 +133,70 @@ groups:
           summary: "{{ $labels.table }}: all relays stand by, and none works"
           description: >-
             One takes over within seconds if it can reach the database and has its rights. See the relays' logs.
+
+  # For omnibus agent, relay, serve and produce --follow.
+  - name: omnibus-services
+    rules:
+      - alert: OmnibusInDoubt
+        expr: omnibus_service_trouble_seconds{kind="doubt"}
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: topic {{ $labels.topic }} is in doubt, and its records wait"
+          description: >-
+            This does not end by itself. /health has the reason. A restart with --on-doubt again sends the records, and may duplicate some.
+
+      - alert: OmnibusServiceFailing
+        expr: omnibus_service_trouble_seconds{kind=~"journal|database"} > 60
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the {{ $labels.kind }} has failed for {{ $value | humanizeDuration }}"
+          description: The agent rejects new records, or the relay cannot read its outbox. /health has the reason.
+
+      - alert: OmnibusServiceWaiting
+        expr: omnibus_service_trouble_seconds{kind=~"cluster|topic|sending"} > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: records cannot be sent for {{ $value | humanizeDuration }} ({{ $labels.kind }} {{ $labels.topic }})"
+          description: They are sent when the trouble ends. /health has the reason. Watch the disk meanwhile.
+
+      - alert: OmnibusServiceRejected
+        # OmnibusOutboxRefused reports those of a relay.
+        expr: omnibus_service_rejected_records > 0 unless on (job, instance) omnibus_outbox_refused_rows
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: Kafka rejected {{ $value }} records that the service had accepted"
+          description: >-
+            The log has the reasons. "omnibus journal export DIR/refused" prints those of a journal, and "omnibus journal empty-refused" deletes them.
+
+      - alert: OmnibusServiceLoss
+        expr: >-
+          increase(omnibus_service_losses_total[15m]) > 0
+          or omnibus_service_losses_total > 0 and on (job, instance) time() - process_start_time_seconds < 900
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: records were lost"
+          description: Kafka lost acknowledged records, or a file was gone before it was read. /health has the offsets or the file.
+
+      - alert: OmnibusServiceWarnings
+        expr: >-
+          increase(omnibus_service_log_lines_total[15m]) > 0
+          or omnibus_service_log_lines_total > 0 and on (job, instance) time() - process_start_time_seconds < 900
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }}: the log has new lines of level {{ $labels.level }}"
+          description: A healthy service logs none. They also report what has no other alert, such as bad input and expiring certificates.
+
+      - alert: OmnibusAgentRejects
+        expr: increase(omnibus_agent_rejections_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the agent rejects requests (status {{ $labels.status }})"
+          description: The clients got the error. The log has their names and the reasons.
+
+      - alert: OmnibusKeysEvicted
+        expr: increase(omnibus_journal_notes_evicted_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: idempotency keys were dropped early"
+          description: >-
+            A retry that is older than omnibus_journal_oldest_note_age_seconds is stored again. Send more records in each request.

@@ -23,6 +23,13 @@ tests:
       - {series: 'omnibus_outbox_refused_rows{table="o"}', values: '0x30'}
       - {series: 'omnibus_outbox_working{table="o",instance="x"}', values: '1x10 0x20'}
       - {series: 'omnibus_outbox_working{table="o",instance="y"}', values: '0x10 1x20'}
+      - {series: 'omnibus_service_trouble_seconds{kind="cluster"}', values: '_x12 30+60x2 stale'}
+      - {series: 'omnibus_service_trouble_seconds{kind="database"}', values: '_x13 20 stale'}
+      - {series: 'omnibus_service_rejected_records', values: '0x30'}
+      - {series: 'omnibus_service_losses_total', values: '1x30'}
+      - {series: 'omnibus_service_log_lines_total{level="warn"}', values: '4x30'}
+      - {series: 'omnibus_agent_rejections_total{status="400"}', values: '4x30'}
+      - {series: 'omnibus_journal_notes_evicted_total{client_id="a"}', values: '0x30'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 6m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 14m, exp_samples: []}
@@ -64,6 +71,32 @@ tests:
           - {labels: '{alertname="OmnibusOutboxBehind"}', value: 1}
           - {labels: '{alertname="OmnibusOutboxRefused"}', value: 1}
           - {labels: '{alertname="OmnibusNoRelay"}', value: 1}
+  - name: all that can go wrong in a service
+    interval: 1m
+    input_series:
+      - {series: 'omnibus_service_trouble_seconds{kind="doubt",topic="t"}', values: '_x22 5x8'}
+      - {series: 'omnibus_service_trouble_seconds{kind="journal"}', values: '_x20 5+60x10'}
+      - {series: 'omnibus_service_trouble_seconds{kind="cluster"}', values: '5+60x30'}
+      - {series: 'omnibus_service_rejected_records{instance="agent"}', values: '2x30'}
+      - {series: 'omnibus_service_rejected_records{instance="relay"}', values: '2x30'}
+      - {series: 'omnibus_outbox_refused_rows{table="o",instance="relay"}', values: '2x30'}
+      - {series: 'omnibus_service_losses_total', values: '0x20 1x10'}
+      - {series: 'omnibus_service_log_lines_total{level="warn"}', values: '0x20 1x10'}
+      - {series: 'omnibus_agent_rejections_total{status="403"}', values: '0x20 1x10'}
+      - {series: 'omnibus_journal_notes_evicted_total{client_id="a"}', values: '0x20 1x10'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 23m
+        exp_samples:
+          - {labels: '{alertname="OmnibusInDoubt"}', value: 1}
+          - {labels: '{alertname="OmnibusServiceFailing"}', value: 1}
+          - {labels: '{alertname="OmnibusServiceWaiting"}', value: 1}
+          - {labels: '{alertname="OmnibusServiceRejected"}', value: 1}
+          - {labels: '{alertname="OmnibusOutboxRefused"}', value: 1}
+          - {labels: '{alertname="OmnibusServiceLoss"}', value: 1}
+          - {labels: '{alertname="OmnibusServiceWarnings"}', value: 1}
+          - {labels: '{alertname="OmnibusAgentRejects"}', value: 1}
+          - {labels: '{alertname="OmnibusKeysEvicted"}', value: 1}
   - name: what went wrong before the first scrape
     interval: 1m
     input_series:
