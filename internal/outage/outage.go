@@ -20,8 +20,9 @@ const (
 // Probe finds outages. It sends requests only after a sign of one, so an idle producer stays silent. The zero value is ready, and
 // is for one goroutine.
 type Probe struct {
-	failures            int64 // closed connections and failed metadata requests at the last check
-	err                 error // of the last ping
+	failures            int64     // closed connections and failed metadata requests at the last check
+	signAt              time.Time // when that number last changed; only a later response clears the cluster
+	err                 error     // of the last ping
 	downSince, failedAt time.Time
 }
 
@@ -30,12 +31,13 @@ func (c *Probe) Since() time.Time { return c.downSince }
 
 // Check returns why no broker responds, or nil. stats are the current ones of p. It may block for some seconds.
 func (c *Probe) Check(ctx context.Context, p *omnibus.Producer, stats *omnibus.Stats) error {
-	before := c.failures
-	c.failures = stats.ConnectionsClosed + stats.MetadataFailures
+	if n := stats.ConnectionsClosed + stats.MetadataFailures; n != c.failures {
+		c.failures, c.signAt = n, time.Now()
+	}
 	if stats.LastAnswer.After(c.failedAt) {
 		c.err = nil
 	}
-	suspected := c.err != nil || c.failures != before || stats.Pending > 0 || len(stats.TopicWaits) > 0 || stats.LastAnswer.IsZero()
+	suspected := c.err != nil || !stats.LastAnswer.After(c.signAt) || stats.Pending > 0 || len(stats.TopicWaits) > 0
 	if !suspected || broker.IsPermanent(c.err) && time.Since(c.failedAt) < loginPause {
 		return c.err
 	}

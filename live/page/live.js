@@ -88,13 +88,13 @@ const kind = (f) => `${spoken()} ${f.kind} ${f.broker} ${f.reason}`;
  */
 function showFindings(findings) {
   const cause = findings.find((f) => f.error);
-  each(byId('findings'), findings, kind, () => {
+  const items = findings.map((f) => ({ f, own: f === cause || Boolean(f.error && !effects.has(f.kind) && f.error !== cause?.error) }));
+  each(byId('findings'), items, ({ f }) => kind(f), () => {
     const [what, means, why, error] = [el('b'), el('span'), el('span.why'), el('code')];
     const original = spoken() === 'zh' ? el('details', null, el('summary', null, word('original')), error) : error;
-    /** @param {Finding} f */
-    const update = (f) => {
+    /** @param {typeof items[0]} item */
+    const update = ({ f, own }) => {
       const told = tell(f, Boolean(state?.stages.journal));
-      const own = f === findings.find((other) => other.error && other.error === f.error) && (f === cause || !effects.has(f.kind));
       say(what, told.says);
       say(means, told.means ?? '');
       say(why, (own && explain(f.error)) || '');

@@ -135,7 +135,7 @@ func TestThePageFindsAPartition(t *testing.T) {
 	tab.do(chromedp.Navigate(s.url))
 	tab.says(".partitions figcaption", `^All 400,`)
 	tab.do(chromedp.SendKeys("#find", "137"))
-	tab.says(".partitions tbody", `^orders/137\s.*\npayments/137\s.*$`)
+	tab.holds(`[...document.querySelectorAll('.partitions tbody th')].map(e => e.textContent).join() === 'orders/137,payments/137'`)
 	tab.picture("found")
 	tab.do(chromedp.SendKeys("#find", "0"))
 	tab.says(".find", `No such partition`)

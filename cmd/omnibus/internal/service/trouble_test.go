@@ -154,6 +154,17 @@ func TestOutage_HasOneLineAtItsBeginningAndOneAtItsEnd(t *testing.T) {
 	}
 }
 
+func TestOutage_IsFoundIfItBeginsJustAfterAResponse(t *testing.T) {
+	inBubble(t, "", func(r *rig) {
+		time.Sleep(watchInterval / 2)
+		r.send("a")
+		time.Sleep(watchInterval / 4)
+		r.cluster.StopBroker(0)
+		time.Sleep(10 * time.Second)
+		r.wantLog("WARN cluster began")
+	})
+}
+
 func TestOutage_IsNotLoggedIfItIsShort(t *testing.T) {
 	inBubble(t, "", func(r *rig) {
 		r.cluster.StopBroker(0)
