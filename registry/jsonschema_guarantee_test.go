@@ -59,9 +59,6 @@ func TestWhatATypeGuaranteesIsValid(t *testing.T) {
 		quoted struct {
 			A int `json:"a,string"`
 		}
-		misnamed struct {
-			A int `json:"a'"`
-		}
 		plain struct {
 			A int `json:"a"`
 		}
@@ -73,11 +70,12 @@ func TestWhatATypeGuaranteesIsValid(t *testing.T) {
 			A []*int `json:"a"`
 		}
 	)
+	misnamed := reflect.StructOf([]reflect.StructField{{Name: "A", Type: reflect.TypeFor[int](), Tag: `json:"a'"`}}) // linters reject the tag
 	values := []any{
 		true, 0, -5, 11, 1.5, 2.0, "", "abc", json.Number("1"), json.RawMessage(`{"a":[]}`), time.Unix(5, 0), netip.IPv6Loopback(),
 		[]byte(nil), []byte("a"), [1]byte{}, []int(nil), []int{}, []int{1, 1, 1}, []any{"x", nil}, []textByPointer{{}}, [1]textByPointer{},
 		map[string]int(nil), map[string]int{}, map[string]string{"a": "x"}, (*int)(nil), new(3), new((*int)(nil)), (*plain)(nil),
-		omitted{}, quoted{}, misnamed{}, plain{}, viaPointer{}, named{}, list{}, list{[]*int{nil}}, list{[]*int{}}, guaranteedOrder{},
+		omitted{}, quoted{}, reflect.Zero(misnamed).Interface(), plain{}, viaPointer{}, named{}, list{}, list{[]*int{nil}}, list{[]*int{}}, guaranteedOrder{},
 	}
 	schemas := append(quickSchemas(), `{"$ref":"#"}`, `{"type":"null"}`, `{"type":"integer"}`, `{"type":"number"}`, `{"type":"string"}`,
 		`{"type":"array"}`, `{"type":"object"}`, `{"minimum":0}`, `{"maximum":10}`, `{"minLength":1}`, `{"maxLength":1}`, `{"pattern":"b"}`,
