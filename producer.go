@@ -53,7 +53,12 @@ type Producer struct {
 // unreachable, Ready and Send fail, and Enqueue buffers. Only the values of ctx are used; the producer continues after ctx has
 // ended. The error is that of Config.Validate, or of opening Config.Journal. Every producer must be closed with Close
 // or Shutdown.
-func Open(ctx context.Context, config Config) (*Producer, error) {
+func Open(ctx context.Context, config Config) (*Producer, error) { return open(ctx, config, nil) }
+
+func init() { checkpoint.OpenProducer = open }
+
+// open is Open with the checkpointer of package resumable, or nil.
+func open(ctx context.Context, config Config, checkpointer *checkpoint.Checkpointer) (*Producer, error) {
 	settings, notes, err := newSettings(config)
 	if err != nil {
 		return nil, err
@@ -82,7 +87,7 @@ func Open(ctx context.Context, config Config) (*Producer, error) {
 	if settings.TransactionalID != "" {
 		p.transactions = new(transactionState)
 	}
-	p.pipeline = p.openPipeline(ctx, checkpoint.CheckpointerFrom(ctx), p.settings.BufferBytes)
+	p.pipeline = p.openPipeline(ctx, checkpointer, p.settings.BufferBytes)
 	p.held.init(ctx, p)
 	return p, nil
 }

@@ -332,17 +332,5 @@ func (l *Checkpointer) Close() {
 	<-l.ended
 }
 
-// checkpointerKey is the context key of WithCheckpointer.
-type checkpointerKey struct{}
-
-// WithCheckpointer returns a context that gives the checkpointer to the producer opened with it. The command uses it for --resume,
-// because a field of Config would be public API with an internal type.
-func WithCheckpointer(ctx context.Context, l *Checkpointer) context.Context {
-	return context.WithValue(ctx, checkpointerKey{}, l)
-}
-
-// CheckpointerFrom returns the checkpointer that WithCheckpointer added, or nil.
-func CheckpointerFrom(ctx context.Context) *Checkpointer {
-	l, _ := ctx.Value(checkpointerKey{}).(*Checkpointer)
-	return l
-}
+// OpenProducer is set by the root package, for package resumable. It has no type here, because the root imports this package.
+var OpenProducer any

@@ -31,9 +31,9 @@ func TestMarksStayOldUntilTheyCoverTheLog(t *testing.T) {
 			t.Fatal(err)
 		}
 		sync("after they were asked", before)
-		cursor.Advance(0, line(1, "a"))
+		cursor.advance(0, line(1, "a"))
 		sync("after one of two records", before)
-		cursor.Advance(0, line(2, "b"))
+		cursor.advance(0, line(2, "b"))
 		sync("after both", time.Now())
 	})
 }

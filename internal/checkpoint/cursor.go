@@ -83,7 +83,7 @@ func (c *Cursor) PartitionStartPosition(partition int32) uint64 { return c.curso
 // CaughtUp reports whether an earlier run sent no record from a position on, in any partition.
 func (c *Cursor) CaughtUp(position uint64) bool { return c.behind == 0 && position >= c.last }
 
-// NeedsRecordContents reports whether Advance may need the contents of the partition's next record.
+// NeedsRecordContents reports whether Decide may need the contents of the partition's next record.
 func (c *Cursor) NeedsRecordContents(partition int32) bool {
 	return len(c.cursorFor(partition).logged) > 0
 }
@@ -91,15 +91,14 @@ func (c *Cursor) NeedsRecordContents(partition int32) bool {
 // UsesInheritedID reports whether the partition's next record would be sent under the producer id of an earlier process.
 func (c *Cursor) UsesInheritedID(partition int32) bool { return c.cursorFor(partition).inherited }
 
-// SendsAllRemaining reports whether Advance would return Send for this record and all later ones of its partition. It saves a long input the
+// SendsAllRemaining reports whether Decide would return Send for this record and all later ones of its partition. It saves a long input the
 // cost of asking.
 func (c *Cursor) SendsAllRemaining(partition int32, position uint64) bool {
 	return uint(partition) < uint(len(c.first)) && c.first[partition].sendsAllRemaining(position)
 }
 
-// Advance returns what to do with the partition's next record. With Stop it returns a *[InDoubtError]. Unless the action is Skip or
-// DeadLetter, it may be asked about the same record again.
-func (c *Cursor) Advance(partition int32, r *Record) (Action, error) {
+// advance is one step of Decide. With Stop it returns the doubt.
+func (c *Cursor) advance(partition int32, r *Record) (Action, *InDoubtError) {
 	p := c.cursorFor(partition)
 	if !p.known {
 		p.known, p.from = true, r.Position
@@ -122,10 +121,9 @@ func (c *Cursor) Advance(partition int32, r *Record) (Action, error) {
 	return action, nil
 }
 
-// RenewSequences gives the partition's records from r on new sequences, as Advance has demanded. No record of the partition may be open.
-// done is false while acknowledged records are read back: then RenewSequences must be called again. extra is the number of records that
-// the log has and the source should have, which shows that the source is an older copy.
-func (c *Cursor) RenewSequences(partition int32, r *Record) (extra int, done bool) {
+// renew gives the partition's records from r on new sequences, as advance has demanded. No record of the partition may be open.
+// done is false while acknowledged records are read back.
+func (c *Cursor) renew(partition int32, r *Record) (extra int, done bool) {
 	p, t := c.cursorFor(partition), c.topic
 	t.checkpointer.mu.Lock()
 	fence, unconfirmed := t.checkpoint.ByPartition[partition].Fence, t.unconfirmed[partition] != nil
@@ -154,11 +152,8 @@ func (c *Cursor) renewSequences(partition int32, position uint64, own bool) (unm
 	return unmatched
 }
 
-// Resend sends a partition's records from the one at which Advance returned Stop, although the log may have some of them.
-func (c *Cursor) Resend(partition int32) { c.switchToOwnProducerID(partition, 0) }
-
 // MarkNothingSent records that no earlier process can have sent any of the records that follow. No record may be open or unconfirmed. It is
-// quicker than to call RenewSequences for each partition when its first new record comes.
+// quicker than to renew the sequences of each partition when its first new record comes.
 func (c *Cursor) MarkNothingSent() {
 	t := c.topic
 	for partition, p := range c.checkpointedPartitions() {

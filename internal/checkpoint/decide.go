@@ -28,7 +28,7 @@ const (
 	Skip
 	// DeadLetter means to store the record as a dead letter: an earlier process may have ended before it did that.
 	DeadLetter
-	// Renew the sequences: wait until the partition has no open records, call [Cursor.RenewSequences], and ask again.
+	// Renew means that the record needs new sequences, for which the partition's open records must finish first.
 	Renew
 	// Stop the partition: it is not known whether the log has the record.
 	Stop

@@ -1,5 +1,5 @@
 // Package checkpoint lets the next process continue where the log ends, if the source of the records can be read again: a file, a
-// journal or a table. A [Checkpointer] keeps the [Checkpoint] of a running producer; a [Cursor] says what to do with each record.
+// journal or a table. A [Checkpointer] keeps the [Checkpoint] of a running producer; [Topic.RecoverOrResend] and [Cursor.Decide] drive a restart.
 //
 // Brokers count the records of a producer in each partition: a batch has the sequence of its first record, and the leader accepts
 // only the batch that follows. The records of a partition are numbered in the order of the source, and a PartitionCheckpoint ties a sequence to

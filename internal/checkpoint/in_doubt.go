@@ -9,8 +9,8 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 )
 
-// InDoubtError lists the partitions of a topic for which it is not known what their logs have after the checkpoints. [Topic.ResendFromCheckpoint]
-// or [Cursor.Resend] continues all the same.
+// InDoubtError lists the partitions of a topic for which it is not known what their logs have after the checkpoints. The caller
+// of [Topic.RecoverOrResend] or [Cursor.Decide] may continue all the same.
 type InDoubtError struct {
 	Topic string
 	// ID is the id of the topic whose leaders were asked.

@@ -27,45 +27,33 @@ func (r *sourceReader) decideAction(t *topicState, p *partitionState, partition 
 	if t.cursor.NeedsRecordContents(partition) {
 		record.Headers = r.encodeHeaders(stored)
 	}
-	for {
-		action, err := t.cursor.Advance(partition, &record)
-		switch {
-		case action == checkpoint.Renew && p.open.Load() == 0:
-			extra, done := t.cursor.RenewSequences(partition, &record)
-			if !done {
-				return action
-			}
-			if extra > 0 {
-				r.Logger.WarnContext(ratelog.Unlimited(), "the topic has records that are missing from the source: the source is an older copy, "+
-					"or they were deleted from it; records sent after the copy was made may be duplicated",
-					"topic", stored.Topic, "partition", partition, "records", extra)
-			}
-		case action == checkpoint.Stop && r.allowResend(stored.Topic, err):
-			t.cursor.Resend(partition)
-		case action == checkpoint.Stop:
-			r.recordWaitReason(stored.Topic, err, !p.stopped)
-			p.stopped = true
-			return action
-		default:
-			if p.stopped { // the record in doubt was deleted
-				p.stopped = false
-				r.lastErr.Store(nil)
-				r.progress.setTopicErr(stored.Topic, nil)
-			}
-			return action
+	action, extra := t.cursor.Decide(partition, &record, func() bool { return p.open.Load() == 0 }, func(doubt *checkpoint.InDoubtError) bool {
+		if r.allowResend(doubt) {
+			return true
 		}
+		r.recordWaitReason(stored.Topic, doubt, !p.stopped)
+		p.stopped = true
+		return false
+	})
+	if extra > 0 {
+		r.Logger.WarnContext(ratelog.Unlimited(), "the topic has records that are missing from the source: the source is an older copy, "+
+			"or they were deleted from it; records sent after the copy was made may be duplicated",
+			"topic", stored.Topic, "partition", partition, "records", extra)
 	}
+	if p.stopped && action != checkpoint.Stop { // the record in doubt was deleted
+		p.stopped = false
+		r.clearWaitReason(stored.Topic)
+	}
+	return action
 }
 
-// allowResend reports whether err is a doubt whose records are to be sent again, and logs that.
-func (f *Forwarder) allowResend(topic string, err error) bool {
-	doubt, ok := errors.AsType[*checkpoint.InDoubtError](err)
-	if !ok || !f.traits.Resend {
-		return false
+// allowResend reports whether the records of a doubt are to be sent again, and logs that.
+func (f *Forwarder) allowResend(doubt *checkpoint.InDoubtError) bool {
+	if f.traits.Resend {
+		f.Logger.WarnContext(ratelog.Unlimited(), "resending records from the last saved position, which may duplicate some of them",
+			"topic", doubt.Topic, "error", doubt, "partitions", doubt.PartitionNumbers(), "option", f.traits.ResendOption)
 	}
-	f.Logger.WarnContext(ratelog.Unlimited(), "resending records from the last saved position, which may duplicate some of them",
-		"topic", topic, "error", err, "partitions", doubt.PartitionNumbers(), "option", f.traits.ResendOption)
-	return true
+	return f.traits.Resend
 }
 
 // allowMove moves the checkpoints to the brokers' cluster if the operator has asked for that, and logs it.
@@ -95,4 +83,9 @@ func (f *Forwarder) recordWaitReason(topic string, err error, log bool) {
 	if log {
 		f.Logger.Warn("records are waiting for their topic", args...)
 	}
+}
+
+func (s *session) clearWaitReason(topic string) {
+	s.lastErr.Store(nil)
+	s.progress.setTopicErr(topic, nil)
 }

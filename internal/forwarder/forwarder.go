@@ -19,6 +19,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
+	"github.com/omnibus-kafka/omnibus/internal/retention"
 )
 
 // Config is the configuration of a Forwarder.
@@ -74,7 +75,7 @@ type Forwarder struct {
 	hasCallbacks atomic.Bool           // see ExpectCallbacks
 	lastErr      atomic.Pointer[error] // the latest error that stopped the sending
 	missing      missingRecords
-	retention    *retentionChecker
+	retention    retention.Checker
 	closing      chan struct{}
 	ended        chan struct{}
 }
@@ -85,7 +86,7 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 	state := c.Source.State()
 	f.Config, f.ctx, f.traits, f.firstPosition = c, ctx, c.Source.Traits(), state.Next
 	f.closing, f.ended, f.staleBefore = make(chan struct{}), make(chan struct{}), make(map[string]uint64)
-	f.pending, f.retention = newPendingRecords(), newRetentionChecker()
+	f.pending, f.retention.Expired, f.retention.Unknown = newPendingRecords(), f.logExpired, f.logUnknownRetention
 	before, err := f.loadCheckpoint()
 	if err != nil {
 		return err
@@ -111,6 +112,17 @@ func (f *Forwarder) warnOfChangedRule(before *checkpoint.Checkpoint) {
 				"topic", name, "before", rule, "now", f.Rule.String())
 		}
 	}
+}
+
+// logExpired names the topic in its message, like logUnknownRetention, because the log's rate limit is per message.
+func (f *Forwarder) logExpired(topic string, age, retention time.Duration) {
+	f.Logger.Error("topic "+topic+": records were older than the topic's retention.ms when their delivery was confirmed, so Kafka may delete them "+
+		"within minutes: raise retention.ms now, and set message.timestamp.type=LogAppendTime for later outages", "age", age, "retention", retention)
+}
+
+func (f *Forwarder) logUnknownRetention(topic string, age time.Duration, err error) {
+	f.Logger.Warn("topic "+topic+": cannot read the topic's retention.ms: if the records that Kafka has just received are older than that, "+
+		"it may delete them within minutes", "age", age, "error", err)
 }
 
 // BeginClose makes Append fail. The forwarder ends once it has sent all records.

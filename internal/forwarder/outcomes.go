@@ -110,7 +110,7 @@ func (f *Forwarder) CompleteBatch(part *accumulator.Partition, b *recordbatch.Ba
 		f.Source.Completed().Add(b.Count(), b.Tag)
 	}
 	if o.Failure == nil && o.LogAppendTime < 0 {
-		f.retention.add(part.Topic.Name, time.Since(time.UnixMilli(b.BaseTimestamp())))
+		f.retention.Add(part.Topic.Name, time.Since(time.UnixMilli(b.BaseTimestamp())))
 	}
 	f.pending.Lock() // until the callbacks are submitted: a Flush that finds no open record must find them
 	defer f.pending.Unlock()

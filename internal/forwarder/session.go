@@ -14,6 +14,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
+	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
 // session sends the records of the source through one pipeline, until an outcome stays unknown or the source is closed.
@@ -117,9 +118,9 @@ func (s *session) run(ctx context.Context) error {
 	sending, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	s.checkpointer.OnStop(stop)
-	var checking sync.WaitGroup
-	finish := make(chan struct{})
-	checking.Go(func() { s.checkRetention(sending, finish) })
+	stopChecking := s.retention.Start(sending, func(ctx context.Context, topic string) (map[string]string, error) {
+		return s.pipeline.TopicSettings(ctx, topic, timestamp.RetentionSettings())
+	})
 	var verifying sync.WaitGroup
 	started, stopVerifying := context.WithCancel(sending)
 	verifying.Go(func() { s.verifyAtStart(started) })
@@ -138,8 +139,7 @@ func (s *session) run(ctx context.Context) error {
 		stop(err)
 	}
 	s.reportSuspected()
-	close(finish)
-	checking.Wait()
+	stopChecking()
 	s.pipeline.Close(sending, s.Interrupted) // immediately, if sending has ended
 	if s.progress.pendingRecords() == 0 {
 		s.checkpointer.MarkFinished()

@@ -2,7 +2,6 @@ package forwarder
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
@@ -105,35 +104,33 @@ func (r *sourceReader) topic(ctx context.Context, name string, position uint64) 
 func (r *sourceReader) recoverTopic(ctx context.Context, name string, t *topicState, first uint64) {
 	noted := false
 	for failures := 1; ; failures++ {
-		cursor, err := t.checkpoint.Recover(ctx)
+		cursor, err := t.checkpoint.RecoverOrResend(ctx, func(doubt *checkpoint.InDoubtError) bool {
+			if ctx.Err() != nil {
+				return false
+			}
+			r.reportLossesInDoubt(doubt)
+			doubt.RemapFrom = max(doubt.RemapFrom, first)
+			return r.allowResend(doubt)
+		})
 		if err == nil && cursor.RecoveredPartitionCount() > cursor.PartitionCount() {
 			err = r.usePartitions(name, cursor, r.newFrom, cursor.RecoveredPartitionCount())
 		}
 		if err == nil {
 			cursor.Vanished = r.Source.CountLost
 			t.cursor = cursor
-			r.lastErr.Store(nil)
-			r.progress.setTopicErr(name, nil)
+			r.clearWaitReason(name)
 			close(t.recovered)
 			return
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		if doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); ok {
-			if r.reportLossesInDoubt(doubt); r.allowResend(name, err) {
-				doubt.RemapFrom = max(doubt.RemapFrom, first)
-				t.checkpoint.ResendFromCheckpoint(doubt)
-				continue
-			}
-		}
 		if !t.all.caughtUp.Load() {
 			noted = true
 			r.recordWaitReason(name, err, true)
 		} else if noted {
 			noted = false
-			r.lastErr.Store(nil)
-			r.progress.setTopicErr(name, nil)
+			r.clearWaitReason(name)
 		}
 		if !sleep(ctx, restartPause(failures)) {
 			return

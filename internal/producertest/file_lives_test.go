@@ -16,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
+	"github.com/omnibus-kafka/omnibus/internal/resumable"
 	"github.com/omnibus-kafka/omnibus/internal/sim/restartsim"
 )
 
@@ -193,7 +194,7 @@ func (f *simFile) run(ctx context.Context, cancel func(), wire *mortalWire, life
 			w.deadLetter(wire, checkpointer, e.Tag)
 		}
 	}
-	p, err := omnibus.Open(checkpoint.WithCheckpointer(ctx, checkpointer), config)
+	p, err := resumable.Open(ctx, config, checkpointer)
 	if err != nil {
 		return err
 	}
@@ -288,42 +289,36 @@ func (r *fileRun) send(ctx context.Context, life *restartsim.Process, over <-cha
 
 // decide reports whether a line is to be sent.
 func (r *fileRun) decide(ctx context.Context, left *checkpoint.Cursor, partition int32, line *checkpoint.Record) (send bool, err error) {
-	for {
-		switch action, doubt := left.Advance(partition, line); action {
-		case checkpoint.DeadLetter:
-			r.world.deadLetter(r.wire, r.checkpointer, line.Position)
-			return false, nil
-		case checkpoint.Renew:
-			if err := r.drain(ctx); err != nil {
-				return false, err
-			}
-			left.RenewSequences(partition, line)
-		case checkpoint.Stop:
-			if !r.world.sendsAgain() {
-				return false, doubt
-			}
-			left.Resend(partition)
-		default:
-			return action == checkpoint.Send, nil
-		}
+	drain := func() bool {
+		err = r.drain(ctx)
+		return err == nil
 	}
+	action, _ := left.Decide(partition, line, drain, func(doubt *checkpoint.InDoubtError) bool {
+		if !r.world.sendsAgain() {
+			err = doubt
+		}
+		return err == nil
+	})
+	if action == checkpoint.Renew && err == nil {
+		return r.decide(ctx, left, partition, line)
+	}
+	if action == checkpoint.DeadLetter {
+		r.world.deadLetter(r.wire, r.checkpointer, line.Position)
+	}
+	return action == checkpoint.Send, err
 }
 
 // cursor asks how far a topic has got, once.
 func (r *fileRun) cursor(ctx context.Context, name string) (*checkpoint.Cursor, error) {
-	for r.cursors[name] == nil {
-		left, err := r.checkpointer.Topic(name).Recover(ctx)
-		switch doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); {
-		case ok && r.world.sendsAgain():
-			r.checkpointer.Topic(name).ResendFromCheckpoint(doubt)
-		case err != nil:
+	if r.cursors[name] == nil {
+		left, err := r.checkpointer.Topic(name).RecoverOrResend(ctx, func(*checkpoint.InDoubtError) bool { return r.world.sendsAgain() })
+		if err != nil {
 			return nil, err
-		default:
-			r.cursors[name], left.Vanished = left, func(from, to uint64) int {
-				first, _ := slices.BinarySearch(r.deleted, from)
-				end, _ := slices.BinarySearch(r.deleted, to)
-				return end - first
-			}
+		}
+		r.cursors[name], left.Vanished = left, func(from, to uint64) int {
+			first, _ := slices.BinarySearch(r.deleted, from)
+			end, _ := slices.BinarySearch(r.deleted, to)
+			return end - first
 		}
 	}
 	return r.cursors[name], nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/resumable"
 	"github.com/omnibus-kafka/omnibus/internal/sim"
 	"github.com/omnibus-kafka/omnibus/internal/sim/model"
 )
@@ -20,13 +21,8 @@ import (
 // advance returns what to do with a record without a key, after the renewal that it may need. No record may be open.
 func advance(left *checkpoint.Cursor, partition int32, position uint64, value string) checkpoint.Action {
 	record := checkpoint.Record{Position: position, Value: []byte(value)}
-	for {
-		action, _ := left.Advance(partition, &record)
-		if action != checkpoint.Renew {
-			return action
-		}
-		left.RenewSequences(partition, &record)
-	}
+	action, _ := left.Decide(partition, &record, func() bool { return true }, func(*checkpoint.InDoubtError) bool { return false })
+	return action
 }
 
 // TestOnlyWhatIsInDoubtIsSentAgain: one of two partitions loses records that it acknowledged, while the saved marks are
@@ -43,7 +39,7 @@ func TestOnlyWhatIsInDoubtIsSentAgain(t *testing.T) {
 		process := func(last uint64, keep bool) (doubt *checkpoint.InDoubtError) {
 			saved := marks
 			checkpointer := checkpoint.NewCheckpointer(marks, func(m checkpoint.Checkpoint) error { saved = m; return nil })
-			p, err := omnibus.Open(checkpoint.WithCheckpointer(t.Context(), checkpointer), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)})
+			p, err := resumable.Open(t.Context(), omnibus.Config{Brokers: cluster.Brokers(), Dial: cluster.Dial, Logger: slog.New(slog.DiscardHandler)}, checkpointer)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -115,7 +111,7 @@ func TestTheLineBehindOneThatIsTooLargeByNowIsSent(t *testing.T) {
 			saved := marks
 			checkpointer := checkpoint.NewCheckpointer(marks, func(m checkpoint.Checkpoint) error { saved = m; return nil })
 			config := omnibus.Config{BufferBytes: buffer, MaxInFlight: 1, BatchBytes: 1, DeliveryTimeout: time.Hour, Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial}
-			p, err := omnibus.Open(checkpoint.WithCheckpointer(r.Context(), checkpointer), config)
+			p, err := resumable.Open(r.Context(), config, checkpointer)
 			if err != nil {
 				r.Fatal(err)
 			}
@@ -162,7 +158,7 @@ func TestASourceThatIsOlderThanTheLogIsTold(t *testing.T) {
 			var old checkpoint.Checkpoint
 			begin := func(marks checkpoint.Checkpoint) (*checkpoint.Checkpointer, *omnibus.Producer, *checkpoint.Cursor) {
 				checkpointer := checkpoint.NewCheckpointer(marks, func(checkpoint.Checkpoint) error { return nil })
-				p, err := omnibus.Open(checkpoint.WithCheckpointer(r.Context(), checkpointer), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec})
+				p, err := resumable.Open(r.Context(), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial, Compression: codec}, checkpointer)
 				if err != nil {
 					r.Fatal(err)
 				}
@@ -216,7 +212,7 @@ func TestMarksStayOldUntilTheSkippedRecordsArePassed(t *testing.T) {
 				}
 				return nil
 			})
-			p, err := omnibus.Open(checkpoint.WithCheckpointer(r.Context(), checkpointer), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial})
+			p, err := resumable.Open(r.Context(), omnibus.Config{Brokers: r.cluster.Brokers(), Dial: r.cluster.Dial}, checkpointer)
 			if err != nil {
 				r.Fatal(err)
 			}

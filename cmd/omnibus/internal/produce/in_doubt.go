@@ -58,8 +58,7 @@ func formatInDoubtPartitions(doubts []InDoubtPartition) string {
 // resendLimitText describes the limit of --on-doubt again.
 const resendLimitText = "records before these lines are not sent again, though the topic may have lost them"
 
-// resolveInDoubtPartitions lets the partitions in doubt continue at their saved positions if --on-doubt again was given. Otherwise it
-// returns an error.
+// resolveInDoubtPartitions returns nil if the partitions in doubt are to continue at their saved positions: --on-doubt again.
 func (j *job) resolveInDoubtPartitions(err *checkpoint.InDoubtError) error {
 	doubts := inDoubtPartitionsOf(err, j.source.LocationOf)
 	text := cmp.Or(formatInDoubtPartitions(doubts), err.Error()) // on another cluster, no partition need be in doubt
@@ -68,7 +67,6 @@ func (j *job) resolveInDoubtPartitions(err *checkpoint.InDoubtError) error {
 	}
 	fmt.Fprintf(j.factory.IO.Err, "omnibus: %s; sending them from that point; %s\n", text, resendLimitText)
 	j.doubts = append(j.doubts, doubts...)
-	j.resume.checkpointer.Topic(j.Topic).ResendFromCheckpoint(err)
 	return nil
 }
 
@@ -76,26 +74,25 @@ func (j *job) resolveInDoubtPartitions(err *checkpoint.InDoubtError) error {
 const guessedRuleHint = "the bookmark is from an older omnibus, which did not save partitioner.ignore.keys: " +
 	"run again with the partitioner settings of the earlier run; if they are unchanged, "
 
-// handleInDoubt handles a line of which it is not known whether its partition has it. With --on-doubt again the partition's lines are
+// resendLineInDoubt decides about a line of which it is not known whether its partition has it. With --on-doubt again the partition's lines are
 // sent from there on, otherwise the run ends.
-func (j *job) handleInDoubt(partition int32, err error) {
+func (j *job) resendLineInDoubt(doubt *checkpoint.InDoubtError) bool {
 	r := j.resume
-	doubt, _ := errors.AsType[*checkpoint.InDoubtError](err)
 	doubts := inDoubtPartitionsOf(doubt, j.source.LocationOf)
 	if j.resendsInDoubt() {
 		fmt.Fprintf(j.factory.IO.Err, "omnibus: %s: sending these records\n", formatInDoubtPartitions(doubts))
 		j.doubts = append(j.doubts, doubts...)
-		r.cursor.Resend(partition)
-		return
+		return true
 	}
 	text := formatInDoubtPartitions(doubts)
-	if r.ruleGuessed && errors.Is(err, checkpoint.ErrDiffers) {
+	if r.ruleGuessed && errors.Is(doubt, checkpoint.ErrDiffers) {
 		text = guessedRuleHint + text
 		if j.own.lastTag != 0 {
 			text += fmt.Sprintf("; if they were changed, lines from %s on may be missing or duplicated", j.source.LocationOf(r.cursor.StartPosition()))
 		}
 	}
 	r.checkpointer.Stop(fmt.Errorf("%s; --on-doubt again sends these records, which may duplicate some of them", text))
+	return false
 }
 
 // resendsInDoubt reports whether records in doubt are sent again: --on-doubt again.

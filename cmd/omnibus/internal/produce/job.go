@@ -19,6 +19,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/input"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
+	"github.com/omnibus-kafka/omnibus/internal/retention"
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
@@ -72,7 +73,8 @@ type job struct {
 	stallTimeout  time.Duration           // how long records may time out without any acknowledgement before the run is given up
 	config        omnibus.Config          // the producer's configuration
 	cluster       string                  // the cluster's name for messages
-	delays        delayCheck
+	delays        retention.Checker
+	finishDelays  func() // reports the last of them
 	startupLog    *startupLogFilter
 	pacedBytes    atomic.Int64           // if isPaced: the keys, values and line ends of the accepted records
 	tooLargeTopic atomic.Pointer[string] // a topic that has rejected a record for its size

@@ -17,8 +17,9 @@ func TestABatchThatHasWaitedBeyondTheRetentionIsReportedOnce(t *testing.T) {
 	var log strings.Builder
 	j := &job{config: omnibus.Config{Brokers: c.Brokers(), Logger: slog.New(slog.NewTextHandler(&log, nil))}}
 	for _, age := range []time.Duration{30 * time.Minute, 2 * time.Hour, 2 * time.Hour} {
-		j.checkDelay(omnibus.BatchOutcome{Topic: "hourly", Age: age})
-		j.delays.requests.Wait()
+		stop := j.checkDelays()
+		j.delays.Add("hourly", age)
+		stop()
 	}
 	if text := log.String(); strings.Count(text, "longer than the retention") != 1 || !strings.Contains(text, "waited=2h") {
 		t.Errorf("got %q", text)

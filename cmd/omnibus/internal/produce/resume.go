@@ -204,19 +204,19 @@ func (j *job) skipAlreadySent(ctx context.Context) error {
 func (j *job) findResumePosition(ctx context.Context, patience time.Duration) error {
 	for {
 		bounded, cancel := context.WithTimeout(ctx, patience)
-		left, err := j.resume.checkpointer.Topic(j.Topic).Recover(bounded)
+		var unresolved error
+		left, err := j.resume.checkpointer.Topic(j.Topic).RecoverOrResend(bounded, func(doubt *checkpoint.InDoubtError) bool {
+			unresolved = j.resolveInDoubtPartitions(doubt)
+			return unresolved == nil
+		})
 		away := bounded.Err() != nil && ctx.Err() == nil
 		cancel()
-		doubt, inDoubt := errors.AsType[*checkpoint.InDoubtError](err)
 		switch {
 		case err == nil:
 			j.seekToResumePosition(left)
 			return nil
-		case inDoubt:
-			if err := j.resolveInDoubtPartitions(doubt); err != nil {
-				return err
-			}
-			continue
+		case unresolved != nil:
+			return unresolved
 		case !away:
 			return err
 		}

@@ -51,13 +51,17 @@ func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnib
 		}
 		line.Headers, line.AnyHeaders = r.headers, r.headersVary
 	}
-	for !r.checkpointerStopped() {
+	for drained := true; drained && !r.checkpointerStopped(); {
 		from := r.cursor.PartitionStartPosition(partition)
-		action, err := r.cursor.Advance(partition, &line)
-		if r.ruleGuessed && r.cursor.CaughtUp(record.Tag+1) {
-			r.ruleGuessed = false
-			r.ConfirmPartitioner(r.activeRule.String())
+		drain := func() bool {
+			drained = j.waitForPendingRecords(ctx)
+			return drained
 		}
+		action, _ := r.cursor.Decide(partition, &line, drain, func(doubt *checkpoint.InDoubtError) bool {
+			r.confirmGuessedRule(line.Position)
+			return j.resendLineInDoubt(doubt)
+		})
+		r.confirmGuessedRule(line.Position)
 		switch action {
 		case checkpoint.Send:
 			r.sent[partition] += int64(recordBytesMin + len(record.Key) + len(record.Value))
@@ -71,18 +75,19 @@ func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnib
 			if j.passEarlierRejection(record) {
 				return true
 			}
-		case checkpoint.Stop:
-			j.handleInDoubt(partition, err)
-		case checkpoint.Renew:
-			if !j.waitForPendingRecords(ctx) {
-				return true
-			}
-			r.cursor.RenewSequences(partition, &line)
 		}
 	}
 	j.own.unread = true
 	j.stop.Store(true)
 	return true
+}
+
+// confirmGuessedRule saves a guessed partitioning rule once all of the log's records have matched it, up to the line at a position.
+func (r *resumeState) confirmGuessedRule(position uint64) {
+	if r.ruleGuessed && r.cursor.CaughtUp(position+1) {
+		r.ruleGuessed = false
+		r.ConfirmPartitioner(r.activeRule.String())
+	}
 }
 
 // errRejectedEarlier is the reason for a record whose run ended before it had stored the broker's reason.

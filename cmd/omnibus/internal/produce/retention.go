@@ -5,24 +5,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/admin"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/internal/retention"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
-const (
-	// retentionCheckAge is the age up to which a record is sent without checking its topic's retention.
-	retentionCheckAge = time.Minute
-	// retentionCheckTimeout is the longest time that the check may delay the records.
-	retentionCheckTimeout = 5 * time.Second
-	// retentionAttemptsMax is the number of attempts for a topic that cannot be described yet. Its first record may create
-	// it.
-	retentionAttemptsMax = 3
-)
+// retentionAttemptsMax is the number of attempts for a topic that cannot be described yet. Its first record may create it.
+const retentionAttemptsMax = 3
 
 // retentionCheck holds the retention of one topic, and the number of records that exceed it.
 type retentionCheck struct {
@@ -37,7 +30,7 @@ type retentionCheck struct {
 // checkRetention counts a record that is older than its topic's retention. Brokers accept such records, and delete them soon.
 func (j *job) checkRetention(ctx context.Context, r *omnibus.Record) {
 	topic, age := r.Topic, time.Since(r.Timestamp)
-	if age <= retentionCheckAge || j.journal != nil { // a journal checks the age at which a record arrives
+	if age <= retention.AgeMin || j.journal != nil { // a journal checks the age at which a record arrives
 		return
 	}
 	kept := j.own.retentions[topic]
@@ -68,31 +61,14 @@ func (r *retentionCheck) count(age time.Duration) {
 	}
 }
 
-// delayCheck is the state of checkDelay.
-type delayCheck struct {
-	requests sync.WaitGroup
-	mu       sync.Mutex
-	at       time.Time
-	age      time.Duration
-}
-
-// checkDelay reports a batch that has waited longer than its topic's retention, because its records keep their timestamps. It does not block.
-func (j *job) checkDelay(b omnibus.BatchOutcome) {
-	if b.Err != nil || b.Age <= retentionCheckAge {
-		return
+// checkDelays reports batches that have waited longer than their topic's retention, because their records keep their timestamps.
+func (j *job) checkDelays() (stop func()) {
+	j.delays.Expired = func(topic string, age, period time.Duration) {
+		j.config.Logger.Error("records have waited longer than the retention of their topic: the brokers may delete them soon",
+			"topic", topic, "waited", age, "retention", period)
 	}
-	c, topic, age := &j.delays, b.Topic, b.Age
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.at) < retentionCheckAge && age < c.age+retentionCheckAge { // a batch of the same outage was checked
-		return
-	}
-	c.at, c.age = time.Now(), age
-	c.requests.Go(func() {
-		if period := timestamp.Retention(describeTopicConfig(context.Background(), j.config, topic)); period > 0 && age > period {
-			j.config.Logger.Error("records have waited longer than the retention of their topic: the brokers may delete them soon",
-				"topic", topic, "waited", age.Round(time.Second), "retention", period)
-		}
+	return j.delays.Start(context.Background(), func(ctx context.Context, topic string) (map[string]string, error) {
+		return describeTopicConfig(ctx, j.config, topic), nil // a run may lack the right to read them
 	})
 }
 
@@ -103,7 +79,7 @@ func describeTopicConfig(ctx context.Context, cluster omnibus.Config, topic stri
 		return nil
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, retentionCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, retention.Timeout)
 	defer cancel()
 	settings, err := admin.TopicSettings(ctx, client, admin.Principal(cluster), topic)
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/resumable"
 )
 
 // forceExitAfter is how long after an interrupt the process exits in any case, for example when nobody reads its standard
@@ -159,6 +160,8 @@ func (w *options) runOnce(ctx context.Context, f *cli.Factory) (err error) {
 		return err
 	}
 	defer j.startExitDeadline(ctx)()
+	j.finishDelays = j.checkDelays()
+	defer j.finishDelays()
 	if j.source.IsTerminal() {
 		j.errors.printLine("each line you type is a record; Ctrl-D at the beginning of a line ends the input")
 	}
@@ -241,7 +244,9 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	j.config.Logger = slog.New(j.startupLog)
 	j.config.OnFailure = j.onFailure
 	j.config.Trace = &omnibus.Trace{DataLost: j.service.OnDataLost, BatchDone: func(b omnibus.BatchOutcome) {
-		j.checkDelay(b)
+		if b.Err == nil {
+			j.delays.Add(b.Topic, b.Age)
+		}
 		j.outcomes.addBatch(b)
 	}}
 	if _, total := j.source.Progress(); total >= bulkBytes && !j.Follow && j.limiter == nil {
@@ -250,14 +255,14 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	if j.Topic != "" {
 		j.config.Topics = map[string]omnibus.TopicConfig{j.Topic: {}} // checks the topic and fetches its metadata first
 	}
-	opening := pipeline.WithWaitingInput(ctx)
+	var checkpointer *checkpoint.Checkpointer
 	if j.resume != nil {
 		if err := schema.UseStore(&j.Input, j.resume); err != nil {
 			return cli.Fatal(err)
 		}
-		opening = checkpoint.WithCheckpointer(opening, j.resume.checkpointer)
+		checkpointer = j.resume.checkpointer
 	}
-	if j.producer, err = omnibus.Open(pipeline.WithoutHolding(opening), j.config); err != nil {
+	if j.producer, err = resumable.Open(pipeline.WithoutHolding(pipeline.WithWaitingInput(ctx)), j.config, checkpointer); err != nil {
 		return cli.UsageError(err)
 	}
 	j.watch(func() int64 { return j.producer.Stats().NotWritten })
@@ -281,7 +286,7 @@ func (j *job) report(summary *Summary) error {
 			return err
 		}
 	}
-	j.delays.requests.Wait()
+	j.finishDelays()
 	j.errors.printHiddenCount()
 	j.printExpiredCounts()
 	return summary.report(j.factory.IO, &j.Flags)
