@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,10 +12,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"github.com/omnibus-kafka/omnibus/embedded/internal/logdir"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile/filelock"
 )
 
 const (
@@ -60,8 +60,8 @@ type lockFileInfo struct {
 
 // directory is a locked data directory. The lock belongs to the process and is released when the process ends for any reason.
 type directory struct {
-	path string
-	lock *flock.Flock
+	path   string
+	unlock func() error
 }
 
 // openDirectory creates and locks the directory, or returns an *InUseError. It does not change a directory with a later format.
@@ -69,16 +69,15 @@ func openDirectory(path string) (*directory, error) {
 	if err := sysfile.MakeDir(path); err != nil {
 		return nil, fmt.Errorf("embedded: create directory: %w", err)
 	}
-	d := &directory{path: path, lock: flock.New(filepath.Join(path, lockName))}
-	held, err := d.lock.TryLock()
-	if err != nil {
+	unlock, err := filelock.Lock(context.Background(), filepath.Join(path, lockName), 0)
+	if errors.Is(err, filelock.ErrLocked) {
+		return nil, newInUseError(path)
+	} else if err != nil {
 		return nil, fmt.Errorf("embedded: lock directory: %w", err)
 	}
-	if !held {
-		return nil, newInUseError(path)
-	}
+	d := &directory{path: path, unlock: unlock}
 	if err := d.checkFormat(); err != nil {
-		return nil, errors.Join(err, d.lock.Unlock())
+		return nil, errors.Join(err, d.unlock())
 	}
 	if err := d.writeLockFileInfo(""); err != nil {
 		return nil, errors.Join(err, d.release())
@@ -216,5 +215,5 @@ func (d *directory) writeCleanShutdownMarker() error {
 
 // release releases the directory. The lock file stays: if it were removed, two processes could lock two files with that name.
 func (d *directory) release() error {
-	return errors.Join(sysfile.Remove(filepath.Join(d.path, holderName)), d.lock.Unlock())
+	return errors.Join(sysfile.Remove(filepath.Join(d.path, holderName)), d.unlock())
 }

@@ -12,12 +12,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile/filelock"
 )
 
 // Journal is a journal in a directory, for omnibus.Config.Journal.
@@ -82,27 +81,23 @@ const spillAfter = 500 * time.Millisecond
 const lockTimeout = 2 * time.Second
 
 func lockFile(path string) (unlock func() error, err error) {
-	lock := flock.New(path)
-	ctx, cancel := context.WithTimeout(context.Background(), lockTimeout)
-	defer cancel()
-	locked, err := lock.TryLockContext(ctx, lockTimeout/50)
-	switch {
-	case err != nil && ctx.Err() == nil:
-		return nil, err
-	case !locked:
+	deadline := time.Now().Add(lockTimeout)
+	unlockFile, err := filelock.Lock(context.Background(), path, lockTimeout)
+	if errors.Is(err, filelock.ErrLocked) {
 		return nil, journal.ErrInUse
+	} else if err != nil {
+		return nil, err
 	}
 	for { // an operator may have deleted the file that another process has locked
 		if release, ok := sysfile.ClaimDir(filepath.Dir(path)); ok {
 			return func() error {
 				release()
-				return lock.Unlock() // the file stays, because removing it could take the lock from another process
+				return unlockFile()
 			}, nil
 		}
-		select {
-		case <-ctx.Done():
-			return nil, errors.Join(journal.ErrInUse, lock.Unlock())
-		case <-time.After(lockTimeout / 50):
+		if !time.Now().Before(deadline) {
+			return nil, errors.Join(journal.ErrInUse, unlockFile())
 		}
+		time.Sleep(lockTimeout / 50)
 	}
 }

@@ -10,10 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"github.com/omnibus-kafka/omnibus/embedded/internal/logdir"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile/filelock"
 )
 
 const (
@@ -56,8 +55,8 @@ type lockFileInfo struct {
 
 // folder is the registry's locked folder. The lock is released when the process ends for any reason.
 type folder struct {
-	path string
-	lock *flock.Flock
+	path   string
+	unlock func() error
 }
 
 // openFolder creates and locks the folder. If a process holds the lock for one request, it waits. If a process runs the
@@ -67,19 +66,18 @@ func openFolder(ctx context.Context, dir string) (*folder, error) {
 	if err := sysfile.MakeDir(f.path); err != nil {
 		return nil, fmt.Errorf("registry: create %s: %w", f.path, err)
 	}
-	f.lock = flock.New(filepath.Join(f.path, lockName))
 	ctx, cancel := context.WithTimeout(ctx, lockWait)
 	defer cancel()
 	ticker := time.NewTicker(lockPoll)
 	defer ticker.Stop()
 	for {
-		held, err := f.lock.TryLock()
-		if err != nil {
+		var err error
+		if f.unlock, err = filelock.Lock(ctx, filepath.Join(f.path, lockName), 0); err != nil && !errors.Is(err, filelock.ErrLocked) {
 			return nil, fmt.Errorf("registry: lock %s: %w", f.path, err)
 		}
-		if held {
+		if err == nil {
 			if err := f.removeLockFileInfo(); err != nil {
-				return nil, errors.Join(err, f.lock.Unlock())
+				return nil, errors.Join(err, f.unlock())
 			}
 			return f, nil
 		}
@@ -123,4 +121,4 @@ func (f *folder) removeLockFileInfo() error {
 }
 
 // release releases the folder. The lock file stays: without it, two processes could lock two files with that name.
-func (f *folder) release() error { return errors.Join(f.removeLockFileInfo(), f.lock.Unlock()) }
+func (f *folder) release() error { return errors.Join(f.removeLockFileInfo(), f.unlock()) }

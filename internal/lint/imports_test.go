@@ -40,7 +40,7 @@ var layers = []layer{
 	{
 		reason:   "the embedded broker shares no protocol code with the producer",
 		packages: []string{"embedded/..."}, mustNotUse: []string{"..."},
-		butMayImport: []string{"embedded/...", "internal/avroparse", "internal/jsonpattern", "internal/protofiles", "internal/sysfile"},
+		butMayImport: []string{"embedded/...", "internal/avroparse", "internal/jsonpattern", "internal/protofiles", "internal/sysfile/..."},
 	},
 }
 

@@ -4,7 +4,7 @@
 //   - The result of Stat identifies the file that had the name at that time, for os.SameFile.
 //   - Rename and Remove wait for a program that has the file open for a moment, such as a virus scanner.
 //
-// It also makes changes to folders durable, and reads creation times.
+// It also replaces files atomically, makes changes to folders durable, and reads creation times.
 package sysfile
 
 import (
@@ -44,6 +44,22 @@ func retry(operation func() error) error {
 		}
 		time.Sleep(pause)
 	}
+}
+
+// ReplaceFile replaces a file as a whole: after a crash or a power failure it has the old or the new content. write fills the new file,
+// whose name has a suffix until then.
+func ReplaceFile(path, suffix string, write func(*os.File) error) error {
+	file, err := OpenFile(path+suffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(write(file), Sync(file), file.Close()); err != nil {
+		return err
+	}
+	if err := Rename(path+suffix, path); err != nil {
+		return err
+	}
+	return SyncDir(filepath.Dir(path))
 }
 
 // SyncDir makes the list of files in a folder durable. Where folders cannot be synced, that is left to the file system.

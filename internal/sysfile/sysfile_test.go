@@ -85,3 +85,19 @@ func TestMakeDirCreatesParentsAndRejectsAFile(t *testing.T) {
 		t.Error("a file was accepted as a folder")
 	}
 }
+
+func TestReplaceFile_KeepsTheOldContentAfterAnError(t *testing.T) {
+	path, failure := filepath.Join(t.TempDir(), "state"), errors.New("failure")
+	for _, step := range []struct {
+		text, want string
+		err        error
+	}{{"first", "first", nil}, {"a longer second", "first", failure}, {"3", "3", nil}} {
+		err := ReplaceFile(path, ".next", func(f *os.File) error {
+			_, err := f.WriteString(step.text)
+			return errors.Join(err, step.err)
+		})
+		if got, _ := os.ReadFile(path); !errors.Is(err, step.err) || string(got) != step.want {
+			t.Errorf("after writing %q: %q, error %v", step.text, got, err)
+		}
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
@@ -16,18 +15,10 @@ const temporarySuffix = ".tmp"
 // replaceFrom replaces the content of a file atomically and durably.
 // It closes from first, since Windows does not always replace a file that is open.
 func replaceFrom(path string, from io.ReadCloser) error {
-	file, err := os.OpenFile(path+temporarySuffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(file, from)
-	if err := errors.Join(err, from.Close(), file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	if err := sysfile.Rename(file.Name(), path); err != nil {
-		return err
-	}
-	return sysfile.SyncDir(filepath.Dir(path))
+	return sysfile.ReplaceFile(path, temporarySuffix, func(file *os.File) error {
+		_, err := io.Copy(file, from)
+		return errors.Join(err, from.Close())
+	})
 }
 
 // ReplaceFile replaces the content of a file atomically: after a power failure, the file has the old or the new content.

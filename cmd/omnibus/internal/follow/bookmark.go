@@ -17,10 +17,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gofrs/flock"
-
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
+	"github.com/omnibus-kafka/omnibus/internal/sysfile/filelock"
 )
 
 const (
@@ -127,7 +126,7 @@ type Bookmark struct {
 	rounds
 	source
 	config   BookmarkConfig
-	lock     *flock.Flock
+	unlock   func() error
 	lockInfo os.FileInfo // nil if unknown
 	begun    bool        // an earlier run sent some of the input
 	complete bool        // the last run sent all of its input
@@ -147,7 +146,7 @@ func OpenBookmark(ctx context.Context, c BookmarkConfig) (*Bookmark, error) {
 			return nil, fmt.Errorf("%s is not a regular file: --resume needs input that can be read again", name)
 		}
 	}
-	b := &Bookmark{config: c, lock: flock.New(c.State + lockSuffix)}
+	b := &Bookmark{config: c}
 	if err := b.acquire(ctx); err != nil {
 		return nil, err
 	}
@@ -169,18 +168,16 @@ func (b *Bookmark) acquire(ctx context.Context) error {
 	if err := sysfile.MakeDir(filepath.Dir(path)); err != nil {
 		return fmt.Errorf("create the bookmark's folder: %w: choose another location with --resume=FILE", err)
 	}
-	limited, cancel := context.WithTimeout(ctx, lockTimeout)
-	defer cancel()
-	locked, err := b.lock.TryLockContext(limited, lockTimeout/50)
-	switch {
-	case ctx.Err() != nil:
+	var err error
+	switch b.unlock, err = filelock.Lock(ctx, path+lockSuffix, lockTimeout); {
+	case err != nil && ctx.Err() != nil:
 		return context.Cause(ctx)
-	case err != nil && limited.Err() == nil:
-		return fmt.Errorf("lock the bookmark: %w: choose another location with --resume=FILE", err)
-	case !locked:
+	case errors.Is(err, filelock.ErrLocked):
 		return fmt.Errorf("%s is in use: another omnibus produce is sending the same input", path)
+	case err != nil:
+		return fmt.Errorf("lock the bookmark: %w: choose another location with --resume=FILE", err)
 	}
-	b.lockInfo, _ = sysfile.Stat(b.lock.Path())
+	b.lockInfo, _ = sysfile.Stat(b.config.State + lockSuffix)
 	return nil
 }
 
@@ -265,8 +262,8 @@ func (b *Bookmark) write() error {
 		return errClosed
 	}
 	// Another process may have the lock too if its file was deleted and created again.
-	if now, err := sysfile.Stat(b.lock.Path()); err == nil && b.lockInfo != nil && !os.SameFile(b.lockInfo, now) {
-		return fmt.Errorf("%s was replaced while it was locked: if another command has used the bookmark, lines may be duplicated", b.lock.Path())
+	if now, err := sysfile.Stat(b.config.State + lockSuffix); err == nil && b.lockInfo != nil && !os.SameFile(b.lockInfo, now) {
+		return fmt.Errorf("%s was replaced while it was locked: if another command has used the bookmark, lines may be duplicated", b.config.State+lockSuffix)
 	}
 	if err := b.config.SyncDeadLetters(); err != nil {
 		return err
@@ -329,5 +326,5 @@ func (b *Bookmark) Close() (err error) {
 		defer b.mu.Unlock()
 	}
 	b.closed = true
-	return errors.Join(err, b.lock.Unlock())
+	return errors.Join(err, b.unlock())
 }

@@ -2,10 +2,8 @@ package follow
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -46,19 +44,11 @@ func isCopiedState(path string, created time.Time) bool {
 
 // writeStateFile replaces a file as a whole, so that a crash leaves the old or the new one. encode gets the new file, which is still empty.
 func writeStateFile(path string, encode func(*os.File) ([]byte, error)) error {
-	file, err := os.OpenFile(path+nextSuffix, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
+	return sysfile.ReplaceFile(path, nextSuffix, func(file *os.File) error {
+		text, err := encode(file)
+		if err == nil {
+			_, err = file.Write(append(text, '\n'))
+		}
 		return err
-	}
-	text, err := encode(file)
-	if err == nil {
-		_, err = file.Write(append(text, '\n'))
-	}
-	if err := errors.Join(err, sysfile.Sync(file), file.Close()); err != nil {
-		return err
-	}
-	if err := sysfile.Rename(path+nextSuffix, path); err != nil {
-		return err
-	}
-	return sysfile.SyncDir(filepath.Dir(path))
+	})
 }

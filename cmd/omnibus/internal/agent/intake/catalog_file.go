@@ -63,19 +63,14 @@ func (c *TopicCatalog) save() error {
 	if err := cmp.Or(checkReplaceable(path), checkReplaceable(path+".next")); err != nil {
 		return err
 	}
-	f, err := sysfile.OpenFile(path+".next", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	err = sysfile.ReplaceFile(path, ".next", func(f *os.File) error {
+		_, err := f.Write(text)
 		return err
+	})
+	if err == nil {
+		c.saved = text
 	}
-	_, err = f.Write(text)
-	if err := errors.Join(err, sysfile.Sync(f), f.Close()); err != nil {
-		return err
-	}
-	if err := sysfile.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	c.saved = text
-	return sysfile.SyncDir(c.Dir)
+	return err
 }
 
 // checkReplaceable returns an error if a file exists that no agent has written, or begun to write.
