@@ -34,10 +34,10 @@ func (p *Producer) lastRejectionReason() string {
 	switch {
 	case e == nil:
 		return ""
-	case e.Where == "interceptor", e.Where == "key serializer", e.Where == "value serializer",
-		e.Where == "partitioner" && p.settings.Partitioner != nil:
+	case e.Where == WhereInterceptor, e.Where == WhereKeySerializer, e.Where == WhereValueSerializer,
+		e.Where == WherePartitioner && p.settings.Partitioner != nil:
 		return "the application's " + e.Where + " returned an error"
-	case e.Where == "context":
+	case e.Where == WhereContext:
 		return "the call's context was done"
 	}
 	return e.Err.Error()

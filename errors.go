@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/omnibus-kafka/omnibus/internal/bufferpool"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/sender/core"
 )
@@ -136,11 +137,7 @@ type RecordError struct {
 	// Waited is the time from the acceptance of the first record of the batch to the outcome. It is 0 for a record that
 	// was not accepted.
 	Waited time.Duration
-	// Where is the stage at which the record failed. For accepted records it is "queue" or "in flight". For rejected
-	// records it is "interceptor", "key serializer", "value serializer", "metadata", "partitioner", "timestamp check",
-	// "size check" or "buffer"; or "closed" if the producer was closed, or "context" if the context had ended. It is
-	// "journal" if Config.Journal did not accept the record, or still has it. A record that was accepted before its topic's
-	// metadata was known can also fail at "metadata", "partitioner" or "buffer".
+	// Where is the stage at which the record failed: one of the constants such as [WhereQueue].
 	Where string
 	// Err is the cause: one of the package's errors, a *BrokerError, or the error of a connection or a context.
 	Err error
@@ -150,6 +147,25 @@ type RecordError struct {
 	index      int32 // of the record in source
 	source     *failedRecordView
 }
+
+// The values of RecordError.Where. An accepted record fails at WhereQueue or WhereInFlight. If it was accepted before its topic's
+// metadata was known, it can also fail at WhereMetadata, WherePartitioner or WhereBuffer. The others are stages at which a record is rejected.
+const (
+	WhereQueue           = "queue"
+	WhereInFlight        = "in flight"
+	WhereInterceptor     = "interceptor"
+	WhereKeySerializer   = "key serializer"
+	WhereValueSerializer = "value serializer"
+	WhereMetadata        = "metadata"
+	WherePartitioner     = pipeline.WherePartitioner // "partitioner"
+	WhereTimestampCheck  = "timestamp check"
+	WhereSizeCheck       = "size check"
+	WhereBuffer          = "buffer"
+	WhereTransaction     = "transaction"      // no transaction was open, or it had failed
+	WhereClosed          = "closed"           // the producer was closed
+	WhereContext         = "context"          // the context had ended
+	WhereJournal         = forwarder.InSource // "journal": Config.Journal did not accept the record, or still has it
+)
 
 // Error returns a text with the record's topic and partition, the stage, the cause, and whether the record may be in
 // the log.

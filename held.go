@@ -158,11 +158,11 @@ func (h *heldRecords) add(ctx context.Context, r *Record, opts *accumulator.Appe
 	size := len(r.Key) + len(r.Value) + len(appendHeaders(nil, r.Headers)) + recordbatch.RecordFramingMax
 	switch sizeMax := accumulator.RecordBytesMax(p.settings.MaxRequestBytes, p.settings.BufferBytes); {
 	case r.Partition.number < 0:
-		return Delivery{}, p.rejectRecord(r, opts, "partitioner", pipeline.NegativePartitionError(r.Partition.number))
+		return Delivery{}, p.rejectRecord(r, opts, WherePartitioner, pipeline.NegativePartitionError(r.Partition.number))
 	case !r.Timestamp.IsZero() && pipeline.Millis(r.Timestamp) < 0:
-		return Delivery{}, p.rejectRecord(r, opts, "timestamp check", pipeline.InvalidTimestampError(r.Timestamp))
+		return Delivery{}, p.rejectRecord(r, opts, WhereTimestampCheck, pipeline.InvalidTimestampError(r.Timestamp))
 	case size > sizeMax:
-		return Delivery{}, p.rejectRecord(r, opts, "size check", p.settings.tooLargeError(size, sizeMax))
+		return Delivery{}, p.rejectRecord(r, opts, WhereSizeCheck, p.settings.tooLargeError(size, sizeMax))
 	}
 	held := &heldRecord{Record: cloneRecord(r), opts: *opts}
 	var d Delivery
@@ -177,7 +177,7 @@ func (h *heldRecords) add(ctx context.Context, r *Record, opts *accumulator.Appe
 		opts.Wait = held.opts.Wait
 		return p.retryEnqueue(ctx, r, opts)
 	case err != nil:
-		return Delivery{}, p.rejectRecord(r, opts, "buffer", err)
+		return Delivery{}, p.rejectRecord(r, opts, WhereBuffer, err)
 	}
 	return d, nil
 }

@@ -23,12 +23,12 @@ func (h *heldRecords) drain(q *heldQueue) {
 	for r != nil {
 		moved := false
 		if r.opts.AcceptedAt <= refusedAt {
-			h.fail(r, "metadata", refusal)
+			h.fail(r, WhereMetadata, refusal)
 		} else if err := h.awaitRoute(r); err != nil {
 			if !errors.Is(err, ErrDeliveryTimeout) {
 				refusal, refusedAt = err, pipe.Accumulator.Clock.Now()
 			}
-			h.fail(r, "metadata", err)
+			h.fail(r, WhereMetadata, err)
 		} else {
 			h.releaseQueueCharge(q)
 			moved = h.move(r, &partitioning)
@@ -100,7 +100,7 @@ func (h *heldRecords) awaitRoute(r *heldRecord) error {
 
 // move appends a record to its partition and returns true, or fails it.
 func (h *heldRecords) move(r *heldRecord, partitioning *goexit.Coroutine) bool {
-	rejected := &RecordError{Where: "partitioner", Err: errGoexit}
+	rejected := &RecordError{Where: WherePartitioner, Err: errGoexit}
 	partitioning.Run(func() { rejected = h.enqueue(r, max(h.timeLeft(r), minWait)) })
 	if rejected == nil {
 		return true
@@ -146,7 +146,7 @@ func (h *heldRecords) enqueue(r *heldRecord, wait time.Duration) *RecordError {
 func (h *heldRecords) fail(r *heldRecord, stage string, err error) {
 	p := h.producer
 	if h.ctx.Err() != nil {
-		stage, err = "metadata", ErrClosed
+		stage, err = WhereMetadata, ErrClosed
 		h.abandoned.Add(1)
 	}
 	failure := &recordbatch.Failure{Err: err, NotWritten: true, Age: h.age(r), Where: stage}

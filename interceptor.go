@@ -196,13 +196,13 @@ func (p *Producer) runInterceptors(
 ) (Delivery, error) {
 	next, headers, err := p.nextInterceptor(ctx, 0, r.Headers)
 	if r.Headers = headers; err != nil {
-		return Delivery{}, p.rejectRecord(r, opts, "interceptor", err)
+		return Delivery{}, p.rejectRecord(r, opts, WhereInterceptor, err)
 	}
 	if next == len(p.settings.Interceptors) {
 		return p.enqueue(ctx, r, callback, opts)
 	}
 	return p.enqueueIntercepted(ctx, r, callback, opts, func(c *interceptorChain) (string, error) {
-		return "interceptor", interceptKeyValue(ctx, c, next, r, &r.Key, &r.Value, false)
+		return WhereInterceptor, interceptKeyValue(ctx, c, next, r, &r.Key, &r.Value, false)
 	})
 }
 
@@ -215,7 +215,7 @@ func (p *Producer) enqueueIntercepted(
 	c, returned := p.newInterceptorChain(), false
 	defer func() {
 		if !returned {
-			err = p.rejectRecord(r, opts, "interceptor", errGoexit)
+			err = p.rejectRecord(r, opts, WhereInterceptor, errGoexit)
 		}
 		if err != nil {
 			c.runAfter(Ack{Topic: r.Topic, Partition: -1, Offset: -1, Tag: r.Tag, Opaque: r.Opaque}, err)

@@ -248,10 +248,10 @@ func (j *journalProducer) failRemaining() {
 	ctx, cancel := context.WithTimeout(context.Background(), syncTimeout)
 	defer cancel()
 	err, synced := j.disk.Log().WaitWritten(ctx), j.disk.Log().SyncedPosition()
-	kept := &recordbatch.Failure{Err: ErrKept, Where: forwarder.InSource}
+	kept := &recordbatch.Failure{Err: ErrKept, Where: WhereJournal}
 	j.forwarder.FailRemaining(func(position uint64) *recordbatch.Failure {
 		if err != nil && position > synced {
-			return &recordbatch.Failure{Err: fmt.Errorf("%w: %w", errNotOnDisk, err), Where: forwarder.InSource}
+			return &recordbatch.Failure{Err: fmt.Errorf("%w: %w", errNotOnDisk, err), Where: WhereJournal}
 		}
 		return kept
 	})

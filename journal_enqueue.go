@@ -43,10 +43,10 @@ const (
 func (p *Producer) EnqueueAll(ctx context.Context, records []Record, note JournalNote) (d Delivery, err error) {
 	opts := &accumulator.AppendOptions{Result: true, Wait: p.settings.MaxBlock}
 	if len(records) == 0 {
-		return Delivery{}, p.rejectRecord(&Record{}, opts, "journal", fmt.Errorf("%w: EnqueueAll needs at least one record", ErrInvalidRecord))
+		return Delivery{}, p.rejectRecord(&Record{}, opts, WhereJournal, fmt.Errorf("%w: EnqueueAll needs at least one record", ErrInvalidRecord))
 	}
 	if err := errors.Join(p.checkNotesSupported(), note.validate()); err != nil {
-		return Delivery{}, p.rejectRecord(&records[0], opts, "journal", err)
+		return Delivery{}, p.rejectRecord(&records[0], opts, WhereJournal, err)
 	}
 	if len(p.settings.Interceptors) == 0 {
 		return p.journal.enqueueAll(ctx, records, nil, note, opts)
@@ -63,7 +63,7 @@ func (p *Producer) EnqueueAll(ctx context.Context, records []Record, note Journa
 	for i := range records {
 		chains[i] = p.newInterceptorChain()
 		if err := p.interceptInPlace(ctx, &records[i], chains[i]); err != nil {
-			return Delivery{}, p.rejectRecord(&records[i], opts, "interceptor", err)
+			return Delivery{}, p.rejectRecord(&records[i], opts, WhereInterceptor, err)
 		}
 	}
 	return p.journal.enqueueAll(ctx, records, chains, note, opts)
@@ -136,7 +136,7 @@ func (j *journalProducer) enqueue(
 	ctx context.Context, r *Record, callback func(Ack, error), opts *accumulator.AppendOptions,
 ) (Delivery, error) {
 	if j.disk == nil {
-		return Delivery{}, j.producer.rejectRecord(r, opts, "journal", errReadOnlySource)
+		return Delivery{}, j.producer.rejectRecord(r, opts, WhereJournal, errReadOnlySource)
 	}
 	var stored [1]journal.Record
 	if stage, err := j.convertRecord(&stored[0], r, time.Now()); err != nil {
@@ -149,7 +149,7 @@ func (j *journalProducer) enqueue(
 	}
 	d, err := j.append(ctx, journal.RecordGroup{Records: stored[:]}, w.Labels, opts, func(int) forwarder.Waiter { return w })
 	if err != nil {
-		return Delivery{}, j.producer.rejectRecord(r, opts, "journal", err)
+		return Delivery{}, j.producer.rejectRecord(r, opts, WhereJournal, err)
 	}
 	return d, nil
 }
@@ -174,7 +174,7 @@ func (j *journalProducer) enqueueAll(
 		}
 	}
 	if err := j.disk.Log().CheckSize(group); err != nil {
-		return Delivery{}, j.producer.rejectRecord(&records[0], opts, "size check", &detailedError{err.Error(), []error{ErrRecordTooLarge}})
+		return Delivery{}, j.producer.rejectRecord(&records[0], opts, WhereSizeCheck, &detailedError{err.Error(), []error{ErrRecordTooLarge}})
 	}
 	if chains != nil {
 		j.forwarder.ExpectCallbacks()
@@ -187,7 +187,7 @@ func (j *journalProducer) enqueueAll(
 		return w
 	})
 	if err != nil {
-		return Delivery{}, j.producer.rejectRecord(&records[0], opts, "journal", err)
+		return Delivery{}, j.producer.rejectRecord(&records[0], opts, WhereJournal, err)
 	}
 	return d, nil
 }
@@ -215,11 +215,11 @@ var errReadOnlySource = errors.New("this producer relays rows from a table, and 
 func (j *journalProducer) convertRecord(to *journal.Record, r *Record, now time.Time) (stage string, err error) {
 	*to = journal.Record{Topic: r.Topic, Partition: -1, Tag: r.Tag, Key: r.Key, Value: r.Value}
 	if fault := broker.CheckTopicName(r.Topic); fault != "" {
-		return "metadata", invalidTopicError(r.Topic, fault)
+		return WhereMetadata, invalidTopicError(r.Topic, fault)
 	}
 	if n, explicit := r.Partition.Explicit(); explicit {
 		if to.Partition = n; n < 0 {
-			return "partitioner", pipeline.NegativePartitionError(n)
+			return WherePartitioner, pipeline.NegativePartitionError(n)
 		}
 	}
 	for _, h := range r.Headers {
@@ -230,14 +230,14 @@ func (j *journalProducer) convertRecord(to *journal.Record, r *Record, now time.
 		j.disk.Log().MarkOwnTimestamps()
 	}
 	if to.Timestamp < 0 {
-		return "timestamp check", pipeline.InvalidTimestampError(r.Timestamp)
+		return WhereTimestampCheck, pipeline.InvalidTimestampError(r.Timestamp)
 	}
 	s := j.producer.settings
 	var space [inlineHeaderBytes]byte
 	var entry recordbatch.Entry
 	entry.Record.Key, entry.Record.Value, entry.Record.Headers = r.Key, r.Value, appendHeaders(space[:0], r.Headers)
 	if size, most := entry.SizeMax(), accumulator.RecordBytesMax(s.MaxRequestBytes, s.BufferBytes); size > most {
-		return "size check", s.tooLargeError(size, most)
+		return WhereSizeCheck, s.tooLargeError(size, most)
 	}
 	return "", nil
 }

@@ -169,19 +169,19 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, callback func(Ack, er
 	}
 	opts.Tag, opts.Opaque = r.Tag, r.Opaque
 	if p.transactions != nil && !opts.Transaction {
-		return Delivery{}, p.rejectRecord(r, opts, "transaction", ErrNoTransaction)
+		return Delivery{}, p.rejectRecord(r, opts, WhereTransaction, ErrNoTransaction)
 	}
 	if p.pipeline.Closing() && opts.AcceptedAt == 0 {
-		return Delivery{}, p.rejectRecord(r, opts, "closed", ErrClosed)
+		return Delivery{}, p.rejectRecord(r, opts, WhereClosed, ErrClosed)
 	}
 	if opts.Wait != dontWait && ctx.Err() != nil {
-		return Delivery{}, p.rejectRecord(r, opts, "context", context.Cause(ctx))
+		return Delivery{}, p.rejectRecord(r, opts, WhereContext, context.Cause(ctx))
 	}
 	route := p.pipeline.FirstRoute(r.Topic)
 	if route == nil || p.held.count.Load() > 0 {
 		var err error
 		if route, err = p.topicRoute(ctx, r.Topic, opts); err != nil {
-			return Delivery{}, p.rejectRecord(r, opts, "metadata", err)
+			return Delivery{}, p.rejectRecord(r, opts, WhereMetadata, err)
 		}
 		if route == nil {
 			return p.held.add(ctx, r, opts)
@@ -192,7 +192,7 @@ func (p *Producer) enqueue(ctx context.Context, r *Record, callback func(Ack, er
 		if err := p.choosePartition(ctx, route, r, opts); errors.Is(err, accumulator.ErrRetired) {
 			return p.retryEnqueue(ctx, r, opts)
 		} else if err != nil {
-			return Delivery{}, p.rejectRecord(r, opts, "partitioner", err)
+			return Delivery{}, p.rejectRecord(r, opts, WherePartitioner, err)
 		}
 	case r.Key != nil && !p.settings.IgnoreKeys:
 		opts.Partition = route.Topic.PartitionForHash(partitioner.JavaHash(r.Key))
@@ -232,17 +232,17 @@ func (p *Producer) enqueueToPartition(
 	if r.Timestamp.IsZero() {
 		entry.Timestamp = route.Clock.Millis()
 	} else if entry.Timestamp = pipeline.Millis(r.Timestamp); entry.Timestamp < 0 {
-		return Delivery{}, p.rejectRecord(r, opts, "timestamp check", pipeline.InvalidTimestampError(r.Timestamp))
+		return Delivery{}, p.rejectRecord(r, opts, WhereTimestampCheck, pipeline.InvalidTimestampError(r.Timestamp))
 	}
 	if size := entry.SizeMax(); size > route.SizeMax {
-		return Delivery{}, p.rejectRecord(r, opts, "size check", p.settings.tooLargeError(size, route.SizeMax))
+		return Delivery{}, p.rejectRecord(r, opts, WhereSizeCheck, p.settings.tooLargeError(size, route.SizeMax))
 	}
 	appended, err := p.pipeline.Accumulator.Append(ctx, route.Topic, &entry, opts)
 	if err != nil {
 		if errors.Is(err, accumulator.ErrRetired) {
 			return p.retryEnqueue(ctx, r, opts)
 		}
-		return Delivery{}, p.rejectRecord(r, opts, "buffer", err)
+		return Delivery{}, p.rejectRecord(r, opts, WhereBuffer, err)
 	}
 	return Delivery{result: appended.Result, index: appended.Index, timestampDelta: appended.Delta}, nil
 }

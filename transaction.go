@@ -166,7 +166,7 @@ func (tx *Tx) beginSend(r *Record, opts *accumulator.AppendOptions) error {
 		return nil
 	}
 	tx.sendMu.RUnlock()
-	return tx.producer.rejectRecord(r, opts, "transaction", err)
+	return tx.producer.rejectRecord(r, opts, WhereTransaction, err)
 }
 
 // endSend ends a call that sends. If the record was not accepted, the transaction fails, because it would be incomplete.

@@ -90,7 +90,7 @@ func (w *Writer) submitBacklog(all []backlogEntry) (rest []backlogEntry, err err
 	for i := range all {
 		m := all[i].record.Opaque.(*messageState)
 		hurry = hurry || m.call != nil || time.Since(all[i].since) >= w.engine.limits.batchTimeout
-		if err = w.submit(context.Background(), all[i].record); isRecordErrorAt(err, "partitioner") {
+		if err = w.submit(context.Background(), all[i].record); isRecordErrorAt(err, omnibus.WherePartitioner) {
 			rest = all[i:]
 			break
 		} else if err != nil {

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/segmentio/kafka-go"
-
 	"github.com/omnibus-kafka/omnibus"
 )
 
@@ -167,7 +165,7 @@ func (w *Writer) routeMessage(ctx context.Context, m *kafka.Message, own *messag
 			return err
 		}
 	}
-	if err = w.submit(ctx, r); isRecordErrorAt(err, "partitioner") {
+	if err = w.submit(ctx, r); isRecordErrorAt(err, omnibus.WherePartitioner) {
 		w.engine.refreshedFor.Store(t.name, nil)
 		t.ready.Store(false) // so that the next messages wait together
 	}

@@ -33,9 +33,9 @@ func unwrapKError(err error) error {
 func toSaramaError(err error) error {
 	record, ok := errors.AsType[*omnibus.RecordError](err)
 	switch {
-	case errors.Is(err, kerr.UnknownTopicID), ok && record.Where == "partitioner": // sarama knows topics only by name
+	case errors.Is(err, kerr.UnknownTopicID), ok && record.Where == omnibus.WherePartitioner: // sarama knows topics only by name
 		return sarama.ErrUnknownTopicOrPartition
-	case ok && record.Where == "metadata" && errors.Is(err, omnibus.ErrInvalidRecord):
+	case ok && record.Where == omnibus.WhereMetadata && errors.Is(err, omnibus.ErrInvalidRecord):
 		return sarama.ErrInvalidTopic
 	}
 	for _, e := range []struct{ omnibus, sarama error }{
@@ -58,7 +58,7 @@ func toSaramaError(err error) error {
 		return sarama.ErrTransactionNotReady
 	case errors.Is(err, omnibus.ErrNoLeader):
 		return sarama.ErrLeaderNotAvailable
-	case ok && record.Where == "queue": // the broker is unavailable
+	case ok && record.Where == omnibus.WhereQueue: // the broker is unavailable
 		return sarama.Wrap(sarama.ErrOutOfBrokers, err)
 	case errors.Is(err, omnibus.ErrDeliveryTimeout):
 		return sarama.ErrRequestTimedOut

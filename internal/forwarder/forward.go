@@ -67,7 +67,7 @@ func (r *sourceReader) forward(
 	switch {
 	case ctx.Err() != nil: // the cause may be the failure of another record
 		return false, context.Cause(ctx)
-	case where == "partitioner" && route == nil: // the record has not waited for its partition yet
+	case where == pipeline.WherePartitioner && route == nil: // the record has not waited for its partition yet
 		return false, nil
 	case r.growBufferIfNeeded(err, position):
 		return false, errSmallBuffer

@@ -11,6 +11,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
+	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 )
 
@@ -155,7 +156,7 @@ func (f *Forwarder) RejectSent(checkpointer *checkpoint.Checkpointer, position u
 // An error ends the session.
 func (s *session) rejectUnsent(stored *journal.Record, partition int32, position uint64, where string, why error) error {
 	report := Report{Partition: partition, Failure: &recordbatch.Failure{Err: why, NotWritten: true, Where: where}}
-	if where == "partitioner" { // the topic does not have the partition
+	if where == pipeline.WherePartitioner { // the topic does not have the partition
 		report.Partition = -1
 	}
 	if where != InSource {

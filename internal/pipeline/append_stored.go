@@ -19,6 +19,9 @@ var ErrInvalidRecord = errors.New("invalid record")
 // for all of max.block.ms.
 const GrowthWait = 3 * time.Second
 
+// WherePartitioner is the step of AppendStored that fails if the topic lacks the partition.
+const WherePartitioner = "partitioner"
+
 // AppendStored appends a stored record, whose partition is already decided. where names the step that failed. The record can never be
 // sent if the error matches ErrInvalidRecord or is a *bufferpool.TooLargeError. If how.Wait is negative, AppendStored does not wait and
 // ignores the end of ctx.
@@ -34,7 +37,7 @@ func (p *Pipeline) AppendStored(
 	if r, opts.Wait, err = p.Route(ctx, topic, opts.Wait); err != nil {
 		return "metadata", err
 	}
-	if where, err = "partitioner", p.SetPartition(ctx, r, partition, opts); err == nil {
+	if where, err = WherePartitioner, p.SetPartition(ctx, r, partition, opts); err == nil {
 		if timestamp.IsZero() {
 			e.Timestamp = p.Accumulator.Clock.Millis()
 		} else if e.Timestamp = Millis(timestamp); e.Timestamp < 0 {

@@ -136,7 +136,7 @@ func errorClassOf(err error) string {
 			return known.class
 		}
 	}
-	if record, ok := errors.AsType[*omnibus.RecordError](err); ok && record.Where == "metadata" {
+	if record, ok := errors.AsType[*omnibus.RecordError](err); ok && record.Where == omnibus.WhereMetadata {
 		return classMetadata
 	}
 	return classOther
