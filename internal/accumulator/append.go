@@ -65,7 +65,7 @@ type AppendResult struct {
 }
 
 // Append appends the record. It copies the record's bytes and does not retain the caller's. If there is no room, it waits for up
-// to how.Wait or until ctx ends. It returns ErrFull, an error of the pool, an error of the dispatcher (too many callbacks), or
+// to opts.Wait or until ctx ends. It returns ErrFull, an error of the pool, an error of the dispatcher (too many callbacks), or
 // the cause for which the partition rejects records.
 //
 // Most records of a batch take the fast path below: there is an open batch with room for the record, and the sender need not be
@@ -267,7 +267,7 @@ func (w *appendState) hasEnoughMemory(need missingMemory, p *Partition) bool {
 }
 
 // allocate takes the memory that the last attempt lacked from the pool, and returns what was taken before. It waits for up to
-// how.Wait, and subtracts the time that it waited.
+// opts.Wait, and subtracts the time that it waited.
 func (w *appendState) allocate(ctx context.Context, p *Partition, need missingMemory, opts *AppendOptions) error {
 	a := w.accumulator
 	if w.chain != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
-	"github.com/omnibus-kafka/omnibus/internal/syserr"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 )
 
 // loadCheckpoint returns the checkpoints that earlier sessions saved.
@@ -42,28 +42,6 @@ func (f *Forwarder) saveCheckpoint(cp checkpoint.Checkpoint, atEnd bool) error {
 	cp.Done, cp.Volatile = f.sent.Load().FirstNeededPosition(&cp), f.traits.Volatile
 	f.recordMissing(&cp, atEnd)
 	return f.Source.Save(cp)
-}
-
-// saveRetryPause is the pause between two attempts to save checkpoints on a full disk.
-const saveRetryPause = 250 * time.Millisecond
-
-// saveWithRetry calls Forwarder.saveCheckpoint, and retries while the disk is full. Records that do not depend on the checkpoints are sent in
-// the meantime.
-func (s *session) saveWithRetry(cp checkpoint.Checkpoint) error {
-	for {
-		err := s.Forwarder.saveCheckpoint(cp, false)
-		if !syserr.IsDiskFull(err) {
-			return err
-		}
-		s.Logger.Warn("cannot save the journal's checkpoint, so some of its records are waiting", "error", err)
-		select {
-		case <-time.After(saveRetryPause):
-		case <-s.ending:
-			return err
-		case <-s.ctx.Done():
-			return err
-		}
-	}
 }
 
 // missingAfter is how long a record before the checkpoints may lack an outcome until it counts as missing.
@@ -130,6 +108,24 @@ func (f *Forwarder) countByTopic(positions []uint64) map[string]int {
 		}
 		if _, missing := slices.BinarySearch(positions, position); missing {
 			topics[record.Topic]++
+		}
+	}
+}
+
+// warnOfReportedLosses repeats what an earlier process has found, whose log may not have been written.
+func (f *Forwarder) warnOfReportedLosses(before *checkpoint.Checkpoint) {
+	for _, loss := range before.ReportedLosses() {
+		f.Logger.WarnContext(ratelog.Unlimited(), "an earlier run found that Kafka has lost acknowledged records",
+			"topic", loss.Topic, "partition", loss.Partition, "from_offset", loss.From, "to_offset", loss.To)
+	}
+}
+
+// warnOfChangedRule logs if new records are partitioned in another way than those of the last process.
+func (f *Forwarder) warnOfChangedRule(before *checkpoint.Checkpoint) {
+	for name, topic := range before.Topics {
+		if rule := topic.LatestRule(); rule != "" && rule != f.Rule.String() {
+			f.Logger.WarnContext(ratelog.Unlimited(), "the partitioner has changed: keys move to other partitions, and lose their order across this change",
+				"topic", name, "before", rule, "now", f.Rule.String())
 		}
 	}
 }

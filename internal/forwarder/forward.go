@@ -13,6 +13,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 )
 
@@ -133,3 +134,41 @@ func (r *sourceReader) reject(
 
 // errRejectedEarlier is the error of a record that was rejected in an earlier process, which may not have reported it.
 var errRejectedEarlier = errors.New("it was rejected before the last restart")
+
+// decideAction asks the topic's cursor what to do with a record, and renews the sequences or settles a doubt if it can. With
+// checkpoint.Renew and checkpoint.Stop the record has to wait.
+func (r *sourceReader) decideAction(t *topicState, p *partitionState, partition int32, stored *journal.Record, position, gap uint64) checkpoint.Action {
+	if gap != 0 && gap != p.gap && gap < position {
+		p.gap = gap
+		t.cursor.MarkSourceGap(partition, gap, r.traits.HoldsKeys)
+	}
+	// An epoch has the records of one generation. So no record of a later generation than the checkpoint's was sent, even if the source has lost the
+	// last records of the checkpoint's generation.
+	life := journal.Generation(position)
+	if life > p.generation {
+		p.generation = life
+		t.cursor.MarkSourceGap(partition, position-1, false)
+	}
+	record := checkpoint.Record{Position: position, Key: stored.Key, Value: stored.Value, New: position >= r.newFrom || life > p.checkpointGeneration}
+	if t.cursor.NeedsRecordContents(partition) {
+		record.Headers = r.encodeHeaders(stored)
+	}
+	action, extra := t.cursor.Decide(partition, &record, func() bool { return p.open.Load() == 0 }, func(doubt *checkpoint.InDoubtError) bool {
+		if r.allowResend(doubt) {
+			return true
+		}
+		r.recordWaitReason(stored.Topic, doubt, !p.stopped)
+		p.stopped = true
+		return false
+	})
+	if extra > 0 {
+		r.Logger.WarnContext(ratelog.Unlimited(), "the topic has records that are missing from the source: the source is an older copy, "+
+			"or they were deleted from it; records sent after the copy was made may be duplicated",
+			"topic", stored.Topic, "partition", partition, "records", extra)
+	}
+	if p.stopped && action != checkpoint.Stop { // the record in doubt was deleted
+		p.stopped = false
+		r.clearWaitReason(stored.Topic)
+	}
+	return action
+}

@@ -17,7 +17,6 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/partitioner"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
-	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/internal/recordbatch"
 	"github.com/omnibus-kafka/omnibus/internal/retention"
 )
@@ -102,16 +101,6 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 	}
 	go f.run(ctx, first)
 	return nil
-}
-
-// warnOfChangedRule logs if new records are partitioned in another way than those of the last process.
-func (f *Forwarder) warnOfChangedRule(before *checkpoint.Checkpoint) {
-	for name, topic := range before.Topics {
-		if rule := topic.LatestRule(); rule != "" && rule != f.Rule.String() {
-			f.Logger.WarnContext(ratelog.Unlimited(), "the partitioner has changed: keys move to other partitions, and lose their order across this change",
-				"topic", name, "before", rule, "now", f.Rule.String())
-		}
-	}
 }
 
 // logExpired names the topic in its message, like logUnknownRetention, because the log's rate limit is per message.

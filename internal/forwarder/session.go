@@ -13,6 +13,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
+	"github.com/omnibus-kafka/omnibus/internal/ratelog"
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
@@ -161,4 +162,58 @@ func (s *session) end() {
 		s.checkpointer.SaveSoon() // records where the journal ends
 	}
 	s.checkpointer.Close()
+}
+
+// allowResend reports whether the records of a doubt are to be sent again, and logs that.
+func (f *Forwarder) allowResend(doubt *checkpoint.InDoubtError) bool {
+	if f.traits.Resend {
+		f.Logger.WarnContext(ratelog.Unlimited(), "resending records from the last saved position, which may duplicate some of them",
+			"topic", doubt.Topic, "error", doubt, "partitions", doubt.PartitionNumbers(), "option", f.traits.ResendOption)
+	}
+	return f.traits.Resend
+}
+
+// recordWaitReason records why records of a topic wait.
+func (f *Forwarder) recordWaitReason(topic string, err error, log bool) {
+	args := []any{"topic", topic, "error", err}
+	switch doubt, ok := errors.AsType[*checkpoint.InDoubtError](err); {
+	case ok && doubt.Cluster != nil:
+		args = append(args, "option", f.traits.ResendOption)
+		err = fmt.Errorf("%w; check the brokers' address, or send the records here with %s", err, f.traits.ResendOption)
+	case ok:
+		args = append(args, "partitions", doubt.PartitionNumbers(), "option", f.traits.ResendOption)
+		err = fmt.Errorf("%w; %s resends its records, which may duplicate some of them", err, f.traits.ResendOption)
+	}
+	f.lastErr.Store(&err)
+	f.sent.Load().setTopicErr(topic, err)
+	if log {
+		f.Logger.Warn("records are waiting for their topic", args...)
+	}
+}
+
+func (s *session) clearWaitReason(topic string) {
+	s.lastErr.Store(nil)
+	s.progress.setTopicErr(topic, nil)
+}
+
+// saveRetryPause is the pause between two attempts to save checkpoints on a full disk.
+const saveRetryPause = 250 * time.Millisecond
+
+// saveWithRetry calls Forwarder.saveCheckpoint, and retries while the disk is full. Records that do not depend on the checkpoints are sent in
+// the meantime.
+func (s *session) saveWithRetry(cp checkpoint.Checkpoint) error {
+	for {
+		err := s.Forwarder.saveCheckpoint(cp, false)
+		if !syserr.IsDiskFull(err) {
+			return err
+		}
+		s.Logger.Warn("cannot save the journal's checkpoint, so some of its records are waiting", "error", err)
+		select {
+		case <-time.After(saveRetryPause):
+		case <-s.ending:
+			return err
+		case <-s.ctx.Done():
+			return err
+		}
+	}
 }

@@ -55,14 +55,6 @@ func (s *session) verifyAtEnd(ctx context.Context) {
 	}
 }
 
-// warnOfReportedLosses repeats what an earlier process has found, whose log may not have been written.
-func (f *Forwarder) warnOfReportedLosses(before *checkpoint.Checkpoint) {
-	for _, loss := range before.ReportedLosses() {
-		f.Logger.WarnContext(ratelog.Unlimited(), "an earlier run found that Kafka has lost acknowledged records",
-			"topic", loss.Topic, "partition", loss.Partition, "from_offset", loss.From, "to_offset", loss.To)
-	}
-}
-
 // verify reports the partitions that lack their last acknowledged record in two attempts, see checkpoint.StaleLeaderMax.
 func (s *session) verify(ctx context.Context, timeout time.Duration) error {
 	find := func() ([]checkpoint.Loss, error) {
@@ -160,4 +152,15 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// allowMove moves the checkpoints to the brokers' cluster if the operator has asked for that, and logs it.
+func (s *session) allowMove(other *checkpoint.OtherClusterError) bool {
+	if !s.traits.Resend {
+		return false
+	}
+	s.Logger.WarnContext(ratelog.Unlimited(), "records go to this cluster from now on, and earlier ones are not sent again",
+		"error", other, "option", s.traits.ResendOption)
+	s.checkpointer.MoveToCluster(other)
+	return true
 }

@@ -8,7 +8,7 @@
 //	                   └───────── the newest records ─────────────▲
 //
 // A folder has a file for each segment, named by the position of its first record, the checkpoints of the log's user, the notes, the lock,
-// the end marker, the marker of own_timestamps.go, and a spare file, which becomes the next segment. All numbers are little-endian.
+// the end marker, a marker for own timestamps, and a spare file, which becomes the next segment. All numbers are little-endian.
 //
 //	segment   magic, format version, oldest reader, first position, CRC-32C; frames
 //	frame     CRC-32C, length of the body, type, flags, count, first position, synced position; body

@@ -113,3 +113,13 @@ func (l *Log) findRemovableSegment(first uint64) (*segment, error) {
 	}
 	return l.mu.segments[i], nil
 }
+
+// Has reports whether there is a record at a position.
+func (l *Log) Has(position uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for held := range l.spansFromLocked(position) {
+		return held.first == position
+	}
+	return false
+}

@@ -28,8 +28,6 @@ func (o *Options) firstPosition(next uint64) uint64 {
 	return NextGeneration(next)
 }
 
-func (o *Options) spills() bool { return o.SpillAfter > 0 }
-
 // PreserveShutdownState makes the next process get the same Verdict.Crashed. It is for a process that sends nothing, and so does not deal
 // with the requests of one that crashed.
 func (l *Log) PreserveShutdownState() {
@@ -130,14 +128,4 @@ func (l *Log) canMarkCleanShutdown() bool {
 		return !l.verdict.Crashed
 	}
 	return !l.options.spills() || l.mu.released <= l.mu.checkpointed
-}
-
-// Has reports whether there is a record at a position.
-func (l *Log) Has(position uint64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for held := range l.spansFromLocked(position) {
-		return held.first == position
-	}
-	return false
 }

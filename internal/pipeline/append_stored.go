@@ -23,7 +23,7 @@ const GrowthWait = 3 * time.Second
 const WherePartitioner = "partitioner"
 
 // AppendStored appends a stored record, whose partition is already decided. where names the step that failed. The record can never be
-// sent if the error matches ErrInvalidRecord or is a *bufferpool.TooLargeError. If how.Wait is negative, AppendStored does not wait and
+// sent if the error matches ErrInvalidRecord or is a *bufferpool.TooLargeError. If opts.Wait is negative, AppendStored does not wait and
 // ignores the end of ctx.
 //
 // The application's records take the same steps in the root package, where they are spread over few functions for speed.
@@ -55,7 +55,7 @@ func (p *Pipeline) AppendStored(
 	return where, err
 }
 
-// SetPartition sets how.Partition to the partition that a record names. If it does not exist, it may have been added recently, so the
+// SetPartition sets opts.Partition to the partition that a record names. If it does not exist, it may have been added recently, so the
 // metadata is refreshed once.
 func (p *Pipeline) SetPartition(ctx context.Context, r *Route, n int32, opts *accumulator.AppendOptions) error {
 	if n < 0 {
