@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math/bits"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -42,7 +44,6 @@ const (
 	withMark                     // a line that begins with a byte order mark
 	fromFlags                    // any record for which flags find a key, a timestamp or numbers
 	perFile                      // not a set: the cause is in one file, so the note is repeated for others
-
 )
 
 const (
@@ -91,9 +92,7 @@ var checks = [...]check{
 		return r.options.isTimed() && !at.IsZero() && (at.Unix() < from || at.Unix() >= to)
 	}, "the timestamp at %s is not in this century, so retention will delete the record immediately or never: a number counts as milliseconds since 1970"},
 	{"avro_union", firstLine, hasUnionAsKey, "a key or header at %s was sent as an object, which is how Avro's JSON writes a union: append .string, or its other type, to the expression"},
-	{"rounded_number", fromFlags, func(r *Reader, _ []byte) bool {
-		return r.table != nil && r.table.others != nil && r.table.others.Rounded
-	},
+	{"rounded_number", fromFlags, func(r *Reader, _ []byte) bool { return r.table != nil && r.table.others.HasRounded() },
 		"a number at %s looks like a long one that a spreadsheet has rounded: if it had more digits, export the table again with that column formatted as text"},
 
 	{"other_separator", firstRow, hasOtherSeparator, "the rows from %s on may have been split at the wrong places: specify the separator with --field-separator"},
@@ -171,15 +170,29 @@ func (r *Reader) runChecks(piece *text.Line) {
 			at, line = at|r.checked.first, bytes.TrimSpace(line)
 		}
 	}
-	for i := 0; at != 0 && i < len(checks); i++ {
-		if c := &checks[i]; c.at&at != 0 && r.checked.done&(1<<i) == 0 {
-			if r.checked.details = nil; c.found(r, line) {
-				r.checked.done |= 1 << i
-				r.note(c.class, piece.Seq, r.checked.details...)
-			}
+	var due uint64
+	for ; at != 0; at &= at - 1 {
+		due |= checksByScope()[bits.TrailingZeros(uint(at))]
+	}
+	for due &^= r.checked.done; due != 0; due &= due - 1 {
+		c := &checks[bits.TrailingZeros64(due)]
+		if r.checked.details = nil; c.found(r, line) {
+			r.checked.done |= due & -due
+			r.note(c.class, piece.Seq, r.checked.details...)
 		}
 	}
 }
+
+// checksByScope has, for each bit of a scope, a bit for each check that looks at it. Searching the table for each row would be slow.
+var checksByScope = sync.OnceValue(func() *[16]uint64 {
+	var sets [16]uint64
+	for i, c := range checks {
+		for bit := range sets {
+			sets[bit] |= uint64(c.at) >> bit & 1 << i
+		}
+	}
+	return &sets
+})
 
 // isJSONPrefix reports whether a line is the valid beginning of an object or an array, without its end.
 func isJSONPrefix(line []byte) bool {
@@ -238,8 +251,8 @@ func (t *csvParser) scopeOfRow() (at scope) {
 	case t.count <= earlyRows:
 		at |= earlyRow
 	}
-	if c := t.valueColumn - 1; c >= 0 && t.options.needsHeaderRow() && len(fields[c].Text) > 0 && fields[c].Text[0] > '9' {
-		at = at&^earlyRow | wordyRow
+	if c := t.valueColumn - 1; c >= 0 && t.wordyRows < earlyRows && t.options.needsHeaderRow() && len(fields[c].Text) > 0 && fields[c].Text[0] > '9' {
+		at, t.wordyRows = at&^earlyRow|wordyRow, t.wordyRows+1 // a column with many words is not one of values
 	}
 	return at
 }
@@ -310,7 +323,7 @@ func firstRowLooksLikeNames(r *Reader, _ []byte) bool {
 		t.valueRows = 0
 	}
 	for i := 0; t.count > 1 && t.valueRows >= 0 && i < min(t.width, 100); i++ {
-		if shapeOf(t.row.Fields[i].Text) == shapeOf([]byte(t.first[i])) || hasOnlyWords(t.row.Fields) {
+		if shapeOf(t.row.Fields[i].Text) == shapeOf([]byte(t.first[i])) || i == 0 && hasOnlyWords(t.row.Fields) {
 			t.valueRows = -1
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -271,14 +270,6 @@ func beginsWithBOM(b []byte) bool { return len(b) >= 3 && string(b[:3]) == "\ufe
 // isBlank reports whether a line has only JSON whitespace.
 func isBlank(line []byte) bool { return len(bytes.TrimLeft(line, " \t\r\n")) == 0 }
 
-// millis returns a timestamp in milliseconds, or 0 if it is zero.
-func millis(at time.Time) float64 {
-	if at.IsZero() {
-		return 0
-	}
-	return float64(at.UnixMilli())
-}
-
 // envelopeParser parses lines of JSON that describe whole records.
 type envelopeParser struct {
 	decoder       envelope.Decoder
@@ -305,8 +296,8 @@ func (e *envelopeParser) fillRecord(_ context.Context, record *omnibus.Record, p
 	if err != nil {
 		return err
 	}
-	if !e.decoder.WasConsumedRecord() { // consumed records keep their timestamps, even strange ones
-		if unit, wrong := errors.AsType[*timestamp.UnitError](timestamp.CheckMillis(millis(read.Timestamp))); wrong {
+	if !e.decoder.WasConsumedRecord() && !read.Timestamp.IsZero() { // consumed records keep their timestamps, even strange ones
+		if unit, wrong := errors.AsType[*timestamp.UnitError](timestamp.CheckMillis(float64(read.Timestamp.UnixMilli()))); wrong {
 			return cli.BadInput(fmt.Sprintf(`"timestamp" is %d`, read.Timestamp.UnixMilli()), unit.Error())
 		}
 	}

@@ -41,7 +41,7 @@ type tableState struct {
 	marked      *table.ExportReader // reads keys and values from such a table if options choose the columns; nil for other tables
 
 	// These are for checks.
-	count            int               // records so far
+	count, wordyRows int               // records so far, and those of them in the scope wordyRow
 	inherited        bool              // the names are those of an earlier file
 	namesAt, firstAt uint64            // lines of the names, or 0, and of the first record
 	first            table.ColumnNames // the cells of that record

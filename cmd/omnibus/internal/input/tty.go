@@ -32,29 +32,18 @@ func findTerminal(name string, stdin io.Reader) *terminal {
 }
 
 func examineInput(name string, stdin io.Reader) *terminal {
-	if name == stdinName {
-		return terminalOf("standard input", stdin)
-	}
-	if info, err := os.Stat(name); err != nil || info.Mode()&os.ModeCharDevice == 0 {
-		return nil
-	}
-	device, err := os.Open(name) // such as /dev/stdin
-	if err != nil {
-		return nil
-	}
-	defer device.Close()
-	return terminalOf(name, device)
-}
-
-func terminalOf(name string, input io.Reader) *terminal {
-	file, ok := input.(*os.File)
-	if !ok {
-		return nil
+	file, _ := stdin.(*os.File) // the methods of a nil file fail
+	if name != stdinName {
+		if info, err := os.Stat(name); err != nil || info.Mode()&os.ModeCharDevice == 0 {
+			return nil
+		}
+		file, _ = os.Open(name) // such as /dev/stdin
+		defer file.Close()
 	}
 	if info, err := file.Stat(); err != nil || info.Mode()&os.ModeCharDevice == 0 || !term.IsTerminal(int(file.Fd())) {
 		return nil
 	}
-	return &terminal{name: name, lineBytesMax: lineBytesMax(int(file.Fd()))}
+	return &terminal{name: displayName(name), lineBytesMax: lineBytesMax(int(file.Fd()))}
 }
 
 // checkTruncation returns an error if the piece has, or ends with, a line of exactly the maximum length. A complete line of that

@@ -82,9 +82,6 @@ func (f CellType) has(one CellType) bool { return f&one != 0 }
 
 // RowMapper converts the rows of one table to records. The fields that FillRecord sets are valid until its next call.
 type RowMapper struct {
-	// Rounded reports whether a number column has had a cell that a spreadsheet seems to have rounded.
-	Rounded bool
-
 	columns   *Columns
 	numbers   numberFormat
 	timestamp column
@@ -93,6 +90,7 @@ type RowMapper struct {
 	fields    []column // of the JSON object
 	nameless  []int    // columns of the object without a name
 	textual   bool     // every cell of the object is a text, even an empty one
+	rounded   bool     // a number column has had a cell that a spreadsheet seems to have rounded
 	numbered  bool     // the first column has no name; pandas and R write row numbers in it
 
 	list   []omnibus.Header

@@ -119,7 +119,7 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 		if err := r.numbers.checkSigns(&field.signs, cell); err != nil {
 			return nil, field.wrapError(err)
 		}
-		r.Rounded = r.Rounded || isRounded(cell)
+		r.rounded = r.rounded || isRounded(cell)
 		object, err := r.numbers.append(object, cell)
 		return object, field.wrapError(err)
 	case field.form == Boolean && isBoolean(cell):
@@ -174,6 +174,9 @@ func isBoolean(cell []byte) bool {
 func (r *RowMapper) isNull(cell Field) bool {
 	return cell.Text == nil || r.columns.IsNull != nil && r.columns.IsNull(cell)
 }
+
+// HasRounded reports whether a spreadsheet seems to have rounded a number so far. r may be nil.
+func (r *RowMapper) HasRounded() bool { return r != nil && r.rounded }
 
 // OmitsFirstColumn reports whether the object lacks the first column because it has no name.
 func (r *RowMapper) OmitsFirstColumn() bool { return r.numbered }

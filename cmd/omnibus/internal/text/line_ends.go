@@ -79,8 +79,10 @@ func (r *Reader) finishLineWithEnd(piece []byte, end int) (Line, error) {
 		return r.finishLine(piece, end)
 	}
 	line, err := r.finishLine(piece[:len(piece)-end], 0)
-	line.End, line.Late = lineEndString(piece[len(piece)-end:]), r.text.late
-	r.text.late = false
+	line.End, line.Late, r.text.late = "\r\n"[2-end:], r.text.late, false
+	if end == 1 && piece[len(piece)-1] == '\r' {
+		line.End = "\r"
+	}
 	if len(piece) == 1 && line.End == "\n" && bytes.HasSuffix(line.Bytes, []byte{'\r'}) { // the "\r" was in the chunk before
 		line.Bytes, line.End = line.Bytes[:len(line.Bytes)-1], "\r\n"
 	}
@@ -88,17 +90,4 @@ func (r *Reader) finishLineWithEnd(piece []byte, end int) (Line, error) {
 		r.text.newlines = line.End == "\n" || line.End == "\r\n"
 	}
 	return line, err
-}
-
-// lineEndString returns the end of a line as a string without allocating.
-func lineEndString(end []byte) string {
-	switch {
-	case len(end) == 0:
-		return ""
-	case len(end) == 2:
-		return "\r\n"
-	case end[0] == '\r':
-		return "\r"
-	}
-	return "\n"
 }
