@@ -81,9 +81,9 @@ func (s sample) rows(d Dialect) (rows []Row, err error) {
 		}
 		row.Fields, err = p.split(nil, row.Bytes)
 		if end := p.continuation(row.Bytes, err); end != nil {
-			for end.open && i+1 < len(s.lines) {
+			for row.Bytes = slices.Clip(row.Bytes); end.open && i+1 < len(s.lines); {
 				i++
-				row.Bytes = slices.Concat(row.Bytes, []byte{'\n'}, s.lines[i])
+				row.Bytes = append(append(row.Bytes, '\n'), s.lines[i]...)
 				end.scan(s.lines[i], true)
 			}
 			row.Fields, err = p.split(nil, row.Bytes)
