@@ -97,6 +97,9 @@ func (f *Forwarder) IsFinalFailure(failure *recordbatch.Failure) bool {
 // loop, which ends before the next session begins.
 func (f *Forwarder) CompleteBatch(part *accumulator.Partition, b *recordbatch.Batch, o recordbatch.Outcome, submitCallbacks func()) {
 	if o.Failure != nil && !f.IsFinalFailure(o.Failure) {
+		if !errors.Is(o.Failure.Err, f.Interrupted) { // so this topic has ended the session
+			f.sent.Load().setTopicErr(part.Topic.Name, o.Failure.Err)
+		}
 		submitCallbacks()
 		return
 	}

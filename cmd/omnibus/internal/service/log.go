@@ -58,6 +58,7 @@ func readableAttr(_ []string, a slog.Attr) slog.Attr {
 
 // attemptMessages are logged for each failed attempt during a Trouble, whose own lines replace them.
 var attemptMessages = []string{
+	"batch failed", // a final failure is logged for each record, too
 	"broker cannot be reached",
 	"connection lost",
 	"falling back to the bootstrap brokers",
@@ -66,6 +67,7 @@ var attemptMessages = []string{
 	"querying the leader's producer state failed",
 	"records are waiting for their topic",
 	"retrying batch",
+	"sending restarts, and continues after the last record that Kafka has",
 }
 
 // logHandler decides which lines are written, and counts warnings and errors.

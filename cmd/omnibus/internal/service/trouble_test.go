@@ -17,6 +17,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -219,6 +220,21 @@ func TestMissingTopic_HasOneLineAtItsBeginningAndOneAtItsEnd(t *testing.T) {
 		time.Sleep(time.Minute)
 		r.wantLog("INFO topic ended c")
 	})
+}
+
+func TestTopicThatTakesNoRecords_HasOneLineAtItsBeginningAndOneAtItsEnd(t *testing.T) {
+	for _, code := range []*kerr.Error{kerr.NotEnoughReplicas, kerr.TopicAuthorizationFailed} {
+		inBubble(t, "", func(r *rig) {
+			fault := r.cluster.Fail(kafkatest.Produce, code.Code, kafkatest.Always)
+			r.send("a")
+			time.Sleep(10 * time.Minute)
+			r.wantLog("WARN topic began a")
+			r.wantHealth(http.StatusOK, "degraded", "topic a")
+			fault.Remove()
+			time.Sleep(time.Minute)
+			r.wantLog("INFO topic ended a")
+		})
+	}
 }
 
 func TestHealth_NamesEachTopicThatWaitsOrIsInDoubt(t *testing.T) {
