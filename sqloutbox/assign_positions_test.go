@@ -3,6 +3,7 @@ package sqloutbox
 import (
 	"database/sql"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -137,5 +138,29 @@ func TestIsUnchanged_NoticesNewRowsAndAnotherTable(t *testing.T) {
 			}
 			l.close()
 		}
+	}
+}
+
+// An outbox is usually empty when Postgres analyzes it.
+func TestReadRows_VisitsNoDeadRowsOfATableThatSeemsEmpty(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Start(t, "autovacuum=off").Open()
+	defer db.Close()
+	if err := DefaultTable.Create(t.Context(), db, LayoutRecord); err != nil {
+		t.Fatal(err)
+	}
+	const insert = `insert into omnibus_outbox (topic) select 'a' from generate_series(1, 20000); delete from omnibus_outbox`
+	for _, statement := range []string{insert, `analyze omnibus_outbox`, insert} {
+		if _, err := db.Exec(statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l, line, plan := work(t, db).lease, "", ""
+	err := l.queryInTx(t.Context(), db, func() error {
+		plan += line + "\n"
+		return nil
+	}, []any{&line}, `explain select wanted.n, t.* from {wanted rows} order by n`, "{1}")
+	if err != nil || !strings.Contains(plan, "Index Cond: (id = wanted.id)") {
+		t.Errorf("the plan is\n%s(%v)", plan, err)
 	}
 }

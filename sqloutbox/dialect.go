@@ -184,7 +184,7 @@ func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, m
 		return nil
 	}, s.columns(), `select n, `+boundedColumns("row_size", most)+` from (
 			select *, {row size} as row_size, sum({size}) over (order by n) - {size} as before from (
-				select wanted.n, t.* from {wanted} join {rows} t using (id) where {same} order by n
+				select wanted.n, t.* from {wanted rows} where {same} order by n
 			) found
 		) chunk where before < $2 order by n`, l.idListArgument(wanted), readBytesMax)
 }

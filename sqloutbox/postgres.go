@@ -32,7 +32,7 @@ func (postgres) phrases(t Table) []string {
 		"{row size}", postgresRowSize(`octet_length(key)`),
 		"{listed}", "= any ($1::bigint[])",
 		"{also listed}", "= any ($2::bigint[])",
-		"{wanted}", "unnest($1::bigint[]) with ordinality wanted (id, n)",
+		"{wanted rows}", postgresWantedRows(t.quotedName("")),
 		"{locked}", "for update",
 		"{timeline}", "left(pg_walfile_name(pg_current_wal_lsn()), 8)",
 		"{lock}", "pg_try_advisory_lock($1::integer, $2::regclass::oid::integer), pg_backend_pid()",
@@ -42,6 +42,12 @@ func (postgres) phrases(t Table) []string {
 }
 
 func (postgres) formatArray(numbers []int64) string { return formatNumbers(numbers, "{}") }
+
+// postgresWantedRows returns the phrase {wanted rows}. The offset makes Postgres look up each id. If its statistics say that the table
+// is empty, it would join by a scan of the table, with all dead rows.
+func postgresWantedRows(table string) string {
+	return `unnest($1::bigint[]) with ordinality wanted (id, n), lateral (select * from ` + table + ` t where t.id = wanted.id offset 0) t`
+}
 
 // postgresRowSize returns the phrase {row size}, given the size of the key.
 func postgresRowSize(key string) string {

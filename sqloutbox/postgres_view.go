@@ -27,6 +27,7 @@ func (d postgresView) phrases(t Table) []string {
 		"{serial}", "omnibus_id",
 		"{_ids}", t.quotedName("_ids"),
 		"{ids}", quoteLiteral(t.quotedName("_ids")),
+		"{wanted rows}", postgresWantedRows(t.quotedName("_rows")),
 		"{_guard}", t.quotedName("_guard"),
 		// The key may be json, which has no functions for a size or a hash. A record has 12 bytes before its column.
 		"{row size}", postgresRowSize(`octet_length(record_send(row(key))) - 12`),

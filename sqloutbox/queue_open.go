@@ -313,7 +313,7 @@ func (q *queue) upgrade(ctx context.Context) error {
 			return nil
 		}, []any{&r.n, &r.sum, &r.topic, &r.key, &r.partition, &r.rowIsNewer, &r.viewIsNew},
 			`select n, sum, topic, key, coalesce(partition, -1), {newer than page}
-			from (select n, {checksum} as sum, t.id, t.topic, t.key, t.partition from {wanted} join {rows} t using (id) where {same}) r
+			from (select n, {checksum} as sum, t.id, t.topic, t.key, t.partition from {wanted rows} where {same}) r
 			cross join {_order} page where page.first = $2`, q.lease.dialect.formatArray(p.rows), int64(p.first))
 		if err != nil {
 			return err

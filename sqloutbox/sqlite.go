@@ -33,7 +33,7 @@ func (sqlite) phrases(t Table) []string {
 		"{row size}", "coalesce(length(cast(key as blob)), 0) + coalesce(length(cast(value as blob)), 0) + coalesce(length(headers), 0) / 6",
 		"{listed}", "in (select value from json_each($1))",
 		"{also listed}", "in (select value from json_each($2))",
-		"{wanted}", "(select value as id, key + 1 as n from json_each($1)) wanted",
+		"{wanted rows}", "(select value as id, key + 1 as n from json_each($1)) wanted join " + t.quotedName("") + " t using (id)",
 		"{locked}", "",
 		"{timeline}", "''",
 	}, standardPhrases(t.quotedName)...)
