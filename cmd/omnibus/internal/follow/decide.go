@@ -258,7 +258,10 @@ func (d *decision) hasSentText(f *file, r *row) bool {
 	switch {
 	case r.Progress.Skip > sent.N:
 		return false
-	case r.mayBeCorrectedIn(f) || r.Gone == 0 && f.isInode(r) && !f.has(r.Seen):
+	case r.mayBeCorrectedIn(f):
+	case slices.ContainsFunc(d.broken, func(g *file) bool { return g.broken == errArchiveGrowing }): // that may have all of the text
+		return false
+	case r.Gone == 0 && f.isInode(r) && !f.has(r.Seen):
 	case r.Gone != 0 || !d.mayInherit(f, r) || !f.begins(r.Seen.Head) && (sent.N == 0 || f.Len >= r.Seen.Head.N):
 		return false
 	}

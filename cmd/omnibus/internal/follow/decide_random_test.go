@@ -29,6 +29,8 @@ type world struct {
 	nodes  []*node
 	writer *node
 	lines  int
+	// truncates excuses the message of that name.
+	truncates bool
 
 	rows   []*row
 	open   []uint64 // the inodes that the follower keeps open
@@ -48,6 +50,13 @@ func TestDecide_SendsEachLineOnceAndInOrder(t *testing.T) {
 			w.replaceLog("app.log.1")
 		},
 		"renamecopy": func(w *world) { w.shift(); w.replaceLog("app.log.tmp"); w.copy("app.log.tmp", "app.log.1", false) },
+		"copytruncate": func(w *world) {
+			w.shift()
+			w.create("app.log.1", w.writer.text)
+			w.writer.text, w.writer.at, w.truncates = w.banner, w.clock, true
+			w.pause()
+			w.copy("app.log.1", "app.log.1.gz", true)
+		},
 		"dated": func(w *world) {
 			name := fmt.Sprint("app.log-", 20260101+len(w.nodes))
 			w.replaceLog(name)
@@ -185,7 +194,8 @@ func (w *world) look(sends bool) {
 	}
 	w.first, w.watched, w.rows, w.open = false, true, nil, nil
 	for _, m := range p.messages {
-		if w.banner == "" || m.kind != kindSameText && m.kind != kindTruncated { // a log with only a banner may have been refilled
+		// A log with only a banner may have been truncated and refilled.
+		if excused := m.kind == kindTruncated && (w.truncates || w.banner != "") || m.kind == kindSameText && w.banner != ""; !excused {
 			w.fail("it says %v", m)
 		}
 	}
