@@ -50,7 +50,7 @@ const (
 const longHelp = `Accept records from programs on this machine, store them on disk, and send each to Kafka exactly once, until Ctrl-C or SIGTERM.
 
 A Kafka producer in any language sets bootstrap.servers=127.0.0.1:9192 and enable.idempotence=true. With --http, a program posts to
-/topics/TOPIC with an Idempotency-Key: one record, application/x-ndjson, or a body of REST Proxy's v2.
+/topics/TOPIC with an Idempotency-Key: one record, application/x-ndjson, envelopes, or a body of REST Proxy's v2.
 
 A response means that the records are on disk, and a retry adds no duplicates, even after kill -9 and during an outage of the cluster.
 There are no offsets, consumers or transactions. Records that Kafka rejects later are kept in DIR/refused: see omnibus journal.
