@@ -314,10 +314,6 @@ export function events() {
   const empty = el('p', null, word('noEvents'));
   const list = el('ul');
   const element = section('events', empty, list);
-  /** @type {State['findings']} */
-  let findings = [];
-  /** @param {State['events'][0]} e */
-  const repeated = (e) => findings.some((f) => f.error?.includes(e.error ?? ''));
   const make = () => {
     const [at, what, why] = [el('time'), el('span'), el('small')];
     /** @param {State['events'][0]} e */
@@ -326,14 +322,13 @@ export function events() {
       const where = e.broker >= 0 ? `${word('broker')} ${e.broker}` : '';
       const place = e.topic ? `${e.topic}/${e.partition}` : '';
       say(what, [[where, place].filter(Boolean).join(', '), word(`event ${e.kind}`)].join(': ') + (e.times > 1 ? ` · ${word('times', { n: number(e.times) })}` : ''));
-      say(why, repeated(e) ? '' : (explain(e.error) ?? e.error ?? ''));
+      say(why, explain(e.error) ?? e.error ?? '');
       why.title = e.error ?? '';
     };
     return { element: el('li', null, at, what, why), show };
   };
   /** @param {State} s */
   const show = (s) => {
-    findings = s.findings;
     const latest = s.events.slice(-6).reverse();
     empty.hidden = latest.length > 0;
     each(list, latest, (e) => `${e.kind} ${e.broker} ${e.error}`, make);
