@@ -109,7 +109,7 @@ var checks = [...]check{
 	{"quotes_removed", unusualRow | earlyRow, removesDoubtfulQuotes,
 		"quotes around fields were removed, the first at %s: if they are data, add --quotes none; --quotes double silences this note"},
 	{"rows_joined", unusualRow, func(r *Reader, row []byte) bool {
-		return r.options.Quotes == "" && !r.options.Escapes && r.table.rows.Dialect().MayBeSeveralRows(row, r.table.width)
+		return r.options.Quotes == "" && !r.options.Escapes && r.table.width > 1 && r.table.rows.Dialect().MayBeSeveralRows(row, r.table.width)
 	}, "several lines became one row, because a quote at %s is closed on a later line: if they are separate rows, add --quotes none; --quotes double silences this note"},
 	{"escapes_kept", unusualRow, keepsEscapes, `backslashes as in \N and \t were kept, the first at %s: if Postgres, MySQL or Hive wrote them, --escapes reads them; ` +
 		`the CSV format of Postgres has no escapes, and needs --null-marker '\N' instead`},
@@ -278,8 +278,10 @@ func isName(cell []byte) bool {
 		!strings.Contains(" na n/a n.a. nan nat inf null nil none unknown missing tbd true false ", " "+strings.ToLower(string(cell))+" ")
 }
 
+// hasOnlyWords reports whether a row may be names. Spreadsheets add empty ones at the end.
 func hasOnlyWords(fields []table.Field) bool {
-	return len(fields) > 1 && !slices.ContainsFunc(fields, func(f table.Field) bool { return !isName(f.Text) })
+	words := slices.IndexFunc(fields, func(f table.Field) bool { return !isName(f.Text) })
+	return len(fields) > 1 && words < 0 || words > 2 && (&table.Row{Fields: fields[words:]}).Empty()
 }
 
 // shapeOf returns what cells of one column have in common: a letter for a kind of value, or else the text with a 0 for each run of
@@ -323,7 +325,7 @@ func firstRowLooksLikeNames(r *Reader, _ []byte) bool {
 		t.valueRows = 0
 	}
 	for i := 0; t.count > 1 && t.valueRows >= 0 && i < min(t.width, 100); i++ {
-		if shapeOf(t.row.Fields[i].Text) == shapeOf([]byte(t.first[i])) || i == 0 && hasOnlyWords(t.row.Fields) {
+		if t.first[i] != "" && shapeOf(t.row.Fields[i].Text) == shapeOf([]byte(t.first[i])) || i == 0 && hasOnlyWords(t.row.Fields) {
 			t.valueRows = -1
 		}
 	}

@@ -70,6 +70,7 @@ func TestReader_NotesAMisplacedHeaderRow(t *testing.T) {
 
 		{pairs, "sku,stock\ntea,4\nmug,\njar,12\n", "--skip-lines 1 skips it"},
 		{"--format tsv --value-column 3", "who\twhen\twhat\nann\t2026-03-02\tin\nbob\t2026-03-03\tout\n", "line 1 is a header row"},
+		{"--format csv --value-column 1", "sku,name,stock,,\nA,tea,4,,\nB,mug,5,,\n", "line 1 is a header row"},
 		{pairs, "color,red\nsize,5\nshape,round\nweight,7\n", ""},
 		{pairs, "partition,offset,value\n0,1,a\n0,2,b\n", ""},
 

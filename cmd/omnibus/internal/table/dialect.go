@@ -104,7 +104,6 @@ func (s sample) all(d Dialect, ok func(row Row) bool) bool {
 // decideDialect returns the dialect of a table, or a *cli.InputError if it is not one or has no certain dialect. What a short sample
 // decides, the whole one does too.
 func decideDialect(c *ReaderConfig, s sample) (d Dialect, err error) {
-	head := s.first(c.headLines())
 	if c.Header {
 		if err := checkIsTable(c, s.lines[0]); err != nil {
 			return d, err
@@ -119,7 +118,7 @@ func decideDialect(c *ReaderConfig, s sample) (d Dialect, err error) {
 		if err := checkNames(c, d, s); err != nil {
 			return d, err
 		}
-		d.spaced = isSpaced(d, head)
+		d.spaced = isSpaced(d, s.first(c.headLines()))
 	}
 	if d.Quotes == QuotesAsNeeded {
 		if d.Quotes, err = chooseQuotes(c, d, s); err != nil {
@@ -127,8 +126,8 @@ func decideDialect(c *ReaderConfig, s sample) (d Dialect, err error) {
 		}
 	}
 	if c.IsNull != nil && !d.bare {
-		allQuoted := func(row Row) bool { return !hasUnquoted(row.Fields) }
-		if d.bare = !head.all(d, allQuoted) || !s.all(d, allQuoted); !d.bare && s.short {
+		rows, _ := s.rows(d)
+		if d.bare = slices.ContainsFunc(rows, func(row Row) bool { return hasUnquoted(row.Fields) }); !d.bare && s.short {
 			return d, errShortSample
 		}
 	}
@@ -209,5 +208,5 @@ func (d *Dialect) NeedsQuotes(field []byte) bool {
 func (d *Dialect) MayBeSeveralRows(row []byte, width int) bool {
 	first, last := bytes.IndexAny(row, "\r\n"), bytes.LastIndexAny(row, "\r\n")
 	isRow := func(line []byte) bool { return bytes.Count(line, []byte(d.Separator))+1 == width }
-	return first >= 0 && width > 1 && isRow(row[:first]) && isRow(row[last:])
+	return first >= 0 && (width > 1 || d.tabs) && isRow(row[:first]) && isRow(row[last:])
 }

@@ -47,10 +47,12 @@ func TestDecideDialect(t *testing.T) {
 		{"quotes around commas", tsv, "1\t\"a, b\"\n2\tx", true, `"\t" as needed`},
 		{"quotes that do not enclose", tsv, "1\t\"Weird Al\" Y\n2\t\"a \"\"b\"\"\"", true, `"\t" none`},
 		{"quotes that would join rows", tsv, "1\t\"a\n2\t12\"", true, `"\t" none`},
+		{"quotes that would join a list", tsv, "\"Weird\n12\"", true, `"\t" none`},
 		{"the flag for quotes", ReaderConfig{Tabs: true, Quotes: QuotesDouble}, "1\t\"x\"", false, `"\t" double bare`},
 
 		{"null without quotes", nullable, "a,\"\"", false, `"," double bare`},
 		{"null in a later row", nullable, "\"a\",\"\"\n\"b\",", true, `"," double bare`},
+		{"null after a first row of several lines", nullable, "\"a\nb\",\"c\"\n\"d\",\"\"", true, `"," double`},
 		{"null in quotes", nullable, "\"a\",\"\"\n\"b\",\"c\"", true, `"," double`},
 	} {
 		describe := func(d Dialect, err error) string {
