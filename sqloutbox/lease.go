@@ -16,6 +16,9 @@ const (
 	heartbeatInterval = time.Second
 	// leaseTimeout is the age of the last heartbeat after which another relay takes over.
 	leaseTimeout = 4 * time.Second
+	// moveTimeout bounds the move of a huge row to the rejected ones. Its transaction locks {_relay}, so there is neither a heartbeat
+	// nor a takeover meanwhile. If the relay gave up, the next one would begin the same move.
+	moveTimeout = time.Minute
 	// handoverDelay is how long a replaced relay waits, so that its successor has the lock by then.
 	handoverDelay = 2 * heartbeatInterval
 	// standbyPollInterval is the interval at which a standby relay checks the active one.
@@ -261,8 +264,9 @@ func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 }
 
 // heartbeatLoop updates the heartbeat every second, with the rate of sent rows and the current error. It returns errTakenOver, the
-// context's cause, or an error if the database did not respond for leaseTimeout, after which other relays take over.
-func (l *lease) heartbeatLoop(ctx, statements context.Context, report func() (sent int64, lastErr string)) error {
+// context's cause, or an error if the database did not respond for leaseTimeout, after which other relays take over. While
+// this relay is moving rows, it waits for moveTimeout instead.
+func (l *lease) heartbeatLoop(ctx, statements context.Context, report func() (sent int64, lastErr string), moving func() bool) error {
 	const query = `update {_relay} set beat = beat + 1, beat_at = {now}, rate = $1, trouble = $2
 		where generation = $3 and beat_at <> {never}` // a late heartbeat must not undo resign
 	heard := time.Now()
@@ -281,7 +285,9 @@ func (l *lease) heartbeatLoop(ctx, statements context.Context, report func() (se
 		switch {
 		case err == nil:
 			heard, before = time.Now(), sent
-		case errors.Is(err, errTakenOver), errors.Is(err, errRestarted), isFatal(err), time.Since(heard) > leaseTimeout:
+		case errors.Is(err, errTakenOver), errors.Is(err, errRestarted), isFatal(err):
+			return err
+		case time.Since(heard) > moveTimeout, time.Since(heard) > leaseTimeout && !moving():
 			return err
 		}
 	}

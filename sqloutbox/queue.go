@@ -40,6 +40,7 @@ type queue struct {
 	readers   atomic.Int64           // how many there have been
 
 	viewChecked atomic.Bool // see checkViewTable
+	moving      atomic.Bool // deadLetterRows is under way
 
 	// saving is held while the relay's tables change, until mu has the same changes. It is locked after heldKeys, and before mu.
 	saving     sync.Mutex

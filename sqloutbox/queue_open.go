@@ -62,7 +62,8 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 	if q.mu.read = q.mu.next; len(q.mu.pages) > 0 {
 		q.mu.read = q.mu.pages[0].first
 	}
-	return q, nil
+	// The next relay must know the sizeLimit, even if this one ends before the forwarder saves a checkpoint.
+	return q, q.saveLocked(ctx, l.db, q.mu.checkpoint)
 }
 
 func (q *queue) readPages(ctx context.Context) error {

@@ -98,6 +98,8 @@ func (q *queue) deadLetterRows(
 ) (moved []outboxRowRef, err error) {
 	q.saving.Lock()
 	defer q.saving.Unlock()
+	q.moving.Store(true)
+	defer q.moving.Store(false)
 	unnoted := q.hasUnsavedGaps()
 	err = q.lease.withAtomicTx(ctx, on, func(tx querier) (err error) {
 		if unnoted {

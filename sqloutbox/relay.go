@@ -197,7 +197,8 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 	}
 	var opened atomic.Pointer[queue]
 	go func() {
-		stop(l.heartbeatLoop(working, statements, func() (int64, string) { return r.Stats().Acked, r.waitReason(opened.Load()) }))
+		moving := func() bool { return opened.Load() != nil && opened.Load().moving.Load() }
+		stop(l.heartbeatLoop(working, statements, func() (int64, string) { return r.Stats().Acked, r.waitReason(opened.Load()) }, moving))
 	}()
 	q, err := l.openQueue(statements, r.Again, log)
 	if err != nil {

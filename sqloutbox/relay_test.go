@@ -498,3 +498,18 @@ func TestRelay_LogsWhoWorksAndWhenTheDatabaseFails(t *testing.T) {
 	o.server.Run()
 	await(second, "the database works again")
 }
+
+// The move blocks the heartbeat, as that of a row with hundreds of megabytes does.
+func TestRelay_KeepsItsLeaseDuringASlowMove(t *testing.T) {
+	t.Parallel()
+	o, log := newOutbox(t), new(logged)
+	o.create()
+	o.exec(`create function slow() returns trigger language plpgsql as 'begin perform pg_sleep(7); return new; end'`,
+		`create trigger slow before insert on omnibus_outbox_refused for each row execute function slow()`,
+		`insert into omnibus_outbox (topic) values ('no topic'), ('orders')`)
+	defer o.run(&sqloutbox.Relay{Config: omnibus.Config{Logger: log.logger()}})()
+	o.awaitEmpty()
+	if log.has("lost the lease") {
+		t.Error("the relay has lost its lease")
+	}
+}

@@ -51,7 +51,7 @@ func TestReader_RejectsALargeRowWithoutReadingIt(t *testing.T) {
 			must(table.Insert(t.Context(), db, r))
 		}
 		var q *queue
-		for range 2 { // the first relay gives the positions, and is killed
+		for range 3 { // the first relay gives the positions, and the first two are killed
 			l, err := DefaultTable.acquire(t.Context(), t.Context(), db, false, func(_, _ string) {})
 			must(err)
 			t.Cleanup(l.close)
