@@ -160,7 +160,7 @@ func TestReadRows_VisitsNoDeadRowsOfATableThatSeemsEmpty(t *testing.T) {
 		plan += line + "\n"
 		return nil
 	}, []any{&line}, `explain select wanted.n, t.* from {wanted rows} order by n`, "{1}")
-	if err != nil || !strings.Contains(plan, "Index Cond: (id = wanted.id)") {
+	if err != nil || !strings.Contains(plan, "Index Cond: (id = wanted.wanted_id)") {
 		t.Errorf("the plan is\n%s(%v)", plan, err)
 	}
 }

@@ -28,8 +28,8 @@
 //     that was saved with its position. Otherwise it gets a new position (revoke).
 //  5. If a row was handed over and then rejected, the rows after it get sequences of a new epoch, whichever relay sends them
 //     (sequenceGap).
-//  6. A statement for Postgres or MySQL runs in a transaction, or is one. That leaves nothing in its session except the active relay's lock,
-//     because a pooler may give each transaction another session.
+//  6. A statement for Postgres or MySQL runs in a transaction, or is one. That leaves nothing in its session except the active
+//     relay's lock, because a pooler may give each transaction another session.
 //  7. A statement that succeeds and changes fewer rows than it should is an error (errNoEffect).
 //
 // Rows with the same key are sent in the order of their ids. That order is right if a transaction inserts the event after it

@@ -46,7 +46,7 @@ func (postgres) formatArray(numbers []int64) string { return formatNumbers(numbe
 // postgresWantedRows returns the phrase {wanted rows}. The offset makes Postgres look up each id. If its statistics say that the table
 // is empty, it would join by a scan of the table, with all dead rows.
 func postgresWantedRows(table string) string {
-	return `unnest($1::bigint[]) with ordinality wanted (id, n), lateral (select * from ` + table + ` t where t.id = wanted.id offset 0) t`
+	return `unnest($1::bigint[]) with ordinality wanted (wanted_id, n), lateral (select * from ` + table + ` t where t.id = wanted_id offset 0) t`
 }
 
 // postgresRowSize returns the phrase {row size}, given the size of the key.
