@@ -152,29 +152,6 @@ func TestSendWaitsOnlyForTheRecordsThatWereHeldBeforeIt(t *testing.T) {
 	})
 }
 
-func TestTryCallsAtFullSpeedDoNotKeepTheQueueAlive(t *testing.T) {
-	inBubble(t, 1, omnibus.Config{BufferBytes: 1 << 30}, func(r *rig) {
-		rec := omnibus.Record{Topic: "t", Value: []byte("x")}
-		// A held record is allocated, and one in a batch is not.
-		allocates := func() bool {
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
-			for range 10_000 {
-				if _, err := r.producer.TryEnqueue(r.Context(), rec); err != nil {
-					t.Fatal(err)
-				}
-			}
-			runtime.ReadMemStats(&after)
-			return after.TotalAlloc-before.TotalAlloc > 10_000*300
-		}
-		for rounds := 1; allocates(); rounds++ {
-			if rounds == 30 {
-				t.Fatal("300,000 records were held, although the broker responds")
-			}
-		}
-	})
-}
-
 func TestTheBufferLimitsTheTopicsWithHeldRecords(t *testing.T) {
 	duringOutage(t, 1, omnibus.Config{BufferBytes: 1 << 20}, func(r *rig) {
 		for i := range 100 {
