@@ -7,10 +7,11 @@
 # make perf       the tests that measure time, CPU or memory, on a machine that does nothing else
 # make check      another name of make test
 # make fuzz    each fuzz test of all modules for FUZZTIME, two minutes if it is not set
-# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about 50 minutes on a machine
+# make bench   what this producer and others cost, into docs/benchmarks.md and docs/bench.svg: about an hour on a machine
 #              that does nothing else; with Java 17 and Maven also Kafka's own producer and a real cluster, with a C
-#              compiler also librdkafka, on Linux also links with latency, loss, low bandwidth and outages
-# make bench-quick   the same in under 2 minutes, less precise and without the cluster, the links and Java
+#              compiler also librdkafka, on Linux also links with latency, loss, low bandwidth and outages;
+#              PARTS=steady,cpu,network,kafka measures and rewrites only the named sections; ROUNDS shortens the first two
+# make bench-quick   the same in 3 minutes, less precise and without the cluster, the links and Java
 # make sim     the sender's core against the model of the brokers: SEEDS schedules, from the seed FROM on, or as many as
 #              SECONDS allow; one of them, with its trace: go run ./internal/sim/simulate -seed 17. Then the whole
 #              producer, WHOLE schedules (a fiftieth) or half of SECONDS; one of them, with its trace:
@@ -189,7 +190,7 @@ bench bench-quick:
 	cd bench && go build -o ../bin/bench/bench-rivals ./rivals
 	@rm -f bin/bench/bench-librdkafka; cd bench/rivals/librdkafka && \
 	  go build -o ../../../bin/bench/bench-librdkafka . || echo "== without librdkafka: it cannot be linked here"
-	bin/bench/bench report $(if $(filter bench-quick,$@),--quick) --markdown docs/benchmarks.md \
+	bin/bench/bench report --parts '$(PARTS)' --rounds $(or $(ROUNDS),0) $(if $(filter bench-quick,$@),--quick) --markdown docs/benchmarks.md \
 	  --details docs/benchmark-details.md --chart docs/bench.svg --json bin/bench/results.json
 
 sim:

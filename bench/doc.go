@@ -3,6 +3,7 @@
 // limits that "make perf" checks.
 //
 //	internal/workload   the workloads and their payloads
+//	internal/orders     their Protobuf messages
 //	internal/client     the clients: one file for each producer, all with the same settings
 //	internal/floor      the reference: about the least that a program can do for the same bytes
 //	internal/java       Kafka's own producer, in a process of its own

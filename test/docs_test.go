@@ -261,8 +261,8 @@ func found(t *testing.T, name string, pattern *regexp.Regexp) []string {
 	return all
 }
 
-// measuredFigure matches a figure of a README: a cell of a table that has only a number and its unit, or a time in ns.
-var measuredFigure = regexp.MustCompile(`\| (\d[\d.,]*)(?: [a-zµA-Z/]+)? \||(\d[\d.,]*) ns`)
+// measuredFigure matches a figure of a README: a cell of a table that has only a number and its unit, or a time in ns or µs.
+var measuredFigure = regexp.MustCompile(`\| (\d[\d.,]*)(?: [a-zµA-Z/]+)? \||(\d[\d.,]*) (?:ns|µs)`)
 
 // TestTheReadmesFiguresWereMeasured checks that each figure of the READMEs is in a table of the benchmarks. After make bench,
 // it lists the figures to update.

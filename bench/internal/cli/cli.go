@@ -21,7 +21,7 @@ real Kafka.
 
   bench run --client NAME --workload LETTER    one run in this process; prints JSON
   bench compare --workloads A,B,F --rounds 5   interleaved runs of all clients; prints a table
-  bench report --markdown FILE --chart FILE    the same for all workloads, as a report
+  bench report --markdown FILE --chart FILE    the same for all workloads or for --parts, as a report
   bench clients                                the clients of this program, as JSON
   bench nullack '{"Nodes":1,"Topics":[{"Name":"t","Partitions":6}]}'
                                                the broker alone, until its standard input ends

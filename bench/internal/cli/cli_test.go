@@ -15,7 +15,7 @@ func clients() []drive.Contender { return []drive.Contender{{Factory: client.Fac
 func TestMistakesExitWithTwo(t *testing.T) {
 	for _, args := range [][]string{
 		nil, {"walk"}, {"run", "--workload", "Z"}, {"run", "--no-such-flag"}, {"run", "--client", "somebody"}, {"run", "extra"},
-		{"compare", "--workloads", "A,Z"}, {"nullack"}, {"nullack", "{"},
+		{"compare", "--workloads", "A,Z"}, {"report", "--parts", "cpu,disk"}, {"report", "--quick", "--parts", "kafka"}, {"nullack"}, {"nullack", "{"},
 	} {
 		var out, complaints bytes.Buffer
 		if code := cli.Main(t.Context(), args, cli.Streams{In: strings.NewReader(""), Out: &out, Err: &complaints}, clients()); code != 2 {

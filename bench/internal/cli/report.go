@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,9 +19,9 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
-// reportPlan is how much a report measures: on the null-ack broker, on emulated networks, and on Kafka.
+// reportPlan is how much a report measures.
 type reportPlan struct {
-	null, network, warmUp, kafka, farKafka reportSection
+	steady, cpu, network, warmUp, kafka, farKafka reportSection
 }
 
 type reportSection struct {
@@ -28,11 +29,13 @@ type reportSection struct {
 	span, within  time.Duration
 }
 
-// full takes about 55 minutes, quick less than 2, on an idle machine with two cores.
+// full takes about an hour, quick about 3, on an idle machine with two cores. Where CPU time counts, all clients run all
+// rounds: a single cold round could choose the wrong rival.
 func full() reportPlan {
 	return reportPlan{
-		null:     reportSection{rounds: 1, pairs: 8, span: 500 * time.Millisecond, within: 8 * time.Minute},
-		network:  reportSection{rounds: 1, pairs: 4}, // 14 minutes
+		steady:   reportSection{rounds: 7, span: time.Second},            // a minute a round
+		cpu:      reportSection{rounds: 3, span: 300 * time.Millisecond}, // 3 to 4 minutes a round
+		network:  reportSection{rounds: 1, pairs: 4},                     // 14 minutes
 		warmUp:   reportSection{rounds: 2, span: time.Second},
 		kafka:    reportSection{rounds: 2, pairs: 10, span: time.Second, within: 11 * time.Minute},
 		farKafka: reportSection{rounds: 1, pairs: 2}, // 18 minutes
@@ -40,13 +43,19 @@ func full() reportPlan {
 }
 
 func quickPlan() reportPlan {
-	return reportPlan{null: reportSection{rounds: 1, pairs: 2, span: 120 * time.Millisecond, within: 95 * time.Second}}
+	return reportPlan{
+		steady: reportSection{rounds: 1, span: time.Second},
+		cpu:    reportSection{rounds: 2, span: 120 * time.Millisecond},
+	}
 }
 
 // tooSlowForQuick has the clients that quick leaves out, in all workloads or in the named ones.
-var tooSlowForQuick = map[string]struct{ workloads, why string }{
+var tooSlowForQuick = map[string]struct {
+	workloads []string
+	why       string
+}{
 	"java":       {why: "a quick look is over before a JVM is warm"},
-	"librdkafka": {workloads: "I", why: "sends so few records a second to 10,000 partitions that a quick look has no time for it"},
+	"librdkafka": {workloads: []string{"I", "I1"}, why: "sends so few records a second to 10,000 partitions that a quick look has no time for it"},
 }
 
 func dropSlowClients(candidates []compare.Candidate) {
@@ -55,11 +64,11 @@ func dropSlowClients(candidates []compare.Candidate) {
 		if !ok || c.Missing != "" {
 			continue
 		}
-		if slow.workloads == "" {
+		if slow.workloads == nil {
 			candidates[i].Missing = slow.why
 		}
 		for _, w := range slow.workloads {
-			c.Declined[string(w)] = slow.why
+			c.Declined[w] = slow.why
 		}
 	}
 }
@@ -67,42 +76,86 @@ func dropSlowClients(candidates []compare.Candidate) {
 // reportCommand executes "bench report".
 func reportCommand(ctx context.Context, args []string, s Streams) error {
 	flags := flag.NewFlagSet("bench report", flag.ContinueOnError)
-	markdown := flags.String("markdown", "", "`file` for the page, whose text around the last report is kept; - for standard output")
+	names := flags.String("parts", "", "`names` of the parts to measure, of "+fmt.Sprint(report.Parts())+", comma-separated; all if empty")
+	rounds := flags.Int("rounds", 0, "rounds of the parts steady and cpu; 0 for their defaults")
+	markdown := flags.String("markdown", "", "`file` for the page, whose other parts and text are kept; - for standard output")
 	details := flags.String("details", "", "`file` for the page with the clients' settings and all figures, like --markdown")
-	chart := flags.String("chart", "", "`file` for the chart, as SVG")
+	chart := flags.String("chart", "", "`file` for the chart of the part cpu, as SVG")
 	file := flags.String("json", "", "`file` for every result and the summaries")
-	short := flags.Bool("quick", false, "a short look, without real Kafka")
+	short := flags.Bool("quick", false, "a short look at the parts steady and cpu")
 	if err := parseFlags(flags, args, s); err != nil {
 		return err
+	}
+	parts, err := findParts(*names, *short)
+	if err != nil {
+		return usageError{err}
 	}
 	candidates, err := compare.Candidates(ctx)
 	if err != nil {
 		return err
 	}
-	how := full()
+	plan := full()
 	if *short {
-		how = quickPlan()
+		plan = quickPlan()
 		dropSlowClients(candidates)
 	}
-	began := time.Now()
-	r := report.Report{Quick: *short, Day: began, Machine: report.ThisMachine(), Candidates: candidates, Workloads: workload.All()}
-	r.Failures = append(r.Failures, how.null.run(ctx, &r, (*workload.Workload).RankedByCPU, nil, s))
-	if *short {
-		r.NoNetwork, r.NoKafka = "a quick measurement omits them", "a quick measurement omits them"
-	} else {
-		r.Failures = append(r.Failures, how.runNetworkWorkloads(ctx, &r, s), how.runKafkaWorkloads(ctx, &r, s), how.runRemoteKafkaWorkloads(ctx, &r, s))
+	if *rounds > 0 {
+		plan.steady.rounds, plan.cpu.rounds = *rounds, *rounds
 	}
-	if ctx.Err() != nil {
-		return ctx.Err()
+	var results []measure.Result
+	var failures []error
+	for _, part := range parts {
+		r := report.Report{Part: part, Quick: *short, Day: time.Now(), Machine: report.ThisMachine(), Candidates: candidates, Workloads: part.Workloads()}
+		r.Failures = splitJoinedErrors(plan.run(ctx, &r, s))
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		r.Took = time.Since(r.Day)
+		results, failures = append(results, r.Results...), append(failures, r.Failures...)
+		err = errors.Join(err, writeOutput(*markdown, s.Out, updatePage(*markdown, r.WriteMarkdown)), writeOutput(*details, s.Out, updatePage(*details, r.WriteDetails)))
+		if part == report.CPU {
+			err = errors.Join(err, writeOutput(*chart, s.Out, r.WriteChart))
+		}
 	}
-	r.Failures = splitJoinedErrors(r.Failures)
-	r.Took = time.Since(began)
 	if *file != "" {
-		err = saveResults(*file, r.Results, compare.Summarize(r.Results))
+		err = errors.Join(err, saveResults(*file, results, compare.Summarize(results)))
 	}
-	return errors.Join(err, writeOutput(*markdown, s.Out, updatePage(*markdown, r.WriteMarkdown)), writeOutput(*details, s.Out, updatePage(*details, r.WriteDetails)),
-		writeOutput(*chart, s.Out, r.WriteChart), errorIfAnyFailed(r.Failures))
+	return errors.Join(err, errorIfAnyFailed(failures))
 }
+
+// findParts returns the parts with the given names, or all.
+func findParts(names string, quick bool) ([]report.Part, error) {
+	all := report.Parts()
+	if quick {
+		all = []report.Part{report.Steady, report.CPU}
+	}
+	if names == "" {
+		return all, nil
+	}
+	var parts []report.Part
+	for _, name := range splitCommas(names) {
+		if !slices.Contains(all, report.Part(name)) {
+			return nil, fmt.Errorf("part %q: wanted one of %s", name, all)
+		}
+		parts = append(parts, report.Part(name))
+	}
+	return parts, nil
+}
+
+// run measures the report's part.
+func (e reportPlan) run(ctx context.Context, r *report.Report, s Streams) error {
+	switch r.Part {
+	case report.Steady:
+		return e.steady.run(ctx, r, anyWorkload, nil, s)
+	case report.CPU:
+		return e.cpu.run(ctx, r, anyWorkload, nil, s)
+	case report.Network:
+		return e.runNetworkWorkloads(ctx, r, s)
+	}
+	return e.runKafkaWorkloads(ctx, r, s)
+}
+
+func anyWorkload(*workload.Workload) bool { return true }
 
 // run runs the workloads for one kind of broker, and adds their results to the report.
 func (p reportSection) run(ctx context.Context, r *report.Report, belongs func(*workload.Workload) bool, brokers []string, s Streams) error {
@@ -123,35 +176,38 @@ func (p reportSection) run(ctx context.Context, r *report.Report, belongs func(*
 // runNetworkWorkloads runs the workloads with a network profile. If this system cannot make an emulated link, the report contains the reason.
 func (e reportPlan) runNetworkWorkloads(ctx context.Context, r *report.Report, s Streams) error {
 	linkErr := runIsolated(ctx, compare.RunCommand, []string{"-h"}, Streams{})
+	err := e.network.run(ctx, r, func(w *workload.Workload) bool { return !w.Kafka && (linkErr == nil || !w.Network.NeedsEmulatedLink()) }, nil, s)
 	if linkErr != nil {
-		r.NoNetwork = "those with an emulated link need Linux with user namespaces and a TUN device: " + linkErr.Error()
+		r.Omitted = "the workloads with an emulated link, which need Linux with user namespaces and a TUN device: " + linkErr.Error()
+		return err
 	}
-	return e.network.run(ctx, r, func(w *workload.Workload) bool {
-		return w.Network != nil && !w.Kafka && (linkErr == nil || !w.Network.NeedsEmulatedLink())
-	}, nil, s)
+	kafka, kafkaErr := startKafka(ctx) // to learn whether one can run here
+	if kafkaErr != nil {
+		r.Omitted = "the workloads on real Kafka: " + kafkaErr.Error()
+		return err
+	}
+	kafka.Stop()
+	return errors.Join(append(splitJoinedErrors(err), e.runRemoteKafkaWorkloads(ctx, r, s))...)
 }
 
 // runKafkaWorkloads starts a real cluster and runs the workloads for it. If the cluster cannot be started, the report contains the reason.
 func (e reportPlan) runKafkaWorkloads(ctx context.Context, r *report.Report, s Streams) error {
 	kafka, err := startKafka(ctx)
 	if err != nil {
-		r.NoKafka = err.Error()
+		r.Omitted = "the workloads on real Kafka: " + err.Error()
 		return nil
 	}
 	defer kafka.Stop()
 	r.Kafka = kafka.Version
 	warmUp := report.Report{Candidates: r.Candidates[:1], Workloads: r.Workloads} // until the brokers' code is compiled
-	if err := e.warmUp.run(ctx, &warmUp, (*workload.Workload).UsesLocalKafka, kafka.Brokers, s); err != nil {
+	if err := e.warmUp.run(ctx, &warmUp, anyWorkload, kafka.Brokers, s); err != nil {
 		return err
 	}
-	return e.kafka.run(ctx, r, (*workload.Workload).UsesLocalKafka, kafka.Brokers, s)
+	return e.kafka.run(ctx, r, anyWorkload, kafka.Brokers, s)
 }
 
 // runRemoteKafkaWorkloads runs the workloads on Kafka behind an emulated link, by "bench compare" in a network namespace.
 func (e reportPlan) runRemoteKafkaWorkloads(ctx context.Context, r *report.Report, s Streams) error {
-	if r.NoNetwork != "" || r.NoKafka != "" {
-		return nil
-	}
 	var ids []string
 	for _, w := range r.Workloads {
 		if w.UsesRemoteKafka() {
@@ -176,17 +232,15 @@ func (e reportPlan) runRemoteKafkaWorkloads(ctx context.Context, r *report.Repor
 	return errors.Join(failures, err)
 }
 
-// splitJoinedErrors returns the single errors of joined ones.
-func splitJoinedErrors(errs []error) []error {
-	var all []error
-	for _, err := range errs {
-		if joined, ok := err.(interface{ Unwrap() []error }); ok {
-			all = append(all, joined.Unwrap()...)
-		} else if err != nil {
-			all = append(all, err)
-		}
+// splitJoinedErrors returns the single errors of a joined one.
+func splitJoinedErrors(err error) []error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return joined.Unwrap()
 	}
-	return all
+	if err == nil {
+		return nil
+	}
+	return []error{err}
 }
 
 // errorIfAnyFailed returns an error if any run failed. It is called after everything was written.

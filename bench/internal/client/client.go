@@ -1,10 +1,10 @@
 // Package client makes the producers of different projects send the same load with the same settings: acks=all,
 // idempotence, the linger of the workload, batches and requests of up to 1 MiB, five requests in flight, the same memory
-// for records, the same codec at the same level. The remaining settings are those that each project recommends for
+// for records, the same codec at its default level. The remaining settings are those that each project recommends for
 // throughput. A Factory lists the settings that its client cannot match.
 //
 // The clients are used as a careful user would use them: without avoidable allocations for a record, and with one
-// callback function for all records.
+// callback function for all records unless the workload asks for closures.
 package client
 
 import (
@@ -108,6 +108,8 @@ type Factory struct {
 	Transacts bool
 	// VariesAcks is set if its clients obey Workload.Acks.
 	VariesAcks bool
+	// Serializes is set if its clients obey Workload.Serializer.
+	Serializes bool
 	// Open connects a client.
 	Open func(Target) (Client, error)
 }
@@ -120,6 +122,9 @@ func (m *Factory) UnsupportedReason(w workload.Workload) string {
 	if w.Acks != "" && !m.VariesAcks {
 		return "it is measured with acks=all only"
 	}
+	if w.Serializer != "" && !m.Serializes {
+		return "it is not measured with serializers"
+	}
 	if m.Declines == nil {
 		return ""
 	}
@@ -127,7 +132,12 @@ func (m *Factory) UnsupportedReason(w workload.Workload) string {
 }
 
 // Factories returns the clients that need only Go and this module, ours first.
-func Factories() []Factory { return []Factory{omnibusFactory(), floorFactory(), franzFactory()} }
+func Factories() []Factory {
+	return []Factory{omnibusFactory(), pacerFactory(), floorFactory(), franzFactory()}
+}
+
+// IsReference reports whether a client is only shown in comparisons, and does not count as a rival.
+func IsReference(name string) bool { return name == FloorName || name == PacerName }
 
 // Find returns the client with the name.
 func Find(makers []Factory, name string) (Factory, error) {

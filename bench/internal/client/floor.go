@@ -8,13 +8,13 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
-// FloorName is the name of the reference. It is shown in comparisons, but does not count as a rival.
+// FloorName is the name of the client that does the least that is needed.
 const FloorName = "floor"
 
 func floorFactory() Factory {
 	return Factory{Name: FloorName, Version: "-", Open: openFloor, Declines: func(w workload.Workload) string {
-		if w.Codec != "none" || w.TLS || w.Defaults || w.Kafka || w.Network != nil || w.Drive != workload.Throughput {
-			return "the floor has no codecs, no TLS, no defaults, one broker near by and nobody who waits"
+		if w.Codec != "none" || w.TLS || w.Defaults || w.Kafka || w.Network != nil || w.Closures || w.Drive != workload.Throughput && !w.Steady {
+			return "the floor has no codecs, no TLS, no defaults, one callback, one broker near by and nobody who waits"
 		}
 		return ""
 	}}
@@ -30,7 +30,7 @@ func openFloor(t Target) (Client, error) {
 	c := &floorClient{Target: t, outcomes: NewOutcomes()}
 	var err error
 	c.producer, err = floor.Open(floor.Config{
-		Broker: t.Brokers[0], Topics: t.Topics, Linger: t.Load.Linger,
+		Broker: t.Brokers[0], Topics: t.Topics, Linger: t.Load.Linger, Steady: t.Load.Steady,
 		BatchBytesMax: BatchBytes, RequestBytesMax: BatchBytes, BufferBytes: t.Load.BufferBytes, InFlight: InFlight,
 		Callback: c.outcomes.Count, Broken: c.outcomes.Abort,
 	})
@@ -48,7 +48,10 @@ func (c *floorClient) Produce(from, to int) error {
 
 func (c *floorClient) Send(context.Context, int) error { return errors.ErrUnsupported }
 
-func (c *floorClient) Offer(int) error { return errors.ErrUnsupported }
+// Offer counts the outcome without its index, so no latency is measured.
+func (c *floorClient) Offer(i int) error {
+	return c.producer.EnqueueSteady(c.TopicIndex(i), c.Data.Key(i), c.Data.Value(i))
+}
 
 func (c *floorClient) Flush(context.Context) error {
 	c.producer.Flush()

@@ -21,7 +21,7 @@ const (
 )
 
 func franzFactory() Factory {
-	return Factory{Name: "franz-go", Version: ModuleVersion("github.com/twmb/franz-go"), Open: openFranz, Transacts: true, VariesAcks: true, Differences: []SettingDifference{
+	return Factory{Name: "franz-go", Version: ModuleVersion("github.com/twmb/franz-go"), Open: openFranz, Transacts: true, VariesAcks: true, Serializes: true, Differences: []SettingDifference{
 		{"zstd", "a window of 64 KiB, which cannot be changed"},
 		{"memory for records", "10,000 records instead of 32 MiB, since that costs it less CPU; 32 MiB hold as well"},
 	}, Defaults: "acks=all, idempotence, snappy, linger 10 ms"}
@@ -31,6 +31,7 @@ type franzClient struct {
 	Target
 	client   *kgo.Client
 	outcomes *Outcomes
+	encode   func(i int) ([]byte, error) // nil without Workload.Serializer
 
 	mu struct {
 		sync.Mutex
@@ -58,7 +59,7 @@ func openFranz(t Target) (Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &franzClient{Target: t, client: client, outcomes: NewOutcomes()}, nil
+	return &franzClient{Target: t, client: client, outcomes: NewOutcomes(), encode: franzEncoder(t.Load.Serializer)}, nil
 }
 
 func franzOptions(w workload.Workload) ([]kgo.Opt, error) {
@@ -110,6 +111,12 @@ func (c *franzClient) Produce(from, to int) error {
 		s.open.Store(int64(n))
 		for i := range n {
 			s.records[i] = kgo.Record{Topic: c.Topic(from + i), Key: c.Data.Key(from + i), Value: c.Data.Value(from + i)} // c.record would copy the record
+			if c.encode != nil {
+				var err error
+				if s.records[i].Value, err = c.encode(from + i); err != nil {
+					return err
+				}
+			}
 			c.client.Produce(ctx, &s.records[i], s.promise)
 		}
 		from += n

@@ -13,7 +13,7 @@ import (
 
 func omnibusFactory() Factory {
 	return Factory{
-		Name: "omnibus", Version: omnibus.Version, Open: openOmnibus, Transacts: true, VariesAcks: true,
+		Name: "omnibus", Version: omnibus.Version, Open: openOmnibus, Transacts: true, VariesAcks: true, Serializes: true,
 		Defaults: "acks=all, idempotence, no compression, linger 5 ms",
 	}
 }
@@ -38,6 +38,9 @@ func openOmnibus(t Target) (Client, error) {
 	}
 	c := &omnibusClient{Target: t, producer: producer, outcomes: NewOutcomes()}
 	c.count = func(_ omnibus.Ack, err error) { c.outcomes.Count(err) }
+	if t.Load.Serializer != "" {
+		return newTypedOmnibus(c)
+	}
 	return c, nil
 }
 

@@ -36,6 +36,11 @@ func Test(t *testing.T, contenders []drive.Contender, only ...string) {
 		{"synchronous", func(w *workload.Workload) { w.Drive, w.Goroutines, w.Linger = workload.Synchronous, 8, 0 }, true},
 		{"one at a time", func(w *workload.Workload) { w.Drive, w.Linger = workload.Synchronous, 0 }, false},
 		{"paced", func(w *workload.Workload) { w.Drive, w.Rate = workload.Paced, 20_000 }, true},
+		{"steady", func(w *workload.Workload) { w.Drive, w.Steady, w.Keyed, w.Rate = workload.Paced, true, true, 20_000 }, true},
+		{"closures", func(w *workload.Workload) { w.Closures = true }, false},
+		{"json", func(w *workload.Workload) { w.Serializer = "json" }, false},
+		{"avro", func(w *workload.Workload) { w.Serializer = "avro" }, true},
+		{"protobuf", func(w *workload.Workload) { w.Serializer = "protobuf" }, false},
 		{"TLS", func(w *workload.Workload) { w.TLS = true }, false},
 		{"defaults", func(w *workload.Workload) { w.Defaults = true }, false},
 	} {

@@ -11,6 +11,9 @@ import (
 func TestClientsDeliver(t *testing.T) {
 	var all []drive.Contender
 	for _, maker := range client.Factories() {
+		if maker.Name == client.PacerName {
+			continue // it sends nothing
+		}
 		all = append(all, drive.InProcess(maker))
 	}
 	clienttest.Test(t, all)

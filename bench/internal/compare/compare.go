@@ -1,7 +1,8 @@
 // Package compare runs clients against each other. Each run has a process of its own, and the runs of all clients are
 // interleaved, so that a slow minute of the machine affects all of them. Other programs on the machine can only increase
 // the CPU time of a run. So the minimum of the rounds is compared; the median is shown beside it. Latency has no such
-// lower limit: there the rounds are pairs, and the median of their ratios counts.
+// lower limit: there the rounds are pairs, and the median of their ratios counts. Nor has a steady load, whose wake-ups
+// merge on a busy machine: there the medians count.
 package compare
 
 import (
@@ -28,7 +29,7 @@ type Plan struct {
 	Candidates []Candidate
 	Workloads  []workload.Workload
 	// Rounds is how often each client runs each workload. PairRounds is the number of additional rounds after that, with
-	// only the first client, its best rival and the floor.
+	// only the first client, its best rival and the references.
 	Rounds, PairRounds int
 	// Records is how many records each run sends; 0 for as many as the client sends in Span.
 	Records int
@@ -149,7 +150,7 @@ func (r *planRun) runConcurrently(ctx context.Context) {
 	}
 }
 
-// headToHeadClients returns the first client, its best rival so far, and the floor.
+// headToHeadClients returns the first client, its best rival so far, and the references.
 func (r *planRun) headToHeadClients(w workload.Workload) []Candidate {
 	first := r.plan.Candidates[0]
 	best, ok := BestRival(Summarize(r.results), first.Name, w)
@@ -159,7 +160,7 @@ func (r *planRun) headToHeadClients(w workload.Workload) []Candidate {
 	}
 	pair := []Candidate{first, r.plan.Candidates[i]}
 	for _, c := range r.plan.Candidates {
-		if c.Name == client.FloorName {
+		if client.IsReference(c.Name) {
 			pair = append(pair, c)
 		}
 	}

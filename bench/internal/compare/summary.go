@@ -106,12 +106,12 @@ func FindSummary(summaries []Summary, client, workload string) (Summary, bool) {
 	return summaries[i], true
 }
 
-// BestRival returns the best client with the workload, without ours and the floor. The best client is that with the least
+// BestRival returns the best client with the workload, without ours and the references. The best client is that with the least
 // CPU time, or, on an emulated network or if callers wait for their records, the fastest one. A client with more rounds than
 // the others wins, because it was the best one when the pairs were chosen.
 func BestRival(summaries []Summary, ours string, w workload.Workload) (best Summary, ok bool) {
 	for _, s := range summaries {
-		if s.Workload != w.ID || s.Client == ours || s.Client == client.FloorName {
+		if s.Workload != w.ID || s.Client == ours || client.IsReference(s.Client) {
 			continue
 		}
 		more := s.Rounds - best.Rounds
@@ -134,6 +134,8 @@ func rankingScore(s Summary, w workload.Workload) float64 {
 		return float64(s.Resumed)
 	case w.Network != nil:
 		return -s.RateMedian
+	case w.Steady:
+		return s.CPUNanosMedian
 	case w.Drive == workload.Throughput:
 		return s.CPUNanosMin
 	case w.Goroutines > 1:
@@ -142,14 +144,22 @@ func rankingScore(s Summary, w workload.Workload) float64 {
 	return float64(s.P50)
 }
 
-// Ratio returns our figure divided by that of the best rival: the least CPU time for each record, or on an emulated network the median
-// time for the records or for resuming. It returns 0 if there is no rival, or if either mostly failed.
+// AbovePacer returns the median CPU nanoseconds that a client adds to each record of a steady load.
+func AbovePacer(summaries []Summary, s Summary) float64 {
+	pacer, _ := FindSummary(summaries, client.PacerName, s.Workload)
+	return s.CPUNanosMedian - pacer.CPUNanosMedian
+}
+
+// Ratio returns our figure divided by that of the best rival: the least CPU time for each record, for a steady load AbovePacer, or on
+// an emulated network the median time for the records or for resuming. It returns 0 if there is no rival, or if either mostly failed.
 func Ratio(summaries []Summary, ours string, w workload.Workload) float64 {
 	own, ran := FindSummary(summaries, ours, w.ID)
 	rival, ok := BestRival(summaries, ours, w)
 	switch {
 	case !ran || !ok || math.IsInf(rankingScore(own, w), 1) || math.IsInf(rankingScore(rival, w), 1):
 		return 0
+	case w.Steady:
+		return AbovePacer(summaries, own) / AbovePacer(summaries, rival)
 	case w.Network == nil:
 		return own.CPUNanosMin / rival.CPUNanosMin
 	case w.Network.Outage > 0:

@@ -169,3 +169,18 @@ func TestAnotherProcessIsSeenAsItSeesItself(t *testing.T) {
 		t.Errorf("%v and %v, %v; the process itself says %v before and %v after", user, system, err, before, after)
 	}
 }
+
+func TestASteadyLoadHasItsRateAndRandomGaps(t *testing.T) {
+	const records = 10_000
+	offsets := schedule(workload.Workload{Steady: true, Rate: 1000}, records)
+	short := 0
+	for i := 1; i < records; i++ {
+		if offsets[i]-offsets[i-1] < time.Millisecond {
+			short++
+		}
+	}
+	// Of exponentially distributed gaps, 63 % are below their mean.
+	if took := offsets[records-1]; took.Round(time.Second) != 10*time.Second || short < 6100 || short > 6500 {
+		t.Errorf("%d records take %v, and %d gaps are below the mean", records, took, short)
+	}
+}

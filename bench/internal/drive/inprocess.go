@@ -3,6 +3,7 @@ package drive
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"sync"
 	"time"
@@ -39,12 +40,18 @@ const (
 	warmUpRounds = 3
 	// Differences between rounds below 1/warmUpBlur of a round's time are noise.
 	warmUpBlur = 32
+	// A steady load has a single round, of this part of the span.
+	steadyWarmUpDivisor = 5
 )
 
 // WarmUp derives the client's rate from the difference between two rounds: the additional records divided by the
 // additional time. So constant delays cancel out, above all the linger before the last outcomes, which is a second by
 // default in some clients. The first round also connects, and is not compared.
 func (d *inProcessDriver) WarmUp(ctx context.Context, span time.Duration) (rate float64, err error) {
+	if d.load.Steady {
+		_, err := d.timeWarmUpRound(ctx, max(int(float64(d.load.Rate)*span.Seconds()/steadyWarmUpDivisor), 1))
+		return float64(d.load.Rate), err
+	}
 	records := max(warmUpFirst, d.load.Goroutines)
 	last, err := d.timeWarmUpRound(ctx, records)
 	if err != nil {
@@ -105,17 +112,31 @@ func (d *inProcessDriver) send(ctx context.Context, records int, times []time.Du
 	case workload.Synchronous:
 		return d.runParallel(records, func(first, last int) error { return d.sendSynchronously(ctx, from, first, last, times) })
 	case workload.Paced:
-		return d.sendAtFixedRate(ctx, from, records, times)
+		return d.sendPaced(ctx, from, records, times)
 	}
 	d.client.Outcomes().Expect(records, nil)
 	if d.load.Transaction > 0 {
 		return d.sendInTransactions(ctx, from, d.next)
 	}
-	err := d.runParallel(records, func(first, last int) error { return d.client.Produce(from+first, from+last) })
+	produce := d.client.Produce
+	if d.load.Closures {
+		produce = d.offerEach
+	}
+	err := d.runParallel(records, func(first, last int) error { return produce(from+first, from+last) })
 	if err != nil {
 		return err
 	}
 	return d.awaitOutcomes(ctx)
+}
+
+// offerEach is Client.Produce with a callback for each record.
+func (d *inProcessDriver) offerEach(from, to int) error {
+	for i := from; i < to; i++ {
+		if err := d.client.Offer(i); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // sendInTransactions sends the records in consecutive transactions.
@@ -166,10 +187,10 @@ func (d *inProcessDriver) sendSynchronously(ctx context.Context, from, first, la
 	return nil
 }
 
-// sendAtFixedRate enqueues each record at its scheduled moment, or as soon after it as this goroutine runs.
-func (d *inProcessDriver) sendAtFixedRate(ctx context.Context, from, records int, times []time.Duration) error {
-	began := time.Now()
-	moment := func(i int) time.Time { return began.Add(time.Duration(i) * time.Second / time.Duration(d.load.Rate)) }
+// sendPaced enqueues each record at its scheduled moment, or as soon after it as this goroutine runs.
+func (d *inProcessDriver) sendPaced(ctx context.Context, from, records int, times []time.Duration) error {
+	offsets, began := schedule(d.load, records), time.Now()
+	moment := func(i int) time.Time { return began.Add(offsets[i]) }
 	d.client.Outcomes().Expect(records, func(i int) {
 		if times != nil {
 			times[i-from] = time.Since(moment(i - from))
@@ -188,4 +209,19 @@ func (d *inProcessDriver) sendAtFixedRate(ctx context.Context, from, records int
 		}
 	}
 	return d.awaitOutcomes(ctx)
+}
+
+// schedule returns the moments of a paced load, from its start. They are the same in every run.
+func schedule(w workload.Workload, records int) []time.Duration {
+	offsets := make([]time.Duration, records)
+	random, gaps := rand.New(rand.NewPCG(1, 2)), 0.0
+	for i := range offsets {
+		offsets[i] = time.Duration(gaps * float64(time.Second) / float64(w.Rate))
+		if w.Steady {
+			gaps += random.ExpFloat64()
+		} else {
+			gaps++
+		}
+	}
+	return offsets
 }

@@ -16,6 +16,8 @@ type Config struct {
 	Topics []string
 	// Linger is how long a record waits for more records.
 	Linger time.Duration
+	// Steady means that records come slowly, through EnqueueSteady. No clock ticks then.
+	Steady bool
 	// BatchBytesMax limits a batch, RequestBytesMax a request, BufferBytes the memory of all batches.
 	BatchBytesMax, RequestBytesMax, BufferBytes int
 	// InFlight is how many requests may be in flight.
@@ -47,15 +49,17 @@ type Producer struct {
 	producerID int64
 	conn       net.Conn
 
-	millis  atomic.Int64 // the coarse clock: Unix time
-	store   batchPool
-	open    openBatchQueue
-	ready   readyQueue
-	flying  atomic.Int32          // requests in flight
-	flights chan *inFlightRequest // to the reader, in the order of the requests
-	idle    chan *inFlightRequest // back from the reader: one for each request that may be in flight
-	done    chan struct{}         // closed by Close
-	running sync.WaitGroup
+	millis    atomic.Int64 // the coarse clock: Unix time
+	linger    *time.Timer  // with Config.Steady
+	lingering atomic.Bool
+	store     batchPool
+	open      openBatchQueue
+	ready     readyQueue
+	flying    atomic.Int32          // requests in flight
+	flights   chan *inFlightRequest // to the reader, in the order of the requests
+	idle      chan *inFlightRequest // back from the reader: one for each request that may be in flight
+	done      chan struct{}         // closed by Close
+	running   sync.WaitGroup
 }
 
 // topic has the partition buffers of a topic, and the partition buffer that records without a key currently go to.
@@ -86,7 +90,12 @@ func Open(config Config) (*Producer, error) {
 	}
 	p.ready.wake = make(chan struct{}, 1)
 	p.tick()
-	p.running.Go(p.tickLoop)
+	if config.Steady {
+		p.linger = time.AfterFunc(time.Hour, p.endLinger)
+		p.linger.Stop()
+	} else {
+		p.running.Go(p.tickLoop)
+	}
 	p.running.Go(p.sendLoop)
 	p.running.Go(p.readLoop)
 	return p, nil
@@ -111,6 +120,22 @@ func (p *Producer) Enqueue(topic int, key, value []byte) error {
 		}
 		t.sticky.CompareAndSwap(turn, turn+1) // the batch was full: continue with another partition
 	}
+}
+
+// EnqueueSteady is Enqueue with Config.Steady. All batches leave together, a linger after the first record.
+func (p *Producer) EnqueueSteady(topic int, key, value []byte) error {
+	p.tick()
+	err := p.Enqueue(topic, key, value)
+	if !p.lingering.Swap(true) {
+		p.linger.Reset(p.config.Linger)
+	}
+	return err
+}
+
+func (p *Producer) endLinger() {
+	p.lingering.Store(false)
+	p.open.clear()
+	p.Flush()
 }
 
 // Flush sends the lingering batches. It does not wait for outcomes.

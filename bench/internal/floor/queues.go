@@ -66,6 +66,12 @@ func (o *openBatchQueue) add(b *batch) {
 	o.mu.Unlock()
 }
 
+func (o *openBatchQueue) clear() {
+	o.mu.Lock()
+	o.mu.all = o.mu.all[:0]
+	o.mu.Unlock()
+}
+
 // popOpenedBefore removes and returns the batches opened up to a moment. The result is valid until the next call.
 func (o *openBatchQueue) popOpenedBefore(moment int64) []openBatchEntry {
 	o.mu.Lock()

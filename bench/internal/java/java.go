@@ -19,12 +19,13 @@ import (
 
 	"github.com/omnibus-kafka/omnibus/bench/internal/client"
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
+	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
 // Contender returns Kafka's own producer.
 func Contender(ctx context.Context) drive.Contender {
 	return drive.Contender{
-		Factory: client.Factory{Name: "java", Version: clientVersion(), Transacts: true, Differences: []client.SettingDifference{
+		Factory: client.Factory{Name: "java", Version: clientVersion(), Transacts: true, Declines: declines, Differences: []client.SettingDifference{
 			{Setting: "batches", Why: "takes the memory of a whole batch for each partition, so they are set as large as came out best"},
 			{Setting: "heap objects", Why: "are not counted"},
 			{Setting: "CPU time", Why: "is known to 10 ms"},
@@ -32,6 +33,16 @@ func Contender(ctx context.Context) drive.Contender {
 		Missing: missingPrerequisite(ctx),
 		Start:   start,
 	}
+}
+
+func declines(w workload.Workload) string {
+	switch {
+	case w.Steady:
+		return "a run at such a rate is over before a JVM is warm"
+	case w.Closures:
+		return "it is not measured with closures"
+	}
+	return ""
 }
 
 // warmUpFactor is how much longer than a Go client this one warms up, because its code is compiled while it runs.

@@ -71,7 +71,6 @@ func propertiesOf(t client.Target, f inputFiles) []byte {
 	set("max.request.size", client.RequestBytes(t.Load))
 	set("batch.size", batchBytes(t.Load))
 	set("compression.type", t.Load.Codec)
-	set("compression.zstd.level", 3)
 	set("enable.metrics.push", false)
 	return b.Bytes()
 }

@@ -62,7 +62,7 @@ func (r Run) Execute(ctx context.Context) (result Result, err error) {
 			err = ended
 		}
 	}()
-	if r.Workload.Drive != workload.Throughput && r.Workload.Network == nil {
+	if r.Workload.Drive != workload.Throughput && r.Workload.Network == nil && !r.Workload.Steady { // there waking up is the cost
 		sleep, err := startBusyProcess(ctx)
 		if err != nil {
 			return Result{}, err
@@ -119,7 +119,7 @@ func (r Run) measure(ctx context.Context, driver drive.Driver, other brokerTarge
 		return err
 	}
 	result.Wire = after.Less(before)
-	if len(r.Brokers) == 0 && result.Wire.Records != int64(result.Records) {
+	if len(r.Brokers) == 0 && r.Contender.Name != client.PacerName && result.Wire.Records != int64(result.Records) {
 		return fmt.Errorf("%d records were acknowledged, but the broker counted %d", result.Records, result.Wire.Records)
 	}
 	return nil

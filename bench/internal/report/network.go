@@ -21,7 +21,7 @@ func (p *page) writeNetworkResults() {
 	var clients []string
 	columns := []string{"", "workload"}
 	for _, c := range p.Candidates {
-		if c.Name != client.FloorName && c.Missing == "" {
+		if !client.IsReference(c.Name) && c.Missing == "" {
 			clients, columns = append(clients, c.Name), append(columns, ">"+c.Name)
 		}
 	}
@@ -34,7 +34,7 @@ func (p *page) writeNetworkResults() {
 		p.writeRow(append(cells, p.ratioCells(w)...)...)
 	}
 	p.writeLine("\nFigures are medians over the rounds, without a warm-up. Records have 1 KiB and go to %d partitions unless the title says otherwise; in Z,", workload.NetworkPartitions)
-	p.writeLine("100 small records per second. Each client has %d MiB for records. %s keeps its other defaults, and the rivals have the settings below.", workload.NetworkBufferBytes>>20, p.ours)
+	p.writeLine("100 small records per second. Each client has %d MiB for records. %s keeps its other defaults, and the rivals have [the usual settings](#how-it-was-measured).", workload.NetworkBufferBytes>>20, p.ours)
 	p.writeLine("K1 to K7 go to one node of Kafka with its default socket buffers of 100 KiB. The other rows go to the broker that acknowledges at once, whose")
 	p.writeLine("buffers Linux tunes, as with `socket.receive.buffer.bytes=-1`. A run ends after 10 s at the latest in P to T, and after 20 s in K1 to K7.")
 	p.writeLine("Z ignores records that timed out. The emulated link delays and drops IP packets of 9,000 bytes (bench/internal/netem);")

@@ -5,6 +5,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,8 +15,40 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
-// Report has the results of all runs.
+// Part is a part of the benchmark that can be measured alone. It has its own place in each page.
+type Part string
+
+// The parts.
+const (
+	Steady  Part = "steady"
+	CPU     Part = "cpu"
+	Network Part = "network"
+	Kafka   Part = "kafka"
+)
+
+// Parts returns all parts.
+func Parts() []Part { return []Part{Steady, CPU, Network, Kafka} }
+
+// Workloads returns the workloads of the part.
+func (p Part) Workloads() []workload.Workload {
+	return slices.DeleteFunc(workload.All(), func(w workload.Workload) bool { return partOf(w) != p })
+}
+
+func partOf(w workload.Workload) Part {
+	switch {
+	case w.Steady:
+		return Steady
+	case w.Network != nil:
+		return Network
+	case w.Kafka:
+		return Kafka
+	}
+	return CPU
+}
+
+// Report has the results of a part.
 type Report struct {
+	Part Part
 	// Quick is set for a short measurement.
 	Quick bool
 	// Day is the date of the report, Took its duration.
@@ -26,10 +59,10 @@ type Report struct {
 	Candidates []compare.Candidate
 	Workloads  []workload.Workload
 	Results    []measure.Result
-	// Kafka is the version of the real cluster, "" if there was none. NoKafka is then the reason.
-	Kafka, NoKafka string
-	// NoNetwork is the reason why workloads with a network profile were not run.
-	NoNetwork string
+	// Kafka is the version of the real cluster, "" if there was none.
+	Kafka string
+	// Omitted says which workloads this machine cannot run and why, "" if it can run all.
+	Omitted string
 	// Failures are the errors of failed runs.
 	Failures []error
 }
@@ -42,37 +75,36 @@ type page struct {
 	out       strings.Builder
 }
 
-// The lines around the report in a page. The rest of the page is written by hand.
-const (
-	begin = "<!-- written by make bench, from here -->\n"
-	end   = "<!-- written by make bench, to here -->\n"
-)
-
-// WriteMarkdown writes the page with the comparisons and the method. It replaces the report in old by this one. If old
-// contains no report, the page consists of this report alone.
+// WriteMarkdown writes the page with the comparisons. It replaces the report's part in old, and keeps the other parts and the
+// text around them. If old lacks the part, it is added at the end.
 func (r Report) WriteMarkdown(out io.Writer, old string) error {
-	return r.write(out, old, (*page).writeIntro, (*page).writeRatios, (*page).writeNetworkResults, (*page).writeKafkaResults, (*page).writeMethod, (*page).writeMissingResults)
+	results := map[Part]func(*page){
+		Steady: (*page).writeSteadyResults, CPU: (*page).writeRatios, Network: (*page).writeNetworkResults, Kafka: (*page).writeKafkaResults,
+	}
+	_, err := io.WriteString(out, r.replace(old, string(r.Part), results[r.Part], (*page).writeMethod, (*page).writeMissingResults))
+	return err
 }
 
 // WriteDetails is like WriteMarkdown, for the page with the clients' settings and all figures.
 func (r Report) WriteDetails(out io.Writer, old string) error {
-	return r.write(out, old, (*page).writeSettingDifferences, (*page).writeDefaults, (*page).writeAllResults)
+	text := r.replace(old, "clients", (*page).writeSettingDifferences, (*page).writeDefaults)
+	if r.Part != Network { // its table has all clients
+		text = r.replace(text, string(r.Part), (*page).writeAllResults)
+	}
+	_, err := io.WriteString(out, text)
+	return err
 }
 
-func (r Report) write(out io.Writer, old string, sections ...func(*page)) error {
+// replace returns old with the sections between the two lines that have the name.
+func (r Report) replace(old, name string, sections ...func(*page)) string {
 	p := page{Report: r, summaries: compare.Summarize(r.Results), ours: r.Candidates[0].Name}
+	begin, end := "<!-- written by make bench: "+name+", from here -->\n", "<!-- written by make bench: "+name+", to here -->\n"
 	before, rest, _ := strings.Cut(old, begin)
-	_, after, found := strings.Cut(rest, end)
-	if !found {
-		before, after = "", ""
-	}
-	p.out.WriteString(before + begin + "\n")
+	_, after, _ := strings.Cut(rest, end)
 	for _, section := range sections {
 		section(&p)
 	}
-	p.out.WriteString(end + after)
-	_, err := io.WriteString(out, p.out.String())
-	return err
+	return before + begin + "\n" + p.out.String() + end + after
 }
 
 func (p *page) writeLine(format string, args ...any) { fmt.Fprintf(&p.out, format+"\n", args...) }
@@ -92,18 +124,24 @@ func (p *page) writeTableHeader(columns ...string) {
 	p.writeRow(rules...)
 }
 
-func (p *page) writeIntro() {
-	target := "bench"
-	if p.Quick {
-		target = "bench-quick"
+// writeMethod writes when and where the part was measured, and with which clients.
+func (p *page) writeMethod() {
+	var versions []string
+	for _, c := range p.Candidates {
+		if !client.IsReference(c.Name) && slices.ContainsFunc(p.Results, func(r measure.Result) bool { return r.Client == c.Name }) {
+			versions = append(versions, c.Name+" "+c.Version)
+		}
 	}
-	m := p.Machine
-	p.writeLine("Measured by `make %s` on %s, in %s: %s, %d cores, %s of memory, %s, %s.", target, p.Day.Format("2 January 2006"),
-		p.Took.Round(time.Second), m.CPU, m.Cores, m.Memory, m.System, m.Go)
-	if p.Quick {
-		p.writeLine("\n**A quick measurement, with few and short runs. `make bench` is more thorough.**")
+	m, rounds := p.Machine, 0
+	for _, s := range p.summaries {
+		rounds = max(rounds, s.Rounds)
 	}
-	p.writeLine("\n![CPU time per record, as a multiple of omnibus's](bench.svg)\n")
+	p.writeLine("Measured on %s, in %s and up to %d rounds: %s, %d cores, %s of memory, %s, %s.", p.Day.Format("2 January 2006"),
+		p.Took.Round(time.Second), rounds, m.CPU, m.Cores, m.Memory, m.System, m.Go)
+	p.writeLine("Clients: %s.\n", strings.Join(versions, ", "))
+	if p.Quick {
+		p.writeLine("**A quick measurement, with few and short runs. `make bench` is more thorough.**\n")
+	}
 }
 
 // hasResults reports whether there are results of our client for the workload.
@@ -114,7 +152,8 @@ func (p *page) hasResults(w workload.Workload) bool {
 
 // writeRatios writes the most important table, our CPU time compared with the best rival's.
 func (p *page) writeRatios() {
-	p.writeLine("## CPU time\n")
+	p.writeLine("## CPU time at full speed\n")
+	p.writeLine("![CPU time per record, as a multiple of omnibus's](bench.svg)\n")
 	p.writeLine("CPU nanoseconds per record, the minimum over the rounds, with a broker that acknowledges at once. Below a ratio of 1.00, %s uses less.\n", p.ours)
 	p.writeTableHeader("", "workload", ">"+p.ours, "best rival", ">its ns", ">ratio", "", ">wire bytes", ">floor", ">of the floor")
 	for _, w := range p.Workloads {
@@ -157,11 +196,8 @@ func formatNanos(n float64) string {
 
 // writeAllResults writes all figures, by workload.
 func (p *page) writeAllResults() {
-	p.writeLine("## All figures\n")
-	p.writeLine("CPU and median are the minimum and the median over the rounds, in nanoseconds per record. The other figures are from the round with the")
-	p.writeLine("minimum. Heap and wire figures are per record. Memory is the process's peak minus the payloads. The column `per request` is records per request.\n")
 	for _, w := range p.Workloads {
-		if p.hasResults(w) && w.Network == nil {
+		if p.hasResults(w) {
 			p.writeWorkload(w)
 		}
 	}
@@ -218,14 +254,12 @@ func (p *page) writeMissingResults() {
 	for _, c := range p.Candidates {
 		if c.Missing != "" {
 			gaps = append(gaps, fmt.Sprintf("%s, in all workloads: %s", c.Name, c.Missing))
+		} else if !client.IsReference(c.Name) {
+			gaps = append(gaps, unsupportedWorkloads(c, p.Workloads)...)
 		}
-		gaps = append(gaps, unsupportedWorkloads(c, p.Workloads)...)
 	}
-	if p.NoNetwork != "" {
-		gaps = append(gaps, "the workloads on slow networks: "+p.NoNetwork)
-	}
-	if p.NoKafka != "" {
-		gaps = append(gaps, "the workloads on real Kafka: "+p.NoKafka)
+	if p.Omitted != "" {
+		gaps = append(gaps, p.Omitted)
 	}
 	for _, err := range p.Failures {
 		first, _, _ := strings.Cut(err.Error(), "\n")
@@ -234,7 +268,7 @@ func (p *page) writeMissingResults() {
 	if len(gaps) == 0 {
 		return
 	}
-	p.writeLine("## What was not measured\n")
+	p.writeLine("Not measured:\n")
 	for _, gap := range gaps {
 		p.writeLine("- %s", gap)
 	}

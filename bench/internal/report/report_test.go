@@ -13,11 +13,10 @@ import (
 	"github.com/omnibus-kafka/omnibus/bench/internal/drive"
 	"github.com/omnibus-kafka/omnibus/bench/internal/measure"
 	"github.com/omnibus-kafka/omnibus/bench/internal/nullack"
-	"github.com/omnibus-kafka/omnibus/bench/internal/workload"
 )
 
 // sample returns a report with a ratio below 1, one above 1, a client that is missing, and one that failed.
-func sample() Report {
+func sample(part Part) Report {
 	null := func(client, letter string, cpu float64, wire int64) measure.Result {
 		return measure.Result{Client: client, Workload: letter, Records: 10, CPUNanos: cpu, Mallocs: -1, Wire: nullack.Counts{Bytes: wire, Requests: 2}}
 	}
@@ -28,19 +27,24 @@ func sample() Report {
 	late := func(client string, cpu, rate float64) measure.Result {
 		return measure.Result{Client: client, Workload: "P", Records: 10, CPUNanos: cpu, RecordsPerSecond: rate}
 	}
+	steady := func(client string, cpu float64, p50 time.Duration) measure.Result {
+		return measure.Result{Client: client, Workload: "M2", Records: 100, CPUNanos: cpu, Wire: nullack.Counts{Requests: 15}, Latency: &drive.Latency{P50: p50}}
+	}
 	return Report{
-		Day: time.Date(2026, 3, 4, 0, 0, 0, 0, time.UTC), Took: time.Minute, Machine: Machine{CPU: "a processor"}, Kafka: "4.3.1",
+		Part: part, Day: time.Date(2026, 3, 4, 0, 0, 0, 0, time.UTC), Took: time.Minute, Machine: Machine{CPU: "a processor"}, Kafka: "4.3.1",
 		Candidates: []compare.Candidate{
-			{Name: "omnibus", Version: "1"}, {Name: client.FloorName, Declined: map[string]string{"C": "no codecs", "D": "no codecs"}},
-			{Name: "franz-go", Version: "2", Defaults: "acks=all, snappy", Differences: []client.SettingDifference{{Setting: "zstd", Why: "a small window"}}},
+			{Name: "omnibus", Version: "1"}, {Name: client.FloorName},
+			{Name: "franz-go", Version: "2", Declined: map[string]string{"C": "no codecs", "D": "no codecs"}, Defaults: "acks=all, snappy", Differences: []client.SettingDifference{{Setting: "zstd", Why: "a small window"}}},
 			{Name: "librdkafka", Missing: "no C compiler"},
 		},
-		Workloads: workload.All(),
+		Workloads: part.Workloads(),
 		Results: []measure.Result{
 			null("omnibus", "A", 100, 500), null(client.FloorName, "A", 50, 500), null("franz-go", "A", 250, 400),
 			null("omnibus", "H", 1234, 500), null("franz-go", "H", 1000, 500),
 			{Client: "omnibus", Workload: "Z10", Resumed: 300 * time.Millisecond}, {Client: "franz-go", Workload: "Z10", Resumed: 200 * time.Millisecond},
 			{Client: "franz-go", Workload: "Z10", Failure: "no records"}, {Client: "sarama", Workload: "Z10", Failure: "no records"},
+			steady(client.PacerName, 50_000, 0), steady("omnibus", 80_000, 3*time.Millisecond), steady("omnibus", 60_000, 3*time.Millisecond),
+			steady("franz-go", 90_000, 4*time.Millisecond), steady(client.FloorName, 55_000, 0),
 			late("omnibus", 900, 200_000), late("franz-go", 1000, 160_000), late("sarama", 500, 4000),
 			kafka("omnibus", 0, 30*time.Millisecond), kafka("franz-go", 0, 20*time.Millisecond),
 			kafka("omnibus", 1, 10*time.Millisecond), kafka("franz-go", 1, 20*time.Millisecond),
@@ -51,10 +55,13 @@ func sample() Report {
 
 func TestPageSaysWhatIsWonLostAndMissing(t *testing.T) {
 	var page strings.Builder
-	if err := errors.Join(sample().WriteMarkdown(&page, ""), sample().WriteDetails(&page, "")); err != nil {
-		t.Fatal(err)
+	for _, part := range Parts() {
+		if err := errors.Join(sample(part).WriteMarkdown(&page, ""), sample(part).WriteDetails(&page, "")); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, want := range []string{
+		"| M2 | 1,000 records/s, 100 B | 50.0 | 20.0 | franz-go | 40.0 | **0.50** |  | 5.0 | 3.00 | 4.00 | 150 | 150 |",
 		"| A | 100 B | 100 | franz-go | 250 | **0.40** |  | 1.25 | 50 | 2.00 |",
 		"| H | 10 KiB | 1,234 | franz-go | 1,000 | **1.23** | worse | 1.00 | - | - |",
 		"| P | 150 MB, responses after 250 ms | 205 | 164 | **0.80** |  |", // sarama is cheaper, but far slower
@@ -63,7 +70,7 @@ func TestPageSaysWhatIsWonLostAndMissing(t *testing.T) {
 		"| franz-go | zstd | a small window |",
 		"## Everyone's defaults\n\n- franz-go: acks=all, snappy\n",
 		"- librdkafka, in all workloads: no C compiler",
-		"- floor, in C, D: no codecs",
+		"- franz-go, in C, D: no codecs",
 		"- failed: franz-go, workload B: broke\n",
 		"a processor", "omnibus 1, franz-go 2.", "4 March 2026",
 	} {
@@ -76,39 +83,35 @@ func TestPageSaysWhatIsWonLostAndMissing(t *testing.T) {
 	}
 }
 
-func TestOnlyTheReportIsWrittenAnew(t *testing.T) {
-	var first, second strings.Builder
-	r := sample()
-	if err := r.WriteMarkdown(&first, ""); err != nil {
+func TestOnlyTheReportsPartIsWrittenAnew(t *testing.T) {
+	var steady, cpu, again strings.Builder
+	if err := errors.Join(sample(Steady).WriteMarkdown(&steady, "# By hand\n"), sample(CPU).WriteMarkdown(&cpu, "Between\n")); err != nil {
 		t.Fatal(err)
 	}
+	r := sample(Steady)
 	r.Day = r.Day.AddDate(0, 0, 1)
-	if err := r.WriteMarkdown(&second, "# By hand\n"+first.String()+"## By hand, too\n"); err != nil {
+	old := steady.String() + cpu.String() + "## By hand, too\n"
+	if err := r.WriteMarkdown(&again, old); err != nil {
 		t.Fatal(err)
 	}
-	want := "# By hand\n" + strings.Replace(first.String(), "4 March", "5 March", 1) + "## By hand, too\n"
-	if second.String() != want {
-		t.Errorf("got\n%s\nwant\n%s", second.String(), want)
+	if want := strings.Replace(old, "4 March", "5 March", 1); again.String() != want || !strings.HasPrefix(want, "# By hand\n") {
+		t.Errorf("got\n%s\nwant\n%s", again.String(), want)
 	}
 }
 
-func TestLateAnswersAreNoPartOfCPUTime(t *testing.T) {
-	var page, chart strings.Builder
-	r := sample()
-	if err := errors.Join(r.WriteMarkdown(&page, ""), r.WriteChart(&chart)); err != nil {
-		t.Fatal(err)
-	}
-	if strings.Contains(chart.String(), "responses after") {
-		t.Error("the chart of CPU time has a workload that is compared by its rate")
-	}
-	if n := strings.Count(page.String(), "\n| P |"); n != 1 {
-		t.Errorf("workload P is in %d tables of ratios, wanted 1", n)
+func TestOnlyLoadsAtFullSpeedOnANearBrokerCountAsCPUTime(t *testing.T) {
+	for _, part := range Parts() {
+		for _, w := range part.Workloads() {
+			if w.RankedByCPU() != (part == CPU) {
+				t.Errorf("workload %s is in part %s", w.ID, part)
+			}
+		}
 	}
 }
 
 func TestChartIsXMLWithAMarkForEachRatio(t *testing.T) {
 	var chart strings.Builder
-	if err := sample().WriteChart(&chart); err != nil {
+	if err := sample(CPU).WriteChart(&chart); err != nil {
 		t.Fatal(err)
 	}
 	circles := 0

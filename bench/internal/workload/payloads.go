@@ -31,8 +31,8 @@ type Payloads struct {
 func NewPayloads(w Workload, seed uint64) *Payloads {
 	random := rand.New(rand.NewPCG(seed, 0x62656e6368))
 	count := (ValuesBytesMin + w.ValueBytes - 1) / w.ValueBytes
-	if w.Network.IsMostlyIdle() {
-		count = min(count, w.Records) // many such runs share the machine's memory
+	if w.Network.IsMostlyIdle() || w.Steady { // a run has no time for more
+		count = min(count, w.Records)
 	}
 	d := &Payloads{values: make([]byte, count*w.ValueBytes), valueSize: w.ValueBytes, count: count}
 	if w.JSON {

@@ -4,6 +4,7 @@ package workload
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,8 +23,13 @@ type Workload struct {
 	Keyed      bool
 	// JSON makes the values JSON documents instead of random bytes, so that codecs can compress them.
 	JSON bool
-	// Codec is none, lz4 (the fast compressor) or zstd (level 3).
+	// Codec is none, lz4 or zstd, at each client's default level.
 	Codec string
+	// Serializer is json, avro or protobuf if the values are Orders that the client serializes, otherwise "". ValueBytes is then
+	// their approximate size as JSON.
+	Serializer string
+	// Closures gives each record of a Throughput load a callback of its own.
+	Closures bool
 
 	// Topics is the number of topics, which the records use in turn. Partitions is the number of partitions of each topic.
 	Topics     int
@@ -35,6 +41,9 @@ type Workload struct {
 	Goroutines int
 	// Rate is the number of records per second of a Paced load.
 	Rate int
+	// Steady makes the moments of a Paced load random, as those of independent users are (a Poisson process). The clients are
+	// compared by the CPU time that they add to the load's own.
+	Steady bool
 	// Transaction is the number of records in a transaction; 0 is for no transactions.
 	Transaction int
 	// Records is the default limit of records in a run. They take a second or two of CPU time.
@@ -124,6 +133,7 @@ func All() []Workload {
 	all := []Workload{
 		{ID: "A", Title: "100 B", ValueBytes: 100, Records: 4_000_000},
 		{ID: "B", Title: "100 B keyed", ValueBytes: 100, Keyed: true, Records: 3_000_000},
+		{ID: "B1", Title: "100 B keyed, a closure for each record", ValueBytes: 100, Keyed: true, Closures: true, Records: 1_000_000},
 		{ID: "C", Title: "1 KiB JSON keyed, lz4", ValueBytes: 1 << 10, Keyed: true, JSON: true, Codec: "lz4", Records: 300_000},
 		{ID: "D", Title: "1 KiB JSON keyed, zstd", ValueBytes: 1 << 10, Keyed: true, JSON: true, Codec: "zstd", Records: 200_000},
 		{ID: "E", Title: "100 B keyed, 1,000 partitions", ValueBytes: 100, Keyed: true, Partitions: 1000, Records: 2_000_000},
@@ -131,7 +141,11 @@ func All() []Workload {
 		{ID: "G", Title: "16 B", ValueBytes: 16, Records: 5_000_000},
 		{ID: "H", Title: "10 KiB", ValueBytes: 10 << 10, Records: 200_000},
 		{ID: "I", Title: "100 B keyed, 10,000 partitions in 100 topics", ValueBytes: 100, Keyed: true, Topics: 100, Partitions: 100, Records: 1_000_000},
+		{ID: "I1", Title: "10,000 partitions, 64 goroutines", ValueBytes: 100, Keyed: true, Topics: 100, Partitions: 100, Goroutines: 64, Records: 1_000_000},
 		{ID: "J", Title: "1 KiB JSON keyed, everyone's defaults", ValueBytes: 1 << 10, Keyed: true, JSON: true, Defaults: true, Records: 500_000},
+		{ID: "J1", Title: "a struct as JSON, keyed", ValueBytes: 256, Keyed: true, Serializer: "json", Records: 1_000_000},
+		{ID: "J2", Title: "a struct as Avro, keyed", ValueBytes: 256, Keyed: true, Serializer: "avro", Records: 1_000_000},
+		{ID: "J3", Title: "a Protobuf message, keyed", ValueBytes: 256, Keyed: true, Serializer: "protobuf", Records: 1_000_000},
 
 		{ID: "K", Title: "1 KiB JSON keyed", ValueBytes: 1 << 10, Keyed: true, JSON: true, Kafka: true, Records: 200_000},
 		{ID: "L", Title: "100 B, one record at a time", ValueBytes: 100, Drive: Synchronous, Linger: -1, Kafka: true, Records: 10_000},
@@ -144,9 +158,30 @@ func All() []Workload {
 		{ID: "W", Title: "100 B keyed, transactions of 1,000", ValueBytes: 100, Keyed: true, Transaction: 1000, Records: 1_000_000},
 		{ID: "X", Title: "100 B keyed, transactions of 10", ValueBytes: 100, Keyed: true, Transaction: 10, Records: 100_000},
 	}
-	all = append(all, networkWorkloads()...)
+	all = slices.Concat(all, steadyWorkloads(), networkWorkloads())
 	for i := range all {
 		all[i].setDefaults()
+	}
+	return all
+}
+
+// SteadyPartitions is the number of partitions of the Steady workloads.
+const SteadyPartitions = 12
+
+// steadyWorkloads returns the loads of a service.
+func steadyWorkloads() []Workload {
+	var all []Workload
+	for _, w := range []Workload{{Title: "100 B", ValueBytes: 100}, {Title: "1 KiB JSON, lz4", ValueBytes: 1 << 10, JSON: true, Codec: "lz4"}} {
+		values := w.Title
+		for _, rate := range []struct {
+			name      string
+			perSecond int
+		}{{"100", 100}, {"1,000", 1000}, {"5,000", 5000}} {
+			w.ID, w.Title = fmt.Sprint("M", len(all)+1), rate.name+" records/s, "+values
+			w.Drive, w.Steady, w.Rate, w.Records = Paced, true, rate.perSecond, 8*rate.perSecond
+			w.Keyed, w.Partitions = true, SteadyPartitions
+			all = append(all, w)
+		}
 	}
 	return all
 }
@@ -225,8 +260,8 @@ func (w *Workload) setDefaults() {
 	w.Linger = max(w.Linger, 0)
 }
 
-// RankedByCPU reports whether clients are compared by CPU time for each record: on a broker that responds at once.
-func (w *Workload) RankedByCPU() bool { return !w.Kafka && w.Network == nil }
+// RankedByCPU reports whether clients are compared by CPU time for each record at full speed, on a broker that responds at once.
+func (w *Workload) RankedByCPU() bool { return !w.Kafka && w.Network == nil && !w.Steady }
 
 // UsesLocalKafka reports whether the load goes to the cluster of three nodes.
 func (w *Workload) UsesLocalKafka() bool { return w.Kafka && w.Network == nil }

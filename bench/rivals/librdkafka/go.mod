@@ -7,7 +7,6 @@ require (
 	github.com/omnibus-kafka/omnibus v0.0.0-00010101000000-000000000000
 	github.com/omnibus-kafka/omnibus/bench v0.0.0-00010101000000-000000000000
 	github.com/twmb/franz-go/pkg/sr v1.9.0
-	google.golang.org/protobuf v1.36.12
 )
 
 require (
@@ -41,6 +40,7 @@ require (
 	golang.org/x/text v0.45.0 // indirect
 	google.golang.org/appengine v1.6.8 // indirect
 	google.golang.org/genproto v0.0.0-20240325203815-454cdb8f5daa // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
 	gopkg.in/yaml.v3 v3.0.1 // indirect
 )
 

@@ -65,7 +65,7 @@ func openLibrdkafka(t client.Target) (client.Client, error) {
 }
 
 func settings(w workload.Workload) kafka.ConfigMap {
-	config := kafka.ConfigMap{
+	return kafka.ConfigMap{
 		"log_level":                             3,
 		"acks":                                  "all",
 		"enable.idempotence":                    true,
@@ -80,10 +80,6 @@ func settings(w workload.Workload) kafka.ConfigMap {
 		"partitioner":                           "murmur2_random",
 		"go.delivery.report.fields":             "none", // or every report would copy key and value
 	}
-	if w.Codec == "zstd" {
-		config["compression.level"] = 3
-	}
-	return config
 }
 
 // message sets m to the i-th record. Produce copies it.

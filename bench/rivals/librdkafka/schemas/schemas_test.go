@@ -15,7 +15,7 @@ import (
 	"github.com/confluentinc/confluent-kafka-go/v2/schemaregistry/serde/protobuf"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
-	"github.com/omnibus-kafka/omnibus/bench/rivals/librdkafka/schemas/orders"
+	"github.com/omnibus-kafka/omnibus/bench/internal/orders"
 	"github.com/omnibus-kafka/omnibus/registry"
 	"github.com/omnibus-kafka/omnibus/serde"
 )

@@ -180,7 +180,7 @@ const file_orders_order_proto_rawDesc = "" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\x12\"\n" +
 	"\x05lines\x18\x04 \x03(\v2\f.orders.LineR\x05lines\x12\x12\n" +
 	"\x04note\x18\x05 \x01(\tR\x04note\x12\x12\n" +
-	"\x04paid\x18\x06 \x01(\bR\x04paidBIZGgithub.com/omnibus-kafka/omnibus/bench/rivals/librdkafka/schemas/ordersb\x06proto3"
+	"\x04paid\x18\x06 \x01(\bR\x04paidB8Z6github.com/omnibus-kafka/omnibus/bench/internal/ordersb\x06proto3"
 
 var (
 	file_orders_order_proto_rawDescOnce sync.Once

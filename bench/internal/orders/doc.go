@@ -1,0 +1,2 @@
+// Package orders has the Protobuf messages of the benchmarks.
+package orders
