@@ -73,7 +73,7 @@ const (
 	bufferDefault  = 8 << 20
 	memoryOverhead = 24 << 20
 	// gcPercent is the default of GOGC. Most of the heap is buffers, which cost a collection little.
-	gcPercent = 55
+	gcPercent = 100
 )
 
 // These are the values of --on-doubt and --on-refused.
