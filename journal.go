@@ -47,6 +47,7 @@ func (p *Producer) openJournal(ctx context.Context) error {
 		if err := j.disk.Prepare(p.log); err != nil {
 			return errors.Join(fmt.Errorf("Config.Journal: %w", err), source.Close())
 		}
+		j.disk.Log().LimitCache(2 * p.settings.BufferBytes) // a small buffer.memory asks for a small process
 	}
 	ctx, j.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	rule := partitioner.SavedPartitioner{IgnoreKeys: p.settings.IgnoreKeys}

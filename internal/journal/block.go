@@ -68,6 +68,15 @@ type memoryTail struct {
 	blocks   []*block
 	bytes    int64
 	bytesMax int64
+	cacheMax int64 // see Log.LimitCache
+}
+
+// LimitCache limits the memory in which records that are on the disk wait for readers. Records that are not may still take
+// Options.TailBytes.
+func (l *Log) LimitCache(bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.tail.cacheMax = min(bytes, l.mu.tail.bytesMax)
 }
 
 // blockFor returns a block with room for size bytes, for the record at a position. Blocks whose records all are at or before
@@ -91,7 +100,8 @@ func (t *memoryTail) allocBlock(size, ordinary int, synced uint64) *block {
 	var free *block
 	gone := 0
 	for _, b := range t.blocks {
-		if t.bytes+int64(size) <= t.bytesMax || b.last > synced {
+		// Beyond cacheMax one block is reused, and the others stay: the disk may soon be behind again.
+		if need := t.bytes + int64(size); need <= t.cacheMax || need <= t.bytesMax && free != nil || b.last > synced {
 			break
 		}
 		t.bytes -= int64(len(b.memory))

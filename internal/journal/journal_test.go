@@ -590,3 +590,14 @@ func TestSave_FreesMemoryOnceAllRecordsAreFinished(t *testing.T) {
 		t.Error("the records cannot be read again")
 	}
 }
+
+func TestLimitCache_LimitsTheMemoryOfRecordsThatAreOnTheDisk(t *testing.T) {
+	const cacheMax = 2000
+	l := mustOpen(t, t.TempDir(), Options{TailBytes: 2 * cacheMax})
+	l.LimitCache(cacheMax)
+	values := slices.Repeat([]string{strings.Repeat("x", 400)}, 20)
+	mustStore(t, l, values...)
+	if got := valuesFrom(t, l.Reader(0)); !slices.Equal(got, values) || l.mu.tail.bytes != cacheMax {
+		t.Errorf("read %d records; the tail has %d bytes, want %d", len(got), l.mu.tail.bytes, cacheMax)
+	}
+}

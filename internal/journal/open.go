@@ -34,7 +34,7 @@ func open(dir string, o Options) (*writer, error) {
 		wake: make(chan struct{}, 1), retry: make(chan struct{}, 1), memoryPressure: make(chan struct{}, 1), writerDone: make(chan struct{}),
 		writing: make(chan struct{}, 1), compacting: make(chan struct{}, 1),
 	}
-	l.mu.tail.bytesMax, l.mu.unsyncedNotes = o.TailBytes, make(map[string]uint64)
+	l.mu.tail.bytesMax, l.mu.tail.cacheMax, l.mu.unsyncedNotes = o.TailBytes, o.TailBytes, make(map[string]uint64)
 	l.noteFile = noteFile{files: o.Files, dir: dir, table: l.notes}
 	w := &writer{log: l}
 	if err := w.load(); err != nil {
