@@ -53,9 +53,9 @@ func TestEveryLineOfGoArrivesUnchanged(t *testing.T) {
 		k.CreateTopic(topic, textPartitions, map[string]string{"max.message.bytes": textRequestBytes})
 		t.Cleanup(func() { k.DeleteTopic(topic) })
 		if topic == keyed {
-			produceText(t, command, k, text.lines, topic, text.keyedPath, "--compression", codec, "--key-separator", keySeparator)
+			produceText(t, command, k, text.lines, topic, text.keyedPath, "--crlf", "keep", "--compression", codec, "--key-separator", keySeparator)
 		} else {
-			produceText(t, command, k, text.lines, topic, text.path, "--compression", codec)
+			produceText(t, command, k, text.lines, topic, text.path, "--crlf", "keep", "--compression", codec)
 		}
 	}
 	t.Run("on disk", func(t *testing.T) {
