@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strings"
 	"syscall"
 )
 
@@ -52,10 +53,14 @@ func (p *process) exited() bool {
 	}
 }
 
-// failed reports whether the process exited with an error. A signal is not one.
+// failed reports whether the process exited with an error. A signal is not one. Nor is the report of lines that `again` has given up.
 func (p *process) failed() bool {
-	const interrupted = 130
-	return p.exited() && p.cmd.ProcessState.ExitCode() > 0 && p.cmd.ProcessState.ExitCode() != interrupted
+	const badInput, interrupted = 4, 130
+	if !p.exited() {
+		return false
+	}
+	code := p.cmd.ProcessState.ExitCode()
+	return code > 0 && code != interrupted && !(p.again && code == badInput && strings.Contains(p.said(), "[lost]"))
 }
 
 var namesAgain = regexp.MustCompile(`--on-doubt again|\.Again\b`)

@@ -93,6 +93,7 @@ type situation struct {
 	fromEnd     bool
 	watched     bool // the last look was a moment ago
 	continues   bool // a file that replaces the log and has its sent text continues it, as with a bookmark
+	copied      bool // it is the first look after the table was copied or restored, perhaps with the files
 	list        bool // only files that are named are read
 }
 
@@ -133,6 +134,8 @@ type decision struct {
 	broken []*file
 	live   *file // or nil
 	holds  map[*file]*placement
+	// timeless means that the files have the times of their copying, which say nothing about their order.
+	timeless bool
 }
 
 // decide says which file holds which row of one log.
@@ -148,7 +151,8 @@ func decide(rows []*row, files []*file, s situation) plan {
 			d.live = f
 		}
 	}
-	slices.SortStableFunc(d.files, func(a, b *file) int { return compareFiles(a, b, cmp.Compare(a.Modified, b.Modified)) })
+	d.timeless = s.copied && !slices.ContainsFunc(d.files, func(f *file) bool { return f.Modified < f.ID.Born })
+	slices.SortStableFunc(d.files, func(a, b *file) int { return compareFiles(a, b, d.compareTimes(a.Modified, b.Modified)) })
 	for i, r := range rows {
 		d.streams = append(d.streams, &placement{row: *r, before: r, rank: i})
 	}
@@ -180,6 +184,13 @@ func compareFiles(a, b *file, otherwise int) int {
 		byDate = compareNatural(a.stamp, b.stamp)
 	}
 	return cmp.Or(byDate, trueLast(a.role == live, b.role == live), trueLast(a.wasJustLive(), b.wasJustLive()), otherwise, compareNatural(b.stamp, a.stamp))
+}
+
+func (d *decision) compareTimes(a, b int64) int {
+	if d.timeless {
+		return 0
+	}
+	return cmp.Compare(a, b)
 }
 
 func trueLast(a, b bool) int {
@@ -525,7 +536,7 @@ func (d *decision) update() {
 	d.streams = slices.DeleteFunc(d.streams, func(p *placement) bool {
 		return p.Gone != 0 && len(p.copies) == 0 && (p.Progress.finishedBytes() == 0 && !p.Progress.Pending || d.now.Sub(time.Unix(0, p.Gone)) > memory)
 	})
-	slices.SortStableFunc(d.streams, compareStreams)
+	slices.SortStableFunc(d.streams, d.compareStreams)
 	newest := true
 	for _, p := range slices.Backward(d.streams) {
 		p.Newest = newest && (p.length() > 0 || p.file == nil && p.Newest)
@@ -535,7 +546,7 @@ func (d *decision) update() {
 
 // compareStreams orders a log's streams. Those that had text keep their order, whatever times their files get. Of new ones, archives are
 // first: the oldest file is compressed first, perhaps after the last write to the next.
-func compareStreams(a, b *placement) int {
+func (d *decision) compareStreams(a, b *placement) int {
 	var order int
 	switch aNew, bNew := a.before == nil || a.before.Seen.Len == 0, b.before == nil || b.before.Seen.Len == 0; {
 	case a.Gone != 0 || b.Gone != 0:
@@ -549,7 +560,7 @@ func compareStreams(a, b *placement) int {
 	default:
 		order = cmp.Compare(a.rank, b.rank)
 	}
-	return compareFiles(a.namedFile(), b.namedFile(), cmp.Or(order, cmp.Compare(a.Written, b.Written)))
+	return compareFiles(a.namedFile(), b.namedFile(), cmp.Or(order, d.compareTimes(a.Written, b.Written)))
 }
 
 func (d *decision) recordHolder(p *placement) {

@@ -69,7 +69,7 @@ func (p *placement) hasLostItsName() bool {
 func (f *follower) decide(k *look, now time.Time) {
 	s := situation{
 		log: k.log.name, now: now, since: f.since, first: k.log.first, fromEnd: f.FromEnd, watched: now.Sub(f.scanned) < watchedWithin,
-		continues: f.trustsText(), list: f.selector.onlyNamed,
+		continues: f.trustsText(), copied: f.copied && f.starting, list: f.selector.onlyNamed,
 	}
 	files, rows := make([]*file, len(k.files)), make([]*row, len(k.log.streams))
 	for i, disk := range k.files {
