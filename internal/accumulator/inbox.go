@@ -18,7 +18,7 @@ type Inbox struct {
 	clock *Clock
 	alarm struct {
 		sync.Mutex // makes at and the timer change together
-		timer      *time.Timer
+		timer      Timer
 		at         atomic.Int64 // on the clock; 0 while the alarm is not set
 		delay      atomic.Int64 // of the last ring
 	}
@@ -27,10 +27,27 @@ type Inbox struct {
 // NewInbox returns an empty inbox, whose alarm goes by the clock.
 func NewInbox(clock *Clock) *Inbox {
 	i := &Inbox{wake: make(chan struct{}, 1), clock: clock}
-	i.alarm.timer = time.AfterFunc(time.Hour, i.ring)
-	i.alarm.timer.Stop()
+	i.alarm.timer = i.newGoTimer()
 	return i
 }
+
+// Timer is the timer of an inbox's alarm. When it expires, it calls Inbox.Ring.
+type Timer interface {
+	Reset(time.Duration)
+	Close()
+}
+
+type goTimer struct{ timer *time.Timer }
+
+func (i *Inbox) newGoTimer() goTimer {
+	t := goTimer{time.AfterFunc(time.Hour, i.Ring)}
+	t.Close()
+	return t
+}
+
+func (t goTimer) Reset(d time.Duration) { t.timer.Reset(d) }
+
+func (t goTimer) Close() { t.timer.Stop() }
 
 // put adds a partition without waking the send loop. A partition is on the list at most once: notifySenderLocked adds it when it has no
 // other partition events, and it can be added again after Take and TakeEvents.
@@ -85,7 +102,8 @@ func (i *Inbox) WakeBy(due time.Duration) {
 	}
 }
 
-func (i *Inbox) ring() {
+// Ring wakes the send loop because the alarm's timer has expired.
+func (i *Inbox) Ring() {
 	if at := i.alarm.at.Swap(0); at != 0 {
 		i.alarm.delay.Store(int64(i.clock.Now()) - at)
 	}
@@ -95,8 +113,18 @@ func (i *Inbox) ring() {
 // TakeAlarmDelay returns how late the alarm has rung since the last call, or 0.
 func (i *Inbox) TakeAlarmDelay() time.Duration { return time.Duration(i.alarm.delay.Swap(0)) }
 
-// StopAlarm stops the alarm when the send loop ends.
-func (i *Inbox) StopAlarm() { i.alarm.timer.Stop() }
+// ReplaceTimer closes the alarm's timer and goes on with another. Only the send loop may call it: the alarm is no longer set, and
+// the loop sets it again before it sleeps.
+func (i *Inbox) ReplaceTimer(t Timer) {
+	i.alarm.Lock()
+	defer i.alarm.Unlock()
+	i.alarm.timer.Close()
+	i.alarm.timer = t
+	i.alarm.at.Store(0)
+}
+
+// StopAlarm stops the alarm when the send loop ends. A late WakeBy does no harm.
+func (i *Inbox) StopAlarm() { i.ReplaceTimer(i.newGoTimer()) }
 
 // Park announces that the send loop is about to sleep on C. Between Park and sleeping, the loop must check all its inputs once
 // more, because callers of Wake before Park did not wake it.

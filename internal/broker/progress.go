@@ -85,3 +85,6 @@ func (c *Conn) probeDial(ctx context.Context) {
 		c.transport.Close()
 	}
 }
+
+// IsSocket reports whether the connection is a TCP socket of the system, and not another net.Conn of the application.
+func (c *Conn) IsSocket() bool { return c.progress != nil }

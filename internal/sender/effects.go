@@ -95,6 +95,7 @@ func (s *Sender) onConnectFailed(now time.Duration, n *core.Node, address string
 
 func (s *Sender) onConnected(now time.Duration, n *core.Node, address string, conn *broker.Conn) {
 	conn.Start(&connHandler{s, n, conn})
+	s.usePolledTimer(conn)
 	switch {
 	case s.ctx.Err() != nil:
 		conn.Close(nil) // the producer was closed in the meantime

@@ -69,6 +69,7 @@ type Sender struct {
 	// Used by the loop alone.
 	now               time.Duration // when the current turn began
 	due               time.Duration // when the current turn was to begin at the latest; 0 for never
+	polledTimer       bool          // see usePolledTimer
 	partitions        []*accumulator.Partition
 	fresh             []*recordbatch.Batch
 	running           []event

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/timerfd"
 )
 
 // Config is the configuration of a Producer.
@@ -49,17 +51,20 @@ type Producer struct {
 	producerID int64
 	conn       net.Conn
 
-	millis    atomic.Int64 // the coarse clock: Unix time
-	linger    *time.Timer  // with Config.Steady
-	lingering atomic.Bool
-	store     batchPool
-	open      openBatchQueue
-	ready     readyQueue
-	flying    atomic.Int32          // requests in flight
-	flights   chan *inFlightRequest // to the reader, in the order of the requests
-	idle      chan *inFlightRequest // back from the reader: one for each request that may be in flight
-	done      chan struct{}         // closed by Close
-	running   sync.WaitGroup
+	millis  atomic.Int64 // the coarse clock: Unix time
+	store   batchPool
+	open    openBatchQueue
+	ready   readyQueue
+	flying  atomic.Int32          // requests in flight
+	flights chan *inFlightRequest // to the reader, in the order of the requests
+	idle    chan *inFlightRequest // back from the reader: one for each request that may be in flight
+	done    chan struct{}         // closed by Close
+	running sync.WaitGroup
+
+	// With Config.Steady.
+	resetLinger func(time.Duration)
+	closeLinger func()
+	lingering   atomic.Bool
 }
 
 // topic has the partition buffers of a topic, and the partition buffer that records without a key currently go to.
@@ -91,8 +96,7 @@ func Open(config Config) (*Producer, error) {
 	p.ready.wake = make(chan struct{}, 1)
 	p.tick()
 	if config.Steady {
-		p.linger = time.AfterFunc(time.Hour, p.endLinger)
-		p.linger.Stop()
+		p.resetLinger, p.closeLinger = newTimer(p.endLinger)
 	} else {
 		p.running.Go(p.tickLoop)
 	}
@@ -127,9 +131,18 @@ func (p *Producer) EnqueueSteady(topic int, key, value []byte) error {
 	p.tick()
 	err := p.Enqueue(topic, key, value)
 	if !p.lingering.Swap(true) {
-		p.linger.Reset(p.config.Linger)
+		p.resetLinger(p.config.Linger)
 	}
 	return err
+}
+
+// newTimer returns the cheapest timer that the system has.
+func newTimer(expired func()) (reset func(time.Duration), stop func()) {
+	if t, err := timerfd.New(expired); err == nil {
+		return t.Reset, t.Close
+	}
+	t := time.AfterFunc(time.Hour, expired)
+	return func(d time.Duration) { t.Reset(d) }, func() { t.Stop() }
 }
 
 func (p *Producer) endLinger() {
@@ -149,6 +162,9 @@ func (p *Producer) Flush() {
 // Close closes the connection and returns when all goroutines have ended. Records that were not acknowledged before get
 // no outcome. Enqueue must not be called after Close.
 func (p *Producer) Close() {
+	if p.config.Steady {
+		p.closeLinger()
+	}
 	close(p.done)
 	p.conn.Close()
 	p.running.Wait()

@@ -66,7 +66,7 @@ type TopicConfig struct {
 
 // AdjustLinger returns the TopicConfig.Linger with which batches linger for the given time on average. In a process that has little
 // else to do, Go's timers fire up to a millisecond late, because epoll_wait counts in whole milliseconds. Half a millisecond less
-// makes up for that, or an eighth of a short linger.
+// makes up for that, or an eighth of a short linger. With an exact timer, batches leave that much sooner.
 func AdjustLinger(linger time.Duration) time.Duration {
 	return linger - min(linger/8, 500*time.Microsecond)
 }
