@@ -74,6 +74,29 @@ func (l *listing) isCurrent(now time.Time) bool {
 	return true
 }
 
+// renew lets an old listing stay if the folders still have its names and inodes. That costs a fraction of a new one.
+func (l *listing) renew(now time.Time) {
+	if l == nil || l.at.IsZero() || now.Sub(l.at) <= relistInterval {
+		return
+	}
+	for path, f := range l.folders {
+		entries, _ := os.ReadDir(path) // an error shows as missing names
+		if !slices.EqualFunc(entries, f.entries, func(a, b fs.DirEntry) bool { return a.Name() == b.Name() && a.Type() == b.Type() }) {
+			return
+		}
+	}
+	for _, entries := range l.logs {
+		for _, e := range entries {
+			if s, _ := statPath(e.path); s.inode != e.status.inode {
+				return
+			}
+		}
+	}
+	if len(l.failed) == 0 {
+		l.at = now
+	}
+}
+
 // list finds the files. It reads only the folders that may have changed since an earlier listing, which may be nil.
 func list(s *selector, known map[string]*log, earlier *listing, now time.Time) *listing {
 	l := &listing{

@@ -243,7 +243,7 @@ func (f *follower) reportMissingArguments() {
 // scan looks at the logs that have changed, and saves the table. A log that changes meanwhile stays stale.
 func (f *follower) scan() error {
 	now := time.Now()
-	if f.calm != nil && f.listing.isCurrent(now) && f.calm.lasts(now) {
+	if f.listing.renew(now); f.calm != nil && f.listing.isCurrent(now) && f.calm.lasts(now) {
 		f.scanned = now
 		return f.saveIfDue()
 	}
