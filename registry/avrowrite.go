@@ -30,7 +30,7 @@ func (t *avroType) appendJSON(dst, text []byte, avroJSON bool) ([]byte, error) {
 	return t.append(dst, v)
 }
 
-// append encodes a JSON value as Avro. docs/schemas.md lists the JSON forms that each type accepts.
+// append encodes a JSON value as Avro. docs/schema-reference.md lists the JSON forms that each type accepts.
 func (t *avroType) append(dst []byte, v *jsonValue) ([]byte, error) {
 	switch t.kind {
 	case "union":

@@ -18,7 +18,7 @@ import (
 // KeyStore decodes the file of a key store or trust store. keystore.Decode implements it.
 type KeyStore func(data []byte, password, keyPassword string) ([]tls.Certificate, []*x509.Certificate, error)
 
-// Properties converts the settings of Java's serializers, and of Confluent's other clients, to a configuration. docs/schemas.md
+// Properties converts the settings of Java's serializers, and of Confluent's other clients, to a configuration. docs/schema-reference.md
 // lists the supported settings. The map may be that of a whole producer: settings that are not about schemas are ignored. A
 // setting that this package does not implement is an error, so that a program never writes other bytes than its configuration
 // demands.
