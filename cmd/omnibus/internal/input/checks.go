@@ -96,7 +96,7 @@ var checks = [...]check{
 		"a number at %s looks like a long one that a spreadsheet has rounded: if it had more digits, export the table again with that column formatted as text"},
 
 	{"other_separator", firstRow, hasOtherSeparator, "the rows from %s on may have been split at the wrong places: specify the separator with --field-separator"},
-	{"names_like_data", earlyRow, namesLookLikeData, "the row above the one at %s looks like data or a title, but was used as the header row: " +
+	{"names_like_data", earlyRow, namesLookLikeData, "beside the row at %s, the first row looks like data or a title, but was used as the header row: " +
 		"put column names above the data, or skip a title with --skip-lines; --csv-header silences this note"},
 	{"header_as_record", earlyRow, firstRowLooksLikeNames, "the rows up to %s suggest that line %d is a header row, but it was sent as data: " +
 		"--skip-lines %d skips it or the title above it, and --value-json or --csv-header reads the first row as the column names"},
@@ -311,7 +311,7 @@ func namesLookLikeData(r *Reader, _ []byte) bool {
 			break
 		}
 		cell, shape := t.row.Fields[i].Text, shapeOf([]byte(name))
-		if name != "" && shape == shapeOf(cell) || t.count == 1 && (shape == "n" || shape == "t" || strings.HasPrefix(name, "# ")) && isName(cell) {
+		if name != "" && shape == shapeOf(cell) && (shape != "y" || t.count == 1) || t.count == 1 && (shape == "n" || shape == "t" || strings.HasPrefix(name, "# ")) && isName(cell) {
 			return true
 		}
 	}
@@ -350,11 +350,13 @@ func mayBeInQuotes(f table.Field) bool {
 	return f.IsInQuotes() || !f.Quoted && bytes.HasPrefix(f.Text, []byte{'"'}) && bytes.Count(f.Text, []byte{'"'}) == 1
 }
 
-// removesDoubtfulQuotes reports whether a field has lost quotes that it did not need, in a format that mostly has none.
+// removesDoubtfulQuotes reports whether a field has lost quotes that it did not need, in a table that no spreadsheet has written.
 func removesDoubtfulQuotes(r *Reader, _ []byte) bool {
-	d := r.table.rows.Dialect()
-	return (d.Quotes == table.QuotesAsNeeded || r.options.Escapes && r.options.Quotes == "") &&
-		slices.ContainsFunc(r.table.row.Fields, func(f table.Field) bool { return f.Quoted && (r.options.Escapes || !d.NeedsQuotes(f.Text)) })
+	t, d := r.table, r.table.rows.Dialect()
+	t.unlikeSheet = t.unlikeSheet || d.Quotes == table.QuotesAsNeeded &&
+		slices.ContainsFunc(t.row.Fields, func(f table.Field) bool { return !f.Quoted && bytes.ContainsAny(f.Text, `,"`) })
+	return (t.unlikeSheet || r.options.Escapes && r.options.Quotes == "") &&
+		slices.ContainsFunc(t.row.Fields, func(f table.Field) bool { return f.Quoted && (r.options.Escapes || !d.NeedsQuotes(f.Text)) })
 }
 
 // keepsEscapes reports whether a field has backslashes, and each is an escape that databases write. They double those of JSON.
@@ -365,7 +367,7 @@ func keepsEscapes(r *Reader, row []byte) bool {
 		switch separator := r.table.rows.Dialect().Separator; {
 		case cell == table.NullEscape:
 			return string(r.options.NullMarker) != cell
-		case separator == "," || separator == ";" || f.Quoted || !strings.Contains(cell, `\`):
+		case separator == "," || separator == ";" || f.Quoted || !strings.Contains(cell, `\`) || strings.Index(rest, `:\`) == 1: // as in C:\temp
 			return false
 		case strings.IndexByte(`{["`, cell[0]) >= 0:
 			return !strings.Contains(rest, `\`)

@@ -215,7 +215,7 @@ func (r *Reader) isUndecoded(piece []byte) bool {
 // buildRecord returns the result of Next for a result of nextPiece, or errNoRecord.
 func (r *Reader) buildRecord(ctx context.Context, piece *text.Line, err error) (*omnibus.Record, error) {
 	if err == nil && r.isUndecoded(piece.Bytes) {
-		err = cli.BadInput("it has bytes that are invalid in "+r.options.Encoding, text.EncodingHint)
+		err = cli.BadInput("it has bytes that are invalid in "+r.options.Encoding+", or the character U+FFFD that replaces such bytes", text.EncodingHint)
 		if r.table != nil && r.table.row.Header {
 			r.table.tableState = tableState{base: piece.Seq - piece.Number, sourceErr: err}
 		}

@@ -47,6 +47,7 @@ type tableState struct {
 	first            table.ColumnNames // the cells of that record
 	valueRows        int               // if it has only words: the rows since then that have values, and none like it; else -1
 	valueColumn      int               // the number, from 1, of a column in which it has a number or a time, or 0
+	unlikeSheet      bool              // a cell of tsv has lacked quotes that a spreadsheet would write
 }
 
 // keyValueColumns has the indexes of columns in a row, from 0. -1 means none.
