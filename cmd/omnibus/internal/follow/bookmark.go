@@ -240,7 +240,7 @@ func (b *Bookmark) readState(ctx context.Context) (err error) {
 		fresh.Table = s.Table
 		for i := range fresh.Table.Rows {
 			p := &fresh.Table.Rows[i].Progress
-			*p = progress{Skip: p.Skip}
+			p.rewind()
 		}
 	}
 	*s, b.complete = fresh, false

@@ -3,9 +3,12 @@ package follow
 // The settings that a bookmark keeps, so that a line becomes the same record in each run.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+
+	decoding "github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // These are options that may change between runs.
@@ -17,9 +20,10 @@ const (
 	RequestSize = "max.request.size"
 )
 
-// addsQuotes reports whether a changed option is --quotes for tsv that had none. That is allowed, because any row can ask for it.
-func addsQuotes(name, before string, options map[string]string) bool {
-	return name == "--quotes" && before == "" && options["--format"] == "tsv"
+// mayAdd reports whether a job that has begun without a flag may get it. Any later row or file can ask for these.
+func (c *Config) mayAdd(flag string) bool {
+	return flag == "--quotes" && c.Input.Format == "tsv" ||
+		flag == "--encoding" && decoding.KeepsLines(c.Input.Encoding, cmp.Or(string(c.Input.Delimiter), "\n"))
 }
 
 // checkSameJob returns an error if the topic or the options differ from those that the job was begun with.
@@ -34,7 +38,7 @@ func (s *bookmarkState) checkSameJob(c *BookmarkConfig) error {
 		before, now := s.Options[name], c.Options[name]
 		switch {
 		case before == now || name == PartitionerClass || name == CRLFEndsLines || name == RequestSize && !s.Settled:
-		case name == RequestSize, addsQuotes(name, before, s.Options):
+		case name == RequestSize, before == "" && c.mayAdd(name) && (s.Settled || name == "--quotes"): // unsettled records are compared with the log
 			s.Options[name] = now
 		default:
 			return fmt.Errorf("%s was %q in the earlier run, but is now %q", name, before, now)

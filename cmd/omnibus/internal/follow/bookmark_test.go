@@ -127,14 +127,23 @@ func TestOpenBookmark_GoesOnWithAFileThatNowNeedsAnEncoding(t *testing.T) {
 	}
 }
 
-func TestCheckSameJob_LetsOnlyTSVAddQuotes(t *testing.T) {
+func TestCheckSameJob_LetsAJobAddWhatARowAsksFor(t *testing.T) {
 	for _, test := range []struct {
-		format, before string
-		ok             bool
-	}{{"tsv", "", true}, {"tsv", "double", false}, {"csv", "", false}} {
-		s := bookmarkState{Options: map[string]string{"--format": test.format, "--quotes": test.before}}
-		err := s.checkSameJob(&BookmarkConfig{Options: map[string]string{"--format": test.format, "--quotes": "none"}})
-		if (err == nil) != test.ok || test.ok && s.Options["--quotes"] != "none" {
+		format, flag, before, now string
+		settled, ok               bool
+	}{
+		{"tsv", "--quotes", "", "none", false, true},
+		{"tsv", "--quotes", "double", "none", true, false},
+		{"csv", "--quotes", "", "none", true, false},
+		{"csv", "--encoding", "", "gbk", true, true},
+		{"csv", "--encoding", "", "gbk", false, false},
+		{"csv", "--encoding", "gbk", "utf-16le", true, false},
+		{"csv", "--encoding", "", "ibm037", true, false},
+	} {
+		s := bookmarkState{Options: map[string]string{test.flag: test.before}, Settled: test.settled}
+		c := newSite(t, "--format "+test.format+" "+test.flag+" "+test.now).config.Config
+		err := s.checkSameJob(&BookmarkConfig{Config: c, Options: map[string]string{test.flag: test.now}})
+		if (err == nil) != test.ok || test.ok && s.Options[test.flag] != test.now {
 			t.Errorf("%+v: %v, and the options %v", test, err, s.Options)
 		}
 	}

@@ -66,6 +66,8 @@ type journalState struct {
 	header
 	// Settings has JournalConfig.Fixed and Syntax.
 	Settings map[string]string `json:"settings"`
+	// Encoding is --encoding of the last run. Settings has only its class.
+	Encoding string `json:"encoding,omitempty"`
 	// CRLFEndsLines is the opposite of input.Options.KeepPlainCRLF in the first run, and holds for all runs.
 	CRLFEndsLines bool `json:"crlf_ends_lines,omitempty"`
 	// Begun is set if records were stored that no note shows, because an older version stored them.
@@ -129,14 +131,21 @@ func applyNote(ctx context.Context, r *row, notes Journal) error {
 	return nil
 }
 
+// hasRecords reports whether a record was ever stored.
+func (s *journalState) hasRecords() bool {
+	return s.Begun || slices.ContainsFunc(s.Table.Rows, func(r row) bool { return r.Seq > 0 })
+}
+
 // checkSettings returns an error if a setting has changed that must not.
 func (c *JournalConfig) checkSettings(s *journalState) error {
 	fixed := c.Fixed
-	if s.Begun || slices.ContainsFunc(s.Table.Rows, func(r row) bool { return r.Seq > 0 }) {
+	if s.hasRecords() {
 		fixed = c.settings()
 	}
 	for _, name := range slices.Sorted(maps.Keys(fixed)) {
-		if before, known := s.Settings[name]; known && before != fixed[name] && !addsQuotes(name, before, s.Settings) {
+		before, known := s.Settings[name]
+		wasUnset := before == "" || name == "--encoding" && s.Encoding == ""
+		if known && before != fixed[name] && !(wasUnset && c.mayAdd(name)) {
 			return fmt.Errorf("%s is %q, but was %q when %s was created: keep the old value, or choose another folder with --resume=DIR to send all files again; "+
 				"move files that need the new value to a folder of their own, with its own journal", name, fixed[name], before, c.State)
 		}
@@ -190,12 +199,15 @@ func Run(ctx context.Context, c JournalConfig, journal Journal) (Result, error) 
 		return Result{}, err
 	}
 	changed := !maps.Equal(state.Settings, c.settings())
-	if state.Settings == nil {
+	if migrated {
+		state.Table.keepUnmarkedForms(ctx, &c.Config)
+	}
+	if state.Encoding = c.Input.Encoding; state.Settings == nil {
 		state.CRLFEndsLines = !c.Input.KeepPlainCRLF
 	}
-	for i := range state.Table.Rows {
-		if r := &state.Table.Rows[i]; changed && r.Seq == 0 && !state.Begun { // the new syntax may find records
-			r.Progress = progress{Skip: r.Progress.Skip}
+	if changed && !state.hasRecords() { // the new syntax may find records
+		for i := range state.Table.Rows {
+			state.Table.Rows[i].Progress.rewind()
 		}
 	}
 	state.header, state.Settings, c.Input.KeepPlainCRLF = tableHeader, c.settings(), !state.CRLFEndsLines

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -347,6 +348,26 @@ func TestRun(t *testing.T) {
 			s.rename("a.log", "a.log.1")
 			s.write("a.log", wide("一上海\r\n"))
 			s.expect("一上海")
+		}},
+		"NULs in a first line that an earlier version sent": {"", "*.log", func(s *site) {
+			const sent = "x\x00\x00a\n"
+			s.write("a.log", sent+"b\n")
+			slot := oldSlot{oldProgress: oldProgress{Seq: 1, Path: s.path("a.log"), Lines: 1, File: oldFile{Bytes: int64(len(sent)), Sum: sum{}.add([]byte(sent)).CRC}}}
+			status, _ := statPath(slot.Path)
+			slot.File.Inode = status.number
+			s.notes["file/0"], _ = json.Marshal(slot.oldProgress)
+			old, err := json.Marshal(map[string]any{"format": tableHeader.Format, "version": 1, "since": time.Now(), "files": []oldSlot{slot}})
+			s.must(errors.Join(err, os.WriteFile(filepath.Join(s.config.State, tableName), old, 0o600)))
+			s.expect("b")
+		}},
+		"skipped text stays so after a flag is added": {"--format tsv", "*.tsv", func(s *site) {
+			s.config.FromEnd = true
+			s.write("a.tsv", "1\told\n")
+			s.expect()
+			s.write("a.tsv", "2\t\"new\"\n")
+			s.expect("[unreadable]")
+			s.config.Input.Quotes, s.config.Syntax = "double", map[string]string{"--quotes": "double"}
+			s.expect("2=new")
 		}},
 		"NULs before and after the text": {"", "*.log", func(s *site) {
 			nuls := strings.Repeat("\x00", 2*blockBytes)

@@ -338,14 +338,14 @@ func (m *migration) unpackRows(ctx context.Context, s *bookmarkState, c *Config)
 }
 
 // keepUnmarkedForms stores how a file with NULs near its beginning was read. Earlier versions recognized UTF-16 without a byte order mark,
-// and took other such files as bytes. Now they need --encoding, which a job cannot add.
-func (m *migration) keepUnmarkedForms(ctx context.Context, c *Config) {
+// and took other such files as bytes. Now they need --encoding, which the job does not have.
+func (t *table) keepUnmarkedForms(ctx context.Context, c *Config) {
 	if c.Input.AllowsNULs() {
 		return
 	}
 	reader := &diskReader{ctx: ctx, keepsNULs: true, buffer: make([]byte, blockBytes)}
-	for i := range m.Rows {
-		r := &m.Rows[i]
+	for i := range t.Rows {
+		r := &t.Rows[i]
 		status, _ := statPath(r.Path)
 		f := reader.newFile(entry{path: r.Path, role: live, status: status}, nil)
 		if r.Progress.Preamble.Form != "" || !status.regular || f.open() != nil {

@@ -309,7 +309,7 @@ func (f *follower) countSkipped(ctx context.Context, s *stream) error {
 		return err
 	}
 	m := r.markEnd()
-	m.Skip, m.ends = 0, false
+	m.Skip, m.Skipped, m.ends = 0, t.to, false
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r.commit(m)

@@ -55,9 +55,13 @@ type progress struct {
 	Preamble input.Preamble `json:"preamble,omitzero"`
 	// Unended is the last record if it had no end. It is sent again if it grows.
 	Unended input.Unended `json:"unended,omitzero"`
-	// Skip is the length of a text whose lines count as finished, until they are counted.
-	Skip int64 `json:"skip,omitempty"`
+	// Skip is the length of a text whose lines count as finished, until they are counted. Skipped is that length afterwards.
+	Skip    int64 `json:"skip,omitempty"`
+	Skipped int64 `json:"skipped,omitempty"`
 }
+
+// rewind forgets what was read, but not what was to be skipped.
+func (p *progress) rewind() { *p = progress{Skip: max(p.Skip, p.Skipped)} }
 
 // finishedBytes returns the length of the text that is known to be finished.
 func (p *progress) finishedBytes() int64 {

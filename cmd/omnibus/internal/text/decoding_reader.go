@@ -21,7 +21,7 @@ type DecodingConfig struct {
 	NoDecompress bool
 	// Binary accepts input that is not text, and keeps it byte for byte after decompression.
 	Binary bool
-	// Encoding is the encoding of text without a byte order mark. Nil means UTF-8.
+	// Encoding is the encoding of text without a byte order mark. Nil means UTF-8. UTF-16 holds only as Earlier does.
 	Encoding encoding.Encoding
 	// Earlier is the form of the text that this input continues, as after a rotation. It holds unless the input has a mark, or cannot have it.
 	Earlier UnicodeForm
@@ -53,6 +53,11 @@ type DecodingReader struct {
 
 // NewDecodingReader returns the DecodingReader of from.
 func NewDecodingReader(from io.Reader, config DecodingConfig) *DecodingReader {
+	if form := unicodeFormOf(config.Encoding); form != "" { // each file has its own form, so a job can mix them
+		if config.Encoding = nil; !config.Midway && (config.Earlier == "" || config.Earlier == markedUTF8) {
+			config.Earlier = form
+		}
+	}
 	r := &DecodingReader{config: config, from: from, form: config.Earlier, begun: config.Midway}
 	if config.Midway && !config.Binary {
 		r.decode()

@@ -97,6 +97,7 @@ func TestWhatAnInputHolds(t *testing.T) {
 		{"UTF-16, one letter a line", wide(little, "\ufeff京\n都\n"), DecodingConfig{}, "京\n都\n"},
 		{"UTF-16 that is cut off", wide(little, "\ufefftea\n")[:9], DecodingConfig{}, "tea\ufffd"},
 		{"UTF-16 by its name", wide(big, text), DecodingConfig{Encoding: UTF16BE.encoding()}, text},
+		{"UTF-8 among files in UTF-16", text, DecodingConfig{Encoding: UTF16LE.encoding()}, text},
 		{"UTF-16 like the file before", wide(little, "上海\n"), DecodingConfig{Earlier: UTF16LE}, "上海\n"},
 		{"UTF-8 after a file in UTF-16", "the writer was replaced\n", DecodingConfig{Earlier: UTF16LE}, "the writer was replaced\n"},
 		{"NULs after the first line", "a\nb\x00\n", DecodingConfig{}, "a\nb\x00\n"},

@@ -51,6 +51,16 @@ func (f UnicodeForm) encoding() encoding.Encoding {
 	return nil
 }
 
+// unicodeFormOf returns the form that has an encoding, or "".
+func unicodeFormOf(e encoding.Encoding) UnicodeForm {
+	for _, known := range marks {
+		if e != nil && e == known.form.encoding() {
+			return known.form
+		}
+	}
+	return ""
+}
+
 // formOf returns the form of a text with these first bytes, and the length of its mark. open reports whether more bytes may change that.
 func (c *DecodingConfig) formOf(head []byte) (form UnicodeForm, mark int, open bool) {
 	for _, known := range marks {
@@ -148,6 +158,12 @@ func DelimiterClass(name, delimiter string) string {
 		return fmt.Sprint(e)
 	}
 	return "ASCII-compatible"
+}
+
+// KeepsLines reports whether an encoding leaves the lines of text in UTF-8 where they are.
+func KeepsLines(name, delimiter string) bool {
+	e, _ := LookupEncoding(name)
+	return e == nil || unicodeFormOf(e) != "" || keepsDelimiter(e, delimiter)
 }
 
 // keepsDelimiter reports whether a delimiter has the same bytes in an encoding, and no other character has them.
