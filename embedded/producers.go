@@ -56,6 +56,8 @@ func (s *producerIDMapper) beforeProduce(request kmsg.Request) kmsg.Response {
 		name := topic.Topic
 		if topic.TopicID != ([16]byte{}) {
 			name = s.topics.lookupAndCache(s.cluster, topic.TopicID)
+			// kfake tells topics apart by name, and panics at two with unknown ids and no name. The response has only the id.
+			topic.Topic = string(topic.TopicID[:])
 		}
 		info := s.cluster.TopicInfo(name)
 		for j := range topic.Partitions {

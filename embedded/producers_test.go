@@ -3,6 +3,7 @@ package embedded
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"maps"
 	"path/filepath"
 	"testing"
 
@@ -143,6 +144,29 @@ func TestADamagedBatchIsRefusedAndNotMadeGood(t *testing.T) {
 	mapProducerID(batch, 12345)
 	if string(batch) != before {
 		t.Error("the separator gave a damaged batch a right checksum")
+	}
+}
+
+func TestProduceToSeveralUnknownTopicIDs(t *testing.T) {
+	p := newIdempotent(t, openBroker(t, Config{Dir: t.TempDir()}).Addr())
+	want := map[[16]byte]int16{{1}: kerr.UnknownTopicID.Code, {2}: kerr.UnknownTopicID.Code, p.topic: 0}
+	request := kmsg.NewPtrProduceRequest()
+	request.Acks, request.TimeoutMillis = -1, 5000
+	for id := range want {
+		request.Topics = append(request.Topics, kmsg.ProduceRequestTopic{
+			TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batchOf(p.id, 0, 0, 1)}},
+		})
+	}
+	response, err := request.RequestWith(testContext(t), p.client.SeedBrokers()[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := make(map[[16]byte]int16)
+	for _, topic := range response.Topics {
+		got[topic.TopicID] = topic.Partitions[0].ErrorCode
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("error codes %v, want %v", got, want)
 	}
 }
 
