@@ -79,17 +79,18 @@ type logHandler struct {
 
 type lineCounts struct{ warnings, errors atomic.Int64 }
 
-// levelKey is the context key for a level that decides, in place of a line's own, whether the line is written.
-type levelKey struct{}
-
-// Enabled implements slog.Handler. Warnings are counted even if they are not written.
-func (h *logHandler) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelWarn || h.writes(ctx, level)
+// Enabled implements slog.Handler. Warnings are counted even if they are not written, and an info line may end a trouble.
+func (h *logHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= min(h.level, slog.LevelInfo)
 }
 
-func (h *logHandler) writes(ctx context.Context, level slog.Level) bool {
-	if other, ok := ctx.Value(levelKey{}).(slog.Level); ok {
-		level = other
+// writes reports whether a line is written. The end of a trouble is written at every level that had its beginning, a warning.
+func (h *logHandler) writes(r slog.Record) bool {
+	level := r.Level
+	for a := range r.Attrs {
+		if a.Key == "trouble" {
+			level = max(level, slog.LevelWarn)
+		}
 	}
 	return level >= h.level
 }
@@ -104,7 +105,7 @@ func (h *logHandler) Handle(ctx context.Context, r slog.Record) error {
 	case r.Level >= slog.LevelWarn:
 		h.counts.warnings.Add(1)
 	}
-	if !h.writes(ctx, r.Level) {
+	if !h.writes(r) {
 		return nil
 	}
 	return h.out.Handle(ctx, r)

@@ -56,6 +56,23 @@ T ERROR first\nsecond\u001b
 	}
 }
 
+func TestLog_HasTheEndOfATroubleIfItHadTheBeginning(t *testing.T) {
+	for level, want := range map[string]int{"info": 3, "warn": 2, "error": 0} {
+		var out strings.Builder
+		f := &cli.Factory{IO: &cli.IO{Err: &out}}
+		if _, err := (LogFlags{Level: level}).install(f); err != nil {
+			t.Fatal(err)
+		}
+		log := f.Logger().With("outbox", "shop") // as package sqloutbox logs
+		log.Warn("cannot use the database; retrying", "trouble", kindDatabase, "event", "began")
+		log.Info("the database works again", "trouble", kindDatabase, "event", "ended")
+		log.Info("relaying")
+		if strings.Count(out.String(), "\n") != want {
+			t.Errorf("--log-level %s: want %d lines, got\n%s", level, want, &out)
+		}
+	}
+}
+
 func TestLog_RejectsUnknownValues(t *testing.T) {
 	for flags, want := range map[LogFlags]string{{Level: "loud"}: `--log-level is "loud"`, {Format: "xml"}: `--log-format is "xml"`} {
 		if _, err := flags.install(&cli.Factory{IO: &cli.IO{}}); err == nil || !strings.Contains(err.Error(), want) {

@@ -2,7 +2,6 @@ package service
 
 import (
 	"cmp"
-	"context"
 	"log/slog"
 	"maps"
 	"slices"
@@ -112,7 +111,6 @@ func (w *watcher) logBegin(t *openTrouble) {
 	}
 }
 
-// logEnd writes its line at every level that had the beginning.
 func (w *watcher) logEnd(t *openTrouble, known bool) {
 	m, ok := messages[t.Kind]
 	if !ok || !t.logged {
@@ -123,7 +121,7 @@ func (w *watcher) logEnd(t *openTrouble, known bool) {
 		event, m.ended = "unknown", "this process no longer sends, so it cannot see a trouble end"
 	}
 	lasted := (t.seen.Sub(t.Since) + watchInterval).Round(time.Second)
-	w.log.InfoContext(context.WithValue(context.Background(), levelKey{}, slog.LevelWarn), m.ended, append(t.attrs(event), "lasted", lasted)...)
+	w.log.Info(m.ended, append(t.attrs(event), "lasted", lasted)...)
 }
 
 func (t *openTrouble) attrs(event string) []any {
