@@ -96,7 +96,8 @@ func TestHTTP_TakesTheRequestsOfRESTProxyAndStrimzi(t *testing.T) {
 	if status != http.StatusNoContent {
 		t.Errorf("async: %d %s", status, text)
 	}
-	r.wantRecords("0 <a> <b>", "1 null null", "1 null <c>", "1 <k> <a\n> h=<abc> n=null at 1500000000000", "1 <> <>")
+	r.mustPost("orders/partitions/1?key=query", `{"records":[{"key":null,"value":"d"}]}`, restText)
+	r.wantRecords("0 <a> <b>", "1 null null", "1 null <c>", "1 <k> <a\n> h=<abc> n=null at 1500000000000", "1 <> <>", "1 <query> <d>")
 	var response struct{ Offsets []any }
 	text = r.mustPost("small", `{"records":[{}`+strings.Repeat(",{}", 2001)+`]}`, restJSON)
 	if err := json.Unmarshal([]byte(text), &response); err != nil || len(response.Offsets) != 2002 {

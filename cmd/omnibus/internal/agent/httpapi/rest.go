@@ -98,16 +98,16 @@ func (d *restDecoder) decodeRecord(r omnibus.Record) (omnibus.Record, error) {
 		}
 		value, err := d.readValue()
 		switch {
-		case err != nil:
-		case name == "key" && d.format == formatRESTJSON && value != nil:
+		case err != nil, value == nil:
+		case name == "key" && d.format == formatRESTJSON:
 			r.Key = d.formatKey(value)
 		case name == "key":
 			r.Key, err = d.decodeContent(value, d.format)
 		case name == "value":
 			r.Value, err = d.decodeContent(value, d.format)
-		case name == "partition" && value != nil:
+		case name == "partition":
 			r.Partition, err = parsePartition(strings.Trim(string(value), `"`))
-		case name == "timestamp" && value != nil:
+		case name == "timestamp":
 			r.Timestamp, err = parseTimestamp(string(value))
 		}
 		return err
