@@ -2,10 +2,12 @@ package kafkatest
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -89,17 +91,11 @@ func readOffsetRanges(t testing.TB, cl *kgo.Client, topic string) (map[int32]off
 	ctx, cancel := context.WithTimeout(context.Background(), readIdleMax)
 	defer cancel()
 	adm := kadm.NewClient(cl)
-	starts, err := adm.ListStartOffsets(ctx, topic)
-	if err == nil {
-		err = starts.Error()
-	}
+	starts, err := listOffsets(ctx, adm.ListStartOffsets, topic)
 	if err != nil {
 		t.Fatalf("kafkatest: list start offsets of topic %q: %v", topic, err)
 	}
-	ends, err := adm.ListEndOffsets(ctx, topic)
-	if err == nil {
-		err = ends.Error()
-	}
+	ends, err := listOffsets(ctx, adm.ListEndOffsets, topic)
 	if err != nil {
 		t.Fatalf("kafkatest: list end offsets of topic %q: %v", topic, err)
 	}
@@ -111,4 +107,19 @@ func readOffsetRanges(t testing.TB, cl *kgo.Client, topic string) (map[int32]off
 		}
 	}
 	return left, len(ends[topic])
+}
+
+// listOffsets repeats a request while a partition's leader is changing.
+func listOffsets(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string) (kadm.ListedOffsets, error) {
+	for {
+		offsets, err := list(ctx, topic)
+		if err == nil {
+			err = offsets.Error()
+		}
+		changing := errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.OffsetNotAvailable)
+		if !changing || ctx.Err() != nil {
+			return offsets, err
+		}
+		time.Sleep(250 * time.Millisecond)
+	}
 }
