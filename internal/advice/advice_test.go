@@ -56,14 +56,14 @@ func send(t *testing.T, p *omnibus.Producer, count, partitions, rate int, r omni
 }
 
 func TestABusyProducerIsToldToLinger(t *testing.T) {
-	watched(t, 4, quick, omnibus.Config{}, func(t *testing.T, p *omnibus.Producer, o *Observer) {
+	watched(t, 4, quick, omnibus.Config{Linger: 2 * time.Millisecond}, func(t *testing.T, p *omnibus.Producer, o *Observer) {
 		send(t, p, 6000, 4, 2000, omnibus.Record{Key: []byte("k"), Value: []byte("12345678")})
 		list := o.Advice()
 		if len(list) != 1 {
 			t.Fatalf("%d pieces of advice: %+v", len(list), list)
 		}
 		a := list[0]
-		if a.Setting != "linger.ms" || a.From != "5" || a.To != "20" || a.Confidence != high || a.Then.BatchRecords < 2.5*a.Now.BatchRecords {
+		if a.Setting != "linger.ms" || a.From != "2" || a.To != "20" || a.Confidence != high || a.Then.BatchRecords < 2.5*a.Now.BatchRecords {
 			t.Errorf("%+v", a)
 		}
 		if _, err := json.Marshal(list); err != nil { // fails for NaN and infinity
