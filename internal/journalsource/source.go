@@ -133,24 +133,42 @@ func (s *Source) Traits() forwarder.Traits {
 	}
 }
 
+// State implements forwarder.Source.
 func (s *Source) State() forwarder.State {
 	oldest, readable, next := s.log.Bounds()
 	return forwarder.State{Oldest: oldest, Readable: readable, Next: next, OwnTimestamps: s.log.HasOwnTimestamps(), Err: s.log.Err()}
 }
 
+// WaitReadable implements forwarder.Source.
 func (s *Source) WaitReadable(ctx context.Context, position uint64) error {
 	return s.log.WaitReadable(ctx, position)
 }
 
+// ReadFrom implements forwarder.Source.
 func (s *Source) ReadFrom(position uint64) forwarder.Reader { return s.log.Reader(position) }
-func (s *Source) Has(position uint64) bool                  { return s.log.Has(position) }
-func (s *Source) Count(from uint64) int64                   { return s.log.Count(from) }
-func (s *Source) CountLost(from, to uint64) int             { return s.log.CountLost(from, to) }
-func (s *Source) Assign(uint64, string, int32) (gap uint64) { return 0 }
-func (s *Source) Checkpoint() []byte                        { return s.log.Checkpoint() }
-func (s *Source) Completed() *journal.CompletedSet          { return s.log.Completed() }
-func (s *Source) MissingPositions() []uint64                { return s.log.MissingPositions() }
 
+// Has implements forwarder.Source.
+func (s *Source) Has(position uint64) bool { return s.log.Has(position) }
+
+// Count implements forwarder.Source.
+func (s *Source) Count(from uint64) int64 { return s.log.Count(from) }
+
+// CountLost implements forwarder.Source.
+func (s *Source) CountLost(from, to uint64) int { return s.log.CountLost(from, to) }
+
+// Assign implements forwarder.Source.
+func (s *Source) Assign(uint64, string, int32) (gap uint64) { return 0 }
+
+// Checkpoint implements forwarder.Source.
+func (s *Source) Checkpoint() []byte { return s.log.Checkpoint() }
+
+// Completed implements forwarder.Source.
+func (s *Source) Completed() *journal.CompletedSet { return s.log.Completed() }
+
+// MissingPositions implements forwarder.Source.
+func (s *Source) MissingPositions() []uint64 { return s.log.MissingPositions() }
+
+// Tag implements forwarder.Source.
 func (s *Source) Tag(position uint64) uint64 {
 	s.tags.Lock()
 	defer s.tags.Unlock()
@@ -162,6 +180,7 @@ func (s *Source) Tag(position uint64) uint64 {
 	return 0
 }
 
+// Admit implements forwarder.Source.
 func (s *Source) Admit(position uint64, _ *journal.Record, inherited bool) (forwarder.Admission, error) {
 	// A copy of the journal may use the same inherited id, and then an acknowledgement proves nothing until it is read back. The
 	// application gets it at once, so the record must survive a crash.
@@ -172,6 +191,7 @@ func (s *Source) Admit(position uint64, _ *journal.Record, inherited bool) (forw
 	return forwarder.Admission{Wait: wait}, nil
 }
 
+// Save implements forwarder.Source.
 func (s *Source) Save(cp checkpoint.Checkpoint) error {
 	cp.Done, cp.GivenTimestamps = s.release(cp.Done, cp.At), s.log.HasOwnTimestamps()
 	text, err := cp.Encode()
@@ -185,6 +205,7 @@ func (s *Source) Save(cp checkpoint.Checkpoint) error {
 	return nil
 }
 
+// Reject implements forwarder.Source.
 func (s *Source) Reject(ctx context.Context, position uint64, r journal.Record, reason string, saveRejection func() error) error {
 	if err := saveRejection(); err != nil {
 		return err
