@@ -110,6 +110,24 @@ func TestARushGetsRoom(t *testing.T) {
 	})
 }
 
+// Whether a batch leaves for lack of memory, or because it is full, depends on the order of goroutines. The burst does not.
+func TestABurstIsAllThatPassesABusyBuffer(t *testing.T) {
+	const ms = time.Millisecond
+	var l workload
+	add := func(began, done time.Duration) {
+		l.batches = append(l.batches, sentBatch{at: done - ms, queueTime: done - ms - began, age: done - began, bytes: 100, full: true})
+	}
+	for i := range time.Duration(12) { // four fit into the buffer, and one leaves every 20 ms
+		add(time.Second+max(i-3, 0)*20*ms, time.Second+(i+1)*20*ms)
+	}
+	for _, quiet := range []time.Duration{0, 900 * ms, 2 * time.Second} {
+		add(quiet, quiet+20*ms)
+	}
+	if got := l.largestBurst(); got != 1200 {
+		t.Errorf("a burst of %d bytes, want 1200", got)
+	}
+}
+
 func TestSilence(t *testing.T) {
 	for name, c := range map[string]struct {
 		config omnibus.Config

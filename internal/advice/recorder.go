@@ -31,20 +31,19 @@ type topicPartition struct {
 
 // sentBatch is a batch, recorded when it is first sent.
 type sentBatch struct {
-	at             time.Duration   // when it was sent, since the beginning of the recording
-	queueTime      time.Duration   // time from its first record until it was sent
-	arrivals       []arrivalOffset // arrival times of its records, or of those of a similar batch; nil if they are not known
-	age            time.Duration   // time from its first record to its outcome; 0 if it has none yet, or failed
-	partition      int32
-	records        int32
-	bytes          int32 // size of its records, uncompressed
-	wire           int32 // size as sent; 0 while it has no outcome
-	next           int64 // number in recorder.sent of the partition's next batch
-	waited         bool  // a caller waited for it
-	lingerExpired  bool  // it was sent because linger.ms was over
-	full           bool  // it was sent because it was full
-	memoryPressure bool  // it was sent because callers waited for memory
-	keyless        bool
+	at            time.Duration   // when it was sent, since the beginning of the recording
+	queueTime     time.Duration   // time from its first record until it was sent
+	arrivals      []arrivalOffset // arrival times of its records, or of those of a similar batch; nil if they are not known
+	age           time.Duration   // time from its first record to its outcome; 0 if it has none yet, or failed
+	partition     int32
+	records       int32
+	bytes         int32 // size of its records, uncompressed
+	wire          int32 // size as sent; 0 while it has no outcome
+	next          int64 // number in recorder.sent of the partition's next batch
+	waited        bool  // a caller waited for it
+	lingerExpired bool  // it was sent because linger.ms was over
+	full          bool  // it was sent because it was full
+	keyless       bool
 }
 
 // arrivalOffset is a number of records, with their arrival time relative to the first record of the batch.
@@ -122,7 +121,7 @@ func (r *recorder) onBatchSend(b omnibus.BatchLeave) {
 	number := r.sent.add(sentBatch{
 		at: at, queueTime: b.Boarded, partition: n, records: int32(b.Records), bytes: int32(b.Bytes - batchHeaderBytes),
 		waited: b.Reason == "waiter" || b.Reason == "flush", lingerExpired: b.Reason == "linger", full: b.Reason == "full",
-		memoryPressure: b.Reason == "pressure", arrivals: r.lastArrivals, keyless: r.keyless,
+		arrivals: r.lastArrivals, keyless: r.keyless,
 	})
 	state := &r.partitions[n]
 	if last := r.sent.at(state.last); last != nil {
