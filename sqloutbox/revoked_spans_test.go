@@ -51,7 +51,7 @@ func finish(t *testing.T, q *queue, rows int) {
 	for i := range uint64(rows) {
 		q.RecordPartition(first+i, "orders", 0)
 	}
-	q.Completed().Add(rows, func(i int) uint64 { return first + uint64(i) })
+	q.Complete(rows, func(i int) uint64 { return first + uint64(i) })
 	marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {ByPartition: map[int32]checkpoint.PartitionCheckpoint{0: {From: first + uint64(rows)}}}}}
 	text, err := marks.Encode()
 	if err := errors.Join(err, q.Save(text, 0)); err != nil {

@@ -34,9 +34,6 @@ func (s source) State() forwarder.State {
 	return forwarder.State{Oldest: oldest, Readable: next - 1, Next: next, OwnTimestamps: true, Err: s.Err()}
 }
 
-// Tag returns the position, because a row has no tag.
-func (s source) Tag(position uint64) uint64 { return position }
-
 func (s source) Assign(position uint64, topic string, partition int32) (gap uint64) {
 	s.RecordPartition(position, topic, partition)
 	return s.SequenceGap(topic, partition)
@@ -58,9 +55,9 @@ func (s source) Save(cp checkpoint.Checkpoint) error {
 	return s.queue.Save(text, cp.Done)
 }
 
-// Reject moves the row in one transaction, so its rejection need not be saved first.
-func (s source) Reject(_ context.Context, position uint64, _ journal.Record, reason string, _ func() error) error {
-	return s.refuse(position, reason)
+// Reject moves the row in one transaction, so its rejection need not be saved first. A row's tag is its position.
+func (s source) Reject(_ context.Context, position uint64, _ journal.Record, reason string, _ func() error) (tag uint64, err error) {
+	return position, s.refuse(position, reason)
 }
 
 // Oldest returns the first position that may have a row.
@@ -134,8 +131,10 @@ func (q *queue) Checkpoint() []byte {
 	return q.mu.checkpoint
 }
 
-// Completed implements forwarder.Source.
-func (q *queue) Completed() *journal.CompletedSet { return &q.completed }
+// Complete implements forwarder.Source.
+func (q *queue) Complete(count int, positionOf func(i int) uint64) {
+	q.completed.Add(count, positionOf)
+}
 
 // MissingPositions implements forwarder.Source.
 func (q *queue) MissingPositions() []uint64 {

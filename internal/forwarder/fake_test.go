@@ -64,11 +64,10 @@ func (s *fakeSource) WaitReadable(ctx context.Context, position uint64) error {
 func (s *fakeSource) Traits() Traits                      { return s.traits }
 func (s *fakeSource) ReadFrom(position uint64) Reader     { return &fakeReader{s, max(position, 1)} }
 func (s *fakeSource) Has(position uint64) bool            { return position < s.State().Next }
-func (s *fakeSource) Tag(position uint64) uint64          { return 100 + position }
 func (s *fakeSource) Count(from uint64) int64             { return int64(s.State().Next - from) }
 func (s *fakeSource) CountLost(_, _ uint64) int           { return 0 }
 func (s *fakeSource) Assign(uint64, string, int32) uint64 { return 0 }
-func (s *fakeSource) Completed() *journal.CompletedSet    { return &s.completed }
+func (s *fakeSource) Complete(n int, at func(int) uint64) { s.completed.Add(n, at) }
 func (s *fakeSource) MissingPositions() []uint64          { return nil }
 func (s *fakeSource) Close() error                        { return nil }
 
@@ -97,14 +96,14 @@ func (s *fakeSource) Save(cp checkpoint.Checkpoint) error {
 }
 
 // Reject fails once with rejectErr.
-func (s *fakeSource) Reject(_ context.Context, position uint64, _ journal.Record, _ string, saveRejection func() error) error {
+func (s *fakeSource) Reject(_ context.Context, position uint64, _ journal.Record, _ string, saveRejection func() error) (uint64, error) {
 	err := saveRejection()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err, s.rejectErr = cmp.Or(err, s.rejectErr), nil; err == nil {
 		s.rejected = append(s.rejected, position)
 	}
-	return err
+	return s.records[position-1].Tag, err
 }
 
 type fakeReader struct {

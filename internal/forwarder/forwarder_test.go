@@ -12,7 +12,7 @@ import (
 )
 
 func newSource(values ...string) *fakeSource {
-	s := &fakeSource{traits: Traits{Log: true}}
+	s := &fakeSource{traits: Traits{KeepsFinished: true}}
 	for _, value := range values {
 		s.add(value)
 	}
@@ -56,7 +56,7 @@ func TestForwarder_ContinuesFromAnOldCheckpointWithoutDuplicates(t *testing.T) {
 					second.saved = [][]byte{text}
 				}
 			}
-			second.traits.Log = log
+			second.traits.KeepsFinished = log
 			start(t, brokers, second).finish()
 			wantLog(t, brokers, "a", "b", "c")
 		})

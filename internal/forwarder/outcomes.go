@@ -111,10 +111,10 @@ func (f *Forwarder) CompleteBatch(part *accumulator.Partition, b *recordbatch.Ba
 		p.open.Add(-int64(b.Count()))
 	}
 	if o.Failure == nil {
-		f.Source.Completed().Add(b.Count(), b.Tag)
-	}
-	if o.Failure == nil && o.LogAppendTime < 0 {
-		f.retention.Add(part.Topic.Name, time.Since(time.UnixMilli(b.BaseTimestamp())))
+		f.Source.Complete(b.Count(), b.Tag)
+		if o.LogAppendTime < 0 {
+			f.retention.Add(part.Topic.Name, time.Since(time.UnixMilli(b.BaseTimestamp())))
+		}
 	}
 	f.pending.Lock() // until the callbacks are submitted: a Flush that finds no open record must find them
 	defer f.pending.Unlock()
@@ -124,7 +124,7 @@ func (f *Forwarder) CompleteBatch(part *accumulator.Partition, b *recordbatch.Ba
 
 // markCompleted is called when a record has its final outcome, so that the source may remove it.
 func (f *Forwarder) markCompleted(position uint64) {
-	f.Source.Completed().Add(1, func(int) uint64 { return position })
+	f.Source.Complete(1, func(int) uint64 { return position })
 }
 
 // completeFinished completes a record that an earlier session has finished.
@@ -181,7 +181,7 @@ func (s *session) rejectUnsent(stored *journal.Record, partition int32, position
 // claimRejection reports whether the caller has to store and report the rejection of a record. An earlier session may have
 // done so already, without saving it in its checkpoint.
 func (f *Forwarder) claimRejection(position uint64) bool {
-	if !f.traits.Log { // the record is gone once it is rejected
+	if !f.traits.KeepsFinished { // the record is gone once it is rejected
 		return true
 	}
 	claimed, reported := f.pending.claimRejection(position)
@@ -195,12 +195,13 @@ func (f *Forwarder) claimRejection(position uint64) bool {
 // the source and the checkpoint lists it as rejected, so that the next process stores it. To stop here would stop all topics.
 func (f *Forwarder) writeDeadLetter(checkpointer *checkpoint.Checkpointer, position uint64, report *Report) error {
 	var known bool
-	if report.Waiter, known = f.pending.peek(position); !known {
-		report.Labels.Tag = f.Source.Tag(position) // before the source may remove the record
-	}
+	report.Waiter, known = f.pending.peek(position)
 	letter := *report.Rejected
 	letter.Partition = report.Partition
-	err := f.Source.Reject(f.ctx, position, letter, report.Failure.Err.Error(), func() error { return checkpointer.SyncRejection(position) })
+	tag, err := f.Source.Reject(f.ctx, position, letter, report.Failure.Err.Error(), func() error { return checkpointer.SyncRejection(position) })
+	if !known {
+		report.Labels.Tag = tag
+	}
 	overflow := errors.Is(err, ErrNoRoom)
 	if err != nil && !overflow {
 		return err

@@ -120,7 +120,7 @@ func (r *sourceReader) updateProgress() {
 	// The source removes records only at a save, and no acknowledgement may follow a rejected record. A save also records where a
 	// journal ends, so that the next process notices if it is shorter.
 	moved, grown := r.progress.next.Swap(next) != next, r.progress.read.Swap(r.next) != r.next
-	if moved || grown && r.traits.Log {
+	if moved || grown && r.traits.KeepsFinished {
 		r.checkpointer.SaveSoon()
 	}
 }

@@ -89,7 +89,7 @@ func (f *Forwarder) openSession(ctx context.Context) (*session, error) {
 	}
 	state := f.Source.State()
 	s := &session{Forwarder: f, progress: newProgress(state.Oldest), newFrom: state.Next, ending: make(chan struct{}), unsent: new(callbacks.Queue)}
-	if f.traits.Log {
+	if f.traits.KeepsFinished {
 		s.progress.done, s.saved = cp.Done, checkpoint.NewSavedView(&cp)
 	}
 	s.checkpointer = checkpoint.NewCheckpointer(cp, s.saveWithRetry)
@@ -158,7 +158,7 @@ func (s *session) end() {
 	close(s.ending)
 	if s.traits.Volatile {
 		s.checkpointer.Sync() // even without changes: the saved checkpoints must cover all records that were released
-	} else if s.traits.Log {
+	} else if s.traits.KeepsFinished {
 		s.checkpointer.SaveSoon() // records where the journal ends
 	}
 	s.checkpointer.Close()

@@ -24,18 +24,19 @@ type Source interface {
 
 	// Checkpoint returns the checkpoint that was saved last, encoded, or nil.
 	Checkpoint() []byte
-	// Save makes a checkpoint durable. The source may then remove the records that are both finished in it and in Completed.
+	// Save makes a checkpoint durable. The source may then remove the records that are both finished in it and complete.
 	Save(cp checkpoint.Checkpoint) error
 
-	// Completed returns the set to which the forwarder adds the records that have their final outcome.
-	Completed() *journal.CompletedSet
-	// MissingPositions returns the positions of records that are not in Completed although the checkpoint counts them as finished.
+	// Complete notes that count records have their final outcome.
+	Complete(count int, positionOf func(i int) uint64)
+	// MissingPositions returns the positions of records that are not complete although the checkpoint counts them as finished.
 	// Unless there is a fault, such records exist only for a moment.
 	MissingPositions() []uint64
 
-	// Reject stores a record as a dead letter. If that is not atomic with removing the record, it first calls saveRejection, which
-	// keeps the next process from sending it. The error is ErrNoRoom if the record has to stay where it is.
-	Reject(ctx context.Context, position uint64, r journal.Record, reason string, saveRejection func() error) error
+	// Reject stores a record as a dead letter, and returns its tag, which a batch does not have. If that is not atomic with removing the
+	// record, it first calls saveRejection, which keeps the next process from sending it. The error is ErrNoRoom if the record has to
+	// stay where it is.
+	Reject(ctx context.Context, position uint64, r journal.Record, reason string, saveRejection func() error) (tag uint64, err error)
 
 	Close() error
 }
@@ -50,8 +51,6 @@ type Records interface {
 	ReadFrom(position uint64) Reader
 	// Has reports whether there is a record at a position.
 	Has(position uint64) bool
-	// Tag returns the tag with which the rejection of the record at a position is reported.
-	Tag(position uint64) uint64
 	// Count returns the number of records from a position on.
 	Count(from uint64) int64
 	// CountLost returns an upper bound for the number of records in [from, to) that have vanished although the checkpoint does not
@@ -87,9 +86,9 @@ type Traits struct {
 	Volatile bool
 	// Crashed means that the previous process did not close the source.
 	Crashed bool
-	// Log means that the source only grows at its end and shrinks in ranges. So finished and rejected records are read again, and a
-	// checkpoint also saves where the source ends.
-	Log bool
+	// KeepsFinished means that records are removed only in ranges. So finished and rejected records are read again, and a checkpoint
+	// also saves where the source ends.
+	KeepsFinished bool
 	// HoldsKeys means that a rejected record holds back later records with its key: see Admission.Reject.
 	HoldsKeys bool
 }

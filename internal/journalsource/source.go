@@ -129,7 +129,7 @@ func (s *Source) Start(f *forwarder.Forwarder, timeout error) {
 func (s *Source) Traits() forwarder.Traits {
 	return forwarder.Traits{
 		Resend: s.log.ResendsInDoubt(), ResendOption: "journal.Journal.Again (--on-doubt again)",
-		Volatile: s.Spills(), Crashed: s.log.Verdict().Crashed, Log: true,
+		Volatile: s.Spills(), Crashed: s.log.Verdict().Crashed, KeepsFinished: true,
 	}
 }
 
@@ -162,14 +162,16 @@ func (s *Source) Assign(uint64, string, int32) (gap uint64) { return 0 }
 // Checkpoint implements forwarder.Source.
 func (s *Source) Checkpoint() []byte { return s.log.Checkpoint() }
 
-// Completed implements forwarder.Source.
-func (s *Source) Completed() *journal.CompletedSet { return s.log.Completed() }
+// Complete implements forwarder.Source.
+func (s *Source) Complete(count int, positionOf func(i int) uint64) {
+	s.log.Completed().Add(count, positionOf)
+}
 
 // MissingPositions implements forwarder.Source.
 func (s *Source) MissingPositions() []uint64 { return s.log.MissingPositions() }
 
-// Tag implements forwarder.Source.
-func (s *Source) Tag(position uint64) uint64 {
+// readTag returns the tag of the record at a position.
+func (s *Source) readTag(position uint64) uint64 {
 	s.tags.Lock()
 	defer s.tags.Unlock()
 	s.tags.reader.Seek(position)
@@ -206,9 +208,10 @@ func (s *Source) Save(cp checkpoint.Checkpoint) error {
 }
 
 // Reject implements forwarder.Source.
-func (s *Source) Reject(ctx context.Context, position uint64, r journal.Record, reason string, saveRejection func() error) error {
+func (s *Source) Reject(ctx context.Context, position uint64, r journal.Record, reason string, saveRejection func() error) (tag uint64, err error) {
+	tag = s.readTag(position)
 	if err := saveRejection(); err != nil {
-		return err
+		return tag, err
 	}
 	refused, err := s.openDeadLetters()
 	if err == nil {
@@ -216,9 +219,9 @@ func (s *Source) Reject(ctx context.Context, position uint64, r journal.Record, 
 	}
 	if _, full := errors.AsType[*journal.FullError](err); full {
 		s.logger.Error("cannot move a rejected record to the journal's subfolder refused", "topic", r.Topic, "error", s.OverflowError())
-		return forwarder.ErrNoRoom
+		return tag, forwarder.ErrNoRoom
 	}
-	return err
+	return tag, err
 }
 
 // openDeadLetters returns the journal of dead letters.
