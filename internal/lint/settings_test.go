@@ -125,7 +125,7 @@ func wanted(setting string) string {
 	case "sasl.jaas.config":
 		return "" // its comment has them
 	default:
-		return strings.TrimSuffix(want, `; "?" is none`)
+		return strings.NewReplacer(`; "?" is none`, "", `, not "?"`, "").Replace(want)
 	}
 }
 
