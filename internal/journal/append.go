@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 )
 
@@ -45,18 +44,8 @@ func (l *Log) CheckSize(g RecordGroup) error {
 	return err
 }
 
-// Append adds a record and returns its position. Positions begin at 1. Append keeps no reference to the record. It blocks only
-// while more than TailBytes are to be written, or while the disk accepts no writes.
-func (l *Log) Append(r *Record) (position uint64, err error) {
-	return l.AppendContext(context.Background(), r)
-}
-
-// AppendContext is like Append, but stops waiting when ctx ends.
-func (l *Log) AppendContext(ctx context.Context, r *Record) (position uint64, err error) {
-	return l.AppendGroup(ctx, RecordGroup{Records: []Record{*r}})
-}
-
-// AppendGroup is like AppendContext for a group, and returns the position of its first record. A log that spills must not be
+// AppendGroup adds a group and returns the position of its first record. Positions begin at 1. It keeps no reference to the group. It
+// blocks only while more than TailBytes are to be written, or while the disk accepts no writes. A log that spills must not be
 // given a note, because it may never write the group.
 func (l *Log) AppendGroup(ctx context.Context, g RecordGroup) (first uint64, err error) {
 	for {
@@ -100,17 +89,7 @@ func (l *Log) WaitForSpace(ctx context.Context, g RecordGroup) error {
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for !l.hasSpaceLocked(size) {
-		if l.mu.err != nil {
-			return l.mu.err
-		}
-		if err := l.waitLocked(ctx, &l.mu.changed); err != nil {
-			return err
-		}
-	}
-	return nil
+	return l.waitUntil(ctx, &l.mu.changed, func() bool { return l.hasSpaceLocked(size) })
 }
 
 // appendErrLocked returns an error if a record of this size cannot be appended, even after a wait.
@@ -192,28 +171,21 @@ func (l *Log) MarkOwnTimestamps() {
 // HasOwnTimestamps reports whether this process or an earlier one has called MarkOwnTimestamps for a record that the log may have.
 func (l *Log) HasOwnTimestamps() bool { return l.ownTimestamps.marked.Load() }
 
-func (l *Log) loadOwnTimestamps() error {
-	f, err := l.options.Files.Open(filepath.Join(l.dir, ownTimestampsName), os.O_RDONLY)
+func (t *ownTimestamps) load(d folder) error {
+	err := d.touch(ownTimestampsName, os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
-		return withDiskErrorHint(err)
-	}
-	l.MarkOwnTimestamps() // not saved: its creation may not have been synced
-	return f.Close()
+	t.marked.Store(true) // not saved: its creation may not have been synced
+	return withDiskErrorHint(err)
 }
 
-// saveOwnTimestamps is called before records are written.
-func (l *Log) saveOwnTimestamps() error {
-	if l.ownTimestamps.saved || !l.HasOwnTimestamps() {
+// save is called before records are written.
+func (t *ownTimestamps) save(d folder) error {
+	if t.saved || !t.marked.Load() {
 		return nil
 	}
-	f, err := l.options.Files.Open(filepath.Join(l.dir, ownTimestampsName), os.O_WRONLY|os.O_CREATE)
-	if err != nil {
-		return err
-	}
-	err = errors.Join(f.Sync(), f.Close(), l.options.Files.SyncDir(l.dir))
-	l.ownTimestamps.saved = err == nil
+	err := d.create(ownTimestampsName, "")
+	t.saved = err == nil
 	return err
 }

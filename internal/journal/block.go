@@ -48,9 +48,6 @@ func (l *Log) closeFrameLocked(f *frame) {
 	}
 }
 
-// endPosition returns the position after the frame's last record.
-func (f *frame) endPosition() uint64 { return f.first + uint64(f.count) }
-
 func (f *frame) bytes() []byte { return f.block.memory[f.start:f.end] }
 
 // maxNotesSize returns an upper bound for the encoded size of the frames' notes.

@@ -5,13 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
-
-	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
 
 const (
@@ -29,14 +24,7 @@ func (l *Log) Checkpoint() []byte {
 // SaveCheckpoint saves a small state of the caller, in place of the previous one. After a crash, either the old or the new state is
 // there.
 func (l *Log) SaveCheckpoint(state []byte) error {
-	err := l.saveCheckpoint(state)
-	if syserr.IsDiskFull(err) {
-		l.writing <- struct{}{} // otherwise a record could take the room that the reserve frees
-		defer func() { <-l.writing }()
-		l.removeSpareFile()
-		err = l.saveCheckpoint(state)
-	}
-	return withDiskErrorHint(err)
+	return withDiskErrorHint(l.spare.withReserve(func() error { return l.saveCheckpoint(state) }))
 }
 
 func (l *Log) saveCheckpoint(state []byte) error {
@@ -48,7 +36,7 @@ func (l *Log) saveCheckpoint(state []byte) error {
 	if closed {
 		return ErrClosed
 	}
-	err := l.replaceCheckpointFile(state)
+	err := storeCheckpoint(l.folder, state)
 	if err != nil {
 		err = fmt.Errorf("save the checkpoint: %w", err)
 	}
@@ -60,60 +48,33 @@ func (l *Log) saveCheckpoint(state []byte) error {
 	return err
 }
 
-func (l *Log) replaceCheckpointFile(state []byte) error {
+// storeCheckpoint replaces the checkpoint file.
+func storeCheckpoint(d folder, state []byte) error {
 	b := appendFileMagic(make([]byte, 0, checkpointHeaderBytes+len(state)), checkpointMagic, oldestReader)
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(state, castagnoli))
 	b = append(b, state...)
-	path := filepath.Join(l.dir, checkpointName)
-	next := path + ".next"
-	f, err := l.options.Files.Open(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
-	if err != nil {
+	const next = checkpointName + ".next"
+	if err := d.withFile(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, func(f File, _ int64) error { return writeAndSync(f, b, 0) }); err != nil {
 		return err
 	}
-	if _, err = f.WriteAt(b, 0); err == nil {
-		err = f.Sync()
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := l.options.Files.Rename(next, path); err != nil {
-		return err
-	}
-	return l.options.Files.SyncDir(l.dir)
+	return d.install(next, checkpointName)
 }
 
-func loadCheckpoint(files FileSystem, dir string) ([]byte, error) {
-	path := filepath.Join(dir, checkpointName)
-	f, err := files.Open(path, os.O_RDONLY)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+// loadCheckpoint returns the state in the checkpoint file, or nil if there is none.
+func loadCheckpoint(d folder) ([]byte, error) {
+	b, err := d.readFile(checkpointName)
+	if b == nil || err != nil {
 		return nil, withDiskErrorHint(err)
 	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return nil, withDiskErrorHint(err)
+	path, err := d.path(checkpointName), checkFileMagic(b, checkpointMagic)
+	if err != nil && !errors.Is(err, errInvalidHeader) {
+		return nil, annotateError(path, err)
 	}
-	b := make([]byte, size)
-	if _, err := f.ReadAt(b, 0); err != nil && !errors.Is(err, io.EOF) {
-		return nil, withDiskErrorHint(err)
+	if err != nil || len(b) < checkpointHeaderBytes ||
+		crc32.Checksum(b[checkpointHeaderBytes:], castagnoli) != binary.LittleEndian.Uint32(b[prefaceBytes:]) {
+		return nil, fmt.Errorf("journal: %s is damaged: move it away to continue; records that were already sent will be sent again", path)
 	}
-	if err := checkFileMagic(b, checkpointMagic); err != nil && !errors.Is(err, errInvalidHeader) {
-		return nil, fmt.Errorf("journal: %s %w", path, err)
-	} else if err != nil || len(b) < checkpointHeaderBytes {
-		return nil, damagedCheckpointError(path)
-	}
-	state := b[checkpointHeaderBytes:]
-	if crc32.Checksum(state, castagnoli) != binary.LittleEndian.Uint32(b[prefaceBytes:]) {
-		return nil, damagedCheckpointError(path)
-	}
-	return state, nil
-}
-
-func damagedCheckpointError(path string) error {
-	return fmt.Errorf("journal: %s is damaged: move it away to continue; records that were already sent will be sent again", path)
+	return b[checkpointHeaderBytes:], nil
 }
 
 // Save saves the checkpoints. Then it removes the segments that end before a position, if the CompletedSet has an outcome for each of their
@@ -134,13 +95,13 @@ func (l *Log) Save(checkpoint []byte, before uint64) error {
 	if listed.Marker != l.end.times() { // the marker was just created
 		return l.Save(checkpoint, before)
 	}
-	l.SetCheckpointPosition(before)
+	l.setCheckpointPosition(before)
 	before = l.removablePosition(before)
 	for _, s := range segments[:len(segments)-1] {
 		if s.last >= before {
 			break
 		}
-		if err := l.remove(s); err != nil {
+		if err := l.removeSegment(s); err != nil {
 			return err
 		}
 	}

@@ -33,10 +33,11 @@ type SavedCheckpoint interface {
 	AllFinished(first, last uint64) bool
 }
 
-// compactor is the state of Compact. Who holds Log.compacting owns it, and the field stats of the segments.
+// compactor is the state of Compact. Who holds running owns it, and the field stats of the segments.
 type compactor struct {
-	oldest uint64    // first position of the oldest segment
-	since  time.Time // when that was first seen with a later segment
+	running slowLock
+	oldest  uint64    // first position of the oldest segment
+	since   time.Time // when that was first seen with a later segment
 }
 
 // segmentCompactionStats is what Compact has seen of a segment.
@@ -52,8 +53,8 @@ type segmentCompactionStats struct {
 // Save from removing. It is called about once a second, and calls parse only if there may be such records. It reports whether it
 // made room.
 func (l *Log) Compact(parse func(checkpoint []byte) (SavedCheckpoint, error)) (freed bool, err error) {
-	l.compacting <- struct{}{}
-	defer func() { <-l.compacting }()
+	l.compactor.running.Lock()
+	defer l.compactor.running.Unlock()
 	due, proven := l.compactCandidates()
 	if len(due) == 0 {
 		return false, nil
@@ -90,8 +91,8 @@ func (l *Log) Compact(parse func(checkpoint []byte) (SavedCheckpoint, error)) (f
 // Drop drops the records of earlier processes for which drop returns true, whatever their outcome. The saved checkpoints must not need
 // them.
 func (l *Log) Drop(drop func(position uint64, r *Record) bool) error {
-	l.compacting <- struct{}{}
-	defer func() { <-l.compacting }()
+	l.compactor.running.Lock()
+	defer l.compactor.running.Unlock()
 	l.mu.Lock()
 	segments, begun := slices.Clone(l.mu.segments), l.mu.hasSegment
 	l.mu.Unlock()
@@ -177,13 +178,7 @@ func (l *Log) compactSegment(s *segment, always bool, drop func(uint64, *Record)
 // rewriteWithSurvivors replaces a segment by its remainder. It reads only compacted segments before it if the remainder is empty.
 func (l *Log) rewriteWithSurvivors(r *Reader, rest survivingRecords) (done bool, err error) {
 	parts := l.mergeWithPrevious(rest)
-	err = l.replaceSegments(r, parts)
-	if syserr.IsDiskFull(err) {
-		l.writing <- struct{}{} // otherwise a record could take the room that the reserve frees
-		defer func() { <-l.writing }()
-		l.removeSpareFile()
-		err = l.replaceSegments(r, parts)
-	}
+	err = l.spare.withReserve(func() error { return l.replaceSegments(r, parts) })
 	if errors.Is(err, errRemoved) {
 		return false, nil
 	}
@@ -212,7 +207,7 @@ func (r *Reader) readSurvivors(s *segment, drop func(uint64, *Record) bool) (res
 		return nil
 	})
 	if errors.Is(err, errRemoved) {
-		err = nil // replace finds that too
+		err = nil // installSegment finds that too
 	}
 	return rest, dropped, err
 }

@@ -321,7 +321,7 @@ func TestVanished_CountsWhatTheMarksMayNeed(t *testing.T) {
 
 // keepMarks returns a function that puts the current marks back.
 func keepMarks(t *testing.T, l *Log) (restore func()) {
-	path := filepath.Join(l.dir, checkpointName)
+	path := filepath.Join(l.Dir(), checkpointName)
 	old, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

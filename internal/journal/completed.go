@@ -140,7 +140,7 @@ func (l *Log) Completed() *CompletedSet { return &l.completed }
 func (l *Log) removablePosition(before uint64) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if before <= l.mu.proven { // the tally may have forgotten these outcomes
+	if before <= l.mu.proven { // the set may have forgotten these outcomes
 		return before
 	}
 	l.mu.claimed = max(l.mu.claimed, before)

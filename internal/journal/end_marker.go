@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -35,20 +34,19 @@ func (n markerName) String() string { return fmt.Sprintf(markerFormat, n.Positio
 // The position is never ahead of what is on the disk, so only a new process id is synced. If the file cannot be renamed, the next
 // checkpoint tries again.
 type endMarker struct {
-	files   FileSystem
-	dir     string
+	folder  folder
 	process uint32
 
 	mu        sync.Mutex
-	names     []markerName // of the files in dir, sorted
+	names     []markerName // of the files in the folder, sorted
 	active    bool         // the only file has the id of this process, durably
 	inherited markerName   // the newest name that this process found
 	renamedAt time.Time
 }
 
-// loadEndMarker reads the marker of the log in dir.
-func loadEndMarker(files FileSystem, dir string) *endMarker {
-	m := &endMarker{files: files, dir: filepath.Join(dir, endDir), process: rand.Uint32() | 1}
+// loadEndMarker reads the marker of the log in a folder.
+func loadEndMarker(d folder) *endMarker {
+	m := &endMarker{folder: d.sub(endDir), process: rand.Uint32() | 1}
 	if m.names = m.list(); len(m.names) > 0 {
 		m.inherited = m.names[len(m.names)-1]
 	}
@@ -56,7 +54,7 @@ func loadEndMarker(files FileSystem, dir string) *endMarker {
 }
 
 func (m *endMarker) list() (names []markerName) {
-	texts, _ := m.files.Names(m.dir) // earlier versions have no marker
+	texts, _ := m.folder.names() // earlier versions have no marker
 	for _, text := range texts {
 		var n markerName
 		if _, err := fmt.Sscanf(text, markerFormat, &n.Position, &n.Process); err == nil && n.String() == text {
@@ -67,14 +65,12 @@ func (m *endMarker) list() (names []markerName) {
 	return names
 }
 
-func (m *endMarker) path(n markerName) string { return filepath.Join(m.dir, n.String()) }
-
 // sync makes the names durable that an earlier process has left, so that a checkpoint can refer to them.
 func (m *endMarker) sync() error {
 	if len(m.names) == 0 {
 		return nil
 	}
-	return m.files.SyncDir(m.dir)
+	return m.folder.sync()
 }
 
 // owner returns what a checkpoint saves of the marker: this process, and the name that the marker has until it has that id.
@@ -94,7 +90,7 @@ func (m *endMarker) times() fileTimes {
 	if len(m.names) == 0 {
 		return fileTimes{}
 	}
-	return timesOf(m.path(m.names[len(m.names)-1]))
+	return timesOf(m.folder.path(m.names[len(m.names)-1].String()))
 }
 
 // isForeign reports whether a checkpoint was saved by another process than the last one that used the folder. It then says nothing
@@ -147,7 +143,7 @@ func (m *endMarker) advanceLocked(position uint64) bool {
 	if position <= m.names[0].Position {
 		return false
 	}
-	if m.files.Rename(m.path(m.names[0]), m.path(name)) != nil {
+	if m.folder.rename(m.names[0].String(), name.String()) != nil {
 		m.names, m.active = m.list(), false // the file may have been deleted
 		return false
 	}
@@ -158,7 +154,7 @@ func (m *endMarker) advanceLocked(position uint64) bool {
 // takeOverLocked leaves one file, with a name of this process.
 func (m *endMarker) takeOverLocked(name markerName) error {
 	for ; len(m.names) > 1; m.names = m.names[1:] {
-		if err := m.files.Remove(m.path(m.names[0])); err != nil {
+		if err := m.folder.remove(m.names[0].String()); err != nil {
 			return err
 		}
 	}
@@ -167,7 +163,7 @@ func (m *endMarker) takeOverLocked(name markerName) error {
 	case len(m.names) == 0:
 		err = m.create(name)
 	case m.names[0].Process != m.process:
-		err = m.files.Rename(m.path(m.names[0]), m.path(name))
+		err = m.folder.rename(m.names[0].String(), name.String())
 	default: // only the sync is missing
 		name = m.names[0]
 	}
@@ -175,16 +171,12 @@ func (m *endMarker) takeOverLocked(name markerName) error {
 		return err
 	}
 	m.names = []markerName{name}
-	return m.files.SyncDir(m.dir)
+	return m.folder.sync()
 }
 
 func (m *endMarker) create(name markerName) error {
-	if err := m.files.MakeDir(m.dir); err != nil {
+	if err := m.folder.files.MakeDir(m.folder.dir); err != nil {
 		return err
 	}
-	f, err := m.files.Open(m.path(name), os.O_WRONLY|os.O_CREATE)
-	if err != nil {
-		return err
-	}
-	return f.Close()
+	return m.folder.touch(name.String(), os.O_WRONLY|os.O_CREATE)
 }

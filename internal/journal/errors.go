@@ -46,11 +46,11 @@ type DamageError struct {
 // Error returns a text that includes which records are lost, and how to save the others.
 func (e *DamageError) Error() string {
 	return fmt.Sprintf("journal: %s is damaged at byte %d: %s; omnibus journal export saves what can be read, "+
-		"then move the folder away to start over, which also forgets its notes and an agent's idempotency keys", e.Path, e.Offset, e.DescribeLoss())
+		"then move the folder away to start over, which also forgets its notes and an agent's idempotency keys", e.Path, e.Offset, e.describeLoss())
 }
 
-// DescribeLoss returns a text that names the records that cannot be read.
-func (e *DamageError) DescribeLoss() string {
+// describeLoss returns a text that names the records that cannot be read.
+func (e *DamageError) describeLoss() string {
 	switch {
 	case e.Last < e.First:
 		return "that part has no record"

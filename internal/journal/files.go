@@ -2,9 +2,7 @@ package journal
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
-	"path/filepath"
 	"slices"
 )
 
@@ -39,29 +37,22 @@ func (l *Log) Segments() []Segment {
 
 // WasMoved reports whether the folder, or the segment that is being written, was removed or renamed.
 func (l *Log) WasMoved() bool {
-	before := l.lastSegmentPath()
-	names, err := l.options.Files.Names(l.dir)
-	missing := errors.Is(err, fs.ErrNotExist) || err == nil && !slices.Contains(names, filepath.Base(before))
-	return missing && l.lastSegmentPath() == before
+	before := l.lastSegmentName()
+	names, err := l.folder.names()
+	missing := errors.Is(err, fs.ErrNotExist) || err == nil && !slices.Contains(names, before)
+	return missing && l.lastSegmentName() == before
 }
 
-func (l *Log) lastSegmentPath() string {
+func (l *Log) lastSegmentLocked() *segment { return l.mu.segments[len(l.mu.segments)-1] }
+
+func (l *Log) lastSegmentName() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.segments[len(l.mu.segments)-1].path
+	return l.lastSegmentLocked().name()
 }
 
-// Remove removes the segment that begins at a position. Segments can be removed in any order, except the last one.
-func (l *Log) Remove(first uint64) error {
-	s, err := l.findRemovableSegment(first)
-	if err != nil {
-		return err
-	}
-	return l.remove(s)
-}
-
-// remove removes a segment, unless it was removed or replaced meanwhile.
-func (l *Log) remove(s *segment) error {
+// removeSegment removes a segment other than the last one, unless it was removed or replaced meanwhile.
+func (l *Log) removeSegment(s *segment) error {
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
 	if s.removed {
@@ -69,49 +60,24 @@ func (l *Log) remove(s *segment) error {
 	}
 	l.files.Lock()
 	defer l.files.Unlock()
-	return withDiskErrorHint(l.recycleAsSpareFile(s))
+	return withDiskErrorHint(l.recycle(s))
 }
 
-// recycleAsSpareFile makes a segment's file the spare file: overwriting a file takes a fraction of the time that it takes to extend one.
-// The caller holds the files lock and the segment's.
-func (l *Log) recycleAsSpareFile(s *segment) error {
-	l.reserved.Store(false)
-	if err := l.options.Files.Rename(s.path, l.sparePath()); err != nil {
-		return err
+// recycle makes a segment's file the spare file. The caller holds the files lock and the segment's.
+func (l *Log) recycle(s *segment) error {
+	err := l.spare.recycleLocked(s, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if !s.removed {
+			s.removed = true
+			l.mu.segments = slices.DeleteFunc(l.mu.segments, func(other *segment) bool { return other == s })
+			l.mu.bytes -= s.bytes
+		}
+	})
+	if err == nil {
+		wake(l.retry)
 	}
-	if !s.removed {
-		s.removed = true
-		l.removeFromSegmentList(s)
-	}
-	if err := l.options.Files.SyncDir(l.dir); err != nil {
-		l.spareMayBeSegment = true
-		return err
-	}
-	wake(l.retry)
-	return nil
-}
-
-func (l *Log) removeFromSegmentList(s *segment) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.mu.segments = slices.DeleteFunc(l.mu.segments, func(other *segment) bool { return other == s })
-	l.mu.bytes -= s.bytes
-}
-
-func (l *Log) findRemovableSegment(first uint64) (*segment, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.mu.closed {
-		return nil, ErrClosed
-	}
-	i := slices.IndexFunc(l.mu.segments, func(s *segment) bool { return s.first == first })
-	if i < 0 {
-		return nil, fmt.Errorf("journal: no segment begins at %d", first)
-	}
-	if i == len(l.mu.segments)-1 {
-		return nil, fmt.Errorf("journal: the segment starting at %d is being written", first)
-	}
-	return l.mu.segments[i], nil
+	return err
 }
 
 // Has reports whether there is a record at a position.

@@ -1,11 +1,13 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -35,6 +37,108 @@ type File = interface {
 	Size() (int64, error)
 	Truncate(size int64) error
 	Sync() error
+}
+
+// folder is a folder of a FileSystem. Its methods take the names of files in it.
+type folder struct {
+	files FileSystem
+	dir   string
+}
+
+func (d folder) path(name string) string      { return filepath.Join(d.dir, name) }
+func (d folder) sub(name string) folder       { return folder{d.files, d.path(name)} }
+func (d folder) names() ([]string, error)     { return d.files.Names(d.dir) }
+func (d folder) rename(from, to string) error { return d.files.Rename(d.path(from), d.path(to)) }
+func (d folder) remove(name string) error     { return d.files.Remove(d.path(name)) }
+func (d folder) sync() error                  { return d.files.SyncDir(d.dir) }
+
+// open opens a file, and returns its size.
+func (d folder) open(name string, flag int) (f File, size int64, err error) {
+	if f, err = d.files.Open(d.path(name), flag); err != nil {
+		return nil, 0, err
+	}
+	if size, err = f.Size(); err != nil {
+		return nil, 0, errors.Join(err, f.Close())
+	}
+	return f, size, nil
+}
+
+// withFile opens a file for the duration of a function.
+func (d folder) withFile(name string, flag int, do func(f File, size int64) error) error {
+	f, size, err := d.open(name, flag)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(do(f, size), f.Close())
+}
+
+// touch opens a file and closes it.
+func (d folder) touch(name string, flag int) error {
+	return d.withFile(name, flag, func(File, int64) error { return nil })
+}
+
+// readFile returns the content of a file, or nil if it does not exist.
+func (d folder) readFile(name string) (content []byte, err error) {
+	err = d.withFile(name, os.O_RDONLY, func(f File, size int64) error {
+		content = make([]byte, size)
+		_, err := readAt(f, content, 0)
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return content, err
+}
+
+// create makes a file that survives a power failure.
+func (d folder) create(name, content string) error {
+	f, _, err := d.open(name, os.O_WRONLY|os.O_CREATE)
+	if err != nil {
+		return err
+	}
+	if content != "" {
+		_, err = f.WriteAt([]byte(content), 0)
+	}
+	return errors.Join(err, f.Sync(), f.Close(), d.sync())
+}
+
+// install gives a synced file its final name, durably. The file must be closed: some systems cannot rename an open one.
+func (d folder) install(from, to string) error {
+	if err := d.rename(from, to); err != nil {
+		return err
+	}
+	return d.sync()
+}
+
+// readAt is f.ReadAt, for which the end of the file is no error.
+func readAt(f io.ReaderAt, b []byte, offset int64) (n int, err error) {
+	if n, err = f.ReadAt(b, offset); errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return n, err
+}
+
+func writeAndSync(f File, b []byte, offset int64) error {
+	if _, err := f.WriteAt(b, offset); err != nil {
+		return err
+	}
+	return f.Sync()
+}
+
+// writeAgain writes the bytes of a file in [from, to) once more, and syncs them. The previous process may have died because they could
+// not be synced.
+func writeAgain(f File, from, to int64) error {
+	b := make([]byte, min(readChunkBytes, to-from))
+	for offset := from; offset < to; offset += int64(len(b)) {
+		b = b[:min(int64(len(b)), to-offset)]
+		if _, err := readAt(f, b, offset); err != nil {
+			return err
+		}
+		if _, err := f.WriteAt(b, offset); err != nil {
+			return err
+		}
+	}
+	return f.Sync()
 }
 
 // osFileSystem is the operating system's file system.

@@ -102,7 +102,7 @@ func TestManyAppendAndOneReadsInOrder(t *testing.T) {
 		}
 	}
 	appending.Wait()
-	if files, err := os.ReadDir(l.dir); err != nil || len(files) > 5 {
+	if files, err := os.ReadDir(l.Dir()); err != nil || len(files) > 5 {
 		t.Errorf("%d files are left: %v", len(files), err)
 	}
 }
@@ -130,9 +130,6 @@ func TestAFullLogNamesBothSizesAndTakesMoreOnceSomethingIsRemoved(t *testing.T) 
 		t.Fatal(err)
 	}
 	mustStore(t, l, "more")
-	if err := l.Remove(l.Segments()[0].First); err == nil || !strings.Contains(err.Error(), "is being written") {
-		t.Errorf("the last segment: %v", err)
-	}
 }
 
 func TestAnAppendWaitsWhileTheDiskIsBehind(t *testing.T) {
@@ -233,7 +230,7 @@ func TestAfterCloseEverythingSaysSo(t *testing.T) {
 	}
 	_, appended := l.Append(&Record{})
 	_, _, read := l.Reader(1).Next(t.Context())
-	for _, err := range []error{appended, read, l.WaitSynced(t.Context(), 2), l.SaveCheckpoint(nil), l.Remove(1), l.Err()} {
+	for _, err := range []error{appended, read, l.WaitSynced(t.Context(), 2), l.SaveCheckpoint(nil), l.Err()} {
 		if !errors.Is(err, ErrClosed) {
 			t.Errorf("got %v", err)
 		}

@@ -6,34 +6,26 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 )
 
 // Log is an open journal. Its methods may be called from several goroutines.
 type Log struct {
-	dir           string
-	options       Options
-	unlock        func() error
-	verdict       Verdict
-	holes         []lostRange // see CountLost
-	end           *endMarker
-	ownTimestamps ownTimestamps
-	completed     CompletedSet
-	notes         *noteTable
-	noteFile      noteFile
-	wake          chan struct{} // wakes the writer
-	writerDone    chan struct{} // closed when the writer has ended
-	retry         chan struct{} // wakes the writer after a failure
-	files         sync.Mutex    // held while files are made, replaced and removed
-
-	writing           chan struct{} // holds an element while records are written, from the check of the reserve on
-	reserved          atomic.Bool   // the spare file holds the reserve
-	spareMayBeSegment bool          // after a power failure the spare file may be a segment again: do not overwrite it; under files
-
-	compacting chan struct{} // holds an element while segments are compacted
-	compactor  compactor
-
+	folder         folder
+	options        Options
+	unlock         func() error
+	verdict        Verdict
+	holes          []lostRange // see CountLost
+	end            *endMarker
+	ownTimestamps  ownTimestamps
+	completed      CompletedSet
+	notes          noteFile
+	spare          spareFile
+	compactor      compactor
+	wake           chan struct{} // wakes the writer
+	writerDone     chan struct{} // closed when the writer has ended
+	retry          chan struct{} // wakes the writer after a failure
 	memoryPressure chan struct{} // see MemoryPressure
+	files          sync.Mutex    // held while files are made, replaced and removed
 
 	closeOnce sync.Once
 	closeErr  error
@@ -74,7 +66,7 @@ type Log struct {
 }
 
 // Dir returns the absolute path of the folder.
-func (l *Log) Dir() string { return l.dir }
+func (l *Log) Dir() string { return l.folder.dir }
 
 // fail ends all storing with err, and returns the error that ended it first.
 func (l *Log) fail(err error) error {
@@ -117,8 +109,8 @@ func (l *Log) Close() error {
 
 // unlockDir releases the folder after the writer has ended.
 func (l *Log) unlockDir() error {
-	l.compacting <- struct{}{}
-	defer func() { <-l.compacting }()
+	l.compactor.running.Lock()
+	defer l.compactor.running.Unlock()
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.mu.Lock()
@@ -129,6 +121,12 @@ func (l *Log) unlockDir() error {
 	l.mu.Unlock()
 	return errors.Join(err, l.unlock())
 }
+
+// slowLock is a mutex that is held for long. In a synctest bubble, time passes while a goroutine waits for it.
+type slowLock chan struct{}
+
+func (l slowLock) Lock()   { l <- struct{}{} }
+func (l slowLock) Unlock() { <-l }
 
 // notifier is a channel that is closed when the event next happens. It is nil if there is no waiter.
 type notifier chan struct{}
@@ -199,7 +197,7 @@ func (l *Log) SyncedPosition() uint64 {
 // WaitSynced blocks until the record at a position is on the disk, or was released. It returns the context's cause, or an error
 // if the record can never be stored.
 func (l *Log) WaitSynced(ctx context.Context, position uint64) error {
-	return l.wait(ctx, position, &l.mu.changed, func() uint64 { return l.mu.synced })
+	return l.waitUntil(ctx, &l.mu.changed, func() bool { return position <= l.mu.synced })
 }
 
 // WaitWritten has all records written that were appended so far, and waits until they are on the disk or were released. Its
@@ -236,13 +234,14 @@ func (l *Log) readablePositionLocked() uint64 {
 // WaitReadable blocks until a Reader can read the record at a position. It returns the context's cause, or an error if there
 // will be no such record.
 func (l *Log) WaitReadable(ctx context.Context, position uint64) error {
-	return l.wait(ctx, position, &l.mu.appended, l.readablePositionLocked)
+	return l.waitUntil(ctx, &l.mu.appended, func() bool { return position <= l.readablePositionLocked() })
 }
 
-func (l *Log) wait(ctx context.Context, position uint64, e *notifier, reachedLocked func() uint64) error {
+// waitUntil blocks until a condition holds, which it checks after each event. It returns the context's cause, or why the log has ended.
+func (l *Log) waitUntil(ctx context.Context, e *notifier, holdsLocked func() bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for position > reachedLocked() {
+	for !holdsLocked() {
 		if l.mu.err != nil {
 			return l.mu.err
 		}

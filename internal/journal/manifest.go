@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"path/filepath"
 	"slices"
 )
 
@@ -66,23 +65,22 @@ func (c *Contents) CheckComplete() error {
 	for i, s := range c.Segments {
 		segments[i] = &segment{first: s.First, last: s.Last}
 	}
-	listed := parseManifest(c.Checkpoint)
-	now, _ := loadCheckpoint(c.files, c.dir) // if it has changed, a running process may have removed segments
+	now, _ := loadCheckpoint(c.folder) // if it has changed, a running process may have removed segments
 	unchanged := bytes.Equal(now, c.Checkpoint) && slices.Equal(c.end.list(), c.end.names)
 	switch {
-	case unchanged && len(listed.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
-		return missingRecordsError(c.dir)
-	case c.foreign, unchanged && c.end.showsOlderFiles(&listed, segments):
-		return fmt.Errorf("journal: %s: %s", c.dir, Overwritten.Warning())
+	case unchanged && len(c.listed.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
+		return missingRecordsError(c.folder.dir)
+	case c.foreign, unchanged && c.end.showsOlderFiles(&c.listed, segments):
+		return fmt.Errorf("journal: %s: %s", c.folder.dir, Overwritten.Warning())
 	}
 	return nil
 }
 
 // CheckRefused returns an error if the folder's RefusedDir lacks records that its checkpoints list.
 func (c *Contents) CheckRefused() error {
-	last, err := lastRefused(c.files, c.dir)
-	if known := parseManifest(c.Checkpoint).Refused; err == nil && last < known {
-		return missingRecordsError(filepath.Join(c.dir, RefusedDir))
+	last, err := lastRefused(c.folder)
+	if err == nil && last < c.listed.Refused {
+		return missingRecordsError(c.folder.path(RefusedDir))
 	}
 	return err
 }
@@ -129,7 +127,7 @@ func (l *Log) buildManifest(before uint64) (manifest, []*segment) {
 	marker := l.end.times()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := manifest{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.noteFile.through.Load(), Refused: l.mu.refused}
+	v := manifest{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.notes.through.Load(), Refused: l.mu.refused}
 	v.Process, v.Inherited, v.Marker = process, inherited, marker
 	for _, s := range l.mu.segments {
 		v.End = s.last + 1

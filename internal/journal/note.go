@@ -50,7 +50,7 @@ func (l *Log) Note(ctx context.Context, name string) (value string, found bool, 
 	if err := l.WaitSynced(ctx, position); err != nil {
 		return "", false, err
 	}
-	value, found = l.notes.get(name)
+	value, found = l.notes.table.get(name)
 	return value, found, nil
 }
 
@@ -62,4 +62,4 @@ type NoteStats struct {
 }
 
 // NoteStats returns the statistics of the notes.
-func (l *Log) NoteStats() NoteStats { return l.notes.stats() }
+func (l *Log) NoteStats() NoteStats { return l.notes.table.stats() }

@@ -50,7 +50,7 @@ func TestGroup_SurvivesPowerFailureAtEveryWrite(t *testing.T) {
 				h.promised = w.log.SyncedPosition()
 				h.removeOne(w.log)
 			}
-			if size := w.log.noteFile.size; !cut && (size == 0 || size > 24*1500-obsoleteNoteBytesMin) {
+			if size := w.log.notes.size; !cut && (size == 0 || size > 24*1500-obsoleteNoteBytesMin) {
 				t.Fatalf("the file notes has %d bytes: it was not written, or not rewritten", size)
 			}
 		}
@@ -98,7 +98,7 @@ func TestNotes_AreSavedOnAFullDisk(t *testing.T) {
 		w.commitGroup()
 	}
 	files.SetCapacity(files.UsedBytes())
-	if err := w.log.noteFile.save(w.segment.last); err != nil {
+	if err := w.log.notes.save(w.segment.last); err != nil {
 		t.Error(err)
 	}
 }
@@ -143,7 +143,7 @@ func TestOpen_ReadsLostNotesFromTheirSegments(t *testing.T) {
 		if value, _, err := l.Note(t.Context(), "a"); value != "1" || err != nil {
 			t.Errorf("segments of %d bytes: got %q, %v", segmentBytes, value, err)
 		}
-		if saved := l.noteFile.through.Load(); saved != 2 {
+		if saved := l.notes.through.Load(); saved != 2 {
 			t.Errorf("segments of %d bytes: the file has the notes up to position %d", segmentBytes, saved)
 		}
 	}

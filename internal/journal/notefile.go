@@ -6,7 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 )
 
@@ -33,9 +32,8 @@ const (
 
 // noteFile is the notes file. The writer owns it.
 type noteFile struct {
-	files FileSystem
-	dir   string
-	table *noteTable
+	folder folder
+	table  *noteTable
 
 	through atomic.Uint64 // the file has the notes of all records up to this position
 	unsaved []byte        // the later notes that are in the table, encoded
@@ -45,35 +43,21 @@ type noteFile struct {
 	emptied bool          // Open found a file of length 0
 }
 
-func (n *noteFile) path() string { return filepath.Join(n.dir, notesName) }
+func (n *noteFile) path() string { return n.folder.path(notesName) }
 
 // load reads the file into the table.
 func (n *noteFile) load() error {
-	f, err := n.files.Open(n.path(), os.O_RDONLY)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+	err := n.folder.withFile(notesName, os.O_RDONLY, n.read)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) || errors.Is(err, errInvalidHeader) || errors.Is(err, errInvalidFrame) {
+		return nil // checkComplete decides whether anything is missing
 	}
-	if err != nil {
-		return withDiskErrorHint(err)
-	}
-	defer f.Close()
-	if n.extent, err = f.Size(); err != nil {
-		return withDiskErrorHint(err)
-	}
-	n.emptied = n.extent == 0
-	n.table.reserve(n.extent)
-	err = n.read(f)
-	if _, newer := errors.AsType[*newerFormatError](err); newer {
-		return fmt.Errorf("journal: %s %w", n.path(), err)
-	}
-	if errors.Is(err, io.EOF) || errors.Is(err, errInvalidHeader) || errors.Is(err, errInvalidFrame) {
-		return nil // check decides whether anything is missing
-	}
-	return withDiskErrorHint(err)
+	return annotateError(n.path(), err)
 }
 
 // read reads frames until an error.
-func (n *noteFile) read(f File) error {
+func (n *noteFile) read(f File, size int64) error {
+	n.extent, n.emptied = size, size == 0
+	n.table.reserve(size)
 	preface := make([]byte, prefaceBytes)
 	if _, err := f.ReadAt(preface, 0); err != nil {
 		return err
@@ -145,7 +129,7 @@ func (n *noteFile) put(note *Note) {
 	n.unsaved = appendNote(n.unsaved, note)
 }
 
-// rewriteLastFrame writes the last frame again: the previous process may have died because it could not be synced.
+// rewriteLastFrame writes the last frame again, and the preface with the first one.
 func (n *noteFile) rewriteLastFrame() error {
 	if n.size == 0 {
 		return nil
@@ -154,13 +138,7 @@ func (n *noteFile) rewriteLastFrame() error {
 	if start == prefaceBytes {
 		start = 0
 	}
-	return n.withFile(n.path(), 0, func(f File) error {
-		b := make([]byte, n.size-start)
-		if _, err := f.ReadAt(b, start); err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		return writeAndSync(f, b, start)
-	})
+	return n.folder.withFile(notesName, os.O_RDWR, func(f File, _ int64) error { return writeAgain(f, start, n.size) })
 }
 
 // preallocate extends the file for further notes, before their groups are written. Otherwise a full disk would stay full: a segment
@@ -171,7 +149,7 @@ func (n *noteFile) preallocate(noteBytes int) error {
 		return nil
 	}
 	zeros := make([]byte, missing+noteGrowBytes)
-	err := n.withFile(n.path(), os.O_CREATE, func(f File) error {
+	err := n.folder.withFile(notesName, os.O_RDWR|os.O_CREATE, func(f File, _ int64) error {
 		_, err := f.WriteAt(zeros, n.extent)
 		return err
 	})
@@ -191,10 +169,10 @@ func (n *noteFile) save(through uint64) error {
 		b = appendFileMagic(b, notesMagic, groupsVersion)
 	}
 	b = appendNotesFrame(b, n.unsaved, through)
-	if err := n.withFile(n.path(), os.O_CREATE, func(f File) error { return writeAndSync(f, b, n.size) }); err != nil {
+	if err := n.folder.withFile(notesName, os.O_RDWR|os.O_CREATE, func(f File, _ int64) error { return writeAndSync(f, b, n.size) }); err != nil {
 		return err
 	}
-	if err := n.files.SyncDir(n.dir); err != nil { // the file may be new, or rewritten
+	if err := n.folder.sync(); err != nil { // the file may be new, or rewritten
 		return err
 	}
 	n.advanceValidSize(n.size+int64(len(b)), int64(frameHeaderBytes+len(n.unsaved)), through)
@@ -207,10 +185,10 @@ func (n *noteFile) save(through uint64) error {
 
 // rewrite replaces the file with one without obsolete notes. Both have the same content, so a failure only costs space.
 func (n *noteFile) rewrite() {
-	next, through := n.path()+".next", n.through.Load()
+	next, through := notesName+".next", n.through.Load()
 	b, size := appendFileMagic(nil, notesMagic, groupsVersion), int64(0)
 	var body []byte
-	err := n.withFile(next, os.O_CREATE|os.O_TRUNC, func(f File) error {
+	err := n.folder.withFile(next, os.O_RDWR|os.O_CREATE|os.O_TRUNC, func(f File, _ int64) error {
 		err := n.table.forEach(func(note *Note) error {
 			if body = appendNote(body, note); len(body) < unsavedNoteBytesMax {
 				return nil
@@ -226,21 +204,12 @@ func (n *noteFile) rewrite() {
 		b = appendNotesFrame(b, body, through)
 		return writeAndSync(f, b, size)
 	})
-	if err != nil || n.files.Rename(next, n.path()) != nil {
-		n.files.Remove(next)
+	if err != nil || n.folder.rename(next, notesName) != nil {
+		n.folder.remove(next)
 		return
 	}
 	n.extent = 0
 	n.advanceValidSize(size+int64(len(b)), int64(frameHeaderBytes+len(body)), through)
-}
-
-// withFile opens a file for the duration of a function.
-func (n *noteFile) withFile(path string, flag int, do func(File) error) error {
-	f, err := n.files.Open(path, os.O_RDWR|flag)
-	if err != nil {
-		return err
-	}
-	return errors.Join(do(f), f.Close())
 }
 
 func appendNotesFrame(b, notes []byte, through uint64) []byte {
@@ -248,11 +217,4 @@ func appendNotesFrame(b, notes []byte, through uint64) []byte {
 	b = append(append(b, make([]byte, frameHeaderBytes)...), notes...)
 	sealFrame(b[start:], frameHeader{kind: groupFrame, first: through + 1, synced: through}, 0)
 	return b
-}
-
-func writeAndSync(f File, b []byte, offset int64) error {
-	if _, err := f.WriteAt(b, offset); err != nil {
-		return err
-	}
-	return f.Sync()
 }

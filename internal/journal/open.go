@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -22,20 +21,20 @@ func open(dir string, o Options) (*writer, error) {
 	if err := o.Files.MakeDir(dir); err != nil {
 		return nil, withDiskErrorHint(err)
 	}
-	unlock, err := o.lock(dir)
+	unlock, err := o.Lock(filepath.Join(dir, lockName))
 	if errors.Is(err, ErrInUse) {
 		return nil, fmt.Errorf("journal: %s is %w: stop that process, or use another folder", dir, err)
 	}
 	if err != nil {
 		return nil, withDiskErrorHint(err)
 	}
+	d := folder{o.Files, dir}
 	l := &Log{
-		dir: dir, options: o, unlock: unlock, notes: newNoteTable(),
+		folder: d, options: o, unlock: unlock, notes: noteFile{folder: d, table: newNoteTable()}, compactor: compactor{running: make(slowLock, 1)},
 		wake: make(chan struct{}, 1), retry: make(chan struct{}, 1), memoryPressure: make(chan struct{}, 1), writerDone: make(chan struct{}),
-		writing: make(chan struct{}, 1), compacting: make(chan struct{}, 1),
 	}
+	l.spare = spareFile{folder: d, options: &l.options, files: &l.files, writing: make(slowLock, 1)}
 	l.mu.tail.bytesMax, l.mu.tail.cacheMax, l.mu.unsyncedNotes = o.TailBytes, o.TailBytes, make(map[string]uint64)
-	l.noteFile = noteFile{files: o.Files, dir: dir, table: l.notes}
 	w := &writer{log: l}
 	if err := w.load(); err != nil {
 		if w.file != nil {
@@ -49,17 +48,17 @@ func open(dir string, o Options) (*writer, error) {
 // load reads the folder and prepares the log for new records. It changes nothing before it has read everything.
 func (w *writer) load() error {
 	l := w.log
-	checkpoint, err := loadCheckpoint(l.options.Files, l.dir)
+	checkpoint, err := loadCheckpoint(l.folder)
 	if err != nil {
 		return err
 	}
-	found, err := listSegments(l.options.Files, l.dir)
+	found, err := listSegments(l.folder)
 	if err != nil {
 		return err
 	}
-	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.options.Files, l.dir)
+	l.mu.checkpoint, l.end = checkpoint, loadEndMarker(l.folder)
 	listed := l.judgeCheckpoint()
-	if err := cmp.Or(l.noteFile.load(), l.noteFile.checkComplete(listed.Notes), l.loadOwnTimestamps()); err != nil {
+	if err := cmp.Or(l.notes.load(), l.notes.checkComplete(listed.Notes), l.ownTimestamps.load(l.folder)); err != nil {
 		return err
 	}
 	last, covered, err := l.loadSegments(found, &listed)
@@ -70,10 +69,10 @@ func (w *writer) load() error {
 	if last != nil {
 		next = last.last + 1
 	}
-	if err := l.noteFile.checkNotAheadOfLog(max(next, listed.Done)); err != nil {
+	if err := l.notes.checkNotAheadOfLog(max(next, listed.Done)); err != nil {
 		return err
 	}
-	if err := cmp.Or(l.cleanUpAfterCrash(covered), l.end.sync(), l.noteFile.rewriteLastFrame()); err != nil {
+	if err := cmp.Or(l.cleanUpAfterCrash(covered), l.end.sync(), l.notes.rewriteLastFrame()); err != nil {
 		return withDiskErrorHint(err)
 	}
 	l.judgeContents(&listed, last)
@@ -83,11 +82,11 @@ func (w *writer) load() error {
 		}
 	}
 	// Notes that were read from a finished segment must be saved before it can be removed. On a full disk the writer does that.
-	if err := l.noteFile.save(next - 1); err != nil && !syserr.IsDiskFull(err) {
+	if err := l.notes.save(next - 1); err != nil && !syserr.IsDiskFull(err) {
 		return withDiskErrorHint(err)
 	}
 	// The checkpoints and the notes also know the positions of a segment that was deleted.
-	begin := l.options.firstPosition(max(next, listed.End, listed.Done, l.noteFile.through.Load()+1))
+	begin := l.options.firstPosition(max(next, listed.End, listed.Done, l.notes.through.Load()+1))
 	l.mu.next, l.mu.synced, l.mu.checkpointed = begin, begin-1, begin
 	if w.file == nil || w.segmentFull() || begin > next {
 		err := w.startSegment(begin)
@@ -107,12 +106,12 @@ func (l *Log) loadSegments(found []segmentScan, listed *manifest) (last *segment
 			if err := listed.checkNotReturned(s.segment, false); err != nil {
 				return nil, nil, err
 			}
-			covered = append(covered, s.path)
+			covered = append(covered, s.name())
 			continue
 		}
-		s.visit, s.notesThrough = l.noteFile.addIfMissing, l.noteFile.through.Load()
-		if err := s.findRecords(l.options.Files); err != nil {
-			return nil, nil, errors.Join(s.annotateError(err), l.end.checkSingle())
+		s.visit, s.notesThrough = l.notes.addIfMissing, l.notes.through.Load()
+		if err := s.findRecords(l.folder, true); err != nil {
+			return nil, nil, errors.Join(annotateError(s.path, err), l.end.checkSingle())
 		}
 		if err := listed.checkNotReturned(s.segment, true); err != nil {
 			return nil, nil, err
@@ -125,25 +124,24 @@ func (l *Log) loadSegments(found []segmentScan, listed *manifest) (last *segment
 
 // cleanUpAfterCrash completes what a process that died has left undone. covered are the files that a compacted segment has replaced.
 func (l *Log) cleanUpAfterCrash(covered []string) error {
-	if err := l.options.Files.SyncDir(l.dir); err != nil {
+	if err := l.folder.sync(); err != nil {
 		return err
 	}
-	l.options.Files.Remove(filepath.Join(l.dir, compactedName)) // it seldom exists, and only takes room
-	for _, path := range covered {
-		if err := l.options.Files.Remove(path); err != nil {
+	l.folder.remove(compactedName) // it seldom exists, and only takes room
+	for _, name := range covered {
+		if err := l.folder.remove(name); err != nil {
 			return err
 		}
 	}
 	if len(covered) == 0 {
 		return nil
 	}
-	return l.options.Files.SyncDir(l.dir)
+	return l.folder.sync()
 }
 
-// reopenLastSegment prepares the last segment for writing. It truncates the unfinished end, and writes the last group again: the previous
-// process may have died because that group could not be synced.
+// reopenLastSegment prepares the last segment for writing. It truncates the unfinished end, and writes the last group again.
 func (w *writer) reopenLastSegment(s *segmentScan) error {
-	f, err := w.log.options.Files.Open(s.path, os.O_RDWR)
+	f, _, err := w.log.folder.open(s.name(), os.O_RDWR)
 	if err != nil {
 		return err
 	}
@@ -152,17 +150,7 @@ func (w *writer) reopenLastSegment(s *segmentScan) error {
 	if err := f.Truncate(s.bytes); err != nil {
 		return err
 	}
-	b := make([]byte, min(readChunkBytes, s.bytes-s.lastGroupOffset))
-	for offset := s.lastGroupOffset; offset < s.bytes; offset += int64(len(b)) {
-		b = b[:min(int64(len(b)), s.bytes-offset)]
-		if _, err := f.ReadAt(b, offset); err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		if _, err := f.WriteAt(b, offset); err != nil {
-			return err
-		}
-	}
-	return f.Sync()
+	return writeAgain(f, s.lastGroupOffset, s.bytes)
 }
 
 // Options are the limits of a log. A field that is 0 has its default.
@@ -184,7 +172,7 @@ type Options struct {
 
 	Files FileSystem // the operating system's, except in tests
 
-	parent *Log // the log that also has the reserve for this one
+	sharedSpare *spareFile // of the log that also has the reserve for this one
 }
 
 // LockFunc creates and locks a file. The lock is held until unlock is called. The error is ErrInUse if another process holds
@@ -204,14 +192,10 @@ func (o Options) withDefaults() Options {
 	if o.Files == nil {
 		o.Files = osFileSystem{}
 	}
-	return o
-}
-
-func (o Options) lock(dir string) (unlock func() error, err error) {
 	if o.Lock == nil {
-		return func() error { return nil }, nil
+		o.Lock = func(string) (func() error, error) { return func() error { return nil }, nil }
 	}
-	return o.Lock(filepath.Join(dir, lockName))
+	return o
 }
 
 func (o *Options) spills() bool { return o.SpillAfter > 0 }
@@ -226,14 +210,4 @@ func Open(dir string, o Options) (*Log, error) {
 	}
 	go w.run()
 	return w.log, nil
-}
-
-// OpenNested opens another log in a folder inside this log's folder. This log's lock covers both. Each has BytesMax for itself.
-func (l *Log) OpenNested(name string) (*Log, error) {
-	dir, o := filepath.Join(l.dir, name), Options{BytesMax: l.options.BytesMax, TailBytes: l.options.TailBytes, Files: l.options.Files, parent: l}
-	within, err := Open(dir, o)
-	if syserr.IsDiskFull(err) && l.releaseReservedSpace() {
-		within, err = Open(dir, o)
-	}
-	return within, err
 }

@@ -183,7 +183,7 @@ func (r *Reader) read(s *segment, end int64) error {
 	if s.removed {
 		return nil
 	}
-	f, err := r.log.options.Files.Open(s.path, os.O_RDONLY)
+	f, _, err := r.log.folder.open(s.name(), os.O_RDONLY)
 	if err != nil {
 		return withDiskErrorHint(err)
 	}
@@ -192,7 +192,7 @@ func (r *Reader) read(s *segment, end int64) error {
 	begin := r.disk.offset
 	r.frames, err = r.disk.next()
 	if errors.Is(err, errInvalidFrame) || errors.Is(err, io.EOF) {
-		return r.log.fail(s.damageErrorAt(r.log.options.Files, begin))
+		return r.log.fail(s.damageErrorAt(r.log.folder, begin))
 	}
 	if err != nil {
 		return withDiskErrorHint(err)

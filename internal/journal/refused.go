@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
+	"github.com/omnibus-kafka/omnibus/internal/syserr"
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
@@ -20,12 +18,6 @@ const RefusedDir = "refused"
 
 // reasonHeader is the last header of a record in RefusedDir. Its value is the reason.
 const reasonHeader = "omnibus.error"
-
-// WithRejectReason returns the record as RefusedDir stores it.
-func (r Record) WithRejectReason(reason string) *Record {
-	r.Headers = append(slices.Clip(r.Headers), Header{Key: reasonHeader, Value: []byte(reason)})
-	return &r
-}
 
 // RejectReason returns why a record of RefusedDir was rejected, or "", and the record's own headers.
 func (r *Record) RejectReason() (reason string, headers []Header) {
@@ -39,15 +31,20 @@ func (r *Record) RejectReason() (reason string, headers []Header) {
 // record again, and the tag shows that it is already there.
 type RefusedLog struct {
 	*Log
+	parent *Log
 
 	mu sync.Mutex
 	// copies has the positions in this log of the records that may be added again, by their positions in the parent.
 	copies map[uint64]uint64
 }
 
-// OpenRefused opens the log's RefusedDir.
+// OpenRefused opens the log's RefusedDir. This log's lock covers both. Each has BytesMax for itself.
 func (l *Log) OpenRefused() (*RefusedLog, error) {
-	nested, err := l.OpenNested(RefusedDir)
+	dir, o := l.folder.path(RefusedDir), Options{BytesMax: l.options.BytesMax, TailBytes: l.options.TailBytes, Files: l.options.Files, sharedSpare: &l.spare}
+	nested, err := Open(dir, o)
+	if syserr.IsDiskFull(err) && l.spare.release() {
+		nested, err = Open(dir, o)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -55,14 +52,14 @@ func (l *Log) OpenRefused() (*RefusedLog, error) {
 	if err != nil {
 		return nil, errors.Join(err, nested.Close())
 	}
-	return &RefusedLog{Log: nested, copies: copies}, nil
+	return &RefusedLog{Log: nested, parent: l, copies: copies}, nil
 }
 
 // FindRefusedCopies returns the records that are both in the log and in its RefusedDir: their positions there, by their positions here.
 func (l *Log) FindRefusedCopies() (map[uint64]uint64, error) {
 	copies, reader := make(map[uint64]uint64), l.Reader(0)
 	defer reader.Seek(0) // releases its buffer
-	err := readRefused(l.options.Files, l.dir, func(at uint64, refused *Record) error {
+	err := readRefused(l.folder, func(at uint64, refused *Record) error {
 		if refused.Tag == 0 || !l.Has(refused.Tag) {
 			return nil
 		}
@@ -84,8 +81,8 @@ func (l *RefusedLog) Add(ctx context.Context, position uint64, r Record, reason 
 	if found {
 		return at, nil
 	}
-	r.Tag = position
-	return l.AppendContext(ctx, r.WithRejectReason(reason))
+	r.Tag, r.Headers = position, append(slices.Clip(r.Headers), Header{Key: reasonHeader, Value: []byte(reason)})
+	return l.AppendGroup(ctx, RecordGroup{Records: []Record{r}})
 }
 
 // Store is like Add, and waits until the disk has the record.
@@ -107,10 +104,9 @@ func (l *RefusedLog) WaitStored(ctx context.Context, at uint64) error {
 	if err := l.WaitSynced(ctx, at); err != nil {
 		return err
 	}
-	parent := l.options.parent
-	parent.mu.Lock()
-	defer parent.mu.Unlock()
-	parent.mu.refused = max(parent.mu.refused, at)
+	l.parent.mu.Lock()
+	defer l.parent.mu.Unlock()
+	l.parent.mu.refused = max(l.parent.mu.refused, at)
 	return nil
 }
 
@@ -131,16 +127,16 @@ func (l *Log) countLostRefused() (lost uint64, err error) {
 	if known == 0 {
 		return 0, nil
 	}
-	last, err := lastRefused(l.options.Files, l.dir)
+	last, err := lastRefused(l.folder)
 	if err != nil || last >= known {
 		return 0, err
 	}
 	return known - last, nil
 }
 
-// lastRefused returns the position of the last readable record in the RefusedDir of the log in dir, or 0.
-func lastRefused(files FileSystem, dir string) (last uint64, err error) {
-	err = readRefused(files, dir, func(position uint64, _ *Record) error {
+// lastRefused returns the position of the last readable record in the RefusedDir of the log in a folder, or 0.
+func lastRefused(d folder) (last uint64, err error) {
+	err = readRefused(d, func(position uint64, _ *Record) error {
 		last = position
 		return nil
 	})
@@ -149,18 +145,17 @@ func lastRefused(files FileSystem, dir string) (last uint64, err error) {
 
 // CountRefused returns the number of readable records in the RefusedDir of the log in dir. Another process may be writing it.
 func CountRefused(dir string) (count int64, err error) {
-	err = readRefused(osFileSystem{}, dir, func(uint64, *Record) error {
+	err = readRefused(folder{osFileSystem{}, dir}, func(uint64, *Record) error {
 		count++
 		return nil
 	})
 	return count, err
 }
 
-// readRefused calls visit for the readable records in the RefusedDir of the log in dir, if there is one.
-func readRefused(files FileSystem, dir string, visit func(position uint64, r *Record) error) (err error) {
-	c := &Contents{files: files, dir: filepath.Join(dir, RefusedDir)}
-	c.notes = noteFile{files: files, dir: c.dir, table: newNoteTable()}
-	if c.found, err = listSegments(files, c.dir); errors.Is(err, fs.ErrNotExist) {
+// readRefused calls visit for the readable records in the RefusedDir of the log in a folder, if there is one.
+func readRefused(d folder, visit func(position uint64, r *Record) error) (err error) {
+	c := newContents(d.sub(RefusedDir))
+	if c.found, err = listSegments(c.folder); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err
@@ -174,45 +169,33 @@ const moveName = "moving"
 
 // BeginMove records durably that the waiting records of a topic are being moved to this log.
 func (l *RefusedLog) BeginMove(topic string) error {
-	f, err := l.options.Files.Open(filepath.Join(l.dir, moveName), os.O_WRONLY|os.O_CREATE)
-	if err != nil {
-		return withDiskErrorHint(err)
-	}
-	_, err = f.WriteAt([]byte(topic), 0)
-	return withDiskErrorHint(errors.Join(err, f.Sync(), f.Close(), l.options.Files.SyncDir(l.dir)))
+	return withDiskErrorHint(l.folder.create(moveName, topic))
 }
 
 // EndMove records that the log no longer has the records that were moved to its RefusedDir.
 func (l *Log) EndMove() error {
-	dir := filepath.Join(l.dir, RefusedDir)
-	if err := l.options.Files.Remove(filepath.Join(dir, moveName)); err != nil {
+	refused := l.folder.sub(RefusedDir)
+	if err := refused.remove(moveName); err != nil {
 		return err
 	}
-	return l.options.Files.SyncDir(dir)
+	return refused.sync()
 }
 
 // CheckNoMove returns an error if the move of another topic than except has not finished.
 func (l *Log) CheckNoMove(except string) error {
-	topic, err := movingTopic(l.options.Files, filepath.Join(l.dir, RefusedDir))
+	topic, err := movingTopic(l.folder.sub(RefusedDir))
 	if err != nil || topic == "" || topic == except {
 		return err
 	}
 	return fmt.Errorf("journal: a move of records to the subfolder refused did not finish: run omnibus journal refuse %s %s again",
-		sysfile.QuotePath(l.dir), topic)
+		sysfile.QuotePath(l.folder.dir), topic)
 }
 
 // MovingTopic returns the topic whose move to the inspected RefusedDir has not finished, or "".
-func (c *Contents) MovingTopic() (string, error) { return movingTopic(c.files, c.dir) }
+func (c *Contents) MovingTopic() (string, error) { return movingTopic(c.folder) }
 
-func movingTopic(files FileSystem, dir string) (string, error) {
-	f, err := files.Open(filepath.Join(dir, moveName), os.O_RDONLY)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
-	} else if err != nil {
-		return "", err
-	}
-	defer f.Close()
+func movingTopic(refused folder) (string, error) {
 	const topicBytesMax = 255
-	topic, err := io.ReadAll(io.NewSectionReader(f, 0, topicBytesMax))
-	return string(topic), err
+	topic, err := refused.readFile(moveName)
+	return string(topic[:min(len(topic), topicBytesMax)]), err
 }

@@ -2,9 +2,7 @@ package journal
 
 import (
 	"encoding/binary"
-	"errors"
 	"os"
-	"path/filepath"
 	"slices"
 )
 
@@ -17,42 +15,34 @@ const compactedBytesMin = segmentHeaderBytes + 2*frameHeaderBytes + 8
 // replaceSegments replaces adjacent segments by one with their remainders. The new file takes the name of the first one when it is on
 // the disk; the others are removed after that. If a crash leaves them, Open finds that the new one covers them.
 func (l *Log) replaceSegments(r *Reader, parts []survivingRecords) error {
-	next := filepath.Join(l.dir, compactedName)
-	s, err := l.writeCompacted(next, r, parts)
+	s := newSegment(l.folder.dir, parts[0].source.first)
+	l.mu.Lock()
+	s.compacted, s.serial = true, l.mu.serial
+	l.mu.Unlock()
+	err := l.folder.withFile(compactedName, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, func(f File, _ int64) error { return writeCompacted(f, s, r, parts) })
 	if err == nil {
-		err = l.installSegment(next, s, parts)
+		err = l.installSegment(s, parts)
 	}
 	if err != nil {
-		l.options.Files.Remove(next) // Open tries again
+		l.folder.remove(compactedName) // Open tries again
 	}
 	return err
 }
 
 // writeCompacted writes the file of a compacted segment.
-func (l *Log) writeCompacted(path string, r *Reader, parts []survivingRecords) (*segment, error) {
-	s := newSegment(l.dir, parts[0].source.first)
-	l.mu.Lock()
-	s.compacted, s.serial = true, l.mu.serial
-	l.mu.Unlock()
-	f, err := l.options.Files.Open(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC)
-	if err != nil {
-		return nil, err
-	}
+func writeCompacted(f File, s *segment, r *Reader, parts []survivingRecords) error {
 	w := compactedWriter{file: f, segment: s, buffer: segmentHeaderFor(s.first, compactedVersion)}
 	w.beginFrame(compactedFrame, s.first)
 	w.buffer = binary.LittleEndian.AppendUint64(w.buffer, s.serial)
 	for _, part := range parts {
 		if err := r.forEachRecord(part.runs, w.add); err != nil {
-			return nil, errors.Join(err, f.Close())
+			return err
 		}
 	}
 	w.sealFrame()
 	w.beginFrame(syncedFrame, parts[len(parts)-1].source.last+1)
 	w.sealFrame()
-	if err = w.flush(); err == nil {
-		err = f.Sync()
-	}
-	return s, errors.Join(err, f.Close())
+	return writeAndSync(f, w.buffer, w.written)
 }
 
 // compactedWriter writes a frame for each run of records, and several for a long one.
@@ -68,9 +58,10 @@ type compactedWriter struct {
 func (w *compactedWriter) add(position uint64, r *Record) error {
 	if w.frame.kind != recordsFrame || position != w.frame.end() || len(w.buffer)-w.start >= indexIntervalBytes {
 		if w.sealFrame(); len(w.buffer) >= readChunkBytes {
-			if err := w.flush(); err != nil {
+			if _, err := w.file.WriteAt(w.buffer, w.written); err != nil {
 				return err
 			}
+			w.written, w.buffer = w.written+int64(len(w.buffer)), w.buffer[:0]
 		}
 		w.beginFrame(recordsFrame, position)
 	}
@@ -90,14 +81,8 @@ func (w *compactedWriter) sealFrame() {
 	w.segment.addFrame(w.frame.first, w.frame.count, int64(len(b)))
 }
 
-func (w *compactedWriter) flush() error {
-	_, err := w.file.WriteAt(w.buffer, w.written)
-	w.written, w.buffer = w.written+int64(len(w.buffer)), w.buffer[:0]
-	return err
-}
-
-// installSegment puts the file at path, which has the segment s, in the place of parts.
-func (l *Log) installSegment(path string, s *segment, parts []survivingRecords) error {
+// installSegment puts the compacted segment s in the place of parts.
+func (l *Log) installSegment(s *segment, parts []survivingRecords) error {
 	for _, part := range parts {
 		part.source.fileMu.Lock()
 		defer part.source.fileMu.Unlock()
@@ -107,7 +92,7 @@ func (l *Log) installSegment(path string, s *segment, parts []survivingRecords) 
 	}
 	l.files.Lock()
 	defer l.files.Unlock()
-	if err := l.options.Files.Rename(path, s.path); err != nil {
+	if err := l.folder.rename(compactedName, s.name()); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -120,11 +105,11 @@ func (l *Log) installSegment(path string, s *segment, parts []survivingRecords) 
 	}
 	l.mu.Unlock()
 	l.completed.retainRuns(positionRange{s.first, s.last}, s.runs)
-	if err := l.options.Files.SyncDir(l.dir); err != nil {
+	if err := l.folder.sync(); err != nil {
 		return err
 	}
 	for _, part := range parts[1:] {
-		if err := l.recycleAsSpareFile(part.source); err != nil {
+		if err := l.recycle(part.source); err != nil {
 			return err
 		}
 	}

@@ -58,7 +58,7 @@ func TestALogOpensOnAFullDiskAndIsRead(t *testing.T) {
 			l := mustOpen(t, "journal", Options{Generations: true, Files: files})
 			mustStore(t, l, "a")
 			l.Close()
-			files.Remove(l.sparePath())
+			files.Remove(l.folder.path(spareName))
 			files.SetCapacity(0)
 			l = mustOpen(t, "journal", o)
 			r := l.Reader(1)

@@ -19,14 +19,14 @@ type Contents struct {
 	Damage []error
 	// NotesErr is set if the notes file cannot be read completely. That does not affect the records.
 	NotesErr error
-	// Copied is like Log.WasCopied.
+	// Copied is set if Open would find the alteration Copied.
 	Copied bool
 
+	folder  folder
+	listed  manifest // of Checkpoint
 	notes   noteFile
 	end     *endMarker
 	foreign bool // the folder has a checkpoint that is not its own
-	files   FileSystem
-	dir     string
 	found   []segmentScan
 	removed []uint64 // first positions of the segments that were not there any more
 	next    uint64   // the records before this position were visited
@@ -34,25 +34,30 @@ type Contents struct {
 	refusedThrough uint64
 }
 
+func newContents(d folder) *Contents {
+	return &Contents{folder: d, notes: noteFile{folder: d, table: newNoteTable()}}
+}
+
 // Inspect reads the folder of a log that may be damaged, or that another process writes. It changes nothing. It returns an
 // error if there is no log.
 func Inspect(dir string) (*Contents, error) {
-	c := &Contents{files: osFileSystem{}, dir: dir, end: loadEndMarker(osFileSystem{}, dir)}
+	c := newContents(folder{osFileSystem{}, dir})
+	c.end = loadEndMarker(c.folder)
 	var err error
-	if c.Checkpoint, err = loadCheckpoint(c.files, dir); err != nil { // first, so that the listing has the segments that it names
+	if c.Checkpoint, err = loadCheckpoint(c.folder); err != nil { // first, so that the listing has the segments that it names
 		c.Damage = append(c.Damage, err)
 	}
-	listed := parseManifest(c.Checkpoint)
-	if copied := isCopy(dir, c.end, &listed); slices.Equal(c.end.list(), c.end.names) { // no process has just renamed the marker
-		if c.Copied, c.foreign = copied, c.end.isForeign(&listed); c.foreign {
-			c.Checkpoint = nil
+	c.listed = parseManifest(c.Checkpoint)
+	if copied := isCopy(c.folder, c.end, &c.listed); slices.Equal(c.end.list(), c.end.names) { // no process has just renamed the marker
+		if c.Copied, c.foreign = copied, c.end.isForeign(&c.listed); c.foreign {
+			c.Checkpoint, c.listed = nil, manifest{}
 		}
 	}
 	if path, err := filepath.Abs(dir); err == nil && filepath.Base(path) == RefusedDir {
-		parent, _ := loadCheckpoint(c.files, filepath.Dir(path))
+		parent, _ := loadCheckpoint(folder{osFileSystem{}, filepath.Dir(path)})
 		c.refusedThrough = parseManifest(parent).Refused
 	}
-	if c.found, err = listSegments(c.files, dir); err != nil {
+	if c.found, err = listSegments(c.folder); err != nil {
 		return nil, err
 	}
 	if len(c.found) == 0 && c.Checkpoint != nil {
@@ -61,8 +66,7 @@ func Inspect(dir string) (*Contents, error) {
 	if len(c.found) == 0 {
 		return nil, fmt.Errorf("journal: %s is not a journal: specify the folder in which a producer stores its records", dir)
 	}
-	c.notes = noteFile{files: c.files, dir: dir, table: newNoteTable()}
-	c.NotesErr = cmp.Or(c.notes.load(), c.notes.checkComplete(parseManifest(c.Checkpoint).Notes))
+	c.NotesErr = cmp.Or(c.notes.load(), c.notes.checkComplete(c.listed.Notes))
 	return c, nil
 }
 
@@ -73,7 +77,6 @@ func (c *Contents) NoteCount() int { return c.notes.table.stats().Count }
 // valid until visit returns. An error of visit ends Read, which returns it.
 func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
 	var last *segment
-	listed := parseManifest(c.Checkpoint)
 	for len(c.found) > 0 {
 		s := &c.found[0]
 		c.found = c.found[1:]
@@ -82,7 +85,7 @@ func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
 		if !superseded {
 			err = c.read(s, visit)
 		}
-		if returned := listed.checkNotReturned(s.segment, !superseded); returned != nil && err == nil {
+		if returned := c.listed.checkNotReturned(s.segment, !superseded); returned != nil && err == nil {
 			c.Damage = append(c.Damage, returned)
 		}
 		if superseded {
@@ -103,7 +106,7 @@ func (c *Contents) Read(visit func(position uint64, r *Record) error) error {
 
 // relistSegments continues after the segment that begins at a position was removed. An earlier one may have its records now.
 func (c *Contents) relistSegments(removed uint64) (err error) {
-	if c.found, err = listSegments(c.files, c.dir); err != nil {
+	if c.found, err = listSegments(c.folder); err != nil {
 		return err
 	}
 	c.removed = append(c.removed, removed) // a link without a target stays in the list
@@ -120,7 +123,7 @@ func (c *Contents) relistSegments(removed uint64) (err error) {
 // visitError wraps an error that visit returned.
 type visitError struct{ error }
 
-// read reads one segment, and continues after damage.
+// read reads one segment.
 func (c *Contents) read(s *segmentScan, visit func(uint64, *Record) error) error {
 	var record Record
 	s.visit = func(h frameHeader, body []byte) error {
@@ -145,45 +148,38 @@ func (c *Contents) read(s *segmentScan, visit func(uint64, *Record) error) error
 		}
 		return nil
 	}
-	err := s.open(c.files)
+	err := c.folder.withFile(s.name(), os.O_RDONLY, func(f File, size int64) error { return c.readPastDamage(s, f, size) })
 	if errors.Is(err, fs.ErrNotExist) { // removed since the folder was read
 		return errRemoved
-	}
-	if err == nil {
-		defer s.file.Close()
-		err = s.readHeader()
-	}
-	if err == nil {
-		err = s.read()
-	}
-	damage, damaged := errors.AsType[*DamageError](err)
-	for damaged {
-		if s.wasRemoved(c.files) {
-			return errRemoved
-		}
-		c.Damage = append(c.Damage, damage)
-		if !s.skipDamagedRegion(damage) {
-			err = nil
-			break
-		}
-		err = s.read()
-		damage, damaged = errors.AsType[*DamageError](err)
 	}
 	c.Segments = append(c.Segments, Segment{First: s.first, Last: s.last, Bytes: s.size, Path: s.path})
 	if own, ok := errors.AsType[visitError](err); ok {
 		return own.error
 	}
 	if err != nil {
-		c.Damage = append(c.Damage, s.annotateError(err))
+		c.Damage = append(c.Damage, annotateError(s.path, err))
 	}
 	return nil
 }
 
-// wasRemoved reports whether the segment was removed while it was read. Then its file may have the records of another segment.
-func (s *segmentScan) wasRemoved(files FileSystem) bool {
-	f, err := files.Open(s.path, os.O_RDONLY)
+// readPastDamage scans a segment's file, and continues after each damaged part if there is something to read there.
+func (c *Contents) readPastDamage(s *segmentScan, f File, size int64) error {
+	err := s.readHeader(f, size)
 	if err == nil {
-		f.Close()
+		err = s.read()
 	}
-	return errors.Is(err, fs.ErrNotExist)
+	for {
+		damage, damaged := errors.AsType[*DamageError](err)
+		if !damaged {
+			return err
+		}
+		if err := c.folder.touch(s.name(), os.O_RDONLY); errors.Is(err, fs.ErrNotExist) {
+			return err // the segment was removed meanwhile, and its file may have the records of another one
+		}
+		if c.Damage = append(c.Damage, damage); damage.resumeOffset == 0 {
+			return nil
+		}
+		s.last, s.bytes = damage.Last, damage.resumeOffset
+		err = s.read()
+	}
 }

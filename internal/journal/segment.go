@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -51,6 +50,9 @@ func newSegment(dir string, first uint64) *segment {
 	path := filepath.Join(dir, fmt.Sprintf("%020d%s", first, segmentSuffix))
 	return &segment{path: path, first: first, last: first - 1, bytes: segmentHeaderBytes}
 }
+
+// name returns the name of the file in its folder.
+func (s *segment) name() string { return filepath.Base(s.path) }
 
 // addFrame records a frame after the last one.
 func (s *segment) addFrame(first uint64, count uint32, bytes int64) {
@@ -162,8 +164,8 @@ func (s *frameReader) next() ([]byte, error) {
 		if int64(cap(s.buf)) < want {
 			s.buf = make([]byte, want)
 		}
-		n, err := s.file.ReadAt(s.buf[:want], s.offset)
-		if err != nil && !errors.Is(err, io.EOF) {
+		n, err := readAt(s.file, s.buf[:want], s.offset)
+		if err != nil {
 			return nil, err
 		}
 		b := s.buf[:n]

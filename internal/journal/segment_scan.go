@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 )
 
@@ -29,15 +28,15 @@ type segmentScan struct {
 }
 
 // listSegments returns the segments in a folder.
-func listSegments(fs FileSystem, dir string) ([]segmentScan, error) {
-	names, err := fs.Names(dir)
+func listSegments(d folder) ([]segmentScan, error) {
+	names, err := d.names()
 	if err != nil {
 		return nil, withDiskErrorHint(err)
 	}
 	var found []segmentScan
 	for _, name := range names {
 		if first, ok := parseSegmentName(name); ok {
-			found = append(found, segmentScan{segment: newSegment(dir, first)})
+			found = append(found, segmentScan{segment: newSegment(d.dir, first)})
 		}
 	}
 	slices.SortFunc(found, func(a, b segmentScan) int { return cmp.Compare(a.first, b.first) })
@@ -47,40 +46,29 @@ func listSegments(fs FileSystem, dir string) ([]segmentScan, error) {
 	return found, nil
 }
 
-// findRecords finds out which records the file has. It reads the whole file only if there is no syncedFrame at its end, or for notes
-// that the notes file lacks. Damage before such an end is found later, by a reader of the records.
-func (s *segmentScan) findRecords(fs FileSystem) error {
-	if err := s.open(fs); err != nil {
-		return err
-	}
-	defer s.file.Close()
-	if err := s.readHeader(); err != nil {
-		return err
-	}
-	if s.compacted { // only its frames show which records it has
+// findRecords finds out which records the file has. With trustEnd, it reads the whole file only if there is no syncedFrame at its end, or
+// for notes that the notes file lacks. Damage before such an end is found later, by a reader of the records.
+func (s *segmentScan) findRecords(d folder, trustEnd bool) error {
+	return d.withFile(s.name(), os.O_RDONLY, func(f File, size int64) error {
+		if err := s.readHeader(f, size); err != nil {
+			return err
+		}
+		if trustEnd && !s.compacted { // only the frames of a compacted segment show which records it has
+			if ended, err := s.readSyncMarker(); ended || err != nil {
+				return err
+			}
+		}
 		return s.read()
-	}
-	if ended, err := s.readSyncMarker(); ended || err != nil {
-		return err
-	}
-	return s.read()
+	})
 }
 
 // damageErrorAt returns the error for a segment that cannot be read at an offset.
-func (s *segment) damageErrorAt(fs FileSystem, offset int64) error {
-	again := segmentScan{segment: newSegment(filepath.Dir(s.path), s.first)}
-	if err := again.open(fs); err != nil {
-		return withDiskErrorHint(err)
+func (s *segment) damageErrorAt(d folder, offset int64) error {
+	again := segmentScan{segment: newSegment(d.dir, s.first)}
+	if err := again.findRecords(d, false); err != nil {
+		return annotateError(s.path, err)
 	}
-	defer again.file.Close()
-	err := again.readHeader()
-	if err == nil {
-		err = again.read()
-	}
-	if err == nil { // by now the file can be read
-		err = &DamageError{Path: s.path, Offset: offset, First: s.first, Last: unboundedPosition}
-	}
-	return again.annotateError(err)
+	return &DamageError{Path: s.path, Offset: offset, First: s.first, Last: unboundedPosition} // by now the file can be read
 }
 
 // readSyncMarker reports whether the file ends with a frame that writer.writeSyncMarker wrote and need not be read, and then takes the positions
@@ -91,7 +79,7 @@ func (s *segmentScan) readSyncMarker() (ended bool, err error) {
 		return false, nil
 	}
 	b := make([]byte, frameHeaderBytes)
-	if _, err := s.file.ReadAt(b, begin); err != nil && !errors.Is(err, io.EOF) {
+	if _, err := readAt(s.file, b, begin); err != nil {
 		return false, err
 	}
 	size, err := checkFrame(b, checksumSeed(s.first))
@@ -107,23 +95,12 @@ func (s *segmentScan) readSyncMarker() (ended bool, err error) {
 	return true, nil
 }
 
-func (s *segmentScan) open(fs FileSystem) error {
-	f, err := fs.Open(s.path, os.O_RDONLY)
-	if err != nil {
-		return err
-	}
-	if s.size, err = f.Size(); err != nil {
-		return errors.Join(err, f.Close())
-	}
-	s.file = f
-	return nil
-}
-
-// readHeader reads and checks the header of the file.
-func (s *segmentScan) readHeader() error {
+// readHeader begins the scan of a file: it reads and checks the header.
+func (s *segmentScan) readHeader(f File, size int64) error {
+	s.file, s.size = f, size
 	b := make([]byte, segmentHeaderBytes)
-	n, err := s.file.ReadAt(b, 0)
-	if err != nil && !errors.Is(err, io.EOF) {
+	n, err := readAt(f, b, 0)
+	if err != nil {
 		return err
 	}
 	s.synced = s.last
@@ -224,8 +201,8 @@ func (s *segmentScan) beginsNextRecord() bool {
 func (s *segmentScan) findValidFrame(synced uint64) (h frameHeader, offset int64, err error) {
 	b := make([]byte, min(readChunkBytes, s.size))
 	for at := s.bytes + 1; at+frameHeaderBytes <= s.size; at += int64(len(b)) - frameHeaderBytes + 1 {
-		n, err := s.file.ReadAt(b, at)
-		if err != nil && !errors.Is(err, io.EOF) {
+		n, err := readAt(s.file, b, at)
+		if err != nil {
 			return h, 0, err
 		}
 		for i := 0; i+frameHeaderBytes <= n; i++ {
@@ -245,19 +222,10 @@ func (s *segmentScan) findValidFrame(synced uint64) (h frameHeader, offset int64
 	return h, 0, nil
 }
 
-// skipDamagedRegion continues after damage, if there is something to read there.
-func (s *segmentScan) skipDamagedRegion(damage *DamageError) bool {
-	if damage.resumeOffset == 0 {
-		return false
-	}
-	s.last, s.bytes = damage.Last, damage.resumeOffset
-	return true
-}
-
 // annotateError adds to an error the name of the file, or what can be done, if the error lacks that.
-func (s *segmentScan) annotateError(err error) error {
+func annotateError(path string, err error) error {
 	if _, ok := errors.AsType[*newerFormatError](err); ok {
-		return fmt.Errorf("journal: %s %w", s.path, err)
+		return fmt.Errorf("journal: %s %w", path, err)
 	}
 	if _, ok := errors.AsType[*DamageError](err); ok {
 		return err

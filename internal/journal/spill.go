@@ -58,14 +58,14 @@ func (l *Log) nearMemoryLimitLocked() bool { return l.mu.unsynced > l.options.Ta
 func (l *Log) HasSpilledRecords() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.segments[len(l.mu.segments)-1].last >= l.mu.released
+	return l.lastSegmentLocked().last >= l.mu.released
 }
 
 // StartSpill starts writing all records that were appended so far and not released. It does nothing if the saved checkpoints are too old.
 func (l *Log) StartSpill() { l.wakeWriter() }
 
-// SetCheckpointPosition records that, according to saved checkpoints, no record before a position is needed. The records after it can then be written.
-func (l *Log) SetCheckpointPosition(before uint64) {
+// setCheckpointPosition records that, according to saved checkpoints, no record before a position is needed. The records after it can then be written.
+func (l *Log) setCheckpointPosition(before uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.checkpointed = max(l.mu.checkpointed, before)
@@ -86,7 +86,7 @@ func (l *Log) writableLocked() bool {
 	if len(l.mu.frames) == 0 {
 		return true
 	}
-	written := l.mu.segments[len(l.mu.segments)-1].last
+	written := l.lastSegmentLocked().last
 	return l.mu.frames[0].first <= max(written+1, l.mu.checkpointed)
 }
 
@@ -108,7 +108,7 @@ func (l *Log) ReleaseBefore(before uint64) bool {
 // dropFramesLocked drops the frames that end before a position, and returns their number.
 func (l *Log) dropFramesLocked(before uint64) (gone int) {
 	for _, f := range l.mu.frames {
-		if f.endPosition() > before {
+		if f.last() >= before {
 			break
 		}
 		l.mu.unsynced -= int64(f.end - f.start)

@@ -33,7 +33,7 @@ func TestWhatIsReleasedIsNeverWrittenAndTheRestAtTheEnd(t *testing.T) {
 	if n := l.Count(0); n != 1 {
 		t.Errorf("%d records are left", n)
 	}
-	l.SetCheckpointPosition(positions[99])
+	l.setCheckpointPosition(positions[99])
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}

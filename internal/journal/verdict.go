@@ -2,7 +2,6 @@ package journal
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/omnibus-kafka/omnibus/internal/sysfile"
@@ -88,7 +87,7 @@ func (v *Verdict) addIf(a Alteration, found bool) {
 // judgeCheckpoint begins the verdict, and returns the manifest that applies to the folder. It drops a checkpoint that is about other records.
 func (l *Log) judgeCheckpoint() manifest {
 	m := parseManifest(l.mu.checkpoint)
-	l.verdict.addIf(Copied, isCopy(l.dir, l.end, &m))
+	l.verdict.addIf(Copied, isCopy(l.folder, l.end, &m))
 	if l.end.isForeign(&m) {
 		l.verdict.Altered |= Overwritten
 		l.mu.checkpoint, m = nil, manifest{}
@@ -110,7 +109,7 @@ func (l *Log) judgeContents(m *manifest, last *segmentScan) {
 	v.addIf(MissingRecords, len(holes) > 0)
 	v.addIf(Deleted, last == nil && l.mu.checkpoint == nil && !v.Has(Overwritten) && l.end.inherited.Position > 0)
 	v.addIf(DroppedEnd, last != nil && last.unfinished)
-	v.addIf(EmptiedNotes, l.noteFile.emptied && m.Notes > 0)
+	v.addIf(EmptiedNotes, l.notes.emptied && m.Notes > 0)
 	v.addIf(Overwritten, l.end.showsOlderFiles(m, l.mu.segments))
 	v.addIf(Overwritten, last != nil && last.last+1 < m.End && len(holes) == 0) // the records that it lacks were sent, but their notes may be lost
 	v.addIf(MissingRefused, v.LostRefused > 0)
@@ -138,10 +137,10 @@ func timesOf(path string) fileTimes {
 
 // isCopy reports whether the checkpoint was saved beside another end marker file, or was itself written by a tool that restores
 // modification times.
-func isCopy(dir string, end *endMarker, saved *manifest) bool {
+func isCopy(d folder, end *endMarker, saved *manifest) bool {
 	if saved.Marker != (fileTimes{}) && saved.Marker != end.times() {
 		return true
 	}
-	checkpoint := timesOf(filepath.Join(dir, checkpointName))
+	checkpoint := timesOf(d.path(checkpointName))
 	return checkpoint.Modified < checkpoint.Created
 }

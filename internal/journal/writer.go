@@ -1,8 +1,6 @@
 package journal
 
 import (
-	"errors"
-	"os"
 	"slices"
 	"time"
 
@@ -78,7 +76,7 @@ func (w *writer) commitGroup() bool {
 		return false
 	}
 	w.failed = err != nil
-	if w.retryAtOnce = syserr.IsDiskFull(err) && l.freeSpace() && !w.retryAtOnce; w.retryAtOnce {
+	if w.retryAtOnce = syserr.IsDiskFull(err) && l.spare.freeSpace() && !w.retryAtOnce; w.retryAtOnce {
 		w.requeueFrames(left, nil)
 		wake(l.retry)
 		return true
@@ -163,7 +161,7 @@ func (w *writer) truncateToSynced() error {
 // storeFrames writes frames, and returns the remaining ones after an error.
 func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 	for len(frames) > 0 {
-		if err := w.log.saveOwnTimestamps(); err != nil {
+		if err := w.log.ownTimestamps.save(w.log.folder); err != nil {
 			return frames, err
 		}
 		if first := frames[0].first; first > w.segment.last+1 { // the records in between were released
@@ -181,7 +179,7 @@ func (w *writer) storeFrames(frames []frame) (left []frame, err error) {
 		w.log.end.recordsStored(frames[n-1].last(), false) // before they are confirmed
 		w.publish(frames[:n])
 		frames = frames[n:]
-		if notes := &w.log.noteFile; len(notes.unsaved) >= unsavedNoteBytesMax {
+		if notes := &w.log.notes; len(notes.unsaved) >= unsavedNoteBytesMax {
 			if err := notes.save(w.segment.last); err != nil {
 				return frames, err
 			}
@@ -211,12 +209,12 @@ func (w *writer) finishLastSegment(writable bool) error {
 
 // write writes frames until the segment is full, and returns their number.
 func (w *writer) write(frames []frame) (n int, err error) {
-	w.log.writing <- struct{}{}
-	defer func() { <-w.log.writing }()
-	if err := w.log.ensureReservedSpace(); err != nil { // each new segment uses the spare file
+	w.log.spare.writing.Lock()
+	defer w.log.spare.writing.Unlock()
+	if err := w.log.spare.ensureReserve(); err != nil { // each new segment uses the spare file
 		return 0, err
 	}
-	if err := w.log.noteFile.preallocate(maxNotesSize(frames)); err != nil {
+	if err := w.log.notes.preallocate(maxNotesSize(frames)); err != nil {
 		return 0, err
 	}
 	synced, before := frames[0].first-1, w.size
@@ -262,7 +260,7 @@ func (w *writer) publish(frames []frame) {
 	l := w.log
 	for i := range frames {
 		if note := frames[i].note; note != nil {
-			l.noteFile.put(note)
+			l.notes.put(note)
 		}
 	}
 	l.mu.Lock()
@@ -289,8 +287,8 @@ func (w *writer) startSegment(first uint64) error {
 		}
 	}
 	w.next = first
-	s := newSegment(w.log.dir, first)
-	f, extent, err := w.log.createSegmentFile(s)
+	s := newSegment(w.log.folder.dir, first)
+	f, extent, err := w.log.spare.becomeSegment(s)
 	if err != nil {
 		return err
 	}
@@ -309,39 +307,6 @@ func (w *writer) startSegment(first uint64) error {
 	return nil
 }
 
-// createSegmentFile makes the file of a new segment, from the spare file if there is one. The file gets its name only when it has its
-// header, so every segment has one.
-func (l *Log) createSegmentFile(s *segment) (f File, extent int64, err error) {
-	l.files.Lock()
-	defer l.files.Unlock()
-	l.reserved.Store(false)
-	if f, err = l.openSpareFile(os.O_CREATE); err != nil {
-		return nil, 0, err
-	}
-	if err = l.truncateIfOversized(f); err == nil {
-		_, err = f.WriteAt(segmentHeader(s.first), 0)
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil { // some systems cannot rename an open file
-		return nil, 0, err
-	}
-	if err = l.options.Files.Rename(l.sparePath(), s.path); err != nil {
-		return nil, 0, err
-	}
-	if err = l.options.Files.SyncDir(l.dir); err != nil {
-		return nil, 0, err
-	}
-	if f, err = l.options.Files.Open(s.path, os.O_RDWR); err != nil {
-		return nil, 0, err
-	}
-	if extent, err = f.Size(); err != nil {
-		return nil, 0, errors.Join(err, f.Close())
-	}
-	return f, extent, nil
-}
-
 func (w *writer) segmentFull() bool {
 	return w.size >= w.log.options.SegmentBytes && w.segment.last >= w.segment.first
 }
@@ -354,13 +319,13 @@ func (w *writer) setSegment(f File, s *segment, extent int64) {
 // writeSyncMarker adds a frame that says that the whole file was synced, so that damage can be distinguished from an unfinished end, and
 // truncates the file after it. flags is flagCleanShutdown or 0. Open does not read a file with such an end, so its notes are saved first.
 func (w *writer) writeSyncMarker(flags uint8) error {
-	if err := w.log.noteFile.save(w.segment.last); err != nil {
+	if err := w.log.notes.save(w.segment.last); err != nil {
 		return err
 	}
 	if w.hasSyncMarker && w.extent <= w.size {
 		return nil
 	}
-	if w.log.noteFile.through.Load() >= w.segment.first {
+	if w.log.notes.through.Load() >= w.segment.first {
 		flags |= flagHasNotes
 	}
 	last := w.segment.last

@@ -115,10 +115,14 @@ func TestJournal_ThatIsFullOfSentRecordsAtTheStartMakesRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	add := func(topic string, value []byte) error {
+		_, err := log.AppendGroup(t.Context(), stored.RecordGroup{Records: []stored.Record{{Topic: topic, Partition: -1, Value: value}}})
+		return err
+	}
 	var want []string
-	for _, err = log.Append(&stored.Record{Topic: "missing", Partition: -1}); err == nil; {
+	for err = add("missing", nil); err == nil; {
 		value := fmt.Sprintf("%01000d", len(want))
-		if _, err = log.Append(&stored.Record{Topic: "t", Partition: -1, Value: []byte(value)}); err == nil {
+		if err = add("t", []byte(value)); err == nil {
 			want = append(want, value)
 		}
 	}

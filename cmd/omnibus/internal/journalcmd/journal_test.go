@@ -32,7 +32,7 @@ func begun(t *testing.T) (dir string, log *journal.Log) {
 		{Topic: "clicks", Partition: -1, Timestamp: at + 1000, Headers: []journal.Header{{Key: "h", Value: []byte{0xff}}}},
 		{Topic: "orders", Partition: -1, Timestamp: at + 2000, Value: []byte("b")},
 	} {
-		position, err := log.Append(&r)
+		position, err := log.AppendGroup(t.Context(), journal.RecordGroup{Records: []journal.Record{r}})
 		if err == nil {
 			err = log.WaitSynced(t.Context(), position)
 		}
@@ -213,7 +213,7 @@ func TestOnlyWhatMayHaveBeenSentIsInDoubt(t *testing.T) {
 	}
 	why := []journal.Header{{Key: "h"}, {Key: "omnibus.error", Value: []byte("too large")}}
 	for _, r := range []journal.Record{{Topic: "a", Value: []byte("v")}, {Topic: "b", Value: []byte("v"), Headers: why}} {
-		if _, err := log.Append(&r); err != nil {
+		if _, err := log.AppendGroup(t.Context(), journal.RecordGroup{Records: []journal.Record{r}}); err != nil {
 			t.Fatal(err)
 		}
 	}
