@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"sync/atomic"
 )
 
@@ -32,6 +33,19 @@ func (g RecordGroup) maxFrameSize() (size int, err error) {
 		size += recordSize
 	}
 	return frameHeaderBytes + size, nil
+}
+
+// FullError means that a record would exceed the size limit of the log.
+type FullError struct {
+	// Bytes is the size of the log, and BytesMax its limit.
+	Bytes, BytesMax int64
+	// Needed is the space that the record needs at most.
+	Needed int64
+}
+
+// Error returns a text with both sizes and how to make room.
+func (e *FullError) Error() string {
+	return fmt.Sprintf("journal: it is full, with %d bytes of %d: space is freed as records are sent; wait, or raise the limit", e.Bytes, e.BytesMax)
 }
 
 // CheckSize returns an error if a group is so large that the log may never have room for it.
@@ -150,6 +164,64 @@ func (l *Log) appendLocked(g RecordGroup, size int) (first uint64) {
 		}
 	}
 	return first
+}
+
+// closeFrameLocked ends the growth of a frame, and completes the fields that readers in memory use.
+func (l *Log) closeFrameLocked(f *frame) {
+	if f.closed {
+		return
+	}
+	f.closed = true
+	h := frameHeader{kind: recordsFrame, count: f.count, first: f.first}
+	if f.note != nil {
+		h.kind = groupFrame
+	}
+	putBodyFields(f.bytes(), h)
+	if l.options.spills() {
+		f.block.ready = f.end
+	}
+}
+
+// readableBytesLocked returns how many bytes of a block readers may read.
+func (l *Log) readableBytesLocked(b *block) int {
+	if n := len(l.mu.frames); l.options.spills() && n > 0 && l.mu.frames[n-1].block == b {
+		l.closeFrameLocked(&l.mu.frames[n-1])
+	}
+	return b.ready
+}
+
+// requeueLocked takes back frames that could not be written, except those that were released meanwhile.
+func (l *Log) requeueLocked(frames []frame) {
+	if len(frames) == 0 {
+		return
+	}
+	for i := range frames {
+		frames[i].block.readers--
+	}
+	l.mu.frames = slices.Concat(frames, l.mu.frames)
+	l.dropFramesLocked(l.mu.synced + 1)
+}
+
+// dropFramesLocked drops the frames that end before a position, and returns their number.
+func (l *Log) dropFramesLocked(before uint64) (gone int) {
+	for _, f := range l.mu.frames {
+		if f.last() >= before {
+			break
+		}
+		l.mu.unsynced -= int64(f.end - f.start)
+		l.mu.bytes -= int64(f.end - f.start)
+		gone++
+	}
+	l.mu.frames = slices.Delete(l.mu.frames, 0, gone)
+	return gone
+}
+
+// LimitCache limits the memory in which records that are on the disk wait for readers. Records that are not may still take
+// Options.TailBytes.
+func (l *Log) LimitCache(bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.tail.cacheMax = min(bytes, l.mu.tail.bytesMax)
 }
 
 // ownTimestampsName is an empty file. It is on the disk before the first record that has the application's own timestamp.

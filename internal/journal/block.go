@@ -32,22 +32,6 @@ type frame struct {
 // last returns the position of the frame's last record.
 func (f *frame) last() uint64 { return f.first + uint64(f.count) - 1 }
 
-// closeFrameLocked ends the growth of a frame, and completes the fields that readers in memory use.
-func (l *Log) closeFrameLocked(f *frame) {
-	if f.closed {
-		return
-	}
-	f.closed = true
-	h := frameHeader{kind: recordsFrame, count: f.count, first: f.first}
-	if f.note != nil {
-		h.kind = groupFrame
-	}
-	putBodyFields(f.bytes(), h)
-	if l.options.spills() {
-		f.block.ready = f.end
-	}
-}
-
 func (f *frame) bytes() []byte { return f.block.memory[f.start:f.end] }
 
 // maxNotesSize returns an upper bound for the encoded size of the frames' notes.
@@ -66,14 +50,6 @@ type memoryTail struct {
 	bytes    int64
 	bytesMax int64
 	cacheMax int64 // see Log.LimitCache
-}
-
-// LimitCache limits the memory in which records that are on the disk wait for readers. Records that are not may still take
-// Options.TailBytes.
-func (l *Log) LimitCache(bytes int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.mu.tail.cacheMax = min(bytes, l.mu.tail.bytesMax)
 }
 
 // blockFor returns a block with room for size bytes, for the record at a position. Blocks whose records all are at or before

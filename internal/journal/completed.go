@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"iter"
 	"maps"
 	"math/bits"
 	"sync"
@@ -130,85 +129,4 @@ func (t *CompletedSet) forEachWordLocked(in positionRange, visit func(word *uint
 			position += n
 		}
 	}
-}
-
-// Completed returns the log's completed records.
-func (l *Log) Completed() *CompletedSet { return &l.completed }
-
-// removablePosition returns the position up to which records may be removed: before itself, or an earlier one if a record there has no
-// outcome.
-func (l *Log) removablePosition(before uint64) uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if before <= l.mu.proven { // the set may have forgotten these outcomes
-		return before
-	}
-	l.mu.claimed = max(l.mu.claimed, before)
-	for held := range l.spansFromLocked(l.mu.proven) {
-		if held.first >= before {
-			break
-		}
-		end := min(held.last+1, before)
-		if l.mu.proven = l.completed.FirstIncomplete(held.first, end); l.mu.proven < end {
-			return l.mu.proven
-		}
-	}
-	l.mu.proven = before
-	l.completed.DropBefore(l.mu.proven)
-	return before
-}
-
-// spansFromLocked returns the positions of the log's records from a position on, on the disk and then in memory.
-func (l *Log) spansFromLocked(from uint64) iter.Seq[positionRange] {
-	return func(yield func(positionRange) bool) {
-		for _, s := range l.mu.segments {
-			for run := range s.spansFrom(from) {
-				if !yield(run) {
-					return
-				}
-			}
-		}
-		if first := max(l.mu.synced+1, from); first < l.mu.next {
-			yield(positionRange{first, l.mu.next - 1})
-		}
-	}
-}
-
-// OldestPending returns the position of the first record without an outcome.
-func (l *Log) OldestPending() (position uint64, ok bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for held := range l.spansFromLocked(l.mu.proven) {
-		if position := l.completed.FirstIncomplete(held.first, held.last+1); position <= held.last {
-			return position, true
-		}
-	}
-	return 0, false
-}
-
-// MissingMax bounds the number of positions that MissingPositions returns.
-const MissingMax = 100_000
-
-// MissingPositions returns the positions of records that lack an outcome although the checkpoints count them as finished.
-func (l *Log) MissingPositions() (positions []uint64) {
-	l.mu.Lock()
-	claimed := l.mu.claimed
-	l.mu.Unlock()
-	if l.removablePosition(claimed) == claimed {
-		return nil
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for held := range l.spansFromLocked(l.mu.proven) {
-		if held.first >= l.mu.claimed {
-			break
-		}
-		end := min(held.last+1, l.mu.claimed)
-		for at := held.first; at < end && len(positions) < MissingMax; at++ {
-			if at = l.completed.FirstIncomplete(at, end); at < end {
-				positions = append(positions, at)
-			}
-		}
-	}
-	return positions
 }

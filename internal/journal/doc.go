@@ -33,16 +33,32 @@
 // groups extend the file ahead of time. Bytes after the last frame of the newest segment have no meaning; the other segments
 // end with their last frame.
 //
-// While the disk accepts no writes, readers continue with the stored records, and appends block. See reserve.go for a disk that
-// the log itself has filled.
-//
-// With Options.SpillAfter readers get records before they are written, and most records never are: see spill.go.
-//
-// Several records and a note can be stored atomically: see RecordGroup, and notefile.go for how the note outlives them.
-//
-// A record that waits holds only its own bytes: see compact.go. Open compares the folder with the manifest
-// that each checkpoint has, and gives one [Verdict].
+// While the disk accepts no writes, readers continue with the stored records, and appends block. The spare file is the reserve for
+// a disk that the log itself has filled.
 //
 // Rejected: one file that is used as a ring buffer, in which one partition that cannot be sent holds the space of all; appending
 // waiting records again, because the checkpoints count the records of a partition in the order of their positions.
+//
+// These files have the methods of [Log]:
+//
+//	log.go         its state, its positions, and waiting for them
+//	open.go        recovery, and the comparison of the folder with its manifest
+//	append.go      storing several records and a note atomically
+//	checkpoint.go  saving checkpoints, and removing the segments that they finish
+//	compact.go     how a record that waits holds only its own bytes
+//	spill.go       Options.SpillAfter: readers get records before they are written, and most records never are
+//	refused.go     the log of rejected records
+//
+// The others have one part each:
+//
+//	writer.go, reader.go         the goroutine that writes; [Reader]
+//	block.go                     the records in memory
+//	segment.go, segment_scan.go  a file of records; finding its end, and its damage
+//	format.go                    the bytes of headers, frames and records
+//	notes.go, note_table.go      how a note outlives its records: on the disk; in memory
+//	completed.go                 the positions that have an outcome
+//	manifest.go, end_marker.go   the evidence for a [Verdict]
+//	spare.go                     the spare file
+//	folder.go                    the file system, and the names that a journal uses
+//	inspect.go                   reading a folder without opening the log
 package journal

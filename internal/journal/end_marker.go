@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // endDir is the subfolder of the end marker. A backup lists a small folder just before it copies it, so it seldom misses a renamed file.
@@ -179,4 +181,34 @@ func (m *endMarker) create(name markerName) error {
 		return err
 	}
 	return m.folder.touch(name.String(), os.O_WRONLY|os.O_CREATE)
+}
+
+// fileTimes are the times of a file, in Unix nanoseconds. A rename keeps both. A copy has a new creation time, where the system has
+// one, and a new modification time unless the tool restores it.
+type fileTimes struct {
+	Created  int64 `json:"created,omitempty"`
+	Modified int64 `json:"modified"`
+}
+
+// timesOf returns the times of a file, or the zero value if it does not exist.
+func timesOf(path string) fileTimes {
+	info, err := os.Stat(path)
+	if err != nil {
+		return fileTimes{}
+	}
+	times := fileTimes{Modified: info.ModTime().UnixNano()}
+	if created := sysfile.CreationTime(path); !created.IsZero() {
+		times.Created = created.UnixNano()
+	}
+	return times
+}
+
+// isCopy reports whether the checkpoint was saved beside another end marker file, or was itself written by a tool that restores
+// modification times.
+func isCopy(d folder, end *endMarker, saved *manifest) bool {
+	if saved.Marker != (fileTimes{}) && saved.Marker != end.times() {
+		return true
+	}
+	checkpoint := timesOf(d.path(checkpointName))
+	return checkpoint.Modified < checkpoint.Created
 }

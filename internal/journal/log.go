@@ -5,8 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"iter"
+	"slices"
 	"sync"
 )
+
+// ErrClosed means that the log was closed.
+var ErrClosed = errors.New("journal: closed")
+
+// ErrWouldBlock means that a record cannot be appended before WaitForSpace has returned.
+var ErrWouldBlock = errors.New("journal: the append would block")
+
+// ErrInUse means that another process uses the folder.
+var ErrInUse = errors.New("in use by another process")
 
 // Log is an open journal. Its methods may be called from several goroutines.
 type Log struct {
@@ -122,57 +134,6 @@ func (l *Log) unlockDir() error {
 	return errors.Join(err, l.unlock())
 }
 
-// slowLock is a mutex that is held for long. In a synctest bubble, time passes while a goroutine waits for it.
-type slowLock chan struct{}
-
-func (l slowLock) Lock()   { l <- struct{}{} }
-func (l slowLock) Unlock() { <-l }
-
-// notifier is a channel that is closed when the event next happens. It is nil if there is no waiter.
-type notifier chan struct{}
-
-func (l *Log) wakeWriter() { wake(l.wake) }
-
-func wake(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-// waitLocked releases the lock and waits for an event. It returns the context's cause, with the disk's error if there is one.
-func (l *Log) waitLocked(ctx context.Context, e *notifier) error {
-	if *e == nil {
-		*e = make(notifier)
-	}
-	happened, diskErr := *e, l.mu.diskErr
-	l.mu.Unlock()
-	defer l.mu.Lock()
-	select {
-	case <-happened:
-		return nil
-	case <-ctx.Done():
-	}
-	if diskErr != nil {
-		return fmt.Errorf("%w: %w", context.Cause(ctx), diskErr)
-	}
-	return context.Cause(ctx)
-}
-
-// broadcast wakes all waiters.
-func (e *notifier) broadcast() {
-	if *e != nil {
-		close(*e)
-		*e = nil
-	}
-}
-
-// notifyChangedLocked wakes everything that waits for the disk, or for records.
-func (l *Log) notifyChangedLocked() {
-	l.mu.changed.broadcast()
-	l.mu.appended.broadcast()
-}
-
 // NextPosition returns the position of the next record.
 func (l *Log) NextPosition() uint64 {
 	l.mu.Lock()
@@ -193,6 +154,109 @@ func (l *Log) SyncedPosition() uint64 {
 	defer l.mu.Unlock()
 	return l.mu.synced
 }
+
+// ReadablePosition returns the last position that a Reader can read.
+func (l *Log) ReadablePosition() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.readablePositionLocked()
+}
+
+func (l *Log) readablePositionLocked() uint64 {
+	if l.options.spills() && l.mu.hasSegment {
+		return l.mu.next - 1
+	}
+	return l.mu.synced
+}
+
+// Has reports whether there is a record at a position.
+func (l *Log) Has(position uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for held := range l.spansFromLocked(position) {
+		return held.first == position
+	}
+	return false
+}
+
+// Count returns the number of records from a position on, without the released ones.
+func (l *Log) Count(from uint64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	count := l.mu.next - max(l.mu.synced+1, from)
+	for _, s := range l.mu.segments {
+		count += s.count(from)
+	}
+	return int64(count)
+}
+
+// spansFromLocked returns the positions of the log's records from a position on, on the disk and then in memory.
+func (l *Log) spansFromLocked(from uint64) iter.Seq[positionRange] {
+	return func(yield func(positionRange) bool) {
+		for _, s := range l.mu.segments {
+			for run := range s.spansFrom(from) {
+				if !yield(run) {
+					return
+				}
+			}
+		}
+		if first := max(l.mu.synced+1, from); first < l.mu.next {
+			yield(positionRange{first, l.mu.next - 1})
+		}
+	}
+}
+
+// Segment is a file of the log.
+type Segment struct {
+	First, Last uint64 // positions; without records Last is First - 1
+	Bytes       int64
+	Path        string
+}
+
+// Segments returns the files of the log. The last one is being written.
+func (l *Log) Segments() []Segment {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := make([]Segment, len(l.mu.segments))
+	for i, s := range l.mu.segments {
+		all[i] = Segment{First: s.first, Last: s.last, Bytes: s.bytes, Path: s.path}
+	}
+	return all
+}
+
+func (l *Log) lastSegmentLocked() *segment { return l.mu.segments[len(l.mu.segments)-1] }
+
+// WasMoved reports whether the folder, or the segment that is being written, was removed or renamed.
+func (l *Log) WasMoved() bool {
+	before := l.lastSegmentName()
+	names, err := l.folder.names()
+	missing := errors.Is(err, fs.ErrNotExist) || err == nil && !slices.Contains(names, before)
+	return missing && l.lastSegmentName() == before
+}
+
+func (l *Log) lastSegmentName() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lastSegmentLocked().name()
+}
+
+// Note returns the value of the latest note with a name. It waits until that note is on the disk.
+func (l *Log) Note(ctx context.Context, name string) (value string, found bool, err error) {
+	l.mu.Lock()
+	position, closed := l.mu.unsyncedNotes[name], l.mu.closed
+	l.mu.Unlock()
+	if closed {
+		return "", false, ErrClosed
+	}
+	if err := l.WaitSynced(ctx, position); err != nil {
+		return "", false, err
+	}
+	value, found = l.notes.table.get(name)
+	return value, found, nil
+}
+
+// NoteStats returns the statistics of the notes.
+func (l *Log) NoteStats() NoteStats { return l.notes.table.stats() }
 
 // WaitSynced blocks until the record at a position is on the disk, or was released. It returns the context's cause, or an error
 // if the record can never be stored.
@@ -217,20 +281,6 @@ func (l *Log) WaitWritten(ctx context.Context) error {
 	return nil
 }
 
-// ReadablePosition returns the last position that a Reader can read.
-func (l *Log) ReadablePosition() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.readablePositionLocked()
-}
-
-func (l *Log) readablePositionLocked() uint64 {
-	if l.options.spills() && l.mu.hasSegment {
-		return l.mu.next - 1
-	}
-	return l.mu.synced
-}
-
 // WaitReadable blocks until a Reader can read the record at a position. It returns the context's cause, or an error if there
 // will be no such record.
 func (l *Log) WaitReadable(ctx context.Context, position uint64) error {
@@ -251,3 +301,54 @@ func (l *Log) waitUntil(ctx context.Context, e *notifier, holdsLocked func() boo
 	}
 	return nil
 }
+
+// waitLocked releases the lock and waits for an event. It returns the context's cause, with the disk's error if there is one.
+func (l *Log) waitLocked(ctx context.Context, e *notifier) error {
+	if *e == nil {
+		*e = make(notifier)
+	}
+	happened, diskErr := *e, l.mu.diskErr
+	l.mu.Unlock()
+	defer l.mu.Lock()
+	select {
+	case <-happened:
+		return nil
+	case <-ctx.Done():
+	}
+	if diskErr != nil {
+		return fmt.Errorf("%w: %w", context.Cause(ctx), diskErr)
+	}
+	return context.Cause(ctx)
+}
+
+// notifyChangedLocked wakes everything that waits for the disk, or for records.
+func (l *Log) notifyChangedLocked() {
+	l.mu.changed.broadcast()
+	l.mu.appended.broadcast()
+}
+
+func (l *Log) wakeWriter() { wake(l.wake) }
+
+func wake(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// notifier is a channel that is closed when the event next happens. It is nil if there is no waiter.
+type notifier chan struct{}
+
+// broadcast wakes all waiters.
+func (e *notifier) broadcast() {
+	if *e != nil {
+		close(*e)
+		*e = nil
+	}
+}
+
+// slowLock is a mutex that is held for long. In a synctest bubble, time passes while a goroutine waits for it.
+type slowLock chan struct{}
+
+func (l slowLock) Lock()   { l <- struct{}{} }
+func (l slowLock) Unlock() { <-l }

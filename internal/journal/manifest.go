@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -43,52 +42,6 @@ type lostRange struct {
 // holesMax limits the size of the checkpoints. Further holes are joined.
 const holesMax = 16
 
-// CountLost returns an upper bound for the number of positions in [from, to) whose records the log lacks, although the checkpoints that
-// it was opened with may not count them as finished. It is 0 after a crash and after Close. The bound may be very large.
-//
-// It does not count records that a log that spills never wrote. Checkpoints of format 2 and older have no manifest, so with them only
-// the gaps of later compactions are known.
-func (l *Log) CountLost(from, to uint64) int {
-	var count uint64
-	for _, h := range l.holes {
-		if first, end := max(h.First, from), min(h.Last+1, to); first < end {
-			count += min(h.Count, end-first)
-		}
-	}
-	return int(min(count, math.MaxInt32))
-}
-
-// CheckComplete returns an error if the folder lacks records that its checkpoints list, or those of its parent if it is a RefusedDir.
-// It must be called after Read.
-func (c *Contents) CheckComplete() error {
-	segments := make([]*segment, len(c.Segments))
-	for i, s := range c.Segments {
-		segments[i] = &segment{first: s.First, last: s.Last}
-	}
-	now, _ := loadCheckpoint(c.folder) // if it has changed, a running process may have removed segments
-	unchanged := bytes.Equal(now, c.Checkpoint) && slices.Equal(c.end.list(), c.end.names)
-	switch {
-	case unchanged && len(c.listed.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
-		return missingRecordsError(c.folder.dir)
-	case c.foreign, unchanged && c.end.showsOlderFiles(&c.listed, segments):
-		return fmt.Errorf("journal: %s: %s", c.folder.dir, Overwritten.Warning())
-	}
-	return nil
-}
-
-// CheckRefused returns an error if the folder's RefusedDir lacks records that its checkpoints list.
-func (c *Contents) CheckRefused() error {
-	last, err := lastRefused(c.folder)
-	if err == nil && last < c.listed.Refused {
-		return missingRecordsError(c.folder.path(RefusedDir))
-	}
-	return err
-}
-
-func missingRecordsError(dir string) error {
-	return fmt.Errorf("journal: records are missing from %s: a file was truncated or deleted, or is an older copy", dir)
-}
-
 // checkNotReturned returns an error if a segment has records that were found to be lost. The checkpoints may have moved past them since,
 // so they would be deleted as sent. If the segment was not read, only its first position is known.
 func (v *manifest) checkNotReturned(s *segment, read bool) error {
@@ -121,47 +74,6 @@ func (v *manifest) addTo(checkpoint []byte) []byte {
 	return slices.Concat(checkpoint[:n-1], []byte(`,"log":`), text, []byte("}"))
 }
 
-// buildManifest returns the manifest for checkpoints that need no record before a position, and the segments in it.
-func (l *Log) buildManifest(before uint64) (manifest, []*segment) {
-	process, inherited := l.end.owner()
-	marker := l.end.times()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	v := manifest{Serial: l.mu.serial + 1, Done: max(l.mu.done, before), Holes: l.holes, Notes: l.notes.through.Load(), Refused: l.mu.refused}
-	v.Process, v.Inherited, v.Marker = process, inherited, marker
-	for _, s := range l.mu.segments {
-		v.End = s.last + 1
-		switch n := len(v.Spans); {
-		case s.last < max(s.first, v.Done):
-		case n > 0 && v.Spans[n-1][1]+1 == s.first:
-			v.Spans[n-1][1] = s.last
-		default:
-			v.Spans = append(v.Spans, [2]uint64{s.first, s.last})
-		}
-	}
-	return v, slices.Clone(l.mu.segments)
-}
-
-// findLostRanges sets the log's holes from the manifest of its checkpoints and the segments that Open has found. It returns the new ones.
-func (l *Log) findLostRanges(v *manifest) (holes []lostRange) {
-	holes = v.missingIn(l.mu.segments)
-	l.mu.serial, l.mu.done, l.mu.refused = v.Serial, v.Done, v.Refused
-	for _, s := range l.mu.segments {
-		if gaps := s.last + 1 - s.first - s.count(0); s.serial > v.Serial && gaps > 0 {
-			holes = append(holes, lostRange{s.first, s.last, gaps})
-		}
-		l.mu.serial = max(l.mu.serial, s.serial)
-	}
-	if len(holes) > 0 {
-		l.mu.serial++ // a compaction may cover the holes before they are saved: its gaps must then count as well
-	}
-	for l.holes = slices.Concat(v.Holes, holes); len(l.holes) > holesMax; l.holes = l.holes[1:] {
-		a, b := l.holes[0], l.holes[1]
-		l.holes[1] = lostRange{min(a.First, b.First), max(a.Last, b.Last), a.Count + b.Count}
-	}
-	return holes
-}
-
 // missingIn returns the positions from Done on that no segment covers, although they had records or may have got some since.
 func (v *manifest) missingIn(segments []*segment) (holes []lostRange) {
 	if v.End == 0 {
@@ -187,4 +99,78 @@ func (v *manifest) missingIn(segments []*segment) (holes []lostRange) {
 	}
 	addKnown(next, math.MaxUint64)
 	return holes
+}
+
+// Verdict is the result of Open's comparison of the folder with the manifest in its checkpoint. The zero value is a clean folder. The next
+// checkpoint removes the evidence for all findings.
+//
+// A consistent older copy of the whole folder is a rewind. It is clean unless its file times show that it was copied.
+type Verdict struct {
+	// Crashed is set if the previous process did not close the log, which may then lack records that were only in memory.
+	Crashed bool
+	// Altered has the ways in which the folder differs from what that process wrote.
+	Altered Alteration
+	// First and Last are the range of positions that has the MissingRecords.
+	First, Last uint64
+	// LostRefused is the number of records that RefusedDir has lost. RefusedErr is why they could not be counted.
+	LostRefused uint64
+	RefusedErr  error
+}
+
+// Alteration is a set of changes that something else than the log has made to its folder.
+type Alteration uint8
+
+// The alterations.
+const (
+	MissingCheckpoint Alteration = 1 << iota // there are records, but no checkpoint
+	MissingRecords                           // records have vanished since the checkpoint was saved
+	Deleted                                  // only the end marker is left, as after rm DIR/*
+	DroppedEnd                               // Open removed unreadable records, whose write was interrupted, or which were damaged after it
+	EmptiedNotes                             // the notes file was emptied
+	Overwritten                              // the files do not belong together, as after a backup was unpacked over the folder
+	Copied                                   // the files are a copy
+	MissingRefused                           // RefusedDir has lost records
+)
+
+var warnings = map[Alteration]string{
+	MissingCheckpoint: "the journal has records, but its checkpoint file, named marks, is missing: sending all records, " +
+		"which duplicates those that were already sent",
+	MissingRecords: "records that the checkpoint does not count as sent are missing from the journal: the checkpoint file, named marks, is an older copy, " +
+		"or a segment was deleted or truncated; if these records were not sent, they are lost, and their notes may stay: a retry with the same " +
+		"idempotency key or sequence then counts as a repetition",
+	Deleted: "the files of an earlier journal in this folder were deleted: its waiting records are lost, and retries of " +
+		"its records are stored again",
+	DroppedEnd: "unreadable records were dropped from the end of the journal: after a crash that is an unfinished write, " +
+		"which was never confirmed; if the disk has damaged them instead, they are lost",
+	EmptiedNotes: "the journal's file notes was emptied: records that it has stored before may be stored again",
+	Overwritten: "the journal's files are from different times or copies, as after a restore over the folder: records may " +
+		"be duplicated, or are lost if they were waiting in an overwritten file",
+	Copied: "the journal was copied or restored: if its original was used after that copy was made, records may be duplicated, " +
+		"and those that still waited in the original are not sent from here; if you return to the original, it cannot know what this copy has sent",
+	MissingRefused: "rejected records are missing from the journal's subfolder refused: it is an older copy, or was deleted",
+}
+
+// Warning returns what a single alteration means for the user.
+func (a Alteration) Warning() string { return warnings[a] }
+
+// Has reports whether the verdict has one of the alterations.
+func (v Verdict) Has(a Alteration) bool { return v.Altered&a != 0 }
+
+// Reportable returns the alterations that the user needs to know, one by one.
+func (v Verdict) Reportable() (list []Alteration) {
+	if v.Has(Overwritten) { // it explains these
+		v.Altered &^= MissingCheckpoint | Copied
+	}
+	for a := Alteration(1); a != 0; a <<= 1 {
+		if v.Has(a) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+func (v *Verdict) addIf(a Alteration, found bool) {
+	if found {
+		v.Altered |= a
+	}
 }

@@ -7,6 +7,13 @@ import (
 	"time"
 )
 
+// NoteStats describes the notes on the disk. Expired ones may be included for up to sweepInterval.
+type NoteStats struct {
+	Count   int
+	Age     time.Duration // of the oldest note with an expiry; 0 if there is none
+	Evicted int64         // notes that were dropped before their expiry, because there were too many
+}
+
 const (
 	// expiringNotesMax limits the number of shortLived notes, and that of longLived ones. Beyond it, their oldest tenth is evicted.
 	expiringNotesMax = 1_000_000

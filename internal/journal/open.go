@@ -4,12 +4,73 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
 )
+
+// Options are the limits of a log. A field that is 0 has its default.
+type Options struct {
+	SegmentBytes int64 // size at which a segment is full: 64 MiB, and at most an eighth of BytesMax
+	BytesMax     int64 // limit for all segments, not counting room for the next one; none by default
+	TailBytes    int64 // memory for records that are not on the disk yet, and for the reader: 32 MiB
+	// SpillAfter, if not 0, lets readers have records at once. Nothing is written before StartSpill or Close is called, and records
+	// that were released by then never are. The log does not use the duration itself: it is for the caller of StartSpill.
+	SpillAfter time.Duration
+	// Generations makes the positions of each process begin at a new multiple: see NextGeneration.
+	Generations bool
+	// ReserveBytes are kept free for the checkpoints. Otherwise a disk that the log itself has filled would stay full forever.
+	ReserveBytes int64
+	// Resend is for the sender of the records: see package journal of the API.
+	Resend bool
+	// Lock keeps other processes out of the folder. If it is nil, the caller must ensure that.
+	Lock LockFunc
+
+	Files FileSystem // the operating system's, except in tests
+
+	sharedSpare *spareFile // of the log that also has the reserve for this one
+}
+
+// LockFunc creates and locks a file. The lock is held until unlock is called. The error is ErrInUse if another process holds
+// the lock. The caller provides the function, so that programs without a journal are not linked with the code that locks files.
+type LockFunc func(path string) (unlock func() error, err error)
+
+func (o Options) withDefaults() Options {
+	if o.SegmentBytes <= 0 {
+		o.SegmentBytes = 64 << 20
+		if o.BytesMax > 0 {
+			o.SegmentBytes = min(o.SegmentBytes, o.BytesMax/8)
+		}
+	}
+	if o.TailBytes <= 0 {
+		o.TailBytes = 32 << 20
+	}
+	if o.Files == nil {
+		o.Files = osFileSystem{}
+	}
+	if o.Lock == nil {
+		o.Lock = func(string) (func() error, error) { return func() error { return nil }, nil }
+	}
+	return o
+}
+
+func (o *Options) spills() bool { return o.SpillAfter > 0 }
+
+// Open opens the log in a folder, and creates the folder if necessary. It truncates the unfinished end that a crash left.
+// Damage anywhere else is a [*DamageError], returned by Open or by a Reader that reaches it. After that, nothing can be
+// appended. A disk error is temporary: see Err.
+func Open(dir string, o Options) (*Log, error) {
+	w, err := open(dir, o)
+	if err != nil {
+		return nil, err
+	}
+	go w.run()
+	return w.log, nil
+}
 
 // open opens a log without starting its writer.
 func open(dir string, o Options) (*writer, error) {
@@ -153,61 +214,71 @@ func (w *writer) reopenLastSegment(s *segmentScan) error {
 	return writeAgain(f, s.lastGroupOffset, s.bytes)
 }
 
-// Options are the limits of a log. A field that is 0 has its default.
-type Options struct {
-	SegmentBytes int64 // size at which a segment is full: 64 MiB, and at most an eighth of BytesMax
-	BytesMax     int64 // limit for all segments, not counting room for the next one; none by default
-	TailBytes    int64 // memory for records that are not on the disk yet, and for the reader: 32 MiB
-	// SpillAfter, if not 0, lets readers have records at once. Nothing is written before StartSpill or Close is called, and records
-	// that were released by then never are. The log does not use the duration itself: it is for the caller of StartSpill.
-	SpillAfter time.Duration
-	// Generations makes the positions of each process begin at a new multiple: see NextGeneration.
-	Generations bool
-	// ReserveBytes are kept free for the checkpoints. Otherwise a disk that the log itself has filled would stay full forever.
-	ReserveBytes int64
-	// Resend is for the sender of the records: see package journal of the API.
-	Resend bool
-	// Lock keeps other processes out of the folder. If it is nil, the caller must ensure that.
-	Lock LockFunc
-
-	Files FileSystem // the operating system's, except in tests
-
-	sharedSpare *spareFile // of the log that also has the reserve for this one
+// judgeCheckpoint begins the verdict, and returns the manifest that applies to the folder. It drops a checkpoint that is about other records.
+func (l *Log) judgeCheckpoint() manifest {
+	m := parseManifest(l.mu.checkpoint)
+	l.verdict.addIf(Copied, isCopy(l.folder, l.end, &m))
+	if l.end.isForeign(&m) {
+		l.verdict.Altered |= Overwritten
+		l.mu.checkpoint, m = nil, manifest{}
+	}
+	return m
 }
 
-// LockFunc creates and locks a file. The lock is held until unlock is called. The error is ErrInUse if another process holds
-// the lock. The caller provides the function, so that programs without a journal are not linked with the code that locks files.
-type LockFunc func(path string) (unlock func() error, err error)
-
-func (o Options) withDefaults() Options {
-	if o.SegmentBytes <= 0 {
-		o.SegmentBytes = 64 << 20
-		if o.BytesMax > 0 {
-			o.SegmentBytes = min(o.SegmentBytes, o.BytesMax/8)
+// judgeContents completes the verdict. last is the newest segment, or nil.
+func (l *Log) judgeContents(m *manifest, last *segmentScan) {
+	v, holes := &l.verdict, l.findLostRanges(m)
+	for i, h := range holes {
+		if v.Last = max(v.Last, h.Last); i == 0 || h.First < v.First {
+			v.First = h.First
 		}
 	}
-	if o.TailBytes <= 0 {
-		o.TailBytes = 32 << 20
-	}
-	if o.Files == nil {
-		o.Files = osFileSystem{}
-	}
-	if o.Lock == nil {
-		o.Lock = func(string) (func() error, error) { return func() error { return nil }, nil }
-	}
-	return o
+	v.Crashed = last != nil && !last.closed
+	v.LostRefused, v.RefusedErr = l.countLostRefused()
+	v.addIf(MissingCheckpoint, l.mu.checkpoint == nil && slices.ContainsFunc(l.mu.segments, func(s *segment) bool { return s.count(0) > 0 }))
+	v.addIf(MissingRecords, len(holes) > 0)
+	v.addIf(Deleted, last == nil && l.mu.checkpoint == nil && !v.Has(Overwritten) && l.end.inherited.Position > 0)
+	v.addIf(DroppedEnd, last != nil && last.unfinished)
+	v.addIf(EmptiedNotes, l.notes.emptied && m.Notes > 0)
+	v.addIf(Overwritten, l.end.showsOlderFiles(m, l.mu.segments))
+	v.addIf(Overwritten, last != nil && last.last+1 < m.End && len(holes) == 0) // the records that it lacks were sent, but their notes may be lost
+	v.addIf(MissingRefused, v.LostRefused > 0)
 }
 
-func (o *Options) spills() bool { return o.SpillAfter > 0 }
-
-// Open opens the log in a folder, and creates the folder if necessary. It truncates the unfinished end that a crash left.
-// Damage anywhere else is a [*DamageError], returned by Open or by a Reader that reaches it. After that, nothing can be
-// appended. A disk error is temporary: see Err.
-func Open(dir string, o Options) (*Log, error) {
-	w, err := open(dir, o)
-	if err != nil {
-		return nil, err
+// findLostRanges sets the log's holes from the manifest of its checkpoints and the segments that Open has found. It returns the new ones.
+func (l *Log) findLostRanges(v *manifest) (holes []lostRange) {
+	holes = v.missingIn(l.mu.segments)
+	l.mu.serial, l.mu.done, l.mu.refused = v.Serial, v.Done, v.Refused
+	for _, s := range l.mu.segments {
+		if gaps := s.last + 1 - s.first - s.count(0); s.serial > v.Serial && gaps > 0 {
+			holes = append(holes, lostRange{s.first, s.last, gaps})
+		}
+		l.mu.serial = max(l.mu.serial, s.serial)
 	}
-	go w.run()
-	return w.log, nil
+	if len(holes) > 0 {
+		l.mu.serial++ // a compaction may cover the holes before they are saved: its gaps must then count as well
+	}
+	for l.holes = slices.Concat(v.Holes, holes); len(l.holes) > holesMax; l.holes = l.holes[1:] {
+		a, b := l.holes[0], l.holes[1]
+		l.holes[1] = lostRange{min(a.First, b.First), max(a.Last, b.Last), a.Count + b.Count}
+	}
+	return holes
+}
+
+// Verdict returns what Open has found.
+func (l *Log) Verdict() Verdict { return l.verdict }
+
+// CountLost returns an upper bound for the number of positions in [from, to) whose records the log lacks, although the checkpoints that
+// it was opened with may not count them as finished. It is 0 after a crash and after Close. The bound may be very large.
+//
+// It does not count records that a log that spills never wrote. Checkpoints of format 2 and older have no manifest, so with them only
+// the gaps of later compactions are known.
+func (l *Log) CountLost(from, to uint64) int {
+	var count uint64
+	for _, h := range l.holes {
+		if first, end := max(h.First, from), min(h.Last+1, to); first < end {
+			count += min(h.Count, end-first)
+		}
+	}
+	return int(min(count, math.MaxInt32))
 }

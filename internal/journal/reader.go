@@ -154,14 +154,6 @@ func (r *Reader) openLocked(s *segment) *segment {
 	return s
 }
 
-// readableBytesLocked returns how many bytes of a block readers may read.
-func (l *Log) readableBytesLocked(b *block) int {
-	if n := len(l.mu.frames); l.options.spills() && n > 0 && l.mu.frames[n-1].block == b {
-		l.closeFrameLocked(&l.mu.frames[n-1])
-	}
-	return b.ready
-}
-
 // takeFramesLocked takes the frames of the current block from an offset on.
 func (r *Reader) takeFramesLocked(from int) {
 	r.until = r.block.ready

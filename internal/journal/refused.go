@@ -191,9 +191,6 @@ func (l *Log) CheckNoMove(except string) error {
 		sysfile.QuotePath(l.folder.dir), topic)
 }
 
-// MovingTopic returns the topic whose move to the inspected RefusedDir has not finished, or "".
-func (c *Contents) MovingTopic() (string, error) { return movingTopic(c.folder) }
-
 func movingTopic(refused folder) (string, error) {
 	const topicBytesMax = 255
 	topic, err := refused.readFile(moveName)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -103,20 +102,6 @@ func (l *Log) ReleaseBefore(before uint64) bool {
 	l.mu.synced = before - 1
 	l.notifyChangedLocked()
 	return gone > 0
-}
-
-// dropFramesLocked drops the frames that end before a position, and returns their number.
-func (l *Log) dropFramesLocked(before uint64) (gone int) {
-	for _, f := range l.mu.frames {
-		if f.last() >= before {
-			break
-		}
-		l.mu.unsynced -= int64(f.end - f.start)
-		l.mu.bytes -= int64(f.end - f.start)
-		gone++
-	}
-	l.mu.frames = slices.Delete(l.mu.frames, 0, gone)
-	return gone
 }
 
 // canMarkCleanShutdown reports whether the log may be marked as closed with all remaining records. That is not so if records were

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"slices"
 	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/syserr"
@@ -123,18 +122,6 @@ func (w *writer) takeFrames() (writable, ending bool) {
 	w.needsRoll = w.needsRoll || l.mu.needsRoll
 	l.mu.needsRoll = false
 	return writable, l.mu.closing
-}
-
-// requeueLocked takes back frames that could not be written, except those that were released meanwhile.
-func (l *Log) requeueLocked(frames []frame) {
-	if len(frames) == 0 {
-		return
-	}
-	for i := range frames {
-		frames[i].block.readers--
-	}
-	l.mu.frames = slices.Concat(frames, l.mu.frames)
-	l.dropFramesLocked(l.mu.synced + 1)
 }
 
 // truncateToSynced truncates the file to its synced part after a failure, and begins a segment if one is due. All later records are written

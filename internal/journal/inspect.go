@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -183,3 +184,37 @@ func (c *Contents) readPastDamage(s *segmentScan, f File, size int64) error {
 		err = s.read()
 	}
 }
+
+// CheckComplete returns an error if the folder lacks records that its checkpoints list, or those of its parent if it is a RefusedDir.
+// It must be called after Read.
+func (c *Contents) CheckComplete() error {
+	segments := make([]*segment, len(c.Segments))
+	for i, s := range c.Segments {
+		segments[i] = &segment{first: s.First, last: s.Last}
+	}
+	now, _ := loadCheckpoint(c.folder) // if it has changed, a running process may have removed segments
+	unchanged := bytes.Equal(now, c.Checkpoint) && slices.Equal(c.end.list(), c.end.names)
+	switch {
+	case unchanged && len(c.listed.missingIn(segments)) > 0, c.refusedThrough >= max(c.next, 1):
+		return missingRecordsError(c.folder.dir)
+	case c.foreign, unchanged && c.end.showsOlderFiles(&c.listed, segments):
+		return fmt.Errorf("journal: %s: %s", c.folder.dir, Overwritten.Warning())
+	}
+	return nil
+}
+
+// CheckRefused returns an error if the folder's RefusedDir lacks records that its checkpoints list.
+func (c *Contents) CheckRefused() error {
+	last, err := lastRefused(c.folder)
+	if err == nil && last < c.listed.Refused {
+		return missingRecordsError(c.folder.path(RefusedDir))
+	}
+	return err
+}
+
+func missingRecordsError(dir string) error {
+	return fmt.Errorf("journal: records are missing from %s: a file was truncated or deleted, or is an older copy", dir)
+}
+
+// MovingTopic returns the topic whose move to the inspected RefusedDir has not finished, or "".
+func (c *Contents) MovingTopic() (string, error) { return movingTopic(c.folder) }

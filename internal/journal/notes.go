@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,39 @@ import (
 	"os"
 	"sync/atomic"
 )
+
+// Note is a named value that is stored together with a group of records, and outlives them.
+type Note struct {
+	Name, Value string
+	// Written and Expires are in milliseconds since 1970. A note whose Expires is 0 stays until it is replaced.
+	Written, Expires int64
+}
+
+// maxEncodedSize returns an upper bound for the encoded size of n.
+func (n *Note) maxEncodedSize() int { return len(n.Name) + len(n.Value) + 2*binary.MaxVarintLen32 + 16 }
+
+// appendNote appends name and value, each after its length, and the two times.
+func appendNote(b []byte, n *Note) []byte {
+	b = append(binary.AppendUvarint(b, uint64(len(n.Name))), n.Name...)
+	b = append(binary.AppendUvarint(b, uint64(len(n.Value))), n.Value...)
+	b = binary.LittleEndian.AppendUint64(b, uint64(n.Written))
+	return binary.LittleEndian.AppendUint64(b, uint64(n.Expires))
+}
+
+// note decodes the output of appendNote.
+func (d *decoder) note() (n Note) {
+	d.stringInto(&n.Name)
+	d.stringInto(&n.Value)
+	n.Written, n.Expires = int64(d.uint64()), int64(d.uint64())
+	return n
+}
+
+// skipNote moves past a note without copying it.
+func (d *decoder) skipNote() {
+	d.bytes(d.uvarint())
+	d.bytes(d.uvarint())
+	d.bytes(16)
+}
 
 // A note is durable with the frame of its group. Before a segment gets its end (see writer.writeSyncMarker), its notes are appended to the file
 // notes, so the segment can then be removed or compacted. Open reads that file, and the groups of a segment without an end.
