@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"iter"
 	"os"
 	"slices"
 )
@@ -132,6 +133,22 @@ func (l *Log) buildManifest(before uint64) (manifest, []*segment) {
 // Completed returns the log's completed records.
 func (l *Log) Completed() *CompletedSet { return &l.completed }
 
+// pendingLocked returns the positions of the records without an outcome, before a position.
+func (l *Log) pendingLocked(before uint64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for held := range l.spansFromLocked(l.mu.proven) {
+			if held.first >= before {
+				return
+			}
+			for at, end := held.first, min(held.last+1, before); at < end; at++ {
+				if at = l.completed.FirstIncomplete(at, end); at < end && !yield(at) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // removablePosition returns the position up to which records may be removed: before itself, or an earlier one if a record there has no
 // outcome.
 func (l *Log) removablePosition(before uint64) uint64 {
@@ -141,14 +158,9 @@ func (l *Log) removablePosition(before uint64) uint64 {
 		return before
 	}
 	l.mu.claimed = max(l.mu.claimed, before)
-	for held := range l.spansFromLocked(l.mu.proven) {
-		if held.first >= before {
-			break
-		}
-		end := min(held.last+1, before)
-		if l.mu.proven = l.completed.FirstIncomplete(held.first, end); l.mu.proven < end {
-			return l.mu.proven
-		}
+	for position := range l.pendingLocked(before) {
+		l.mu.proven = position
+		return position
 	}
 	l.mu.proven = before
 	l.completed.DropBefore(l.mu.proven)
@@ -159,10 +171,8 @@ func (l *Log) removablePosition(before uint64) uint64 {
 func (l *Log) OldestPending() (position uint64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for held := range l.spansFromLocked(l.mu.proven) {
-		if position := l.completed.FirstIncomplete(held.first, held.last+1); position <= held.last {
-			return position, true
-		}
+	for position := range l.pendingLocked(l.mu.next) {
+		return position, true
 	}
 	return 0, false
 }
@@ -180,15 +190,9 @@ func (l *Log) MissingPositions() (positions []uint64) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for held := range l.spansFromLocked(l.mu.proven) {
-		if held.first >= l.mu.claimed {
+	for position := range l.pendingLocked(l.mu.claimed) {
+		if positions = append(positions, position); len(positions) == MissingMax {
 			break
-		}
-		end := min(held.last+1, l.mu.claimed)
-		for at := held.first; at < end && len(positions) < MissingMax; at++ {
-			if at = l.completed.FirstIncomplete(at, end); at < end {
-				positions = append(positions, at)
-			}
 		}
 	}
 	return positions

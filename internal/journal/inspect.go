@@ -205,7 +205,7 @@ func (c *Contents) CheckComplete() error {
 
 // CheckRefused returns an error if the folder's RefusedDir lacks records that its checkpoints list.
 func (c *Contents) CheckRefused() error {
-	last, err := lastRefused(c.folder)
+	_, last, err := summarizeRefused(c.folder)
 	if err == nil && last < c.listed.Refused {
 		return missingRecordsError(c.folder.path(RefusedDir))
 	}

@@ -88,7 +88,7 @@ func (n *noteFile) load() error {
 	return annotateError(n.path(), err)
 }
 
-// read reads frames until an error.
+// read reads frames until the end or an error.
 func (n *noteFile) read(f File, size int64) error {
 	n.extent, n.emptied = size, size == 0
 	n.table.reserve(size)
@@ -100,22 +100,15 @@ func (n *noteFile) read(f File, size int64) error {
 		return err
 	}
 	frames := frameReader{file: f, offset: prefaceBytes, end: n.extent}
-	for {
-		b, err := frames.next()
-		if err != nil {
-			return err
-		}
-		for len(b) > 0 {
-			h, body, rest := cutFrame(b)
-			for notes := (decoder{rest: body}); len(notes.rest) > 0; {
-				if note := notes.note(); !notes.bad {
-					n.table.put(note)
-				}
+	return frames.forEach(func(h frameHeader, body []byte) error {
+		for notes := (decoder{rest: body}); len(notes.rest) > 0; {
+			if note := notes.note(); !notes.bad {
+				n.table.put(note)
 			}
-			n.advanceValidSize(max(n.size, prefaceBytes)+h.size(), h.size(), h.first-1)
-			b = rest
 		}
-	}
+		n.advanceValidSize(max(n.size, prefaceBytes)+h.size(), h.size(), h.first-1)
+		return nil
+	})
 }
 
 // advanceValidSize records that the valid content now has a size, and ends with a frame of frameSize.

@@ -127,28 +127,25 @@ func (l *Log) countLostRefused() (lost uint64, err error) {
 	if known == 0 {
 		return 0, nil
 	}
-	last, err := lastRefused(l.folder)
+	_, last, err := summarizeRefused(l.folder)
 	if err != nil || last >= known {
 		return 0, err
 	}
 	return known - last, nil
 }
 
-// lastRefused returns the position of the last readable record in the RefusedDir of the log in a folder, or 0.
-func lastRefused(d folder) (last uint64, err error) {
+// summarizeRefused returns the number of readable records in the RefusedDir of the log in a folder, and the position of the last one or 0.
+func summarizeRefused(d folder) (count int64, last uint64, err error) {
 	err = readRefused(d, func(position uint64, _ *Record) error {
-		last = position
+		count, last = count+1, position
 		return nil
 	})
-	return last, err
+	return count, last, err
 }
 
 // CountRefused returns the number of readable records in the RefusedDir of the log in dir. Another process may be writing it.
 func CountRefused(dir string) (count int64, err error) {
-	err = readRefused(folder{osFileSystem{}, dir}, func(uint64, *Record) error {
-		count++
-		return nil
-	})
+	count, _, err = summarizeRefused(folder{osFileSystem{}, dir})
 	return count, err
 }
 

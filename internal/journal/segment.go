@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -185,6 +186,26 @@ func (s *frameReader) next() ([]byte, error) {
 			return nil, errInvalidFrame
 		}
 		want = h.size()
+	}
+}
+
+// forEach calls visit for each remaining frame, until an error.
+func (s *frameReader) forEach(visit func(h frameHeader, body []byte) error) error {
+	for {
+		frames, err := s.next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for len(frames) > 0 {
+			h := decodeFrameHeader(frames)
+			if err := visit(h, frames[frameHeaderBytes:h.size()]); err != nil {
+				return err
+			}
+			frames = frames[h.size():]
+		}
 	}
 }
 

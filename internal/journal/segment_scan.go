@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"slices"
@@ -173,35 +172,24 @@ func (s *segmentScan) read() error {
 // scan reads frames until the end, or returns errInvalidFrame.
 func (s *segmentScan) scan() error {
 	frames := frameReader{file: s.file, seed: checksumSeed(s.first), offset: s.bytes, end: s.size}
-	for {
-		b, err := frames.next()
-		if errors.Is(err, io.EOF) {
-			return nil
+	return frames.forEach(func(h frameHeader, body []byte) error {
+		if h.kind == compactedFrame && len(body) >= 8 {
+			s.compacted, s.newest, s.serial = true, false, binary.LittleEndian.Uint64(body)
 		}
-		if err != nil {
-			return err
+		if h.first <= s.last || h.first > s.last+1 && !s.compacted {
+			return errInvalidFrame
 		}
-		for len(b) > 0 {
-			h := decodeFrameHeader(b)
-			_, body, rest := cutFrame(b)
-			if h.kind == compactedFrame && len(body) >= 8 {
-				s.compacted, s.newest, s.serial = true, false, binary.LittleEndian.Uint64(body)
+		if s.visit != nil {
+			if err := s.visit(h, body); err != nil {
+				return err
 			}
-			if h.first <= s.last || h.first > s.last+1 && !s.compacted {
-				return errInvalidFrame
-			}
-			if s.visit != nil {
-				if err := s.visit(h, body); err != nil {
-					return err
-				}
-			}
-			if s.lastGroupOffset == 0 || h.synced != s.synced {
-				s.lastGroupOffset, s.synced = s.bytes, h.synced
-			}
-			s.addFrame(h.first, h.count, h.size())
-			b = rest
 		}
-	}
+		if s.lastGroupOffset == 0 || h.synced != s.synced {
+			s.lastGroupOffset, s.synced = s.bytes, h.synced
+		}
+		s.addFrame(h.first, h.count, h.size())
+		return nil
+	})
 }
 
 // classifyInvalidFrame decides whether an invalid frame is an unfinished end or damage.
