@@ -49,6 +49,11 @@ type PartitionCheckpoint struct {
 	Closed bool `json:"closed,omitempty"`
 }
 
+// inDoubtFrom returns the checkpoint of a partition that continues at a position under new sequences.
+func inDoubtFrom(position uint64) PartitionCheckpoint {
+	return PartitionCheckpoint{ProducerID: producerIDInDoubt, From: position, Offset: -1}
+}
+
 // Started reports whether a record of the partition was sent.
 func (m *PartitionCheckpoint) Started() bool { return m.ProducerID != producerIDUnsent }
 
@@ -100,12 +105,11 @@ type TopicCheckpoint struct {
 // isRecreated reports whether the topic with an id is another one than that of the checkpoints.
 func (m *TopicCheckpoint) isRecreated(id TopicID) bool { return m.ID != id && m.ID != TopicID{} }
 
-// PartitionMapping is the number of partitions that records from a position on are spread over, and the rule for it.
-type PartitionMapping struct {
-	From       uint64 `json:"from"`
-	Partitions int32  `json:"partitions"`
-	// Rule is the name of a partitioner.SavedPartitioner. A checkpoint of version 1 may lack it: then the configured rule applies.
-	Rule string `json:"rule,omitempty"`
+// ResetToPosition makes sending continue at a position after all others, whatever became of the records before it.
+func (m *TopicCheckpoint) ResetToPosition(position uint64) {
+	for partition := range m.ByPartition {
+		m.ByPartition[partition] = inDoubtFrom(position)
+	}
 }
 
 // TopicID is Kafka's topic id, zero on brokers without topic ids. Its text form is hexadecimal.
@@ -173,7 +177,7 @@ const (
 type SavedView struct{ topics map[string]*savedTopic }
 
 type savedTopic struct {
-	mappings   []mapping // nil if the checkpoints do not show how records are spread
+	mappings   mappingList // nil if the checkpoints do not show how records are spread
 	checkpoint map[int32]PartitionCheckpoint
 }
 
@@ -190,8 +194,8 @@ func NewSavedView(checkpoint *Checkpoint) *SavedView {
 			_, err := partitioner.ParseSavedPartitioner(s.Rule)
 			return err != nil || s.Partitions <= 0
 		}
-		if !unknown(PartitionMapping{Partitions: topic.Partitions, Rule: topic.Rule}) && !slices.ContainsFunc(topic.Grown, unknown) {
-			t.mappings = mappings(&topic)
+		if !slices.ContainsFunc(topic.mappings(), unknown) {
+			t.mappings = newMappingList(&topic)
 		}
 		s.topics[name] = t
 	}
@@ -210,11 +214,7 @@ func (s *SavedView) State(topic string, named int32, key []byte, position uint64
 	case t.mappings == nil:
 		return MaybeSent, -1
 	default:
-		at := len(t.mappings) - 1
-		for at > 0 && position < t.mappings[at].From {
-			at--
-		}
-		partition = t.mappings[at].picker.Partition(key, position)
+		partition = t.mappings.at(position).picker.Partition(key, position)
 	}
 	m, known := t.checkpoint[partition]
 	_, rejected := slices.BinarySearch(m.Rejected, position)

@@ -80,6 +80,27 @@ func NewCheckpointer(checkpoint Checkpoint, save func(Checkpoint) error) *Checkp
 	return l
 }
 
+// SetCluster sets the cluster. It is called before the first Recover.
+func (l *Checkpointer) SetCluster(c Cluster) { l.cluster = c }
+
+// SetPartitioner sets the rule for the partitions of all records from a position on. Records before it keep the rule in the checkpoints. It is
+// called before the first Recover.
+func (l *Checkpointer) SetPartitioner(rule partitioner.SavedPartitioner, from uint64) {
+	l.rule, l.ruleFrom = rule, from
+}
+
+// Topic returns the checkpoints of a topic.
+func (l *Checkpointer) Topic(name string) *Topic {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.mu.topics[name]
+	if t == nil {
+		t = l.newTopic(name, TopicCheckpoint{})
+		l.mu.topics[name] = t
+	}
+	return t
+}
+
 // run saves the checkpoints whenever a caller waits for that, and otherwise at intervals.
 func (l *Checkpointer) run() {
 	defer close(l.ended)

@@ -14,7 +14,7 @@ type Cursor struct {
 
 	topic    *Topic
 	id       TopicID
-	mappings []mapping                  // by position
+	mappings mappingList
 	first    []partitionCursor          // partitions, from 0
 	others   map[int32]*partitionCursor // partitions that the topic got later, or does not have
 	behind   int                        // number of partitions with records to compare
@@ -25,7 +25,7 @@ type Cursor struct {
 
 func (t *Topic) newCursor(checkpoint TopicCheckpoint, found map[int32]logProgress) *Cursor {
 	c := &Cursor{
-		topic: t, id: checkpoint.ID, mappings: mappings(&checkpoint),
+		topic: t, id: checkpoint.ID, mappings: newMappingList(&checkpoint),
 		first: make([]partitionCursor, checkpoint.Partitions), others: make(map[int32]*partitionCursor),
 	}
 	for partition, m := range checkpoint.ByPartition {
@@ -65,6 +65,30 @@ func (c *Cursor) checkpointedPartitions() iter.Seq2[int32, *partitionCursor] {
 	}
 }
 
+// Partition returns the partition of the record at a position. It is the same in each process.
+func (c *Cursor) Partition(key []byte, position uint64) int32 {
+	return c.mappings.at(position).picker.Partition(key, position)
+}
+
+// MappingStartPosition returns the first position of the mapping that a position belongs to.
+func (c *Cursor) MappingStartPosition(position uint64) uint64 { return c.mappings.at(position).From }
+
+// PartitionCount returns the number of partitions that the newest records are spread over.
+func (c *Cursor) PartitionCount() int32 { return c.mappings[len(c.mappings)-1].Partitions }
+
+// RecoveredPartitionCount returns the number of partitions that the topic had at Recover.
+func (c *Cursor) RecoveredPartitionCount() int32 { return c.recoveredPartitions }
+
+// UsePartitions spreads the records from a position on over count partitions. The change is durable once the checkpointer was synced.
+func (c *Cursor) UsePartitions(from uint64, count int32) {
+	next := c.mappings[len(c.mappings)-1].PartitionMapping
+	next.From, next.Partitions = from, count
+	c.mappings = append(c.mappings, newMapping(next))
+	c.topic.checkpointer.mu.Lock()
+	defer c.topic.checkpointer.mu.Unlock()
+	c.topic.addMappingLocked(next)
+}
+
 // StartPosition returns the position of the first record that may not be finished.
 func (c *Cursor) StartPosition() (begin uint64) {
 	for _, p := range c.checkpointedPartitions() {
@@ -95,6 +119,30 @@ func (c *Cursor) UsesInheritedID(partition int32) bool { return c.cursorFor(part
 // cost of asking.
 func (c *Cursor) SendsAllRemaining(partition int32, position uint64) bool {
 	return uint(partition) < uint(len(c.first)) && c.first[partition].sendsAllRemaining(position)
+}
+
+// Decide returns what to do with the partition's next record. Unless that is Skip or DeadLetter, it may be asked about the same record again.
+//
+// If the record needs new sequences, Decide calls drain, which reports whether the partition has no open record, and may wait for that. It
+// returns Renew if the sequences cannot be renewed yet. If the log may have the record, Decide calls resend, and returns Stop unless that
+// returns true.
+//
+// extra is the number of records that the log has and the source should have, which shows that the source is an older copy.
+func (c *Cursor) Decide(partition int32, r *Record, drain func() bool, resend func(*InDoubtError) bool) (action Action, extra int) {
+	for {
+		action, doubt := c.advance(partition, r)
+		switch {
+		case action == Renew && drain():
+			unmatched, done := c.renew(partition, r)
+			if extra += unmatched; !done {
+				return Renew, extra
+			}
+		case action == Stop && resend(doubt):
+			c.switchToOwnProducerID(partition, 0)
+		default:
+			return action, extra
+		}
+	}
 }
 
 // advance is one step of Decide. With Stop it returns the doubt.

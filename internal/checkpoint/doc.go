@@ -26,7 +26,7 @@
 //     record. Between epochs a PartitionCheckpoint only saves work, and is written now and then.
 //  5. Doubt needs a reason: a record that may have been sent, or a log that has lost acknowledged records. After a clean end no
 //     record may have been sent (PartitionCheckpoint.Closed).
-//  6. Checkpoints belong to one cluster. On another one every topic is in doubt, and nothing in them changes (cluster_id.go).
+//  6. Checkpoints belong to one cluster. On another one every topic is in doubt, and nothing in them changes (in_doubt.go).
 //
 // At a [InDoubtError] the caller either stops or has the records sent again, so that some may be there twice. Skipping them was
 // rejected: the checkpoint says where the doubt begins, and nothing says where it ends.

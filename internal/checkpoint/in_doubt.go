@@ -1,10 +1,13 @@
 package checkpoint
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 )
@@ -90,35 +93,126 @@ func (m *TopicCheckpoint) fewerPartitionsError(topic string, id TopicID, partiti
 	return doubt
 }
 
-// ResetToPosition makes sending continue at a position after all others, whatever became of the records before it.
-func (m *TopicCheckpoint) ResetToPosition(position uint64) {
-	for partition := range m.ByPartition {
-		m.ByPartition[partition] = PartitionCheckpoint{ProducerID: producerIDInDoubt, From: position, Offset: -1}
+// sharedEmbeddedID is the id that all embedded brokers once had. Their own ids begin with it.
+const sharedEmbeddedID = "omnibus-embedded"
+
+// ErrClusterChanged ends the recording if another cluster answers at the brokers' addresses. The next run checks which one is right.
+var ErrClusterChanged = errors.New("the brokers now belong to a different cluster")
+
+// OtherClusterError means that the brokers are not those that the checkpoints were saved for. It is the InDoubtError.Cluster of every
+// topic, until [Checkpointer.MoveToCluster] is called.
+type OtherClusterError struct {
+	// Saved is the id in the checkpoints. It is empty if they do not name their cluster: then this one has none of their topics.
+	Saved string
+	// Now is the id of the brokers' cluster.
+	Now string
+}
+
+// Error names the clusters.
+func (e *OtherClusterError) Error() string {
+	if e.Saved == "" {
+		return idempotence.ErrRecreated.Error()
+	}
+	return fmt.Sprintf("the journal, bookmark or outbox was last used with another cluster, %s, and the brokers belong to %s", e.Saved, e.Now)
+}
+
+// CheckCluster returns an *[OtherClusterError] if the brokers are not those of the checkpoints. Checkpoints that do not name their
+// cluster learn it.
+func (l *Checkpointer) CheckCluster(ctx context.Context) error {
+	id, err := l.checkCluster(ctx)
+	if err == nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.learnClusterLocked(id)
+	}
+	return err
+}
+
+// checkCluster returns the cluster id to save, or an *[OtherClusterError]. It creates no topic.
+func (l *Checkpointer) checkCluster(ctx context.Context) (id string, err error) {
+	now, err := l.cluster.ID(ctx)
+	if err != nil {
+		return "", err
+	}
+	l.mu.Lock()
+	saved := l.mu.clusterID
+	l.mu.Unlock()
+	switch {
+	case saved == now:
+		return now, nil
+	case saved == "", saved == sharedEmbeddedID && strings.HasPrefix(now, sharedEmbeddedID):
+		return l.recognizeTopics(ctx, now)
+	}
+	return "", &OtherClusterError{saved, now}
+}
+
+// recognizeTopics is checkCluster for checkpoints that do not name their cluster. Topic ids are random, so one that is the same is
+// proof. If this client may see none of the topics, there is no id to save.
+func (l *Checkpointer) recognizeTopics(ctx context.Context, now string) (id string, err error) {
+	topics := l.Checkpoint().Topics
+	maps.DeleteFunc(topics, func(_ string, topic TopicCheckpoint) bool {
+		return topic.ID == TopicID{} || len(topic.ByPartition) == 0
+	})
+	if len(topics) == 0 {
+		return now, nil
+	}
+	names := slices.Sorted(maps.Keys(topics))
+	ids, missing, err := l.cluster.TopicIDs(ctx, names)
+	for ; err != nil; ids, missing, err = l.cluster.TopicIDs(ctx, names) {
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return "", err
+		}
+	}
+	switch {
+	case slices.ContainsFunc(names, func(name string) bool { return ids[name] == topics[name].ID }):
+		return now, nil
+	case len(ids)+len(missing) == 0:
+		return "", nil
+	}
+	return "", &OtherClusterError{Now: now}
+}
+
+// learnClusterLocked records a result of checkCluster.
+func (l *Checkpointer) learnClusterLocked(id string) {
+	if id != "" && id != l.mu.clusterID {
+		l.mu.clusterID, l.mu.changed = id, true
 	}
 }
 
-// ResendFromCheckpoint makes the next Recover continue at the checkpoints of the partitions in doubt, under new sequences, as if no record after the
-// checkpoints had been sent. So the log may get some of their records twice. The other partitions continue exactly.
-func (t *Topic) ResendFromCheckpoint(doubt *InDoubtError) {
-	if doubt.Cluster != nil {
-		t.checkpointer.MoveToCluster(doubt.Cluster)
-		return
+// checkCluster is Checkpointer.checkCluster, with an *[InDoubtError] for another cluster.
+func (t *Topic) checkCluster(ctx context.Context) (id string, err error) {
+	id, err = t.checkpointer.checkCluster(ctx)
+	other, ok := errors.AsType[*OtherClusterError](err)
+	if !ok {
+		return id, err
 	}
 	t.checkpointer.mu.Lock()
 	defer t.checkpointer.mu.Unlock()
-	if doubt.Fewer > 0 {
-		t.remapLocked(doubt)
-		return
+	doubt := &InDoubtError{Topic: t.name, Cluster: other}
+	for _, partition := range slices.Sorted(maps.Keys(t.checkpoint.ByPartition)) {
+		if m := t.checkpoint.ByPartition[partition]; m.HasSequences() {
+			doubt.Partitions = append(doubt.Partitions, InDoubtPartition{partition, m.From, other})
+		}
 	}
-	for _, d := range doubt.Partitions {
-		t.forgetSequencesLocked(d.Partition, d.From)
-	}
-	t.checkpoint.ID = doubt.ID
-	t.checkpointer.mu.changed = true
+	return "", doubt
 }
 
-// forgetSequencesLocked makes a partition continue at a position under new sequences.
-func (t *Topic) forgetSequencesLocked(partition int32, from uint64) {
-	t.checkpoint.ByPartition[partition] = PartitionCheckpoint{ProducerID: producerIDInDoubt, From: from, Offset: -1}
-	delete(t.inherited, partition)
+// MoveToCluster makes the checkpoints those of the brokers' cluster. Producer ids and offsets mean nothing there, so all partitions of all
+// topics continue at their checkpoints under new sequences.
+func (l *Checkpointer) MoveToCluster(other *OtherClusterError) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.clusterID == other.Now { // another topic was first, and may be sending
+		return
+	}
+	l.mu.clusterID, l.mu.changed = other.Now, true
+	for _, t := range l.mu.topics {
+		for partition, m := range t.checkpoint.ByPartition {
+			if m.HasSequences() {
+				t.forgetSequencesLocked(partition, m.From)
+			}
+		}
+	}
 }

@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,8 +31,20 @@ type Cluster interface {
 	RenewSequences(topic string, id TopicID, partition int32, own bool)
 }
 
-// SetCluster sets the cluster. It is called before the first Recover.
-func (l *Checkpointer) SetCluster(c Cluster) { l.cluster = c }
+// A restart has two steps, which are the same for every source: RecoverOrResend for each topic, and then Decide for each record. The
+// caller only says whether records in doubt are sent again, and how it waits for open records.
+
+// RecoverOrResend is [Topic.Recover], but continues at the checkpoints of the partitions in doubt if resend returns true.
+func (t *Topic) RecoverOrResend(ctx context.Context, resend func(*InDoubtError) bool) (*Cursor, error) {
+	for {
+		cursor, err := t.Recover(ctx)
+		doubt, inDoubt := errors.AsType[*InDoubtError](err)
+		if !inDoubt || !resend(doubt) {
+			return cursor, err
+		}
+		t.resendFromCheckpoint(doubt)
+	}
+}
 
 // Recover finds out what the logs have after the checkpoints of an earlier process. It is called before the topic's first record is
 // handed over, and again after an error. It returns a *[InDoubtError] if the logs lack records that were acknowledged, or are those
@@ -176,4 +189,47 @@ func (t *Topic) queryLeaders(ctx context.Context, id TopicID, checkpoint map[int
 		queries = again
 	}
 	return found, nil
+}
+
+// resendFromCheckpoint makes the next Recover continue at the checkpoints of the partitions in doubt, under new sequences, as if no record after the
+// checkpoints had been sent. So the log may get some of their records twice. The other partitions continue exactly.
+func (t *Topic) resendFromCheckpoint(doubt *InDoubtError) {
+	if doubt.Cluster != nil {
+		t.checkpointer.MoveToCluster(doubt.Cluster)
+		return
+	}
+	t.checkpointer.mu.Lock()
+	defer t.checkpointer.mu.Unlock()
+	if doubt.Fewer > 0 {
+		t.remapLocked(doubt)
+		return
+	}
+	for _, d := range doubt.Partitions {
+		t.forgetSequencesLocked(d.Partition, d.From)
+	}
+	t.checkpoint.ID = doubt.ID
+	t.checkpointer.mu.changed = true
+}
+
+// forgetSequencesLocked makes a partition continue at a position under new sequences.
+func (t *Topic) forgetSequencesLocked(partition int32, from uint64) {
+	t.checkpoint.ByPartition[partition] = inDoubtFrom(from)
+	delete(t.inherited, partition)
+}
+
+// remapLocked spreads all remaining records over the partitions that the topic now has.
+func (t *Topic) remapLocked(doubt *InDoubtError) {
+	var refused []uint64
+	for _, of := range t.rejected {
+		refused = append(refused, of...)
+	}
+	before := t.checkpoint.maxPartitionCount() // finished records may name the partitions that are gone
+	t.checkpoint = TopicCheckpoint{ID: doubt.ID, Partitions: doubt.Fewer, Rule: t.checkpointer.rule.String(), ByPartition: make(map[int32]PartitionCheckpoint)}
+	t.rejected = make(map[int32][]uint64)
+	clear(t.inherited)
+	for partition := range before {
+		t.checkpoint.ByPartition[partition] = inDoubtFrom(doubt.RemapFrom)
+		t.rejected[partition] = slices.Clone(refused)
+	}
+	t.checkpointer.mu.changed = true
 }

@@ -43,11 +43,11 @@ func TestOnlyWhatIsInDoubtIsSentAgain(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			left, err := checkpointer.Topic("t").Recover(t.Context())
-			if errors.As(err, &doubt) {
-				checkpointer.Topic("t").ResendFromCheckpoint(doubt)
-				left, err = checkpointer.Topic("t").Recover(t.Context())
-			}
+			left, err := checkpointer.Topic("t").RecoverOrResend(t.Context(), func(found *checkpoint.InDoubtError) bool {
+				first := doubt == nil
+				doubt = found
+				return first
+			})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -103,7 +103,7 @@ func TestAllTopicsMoveToAnotherClusterOnce(t *testing.T) {
 	if !ok {
 		t.Fatal(err)
 	}
-	l.Topic("a").ResendFromCheckpoint(doubt)
+	l.Topic("a").resendFromCheckpoint(doubt)
 	for _, name := range []string{"a", "b"} {
 		_, err := l.Topic(name).Recover(t.Context())
 		if m := l.Checkpoint().Topics[name].ByPartition[0]; err != nil || m.HasSequences() || m.From != 2 {
@@ -111,7 +111,7 @@ func TestAllTopicsMoveToAnotherClusterOnce(t *testing.T) {
 		}
 	}
 	l.Topic("a").BeginEpoch(0, 8, 0, 2, func() {})
-	l.Topic("b").ResendFromCheckpoint(doubt)
+	l.Topic("b").resendFromCheckpoint(doubt)
 	if got := l.Checkpoint(); got.ClusterID != "y" || got.Topics["a"].ByPartition[0].ProducerID != 8 {
 		t.Errorf("after a second doubt from before the move: %+v", got)
 	}
