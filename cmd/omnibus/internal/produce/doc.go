@@ -6,7 +6,8 @@
 //	run.go                 opens cluster, input and producer
 //	job.go                 the path of a record
 //	outcome_counter.go, summary.go  outcomes and the exit code
-//	resume.go, in_doubt.go    --resume and --follow, with a bookmark of package follow
+//	resume.go              --resume and --follow, with a bookmark of package follow: the start and the end of a run
+//	resume_filter.go, in_doubt.go  which lines such a run sends
 //	journal.go             --journal
 //	folder.go              --resume with folders and patterns, through a journal
 //	dry_run.go             --dry-run

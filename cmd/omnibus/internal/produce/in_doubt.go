@@ -95,9 +95,6 @@ func (j *job) resendLineInDoubt(doubt *checkpoint.InDoubtError) bool {
 	return false
 }
 
-// resendsInDoubt reports whether records in doubt are sent again: --on-doubt again.
-func (w *options) resendsInDoubt() bool { return w.OnDoubt == onDoubtAgain }
-
 // needsAnotherRun reports whether another run must follow one that ended with err.
 func (w *options) needsAnotherRun(err error) bool {
 	inDoubt := errors.Is(err, idempotence.ErrRecreated) || errors.Is(err, checkpoint.ErrClusterChanged)

@@ -422,6 +422,14 @@ func (j *job) awaitOutcome(ctx context.Context) bool {
 	return true
 }
 
+// flush waits until all records have outcomes that count.
+func (j *job) flush(ctx context.Context) error {
+	if err := j.producer.Flush(ctx); err != nil || j.resume == nil {
+		return err
+	}
+	return j.resume.checkpointer.WaitConfirmed(ctx)
+}
+
 // flushAndClose waits for all outcomes and closes the producer. After a signal it waits only for a limited time.
 func (j *job) flushAndClose(ctx context.Context) {
 	accepted := j.recordsRead() - j.own.skipped

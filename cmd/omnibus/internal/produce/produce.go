@@ -47,6 +47,21 @@ func NewCmdProduce(f *cli.Factory) *cobra.Command {
 	return cmd
 }
 
+// runsUntilSignal reports whether a signal is the normal end of the input.
+func (w *options) runsUntilSignal() bool { return w.Follow && !w.ExitAtEnd }
+
+// resendsInDoubt reports whether records in doubt are sent again: --on-doubt again.
+func (w *options) resendsInDoubt() bool { return w.OnDoubt == onDoubtAgain }
+
+// followConfig returns the files of --resume, as far as the flags define them.
+func (w *options) followConfig() follow.Config {
+	return follow.Config{
+		Files: w.Files, Exclude: w.Folder.exclude, State: w.Resume, DeadLetters: w.Flags.DLQ, Follow: w.Follow, ExitAtEnd: w.ExitAtEnd,
+		FromEnd: w.Folder.fromEnd, Olddir: w.Olddir, Topic: w.Topic, Input: &w.Input,
+		OnLoss: func(l follow.Loss) { w.service.OnFileLost(l.File, l.From, l.Bytes) },
+	}
+}
+
 func (w *options) addTo(flags *pflag.FlagSet) {
 	flags.SortFlags = false
 	flags.StringVarP(&w.Topic, "topic", "t", "", "`topic` to write to, instead of the first argument")
@@ -273,3 +288,18 @@ var fixedFlagHints = map[string]string{
 	"path-key":    "; otherwise use --fixed-key PATH",
 	"path-header": "; otherwise use --fixed-header NAME=PATH",
 }
+
+// olddirFlag rejects a second folder, which would replace the first without a message.
+type olddirFlag string
+
+// Set implements pflag.Value, like String and Type.
+func (f *olddirFlag) Set(folder string) error {
+	if *f != "" && string(*f) != folder {
+		return fmt.Errorf("it is already %s: use a separate command for the logs of each folder", string(*f))
+	}
+	*f = olddirFlag(folder)
+	return nil
+}
+
+func (f *olddirFlag) String() string { return string(*f) }
+func (*olddirFlag) Type() string     { return "string" }

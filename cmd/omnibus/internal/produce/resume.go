@@ -2,6 +2,7 @@ package produce
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -56,11 +57,56 @@ func (r *resumeState) SchemaAt(key bool, tag uint64) int {
 	return r.Bookmark.SchemaAt(key, tag)
 }
 
+// restorePartitioner sets the partitioning rule for the input, which is the same in each run. It is the rule of the first run, as
+// far as the bookmark has it.
+func (r *resumeState) restorePartitioner() (err error) {
+	rule, class := r.Partitioner()
+	if rule != "" {
+		r.activeRule, err = partitioner.ParseSavedPartitioner(rule)
+		return err
+	}
+	r.activeRule, r.ruleGuessed = partitioner.SavedPartitioner{Scheme: hashSchemes[class], IgnoreKeys: r.rule.IgnoreKeys}, r.Started()
+	return nil
+}
+
+// confirmGuessedRule saves a guessed partitioning rule once all of the log's records have matched it, up to the line at a position.
+func (r *resumeState) confirmGuessedRule(position uint64) {
+	if r.ruleGuessed && r.cursor.CaughtUp(position+1) {
+		r.ruleGuessed = false
+		r.ConfirmPartitioner(r.activeRule.String())
+	}
+}
+
+// seek prepares assignPartitionIfUnsent, and skips the input that no partition needs.
+func (r *resumeState) seek(cursor *checkpoint.Cursor) {
+	if r.cursor = cursor; r.LastRunCompleted() {
+		cursor.MarkNothingSent()
+	}
+	r.SkipTo(cursor.StartPosition())
+}
+
+// isLocalClockError reports whether a rejection is about a timestamp that was taken from this machine's clock.
+func (r *resumeState) isLocalClockError(rejection error) bool {
+	return errors.Is(rejection, kerr.InvalidTimestamp) && !r.hasTimestamps.Load()
+}
+
+// checkpointerStopped reports whether the checkpointer has stopped, so that unfinished records are left to the next run.
+func (r *resumeState) checkpointerStopped() bool { return r.checkpointer.Err() != nil }
+
+// close closes the bookmark, so that another run can open it.
+func (r *resumeState) close() {
+	r.checkpointer.Close()
+	r.Close()
+}
+
 // hashSchemes are the partitioners that always put a key in the same partition, by name.
 var hashSchemes = map[string]partitioner.Scheme{
 	"": partitioner.SchemeJava, "sarama-hash": partitioner.SchemeSarama, "sarama-reference-hash": partitioner.SchemeSaramaReference,
 	"consistent": partitioner.SchemeConsistent, "consistent_random": partitioner.SchemeConsistentRandom,
 }
+
+// inFlightBatches is twice the number of batches that a partition can have in flight.
+const inFlightBatches = 10
 
 // openResume opens the bookmark, and reads from the dead-letter file which records earlier runs wrote there. Its errors
 // are usage errors.
@@ -92,9 +138,9 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 	if kept, err := strconv.Atoi(mark.Option(follow.RequestSize)); err == nil && kept != requestSize {
 		config.MaxRequestBytes, r.requestSize = kept, requestSize
 	}
-	r.inFlight = inFlightBatches * max(admin.IntSetting(*config, follow.RequestSize), 1<<20)
-	bufferBytes := admin.IntSetting(*config, "buffer.memory")
-	if needed, err := mark.BufferMemory(bufferBytes, admin.IntSetting(*config, follow.RequestSize)); err != nil {
+	requestBytes, bufferBytes := admin.IntSetting(*config, follow.RequestSize), admin.IntSetting(*config, "buffer.memory")
+	r.inFlight = inFlightBatches * max(requestBytes, 1<<20)
+	if needed, err := mark.BufferMemory(bufferBytes, requestBytes); err != nil {
 		return err
 	} else if needed > bufferBytes {
 		config.BufferBytes = needed
@@ -109,67 +155,41 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 	return err
 }
 
-// inFlightBatches is twice the number of batches that a partition can have in flight.
-const inFlightBatches = 10
-
-// stopsAtRejection reports whether the run ends at a line that a broker rejects, so that the next run sends it again. A line is passed
-// only if it is dead-lettered or the user has chosen to skip it, and only if it is at fault itself.
-func (j *job) stopsAtRejection(rejection error) bool {
-	return j.Flags.DLQ == "" && j.Flags.OnBadInput != onBadSkip || j.resume.isLocalClockError(rejection)
+// openBookmark opens the bookmark, and looks at the files.
+func (j *job) openBookmark(ctx context.Context, requestSize int) (*follow.Bookmark, error) {
+	_, stamped := j.inputFlags["--timestamp"]
+	c := follow.BookmarkConfig{
+		Config: j.followConfig(), Options: j.inputFlags, Again: j.resendsInDoubt(), OwnTimestamps: stamped || j.Input.Format != "lines",
+		SyncDeadLetters: func() error { return j.dlq.Sync() },
+	}
+	c.RecordBytesMax, c.Recover, c.Notify = requestSize, j.factory.Recover, j.errors.printLine
+	return follow.OpenBookmark(ctx, c)
 }
 
-// isLocalClockError reports whether a rejection is about a timestamp that was taken from this machine's clock.
-func (r *resumeState) isLocalClockError(rejection error) bool {
-	return errors.Is(rejection, kerr.InvalidTimestamp) && !r.hasTimestamps.Load()
-}
-
-// restorePartitioner sets the partitioning rule for the input, which is the same in each run. It is the rule of the first run, as
-// far as the bookmark has it.
-func (r *resumeState) restorePartitioner() (err error) {
-	rule, class := r.Partitioner()
-	if rule != "" {
-		r.activeRule, err = partitioner.ParseSavedPartitioner(rule)
+// restoreFixedHeaders makes this run use the headers of --fixed-header that the bookmark keeps.
+func (j *job) restoreFixedHeaders() error {
+	type header struct{ Key, Value []byte } // JSON would replace bytes of a string that are not UTF-8
+	var headers []header
+	for _, h := range j.Input.Headers {
+		headers = append(headers, header{[]byte(h.Key), h.Value})
+	}
+	given, err := json.Marshal(headers)
+	if err != nil {
 		return err
 	}
-	r.activeRule, r.ruleGuessed = partitioner.SavedPartitioner{Scheme: hashSchemes[class], IgnoreKeys: r.rule.IgnoreKeys}, r.Started()
+	kept, err := j.resume.PinSetting("--fixed-header", string(given))
+	if err != nil || kept == string(given) {
+		return err
+	}
+	if err := json.Unmarshal([]byte(kept), &headers); err != nil {
+		return fmt.Errorf("%s: --fixed-header: %w", j.Resume, err)
+	}
+	j.Input.Headers = nil
+	for _, h := range headers {
+		j.Input.Headers = append(j.Input.Headers, omnibus.Header{Key: string(h.Key), Value: h.Value})
+	}
+	fmt.Fprintln(j.factory.IO.Err, "omnibus: --fixed-header keeps its value from the last run, which did not finish cleanly; the new headers apply from the next run")
 	return nil
-}
-
-// checkpointerStopped reports whether the checkpointer has stopped, so that unfinished records are left to the next run.
-func (r *resumeState) checkpointerStopped() bool { return r.checkpointer.Err() != nil }
-
-// finishResume saves the position that the run reached, and completes the summary. It returns an error if another run must
-// follow at once.
-func (j *job) finishResume(s *Summary) error {
-	r := j.resume
-	found := r.Result()
-	j.missing = append(j.missing, found.Missing...)
-	if len(found.Failed) > 0 {
-		s.status.badInput, s.status.unread = true, true
-	}
-	s.Missing, s.Doubts, s.LostByKafka = j.missing, j.doubts, j.producer.Stats().DataLosses > 0
-	unsaved := j.dlq.Sync() != nil
-	if s.Unknown == 0 && !unsaved {
-		if r.checkpointer.MarkFinished(); s.Complete && r.checkpointer.UnconfirmedRecords() == 0 {
-			r.cursor.MarkNothingSent()
-		}
-	}
-	r.checkpointer.Close()
-	switch err := r.checkpointer.Err(); {
-	case j.needsAnotherRun(err):
-		return err
-	case err != nil, s.Unknown > 0, unsaved, r.checkpointer.UnconfirmedRecords() > 0:
-		return nil // the summary reports it
-	}
-	err := r.Settle(follow.End{Complete: s.Complete, Stopped: j.own.stopped, Accepted: j.own.lastTag, CaughtUp: r.cursor.CaughtUp})
-	s.Complete = s.Complete && !s.status.unread
-	return err
-}
-
-// close closes the bookmark, so that another run can open it.
-func (r *resumeState) close() {
-	r.checkpointer.Close()
-	r.Close()
 }
 
 // skipAlreadySent finds the records that are in the log already and removes them from the source. The error carries the exit code.
@@ -213,7 +233,7 @@ func (j *job) findResumePosition(ctx context.Context, patience time.Duration) er
 		cancel()
 		switch {
 		case err == nil:
-			j.seekToResumePosition(left)
+			j.resume.seek(left)
 			return nil
 		case unresolved != nil:
 			return unresolved
@@ -226,13 +246,10 @@ func (j *job) findResumePosition(ctx context.Context, patience time.Duration) er
 	}
 }
 
-// seekToResumePosition prepares assignPartitionIfUnsent, and skips the input that no partition needs.
-func (j *job) seekToResumePosition(left *checkpoint.Cursor) {
-	r := j.resume
-	if r.cursor = left; r.LastRunCompleted() {
-		left.MarkNothingSent()
-	}
-	r.SkipTo(left.StartPosition())
+// stopsAtRejection reports whether the run ends at a line that a broker rejects, so that the next run sends it again. A line is passed
+// only if it is dead-lettered or the user has chosen to skip it, and only if it is at fault itself.
+func (j *job) stopsAtRejection(rejection error) bool {
+	return j.Flags.DLQ == "" && j.Flags.OnBadInput != onBadSkip || j.resume.isLocalClockError(rejection)
 }
 
 // flushUntilCheckpointerStops waits for all outcomes, as flushAndClose does. If the checkpointer stops before that, it closes the producer at once and
@@ -265,10 +282,30 @@ func (j *job) describeCheckpointerStop(err error) string {
 	return fmt.Sprintf("%s was rejected: %s; %s", j.source.LocationOf(rejected.Position), j.errors.words.Rewrite(err.Error()), remedy)
 }
 
-// flush waits until all records have outcomes that count.
-func (j *job) flush(ctx context.Context) error {
-	if err := j.producer.Flush(ctx); err != nil || j.resume == nil {
-		return err
+// finishResume saves the position that the run reached, and completes the summary. It returns an error if another run must
+// follow at once.
+func (j *job) finishResume(s *Summary) error {
+	r := j.resume
+	found := r.Result()
+	j.missing = append(j.missing, found.Missing...)
+	if len(found.Failed) > 0 {
+		s.status.badInput, s.status.unread = true, true
 	}
-	return j.resume.checkpointer.WaitConfirmed(ctx)
+	s.Missing, s.Doubts, s.LostByKafka = j.missing, j.doubts, j.producer.Stats().DataLosses > 0
+	unsaved := j.dlq.Sync() != nil
+	if s.Unknown == 0 && !unsaved {
+		if r.checkpointer.MarkFinished(); s.Complete && r.checkpointer.UnconfirmedRecords() == 0 {
+			r.cursor.MarkNothingSent()
+		}
+	}
+	r.checkpointer.Close()
+	switch err := r.checkpointer.Err(); {
+	case j.needsAnotherRun(err):
+		return err
+	case err != nil, s.Unknown > 0, unsaved, r.checkpointer.UnconfirmedRecords() > 0:
+		return nil // the summary reports it
+	}
+	err := r.Settle(follow.End{Complete: s.Complete, Stopped: j.own.stopped, Accepted: j.own.lastTag, CaughtUp: r.cursor.CaughtUp})
+	s.Complete = s.Complete && !s.status.unread
+	return err
 }

@@ -82,14 +82,6 @@ func (j *job) skipIfFinished(ctx context.Context, partition int32, record *omnib
 	return true
 }
 
-// confirmGuessedRule saves a guessed partitioning rule once all of the log's records have matched it, up to the line at a position.
-func (r *resumeState) confirmGuessedRule(position uint64) {
-	if r.ruleGuessed && r.cursor.CaughtUp(position+1) {
-		r.ruleGuessed = false
-		r.ConfirmPartitioner(r.activeRule.String())
-	}
-}
-
 // errRejectedEarlier is the reason for a record whose run ended before it had stored the broker's reason.
 var errRejectedEarlier = errors.New("rejected in an earlier run")
 
