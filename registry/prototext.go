@@ -15,6 +15,10 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/protofiles"
 )
 
+// The text must stay as it is. Confluent's registry identifies a schema by a form that keeps the order of options and the spelling of
+// reserved numbers, so other text for the same file is a new version, and fails a lookup. That rules out protoprint, which writes
+// "reserved 2, 4;" where this writes "reserved 2 to 2; reserved 4 to 4;".
+
 // protoText returns the text of a .proto file, given its descriptor. Registries also accept the descriptor in base64, but some
 // return it in that form, which Java's clients cannot read. Files that protoPrinter cannot write, with groups or editions, are
 // returned in base64 nevertheless.
