@@ -8,8 +8,6 @@ import (
 	"time"
 )
 
-// This file has what the positionAssigner does between its searches.
-
 // releaseRevokedRows is step 3.
 func (p *positionAssigner) releaseRevokedRows(ctx context.Context) error {
 	for {
@@ -65,12 +63,7 @@ func (p *positionAssigner) checkUnackedRows(ctx context.Context) error {
 	p.unacked.end = p.mu.lastForwarded + 1
 	p.mu.Unlock()
 	finished := func(r outboxRowRef) bool { return p.completed.Has(r.position) }
-	for from := uint64(0); ; {
-		rows := p.selectRows(from, end, pageMax, func(to int32) bool { return to > 0 })
-		if len(rows) == 0 {
-			return nil
-		}
-		from = rows[len(rows)-1].position + 1
+	for rows := range p.chunks(end, func(to int32) bool { return to > 0 }) {
 		changed, err := p.lease.changedRows(ctx, p.lease.pinnedConnection(), slices.DeleteFunc(rows, finished))
 		if err != nil {
 			return err
@@ -81,6 +74,7 @@ func (p *positionAssigner) checkUnackedRows(ctx context.Context) error {
 			}
 		}
 	}
+	return nil
 }
 
 // pruneIDHoles shortens each old hole to begin at its first row without a position, committed or not, and drops it if there is none.
@@ -114,14 +108,12 @@ func (p *positionAssigner) firstUnassignedID(ctx context.Context, tx querier, h 
 	p.mu.Lock()
 	most := p.mu.known.countIn(idHoles{h}) + 1
 	p.mu.Unlock()
-	first, id := h.last+1, int64(0)
-	err = p.lease.query(ctx, tx, func() error {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if !p.mu.known.has(id) {
-			first = min(first, id)
-		}
-		return nil
-	}, []any{&id}, `select id from {rows} where id between $1 and $2 and {is event} order by id limit $3`, h.first, h.last, most)
-	return first, err
+	ids, err := queryColumn[int64](ctx, p.lease, tx, `select id from {rows} where id between $1 and $2 and {is event} order by id limit $3`,
+		h.first, h.last, most)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ids = slices.DeleteFunc(ids, p.mu.known.has); len(ids) > 0 {
+		return ids[0], err
+	}
+	return h.last + 1, err
 }

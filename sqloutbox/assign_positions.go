@@ -33,6 +33,16 @@ const (
 // retryPause returns the pause after a number of consecutive failures.
 func retryPause(failures int) time.Duration { return min(retryMin<<min(failures, 10), retryMax) }
 
+// sleep returns the cause of ctx if that ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 // positionAssigner gives positions to new rows.
 //
 // Each search reads one snapshot of the table, and takes the rows with the smallest ids. So when a row gets its position, all
@@ -86,19 +96,7 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 		if err := q.fatal.Load(); err != nil {
 			return *err
 		}
-		err := p.lease.reacquireLock(q.ctx)
-		if err == nil {
-			err = p.sweepFinishedRows(q.ctx)
-		}
-		if err == nil {
-			err = p.runPeriodicChecks(q.ctx)
-		}
-		if err == nil {
-			err = p.checkUnackedRows(q.ctx)
-		}
-		if err == nil {
-			err = p.releaseRevokedRows(q.ctx)
-		}
+		err := p.maintain(q.ctx)
 		began, found, idle := time.Now(), 0, false
 		if err == nil {
 			idle, err = p.isIdle(q.ctx, began)
@@ -133,12 +131,22 @@ func (q *queue) runPositionAssigner(ctx context.Context, trouble *troubleLog) er
 			q.lastErr.Store(nil)
 			trouble.worked()
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
+}
+
+// maintain does what is due between two searches.
+func (p *positionAssigner) maintain(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{
+		p.lease.reacquireLock, p.sweepFinishedRows, p.runPeriodicChecks, p.checkUnackedRows, p.releaseRevokedRows,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // runPeriodicChecks checks now and then what no statement would notice: changes of the policies, and of rows that wait.
@@ -218,11 +226,6 @@ func (p *positionAssigner) pollNewRows(ctx context.Context) (found int, err erro
 	return len(fresh), nil
 }
 
-// wasQuiet reports whether the outbox was empty or got no rows for some time.
-func (p *positionAssigner) wasQuiet(now time.Time) bool {
-	return p.isEmpty() || now.Sub(p.lastFound) >= quietMin
-}
-
 // fullScanPause returns the pause after a search from the first id. The shorter of the last two searches counts: one that waited
 // for a lock or a busy machine says nothing about the table.
 func (p *positionAssigner) fullScanPause(took time.Duration) time.Duration {
@@ -235,7 +238,7 @@ func (p *positionAssigner) scanStart(now time.Time) int64 {
 	from := p.begin
 	if now.After(p.nextFullScan) {
 		from = noID
-	} else if p.wasQuiet(now) {
+	} else if p.isEmpty() || now.Sub(p.lastFound) >= quietMin {
 		from = max(from, noID+lookBack) - lookBack
 	}
 	for _, w := range p.writers {
@@ -297,7 +300,7 @@ func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (ro
 	var id int64
 	var sum checksum
 	rows = p.found[:0]
-	err = p.lease.queryInTx(ctx, p.lease.pinnedConnection(), func() error {
+	err = p.lease.query(ctx, p.lease.pinnedConnection(), func() error {
 		rows = append(rows, outboxRowRef{id: id, sum: sum})
 		return nil
 	}, []any{integer[int64]{&id}, &sum}, `select null, null from (select 1) one where not {same} union all select * from (
@@ -393,15 +396,9 @@ func (p *positionAssigner) assignPositions(ctx context.Context, rows []outboxRow
 	if revoked {
 		return false, nil
 	}
-	err = p.lease.withTx(ctx, p.lease.pinnedConnection(), func(on querier) error {
-		n, err := p.lease.execRowsAffected(ctx, on, `insert into {_order} (first, "rows")
-			select cast($1 {as integer}), cast($2 {as numbers}) from {_relay} where generation = $3 {locked}`,
-			int64(next.first), p.lease.dialect.formatArray(next.encode(nil)), p.lease.generation)
-		if err != nil || n > 0 {
-			return err
-		}
-		return cmp.Or(p.lease.checkStillActive(ctx, on), p.lease.noRowsAffectedError("insert", "_order"))
-	})
+	err = p.lease.execWhileActive(ctx, p.lease.pinnedConnection(), "insert", "_order", `insert into {_order} (first, "rows")
+		select cast($1 {as integer}), cast($2 {as numbers}) from {_relay} where generation = $3 {locked}`,
+		int64(next.first), p.lease.dialect.formatArray(next.encode(nil)), p.lease.generation)
 	if err != nil {
 		return false, err
 	}

@@ -156,7 +156,7 @@ func TestReadRows_VisitsNoDeadRowsOfATableThatSeemsEmpty(t *testing.T) {
 		}
 	}
 	l, line, plan := work(t, db).lease, "", ""
-	err := l.queryInTx(t.Context(), db, func() error {
+	err := l.query(t.Context(), db, func() error {
 		plan += line + "\n"
 		return nil
 	}, []any{&line}, `explain select wanted.n, t.* from {wanted rows} order by n`, "{1}")

@@ -90,7 +90,7 @@ func (t Table) CreateDebezium(ctx context.Context, db *sql.DB, d Debezium) error
 				strings.Join(saved.values(), ", "), t)
 		}
 		if viewColumns == nil {
-			err = d.checkColumns(ctx, l, d.readColumns()...)
+			err = checkDebeziumColumns(ctx, l, d.readColumns()...)
 		} else if name := missingColumn(viewColumns, "id", "topic", "key", "value", "headers", "partition", "created_at"); name != "" {
 			err = fmt.Errorf("its view %s_rows has no column %s: want id, topic, key, value, headers, partition and created_at", t, name)
 		}
@@ -109,8 +109,8 @@ func (d Debezium) readColumns() []string {
 	return []string{d.RouteColumn, d.KeyColumn, d.PayloadColumn, d.IDColumn}
 }
 
-// checkColumns rejects an existing table that lacks a column.
-func (Debezium) checkColumns(ctx context.Context, l *lease, wanted ...string) error {
+// checkDebeziumColumns rejects an existing table that lacks a column.
+func checkDebeziumColumns(ctx context.Context, l *lease, wanted ...string) error {
 	columns := existingColumns(ctx, l, "{table}")
 	if name := missingColumn(columns, wanted...); name != "" {
 		return fmt.Errorf("it has no column %s: choose among its columns (%s) with --route-column, --key-column, --payload-column and "+

@@ -14,48 +14,31 @@ import (
 // dialect has all that differs between the databases, and between a table of records and one with a view. The dialects are postgres,
 // postgresView, mysql, mysqlView and sqlite.
 type dialect interface {
-	statementDialect
-	tableDialect
-	sessionDialect
-	rowDialect
-	checkDialect
-}
-
-// statementDialect has the parts of statements. A statement uses its parameters in the order of their numbers, which all drivers accept.
-type statementDialect interface {
 	// phrases returns names in braces, each followed by the text that replaces it in statements. The first of a name counts.
+	// A statement uses its parameters in the order of their numbers, which all drivers accept.
 	phrases(t Table) []string
 	// formatArray returns the text form of numbers, which every driver can send.
 	formatArray(numbers []int64) string
 	// idCondition returns the condition that a row has the id of one of rows, which are also the first argument.
 	idCondition(rows []outboxRowRef) string
-}
 
-// tableDialect creates and recognizes tables.
-type tableDialect interface {
 	// create creates what is missing of LayoutRecord, and createDebezium of LayoutDebezium. That saves the settings if they are new.
 	create(ctx context.Context, l *lease) error
 	createDebezium(ctx context.Context, l *lease, settings, saved Debezium) error
-	// forTable returns the dialect with what it must know of an existing outbox, and withView the one for its view.
-	forTable(ctx context.Context, l *lease) (dialect, error)
-	withView(ctx context.Context, l *lease, settings Debezium) (dialect, error)
+	// loadTable gives the lease a dialect with what it must know of an existing outbox, and loadView the one for its view.
+	loadTable(ctx context.Context, l *lease) error
+	loadView(ctx context.Context, l *lease, settings Debezium) error
 	identity() tableIdentity
-}
 
-// sessionDialect begins sessions and transactions.
-type sessionDialect interface {
 	// connect opens lease.session, if the database has locks of sessions. It returns a warning about the server's settings.
 	connect(ctx context.Context, l *lease) (warning string, err error)
 	// begin begins a transaction, and returns where it runs.
 	begin(ctx context.Context, l *lease, on connection) (transaction, sessionID, error)
 	// autocommits reports whether a statement may run outside a transaction, because there is no pooler.
 	autocommits() bool
-}
 
-// rowDialect finds, reads and removes rows. Transactions need not commit in the order of their ids, so a database has either
-// openWriters or remainingHoles, unless they do.
-type rowDialect interface {
 	// openWriters returns the transactions that may have rows that are not visible yet, or nil if the database does not show them.
+	// Transactions need not commit in the order of their ids, so a database has either this or remainingHoles, unless they do.
 	openWriters(ctx context.Context, l *lease) (map[string]bool, error)
 	// remainingHoles returns the holes that are left once the visible rows have positions.
 	remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles
@@ -68,14 +51,11 @@ type rowDialect interface {
 	deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error)
 	// deleteCountIsReliable reports whether the outbox has no trigger or rule that could count a row as deleted although it stays.
 	deleteCountIsReliable(ctx context.Context, l *lease, tx querier) (bool, error)
-	// insertRefused runs an insert into {_refused} of rows that are listed in its first argument, and returns their ids.
-	insertRefused(ctx context.Context, l *lease, tx querier, insert string, args []any) (idSet, error)
-	// reinsert inserts refused rows into the outbox as new ones, in their order.
+	// insertRejected runs an insert into {_refused} of rows that are listed in its first argument, and returns their ids.
+	insertRejected(ctx context.Context, l *lease, tx querier, insert string, args []any) ([]int64, error)
+	// reinsert inserts rejected rows into the outbox as new ones, in their order.
 	reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error
-}
 
-// checkDialect finds what would break the relay's promise.
-type checkDialect interface {
 	// checkNotReplica returns errReplica if the server is one on which the relay could write.
 	checkNotReplica(ctx context.Context, l *lease, on connection) error
 	// checkIDsMonotonic returns an error unless ids follow the order in which rows are inserted.
@@ -89,7 +69,7 @@ type checkDialect interface {
 	periodicChecks(q *queue) []periodicCheck
 	// checkRead returns an error unless rows that were just read may be sent. last is the last row that the statement returned.
 	checkRead(ctx context.Context, q *queue, last outboxRowRef, rows []row) error
-	// checkStable returns errVolatileView if an updated row is different again each time it is read.
+	// checkStable returns an error if an updated row is different again each time it is read. It would get new positions forever.
 	checkStable(ctx context.Context, l *lease, revoked []outboxRowRef) error
 	// reportOmittedInHoles warns of a committed row that a search has passed because the view omits it.
 	reportOmittedInHoles(ctx context.Context, p *positionAssigner, holes idHoles) error
@@ -104,31 +84,33 @@ type periodicCheck struct {
 const riskUnsent, riskTwice = "rows may remain unsent", "rows may be sent twice"
 
 // errUnsupported means that a setting of the server, or a property of a table, would break the relay's promise.
-var errUnsupported = errors.New("the relay cannot work with this database")
+var errUnsupported = fatalError{errors.New("the relay cannot work with this database")}
 
 // errUnknownDatabase means that there is no dialect for the database.
 var errUnknownDatabase = errors.New("an outbox must be in Postgres, MySQL 8.0.23 or newer, MariaDB 10.6 or newer, or SQLite")
 
-// detectDialect asks the database for its version, and returns its dialect.
-func detectDialect(ctx context.Context, db *sql.DB) (dialect, error) {
+// detectDialect asks the database for its version, and sets its dialect.
+func (l *lease) detectDialect(ctx context.Context) error {
 	version := ""
-	tx, err := db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
+	tx, err := l.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err != nil {
-		return nil, explainPoolerTxError(ctx, db, err)
+		return explainPoolerTxError(ctx, l.db, err)
 	}
 	err = tx.QueryRowContext(ctx, `select version()`).Scan(&version)
 	tx.Rollback()
 	switch {
 	case err == nil && strings.HasPrefix(version, "PostgreSQL"):
-		return postgres{}, nil
+		l.setDialect(postgres{})
 	case err == nil && supportedMySQL(version):
-		return mysql{}, checkSessionModes(ctx, db)
+		l.setDialect(mysql{})
+		return checkSessionModes(ctx, l.db)
 	case err == nil:
-		return nil, fmt.Errorf("%w, but this is %.60q", errUnknownDatabase, version)
-	case db.QueryRowContext(ctx, `select sqlite_version()`).Scan(&version) == nil:
-		return sqlite{}, nil
+		return fmt.Errorf("%w, but this is %.60q", errUnknownDatabase, version)
+	case l.db.QueryRowContext(ctx, `select sqlite_version()`).Scan(&version) == nil:
+		l.setDialect(sqlite{})
+		return nil
 	}
-	return nil, err
+	return err
 }
 
 // standard has the methods that most dialects share, and the checks that find nothing.
@@ -159,23 +141,22 @@ func (standard) formatArray(numbers []int64) string { return formatNumbers(numbe
 func (standard) idCondition([]outboxRowRef) string  { return `id {listed}` }
 func (standard) autocommits() bool                  { return false }
 
-func (standard) forTable(_ context.Context, l *lease) (dialect, error)        { return l.dialect, nil }
+func (standard) loadTable(context.Context, *lease) error                      { return nil }
 func (standard) openWriters(context.Context, *lease) (map[string]bool, error) { return nil, nil }
 func (standard) remainingHoles(*positionAssigner, []outboxRowRef, bool, time.Time) idHoles {
 	return nil
 }
 
-func (standard) isUnchanged(ctx context.Context, l *lease, after int64, holes idHoles) (unchanged bool, err error) {
-	err = l.queryRow(ctx, l.pinnedConnection(), []any{&unchanged},
+func (standard) isUnchanged(ctx context.Context, l *lease, after int64, holes idHoles) (bool, error) {
+	return queryValue[bool](ctx, l, l.pinnedConnection(),
 		`select {same} and not exists (select 1 from {rows} where (id > $1`+holes.orCondition()+`) and {is event})`, after)
-	return unchanged, err
 }
 
 func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error) {
 	var s storedRow
 	last := int64(0)
 	// The innermost order keeps Postgres from computing a view's value again for each use of it.
-	return len(wanted), l.queryInTx(ctx, l.db, func() error {
+	return len(wanted), l.query(ctx, l.db, func() error {
 		if s.n == last {
 			return l.repeatedIDError(wanted[s.n-1].id)
 		}
@@ -189,8 +170,8 @@ func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, m
 		) chunk where before < $2 order by n`, l.idListArgument(wanted), readBytesMax)
 }
 
-func (standard) insertRefused(ctx context.Context, l *lease, tx querier, insert string, args []any) (idSet, error) {
-	return l.queryIDs(ctx, tx, insert+` returning id`, args...)
+func (standard) insertRejected(ctx context.Context, l *lease, tx querier, insert string, args []any) ([]int64, error) {
+	return queryColumn[int64](ctx, l, tx, insert+` returning id`, args...)
 }
 
 func (standard) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
@@ -198,7 +179,7 @@ func (standard) reinsert(ctx context.Context, l *lease, tx querier, ids []int64,
 	if keepTimestamps {
 		columns += `, created_at`
 	}
-	n, err := l.execRowsAffected(ctx, tx, `insert into {table} (`+columns+`) select `+columns+` from {_refused} where id {listed} order by id`,
+	n, err := l.exec(ctx, tx, `insert into {table} (`+columns+`) select `+columns+` from {_refused} where id {listed} order by id`,
 		l.dialect.formatArray(ids))
 	if err == nil && n < len(ids) {
 		err = errRetryRaced
@@ -232,15 +213,3 @@ func formatNumbers(numbers []int64, brackets string) string {
 }
 
 var numberBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
-// parseArray is the reverse of dialect.formatArray.
-func parseArray(text string) (numbers []int64, err error) {
-	for part := range strings.SplitSeq(strings.Trim(text, "{}[]"), ",") {
-		n, err := strconv.ParseInt(part, 10, 64)
-		if err != nil {
-			return nil, fmt.Errorf("the outbox's saved positions are damaged: %w", err)
-		}
-		numbers = append(numbers, n)
-	}
-	return numbers, nil
-}

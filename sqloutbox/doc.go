@@ -30,7 +30,7 @@
 //     (sequenceGap).
 //  6. A statement for Postgres or MySQL runs in a transaction, or is one. That leaves nothing in its session except the active
 //     relay's lock, because a pooler may give each transaction another session.
-//  7. A statement that succeeds and changes fewer rows than it should is an error (errNoEffect).
+//  7. A statement that succeeds and changes fewer rows than it should is an error (noRowsAffectedError).
 //
 // Rows with the same key are sent in the order of their ids. That order is right if a transaction inserts the event after it
 // has locked or written the business row. A transaction may commit small ids late, so a search for new rows does not skip ids

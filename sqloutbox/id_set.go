@@ -8,6 +8,14 @@ import (
 // idSet is a set of ids, most of which are consecutive.
 type idSet map[int64]uint64
 
+func newIDSet(ids []int64) idSet {
+	s := make(idSet)
+	for _, id := range ids {
+		s.add(id)
+	}
+	return s
+}
+
 func (s idSet) add(id int64) { s[id>>6] |= 1 << (id & 63) }
 
 func (s idSet) has(id int64) bool { return s[id>>6]&(1<<(id&63)) != 0 }
@@ -23,14 +31,6 @@ func (s idSet) countIn(ranges idHoles) (count int) {
 		}
 	}
 	return count
-}
-
-func (s idSet) removeAll(others idSet) {
-	for word, ids := range others {
-		if s[word] &^= ids; s[word] == 0 {
-			delete(s, word)
-		}
-	}
 }
 
 func (s idSet) remove(id int64) {

@@ -1,6 +1,7 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"strings"
 	"time"
 )
 
@@ -34,9 +36,15 @@ var errTakenOver = errors.New("another relay took over")
 // lease is the right to relay a table. Each lease has a generation: statements of an earlier generation change nothing. Except in
 // SQLite, the relay also holds a lock that ends with the database session, so that another relay need not wait for leaseTimeout
 // if this one was killed. Behind a pooler that shares sessions there is no lock.
+//
+// All statements go through a lease. Create, Status and Retry use one that never becomes active.
 type lease struct {
-	*outboxTables
-	db              *sql.DB
+	Table
+	db            *sql.DB
+	dialect       dialect
+	savedIdentity string            // the identity of the outbox that statements apply to, or "" for any
+	names         *strings.Replacer // see expandSQL
+
 	generation      int64
 	session         *sql.Conn // nil in databases without session locks
 	pooled          bool      // a pooler shares the session with other clients
@@ -70,8 +78,8 @@ const firstBeatWithoutLock = math.MinInt64 / 2
 
 // acquire blocks until this relay may become active, or ctx ends. If another relay is active, it calls standby once.
 func (t Table) acquire(ctx, statements context.Context, db *sql.DB, relaxed bool, standby func(relay, warning string)) (*lease, error) {
-	l := &lease{db: db, relaxed: relaxed}
-	err := l.loadTables(statements, t)
+	l := &lease{Table: t, db: db, relaxed: relaxed}
+	err := l.loadTables(statements)
 	var warning string
 	if err == nil {
 		warning, err = l.dialect.connect(statements, l)
@@ -86,17 +94,12 @@ func (t Table) acquire(ctx, statements context.Context, db *sql.DB, relaxed bool
 	return l, nil
 }
 
-// loadTables sets the lease's tables, with the dialect of its database.
-func (l *lease) loadTables(ctx context.Context, t Table) error {
-	d, err := detectDialect(ctx, l.db)
-	if err != nil {
+// loadTables sets the dialect for an outbox that exists.
+func (l *lease) loadTables(ctx context.Context) error {
+	if err := l.detectDialect(ctx); err != nil {
 		return err
 	}
-	l.outboxTables = t.forDialect(d, "")
-	if d, err = d.forTable(ctx, l); err == nil {
-		l.outboxTables = t.forDialect(d, "")
-	}
-	return err
+	return l.dialect.loadTable(ctx, l)
 }
 
 // useView makes the lease read rows through the view, if {_relay} says that the outbox has one.
@@ -108,24 +111,20 @@ func (l *lease) useView(ctx context.Context, hasView bool) error {
 	if err != nil {
 		return err
 	}
-	d, err := l.dialect.withView(ctx, l, settings)
-	if err == nil {
-		l.outboxTables = l.forDialect(d, "")
-	}
-	return err
+	return l.dialect.loadView(ctx, l, settings)
 }
 
 // withIdentity returns the lease for the rows of the outbox with a given identity.
 func (l *lease) withIdentity(noted string) *lease {
 	same := *l
-	same.outboxTables = l.forDialect(l.dialect, noted)
+	same.savedIdentity, same.names = noted, l.replacer(l.dialect, noted)
 	return &same
 }
 
 // openSession opens the session that takes the lock.
 func (l *lease) openSession(ctx context.Context) (err error) {
 	if l.db.Stats().MaxOpenConnections == 1 {
-		return errOneConnection
+		return fatalError{errors.New("Relay.DB has SetMaxOpenConns(1): want 2 or more, or 0 for no limit")}
 	}
 	l.session, err = l.db.Conn(ctx)
 	return err
@@ -136,7 +135,10 @@ func (l *lease) waitForTakeover(ctx, statements context.Context, standby func(re
 	var seen relayState
 	var since time.Time
 	for {
-		now, err := l.tryLockAndReadState(statements)
+		if err := l.tryLock(statements); err != nil {
+			return err
+		}
+		now, err := l.readState(statements)
 		if err != nil {
 			return err
 		}
@@ -168,20 +170,10 @@ func (l *lease) waitForTakeover(ctx, statements context.Context, standby func(re
 				return err
 			}
 		}
-		select {
-		case <-time.After(standbyPollInterval):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := sleep(ctx, standbyPollInterval); err != nil {
+			return err
 		}
 	}
-}
-
-// tryLockAndReadState takes the lock if it is free, and returns the state of the active relay.
-func (l *lease) tryLockAndReadState(ctx context.Context) (relayState, error) {
-	if err := l.tryLock(ctx); err != nil {
-		return relayState{}, err
-	}
-	return l.readState(ctx)
 }
 
 // tryLock takes the lock if the database has locks and it is free.
@@ -206,7 +198,7 @@ func (l *lease) reacquireLock(ctx context.Context) error {
 	if err := l.tryLock(ctx); err != nil || !l.locked {
 		return err
 	}
-	return l.updateStateInTx(ctx, l.session, `update {_relay} set beat = 0{touch} where generation = $1`, l.generation)
+	return l.updateState(ctx, l.session, `update {_relay} set beat = 0{touch} where generation = $1`, l.generation)
 }
 
 func (l *lease) readState(ctx context.Context) (s relayState, err error) {
@@ -223,7 +215,7 @@ func (l *lease) explainMissingStateRow(ctx context.Context, on connection, err e
 	if !errors.Is(err, sql.ErrNoRows) {
 		return err
 	}
-	if _, err := rowSecurityWarning(ctx, l, on); err != nil {
+	if err := l.checkNotHidden(ctx, on); err != nil {
 		return err
 	}
 	return fmt.Errorf("%s_relay has no visible row: it was deleted or not restored (run omnibus relay init again), or a row level security policy hides it", l.Table)
@@ -253,7 +245,7 @@ func (l *lease) takeOver(ctx context.Context, seen relayState) error {
 	case err != nil:
 		return err
 	case now == seen:
-		if _, err := rowSecurityWarning(ctx, l, l.db); err != nil {
+		if err := l.checkNotHidden(ctx, l.db); err != nil {
 			return err
 		}
 		return l.noRowsAffectedError("update", "_relay")
@@ -272,15 +264,13 @@ func (l *lease) heartbeatLoop(ctx, statements context.Context, report func() (se
 	heard := time.Now()
 	before, _ := report()
 	for {
-		select {
-		case <-time.After(heartbeatInterval):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := sleep(ctx, heartbeatInterval); err != nil {
+			return err
 		}
 		sent, lastErr := report()
 		rate := max(0, sent-before) * int64(time.Second) / int64(max(time.Since(heard), heartbeatInterval))
 		bounded, cancel := context.WithTimeout(statements, leaseTimeout)
-		err := l.updateStateInTx(bounded, l.db, query, rate, lastErr, l.generation)
+		err := l.updateState(bounded, l.db, query, rate, lastErr, l.generation)
 		cancel()
 		switch {
 		case err == nil:
@@ -293,38 +283,32 @@ func (l *lease) heartbeatLoop(ctx, statements context.Context, report func() (se
 	}
 }
 
-// updateState runs an update of {_relay} that applies only to this relay's generation. It returns errTakenOver if that has ended.
-func (l *lease) updateState(ctx context.Context, on querier, statement string, args ...any) error {
-	if n, err := l.execRowsAffected(ctx, on, statement, args...); err != nil || n > 0 {
-		return err
-	}
-	if err := l.checkStillActive(ctx, on); err != nil {
-		return err
-	}
-	return l.noRowsAffectedError("update", "_relay")
+// execWhileActive runs a statement that changes a row only during this relay's generation. It returns errTakenOver if that has ended.
+// verb and ending are for noRowsAffectedError.
+func (l *lease) execWhileActive(ctx context.Context, on querier, verb, ending, statement string, args ...any) error {
+	return l.withTx(ctx, on, func(tx querier) error {
+		if n, err := l.exec(ctx, tx, statement, args...); err != nil || n > 0 {
+			return err
+		}
+		if err := l.checkNotHidden(ctx, tx); err != nil {
+			return err
+		}
+		generation, err := queryValue[int64](ctx, l, tx, `select generation from {_relay}`)
+		if errors.Is(err, sql.ErrNoRows) || err == nil && generation != l.generation {
+			return errTakenOver
+		}
+		return cmp.Or(err, l.noRowsAffectedError(verb, ending))
+	})
 }
 
-// updateStateInTx is updateState in a transaction of its own.
-func (l *lease) updateStateInTx(ctx context.Context, on connection, statement string, args ...any) error {
-	return l.withTx(ctx, on, func(on querier) error { return l.updateState(ctx, on, statement, args...) })
+// updateState is execWhileActive for an update of {_relay}.
+func (l *lease) updateState(ctx context.Context, on querier, statement string, args ...any) error {
+	return l.execWhileActive(ctx, on, "update", "_relay", statement, args...)
 }
 
 // lockState locks the row of {_relay}, so that no other relay takes over until the transaction ends.
 func (l *lease) lockState(ctx context.Context, tx querier) error {
 	return l.updateState(ctx, tx, `update {_relay} set generation = generation{touch} where generation = $1`, l.generation)
-}
-
-// checkStillActive returns errTakenOver or errHidden if that is why a statement found no row of this generation.
-func (l *lease) checkStillActive(ctx context.Context, on querier) error {
-	if err := l.checkNotHidden(ctx, on); err != nil {
-		return err
-	}
-	generation := int64(0)
-	err := on.QueryRowContext(ctx, l.expandSQL(`select generation from {_relay}`)).Scan(&generation)
-	if errors.Is(err, sql.ErrNoRows) || err == nil && generation != l.generation {
-		return errTakenOver
-	}
-	return err
 }
 
 // resign records that this relay is no longer active, so that others need not wait for leaseTimeout. If it ends with an

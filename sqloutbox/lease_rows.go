@@ -1,6 +1,7 @@
 package sqloutbox
 
 import (
+	"cmp"
 	"context"
 	"slices"
 )
@@ -22,13 +23,10 @@ func (l *lease) checksums(ctx context.Context, on querier, rows []outboxRowRef) 
 
 // withCurrentChecksums returns rows with the checksums that they have now.
 func (l *lease) withCurrentChecksums(ctx context.Context, on connection, rows []outboxRowRef) (now []outboxRowRef, err error) {
-	err = l.withTx(ctx, on, func(on querier) error {
-		sums, err := l.checksums(ctx, on, rows)
-		for _, r := range rows {
-			now = append(now, outboxRowRef{r.position, r.id, sums[r.id]})
-		}
-		return err
-	})
+	sums, err := l.checksums(ctx, on, rows)
+	for _, r := range rows {
+		now = append(now, outboxRowRef{r.position, r.id, sums[r.id]})
+	}
 	return now, err
 }
 
@@ -88,30 +86,28 @@ func (l *lease) deleteRows(ctx context.Context, tx querier, rows []outboxRowRef)
 	return updated, nil
 }
 
-// moveRowsToDeadLetters moves the rows that a query selects, except those that no longer have their checksums.
-func (l *lease) moveRowsToDeadLetters(ctx context.Context, tx querier, query string, rows []outboxRowRef, args ...any) (moved []outboxRowRef, err error) {
+// moveRows moves the rows that a query selects, except those that no longer have their checksums.
+func (l *lease) moveRows(ctx context.Context, tx querier, query string, rows []outboxRowRef, args ...any) (moved []outboxRowRef, err error) {
 	args = slices.Concat([]any{l.idListArgument(rows)}, args, []any{l.generation})
 	const insert = `insert into {_refused} (id, topic, "key", value, headers, "partition", created_at, error) `
-	copied, err := l.dialect.insertRefused(ctx, l, tx, insert+query, args)
+	copied, err := l.dialect.insertRejected(ctx, l, tx, insert+query, args)
 	if err != nil {
 		return nil, err
 	}
 	if len(rows) > 1 || len(copied) == 0 {
-		skipped := 0
-		check := l.expandSQL(`select count(*) from (` + query + `) selected where id not in (select id from {_refused} where id {listed})`)
-		if err := tx.QueryRowContext(ctx, check, args...).Scan(&skipped); err != nil {
-			return nil, err
-		}
-		if skipped > 0 {
-			return nil, l.noRowsAffectedError("insert", "_refused")
+		skipped, err := queryValue[int](ctx, l, tx,
+			`select count(*) from (`+query+`) selected where id not in (select id from {_refused} where id {listed})`, args...)
+		if err != nil || skipped > 0 {
+			return nil, cmp.Or(err, l.noRowsAffectedError("insert", "_refused"))
 		}
 	}
-	moved = slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return !copied.has(r.id) })
+	inserted := newIDSet(copied)
+	moved = slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return !inserted.has(r.id) })
 	updated, err := l.deleteRows(ctx, tx, moved)
 	if err != nil || len(updated) == 0 {
 		return moved, err
 	}
-	n, err := l.execRowsAffected(ctx, tx, `delete from {_refused} where id {listed}`, l.idListArgument(updated))
+	n, err := l.exec(ctx, tx, `delete from {_refused} where id {listed}`, l.idListArgument(updated))
 	if err == nil && n < len(updated) {
 		err = l.noRowsAffectedError("delete", "_refused")
 	}
@@ -122,15 +118,15 @@ func (l *lease) moveRowsToDeadLetters(ctx context.Context, tx querier, query str
 func (l *lease) renumberRejected(ctx context.Context, tx querier) error {
 	var lowest, highest int64
 	rows := 0
-	query := l.expandSQL(`select coalesce(min(id), 0), coalesce(max(id), 0), count(*) from {_refused}`)
-	if err := tx.QueryRowContext(ctx, query).Scan(&lowest, &highest, &rows); err != nil {
+	const query = `select coalesce(min(id), 0), coalesce(max(id), 0), count(*) from {_refused}`
+	if err := l.queryRow(ctx, tx, []any{&lowest, &highest, &rows}, query); err != nil {
 		return err
 	}
-	n, err := l.execRowsAffected(ctx, tx, `update {_refused} set id = id - $1`, max(highest, 0)-min(lowest, 1)+1)
+	n, err := l.exec(ctx, tx, `update {_refused} set id = id - $1`, max(highest, 0)-min(lowest, 1)+1)
 	if err != nil || n >= rows {
 		return err
 	}
-	if err := tx.QueryRowContext(ctx, query).Scan(&lowest, &highest, &rows); err != nil || n >= rows { // somebody deleted rows
+	if err := l.queryRow(ctx, tx, []any{&lowest, &highest, &rows}, query); err != nil || n >= rows { // somebody deleted rows
 		return err
 	}
 	return l.noRowsAffectedError("update", "_refused")
@@ -138,20 +134,15 @@ func (l *lease) renumberRejected(ctx context.Context, tx querier) error {
 
 // excludeRows removes the rows that have the ids of others.
 func excludeRows(rows, others []outboxRowRef) []outboxRowRef {
-	ids := make(idSet)
-	for _, r := range others {
-		ids.add(r.id)
-	}
+	ids := newIDSet(idsOf(others))
 	return slices.DeleteFunc(rows, func(r outboxRowRef) bool { return ids.has(r.id) })
 }
 
 // updatePages saves pages that have changed. The transaction must have locked {_relay}.
 func (l *lease) updatePages(ctx context.Context, tx querier, pages []pageUpdate) error {
 	for _, p := range pages {
-		n, err := l.execRowsAffected(ctx, tx, `update {_order} set "rows" = $1{touch} where first = $2`, l.dialect.formatArray(p.numbers), int64(p.first))
-		if err == nil && n == 0 {
-			err = l.checkPagesDeleted(ctx, tx, "update", []int64{int64(p.first)})
-		}
+		err := l.execOnPages(ctx, tx, "update", []int64{int64(p.first)},
+			`update {_order} set "rows" = $1{touch} where first = $2`, l.dialect.formatArray(p.numbers), int64(p.first))
 		if err != nil {
 			return err
 		}
@@ -164,21 +155,19 @@ func (l *lease) deletePages(ctx context.Context, tx querier, pages []int64) erro
 	if len(pages) == 0 {
 		return nil
 	}
-	n, err := l.execRowsAffected(ctx, tx, `delete from {_order} where first {listed}`, l.dialect.formatArray(pages))
-	if err == nil && n < len(pages) {
-		err = l.checkPagesDeleted(ctx, tx, "delete", pages)
-	}
-	return err
+	return l.execOnPages(ctx, tx, "delete", pages, `delete from {_order} where first {listed}`, l.dialect.formatArray(pages))
 }
 
-// checkPagesDeleted returns an error unless a statement missed pages because somebody had deleted them.
-func (l *lease) checkPagesDeleted(ctx context.Context, tx querier, verb string, pages []int64) error {
+// execOnPages runs a statement that must change each of the pages, unless somebody has deleted it.
+func (l *lease) execOnPages(ctx context.Context, tx querier, verb string, pages []int64, statement string, args ...any) error {
+	if n, err := l.exec(ctx, tx, statement, args...); err != nil || n >= len(pages) {
+		return err
+	}
 	if err := l.checkNotHidden(ctx, tx); err != nil {
 		return err
 	}
-	there := false
-	query := l.expandSQL(`select exists (select 1 from {_order} where first {listed})`)
-	if err := tx.QueryRowContext(ctx, query, l.dialect.formatArray(pages)).Scan(&there); err != nil || !there {
+	there, err := queryValue[bool](ctx, l, tx, `select exists (select 1 from {_order} where first {listed})`, l.dialect.formatArray(pages))
+	if err != nil || !there {
 		return err
 	}
 	return l.noRowsAffectedError(verb, "_order")

@@ -6,7 +6,7 @@ import (
 	"errors"
 )
 
-// querier executes statements.
+// querier is a connection or a transaction. The lease's exec and queries take either, and begin a transaction if they need one.
 type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
@@ -49,8 +49,7 @@ func (l *lease) pinnedConnection() connection {
 // isSessionLost reports whether an error means that the session is lost: it is not a response from Postgres. Drivers of MySQL have no
 // common way to show that, so there the relay begins again after every error, deadlocks and lock timeouts included.
 func (l *lease) isSessionLost(err error) bool {
-	var response interface{ SQLState() string }
-	return l.session != nil && !errors.As(err, &response)
+	return l.session != nil && sqlState(err) == ""
 }
 
 // beginTx begins a transaction. It returns an error if the server was restarted, because it may have lost changes that the relay
@@ -71,12 +70,12 @@ func (l *lease) beginTx(ctx context.Context, on connection) (transaction, error)
 	return nil, err
 }
 
-// withTx runs statements in a transaction. If the dialect autocommits, each statement is one.
-func (l *lease) withTx(ctx context.Context, on connection, f func(querier) error) error {
-	if l.dialect.autocommits() {
-		return f(on)
+// withTx runs statements in on, if that is a transaction, or else in a new one. If the dialect autocommits, each statement is one.
+func (l *lease) withTx(ctx context.Context, on querier, f func(tx querier) error) error {
+	if c, ok := on.(connection); ok && !l.dialect.autocommits() {
+		return l.withAtomicTx(ctx, c, f)
 	}
-	return l.withAtomicTx(ctx, on, f)
+	return f(on)
 }
 
 // withAtomicTx runs statements in one transaction, also in SQLite.
@@ -92,60 +91,78 @@ func (l *lease) withAtomicTx(ctx context.Context, on connection, f func(tx queri
 	return tx.Commit()
 }
 
-// exec runs one statement.
-func (l *lease) exec(ctx context.Context, on connection, statement string, args ...any) (rows int, err error) {
-	err = l.withTx(ctx, on, func(on querier) error {
-		rows, err = l.execRowsAffected(ctx, on, statement, args...)
+// exec runs a statement, and returns the number of rows that it changed.
+func (l *lease) exec(ctx context.Context, on querier, statement string, args ...any) (rows int, err error) {
+	err = l.withTx(ctx, on, func(tx querier) error {
+		result, err := tx.ExecContext(ctx, l.expandSQL(statement), args...)
+		if err != nil {
+			return err
+		}
+		n, err := result.RowsAffected()
+		rows = int(n)
 		return err
 	})
 	return rows, err
 }
 
-// execRowsAffected runs a statement, and returns the number of rows that it changed.
-func (l *lease) execRowsAffected(ctx context.Context, on querier, statement string, args ...any) (int, error) {
-	result, err := on.ExecContext(ctx, l.expandSQL(statement), args...)
-	if err != nil {
-		return 0, err
-	}
-	rows, err := result.RowsAffected()
-	return int(rows), err
-}
-
-// queryRow runs one query, and scans its row.
-func (l *lease) queryRow(ctx context.Context, on connection, to []any, query string, args ...any) error {
-	return l.withTx(ctx, on, func(on querier) error { return on.QueryRowContext(ctx, l.expandSQL(query), args...).Scan(to...) })
-}
-
-// queryInTx is like query, in a transaction of its own.
-func (l *lease) queryInTx(ctx context.Context, on connection, each func() error, to []any, query string, args ...any) error {
-	return l.withTx(ctx, on, func(on querier) error { return l.query(ctx, on, each, to, query, args...) })
-}
-
-// query runs one query. For each row it scans the columns into the same variables, and then calls each.
-func (l *lease) query(ctx context.Context, on querier, each func() error, to []any, query string, args ...any) error {
-	rows, err := on.QueryContext(ctx, l.expandSQL(query), args...)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		if err := rows.Scan(to...); err != nil {
-			return err
-		}
-		if err := each(); err != nil {
+// execEach runs statements until one fails.
+func (l *lease) execEach(ctx context.Context, on querier, statements ...string) error {
+	for _, statement := range statements {
+		if _, err := l.exec(ctx, on, statement); err != nil {
 			return err
 		}
 	}
-	return rows.Err()
+	return nil
 }
 
-// queryIDs returns the result of a query with one column.
-func (l *lease) queryIDs(ctx context.Context, on querier, query string, args ...any) (idSet, error) {
-	ids, id := make(idSet), int64(0)
-	return ids, l.query(ctx, on, func() error {
-		ids.add(id)
+// queryRow runs a query, and scans its row.
+func (l *lease) queryRow(ctx context.Context, on querier, to []any, query string, args ...any) error {
+	return l.withTx(ctx, on, func(tx querier) error { return tx.QueryRowContext(ctx, l.expandSQL(query), args...).Scan(to...) })
+}
+
+// findRow is queryRow for a query that may have no row.
+func (l *lease) findRow(ctx context.Context, on querier, to []any, query string, args ...any) (found bool, err error) {
+	err = l.query(ctx, on, func() error {
+		found = true
 		return nil
-	}, []any{&id}, query, args...)
+	}, to, query, args...)
+	return found && err == nil, err
+}
+
+// queryValue returns the result of a query with one row and one column.
+func queryValue[T any](ctx context.Context, l *lease, on querier, query string, args ...any) (value T, err error) {
+	err = l.queryRow(ctx, on, []any{&value}, query, args...)
+	return value, err
+}
+
+// queryColumn returns the result of a query with one column.
+func queryColumn[T any](ctx context.Context, l *lease, on querier, query string, args ...any) (values []T, err error) {
+	var value T
+	err = l.query(ctx, on, func() error {
+		values = append(values, value)
+		return nil
+	}, []any{&value}, query, args...)
+	return values, err
+}
+
+// query runs a query. For each row it scans the columns into the same variables, and then calls each.
+func (l *lease) query(ctx context.Context, on querier, each func() error, to []any, query string, args ...any) error {
+	return l.withTx(ctx, on, func(tx querier) error {
+		rows, err := tx.QueryContext(ctx, l.expandSQL(query), args...)
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		for rows.Next() {
+			if err := rows.Scan(to...); err != nil {
+				return err
+			}
+			if err := each(); err != nil {
+				return err
+			}
+		}
+		return rows.Err()
+	})
 }
 
 // columnsOf returns the names of a table's columns.
@@ -166,13 +183,4 @@ func (l *lease) columnsOf(ctx context.Context, table string) (names []string, er
 func (l *lease) checkNotHidden(ctx context.Context, on querier) error {
 	_, err := l.dialect.checkRowSecurity(ctx, l, on, "")
 	return err
-}
-
-// rowSecurityWarning is checkRowSecurity in a transaction of its own.
-func rowSecurityWarning(ctx context.Context, l *lease, on connection) (warning string, err error) {
-	err = l.withTx(ctx, on, func(on querier) error {
-		warning, err = l.dialect.checkRowSecurity(ctx, l, on, "")
-		return err
-	})
-	return warning, err
 }

@@ -14,6 +14,7 @@ import (
 type mysql struct {
 	standard
 	serial serialColumn
+	resets []string // assignments for the beginning and the end of each transaction
 }
 
 func (d mysql) phrases(t Table) []string {
@@ -69,6 +70,9 @@ func mysqlSentBytes(column string) string {
 // mysqlNow is the time in milliseconds. unix_timestamp(now()) is ambiguous when daylight saving time ends.
 const mysqlNow = "(timestampdiff(microsecond, '1970-01-01 00:00:00', utc_timestamp(3)) div 1000)"
 
+// mysqlDeleteListed deletes rows from the table by their ids, also if the outbox has a view.
+const mysqlDeleteListed = `delete t from {each listed} {table} {by id}`
+
 // quoteMySQL returns a quoted identifier.
 func quoteMySQL(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
@@ -83,10 +87,7 @@ func idRangesCondition(rows []outboxRowRef) string {
 	if len(rows) == 0 {
 		return "false"
 	}
-	ids := make([]int64, len(rows))
-	for i, r := range rows {
-		ids[i] = r.id
-	}
+	ids := idsOf(rows)
 	slices.Sort(ids)
 	var runs []string
 	first, exact := ids[0], true
@@ -125,7 +126,7 @@ func (mysql) remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOr
 func (mysql) limitToReadSize(ctx context.Context, l *lease, wanted []outboxRowRef) (_ []outboxRowRef, bytes int64, err error) {
 	sizes := make(map[int64]int64, len(wanted))
 	var id, size int64
-	err = l.queryInTx(ctx, l.db, func() error {
+	err = l.query(ctx, l.db, func() error {
 		sizes[id] = size
 		return nil
 	}, []any{&id, &size}, `select id, coalesce(length("key"), 0) + coalesce(length(value), 0) + coalesce(length(headers), 0)
@@ -195,31 +196,30 @@ func (mysql) checkWarnings(ctx context.Context, l *lease, tx querier) error {
 
 // deleteUnchanged locks the rows in the table, because a view takes no index hint.
 func (mysql) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {
-	if _, err := l.execRowsAffected(ctx, tx, `select count(*) from {each listed} {table} {by id} for update`, l.idListArgument(rows)); err != nil {
+	if _, err := l.exec(ctx, tx, `select count(*) from {each listed} {table} {by id} for update`, l.idListArgument(rows)); err != nil {
 		return 0, err
 	}
 	if rows, err = l.filterUnchanged(ctx, tx, rows); err != nil {
 		return 0, err
 	}
-	return l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(rows))
+	return l.exec(ctx, tx, mysqlDeleteListed, l.idListArgument(rows))
 }
 
 // deleteCountIsReliable is true, because triggers can only fail.
 func (mysql) deleteCountIsReliable(context.Context, *lease, querier) (bool, error) { return true, nil }
 
-func (d mysql) insertRefused(ctx context.Context, l *lease, tx querier, insert string, args []any) (idSet, error) {
+func (d mysql) insertRejected(ctx context.Context, l *lease, tx querier, insert string, args []any) ([]int64, error) {
 	const listed = `select id from {_refused} where id {listed}`
-	before, err := l.queryIDs(ctx, tx, listed, args[0])
+	before, err := queryColumn[int64](ctx, l, tx, listed, args[0])
 	if err != nil {
 		return nil, err
 	}
-	if _, err := l.execRowsAffected(ctx, tx, insert, args...); err != nil {
+	if _, err := l.exec(ctx, tx, insert, args...); err != nil {
 		return nil, err
 	}
 	if err := d.checkWarnings(ctx, l, tx); err != nil {
 		return nil, err
 	}
-	copied, err := l.queryIDs(ctx, tx, listed, args[0])
-	copied.removeAll(before)
-	return copied, err
+	after, err := queryColumn[int64](ctx, l, tx, listed, args[0])
+	return slices.DeleteFunc(after, newIDSet(before).has), err
 }

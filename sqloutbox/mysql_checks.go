@@ -178,7 +178,3 @@ func (mysql) checkReloaded(ctx context.Context, q *queue, before *checkpointExtr
 // fatalMySQLErrors are MySQL's errors for a missing database, table, column or right, a rejected login and an invalid view. Drivers
 // have no common interface for the number, so this is the text of go-sql-driver/mysql.
 var fatalMySQLErrors = regexp.MustCompile(`\bError (1044|1045|1046|1049|1054|1130|1142|1143|1146|1356|1449|1698|1820|1862|3118|3159|4151)\b`)
-
-func isFatalMySQLError(err error) bool {
-	return err != nil && fatalMySQLErrors.MatchString(err.Error())
-}

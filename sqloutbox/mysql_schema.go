@@ -55,11 +55,11 @@ var mysqlRelayTables = []string{`create table if not exists {_order} (
 }
 
 func (d mysql) schema(t Table) string {
-	return t.forDialect(d, "").expandSQL(strings.Join(append([]string{mysqlRecordTable}, mysqlRelayTables...), ";\n") + ";\n")
+	return t.replacer(d, "").Replace(strings.Join(append([]string{mysqlRecordTable}, mysqlRelayTables...), ";\n") + ";\n")
 }
 
 func (d mysql) create(ctx context.Context, l *lease) error {
-	if err := execEach(ctx, l, append([]string{mysqlRecordTable}, mysqlRelayTables...)...); err != nil {
+	if err := l.execEach(ctx, l.db, append([]string{mysqlRecordTable}, mysqlRelayTables...)...); err != nil {
 		return err
 	}
 	return d.saveCreated(ctx, l)
@@ -67,21 +67,11 @@ func (d mysql) create(ctx context.Context, l *lease) error {
 
 // saveCreated saves the creation times of new tables, because a dump may be made before the first relay starts.
 func (mysql) saveCreated(ctx context.Context, l *lease) error {
-	created := ""
-	if err := l.queryRow(ctx, l.db, []any{&created}, `select `+mysqlCreated, l.createdArgs()...); err != nil {
-		return err
+	created, err := queryValue[string](ctx, l, l.db, `select `+mysqlCreated, l.createdArgs()...)
+	if err == nil {
+		_, err = l.exec(ctx, l.db, `update {_relay} set marks = json_object('created', $1) where marks is null`, created)
 	}
-	_, err := l.exec(ctx, l.db, `update {_relay} set marks = json_object('created', $1) where marks is null`, created)
 	return err
-}
-
-func execEach(ctx context.Context, l *lease, statements ...string) error {
-	for _, statement := range statements {
-		if _, err := l.exec(ctx, l.db, statement); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // serialColumn is the auto_increment column of an outbox.
@@ -98,24 +88,24 @@ func (t Table) schemaArgs(ending string) []any {
 	return []any{strings.TrimSuffix(schema, "."), name + ending}
 }
 
-func (d mysql) forTable(ctx context.Context, l *lease) (_ dialect, err error) {
+func (d mysql) loadTable(ctx context.Context, l *lease) (err error) {
 	if d.serial, err = d.findSerialColumn(ctx, l); err == nil && d.serial.column == "" {
-		err = noSerialError(l.Table)
+		return noSerialError(l.Table)
 	}
-	return d, err
+	l.setDialect(d)
+	return err
 }
 
 // findSerialColumn finds the auto_increment column of the outbox. It returns the zero value if there is none.
 func (mysql) findSerialColumn(ctx context.Context, l *lease) (s serialColumn, err error) {
 	err = l.withTx(ctx, l.db, func(tx querier) error {
 		// information_schema does not say whether a table or a right is missing.
-		if _, err := l.execRowsAffected(ctx, tx, `select 1 from {table} limit 0`); err != nil {
+		if _, err := l.exec(ctx, tx, `select 1 from {table} limit 0`); err != nil {
 			return err
 		}
 		columnType := ""
-		err := tx.QueryRowContext(ctx, `select concat(table_schema, '.', table_name), column_name, column_type
-			from information_schema.columns where `+tableCondition+` and extra like '%auto_increment%'`, l.schemaArgs("")...).
-			Scan(&s.table, &s.column, &columnType)
+		err := l.queryRow(ctx, tx, []any{&s.table, &s.column, &columnType}, `select concat(table_schema, '.', table_name), column_name, column_type
+			from information_schema.columns where `+tableCondition+` and extra like '%auto_increment%'`, l.schemaArgs("")...)
 		if err != nil {
 			return err
 		}
@@ -123,9 +113,8 @@ func (mysql) findSerialColumn(ctx context.Context, l *lease) (s serialColumn, er
 			return fmt.Errorf("%w: the column %s of the outbox is unsigned, and the relay needs a row with -1: execute "+
 				"`alter table %s modify %[2]s bigint not null auto_increment`, or replace a generated my_row_id by another primary key", errUnsupported, s.column, s.table)
 		}
-		return tx.QueryRowContext(ctx, `select index_name from information_schema.statistics
-			where `+tableCondition+` and column_name = $3 and seq_in_index = 1 order by non_unique limit 1`, append(l.schemaArgs(""), s.column)...).
-			Scan(&s.index)
+		return l.queryRow(ctx, tx, []any{&s.index}, `select index_name from information_schema.statistics
+			where `+tableCondition+` and column_name = $3 and seq_in_index = 1 order by non_unique limit 1`, append(l.schemaArgs(""), s.column)...)
 	})
 	if errors.Is(err, sql.ErrNoRows) {
 		return serialColumn{}, nil
@@ -156,36 +145,46 @@ type mysqlMarker struct {
 
 const markerText = "omnibus relay needs this row, and does not send it"
 
-// identity inserts the row with "ignore", so that further columns of Debezium's layout need no defaults.
+// identity is the marker's token.
 func (m mysqlMarker) identity() tableIdentity {
 	now := `(select coalesce(max(hex(` + quote(m.token) + `)), '') from {table} where {serial} = -1)`
-	return tableIdentity{current: now, same: now + ` = {noted}`, uniqueIDs: `true`, repair: m.replaceCopy, begin: []string{
-		`insert ignore into {table} ({serial}, ` + quote(m.token) + `, ` + quote(m.text) + `)
-			select -1, replace(uuid(), '-', ' '), json_quote('` + markerText + `')
-			from dual where not exists (select 1 from {table} where {serial} = -1)`,
-	}}
+	return tableIdentity{current: now, same: now + ` = {noted}`, establish: m.establish}
 }
 
-// replaceCopy inserts the marker after that had no effect, and returns the identity. If the rows were copied from
-// another table, the old marker has got another id, and its other unique columns conflict with those of the new one.
-func (m mysqlMarker) replaceCopy(ctx context.Context, l *lease, tx querier) (identity string, err error) {
-	var copies []outboxRowRef
-	var id int64
-	err = l.query(ctx, tx, func() error {
-		copies = append(copies, outboxRowRef{id: id})
-		return nil
-	}, []any{&id}, `select {serial} from {table}
+// establish inserts the marker if it is missing. If the rows were copied from another table, the old marker has got another id, and its
+// other unique columns conflict with those of the new one. So it is deleted.
+func (m mysqlMarker) establish(ctx context.Context, l *lease, tx querier) error {
+	if there, _, err := m.insert(ctx, l, tx); err != nil || there {
+		return err
+	}
+	copies, err := queryColumn[int64](ctx, l, tx, `select {serial} from {table}
 		where `+quote(m.token)+` like '________ ____ ____ ____ ____________' and cast(`+quote(m.text)+` as char) = json_quote('`+markerText+`')`)
-	if err == nil {
-		_, err = l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(copies))
-	}
-	if err == nil {
-		_, err = l.execRowsAffected(ctx, tx, m.identity().begin[0])
-	}
 	if err != nil {
-		return "", err
+		return err
 	}
-	var reasons []string
+	if _, err := l.exec(ctx, tx, mysqlDeleteListed, l.dialect.formatArray(copies)); err != nil {
+		return err
+	}
+	switch there, reasons, err := m.insert(ctx, l, tx); {
+	case err != nil || there:
+		return err
+	case len(reasons) == 0:
+		return fmt.Errorf("%w: %s rejects the row with the id -1, which the relay needs: make its column %s a text of at least 36 characters",
+			errUnsupported, l.Table, m.token)
+	default:
+		return fmt.Errorf("%w: %s rejects the row with the id -1, which the relay needs (%s): change that constraint or trigger, or delete the conflicting row",
+			errUnsupported, l.Table, strings.Join(reasons, "; "))
+	}
+}
+
+// insert reports whether the table has the marker afterwards, and MySQL's reasons if not. It uses "ignore", so that further columns of
+// Debezium's layout need no defaults.
+func (m mysqlMarker) insert(ctx context.Context, l *lease, tx querier) (there bool, reasons []string, err error) {
+	_, err = l.exec(ctx, tx, `insert ignore into {table} ({serial}, `+quote(m.token)+`, `+quote(m.text)+`)
+		select -1, replace(uuid(), '-', ' '), json_quote('`+markerText+`') from dual where not exists (select 1 from {table} where {serial} = -1)`)
+	if err != nil {
+		return false, nil, err
+	}
 	code, reason := 0, ""
 	err = l.query(ctx, tx, func() error {
 		if noDefault := 1364; code != noDefault {
@@ -194,14 +193,7 @@ func (m mysqlMarker) replaceCopy(ctx context.Context, l *lease, tx querier) (ide
 		return nil
 	}, []any{new(string), &code, &reason}, `show warnings`)
 	if err == nil {
-		err = tx.QueryRowContext(ctx, l.expandSQL(`select {identity}`)).Scan(&identity)
+		there, err = queryValue[bool](ctx, l, tx, `select {identity} <> ''`)
 	}
-	if err == nil && identity == "" && len(reasons) == 0 {
-		err = fmt.Errorf("%w: %s rejects the row with the id -1, which the relay needs: make its column %s a text of at least 36 characters",
-			errUnsupported, l.Table, m.token)
-	} else if err == nil && identity == "" {
-		err = fmt.Errorf("%w: %s rejects the row with the id -1, which the relay needs (%s): change that constraint or trigger, or delete the conflicting row",
-			errUnsupported, l.Table, strings.Join(reasons, "; "))
-	}
-	return identity, err
+	return there, reasons, err
 }

@@ -26,10 +26,6 @@ func (d mysql) connect(ctx context.Context, l *lease) (warning string, err error
 	return warning, tx.Rollback()
 }
 
-func (mysql) begin(ctx context.Context, l *lease, on connection) (transaction, sessionID, error) {
-	return beginMySQLTx(ctx, l, on)
-}
-
 // mysqlSettings apply during a transaction. With the timeouts, the server ends that of a frozen relay after leaseTimeout. The others
 // keep results complete and unchanged, whatever the connection is configured for.
 var mysqlSettings = [...]struct{ name, value string }{
@@ -53,9 +49,8 @@ type mysqlTransaction struct {
 	restore  string
 }
 
-// beginMySQLTx begins a transaction, and returns where it runs. READ COMMITTED takes no gap locks, for which inserts would wait.
-// The resets are assignments for its beginning and its end.
-func beginMySQLTx(ctx context.Context, l *lease, on connection, resets ...string) (_ transaction, at sessionID, err error) {
+// begin uses READ COMMITTED, which takes no gap locks, for which inserts would wait.
+func (d mysql) begin(ctx context.Context, l *lease, on connection) (_ transaction, at sessionID, err error) {
 	tx := &mysqlTransaction{ctx: ctx}
 	if tx.conn, _ = on.(*sql.Conn); tx.conn == nil {
 		if tx.conn, err = l.db.Conn(ctx); err != nil {
@@ -68,7 +63,7 @@ func beginMySQLTx(ctx context.Context, l *lease, on connection, resets ...string
 		isolation = "read uncommitted"
 	}
 	if err = tx.execAll("set transaction isolation level "+isolation, "start transaction"); err == nil {
-		at, err = tx.applySessionSettings(l.readOnly, resets)
+		at, err = tx.applySessionSettings(l.readOnly, d.resets)
 	}
 	if err != nil {
 		tx.releaseConn(err)

@@ -15,10 +15,16 @@ type mysqlView struct {
 	view
 }
 
-func (d mysql) withView(ctx context.Context, l *lease, settings Debezium) (dialect, error) {
-	v, err := loadView(ctx, l, settings, quoteMySQL, `select lower(column_name) from information_schema.columns
+func (d mysql) with(v view) mysqlView {
+	d.resets = []string{mysqlResetGuard}
+	return mysqlView{d, v}
+}
+
+func (d mysql) loadView(ctx context.Context, l *lease, settings Debezium) error {
+	v, err := newView(ctx, l, settings, quoteMySQL, `select lower(column_name) from information_schema.columns
 		where `+tableCondition+` and column_name in %s order by 1`, l.schemaArgs("")...)
-	return mysqlView{d, v}, err
+	l.setDialect(d.with(v))
+	return err
 }
 
 func (d mysqlView) phrases(t Table) []string {
@@ -32,10 +38,6 @@ func (d mysqlView) phrases(t Table) []string {
 
 func (d mysqlView) identity() tableIdentity {
 	return mysqlMarker{d.settings.RouteColumn, d.settings.PayloadColumn}.identity()
-}
-
-func (mysqlView) begin(ctx context.Context, l *lease, on connection) (transaction, sessionID, error) {
-	return beginMySQLTx(ctx, l, on, mysqlResetGuard)
 }
 
 const (
@@ -63,8 +65,8 @@ func mysqlDebeziumDDL(settings Debezium) (table, view string) {
 }
 
 func (d mysql) debeziumSchema(t Table, settings Debezium) string {
-	table, view := mysqlDebeziumDDL(settings)
-	statements := append([]string{table, mysqlAddSerial, view}, mysqlRelayTables...)
+	table, createView := mysqlDebeziumDDL(settings)
+	statements := append([]string{table, mysqlAddSerial, createView}, mysqlRelayTables...)
 	if settings != (Debezium{}).withDefaults() {
 		statements = append(statements, mysqlAddSettings, settings.saveStatement())
 	}
@@ -73,16 +75,16 @@ func (d mysql) debeziumSchema(t Table, settings Debezium) string {
 		script += trigger.create + "//\n"
 	}
 	d.serial.column = "omnibus_id"
-	return t.forDialect(mysqlView{mysql: d}, "").expandSQL(script + "delimiter ;\n")
+	return t.replacer(d.with(view{}), "").Replace(script + "delimiter ;\n")
 }
 
 // createDebezium has steps that check whether they are still needed, because each statement commits by itself.
 func (d mysql) createDebezium(ctx context.Context, l *lease, settings, saved Debezium) (err error) {
-	if err := settings.checkColumns(ctx, l, settings.RouteColumn, settings.PayloadColumn); err != nil { // for the mysqlMarker
+	if err := checkDebeziumColumns(ctx, l, settings.RouteColumn, settings.PayloadColumn); err != nil { // for the mysqlMarker
 		return err
 	}
 	table, createView := mysqlDebeziumDDL(settings)
-	if err := execEach(ctx, l, table); err != nil {
+	if err := l.execEach(ctx, l.db, table); err != nil {
 		return err
 	}
 	if d.serial, err = d.findSerialColumn(ctx, l); err == nil && d.serial.column == "" {
@@ -94,15 +96,15 @@ func (d mysql) createDebezium(ctx context.Context, l *lease, settings, saved Deb
 	if err != nil {
 		return err
 	}
-	withView := mysqlView{d, view{settings: settings}}
-	l.outboxTables = l.forDialect(withView, "")
+	withView := d.with(view{settings: settings})
+	l.setDialect(withView)
 	if err := execUnless(ctx, l, `select 1 from {rows} limit 0`, createView); err != nil {
 		return err
 	}
-	err = execEach(ctx, l, mysqlRelayTables...)
+	err = l.execEach(ctx, l.db, mysqlRelayTables...)
 	if err == nil && settings != saved {
 		if err = execUnless(ctx, l, `select debezium from {_relay} limit 0`, mysqlAddSettings); err == nil {
-			err = execEach(ctx, l, settings.saveStatement())
+			err = l.execEach(ctx, l.db, settings.saveStatement())
 		}
 	}
 	if err == nil {
@@ -116,18 +118,18 @@ func (d mysql) createDebezium(ctx context.Context, l *lease, settings, saved Deb
 
 // execUnless runs a statement unless a probe works. The statement may fail because another process was first.
 func execUnless(ctx context.Context, l *lease, probe, statement string) error {
-	if execEach(ctx, l, probe) == nil {
+	if l.execEach(ctx, l.db, probe) == nil {
 		return nil
 	}
-	if err := execEach(ctx, l, statement); err != nil && execEach(ctx, l, probe) != nil {
+	if err := l.execEach(ctx, l.db, statement); err != nil && l.execEach(ctx, l.db, probe) != nil {
 		return err
 	}
 	return nil
 }
 
 func (mysql) addAutoIncrementColumn(ctx context.Context, l *lease) error {
-	statement, partitioned := mysqlAddSerial, false
-	err := l.queryRow(ctx, l.db, []any{&partitioned}, `select create_options like '%partitioned%' from information_schema.tables where `+tableCondition,
+	statement := mysqlAddSerial
+	partitioned, err := queryValue[bool](ctx, l, l.db, `select create_options like '%partitioned%' from information_schema.tables where `+tableCondition,
 		l.schemaArgs("")...)
 	if err != nil {
 		return err
@@ -135,19 +137,17 @@ func (mysql) addAutoIncrementColumn(ctx context.Context, l *lease) error {
 	if partitioned { // its unique keys must have the partitioning columns
 		statement = strings.Replace(statement, "unique key", "key", 1)
 	}
-	return execEach(ctx, l, statement)
+	return l.execEach(ctx, l.db, statement)
 }
 
 func (d mysqlView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
-	columns, err := queryTableColumns(ctx, l, tx, `select column_name, data_type, data_type like '%binary' or data_type like '%blob',
+	columns, err := queryTableColumns(ctx, l, tx, `select column_name, '', data_type like '%binary' or data_type like '%blob',
 			data_type in ('date', 'datetime', 'timestamp'), is_nullable = 'NO' and column_default is null, extra like '%auto_increment%'
 		from information_schema.columns where `+tableCondition+` and coalesce(generation_expression, '') = ''`, l.schemaArgs("")...)
 	if err != nil {
 		return err
 	}
-	return d.rebuildEvents(ctx, l, tx, ids, keepTimestamps, columns, func(_ tableColumn, parameter string) string {
-		return parameter
-	}, func(names, values string, args []any) (int64, error) {
+	return d.rebuildEvents(ctx, l, tx, ids, keepTimestamps, columns, func(names, values string, args []any) (int64, error) {
 		result, err := tx.ExecContext(ctx, l.expandSQL(`insert into {table} (`+names+`) values (`+values+`)`), args...)
 		if err != nil {
 			return 0, err
@@ -165,8 +165,7 @@ func (mysqlView) reportOmittedInHoles(ctx context.Context, p *positionAssigner, 
 	if len(holes) == 0 {
 		return nil
 	}
-	var id int64
-	err := p.lease.queryRow(ctx, p.lease.pinnedConnection(), []any{&id}, `select coalesce(max(id), 0) from (select {serial} as id from {table}) t
+	id, err := queryValue[int64](ctx, p.lease, p.lease.pinnedConnection(), `select coalesce(max(id), 0) from (select {serial} as id from {table}) t
 		where (false`+holes.orCondition()+`) and {is event} and (select 1 from {rows} v where v.id = t.id limit 1) is null`)
 	if id != 0 && id != p.lastOmitted {
 		p.lastOmitted = id
@@ -193,7 +192,7 @@ func (mysqlView) checkViewTable(ctx context.Context, l *lease, row outboxRowRef)
 	}
 	defer tx.Rollback()
 	rows := []outboxRowRef{row}
-	deleted, err := l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument(rows))
+	deleted, err := l.exec(ctx, tx, mysqlDeleteListed, l.idListArgument(rows))
 	if err != nil {
 		return false, err
 	}
@@ -259,16 +258,16 @@ func (mysqlView) createGuard(ctx context.Context, l *lease, tx querier) error {
 	for _, trigger := range mysqlTriggers {
 		exists, onOutbox := false, false
 		find := func() error {
-			return tx.QueryRowContext(ctx, `select count(*), coalesce(max(event_object_table = $3), false) from information_schema.triggers
+			return l.queryRow(ctx, tx, []any{&exists, &onOutbox}, `select count(*), coalesce(max(event_object_table = $3), false) from information_schema.triggers
 				where trigger_schema = coalesce(nullif($1, ''), database()) and trigger_name = $2`,
-				append(mysqlTriggerName(l.Table, trigger.event).schemaArgs(""), l.schemaArgs("")[1])...).Scan(&exists, &onOutbox)
+				append(mysqlTriggerName(l.Table, trigger.event).schemaArgs(""), l.schemaArgs("")[1])...)
 		}
 		err := find()
 		if err == nil && exists && !onOutbox { // it has followed a renamed table
-			_, err = l.execRowsAffected(ctx, tx, `drop trigger if exists {`+trigger.event+` trigger}`)
+			_, err = l.exec(ctx, tx, `drop trigger if exists {`+trigger.event+` trigger}`)
 		}
 		if err == nil && !onOutbox {
-			_, err = l.execRowsAffected(ctx, tx, trigger.create)
+			_, err = l.exec(ctx, tx, trigger.create)
 		}
 		if err != nil && (find() != nil || !onOutbox) {
 			return fmt.Errorf("its triggers need the right TRIGGER, and with a binary log SUPER or log_bin_trust_function_creators: %w", err)
@@ -288,7 +287,7 @@ func (mysqlView) findGuard(ctx context.Context, l *lease, on connection) (guarde
 	if _, err := tx.ExecContext(ctx, `set @omnibus_first_event = -1, @omnibus_transaction = null`); err != nil {
 		return false, false, err
 	}
-	deleted, rejected := l.execRowsAffected(ctx, tx, `delete t from {each listed} {table} {by id}`, l.idListArgument([]outboxRowRef{{id: -1}}))
+	deleted, rejected := l.exec(ctx, tx, mysqlDeleteListed, l.dialect.formatArray([]int64{-1}))
 	return rejected != nil && strings.Contains(rejected.Error(), guardMessage), deleted > 0, nil
 }
 

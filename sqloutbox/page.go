@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // page has the rows of consecutive positions, in the order of their ids. It is a row of {_order}, whose column rows has the ids,
@@ -25,11 +26,22 @@ const (
 	checksumSeparator = noID + 1
 )
 
+// isPresent reports whether a position with a given value in page.partitionIDs has a row.
+func isPresent(partitionID int32) bool { return partitionID != absentPartition }
+
 // outboxRowRef is a row with its position.
 type outboxRowRef struct {
 	position uint64
 	id       int64
 	sum      checksum
+}
+
+func idsOf(rows []outboxRowRef) []int64 {
+	ids := make([]int64, len(rows))
+	for i, r := range rows {
+		ids[i] = r.id
+	}
+	return ids
 }
 
 func newPage(first uint64, rows []outboxRowRef) page {
@@ -40,8 +52,16 @@ func newPage(first uint64, rows []outboxRowRef) page {
 	return p
 }
 
-// parsePage is the reverse of page.encode.
-func parsePage(first uint64, numbers []int64) (page, error) {
+// parsePage is the reverse of page.encode and dialect.formatArray.
+func parsePage(first uint64, text string) (page, error) {
+	var numbers []int64
+	for part := range strings.SplitSeq(strings.Trim(text, "{}[]"), ",") {
+		n, err := strconv.ParseInt(part, 10, 64)
+		if err != nil {
+			return page{}, fmt.Errorf("the outbox's saved positions are damaged: %w", err)
+		}
+		numbers = append(numbers, n)
+	}
 	p := page{first: first, rows: numbers}
 	if n := slices.Index(numbers, checksumSeparator); n >= 0 {
 		if len(numbers) != 2*n+1 {

@@ -69,7 +69,7 @@ func (postgres) identity() tableIdentity {
 			string_agg(' ' || pg_relation_filenode(seqrelid), '' order by seqrelid), '')
 		from pg_depend join pg_sequence on seqrelid = objid
 		where classid = 'pg_class'::regclass and refclassid = 'pg_class'::regclass and refobjid = {regclass})`
-	return tableIdentity{current: now, same: now + ` = {noted}`, uniqueIDs: `true`, renamedQuery: `select oid::regclass::text, exists (
+	return tableIdentity{current: now, same: now + ` = {noted}`, renamedQuery: `select oid::regclass::text, exists (
 			select 1 from pg_depend join pg_rewrite on pg_rewrite.oid = objid
 			where classid = 'pg_rewrite'::regclass and ev_class = to_regclass({view}) and refobjid = pg_class.oid)
 		from pg_class where oid = split_part({noted}, ' ', 1)::oid and oid <> {regclass}`}
@@ -104,7 +104,7 @@ end $do$;
 `
 
 func (d postgres) schema(t Table) string {
-	return t.forDialect(d, "").expandSQL(recordTableDDL + textTrigger + relayTables)
+	return t.replacer(d, "").Replace(recordTableDDL + textTrigger + relayTables)
 }
 
 // postgresCreateLock precedes a schema, because "if not exists" fails if another process creates the table at the same time.
@@ -116,14 +116,13 @@ func (d postgres) create(ctx context.Context, l *lease) error {
 
 // openWriters looks for the lock that an insert takes of the table or of a partition. Other locks do not matter.
 func (postgres) openWriters(ctx context.Context, l *lease) (transactions map[string]bool, err error) {
-	transactions = make(map[string]bool)
-	transaction := ""
-	err = l.queryInTx(ctx, l.pinnedConnection(), func() error {
-		transactions[transaction] = true
-		return nil
-	}, []any{&transaction}, `select distinct virtualtransaction from pg_locks
+	names, err := queryColumn[string](ctx, l, l.pinnedConnection(), `select distinct virtualtransaction from pg_locks
 		where relation in (select {regclass} union all select relid from pg_partition_tree({regclass})) and mode = 'RowExclusiveLock'
 			and database = (select oid from pg_database where datname = current_database())`)
+	transactions = make(map[string]bool)
+	for _, name := range names {
+		transactions[name] = true
+	}
 	return transactions, err
 }
 
@@ -154,12 +153,11 @@ func (postgres) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows 
 		sums[i] = int64(r.sum)
 	}
 	// "is true" keeps Postgres from planning a join, which takes quadratic time if its statistics say that the table is empty.
-	return l.execRowsAffected(ctx, tx, `delete from {rows} where id {listed} and {same}
+	return l.exec(ctx, tx, `delete from {rows} where id {listed} and {same}
 		and ((id, {checksum}) in (select * from unnest($1::bigint[], $2::bigint[]))) is true`, l.idListArgument(rows), l.dialect.formatArray(sums))
 }
 
-func (postgres) deleteCountIsReliable(ctx context.Context, l *lease, tx querier) (reliable bool, err error) {
-	err = tx.QueryRowContext(ctx, l.expandSQL(`select not relhasrules and not relhassubclass and not exists (
-		select from pg_trigger where tgrelid = c.oid and tgtype & 8 <> 0) from pg_class c where oid = {regclass}`)).Scan(&reliable) // 8: on delete
-	return reliable, err
+func (postgres) deleteCountIsReliable(ctx context.Context, l *lease, tx querier) (bool, error) {
+	return queryValue[bool](ctx, l, tx, `select not relhasrules and not relhassubclass and not exists (
+		select from pg_trigger where tgrelid = c.oid and tgtype & 8 <> 0) from pg_class c where oid = {regclass}`) // 8: on delete
 }

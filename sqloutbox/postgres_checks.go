@@ -2,8 +2,6 @@ package sqloutbox
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,30 +9,31 @@ import (
 
 func (d postgres) periodicChecks(*queue) []periodicCheck {
 	return []periodicCheck{
-		{run: d.checkNoCascade}, {rowSecurityWarning, riskUnsent}, {d.unloggedWarning, "rows may be lost or sent twice"},
+		{run: d.checkNoCascade}, {d.rowSecurityWarning, riskUnsent}, {d.unloggedWarning, "rows may be lost or sent twice"},
 		{d.subscriberWarning, riskTwice}, {d.hiddenTableWarning, riskUnsent}, {d.cyclingIDsWarning, "rows may be sent out of order"},
 	}
 }
 
+func (d postgres) rowSecurityWarning(ctx context.Context, l *lease, on connection) (string, error) {
+	return d.checkRowSecurity(ctx, l, on, "")
+}
+
 func (postgres) checkNoCascade(ctx context.Context, l *lease, on connection) (string, error) {
 	name := ""
-	return "", l.queryInTx(ctx, on, func() error { return l.cascadeError(name) }, []any{&name},
+	return "", l.query(ctx, on, func() error { return l.cascadeError(name) }, []any{&name},
 		`select conname::text from pg_constraint where conrelid = {regclass} and confrelid = conrelid and confdeltype = 'c'`)
 }
 
 // unloggedWarning returns a warning if Postgres resets the outbox, its sequence, a partition of it or one of the relay's tables after a crash.
 func (postgres) unloggedWarning(ctx context.Context, l *lease, on connection) (string, error) {
 	table := ""
-	err := l.queryRow(ctx, on, []any{&table}, `select oid::regclass::text from pg_class where relpersistence = 'u' and oid in (
+	found, err := l.findRow(ctx, on, []any{&table}, `select oid::regclass::text from pg_class where relpersistence = 'u' and oid in (
 		select {regclass} union all select relid from pg_partition_tree({regclass})
 		union all select objid from pg_depend join pg_sequence on seqrelid = objid
 			where classid = 'pg_class'::regclass and refclassid = 'pg_class'::regclass and refobjid = {regclass}
 		union all values (to_regclass($1)), (to_regclass($2)), (to_regclass($3))) order by relkind = 'S', 1 limit 1`,
 		l.quotedName("_relay"), l.quotedName("_order"), l.quotedName("_refused"))
-	if errors.Is(err, sql.ErrNoRows) {
-		return "", nil
-	}
-	if err != nil {
+	if !found {
 		return "", err
 	}
 	return fmt.Sprintf("%s is unlogged, so a crash of Postgres resets it: stop the relays with SIGTERM, and execute "+
@@ -43,8 +42,7 @@ func (postgres) unloggedWarning(ctx context.Context, l *lease, on connection) (s
 
 // subscriberWarning returns a warning if the outbox gets rows by logical replication.
 func (postgres) subscriberWarning(ctx context.Context, l *lease, on connection) (string, error) {
-	subscribed := false
-	err := l.queryRow(ctx, on, []any{&subscribed}, `select exists (select from pg_subscription_rel
+	subscribed, err := queryValue[bool](ctx, l, on, `select exists (select from pg_subscription_rel
 		where srrelid in (select {regclass} union all select relid from pg_partition_tree({regclass})))`)
 	if err != nil || !subscribed {
 		return "", err
@@ -57,8 +55,7 @@ func (postgres) hiddenTableWarning(ctx context.Context, l *lease, on connection)
 	if strings.Contains(string(l.Table), ".") {
 		return "", nil
 	}
-	table := ""
-	err := l.queryRow(ctx, on, []any{&table}, `select coalesce(min(hidden.oid::regclass::text), '')
+	table, err := queryValue[string](ctx, l, on, `select coalesce(min(hidden.oid::regclass::text), '')
 		from pg_class own join pg_class hidden using (relname) join pg_namespace n on n.oid = hidden.relnamespace
 		where own.oid = {regclass} and hidden.oid <> own.oid and hidden.relkind in ('r', 'p') and nspname = any (current_schemas(false))`)
 	if err != nil || table == "" {
@@ -77,29 +74,27 @@ func (d postgres) cyclingIDsWarning(ctx context.Context, l *lease, on connection
 	return fmt.Sprintf("%s cycles, and new rows then overtake waiting ones: use bigint ids, and execute `alter sequence %[1]s no cycle`", sequence), nil
 }
 
-// errCachedIDs means that ids do not follow the order of the rows. Each session that inserts rows reserves several ids, and
-// uses them up while other sessions get larger ones.
-var errCachedIDs = errors.New("the outbox's id sequence has a cache, so ids may not follow the order of inserts")
-
+// checkIDsMonotonic rejects a sequence with a cache. Each session that inserts rows reserves several ids, and uses them up while
+// other sessions get larger ones.
 func (d postgres) checkIDsMonotonic(ctx context.Context, l *lease) error {
 	sequence, err := d.findIDSequence(ctx, l, l.db, "seqcache > 1 and attname = '{serial}'")
 	if err != nil || sequence == "" {
 		return err
 	}
-	return fmt.Errorf("%w: execute `alter sequence %s cache 1`, and reconnect all sessions that insert into the outbox", errCachedIDs, sequence)
+	return fatalError{fmt.Errorf("the outbox's id sequence has a cache, so ids may not follow the order of inserts: "+
+		"execute `alter sequence %s cache 1`, and reconnect all sessions that insert into the outbox", sequence)}
 }
 
 // findIDSequence returns a sequence that belongs to a column of the outbox, or that its default value names, or "". The condition is
 // about pg_sequence and pg_attribute.
-func (postgres) findIDSequence(ctx context.Context, l *lease, on connection, condition string) (sequence string, err error) {
-	err = l.queryRow(ctx, on, []any{&sequence}, `select coalesce(min(seqrelid::regclass::text), '')
+func (postgres) findIDSequence(ctx context.Context, l *lease, on connection, condition string) (string, error) {
+	return queryValue[string](ctx, l, on, `select coalesce(min(seqrelid::regclass::text), '')
 		from pg_attribute a join pg_sequence on seqrelid in (
 			select objid from pg_depend where classid = 'pg_class'::regclass and refclassid = 'pg_class'::regclass
 				and refobjid = a.attrelid and refobjsubid = a.attnum
 			union all select refobjid from pg_attrdef d join pg_depend on classid = 'pg_attrdef'::regclass and objid = d.oid
 				where adrelid = a.attrelid and adnum = a.attnum and refclassid = 'pg_class'::regclass)
 		where attrelid = {regclass} and `+condition)
-	return sequence, err
 }
 
 // policiesQuery finds a statement of the relay that row level security does not allow for all rows, and whether it allows it for none.
@@ -124,12 +119,9 @@ const policiesQuery = `select c.oid::regclass::text, verb, rolname::text, count(
 
 func (postgres) checkRowSecurity(ctx context.Context, l *lease, on querier, only string) (warning string, err error) {
 	table, verb, role, all := "", "", "", false
-	err = on.QueryRowContext(ctx, l.expandSQL(policiesQuery), l.quotedName("_relay"), l.quotedName("_order"), l.quotedName("_refused"), only).
-		Scan(&table, &verb, &role, &all)
-	if errors.Is(err, sql.ErrNoRows) {
-		return "", nil
-	}
-	if err != nil {
+	found, err := l.findRow(ctx, on, []any{&table, &verb, &role, &all}, policiesQuery,
+		l.quotedName("_relay"), l.quotedName("_order"), l.quotedName("_refused"), only)
+	if !found {
 		return "", err
 	}
 	allow := fmt.Sprintf("execute `create policy omnibus_relay on %s to %s using (true)`", table, quote(role))
@@ -140,26 +132,24 @@ func (postgres) checkRowSecurity(ctx context.Context, l *lease, on querier, only
 		"and exempt the role from restrictive policies", role, verb, table, allow), nil
 }
 
-// errTextNotMoved means that rows have text that the relay does not read, because the table was recreated without its trigger and check.
-var errTextNotMoved = errors.New("the outbox lacks the trigger for key_text and value_text")
-
-// checkRead returns errTextNotMoved unless a row without a key or a value may be sent as it is.
+// checkRead finds rows with text that the relay does not read, because the table was recreated without its trigger and check.
 func (postgres) checkRead(ctx context.Context, q *queue, _ outboxRowRef, rows []row) error {
 	if !slices.ContainsFunc(rows, func(r row) bool { return r.record.Key == nil || r.record.Value == nil }) {
 		return nil
 	}
-	l, unchecked, hasText := q.lease, false, false
-	err := l.queryRow(ctx, l.db, []any{&unchecked}, `select count(*) = 2 and not exists (
+	l := q.lease
+	unchecked, err := queryValue[bool](ctx, l, l.db, `select count(*) = 2 and not exists (
 			select from pg_constraint where conrelid = {regclass} and conname = 'omnibus_text_or_bytes' and convalidated)
 		from pg_attribute where attrelid = {regclass} and attname in ('key_text', 'value_text')`)
 	if err != nil || !unchecked {
 		return err
 	}
-	err = l.queryRow(ctx, l.db, []any{&hasText}, `select exists (
+	hasText, err := queryValue[bool](ctx, l, l.db, `select exists (
 		select from {table} where key is null and key_text is not null or value is null and value_text is not null)`)
 	if err != nil || !hasText {
 		return err
 	}
-	return fmt.Errorf(`%w: run "alter table %s add constraint omnibus_text_or_bytes check (key_text is null and value_text is null) not valid", `+
-		`then omnibus relay init, then "update %[2]s set topic = topic; alter table %[2]s validate constraint omnibus_text_or_bytes"`, errTextNotMoved, l.Table)
+	return fatalError{fmt.Errorf(`the outbox lacks the trigger for key_text and value_text: `+
+		`run "alter table %s add constraint omnibus_text_or_bytes check (key_text is null and value_text is null) not valid", `+
+		`then omnibus relay init, then "update %[1]s set topic = topic; alter table %[1]s validate constraint omnibus_text_or_bytes"`, l.Table)}
 }

@@ -3,7 +3,6 @@ package sqloutbox
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 )
 
@@ -38,15 +37,6 @@ func (postgres) begin(ctx context.Context, l *lease, on connection) (_ transacti
 // poolerTries is how often the relay checks for a pooler. One check in four does not detect a busy pooler.
 const poolerTries = 8
 
-var (
-	errOneConnection    = errors.New("Relay.DB has SetMaxOpenConns(1): want 2 or more, or 0 for no limit")
-	errStatementPooling = errors.New("the database rejects transactions, probably because of a pooler in statement mode: " +
-		"set pool_mode=transaction there, or connect to the database directly")
-	errNamedStatements = errors.New("the driver prepares statements by name, and a pooler gives each transaction a different session, " +
-		"which does not have them: set default_query_exec_mode=exec in the connection string for pgx, " +
-		"or max_prepared_statements in PgBouncer 1.21 or newer")
-)
-
 // connect also finds out whether a pooler shares the session with other clients.
 func (d postgres) connect(ctx context.Context, l *lease) (warning string, err error) {
 	if err := l.openSession(ctx); err != nil {
@@ -61,12 +51,9 @@ func (d postgres) connect(ctx context.Context, l *lease) (warning string, err er
 		return "", err
 	}
 	// An application may have set another search path in a session that the relay gets later.
-	path := ""
-	if err := l.queryRow(ctx, l.session, []any{&path}, `select reset_val from pg_settings where name = 'search_path'`); err != nil {
-		return "", err
-	}
+	path, err := queryValue[string](ctx, l, l.session, `select reset_val from pg_settings where name = 'search_path'`)
 	l.moreSetup = ` || set_config('search_path', ` + quoteLiteral(path) + `, true)`
-	return "", nil
+	return "", err
 }
 
 // detectPooler reports whether the relay's connection moved to another session, or another connection ran a transaction in its
@@ -92,8 +79,8 @@ func (d postgres) detectPooler(ctx context.Context, l *lease) (bool, error) {
 	return at.session == l.lockSession.session, other.Rollback()
 }
 
-// explainPoolerTxError explains err, the error of a transaction that could not begin. It returns errStatementPooling if no
-// transaction can begin although queries work, otherwise err.
+// explainPoolerTxError explains err, the error of a transaction that could not begin. It blames a pooler if no
+// transaction can begin although queries work.
 func explainPoolerTxError(ctx context.Context, db *sql.DB, err error) error {
 	for range 2 { // the database may just have become reachable again
 		if db.QueryRowContext(ctx, `select 1`).Scan(new(int)) != nil {
@@ -104,15 +91,16 @@ func explainPoolerTxError(ctx context.Context, db *sql.DB, err error) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%w (%w)", errStatementPooling, err)
+	return fatalError{fmt.Errorf("the database rejects transactions, probably because of a pooler in statement mode: "+
+		"set pool_mode=transaction there, or connect to the database directly (%w)", err)}
 }
 
-// explainPreparedStatementError returns errNamedStatements if err means that the session lacks a prepared statement, or already has it.
-// Otherwise it returns err.
+// explainPreparedStatementError explains err if it means that the session lacks a prepared statement, or already has it.
 func explainPreparedStatementError(err error) error {
-	var response interface{ SQLState() string }
-	if errors.As(err, &response) && (response.SQLState() == "26000" || response.SQLState() == "42P05") {
-		return fmt.Errorf("%w (%w)", errNamedStatements, err)
+	if state := sqlState(err); state != "26000" && state != "42P05" {
+		return err
 	}
-	return err
+	return fatalError{fmt.Errorf("the driver prepares statements by name, and a pooler gives each transaction a different session, "+
+		"which does not have them: set default_query_exec_mode=exec in the connection string for pgx, "+
+		"or max_prepared_statements in PgBouncer 1.21 or newer (%w)", err)}
 }

@@ -2,8 +2,6 @@ package sqloutbox
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,10 +13,11 @@ type postgresView struct {
 	view
 }
 
-func (postgres) withView(ctx context.Context, l *lease, settings Debezium) (dialect, error) {
-	v, err := loadView(ctx, l, settings, quote, `select attname::text from pg_attribute where attrelid = {regclass} and attname in %s
+func (postgres) loadView(ctx context.Context, l *lease, settings Debezium) error {
+	v, err := newView(ctx, l, settings, quote, `select attname::text from pg_attribute where attrelid = {regclass} and attname in %s
 		and has_column_privilege(attrelid, attnum, 'select') order by 1`)
-	return postgresView{view: v}, err
+	l.setDialect(postgresView{view: v})
+	return err
 }
 
 func (d postgresView) phrases(t Table) []string {
@@ -83,7 +82,7 @@ func (postgres) debeziumSchema(t Table, settings, saved Debezium) string {
 	if settings != saved {
 		script += "alter table {_relay} add column if not exists debezium text;\n" + settings.saveStatement() + ";\n"
 	}
-	return t.forDialect(postgresView{}, "").expandSQL(script)
+	return t.replacer(postgresView{}, "").Replace(script)
 }
 
 func (d postgres) createDebezium(ctx context.Context, l *lease, settings, saved Debezium) error {
@@ -91,21 +90,15 @@ func (d postgres) createDebezium(ctx context.Context, l *lease, settings, saved 
 }
 
 func (d postgresView) reinsert(ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool) error {
-	columns, err := queryTableColumns(ctx, l, tx, `select attname::text, format_type(atttypid, atttypmod),
+	columns, err := queryTableColumns(ctx, l, tx, `select attname::text,
+			case when 'bytea'::regtype in (t.oid, typbasetype) then '::bytea' else '::text::' || format_type(atttypid, atttypmod) end,
 			'bytea'::regtype in (t.oid, typbasetype), typcategory = 'D', attnotnull and not atthasdef and attidentity = '', false
 		from pg_attribute join pg_type t on t.oid = atttypid where attrelid = {regclass} and attnum > 0 and attgenerated = ''`)
 	if err != nil {
 		return err
 	}
-	return d.rebuildEvents(ctx, l, tx, ids, keepTimestamps, columns, func(c tableColumn, parameter string) string {
-		if c.binary {
-			return parameter + "::bytea"
-		}
-		return parameter + "::text::" + c.dataType
-	}, func(names, values string, args []any) (id int64, err error) {
-		insert := l.expandSQL(`insert into {table} (` + names + `) overriding system value values (` + values + `) returning {serial}`)
-		err = tx.QueryRowContext(ctx, insert, args...).Scan(&id)
-		return id, err
+	return d.rebuildEvents(ctx, l, tx, ids, keepTimestamps, columns, func(names, values string, args []any) (int64, error) {
+		return queryValue[int64](ctx, l, tx, `insert into {table} (`+names+`) overriding system value values (`+values+`) returning {serial}`, args...)
 	})
 }
 
@@ -114,7 +107,7 @@ func (d postgresView) reinsert(ctx context.Context, l *lease, tx querier, ids []
 func (d postgresView) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {
 	if len(d.eventColumns) > 0 {
 		const lock = `select count(*) from (select from {table} where {serial} {listed} for update) locked`
-		if _, err := l.execRowsAffected(ctx, tx, lock, l.idListArgument(rows)); err != nil {
+		if _, err := l.exec(ctx, tx, lock, l.idListArgument(rows)); err != nil {
 			return 0, err
 		}
 	}
@@ -133,7 +126,7 @@ func (d postgresView) periodicChecks(q *queue) []periodicCheck {
 // new one follows all that the view reads. omnibus_id follows the four original ones, unless the user has defined the table.
 func (d postgresView) checkRead(ctx context.Context, q *queue, _ outboxRowRef, _ []row) error {
 	l, added, others := q.lease, "", ""
-	err := l.queryRow(ctx, l.db, []any{&added, &others}, `with columns as (
+	found, err := l.findRow(ctx, l.db, []any{&added, &others}, `with columns as (
 			select attnum, attname::text, attname in `+literalList(d.settings.readColumns()...)+` as of_event, attnum in (
 				select refobjsubid from pg_rewrite r join pg_depend on classid = 'pg_rewrite'::regclass and objid = r.oid
 				where ev_class = to_regclass({view}) and refclassid = 'pg_class'::regclass and refobjid = {regclass}) as is_read
@@ -143,10 +136,7 @@ func (d postgresView) checkRead(ctx context.Context, q *queue, _ outboxRowRef, _
 			and other.is_read and not other.of_event and other.attname not in ('omnibus_id', 'type')
 			and (select attnum > 4 from columns where attname = 'omnibus_id')
 		group by 1 order by 1 limit 1`)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil
-	}
-	if err != nil {
+	if !found {
 		return err
 	}
 	return fmt.Errorf("%w: it reads %s of %s, and not the newer column %s: fill that column in the rows that wait, drop the view %[3]s_rows, "+
@@ -186,6 +176,5 @@ func (postgresView) findGuard(ctx context.Context, l *lease, on connection) (gua
 }
 
 func (postgresView) addGuard(ctx context.Context, l *lease, tx querier) error {
-	_, err := l.execRowsAffected(ctx, tx, `set local lock_timeout = '1s'; `+postgresGuard)
-	return err
+	return l.execEach(ctx, tx, `set local lock_timeout = '1s'; `+postgresGuard)
 }

@@ -3,6 +3,7 @@ package sqloutbox
 import (
 	"cmp"
 	"context"
+	"iter"
 	"log/slog"
 	"math"
 	"slices"
@@ -40,7 +41,8 @@ type queue struct {
 	readers   atomic.Int64           // how many there have been
 
 	viewChecked atomic.Bool // see checkViewTable
-	moving      atomic.Bool // deadLetterRows is under way
+	moving      atomic.Bool // moveToRejected is under way
+	gapsUnsaved atomic.Bool // the table may lack some of mu.gaps
 
 	// saving is held while the relay's tables change, until mu has the same changes. It is locked after heldKeys, and before mu.
 	saving     sync.Mutex
@@ -49,23 +51,22 @@ type queue struct {
 
 	mu struct {
 		sync.Mutex
-		checkpoint         []byte
-		pages              []page
-		next               uint64
-		saved              uint64                           // next, as saved in the table
-		read               uint64                           // position up to which the first reader has read
-		known              idSet                            // the ids of all rows in pages, and in revoked
-		partitionIDs       map[broker.TopicPartition]int32  // a number for each partition that got rows, from 1 on
-		from               []uint64                         // by these numbers: rows before the position are finished, as saved checkpoints show
-		awaitingDeadLetter map[uint64]bool                  // rejected rows that are still to be moved
-		producerIDs        map[int32]idempotence.ProducerID // by the same numbers
-		gaps               map[broker.TopicPartition]sequenceGap
-		gapsUnsaved        bool                                     // the table may lack some of the gaps
-		mappings           map[string][]checkpoint.PartitionMapping // by topic: how its rows are spread, and from which position on
-		sweepDue           bool                                     // there may be rows to remove
-		missing            []uint64                                 // positions of rows that cannot be removed because they have no outcome
-		changed            chan struct{}                            // closed when rows are added
-		err                error
+		checkpoint   []byte
+		pages        []page
+		next         uint64
+		saved        uint64                           // next, as saved in the table
+		read         uint64                           // position up to which the first reader has read
+		known        idSet                            // the ids of all rows in pages, and in revoked
+		partitionIDs map[broker.TopicPartition]int32  // a number for each partition that got rows, from 1 on
+		from         []uint64                         // by these numbers: rows before the position are finished, as saved checkpoints show
+		awaitingMove map[uint64]bool                  // rejected rows that are still to be moved
+		producerIDs  map[int32]idempotence.ProducerID // by the same numbers
+		gaps         map[broker.TopicPartition]sequenceGap
+		mappings     map[string][]checkpoint.PartitionMapping // by topic: how its rows are spread, and from which position on
+		sweepDue     bool                                     // there may be rows to remove
+		missing      []uint64                                 // positions of rows that cannot be removed because they have no outcome
+		changed      chan struct{}                            // closed when rows are added
+		err          error
 
 		revoked  []outboxRowRef  // rows that lost their positions, until the positionAssigner releases them
 		rekeyed  bool            // some of them have another topic or key now
@@ -125,13 +126,6 @@ func (q *queue) countLocked(from uint64) (rows int64) {
 	return rows
 }
 
-func (q *queue) pendingRowsLocked() (rows int) {
-	for _, page := range q.mu.pages {
-		rows += len(page.rows)
-	}
-	return rows
-}
-
 // isEmpty reports whether no row has a position.
 func (q *queue) isEmpty() bool {
 	q.mu.Lock()
@@ -143,12 +137,12 @@ func (q *queue) isEmpty() bool {
 func (q *queue) hasRoom() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.countLocked(q.mu.read) < unreadMax && q.pendingRowsLocked() < openRowsMax
+	return q.countLocked(q.mu.read) < unreadMax && q.countLocked(0) < openRowsMax
 }
 
 // rowsFrom returns rows from a position on that may exist, at most the given number.
 func (q *queue) rowsFrom(position uint64, most int) []outboxRowRef {
-	return q.selectRows(position, math.MaxUint64, most, func(to int32) bool { return to != absentPartition })
+	return q.selectRows(position, math.MaxUint64, most, isPresent)
 }
 
 // selectRows returns rows in [from, end) that are selected by their page.partitionIDs, at most the given number.
@@ -169,6 +163,21 @@ func (q *queue) selectRows(from, end uint64, most int, selected func(to int32) b
 		}
 	}
 	return rows
+}
+
+// chunks returns the selected rows before end, pageMax at a time. The queue may change in between.
+func (q *queue) chunks(end uint64, selected func(to int32) bool) iter.Seq[[]outboxRowRef] {
+	return func(yield func([]outboxRowRef) bool) {
+		for from := uint64(0); ; {
+			rows := q.selectRows(from, end, pageMax, selected)
+			if len(rows) == 0 {
+				return
+			}
+			if from = rows[len(rows)-1].position + 1; !yield(rows) {
+				return
+			}
+		}
+	}
 }
 
 func (q *queue) markReadUpTo(position uint64) {

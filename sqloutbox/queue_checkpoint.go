@@ -78,7 +78,7 @@ func (q *queue) saveLocked(ctx context.Context, on connection, checkpoints []byt
 		return q.lease.updatePages(ctx, tx, pages)
 	})
 	if err != nil {
-		q.markGapsUnsaved()
+		q.gapsUnsaved.Store(true)
 		q.stopIfFatal(err)
 		return err
 	}
@@ -89,10 +89,12 @@ func (q *queue) saveLocked(ctx context.Context, on connection, checkpoints []byt
 	return q.applyCheckpointLocked(checkpoints)
 }
 
-// writeCheckpoint saves checkpoints with the current checkpointExtras, and with the next position.
+// writeCheckpoint saves checkpoints with the current checkpointExtras, and with the next position. If its transaction fails, the
+// caller must set gapsUnsaved.
 func (q *queue) writeCheckpoint(ctx context.Context, tx querier, checkpoints []byte) (next uint64, err error) {
 	q.mu.Lock()
-	next, q.mu.gapsUnsaved = q.mu.next, false
+	next = q.mu.next
+	q.gapsUnsaved.Store(false)
 	now := checkpointExtras{Outbox: q.lease.savedIdentity, Gaps: slices.Collect(maps.Values(q.mu.gaps)), Vanished: q.mu.vanished, Timeline: q.timeline}
 	now.Created, now.Inventory, now.SizeLimit = q.created, inventoryOf(q.mu.pages, next), q.sizeLimit
 	if q.mu.closed {
@@ -121,7 +123,7 @@ func (q *queue) applyCheckpointLocked(text []byte) error {
 	if err != nil {
 		return fmt.Errorf("the checkpoint of the outbox: %w", err)
 	}
-	q.mu.checkpoint, q.mu.awaitingDeadLetter, q.mu.sweepDue = text, make(map[uint64]bool), true
+	q.mu.checkpoint, q.mu.awaitingMove, q.mu.sweepDue = text, make(map[uint64]bool), true
 	q.mu.mappings, q.mu.producerIDs = make(map[string][]checkpoint.PartitionMapping), make(map[int32]idempotence.ProducerID)
 	for name, topic := range checkpoints.Topics {
 		q.mu.mappings[name] = append([]checkpoint.PartitionMapping{{Partitions: topic.Partitions, Rule: topic.Rule}}, topic.Grown...)
@@ -129,13 +131,13 @@ func (q *queue) applyCheckpointLocked(text []byte) error {
 			n := q.partitionIDLocked(broker.TopicPartition{Topic: name, Partition: partition})
 			q.mu.from[n], q.mu.producerIDs[n] = m.From, idempotence.ProducerID{ID: m.ProducerID, Epoch: m.Epoch}
 			for _, position := range m.Rejected {
-				q.mu.awaitingDeadLetter[position] = true
+				q.mu.awaitingMove[position] = true
 			}
 		}
 	}
 	maps.DeleteFunc(q.mu.gaps, func(in broker.TopicPartition, g sequenceGap) bool {
 		n := q.partitionIDLocked(in)
-		return g.producerID() != q.mu.producerIDs[n] || g.Position < q.mu.from[n]
+		return q.mu.producerIDs[n] != idempotence.ProducerID{ID: g.ProducerID, Epoch: g.Epoch} || g.Position < q.mu.from[n]
 	})
 	return nil
 }
@@ -153,10 +155,6 @@ type sequenceGap struct {
 	Epoch      int16  `json:"epoch"`
 }
 
-func (g *sequenceGap) producerID() idempotence.ProducerID {
-	return idempotence.ProducerID{ID: g.ProducerID, Epoch: g.Epoch}
-}
-
 // recordSequenceGap records that the row at a position is about to be removed from the partition to which it was handed over. It does
 // nothing if saved checkpoints show that the partition's sequences do not include the row.
 func (q *queue) recordSequenceGap(position uint64) {
@@ -167,7 +165,7 @@ func (q *queue) recordSequenceGap(position uint64) {
 		return
 	}
 	to := p.partitionIDs[i]
-	if to == 0 || position < q.mu.from[to] || q.mu.awaitingDeadLetter[position] {
+	if to == 0 || position < q.mu.from[to] || q.mu.awaitingMove[position] {
 		return
 	}
 	for in, number := range q.mu.partitionIDs {
@@ -176,21 +174,8 @@ func (q *queue) recordSequenceGap(position uint64) {
 		}
 		if before, there := q.mu.gaps[in]; !there || position < before.Position {
 			numbers := q.mu.producerIDs[to]
-			q.mu.gaps[in], q.mu.gapsUnsaved = sequenceGap{in.Topic, in.Partition, position, numbers.ID, numbers.Epoch}, true
+			q.mu.gaps[in] = sequenceGap{in.Topic, in.Partition, position, numbers.ID, numbers.Epoch}
+			q.gapsUnsaved.Store(true)
 		}
 	}
-}
-
-// hasUnsavedGaps reports whether the table may lack some of the gaps.
-func (q *queue) hasUnsavedGaps() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.mu.gapsUnsaved
-}
-
-// markGapsUnsaved must be called if a transaction with writeCheckpoint has failed.
-func (q *queue) markGapsUnsaved() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.mu.gapsUnsaved = true
 }

@@ -2,8 +2,6 @@ package sqloutbox
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -69,12 +67,8 @@ func (l *lease) openQueue(ctx context.Context, again bool, log *slog.Logger) (*q
 func (q *queue) readPages(ctx context.Context) error {
 	var first uint64
 	var text string
-	return q.lease.queryInTx(ctx, q.lease.db, func() error {
-		numbers, err := parseArray(text)
-		if err != nil {
-			return err
-		}
-		p, err := parsePage(first, numbers)
+	return q.lease.query(ctx, q.lease.db, func() error {
+		p, err := parsePage(first, text)
 		if err != nil {
 			return err
 		}
@@ -123,34 +117,27 @@ func (q *queue) checkIdentity(ctx context.Context, before string, restored bool)
 			return err
 		}
 	}
-	tx, err := q.lease.beginTx(ctx, q.lease.db)
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback()
-	// This statement comes first, so that no other relay takes over meanwhile.
-	err = q.lease.lockState(ctx, tx)
-	if err == nil && replaced {
-		err = q.reportReplacedTable(ctx, tx, noted)
-	}
-	if err == nil && restored {
-		q.log.Warn("the outbox has rows from another state than the relay's checkpoint, as after a partial restore: " +
-			"sending all of its rows, including those that were sent before")
-	}
-	if err == nil && (restored || replaced && !q.lease.dialect.identity().comparable) {
-		err = q.dropPositions(ctx, tx)
-	}
-	if err == nil && replaced && !continued {
-		err = q.lease.renumberRejected(ctx, tx)
-	}
-	if err == nil {
-		err = q.saveIdentity(ctx, tx)
-	}
-	if err != nil {
-		return err
-	}
-	q.mu.saved = q.mu.next
-	return tx.Commit()
+	return q.lease.withAtomicTx(ctx, q.lease.db, func(tx querier) error {
+		// This statement comes first, so that no other relay takes over meanwhile.
+		err := q.lease.lockState(ctx, tx)
+		if err == nil && replaced {
+			err = q.reportReplacedTable(ctx, tx, noted)
+		}
+		if err == nil && restored {
+			q.log.Warn("the outbox has rows from another state than the relay's checkpoint, as after a partial restore: " +
+				"sending all of its rows, including those that were sent before")
+		}
+		if err == nil && (restored || replaced && !q.lease.dialect.identity().comparable) {
+			err = q.dropPositions(ctx, tx)
+		}
+		if err == nil && replaced && !continued {
+			err = q.lease.renumberRejected(ctx, tx)
+		}
+		if err != nil {
+			return err
+		}
+		return q.saveIdentity(ctx, tx)
+	})
 }
 
 // compareWithReplacedTable reports whether the table still has one of the oldest rows with a position, as after a dump was loaded. If
@@ -160,7 +147,7 @@ func (q *queue) compareWithReplacedTable(ctx context.Context) (continued bool, e
 		return false, nil
 	}
 	if q.lease.dialect.identity().comparable {
-		if err := q.revokeChangedRows(ctx, q.lease.db, math.MaxUint64, func(to int32) bool { return to != absentPartition }); err != nil {
+		if err := q.revokeChangedRows(ctx, q.lease.db, math.MaxUint64, isPresent); err != nil {
 			return false, err
 		}
 	}
@@ -182,15 +169,16 @@ func (q *queue) reportReplacedTable(ctx context.Context, tx querier, noted *leas
 		return nil
 	}
 	name, shown := "", false
-	switch err := tx.QueryRowContext(ctx, noted.expandSQL(renamed)).Scan(&name, &shown); {
-	case err == nil && shown:
-		return fmt.Errorf("%w (it refers to %s)", errStaleView, name)
-	case err == nil:
-		q.log.Warn("rows remaining in the old outbox are not sent: insert them into this one; "+
-			"unless the relay was stopped first, some were sent already and are then sent twice", "earlier", name)
-	case !errors.Is(err, sql.ErrNoRows):
+	found, err := noted.findRow(ctx, tx, []any{&name, &shown}, renamed)
+	if !found {
 		return err
 	}
+	if shown {
+		return fatalError{fmt.Errorf("the view of the outbox refers to a table that was renamed: "+
+			"drop the view, and recreate it with omnibus relay init (it refers to %s)", name)}
+	}
+	q.log.Warn("rows remaining in the old outbox are not sent: insert them into this one; "+
+		"unless the relay was stopped first, some were sent already and are then sent twice", "earlier", name)
 	return nil
 }
 
@@ -210,30 +198,17 @@ func (q *queue) dropPositions(ctx context.Context, tx querier) error {
 
 // saveIdentity saves the identity of the current table.
 func (q *queue) saveIdentity(ctx context.Context, tx querier) error {
-	lasting, now := false, ""
-	query := q.lease.expandSQL(`select ` + q.lease.dialect.identity().uniqueIDs)
-	if err := tx.QueryRowContext(ctx, query).Scan(&lasting); err != nil {
-		return err
-	}
-	if !lasting {
-		return errReusedIDs
-	}
-	for _, statement := range q.lease.dialect.identity().begin {
-		if _, err := tx.ExecContext(ctx, q.lease.expandSQL(statement)); err != nil {
+	if establish := q.lease.dialect.identity().establish; establish != nil {
+		if err := establish(ctx, q.lease, tx); err != nil {
 			return err
 		}
 	}
-	if err := tx.QueryRowContext(ctx, q.lease.expandSQL(`select {identity}`)).Scan(&now); err != nil {
+	now, err := queryValue[string](ctx, q.lease, tx, `select {identity}`)
+	if err != nil {
 		return err
-	}
-	if now == "" {
-		var err error
-		if now, err = q.lease.dialect.identity().repair(ctx, q.lease, tx); err != nil {
-			return err
-		}
 	}
 	q.lease = q.lease.withIdentity(now)
-	_, err := q.writeCheckpoint(ctx, tx, q.mu.checkpoint)
+	q.mu.saved, err = q.writeCheckpoint(ctx, tx, q.mu.checkpoint)
 	return err
 }
 
@@ -260,7 +235,7 @@ func (q *queue) hasRestoredPages(ctx context.Context, before *checkpointExtras) 
 	}
 	var unlisted []outboxRowRef
 	for _, r := range ranges {
-		unlisted = append(unlisted, q.selectRows(r.from, r.to, math.MaxInt, func(to int32) bool { return to != absentPartition })...)
+		unlisted = append(unlisted, q.selectRows(r.from, r.to, math.MaxInt, isPresent)...)
 	}
 	n, err := q.countUnchanged(ctx, unlisted)
 	return n > 0, err
@@ -305,7 +280,7 @@ func (q *queue) upgrade(ctx context.Context) error {
 			partition             int32
 			rowIsNewer, viewIsNew bool
 		}
-		err := q.lease.queryInTx(ctx, q.lease.db, func() error {
+		err := q.lease.query(ctx, q.lease.db, func() error {
 			p.sums[r.n-1] = r.sum
 			row := p.row(r.n - 1)
 			if r.rowIsNewer || (r.viewIsNew || q.lease.swept) && q.isBeforeCheckpoint(row.position, r.topic, r.key, r.partition) {
@@ -337,7 +312,7 @@ func (q *queue) isBeforeCheckpoint(position uint64, topic string, key []byte, pa
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.mu.awaitingDeadLetter[position] {
+	if q.mu.awaitingMove[position] {
 		return false
 	}
 	if partition >= 0 {

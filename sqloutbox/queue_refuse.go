@@ -20,15 +20,15 @@ import (
 // Both queries select rows for {_refused}, and lock the row of the active relay in {_relay}. If another relay has taken over,
 // they select no rows, because that relay has already read the rejected ones.
 const (
-	refusedColumns = `select r.id, coalesce(r.topic, '') as topic, {sent key} as "key", {sent value} as value, r.headers, r.partition,
+	rejectedColumns = `select r.id, coalesce(r.topic, '') as topic, {sent key} as "key", {sent value} as value, r.headers, r.partition,
 		coalesce(r.created_at, {now}) as created_at, `
 	// rejectRowsQuery selects the given rows, with a reason.
-	rejectRowsQuery = refusedColumns + `cast($2 {as text}) as error
+	rejectRowsQuery = rejectedColumns + `cast($2 {as text}) as error
 		from {rows} r cross join (select 1 from {_relay} where generation = $3 {locked}) working
 		where r.id {listed} and {same}`
 	// holdRowsQuery selects those of the given rows that follow one of the given rejected rows with the same key. Its partition
 	// argument selects rows that name that partition, rows that name none (-1), or all (anyPartition).
-	holdRowsQuery = refusedColumns + `replace('` + heldReason + `# of its key, which was refused', '#', cast(f.id {as text})) as error
+	holdRowsQuery = rejectedColumns + `replace('` + heldReason + `# of its key, which was rejected', '#', cast(f.id {as text})) as error
 		from {rows} r join {_refused} f on ` + sameKey + ` and f.id < r.id
 			cross join (select 1 from {_relay} where generation = $4 {locked}) working
 		where r.id {listed} and f.id {also listed} and cast($3 {as integer}) in (coalesce(r.partition, -1), -2) and {same}`
@@ -58,7 +58,7 @@ func (q *queue) refuse(position uint64, reason string) error {
 		}
 	}
 	q.recordSequenceGap(position) // before the row is removed, because readers of the rows after it check for the gap
-	moved, err := q.deadLetterRows(q.ctx, q.lease.db, rejectRowsQuery, rows, withoutFourByteRunes(reason))
+	moved, err := q.moveToRejected(q.ctx, q.lease.db, rejectRowsQuery, rows, withoutFourByteRunes(reason))
 	if err != nil {
 		return err
 	}
@@ -91,27 +91,27 @@ func withoutFourByteRunes(text string) string {
 	return b.String()
 }
 
-// deadLetterRows moves those rows to the rejected ones that a query selects, and returns them. In the same transaction it saves the gaps
+// moveToRejected moves those rows to the rejected ones that a query selects, and returns them. In the same transaction it saves the gaps
 // that the table does not have yet. If another relay has taken over, it moves none.
-func (q *queue) deadLetterRows(
+func (q *queue) moveToRejected(
 	ctx context.Context, on connection, query string, rows []outboxRowRef, args ...any,
 ) (moved []outboxRowRef, err error) {
 	q.saving.Lock()
 	defer q.saving.Unlock()
 	q.moving.Store(true)
 	defer q.moving.Store(false)
-	unnoted := q.hasUnsavedGaps()
+	unsaved := q.gapsUnsaved.Load()
 	err = q.lease.withAtomicTx(ctx, on, func(tx querier) (err error) {
-		if unnoted {
+		if unsaved {
 			_, err = q.writeCheckpoint(ctx, tx, q.Checkpoint())
 		}
 		if err == nil {
-			moved, err = q.lease.moveRowsToDeadLetters(ctx, tx, query, rows, args...)
+			moved, err = q.lease.moveRows(ctx, tx, query, rows, args...)
 		}
 		return err
 	})
-	if err != nil && unnoted {
-		q.markGapsUnsaved()
+	if err != nil && unsaved {
+		q.gapsUnsaved.Store(true)
 	}
 	if errors.Is(err, errTakenOver) {
 		return nil, nil
@@ -126,8 +126,7 @@ func (q *queue) deadLetterRows(
 
 // avoidIDCollisions renumbers the rejected rows if a rejected row has the id of a row that may be moved, because the ids were set back.
 func (q *queue) avoidIDCollisions(ctx context.Context, rows []outboxRowRef) error {
-	taken := false
-	err := q.lease.queryRow(ctx, q.lease.db, []any{&taken},
+	taken, err := queryValue[bool](ctx, q.lease, q.lease.db,
 		`select exists (select 1 from {rows} join {_refused} using (id) where id {listed})`, q.lease.idListArgument(rows))
 	if err != nil || !taken {
 		return err
@@ -137,15 +136,8 @@ func (q *queue) avoidIDCollisions(ctx context.Context, rows []outboxRowRef) erro
 
 // moveRejectedToFront calls renumberRejected in a transaction of its own.
 func (q *queue) moveRejectedToFront(ctx context.Context) error {
-	tx, err := q.lease.beginTx(ctx, q.lease.db)
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback()
-	if err := q.lease.renumberRejected(ctx, tx); err != nil {
-		return err
-	}
-	if err := tx.Commit(); err != nil || q.held == nil {
+	err := q.lease.withAtomicTx(ctx, q.lease.db, func(tx querier) error { return q.lease.renumberRejected(ctx, tx) })
+	if err != nil || q.held == nil {
 		return err
 	}
 	return q.reloadHeldKeysLocked(ctx)
@@ -180,8 +172,7 @@ func (q *queue) enableKeyHolding(ignoreKeys bool) error {
 
 // reportHeldKeys warns if an earlier relay has held back keys, which this one does not.
 func (q *queue) reportHeldKeys() error {
-	held := false
-	err := q.lease.queryRow(q.ctx, q.lease.db, []any{&held}, `select exists (select 1 from {_refused} where error like '`+heldReason+`%')`)
+	held, err := queryValue[bool](q.ctx, q.lease, q.lease.db, `select exists (select 1 from {_refused} where error like '`+heldReason+`%')`)
 	if held {
 		q.log.Warn("an earlier relay held back the keys of rejected rows, but this one sends their new rows: " +
 			"start all relays with --on-refused key (Relay.HoldKeys)")
@@ -194,7 +185,7 @@ func (q *queue) reloadHeldKeysLocked(ctx context.Context) error {
 	var topic string
 	var key []byte
 	var id int64
-	err := q.lease.queryInTx(ctx, q.lease.db, func() error {
+	err := q.lease.query(ctx, q.lease.db, func() error {
 		first[topicKey{topic, string(key)}] = id
 		return nil
 	}, []any{&topic, &key, &id}, `select topic, "key", min(id) from {_refused} where "key" is not null group by topic, "key"`)
@@ -211,16 +202,12 @@ func (q *queue) queryHeldKeysLocked(ctx context.Context) (map[topicKey]int64, er
 	if len(first) == 0 {
 		return nil, nil
 	}
-	left, ids := 0, q.lease.dialect.formatArray(slices.Collect(maps.Values(first)))
-	if err := q.lease.queryRow(ctx, q.lease.db, []any{&left}, `select count(*) from {_refused} where id {listed}`, ids); err != nil {
-		return nil, err
+	ids := q.lease.dialect.formatArray(slices.Collect(maps.Values(first)))
+	left, err := queryValue[int](ctx, q.lease, q.lease.db, `select count(*) from {_refused} where id {listed}`, ids)
+	if err == nil && left < len(first) { // some of them were repaired
+		err = q.reloadHeldKeysLocked(ctx)
 	}
-	if left < len(first) { // some of them were repaired
-		if err := q.reloadHeldKeysLocked(ctx); err != nil {
-			return nil, err
-		}
-	}
-	return *q.held.first.Load(), nil
+	return *q.held.first.Load(), err
 }
 
 // holdReason returns why a record must not be sent, or "". Kafka does not have it, and so no later record of its partition. The
@@ -242,7 +229,7 @@ func (q *queue) holdReason(position uint64, r *journal.Record) (reason string, e
 	if r.Partition >= 0 || len(r.Key) > 0 && !q.keySpansPartitions(r.Topic, position) {
 		err = q.holdLaterRowsLocked(position, at, r.Partition)
 	}
-	return fmt.Sprint(heldReason, first, " of its key, which was refused"), err
+	return fmt.Sprint(heldReason, first, " of its key, which was rejected"), err
 }
 
 // keySpansPartitions reports whether the rows of one key may be in several partitions. Then holdReason must decide about each of them. An
@@ -270,7 +257,7 @@ func (q *queue) holdLaterRowsLocked(position uint64, key topicKey, partition int
 			return err
 		}
 		first := q.lease.dialect.formatArray([]int64{(*q.held.first.Load())[key]})
-		if _, err := q.deadLetterRows(q.ctx, q.lease.db, holdRowsQuery, rows, first, partition); err != nil {
+		if _, err := q.moveToRejected(q.ctx, q.lease.db, holdRowsQuery, rows, first, partition); err != nil {
 			return err
 		}
 	}
@@ -290,7 +277,7 @@ func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]o
 		return nil, err
 	}
 	first := q.lease.dialect.formatArray(slices.Collect(maps.Values(*q.held.first.Load())))
-	moved, err := q.deadLetterRows(ctx, q.lease.pinnedConnection(), holdRowsQuery, rows, first, anyPartition)
+	moved, err := q.moveToRejected(ctx, q.lease.pinnedConnection(), holdRowsQuery, rows, first, anyPartition)
 	if len(moved) > 0 && time.Since(q.held.logged) >= time.Second {
 		q.held.logged = time.Now()
 		q.log.Warn("new rows were moved to the table of rejected rows, because their key has a row there", "table", q.lease.quotedName("_refused"), "first", moved[0].id)
@@ -323,11 +310,8 @@ func (q *queue) checkLowerIDsLocked(ctx context.Context, rows []outboxRowRef) er
 func (q *queue) holdKeyLocked(id int64) error {
 	var topic string
 	var key []byte
-	err := q.lease.queryRow(q.ctx, q.lease.db, []any{&topic, &key}, `select coalesce(topic, ''), "key" from {rows} where id = $1`, id)
-	if errors.Is(err, sql.ErrNoRows) || err == nil && key == nil { // the row was removed, or has no key
-		return nil
-	}
-	if err != nil {
+	found, err := q.lease.findRow(q.ctx, q.lease.db, []any{&topic, &key}, `select coalesce(topic, ''), "key" from {rows} where id = $1 limit 1`, id)
+	if !found || key == nil { // the row was removed, or has no key
 		return err
 	}
 	first, at := maps.Clone(*q.held.first.Load()), topicKey{topic, string(key)}

@@ -56,19 +56,16 @@ func (q *queue) excludeRejected(ctx context.Context, on connection, rows []outbo
 	if !slices.ContainsFunc(rows, func(r outboxRowRef) bool { return r.sum == 0 }) {
 		return rows, nil
 	}
-	var refused idSet
-	err := q.lease.withTx(ctx, on, func(on querier) (err error) {
-		if err := q.lease.checkNotHidden(ctx, on); err != nil {
-			return err
-		}
-		refused, err = q.lease.queryIDs(ctx, on, `select id from {_refused} where id {listed}`, q.lease.idListArgument(rows))
-		return err
-	})
+	if err := q.lease.checkNotHidden(ctx, on); err != nil {
+		return nil, err
+	}
+	ids, err := queryColumn[int64](ctx, q.lease, on, `select id from {_refused} where id {listed}`, q.lease.idListArgument(rows))
 	if err != nil {
 		return nil, err
 	}
+	rejected := newIDSet(ids)
 	return slices.DeleteFunc(rows, func(r outboxRowRef) bool {
-		moved := r.sum == 0 && refused.has(r.id)
+		moved := r.sum == 0 && rejected.has(r.id)
 		if moved {
 			q.markRowsRemoved(r)
 		}
@@ -131,12 +128,7 @@ func (q *queue) recheckPendingRows(ctx context.Context) error {
 
 // revokeChangedRows revokes the positions before end whose rows are different or missing, as far as their page.partitionIDs is selected.
 func (q *queue) revokeChangedRows(ctx context.Context, on connection, end uint64, selected func(to int32) bool) error {
-	for from := uint64(0); ; {
-		rows := q.selectRows(from, end, pageMax, selected)
-		if len(rows) == 0 {
-			return nil
-		}
-		from = rows[len(rows)-1].position + 1
+	for rows := range q.chunks(end, selected) {
 		different, err := q.lease.changedRows(ctx, on, rows)
 		if err != nil {
 			return err
@@ -145,6 +137,7 @@ func (q *queue) revokeChangedRows(ctx context.Context, on connection, end uint64
 			return err
 		}
 	}
+	return nil
 }
 
 // revokedSpan has the number of revoked positions in [From, To).

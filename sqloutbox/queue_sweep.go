@@ -105,7 +105,7 @@ func (q *queue) addFinishedLocked(p *page, done *sweepBatch) (empty bool) {
 		position := p.first + uint64(i)
 		switch {
 		case to == absentPartition:
-		case to == 0 || position >= q.mu.from[to] || q.mu.awaitingDeadLetter[position]:
+		case to == 0 || position >= q.mu.from[to] || q.mu.awaitingMove[position]:
 			empty = false
 		case !q.completed.Has(position):
 			if empty = false; len(q.mu.missing) < journal.MissingMax {

@@ -6,7 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"log/slog"
-	"slices"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -84,42 +84,45 @@ func (r *Relay) Run(ctx context.Context) error {
 				trouble.failed(err)
 			}
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if sleep(ctx, wait) != nil {
 			return nil
 		}
 	}
 }
 
+// fatalError is an error that only a change of the database or of the configuration ends. The relay retries after other errors.
+type fatalError struct{ error }
+
+func (e fatalError) Unwrap() error { return e.error }
+
 // isFatal reports whether the configuration or the outbox must be changed first.
 func isFatal(err error) bool {
-	_, config := errors.AsType[*omnibus.ConfigError](err)
-	return config || slices.ContainsFunc([]error{
-		errCachedIDs, errOneConnection, errStaleView, errReusedIDs, errStatementPooling, errNamedStatements, errNoEffect, errHidden,
-		errVolatileView, errRepeatedID, errWrongView, errTextNotMoved, errUnsupported,
-	}, func(wrong error) bool {
-		return errors.Is(err, wrong)
-	})
+	return errors.As(err, new(fatalError)) || errors.As(err, new(*omnibus.ConfigError))
+}
+
+// sqlState returns the SQLSTATE of a response from Postgres, which all its drivers have, or "".
+func sqlState(err error) string {
+	var response interface{ SQLState() string }
+	if !errors.As(err, &response) {
+		return ""
+	}
+	return response.SQLState()
 }
 
 // isFatalDBError reports whether the database will return the same error until it is changed: there is no such table or role, or a
 // right is missing.
 func isFatalDBError(err error) bool {
-	if errors.Is(err, errUnknownDatabase) || errors.Is(err, errNoSerial) || isFatalMySQLError(err) {
-		return true
+	if err == nil {
+		return false
 	}
-	// SQLite, PgBouncer and lib/pq return no SQLSTATE for these errors.
-	for _, text := range []string{"no such table", "no such database", "SSL is not enabled"} {
-		if err != nil && strings.Contains(err.Error(), text) {
-			return true
-		}
-	}
-	var response interface{ SQLState() string } // implemented by all Postgres drivers
-	return errors.As(err, &response) && slices.ContainsFunc([]string{"28", "3D", "42"}, func(class string) bool {
-		return strings.HasPrefix(response.SQLState(), class)
-	})
+	text, state := err.Error(), sqlState(err)
+	return errors.Is(err, errUnknownDatabase) || errors.Is(err, errNoSerial) ||
+		fatalMySQLErrors.MatchString(text) || fatalErrorTexts.MatchString(text) ||
+		strings.HasPrefix(state, "28") || strings.HasPrefix(state, "3D") || strings.HasPrefix(state, "42")
 }
+
+// fatalErrorTexts are the errors for which SQLite, PgBouncer and lib/pq return no SQLSTATE.
+var fatalErrorTexts = regexp.MustCompile(`no such table|no such database|SSL is not enabled`)
 
 // Stats returns the statistics of the producer that sends the rows. JournalRecords is the number of rows that Kafka does not
 // have yet. Stats returns the zero value until this relay is active.

@@ -29,8 +29,8 @@ var errRetryRaced = errors.New("another session has removed some of the rejected
 // In [LayoutDebezium], a row becomes an event with the columns of [Debezium]. Other columns that need a value get 0 or the current
 // time. If the view does not return the same record for that event, Retry returns an error and moves nothing.
 func (t Table) Retry(ctx context.Context, db *sql.DB, o RetryOptions) (moved, left int, err error) {
-	l := &lease{db: db}
-	if err := l.loadTables(ctx, t); err != nil {
+	l := &lease{Table: t, db: db}
+	if err := l.loadTables(ctx); err != nil {
 		return 0, 0, err
 	}
 	state, err := l.readState(ctx)
@@ -49,7 +49,7 @@ func (t Table) Retry(ctx context.Context, db *sql.DB, o RetryOptions) (moved, le
 			if err := l.dialect.reinsert(ctx, l, tx, some, o.KeepTimestamps); err != nil {
 				return err
 			}
-			n, err := l.execRowsAffected(ctx, tx, `delete from {_refused} where id {listed}`, l.dialect.formatArray(some))
+			n, err := l.exec(ctx, tx, `delete from {_refused} where id {listed}`, l.dialect.formatArray(some))
 			if err != nil || n < len(some) {
 				return cmp.Or(err, errRetryRaced)
 			}

@@ -111,11 +111,11 @@ func (t Table) create(ctx context.Context, db *sql.DB, steps func(*lease) error)
 	if err := t.Validate(); err != nil {
 		return err
 	}
-	d, err := detectDialect(ctx, db)
-	if err != nil {
+	l := &lease{Table: t, db: db}
+	if err := l.detectDialect(ctx); err != nil {
 		return err
 	}
-	if err := steps(&lease{outboxTables: t.forDialect(d, ""), db: db}); err != nil {
+	if err := steps(l); err != nil {
 		return fmt.Errorf("create %s: %w", t, err)
 	}
 	return nil

@@ -2,6 +2,7 @@ package sqloutbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -52,18 +53,23 @@ const sqliteChecksum = `cast(hex(quote(topic) || quote(key)) || ' ' || quote(par
 
 // identity is the last id of the table. SQLite has nothing else that distinguishes the table from an earlier one. So the
 // relay raises the last id to the current time in milliseconds. If ids start again, they are lower.
-func (sqlite) identity() tableIdentity {
+func (d sqlite) identity() tableIdentity {
 	const now = `(select coalesce(max(seq), 0) from {sequences} where name = {name} collate nocase)`
-	return tableIdentity{
-		current: now, same: now + ` >= cast({noted} as integer)`,
-		uniqueIDs: `exists (select 1 from {schema}
-			where type = 'table' and name = {name} collate nocase and sql like '%autoincrement%')`,
-		begin: []string{
-			`insert into {sequences} (name, seq) select {name}, 0
-				where not exists (select 1 from {sequences} where name = {name} collate nocase)`,
-			`update {sequences} set seq = max(seq, ` + sqliteNow + `) where name = {name} collate nocase`,
-		},
+	return tableIdentity{current: now, same: now + ` >= cast({noted} as integer)`, establish: d.raiseLastID}
+}
+
+func (sqlite) raiseLastID(ctx context.Context, l *lease, tx querier) error {
+	unique, err := queryValue[bool](ctx, l, tx, `select exists (select 1 from {schema}
+		where type = 'table' and name = {name} collate nocase and sql like '%autoincrement%')`)
+	if err != nil {
+		return err
 	}
+	if !unique {
+		return fatalError{errors.New("the outbox reuses the ids of deleted rows: recreate it with `id integer primary key autoincrement`")}
+	}
+	return l.execEach(ctx, tx,
+		`insert into {sequences} (name, seq) select {name}, 0 where not exists (select 1 from {sequences} where name = {name} collate nocase)`,
+		`update {sequences} set seq = max(seq, {now}) where name = {name} collate nocase`)
 }
 
 var errSQLiteView = fmt.Errorf("the layout %s is for Postgres and MySQL, but this is SQLite", LayoutDebezium)
@@ -74,9 +80,9 @@ func (sqlite) create(ctx context.Context, l *lease) error {
 
 func (sqlite) createDebezium(context.Context, *lease, Debezium, Debezium) error { return errSQLiteView }
 
-func (sqlite) withView(context.Context, *lease, Debezium) (dialect, error) { return nil, errSQLiteView }
-func (sqlite) connect(context.Context, *lease) (string, error)             { return "", nil }
-func (sqlite) autocommits() bool                                           { return true }
+func (sqlite) loadView(context.Context, *lease, Debezium) error { return errSQLiteView }
+func (sqlite) connect(context.Context, *lease) (string, error)  { return "", nil }
+func (sqlite) autocommits() bool                                { return true }
 
 func (sqlite) begin(ctx context.Context, _ *lease, on connection) (transaction, sessionID, error) {
 	tx, err := on.BeginTx(ctx, nil)
@@ -88,7 +94,7 @@ func (sqlite) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []
 	if rows, err = l.filterUnchanged(ctx, tx, rows); err != nil {
 		return 0, err
 	}
-	return l.execRowsAffected(ctx, tx, `delete from {rows} where id {listed}`, l.idListArgument(rows))
+	return l.exec(ctx, tx, `delete from {rows} where id {listed}`, l.idListArgument(rows))
 }
 
 func (sqlite) deleteCountIsReliable(context.Context, *lease, querier) (bool, error) {

@@ -38,8 +38,8 @@ type Row struct {
 
 // Status reads the status from the database.
 func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
-	l := &lease{db: db, readOnly: true}
-	if err := l.loadTables(ctx, t); err != nil {
+	l := &lease{Table: t, db: db, readOnly: true}
+	if err := l.loadTables(ctx); err != nil {
 		return s, err
 	}
 	hasView := false
@@ -61,7 +61,10 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 		return s, err
 	}
 	if s.Trouble == "" {
-		if s.Trouble, err = hiddenRowsWarning(ctx, l); err != nil {
+		// Row level security may hide rows from the role that reads the status.
+		if s.Trouble, err = l.dialect.checkRowSecurity(ctx, l, db, "select"); errors.Is(err, errHidden) {
+			s.Trouble = err.Error()
+		} else if err != nil {
 			return s, err
 		}
 	}
@@ -76,16 +79,4 @@ func (t Table) Status(ctx context.Context, db *sql.DB) (s Status, err error) {
 	}
 	s.Oldest = &oldest
 	return s, err
-}
-
-// hiddenRowsWarning returns a warning if row level security may hide rows from the role that reads the status.
-func hiddenRowsWarning(ctx context.Context, l *lease) (warning string, err error) {
-	err = l.withTx(ctx, l.db, func(on querier) error {
-		warning, err = l.dialect.checkRowSecurity(ctx, l, on, "select")
-		return err
-	})
-	if errors.Is(err, errHidden) {
-		return err.Error(), nil
-	}
-	return warning, err
 }

@@ -2,7 +2,6 @@ package sqloutbox
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,15 +16,14 @@ type view struct {
 	eventColumns []string
 }
 
-// loadView returns the view of an outbox. A user who wrote it may have other columns than Debezium's, so a query selects the
+// newView returns the view of an outbox. A user who wrote it may have other columns than Debezium's, so a query selects the
 // eventColumns from a list of names, which replaces its %s.
-func loadView(ctx context.Context, l *lease, settings Debezium, quote func(string) string, query string, args ...any) (view, error) {
-	v, column := view{settings: settings}, ""
-	err := l.queryInTx(ctx, l.db, func() error {
-		v.eventColumns = append(v.eventColumns, quote(column))
-		return nil
-	}, []any{&column}, fmt.Sprintf(query, literalList(settings.IDColumn, settings.PayloadColumn, "type")), args...)
-	return v, err
+func newView(ctx context.Context, l *lease, settings Debezium, quote func(string) string, query string, args ...any) (view, error) {
+	columns, err := queryColumn[string](ctx, l, l.db, fmt.Sprintf(query, literalList(settings.IDColumn, settings.PayloadColumn, "type")), args...)
+	for i, name := range columns {
+		columns[i] = quote(name)
+	}
+	return view{settings, columns}, err
 }
 
 // literalList returns texts for the operator "in".
@@ -53,11 +51,7 @@ func (v view) eventExpression(table, serial, hash string) string {
 }
 
 // errWrongView means that the view returns other data than the events of the outbox, which would be deleted unsent.
-var errWrongView = errors.New("the view does not return the events of the outbox")
-
-// errVolatileView means that rows would get new positions forever.
-var errVolatileView = errors.New("the view of the outbox returns a different topic, key or partition each time a row is read: " +
-	"compute them from the row's columns only")
+var errWrongView = fatalError{errors.New("the view does not return the events of the outbox")}
 
 func (view) checkStable(ctx context.Context, l *lease, revoked []outboxRowRef) error {
 	i := slices.IndexFunc(revoked, func(r outboxRowRef) bool { return r.sum != 0 })
@@ -72,7 +66,8 @@ func (view) checkStable(ctx context.Context, l *lease, revoked []outboxRowRef) e
 		}
 		last = now[0]
 	}
-	return fmt.Errorf("%w (row %d)", errVolatileView, last.id)
+	return fatalError{fmt.Errorf("the view of the outbox returns a different topic, key or partition each time a row is read: "+
+		"compute them from the row's columns only (row %d)", last.id)}
 }
 
 // viewChecks returns the periodic checks of every view.
@@ -85,12 +80,9 @@ func viewChecks(q *queue, g guard) []periodicCheck {
 // omittedRowWarning returns a warning if the view lacks the oldest row of its table. A row that it omits soon is the oldest.
 func omittedRowWarning(ctx context.Context, l *lease, on connection) (string, error) {
 	var id int64
-	err := l.queryRow(ctx, on, []any{&id}, `select oldest from (select min({serial}) as oldest from {table} where {table has event}) o
+	found, err := l.findRow(ctx, on, []any{&id}, `select oldest from (select min({serial}) as oldest from {table} where {table has event}) o
 		where oldest is not null and not exists (select 1 from {rows} where id = oldest)`)
-	if errors.Is(err, sql.ErrNoRows) {
-		return "", nil
-	}
-	if err != nil {
+	if !found {
 		return "", err
 	}
 	return describeOmittedRow(l.Table, id), nil

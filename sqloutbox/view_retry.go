@@ -19,10 +19,11 @@ import (
 
 // tableColumn is a column of the outbox that an insert may set.
 type tableColumn struct {
-	name, dataType string
-	binary, time   bool
-	required       bool // it has no default, and must not be null
-	serial         bool // it has the ids of the relay, and may have those of the events too
+	name         string
+	cast         string // follows a parameter for the column
+	binary, time bool
+	required     bool // it has no default, and must not be null
+	serial       bool // it has the ids of the relay, and may have those of the events too
 }
 
 func queryTableColumns(ctx context.Context, l *lease, tx querier, query string, args ...any) (columns []tableColumn, err error) {
@@ -30,7 +31,7 @@ func queryTableColumns(ctx context.Context, l *lease, tx querier, query string, 
 	err = l.query(ctx, tx, func() error {
 		columns = append(columns, c)
 		return nil
-	}, []any{&c.name, &c.dataType, &c.binary, &c.time, &c.required, &c.serial}, query, args...)
+	}, []any{&c.name, &c.cast, &c.binary, &c.time, &c.required, &c.serial}, query, args...)
 	return columns, err
 }
 
@@ -42,34 +43,34 @@ type viewRecord struct {
 }
 
 func readViewRecord(ctx context.Context, l *lease, tx querier, table string, id int64) (r viewRecord, err error) {
-	query := l.expandSQL(`select coalesce(topic, ''), "key", value, headers, coalesce("partition", -1) from ` + table + ` where id = $1`)
-	err = tx.QueryRowContext(ctx, query, id).Scan(&r.topic, &r.key, &r.value, &r.headers, &r.partition)
+	err = l.queryRow(ctx, tx, []any{&r.topic, &r.key, &r.value, &r.headers, &r.partition},
+		`select coalesce(topic, ''), "key", value, headers, coalesce("partition", -1) from `+table+` where id = $1`, id)
 	return r, err
 }
 
-// rebuildEvents is dialect.reinsert for a view. cast returns the expression for a parameter, and insert the id of its new row.
+// rebuildEvents is dialect.reinsert for a view. insert returns the id of its new row.
 func (v view) rebuildEvents(
 	ctx context.Context, l *lease, tx querier, ids []int64, keepTimestamps bool, columns []tableColumn,
-	cast func(c tableColumn, parameter string) string, insert func(names, values string, args []any) (int64, error),
+	insert func(names, values string, args []any) (int64, error),
 ) error {
 	if keepTimestamps {
 		return fmt.Errorf("the layout %s cannot keep timestamps", LayoutDebezium)
 	}
 	newEventID := slices.ContainsFunc(columns, func(c tableColumn) bool { return c.serial && strings.EqualFold(c.name, v.settings.IDColumn) })
 	for _, id := range ids {
-		refused, err := readViewRecord(ctx, l, tx, "{_refused}", id)
+		rejected, err := readViewRecord(ctx, l, tx, "{_refused}", id)
 		if err != nil {
 			return fmt.Errorf("rejected row %d: %w", id, err)
 		}
 		var names, values []string
 		var args []any
 		for _, c := range columns {
-			switch value, known := v.columnValue(c, refused); {
+			switch value, known := v.columnValue(c, rejected); {
 			case c.serial, !known && !c.required:
 				continue
 			case known:
 				args = append(args, c.argument(value))
-				values = append(values, cast(c, fmt.Sprint("$", len(args))))
+				values = append(values, fmt.Sprint("$", len(args), c.cast))
 			case c.time:
 				values = append(values, "current_timestamp")
 			default: // it is a text, a number, a boolean and JSON
@@ -85,7 +86,7 @@ func (v view) rebuildEvents(
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return err
 		}
-		if column := refused.difference(now, newEventID); column != "" {
+		if column := rejected.difference(now, newEventID); column != "" {
 			return fmt.Errorf("rejected row %d cannot become an event again, because the view would return it with another %s: no row was moved; "+
 				"correct that row, or insert its event yourself and delete the row in one transaction", id, column)
 		}
