@@ -83,9 +83,6 @@ type periodicCheck struct {
 
 const riskUnsent, riskTwice = "rows may remain unsent", "rows may be sent twice"
 
-// errUnsupported means that a setting of the server, or a property of a table, would break the relay's promise.
-var errUnsupported = fatalError{errors.New("the relay cannot work with this database")}
-
 // errUnknownDatabase means that there is no dialect for the database.
 var errUnknownDatabase = errors.New("an outbox must be in Postgres, MySQL 8.0.23 or newer, MariaDB 10.6 or newer, or SQLite")
 

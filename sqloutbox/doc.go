@@ -36,9 +36,16 @@
 // has locked or written the business row. A transaction may commit small ids late, so a search for new rows does not skip ids
 // that may still appear (positionAssigner, idHoles).
 //
-// The code: a lease runs the statements, a queue has the positions, and a positionAssigner and readers work on the queue. source.go
-// offers the queue to the forwarder. What differs between the databases, or if there is a view, is in a dialect.
+// The code: a lease runs the statements, a queue has the positions, and a positionAssigner and readers work on the queue. What differs
+// between the databases, or if there is a view, is in a dialect. The files:
 //
-// Rejected: sending only rows that are older than the oldest running transaction, in the order of transactions. The transaction
-// that began first may have waited for a lock of the other one, and a long transaction would delay all events.
+//   - For applications: table.go, topic.go and headers.go insert rows; schema.go and debezium.go create tables; status.go; retry.go.
+//   - A relay's life: relay.go, lease.go (takeover and heartbeat), recovery.go (what the last relay left), errors.go.
+//   - A row's way: assigner.go gives it a position in queue.go, reader.go and source.go hand it to the forwarder, checkpoint.go saves
+//     how far that got, and sweep.go deletes it. reject.go moves a rejected row, and revoke.go handles one that others have changed.
+//   - Databases: statements.go, dialect.go, view.go, and postgres.go, mysql.go and sqlite.go. Their files _server.go have sessions and
+//     checks, and _view.go Debezium's layout.
+//
+// An alternative that does not work: sending only rows that are older than the oldest running transaction, in the order of transactions.
+// The transaction that began first may have waited for a lock of the other one, and a long transaction would delay all events.
 package sqloutbox

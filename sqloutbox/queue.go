@@ -3,11 +3,15 @@ package sqloutbox
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"iter"
 	"log/slog"
 	"math"
+	"math/bits"
 	"slices"
 	"sort"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -247,4 +251,138 @@ func (q *queue) checkTables(ctx context.Context, on connection) error {
 	}
 	q.warning.Store(new(strings.Join(warnings, "; ")))
 	return nil
+}
+
+// outboxRowRef is a row with its position.
+type outboxRowRef struct {
+	position uint64
+	id       int64
+	sum      checksum
+}
+
+func idsOf(rows []outboxRowRef) []int64 {
+	ids := make([]int64, len(rows))
+	for i, r := range rows {
+		ids[i] = r.id
+	}
+	return ids
+}
+
+// excludeRows removes the rows that have the ids of others.
+func excludeRows(rows, others []outboxRowRef) []outboxRowRef {
+	ids := newIDSet(idsOf(others))
+	return slices.DeleteFunc(rows, func(r outboxRowRef) bool { return ids.has(r.id) })
+}
+
+// page has the rows of consecutive positions, in the order of their ids. It is a row of {_order}, whose column rows has the ids,
+// then checksumSeparator, then the checksums. Pages of format 1 have only the ids.
+type page struct {
+	first        uint64
+	rows         []int64
+	sums         []checksum // nil until a page of format 1 is upgraded
+	partitionIDs []int32    // the number of each row's partition; 0 if it is not known, or absentPartition
+}
+
+const (
+	// absentPartition marks a position that no longer has a row. It is saved as noID: if the id appears again, it gets a new position.
+	absentPartition = -1
+	// checksumSeparator is the number between the ids and the checksums of a saved page.
+	checksumSeparator = noID + 1
+)
+
+// isPresent reports whether a position with a given value in page.partitionIDs has a row.
+func isPresent(partitionID int32) bool { return partitionID != absentPartition }
+
+func newPage(first uint64, rows []outboxRowRef) page {
+	p := page{first, make([]int64, len(rows)), make([]checksum, len(rows)), make([]int32, len(rows))}
+	for i, r := range rows {
+		p.rows[i], p.sums[i] = r.id, r.sum
+	}
+	return p
+}
+
+// parsePage is the reverse of page.encode and dialect.formatArray.
+func parsePage(first uint64, text string) (page, error) {
+	var numbers []int64
+	for part := range strings.SplitSeq(strings.Trim(text, "{}[]"), ",") {
+		n, err := strconv.ParseInt(part, 10, 64)
+		if err != nil {
+			return page{}, fmt.Errorf("the outbox's saved positions are damaged: %w", err)
+		}
+		numbers = append(numbers, n)
+	}
+	p := page{first: first, rows: numbers}
+	if n := slices.Index(numbers, checksumSeparator); n >= 0 {
+		if len(numbers) != 2*n+1 {
+			return p, errors.New("the outbox's saved positions are damaged: the numbers of ids and checksums differ")
+		}
+		p.rows, p.sums = slices.Clone(numbers[:n]), make([]checksum, n)
+		for i, sum := range numbers[n+1:] {
+			p.sums[i] = checksum(sum)
+		}
+	}
+	p.partitionIDs = make([]int32, len(p.rows))
+	for i, id := range p.rows {
+		if id == noID {
+			p.partitionIDs[i] = absentPartition
+		}
+	}
+	return p, nil
+}
+
+// encode returns the saved form of the page, without the given rows of it.
+func (p *page) encode(without []outboxRowRef) []int64 {
+	n := len(p.rows)
+	numbers := make([]int64, 2*n+1)
+	numbers[n] = checksumSeparator
+	for i, id := range p.rows {
+		if numbers[i] = noID; p.partitionIDs[i] != absentPartition {
+			numbers[i], numbers[n+1+i] = id, int64(p.sums[i])
+		}
+	}
+	for _, r := range without {
+		i := int(r.position - p.first)
+		numbers[i], numbers[n+1+i] = noID, 0
+	}
+	return numbers
+}
+
+func (p *page) end() uint64 { return p.first + uint64(len(p.rows)) }
+
+func (p *page) row(i int) outboxRowRef {
+	return outboxRowRef{p.first + uint64(i), p.rows[i], p.sums[i]}
+}
+
+// idSet is a set of ids, most of which are consecutive.
+type idSet map[int64]uint64
+
+func newIDSet(ids []int64) idSet {
+	s := make(idSet)
+	for _, id := range ids {
+		s.add(id)
+	}
+	return s
+}
+
+func (s idSet) add(id int64) { s[id>>6] |= 1 << (id & 63) }
+
+func (s idSet) has(id int64) bool { return s[id>>6]&(1<<(id&63)) != 0 }
+
+// countIn returns the number of ids that are in the ranges, which are in order.
+func (s idSet) countIn(ranges idHoles) (count int) {
+	for word, ids := range s {
+		first, last := word<<6, word<<6|63
+		i := sort.Search(len(ranges), func(i int) bool { return ranges[i].last >= first })
+		for ; i < len(ranges) && ranges[i].first <= last; i++ {
+			low, high := max(ranges[i].first, first)-first, min(ranges[i].last, last)-first
+			count += bits.OnesCount64(ids >> low << (63 - high + low))
+		}
+	}
+	return count
+}
+
+func (s idSet) remove(id int64) {
+	if s[id>>6] &^= 1 << (id & 63); s[id>>6] == 0 {
+		delete(s, id>>6)
+	}
 }

@@ -6,8 +6,6 @@ import (
 	"database/sql"
 	"errors"
 	"log/slog"
-	"regexp"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -44,6 +42,9 @@ const (
 	drainTimeout = 2 * time.Second
 	// shutdownTimeout is how long it may then still run statements. A database that hangs must not keep it from ending.
 	shutdownTimeout = 2 * drainTimeout
+	// retryMin and retryMax bound the pause between attempts to reach a database that does not respond.
+	retryMin = 100 * time.Millisecond
+	retryMax = 5 * time.Second
 )
 
 // Run sends rows until ctx ends, and then returns nil. Only one relay of a table is active; others stand by and take over
@@ -89,40 +90,6 @@ func (r *Relay) Run(ctx context.Context) error {
 		}
 	}
 }
-
-// fatalError is an error that only a change of the database or of the configuration ends. The relay retries after other errors.
-type fatalError struct{ error }
-
-func (e fatalError) Unwrap() error { return e.error }
-
-// isFatal reports whether the configuration or the outbox must be changed first.
-func isFatal(err error) bool {
-	return errors.As(err, new(fatalError)) || errors.As(err, new(*omnibus.ConfigError))
-}
-
-// sqlState returns the SQLSTATE of a response from Postgres, which all its drivers have, or "".
-func sqlState(err error) string {
-	var response interface{ SQLState() string }
-	if !errors.As(err, &response) {
-		return ""
-	}
-	return response.SQLState()
-}
-
-// isFatalDBError reports whether the database will return the same error until it is changed: there is no such table or role, or a
-// right is missing.
-func isFatalDBError(err error) bool {
-	if err == nil {
-		return false
-	}
-	text, state := err.Error(), sqlState(err)
-	return errors.Is(err, errUnknownDatabase) || errors.Is(err, errNoSerial) ||
-		fatalMySQLErrors.MatchString(text) || fatalErrorTexts.MatchString(text) ||
-		strings.HasPrefix(state, "28") || strings.HasPrefix(state, "3D") || strings.HasPrefix(state, "42")
-}
-
-// fatalErrorTexts are the errors for which SQLite, PgBouncer and lib/pq return no SQLSTATE.
-var fatalErrorTexts = regexp.MustCompile(`no such table|no such database|SSL is not enabled`)
 
 // Stats returns the statistics of the producer that sends the rows. JournalRecords is the number of rows that Kafka does not
 // have yet. Stats returns the zero value until this relay is active.
@@ -238,4 +205,17 @@ func (r *Relay) runLease(ctx context.Context, table Table, log *slog.Logger, tro
 		log.Warn("lost the lease", "relay", relayName(), "generation", l.generation, "error", err)
 	}
 	return err
+}
+
+// retryPause returns the pause after a number of consecutive failures.
+func retryPause(failures int) time.Duration { return min(retryMin<<min(failures, 10), retryMax) }
+
+// sleep returns the cause of ctx if that ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

@@ -16,13 +16,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/go-sql-driver/mysql"
 )
-
-// connectTimeout is the timeout of a connection to MySQL, and of checkHandshake.
-const connectTimeout = 10 * time.Second
 
 // errMySQLAddress does not contain the address, because that may have a password.
 var errMySQLAddress = errors.New("DATABASE is not mysql://user@host:port/name, with one host, and with %40 for @, %2F for / and so on " +

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"regexp"
 	"strings"
@@ -120,10 +119,4 @@ func checkAddress(address string) error {
 		return errAddress
 	}
 	return fmt.Errorf("DATABASE, its service file or a PG variable has a setting that the relay cannot use: %w", failure.Err)
-}
-
-// isValidHost reports whether name can be the name or the IP address of a host.
-func isValidHost(name string) bool {
-	_, err := netip.ParseAddr(name)
-	return err == nil || !strings.ContainsAny(name, " :/@[]")
 }

@@ -5,21 +5,16 @@ package relay
 import (
 	"cmp"
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
-	"os"
 
-	"github.com/go-sql-driver/mysql"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/observe"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
+	"github.com/omnibus-kafka/omnibus/metrics"
 	"github.com/omnibus-kafka/omnibus/sqloutbox"
 )
 
@@ -40,33 +35,6 @@ type Options struct {
 	Log service.LogFlags
 }
 
-// Database is the database with the outbox.
-type Database struct {
-	// URL is a URL or libpq's key=value pairs. Missing parts come from the environment, or MySQL's option file.
-	URL   string
-	Table string
-}
-
-func (d *Database) addFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&d.Table, "table", string(sqloutbox.DefaultTable), "`name` of the outbox table, optionally with its schema")
-}
-
-// open returns a handle for the database without connecting to it. Its errors do not contain the password.
-func (d *Database) open() (*sql.DB, error) {
-	if err := sqloutbox.Table(d.Table).Validate(); err != nil {
-		return nil, cli.UsageError(err)
-	}
-	open := openPostgres
-	if isMySQL(d.URL) {
-		open = openMySQL
-	}
-	db, err := open(d.URL)
-	if err != nil {
-		return nil, cli.UsageError(err)
-	}
-	return db, nil
-}
-
 const (
 	// bufferDefault is the default of buffer.memory here. It is small because rows wait in their table. memoryOverhead is the
 	// memory that the relay needs besides the buffer.
@@ -84,10 +52,6 @@ const (
 	onRefusedRow = "row"
 	onRefusedKey = "key"
 )
-
-const databaseHelp = `For Postgres, DATABASE is postgres://user@host/name, or the key=value pairs of libpq. Missing values come from PGHOST,
-PGUSER, PGPASSWORD, PGPASSFILE and so on. For MySQL and MariaDB it is mysql://user@host/name, with parameters such as
-?ssl-mode=VERIFY_IDENTITY&ssl-ca=FILE. Missing values come from ~/.my.cnf or ?defaults-file=FILE, and MYSQL_PWD.`
 
 // NewCmdRelay returns the command with its subcommands.
 func NewCmdRelay(f *cli.Factory) *cobra.Command {
@@ -169,26 +133,19 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	return o.wrapError(r.Run(ctx))
 }
 
-// wrapError adds the exit code to a database error. It returns nil for nil.
-func (d *Database) wrapError(err error) error {
-	if failure, ok := errors.AsType[*pgconn.PgError](err); ok && failure.SQLState() == sqlStateNoTable || errors.Is(err, errMySQLNoTable) {
-		return cli.UsageError(fmt.Errorf("the outbox %s does not exist: create it with omnibus relay init", d.Table))
+// watch lets the service report on a relay, until ctx ends. The table's status is queried only for --metrics.
+func (o *Options) watch(ctx context.Context, s *service.Service, r *sqloutbox.Relay) {
+	r.Config.Trace = &omnibus.Trace{DataLost: s.OnDataLost}
+	status := func() (sqloutbox.Status, error) { return sqloutbox.Status{}, nil }
+	if o.Observe.Metrics != "" {
+		collector := metrics.NewRelayCollector(ctx, r)
+		s.Register(collector)
+		status = collector.Status
 	}
-	if _, invalid := errors.AsType[*omnibus.ConfigError](err); invalid {
-		return cli.UsageError(err)
-	}
-	return fatal(err)
-}
-
-// sqlStateNoTable is the SQLSTATE for a table that does not exist.
-const sqlStateNoTable = "42P01"
-
-var errMySQLNoTable = &mysql.MySQLError{Number: 1146}
-
-// fatal adds the exit code to err.
-func fatal(err error) error {
-	if err == nil || errors.Is(err, os.ErrClosed) || cli.IsOutputClosed(err) {
-		return nil
-	}
-	return cli.Fatal(err)
+	s.SetLiveProducer(r.Producer)
+	s.Watch(func() service.State {
+		table, err := status()
+		producer := r.Producer()
+		return service.State{Producer: producer, Standby: producer == nil, Backlog: table.Rows, Rejected: table.Refused, DatabaseErr: err}
+	})
 }

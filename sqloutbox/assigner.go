@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -25,23 +26,7 @@ const (
 	idleInterval = 170 * time.Millisecond
 	// idleAuditDelay postpones an audit while the outbox is idle and empty.
 	idleAuditDelay = 20 * time.Second
-	// retryMin and retryMax bound the pause between attempts to reach a database that does not respond.
-	retryMin = 100 * time.Millisecond
-	retryMax = 5 * time.Second
 )
-
-// retryPause returns the pause after a number of consecutive failures.
-func retryPause(failures int) time.Duration { return min(retryMin<<min(failures, 10), retryMax) }
-
-// sleep returns the cause of ctx if that ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
 
 // positionAssigner gives positions to new rows.
 //
@@ -407,4 +392,116 @@ func (p *positionAssigner) assignPositions(ctx context.Context, rows []outboxRow
 	p.mu.next = next.end()
 	p.addLocked(next)
 	return true, nil
+}
+
+// idHole is a run of ids that a search has passed without seeing rows. A transaction may still commit them.
+type idHole struct {
+	first, last int64
+	period      time.Duration // when the search ran, since positionAssigner.started and as a multiple of holePeriod
+}
+
+// idHoles are in the order of their ids. MySQL shows open transactions only to accounts with the right PROCESS, so each search
+// includes the holes instead, in the same snapshot.
+type idHoles []idHole
+
+const (
+	// holeAge is how long a hole is kept although it has no row, not even an uncommitted one. An insert takes its id before it
+	// waits for locks, by default for at most 50 seconds.
+	holeAge = time.Minute
+	// holesMax is the number of holes above which those of the same holePeriod are merged, the oldest first.
+	holesMax   = 100
+	holePeriod = 10 * time.Second
+)
+
+func (s idHoles) has(id int64) bool {
+	return slices.ContainsFunc(s, func(h idHole) bool { return h.first <= id && id <= h.last })
+}
+
+// without returns the holes without the ids of rows, which are in order.
+func (s idHoles) without(rows []outboxRowRef) (left idHoles) {
+	for _, h := range s {
+		for ; len(rows) > 0 && rows[0].id <= h.last; rows = rows[1:] {
+			if rows[0].id > h.first {
+				left = append(left, idHole{h.first, rows[0].id - 1, h.period})
+			}
+			h.first = max(h.first, rows[0].id+1)
+		}
+		if h.first <= h.last {
+			left = append(left, h)
+		}
+	}
+	return left
+}
+
+// upTo returns the holes without ids above last.
+func (s idHoles) upTo(last int64) (left idHoles) {
+	for _, h := range s {
+		if h.last = min(h.last, last); h.first <= h.last {
+			left = append(left, h)
+		}
+	}
+	return left
+}
+
+// merged returns at most holesMax holes, or one of each period, that contain the given ones. The rows between old holes are
+// usually deleted and purged, so that it costs little to search there.
+func (s idHoles) merged() (merged idHoles) {
+	for i, h := range s {
+		if n := len(merged); n > 0 && n+len(s)-i > holesMax && merged[n-1].period == h.period {
+			merged[n-1].last = h.last
+		} else {
+			merged = append(merged, h)
+		}
+	}
+	return merged
+}
+
+// orCondition returns the end of a condition, which adds the rows in the holes to it.
+func (s idHoles) orCondition() string {
+	var b strings.Builder
+	for _, h := range s {
+		fmt.Fprintf(&b, " or id between %d and %d", h.first, h.last)
+	}
+	return b.String()
+}
+
+// pruneIDHoles shortens each old hole to begin at its first row without a position, committed or not, and drops it if there is none.
+// The ids after such a row stay, because a statement that inserts many rows reserves ids in advance.
+func (p *positionAssigner) pruneIDHoles(ctx context.Context, now time.Time) error {
+	old := func(h idHole) bool { return now.Sub(p.started)-h.period > holeAge+holePeriod }
+	if !slices.ContainsFunc(p.holes, old) {
+		return nil
+	}
+	dirty := *p.lease
+	dirty.readUncommitted = true
+	return dirty.withTx(ctx, dirty.pinnedConnection(), func(tx querier) (err error) {
+		var left idHoles
+		for _, h := range p.holes {
+			if old(h) {
+				if h.first, err = p.firstUnassignedID(ctx, tx, h); err != nil {
+					return err
+				}
+			}
+			if h.first <= h.last {
+				left = append(left, h)
+			}
+		}
+		p.holes = left
+		return nil
+	})
+}
+
+// firstUnassignedID returns the first id in a hole whose row has no position, or the id after the hole.
+func (p *positionAssigner) firstUnassignedID(ctx context.Context, tx querier, h idHole) (first int64, err error) {
+	p.mu.Lock()
+	most := p.mu.known.countIn(idHoles{h}) + 1
+	p.mu.Unlock()
+	ids, err := queryColumn[int64](ctx, p.lease, tx, `select id from {rows} where id between $1 and $2 and {is event} order by id limit $3`,
+		h.first, h.last, most)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if ids = slices.DeleteFunc(ids, p.mu.known.has); len(ids) > 0 {
+		return ids[0], err
+	}
+	return h.last + 1, err
 }

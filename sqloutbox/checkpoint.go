@@ -1,13 +1,23 @@
 package sqloutbox
 
 import (
+	"bufio"
+	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"math"
 	"slices"
+	"sort"
+	"strconv"
 
+	"github.com/klauspost/compress/flate"
+
+	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
 	"github.com/omnibus-kafka/omnibus/internal/idempotence"
@@ -142,6 +152,47 @@ func (q *queue) applyCheckpointLocked(text []byte) error {
 	return nil
 }
 
+// pageUpdate is the new saved form of a page.
+type pageUpdate struct {
+	first   uint64
+	numbers []int64
+}
+
+// updatePages saves pages that have changed. The transaction must have locked {_relay}.
+func (l *lease) updatePages(ctx context.Context, tx querier, pages []pageUpdate) error {
+	for _, p := range pages {
+		err := l.execOnPages(ctx, tx, "update", []int64{int64(p.first)},
+			`update {_order} set "rows" = $1{touch} where first = $2`, l.dialect.formatArray(p.numbers), int64(p.first))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deletePages deletes pages by their first positions. The transaction must have locked {_relay}.
+func (l *lease) deletePages(ctx context.Context, tx querier, pages []int64) error {
+	if len(pages) == 0 {
+		return nil
+	}
+	return l.execOnPages(ctx, tx, "delete", pages, `delete from {_order} where first {listed}`, l.dialect.formatArray(pages))
+}
+
+// execOnPages runs a statement that must change each of the pages, unless somebody has deleted it.
+func (l *lease) execOnPages(ctx context.Context, tx querier, verb string, pages []int64, statement string, args ...any) error {
+	if n, err := l.exec(ctx, tx, statement, args...); err != nil || n >= len(pages) {
+		return err
+	}
+	if err := l.checkNotHidden(ctx, tx); err != nil {
+		return err
+	}
+	there, err := queryValue[bool](ctx, l, tx, `select exists (select 1 from {_order} where first {listed})`, l.dialect.formatArray(pages))
+	if err != nil || !there {
+		return err
+	}
+	return l.noRowsAffectedError(verb, "_order")
+}
+
 // sequenceGap is the place of a row that a partition lacks, because the row was moved to the rejected ones after it may have been sent.
 // Earlier requests, which may still be under way, have the sequences after it. If another row took its sequence, the broker
 // would accept these requests after that row. So the next row begins a new epoch. The gap is saved in the transaction that
@@ -178,4 +229,100 @@ func (q *queue) recordSequenceGap(position uint64) {
 			q.gapsUnsaved.Store(true)
 		}
 	}
+}
+
+// positionInventory lists the positions before End that had a row. Rows only lose their positions, so it stays a superset.
+type positionInventory struct {
+	// Runs has two uvarints for each run of consecutive rows: its distance from the previous one, and its length. It is deflated,
+	// so that openRowsMax positions in any pattern take about a bit each.
+	Runs []byte `json:"runs"`
+	End  uint64 `json:"end"`
+}
+
+// positionRange is the range [from, to).
+type positionRange struct{ from, to uint64 }
+
+// inventoryOf returns the inventory of pages.
+func inventoryOf(pages []page, end uint64) *positionInventory {
+	var numbers []byte
+	var run positionRange
+	previous := uint64(0)
+	endRun := func() {
+		numbers, previous = binary.AppendUvarint(binary.AppendUvarint(numbers, run.from-previous), run.to-run.from), run.to
+	}
+	for i := range pages {
+		for n, to := range pages[i].partitionIDs {
+			if to == absentPartition {
+				continue
+			}
+			position := pages[i].first + uint64(n)
+			if position != run.to {
+				endRun()
+				run.from = position
+			}
+			run.to = position + 1
+		}
+	}
+	endRun()
+	var runs bytes.Buffer
+	_ = flate.StatelessDeflate(&runs, numbers, true, nil) // a Buffer returns no error
+	return &positionInventory{runs.Bytes(), end}
+}
+
+// unlisted returns the ranges of positions before End that had no row.
+func (v *positionInventory) unlisted() (ranges []positionRange, err error) {
+	numbers, from := bufio.NewReader(flate.NewReader(bytes.NewReader(v.Runs))), uint64(0)
+	for {
+		distance, err := binary.ReadUvarint(numbers)
+		if err == io.EOF {
+			return append(ranges, positionRange{from, v.End}), nil
+		}
+		length := uint64(0)
+		if err == nil {
+			length, err = binary.ReadUvarint(numbers)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("the checkpoint of the outbox: %w", err)
+		}
+		ranges, from = append(ranges, positionRange{from, from + distance}), from+distance+length
+	}
+}
+
+// sizeLimit says which rows are rejected by their size, without being read. A row that an earlier relay with a higher limit may have
+// sent must be read, because it has a sequence. So each relay saves the limit, and the next one continues it.
+type sizeLimit struct {
+	Bytes int64 `json:"bytes"` // 0 for no limit
+	// From is the position from which on no relay has sent a larger row.
+	From uint64 `json:"from"`
+	// Generation is that of the relay that has saved the limit. Nothing is known of one that has saved none.
+	Generation int64 `json:"generation"`
+}
+
+// next returns the limit of a later relay. Earlier ones have handed over no row from the position unsent on.
+func (s sizeLimit) next(bytes, generation int64, unsent uint64) sizeLimit {
+	if s.Generation+1 == generation && 0 < s.Bytes && s.Bytes <= bytes {
+		unsent = min(unsent, s.From)
+	}
+	return sizeLimit{bytes, unsent, generation}
+}
+
+// apply returns the first of rows that have the same limit, and that limit.
+func (s sizeLimit) apply(rows []outboxRowRef) (_ []outboxRowRef, most int64) {
+	switch before := sort.Search(len(rows), func(i int) bool { return rows[i].position >= s.From }); {
+	case s.Bytes == 0:
+		return rows, math.MaxInt64
+	case before > 0:
+		return rows[:before], math.MaxInt64
+	}
+	return rows, s.Bytes
+}
+
+// requestBytesMax returns the effective max.request.size, which no record can exceed.
+func requestBytesMax(config omnibus.Config) (bytes int64) {
+	for _, p := range config.Properties() {
+		if p.Name == "max.request.size" {
+			bytes, _ = strconv.ParseInt(p.Value, 10, 32) // Open rejects an invalid one
+		}
+	}
+	return bytes
 }

@@ -1,9 +1,15 @@
 package sqloutbox
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
 	"slices"
+	"strconv"
+	"time"
 )
 
 // A position is revoked if somebody else has deleted, hidden or updated its row. The steps:
@@ -117,6 +123,36 @@ func (q *queue) revokePositionLocked(r outboxRowRef) {
 	q.mu.rekeyed = q.mu.rekeyed || r.sum != 0 && r.sum.topicAndKeyHash() != p.sums[i].topicAndKeyHash()
 }
 
+// releaseRevokedRows is step 3.
+func (p *positionAssigner) releaseRevokedRows(ctx context.Context) error {
+	for {
+		p.mu.Lock()
+		revoked, rekeyed := p.mu.revoked, p.mu.rekeyed
+		p.mu.rekeyed = false
+		p.mu.Unlock()
+		if len(revoked) == 0 {
+			return nil
+		}
+		if rekeyed { // the same update may have changed earlier rows of the key
+			if err := errors.Join(p.lease.dialect.checkStable(ctx, p.lease, revoked), p.recheckPendingRows(ctx)); err != nil {
+				return err
+			}
+			continue
+		}
+		if err := p.flush(ctx, p.lease.pinnedConnection()); err != nil {
+			return err
+		}
+		p.mu.Lock()
+		for _, r := range revoked {
+			p.mu.known.remove(r.id)
+			p.begin = min(p.begin, r.id-1)
+		}
+		p.mu.revoked = slices.Clone(p.mu.revoked[len(revoked):])
+		p.mu.Unlock()
+		return nil
+	}
+}
+
 // recheckPendingRows compares the rows that were read and could not be sent yet. Readers compare rows when they read them, and sweep
 // when it removes them, but a reader returns to only the first of those that wait.
 func (q *queue) recheckPendingRows(ctx context.Context) error {
@@ -135,6 +171,45 @@ func (q *queue) revokeChangedRows(ctx context.Context, on connection, end uint64
 		}
 		if err := q.revokePositions(ctx, on, different); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// The producer keeps the rows that it was given until Kafka acknowledges them, so during an outage it would send a deleted or updated
+// row as it was. It cannot give single records back. So the relay restarts, and reads all rows again.
+
+var errUnackedRowChanged = errors.New("a row was updated or deleted while it waited for Kafka")
+
+// unackedInterval is how often rows are compared that have waited since the last comparison.
+const unackedInterval = 2 * time.Second
+
+// unackedCheck is the state of checkUnackedRows.
+type unackedCheck struct {
+	due time.Time
+	end uint64 // the rows before this position had been handed over at the last check
+}
+
+// checkUnackedRows returns errUnackedRowChanged if the table no longer has a row as the producer has it.
+func (p *positionAssigner) checkUnackedRows(ctx context.Context) error {
+	began, end := time.Now(), p.unacked.end
+	if began.Before(p.unacked.due) {
+		return nil
+	}
+	defer func() { p.unacked.due = began.Add(max(unackedInterval, auditFactor*time.Since(began))) }()
+	p.mu.Lock()
+	p.unacked.end = p.mu.lastForwarded + 1
+	p.mu.Unlock()
+	finished := func(r outboxRowRef) bool { return p.completed.Has(r.position) }
+	for rows := range p.chunks(end, func(to int32) bool { return to > 0 }) {
+		changed, err := p.lease.changedRows(ctx, p.lease.pinnedConnection(), slices.DeleteFunc(rows, finished))
+		if err != nil {
+			return err
+		}
+		for _, r := range changed {
+			if _, there := p.row(r.position); there && !finished(r) { // it may have been rejected meanwhile
+				return fmt.Errorf("%w (row %d)", errUnackedRowChanged, r.id)
+			}
 		}
 	}
 	return nil
@@ -169,4 +244,84 @@ func (s *revokedSpans) add(from, to uint64, rows int) {
 		all = slices.Delete(all, i, i+1)
 	}
 	*s = all
+}
+
+// checksum identifies the contents of a row. Its upper half covers the topic and the key, its lower half the other columns. Of
+// a view it does not cover value, headers and time, which may be different each time they are read, but the event's columns in its
+// table. It is 0 for no row.
+//
+// Checksums are saved with the positions. If their definition changed, all rows would count as updated.
+type checksum int64
+
+// topicAndKeyHash returns the part that is equal for rows with the same topic and key.
+func (c checksum) topicAndKeyHash() int32 { return int32(c >> 32) }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Scan implements sql.Scanner for the phrase {checksum}.
+func (c *checksum) Scan(column any) error {
+	switch column := column.(type) {
+	case nil:
+		*c = 0
+	case int64:
+		*c = checksum(column)
+	case []byte:
+		key, rest, halves := bytes.Cut(column, []byte(" "))
+		if !halves { // some drivers of MySQL return numbers as text
+			n, err := strconv.ParseInt(string(column), 10, 64)
+			*c = checksum(n)
+			return err
+		}
+		*c = checksum(crc32.Checksum(key, castagnoli))<<32 | checksum(crc32.Checksum(rest, castagnoli)) | 1
+	default:
+		return fmt.Errorf("the driver returned a checksum of type %T: want int64 or []byte", column)
+	}
+	return nil
+}
+
+// checksums returns the current checksums of those rows that the table has, by id.
+func (l *lease) checksums(ctx context.Context, on querier, rows []outboxRowRef) (map[int64]checksum, error) {
+	sums := make(map[int64]checksum)
+	var id int64
+	var sum checksum
+	err := l.query(ctx, on, func() error {
+		if _, repeated := sums[id]; repeated {
+			return l.repeatedIDError(id)
+		}
+		sums[id] = sum
+		return nil
+	}, []any{&id, &sum}, `select id, {checksum} from {rows} where `+l.dialect.idCondition(rows)+` and {comparable}`, l.idListArgument(rows))
+	return sums, err
+}
+
+// withCurrentChecksums returns rows with the checksums that they have now.
+func (l *lease) withCurrentChecksums(ctx context.Context, on connection, rows []outboxRowRef) (now []outboxRowRef, err error) {
+	sums, err := l.checksums(ctx, on, rows)
+	for _, r := range rows {
+		now = append(now, outboxRowRef{r.position, r.id, sums[r.id]})
+	}
+	return now, err
+}
+
+// changedRows returns the rows that are different or missing, with the checksums that they have now.
+func (l *lease) changedRows(ctx context.Context, on connection, rows []outboxRowRef) (changed []outboxRowRef, err error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	now, err := l.withCurrentChecksums(ctx, on, rows)
+	if err != nil {
+		return nil, err
+	}
+	for i := range now {
+		if now[i] != rows[i] {
+			changed = append(changed, now[i])
+		}
+	}
+	return changed, nil
+}
+
+// filterUnchanged returns the rows that still have their checksums.
+func (l *lease) filterUnchanged(ctx context.Context, tx querier, rows []outboxRowRef) ([]outboxRowRef, error) {
+	now, err := l.checksums(ctx, tx, rows)
+	return slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return now[r.id] != r.sum }), err
 }

@@ -148,3 +148,36 @@ func (q *queue) forgetDeletedRows(done sweepBatch, updated []outboxRowRef) {
 		q.completed.DropBefore(q.mu.pages[0].first)
 	}
 }
+
+// deleteRows deletes those rows that still have their checksums. It returns the others that the table has, with their current
+// checksums.
+func (l *lease) deleteRows(ctx context.Context, tx querier, rows []outboxRowRef) (updated []outboxRowRef, err error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	deleted, err := l.dialect.deleteUnchanged(ctx, l, tx, rows)
+	if err != nil {
+		return nil, err
+	}
+	if deleted < len(rows) {
+		if err := l.checkNotHidden(ctx, tx); err != nil {
+			return nil, err
+		}
+	} else if reliable, err := l.dialect.deleteCountIsReliable(ctx, l, tx); err != nil || reliable {
+		return nil, err
+	}
+	left, err := l.checksums(ctx, tx, rows)
+	if err != nil || len(left) == 0 {
+		return nil, err
+	}
+	for _, r := range rows {
+		switch sum := left[r.id]; sum {
+		case 0:
+		case r.sum:
+			return nil, l.noRowsAffectedError("delete", "")
+		default:
+			updated = append(updated, outboxRowRef{r.position, r.id, sum})
+		}
+	}
+	return updated, nil
+}

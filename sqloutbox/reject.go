@@ -124,6 +124,34 @@ func (q *queue) moveToRejected(
 	return moved, nil
 }
 
+// moveRows moves the rows that a query selects, except those that no longer have their checksums.
+func (l *lease) moveRows(ctx context.Context, tx querier, query string, rows []outboxRowRef, args ...any) (moved []outboxRowRef, err error) {
+	args = slices.Concat([]any{l.idListArgument(rows)}, args, []any{l.generation})
+	const insert = `insert into {_refused} (id, topic, "key", value, headers, "partition", created_at, error) `
+	copied, err := l.dialect.insertRejected(ctx, l, tx, insert+query, args)
+	if err != nil {
+		return nil, err
+	}
+	if len(rows) > 1 || len(copied) == 0 {
+		skipped, err := queryValue[int](ctx, l, tx,
+			`select count(*) from (`+query+`) selected where id not in (select id from {_refused} where id {listed})`, args...)
+		if err != nil || skipped > 0 {
+			return nil, cmp.Or(err, l.noRowsAffectedError("insert", "_refused"))
+		}
+	}
+	inserted := newIDSet(copied)
+	moved = slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return !inserted.has(r.id) })
+	updated, err := l.deleteRows(ctx, tx, moved)
+	if err != nil || len(updated) == 0 {
+		return moved, err
+	}
+	n, err := l.exec(ctx, tx, `delete from {_refused} where id {listed}`, l.idListArgument(updated))
+	if err == nil && n < len(updated) {
+		err = l.noRowsAffectedError("delete", "_refused")
+	}
+	return excludeRows(moved, updated), err
+}
+
 // avoidIDCollisions renumbers the rejected rows if a rejected row has the id of a row that may be moved, because the ids were set back.
 func (q *queue) avoidIDCollisions(ctx context.Context, rows []outboxRowRef) error {
 	taken, err := queryValue[bool](ctx, q.lease, q.lease.db,
@@ -141,6 +169,24 @@ func (q *queue) moveRejectedToFront(ctx context.Context) error {
 		return err
 	}
 	return q.reloadHeldKeysLocked(ctx)
+}
+
+// renumberRejected gives rejected rows ids below all ids that other rows can get, in the same order.
+func (l *lease) renumberRejected(ctx context.Context, tx querier) error {
+	var lowest, highest int64
+	rows := 0
+	const query = `select coalesce(min(id), 0), coalesce(max(id), 0), count(*) from {_refused}`
+	if err := l.queryRow(ctx, tx, []any{&lowest, &highest, &rows}, query); err != nil {
+		return err
+	}
+	n, err := l.exec(ctx, tx, `update {_refused} set id = id - $1`, max(highest, 0)-min(lowest, 1)+1)
+	if err != nil || n >= rows {
+		return err
+	}
+	if err := l.queryRow(ctx, tx, []any{&lowest, &highest, &rows}, query); err != nil || n >= rows { // somebody deleted rows
+		return err
+	}
+	return l.noRowsAffectedError("update", "_refused")
 }
 
 // If queue.held is set, a rejected row holds back later rows with the same key.

@@ -2,11 +2,13 @@ package sqloutbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/journal"
@@ -98,6 +100,38 @@ func (q *queue) checkTimeline(ctx context.Context, before string) {
 		q.log.Warn("the database was restored or has failed over: "+resendWarning, "timeline", q.timeline, "before", before)
 	}
 }
+
+// tableIdentity distinguishes an outbox from an earlier table with the same name. Positions refer to ids, and a table that was
+// recreated, or truncated with its ids, gives the same ids to other rows. So the relay saves the identity of the table that its
+// positions belong to, and each statement that selects rows by their ids checks that the table is still {same}. If it is not,
+// the relay starts again: it drops the positions, and all rows in the table get new ones.
+type tableIdentity struct {
+	// current is an expression for the identity of the current table. same is a condition that it is the saved one.
+	current, same string
+	// renamedQuery is a query for the saved table's new name, if it was renamed, and whether the outbox's view still shows that
+	// table. It may be "".
+	renamedQuery string
+	// establish gives the table an identity. It is nil if every table has one.
+	establish func(ctx context.Context, l *lease, tx querier) error
+	// comparable is set if checksums distinguish a row from every later one with its id. Then positions outlast the identity.
+	comparable bool
+}
+
+// phrases returns the phrases for a table with a saved identity, or for any table. The identity's expressions may use other names.
+func (i tableIdentity) phrases(names *strings.Replacer, saved bool) []string {
+	same := "true"
+	if saved {
+		same = names.Replace(i.same)
+	}
+	comparable := same
+	if i.comparable { // otherwise the loss of the identity would hide rows that are still there, and they would be sent again
+		comparable = "true"
+	}
+	return []string{"{identity}", names.Replace(i.current), "{same}", same, "{comparable}", comparable}
+}
+
+// errTableReplaced means that the ids with positions may belong to other rows.
+var errTableReplaced = errors.New("the outbox was recreated, or its ids restarted")
 
 // checkIdentity checks whether the positions belong to the current table. If they do not, or if some were restored, it drops them.
 func (q *queue) checkIdentity(ctx context.Context, before string, restored bool) error {

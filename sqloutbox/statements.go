@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"strings"
 )
 
 // querier is a connection or a transaction. The lease's exec and queries take either, and begin a transaction if they need one.
@@ -36,6 +37,21 @@ var (
 	errRestarted      = errors.New("the database was restarted, or another server replaced it")
 	errSessionChanged = errors.New("a pooler gave the relay a different session")
 )
+
+// replacer returns the replacer of the names and phrases in braces, for a database. savedIdentity is as in lease.
+func (t Table) replacer(d dialect, savedIdentity string) *strings.Replacer {
+	phrases := append(d.phrases(t), "{noted}", quoteLiteral(savedIdentity))
+	phrases = append(phrases, d.identity().phrases(strings.NewReplacer(phrases...), savedIdentity != "")...)
+	return strings.NewReplacer(phrases...)
+}
+
+func (l *lease) setDialect(d dialect) { l.dialect, l.names = d, l.replacer(d, l.savedIdentity) }
+
+// expandSQL returns a statement in which the names and phrases in braces are replaced.
+func (l *lease) expandSQL(statement string) string { return l.names.Replace(statement) }
+
+// idListArgument returns the ids of rows as an argument for {listed}.
+func (l *lease) idListArgument(rows []outboxRowRef) string { return l.dialect.formatArray(idsOf(rows)) }
 
 // pinnedConnection returns the connection for the goroutine that remembers which rows exist. Its session ends if the server crashes, after
 // which the database may have fewer rows.
