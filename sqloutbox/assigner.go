@@ -41,12 +41,12 @@ type positionAssigner struct {
 	writers      map[string]*openWriteTransaction // by transaction
 	holes        idHoles                          // of MySQL
 	started      time.Time
-	nextFullScan time.Time      // when the next search begins at the first id again
-	fullScanTook time.Duration  // how long the last such search took
-	lastFound    time.Time      // when a search last found new rows
-	found        []outboxRowRef // memory for the result of queryVisibleRows
-	auditAt      time.Time      // when the next audit is due
-	lastOmitted  int64          // see reportOmittedInHoles
+	nextFullScan time.Time     // when the next search begins at the first id again
+	fullScanTook time.Duration // how long the last such search took
+	lastFound    time.Time     // when a search last found new rows
+	found        []rowRef      // memory for the result of queryVisibleRows
+	auditAt      time.Time     // when the next audit is due
+	lastOmitted  int64         // see reportOmittedInHoles
 	unacked      unackedCheck
 }
 
@@ -273,7 +273,7 @@ const preparedTxPrefix = "-1/"
 
 // queryVisibleRows returns the rows after from and in the holes, in order. They include pageMax new ones, if there are that many. all is set if there are
 // no others. Only rows that are likely to be new have checksums.
-func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (rows []outboxRowRef, all bool, err error) {
+func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (rows []rowRef, all bool, err error) {
 	holes := p.holes.upTo(from)
 	p.mu.Lock()
 	most := p.mu.known.countIn(append(holes, idHole{first: from + 1, last: math.MaxInt64})) + pageMax
@@ -286,7 +286,7 @@ func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (ro
 	var sum checksum
 	rows = p.found[:0]
 	err = p.lease.query(ctx, p.lease.pinnedConnection(), func() error {
-		rows = append(rows, outboxRowRef{id: id, sum: sum})
+		rows = append(rows, rowRef{id: id, sum: sum})
 		return nil
 	}, []any{integer[int64]{&id}, &sum}, `select null, null from (select 1) one where not {same} union all select * from (
 		select id, case when id > $1 then {checksum} end as sum from {rows} where (id > $2`+holes.orCondition()+`) and {is event}
@@ -294,7 +294,7 @@ func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (ro
 	if errors.Is(err, errNullInteger) {
 		return nil, false, errTableReplaced
 	}
-	slices.SortFunc(rows, func(a, b outboxRowRef) int { return cmp.Compare(a.id, b.id) }) // a union need not keep the order
+	slices.SortFunc(rows, func(a, b rowRef) int { return cmp.Compare(a.id, b.id) }) // a union need not keep the order
 	for i := 1; i < len(rows) && err == nil; i++ {
 		if rows[i].id == rows[i-1].id {
 			err = p.lease.repeatedIDError(rows[i].id)
@@ -308,7 +308,7 @@ func (p *positionAssigner) queryVisibleRows(ctx context.Context, from int64) (ro
 
 // filterNewRows returns the rows without a position, at most pageMax, and the id up to which all rows have a position once these do. It
 // overwrites rows.
-func (p *positionAssigner) filterNewRows(rows []outboxRowRef, from int64) (fresh []outboxRowRef, upTo int64) {
+func (p *positionAssigner) filterNewRows(rows []rowRef, from int64) (fresh []rowRef, upTo int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	fresh, upTo = rows[:0], from
@@ -325,7 +325,7 @@ func (p *positionAssigner) filterNewRows(rows []outboxRowRef, from int64) (fresh
 }
 
 // lateRows returns the new rows with ids that searches have passed. These were set by hand or set back, or the rows were hidden or restored.
-func (p *positionAssigner) lateRows(visible []outboxRowRef) (rows []outboxRowRef) {
+func (p *positionAssigner) lateRows(visible []rowRef) (rows []rowRef) {
 	passed := p.begin
 	for _, w := range p.writers {
 		passed = min(passed, w.from)
@@ -341,12 +341,12 @@ func (p *positionAssigner) lateRows(visible []outboxRowRef) (rows []outboxRowRef
 }
 
 // reportLateRows warns of the result of lateRows, and reports whether the table still has one of them.
-func (p *positionAssigner) reportLateRows(ctx context.Context, rows []outboxRowRef) (found bool, err error) {
+func (p *positionAssigner) reportLateRows(ctx context.Context, rows []rowRef) (found bool, err error) {
 	if len(rows) == 0 {
 		return false, nil
 	}
 	rows, err = p.lease.withCurrentChecksums(ctx, p.lease.pinnedConnection(), rows) // they may have been rejected since the search
-	i := slices.IndexFunc(rows, func(r outboxRowRef) bool { return r.sum != 0 })
+	i := slices.IndexFunc(rows, func(r rowRef) bool { return r.sum != 0 })
 	if i >= 0 {
 		p.log.Warn("a row appeared below the ids that were sent: later rows of its key may have been sent before it, "+
 			"and it may be sent twice if it was hidden or restored", "row", rows[i].id)
@@ -355,8 +355,8 @@ func (p *positionAssigner) reportLateRows(ctx context.Context, rows []outboxRowR
 }
 
 // assignPositions saves the positions of rows, and then makes them available to the producer. It adds none if revoked rows come first.
-func (p *positionAssigner) assignPositions(ctx context.Context, rows []outboxRowRef) (added bool, err error) {
-	missing := func(r outboxRowRef) bool { return r.sum == 0 }
+func (p *positionAssigner) assignPositions(ctx context.Context, rows []rowRef) (added bool, err error) {
+	missing := func(r rowRef) bool { return r.sum == 0 }
 	if slices.ContainsFunc(rows, missing) {
 		if rows, err = p.lease.withCurrentChecksums(ctx, p.lease.pinnedConnection(), rows); err != nil {
 			return false, err
@@ -418,7 +418,7 @@ func (s idHoles) has(id int64) bool {
 }
 
 // without returns the holes without the ids of rows, which are in order.
-func (s idHoles) without(rows []outboxRowRef) (left idHoles) {
+func (s idHoles) without(rows []rowRef) (left idHoles) {
 	for _, h := range s {
 		for ; len(rows) > 0 && rows[0].id <= h.last; rows = rows[1:] {
 			if rows[0].id > h.first {

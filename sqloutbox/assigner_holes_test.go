@@ -21,7 +21,7 @@ func TestHoles_KeepEveryUnseenIDAndStayFew(t *testing.T) {
 	var unseen []int64
 	last := int64(0)
 	for search := range 300 {
-		var visible []outboxRowRef
+		var visible []rowRef
 		first := last + 1
 		for range 1 + random.IntN(20) {
 			last++
@@ -30,7 +30,7 @@ func TestHoles_KeepEveryUnseenIDAndStayFew(t *testing.T) {
 		unseen = slices.DeleteFunc(unseen, func(id int64) bool {
 			commits := id >= first && random.IntN(3) > 0 || random.IntN(100) == 0
 			if commits {
-				visible = append(visible, outboxRowRef{id: id})
+				visible = append(visible, rowRef{id: id})
 			}
 			return commits
 		})
@@ -141,9 +141,9 @@ func TestInRuns(t *testing.T) {
 		"(id between 1 and 3 or id between 90 and 90)": {3, 90, 1, 2},
 		"(id between 1 and 7) and id + 0 in (1,4,7)":   {1, 4, 7},
 	} {
-		var rows []outboxRowRef
+		var rows []rowRef
 		for _, id := range ids {
-			rows = append(rows, outboxRowRef{id: id})
+			rows = append(rows, rowRef{id: id})
 		}
 		if got := idRangesCondition(rows); got != want {
 			t.Errorf("%v: got %s, want %s", ids, got, want)

@@ -307,7 +307,7 @@ func (s sizeLimit) next(bytes, generation int64, unsent uint64) sizeLimit {
 }
 
 // apply returns the first of rows that have the same limit, and that limit.
-func (s sizeLimit) apply(rows []outboxRowRef) (_ []outboxRowRef, most int64) {
+func (s sizeLimit) apply(rows []rowRef) (_ []rowRef, most int64) {
 	switch before := sort.Search(len(rows), func(i int) bool { return rows[i].position >= s.From }); {
 	case s.Bytes == 0:
 		return rows, math.MaxInt64

@@ -11,7 +11,7 @@ func TestInventory_ListsExactlyThePositionsOfRows(t *testing.T) {
 		var pages []page
 		present, next := make(map[uint64]bool), uint64(1)
 		for range pageCount {
-			p := newPage(next+random.Uint64N(2)*random.Uint64N(300), make([]outboxRowRef, 1+random.IntN(10)))
+			p := newPage(next+random.Uint64N(2)*random.Uint64N(300), make([]rowRef, 1+random.IntN(10)))
 			for i := range p.partitionIDs {
 				p.partitionIDs[i] = int32(random.IntN(2)) * absentPartition
 				present[p.first+uint64(i)] = p.partitionIDs[i] != absentPartition
@@ -39,7 +39,7 @@ func TestInventory_ListsExactlyThePositionsOfRows(t *testing.T) {
 
 func TestInventory_TakesLessThanTwoBitsPerPosition(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
-	p := newPage(1<<40, make([]outboxRowRef, openRowsMax))
+	p := newPage(1<<40, make([]rowRef, openRowsMax))
 	for i := range p.partitionIDs {
 		p.partitionIDs[i] = int32(random.IntN(2)) * absentPartition
 	}
@@ -49,7 +49,7 @@ func TestInventory_TakesLessThanTwoBitsPerPosition(t *testing.T) {
 }
 
 func TestInventory_RejectsTruncatedRuns(t *testing.T) {
-	v := inventoryOf([]page{newPage(7, make([]outboxRowRef, 3))}, 10)
+	v := inventoryOf([]page{newPage(7, make([]rowRef, 3))}, 10)
 	for size := range len(v.Runs) {
 		if _, err := (&positionInventory{v.Runs[:size], v.End}).unlisted(); err == nil {
 			t.Errorf("no error for %d of %d bytes", size, len(v.Runs))

@@ -20,7 +20,7 @@ type dialect interface {
 	// formatArray returns the text form of numbers, which every driver can send.
 	formatArray(numbers []int64) string
 	// idCondition returns the condition that a row has the id of one of rows, which are also the first argument.
-	idCondition(rows []outboxRowRef) string
+	idCondition(rows []rowRef) string
 
 	// create creates what is missing of LayoutRecord, and createDebezium of LayoutDebezium. That saves the settings if they are new.
 	create(ctx context.Context, l *lease) error
@@ -41,14 +41,14 @@ type dialect interface {
 	// Transactions need not commit in the order of their ids, so a database has either this or remainingHoles, unless they do.
 	openWriters(ctx context.Context, l *lease) (map[string]bool, error)
 	// remainingHoles returns the holes that are left once the visible rows have positions.
-	remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles
+	remainingHoles(p *positionAssigner, visible []rowRef, outOfOrder bool, now time.Time) idHoles
 	// isUnchanged reports whether the outbox is the saved one, and has no row after an id or in the holes. An idle relay does little else.
 	isUnchanged(ctx context.Context, l *lease, after int64, holes idHoles) (bool, error)
 	// readRows calls each for the wanted rows that the table has, in their order. It asks for the first n of them, and may end once
 	// their values have readBytesMax. Of a row whose {row size} is above most, it reads only storedRow.oversize.
-	readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error)
+	readRows(ctx context.Context, l *lease, wanted []rowRef, most int64, each func(*storedRow)) (n int, err error)
 	// deleteUnchanged deletes those rows that still have their checksums.
-	deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error)
+	deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []rowRef) (deleted int, err error)
 	// deleteCountIsReliable reports whether the outbox has no trigger or rule that could count a row as deleted although it stays.
 	deleteCountIsReliable(ctx context.Context, l *lease, tx querier) (bool, error)
 	// insertRejected runs an insert into {_refused} of rows that are listed in its first argument, and returns their ids.
@@ -68,9 +68,9 @@ type dialect interface {
 	// periodicChecks returns what is checked at the start, and then now and again.
 	periodicChecks(q *queue) []periodicCheck
 	// checkRead returns an error unless rows that were just read may be sent. last is the last row that the statement returned.
-	checkRead(ctx context.Context, q *queue, last outboxRowRef, rows []row) error
+	checkRead(ctx context.Context, q *queue, last rowRef, rows []row) error
 	// checkStable returns an error if an updated row is different again each time it is read. It would get new positions forever.
-	checkStable(ctx context.Context, l *lease, revoked []outboxRowRef) error
+	checkStable(ctx context.Context, l *lease, revoked []rowRef) error
 	// reportOmittedInHoles warns of a committed row that a search has passed because the view omits it.
 	reportOmittedInHoles(ctx context.Context, p *positionAssigner, holes idHoles) error
 }
@@ -135,12 +135,12 @@ func standardPhrases(quoted func(ending string) string) []string {
 }
 
 func (standard) formatArray(numbers []int64) string { return formatNumbers(numbers, "[]") }
-func (standard) idCondition([]outboxRowRef) string  { return `id {listed}` }
+func (standard) idCondition([]rowRef) string        { return `id {listed}` }
 func (standard) autocommits() bool                  { return false }
 
 func (standard) loadTable(context.Context, *lease) error                      { return nil }
 func (standard) openWriters(context.Context, *lease) (map[string]bool, error) { return nil, nil }
-func (standard) remainingHoles(*positionAssigner, []outboxRowRef, bool, time.Time) idHoles {
+func (standard) remainingHoles(*positionAssigner, []rowRef, bool, time.Time) idHoles {
 	return nil
 }
 
@@ -149,7 +149,7 @@ func (standard) isUnchanged(ctx context.Context, l *lease, after int64, holes id
 		`select {same} and not exists (select 1 from {rows} where (id > $1`+holes.orCondition()+`) and {is event})`, after)
 }
 
-func (standard) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error) {
+func (standard) readRows(ctx context.Context, l *lease, wanted []rowRef, most int64, each func(*storedRow)) (n int, err error) {
 	var s storedRow
 	last := int64(0)
 	// The innermost order keeps Postgres from computing a view's value again for each use of it.
@@ -191,8 +191,8 @@ func (standard) checkRowSecurity(context.Context, *lease, querier, string) (stri
 }
 func (standard) checkReloaded(context.Context, *queue, *checkpointExtras) error         { return nil }
 func (standard) periodicChecks(*queue) []periodicCheck                                  { return nil }
-func (standard) checkRead(context.Context, *queue, outboxRowRef, []row) error           { return nil }
-func (standard) checkStable(context.Context, *lease, []outboxRowRef) error              { return nil }
+func (standard) checkRead(context.Context, *queue, rowRef, []row) error                 { return nil }
+func (standard) checkStable(context.Context, *lease, []rowRef) error                    { return nil }
 func (standard) reportOmittedInHoles(context.Context, *positionAssigner, idHoles) error { return nil }
 
 func formatNumbers(numbers []int64, brackets string) string {

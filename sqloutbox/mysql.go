@@ -78,14 +78,14 @@ const mysqlDeleteListed = `delete t from {each listed} {table} {by id}`
 // quoteMySQL returns a quoted identifier.
 func quoteMySQL(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
-func (mysql) idCondition(rows []outboxRowRef) string { return idRangesCondition(rows) }
+func (mysql) idCondition(rows []rowRef) string { return idRangesCondition(rows) }
 
 // runGapMax is the largest distance between two ids of one run. Passing that many rows costs about as much as another range.
 const runGapMax = 32
 
 // idRangesCondition returns the condition that a row has the id of one of rows. A few ranges take a fraction of the time of a list, so the
 // list only filters, and only if the ranges have other ids too.
-func idRangesCondition(rows []outboxRowRef) string {
+func idRangesCondition(rows []rowRef) string {
 	if len(rows) == 0 {
 		return "false"
 	}
@@ -109,7 +109,7 @@ func idRangesCondition(rows []outboxRowRef) string {
 	return condition
 }
 
-func (mysql) remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOrder bool, now time.Time) idHoles {
+func (mysql) remainingHoles(p *positionAssigner, visible []rowRef, outOfOrder bool, now time.Time) idHoles {
 	if len(visible) == 0 {
 		return p.holes
 	}
@@ -125,7 +125,7 @@ func (mysql) remainingHoles(p *positionAssigner, visible []outboxRowRef, outOfOr
 
 // limitToReadSize returns the first of the wanted rows, until they have readBytesMax. Other databases apply that limit as they read. MySQL
 // would copy all values to a temporary table for that.
-func (mysql) limitToReadSize(ctx context.Context, l *lease, wanted []outboxRowRef) (_ []outboxRowRef, bytes int64, err error) {
+func (mysql) limitToReadSize(ctx context.Context, l *lease, wanted []rowRef) (_ []rowRef, bytes int64, err error) {
 	sizes := make(map[int64]int64, len(wanted))
 	var id, size int64
 	err = l.query(ctx, l.db, func() error {
@@ -142,7 +142,7 @@ func (mysql) limitToReadSize(ctx context.Context, l *lease, wanted []outboxRowRe
 }
 
 // readRows sorts the rows itself, because large rows do not fit into MySQL's sort buffer.
-func (d mysql) readRows(ctx context.Context, l *lease, wanted []outboxRowRef, most int64, each func(*storedRow)) (n int, err error) {
+func (d mysql) readRows(ctx context.Context, l *lease, wanted []rowRef, most int64, each func(*storedRow)) (n int, err error) {
 	wanted, bytes, err := d.limitToReadSize(ctx, l, wanted)
 	if err != nil {
 		return 0, err
@@ -197,7 +197,7 @@ func (mysql) checkWarnings(ctx context.Context, l *lease, tx querier) error {
 }
 
 // deleteUnchanged locks the rows in the table, because a view takes no index hint.
-func (mysql) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {
+func (mysql) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []rowRef) (deleted int, err error) {
 	if _, err := l.exec(ctx, tx, `select count(*) from {each listed} {table} {by id} for update`, l.idListArgument(rows)); err != nil {
 		return 0, err
 	}

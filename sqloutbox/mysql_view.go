@@ -174,7 +174,7 @@ func (mysqlView) reportOmittedInHoles(ctx context.Context, p *positionAssigner, 
 	return err
 }
 
-func (d mysqlView) checkRead(ctx context.Context, q *queue, last outboxRowRef, _ []row) error {
+func (d mysqlView) checkRead(ctx context.Context, q *queue, last rowRef, _ []row) error {
 	if q.viewChecked.Load() {
 		return nil
 	}
@@ -185,13 +185,13 @@ func (d mysqlView) checkRead(ctx context.Context, q *queue, last outboxRowRef, _
 
 // checkViewTable checks that a view of MySQL reads the table from which the relay deletes. Its definition needs a further right, so this
 // deletes a row, looks for it in the view, and rolls back. proven is false if another session has deleted the row.
-func (mysqlView) checkViewTable(ctx context.Context, l *lease, row outboxRowRef) (proven bool, err error) {
+func (mysqlView) checkViewTable(ctx context.Context, l *lease, row rowRef) (proven bool, err error) {
 	tx, err := l.beginTx(ctx, l.db)
 	if err != nil {
 		return false, err
 	}
 	defer tx.Rollback()
-	rows := []outboxRowRef{row}
+	rows := []rowRef{row}
 	deleted, err := l.exec(ctx, tx, mysqlDeleteListed, l.idListArgument(rows))
 	if err != nil {
 		return false, err

@@ -147,7 +147,7 @@ func (postgres) isUnchanged(ctx context.Context, l *lease, after int64, _ idHole
 	return rows == 1, err
 }
 
-func (postgres) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {
+func (postgres) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []rowRef) (deleted int, err error) {
 	sums := make([]int64, len(rows))
 	for i, r := range rows {
 		sums[i] = int64(r.sum)

@@ -233,7 +233,7 @@ func (postgres) checkRowSecurity(ctx context.Context, l *lease, on querier, only
 }
 
 // checkRead finds rows with text that the relay does not read, because the table was recreated without its trigger and check.
-func (postgres) checkRead(ctx context.Context, q *queue, _ outboxRowRef, rows []row) error {
+func (postgres) checkRead(ctx context.Context, q *queue, _ rowRef, rows []row) error {
 	if !slices.ContainsFunc(rows, func(r row) bool { return r.record.Key == nil || r.record.Value == nil }) {
 		return nil
 	}

@@ -104,7 +104,7 @@ func (d postgresView) reinsert(ctx context.Context, l *lease, tx querier, ids []
 
 // deleteUnchanged locks the rows first. After a wait for an update, the delete would compare the new row, but the subquery of
 // eventExpression would still read the old one.
-func (d postgresView) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {
+func (d postgresView) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []rowRef) (deleted int, err error) {
 	if len(d.eventColumns) > 0 {
 		const lock = `select count(*) from (select from {table} where {serial} {listed} for update) locked`
 		if _, err := l.exec(ctx, tx, lock, l.idListArgument(rows)); err != nil {
@@ -124,7 +124,7 @@ func (d postgresView) periodicChecks(q *queue) []periodicCheck {
 
 // checkRead finds a column of Debezium's that was renamed and added again. A view of Postgres keeps reading the old one. The
 // new one follows all that the view reads. omnibus_id follows the four original ones, unless the user has defined the table.
-func (d postgresView) checkRead(ctx context.Context, q *queue, _ outboxRowRef, _ []row) error {
+func (d postgresView) checkRead(ctx context.Context, q *queue, _ rowRef, _ []row) error {
 	l, added, others := q.lease, "", ""
 	found, err := l.findRow(ctx, l.db, []any{&added, &others}, `with columns as (
 			select attnum, attname::text, attname in `+literalList(d.settings.readColumns()...)+` as of_event, attnum in (

@@ -72,7 +72,7 @@ type queue struct {
 		changed      chan struct{}                            // closed when rows are added
 		err          error
 
-		revoked  []outboxRowRef  // rows that lost their positions, until the positionAssigner releases them
+		revoked  []rowRef        // rows that lost their positions, until the positionAssigner releases them
 		rekeyed  bool            // some of them have another topic or key now
 		edited   map[uint64]bool // the first positions of pages that must be saved before rows are sent
 		vanished revokedSpans
@@ -97,7 +97,7 @@ func (q *queue) addLocked(p page) {
 }
 
 // row returns the row at a position, unless it is absent.
-func (q *queue) row(position uint64) (r outboxRowRef, ok bool) {
+func (q *queue) row(position uint64) (r rowRef, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	p, i := q.findLocked(position)
@@ -145,12 +145,12 @@ func (q *queue) hasRoom() bool {
 }
 
 // rowsFrom returns rows from a position on that may exist, at most the given number.
-func (q *queue) rowsFrom(position uint64, most int) []outboxRowRef {
+func (q *queue) rowsFrom(position uint64, most int) []rowRef {
 	return q.selectRows(position, math.MaxUint64, most, isPresent)
 }
 
 // selectRows returns rows in [from, end) that are selected by their page.partitionIDs, at most the given number.
-func (q *queue) selectRows(from, end uint64, most int, selected func(to int32) bool) (rows []outboxRowRef) {
+func (q *queue) selectRows(from, end uint64, most int, selected func(to int32) bool) (rows []rowRef) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, p := range q.pagesLocked(from) {
@@ -170,8 +170,8 @@ func (q *queue) selectRows(from, end uint64, most int, selected func(to int32) b
 }
 
 // chunks returns the selected rows before end, pageMax at a time. The queue may change in between.
-func (q *queue) chunks(end uint64, selected func(to int32) bool) iter.Seq[[]outboxRowRef] {
-	return func(yield func([]outboxRowRef) bool) {
+func (q *queue) chunks(end uint64, selected func(to int32) bool) iter.Seq[[]rowRef] {
+	return func(yield func([]rowRef) bool) {
 		for from := uint64(0); ; {
 			rows := q.selectRows(from, end, pageMax, selected)
 			if len(rows) == 0 {
@@ -191,7 +191,7 @@ func (q *queue) markReadUpTo(position uint64) {
 }
 
 // markRowsRemoved records rows that a relay has moved to the rejected ones.
-func (q *queue) markRowsRemoved(rows ...outboxRowRef) {
+func (q *queue) markRowsRemoved(rows ...rowRef) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, r := range rows {
@@ -253,14 +253,14 @@ func (q *queue) checkTables(ctx context.Context, on connection) error {
 	return nil
 }
 
-// outboxRowRef is a row with its position.
-type outboxRowRef struct {
+// rowRef is a row with its position.
+type rowRef struct {
 	position uint64
 	id       int64
 	sum      checksum
 }
 
-func idsOf(rows []outboxRowRef) []int64 {
+func idsOf(rows []rowRef) []int64 {
 	ids := make([]int64, len(rows))
 	for i, r := range rows {
 		ids[i] = r.id
@@ -269,9 +269,9 @@ func idsOf(rows []outboxRowRef) []int64 {
 }
 
 // excludeRows removes the rows that have the ids of others.
-func excludeRows(rows, others []outboxRowRef) []outboxRowRef {
+func excludeRows(rows, others []rowRef) []rowRef {
 	ids := newIDSet(idsOf(others))
-	return slices.DeleteFunc(rows, func(r outboxRowRef) bool { return ids.has(r.id) })
+	return slices.DeleteFunc(rows, func(r rowRef) bool { return ids.has(r.id) })
 }
 
 // page has the rows of consecutive positions, in the order of their ids. It is a row of {_order}, whose column rows has the ids,
@@ -293,7 +293,7 @@ const (
 // isPresent reports whether a position with a given value in page.partitionIDs has a row.
 func isPresent(partitionID int32) bool { return partitionID != absentPartition }
 
-func newPage(first uint64, rows []outboxRowRef) page {
+func newPage(first uint64, rows []rowRef) page {
 	p := page{first, make([]int64, len(rows)), make([]checksum, len(rows)), make([]int32, len(rows))}
 	for i, r := range rows {
 		p.rows[i], p.sums[i] = r.id, r.sum
@@ -331,7 +331,7 @@ func parsePage(first uint64, text string) (page, error) {
 }
 
 // encode returns the saved form of the page, without the given rows of it.
-func (p *page) encode(without []outboxRowRef) []int64 {
+func (p *page) encode(without []rowRef) []int64 {
 	n := len(p.rows)
 	numbers := make([]int64, 2*n+1)
 	numbers[n] = checksumSeparator
@@ -349,8 +349,8 @@ func (p *page) encode(without []outboxRowRef) []int64 {
 
 func (p *page) end() uint64 { return p.first + uint64(len(p.rows)) }
 
-func (p *page) row(i int) outboxRowRef {
-	return outboxRowRef{p.first + uint64(i), p.rows[i], p.sums[i]}
+func (p *page) row(i int) rowRef {
+	return rowRef{p.first + uint64(i), p.rows[i], p.sums[i]}
 }
 
 // idSet is a set of ids, most of which are consecutive.

@@ -86,13 +86,13 @@ func (r *reader) TryNext() (record *journal.Record, position uint64, ok bool, er
 }
 
 // read reads the rows with the next positions, in order. It revokes the positions of rows that are missing or different.
-func (r *reader) read(places []outboxRowRef) error {
+func (r *reader) read(places []rowRef) error {
 	places, most := r.queue.sizeLimit.apply(places)
 	at, bytes, others := 0, 0, 0
-	var different []outboxRowRef
-	missing := func(rows []outboxRowRef) {
+	var different []rowRef
+	missing := func(rows []rowRef) {
 		for _, p := range rows {
-			different = append(different, outboxRowRef{p.position, p.id, 0})
+			different = append(different, rowRef{p.position, p.id, 0})
 		}
 	}
 	r.buffer = slices.Grow(r.buffer, len(places))
@@ -107,7 +107,7 @@ func (r *reader) read(places []outboxRowRef) error {
 		bytes, others = bytes+len(s.record.Value)+int(min(s.oversize.Int64, readBytesMax)), others+len(s.record.Key)+len(s.headers)
 		at = int(s.n)
 		if p := places[at-1]; s.sum != p.sum {
-			different = append(different, outboxRowRef{p.position, p.id, s.sum})
+			different = append(different, rowRef{p.position, p.id, s.sum})
 		} else if s.oversize.Valid {
 			broken[p.position] = fmt.Errorf("it is too large: it has at least %d bytes, and max.request.size is %d", s.oversize.Int64, most)
 		} else if err := finishRecord(&s.record, s.headers); err != nil {
@@ -135,7 +135,7 @@ func (r *reader) read(places []outboxRowRef) error {
 	r.next, r.limit = places[at-1].position+1, min(fit+1, readGrowth*r.limit, readMax)
 	r.queue.markReadUpTo(r.next)
 	for _, position := range slices.Sorted(maps.Keys(broken)) {
-		if err := r.queue.refuse(position, broken[position].Error()); err != nil {
+		if err := r.queue.rejectRow(position, broken[position].Error()); err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestSizeLimit_AppliesOnlyToRowsThatNoRelayCanHaveSent(t *testing.T) {
-	saved, rows := sizeLimit{Bytes: 100, From: 5, Generation: 7}, []outboxRowRef{{position: 8}, {position: 9}}
+	saved, rows := sizeLimit{Bytes: 100, From: 5, Generation: 7}, []rowRef{{position: 8}, {position: 9}}
 	for name, c := range map[string]struct {
 		limit sizeLimit
 		rows  int

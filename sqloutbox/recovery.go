@@ -267,7 +267,7 @@ func (q *queue) hasRestoredPages(ctx context.Context, before *checkpointExtras) 
 	if err != nil {
 		return false, err
 	}
-	var unlisted []outboxRowRef
+	var unlisted []rowRef
 	for _, r := range ranges {
 		unlisted = append(unlisted, q.selectRows(r.from, r.to, math.MaxInt, isPresent)...)
 	}
@@ -276,7 +276,7 @@ func (q *queue) hasRestoredPages(ctx context.Context, before *checkpointExtras) 
 }
 
 // countUnchanged returns how many rows the table has. A rejected row stays in its page, but not in the table.
-func (q *queue) countUnchanged(ctx context.Context, all []outboxRowRef) (n int, err error) {
+func (q *queue) countUnchanged(ctx context.Context, all []rowRef) (n int, err error) {
 	for rows := range slices.Chunk(all, pageMax) {
 		changed, err := q.lease.changedRows(ctx, q.lease.db, rows)
 		if err != nil {
@@ -299,7 +299,7 @@ func (q *queue) hasPagesWithoutChecksums() bool {
 //   - The row is before its partition's checkpoint, and either the view is younger than the page, or the earlier relay has resigned
 //     and so has removed all rows that it had finished.
 func (q *queue) upgrade(ctx context.Context) error {
-	var updated []outboxRowRef
+	var updated []rowRef
 	for n := range q.mu.pages {
 		p := &q.mu.pages[n]
 		if p.sums != nil {

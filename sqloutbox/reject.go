@@ -37,8 +37,8 @@ const (
 	sameKey = `f.topic = {exactly}r.topic and cast(f.key {as bytes}) = cast({sent key} {as bytes})`
 )
 
-// refuse moves the row at a position to the rejected ones.
-func (q *queue) refuse(position uint64, reason string) error {
+// rejectRow moves the row at a position to the rejected ones.
+func (q *queue) rejectRow(position uint64, reason string) error {
 	if q.held != nil {
 		q.held.Lock()
 		defer q.held.Unlock()
@@ -47,7 +47,7 @@ func (q *queue) refuse(position uint64, reason string) error {
 	if !ok { // the row was rejected twice, or was deleted
 		return nil
 	}
-	rows := []outboxRowRef{row}
+	rows := []rowRef{row}
 	if err := q.avoidIDCollisions(q.ctx, rows); err != nil {
 		return err
 	}
@@ -94,8 +94,8 @@ func withoutFourByteRunes(text string) string {
 // moveToRejected moves those rows to the rejected ones that a query selects, and returns them. In the same transaction it saves the gaps
 // that the table does not have yet. If another relay has taken over, it moves none.
 func (q *queue) moveToRejected(
-	ctx context.Context, on connection, query string, rows []outboxRowRef, args ...any,
-) (moved []outboxRowRef, err error) {
+	ctx context.Context, on connection, query string, rows []rowRef, args ...any,
+) (moved []rowRef, err error) {
 	q.saving.Lock()
 	defer q.saving.Unlock()
 	q.moving.Store(true)
@@ -125,7 +125,7 @@ func (q *queue) moveToRejected(
 }
 
 // moveRows moves the rows that a query selects, except those that no longer have their checksums.
-func (l *lease) moveRows(ctx context.Context, tx querier, query string, rows []outboxRowRef, args ...any) (moved []outboxRowRef, err error) {
+func (l *lease) moveRows(ctx context.Context, tx querier, query string, rows []rowRef, args ...any) (moved []rowRef, err error) {
 	args = slices.Concat([]any{l.idListArgument(rows)}, args, []any{l.generation})
 	const insert = `insert into {_refused} (id, topic, "key", value, headers, "partition", created_at, error) `
 	copied, err := l.dialect.insertRejected(ctx, l, tx, insert+query, args)
@@ -140,7 +140,7 @@ func (l *lease) moveRows(ctx context.Context, tx querier, query string, rows []o
 		}
 	}
 	inserted := newIDSet(copied)
-	moved = slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return !inserted.has(r.id) })
+	moved = slices.DeleteFunc(slices.Clone(rows), func(r rowRef) bool { return !inserted.has(r.id) })
 	updated, err := l.deleteRows(ctx, tx, moved)
 	if err != nil || len(updated) == 0 {
 		return moved, err
@@ -153,7 +153,7 @@ func (l *lease) moveRows(ctx context.Context, tx querier, query string, rows []o
 }
 
 // avoidIDCollisions renumbers the rejected rows if a rejected row has the id of a row that may be moved, because the ids were set back.
-func (q *queue) avoidIDCollisions(ctx context.Context, rows []outboxRowRef) error {
+func (q *queue) avoidIDCollisions(ctx context.Context, rows []rowRef) error {
 	taken, err := queryValue[bool](ctx, q.lease, q.lease.db,
 		`select exists (select 1 from {rows} join {_refused} using (id) where id {listed})`, q.lease.idListArgument(rows))
 	if err != nil || !taken {
@@ -298,7 +298,7 @@ func (q *queue) holdLaterRowsLocked(position uint64, key topicKey, partition int
 			break
 		}
 		position = rows[len(rows)-1].position
-		rows = slices.DeleteFunc(rows, func(r outboxRowRef) bool { return r.position >= end })
+		rows = slices.DeleteFunc(rows, func(r rowRef) bool { return r.position >= end })
 		if err := q.avoidIDCollisions(q.ctx, rows); err != nil {
 			return err
 		}
@@ -311,7 +311,7 @@ func (q *queue) holdLaterRowsLocked(position uint64, key topicKey, partition int
 }
 
 // holdNewRowsLocked moves those rows without positions that follow a rejected row with the same key. It returns the others.
-func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]outboxRowRef, error) {
+func (q *queue) holdNewRowsLocked(ctx context.Context, rows []rowRef) ([]rowRef, error) {
 	keys, err := q.queryHeldKeysLocked(ctx)
 	if err != nil || len(keys) == 0 || len(rows) == 0 {
 		return rows, err
@@ -333,9 +333,9 @@ func (q *queue) holdNewRowsLocked(ctx context.Context, rows []outboxRowRef) ([]o
 
 // checkLowerIDsLocked looks for new rows with a lower id than a rejected row of their key. Such a row may be the older one, if it was
 // updated or restored. If it was created after the rejection, the ids were set back, and the rejected rows must come first.
-func (q *queue) checkLowerIDsLocked(ctx context.Context, rows []outboxRowRef) error {
+func (q *queue) checkLowerIDsLocked(ctx context.Context, rows []rowRef) error {
 	var later, undated sql.NullInt64
-	lowest := slices.MinFunc(rows, func(a, b outboxRowRef) int { return cmp.Compare(a.id, b.id) }).id
+	lowest := slices.MinFunc(rows, func(a, b rowRef) int { return cmp.Compare(a.id, b.id) }).id
 	err := q.lease.queryRow(ctx, q.lease.db, []any{&later, &undated},
 		`select min(case when {created of r} > f.refused_at then r.id end), min(case when r.created_at is null then r.id end)
 		from {rows} r join {_refused} f on `+sameKey+` and f.id > r.id where r.id {listed} and f.id > $2`, q.lease.idListArgument(rows), lowest)

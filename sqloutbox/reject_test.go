@@ -31,7 +31,7 @@ func TestARelayThatWasReplacedRefusesNothing(t *testing.T) {
 	}{{replaced, "refuses", 0}, {working, "refuses", 1}, {replaced, "holds", 1}, {working, "holds", 3}} {
 		first, err := working.mu.pages[0].first, error(nil)
 		if step.what == "refuses" {
-			err = step.who.refuse(first, "too large")
+			err = step.who.rejectRow(first, "too large")
 		} else {
 			err = step.who.holdLaterRowsLocked(first, topicKey{"orders", "a"}, -1)
 		}
@@ -60,17 +60,17 @@ func TestARelayThatWasReplacedForgetsNoPosition(t *testing.T) {
 		t.Fatal(err)
 	}
 	replaced := work(t, db)
-	if err := replaced.Save(nil, 0); err != nil {
+	if err := replaced.saveEncoded(nil); err != nil {
 		t.Fatal(err)
 	}
-	position := work(t, db).Oldest()
-	if err := replaced.refuse(position, "too large"); err != nil {
+	position := work(t, db).State().Oldest
+	if err := replaced.rejectRow(position, "too large"); err != nil {
 		t.Fatal(err)
 	}
 	if err := replaced.Close(); !errors.Is(err, errTakenOver) {
 		t.Errorf("who was replaced ends with %v", err)
 	}
-	if now := work(t, db).Oldest(); now != position {
+	if now := work(t, db).State().Oldest; now != position {
 		t.Errorf("the row has position %d, and had %d", now, position)
 	}
 }
@@ -94,11 +94,11 @@ func TestARefusedRowIsNotCountedAmongThoseThatWait(t *testing.T) {
 			}
 		}
 	}
-	if err := q.Save(nil, 0); err != nil {
+	if err := q.saveEncoded(nil); err != nil {
 		t.Fatal(err)
 	}
 	sweep()
-	if err := q.refuse(q.Oldest(), "too large"); err != nil {
+	if err := q.rejectRow(q.State().Oldest, "too large"); err != nil {
 		t.Fatal(err)
 	}
 	if sweep(); q.Count(0) != 0 {
@@ -142,21 +142,17 @@ func TestWhereHeldRowsAreMissingIsNotedWhenTheyAreMoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := work(t, db)
-	refused := q.Oldest()
+	refused := q.State().Oldest
 	marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {ByPartition: map[int32]checkpoint.PartitionCheckpoint{1: {ProducerID: 7, From: refused}}}}}
-	text, err := marks.Encode()
-	if err != nil {
+	if err := errors.Join(q.Save(marks), q.rejectRow(refused, "too large")); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(q.Save(text, 0), q.refuse(refused, "too large")); err != nil {
-		t.Fatal(err)
-	}
-	q.RecordPartition(refused+1, "orders", 1)
+	q.Assign(refused+1, "orders", 1)
 	reason, err := q.holdReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1})
 	if err != nil || reason == "" {
 		t.Fatalf("the second row is not held: %v", err)
 	}
-	if gap := work(t, db).SequenceGap("orders", 1); gap != refused+1 { // the relay died before it moved the second row
+	if gap := work(t, db).Assign(0, "orders", 1); gap != refused+1 { // the relay died before it moved the second row
 		t.Errorf("the next relay knows of a gap at %d, want %d", gap, refused+1)
 	}
 }
@@ -176,12 +172,8 @@ func TestRowsBehindARefusedOneAreHeldOneByOneWhereKeysWereIgnored(t *testing.T) 
 			}
 			q := work(t, db)
 			marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {Partitions: 2, Rule: rule.String()}}}
-			text, err := marks.Encode()
-			if err != nil {
-				t.Fatal(err)
-			}
-			refused := q.Oldest()
-			if err := errors.Join(q.Save(text, 0), q.refuse(refused, "too large")); err != nil {
+			refused := q.State().Oldest
+			if err := errors.Join(q.Save(marks), q.rejectRow(refused, "too large")); err != nil {
 				t.Fatal(err)
 			}
 			reason, err := q.holdReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: -1})
@@ -213,27 +205,26 @@ func TestAHeldRowLeavesNoGapBehindWhichRecordsHaveNumbers(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := work(t, db)
-	refused := q.Oldest()
+	refused := q.State().Oldest
 	save := func(from uint64) error {
 		marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {ByPartition: map[int32]checkpoint.PartitionCheckpoint{1: {ProducerID: 7, Epoch: 1, From: from}}}}}
-		text, err := marks.Encode()
-		return errors.Join(err, q.Save(text, 0))
+		return q.Save(marks)
 	}
-	if err := errors.Join(q.refuse(refused, "too large"), save(refused+1)); err != nil {
+	if err := errors.Join(q.rejectRow(refused, "too large"), save(refused+1)); err != nil {
 		t.Fatal(err)
 	}
-	q.RecordPartition(refused+1, "orders", 1)
+	q.Assign(refused+1, "orders", 1)
 	if _, err := q.holdReason(refused+1, &journal.Record{Topic: "orders", Key: []byte("a"), Partition: 1}); err != nil {
 		t.Fatal(err)
 	}
-	if gap := q.SequenceGap("orders", 1); gap != refused+1 {
+	if gap := q.Assign(0, "orders", 1); gap != refused+1 {
 		t.Fatalf("the gap is at %d, want %d", gap, refused+1)
 	}
 	if err := save(refused + 2); err != nil { // the third row is about to be sent
 		t.Fatal(err)
 	}
 	for who, q := range map[string]*queue{"this": q, "the next": work(t, db)} {
-		if gap := q.SequenceGap("orders", 1); gap != 0 {
+		if gap := q.Assign(0, "orders", 1); gap != 0 {
 			t.Errorf("%s relay knows of a gap at %d", who, gap)
 		}
 	}

@@ -20,13 +20,13 @@ import (
 //  3. The positionAssigner forgets the id, and searches from there. Until then it gives no positions, so that no new row overtakes.
 
 // revokePositions revokes the positions of rows. Each comes with its current checksum, which is 0 if the table does not show the row.
-func (q *queue) revokePositions(ctx context.Context, on connection, rows []outboxRowRef) error {
+func (q *queue) revokePositions(ctx context.Context, on connection, rows []rowRef) error {
 	if len(rows) == 0 {
 		return nil
 	}
 	q.saving.Lock()
 	defer q.saving.Unlock()
-	rows = slices.DeleteFunc(rows, func(r outboxRowRef) bool { // sweep may have removed the row since it was looked for
+	rows = slices.DeleteFunc(rows, func(r rowRef) bool { // sweep may have removed the row since it was looked for
 		_, there := q.row(r.position)
 		return !there
 	})
@@ -34,7 +34,7 @@ func (q *queue) revokePositions(ctx context.Context, on connection, rows []outbo
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	updated := slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return r.sum == 0 })
+	updated := slices.DeleteFunc(slices.Clone(rows), func(r rowRef) bool { return r.sum == 0 })
 	q.mu.Lock()
 	for _, r := range slices.Concat(rows, q.laterRowsOfSameKeysLocked(updated)) {
 		q.revokePositionLocked(r)
@@ -43,14 +43,14 @@ func (q *queue) revokePositions(ctx context.Context, on connection, rows []outbo
 	if err := q.flushLocked(ctx, on); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(rows, func(r outboxRowRef) bool { return r.sum == 0 }); i >= 0 {
+	if i := slices.IndexFunc(rows, func(r rowRef) bool { return r.sum == 0 }); i >= 0 {
 		q.log.Warn("rows were deleted or hidden by another session, and may not have been sent", "rows", len(rows)-len(updated), "first", rows[i].id)
 	}
 	q.logUpdatedRows(updated)
 	return nil
 }
 
-func (q *queue) logUpdatedRows(rows []outboxRowRef) {
+func (q *queue) logUpdatedRows(rows []rowRef) {
 	if len(rows) > 0 {
 		q.log.Warn("rows were updated, and get new positions; Kafka may also have them as they were before, and later rows of their keys first", "rows", len(rows), "first", rows[0].id)
 	}
@@ -58,8 +58,8 @@ func (q *queue) logUpdatedRows(rows []outboxRowRef) {
 
 // excludeRejected removes the rows that a relay has moved to the rejected ones, and marks their positions as absent. It returns
 // errHidden if that is why rows are missing.
-func (q *queue) excludeRejected(ctx context.Context, on connection, rows []outboxRowRef) ([]outboxRowRef, error) {
-	if !slices.ContainsFunc(rows, func(r outboxRowRef) bool { return r.sum == 0 }) {
+func (q *queue) excludeRejected(ctx context.Context, on connection, rows []rowRef) ([]rowRef, error) {
+	if !slices.ContainsFunc(rows, func(r rowRef) bool { return r.sum == 0 }) {
 		return rows, nil
 	}
 	if err := q.lease.checkNotHidden(ctx, on); err != nil {
@@ -70,7 +70,7 @@ func (q *queue) excludeRejected(ctx context.Context, on connection, rows []outbo
 		return nil, err
 	}
 	rejected := newIDSet(ids)
-	return slices.DeleteFunc(rows, func(r outboxRowRef) bool {
+	return slices.DeleteFunc(rows, func(r rowRef) bool {
 		moved := r.sum == 0 && rejected.has(r.id)
 		if moved {
 			q.markRowsRemoved(r)
@@ -81,7 +81,7 @@ func (q *queue) excludeRejected(ctx context.Context, on connection, rows []outbo
 
 // laterRowsOfSameKeysLocked returns the rows that keep the order of a key if they get new positions together with updated rows: later
 // rows of that key that have certainly not been sent. A row that may have been sent stays, and so do the key's rows before it.
-func (q *queue) laterRowsOfSameKeysLocked(updated []outboxRowRef) (followers []outboxRowRef) {
+func (q *queue) laterRowsOfSameKeysLocked(updated []rowRef) (followers []rowRef) {
 	first, own := make(map[int32]int64), make(idSet) // the smallest updated id of each key, and all of them
 	for _, r := range updated {
 		if id, there := first[r.sum.topicAndKeyHash()]; !there || r.id < id {
@@ -111,7 +111,7 @@ func (q *queue) laterRowsOfSameKeysLocked(updated []outboxRowRef) (followers []o
 }
 
 // revokePositionLocked is step 1 for a row with its current checksum.
-func (q *queue) revokePositionLocked(r outboxRowRef) {
+func (q *queue) revokePositionLocked(r rowRef) {
 	p, i := q.findLocked(r.position)
 	if p == nil {
 		return
@@ -200,7 +200,7 @@ func (p *positionAssigner) checkUnackedRows(ctx context.Context) error {
 	p.mu.Lock()
 	p.unacked.end = p.mu.lastForwarded + 1
 	p.mu.Unlock()
-	finished := func(r outboxRowRef) bool { return p.completed.Has(r.position) }
+	finished := func(r rowRef) bool { return p.completed.Has(r.position) }
 	for rows := range p.chunks(end, func(to int32) bool { return to > 0 }) {
 		changed, err := p.lease.changedRows(ctx, p.lease.pinnedConnection(), slices.DeleteFunc(rows, finished))
 		if err != nil {
@@ -280,7 +280,7 @@ func (c *checksum) Scan(column any) error {
 }
 
 // checksums returns the current checksums of those rows that the table has, by id.
-func (l *lease) checksums(ctx context.Context, on querier, rows []outboxRowRef) (map[int64]checksum, error) {
+func (l *lease) checksums(ctx context.Context, on querier, rows []rowRef) (map[int64]checksum, error) {
 	sums := make(map[int64]checksum)
 	var id int64
 	var sum checksum
@@ -295,16 +295,16 @@ func (l *lease) checksums(ctx context.Context, on querier, rows []outboxRowRef) 
 }
 
 // withCurrentChecksums returns rows with the checksums that they have now.
-func (l *lease) withCurrentChecksums(ctx context.Context, on connection, rows []outboxRowRef) (now []outboxRowRef, err error) {
+func (l *lease) withCurrentChecksums(ctx context.Context, on connection, rows []rowRef) (now []rowRef, err error) {
 	sums, err := l.checksums(ctx, on, rows)
 	for _, r := range rows {
-		now = append(now, outboxRowRef{r.position, r.id, sums[r.id]})
+		now = append(now, rowRef{r.position, r.id, sums[r.id]})
 	}
 	return now, err
 }
 
 // changedRows returns the rows that are different or missing, with the checksums that they have now.
-func (l *lease) changedRows(ctx context.Context, on connection, rows []outboxRowRef) (changed []outboxRowRef, err error) {
+func (l *lease) changedRows(ctx context.Context, on connection, rows []rowRef) (changed []rowRef, err error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
@@ -321,7 +321,7 @@ func (l *lease) changedRows(ctx context.Context, on connection, rows []outboxRow
 }
 
 // filterUnchanged returns the rows that still have their checksums.
-func (l *lease) filterUnchanged(ctx context.Context, tx querier, rows []outboxRowRef) ([]outboxRowRef, error) {
+func (l *lease) filterUnchanged(ctx context.Context, tx querier, rows []rowRef) ([]rowRef, error) {
 	now, err := l.checksums(ctx, tx, rows)
-	return slices.DeleteFunc(slices.Clone(rows), func(r outboxRowRef) bool { return now[r.id] != r.sum }), err
+	return slices.DeleteFunc(slices.Clone(rows), func(r rowRef) bool { return now[r.id] != r.sum }), err
 }

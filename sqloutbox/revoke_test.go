@@ -47,14 +47,13 @@ func readKeys(t *testing.T, q *queue) (keys []string) {
 // finish saves marks by which the first rows were sent.
 func finish(t *testing.T, q *queue, rows int) {
 	t.Helper()
-	first := q.Oldest()
+	first := q.State().Oldest
 	for i := range uint64(rows) {
-		q.RecordPartition(first+i, "orders", 0)
+		q.Assign(first+i, "orders", 0)
 	}
 	q.Complete(rows, func(i int) uint64 { return first + uint64(i) })
 	marks := checkpoint.Checkpoint{Topics: map[string]checkpoint.TopicCheckpoint{"orders": {ByPartition: map[int32]checkpoint.PartitionCheckpoint{0: {From: first + uint64(rows)}}}}}
-	text, err := marks.Encode()
-	if err := errors.Join(err, q.Save(text, 0)); err != nil {
+	if err := q.Save(marks); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -63,9 +62,9 @@ func TestOnlyRowsThatOthersRemovedOrUpdatedHaveVanished(t *testing.T) {
 	t.Parallel()
 	db := tenRows(t)
 	q := work(t, db)
-	first := q.Oldest()
+	first := q.State().Oldest
 	finish(t, q, 2)
-	if err := errors.Join(q.sweepFinishedRows(t.Context()), q.refuse(first+2, "too large")); err != nil {
+	if err := errors.Join(q.sweepFinishedRows(t.Context()), q.rejectRow(first+2, "too large")); err != nil {
 		t.Fatal(err)
 	}
 	q = work(t, db)
@@ -140,7 +139,7 @@ func TestNoRowFollowsAnUpdatedOnePastARowThatMayBeSent(t *testing.T) {
 	db := tenRows(t)
 	execute(t, db, `update omnibus_outbox set key = 'k' where id < 5`)
 	q := work(t, db)
-	if _, _, _, err := q.ReadFrom(q.Oldest() + 2).TryNext(); err != nil {
+	if _, _, _, err := q.ReadFrom(q.State().Oldest + 2).TryNext(); err != nil {
 		t.Fatal(err)
 	}
 	execute(t, db, `update omnibus_outbox set value = 'new' where id = 1`)
@@ -149,8 +148,8 @@ func TestNoRowFollowsAnUpdatedOnePastARowThatMayBeSent(t *testing.T) {
 		t.Errorf("revoked are %v, want the rows 1 and 4", q.mu.revoked)
 	}
 	execute(t, db, `insert into omnibus_outbox (topic, key) values ('orders', 'k')`)
-	next := q.NextPosition()
-	if _, err := (&positionAssigner{queue: q, seen: noID, begin: noID}).pollNewRows(t.Context()); err != nil || q.NextPosition() != next {
+	next := q.State().Next
+	if _, err := (&positionAssigner{queue: q, seen: noID, begin: noID}).pollNewRows(t.Context()); err != nil || q.State().Next != next {
 		t.Errorf("a new row got a position before the revoked ones (%v)", err)
 	}
 }

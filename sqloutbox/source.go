@@ -11,69 +11,32 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/journal"
 )
 
-// This file is where the relay meets the forwarder. The producer takes the queue for its journal.
+// This file makes the queue a forwarder.Source.
 
 // openProducer returns the producer that sends the rows.
 func (q *queue) openProducer(ctx context.Context, config omnibus.Config) (*omnibus.Producer, error) {
-	q.tracer, config.Journal = findRelayTracer(config.Interceptors), source{q}
+	q.tracer, config.Journal = findRelayTracer(config.Interceptors), queueJournal{q}
 	return omnibus.Open(ctx, config)
 }
 
-// source is the queue as a forwarder.Source, and as the omnibus.Journal of the relay's producer.
-type source struct{ *queue }
+// queueJournal is the omnibus.Journal of the relay's producer.
+type queueJournal struct{ source *queue }
 
-func (s source) Validate() error                 { return nil }
-func (s source) Open() (forwarder.Source, error) { return s, nil }
+func (queueJournal) Validate() error                   { return nil }
+func (j queueJournal) Open() (forwarder.Source, error) { return j.source, nil }
 
-func (s source) Traits() forwarder.Traits {
-	return forwarder.Traits{Resend: s.resend, ResendOption: "omnibus relay --on-doubt again (Relay.Again)", HoldsKeys: s.held != nil}
+func (q *queue) Traits() forwarder.Traits {
+	return forwarder.Traits{Resend: q.resend, ResendOption: "omnibus relay --on-doubt again (Relay.Again)", HoldsKeys: q.held != nil}
 }
 
-func (s source) State() forwarder.State {
-	oldest, next := s.Oldest(), s.NextPosition()
-	return forwarder.State{Oldest: oldest, Readable: next - 1, Next: next, OwnTimestamps: true, Err: s.Err()}
-}
-
-func (s source) Assign(position uint64, topic string, partition int32) (gap uint64) {
-	s.RecordPartition(position, topic, partition)
-	return s.SequenceGap(topic, partition)
-}
-
-func (s source) Admit(position uint64, r *journal.Record, _ bool) (a forwarder.Admission, err error) {
-	if s.held != nil {
-		a.Reject, err = s.holdReason(position, r)
-	}
-	a.Callback = s.Callback(r)
-	return a, err
-}
-
-func (s source) Save(cp checkpoint.Checkpoint) error {
-	text, err := cp.Encode()
-	if err != nil {
-		return err
-	}
-	return s.queue.Save(text, cp.Done)
-}
-
-// Reject moves the row in one transaction, so its rejection need not be saved first. A row's tag is its position.
-func (s source) Reject(_ context.Context, position uint64, _ journal.Record, reason string, _ func() error) (tag uint64, err error) {
-	return position, s.refuse(position, reason)
-}
-
-// Oldest returns the first position that may have a row.
-func (q *queue) Oldest() uint64 {
+func (q *queue) State() forwarder.State {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	s := forwarder.State{Oldest: q.mu.next, Readable: q.mu.next - 1, Next: q.mu.next, OwnTimestamps: true, Err: q.mu.err}
 	if len(q.mu.pages) > 0 {
-		return q.mu.pages[0].first
+		s.Oldest = q.mu.pages[0].first
 	}
-	return q.mu.next
-}
-
-func (q *queue) NextPosition() uint64 {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.mu.next
+	return s
 }
 
 func (q *queue) WaitReadable(ctx context.Context, position uint64) error {
@@ -121,8 +84,29 @@ func (q *queue) Has(position uint64) bool {
 	if !ok {
 		return false
 	}
-	now, err := q.lease.withCurrentChecksums(q.ctx, q.lease.db, []outboxRowRef{saved})
+	now, err := q.lease.withCurrentChecksums(q.ctx, q.lease.db, []rowRef{saved})
 	return err != nil || now[0] == saved && saved.sum != 0 || q.revokePositions(q.ctx, q.lease.db, now) != nil // after an error the row is not given up
+}
+
+// Assign records the partition of a row. The row is finished when the partition's checkpoint is after it.
+func (q *queue) Assign(position uint64, topic string, partition int32) (gap uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	to := broker.TopicPartition{Topic: topic, Partition: partition}
+	q.mu.lastForwarded = max(q.mu.lastForwarded, position)
+	if p, i := q.findLocked(position); p != nil {
+		p.partitionIDs[i] = q.partitionIDLocked(to)
+		q.mu.sweepDue = q.mu.sweepDue || position < q.mu.from[p.partitionIDs[i]]
+	}
+	return q.mu.gaps[to].Position
+}
+
+func (q *queue) Admit(position uint64, r *journal.Record, _ bool) (a forwarder.Admission, err error) {
+	if q.held != nil {
+		a.Reject, err = q.holdReason(position, r)
+	}
+	a.Callback = q.traceCallback(r)
+	return a, err
 }
 
 func (q *queue) Checkpoint() []byte {
@@ -131,29 +115,34 @@ func (q *queue) Checkpoint() []byte {
 	return q.mu.checkpoint
 }
 
-// Complete implements forwarder.Source.
+// Save leaves the removal of rows to sweepFinishedRows.
+func (q *queue) Save(cp checkpoint.Checkpoint) error {
+	text, err := cp.Encode()
+	if err != nil {
+		return err
+	}
+	return q.saveEncoded(text)
+}
+
+func (q *queue) saveEncoded(text []byte) error {
+	q.saving.Lock()
+	defer q.saving.Unlock()
+	return q.saveLocked(q.ctx, q.lease.db, text)
+}
+
 func (q *queue) Complete(count int, positionOf func(i int) uint64) {
 	q.completed.Add(count, positionOf)
 }
 
-// MissingPositions implements forwarder.Source.
 func (q *queue) MissingPositions() []uint64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(q.mu.missing), q.completed.Has)
 }
 
-// Save saves checkpoints. It leaves the removal of rows to sweep.
-func (q *queue) Save(text []byte, _ uint64) error {
-	q.saving.Lock()
-	defer q.saving.Unlock()
-	return q.saveLocked(q.ctx, q.lease.db, text)
-}
-
-func (q *queue) Err() error {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.mu.err
+// Reject moves the row in one transaction, so its rejection need not be saved first. A row's tag is its position.
+func (q *queue) Reject(_ context.Context, position uint64, _ journal.Record, reason string, _ func() error) (tag uint64, err error) {
+	return position, q.rejectRow(position, reason)
 }
 
 func (q *queue) Close() (err error) {
@@ -166,32 +155,11 @@ func (q *queue) Close() (err error) {
 	q.mu.Lock()
 	q.mu.closed = true
 	q.mu.Unlock()
-	return q.Save(q.Checkpoint(), 0)
+	return q.saveEncoded(q.Checkpoint())
 }
 
-// RecordPartition records the partition of a row. The row is finished when the partition's checkpoint is after it.
-func (q *queue) RecordPartition(position uint64, topic string, partition int32) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.mu.lastForwarded = max(q.mu.lastForwarded, position)
-	if p, i := q.findLocked(position); p != nil {
-		p.partitionIDs[i] = q.partitionIDLocked(broker.TopicPartition{Topic: topic, Partition: partition})
-		q.mu.sweepDue = q.mu.sweepDue || position < q.mu.from[p.partitionIDs[i]]
-	}
-}
-
-// SequenceGap returns the position of a partition's gap, or 0.
-func (q *queue) SequenceGap(topic string, partition int32) uint64 {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if len(q.mu.gaps) == 0 {
-		return 0
-	}
-	return q.mu.gaps[broker.TopicPartition{Topic: topic, Partition: partition}].Position
-}
-
-// Callback returns the callback for an attempt to send a row, or nil.
-func (q *queue) Callback(r *journal.Record) any {
+// traceCallback returns the callback for an attempt to send a row, or nil.
+func (q *queue) traceCallback(r *journal.Record) any {
 	if q.tracer == nil || len(r.Headers) == 0 {
 		return nil
 	}

@@ -90,7 +90,7 @@ func (sqlite) begin(ctx context.Context, _ *lease, on connection) (transaction, 
 }
 
 // deleteUnchanged compares first: no other transaction writes until this one ends.
-func (sqlite) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []outboxRowRef) (deleted int, err error) {
+func (sqlite) deleteUnchanged(ctx context.Context, l *lease, tx querier, rows []rowRef) (deleted int, err error) {
 	if rows, err = l.filterUnchanged(ctx, tx, rows); err != nil {
 		return 0, err
 	}

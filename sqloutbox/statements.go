@@ -51,7 +51,7 @@ func (l *lease) setDialect(d dialect) { l.dialect, l.names = d, l.replacer(d, l.
 func (l *lease) expandSQL(statement string) string { return l.names.Replace(statement) }
 
 // idListArgument returns the ids of rows as an argument for {listed}.
-func (l *lease) idListArgument(rows []outboxRowRef) string { return l.dialect.formatArray(idsOf(rows)) }
+func (l *lease) idListArgument(rows []rowRef) string { return l.dialect.formatArray(idsOf(rows)) }
 
 // pinnedConnection returns the connection for the goroutine that remembers which rows exist. Its session ends if the server crashes, after
 // which the database may have fewer rows.

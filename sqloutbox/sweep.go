@@ -24,7 +24,7 @@ func nextSweepLimit(limit, rows int, took time.Duration) int {
 
 // sweepBatch has the next rows to remove, the first positions of pages without other rows, and what remains of other pages.
 type sweepBatch struct {
-	rows  []outboxRowRef
+	rows  []rowRef
 	pages []int64
 	left  []pageUpdate
 }
@@ -44,7 +44,7 @@ func (q *queue) sweepFinishedRows(ctx context.Context) error {
 	if len(done.rows)+len(done.pages) == 0 {
 		return nil
 	}
-	var updated []outboxRowRef
+	var updated []rowRef
 	began := time.Now()
 	err := q.lease.withAtomicTx(ctx, q.lease.pinnedConnection(), func(tx querier) (err error) {
 		// This comes first: this relay may not know which rows its successor still has.
@@ -125,7 +125,7 @@ func (q *queue) addFinishedLocked(p *page, done *sweepBatch) (empty bool) {
 }
 
 // forgetDeletedRows removes from memory what sweep has removed from the tables. The ids of updated rows are left to the positionAssigner.
-func (q *queue) forgetDeletedRows(done sweepBatch, updated []outboxRowRef) {
+func (q *queue) forgetDeletedRows(done sweepBatch, updated []rowRef) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	n := 0
@@ -151,7 +151,7 @@ func (q *queue) forgetDeletedRows(done sweepBatch, updated []outboxRowRef) {
 
 // deleteRows deletes those rows that still have their checksums. It returns the others that the table has, with their current
 // checksums.
-func (l *lease) deleteRows(ctx context.Context, tx querier, rows []outboxRowRef) (updated []outboxRowRef, err error) {
+func (l *lease) deleteRows(ctx context.Context, tx querier, rows []rowRef) (updated []rowRef, err error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
@@ -176,7 +176,7 @@ func (l *lease) deleteRows(ctx context.Context, tx querier, rows []outboxRowRef)
 		case r.sum:
 			return nil, l.noRowsAffectedError("delete", "")
 		default:
-			updated = append(updated, outboxRowRef{r.position, r.id, sum})
+			updated = append(updated, rowRef{r.position, r.id, sum})
 		}
 	}
 	return updated, nil

@@ -59,14 +59,14 @@ func (v view) eventExpression(table, serial, hash string) string {
 // errWrongView means that the view returns other data than the events of the outbox, which would be deleted unsent.
 var errWrongView = fatalError{errors.New("the view does not return the events of the outbox")}
 
-func (view) checkStable(ctx context.Context, l *lease, revoked []outboxRowRef) error {
-	i := slices.IndexFunc(revoked, func(r outboxRowRef) bool { return r.sum != 0 })
+func (view) checkStable(ctx context.Context, l *lease, revoked []rowRef) error {
+	i := slices.IndexFunc(revoked, func(r rowRef) bool { return r.sum != 0 })
 	if i < 0 {
 		return nil
 	}
 	last := revoked[i]
 	for range 5 {
-		now, err := l.withCurrentChecksums(ctx, l.pinnedConnection(), []outboxRowRef{last})
+		now, err := l.withCurrentChecksums(ctx, l.pinnedConnection(), []rowRef{last})
 		if err != nil || now[0] == last {
 			return err
 		}
