@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// TestPerfHalfTheCPU checks the promise in docs/schemas.md. The serializers take turns, and the minimum of each counts,
+// TestPerfHalfTheCPU compares our serializers with Confluent's. The serializers take turns, and the minimum of each counts,
 // because it comes from a round in which the machine did nothing else.
 func TestPerfHalfTheCPU(t *testing.T) {
 	const rounds, records = 15, 2000
