@@ -20,6 +20,9 @@ import (
 //
 // The invariant: while a topic has a queue, no new record of it goes to a partition. One goroutine for each queue passes the
 // oldest record to Producer.enqueue, as its caller would have done (held_drain.go), and removes the queue when it is empty.
+//
+// A record returns its memory before it moves into a batch. It counts against the limit for held records until it is there: a later
+// record that took this memory would wait behind it for good.
 type heldRecords struct {
 	producer *Producer
 	enabled  bool
@@ -35,6 +38,8 @@ type heldRecords struct {
 	mu struct {
 		sync.Mutex
 		closed bool
+		moving int           // bytes that records have returned which are not in a batch yet
+		moved  chan struct{} // made for a waiter; closed when moving falls
 	}
 }
 
@@ -51,6 +56,7 @@ type heldRecord struct {
 	opts     accumulator.AppendOptions
 	delivery *heldDelivery    // nil if the caller got none
 	charge   *bufferpool.Slab // nil if the queue's credit was enough
+	returned int              // the bytes of charge, once it is returned
 	left     chan struct{}    // made for a waiter; closed when the record has left the queue
 }
 
@@ -192,22 +198,44 @@ func (h *heldRecords) chargeAndPush(ctx context.Context, r *heldRecord, size int
 	queueBytes := int(min(heldQueueBytes, total/8) &^ 1023)
 	size = int(min(int64(size), total-int64(queueBytes)))
 	var queueCharge *bufferpool.Slab
-	pushed, err := h.push(r, size, &queueCharge)
-	if pushed || err != nil {
-		return err
-	}
-	if h.queue(r.Topic) != nil {
-		queueBytes = 0
-	}
-	if r.charge, err = h.charge(ctx, size+queueBytes, &r.opts); err != nil {
-		return err
-	}
-	queueCharge = r.charge.SplitCharge(queueBytes)
-	if _, err = h.push(r, size, &queueCharge); err != nil {
+	for {
+		pushed, moved, err := h.push(r, size, &queueCharge)
+		pool.Put(queueCharge)
+		if pushed {
+			return nil
+		}
 		pool.Put(r.charge)
+		if r.charge = nil; moved != nil {
+			err = h.awaitMove(ctx, moved, size, &r.opts)
+		}
+		if err != nil {
+			return err
+		}
+		extra := queueBytes
+		if h.queue(r.Topic) != nil {
+			extra = 0
+		}
+		if r.charge, err = h.charge(ctx, size+extra, &r.opts); err != nil {
+			return err
+		}
+		queueCharge = r.charge.SplitCharge(extra)
 	}
-	pool.Put(queueCharge)
-	return err
+}
+
+// awaitMove waits until a record that has returned its memory is in a batch. It subtracts the time that it has waited from opts.Wait.
+func (h *heldRecords) awaitMove(ctx context.Context, moved <-chan struct{}, size int, opts *accumulator.AppendOptions) error {
+	pool, began := h.producer.pipeline.Accumulator.Pool(), time.Now()
+	if h.mayWait(opts) {
+		select {
+		case <-moved:
+			opts.Wait -= time.Since(began)
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(opts.Wait):
+		}
+	}
+	return pool.ExhaustedError(pool.Account(bufferpool.Held), size, time.Since(began))
 }
 
 // cloneRecord returns a copy that shares no memory with r, and has the time of the call if r has no timestamp.
@@ -238,19 +266,24 @@ func (h *heldRecords) charge(ctx context.Context, size int, opts *accumulator.Ap
 	return pool.Get(ctx, account, size, bufferpool.ChargeOnly, opts.Wait)
 }
 
-// push appends a record of size bytes to its queue, and reports false if it needs a charge first. A new queue
-// takes queueCharge.
-func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Slab) (bool, error) {
+// push appends a record of size bytes to its queue, and reports false if it needs a charge first. If moved is not nil, the record must
+// return its charge and wait for that channel. A new queue takes queueCharge.
+func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Slab) (pushed bool, moved <-chan struct{}, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	q := h.queue(r.Topic)
 	switch {
 	case h.mu.closed:
-		return false, ErrClosed
+		return false, nil, ErrClosed
 	case q == nil && h.producer.pipeline.CachedRoute(r.Topic) != nil:
-		return false, errQueueEnded
+		return false, nil, errQueueEnded
 	case r.charge == nil && (q == nil || q.credit < size):
-		return false, nil
+		return false, nil, nil
+	case r.charge != nil && h.crowdsOutMovingLocked():
+		if h.mu.moved == nil {
+			h.mu.moved = make(chan struct{})
+		}
+		return false, h.mu.moved, nil
 	case q == nil:
 		q, *queueCharge = &heldQueue{charge: *queueCharge}, nil
 		h.queues.Store(r.Topic, q)
@@ -264,7 +297,13 @@ func (h *heldRecords) push(r *heldRecord, size int, queueCharge **bufferpool.Sla
 	r.opts.AcceptedAt = max(pipe.Accumulator.Clock.Now(), 1)
 	pipe.Held.Add(1)
 	q.records = append(q.records, r)
-	return true, nil
+	return true, nil, nil
+}
+
+// crowdsOutMovingLocked reports whether held records have memory that moving ones may need: together they exceed the buffer's shared half.
+func (h *heldRecords) crowdsOutMovingLocked() bool {
+	pool := h.producer.pipeline.Accumulator.Pool()
+	return h.mu.moving > 0 && pool.AccountStats(pool.Account(bufferpool.Held)).Used+int64(h.mu.moving) > h.producer.settings.BufferBytes/2
 }
 
 // flush is the sender's Flush, but includes the records that are held now.

@@ -31,6 +31,9 @@ func (h *heldRecords) drain(q *heldQueue) {
 			h.fail(r, WhereMetadata, err)
 		} else {
 			h.releaseQueueCharge(q)
+			h.mu.Lock()
+			h.returnChargeLocked(r)
+			h.mu.Unlock()
 			moved = h.move(r, &partitioning)
 		}
 		r = h.advance(q, moved)
@@ -46,7 +49,7 @@ func (h *heldRecords) advance(q *heldQueue, moved bool) *heldRecord {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r := h.popLocked(q)
-	for n := 0; moved && n < burstRecords && r != nil && h.tryMove(r); n++ {
+	for n := 0; moved && n < burstRecords && r != nil && h.tryMoveLocked(r); n++ {
 		r = h.popLocked(q)
 	}
 	return r
@@ -57,6 +60,10 @@ func (h *heldRecords) popLocked(q *heldQueue) *heldRecord {
 	r := q.records[0]
 	if r.left != nil {
 		defer close(r.left) // last, so that a waiter sees whether the queue has ended
+	}
+	if h.mu.moving -= r.returned; r.returned > 0 && h.mu.moved != nil {
+		close(h.mu.moved)
+		h.mu.moved = nil
 	}
 	q.records[0], q.records = nil, q.records[1:]
 	if len(q.records) > 0 {
@@ -72,6 +79,16 @@ func (h *heldRecords) popLocked(q *heldQueue) *heldRecord {
 func (h *heldRecords) releaseQueueCharge(q *heldQueue) {
 	h.producer.pipeline.Accumulator.Pool().Put(q.charge)
 	q.charge = nil
+}
+
+// returnChargeLocked frees the memory of a record that is about to move, because its batch may need it.
+func (h *heldRecords) returnChargeLocked(r *heldRecord) {
+	if r.charge != nil {
+		r.returned = r.charge.Charged()
+		h.mu.moving += r.returned
+		h.producer.pipeline.Accumulator.Pool().Put(r.charge)
+		r.charge = nil
+	}
 }
 
 // age returns the time since a record was accepted.
@@ -112,18 +129,20 @@ func (h *heldRecords) move(r *heldRecord, partitioning *goexit.Coroutine) bool {
 	return false
 }
 
-// tryMove appends a record to its partition if that needs neither a wait nor the application's code, and reports whether it did.
-func (h *heldRecords) tryMove(r *heldRecord) bool {
+// tryMoveLocked appends a record to its partition if that needs neither a wait nor the application's code, and reports whether it did.
+func (h *heldRecords) tryMoveLocked(r *heldRecord) bool {
 	partitioner := h.producer.settings.Partitioner
-	_, builtIn := partitioner.(hashPartitioner)
-	return (partitioner == nil || builtIn) && h.enqueue(r, dontWait) == nil
+	if _, builtIn := partitioner.(hashPartitioner); partitioner != nil && !builtIn {
+		return false
+	}
+	h.returnChargeLocked(r)
+	return h.enqueue(r, dontWait) == nil
 }
 
 // enqueue passes a record to Producer.enqueue. If it is rejected, it still counts as held.
 func (h *heldRecords) enqueue(r *heldRecord, wait time.Duration) *RecordError {
 	p, opts, appended := h.producer, r.opts, false
-	p.pipeline.Accumulator.Pool().Put(r.charge) // first, because the batch may need this memory
-	r.charge, opts.Wait = nil, wait
+	opts.Wait = wait
 	p.pipeline.Held.Add(-1)
 	defer func() { // also if the partitioner ends the goroutine
 		if !appended {

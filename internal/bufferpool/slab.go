@@ -48,6 +48,9 @@ type Slab struct {
 	charged int32 // bytes, if the slab has no arena: see ChargeOnly
 }
 
+// Charged returns the bytes of a ChargeOnly slab.
+func (s *Slab) Charged() int { return int(s.charged) }
+
 // SplitCharge moves a part of a ChargeOnly slab to a new one, so that the two can be returned separately.
 func (s *Slab) SplitCharge(bytes int) *Slab {
 	s.charged -= int32(bytes)

@@ -196,6 +196,18 @@ func TestAHeldRecordMayBeAlmostAsLargeAsTheBuffer(t *testing.T) {
 	})
 }
 
+// A record that is larger than its broker's share of the buffer needs the memory that it was held in. The next one is waiting for that.
+func TestALargeHeldRecordIsNotStarvedByTheOnesBehindIt(t *testing.T) {
+	duringOutage(t, 1, omnibus.Config{BufferBytes: 256 << 10}, func(r *rig) {
+		time.AfterFunc(time.Second, r.endOutage)
+		for range 3 {
+			r.enqueue(record(strings.Repeat("x", 160<<10)))
+		}
+		r.flush()
+		r.settles(3, 0, 0)
+	})
+}
+
 func TestHeldRecordsFailOneByOneAtTheirDeliveryTimeout(t *testing.T) {
 	var failed []string
 	config := omnibus.Config{DeliveryTimeout: time.Minute, OnFailure: func(e *omnibus.RecordError) {
