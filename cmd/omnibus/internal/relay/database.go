@@ -64,7 +64,7 @@ func isValidHost(name string) bool {
 // wrapError adds the exit code to a database error. It returns nil for nil.
 func (d *Database) wrapError(err error) error {
 	if failure, ok := errors.AsType[*pgconn.PgError](err); ok && failure.SQLState() == sqlStateNoTable || errors.Is(err, errMySQLNoTable) {
-		return cli.UsageError(fmt.Errorf("the outbox %s does not exist: create it with omnibus relay init", d.Table))
+		return cli.UsageError(fmt.Errorf("the outbox %s or one of the relay's tables does not exist: create it with omnibus relay init", d.Table))
 	}
 	if _, invalid := errors.AsType[*omnibus.ConfigError](err); invalid {
 		return cli.UsageError(err)
