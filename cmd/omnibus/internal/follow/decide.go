@@ -335,7 +335,9 @@ func (d *decision) classifyRest() {
 	}
 	slices.SortStableFunc(rest, longestFirst)
 	rest = slices.DeleteFunc(rest, d.addIfCopy) // first, because the copy of a known stream may prove a form
-	slices.SortStableFunc(rest, func(a, b *file) int { return cmp.Or(longestFirst(a, b), trueLast(a.Packed, b.Packed)) })
+	slices.SortStableFunc(rest, func(a, b *file) int {
+		return cmp.Or(longestFirst(a, b), trueLast(b.wasJustLive(), a.wasJustLive()), trueLast(a.Packed, b.Packed))
+	})
 	for _, f := range rest { // an original before its copies
 		if d.addIfCopy(f) || !f.matched && !d.isProven(f.form) {
 			continue

@@ -31,6 +31,8 @@ type world struct {
 	lines  int
 	// truncates excuses the message of that name.
 	truncates bool
+	// matchesAll means that the pattern selects rotated files too, as that of a whole folder does.
+	matchesAll bool
 
 	rows   []*row
 	open   []uint64 // the inodes that the follower keeps open
@@ -50,6 +52,12 @@ func TestDecide_SendsEachLineOnceAndInOrder(t *testing.T) {
 			w.replaceLog("app.log.1")
 		},
 		"renamecopy": func(w *world) { w.shift(); w.replaceLog("app.log.tmp"); w.copy("app.log.tmp", "app.log.1", false) },
+		"renamecopy, compress": func(w *world) {
+			w.shift()
+			w.replaceLog("app.log.tmp")
+			w.copy("app.log.tmp", "app.log.1", false)
+			w.copy("app.log.1", "app.log.1.gz", true)
+		},
 		"copytruncate": func(w *world) {
 			w.shift()
 			w.create("app.log.1", w.writer.text)
@@ -65,7 +73,7 @@ func TestDecide_SendsEachLineOnceAndInOrder(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range *seeds {
-				w := &world{random: rand.New(rand.NewPCG(seed, 0)), clock: 10, banner: []string{"", "#\n"}[seed%2]}
+				w := &world{random: rand.New(rand.NewPCG(seed, 0)), clock: 10, banner: []string{"", "#\n"}[seed%2], matchesAll: seed%8 >= 4}
 				if w.run(rotate, seed%4 < 2); w.fault != "" {
 					for _, step := range w.steps {
 						t.Log(step())
@@ -182,6 +190,7 @@ func (w *world) look(sends bool) {
 			f.name = "moved/app.log"
 		}
 		made := f.file()
+		made.matched = made.matched || w.matchesAll && made.role == rotated
 		if made.ID.Born = n.born * 1e9; strings.HasSuffix(f.name, tempSuffix) {
 			made.form = tempSuffix
 		}
