@@ -195,7 +195,10 @@ func (b *Bookmark) plan(tasks []task) (changed bool) {
 
 // NothingLeftToSend reports whether earlier runs have sent all of a list. It may only be called before Next.
 func (b *Bookmark) NothingLeftToSend() bool {
-	return b.begun && !b.Follow && len(b.state.Extents) == 0 && !b.again && len(b.Result().Failed) == 0
+	failed := b.Result().Failed
+	b.mu.Lock() // a save may drop extents
+	defer b.mu.Unlock()
+	return b.begun && !b.Follow && len(b.state.Extents) == 0 && !b.again && len(failed) == 0
 }
 
 // SkipTo makes Next skip the lines before a position.
