@@ -236,6 +236,7 @@ func TestAgent_KeepsItsRecordsFromAnotherCluster(t *testing.T) {
 	const message = "was last used with another cluster"
 	r := newRig(t)
 	r.mustPost("orders", "paid")
+	r.wantValues("orders", "paid")
 	r.restart()
 	if r.stop(); strings.Contains(r.log.String(), message) {
 		t.Fatal(&r.log)

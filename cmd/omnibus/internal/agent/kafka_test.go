@@ -106,12 +106,16 @@ func (r *rig) roundTrip(c net.Conn, request kmsg.Request) kmsg.Response {
 	return response
 }
 
-// produce sends a request, and returns the error of each batch.
+// produce sends a request, and returns the error of each batch. Like a client, it repeats the request while the agent lacks metadata.
 func (r *rig) produce(c net.Conn, batches ...batch) (errs []error) {
 	r.Helper()
-	for _, topic := range r.roundTrip(c, newProduceRequest(-1, batches...)).(*kmsg.ProduceResponse).Topics {
-		errs = append(errs, kerr.ErrorForCode(topic.Partitions[0].ErrorCode))
-	}
+	testutil.Eventually(r, "the agent knows the topics", func() bool {
+		errs = nil
+		for _, topic := range r.roundTrip(c, newProduceRequest(-1, batches...)).(*kmsg.ProduceResponse).Topics {
+			errs = append(errs, kerr.ErrorForCode(topic.Partitions[0].ErrorCode))
+		}
+		return !slices.Contains(errs, error(kerr.LeaderNotAvailable))
+	})
 	return errs
 }
 
