@@ -154,10 +154,10 @@ func leadersMove(t *testing.T, m *movable) {
 func topicAppearsLate(t *testing.T, m *movable) {
 	const topic = "late"
 	l := startLoad(t, movesConfig(m), topic, movesWriters(t, topic, 10_000, 4000)...)
-	pause(1500 * time.Millisecond)
-	if accepted := l.producer.Stats().Accepted; accepted != 0 {
-		t.Errorf("%d records were accepted for a topic that does not exist", accepted)
-	}
+	testutil.Eventually(t, "the cluster has said that the topic does not exist", func() bool {
+		waits := l.producer.Stats().TopicWaits
+		return len(waits) == 1 && waits[0].Wait == "topic"
+	})
 	m.createTopic(topic, loadPartitions)
 	testutil.Eventually(t, "records of the new topic are acked", func() bool { return l.producer.Stats().Acked > 0 })
 	finishAndCheck(t, m, l)
