@@ -26,8 +26,9 @@ const (
 
 // guardMemoryMax limits the memory of a process with buffer.memory at 32 MiB, without the payloads, in bytes. It applies
 // to the round with the least memory, because other load on the machine affects how full the buffer becomes. Besides the
-// buffer the process has the program, the runtime, batches and requests: 46 MiB with F, plus a tenth.
-const guardMemoryMax = 51 << 20
+// buffer the process has the program, the runtime, batches and requests: 58 MiB with F, plus a tenth. The serializers of other
+// workloads take 10 MiB of that.
+const guardMemoryMax = 63 << 20
 
 // guard has the limits for a workload: the ratio to franz-go's CPU time for each record, and heap objects for each record.
 type guard struct {
