@@ -276,17 +276,17 @@ func TestRun(t *testing.T) {
 		"a new log waits for renamecopy": {"", "*.log", func(s *site) {
 			s.expect()
 			s.write("app.log.tmp", "a\n")
-			s.age("app.log.tmp", time.Second)
-			s.write("app.log", "b\n")
+			s.write("app.log", "c\n")
+			s.write("app.log.tmp", "b\n") // the logger has not reopened its log yet
 			if sysfile.CreationTime(s.path("app.log")).IsZero() {
 				s.t.Skip("the file system has no creation times")
 			}
-			s.write(".copy", "a\n")
+			s.write(".copy", "a\nb\n")
 			time.AfterFunc(2*pollMin, func() {
 				os.Rename(s.path(".copy"), s.path("app.log.1")) // expect notices a failure
 				os.Remove(s.path("app.log.tmp"))
 			})
-			s.expect("a", "b")
+			s.expect("a", "b", "c")
 		}},
 		"a subfolder with another log": {"", "*.log", func(s *site) {
 			s.write("app.log", "a\n")
@@ -579,6 +579,27 @@ func (s *site) runOneRound() {
 	if _, err := Run(ctx, c, s); err != errKilled && !errors.Is(err, context.Canceled) {
 		s.must(err)
 	}
+}
+
+// A writer may finish and close a file between the snapshot and the question whether it is still open.
+func TestEndingOf_IsNotFinalForAFileThatHasGrownSinceTheSnapshot(t *testing.T) {
+	s := newSite(t, "", "app.log")
+	s.write("app.log", "half a li")
+	s.config.Follow = false
+	f, err := newFollower(t.Context(), s.config.Config, table{}, false)
+	s.must(err)
+	f.save = func() error { return nil }
+	defer f.close()
+	s.must(f.start(t.Context()))
+	for _, l := range f.logs {
+		before, _ := f.endingOf(l.streams[0], time.Now())
+		s.write("app.log", "ne\n")
+		if after, _ := f.endingOf(l.streams[0], time.Now()); before != final || after == final {
+			t.Errorf("the ending is %d, and %d after the write", before, after)
+		}
+		return
+	}
+	t.Fatal("no log was found")
 }
 
 func TestRun_ContinuesAfterALineThatIsTooLongToKeep(t *testing.T) {

@@ -194,11 +194,12 @@ func (f *follower) endingOf(s *stream, now time.Time) (e ending, soon bool) {
 	return paused, soon
 }
 
+// isBeingWritten reports whether a file may have more text than its snapshot. The size is last: a writer may just have finished.
 func (f *follower) isBeingWritten(disk *diskFile) bool {
 	if disk.handle == nil && disk.open() == nil {
 		defer disk.close()
 	}
-	return disk.hasWriter()
+	return disk.hasWriter() || disk.handle != nil && statOpen(disk.handle.File).size != disk.status.size
 }
 
 func (f *follower) reportWaiting(s *stream) {

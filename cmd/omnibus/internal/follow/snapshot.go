@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/omnibus-kafka/omnibus/internal/sysfile"
 )
 
 // look is a decision about a log, and the snapshot that it was made for.
@@ -52,14 +54,14 @@ func (f *follower) look(l *log, now time.Time) (k *look, err error) {
 	return k, nil
 }
 
-// isBeingRotated reports whether an unknown file has just got a temporary name, and is older than the live one.
+// isBeingRotated reports whether an unknown file has just got a temporary name, and a new live one has taken its place.
 func (k *look) isBeingRotated(e entry, now time.Time) bool {
+	isRecent := func(at int64) bool { return now.Sub(time.Unix(0, at)) < patience }
 	holds := func(p *placement) bool { return p.file != nil && p.file.ID.Inode == e.status.number }
-	follows := func(p *placement) bool {
-		return p.file != nil && p.file.role == live && e.status.modified <= p.file.ID.Born
+	follows := func(p *placement) bool { // by creation, because the logger writes to the renamed file until it reopens its log
+		return p.file != nil && p.file.role == live && isRecent(p.file.ID.Born) && nanos(sysfile.CreationTime(e.path)) <= p.file.ID.Born
 	}
-	return e.form == tempSuffix && now.Sub(time.Unix(0, e.status.changed)) < patience &&
-		!slices.ContainsFunc(k.streams, holds) && slices.ContainsFunc(k.streams, follows)
+	return e.form == tempSuffix && isRecent(e.status.changed) && !slices.ContainsFunc(k.streams, holds) && slices.ContainsFunc(k.streams, follows)
 }
 
 func (p *placement) hasLostItsName() bool {
