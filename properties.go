@@ -349,9 +349,6 @@ func explainUnknownKey(name, value string) (note string, err error) {
 	if strings.HasPrefix(name, "config.providers.") {
 		return whyProviders, nil
 	}
-	if name == "allow.auto.create.topics" {
-		return "it is a consumer setting and has no effect here; the producer setting is omnibus.allow.auto.create.topics", nil
-	}
 	if owner := javaconfig.SettingOwner(name); owner != "" {
 		return "it is a setting of " + owner + " and has no effect here", nil
 	}

@@ -210,6 +210,8 @@ var javaProperties = []javaProperty{
 // librdkafkaProperties has settings with librdkafka's names that have another form in Java. Set accepts them, and Properties
 // lists the resulting Java settings. It is read-only.
 var librdkafkaProperties = []javaProperty{
+	// Java's producer ignores it, but a file often does not show which client it is for.
+	boolProperty("allow.auto.create.topics", "DisableTopicCreation", "true", func(c *Config) *bool { return &c.DisableTopicCreation }),
 	{name: "sasl.mechanisms", typ: "STRING", set: securitySetter("sasl.mechanism", "GSSAPI")},
 	{name: "sasl.password", typ: "PASSWORD", set: securitySetter("sasl.password", "")},
 	{name: "sasl.username", typ: "STRING", set: securitySetter("sasl.username", "")},

@@ -22,6 +22,7 @@ const (
 	backoffMax            = 2 * time.Second
 	concurrentRequestsMax = 4        // number of concurrent requests, including those that wait to be retried
 	responseBytesMax      = 16 << 20 // size of a response
+	redirectsMax          = 10       // as in net/http
 )
 
 // Client sends requests to a schema registry and caches the responses. It is safe for concurrent use, and need not be closed.
@@ -54,8 +55,12 @@ func New(config Config) (*Client, error) {
 	for _, s := range servers {
 		own[s.host] = true
 	}
-	requests := &http.Client{Transport: limitedTransport{config.transport(), config.Header, own}, Timeout: turn}
+	transport := limitedTransport{config.transport(), config.Header, own}
 	for _, s := range servers {
+		requests := &http.Client{Transport: transport, Timeout: turn}
+		if s.secure && config.sendsSecrets(s) {
+			requests.CheckRedirect = requireTLS
+		}
 		with := []sr.ClientOpt{sr.HTTPClient(requests), sr.URLs(s.url), sr.UserAgent("omnibus")}
 		if s.username != "" {
 			with = append(with, sr.BasicAuth(s.username, s.password))
@@ -70,6 +75,17 @@ func New(config Config) (*Client, error) {
 		c.servers = append(c.servers, server)
 	}
 	return c, nil
+}
+
+// requireTLS is an http.Client's CheckRedirect. net/http would send the credentials to the same host without TLS.
+func requireTLS(next *http.Request, earlier []*http.Request) error {
+	if next.URL.Scheme != "https" {
+		return errors.New("the registry redirects to an address without TLS, which would reveal the credentials")
+	}
+	if len(earlier) >= redirectsMax {
+		return fmt.Errorf("stopped after %d redirects", redirectsMax)
+	}
+	return nil
 }
 
 // transport returns Config.Transport, or the default transport of net/http, which a program may have replaced.

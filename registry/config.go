@@ -19,7 +19,8 @@ const (
 // value means the default.
 type Config struct {
 	// URLs are the registry's addresses. If one does not respond, the next one is tried. An address may have a path, such as
-	// "http://host:8080/apis/ccompat/v7" for Apicurio. Java: schema.registry.url.
+	// "http://host:8080/apis/ccompat/v7" for Apicurio. An address without a scheme means http://, but only for a client without
+	// credentials, Header and TLS. Java: schema.registry.url.
 	URLs []string
 	// Username and Password are sent as HTTP basic authentication. They can also be part of an address:
 	// "https://user:password@host". Java: basic.auth.user.info.
@@ -47,12 +48,17 @@ type Config struct {
 
 	// Key and Value are options for all serializers of keys and of values. A serializer's own options take precedence.
 	Key, Value []Option
+
+	// tlsOnlyPassword is Kafka's password, if Properties has inherited it. An http:// address does not allow it to be sent.
+	tlsOnlyPassword string
 }
 
 // server is one of the registry's addresses.
 type server struct {
 	url, host          string
 	username, password string
+	// secure is set for an https:// address.
+	secure bool
 }
 
 // validate validates the configuration, sets its defaults, and returns the addresses.
@@ -86,7 +92,8 @@ func (c *Config) validate() ([]server, error) {
 
 // parseServer parses an address. Its errors do not contain the address, because that may have a password.
 func (c *Config) parseServer(address string) (server, error) {
-	if !strings.Contains(address, "://") {
+	hasScheme := strings.Contains(address, "://")
+	if !hasScheme {
 		address = "http://" + address
 	}
 	parsed, err := url.Parse(strings.TrimSpace(address))
@@ -102,5 +109,19 @@ func (c *Config) parseServer(address string) (server, error) {
 		parsed.User = nil
 	}
 	s.url, s.host = parsed.String(), parsed.Hostname()
+	s.secure = parsed.Scheme == "https"
+
+	switch {
+	case !hasScheme && (c.sendsSecrets(s) || c.TLS != nil):
+		return server{}, errors.New("the address does not say whether to use TLS: begin it with https://, or with http:// if the network is trusted")
+	case !s.secure && s.password != "" && s.password == c.tlsOnlyPassword:
+		return server{}, errors.New("SASL_INHERIT would send Kafka's password in clear text: use an https:// address, " +
+			"or set omnibus.allow.cleartext.secrets=true if the network is trusted")
+	}
 	return s, nil
+}
+
+// sendsSecrets reports whether requests to a server may have a secret. Any header may be one.
+func (c *Config) sendsSecrets(s server) bool {
+	return s.username != "" || c.Token != "" || len(c.Header) > 0
 }

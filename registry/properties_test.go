@@ -55,9 +55,10 @@ func TestPropertiesThatCannotBeKept(t *testing.T) {
 		"bearer.auth.credentials.source=OAUTHBEARER":                 "only STATIC_TOKEN is supported",
 		"use.schema.guid=a":                                          "use.schema.guid is not supported",
 		"proxy.host=a":                                               "set the environment variable HTTPS_PROXY",
+		"schema.registry.ssl.trustore.location=a":                    "ssl.trustore.location is not supported",
 		"rule.executors=a":                                           "rule.executors is not supported",
 		"avro.remove.java.properties=true":                           "avro.remove.java.properties=true is not supported",
-		"schema.registry.ssl.truststore.location=testdata/no-such":   "schema.registry.ssl.truststore.location: open",
+		"schema.registry.ssl.truststore.location=testdata/no-such":   "schema.registry.ssl.truststore.location is testdata/no-such: want a file that exists",
 		"schema.registry.ssl.truststore.location=properties_test.go": "pass keystore.Decode to Properties",
 	} {
 		name, value, _ := strings.Cut(property, "=")

@@ -92,7 +92,8 @@ var librdkafkaRules = map[string]translationRule{
 	"topic.metadata.refresh.fast.cnt":          {ignored: "librdkafka no longer uses it"},
 	"topic.metadata.refresh.sparse":            {ignored: "metadata is requested only for topics in use", unless: []string{"true"}},
 	"topic.metadata.propagation.max.ms":        {ignored: "the producer waits up to max.block.ms for a topic that does not exist yet"},
-	"topic.blacklist":                          {ignored: "only topics in use are considered"},
+	"topic.blacklist":                          {rejected: "topics cannot be blocked by a pattern: remove it, and deny them with ACLs"},
+	"allow.auto.create.topics":                 {to: "omnibus.allow.auto.create.topics", convert: convertBool},
 
 	// TLS.
 	"security.protocol":         {to: "security.protocol"},

@@ -47,6 +47,9 @@ func (t *translation) convertLogin() {
 	if user.Value != "" && mechanism != "PLAIN" && !strings.HasPrefix(mechanism, "SCRAM-") {
 		t.addNote(user, "user name and password are for sasl.mechanism=PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, and have no effect otherwise")
 	}
+	if mechanism == "" && len(t.givenSettings("sasl.kerberos.principal", "sasl.kerberos.keytab")) > 0 {
+		mechanism = "GSSAPI" // the default of both clients
+	}
 	switch mechanism {
 	case "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512":
 		t.setPasswordLogin(mechanism, user, password, named)

@@ -32,7 +32,8 @@ var otherSettings = []struct{ owner, names string }{
 		local.retention.bytes local.retention.ms max.compaction.lag.ms max.message.bytes message.timestamp.type
 		min.cleanable.dirty.ratio min.compaction.lag.ms min.insync.replicas preallocate remote.storage.enable
 		retention.bytes retention.ms segment.bytes segment.index.bytes segment.jitter.ms segment.ms`},
-	{Registry, `auto.register.schemas context.name.strategy derive.type execution.environment http.connect.timeout.ms
+	{Registry, `auto.register.schemas composite.confluent.deserializer composite.old.deserializer
+		wrapped.key.deserializer wrapped.key.serializer context.name.strategy derive.type execution.environment http.connect.timeout.ms
 		http.read.timeout.ms id.compatibility.strict key.schema.id.deserializer key.schema.id.serializer
 		key.subject.name.strategy latest.cache.size latest.cache.ttl.sec latest.compatibility.strict max.retries
 		max.schemas.per.subject missing.cache.size missing.id.cache.ttl.sec missing.schema.cache.ttl.sec
@@ -50,7 +51,7 @@ var otherSettings = []struct{ owner, names string }{
 		metadata.request.timeout.ms produce.offset.report queue.buffering.backpressure.threshold
 		receive.message.max.bytes reconnect.backoff.jitter.ms socket.blocking.max.ms socket.keepalive.enable
 		socket.max.fails socket.nagle.disable ssl.ca.certificate.stores ssl.curves.list ssl.sigalgs.list
-		statistics.interval.ms sticky.partitioning.linger.ms topic.blacklist topic.metadata.propagation.max.ms
+		statistics.interval.ms sticky.partitioning.linger.ms topic.metadata.propagation.max.ms
 		topic.metadata.refresh.fast.cnt topic.metadata.refresh.fast.interval.ms topic.metadata.refresh.sparse
 		auto.commit.enable consume.callback.max.messages coordinator.query.interval.ms enable.auto.offset.store
 		enable.partition.eof fetch.error.backoff.ms fetch.message.max.bytes fetch.queue.backoff.ms fetch.wait.max.ms
@@ -66,8 +67,8 @@ const (
 )
 
 // registryPrefixes are the prefixes of settings that belong to [Registry] only.
-var registryPrefixes = []string{"avro.", "basic.auth.", "bearer.auth.", "json.", "request.header.", "rule.", "schema.registry.", "specific.avro.",
-	"specific.protobuf.", "validation.rules."}
+var registryPrefixes = []string{"avro.", "basic.auth.", "bearer.auth.", "json.", "provenance.", "request.header.", "rule.", "schema.registry.",
+	"specific.avro.", "specific.protobuf.", "subject.name.strategy.", "validation.rules."}
 
 // settingAliases maps the names of settings in other clients, and in Kafka's older producers, to the names here.
 var settingAliases = map[string]string{

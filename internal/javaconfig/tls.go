@@ -135,6 +135,15 @@ func (s *Settings) newTLSSource(decode Decoder) (*tlsSource, []ConfigProblem) {
 	return source, faults
 }
 
+// TLSConfig returns the configuration of the ssl.* settings for another service than Kafka. Their files are read only now.
+func (s *Settings) TLSConfig(decode Decoder) (*tls.Config, []ConfigProblem) {
+	source, problems := s.newTLSSource(decode)
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	return source.config(slog.New(slog.DiscardHandler)), nil
+}
+
 // fileProblem returns the problem for an unusable file, or for an unusable text that is set instead of a file.
 func fileProblem(name, path string, err error) ConfigProblem {
 	value := "unusable"

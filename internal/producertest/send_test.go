@@ -586,14 +586,6 @@ func TestAskingCreatesNoTopic(t *testing.T) {
 	})
 }
 
-func TestTheConsumersSettingNamesTheProducers(t *testing.T) {
-	var config omnibus.Config
-	note, err := config.Set("allow.auto.create.topics", "false")
-	if err != nil || config.DisableTopicCreation || !strings.Contains(note, "omnibus.allow.auto.create.topics") {
-		t.Errorf("%q, %v", note, err)
-	}
-}
-
 func TestTopicCreationCanBeTurnedOff(t *testing.T) {
 	autoCreating(t, omnibus.Config{DisableTopicCreation: true, Topics: map[string]omnibus.TopicConfig{"named": {}}}, func(r *rig) {
 		_, err := r.producer.Send(r.Context(), omnibus.Record{Topic: "typo"})
