@@ -40,7 +40,7 @@ func newCmdShow(f *cli.Factory) *cobra.Command {
 		Use:   "show",
 		Short: "Show each setting's value, and with --why where it comes from",
 		Long: `Show the effective value of each Java producer setting and of omnibus's own settings. The sources are the defaults,
---config, OMNIBUS_BROKERS and -X; each overrides the one before. No cluster is contacted.
+--config, the environment and -X; each overrides the one before. No cluster is contacted.
 
 Files of librdkafka, kcat and rpk are shown with Java's setting names, with the original line and name of each value.
 Values that are not set are shown with librdkafka's default.

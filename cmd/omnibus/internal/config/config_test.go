@@ -47,7 +47,7 @@ func columns(t *testing.T, out string) map[string][2]string {
 
 func TestWhyNamesEachOrigin(t *testing.T) {
 	file := writeFile(t, "# for everybody\nbootstrap.servers=file:1\nlinger.ms=11\nacks=1\nretry.backoff.ms = 5000\nlinger.ms=12\n")
-	command := clitest.Command{Env: map[string]string{"OMNIBUS_BROKERS": "env:1"}}
+	command := clitest.Command{Env: map[string]string{"OMNIBUS_BROKERS": "env:1,file:1"}}
 	for _, test := range []struct {
 		name string
 		args []string
@@ -57,8 +57,8 @@ func TestWhyNamesEachOrigin(t *testing.T) {
 		{"default", nil, "batch.size", [2]string{"16384", "default"}},
 		{"file", []string{"--config", file}, "acks", [2]string{"1", file + ":4"}},
 		{"the file's last line", []string{"--config", file}, "linger.ms", [2]string{"12", file + ":6, over " + file + ":3"}},
-		{"environment", nil, "bootstrap.servers", [2]string{"env:1", "OMNIBUS_BROKERS"}},
-		{"environment over file", []string{"--config", file}, "bootstrap.servers", [2]string{"env:1", "OMNIBUS_BROKERS, over " + file + ":2"}},
+		{"environment", nil, "bootstrap.servers", [2]string{"env:1,file:1", "OMNIBUS_BROKERS"}},
+		{"environment over file", []string{"--config", file}, "bootstrap.servers", [2]string{"env:1,file:1", "OMNIBUS_BROKERS, over " + file + ":2"}},
 		{"-X over file", []string{"--config", file, "-X", "linger.ms=0"}, "linger.ms", [2]string{"0", "-X, over " + file + ":6, " + file + ":3"}},
 		{"flag over all", []string{"--config", file, "-b", "flag:1", "-X", "bootstrap.servers=x:1"}, "bootstrap.servers",
 			[2]string{"flag:1", "--brokers, over -X, OMNIBUS_BROKERS, " + file + ":2"}},

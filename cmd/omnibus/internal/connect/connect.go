@@ -3,6 +3,8 @@
 //
 //	defaults < --config FILE < environment < -X name=value < flags
 //
+// The exception is the cluster: unless a flag names it, the file and the environment must agree.
+//
 // All settings use Java's names, and a flag is only a short form of a setting. The environment variable of a setting is
 // OMNIBUS_ and its Java name in capitals, with underscores for dots: OMNIBUS_LINGER_MS. Variables that match no setting are
 // ignored, because other programs may use the same prefix. The file may be for another client, and -X then uses the names
@@ -71,11 +73,13 @@ type Flags struct {
 	// Keyless reports whether no record's partition depends on a key. It has no flag.
 	Keyless bool
 
-	file *configFile // kept after reading, because a pipe cannot be read again
+	flags *pflag.FlagSet // nil if the command has not called AddTo
+	file  *configFile    // kept after reading, because a pipe cannot be read again
 }
 
 // AddTo registers the flags with a command. It also accepts the names that Kafka's own tools have for --brokers.
 func (f *Flags) AddTo(flags *pflag.FlagSet) {
+	f.flags = flags
 	flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if name == "bootstrap-server" || name == "broker-list" {
 			name = "brokers"
@@ -135,15 +139,15 @@ func (t *Target) CloseAndJoinError(err *error) {
 // Open reads the configuration and starts the embedded broker if requested. overrides have the highest priority. Open does
 // not connect to the cluster. Its errors carry the exit code.
 func (f *Flags) Open(ctx context.Context, factory *cli.Factory, overrides ...Setting) (*Target, error) {
+	config, notes, err := f.configure(factory.Getenv, overrides)
+	if err != nil {
+		return nil, cli.UsageError(err)
+	}
 	if f.Embedded && f.Brokers != "" {
 		return nil, cli.UsageError(errors.New("--brokers and --embedded cannot be used together: choose a cluster or the embedded broker"))
 	}
 	if f.Data != "" && !f.Embedded {
 		return nil, cli.UsageError(errors.New("--data is the directory of the embedded broker: add --embedded"))
-	}
-	config, notes, err := f.configure(factory.Getenv, overrides)
-	if err != nil {
-		return nil, cli.UsageError(err)
 	}
 	config.Logger, config.KeyStore, config.Kerberos = factory.Logger(), keystore.Decode, kerberos.Login
 	target := &Target{Config: config, Notes: notes, Cluster: strings.Join(config.Brokers, ",")}
@@ -182,7 +186,7 @@ func (f *Flags) ProducerConfig(factory *cli.Factory, overrides ...Setting) (omni
 
 // configure combines the file, the environment, -X and flags. It returns all mistakes in them.
 func (f *Flags) configure(getenv func(string) string, overrides []Setting) (config omnibus.Config, notes []string, err error) {
-	s, errs := f.collectSettings(getenv)
+	s, errs := f.collectSettings(getenv, overrides)
 	notes = s.notes
 	if s.partitionerOpen && !slices.ContainsFunc(overrides, Setting.IsPartitioner) {
 		switch keys := f.Sends && !f.Keyless; {
@@ -256,7 +260,8 @@ func EnvVar(setting string) string {
 
 // ReadsVariable reports whether this package reads an environment variable itself, in its own order of precedence.
 func ReadsVariable(name string) bool {
-	return slices.Contains([]string{brokersVariable, configVariable, dialectVariable, userVariable, passwordVariable}, name) ||
+	own := []string{brokersVariable, configVariable, dialectVariable, userVariable, passwordVariable, TLSVariable, caVariable, keyStoreVariable}
+	return slices.Contains(own, name) ||
 		slices.ContainsFunc((omnibus.Config{}).Properties(), func(p omnibus.Property) bool { return EnvVar(p.Name) == name })
 }
 

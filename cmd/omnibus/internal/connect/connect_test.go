@@ -47,7 +47,7 @@ func TestTheStrongerSourceWins(t *testing.T) {
 		linger    time.Duration
 	}{
 		{name: "file", flags: Flags{ConfigFile: file}, brokers: "[file:1]", linger: 11 * time.Millisecond},
-		{name: "environment over file", flags: Flags{ConfigFile: file}, env: environment, brokers: "[env:1]", linger: 11 * time.Millisecond},
+		{name: "other brokers of the file's cluster", flags: Flags{ConfigFile: file}, env: map[string]string{brokersVariable: "env:1,file:1"}, brokers: "[env:1 file:1]"},
 		{
 			name:  "-X over environment and file",
 			flags: Flags{ConfigFile: file, Settings: []string{"bootstrap.servers=x:1", "linger.ms=22"}}, env: environment,
@@ -68,7 +68,7 @@ func TestTheStrongerSourceWins(t *testing.T) {
 			name: "-X over the environment", flags: Flags{ConfigFile: file, Settings: []string{"linger.ms=22"}},
 			env: map[string]string{"OMNIBUS_LINGER_MS": "44"}, brokers: "[file:1]", linger: 22 * time.Millisecond,
 		},
-		{name: "the short variable over the long one", env: map[string]string{brokersVariable: "a:1", "OMNIBUS_BOOTSTRAP_SERVERS": "b:1"}, brokers: "[a:1]"},
+		{name: "the short variable over the long one", env: map[string]string{brokersVariable: "a:1", "OMNIBUS_BOOTSTRAP_SERVERS": "b:1,a:1"}, brokers: "[a:1]"},
 		{name: "the file that the environment names", env: map[string]string{configVariable: file}, brokers: "[file:1]", linger: 11 * time.Millisecond},
 		{
 			name: "the file that the flag names", flags: Flags{ConfigFile: file}, env: map[string]string{configVariable: "/no/such/file"},
@@ -76,7 +76,7 @@ func TestTheStrongerSourceWins(t *testing.T) {
 		},
 		{name: "the dialect that the environment names", flags: Flags{ConfigFile: writeFile(t, "bootstrap.servers=file\nlinger.ms=1.5\n")},
 			env: map[string]string{dialectVariable: "librdkafka", "OMNIBUS_ACKS": "1"}, brokers: "[file:9092]", linger: 2 * time.Millisecond},
-		{name: "the environment over another client's file", flags: Flags{ConfigFile: writeFile(t, "metadata.broker.list=file\nlinger.ms=1.5\n"), Settings: []string{"queue.buffering.max.ms=3"}},
+		{name: "the environment over another client's file", flags: Flags{ConfigFile: writeFile(t, "metadata.broker.list=file,env:1\nlinger.ms=1.5\n"), Settings: []string{"queue.buffering.max.ms=3"}},
 			env: environment, brokers: "[env:1]", linger: 3 * time.Millisecond},
 		{name: "others' variables", flags: Flags{Brokers: "a:1"}, env: map[string]string{"OMNIBUS_LINGER": "soon", "OMNIBUS_GITLAB": "1"}, brokers: "[a:1]"},
 		{name: "the last -X", flags: Flags{Settings: []string{"bootstrap.servers=x:1", "bootstrap.servers=x:2"}}, brokers: "[x:2]"},

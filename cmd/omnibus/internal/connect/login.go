@@ -9,10 +9,16 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 )
 
+// TLSVariable is the environment variable for --tls.
+const TLSVariable = variablePrefix + "TLS"
+
 const (
+	caVariable       = variablePrefix + "TLS_CA"
+	keyStoreVariable = variablePrefix + "TLS_KEYSTORE"
 	userVariable     = variablePrefix + "SASL_USERNAME"
 	passwordVariable = variablePrefix + "SASL_PASSWORD"
 
@@ -30,11 +36,13 @@ type Login struct {
 	// User and Mechanism are --sasl-username and --sasl-mechanism.
 	User, Mechanism string
 
-	password string // only to reject it
+	password string      // only to reject it
+	tlsFlag  *pflag.Flag // nil if the command has no --tls
 }
 
 func (l *Login) addTo(flags *pflag.FlagSet) {
 	flags.BoolVar(&l.TLS, "tls", false, "connect with TLS")
+	l.tlsFlag = flags.Lookup("tls")
 	flags.StringVar(&l.CA, "tls-ca", "", "trust the certificates in this `file` instead of the system's; implies --tls")
 	flags.StringVar(&l.KeyStore, "tls-keystore", "", "this client's certificate and key: a `file`, or cert.pem,key.pem; implies --tls")
 	flags.StringVar(&l.User, "sasl-username", "", "log in as this `user` (or "+userVariable+"), with the password in "+passwordVariable)
@@ -55,8 +63,11 @@ func (l *Login) settings(getenv func(string) string, earlier []Setting, embedded
 		}
 	}
 	current := func(name string) string { return lastValue(slices.Concat(earlier, made), name) }
-	set("ssl.truststore.location", l.CA, "--tls-ca")
-	set("ssl.keystore.location", l.KeyStore, "--tls-keystore")
+	tlsOrigin, files, err := l.tlsSettings(getenv)
+	if err != nil {
+		return nil, nil, err
+	}
+	made = append(made, files...)
 	set(mechanismSetting, strings.ToUpper(l.Mechanism), "--sasl-mechanism")
 	user, origin := l.User, "--sasl-username"
 	if user == "" && !embedded {
@@ -80,23 +91,53 @@ func (l *Login) settings(getenv func(string) string, earlier []Setting, embedded
 			made = append(made, Setting{Name: "sasl.username", Origin: origin}, Setting{Name: "sasl.password", Origin: origin})
 		}
 	}
-	protocol, err := l.protocol(strings.ToUpper(current(protocolSetting)), mechanism, user != "" || l.Mechanism != "")
-	if user == "" || l.wantsTLS() {
-		origin = "--tls"
+	protocol, err := securityProtocol(strings.ToUpper(current(protocolSetting)), mechanism, user != "" || l.Mechanism != "", tlsOrigin != "")
+	if user == "" {
+		origin = "--sasl-mechanism"
 	}
-	set(protocolSetting, protocol, origin)
+	set(protocolSetting, protocol, cmp.Or(tlsOrigin, origin))
 	return made, notes, err
 }
 
-// wantsTLS reports whether the flags ask for TLS.
-func (l *Login) wantsTLS() bool { return l.TLS || l.CA != "" || l.KeyStore != "" }
+// tlsSettings returns the settings for the files of TLS, from the flags or else from their variables. origin is a flag or a variable
+// that asks for TLS, or "" if none does.
+func (l *Login) tlsSettings(getenv func(string) string) (origin string, files []Setting, err error) {
+	turnedOff := l.tlsFlag != nil && l.tlsFlag.Changed && !l.TLS
+	if turnedOff {
+		getenv = func(string) string { return "" } // --tls=false overrides all three variables
+	}
 
-// protocol returns the security protocol with TLS and SASL added as the flags ask, or "" if they change nothing.
-func (l *Login) protocol(given, mechanism string, logsIn bool) (string, error) {
-	sasl, secure := logsIn || strings.HasPrefix(given, "SASL"), l.wantsTLS() || strings.HasSuffix(given, "SSL")
+	for _, file := range []struct{ setting, flag, value, variable string }{
+		{"ssl.truststore.location", "--tls-ca", l.CA, caVariable},
+		{"ssl.keystore.location", "--tls-keystore", l.KeyStore, keyStoreVariable},
+	} {
+		if file.value != "" {
+			files = append(files, Setting{Name: file.setting, Value: file.value, Origin: file.flag})
+		} else if value := getenv(file.variable); value != "" {
+			files = append(files, Setting{Name: file.setting, Value: value, Origin: file.variable})
+		}
+	}
+
+	if l.TLS {
+		return "--tls", files, nil
+	}
+	if len(files) > 0 {
+		return files[0].Origin, files, nil
+	}
+	asked, err := cli.SwitchVariable(getenv, TLSVariable)
+	if !asked {
+		return "", nil, err
+	}
+	return TLSVariable, nil, nil
+}
+
+// securityProtocol returns the given protocol with TLS and SASL added as the flags ask, or "" if they change nothing.
+func securityProtocol(given, mechanism string, logsIn, wantsTLS bool) (string, error) {
+	sasl := logsIn || strings.HasPrefix(given, "SASL")
+	secure := wantsTLS || strings.HasSuffix(given, "SSL")
 	protocol := "SASL_PLAINTEXT"
 	switch {
-	case !logsIn && !l.wantsTLS():
+	case !logsIn && !wantsTLS:
 		return "", nil
 	case sasl && secure:
 		protocol = "SASL_SSL"

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"net"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,12 +23,7 @@ func ClientOptions(config omnibus.Config) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, cli.UsageError(err)
 	}
-	options := []kgo.Opt{kgo.MaxVersions(maxVersions())}
-	for _, p := range config.Properties() {
-		if p.Name == bootstrapServers { // without the prefixes that Java allows before an address
-			options = append(options, kgo.SeedBrokers(strings.Split(p.Value, ",")...))
-		}
-	}
+	options := []kgo.Opt{kgo.MaxVersions(maxVersions()), kgo.SeedBrokers(seedBrokers(config)...)}
 	if encryption != nil {
 		options = append(options, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 			return dialTLS(ctx, network, address, encryption)

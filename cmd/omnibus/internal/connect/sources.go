@@ -27,7 +27,7 @@ type Sources struct {
 // Sources returns the parts of the configuration. The error joins all mistakes. The settings without mistakes are returned
 // in any case.
 func (f *Flags) Sources(getenv func(string) string) (*Sources, error) {
-	g, errs := f.collectSettings(getenv)
+	g, errs := f.collectSettings(getenv, nil)
 	made := &Sources{Notes: g.notes, Defaults: g.dialect.DefaultsDifferences()}
 	if g.file != nil {
 		if g.file.dialect != clientconfig.Java {
@@ -91,8 +91,9 @@ type collectedSettings struct {
 	partitionerOpen bool
 }
 
-// collectSettings collects the settings from the file, the environment and flags, and the syntax errors in them.
-func (f *Flags) collectSettings(getenv func(string) string) (*collectedSettings, []error) {
+// collectSettings collects the settings from the file, the environment and flags, and the syntax errors in them. overrides are the
+// settings of the command's own flags.
+func (f *Flags) collectSettings(getenv func(string) string, overrides []Setting) (*collectedSettings, []error) {
 	g := &collectedSettings{environment: envSettings(getenv)}
 	said, err := clientconfig.ParseDialect(cmp.Or(f.Dialect, getenv(dialectVariable)))
 	errs := []error{err}
@@ -123,6 +124,7 @@ func (f *Flags) collectSettings(getenv func(string) string) (*collectedSettings,
 	if f.Brokers != "" {
 		g.flags = append(g.flags, Setting{Name: bootstrapServers, Value: f.Brokers, Origin: "--brokers"})
 	}
+	errs = append(errs, f.chooseCluster(g, overrides))
 	var java []Setting
 	if g.file != nil && g.dialect == clientconfig.Java {
 		java, _ = clientconfig.Java.Read(g.file.text, g.file.origin) // its mistakes are reported when it is applied

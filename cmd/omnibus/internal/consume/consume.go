@@ -183,11 +183,11 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 	if err == nil {
 		reader.decoder = decoder
 		defer reader.close()
-		go watchOutput(watched, f.IO.Out, monitor.end)
+		go watchOutput(watched, f.IO.Records(), monitor.end)
 		if !o.Quiet && !o.ExitAtEnd && !o.FromBeginning && o.Offset == "" {
 			fmt.Fprintf(f.IO.Err, "omnibus: waiting for new records in %s; --from-beginning also prints the existing ones\n", o.Topic)
 		}
-		err = reader.copyTo(watched, f.IO.Out)
+		err = reader.copyTo(watched, f.IO.Records())
 		if reader.longCells > 0 {
 			fmt.Fprintf(f.IO.Err, "omnibus: cells with more than %d characters, which Excel truncates: %d; produce reads them whole\n", table.CellMax, reader.longCells)
 		}

@@ -63,7 +63,7 @@ func parseFormat(format string, io *cli.IO) (*ackPrinter, error) {
 		return nil, nil
 	}
 	p := &ackPrinter{terminal: io.OutTerminal}
-	p.mu.out = cli.UnwrapEscaping(io.Out)
+	p.mu.out = cli.UnwrapEscaping(io.Records())
 	var text []byte
 	wrong := func(why string, args ...any) error {
 		return fmt.Errorf("--output is %q: %s", format, fmt.Sprintf(why, args...))

@@ -211,7 +211,7 @@ func (j *job) runFolder(ctx context.Context, target *connect.Target) (err error)
 	config.Notify, config.Recover = j.errors.printLine, j.factory.Recover
 	config.RecordBytesMax, config.GroupMax = int(admin.IntSetting(j.config, "max.request.size")), j.limiter.maxBurstRecords()
 	config.OnIdle = j.factory.ReleaseMemory
-	config.Output, _ = j.factory.IO.Out.(*os.File)
+	config.Output, _ = j.factory.IO.Records().(*os.File)
 	result, err := follow.Run(ctx, config, r)
 	if ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
 		err = nil // unlike a failure of the last save

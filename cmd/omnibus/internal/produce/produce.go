@@ -9,7 +9,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -29,7 +28,7 @@ func NewCmdProduce(f *cli.Factory) *cobra.Command {
 		Long:    longHelp,
 		Example: examples,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := w.parseArgs(args, cmd.Flags().Changed); err != nil {
+			if err := w.parseArgs(args, cmd.Flags()); err != nil {
 				return cli.UsageError(err)
 			}
 			w.inputFlags, w.Input.KeepPlainCRLF = givenInputFlags(cmd.Flags()), w.Connect.LikeKcat(f.Getenv)
@@ -113,6 +112,7 @@ A summary on standard error reports how many records were acknowledged, were not
 ` + FormatHelp + `
 
 Settings come from flags, -X, the environment (OMNIBUS_LINGER_MS=20 is linger.ms=20), --config and defaults, in this order.
+Unless a flag names the cluster, the environment and --config must name the same one.
 
 ` + cli.ExitHelp
 
@@ -135,13 +135,12 @@ written, 3 none was written or the command gave up, 4 bad input, 5 unknown
 for some, 130 interrupted. Standard error says which records, and why.`
 
 // parseArgs sets the topic and the files from the arguments, and checks the flags.
-func (w *options) parseArgs(args []string, given func(flag string) bool) error {
-	if !given("topic") {
-		if len(args) == 0 {
-			return errors.New("no topic: specify it as the first argument, or with -t")
-		}
-		w.Topic, args = args[0], args[1:]
+func (w *options) parseArgs(args []string, flags *pflag.FlagSet) error {
+	args, err := w.takeTopic(args, flags.Lookup("topic"))
+	if err != nil {
+		return err
 	}
+	given := flags.Changed
 	var m cli.UsageErrors
 	if w.Files, w.inFolder = args, w.needsFolderMode(args, given); !w.inFolder {
 		files, err := expandGlobsOnWindows(args)
@@ -223,15 +222,6 @@ func (w *options) checkFiles(ctx context.Context, f *cli.Factory) error {
 func exists(name string) bool {
 	_, err := os.Stat(name)
 	return !errors.Is(err, fs.ErrNotExist)
-}
-
-// topicLooksLikeFile reports whether the user probably forgot the topic, so that the only file's name was taken for it.
-func (w *options) topicLooksLikeFile() bool {
-	if len(w.Files) > 0 || !strings.Contains(w.Topic, ".") {
-		return false
-	}
-	info, err := os.Stat(w.Topic)
-	return err == nil && info.Mode().IsRegular()
 }
 
 // givenInputFlags returns the given flags that affect how files become records.

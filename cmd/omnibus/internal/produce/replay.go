@@ -20,7 +20,8 @@ func NewCmdReplay(f *cli.Factory) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replay FILE",
 		Short: "Send the records of a dead-letter file again",
-		Long: `Send the records of a dead-letter file again, each to its topic with its key, value, headers and timestamp.
+		Long: `Send the records of a dead-letter file again, each to its topic with its key, value and headers. A record keeps a timestamp that
+its input gave it, and otherwise gets the current time.
 
 A record that may already have been written (in_doubt) is sent only with --in-doubt, since it may then be duplicated;
 without that flag the exit code is 5. A line that never became a record is bad input: --print-bad prints such lines, so that you can
@@ -37,7 +38,7 @@ says that the input was not read to the end, the unread records are only in the 
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if printsBad {
-				return printBadInput(cmd.Context(), input.Sources{Files: args, Stdin: f.IO.In}, f.IO.Out)
+				return printBadInput(cmd.Context(), input.Sources{Files: args, Stdin: f.IO.In}, f.IO.Records())
 			}
 			w.Files, w.Input.DLQ.AnyTopic = args, w.Topic != ""
 			if cmd.Flags().Changed("topic") && w.Topic == "" {

@@ -99,7 +99,7 @@ func flagHint(cmd *cobra.Command, name string) string {
 // addUnknownFlagHint adds advice to the error about an unknown flag. It parses the error's text, because pflag provides the name
 // only there.
 func addUnknownFlagHint(cmd *cobra.Command, err error) error {
-	if cmd.HasSubCommands() { // a flag before the subcommand: the subcommand is missing or unknown
+	if isGroup(cmd) { // a flag before the subcommand: the subcommand is missing or unknown
 		if args := cmd.Flags().Args(); len(args) > 0 {
 			return fmt.Errorf("unknown command %q for %s: %w", args[0], cmd.CommandPath(), cli.RequireSubcommand(cmd, nil))
 		}
@@ -110,7 +110,7 @@ func addUnknownFlagHint(cmd *cobra.Command, err error) error {
 		if instead, ok := foreignFlagHints[cmd.Name()+" "+string(letter)]; ok {
 			return fmt.Errorf("-%c is a flag of other clients: %s", letter, instead)
 		}
-		return err
+		return fmt.Errorf("unknown shorthand flag: %q", letter) // without the rest of the argument, as in MySQL's -pPASSWORD
 	}
 	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: --")
 	if !unknown {

@@ -43,7 +43,7 @@ try and for development.`,
 		SilenceUsage:      true,
 		DisableAutoGenTag: true,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
-			return errors.Join(cli.RejectEmptyFlags(cmd, args), service.ReadEnvironment(cmd, f.Getenv))
+			return errors.Join(cli.RejectEmptyFlags(cmd, args), service.ReadEnvironment(cmd, f.Getenv), obeyDryRunVariable(cmd, f.Getenv))
 		},
 	}
 	asked := cmd.Flags().Bool("version", false, "print the version")
@@ -116,8 +116,10 @@ func acceptProduceFlags(explain, produce *cobra.Command) *cobra.Command {
 	return explain
 }
 
-// Execute runs the command line, prints its error and returns the exit code.
+// Execute runs the command line, prints its error and returns the exit code. No message repeats a secret of the arguments.
 func Execute(ctx context.Context, f *cli.Factory, args []string) (code int) {
+	flush := f.IO.Redact(cli.FindSecrets(args))
+	defer flush()
 	defer func() {
 		if broken := recover(); broken != nil {
 			f.ReportPanic(broken)

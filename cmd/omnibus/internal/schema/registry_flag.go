@@ -3,7 +3,9 @@ package schema
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -50,6 +52,7 @@ func (a RegistryFlag) open(factory *cli.Factory, cluster *connect.Flags) (*regis
 			return nil, cli.UsageError(err)
 		}
 		config.URLs, config.Transport = []string{embeddedURL}, &embedded.Transport{Dir: dir}
+		config.Username, config.Password, config.TLS = "", "", nil // they are for another registry
 	}
 	if len(config.URLs) == 0 {
 		return nil, cli.UsageError(errors.New("no schema registry: specify one with --registry http://host:8081, " +
@@ -97,10 +100,12 @@ func envSettings() []string {
 		urlSetting, "schema.registry.basic.auth.user.info", "schema.registry.bearer.auth.token",
 		"schema.registry.ssl.truststore.location", "schema.registry.ssl.truststore.password",
 		"schema.registry.ssl.keystore.location", "schema.registry.ssl.keystore.password", "schema.registry.ssl.key.password",
+		"schema.registry.ssl.truststore.certificates", "schema.registry.ssl.keystore.certificate.chain", "schema.registry.ssl.keystore.key",
 	}
 }
 
-// settings combines the file, the environment, -X and the flag. Later ones override earlier ones, as in package connect.
+// settings combines the file, the environment, -X and the flag. Later ones override earlier ones, but the variable and the
+// file must not name different registries. Package connect does the same.
 func (a RegistryFlag) settings(factory *cli.Factory, cluster *connect.Flags) (map[string]string, error) {
 	said := make(map[string]string)
 	sources, _ := cluster.Sources(factory.Getenv) // mistakes are reported when the cluster is opened
@@ -114,6 +119,7 @@ func (a RegistryFlag) settings(factory *cli.Factory, cluster *connect.Flags) (ma
 			said[setting.Name] = setting.Value
 		}
 	}
+	inFile := said[urlSetting]
 	for _, name := range envSettings() {
 		if value := factory.Getenv(connect.EnvVar(name)); value != "" {
 			said[name] = value
@@ -126,12 +132,49 @@ func (a RegistryFlag) settings(factory *cli.Factory, cluster *connect.Flags) (ma
 	}
 	if a != "" {
 		said[urlSetting] = string(a)
+		return said, nil
 	}
-	return said, nil
+
+	isAddressFlag := func(s connect.Setting) bool { return s.Origin == "-X" && s.Name == urlSetting }
+	if slices.ContainsFunc(sources.Settings, isAddressFlag) {
+		return said, nil
+	}
+	return said, checkSameRegistry(factory.Getenv(urlVariable), inFile)
+}
+
+// checkSameRegistry returns an error if the variable and the file have no address in common. The file's password is for its own registry.
+func checkSameRegistry(inVariable, inFile string) error {
+	if inVariable == "" || inFile == "" {
+		return nil
+	}
+
+	ofFile := splitAddresses(inFile)
+	for _, address := range splitAddresses(inVariable) {
+		if slices.Contains(ofFile, address) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s names %s, but the --config file names %s: unset the variable, or choose the registry with --registry",
+		urlVariable, cli.HideSecrets(inVariable), cli.HideSecrets(inFile))
+}
+
+// splitAddresses returns the addresses of a list without their credentials and their last slash.
+func splitAddresses(list string) []string {
+	var addresses []string
+	for address := range strings.SplitSeq(list, ",") {
+		address = strings.TrimRight(strings.TrimSpace(address), "/")
+		if parsed, err := url.Parse(address); err == nil {
+			parsed.User = nil
+			address = parsed.String()
+		}
+		addresses = append(addresses, address)
+	}
+	return addresses
 }
 
 // isSecret reports whether a registry setting is secret.
 func isSecret(name string) bool {
-	return strings.HasSuffix(name, "auth.user.info") || strings.HasSuffix(name, "auth.token") ||
-		strings.HasPrefix(name, "schema.registry.") && strings.HasSuffix(name, "password")
+	isLogin := strings.HasSuffix(name, "auth.user.info") || strings.HasSuffix(name, "auth.token")
+	isForKey := strings.HasSuffix(name, "password") || strings.HasSuffix(name, "keystore.key")
+	return isLogin || (isForKey && strings.HasPrefix(name, "schema.registry."))
 }

@@ -96,6 +96,9 @@ func NewCmdServe(f *cli.Factory) *cobra.Command {
 			return cobra.NoArgs(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := checkNoTLSAsked(f.Getenv); err != nil {
+				return cli.UsageError(err)
+			}
 			for _, name := range []string{"partitions", "retention-bytes"} {
 				if flag := cmd.Flags().Lookup(name); flag.Changed && flag.Value.String() == "0" {
 					return cli.UsageError(fmt.Errorf("--%s is 0, want 1 or more: omit it to keep the previous value", name))
@@ -221,4 +224,13 @@ func printBanner(w io.Writer, broker *embedded.Broker) {
 	if config.UnsafeListen {
 		fmt.Fprintln(w, "omnibus: --unsafe-listen: anyone who can reach this port can read, write and delete everything")
 	}
+}
+
+// checkNoTLSAsked returns an error if the environment asks for TLS, because its user would take the broker for protected.
+func checkNoTLSAsked(getenv func(string) string) error {
+	asked, err := cli.SwitchVariable(getenv, connect.TLSVariable)
+	if asked {
+		return fmt.Errorf("%s is set, but this broker has no TLS: unset the variable to run it", connect.TLSVariable)
+	}
+	return err
 }

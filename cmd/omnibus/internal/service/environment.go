@@ -14,7 +14,7 @@ import (
 
 // ReadEnvironment sets the flags of a service that the command line lacks from their variables: --bytes-max from OMNIBUS_BYTES_MAX.
 // A subcommand reads those that it shares with the service, so that `relay status` asks about the relay's table. Other commands
-// read none.
+// read none here.
 func ReadEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 	service := cmd
 	for service != nil && !isService(service) {
@@ -30,6 +30,7 @@ func ReadEnvironment(cmd *cobra.Command, getenv func(string) string) error {
 		if text == "" || flag.Changed || service.Flags().Lookup(flag.Name) == nil || strings.HasPrefix(flag.Name, "help") || connect.ReadsVariable(name) {
 			return
 		}
+		cli.MarkSetByVariable(flag, name)
 		for _, value := range flagValues(flag, text) {
 			if cmd.Flags().Set(flag.Name, value) != nil { // without the value, which may be another program's secret
 				mistakes.Addf("%s is not a valid value of --%s: %s", name, flag.Name, flag.Usage)
