@@ -71,6 +71,13 @@ func Inspect(dir string) (*Contents, error) {
 	return c, nil
 }
 
+// HasOwnTimestamps is [Log.HasOwnTimestamps].
+func (c *Contents) HasOwnTimestamps() bool {
+	var mark ownTimestamps
+	_ = mark.load(c.folder) // a mark that cannot be read counts as set
+	return mark.marked.Load()
+}
+
 // NoteCount returns the number of notes, after Read.
 func (c *Contents) NoteCount() int { return c.notes.table.stats().Count }
 

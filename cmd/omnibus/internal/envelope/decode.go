@@ -213,6 +213,8 @@ func (d *Decoder) decodeFieldValue(field int, name []byte) (err error) {
 		f.InDoubt, err = d.readBool(name)
 	case "single_value":
 		f.SingleValue, err = d.readBool(name)
+	case "auto_timestamp":
+		f.AutoTimestamp, err = d.readBool(name)
 	}
 	return err
 }

@@ -35,8 +35,10 @@ import (
 
 // formatVersion is the version of the format of envelopes and dead-letter files. Lines of version 1 have no version field.
 // Only a line that needs a later version begins with "version":N, so that an old reader can report that it is too old. Version 2
-// added single_value. testdata has samples: format-1.ndjson from a topic, and format-N-failures.ndjson, dead-letter files.
-const formatVersion = 2
+// added single_value, and version 3 auto_timestamp.
+//
+// testdata has samples: format-1.ndjson from a topic, and format-N-failures.ndjson, dead-letter files.
+const formatVersion = 3
 
 // DeadLetter is one line of a dead-letter file: a failed record, or input that could not become a record.
 type DeadLetter struct {
@@ -52,6 +54,9 @@ type DeadLetter struct {
 	Names, Delimiter []byte
 	// SingleValue reports whether the Raw text is a JSON array that is one record, and not a list of records.
 	SingleValue bool
+	// AutoTimestamp reports whether omnibus chose Record.Timestamp, because the record had none. The record then gets a new one when
+	// it is sent again: with the old one, the topic's retention might delete it at once.
+	AutoTimestamp bool
 	// File is the name of the input. Line is the line in it, from 1, or 0 for a whole file.
 	File string
 	Line uint64
@@ -106,8 +111,11 @@ func AppendDeadLetter(dst []byte, f *DeadLetter) []byte {
 		content = "raw"
 	}
 	dst = append(dst, '{')
-	if f.Raw && f.SingleValue {
+	switch {
+	case f.Raw && f.SingleValue:
 		dst = append(dst, `"version":2,"single_value":true,`...)
+	case !f.Raw && f.AutoTimestamp:
+		dst = append(dst, `"version":3,"auto_timestamp":true,`...)
 	}
 	dst = appendRecord(dst, &f.Record, content)
 	if f.Raw && f.Names != nil {

@@ -20,7 +20,7 @@ const shownBytes = 40
 
 // fieldList has all fields. Those from firstDLQField on are only in dead-letter files.
 var fieldList = []string{"key", "value", "partition", "timestamp", "headers", "topic", "offset", "version",
-	"file", "line", "error", "class", "attempts", "in_doubt", "names", "delimiter", "single_value"}
+	"file", "line", "error", "class", "attempts", "in_doubt", "names", "delimiter", "single_value", "auto_timestamp"}
 
 // These are indexes in fieldList.
 const (

@@ -102,11 +102,22 @@ func TestDeadLettersOfFormat2AreReadAndWritten(t *testing.T) {
 	}
 }
 
+func TestDeadLettersOfFormat3AreReadAndWritten(t *testing.T) {
+	line := sample(t, "format-3-failures.ndjson")[0]
+	got, err := new(Decoder).DecodeDeadLetter(line)
+	if err != nil || !got.AutoTimestamp || got.Record.Timestamp.IsZero() {
+		t.Fatalf("read %+v, %v", got, err)
+	}
+	if again := AppendDeadLetter(nil, &got); !bytes.Equal(again, line) {
+		t.Errorf("wrote %s\nwant  %s", again, line)
+	}
+}
+
 func TestLinesOfALaterFormatAreRefusedByIt(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"version":1,"value":"v"}`:                     "",
-		`{"version":3,"content":"v"}`:                   "the line has format 3, and this version of omnibus reads formats up to 2",
-		`{"version":3,"value":"v","retries":[1,2,3]}`:   "the version that wrote it, or a later one",
+		`{"version":4,"content":"v"}`:                   "the line has format 4, and this version of omnibus reads formats up to 3",
+		`{"version":4,"value":"v","retries":[1,2,3]}`:   "the version that wrote it, or a later one",
 		`{"version":"two","value":"v"}`:                 `"version" is a string`,
 		`{"value":"v","headers":[{"version":1}]}`:       "unknown field",
 		`{"value":"v","version":1,"version":1}`:         "appears twice",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 	"unicode/utf8"
 
 	"github.com/omnibus-kafka/omnibus"
@@ -76,6 +77,9 @@ func (l *dlqParser) fillRecord(_ context.Context, record *omnibus.Record, piece 
 		return &SkippedError{Letter: &l.last}
 	}
 	*record = l.last.Record
+	if l.last.AutoTimestamp {
+		record.Timestamp = time.Time{}
+	}
 	if record.Tag = piece.Seq; !l.keepPartition {
 		record.Partition = omnibus.Partition{}
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,8 +54,8 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 	if moving != "" {
 		fmt.Fprintf(f.IO.Err, "omnibus: the records of topic %s are marked as in doubt, because omnibus journal refuse did not finish: run it again\n", moving)
 	}
-	out := bufio.NewWriterSize(f.IO.Out, 64<<10)
-	deadLetter := envelope.DeadLetter{File: dir}
+	out := bufio.NewWriterSize(f.IO.Records(), 64<<10)
+	deadLetter := envelope.DeadLetter{File: dir, AutoTimestamp: hasOnlyAutoTimestamps(dir)}
 	checkpoints, _ := checkpoint.Parse(contents.Checkpoint) // if the checkpoints are invalid, no record counts as sent
 	states := newRecordStates(&checkpoints, contents.Checkpoint == nil || contents.Copied)
 	var line []byte
@@ -89,6 +90,21 @@ func export(ctx context.Context, f *cli.Factory, dir string, all bool) error {
 		fmt.Fprintln(f.IO.Err, "omnibus: a running program may reject more records: stop it before the last export, or empty-refused deletes those too")
 	}
 	return flushOutput(out, err)
+}
+
+// hasOnlyAutoTimestamps reports whether it is certain that omnibus has chosen the timestamps of all records in dir. A journal knows that
+// only of itself as a whole, its rejected records included.
+func hasOnlyAutoTimestamps(dir string) bool {
+	if isRefusedDir := journal.CheckNotRefusedDir(dir) != nil; isRefusedDir {
+		dir = filepath.Join(dir, "..")
+	}
+
+	contents, err := journal.Inspect(dir)
+	if err != nil || contents.HasOwnTimestamps() {
+		return false
+	}
+	checkpoints, err := checkpoint.Parse(contents.Checkpoint)
+	return err == nil && !checkpoints.GivenTimestamps
 }
 
 // fillDeadLetter converts a record of the journal to a dead letter.

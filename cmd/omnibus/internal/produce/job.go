@@ -190,6 +190,9 @@ func (j *job) sendNext(ctx context.Context) bool {
 	}
 	if !record.Timestamp.IsZero() {
 		j.checkRetention(ctx, record)
+		if j.dlq != nil {
+			record.Opaque = givenTimestamp{}
+		}
 		if j.resume != nil && !j.resume.hasTimestamps.Load() {
 			j.resume.hasTimestamps.Store(true)
 		}
@@ -384,6 +387,9 @@ func (j *job) diagnoseTopic(ctx context.Context, ask func(context.Context, omnib
 	}
 	return nil
 }
+
+// givenTimestamp is the Opaque of a record whose timestamp is from the input. A failed record has a timestamp in any case.
+type givenTimestamp struct{}
 
 // newDeadLetter returns the dead-letter entry of a record.
 func (j *job) newDeadLetter(r *omnibus.Record, text, class string) *envelope.DeadLetter {

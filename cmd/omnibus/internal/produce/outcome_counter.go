@@ -134,6 +134,7 @@ func (j *job) onFailure(err *omnibus.RecordError) {
 		record.Topic, record.Tag = err.Topic, err.Tag
 		letter := j.newDeadLetter(&record, j.errors.words.Rewrite(err.Err.Error()), errorClassOf(err))
 		letter.Raw = !ok // without its bytes, the record must not look like a tombstone
+		letter.AutoTimestamp = err.Opaque != givenTimestamp{}
 		letter.Attempts, letter.InDoubt = err.Attempts, !err.NotWritten()
 		j.writeDeadLetter(letter)
 	}
