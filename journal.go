@@ -56,6 +56,7 @@ func (p *Producer) openJournal(ctx context.Context) error {
 	}
 	err = j.forwarder.Start(ctx, forwarder.Config{
 		Source: source, Rule: rule, Owner: j, Callbacks: p.callbacks, AckCallback: j.reportAcked, Interrupted: errLeftInJournal, Logger: p.log,
+		Appended: j.disk != nil,
 	})
 	if err != nil {
 		j.cancel(err)

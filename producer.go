@@ -15,6 +15,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/broker"
 	"github.com/omnibus-kafka/omnibus/internal/callbacks"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/forwarder"
 	"github.com/omnibus-kafka/omnibus/internal/goexit"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/ratelog"
@@ -108,7 +109,7 @@ func (p *Producer) currentPipeline() *pipeline.Pipeline {
 // Calling it is optional: it is for services that want to detect problems at start.
 //
 // With Config.Journal, Ready also fails if no record could be sent: if the brokers lack a request that exactly once
-// needs, or this client may not read a topic in Config.Topics.
+// needs, or this client may not read a topic in Config.Topics. New records are then rejected with the same cause.
 func (p *Producer) Ready(ctx context.Context) error {
 	pipe := p.currentPipeline()
 	if pipe.Closing() {
@@ -125,8 +126,10 @@ func (p *Producer) Ready(ctx context.Context) error {
 	if p.journal == nil {
 		return nil
 	}
-	if err := pipe.CheckResumable(ctx, slices.Sorted(maps.Keys(p.settings.Topics))); err != nil {
-		return errClosedIfClosing(pipe, err)
+	for _, topic := range append([]string{forwarder.AllTopics}, slices.Sorted(maps.Keys(p.settings.Topics))...) {
+		if err := p.journal.forwarder.CheckSupport(ctx, topic); err != nil {
+			return errClosedIfClosing(pipe, err)
+		}
 	}
 	return nil
 }

@@ -39,9 +39,9 @@ func (s *producerIDMapper) describePartition(topic string, number int32) kmsg.De
 		return result
 	}
 	if s.dir == "" {
-		// Clients know how to handle this error: it means that they cannot ask.
+		// A client reads the log instead. An error about its rights would make it give up.
 		text := "an in-memory broker does not track producers"
-		result.ErrorCode, result.ErrorMessage = kerr.TopicAuthorizationFailed.Code, &text
+		result.ErrorCode, result.ErrorMessage = kerr.UnknownServerError.Code, &text
 		return result
 	}
 	partition := logdir.Partition{Topic: topic, Number: number, Dir: logdir.PartitionDir(s.dir, topic, number)}

@@ -47,8 +47,8 @@
 // Other differences from a real broker: the sequences of an idempotent producer wrap one number too early, after 2,147,483,647
 // records to one partition; the producer is then rejected (OUT_OF_ORDER_SEQUENCE_NUMBER). Consumers see other producer ids than
 // the producers have. With acks=0 an error is ignored, where Kafka closes the connection. kfake ignores a failed fsync. On
-// disk, topics are not compacted. Offsets that DeleteRecords removed may be back after a crash. In memory, DescribeProducers is
-// rejected, and retention applies to compacted topics.
+// disk, topics are not compacted. Offsets that DeleteRecords removed may be back after a crash. In memory, DescribeProducers
+// fails, and retention applies to compacted topics.
 //
 // Rejected: parsing whole requests before kfake does (a second copy of every byte to detect what a header shows); kfake's own
 // retention and compaction (see deleteExpired); a separate state of producers next to kfake's, which would have to predict every

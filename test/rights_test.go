@@ -15,6 +15,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/internal/testutil"
+	"github.com/omnibus-kafka/omnibus/journal"
 	"github.com/omnibus-kafka/omnibus/kafkatest"
 )
 
@@ -38,6 +39,7 @@ func TestWhatASecuredClusterRefusesOnRealKafka(t *testing.T) {
 	t.Parallel()
 	kafka, security := startGuarded(t)
 	t.Run("rights", func(t *testing.T) { rightsAreNamedAndGranted(t, kafka, security) })
+	t.Run("a journal without Read", func(t *testing.T) { aJournalRefusesWhatItMayNotRead(t, kafka, security) })
 	t.Run("an expired certificate", func(t *testing.T) {
 		attemptsSayWhy(t, configured(t, "security.protocol=SSL\nssl.truststore.location="+security.CAFile()+"\n", kafka.SecureBrokers(kafkatest.ListenerTLS)),
 			"tls:", `"CN=broker" expired on`, "renew it on the broker")
@@ -153,6 +155,40 @@ func rightsAreNamedAndGranted(t *testing.T, kafka *kafkatest.Kafka, security *ka
 				return err == nil
 			})
 		})
+	}
+}
+
+// aJournalRefusesWhatItMayNotRead has the rights that kafka-acls.sh --producer grants, and then gets Read.
+func aJournalRefusesWhatItMayNotRead(t *testing.T, kafka *kafkatest.Kafka, security *kafkatest.Security) {
+	const user, topic = "writer", "write-only"
+	kafka.SetPassword(user, kafkatest.Password)
+	kafka.CreateTopic(topic, 1, nil)
+	kafka.Allow("User:"+user, "Write", "topic", topic)
+	awaitApplied(kafka)
+
+	login := strings.Replace(logins(security)["SCRAM-SHA-256"], "username=\""+kafkatest.User, "username=\""+user, 1)
+	config := configured(t, "security.protocol=SASL_PLAINTEXT\n"+login, kafka.SecureBrokers(kafkatest.ListenerSASL))
+	config.Journal = journal.Dir(t.TempDir())
+	p := openOn(t, config.Brokers, func(c *omnibus.Config) { *c = config })
+
+	accepted := 0
+	var refusal error
+	enqueue := func() bool {
+		if _, refusal = p.Enqueue(patient(t), omnibus.Record{Topic: topic}); refusal == nil {
+			accepted++
+		}
+		return refusal == nil
+	}
+	testutil.Eventually(t, "a record is refused", func() bool { return !enqueue() })
+	refusedWith(t, refusal, "--operation Read --topic "+topic)
+
+	kafka.Allow("User:"+user, "Read", "topic", topic)
+	testutil.Eventually(t, "a record is accepted again", enqueue)
+	if err := p.Flush(patient(t)); err != nil {
+		t.Fatal(err)
+	}
+	if got := len(kafkatest.ReadTopic(t, kafka.Brokers(), topic)[0]); got != accepted {
+		t.Errorf("the topic has %d records, want %d", got, accepted)
 	}
 }
 

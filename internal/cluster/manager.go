@@ -235,10 +235,28 @@ type metadataResult struct {
 	err      error
 }
 
-// fetchMetadata sends the request to a broker.
+// fetchMetadata gets the metadata of a request's topics, and has them created if the request allows it.
 func (m *Manager) fetchMetadata(ctx context.Context, q *metadataRequest) metadataResult {
+	mayCreate := q.create && !m.config.DisableAutoCreate
+	creations := creationsOf(ctx)
+	if creations == nil {
+		return m.requestMetadata(ctx, q, mayCreate)
+	}
+
+	r := m.requestMetadata(ctx, q, false)
+	if r.err == nil && mayCreate && creations.addMissing(r.response) {
+		r = m.requestMetadata(ctx, q, true)
+	}
+	if r.err == nil {
+		creations.markCreated(r.response)
+	}
+	return r
+}
+
+// requestMetadata sends one Metadata request to a broker.
+func (m *Manager) requestMetadata(ctx context.Context, q *metadataRequest, mayCreate bool) metadataResult {
 	request := kmsg.NewPtrMetadataRequest()
-	request.AllowAutoTopicCreation = q.create && !m.config.DisableAutoCreate
+	request.AllowAutoTopicCreation = mayCreate
 	// Not nil, because null requests all topics of the cluster.
 	request.Topics = make([]kmsg.MetadataRequestTopic, 0, len(q.topics))
 	for name := range q.topics {

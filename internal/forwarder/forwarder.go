@@ -32,6 +32,8 @@ type Config struct {
 	// AckCallback is the accumulator.AppendOptions.Callback of all records with a callback of their own. If the record is acknowledged,
 	// it must call that one, which [Forwarder.TakeWaiter] returns.
 	AckCallback any
+	// Appended is set if callers add records to the source, and so must be told when these could not be sent: see Refusal.
+	Appended bool
 	// Interrupted is the error of the batches that a pipeline gives up when it is closed.
 	Interrupted error
 	Logger      *slog.Logger
@@ -60,6 +62,7 @@ type Forwarder struct {
 	lost           []uint64 // records that earlier processes skipped, in order
 
 	verified, warnedOfReusedID bool // see verify.go; one session at a time uses them
+	brokersChecked             bool // see watchSupport; likewise
 
 	// The forwarder's goroutine owns these.
 	bufferBytesMin int64             // see growBufferIfNeeded
@@ -74,6 +77,7 @@ type Forwarder struct {
 	hasCallbacks atomic.Bool           // see ExpectCallbacks
 	lastErr      atomic.Pointer[error] // the latest error that stopped the sending
 	missing      missingRecords
+	refusals     refusals
 	retention    retention.Checker
 	closing      chan struct{}
 	ended        chan struct{}
@@ -86,6 +90,7 @@ func (f *Forwarder) Start(ctx context.Context, c Config) error {
 	f.Config, f.ctx, f.traits, f.firstPosition = c, ctx, c.Source.Traits(), state.Next
 	f.closing, f.ended, f.staleBefore = make(chan struct{}), make(chan struct{}), make(map[string]uint64)
 	f.pending, f.retention.Expired, f.retention.Unknown = newPendingRecords(), f.logExpired, f.logUnknownRetention
+	f.refusals.added = make(chan struct{}, 1)
 	before, err := f.loadCheckpoint()
 	if err != nil {
 		return err

@@ -125,6 +125,9 @@ func (s *session) run(ctx context.Context) error {
 	var verifying sync.WaitGroup
 	started, stopVerifying := context.WithCancel(sending)
 	verifying.Go(func() { s.verifyAtStart(started) })
+	if s.Appended {
+		verifying.Go(func() { s.watchSupport(started) })
+	}
 	err := newSourceReader(s).run(sending)
 	if err == nil {
 		err = s.pipeline.Callbacks.Flush(sending, s.pipeline.Sender.Flush)

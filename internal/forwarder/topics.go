@@ -112,6 +112,7 @@ func (r *sourceReader) recoverTopic(ctx context.Context, name string, t *topicSt
 			doubt.RemapFrom = max(doubt.RemapFrom, first)
 			return r.allowResend(doubt)
 		})
+		r.recordSupport(name, err)
 		if err == nil && cursor.RecoveredPartitionCount() > cursor.PartitionCount() {
 			err = r.usePartitions(name, cursor, r.newFrom, cursor.RecoveredPartitionCount())
 		}

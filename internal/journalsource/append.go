@@ -21,6 +21,10 @@ var errDiskBehind = errors.New("the journal's disk is not keeping up")
 func (s *Source) Append(
 	ctx context.Context, group journal.RecordGroup, wait *time.Duration, waiterOf func(i int) forwarder.Waiter, result *recordbatch.Result,
 ) (last uint64, err error) {
+	if err := s.checkSendable(group); err != nil {
+		return 0, err
+	}
+
 	var room <-chan struct{}
 	for ; ; room = s.spaceFreed.next() { // before the append, so that room made in the meantime ends the wait
 		last, err := s.forwarder.Append(len(group.Records), func() (uint64, error) { return s.log.TryAppendGroup(group) }, waiterOf, result)

@@ -53,15 +53,16 @@ func openOffline(t testing.TB) *offline {
 	if err != nil {
 		t.Fatal(err)
 	}
+	journal := &intake.Journal{Journal: o}
 	o.producer, err = omnibus.Open(context.Background(), omnibus.Config{
-		Brokers: []string{"127.0.0.1:1"}, Journal: o, Logger: log, MaxBlock: intake.WaitTimeout, CloseTimeout: time.Millisecond,
+		Brokers: []string{"127.0.0.1:1"}, Journal: journal, Logger: log, MaxBlock: intake.WaitTimeout, CloseTimeout: time.Millisecond,
 		Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("offline") },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { o.producer.Close() })
-	o.Store = intake.NewStore(o.producer, intake.OpenCatalog(intake.CatalogConfig{Allowed: intake.Allowlist{"orders"}, Dir: dir, Log: log}), log)
+	o.Store = intake.NewStore(o.producer, journal, intake.OpenCatalog(intake.CatalogConfig{Allowed: intake.Allowlist{"orders"}, Dir: dir, Log: log}), log)
 	return o
 }
 

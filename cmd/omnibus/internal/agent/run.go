@@ -43,6 +43,7 @@ type agent struct {
 	log         *slog.Logger
 	kafka, http net.Listener // http is nil without --http
 	service     *service.Service
+	journal     *intake.Journal
 }
 
 // Run serves until ctx ends. The error carries the exit code.
@@ -65,6 +66,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 		lines.Drain(ctx)
 	}()
 	a := &agent{Options: o, factory: f, log: log, service: s}
+	a.journal = &intake.Journal{Journal: &journal.Journal{Dir: o.Dir, BytesMax: o.BytesMax, Again: o.OnDoubt == onDoubtAgain}}
 	defer a.closeListeners()
 	if err := a.listen(); err != nil {
 		return err
@@ -97,7 +99,7 @@ func (a *agent) closeListeners() {
 }
 
 func (a *agent) producerConfig(config omnibus.Config) omnibus.Config {
-	config.Journal = &journal.Journal{Dir: a.Dir, BytesMax: a.BytesMax, Again: a.OnDoubt == onDoubtAgain}
+	config.Journal = a.journal
 	if !a.Connect.Embedded {
 		config.DisableTopicCreation = true // a record that was accepted during an outage may have a misspelt topic
 	}
@@ -139,12 +141,12 @@ func (a *agent) run(ctx context.Context, config omnibus.Config) error {
 		return cli.Fatal(err)
 	}
 	topics := intake.OpenCatalog(intake.CatalogConfig{Allowed: a.allowlist(), Cluster: cluster, Create: a.Connect.Embedded, Dir: a.Dir, Log: a.log})
-	store := intake.NewStore(producer, topics, a.log)
+	store := intake.NewStore(producer, a.journal, topics, a.log)
 	store.Health = a.service
 	a.service.SetProducer(producer)
 	a.service.Register(store.Rejections)
 	a.service.Watch(func() service.State {
-		return service.State{Producer: producer, Rejected: rejected.Total(), JournalErr: store.Err()}
+		return service.State{Producer: producer, Rejected: rejected.Total(), JournalErr: store.Err(), Refusals: a.journal.Refusals()}
 	})
 	a.printAddresses()
 	a.serve(ctx, store, producer)

@@ -16,6 +16,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/connect"
 	"github.com/omnibus-kafka/omnibus/internal/forwarder"
+	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 	stored "github.com/omnibus-kafka/omnibus/internal/journal"
 	"github.com/omnibus-kafka/omnibus/internal/journalsource"
 	"github.com/omnibus-kafka/omnibus/journal"
@@ -62,6 +63,7 @@ type journalRun struct {
 // checkedJournal is a journal that tells which records it lacks or has set aside when it is opened.
 type checkedJournal struct {
 	journal.Journal
+	source     *journalsource.Source
 	incomplete bool
 	refused    int64 // the records in its subfolder refused
 }
@@ -70,7 +72,8 @@ type checkedJournal struct {
 func (j *checkedJournal) Open() (forwarder.Source, error) {
 	source, err := j.Journal.Open()
 	if err == nil {
-		j.incomplete = source.(*journalsource.Source).Log().Verdict().Has(stored.MissingRecords)
+		j.source = source.(*journalsource.Source)
+		j.incomplete = j.source.Log().Verdict().Has(stored.MissingRecords)
 		j.refused, _ = stored.CountRefused(j.Dir) // the producer logs the error
 	}
 	return source, err
@@ -92,6 +95,8 @@ type journalSummary struct {
 	Waiting  int64  `json:"waiting"`
 	// LostByKafka is set if acknowledged records were found to be missing.
 	LostByKafka bool `json:"lost_by_kafka,omitempty"`
+	// Created lists the topics that did not exist before the run.
+	Created []string `json:"created_topics,omitempty"`
 }
 
 // runWithJournal stores the input, and waits until the journal is empty. The error carries the exit code.
@@ -130,7 +135,7 @@ func (r *journalRun) open(ctx context.Context, target *connect.Target) (err erro
 	if r.producer, err = omnibus.Open(ctx, r.config); err != nil {
 		return cli.Fatal(err)
 	}
-	r.watch(func() int64 { return r.queue.refused + int64(r.rejected.Load()) })
+	r.watch(func() int64 { return r.queue.refused + int64(r.rejected.Load()) }, func() error { return r.queue.source.Refusal(r.Topic) })
 	r.earlier = r.producer.Stats().JournalRecords
 	if n := r.queue.refused; n > 0 { // the run that stored them may have been killed before its report
 		r.errors.printLine(fmt.Sprintf("%s has %s of earlier runs; to export: %s", r.dir, cli.Plural(int(n), "rejected record"), cli.ExportRefusedCommand(r.dir)))
@@ -164,15 +169,20 @@ func (r *journalRun) readLines(ctx context.Context) {
 	}
 }
 
-// retryUntilAccepted calls enqueue until the journal has room. The writer of a piped input waits as long.
+// retryUntilAccepted calls enqueue until the journal has room, and can send the topic. The writer of a piped input waits as long.
 func (r *journalRun) retryUntilAccepted(ctx context.Context, enqueue func() (omnibus.Delivery, error)) (omnibus.Delivery, error) {
-	delivery, err := enqueue()
-	for errors.Is(err, omnibus.ErrBufferFull) && ctx.Err() == nil {
+	for {
+		delivery, err := enqueue()
+		_, isUnsendable := errors.AsType[*idempotence.QueryError](err)
+		mustWait := isUnsendable || errors.Is(err, omnibus.ErrBufferFull)
+		if !mustWait || ctx.Err() != nil {
+			return delivery, err
+		}
+
 		r.errors.print(fmt.Errorf("reading is paused: %w", unwrapRecordError(err)))
 		time.Sleep(awaitPoll) // max.block.ms may be 0
-		delivery, err = enqueue()
+		pollUntil(ctx, func() bool { return r.queue.source.Refusal(r.Topic) == nil })
 	}
-	return delivery, err
 }
 
 // store adds a record to the journal.
@@ -229,6 +239,7 @@ func (r *journalRun) onFailure(err *omnibus.RecordError) {
 func (r *journalRun) summary(read uint64, closed error) journalSummary {
 	s := journalSummary{Read: read, Skipped: r.own.skipped, Stored: r.stored, Earlier: r.earlier, Rejected: r.rejected.Load()}
 	s.LostByKafka = r.producer.Stats().DataLosses > 0
+	s.Created = r.created.Topics()
 	if unsent, ok := errors.AsType[*omnibus.UnsentError](closed); ok {
 		s.Waiting = unsent.Kept
 	} else if closed != nil {
@@ -265,6 +276,7 @@ func (s *journalSummary) text(r *journalRun) string {
 	if s.Earlier > 0 {
 		text += fmt.Sprintf(", after %s from earlier runs", cli.FormatCount(uint64(s.Earlier)))
 	}
+	text += createdText(s.Created)
 	if s.Rejected > 0 {
 		text += fmt.Sprintf("; Kafka rejected %s (to export: %s)", cli.FormatCount(s.Rejected), cli.ExportRefusedCommand(r.dir))
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/schema"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/service"
 	"github.com/omnibus-kafka/omnibus/internal/checkpoint"
+	"github.com/omnibus-kafka/omnibus/internal/cluster"
 	"github.com/omnibus-kafka/omnibus/internal/pipeline"
 	"github.com/omnibus-kafka/omnibus/internal/resumable"
 )
@@ -89,11 +90,13 @@ type options struct {
 	observer *observe.Server    // nil unless Observe has an address
 	doubts   []InDoubtPartition // settled in all runs
 	missing  []follow.Loss      // lost logs of all runs
+	created  cluster.Creations  // topics that the runs have created
 }
 
 // runAll connects to the cluster, sends every record, waits for all outcomes and prints the summary. The error carries the
 // exit code.
 func (w *options) runAll(ctx context.Context, f *cli.Factory) error {
+	ctx = cluster.WithCreations(ctx, &w.created)
 	for {
 		err := w.runOnce(ctx, f)
 		if errors.Is(err, cli.ErrInterrupted) { // before there was anything for a summary
@@ -265,7 +268,7 @@ func (j *job) openProducer(ctx context.Context, target *connect.Target) (err err
 	if j.producer, err = resumable.Open(pipeline.WithoutHolding(pipeline.WithWaitingInput(ctx)), j.config, checkpointer); err != nil {
 		return cli.UsageError(err)
 	}
-	j.watch(func() int64 { return j.producer.Stats().NotWritten })
+	j.watch(func() int64 { return j.producer.Stats().NotWritten }, func() error { return nil })
 	if j.resume == nil {
 		return nil
 	}

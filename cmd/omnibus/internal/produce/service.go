@@ -20,10 +20,13 @@ func (w *options) startObserving(f *cli.Factory) (stop func(), err error) {
 	return w.service.Close, nil
 }
 
-// watch shows the run's producer to those who observe it. rejected returns the number of records that Kafka has rejected.
-func (j *job) watch(rejected func() int64) {
+// watch shows the run's producer to those who observe it. rejected returns the number of records that Kafka has rejected, and
+// refusal why no record is accepted.
+func (j *job) watch(rejected func() int64, refusal func() error) {
 	j.observer.SetProducer(j.producer)
-	j.service.Watch(func() service.State { return service.State{Producer: j.producer, Rejected: rejected()} })
+	j.service.Watch(func() service.State {
+		return service.State{Producer: j.producer, Rejected: rejected(), JournalErr: refusal()}
+	})
 }
 
 // summaryOutput returns the writer for a summary, which is a warning unless the exit code is 0.

@@ -48,6 +48,8 @@ type Summary struct {
 	// commas.
 	Cluster string `json:"cluster"`
 	Topic   string `json:"topic"`
+	// Created lists the topics that did not exist before the run.
+	Created []string `json:"created_topics,omitempty"`
 	// Notes are warnings about input that was sent, such as bytes that are not UTF-8.
 	Notes []input.Warning `json:"notes,omitempty"`
 	// Doubts lists the partitions to which records were sent again because it was unknown what they had (--on-doubt again).
@@ -137,6 +139,7 @@ func (j *job) summary(ctx context.Context, took time.Duration) *Summary {
 		s.status.last = j.source.LocationOf(j.own.lastTag).String()
 	}
 	s.Notes = j.source.Warnings()
+	s.Created = j.created.Topics()
 	s.setTime(took)
 	if j.runsUntilSignal() && s.status.interrupted {
 		s.status.interrupted, s.status.followed = false, true
@@ -207,6 +210,7 @@ func (s *Summary) text() string {
 	if s.status.fatal && s.Acked == 0 && s.Unknown == 0 { // records that were never accepted do not count as not written
 		b.WriteString("; this run wrote nothing")
 	}
+	b.WriteString(createdText(s.Created))
 	b.WriteString(s.status.text(s.Acked > 0))
 	b.WriteString(formatResent(s.Doubts))
 	if s.LostByKafka {
@@ -216,6 +220,17 @@ func (s *Summary) text() string {
 		b.WriteString("; lines of the log were not sent because they are gone or cannot be read, as reported above")
 	}
 	return b.String()
+}
+
+// createdText returns the part of a summary about new topics, which may show that a name was misspelt.
+func createdText(topics []string) string {
+	switch len(topics) {
+	case 0:
+		return ""
+	case 1:
+		return "; created the topic " + topics[0]
+	}
+	return "; created the topics " + strings.Join(topics, ", ")
 }
 
 // ackedLabel returns the word for finished records. With acks=0 they are only sent.

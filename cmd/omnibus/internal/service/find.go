@@ -15,6 +15,11 @@ func (w *watcher) find(ctx context.Context, state State) (found findings, known 
 			found[troubleKey{kind: kind}] = err.Error()
 		}
 	}
+	if state.JournalErr == nil {
+		for topic, err := range state.Refusals {
+			found[troubleKey{kindJournal, topic}] = err.Error()
+		}
+	}
 	if state.Producer == nil {
 		w.cluster = outage.Probe{}
 		return found, false

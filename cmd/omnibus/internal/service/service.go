@@ -32,6 +32,8 @@ type State struct {
 	Rejected int64
 	// JournalErr is why the journal accepts no records. DatabaseErr is why the database cannot be queried.
 	JournalErr, DatabaseErr error
+	// Refusals has the topics whose new records are rejected, each with the cause. It is ignored while there is a JournalErr.
+	Refusals map[string]error
 }
 
 // Service is a running service. Close, Watch, OnDataLost and OnFileLost do nothing on a nil Service.

@@ -23,7 +23,7 @@ const (
 	kindTopic    = "topic"    // a topic's records wait
 	kindDoubt    = "doubt"    // they wait for an operator
 	kindSending  = "sending"  // records wait, and no topic is the cause
-	kindJournal  = "journal"  // State.JournalErr
+	kindJournal  = "journal"  // State.JournalErr, or State.Refusals
 	kindDatabase = "database" // State.DatabaseErr
 )
 
@@ -40,7 +40,7 @@ var messages = map[string]struct{ began, ended string }{
 type Trouble struct {
 	// Kind is cluster, topic, doubt, sending, journal or database.
 	Kind string `json:"kind"`
-	// Topic is set for the kinds topic and doubt.
+	// Topic is set for the kinds topic and doubt, and for journal if only that topic's records are rejected.
 	Topic string `json:"topic,omitempty"`
 	// Since is when the trouble was first seen.
 	Since time.Time `json:"since"`

@@ -137,6 +137,13 @@ func (c *TopicCatalog) Topics(names []string) []*Topic {
 	return topics
 }
 
+// isReachable reports whether the cluster has told this process of the topic, and has responded to the last request.
+func (c *TopicCatalog) isReachable(topic *Topic) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.outage && !topic.fetched.IsZero()
+}
+
 // refreshIfStale returns the current state of a topic, unless that of the argument is recent or the cluster does not respond.
 func (c *TopicCatalog) refreshIfStale(topic *Topic) *Topic {
 	if topic.Partitions == 0 || time.Since(topic.fetched) < freshFor {

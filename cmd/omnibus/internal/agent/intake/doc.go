@@ -27,6 +27,8 @@ const (
 	// SyncTimeout limits the wait for the disk.
 	SyncTimeout = 30 * time.Second
 
+	// supportTimeout limits the wait for the cluster's answer to whether exactly once works for a topic.
+	supportTimeout = time.Second
 	// bufferedBytesMax limits the memory of all bodies and batches that are not in the journal yet.
 	bufferedBytesMax = 64 << 20
 	// workspacesMax limits how many of them are decoded at once, which can take several times their size.

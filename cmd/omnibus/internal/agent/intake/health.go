@@ -43,7 +43,7 @@ func (s *Store) Err() error {
 	if f := s.failure.Load(); f != nil && time.Since(f.at) < failureLifetime && s.producer.Stats().JournalBytes >= f.bytes {
 		return f.err
 	}
-	return nil
+	return s.journal.refusalOfAll(s.Topics.Allowed)
 }
 
 // newRejectionCounter returns the metric of CountRejection. Its series exist from the start, or the first rejection would be no increase.

@@ -27,6 +27,7 @@ var (
 	Invalid         = Reason{Status: http.StatusUnprocessableEntity, Kafka: kerr.InvalidRecord}
 	InvalidTime     = Reason{Status: http.StatusUnprocessableEntity, Kafka: kerr.InvalidTimestamp}
 	NoSpace         = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.KafkaStorageError}
+	Unsendable      = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.KafkaStorageError}
 	MetadataMissing = Reason{Status: http.StatusServiceUnavailable, Kafka: kerr.LeaderNotAvailable}
 )
 

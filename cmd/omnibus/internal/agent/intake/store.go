@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/omnibus-kafka/omnibus"
+	"github.com/omnibus-kafka/omnibus/internal/idempotence"
 )
 
 // Store adds requests to the journal of a producer.
@@ -25,6 +26,7 @@ type Store struct {
 	Rejections *prometheus.CounterVec
 
 	producer *omnibus.Producer
+	journal  *Journal
 	buffered *semaphore.Weighted // bytes of bodies
 	decoding *semaphore.Weighted // workspaces
 	failure  atomic.Pointer[journalFailure]
@@ -45,10 +47,10 @@ type dedupEntry struct {
 	stored omnibus.Delivery // of value
 }
 
-// NewStore returns a store. The producer must have a journal, and a MaxBlock of WaitTimeout.
-func NewStore(producer *omnibus.Producer, topics *TopicCatalog, log *slog.Logger) *Store {
+// NewStore returns a store. The producer must have the journal, and a MaxBlock of WaitTimeout.
+func NewStore(producer *omnibus.Producer, journal *Journal, topics *TopicCatalog, log *slog.Logger) *Store {
 	return &Store{
-		Topics: topics, Log: log, Rejections: newRejectionCounter(), producer: producer, active: make(map[string]*dedupEntry),
+		Topics: topics, Log: log, Rejections: newRejectionCounter(), producer: producer, journal: journal, active: make(map[string]*dedupEntry),
 		buffered: semaphore.NewWeighted(bufferedBytesMax), decoding: semaphore.NewWeighted(workspacesMax),
 	}
 }
@@ -133,15 +135,22 @@ func (s *Store) enqueue(topic *Topic, records []omnibus.Record, note omnibus.Jou
 			return omnibus.Delivery{}, err
 		}
 	}
+	if s.Topics.isReachable(topic) {
+		s.journal.checkOnce(topic.Name)
+	}
+
 	stored, err := s.producer.EnqueueAll(context.Background(), records, note)
 	if rejected, ok := errors.AsType[*omnibus.RecordError](err); ok {
 		err = rejected.Err
 	}
+	_, isUnsendable := errors.AsType[*idempotence.QueryError](err)
 	switch {
 	case errors.Is(err, omnibus.ErrRecordTooLarge):
 		return stored, TooLarge.Errorf("%s", replaceFieldsWithFlags(err.Error()))
 	case errors.Is(err, omnibus.ErrInvalidRecord):
 		return stored, Invalid.Errorf("%s", replaceFieldsWithFlags(err.Error()))
+	case isUnsendable:
+		return stored, Unsendable.Errorf("%s", err)
 	case err != nil:
 		return stored, s.recordFailure(err)
 	}

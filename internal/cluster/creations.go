@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Creations collects the topics that brokers have created for a producer. The zero value is ready, and safe for concurrent use.
+//
+// A response does not say that it has created a topic. So a manager with Creations asks without the permission first, and again with it
+// only if a topic is missing.
+type Creations struct {
+	mu     sync.Mutex
+	topics map[string]bool // those that were missing, and whether they exist now
+}
+
+type creationsKey struct{}
+
+// WithCreations returns a context with which Manager.Run reports to c.
+func WithCreations(ctx context.Context, c *Creations) context.Context {
+	return context.WithValue(ctx, creationsKey{}, c)
+}
+
+// creationsOf returns the Creations of WithCreations, or nil.
+func creationsOf(ctx context.Context) *Creations {
+	c, _ := ctx.Value(creationsKey{}).(*Creations)
+	return c
+}
+
+// Topics returns the sorted names of the topics that were missing, and exist now.
+func (c *Creations) Topics() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	names := slices.Sorted(maps.Keys(c.topics))
+	return slices.DeleteFunc(names, func(name string) bool { return !c.topics[name] })
+}
+
+// addMissing records the topics that a response does not know, and reports whether there are any.
+func (c *Creations) addMissing(response *metadataResponse) (found bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for name, topic := range response.topics {
+		if topic.Code != kerr.UnknownTopicOrPartition.Code {
+			continue
+		}
+		if c.topics == nil {
+			c.topics = make(map[string]bool)
+		}
+		c.topics[name] = false
+		found = true
+	}
+	return found
+}
+
+// markCreated records which of the missing topics a response has.
+func (c *Creations) markCreated(response *metadataResponse) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for name := range c.topics {
+		if topic := response.topics[name]; topic != nil && topic.Code == 0 {
+			c.topics[name] = true
+		}
+	}
+}
