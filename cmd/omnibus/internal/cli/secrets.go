@@ -12,14 +12,14 @@ import (
 const hiddenSecret = "[hidden]"
 
 // secretWord matches the end of the name of a setting, a flag or a parameter whose value is secret.
-const secretWord = `(?i:pass(?:word|wd|phrase)?|pwd|secret|token|user\.info|api[-_.]?key|(?:ssl\.keystore|private)\.key|key\.pem|jaas\.config)`
+const secretWord = `(?i:pass(?:word|wd|phrase)|\bpass|pwd|secret|token|user\.info|(?:api|access)[-_.]?key|(?:ssl\.keystore|private)\.key|key\.pem|jaas\.config)`
 
 // secretPatterns find the secrets in an argument. The first group leads to the secret, and the second is the secret.
 var secretPatterns = []*regexp.Regexp{
-	// scheme://user:password@host. Users do not escape the password, so it ends at the last @.
-	regexp.MustCompile(`(?s)://([^:/\s]*:)(.+)@`),
-	// The same without a scheme, but not a path of Windows.
-	regexp.MustCompile(`(?s)(?:^|[=,])([\w.%+~-]+:)([^/\\].*)@`),
+	// scheme://user:password@host. Users do not escape the password, so it ends at the last @. Digits before a slash are a port.
+	regexp.MustCompile(`(?s)://([^:/\s]*:)(\d+|\d*[^\d/?].*|/.*)@`),
+	// The same without a scheme, if a port, a path or MySQL's tcp(…) shows that it is an address. C:\ begins a path.
+	regexp.MustCompile(`(?s)(?:^|[=,])([\w.%+~-]+:)([^/\\].*)@[\w.-]*[:/(]`),
 	// name=value as a whole argument, as the value of a flag, or as the first of libpq's pairs.
 	regexp.MustCompile(`(?s)^(?:--[\w.-]+=|-[A-Za-z]=?)?[\w.-]*(` + secretWord + `\s*=\s*)(.+)`),
 	// name=value within an argument: in a URL's query, among libpq's pairs, or in a JAAS configuration.

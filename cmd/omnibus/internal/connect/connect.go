@@ -188,7 +188,7 @@ func (f *Flags) ProducerConfig(factory *cli.Factory, overrides ...Setting) (omni
 func (f *Flags) configure(getenv func(string) string, overrides []Setting) (config omnibus.Config, notes []string, err error) {
 	s, errs := f.collectSettings(getenv, overrides)
 	notes = s.notes
-	if s.partitionerOpen && !slices.ContainsFunc(overrides, Setting.IsPartitioner) {
+	if s.partitionerOpen {
 		switch keys := f.Sends && !f.Keyless; {
 		case s.dialect == clientconfig.Librdkafka && keys: // either guess would move somebody's keys
 			errs = append(errs, errors.New(s.file.partitionerQuestion()))
@@ -223,7 +223,7 @@ func (f *Flags) configure(getenv func(string) string, overrides []Setting) (conf
 	if s.file != nil {
 		notes = append(notes, s.file.permissionWarnings(config)...)
 	}
-	apply(slices.Concat(s.environment, s.flags, overrides))
+	apply(slices.Concat(s.environment, s.flags))
 	return config, notes, errors.Join(errs...)
 }
 
@@ -245,8 +245,12 @@ func envSettings(getenv func(string) string) []Setting {
 			settings = append(settings, Setting{Name: property.Name, Value: value, Origin: name})
 		}
 	}
-	if brokers := getenv(brokersVariable); brokers != "" {
-		settings = append(settings, Setting{Name: bootstrapServers, Value: brokers, Origin: brokersVariable})
+	for _, short := range []Setting{
+		{Name: bootstrapServers, Origin: brokersVariable}, {Name: caSetting, Origin: caVariable}, {Name: keyStoreSetting, Origin: keyStoreVariable},
+	} {
+		if short.Value = getenv(short.Origin); short.Value != "" {
+			settings = append(settings, short)
+		}
 	}
 	return settings
 }
@@ -260,7 +264,7 @@ func EnvVar(setting string) string {
 
 // ReadsVariable reports whether this package reads an environment variable itself, in its own order of precedence.
 func ReadsVariable(name string) bool {
-	own := []string{brokersVariable, configVariable, dialectVariable, userVariable, passwordVariable, TLSVariable, caVariable, keyStoreVariable}
+	own := []string{brokersVariable, configVariable, dialectVariable, userVariable, passwordVariable, tlsVariable, caVariable, keyStoreVariable}
 	return slices.Contains(own, name) ||
 		slices.ContainsFunc((omnibus.Config{}).Properties(), func(p omnibus.Property) bool { return EnvVar(p.Name) == name })
 }

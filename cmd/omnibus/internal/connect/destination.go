@@ -20,8 +20,8 @@ const embeddedCluster = "the embedded broker"
 
 // chooseCluster lets the command line override what variables say about the cluster. If the command line names no cluster, it returns
 // an error unless the file and all variables name the same one.
-func (f *Flags) chooseCluster(s *collectedSettings, overrides []Setting) error {
-	commandLine := slices.Clone(overrides)
+func (f *Flags) chooseCluster(s *collectedSettings) error {
+	var commandLine []Setting
 	variables := slices.Clone(s.environment)
 	for _, setting := range s.flags {
 		if variable := f.variableOf("set"); variable != "" && strings.HasPrefix(setting.Origin, settingFlag) {

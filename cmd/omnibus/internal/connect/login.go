@@ -13,15 +13,15 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/clientconfig"
 )
 
-// TLSVariable is the environment variable for --tls.
-const TLSVariable = variablePrefix + "TLS"
-
 const (
+	tlsVariable      = variablePrefix + "TLS"
 	caVariable       = variablePrefix + "TLS_CA"
 	keyStoreVariable = variablePrefix + "TLS_KEYSTORE"
 	userVariable     = variablePrefix + "SASL_USERNAME"
 	passwordVariable = variablePrefix + "SASL_PASSWORD"
 
+	caSetting        = "ssl.truststore.location"
+	keyStoreSetting  = "ssl.keystore.location"
 	protocolSetting  = "security.protocol"
 	mechanismSetting = "sasl.mechanism"
 	loginSetting     = "sasl.jaas.config"
@@ -63,11 +63,12 @@ func (l *Login) settings(getenv func(string) string, earlier []Setting, embedded
 		}
 	}
 	current := func(name string) string { return lastValue(slices.Concat(earlier, made), name) }
-	tlsOrigin, files, err := l.tlsSettings(getenv)
+	tlsOrigin, err := l.tlsOrigin(getenv)
 	if err != nil {
 		return nil, nil, err
 	}
-	made = append(made, files...)
+	set(caSetting, l.CA, "--tls-ca")
+	set(keyStoreSetting, l.KeyStore, "--tls-keystore")
 	set(mechanismSetting, strings.ToUpper(l.Mechanism), "--sasl-mechanism")
 	user, origin := l.User, "--sasl-username"
 	if user == "" && !embedded {
@@ -99,36 +100,30 @@ func (l *Login) settings(getenv func(string) string, earlier []Setting, embedded
 	return made, notes, err
 }
 
-// tlsSettings returns the settings for the files of TLS, from the flags or else from their variables. origin is a flag or a variable
-// that asks for TLS, or "" if none does.
-func (l *Login) tlsSettings(getenv func(string) string) (origin string, files []Setting, err error) {
-	turnedOff := l.tlsFlag != nil && l.tlsFlag.Changed && !l.TLS
-	if turnedOff {
-		getenv = func(string) string { return "" } // --tls=false overrides all three variables
+// tlsOrigin returns the flag or the variable that asks for TLS, or "" if none does.
+func (l *Login) tlsOrigin(getenv func(string) string) (string, error) {
+	if l.TLS || l.CA != "" || l.KeyStore != "" {
+		return "--tls", nil
 	}
+	if turnedOff := l.tlsFlag != nil && l.tlsFlag.Changed; turnedOff {
+		return "", nil
+	}
+	return VariableForTLS(getenv)
+}
 
-	for _, file := range []struct{ setting, flag, value, variable string }{
-		{"ssl.truststore.location", "--tls-ca", l.CA, caVariable},
-		{"ssl.keystore.location", "--tls-keystore", l.KeyStore, keyStoreVariable},
-	} {
-		if file.value != "" {
-			files = append(files, Setting{Name: file.setting, Value: file.value, Origin: file.flag})
-		} else if value := getenv(file.variable); value != "" {
-			files = append(files, Setting{Name: file.setting, Value: value, Origin: file.variable})
+// VariableForTLS returns an environment variable that asks for TLS, or "" if none does.
+func VariableForTLS(getenv func(string) string) (string, error) {
+	for _, name := range []string{caVariable, keyStoreVariable} {
+		if getenv(name) != "" {
+			return name, nil
 		}
 	}
 
-	if l.TLS {
-		return "--tls", files, nil
-	}
-	if len(files) > 0 {
-		return files[0].Origin, files, nil
-	}
-	asked, err := cli.SwitchVariable(getenv, TLSVariable)
+	asked, err := cli.SwitchVariable(getenv, tlsVariable)
 	if !asked {
-		return "", nil, err
+		return "", err
 	}
-	return TLSVariable, nil, nil
+	return tlsVariable, nil
 }
 
 // securityProtocol returns the given protocol with TLS and SASL added as the flags ask, or "" if they change nothing.

@@ -124,7 +124,8 @@ func (f *Flags) collectSettings(getenv func(string) string, overrides []Setting)
 	if f.Brokers != "" {
 		g.flags = append(g.flags, Setting{Name: bootstrapServers, Value: f.Brokers, Origin: "--brokers"})
 	}
-	errs = append(errs, f.chooseCluster(g, overrides))
+	g.flags = append(g.flags, overrides...)
+	errs = append(errs, f.chooseCluster(g))
 	var java []Setting
 	if g.file != nil && g.dialect == clientconfig.Java {
 		java, _ = clientconfig.Java.Read(g.file.text, g.file.origin) // its mistakes are reported when it is applied

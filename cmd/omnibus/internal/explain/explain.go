@@ -129,7 +129,7 @@ func Run(ctx context.Context, f *cli.Factory, o *Options) (err error) {
 		return cli.Fatal(fmt.Errorf("explain %s on %s: %w", o.Topic, target.Cluster, err))
 	}
 	e := newExplanation(record, topic, newProducerSettings(target.Config))
-	if err := cli.OutputWriteError(o.Output.Print(f.IO.Out, e.text(), e)); err != nil {
+	if err := cli.OutputWriteError(o.Output.Print(f.IO.Records(), e.text(), e)); err != nil {
 		return err
 	}
 	if len(e.Problems) > 0 {

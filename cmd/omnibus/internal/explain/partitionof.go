@@ -103,7 +103,7 @@ func (o *PartitionOfOptions) check(partitionsGiven bool) error {
 // RunPartitionOf prints the partitions of the keys. Standard input may have any number of keys. A closed standard output is a normal
 // end. The error carries the exit code.
 func RunPartitionOf(ctx context.Context, streams *cli.IO, o *PartitionOfOptions) error {
-	out := bufio.NewWriter(streams.Out)
+	out := bufio.NewWriter(streams.Records())
 	response := func(key []byte) error { return printPartition(out, key, o) }
 	err := eachKey(ctx, streams, o.Keys, response)
 	err = cmp.Or(err, out.Flush())

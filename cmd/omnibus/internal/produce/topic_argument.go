@@ -42,7 +42,7 @@ func (w *options) filesBesideVariable(args []string, variable string) ([]string,
 	}
 
 	if args[0] != w.Topic {
-		return nil, fmt.Errorf("%s names the topic %s, but the first argument names %s: unset the variable, or use --topic and give only files as arguments",
+		return nil, fmt.Errorf("%s names the topic %s, but the first argument names %s: unset the variable, or write ./%[3]s if that is a folder or a file",
 			variable, w.Topic, args[0])
 	}
 	return args[1:], nil

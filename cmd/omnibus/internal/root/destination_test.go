@@ -51,6 +51,8 @@ func TestRecordsGoOnlyWhereTheUserSaid(t *testing.T) {
 		{"OMNIBUS_TLS=true", "produce a in.txt -b TEST -X max.block.ms=100", "gave up"},
 		{"OMNIBUS_TLS_CA=no.pem", "produce a in.txt -b TEST", "no.pem"},
 		{"OMNIBUS_TLS=true", "produce a in.txt -b TEST --tls=false", "TEST a"},
+		{"OMNIBUS_TLS_CA=old.pem", "produce a in.txt -b TEST -X ssl.truststore.location=new.pem", "new.pem"},
+		{"OMNIBUS_TLS_CA=ca.pem", "serve --listen 127.0.0.1:0", "this broker has no TLS"},
 		{"OMNIBUS_TLS=true", "serve --listen 127.0.0.1:0", "this broker has no TLS"},
 	} {
 		t.Run(test.variables+" "+test.line, func(t *testing.T) {
@@ -93,7 +95,7 @@ func TestRecordsGoOnlyWhereTheUserSaid(t *testing.T) {
 func TestDryRunVariable_LeavesCommandsThatChangeNothing(t *testing.T) {
 	broker := kafkatest.Start(t, kafkatest.Nodes(1)).Brokers()[0]
 	command := clitest.Command{Env: map[string]string{"OMNIBUS_DRY_RUN": "true", "OMNIBUS_BROKERS": broker}}
-	for _, line := range []string{"", "help", "version", "topic list", "config show", "completion bash"} {
+	for _, line := range []string{"", "help", "version", "topic list", "config show", "completion bash", "relay init --print"} {
 		if got := command.Run(t.Context(), t, append([]string{}, strings.Fields(line)...)...); got.Code != cli.ExitOK {
 			t.Errorf("%q: exit code %d: %s", line, got.Code, got.Err)
 		}

@@ -21,6 +21,9 @@ var readOnlyCommands = []string{
 	"relay status", "topic describe", "topic list", "transactions describe", "transactions list", "version", cobra.ShellCompRequestCmd,
 }
 
+// readOnlyFlags make any command that has them change nothing.
+var readOnlyFlags = []string{"print", "print-bad"}
+
 // obeyDryRunVariable makes a command a dry run if the environment asks for one. It returns an error if the command has no dry run.
 func obeyDryRunVariable(cmd *cobra.Command, getenv func(string) string) error {
 	if cmd.Flags().Changed(dryRunFlag) || changesNothing(cmd) {
@@ -38,7 +41,11 @@ func obeyDryRunVariable(cmd *cobra.Command, getenv func(string) string) error {
 }
 
 func changesNothing(cmd *cobra.Command) bool {
-	if isGroup(cmd) {
+	isOn := func(flag string) bool {
+		on, _ := cmd.Flags().GetBool(flag) // false if the command lacks it
+		return on
+	}
+	if isGroup(cmd) || slices.ContainsFunc(readOnlyFlags, isOn) {
 		return true
 	}
 	path := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") + " "

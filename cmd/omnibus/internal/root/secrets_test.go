@@ -161,5 +161,5 @@ func printsRecords(line []string) bool {
 	case "explain --fixed-key", "explain --fixed-header", "explain --line", "produce --output":
 		return true
 	}
-	return line[0] == "consume"
+	return line[0] == "consume" || line[0] == "partition-of"
 }

@@ -228,9 +228,9 @@ func printBanner(w io.Writer, broker *embedded.Broker) {
 
 // checkNoTLSAsked returns an error if the environment asks for TLS, because its user would take the broker for protected.
 func checkNoTLSAsked(getenv func(string) string) error {
-	asked, err := cli.SwitchVariable(getenv, connect.TLSVariable)
-	if asked {
-		return fmt.Errorf("%s is set, but this broker has no TLS: unset the variable to run it", connect.TLSVariable)
+	variable, err := connect.VariableForTLS(getenv)
+	if variable != "" {
+		return fmt.Errorf("%s is set, but this broker has no TLS: unset the variable to run it", variable)
 	}
 	return err
 }
