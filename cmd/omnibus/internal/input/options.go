@@ -77,6 +77,9 @@ type Options struct {
 	DLQ *DLQOptions
 	// NoDecompress keeps gzip and zstd inputs compressed.
 	NoDecompress bool
+	// UnpacksRaw makes the format raw decompress its input, as other formats do. It has no flag. It is for stored progress that began
+	// in this way.
+	UnpacksRaw bool
 	// KeyEncoder and ValueEncoder encode keys and values by a schema. Nil means that the content is sent unchanged. They
 	// have no flags here.
 	KeyEncoder, ValueEncoder Encoder
@@ -126,7 +129,7 @@ func (o *Options) AddTo(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.RecordTimeout, "record-timeout", 0, "with --record-start: how long the last record waits for further lines (default 1s)")
 	flags.StringVar(&o.CRLF, "crlf", "", "carriage returns at the end of lines: keep (they are data) or strip (default: CR LF ends a line)")
 	flags.StringVar(&o.Encoding, "encoding", "", "the `encoding` of text that is not UTF-8 and has no byte order mark, such as "+text.CommonEncodings+"; binary for data that is not text")
-	flags.BoolVar(&o.NoDecompress, "no-decompress", false, "do not decompress input, such as gzip or zstd")
+	flags.BoolVar(&o.NoDecompress, "no-decompress", false, "do not decompress input, such as gzip or zstd; --format raw never does")
 	flags.VarP(&cli.TextFlag{To: &o.KeySeparator, Escapes: true}, "key-separator", "K", `separator between a line's key and its value, such as : or \t; a line without it is bad input`)
 	flags.Var(&cli.TextFlag{To: &o.NullMarker}, "null-marker", "treat a key, value or table cell with this text as null; a null value is a tombstone")
 	flags.BoolVarP(&o.EmptyNull, "empty-null", "Z", false, "treat empty keys and values of lines, and empty table cells, as null")

@@ -154,11 +154,20 @@ func (c *countingReader) Read(p []byte) (int, error) {
 // contentConfig returns the configuration for reading the content of a source.
 func (o *Options) contentConfig() text.DecodingConfig {
 	encoding, _ := text.LookupEncoding(o.Encoding)
+	isPlainLines := o.format().crEndsLine == nil && o.format().values == nil
 	return text.DecodingConfig{
-		NoDecompress: o.NoDecompress, Binary: o.isBinary(), Encoding: encoding, Delimiter: o.Delimiter, ExpectsNULs: o.expectsNULs(),
-		Newlines: o.format().crEndsLine == nil && o.format().values == nil && o.CRLF == "" && o.Delimiter == nil, KeepPlainCRLF: o.KeepPlainCRLF,
+		NoDecompress:  o.NoDecompress || o.SendsFileBytes(),
+		Binary:        o.isBinary(),
+		Encoding:      encoding,
+		Delimiter:     o.Delimiter,
+		ExpectsNULs:   o.expectsNULs(),
+		Newlines:      isPlainLines && o.CRLF == "" && o.Delimiter == nil,
+		KeepPlainCRLF: o.KeepPlainCRLF,
 	}
 }
+
+// SendsFileBytes reports whether a record is the bytes of a file, even of a compressed one.
+func (o *Options) SendsFileBytes() bool { return o.Format == "raw" && !o.UnpacksRaw }
 
 func (o *Options) isBinary() bool {
 	return o.format().binary || strings.EqualFold(o.Encoding, text.BinaryName)

@@ -116,9 +116,28 @@ func TestBrokenCompressedInputsAreReadErrors(t *testing.T) {
 	}
 }
 
+func TestRawIsTheBytesOfTheFile(t *testing.T) {
+	zip := gzipped(t, "a\r\nb\n")
+	for name, content := range map[string][]byte{
+		"f.zst":    zstandard(t, "a\r\nb\n"),
+		"f.tgz":    zip,
+		"cut.gz":   zip[:len(zip)-9],
+		"plain.gz": []byte("a\r\n"),
+		"empty.gz": {},
+		"f.zip":    []byte("PK\x03\x04\x00"),
+	} {
+		for _, s := range []Sources{{Files: []string{written(t, name, content)}}, {Stdin: bytes.NewReader(content)}} {
+			record, err := open(t, s, "--format", "raw").Next(t.Context())
+			if err != nil || !bytes.Equal(record.Value, content) {
+				t.Errorf("%s from %q: read %+v, %v; want %q", name, s.Files, record, err, content)
+			}
+		}
+	}
+}
+
 func TestNoDecompressKeepsTheBytes(t *testing.T) {
 	zip := gzipped(t, "a")
-	reader := open(t, Sources{Files: []string{written(t, "f.gz", zip)}}, "--no-decompress", "--format", "raw")
+	reader := open(t, Sources{Files: []string{written(t, "f.gz", zip)}}, "--no-decompress", "--encoding", "binary", "--crlf", "keep")
 	record, err := reader.Next(t.Context())
 	if err != nil || !bytes.Equal(record.Value, zip) {
 		t.Errorf("read %q, %v; want %q", record.Value, err, zip)
