@@ -97,7 +97,8 @@ const BinaryName = "binary"
 const CommonEncodings = "gb18030 (or gbk), big5, shift_jis, euc-jp, euc-kr, windows-1251, koi8-r, windows-1252"
 
 // EncodingHint is the fix for text with invalid bytes.
-const EncodingHint = "specify its encoding with --encoding, such as " + CommonEncodings
+const EncodingHint = "specify its encoding with --encoding, such as " + CommonEncodings +
+	"; that flag applies to every file of the run, so send files in UTF-8 separately"
 
 // aliases has the names of Windows, Python and Java that neither index contains.
 const aliases = " cp932=shift_jis cp936=gbk cp949=euc-kr cp950=big5 cp54936=gb18030 cp65001=utf-8 cp20866=koi8-r utf-8-sig=utf-8 utf8bom=utf-8" +

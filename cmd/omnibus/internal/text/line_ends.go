@@ -1,13 +1,18 @@
 package text
 
-import "bytes"
+import (
+	"bytes"
+	"strings"
+)
 
 // lineEnds is the state for lines that may end in "\n", "\r" or "\r\n".
 type lineEnds struct {
-	newline, cr int  // index of the next one in the chunk, or the chunk's length if there is none; -1 if unknown
-	pending     bool // the last line ended with "\r" at the end of its chunk, and the "\n" may follow
-	late        bool // the "\n" did follow
-	newlines    bool // the source's first line ended with a newline
+	newline, cr int    // index of the next one in the chunk, or the chunk's length if there is none; -1 if unknown
+	pending     bool   // the last line ended with "\r" at the end of its chunk, and the "\n" may follow
+	late        bool   // the "\n" did follow
+	newlines    bool   // the source's first line ended with a newline
+	inQuotes    bool   // all lines so far have ended with a newline within quotes
+	firstEnd    uint64 // Seq of the line whose end has decided
 }
 
 // loneCRIsData reports whether a carriage return alone is part of a line. This is so if the source's first line ends with
@@ -22,7 +27,7 @@ func (r *Reader) skipLFAfterCR() {
 	r.text.pending = false
 	if r.chunk.bytes[r.at] == '\n' {
 		r.at, r.text.late = r.at+1, true
-		r.text.newlines = r.text.newlines || r.seq == r.first
+		r.text.newlines = r.text.newlines || r.seq == r.text.firstEnd
 	}
 }
 
@@ -86,8 +91,29 @@ func (r *Reader) finishLineWithEnd(piece []byte, end int) (Line, error) {
 	if len(piece) == 1 && line.End == "\n" && bytes.HasSuffix(line.Bytes, []byte{'\r'}) { // the "\r" was in the chunk before
 		line.Bytes, line.End = line.Bytes[:len(line.Bytes)-1], "\r\n"
 	}
-	if line.Number == 1 {
-		r.text.newlines = line.End == "\n" || line.End == "\r\n"
+	if line.Number == 1 || r.text.inQuotes {
+		r.decideLineEnds(line)
 	}
 	return line, err
+}
+
+// decideLineEnds records how the source's first line, or first row, has ended.
+func (r *Reader) decideLineEnds(line Line) {
+	endsWithNewline := line.End == "\n" || line.End == "\r\n"
+	beginsInQuotes := r.text.inQuotes && line.Number > 1
+
+	r.text.inQuotes = r.config.Quotes && endsWithNewline && endsInQuotes(line.Bytes, beginsInQuotes)
+	r.text.newlines = endsWithNewline && !r.text.inQuotes
+	r.text.firstEnd = line.Seq
+}
+
+// endsInQuotes reports whether a line of a table ends within a cell in quotes.
+func endsInQuotes(line []byte, open bool) bool {
+	for i, c := range line {
+		if c == '"' {
+			mayOpen := i == 0 || strings.IndexByte(",;\t|\"", line[i-1]) >= 0
+			open = !open && mayOpen
+		}
+	}
+	return open
 }

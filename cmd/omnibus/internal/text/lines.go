@@ -29,6 +29,8 @@ type Config struct {
 	// CR makes "\r\n" end a line too. A carriage return alone ends a line if it ends the source's first line. Delimiter
 	// must be a newline then.
 	CR bool
+	// Quotes makes a newline within the quotes of a table's first row show nothing about the ends of its lines.
+	Quotes bool
 	// Whole makes each source one line, even an empty source. The delimiter is ignored.
 	Whole bool
 	// Repeat is how many times all sources are read. 0 means once.

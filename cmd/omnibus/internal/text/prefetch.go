@@ -177,34 +177,57 @@ func (r *Reader) refill(ctx context.Context) (err error) {
 }
 
 // Peek returns copies of the next count lines of this source, without their ends, and leaves them to Next. It waits for them. There
-// are fewer if the source ends, or if they exceed bytesMax. The bytes of the last line that Next has returned are invalid afterwards.
+// are fewer if the source or ctx ends, or if they exceed bytesMax. The bytes of the last line that Next has returned are invalid afterwards.
 func (r *Reader) Peek(ctx context.Context, count, bytesMax int) (lines [][]byte, err error) {
-	end := r.config.Delimiter
-	if r.config.CR && !r.loneCRIsData() {
-		end = []byte{'\r'}
-	}
+	afterCR := r.text.pending
 	for used := 0; len(lines) < count; {
 		ahead := r.chunk.bytes[r.at:]
-		line, _, ended := bytes.Cut(ahead[used:min(len(ahead), bytesMax)], end)
+		rest := ahead[used:min(len(ahead), bytesMax)]
+		if afterCR && len(rest) > 0 {
+			afterCR = false
+			if rest[0] == '\n' {
+				used++
+				continue
+			}
+		}
+
+		line, end := r.cutLine(rest)
 		switch {
-		case ended:
+		case len(end) > 0:
 			used += len(line) + len(end)
+			afterCR = r.config.CR && end[0] == '\r'
 		case len(ahead) >= bytesMax, r.chunk.end && (len(line) == 0 || r.chunk.err != nil):
 			return lines, nil
 		case r.chunk.end: // the last line needs no end
 			used += len(line)
 		default:
 			if err := r.extendChunk(ctx); err != nil {
-				return nil, err
+				return lines, err
 			}
 			continue
 		}
+
 		if r.config.CR {
-			line = bytes.TrimSuffix(bytes.TrimPrefix(line, []byte{'\n'}), []byte{'\r'})
+			line = bytes.TrimSuffix(line, []byte{'\r'})
 		}
 		lines = append(lines, bytes.Clone(line))
 	}
 	return lines, nil
+}
+
+// cutLine returns the first line of a text, and its end. That is empty if the line is incomplete.
+func (r *Reader) cutLine(text []byte) (line, end []byte) {
+	if r.config.CR && !r.loneCRIsData() {
+		if at := bytes.IndexAny(text, "\r\n"); at >= 0 {
+			return text[:at], text[at : at+1]
+		}
+		return text, nil
+	}
+
+	if line, _, found := bytes.Cut(text, r.config.Delimiter); found {
+		return line, r.config.Delimiter
+	}
+	return text, nil
 }
 
 // extendChunk waits for more text of this source, and adds it to the rest of the chunk.
