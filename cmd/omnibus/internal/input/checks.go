@@ -2,15 +2,11 @@ package input
 
 import (
 	"bytes"
-	"errors"
-	"io"
 	"math/bits"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -63,25 +59,22 @@ var checks = [...]check{
 		"NUL bytes were kept, the first at %s: if a part of the file is UTF-16, send it separately with --encoding utf-16le; --encoding binary silences this note"},
 	{"byte_order_mark", withMark, func(r *Reader, _ []byte) bool { return beginsWithBOM(r.record.Key) || beginsWithBOM(r.record.Value) },
 		"a byte order mark at %s became a part of the record: if files were concatenated, name them as arguments instead"},
-	{"carriage_returns", firstLine, func(r *Reader, line []byte) bool {
-		return r.options.Delimiter == nil && r.options.CRLF == "" && r.lines.IsUnterminated() && bytes.IndexByte(line, '\r') >= 0
-	}, `the lines at %s end in carriage returns only, which do not end a record: use -D '\r' to split there`},
-	{"multiline_json", firstLine, func(_ *Reader, line []byte) bool { return isJSONPrefix(line) },
-		"multi-line JSON begins at %s, but each line became a record: --format json makes a record of each value or array element, and --format raw of the whole file"},
-	{"key_cut", firstLine, func(r *Reader, _ []byte) bool { return r.options.KeySeparator != nil && isJSONPrefix(r.record.Key) },
-		"--key-separator split a JSON value at %s: choose a separator that no key contains, such as a tab, or extract the key from the JSON with --key"},
 	{"json_array", noFormat, hasSeveralObjects, "the JSON objects at %s became one record: --format json makes a record of each" + silenceLines},
 	{"letters_as_lines", noFormat, func(_ *Reader, line []byte) bool { return envelope.IsDeadLetter(line) },
 		"the dead letter at %s became a record, including its error: omnibus replay sends the records in that file" + silenceLines},
 	{"envelopes_as_lines", noFormat, isConsumedEnvelope,
 		"the line at %s is from a dump of a topic, but became a value, including its key and offset: --format envelope sends the records in it" + silenceLines},
-	{"table_as_lines", noFormat, func(r *Reader, _ []byte) bool { return hasTableName(r.LocationOf(r.record.Tag).File) },
+	{"table_as_lines", noFormat, func(r *Reader, _ []byte) bool {
+		return r.options.SkipLines == 0 && hasTableName(r.LocationOf(r.record.Tag).File)
+	},
 		"each line from %s on became a record, including the first: --format csv or --format tsv reads a table" + silenceLines},
 	{noteSplit, perFile, nil, "the line at %s continues an earlier record, but begins a new one, because %s"},
 	{noteNoStart, perFile, nil, "--record-start matched none of the lines that begin at %s, so they became one record: check the expression"},
 
 	{"no_key", fromFlags, func(r *Reader, _ []byte) bool {
-		r.checked.keyless = r.checked.keyless || r.record.Key == nil && r.options.KeyPath != ""
+		if r.record.Key == nil && r.options.KeyPath != "" {
+			r.checked.keyless = true
+		}
 		return r.checked.keyless
 	}, "--key found no key in some records, the first at %s: they were sent without a key"},
 	{"no_timestamp", fromFlags, func(r *Reader, _ []byte) bool { return r.options.isTimed() && r.record.Timestamp.IsZero() },
@@ -97,12 +90,12 @@ var checks = [...]check{
 
 	{"other_separator", firstRow, hasOtherSeparator, "the rows from %s on may have been split at the wrong places: specify the separator with --field-separator"},
 	{"names_like_data", earlyRow, namesLookLikeData, "beside the row at %s, the first row looks like data or a title, but was used as the header row: " +
-		"put column names above the data, or skip a title with --skip-lines; --csv-header silences this note"},
+		"name the columns with --columns, or skip a title with --skip-lines; --csv-header silences this note"},
 	{"header_as_record", earlyRow, firstRowLooksLikeNames, "the rows up to %s suggest that line %d is a header row, but it was sent as data: " +
 		"--skip-lines %d skips it or the title above it, and --value-json or --csv-header reads the first row as the column names"},
 	{"other_header", wordyRow, func(r *Reader, _ []byte) bool { return hasOnlyWords(r.table.row.Fields) },
 		"the row at %s has only words, unlike the first row of data: if it is the header row of another table, pass the files as arguments instead of concatenating them"},
-	{"row_numbers", earlyRow, omitsMoreThanRowNumbers, "the first column has no name and was omitted, although it does not count the rows at %s: name it to keep it"},
+	{"row_numbers", earlyRow, omitsMoreThanRowNumbers, "the first column has no name and was omitted, although it does not count the rows at %s: --csv-header --columns NAME keeps it"},
 	{"quotes_kept", unusualRow, func(r *Reader, _ []byte) bool {
 		return r.options.Quotes == "" && !r.options.Escapes && r.options.Format == "tsv" && slices.ContainsFunc(r.table.row.Fields, mayBeInQuotes)
 	}, "quotes around fields were kept, the first at %s: --quotes double removes them, and --quotes none treats them as data"},
@@ -127,6 +120,7 @@ var checks = [...]check{
 type checkState struct {
 	always, first scope // the sets of each record, and of a file's first one
 	isText        bool
+	refusesLines  bool // checkFirstLine applies
 	keyless       bool // --key has found nothing in some record
 
 	base    uint64 // Seq before the current file's first line
@@ -141,7 +135,9 @@ func (o *Options) checkState() checkState {
 		s.always = fromFlags
 	}
 	if o.format() == formats[0] {
-		if s.first = firstLine; !o.FormatGiven && o.KeySeparator == nil && o.Delimiter == nil {
+		s.first = firstLine
+		s.refusesLines = o.Format != "" && !o.FormatGiven // without --format at all, no flag could confirm the lines
+		if !o.FormatGiven && o.KeySeparator == nil && o.Delimiter == nil {
 			s.first |= noFormat
 		}
 	}
@@ -159,17 +155,21 @@ func (r *Reader) runChecks(piece *text.Line) {
 	if r.table != nil {
 		at |= r.table.scopeOfRow()
 	}
-	if r.checked.isText && (r.table == nil && piece.Number <= earlyLines || at&unusualRow != 0) {
+	isEarlyLine := r.table == nil && piece.Number <= earlyLines
+	if r.checked.isText && (isEarlyLine || at&unusualRow != 0) {
 		at |= earlyText
 	}
 	if beginsWithBOM(line) && !r.whole {
 		at |= withMark
 	}
 	if !r.checked.begun && !isBlank(line) {
-		if r.checked.begun = true; r.stream == nil || piece.Number == 1 {
-			at, line = at|r.checked.first, bytes.TrimSpace(line)
+		r.checked.begun = true
+		if r.stream == nil || r.isFirstLine(piece) {
+			at |= r.checked.first
+			line = bytes.TrimSpace(line)
 		}
 	}
+
 	var due uint64
 	for ; at != 0; at &= at - 1 {
 		due |= checksByScope()[bits.TrailingZeros(uint(at))]
@@ -194,11 +194,6 @@ var checksByScope = sync.OnceValue(func() *[16]uint64 {
 	return &sets
 })
 
-// isJSONPrefix reports whether a line is the valid beginning of an object or an array, without its end.
-func isJSONPrefix(line []byte) bool {
-	return len(line) > 0 && (line[0] == '{' || line[0] == '[') && errors.Is(lenientDecoder(line).SkipValue(), io.ErrUnexpectedEOF)
-}
-
 func lenientDecoder(line []byte) *jsontext.Decoder {
 	return jsontext.NewDecoder(bytes.NewReader(line), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
@@ -206,7 +201,10 @@ func lenientDecoder(line []byte) *jsontext.Decoder {
 // hasSeveralObjects reports whether a line is an array of objects, or begins with an object that another one follows.
 func hasSeveralObjects(r *Reader, line []byte) bool {
 	d := lenientDecoder(line)
-	return r.split == nil && d.SkipValue() == nil && (bytes.HasPrefix(line, []byte("[{")) || line[0] == '{' && d.PeekKind() == '{')
+	if r.split != nil || d.SkipValue() != nil {
+		return false
+	}
+	return bytes.HasPrefix(line, []byte("[{")) || (line[0] == '{' && d.PeekKind() == '{')
 }
 
 // isConsumedEnvelope reports whether a line is a record as consume, kcat or kafkactl dump it.
@@ -231,147 +229,4 @@ func fileExtension(name string) string {
 
 func hasTableName(name string) bool {
 	return fileExtension(name) == ".csv" || fileExtension(name) == ".tsv"
-}
-
-// scopeOfRow returns the sets that the current row belongs to, and keeps what later checks need of it.
-func (t *csvParser) scopeOfRow() (at scope) {
-	fields := t.row.Fields
-	if !t.row.IsSimple() {
-		at = unusualRow
-	}
-	if t.count++; t.count == 1 && t.export == nil {
-		t.firstAt, t.first, t.valueRows = t.row.Number, table.ColumnNamesOf(fields), -1
-		t.valueColumn = 1 + slices.IndexFunc(fields, func(f table.Field) bool { return isValue(f.Text) && f.Text[0] <= '9' })
-	}
-	switch {
-	case t.export != nil || t.midway:
-		return at
-	case t.count == 1:
-		return at | firstRow | earlyRow
-	case t.count <= earlyRows:
-		at |= earlyRow
-	}
-	if c := t.valueColumn - 1; c >= 0 && t.wordyRows < earlyRows && t.options.needsHeaderRow() && len(fields[c].Text) > 0 && fields[c].Text[0] > '9' {
-		at, t.wordyRows = at&^earlyRow|wordyRow, t.wordyRows+1 // a column with many words is not one of values
-	}
-	return at
-}
-
-// hasOtherSeparator reports whether the format's usual separator fits too, or the names and the first row have punctuation between
-// their words that is more than the separator.
-func hasOtherSeparator(r *Reader, row []byte) bool {
-	d, names := r.table.rows.Dialect(), r.table.rows.HeaderRow()
-	other := table.LikelySeparator(names)
-	if other == "" && r.table.width == 1 && bytes.Count(names, []byte(" ")) > 1 {
-		other = " "
-	}
-	more := other != "" && strings.Trim(other, d.Separator) != "" && (r.table.width == 1 || strings.Contains(other, d.Separator))
-	return d.Contested || r.options.FieldSeparator == nil && more && bytes.Count(row, []byte(other)) >= bytes.Count(names, []byte(other))
-}
-
-func isValue(cell []byte) bool { return table.KindOf(cell) == 'n' || table.KindOf(cell) == 't' }
-
-// isName reports whether a cell may name a column: it has words, and does not mark a missing value.
-func isName(cell []byte) bool {
-	first, _ := utf8.DecodeRune(cell)
-	return unicode.IsLetter(first) && len(cell) < 100 && len(shapeOf(cell)) > 1 &&
-		!strings.Contains(" na n/a n.a. nan nat inf null nil none unknown missing tbd true false ", " "+strings.ToLower(string(cell))+" ")
-}
-
-// hasOnlyWords reports whether a row may be names. Spreadsheets add empty ones at the end.
-func hasOnlyWords(fields []table.Field) bool {
-	words := slices.IndexFunc(fields, func(f table.Field) bool { return !isName(f.Text) })
-	return len(fields) > 1 && words < 0 || words > 2 && (&table.Row{Fields: fields[words:]}).Empty()
-}
-
-// shapeOf returns what cells of one column have in common: a letter for a kind of value, or else the text with a 0 for each run of
-// digits. A year is a kind of its own, because it often names a column of other numbers.
-func shapeOf(cell []byte) string {
-	text := strings.TrimSpace(string(cell[:min(len(cell), 100)]))
-	switch year, _ := strconv.Atoi(text); {
-	case year >= 1900 && year < 2100:
-		return "y"
-	case isValue(cell):
-		return string(table.KindOf(cell))
-	case strings.Contains(text, "://"), strings.Index(text, "@") > 0 && strings.Contains(text, "."):
-		return "@"
-	case len(text) >= 32 && strings.Trim(text, "-0123456789abcdefABCDEF") == "":
-		return "x"
-	case strings.ContainsAny(text, "0123456789") && strings.Trim(text, "-0123456789.,% $€£¥") == "":
-		return "$"
-	}
-	return " " + strings.Join(strings.FieldsFunc(" "+text+" ", unicode.IsDigit), "0")
-}
-
-// namesLookLikeData reports whether a name has the shape of a cell below it, or is a number or a time above a word.
-func namesLookLikeData(r *Reader, _ []byte) bool {
-	t := r.table
-	for i, name := range t.rows.ColumnNames() {
-		if r.options.CSVHeader || t.inherited || i == 100 {
-			break
-		}
-		cell, shape := t.row.Fields[i].Text, shapeOf([]byte(name))
-		if name != "" && shape == shapeOf(cell) && (shape != "y" || t.count == 1) || t.count == 1 && (shape == "n" || shape == "t" || strings.HasPrefix(name, "# ")) && isName(cell) {
-			return true
-		}
-	}
-	return false
-}
-
-// firstRowLooksLikeNames reports whether the first row of data has only words, and stands apart from the names or above values.
-func firstRowLooksLikeNames(r *Reader, _ []byte) bool {
-	t := r.table
-	if t.count == 1 && !r.options.CSVHeader && !t.inherited && hasOnlyWords(t.row.Fields) {
-		t.valueRows = 0
-	}
-	for i := 0; t.count > 1 && t.valueRows >= 0 && i < min(t.width, 100); i++ {
-		if t.first[i] != "" && shapeOf(t.row.Fields[i].Text) == shapeOf([]byte(t.first[i])) || i == 0 && hasOnlyWords(t.row.Fields) {
-			t.valueRows = -1
-		}
-	}
-	if t.valueRows >= 0 && slices.ContainsFunc(t.row.Fields, func(f table.Field) bool { return len(shapeOf(f.Text)) == 1 }) {
-		t.valueRows++
-	}
-	if r.checked.details = []any{t.firstAt, t.firstAt}; t.namesAt > 0 {
-		r.checked.details[1] = t.firstAt - 1
-		return t.valueRows == 2 || t.valueRows == 0 && t.firstAt > t.namesAt+1
-	}
-	return t.valueRows == 2 || t.valueRows == 0 && slices.EqualFunc(t.first, []string{"key", "value"}, strings.EqualFold)
-}
-
-// omitsMoreThanRowNumbers reports whether an unnamed first column is not the row's number, as pandas counts from 0 and R from 1.
-func omitsMoreThanRowNumbers(r *Reader, _ []byte) bool {
-	n, err := strconv.Atoi(string(r.table.row.Fields[0].Text))
-	return r.table.others.OmitsFirstColumn() && len(r.table.row.Fields[0].Text) > 0 && (err != nil || n != r.table.count && n != r.table.count-1)
-}
-
-// mayBeInQuotes reports whether a field has kept a quote at its beginning that a spreadsheet might have written.
-func mayBeInQuotes(f table.Field) bool {
-	return f.IsInQuotes() || !f.Quoted && bytes.HasPrefix(f.Text, []byte{'"'}) && bytes.Count(f.Text, []byte{'"'}) == 1
-}
-
-// removesDoubtfulQuotes reports whether a field has lost quotes that it did not need, in a table that no spreadsheet has written.
-func removesDoubtfulQuotes(r *Reader, _ []byte) bool {
-	t, d := r.table, r.table.rows.Dialect()
-	t.unlikeSheet = t.unlikeSheet || d.Quotes == table.QuotesAsNeeded &&
-		slices.ContainsFunc(t.row.Fields, func(f table.Field) bool { return !f.Quoted && bytes.ContainsAny(f.Text, `,"`) })
-	return (t.unlikeSheet || r.options.Escapes && r.options.Quotes == "") &&
-		slices.ContainsFunc(t.row.Fields, func(f table.Field) bool { return f.Quoted && (r.options.Escapes || !d.NeedsQuotes(f.Text)) })
-}
-
-// keepsEscapes reports whether a field has backslashes, and each is an escape that databases write. They double those of JSON.
-func keepsEscapes(r *Reader, row []byte) bool {
-	return !r.options.Escapes && bytes.IndexByte(row, '\\') >= 0 && slices.ContainsFunc(r.table.row.Fields, func(f table.Field) bool {
-		cell := string(f.Text)
-		rest := strings.ReplaceAll(cell, `\\`, "")
-		switch separator := r.table.rows.Dialect().Separator; {
-		case cell == table.NullEscape:
-			return string(r.options.NullMarker) != cell
-		case separator == "," || separator == ";" || f.Quoted || !strings.Contains(cell, `\`) || strings.Index(rest, `:\`) == 1: // as in C:\temp
-			return false
-		case strings.IndexByte(`{["`, cell[0]) >= 0:
-			return !strings.Contains(rest, `\`)
-		}
-		return strings.Count(rest, `\`) == strings.Count(rest, `\n`)+strings.Count(rest, `\t`)+strings.Count(rest, `\r`)
-	})
 }

@@ -19,7 +19,7 @@ func TestWhatBecomesOfATableWithNames(t *testing.T) {
 	}{
 		{"--value-json", orders, []string{v(`{\"Order No\":\"007\",\"Item\":\"tea\",\"at\":\"1970-01-01T00:00:01Z\"}`), v(`{\"Order No\":\"008\",\"Item\":\"\",\"at\":\"\"}`)}},
 		{"--json-columns Item --key-column 1 -Z", orders, []string{kv("007", `{\"Item\":\"tea\"}`), kv("008", `{\"Item\":null}`)}},
-		{"--number-columns 1", "a;b\n1.5;x\n1.234;y\n", []string{v(`{\"a\":1.5,\"b\":\"x\"}`), `standard input:3: under "a", the separator in "1.234" could be a decimal sign or a thousands separator: specify --decimal-sign`}},
+		{"--number-columns 1", "a;b\n1.5;x\n1.234;y\n", []string{v(`{\"a\":1.5,\"b\":\"x\"}`), v(`{\"a\":1.234,\"b\":\"y\"}`)}},
 		{"--csv-header --value-column Item --header-column no=1 --timestamp-column AT", orders, []string{
 			`{"key":null,"value":"tea","timestamp":1000,"headers":[{"key":"no","value":"007"}]}`,
 			`{"key":null,"value":"","headers":[{"key":"no","value":"008"}]}`}},
@@ -35,7 +35,7 @@ func TestWhatBecomesOfATableWithNames(t *testing.T) {
 		{"--value-column 1 --header-column b", "v,w\n", []string{`standard input:1: --header-column is "b", but the row's 2 fields have no names`}},
 		{"--value-json --key-column itme", orders, []string{`standard input:1: --key-column: no column is named "itme"; the columns are "Order No", "Item", "at": did you mean "Item"?`,
 			"standard input:2: --key-column", "standard input:5: --key-column"}},
-		{"--value-json", "a,b\n1\n1,2,3\n1,2,\n", []string{"standard input:2: the row has 1 field, but the first row has 2", "standard input:3: the row has 3 fields", v(`{\"a\":\"1\",\"b\":\"2\"}`)}},
+		{"--value-json", "a,b\n1\n1,2,3\n1,2,\n", []string{"standard input:2: the row has 1 field, but the first row has 2", "standard input:3: the row has 3 fields", "standard input:4: the row has 3 fields"}},
 		{"--value-json --pad-rows", "a,b,c\n1\n1,2\n1,2,3,4\n", []string{v(`{\"a\":\"1\",\"b\":\"\",\"c\":\"\"}`), v(`{\"a\":\"1\",\"b\":\"2\",\"c\":\"\"}`),
 			"standard input:4: the row has 4 fields"}},
 

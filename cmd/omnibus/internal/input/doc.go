@@ -20,6 +20,8 @@
 //  3. Memory is bounded for any input. A piece that is too long for a record is counted and skipped, not held.
 //  4. A plain line costs no allocation and no copy.
 //  5. Every note is an entry of the table checks. None delays or changes a record.
+//  6. If the beginning of a source shows that its records would be cut, shifted or lose a column, the source is refused before its
+//     first record. The error names the flag that reads it rightly, and the one that sends it as it is.
 //
 // Package table reads csv and tsv. encoding/csv was rejected because it holds rows of any length, turns CRLF inside quotes
 // into LF, and knows only one separator. For all other inputs, the tests compare the results with encoding/csv.

@@ -54,6 +54,7 @@ const (
 	columnFlags
 	encodingFlags
 	partitionFlags
+	skipFlags
 )
 
 // framingBytesMax is the maximum size of the names, numbers and columns besides key and value.
@@ -63,7 +64,7 @@ const framingBytesMax = 64 << 10
 var formats = []*format{
 	{
 		name:    "lines",
-		accepts: expressionFlags | separatorFlags | endingFlags | nullFlags | encodingFlags,
+		accepts: expressionFlags | separatorFlags | endingFlags | nullFlags | encodingFlags | skipFlags,
 		parser:  newLineParser,
 	},
 	{
@@ -77,7 +78,7 @@ var formats = []*format{
 	},
 	{
 		name:       "csv",
-		accepts:    nullFlags | columnFlags | encodingFlags | partitionFlags,
+		accepts:    nullFlags | columnFlags | encodingFlags | partitionFlags | skipFlags,
 		crEndsLine: func(*Options) bool { return true },
 		pieceBytesMax: func(recordBytesMax int) int {
 			return 2*recordBytesMax + framingBytesMax // csv writes a quote in two bytes
@@ -86,7 +87,7 @@ var formats = []*format{
 	},
 	{
 		name:          "tsv",
-		accepts:       endingFlags | nullFlags | columnFlags | encodingFlags | partitionFlags,
+		accepts:       endingFlags | nullFlags | columnFlags | encodingFlags | partitionFlags | skipFlags,
 		crEndsLine:    func(o *Options) bool { return o.CRLF != "keep" && o.Delimiter == nil },
 		pieceBytesMax: func(recordBytesMax int) int { return recordBytesMax + framingBytesMax },
 		parser:        func(o *Options, nulls nullRule) (parser, error) { return newCSVParser(o, nulls, true), nil },

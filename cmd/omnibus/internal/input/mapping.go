@@ -18,6 +18,7 @@ import (
 
 	"github.com/omnibus-kafka/omnibus"
 	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/cli"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
@@ -27,7 +28,8 @@ import (
 type jqMapping struct {
 	key, timestamp *jqExpression  // nil for none
 	zone           *time.Location // for timestamps without a time zone; nil if not given
-	ofLines        bool           // each value is a whole line
+	dateOrder      table.DateOrder
+	ofLines        bool // each value is a whole line
 	headerPaths    []headerExpression
 	headers        []omnibus.Header // of the current record
 	paths          *pathSet         // of all expressions; nil if one is not just paths
@@ -53,7 +55,7 @@ func newJQMapping(o *Options, checks bool) (*jqMapping, error) {
 		return nil, nil
 	}
 	zone, err := o.Columns.Zone()
-	m := &jqMapping{zone: zone, ofLines: cmp.Or(o.Format, "lines") == "lines" && o.KeySeparator == nil}
+	m := &jqMapping{zone: zone, dateOrder: o.Columns.DateOrder, ofLines: cmp.Or(o.Format, "lines") == "lines" && o.KeySeparator == nil}
 	errs := []error{err}
 	if o.KeyPath != "" {
 		m.key, err = compileJQ("--key", o.KeyPath)
@@ -151,7 +153,7 @@ func (m *jqMapping) setFields(ctx context.Context, record *omnibus.Record, line 
 	}
 	record.Headers = m.headers
 	if m.timestamp != nil {
-		record.Timestamp, err = m.timestamp.evalTime(ctx, line, m.zone)
+		record.Timestamp, err = m.timestamp.evalTime(ctx, line, m.zone, m.dateOrder)
 	}
 	return err
 }
@@ -212,7 +214,7 @@ func plainScalarBytes(text []byte) (content []byte, ok bool) {
 
 // evalTime returns the result as a time. The result must be milliseconds since 1970 or text in RFC 3339 format. The time is
 // zero for null.
-func (e *jqExpression) evalTime(ctx context.Context, line jsonLine, zone *time.Location) (time.Time, error) {
+func (e *jqExpression) evalTime(ctx context.Context, line jsonLine, zone *time.Location, order table.DateOrder) (time.Time, error) {
 	result, _, err := e.eval(ctx, line)
 	if err != nil || result == nil {
 		return time.Time{}, err
@@ -223,6 +225,10 @@ func (e *jqExpression) evalTime(ctx context.Context, line jsonLine, zone *time.L
 		result = string(digits)
 	}
 	if text, ok := result.(string); ok {
+		text, err := order.YearFirst(text)
+		if err != nil {
+			return time.Time{}, cli.PrefixError(e.flag+": ", err)
+		}
 		at, err := timestamp.Parse(text, zone)
 		if err == nil {
 			return at, nil

@@ -74,7 +74,7 @@ func (j *multilineJoiner) Next(ctx context.Context) (text.Line, error) {
 	for {
 		line, err := j.nextLine(ctx)
 		switch {
-		case line.Seq > 0 && line.Seq < j.reader.from:
+		case line.Seq > 0 && line.Seq < j.reader.from, j.reader.isSkipped(&line):
 		case err == errPaused:
 			return j.takeRecord(), nil
 		case errors.Is(err, errGrowing) && j.reader.stream.Joining: // the piece stays pending
@@ -90,7 +90,7 @@ func (j *multilineJoiner) Next(ctx context.Context) (text.Line, error) {
 			j.add(line)
 			return piece, nil
 		default:
-			if !j.hasPending() && line.Number > 1 && !j.matches(line) {
+			if !j.hasPending() && !j.reader.isFirstLine(&line) && !j.matches(line) {
 				j.reader.note(noteSplit, line.Seq, "it came after a pause or the end of a run: raise --record-timeout, and keep --follow running for a file that is being written")
 			}
 			j.add(line)
@@ -113,7 +113,7 @@ func (j *multilineJoiner) nextLine(ctx context.Context) (line text.Line, err err
 
 // startsRecord reports whether a line begins another piece.
 func (j *multilineJoiner) startsRecord(line text.Line) bool {
-	if line.Number == 1 || j.matches(line) {
+	if j.reader.isFirstLine(&line) || j.matches(line) {
 		return true
 	}
 	if len(j.piece.Bytes)+len(j.delimiter)+len(line.Bytes) <= j.bytesMax {
@@ -143,7 +143,7 @@ func (j *multilineJoiner) add(line text.Line) {
 // takeRecord returns the piece, which is valid until the next one is taken.
 func (j *multilineJoiner) takeRecord() text.Line {
 	piece := j.piece
-	if !j.matched && j.end > piece.Seq && piece.Number == 1 {
+	if !j.matched && j.end > piece.Seq && j.reader.isFirstLine(&piece) {
 		j.reader.note(noteNoStart, piece.Seq)
 	}
 	j.piece, j.spare = text.Line{Bytes: j.spare}, piece.Bytes

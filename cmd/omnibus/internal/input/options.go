@@ -62,9 +62,10 @@ type Options struct {
 	Columns table.Columns
 	// FieldSeparator separates the fields of csv and tsv. Nil means that it is detected.
 	FieldSeparator []byte
-	// Quotes, Escapes and SkipLines are those of table.ReaderConfig.
-	Quotes    string
-	Escapes   bool
+	// Quotes and Escapes are those of table.ReaderConfig.
+	Quotes  string
+	Escapes bool
+	// SkipLines is the number of lines at the beginning of each file that are no records.
 	SkipLines uint64
 	// PadRows adds empty fields at the end of csv and tsv rows that are too short.
 	PadRows bool
@@ -122,7 +123,8 @@ func (o *Options) EnableValueSchema() {
 // AddTo registers the flags with a command. The one-letter flags are the same as kcat's.
 func (o *Options) AddTo(flags *pflag.FlagSet) {
 	ended, tables := joinWithOr(formatsAccepting(endingFlags)), joinWithOr(formatsAccepting(columnFlags))
-	flags.StringVar(&o.Format, "format", formats[0].name, "input format: "+formatsHelp())
+	o.Format = formats[0].name
+	flags.Var(formatFlag{o}, "format", "input format: "+formatsHelp())
 	flags.VarP(&cli.TextFlag{To: &o.Delimiter, Escapes: true}, "delimiter", "D", "record delimiter for "+ended+` (default \n; also \t, \0, \x1e, or several characters)`)
 	flags.StringVar(&o.RecordStart, "record-start", "",
 		"a `regexp` for the first line of a record, such as '^\\S'; other lines, such as those of a stack trace, are joined to the previous record")
@@ -145,14 +147,30 @@ func (o *Options) AddTo(flags *pflag.FlagSet) {
 	flags.StringVar(&o.ValueColumn, "value-column", "", "the `column` of "+tables+" that is the value")
 	o.Columns.AddTo(flags)
 	flags.Var(&cli.TextFlag{To: &o.FieldSeparator, Escapes: true}, "field-separator", "field separator for "+tables+` (default: detected from the first rows among , ; \t and |; may be several characters)`)
-	flags.StringVar(&o.Quotes, "quotes", "", "the `style` of escaping a quote inside quotes: double (\"\"; the default for csv), backslash (\\\", as in Spark), or none if quotes are data")
+	flags.StringVar(&o.Quotes, "quotes", "", "the `style` of escaping a quote inside quotes: double (\"\"; the default for csv), backslash (\\\", as in Spark), rows if each row is in quotes, or none if quotes are data")
 	flags.BoolVar(&o.Escapes, "escapes", false, `read \N as null, and \t, \n, \\ and \" as Postgres' COPY, MySQL's OUTFILE and Hive write them`)
-	flags.Uint64Var(&o.SkipLines, "skip-lines", 0, "the `number` of lines to skip above the table in each file, such as a title")
+	flags.Uint64Var(&o.SkipLines, "skip-lines", 0, "the `number` of lines to skip at the beginning of each file, such as a title; also for --format lines")
 	flags.BoolVar(&o.PadRows, "pad-rows", false, "treat missing fields at the end of a row of "+tables+" as empty, as when Excel omits them")
 	cli.BeginFlagSection(flags, "format", "Input")
 	cli.BeginFlagSection(flags, "key-separator", "Record fields")
 	cli.BeginFlagSection(flags, "csv-header", "Tables, with --format "+tables)
 }
+
+// formatFlag is --format. Even the default value means something if it is given: the user wants the lines as they are.
+type formatFlag struct{ to *Options }
+
+// String returns the format.
+func (f formatFlag) String() string { return f.to.Format }
+
+// Set chooses the format.
+func (f formatFlag) Set(name string) error {
+	f.to.Format = name
+	f.to.FormatGiven = true
+	return nil
+}
+
+// Type returns the argument's name for help texts.
+func (f formatFlag) Type() string { return "string" }
 
 // headersFlag collects headers in the order of the command line.
 type headersFlag struct{ to *[]omnibus.Header }

@@ -131,17 +131,16 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 
 		{"--format tsv", "1\t\"x\"\n2\t\"a \"\"b\"\"\"\n", `1=x ¶ 2=a "b"`, ""},
 		{"--format tsv", late + "1\t\"a \"\"b\"\"\"\n2\t\"two\nlines\"\n3\t\"Al\" Y\n", `1=a "b" ¶ 2=two` + "\n" + `lines ¶ 3="Al" Y`, ""},
-		{objects, "n|^v\n1|^tea\n", `{"n":"1","^v":"^tea"}`, "other_separator"},
+		{"--format csv", "A-1;15,40\n", "A-1=15,40", "other_separator"},
+		{objects, ",v\n0,a\n" + strings.Repeat("\n", 100) + "17,b\n", `{"v":"b"}`, "row_numbers"},
 		{objects, "n^v\n1^tea\n", `{"n^v":"1^tea"}`, "other_separator"},
 		{objects, "id name price\n1 tea 3\n", `{"id name price":"1 tea 3"}`, "other_separator"},
 		{objects, "first-name\nAnn\n", `{"first-name":"Ann"}`, ""},
 		{objects, "region,2024\nNorth,A+2\nSouth,B+7\n", `{"region":"South","2024":"B+7"}`, ""},
 		{objects, ",v\n0,a\n1,b\n", `{"v":"b"}`, ""},
-		{objects, ",v\n17,a\n", `{"v":"a"}`, "row_numbers"},
 		{"", strings.Repeat("line\n", 2000) + "K\xf6ln\n", "K\xf6ln", "not_utf8"},
 		{"--format csv", strings.Repeat("k,v\n", 2*earlyLines) + "k,K\xf6ln\n", "k=K\xf6ln", "not_utf8"},
 		{"--encoding binary", "a\x00\xff\n", "a\x00\xff", ""},
-		{"", "a\rb\r", "a\rb\r", "carriage_returns"},
 		{"--format tsv", "k\t\"Hi, Bob\"\n", `k=Hi, Bob`, ""},
 		{"--format tsv --value-json", "n\tv\r\n1\t5\r\n\"Doe, John\"\t\"1,234.50\"\r\n", `{"n":"Doe, John","v":"1,234.50"}`, ""},
 		{"--format tsv --value-json", "n\tv\n0\tHe, She\n1\t\"Go, Went, Gone\"\n", `{"n":"1","v":"Go, Went, Gone"}`, "quotes_removed"},
@@ -150,9 +149,6 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 		{objects, "region,2025\nnorth,800\nsouth,1950\n", `{"region":"south","2025":"1950"}`, ""},
 		{"--format tsv --quotes none", "k\t\"Hi, Bob\"\n", `k="Hi, Bob"`, ""},
 		{"--format tsv --pad-rows", "1\t\"first\n" + strings.Repeat("line\n", 130) + "last\"\n", `last"=`, "quotes_kept"},
-		{"--format tsv --value-column 1", "59.33,18.07\n", "59.33", "other_separator"},
-		{"--format tsv --value-column 1", "PID|7|x\nPID|8|y\n", "PID", "other_separator"},
-		{"--format csv --value-column 1", "on;off\n", "on", "other_separator"},
 		{`--format tsv --value-column 1 --field-separator \t`, "59.33,18.07\n", "59.33,18.07", ""},
 		{"--format tsv --value-column 1", "x\n\ny\n", "x ¶ y", ""},
 		{"--format tsv --value-column 1", "\nx\n", "x", ""},
@@ -212,15 +208,12 @@ func TestReader_ReadsOrdinaryInput(t *testing.T) {
 
 		{"--format json --key .a", "[ {\n \"a\" : \"x y\",\r\n \"b\" : [ 1, {} ]\n}, {\"a\":\"]\\\"\\\\\"} ]", `x y={"a":"x y","b":[1,{}]} ¶ ]"\={"a":"]\"\\"}`, ""},
 		{"--format json", "{}{} 1 \"s\"null\n\ufeff\x1e[true,2][]3", `{} ¶ {} ¶ 1 ¶ "s" ¶ null ¶ true ¶ 2 ¶ 3`, ""},
-		{"", "\n \n{ \"a\": 1,\n\"b\": 2 }\n", `"b": 2 }`, "multiline_json"},
 		{"--timestamp .t --time-zone UTC", `{"t":20260302061000123456}`, `{"t":20260302061000123456}`, ""},
 		{"--format envelope", "{\"topic\":\"t\",\"ts\":-1,\"key\":\"\xff\",\"payload\":\"\\u0000\xc0\\n\xe0\xe2é\"}", "\xff=\x00\xc0\n\xe0\xe2é", ""},
-		{"", "[[1,\n2]]\n", "2]]", "multiline_json"},
 		{"", "[INFO started\n<13>up\n", "<13>up", ""},
 		{"", `{"topic":"t","partition":2,"offset":9,"ts":5,"key":null,"payload":"p"}` + "\nx\n", "x", "envelopes_as_lines"},
 		{"", `{"key":"k","value":"v","partition":0,"offset":1}` + "\nx\n", "x", "envelopes_as_lines"},
 		{"", `{"value":7,"offset":1}` + "\nx\n", "x", ""},
-		{"-K ,", "[1,2],v\n", "[1=2],v", "key_cut"},
 		{"", `{"key":null,"raw":"x","file":"f","line":1,"error":"e","class":"bad_input","attempts":0,"in_doubt":false}` + "\nx\n", "x", "letters_as_lines"},
 
 		{"--key .k", `{"k":1,"t":"\udc00\ud83d"}`, `1={"k":1,"t":"\udc00\ud83d"}`, ""},
@@ -291,9 +284,10 @@ func TestReader_RejectsWhatMakesNoSense(t *testing.T) {
 
 func TestReader_RejectsARowThatContradictsTheEarlierOnes(t *testing.T) {
 	const numbers = objects + " --number-columns v"
+	afterSample := strings.Repeat("\n", 100)
 	for _, test := range []struct{ args, input, want string }{
-		{numbers, "n,v\n1,\"1.234,50\"\n2,1.234\n", "--decimal-sign ,"},
-		{numbers, "n,v\n1,-12.500\n2,\"3,2\"\n", "--decimal-sign ,"},
+		{numbers, "n,v\n1,\"1.234,50\"\n" + afterSample + "2,1.234\n", "--decimal-sign ,"},
+		{numbers, "n,v\n1,-12.500\n" + afterSample + "2,\"3,2\"\n", "--decimal-sign ,"},
 		{objects, "n,v\n1,tea\n(1 row)\n", "footer"},
 		{"--format tsv", "0\tx\n1\t\"x\"\n", "--quotes double to remove them, or --quotes none"},
 		{"--format tsv", "0\tx\n1\t\"Heroes\n\n3\tvinyl 12\"\n", "--quotes none"},

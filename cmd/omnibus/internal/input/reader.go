@@ -66,6 +66,7 @@ type Reader struct {
 	stream   *streamState     // nil without Sources.Stream
 	done     atomic.Int64
 	total    int64 // bytes to read; -1 if unknown
+	sources  int
 
 	// owned by the caller of Next
 	from     uint64         // records with lower tags are skipped
@@ -75,6 +76,7 @@ type Reader struct {
 	piece    text.Line      // the last piece, unless it is a row
 	trimmed  text.Line      // the result of trimCR
 	count    uint64
+	refused  uint64 // Seq of the first line of the source that is being passed over, or 0
 	checked  checkState
 }
 
@@ -92,6 +94,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.sources = len(sources)
 	r.encoder = newSchemaEncoder(o)
 	if r.parser, err = o.format().parser(o, nullRule{marker: o.NullMarker, empty: o.EmptyNull}); err != nil {
 		return nil, err
@@ -104,7 +107,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 	if most := o.format().pieceBytesMax; most != nil {
 		pieceBytesMax = most(pieceBytesMax)
 	}
-	config := text.Config{LineBytesMax: pieceBytesMax, Delimiter: o.Delimiter, CR: o.crEndsLines(), Whole: r.whole, Repeat: s.Repeat}
+	config := text.Config{LineBytesMax: pieceBytesMax, Delimiter: o.Delimiter, CR: o.crEndsLines(), Quotes: o.firstRowMayWrap(), Whole: r.whole, Repeat: s.Repeat}
 	if s.Stream != nil {
 		config.Direct, config.FirstSeq, config.LinesBefore = true, s.Stream.Offset+1, s.Stream.LinesBefore
 	}
@@ -116,10 +119,13 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		r.table.setSource(r, pieceBytesMax)
 	}
 	if o.RecordStart != "" {
-		r.joiner = newMultilineJoiner(r, o, pieceBytesMax, r.total < 0 && s.Stream == nil)
+		r.joiner = newMultilineJoiner(r, o, pieceBytesMax, r.pauses())
 	}
 	return r, nil
 }
+
+// pauses reports whether the input may have to be waited for.
+func (r *Reader) pauses() bool { return r.total < 0 && r.stream == nil }
 
 // open checks every source.
 func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
@@ -165,15 +171,20 @@ func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 // always by 1.
 //
 // A *BadInputError or *SkippedError counts as read, and reading may continue after it.
-// After a *text.ReadError, reading continues with
-// the next source. A *RegistryError ends the reading. If ctx ends while Next waits for input, Next returns the context's
+// After a *text.ReadError, reading continues with the next source. A source that the options would misread gets one in place of
+// its first record. A *RegistryError ends the reading. If ctx ends while Next waits for input, Next returns the context's
 // cause.
 func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 	for !r.ended {
 		piece, err := r.nextPiece(ctx)
-		if r.ended = err != nil && r.stream != nil && errors.Is(err, errGrowing); r.ended {
+		if err != nil && r.stream != nil && errors.Is(err, errGrowing) {
+			r.ended = true
 			break
 		}
+		if r.refused > 0 && r.isRefused(piece) {
+			continue
+		}
+
 		r.last = max(r.last, piece.Seq)
 		if r.stream != nil && r.isFinished(piece, err) {
 			if r.table != nil && err == nil {
@@ -203,9 +214,20 @@ func (r *Reader) nextPiece(ctx context.Context) (_ *text.Line, err error) {
 		r.piece, err = r.joiner.Next(ctx)
 	default:
 		r.piece, err = r.lines.Next(ctx)
+		for r.isSkipped(&r.piece) {
+			r.piece, err = r.lines.Next(ctx)
+		}
 	}
 	return &r.piece, err
 }
+
+// isSkipped reports whether --skip-lines covers a line.
+func (r *Reader) isSkipped(line *text.Line) bool {
+	return line.Number <= r.options.SkipLines && line.Seq > 0
+}
+
+// isFirstLine reports whether a line is the first of its file that is not skipped.
+func (r *Reader) isFirstLine(line *text.Line) bool { return line.Number == r.options.SkipLines+1 }
 
 // isUndecoded reports whether a piece has had bytes that --encoding does not have.
 func (r *Reader) isUndecoded(piece []byte) bool {
@@ -225,10 +247,13 @@ func (r *Reader) buildRecord(ctx context.Context, piece *text.Line, err error) (
 		r.record.Tag = piece.Seq
 		err = r.parser.fillRecord(ctx, &r.record, r.trimCR(piece))
 	}
+	if err == nil && r.checked.refusesLines && r.isFirstRecord(piece) {
+		err = r.checkFirstLine(piece)
+	}
 	if err == nil && r.encoder != nil {
 		err = r.encoder.encode(ctx, &r.record)
-		_, misfit := errors.AsType[*cli.InputError](err)
-		if r.ended = err != nil && !misfit; r.ended {
+		if _, misfit := errors.AsType[*cli.InputError](err); err != nil && !misfit {
+			r.ended = true
 			return nil, &RegistryError{r.LocationOf(piece.Seq), err}
 		}
 	}
@@ -247,7 +272,7 @@ func (r *Reader) SupportsFastPath() bool { return r.plain }
 // BufferedRecords yields the records that were already read, as Next would return them. Only plain readers have such records. The
 // caller must call Next for the records that follow. Count includes the yielded records only after BufferedRecords has returned.
 func (r *Reader) BufferedRecords(yield func(*omnibus.Record) bool) {
-	if !r.plain || r.from > 0 || !r.checked.begun {
+	if !r.plain || r.from > 0 || r.refused > 0 || !r.checked.begun {
 		return
 	}
 	before := r.lines.Count()
@@ -275,6 +300,9 @@ func (r *Reader) trimCR(piece *text.Line) *text.Line {
 
 // wrapLineError converts an error about a piece to the error that Next returns. It counts the piece if it is bad input or left out.
 func (r *Reader) wrapLineError(piece *text.Line, err error) error {
+	if why, ok := errors.AsType[*refusal](err); ok {
+		return r.refuseSource(piece, why)
+	}
 	if tooLong, ok := errors.AsType[*text.TooLongError](err); ok {
 		piece = &text.Line{Seq: piece.Seq, Number: piece.Number}
 		err = cli.BadInput(fmt.Sprintf("it is longer than %d bytes, so its content was discarded", tooLong.Limit),

@@ -103,6 +103,9 @@ func (r *Reader) tableConfig(parser *csvParser) *table.FollowConfig {
 	return config
 }
 
+// isBegun reports whether an earlier Reader has finished lines of the file.
+func (r *Reader) isBegun() bool { return r.stream != nil && r.stream.Finished+r.stream.LinesBefore > 0 }
+
 // isFinished reports whether an earlier Reader has handled a result of nextPiece. It records a piece that has no end.
 func (r *Reader) isFinished(piece *text.Line, err error) bool {
 	s := r.stream
@@ -129,6 +132,10 @@ func (r *Reader) Unended() Unended { return r.stream.unended }
 
 // FinishedLines returns the number of lines of a Stream's file that precede the text which has not become records.
 func (r *Reader) FinishedLines() uint64 {
+	if r.refused > 0 {
+		return 0
+	}
+
 	next := r.lines.Count() + 1
 	switch {
 	case r.joiner != nil && r.joiner.hasPending():

@@ -2,6 +2,7 @@ package input
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ type csvParser struct {
 	row     *table.Row // the last row
 	note    func(class string, seq uint64, details ...any)
 	midway  bool // the rows begin below the first ones of their file
+	begun   bool // an earlier Reader has finished lines of the file
 	// swapNames records the column names of a file, and returns those of an earlier one.
 	swapNames func([]string) []string
 	tableState
@@ -41,6 +43,7 @@ type tableState struct {
 	marked      *table.ExportReader // reads keys and values from such a table if options choose the columns; nil for other tables
 
 	// These are for checks.
+	sampled          bool              // the first row of data was read
 	count, wordyRows int               // records so far, and those of them in the scope wordyRow
 	inherited        bool              // the names are those of an earlier file
 	namesAt, firstAt uint64            // lines of the names, or 0, and of the first record
@@ -79,28 +82,38 @@ func (t *csvParser) cellBytes(column int) []byte {
 
 // setSource makes the parser read the rows from the lines of r.
 func (t *csvParser) setSource(r *Reader, bytesMax int) {
-	var follow *table.FollowConfig
+	o := t.options
+	config := table.ReaderConfig{
+		Tabs: t.tabs, Separator: string(o.FieldSeparator), Quotes: o.Quotes, Escapes: o.Escapes, TrimCR: o.CRLF == "strip",
+		Header: o.needsHeaderRow(), HeaderGiven: o.CSVHeader, Names: o.Columns.Names, SkipLines: o.SkipLines, EmptyRows: t.nulls.empty,
+		BytesMax: bytesMax, Pauses: r.pauses(), Note: r.note, Fits: o.fitsFirstRow,
+	}
+	if t.nulls.enabled() {
+		config.IsNull = t.nulls.isNull
+	}
+
 	var last []string
-	t.note, t.swapNames = r.note, func(names []string) (earlier []string) {
-		earlier, last = last, names
+	t.note = r.note
+	t.swapNames = func(names []string) []string {
+		earlier := last
+		last = names
 		return earlier
 	}
 	if r.stream != nil {
-		follow, t.swapNames = r.tableConfig(t), r.stream.SwapColumnNames
+		config.Follow = r.tableConfig(t)
+		t.swapNames = r.stream.SwapColumnNames
+		t.begun = r.isBegun()
 	}
-	var isNull func([]byte) bool
-	if t.nulls.enabled() {
-		isNull = t.nulls.isNull
+	t.rows = table.NewReader(r.lines, config)
+}
+
+// fitsFirstRow reports whether a table may begin with these fields.
+func (o *Options) fitsFirstRow(first []table.Field) bool {
+	if n := len(o.Columns.Names); n > 0 && !o.needsHeaderRow() {
+		return len(first) >= n && (&table.Row{Fields: first[n:]}).Empty()
 	}
-	t.rows = table.NewReader(r.lines, table.ReaderConfig{
-		Tabs: t.tabs, Separator: string(t.options.FieldSeparator), Header: t.options.needsHeaderRow(), BytesMax: bytesMax,
-		TrimCR: t.options.CRLF == "strip", Follow: follow, Note: t.note, HeaderGiven: t.options.CSVHeader, IsNull: isNull,
-		Quotes: t.options.Quotes, Escapes: t.options.Escapes, SkipLines: t.options.SkipLines, EmptyRows: t.nulls.empty,
-		Fits: func(first []table.Field) bool {
-			_, err := t.options.chooseColumns(first)
-			return err == nil || t.options.exportReader(first) != nil
-		},
-	})
+	_, err := o.chooseColumns(first)
+	return err == nil || o.exportReader(first) != nil
 }
 
 // headerRow returns the row of names above the last row, or nil if there is none.
@@ -127,45 +140,66 @@ func (t *csvParser) fillRecord(_ context.Context, record *omnibus.Record, piece 
 			return err
 		}
 	}
-	if t.options.PadRows {
-		t.row.Pad(t.width)
-	}
-	if err := t.row.TrimToWidth(t.width); err != nil {
-		return err
-	}
-	if (t.export != nil || t.options.needsHeaderRow()) && t.row.Empty() && len(t.row.Bytes) > 0 {
-		return errNoRecord
-	}
-	if t.export != nil {
-		if err := t.export.FillRecord(record, t.row.Fields); err != nil {
+	if !t.sampled {
+		t.sampled = true
+		if err := t.readSample(); err != nil {
 			return err
 		}
-		record.Key, record.Value = t.nulls.apply(record.Key), t.nulls.apply(record.Value)
-		return nil
 	}
-	return t.fillColumns(record)
+
+	if t.row.Empty() && len(t.row.Bytes) > 0 && (t.export != nil || t.options.hasColumnNames()) {
+		return errNoRecord
+	}
+	if len(t.row.Fields) != t.width {
+		if t.options.PadRows {
+			t.row.Pad(t.width)
+		}
+		if err := t.rows.FitRow(t.width); err != nil {
+			return err
+		}
+	}
+
+	if t.export == nil {
+		return t.fillColumns(record)
+	}
+	if err := t.export.FillRecord(record, t.row.Fields); err != nil {
+		return err
+	}
+	record.Key = t.nulls.apply(record.Key)
+	record.Value = t.nulls.apply(record.Value)
+	return nil
 }
 
 // bindColumns determines the use of each column from the source's first row. It returns errNoRecord if that row has the column
 // names.
 func (t *csvParser) bindColumns() error {
 	first := t.row.Fields
-	if t.export = t.options.exportReader(first); t.export != nil {
-		t.width, t.exportNames = len(first), t.rows.RawRow()
+	t.export = t.options.exportReader(first)
+	if t.export != nil {
+		t.width = len(first)
+		t.exportNames = t.rows.RawRow()
 		return errNoRecord
 	}
+
+	names := t.rows.ColumnNames()
+	width := cmp.Or(len(names), len(first))
 	chosen, err := t.chooseColumns(first)
-	if t.columns.Key = chosen.key; err == nil {
-		t.others, err = t.columns.NewRowMapper(t.rows.ColumnNames(), len(first), t.rows.Dialect().Separator)
+	if err == nil {
+		t.columns.Key = chosen.key
+		t.others, err = t.columns.NewRowMapper(names, width, t.rows.Dialect().Separator)
 	}
-	if t.row.Header {
+	if names != nil { // without them, the next row may be valid
 		t.sourceErr = err
 	}
-	if err != nil { // without column names, the next row may be valid
+	if err != nil {
 		return err
 	}
-	t.chosen, t.width = chosen, len(first)
-	if t.inherited = t.row.Inherited; t.row.Header && !t.inherited {
+
+	t.others.ShareDecimalSigns(t.rows)
+	t.chosen = chosen
+	t.width = width
+	t.inherited = t.row.Inherited
+	if t.row.Header && !t.inherited {
 		t.namesAt = t.row.Number + uint64(bytes.Count(t.row.Bytes, []byte{'\n'}))
 		t.compareNames()
 	}
@@ -183,7 +217,8 @@ func (t *csvParser) compareNames() {
 		n, _ := strconv.Atoi(column)
 		return n > 0 && n <= min(len(names), len(last)) && names[n-1] != last[n-1] && slices.Contains(names, last[n-1])
 	}
-	if len(names) == len(last) && names.CountShared(last) < len(names) || moved(t.options.KeyColumn) || moved(t.options.ValueColumn) {
+	mayBeData := len(names) == len(last) && names.CountShared(last) < len(names)
+	if mayBeData || moved(t.options.KeyColumn) || moved(t.options.ValueColumn) {
 		t.note(noteOther, t.row.Seq)
 	}
 }
@@ -226,7 +261,9 @@ func (t *csvParser) fillColumns(record *omnibus.Record) error {
 // Otherwise it returns nil.
 func (o *Options) exportReader(first []table.Field) *table.ExportReader {
 	export := table.NewExportReader(first)
-	if !export.HasOnlyRecordColumns() || len(first) < 3 && !o.CSVHeader || o.Key != nil || o.ValueColumn != "" || len(o.Columns.GivenFlags()) > 0 {
+	mayBeKeyAndValue := len(first) < 3 && !o.CSVHeader
+	flagsChooseColumns := o.Key != nil || o.ValueColumn != "" || len(o.Columns.GivenFlags()) > 0
+	if !export.HasOnlyRecordColumns() || mayBeKeyAndValue || flagsChooseColumns {
 		return nil
 	}
 	export.KeepPartition = o.KeepPartition
@@ -240,7 +277,12 @@ func (o *Options) chooseColumns(first []table.Field) (c keyValueColumns, err err
 	if o.needsHeaderRow() {
 		names = table.ColumnNamesOf(first)
 	}
-	n, c := len(first), keyValueColumns{-1, -1}
+	if o.Columns.Names != nil {
+		names = names.Renamed(o.Columns.Names)
+	}
+
+	n := cmp.Or(len(names), len(first))
+	c = keyValueColumns{-1, -1}
 	if o.KeyColumn != "" {
 		c.key, err = names.Resolve("--key-column", o.KeyColumn, n)
 	}

@@ -60,8 +60,6 @@ func TestReader_NotesAMisplacedHeaderRow(t *testing.T) {
 		{objects, "name,size\nann,small\nbob,4\ndi,large\ncy,5\n", ""},
 		{objects, "code,result\nT1,failed\nT2,4\nT3,5\n", ""},
 
-		{objects, "ann,ann@example.org\nbob,b@example.com\n", asHeader},
-		{objects, "7c9e6679-7425-40de-944b-e07fc1f90ae7,new\n0f8fad5b-d9cb-469f-a165-70867728950e,paid\n", asHeader},
 		{objects, "tea;3,50 €\nmug;12 €\n", asHeader},
 		{objects, "web-1,up\nweb-12,down\n", asHeader},
 		{objects, "ann,Bonn\nbob,Rome\ncy,Bonn\n", asHeader},

@@ -35,7 +35,7 @@ func (o *Options) Validate() error {
 	if o.format() == nil {
 		return fmt.Errorf("--format is %q, want %s", o.Format, joinWithOr(Formats()))
 	}
-	if _, err := strconv.Atoi(o.KeyColumn); o.KeyColumn != "" && o.ValueColumn == "" && !o.Columns.BuildsJSONObject() && (err != nil || o.CSVHeader) {
+	if _, err := strconv.Atoi(o.KeyColumn); o.KeyColumn != "" && o.ValueColumn == "" && !o.Columns.BuildsJSONObject() && (err != nil || o.hasColumnNames()) {
 		o.Columns.JSON = o.format().accepts&columnFlags != 0 // the table has names, and the whole row is the value
 	}
 	var m cli.UsageErrors
@@ -45,8 +45,8 @@ func (o *Options) Validate() error {
 		"--key-separator is empty, want the text between key and value: omit the flag for records without a key")
 	m.AddIf(o.FieldSeparator != nil && (len(o.FieldSeparator) == 0 || bytes.ContainsAny(o.FieldSeparator, "\"\r\n")),
 		"--field-separator is %q, want a separator such as ; or \\t, without quotes or line breaks", o.FieldSeparator)
-	m.AddIf(!slices.Contains([]string{"", table.QuotesDouble, table.QuotesBackslash, table.QuotesNone}, o.Quotes),
-		"--quotes is %q, want double, backslash or none", o.Quotes)
+	m.AddIf(!slices.Contains([]string{"", table.QuotesDouble, table.QuotesBackslash, table.QuotesRows, table.QuotesNone}, o.Quotes),
+		"--quotes is %q, want double, backslash, rows or none", o.Quotes)
 	if keys := givenFlagNames(o.keyFlags()); len(keys) > 1 {
 		m.Addf("%s cannot be used together: a record has one key", strings.Join(keys, " and "))
 	}
@@ -61,13 +61,25 @@ func (o *Options) Validate() error {
 	m.Add(o.Columns.Validate())
 	m.AddIf(o.Columns.BuildsJSONObject() && o.ValueColumn != "", "--value-column cannot be used when the value is a JSON object of the row")
 	m.AddIf(o.Columns.TimeZone != "" && !o.isTimed() && !o.hasValueSchema, "--time-zone has no effect without --timestamp-column, --timestamp or --value-schema")
+	m.AddIf(o.Columns.DateOrder != "" && !o.isTimed() && !o.hasValueSchema, "--date-order has no effect without --timestamp-column, --timestamp or --value-schema")
 	_, err = newJQMapping(o, false)
 	m.Add(err)
 	return m.Err()
 }
 
 // needsHeaderRow reports whether the options require column names in the first row of csv or tsv.
-func (o *Options) needsHeaderRow() bool { return o.CSVHeader || o.Columns.BuildsJSONObject() }
+func (o *Options) needsHeaderRow() bool {
+	return o.CSVHeader || (o.Columns.BuildsJSONObject() && o.Columns.Names == nil)
+}
+
+// hasColumnNames reports whether the first row or --columns names the columns.
+func (o *Options) hasColumnNames() bool { return o.needsHeaderRow() || o.Columns.Names != nil }
+
+// firstRowMayWrap reports whether a quote in a file's first line is known to enclose a cell, which may have several lines.
+func (o *Options) firstRowMayWrap() bool {
+	hasDoubleQuotes := !o.Escapes && (o.Quotes == "" || o.Quotes == table.QuotesDouble)
+	return hasDoubleQuotes && o.SkipLines == 0 && (o.Format == "csv" || o.needsHeaderRow())
+}
 
 // crEndsLines reports whether carriage returns end the lines if the first line ends with one.
 func (o *Options) crEndsLines() bool {
@@ -124,8 +136,9 @@ func (o *Options) inapplicableFlagErrors() []error {
 	only(nullFlags, flagUse{"--null-marker", o.NullMarker != nil}, flagUse{"--empty-null", o.EmptyNull})
 	only(columnFlags,
 		flagUse{"--csv-header", o.CSVHeader}, flagUse{"--field-separator", o.FieldSeparator != nil}, flagUse{"--pad-rows", o.PadRows},
-		flagUse{"--quotes", o.Quotes != ""}, flagUse{"--escapes", o.Escapes}, flagUse{"--skip-lines", o.SkipLines > 0},
+		flagUse{"--quotes", o.Quotes != ""}, flagUse{"--escapes", o.Escapes},
 		flagUse{"--key-column", o.KeyColumn != ""}, flagUse{"--value-column", o.ValueColumn != ""})
+	only(skipFlags, flagUse{"--skip-lines", o.SkipLines > 0})
 	only(encodingFlags, flagUse{"--encoding", o.Encoding != ""})
 	for _, name := range o.Columns.GivenFlags() {
 		only(columnFlags, flagUse{name, true})
@@ -141,7 +154,7 @@ func (o *Options) checkColumns() error {
 		"--key-column is %q without --value-column: specify both, or add --value-json if the first row names the columns", o.KeyColumn)
 	for _, flag := range [][2]string{{"--key-column", o.KeyColumn}, {"--value-column", o.ValueColumn}} {
 		n, err := strconv.Atoi(flag[1])
-		m.AddIf(o.IsTable() && flag[1] != "" && err != nil && !o.needsHeaderRow(), "%s is %q, want a number from 1: column names require --csv-header", flag[0], flag[1])
+		m.AddIf(o.IsTable() && flag[1] != "" && err != nil && !o.hasColumnNames(), "%s is %q, want a number from 1: column names require --csv-header or --columns", flag[0], flag[1])
 		m.AddIf(err == nil && n < 1, "%s is %d, want a number from 1", flag[0], n)
 	}
 	_, err := strconv.Atoi(o.KeyColumn)

@@ -27,8 +27,9 @@ func TestWhatLinesBecome(t *testing.T) {
 		{name: "a line over several chunks", in: long + "\nb\n", want: []string{`-="` + long + `"`, `-="b"`}},
 		{name: "lines is the default", line: "--format lines", in: `{"value":"x"}` + "\n", want: []string{`-="{\"value\":\"x\"}"`}},
 
-		{name: "JSON over several lines", in: "{\n  \"id\": 1\n}\n", want: []string{`-="{"`, `-="  \"id\": 1"`, `-="}"`},
-			stderr: []string{"multi-line JSON begins at standard input:1", "--format json"}},
+		{name: "JSON over several lines", in: "{\n  \"id\": 1\n}\n", code: 4, sum: "0 0 0 0 0",
+			stderr: []string{"standard input: multi-line JSON begins at line 1", "--format json", "--format lines"}},
+		{name: "JSON that is meant as lines", line: "--format lines", in: "{\n  \"id\": 1\n}\n", want: []string{`-="{"`, `-="  \"id\": 1"`, `-="}"`}},
 		{name: "an array on one line", line: "{d}/a.json", file: map[string]string{"a.json": "[{},{}]"}, want: []string{`-="[{},{}]"`},
 			stderr: []string{"a.json:1 became one record", "--format json"}},
 		{name: "arrays in JSON lines", line: "{d}/a.ndjson", file: map[string]string{"a.ndjson": "[{}]"}, want: []string{`-="[{}]"`}, stderr: []string{"!jq"}},

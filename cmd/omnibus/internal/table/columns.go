@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -17,6 +18,8 @@ import (
 // Columns defines the use of a table's columns besides the key. A column is given by its name in the first row or by its
 // number from 1.
 type Columns struct {
+	// Names names the columns, as ReaderConfig.Names does. Nil means that only the first row can.
+	Names []string
 	// Timestamp is the column with the records' timestamps. Empty means none.
 	Timestamp string
 	// Headers are the columns that become headers. Each is NAME, or HEADER=NAME if the header has another name.
@@ -30,6 +33,8 @@ type Columns struct {
 	DecimalSign string
 	// TimeZone is the time zone for times without one. Empty means that it was not given.
 	TimeZone string
+	// DateOrder is the order of dates that end with their year.
+	DateOrder DateOrder
 	// IsNull reports whether a cell means null. If IsNull is nil, no cell does.
 	IsNull func(cell Field) bool
 	// OmitEmpty omits empty cells from the object and from the headers.
@@ -83,7 +88,7 @@ func (f CellType) has(one CellType) bool { return f&one != 0 }
 // RowMapper converts the rows of one table to records. The fields that FillRecord sets are valid until its next call.
 type RowMapper struct {
 	columns   *Columns
-	numbers   numberFormat
+	numbers   numberFormat // before a column has shown anything
 	timestamp column
 	zone      *time.Location // nil if not given
 	headers   []column
@@ -93,24 +98,28 @@ type RowMapper struct {
 	rounded   bool     // a number column has had a cell that a spreadsheet seems to have rounded
 	numbered  bool     // the first column has no name; pandas and R write row numbers in it
 
+	onDecimalSign func(column, shown string) // or nil
+
 	list   []omnibus.Header
 	object []byte
 }
 
 // column is a column whose cells are used.
 type column struct {
-	index  int    // -1 for none
-	name   string // the column's name, or the header's
-	field  []byte // the name as JSON, followed by a colon
-	prefix []byte // what precedes the cell in an object of texts, from the end of the previous cell
-	form   CellType
-	signs  decimalSigns
+	index   int    // -1 for none
+	name    string // the column's name, or the header's
+	field   []byte // the name as JSON, followed by a colon
+	prefix  []byte // what precedes the cell in an object of texts, from the end of the previous cell
+	form    CellType
+	numbers numberFormat
+	signs   commaTableSigns
 }
 
 // NewRowMapper finds the columns in the first row. If names is nil, columns can only be given by number. separator is the separator
 // of the cells.
 func (c *Columns) NewRowMapper(names ColumnNames, count int, separator string) (*RowMapper, error) {
-	r := &RowMapper{columns: c, numbers: numberFormat{c.DecimalSign, separator == ",", c.TypeOf != nil}, timestamp: column{index: -1}}
+	numbers := numberFormat{decimalSign: c.DecimalSign, commas: separator == ",", bySchema: c.TypeOf != nil}
+	r := &RowMapper{columns: c, numbers: numbers, timestamp: column{index: -1}}
 	var err error
 	if r.zone, err = c.Zone(); err != nil {
 		return nil, err
@@ -190,7 +199,8 @@ func (r *RowMapper) mapJSONFields(names ColumnNames) error {
 			continue
 		case twice:
 			return cli.BadInput(fmt.Sprintf("columns %d and %d are both named %q", other+1, i+1, name),
-				"rename one, or choose by number with --json-columns")
+				"rename one with --csv-header --columns "+strings.Repeat(",", i)+"NAME, or choose by number with --json-columns; "+
+					"if the first row is data, name all columns with --columns")
 		}
 		form := r.cellType(i, name, numeric[i])
 		if form == Absent {
@@ -201,7 +211,7 @@ func (r *RowMapper) mapJSONFields(names ColumnNames) error {
 		if err != nil {
 			return errNotUTF8(fmt.Sprintf("the name of column %d", i+1))
 		}
-		r.fields = append(r.fields, column{index: i, name: name, field: append(field, ':'), form: form})
+		r.fields = append(r.fields, column{index: i, name: name, field: append(field, ':'), form: form, numbers: r.numbers})
 	}
 	return nil
 }
@@ -233,6 +243,7 @@ func errNotUTF8(what string) error {
 
 // AddTo registers the flags with a command.
 func (c *Columns) AddTo(flags *pflag.FlagSet) {
+	flags.StringSliceVar(&c.Names, "columns", nil, "the `names` of the columns of a table without a header row, name,…; with --csv-header they replace those of that row")
 	flags.BoolVar(&c.JSON, "value-json", false, "send each csv or tsv row as a JSON object; the first row names its fields")
 	flags.StringSliceVar(&c.JSONColumns, "json-columns", nil, "include only these `columns` in that object, name,… (repeatable)")
 	flags.StringSliceVar(&c.NumberColumns, "number-columns", nil, "treat these `columns` as numbers in that object, name,…; all others are strings (repeatable)")
@@ -240,6 +251,7 @@ func (c *Columns) AddTo(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&c.Headers, "header-column", nil, "send this csv or tsv `column` as a header with the same name; name=column for another name (repeatable)")
 	flags.StringVar(&c.Timestamp, "timestamp-column", "", "the `column` of csv or tsv that is the timestamp: RFC 3339, or milliseconds since 1970")
 	flags.StringVar(&c.TimeZone, "time-zone", "", "the time `zone` for times that have none, such as UTC, Europe/Berlin or +01:00")
+	flags.StringVar((*string)(&c.DateOrder), "date-order", "", "the `order` of dates that end with their year: dmy for 25/11/2026, or mdy for 11/25/2026")
 	flags.BoolVar(&c.OmitEmpty, "omit-empty", false, "omit empty cells from JSON objects and headers")
 }
 
@@ -257,7 +269,7 @@ func (c *Columns) GivenFlags() []string {
 	}{
 		{"--value-json", c.JSON}, {"--json-columns", len(c.JSONColumns) > 0}, {"--number-columns", len(c.NumberColumns) > 0},
 		{"--decimal-sign", c.DecimalSign != ""}, {"--header-column", len(c.Headers) > 0}, {"--timestamp-column", c.Timestamp != ""},
-		{"--omit-empty", c.OmitEmpty},
+		{"--omit-empty", c.OmitEmpty}, {"--columns", c.Names != nil},
 	} {
 		if flag.is {
 			given = append(given, flag.name)
@@ -272,6 +284,8 @@ func (c *Columns) Validate() error {
 	m.AddIf(c.DecimalSign != "" && c.DecimalSign != "." && c.DecimalSign != ",", "--decimal-sign is %q, want . or ,", c.DecimalSign)
 	m.AddIf(c.DecimalSign != "" && len(c.NumberColumns) == 0 && !c.BySchema, "--decimal-sign has no effect without --number-columns")
 	m.AddIf(c.OmitEmpty && !c.BuildsJSONObject() && len(c.Headers) == 0, "--omit-empty has no effect without --value-json or --header-column")
+	m.AddIf(c.Names != nil && len(c.Names) == 0, "--columns is empty, want the names of the columns, such as id,name")
+	m.AddIf(c.DateOrder != "" && c.DateOrder != DayFirst && c.DateOrder != MonthFirst, "--date-order is %q, want dmy or mdy", c.DateOrder)
 	_, err := c.Zone()
 	return errors.Join(m.Err(), err)
 }

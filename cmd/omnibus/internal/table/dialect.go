@@ -3,10 +3,7 @@ package table
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"slices"
-
-	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
 )
 
 // These are the values of ReaderConfig.Quotes.
@@ -17,6 +14,8 @@ const (
 	QuotesBackslash = "backslash"
 	// QuotesNone makes quotes data.
 	QuotesNone = "none"
+	// QuotesRows is QuotesDouble within lines that are themselves in such quotes.
+	QuotesRows = "rows"
 	// QuotesAsNeeded is for tsv whose first rows do not show what quotes mean. They enclose the fields that a spreadsheet would
 	// enclose: those with a quote, a separator, a comma or a line break. No flag chooses it.
 	QuotesAsNeeded = "as needed"
@@ -39,6 +38,8 @@ type Dialect struct {
 func (c *ReaderConfig) dialect(separator string) Dialect {
 	d := Dialect{Separator: separator, Quotes: c.Quotes, tabs: c.Tabs, escapes: c.Escapes, bare: c.Quotes != ""}
 	switch {
+	case c.Quotes == QuotesRows:
+		d.Quotes = QuotesDouble
 	case c.Quotes != "":
 	case !c.Tabs:
 		d.Quotes = QuotesDouble
@@ -50,84 +51,39 @@ func (c *ReaderConfig) dialect(separator string) Dialect {
 	return d
 }
 
-// These limit a sample.
-const (
-	sampleLines = 100
-	sampleBytes = 64 << 10
-)
-
-// sample is the beginning of a table. A short one has the first line of data, and the names above it.
-type sample struct {
-	lines  [][]byte
-	number uint64 // of the first line
-	short  bool
-}
-
-// errShortSample is returned if only the whole sample can settle a doubt.
-var errShortSample = errors.New("the first rows leave a doubt")
-
-// first returns the first n lines.
-func (s sample) first(n int) sample {
-	s.lines = s.lines[:min(n, len(s.lines))]
-	return s
-}
-
-// rows returns the rows before the first that cannot be read, and its error. After such a row, the start of the next one is unknown.
-func (s sample) rows(d Dialect) (rows []Row, err error) {
-	for i := 0; i < len(s.lines) && err == nil; i++ {
-		row, p := Row{Line: text.Line{Bytes: s.lines[i], Number: s.number + uint64(i)}}, splitter{Dialect: d}
-		if isBlank(row.Bytes) {
-			continue
-		}
-		row.Fields, err = p.split(nil, row.Bytes)
-		if end := p.continuation(row.Bytes, err); end != nil {
-			for row.Bytes = slices.Clip(row.Bytes); end.open && i+1 < len(s.lines); {
-				i++
-				row.Bytes = append(append(row.Bytes, '\n'), s.lines[i]...)
-				end.scan(s.lines[i], true)
-			}
-			row.Fields, err = p.split(nil, row.Bytes)
-		}
-		if err == nil {
-			rows = append(rows, row)
-		}
-	}
-	return rows, err
-}
-
-// all reports whether there are rows, and ok is true for each of them.
-func (s sample) all(d Dialect, ok func(row Row) bool) bool {
-	rows, _ := s.rows(d)
-	return len(rows) > 0 && !slices.ContainsFunc(rows, func(row Row) bool { return !ok(row) })
-}
-
 // decideDialect returns the dialect of a table, or a *cli.InputError if it is not one or has no certain dialect. What a short sample
 // decides, the whole one does too.
 func decideDialect(c *ReaderConfig, s sample) (d Dialect, err error) {
 	if c.Header {
-		if err := checkIsTable(c, s.lines[0]); err != nil {
+		if err := cmp.Or(checkIsTable(c, s.lines[0]), checkRowsInQuotes(c, s)); err != nil {
 			return d, err
 		}
 	}
-	if d = c.dialect(cmp.Or(c.Separator, c.declared)); d.Separator == "" {
+
+	d = c.dialect(cmp.Or(c.Separator, c.declared))
+	if d.Separator == "" {
 		if d.Separator, d.Contested, err = chooseSeparator(c, s); err != nil {
 			return d, err
 		}
 	}
+
 	if c.Header {
 		if err := checkNames(c, d, s); err != nil {
 			return d, err
 		}
 		d.spaced = isSpaced(d, s.first(c.headLines()))
 	}
+
 	if d.Quotes == QuotesAsNeeded {
 		if d.Quotes, err = chooseQuotes(c, d, s); err != nil {
 			return d, err
 		}
 	}
+
 	if c.IsNull != nil && !d.bare {
 		rows, _ := s.rows(d)
-		if d.bare = slices.ContainsFunc(rows, func(row Row) bool { return hasUnquoted(row.Fields) }); !d.bare && s.short {
+		d.bare = slices.ContainsFunc(rows, func(row Row) bool { return hasUnquoted(row.Fields) })
+		if !d.bare && s.short {
 			return d, errShortSample
 		}
 	}
@@ -164,39 +120,60 @@ func isSpaced(d Dialect, head sample) bool {
 // chooseQuotes returns the meaning of quotes in tsv. The media type has none, and a column may hold JSON. But spreadsheets write
 // quotes where a field needs them, and programs that write csv with tabs also elsewhere.
 func chooseQuotes(c *ReaderConfig, d Dialect, s sample) (string, error) {
-	literal, double := d, d
-	literal.Quotes, double.Quotes = QuotesNone, QuotesDouble
-	hasQuote := func(f Field) bool { return bytes.HasPrefix(f.Text, []byte{'"'}) }
-	switch {
-	case s.first(1).all(literal, func(row Row) bool {
-		return c.Header && slices.ContainsFunc(row.Fields, Field.IsInQuotes) || NewExportReader(row.Fields).HasAllColumns() // as a Writer writes it
-	}):
+	literal := d
+	literal.Quotes = QuotesNone
+
+	namesShowQuotes := s.first(1).all(literal, func(row Row) bool {
+		hasQuotedName := c.Header && slices.ContainsFunc(row.Fields, Field.IsInQuotes)
+		isFromWriter := NewExportReader(row.Fields).HasAllColumns()
+		return hasQuotedName || isFromWriter
+	})
+	if namesShowQuotes {
 		return QuotesDouble, nil
-	case s.first(c.headLines()).all(literal, func(row Row) bool { return !slices.ContainsFunc(row.Fields, hasQuote) }):
+	}
+
+	hasQuote := func(f Field) bool { return bytes.HasPrefix(f.Text, []byte{'"'}) }
+	if s.first(c.headLines()).all(literal, func(row Row) bool { return !slices.ContainsFunc(row.Fields, hasQuote) }) {
 		return QuotesAsNeeded, nil
-	case s.short:
+	}
+
+	if s.short {
 		return "", errShortSample
 	}
-	rows, err := s.rows(double)
-	needed, needless, bare := false, false, c.Header || len(rows) == 0
+	return quotesOfSample(c, d, s), nil
+}
+
+// quotesOfSample is chooseQuotes for a table whose first row of data has a quote.
+func quotesOfSample(c *ReaderConfig, d Dialect, s sample) string {
+	d.Quotes = QuotesDouble
+	rows, err := s.rows(d)
+
+	var needed, needless bool // some cell has such quotes
+	bare := c.Header || len(rows) == 0
 	for _, row := range rows {
 		if d.MayBeSeveralRows(row.Bytes, len(rows[0].Fields)) {
-			return QuotesNone, nil
+			return QuotesNone
 		}
 		for _, f := range row.Fields {
-			needed = needed || f.Quoted && d.NeedsQuotes(f.Text)
-			needless, bare = needless || f.Quoted && bytes.IndexByte(f.Text, ',') < 0, bare || !f.Quoted
+			if !f.Quoted {
+				bare = true
+				continue
+			}
+			needed = needed || d.NeedsQuotes(f.Text)
+			needless = needless || bytes.IndexByte(f.Text, ',') < 0
 		}
 	}
+
+	endsWithinField := err == errUnclosedQuote && needed
 	switch {
-	case err != nil && (err != errUnclosedQuote || !needed): // the sample may end within a field
-		return QuotesNone, nil
+	case err != nil && !endsWithinField:
+		return QuotesNone
 	case needed || !bare:
-		return QuotesDouble, nil
+		return QuotesDouble
 	case needless:
-		return QuotesNone, nil
+		return QuotesNone
 	}
-	return QuotesAsNeeded, nil
+	return QuotesAsNeeded
 }
 
 // NeedsQuotes reports whether a field could not be written without quotes.

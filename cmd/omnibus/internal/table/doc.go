@@ -7,10 +7,12 @@
 //
 //  1. decideDialect decides the dialect once, from the flags and a sample at the table's beginning. After that a row fits it, or is a
 //     *cli.InputError.
-//  2. The same bytes give the same rows, however they arrive. The sample ends with the first row of data, unless that leaves a
-//     doubt: then it has 100 lines. Each later row is returned as soon as it is complete.
+//  2. The sample has 100 lines. A pipe that pauses gets a second for them, unless its first row of data leaves a doubt about the
+//     dialect. So the same bytes have the same dialect, however they arrive. Each later row is returned as soon as it is complete.
 //  3. Memory is limited by BytesMax, by ColumnsMax and by the buffer of text.Reader.
 //  4. A row costs no allocation.
+//  5. The sample also shows whether rows end with a separator, and the decimal sign of each column. The Preamble keeps both, so a
+//     Reader that continues the table reads it in the same way.
 //
 // # Tables of records
 //

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -28,6 +29,10 @@ type Preamble struct {
 	Names [][]byte `json:"names,omitempty"`
 	// Inherited reports whether that row was in an earlier file.
 	Inherited bool `json:"inherited,omitempty"`
+	// Surplus is the number of empty fields with which all rows end. It is nil until a row of data below names was read.
+	Surplus *int `json:"surplus,omitempty"`
+	// DecimalSigns are those that the rows have shown.
+	DecimalSigns DecimalSigns `json:"decimal_signs,omitempty"`
 }
 
 // FollowConfig makes the only source a part of a table whose other parts are read by other Readers.
@@ -61,7 +66,7 @@ func (r *Reader) savePreamble(inherited bool) {
 	d := r.Dialect()
 	p := Preamble{
 		Separator: d.Separator[0], Spaced: d.spaced, Quotes: d.tabs && d.Quotes == QuotesDouble, Literal: d.Quotes == QuotesNone,
-		Bare: d.bare, QuotedNull: r.source.quotedNull, Inherited: inherited,
+		Bare: d.bare, QuotedNull: r.source.quotedNull, Inherited: inherited, DecimalSigns: r.source.decimalSigns,
 	}
 	if len(d.Separator) > 1 {
 		p.LongSeparator = []byte(d.Separator)
@@ -86,6 +91,26 @@ func (r *Reader) saveQuotedNulls() {
 	}
 }
 
+// saveFindings adds what the rows of data have shown, up to the current one.
+func (r *Reader) saveFindings() {
+	if r.earlier != nil {
+		p := *r.earlier
+		p.Surplus = new(r.source.surplus)
+		p.DecimalSigns = r.source.decimalSigns
+		r.save(r.row.Seq, p)
+	}
+}
+
+// saveDecimalSign adds the signs of a column. Earlier preambles keep their map.
+func (r *Reader) saveDecimalSign(column, shown string) {
+	signs := make(DecimalSigns)
+	maps.Copy(signs, r.source.decimalSigns)
+	signs[column] = shown
+
+	r.source.decimalSigns = signs
+	r.saveFindings()
+}
+
 // saveLaterNames makes the current row the names of later files that have none.
 func (r *Reader) saveLaterNames() {
 	if r.earlier != nil {
@@ -108,7 +133,8 @@ func (r *Row) texts() (list [][]byte) {
 func (r *Reader) inheritPreamble(ctx context.Context, line lineResult) bool {
 	d, names := r.earlier.dialect(&r.config), r.earlier.fields(0)
 	var head sample
-	if line.Bytes = bytes.Clone(line.Bytes); line.err == nil && len(names) > 0 { // the names may have line breaks
+	line.Bytes = bytes.Clone(line.Bytes)
+	if line.err == nil && len(names) > 0 { // the names may have line breaks
 		head, line.err = r.sample(ctx, 1+bytes.Count(bytes.Join(r.earlier.Names, nil), []byte{'\n'}))
 	}
 	namesIn := func(d Dialect) ColumnNames {
@@ -119,7 +145,7 @@ func (r *Reader) inheritPreamble(ctx context.Context, line lineResult) bool {
 	}
 	switch old, first := ColumnNamesOf(names), namesIn(d); {
 	case len(names) == 0, slices.Equal(first, old):
-		r.splitter.Dialect, r.source.decided = d, true
+		r.useEarlierDialect()
 		return false
 	case first.containsMostOf(old), strings.ContainsFunc(usualSeparators, func(s rune) bool { return namesIn(r.config.dialect(string(s))).containsMostOf(old) }):
 		return false // the program has changed its columns
@@ -136,13 +162,30 @@ func (r *Reader) inheritPreamble(ctx context.Context, line lineResult) bool {
 func (r *Reader) resumeMidway(line lineResult) {
 	r.insertFirstRow(r.earlier.fields(r.config.Follow.Width), line)
 	r.source.quotedNull = r.earlier.QuotedNull
+	if surplus := r.earlier.Surplus; surplus != nil {
+		r.source.surplus = *surplus
+		r.source.settled = true
+	}
+}
+
+// useEarlierDialect reads the source as the part before it.
+func (r *Reader) useEarlierDialect() {
+	r.splitter.Dialect = r.earlier.dialect(&r.config)
+	r.source.decimalSigns = r.earlier.DecimalSigns
+	r.source.decided = true
 }
 
 // insertFirstRow makes fields the current row, and keeps line for the next one.
 func (r *Reader) insertFirstRow(fields []Field, line lineResult) {
-	r.ahead, r.splitter.Dialect = &line, r.earlier.dialect(&r.config)
-	r.source.rows, r.source.decided, r.source.width = 2, true, len(fields) // no underline follows
-	r.row.Bytes, r.row.Fields, r.row.Header, r.row.Inherited = nil, fields, r.config.Header, true
+	r.ahead = &line
+	r.useEarlierDialect()
+	r.source.rows = 2 // no underline follows
+	r.source.width = len(fields)
+
+	r.row.Bytes = nil
+	r.row.Fields = fields
+	r.row.Header = r.config.Header
+	r.row.Inherited = true
 	if r.config.Header {
 		r.setHeaderRow()
 	}
@@ -187,4 +230,9 @@ func (c ColumnNames) sharesColumn(others ColumnNames) bool {
 		}
 	}
 	return false
+}
+
+// AreMostlyIn reports whether a row has more than half of these names, in any letter case.
+func (c ColumnNames) AreMostlyIn(row []Field) bool {
+	return len(c) > 0 && ColumnNamesOf(row).containsMostOf(c)
 }

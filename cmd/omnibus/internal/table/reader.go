@@ -21,7 +21,7 @@ type ReaderConfig struct {
 	Tabs bool
 	// Separator separates the fields. Empty means that it is detected for each source.
 	Separator string
-	// Quotes is QuotesDouble, QuotesBackslash or QuotesNone. Empty means the first for csv, and that it is detected for tsv.
+	// Quotes is QuotesDouble, QuotesBackslash, QuotesRows or QuotesNone. Empty means the first for csv, and that it is detected for tsv.
 	Quotes string
 	// Escapes gives backslashes the meaning that they have in the text formats of Postgres and MySQL.
 	Escapes bool
@@ -37,6 +37,10 @@ type ReaderConfig struct {
 	Header bool
 	// HeaderGiven reports whether the user has said so, and the names may look like data.
 	HeaderGiven bool
+	// Names names the columns. With Header they replace the names of the first row, as ColumnNames.Renamed does.
+	Names []string
+	// Pauses reports whether further lines may take any time, as in a pipe.
+	Pauses bool
 	// TrimCR removes a carriage return at the end of a line. It is for a text.Reader without text.Config.CR.
 	TrimCR bool
 	// BytesMax is the maximum length of a row with several lines.
@@ -59,9 +63,6 @@ const (
 
 // ColumnsMax is the maximum number of fields in a row. It is four times that of a spreadsheet.
 const ColumnsMax = 1 << 16
-
-// waitingNoteAfter is how long the Reader waits for a whole sample before it says so.
-const waitingNoteAfter = 2 * time.Second
 
 // Reader returns the rows. Only one goroutine may use it.
 type Reader struct {
@@ -88,9 +89,17 @@ type sourceState struct {
 	width      int    // fields in the last row
 	quotedNull bool   // a cell in quotes was taken for null
 
-	names      ColumnNames
-	namesRow   []byte     // the names as they were written
-	nameFilter [32]uint64 // rules out nearly every cell that is not a name: a bit for each first byte and length
+	deadline     time.Time // of promptSample
+	below        sample    // begins with the current row, until settled
+	settled      bool      // the first row of data was read, in a table with names
+	firstRows    []Row     // for TakeSample
+	surplus      int       // empty fields with which all rows end
+	decimalSigns DecimalSigns
+
+	columns    ColumnNames // names, with ReaderConfig.Names in their place
+	names      ColumnNames // in the first row
+	namesRow   []byte      // the names as they were written
+	nameFilter [32]uint64  // rules out nearly every cell that is not a name: a bit for each first byte and length
 }
 
 // lineResult is a result of the text.Reader.
@@ -109,9 +118,9 @@ func NewReader(lines *text.Reader, config ReaderConfig) *Reader {
 	return r
 }
 
-// ColumnNames returns the column names of this source, without blanks around them. It returns nil without ReaderConfig.Header. The
+// ColumnNames returns the column names of this source, without blanks around them. It returns nil if there are none. The
 // names do not change later.
-func (r *Reader) ColumnNames() ColumnNames { return r.source.names }
+func (r *Reader) ColumnNames() ColumnNames { return r.source.columns }
 
 // HeaderRow returns the row with the names as it was written, or nil.
 func (r *Reader) HeaderRow() []byte { return r.source.namesRow }
@@ -141,11 +150,11 @@ func (r *Reader) IsRowUnclosed() bool { return r.ahead != nil && errors.Is(r.ahe
 // empty rows. If the error is a *cli.InputError or a *text.TooLongError, it concerns this row, and Line is set. Other errors
 // are those of text.Reader.
 func (r *Reader) Next(ctx context.Context) (_ *Row, err error) {
-	for line := &r.row.Line; ; {
-		if ahead := r.ahead; ahead != nil {
-			*line, err, r.ahead = ahead.Line, ahead.err, nil
-		} else if err = nil; !r.lines.NextBuffered(line) {
-			*line, err = r.lines.Next(ctx)
+	line := &r.row.Line
+	for {
+		err = nil
+		if r.ahead != nil || !r.lines.NextBuffered(line) {
+			err = r.nextLine(ctx)
 		}
 		if line.Seq == 0 { // the end, or an unreadable source
 			if errors.Is(err, io.EOF) {
@@ -157,22 +166,17 @@ func (r *Reader) Next(ctx context.Context) (_ *Row, err error) {
 		if r.long.first != 0 && r.continuesLongRow(*line) {
 			continue
 		}
+
 		if base := line.Seq - line.Number; base != r.source.baseSeq {
-			r.source, r.config.declared, r.splitter.Dialect = sourceState{baseSeq: base}, "", r.config.dialect(r.config.Separator)
+			r.beginSource(base)
 			if r.config.Follow != nil && r.config.Follow.Width > 0 {
 				r.resumeMidway(lineResult{*line, err})
 				return &r.row, nil
 			}
 		}
+
 		untrimmed := line.Bytes
-		if r.config.TrimCR {
-			line.Bytes = bytes.TrimSuffix(line.Bytes, []byte{'\r'})
-		}
-		r.row.Fields, r.row.Header, r.row.Inherited = r.row.Fields[:0], false, false
-		marked := r.config.Header && len(line.Bytes) >= len(byteOrderMark) && string(line.Bytes[:len(byteOrderMark)]) == byteOrderMark
-		if marked { // a concatenated file begins here
-			line.Bytes = line.Bytes[len(byteOrderMark):]
-		}
+		marked := r.beginRow()
 		switch {
 		case err == nil && r.isNoRow(line):
 			continue
@@ -180,22 +184,84 @@ func (r *Reader) Next(ctx context.Context) (_ *Row, err error) {
 			return &r.row, err
 		case r.source.rows == 0 && r.earlier != nil:
 			next := lineResult{*line, err}
-			if next.Bytes = untrimmed; r.inheritPreamble(ctx, next) {
+			next.Bytes = untrimmed
+			if r.inheritPreamble(ctx, next) {
 				return &r.row, nil
 			}
 		}
+
 		r.openSeq = line.Seq
-		if err = r.readRow(ctx, err); err == nil || !errors.As(err, new(*text.ReadError)) {
+		err = r.readRow(ctx, err)
+		if err == nil || !errors.As(err, new(*text.ReadError)) {
 			r.openSeq = 0
 		}
-		if err != nil || !r.config.Header || r.row.Header {
+		if err != nil || r.row.Header {
 			return &r.row, err
 		}
-		if r.isData(marked) || r.source.err != nil {
-			return &r.row, r.source.err
+
+		if r.config.Header && !r.isData(marked) {
+			continue
 		}
+		if r.needsSample() {
+			r.settle()
+		}
+		return &r.row, r.source.err
 	}
 }
+
+// nextLine makes the next line the current one.
+func (r *Reader) nextLine(ctx context.Context) (err error) {
+	if ahead := r.ahead; ahead != nil {
+		r.ahead = nil
+		r.row.Line = ahead.Line
+		return ahead.err
+	}
+	r.row.Line, err = r.lines.Next(ctx)
+	return err
+}
+
+// beginSource forgets what the last source has shown.
+func (r *Reader) beginSource(baseSeq uint64) {
+	r.source = sourceState{baseSeq: baseSeq}
+	r.config.declared = ""
+	r.splitter.Dialect = r.config.dialect(r.config.Separator)
+	if r.config.Names != nil && !r.config.Header {
+		r.source.columns = ColumnNames{}.Renamed(r.config.Names)
+	}
+}
+
+// beginRow makes the current line the beginning of a row. It reports whether the line had a byte order mark, as where files were
+// concatenated.
+func (r *Reader) beginRow() (marked bool) {
+	row := &r.row
+	row.Fields = row.Fields[:0]
+	row.Header = false
+	row.Inherited = false
+
+	const n = len(byteOrderMark)
+	marked = r.config.Header && len(row.Bytes) >= n && string(row.Bytes[:n]) == byteOrderMark
+	if marked {
+		row.Bytes = row.Bytes[n:]
+	}
+	if r.config.TrimCR || r.config.Quotes == QuotesRows {
+		row.Bytes = r.config.content(row.Bytes)
+	}
+	return marked
+}
+
+// content returns a line without what the flags remove from each one.
+func (c *ReaderConfig) content(line []byte) []byte {
+	if c.TrimCR {
+		line = bytes.TrimSuffix(line, []byte{'\r'})
+	}
+	if c.Quotes == QuotesRows {
+		line, _ = unquoteLine(line)
+	}
+	return line
+}
+
+// needsSample reports whether the columns have names, and the next row of data is the first.
+func (r *Reader) needsSample() bool { return !r.source.settled && r.source.columns != nil }
 
 // isNoRow reports whether a line is blank, or stands above the table.
 func (r *Reader) isNoRow(line *text.Line) bool {
@@ -215,65 +281,67 @@ func (r *Reader) isNoRow(line *text.Line) bool {
 }
 
 func isBlank(line []byte) bool {
-	return len(line) == 0 || line[0] == ' ' && len(bytes.TrimLeft(line, " ")) == 0
+	return len(line) == 0 || (line[0] == ' ' && len(bytes.TrimLeft(line, " ")) == 0)
 }
 
 // readRow splits the row that begins with the current line into fields. err is the line's.
 func (r *Reader) readRow(ctx context.Context, err error) error {
 	s := &r.source
-	if s.rows++; err == nil && s.err == nil && !s.decided {
-		s.err = r.decide(ctx)
-	}
+	s.rows++
 	if err == nil {
-		err = s.err
+		err = r.readFields(ctx)
 	}
-	if err == nil && !r.splitter.splitFast(&r.row) {
-		err = r.readRowSlow(ctx)
+	if s.rows > 1 {
+		return err
 	}
-	if err == nil && r.config.IsNull != nil && (!r.splitter.bare || s.quotedNull) && (s.rows > 1 || !r.config.Header) {
-		err = r.checkQuotedNulls()
-	}
-	if err == nil {
-		s.width = len(r.row.Fields)
-	}
-	if s.rows == 1 && err == nil && r.config.Follow != nil && !r.row.Empty() {
+
+	if err == nil && r.config.Follow != nil && !r.row.Empty() {
 		r.savePreamble(false)
 	}
-	if s.rows == 1 && r.config.Header {
-		if r.setHeaderRow(); err != nil && s.err == nil {
+	if r.config.Header {
+		r.setHeaderRow()
+		if err != nil && s.err == nil {
 			s.err = cli.BadInput("the file's first row, which should name the columns, cannot be read", "fix it")
 		}
 	}
 	return err
 }
 
-// decide sets the dialect. It waits for the whole sample only if a short one leaves a doubt, but then however long it takes. So
-// the dialect does not depend on how fast the bytes arrive.
-func (r *Reader) decide(ctx context.Context) error {
-	s, err := r.sample(ctx, r.config.headLines())
-	if s.short = true; err == nil {
-		r.splitter.Dialect, err = decideDialect(&r.config, s)
+// readFields is readRow for a line that could be read.
+func (r *Reader) readFields(ctx context.Context) (err error) {
+	s := &r.source
+	if s.err == nil && !s.decided {
+		s.err = r.decide(ctx)
 	}
-	if seq := r.row.Seq; err == errShortSample {
-		defer time.AfterFunc(waitingNoteAfter, func() { r.config.Note(NoteWaiting, seq) }).Stop()
-		if s, err = r.sample(ctx, sampleLines); err == nil {
-			r.splitter.Dialect, err = decideDialect(&r.config, s)
+	if s.err != nil {
+		return s.err
+	}
+	if r.needsSample() { // before the row is split, because reading ahead moves its bytes
+		if s.below, err = r.promptSample(ctx); err != nil {
+			return err
 		}
 	}
-	r.source.decided = true
-	return err
-}
 
-// sample returns up to n lines from the current one on.
-func (r *Reader) sample(ctx context.Context, n int) (sample, error) {
-	r.row.Bytes = bytes.Clone(r.row.Bytes)
-	ahead, err := r.lines.Peek(ctx, n-1, sampleBytes)
-	return sample{lines: append([][]byte{r.row.Bytes}, ahead...), number: r.row.Number}, err
+	if !r.splitter.splitFast(&r.row) {
+		if err := r.readRowSlow(ctx); err != nil {
+			return err
+		}
+	}
+
+	mayHaveQuotedNulls := r.config.IsNull != nil && (!r.splitter.bare || s.quotedNull)
+	if mayHaveQuotedNulls && (s.rows > 1 || !r.config.Header) {
+		if err := r.checkQuotedNulls(); err != nil {
+			return err
+		}
+	}
+	s.width = len(r.row.Fields)
+	return nil
 }
 
 // readRowSlow reads a row that splitFast has declined.
 func (r *Reader) readRowSlow(ctx context.Context) (err error) {
-	p, row := &r.splitter, &r.row
+	p := &r.splitter
+	row := &r.row
 	firstLine := len(row.Bytes)
 	row.Fields, err = p.split(row.Fields, row.Bytes)
 	if end := p.continuation(row.Bytes, err); end != nil {
@@ -281,27 +349,34 @@ func (r *Reader) readRowSlow(ctx context.Context) (err error) {
 			row.Fields, err = p.split(row.Fields, row.Bytes)
 		}
 	}
-	if err == nil {
-		if p.Quotes == QuotesAsNeeded && (slices.ContainsFunc(row.Fields, Field.IsInQuotes) || len(row.Bytes) > firstLine && p.MayBeSeveralRows(row.Bytes, r.source.width)) {
-			return cli.BadInput("quotes may enclose a field here, or be data: the first row has none", "add --quotes double to remove them, or --quotes none to keep them")
-		}
-		return nil
-	}
+
 	if wrong, ok := errors.AsType[*cli.InputError](err); ok && !p.usesBackslashes() && bytes.Contains(row.Bytes[:firstLine], []byte(`\"`)) {
 		return cli.BadInput(wrong.What, "a backslash precedes a quote: add --quotes backslash (Spark), or --escapes (MySQL); otherwise "+wrong.Fix)
 	}
-	return err
+	if err != nil || p.Quotes != QuotesAsNeeded {
+		return err
+	}
+
+	mayJoinRows := len(row.Bytes) > firstLine && p.MayBeSeveralRows(row.Bytes, r.source.width)
+	if mayJoinRows || slices.ContainsFunc(row.Fields, Field.IsInQuotes) {
+		return cli.BadInput("quotes may enclose a field here, or be data: the first row has none", "add --quotes double to remove them, or --quotes none to keep them")
+	}
+	return nil
 }
 
 // readContinuation reads the further lines of a row. If its quote is never closed, the row ends with its source.
 func (r *Reader) readContinuation(ctx context.Context, end *rowEnd) error {
-	r.joined, r.row.Bytes = append(r.joined[:0], r.row.Bytes...), nil
+	r.joined = append(r.joined[:0], r.row.Bytes...)
+	r.row.Bytes = nil
 	for lineEnd := r.row.End; end.open; {
 		r.joining = true
 		next, err := r.lines.Next(ctx)
-		switch r.joining = false; {
+		r.joining = false
+
+		switch {
 		case next.Number == 1, errors.Is(err, io.EOF):
-			r.ahead, r.row.Bytes = &lineResult{next, err}, r.joined
+			r.ahead = &lineResult{next, err}
+			r.row.Bytes = r.joined
 			return errUnclosedQuote
 		case err != nil:
 			return err
@@ -310,10 +385,16 @@ func (r *Reader) readContinuation(ctx context.Context, end *rowEnd) error {
 			r.long.add(next, true)
 			return &text.TooLongError{Limit: r.config.BytesMax}
 		}
-		if r.joined = append(r.joined, cmp.Or(lineEnd, "\n")...); next.Late {
+
+		if r.config.Quotes == QuotesRows {
+			next.Bytes, _ = unquoteLine(next.Bytes)
+		}
+		r.joined = append(r.joined, cmp.Or(lineEnd, "\n")...)
+		if next.Late {
 			r.joined = append(r.joined, '\n')
 		}
-		r.joined, lineEnd = append(r.joined, next.Bytes...), next.End
+		r.joined = append(r.joined, next.Bytes...)
+		lineEnd = next.End
 		end.scan(next.Bytes, true)
 	}
 	r.row.Bytes = r.joined
@@ -344,7 +425,11 @@ func (r *Reader) checkQuotedNulls() error {
 // setHeaderRow makes the current row the names.
 func (r *Reader) setHeaderRow() {
 	s := &r.source
-	r.row.Header, s.names, s.namesRow = true, ColumnNamesOf(r.row.Fields), r.RawRow()
+	r.row.Header = true
+	s.names = ColumnNamesOf(r.row.Fields)
+	s.columns = s.names.Renamed(r.config.Names)
+	s.namesRow = r.RawRow()
+
 	for i, name := range s.names {
 		for _, spelled := range []string{string(r.row.Fields[i].Text), name, strings.ToLower(name), strings.ToUpper(name)} {
 			word, bit := nameBit([]byte(spelled))
@@ -363,26 +448,46 @@ func nameBit(cell []byte) (word byte, bit uint64) {
 // isData reports whether a row below the names is neither empty nor names again, as where files were concatenated. After other
 // names, no row can be read. marked reports whether the row began with a byte order mark.
 func (r *Reader) isData(marked bool) bool {
-	s, fields := &r.source, r.row.Fields
-	if len(fields) > 1 && r.row.Empty() || s.rows == 2 && isUnderline(r.row) {
+	s := &r.source
+	fields := r.row.Fields
+	if len(fields) > 1 && r.row.Empty() {
 		return false
 	}
-	if word, bit := nameBit(fields[0].Text); s.nameFilter[word]&bit == 0 && !marked {
+	if s.rows == 2 && isUnderline(r.row) {
+		return false
+	}
+	if !marked && (s.isNoName(fields[0]) || slices.ContainsFunc(fields, s.isNoName)) { // the first cell nearly always decides
 		return true
 	}
-	if !marked && slices.ContainsFunc(fields, func(f Field) bool { word, bit := nameBit(f.Text); return s.nameFilter[word]&bit == 0 }) {
-		return true
-	}
-	switch names := ColumnNamesOf(fields); {
-	case slices.Equal(names, s.names), len(names) > 1 && slices.EqualFunc(names, s.names, strings.EqualFold):
+
+	if s.repeatsNames(fields) {
 		r.config.Note(NoteNamesRepeated, r.row.Seq)
 		return false
-	case len(names) > 1 && (slices.Equal(names.lowercaseSorted(), s.names.lowercaseSorted()) || marked && strings.Trim(kindsOf(r.row), "w") == ""):
+	}
+
+	names := ColumnNamesOf(fields)
+	areReordered := slices.Equal(names.lowercaseSorted(), s.names.lowercaseSorted())
+	beginsFile := marked && strings.Trim(kindsOf(r.row), "w") == ""
+	if len(names) > 1 && (areReordered || beginsFile) {
 		s.err = cli.BadInput(fmt.Sprintf("another table begins at line %d, with the columns %s", r.row.Number, names),
 			"pass the files as arguments instead of concatenating them")
 		r.saveLaterNames()
 	}
 	return true
+}
+
+// isNoName reports whether the filter rules out that a cell is one of the names.
+func (s *sourceState) isNoName(cell Field) bool {
+	word, bit := nameBit(cell.Text)
+	return s.nameFilter[word]&bit == 0
+}
+
+// repeatsNames reports whether a row has the names of the first one.
+func (s *sourceState) repeatsNames(fields []Field) bool {
+	return slices.EqualFunc(fields, s.names, func(cell Field, name string) bool {
+		text := bytes.TrimSpace(bytes.TrimPrefix(cell.Text, []byte(byteOrderMark)))
+		return string(text) == name || (len(fields) > 1 && bytes.EqualFold(text, []byte(name)))
+	})
 }
 
 // RawRow returns a copy of the current row as it was written. Names that an earlier source had are formatted again.

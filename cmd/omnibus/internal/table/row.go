@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -50,26 +51,49 @@ func (f Field) IsInQuotes() bool {
 // isPresent reports whether anything was written for the field.
 func (f Field) isPresent() bool { return len(f.Text) > 0 || f.Quoted || f.Text == nil }
 
-// TrimToWidth removes empty fields after the given width, because the rows of some tables end with a separator. It returns an error
-// if the row then has another number of fields.
-func (r *Row) TrimToWidth(width int) error {
+// widthWithoutSurplus returns the number of fields without the empty ones that follow the given width.
+func (r *Row) widthWithoutSurplus(width int) int {
 	n := len(r.Fields)
 	for n > width && !r.Fields[n-1].isPresent() {
 		n--
 	}
-	if n != width {
-		fix := "give all rows the same number of fields, and quote fields that contain the separator"
-		if n < width {
-			fix = "give all rows the same number of fields, or add --pad-rows if the missing ones are empty"
-		}
-		if n == 1 {
-			fix = "if it is a footer, such as a count of rows, remove it or add --on-bad-input skip; otherwise " + fix
-		}
-		fix += "; if the first one is a title, add --skip-lines"
-		return cli.BadInput(fmt.Sprintf("the row has %s, but the first row has %d", cli.Plural(len(r.Fields), "field"), width), fix)
+	return n
+}
+
+// trimSurplus removes up to surplus empty fields after the given width. It reports whether the row then has that width.
+func (r *Row) trimSurplus(width, surplus int) bool {
+	if len(r.Fields) > width+surplus || r.widthWithoutSurplus(width) != width {
+		return false
 	}
-	r.Fields = r.Fields[:n]
-	return nil
+	r.Fields = r.Fields[:width]
+	return true
+}
+
+// FitRow removes the empty fields with which all rows of the table end. It returns an error if the current row then has another number
+// of fields than width.
+func (r *Reader) FitRow(width int) error {
+	if r.row.trimSurplus(width, r.source.surplus) {
+		return nil
+	}
+
+	count := len(r.row.Fields)
+	used := r.row.widthWithoutSurplus(width)
+	fix := "give all rows the same number of fields, and quote fields that contain the separator"
+	switch {
+	case used < width:
+		fix = "give all rows the same number of fields, or add --pad-rows if the missing ones are empty"
+	case used == width && r.config.Header:
+		fix += "; if some rows just end with a separator, add --csv-header --pad-rows --columns " + strconv.Quote(strings.Repeat(",", count-1))
+	}
+	if used == 1 {
+		fix = "if it is a footer, such as a count of rows, remove it or add --on-bad-input skip; otherwise " + fix
+	}
+
+	if len(r.config.Names) == width {
+		return cli.BadInput(fmt.Sprintf("the row has %s, but --columns has %d", cli.Plural(count, "field"), width), fix)
+	}
+	return cli.BadInput(fmt.Sprintf("the row has %s, but the first row has %d", cli.Plural(count, "field"), width),
+		fix+"; if the first one is a title, add --skip-lines")
 }
 
 // Pad adds empty fields at the end of a row that is too short. Excel may omit the separators of such fields.
@@ -87,6 +111,16 @@ func ColumnNamesOf(first []Field) ColumnNames {
 	names := make(ColumnNames, 0, len(first))
 	for _, field := range first {
 		names = append(names, strings.TrimSpace(string(field.Text)))
+	}
+	return names
+}
+
+// Renamed returns the names with the given ones in their place, from the left. An empty one keeps the name.
+func (c ColumnNames) Renamed(given []string) ColumnNames {
+	names := make(ColumnNames, max(len(c), len(given)))
+	copy(names, c)
+	for i, name := range given {
+		names[i] = cmp.Or(strings.TrimSpace(name), names[i])
 	}
 	return names
 }
@@ -159,7 +193,7 @@ func (c ColumnNames) Resolve(flag, text string, count int) (int, error) {
 		return -1, cli.BadInput(fmt.Sprintf("the row has %s, so there is no column %d", cli.Plural(count, "field"), number), "choose another with "+flag)
 	case c == nil:
 		return -1, cli.BadInput(fmt.Sprintf("%s is %q, but the row's %d fields have no names", flag, text, count),
-			"give a number, or add --csv-header if the first row names the columns")
+			"give a number, or add --csv-header if the first row names the columns, or else --columns")
 	}
 	return named, cli.PrefixError(flag+": ", err)
 }

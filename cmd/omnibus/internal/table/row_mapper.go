@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -25,7 +26,7 @@ func (r *RowMapper) FillRecord(record *omnibus.Record, row []Field) (err error) 
 		}
 	}
 	if index := r.timestamp.index; index >= 0 && len(row[index].Text) > 0 && !r.isNull(row[index]) {
-		if record.Timestamp, err = parseTime(string(row[index].Text), r.zone); err != nil {
+		if record.Timestamp, err = r.parseTimestamp(row[index].Text); err != nil {
 			return r.timestamp.wrapError(err)
 		}
 	}
@@ -47,6 +48,14 @@ func (r *RowMapper) FillRecord(record *omnibus.Record, row []Field) (err error) 
 	return nil
 }
 
+func (r *RowMapper) parseTimestamp(cell []byte) (time.Time, error) {
+	text, err := r.columns.DateOrder.YearFirst(strings.TrimSpace(string(cell)))
+	if err != nil {
+		return time.Time{}, err
+	}
+	return parseTime(text, r.zone)
+}
+
 // buildJSONObject returns the row as a JSON object, in the order of the columns.
 func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
 	if err := checkUnnamedColumnsEmpty(r.nameless, row); err != nil {
@@ -54,7 +63,7 @@ func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
 	}
 	if r.numbered && len(row[0].Text) > 0 && !isRowNumber(row[0].Text) {
 		return nil, cli.BadInput("column 1 has "+quoteCell(row[0].Text)+" here, but has no name",
-			"--key-column 1 sends it as the key, and --json-columns omits it; or name it in the first row, and if that row is a title, add --skip-lines")
+			"--key-column 1 sends it as the key, and --json-columns omits it; or name it with --csv-header --columns NAME, and if the first row is a title, add --skip-lines")
 	}
 	if r.textual && r.buildJSONObjectFast(row) {
 		return r.object, nil
@@ -116,39 +125,70 @@ func (r *RowMapper) appendCell(object []byte, field *column, cell []byte) ([]byt
 	case field.form != Text && len(cell) == 0:
 		return append(object, "null"...), nil
 	case field.form == Number:
-		if err := r.numbers.checkSigns(&field.signs, cell); err != nil {
-			return nil, field.wrapError(err)
-		}
-		r.rounded = r.rounded || isRounded(cell)
-		object, err := r.numbers.append(object, cell)
-		return object, field.wrapError(err)
-	case field.form == Boolean && isBoolean(cell):
-		return append(object, bytes.ToLower(cell)...), nil
+		return r.appendNumber(object, field, cell)
+	case field.form == Time:
+		return r.appendTime(object, field, cell)
 	case field.form == Boolean && len(cell) == 1 && strings.Contains("tf10", string(cell)): // as Postgres and MySQL write them
 		return strconv.AppendBool(object, cell[0] == 't' || cell[0] == '1'), nil
-	case field.form == Time:
-		at, err := timestamp.ParseInZone(strings.TrimSpace(string(cell)), r.zone)
-		if err == nil {
-			return append(at.AppendFormat(append(object, '"'), time.RFC3339Nano), '"'), nil
-		}
-		if _, ok := errors.AsType[*timestamp.Error](err); ok {
-			return nil, field.wrapError(err)
-		}
-		return r.appendCell(object, &column{name: field.name, form: Any}, cell)
-	case (field.form == Any || field.form.has(OrNumber)) && r.numbers.differsFromJSON(cell):
-		if number, err := r.numbers.append(object, cell); err == nil || r.numbers.decimalSign == "" {
+	case field.holdsNumbers():
+		r.learnDecimalSign(field, cell)
+	}
+
+	switch {
+	case field.holdsNumbers() && field.numbers.differsFromJSON(cell):
+		if number, err := field.numbers.append(object, cell); err == nil || field.numbers.decimalSign == "" {
 			return number, field.wrapError(err)
 		}
 	case (field.form == Any || field.form == TimeOfDay) && jsontext.Value(cell).IsValid(), field.form >= OrNull && field.form.accepts(cell):
 		return append(object, cell...), nil
-	case field.form.has(OrBoolean) && isBoolean(cell):
+	case (field.form == Boolean || field.form.has(OrBoolean)) && isBoolean(cell):
 		return append(object, bytes.ToLower(cell)...), nil
 	}
+
 	object, err := jsontext.AppendQuote(object, cell)
 	if err != nil {
 		return nil, errNotUTF8(fmt.Sprintf("the cell under %q", field.name))
 	}
 	return object, nil
+}
+
+// appendNumber is appendCell for the form Number.
+func (r *RowMapper) appendNumber(object []byte, field *column, cell []byte) ([]byte, error) {
+	// Nearly all cells are as in JSON, and show nothing new about their column.
+	decimals, isPlain := plainDecimals(cell)
+	hasKnownPoint := decimals != 3 && cmp.Or(field.numbers.decimalSign, field.numbers.shown) == "."
+	if isPlain && (decimals == 0 || hasKnownPoint) {
+		return append(object, cell...), nil
+	}
+
+	if err := field.signs.add(&field.numbers, cell); err != nil {
+		return nil, field.wrapError(err)
+	}
+	if isPlain && decimals == 3 && field.numbers.commas && field.numbers.decimalSign != "," {
+		return append(object, cell...), nil
+	}
+
+	r.learnDecimalSign(field, cell)
+	r.rounded = r.rounded || isRounded(cell)
+	object, err := field.numbers.append(object, cell)
+	return object, field.wrapError(err)
+}
+
+// appendTime is appendCell for the form Time.
+func (r *RowMapper) appendTime(object []byte, field *column, cell []byte) ([]byte, error) {
+	text, err := r.columns.DateOrder.YearFirst(strings.TrimSpace(string(cell)))
+	if err != nil && r.columns.DateOrder != "" { // otherwise the schema decides whether it takes the text
+		return nil, field.wrapError(err)
+	}
+
+	at, err := timestamp.ParseInZone(text, r.zone)
+	if err == nil {
+		return append(at.AppendFormat(append(object, '"'), time.RFC3339Nano), '"'), nil
+	}
+	if _, ok := errors.AsType[*timestamp.Error](err); ok {
+		return nil, field.wrapError(err)
+	}
+	return r.appendCell(object, &column{name: field.name, form: Any, numbers: field.numbers}, cell)
 }
 
 // accepts reports whether the cell is JSON of a type that the form allows.
@@ -161,7 +201,10 @@ func (f CellType) accepts(cell []byte) bool {
 		return f.has(OrJSON)
 	case '-', '0', '1', '2', '3', '4', '5', '6', '7', '8', '9':
 		_, err := strconv.ParseInt(string(cell), 10, 64)
-		return err == nil && f.has(OrInteger|OrNumber) || f.has(OrNumber) && !bytes.ContainsAny(cell, "eE")
+		if err == nil {
+			return f.has(OrInteger | OrNumber)
+		}
+		return f.has(OrNumber) && !bytes.ContainsAny(cell, "eE")
 	}
 	return false
 }
@@ -191,7 +234,7 @@ func checkUnnamedColumnsEmpty(nameless []int, row []Field) error {
 	for _, index := range nameless {
 		if len(row[index].Text) > 0 {
 			return cli.BadInput(fmt.Sprintf("column %d has %s here, but has no name", index+1, quoteCell(row[index].Text)),
-				"name it in the first row, or choose columns without it, as with --json-columns; if that row is a title, add --skip-lines")
+				"name it in the first row or with --csv-header and --columns, or choose columns without it, as with --json-columns; if that row is a title, add --skip-lines")
 		}
 	}
 	return nil

@@ -91,7 +91,7 @@ func scoreSeparator(c *ReaderConfig, s sample, separator byte) *separatorScore {
 			}
 		}
 		f.splitsJSON = f.splitsJSON || (n == 0 || !c.Header) && splitsInsideBrackets(row.Fields) // names have shown that it is not JSON
-		if row.TrimToWidth(f.width) == nil {
+		if row.widthWithoutSurplus(f.width) == f.width {
 			same++
 		}
 	}

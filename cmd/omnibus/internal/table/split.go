@@ -132,9 +132,9 @@ func (p *splitter) readEscapedField(row []byte) (field Field, rest []byte, more 
 	return p.readSeparator(field, row)
 }
 
-// readSeparator reads the separator after a field whose end is known, and the blanks before it.
+// readSeparator reads the separator after a field whose end is known, and the blanks and tabs before it.
 func (d *Dialect) readSeparator(field Field, row []byte) (_ Field, rest []byte, more bool, err error) {
-	for len(row) > 0 && row[0] == ' ' && !d.hasSeparatorPrefix(row) {
+	for len(row) > 0 && (row[0] == ' ' || row[0] == '\t') && !d.hasSeparatorPrefix(row) {
 		row = row[1:]
 	}
 	switch {

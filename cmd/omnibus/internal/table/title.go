@@ -60,29 +60,123 @@ func checkNames(c *ReaderConfig, d Dialect, s sample) error {
 	if len(head) == 0 {
 		return nil
 	}
-	names, below := head[0], Row{}
+	names := head[0]
+	var below Row
 	if len(head) > 1 {
 		below = head[1]
 	}
-	first, second, comment := kindsOf(names), kindsOf(below), bytes.HasPrefix(names.Bytes, []byte("# "))
-	alone, unusual := len(first) == 1, (comment || hasValues(first)) && !hasValues(second)
-	switch {
-	case isHorizontalRule(below.Bytes) && bytes.ContainsAny(below.Bytes, "|+ ─") && (bytes.Contains(names.Bytes, []byte(" |")) || !isUnderline(below)):
+	if isBorder(names, below) {
 		return errDrawnTable()
-	case c.Separator != "" || !alone && !unusual:
-	case s.short:
-		return errShortSample
-	default:
+	}
+
+	first := kindsOf(names)
+	second := kindsOf(below)
+	alone := len(first) == 1
+	unusual := (isComment(names) || hasValues(first)) && !hasValues(second)
+	if c.Separator == "" && (alone || unusual) {
+		if s.short {
+			return errShortSample
+		}
 		if line := findNames(c, d, s, alone, unusual); line > 0 {
-			return cli.BadInput(fmt.Sprintf("this is not a header row: line %d looks like one", line),
-				fmt.Sprintf("--skip-lines %d skips the lines above the header row; if these are the column names, add --field-separator", line-1))
+			return errTitle(line, "--field-separator")
 		}
 	}
-	if !c.HeaderGiven && first == second && hasValues(first[:1]) && strings.Trim(first, "n") != "" {
+
+	if c.HeaderGiven {
+		return nil
+	}
+	if line := findTableBelowTitle(c, d, s); line > 0 {
+		return errTitle(line, "--csv-header")
+	}
+	if first == second && hasValues(first[:1]) && strings.Trim(first, "n") != "" {
 		return cli.BadInput("this is not a header row: it has numbers or times in the same columns as the next row",
-			"put a header row above it, or add --csv-header if these are the column names")
+			"name the columns with --columns, or add --csv-header if these are the column names")
 	}
 	return nil
+}
+
+// isBorder reports whether the row below the names is a part of a drawn table.
+func isBorder(names, below Row) bool {
+	if !isHorizontalRule(below.Bytes) || !bytes.ContainsAny(below.Bytes, "|+ ─") {
+		return false
+	}
+	return bytes.Contains(names.Bytes, []byte(" |")) || !isUnderline(below)
+}
+
+func isComment(row Row) bool { return bytes.HasPrefix(row.Bytes, []byte("# ")) }
+
+// errTitle is the error for a title above the names in a line. The flag confirms that the first row has the names.
+func errTitle(line uint64, flag string) error {
+	return cli.BadInput(fmt.Sprintf("this is not a header row: line %d looks like one", line),
+		fmt.Sprintf("--skip-lines %d skips the lines above the header row; if these are the column names, add %s", line-1, flag))
+}
+
+// findTableBelowTitle returns the line of the names of a table that has more columns than the first row, or 0. The title need not have
+// the table's separator.
+func findTableBelowTitle(c *ReaderConfig, d Dialect, s sample) uint64 {
+	rows, _ := s.rows(d)
+	if len(rows) == 0 {
+		return 0
+	}
+	if line := findWiderTable(rows); line > 0 {
+		return line
+	}
+
+	width := len(rows[0].Fields)
+	isTable := width > 1 && !slices.ContainsFunc(rows, func(row Row) bool { return len(row.Fields) != width })
+	if isTable || c.Separator != "" || c.declared != "" {
+		return 0
+	}
+	for _, separator := range usualSeparators {
+		rows, _ = s.rows(c.dialect(string(separator)))
+		if line := findWiderTable(rows); line > 0 {
+			return line
+		}
+	}
+	return 0
+}
+
+// titleRowsMax is the number of rows up to which a title may be longer than its table.
+const titleRowsMax = 30
+
+// findWiderTable returns the line of a row of words that uses more columns than the first row, above rows of the same width. If there are
+// several, it is the one with most such rows.
+func findWiderTable(rows []Row) (line uint64) {
+	longest := 0
+	for i, names := range rows {
+		usesMore := usedColumnCount(names.Fields) > usedColumnCount(rows[0].Fields)
+		if !usesMore || !isSplitByDesign(names) {
+			continue
+		}
+		length := countRowsOfWidth(rows[i+1:], len(names.Fields))
+		if length <= longest || hasValues(kindsOf(names)) {
+			continue
+		}
+
+		isMoreThanChance := length > 1 || len(names.Fields) > 2
+		namesValues := i <= titleRowsMax && isMoreThanChance && hasValues(kindsOf(rows[i+1]))
+		outweighsTitle := length > i && len(names.Fields) > len(rows[0].Fields)
+		if namesValues || outweighsTitle {
+			line = names.Number
+			longest = length
+		}
+	}
+	return line
+}
+
+// countRowsOfWidth returns the number of rows before the first that has another width.
+func countRowsOfWidth(rows []Row, width int) int {
+	for i, row := range rows {
+		if row.widthWithoutSurplus(width) != width {
+			return i
+		}
+	}
+	return len(rows)
+}
+
+// isSplitByDesign reports whether a row has several cells. A separator before a blank is taken for punctuation.
+func isSplitByDesign(row Row) bool {
+	return usedColumnCount(row.Fields) > 1 && !bytes.HasPrefix(row.Fields[1].Text, []byte{' '})
 }
 
 // findNames returns the line below a title that has the names, or 0. alone reports whether the title has one field, unusual whether
@@ -104,18 +198,23 @@ func findNames(c *ReaderConfig, d Dialect, s sample, alone, unusual bool) (line 
 }
 
 // findWiderRows returns the line of the widest row if nearly all rows after the first have the same larger number of fields. Below a
-// comment, one such row is enough. A separator before a blank is taken for punctuation.
+// comment, one such row is enough.
 func findWiderRows(rows []Row) (line uint64) {
-	widths, most, widest := make(map[int]int), 0, 1
+	var most, widest int
+	rowsByWidth := make(map[int]int)
 	for _, row := range rows[1:] {
-		if used := usedColumnCount(row.Fields); used > 1 && !bytes.HasPrefix(row.Fields[1].Text, []byte{' '}) {
-			widths[len(row.Fields)]++
-			if most = max(most, widths[len(row.Fields)]); used > widest {
-				widest, line = used, row.Number
-			}
+		if !isSplitByDesign(row) {
+			continue
+		}
+		rowsByWidth[len(row.Fields)]++
+		most = max(most, rowsByWidth[len(row.Fields)])
+		if used := usedColumnCount(row.Fields); used > widest {
+			widest = used
+			line = row.Number
 		}
 	}
-	if most*4 < (len(rows)-1)*3 && !bytes.HasPrefix(rows[0].Bytes, []byte("# ")) {
+
+	if most*4 < (len(rows)-1)*3 && !isComment(rows[0]) {
 		return 0
 	}
 	return line
@@ -129,8 +228,10 @@ func findWordsAboveValues(rows []Row) uint64 {
 		kinds = append(kinds, kindsOf(row))
 	}
 	for i := 1; i < min(len(rows)-1, 20); i++ {
-		if len(kinds[i]) > 1 && strings.Trim(kinds[i], "w") == "" && (kinds[i-1] != kinds[i+1] || rows[i].Number > rows[i-1].Number+1) &&
-			!slices.ContainsFunc(kinds[i+1:], func(below string) bool { return !hasValues(below) }) {
+		hasOnlyWords := len(kinds[i]) > 1 && strings.Trim(kinds[i], "w") == ""
+		beginsAnew := kinds[i-1] != kinds[i+1] || rows[i].Number > rows[i-1].Number+1
+		isAboveValues := !slices.ContainsFunc(kinds[i+1:], func(below string) bool { return !hasValues(below) })
+		if hasOnlyWords && beginsAnew && isAboveValues {
 			return rows[i].Number
 		}
 	}

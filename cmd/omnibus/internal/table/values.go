@@ -15,15 +15,16 @@ import (
 	"github.com/omnibus-kafka/omnibus/internal/timestamp"
 )
 
-// numberFormat defines how the numbers of a table are written.
+// numberFormat defines how the numbers of a column are written.
 type numberFormat struct {
 	decimalSign string // empty if not given
+	shown       string // the decimal signs that the column has shown
 	commas      bool   // commas separate the cells, so they are hardly decimal signs
 	bySchema    bool   // a schema defines which columns are numbers
 }
 
 // notNumberHint returns the advice for a cell that is not a number.
-func (n numberFormat) notNumberHint() string {
+func (n *numberFormat) notNumberHint() string {
 	if n.bySchema {
 		return "the schema requires a number"
 	}
@@ -31,59 +32,50 @@ func (n numberFormat) notNumberHint() string {
 }
 
 // append appends a cell's number as JSON. It copies the digits, because a float64 would lose some digits of a long id.
-func (n numberFormat) append(dst, cell []byte) ([]byte, error) {
+func (n *numberFormat) append(dst, cell []byte) ([]byte, error) {
 	if n.isValidJSONNumber(cell) {
 		return append(dst, cell...), nil
 	}
 	return n.appendConverted(dst, cell)
 }
 
-// decimalSigns is what the numbers of a column have shown in a table whose cells are separated by commas. There, 1.234 counts as a
-// fraction.
-type decimalSigns struct{ comma, ambiguousPoint bool }
-
-// checkSigns returns an error if a column has both a decimal comma and a number such as 1.234, which then may be a whole one.
-func (n numberFormat) checkSigns(seen *decimalSigns, cell []byte) error {
-	if !n.commas || n.decimalSign != "" {
-		return nil
+// isValidJSONNumber reports whether the cell is a plain number that means the same in JSON, as nearly all numbers in tables are.
+func (n *numberFormat) isValidJSONNumber(cell []byte) bool {
+	switch decimals, isPlain := plainDecimals(cell); {
+	case !isPlain:
+		return false
+	case decimals == 0:
+		return true
+	case n.decimalSign != "":
+		return n.decimalSign == "."
+	default:
+		return decimals != 3 || n.commas || n.shown == "."
 	}
-	now := *seen
-	if bytes.IndexByte(cell, ',') >= 0 {
-		now.comma = now.comma || n.decimalSignOf(string(cell)) == ","
-	} else if !now.ambiguousPoint && len(cell) > 4 && cell[len(cell)-4] == '.' {
-		now.ambiguousPoint = hasThousandsSeparators(strings.TrimLeft(string(cell), " +-"), ".")
-	}
-	if now.comma && now.ambiguousPoint {
-		return cli.BadInput("with "+quoteCell(cell)+", the column has both a decimal comma and a point that was read as a decimal sign",
-			"specify --decimal-sign , if points separate thousands, and check the rows that were already sent")
-	}
-	*seen = now
-	return nil
 }
 
-// isValidJSONNumber reports whether the cell is a plain number that means the same in JSON, as nearly all numbers in tables are.
-func (n numberFormat) isValidJSONNumber(cell []byte) bool {
+// plainDecimals returns the number of digits after the point, if the cell is a number of JSON without an exponent.
+func plainDecimals(cell []byte) (decimals int, isPlain bool) {
 	cell = bytes.TrimPrefix(cell, []byte{'-'})
 	whole, rest := leadingDigits(cell)
 	switch {
 	case whole == 0, whole > 1 && cell[0] == '0':
-		return false
+		return 0, false
 	case len(rest) == 0:
-		return true
-	case rest[0] != '.', n.decimalSign == ",":
-		return false
+		return 0, true
+	case rest[0] != '.':
+		return 0, false
 	}
-	fraction, rest := leadingDigits(rest[1:])
-	mayBeGrouped := fraction == 3 && !n.commas && n.decimalSign == ""
-	return fraction > 0 && len(rest) == 0 && !mayBeGrouped
+
+	decimals, rest = leadingDigits(rest[1:])
+	return decimals, decimals > 0 && len(rest) == 0
 }
 
 // differsFromJSON reports whether a cell may be a number whose separators have another meaning than in JSON.
-func (n numberFormat) differsFromJSON(cell []byte) bool {
+func (n *numberFormat) differsFromJSON(cell []byte) bool {
 	if !bytes.ContainsAny(cell, ".,") || len(bytes.Trim(cell, "0123456789.,-")) > 0 {
 		return false
 	}
-	return n.decimalSign == "," || jsontext.Value(cell).IsValid() && !n.isValidJSONNumber(cell)
+	return n.decimalSign == "," || (jsontext.Value(cell).IsValid() && !n.isValidJSONNumber(cell))
 }
 
 // roundedNumber matches what a spreadsheet saves for a whole number of 12 to 20 digits, such as an id.
@@ -95,11 +87,11 @@ func isRounded(cell []byte) bool {
 }
 
 // appendConverted is append for a number in any form.
-func (n numberFormat) appendConverted(dst, cell []byte) ([]byte, error) {
+func (n *numberFormat) appendConverted(dst, cell []byte) ([]byte, error) {
 	text, negative := number.CutSign(strings.TrimSpace(string(cell)))
 	sign := n.decimalSignOf(text)
 	if sign == "" {
-		return dst, cli.BadInput("the separator in "+quoteCell(cell)+" could be a decimal sign or a thousands separator", "specify --decimal-sign . or --decimal-sign ,")
+		return dst, errAmbiguousNumber(cell)
 	}
 	whole, fraction, _ := strings.Cut(text, sign)
 	whole = stripThousandsSeparators(whole, sign)
@@ -117,8 +109,8 @@ func (n numberFormat) appendConverted(dst, cell []byte) ([]byte, error) {
 }
 
 // decimalSignOf returns the decimal sign of a number, or "" if it is ambiguous. It is known if the number has both kinds of signs,
-// or one of them twice.
-func (n numberFormat) decimalSignOf(text string) string {
+// or one of them twice, or if the column has shown one.
+func (n *numberFormat) decimalSignOf(text string) string {
 	point, comma := strings.LastIndex(text, "."), strings.LastIndex(text, ",")
 	switch {
 	case n.decimalSign != "":
@@ -129,10 +121,12 @@ func (n numberFormat) decimalSignOf(text string) string {
 		return "."
 	case comma >= 0 && !hasThousandsSeparators(text, ","): // groups of thousands have three digits
 		return ","
-	case comma >= 0, !n.commas && hasThousandsSeparators(text, "."):
-		return ""
+	case comma < 0 && (n.commas || !hasThousandsSeparators(text, ".")):
+		return "."
+	case len(n.shown) == 1:
+		return n.shown
 	}
-	return "."
+	return ""
 }
 
 // stripThousandsSeparators returns a whole number without its thousands separators.
@@ -156,7 +150,11 @@ func hasThousandsSeparators(text, separator string) bool {
 	}
 	for i, group := range strings.Split(text, separator) {
 		count, rest := leadingDigits([]byte(group))
-		if len(rest) > 0 || count > 3 || i > 0 && count < 3 || count == 0 || group[0] == '0' && i == 0 {
+		fits := count == 3
+		if i == 0 {
+			fits = count >= 1 && count <= 3 && group[0] != '0'
+		}
+		if !fits || len(rest) > 0 {
 			return false
 		}
 	}

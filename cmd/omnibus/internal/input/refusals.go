@@ -1,0 +1,177 @@
+package input
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/table"
+	"github.com/omnibus-kafka/omnibus/cmd/omnibus/internal/text"
+)
+
+// refusal is the reason why none of a source is sent. It is not bad input, because that can be skipped: the flags are wrong, and a run
+// with the right ones must find all of the source unsent.
+type refusal struct{ text string }
+
+func (e *refusal) Error() string { return e.text }
+
+func refuse(format string, args ...any) error { return &refusal{fmt.Sprintf(format, args...)} }
+
+// refuseSource makes the reader pass over the source of a piece, and returns the error for Next.
+func (r *Reader) refuseSource(piece *text.Line, why *refusal) error {
+	r.refused = piece.Seq - piece.Number + 1
+	r.ended = r.sources == 1 // a pipe may never end
+	return &text.ReadError{Name: r.LocationOf(piece.Seq).File, Err: why}
+}
+
+// isRefused reports whether a piece belongs to the refused source. It ends the refusal at another one.
+func (r *Reader) isRefused(piece *text.Line) bool {
+	if piece.Seq == 0 || piece.Seq-piece.Number+1 != r.refused {
+		r.refused = 0
+	}
+	return r.refused > 0
+}
+
+// isFirstRecord reports whether only blank lines of a piece's file have become records, in any run.
+func (r *Reader) isFirstRecord(piece *text.Line) bool {
+	isNewFile := piece.Seq-piece.Number != r.checked.base
+	return (isNewFile || !r.checked.begun) && !r.isBegun()
+}
+
+// checkFirstLine refuses a source whose first record shows that its lines are not records.
+func (r *Reader) checkFirstLine(piece *text.Line) error {
+	const asItIs = "; --format lines sends the lines as they are"
+	o := r.options
+	line := bytes.TrimSpace(piece.Bytes)
+
+	endsAtNewlines := r.checked.isText && o.Delimiter == nil && o.CRLF == ""
+	switch {
+	case endsAtNewlines && r.lines.IsUnterminated() && bytes.IndexByte(line, '\r') >= 0:
+		return refuse(`its lines end in carriage returns only, and would be one record: -D '\r' splits there` + asItIs)
+	case isJSONPrefix(line):
+		return refuse("multi-line JSON begins at line %d, and would be cut into its lines: "+
+			"--format json makes a record of each value or array element, and --format raw of the whole file"+asItIs, piece.Number)
+	case o.KeySeparator != nil && isJSONPrefix(r.record.Key) && lenientDecoder(line).SkipValue() == nil:
+		return refuse("--key-separator would split a JSON value at line %d: "+
+			"choose a separator that no key contains, such as a tab, or extract the key from the JSON with --key; --format lines splits it there anyway", piece.Number)
+	}
+	return nil
+}
+
+// isJSONPrefix reports whether a line is the valid beginning of an object or an array, without its end.
+func isJSONPrefix(line []byte) bool {
+	return len(line) > 0 && (line[0] == '{' || line[0] == '[') && errors.Is(lenientDecoder(line).SkipValue(), io.ErrUnexpectedEOF)
+}
+
+// readSample learns from the first rows of data, and refuses a table that they show to be misread. The current row is the first.
+func (t *csvParser) readSample() error {
+	sample := t.rows.TakeSample()
+	if t.export != nil {
+		return nil
+	}
+
+	ambiguous := t.others.LearnDecimalSigns(sample)
+	if t.begun || t.inherited { // a table goes on as it began
+		return nil
+	}
+
+	for _, err := range []error{t.checkSeparator(), t.checkHeaderRow(), t.checkRowNumbers(sample), ambiguous} {
+		if err != nil {
+			return &refusal{err.Error()}
+		}
+	}
+	return nil
+}
+
+// checkSeparator returns an error if a separator that was only detected would cut cells.
+func (t *csvParser) checkSeparator() error {
+	d := t.rows.Dialect()
+	if other := t.otherSeparator(); other != "" && t.width > 1 {
+		return fmt.Errorf("its cells are separated by %q, and would be split at %q: add --field-separator '%[1]s', or --field-separator '%[2]s' to split there",
+			other, d.Separator)
+	}
+
+	usual := ","
+	if t.tabs {
+		usual = "\t"
+	}
+	mayBeOneCell := d.Contested && !bytes.Contains(t.row.Bytes, []byte(usual)) && t.options.fitsFirstRow(t.row.Fields[:1])
+	if mayBeOneCell {
+		return fmt.Errorf("line %d may be one cell, or several of which only the first is sent: add --field-separator %q to split it, or --field-separator %q to keep it whole",
+			t.row.Number, d.Separator, usual)
+	}
+	return nil
+}
+
+// otherSeparator returns the punctuation between the words of the names and of the current row, if that is more than the separator.
+func (t *csvParser) otherSeparator() string {
+	names := t.rows.HeaderRow()
+	other := table.LikelySeparator(names)
+	if other == "" && t.width == 1 && bytes.Count(names, []byte(" ")) > 1 {
+		other = " "
+	}
+
+	separator := t.rows.Dialect().Separator
+	isMore := strings.Trim(other, separator) != "" && (t.width == 1 || strings.Contains(other, separator))
+	if !isMore || t.options.FieldSeparator != nil || bytes.Count(t.row.Bytes, []byte(other)) < bytes.Count(names, []byte(other)) {
+		return ""
+	}
+	return other
+}
+
+// guessesHeader reports whether the first row counts as names only because they are needed.
+func (t *csvParser) guessesHeader() bool {
+	return t.options.needsHeaderRow() && !t.options.CSVHeader && !t.inherited
+}
+
+// checkHeaderRow returns an error if a row of data would be the names, or the names would be a record.
+func (t *csvParser) checkHeaderRow() error {
+	names := t.rows.ColumnNames()
+	if !t.options.needsHeaderRow() && names.AreMostlyIn(t.row.Fields) {
+		return fmt.Errorf("line %d has the names of --columns, and would be a record: add --csv-header, or choose other names if it is data", t.row.Number)
+	}
+	if !t.guessesHeader() {
+		return nil
+	}
+
+	for i, name := range names[:min(len(names), len(t.row.Fields), comparedColumnsMax)] {
+		shape := shapeOf([]byte(name))
+		isNeverName := slices.Contains([]string{shapeTime, shapeAddress, shapeHash}, shape)
+		if isNeverName && shape == shapeOf(t.row.Fields[i].Text) {
+			return fmt.Errorf("the first row is not a header row, because %.40q is like the cell below it: "+
+				"name the columns with --columns, or add --csv-header if these are the column names", name)
+		}
+	}
+	return nil
+}
+
+// checkRowNumbers returns an error if the unnamed first column, which is left out, has numbers that do not count the rows. pandas counts
+// from 0 and R from 1, and both begin again where files were concatenated.
+func (t *csvParser) checkRowNumbers(sample []table.Row) error {
+	if !t.others.OmitsFirstColumn() {
+		return nil
+	}
+
+	var last, lastLine uint64
+	for _, row := range sample {
+		cell := row.Fields[0].Text
+		n, err := strconv.ParseUint(string(cell), 10, 64)
+		if errors.Is(err, strconv.ErrSyntax) { // it is empty, or bad input
+			continue
+		}
+
+		// Rows that do not fit are not in the sample, but were counted.
+		follows := n > last && n-last <= row.Number-max(lastLine, t.namesAt)
+		if n > 1 && !follows {
+			return fmt.Errorf("the first column has no name and would be left out, but %.40s in line %d does not count the rows: "+
+				"--csv-header --columns NAME keeps it, and --json-columns with the other columns leaves it out", cell, row.Number)
+		}
+		last = n
+		lastLine = row.Number
+	}
+	return nil
+}
