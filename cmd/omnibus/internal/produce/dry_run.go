@@ -46,7 +46,7 @@ func (w *options) dryRun(ctx context.Context, f *cli.Factory) error {
 	}
 	defer reader.Close()
 	if w.Schema.HasSchema() {
-		if _, err := w.Schema.OpenWithoutRegistering(ctx, f, &w.Connect, w.Topic, &w.Input); err != nil {
+		if err := w.Schema.OpenForDryRun(ctx, f, &w.Connect, w.Topic, &w.Input); err != nil {
 			return err
 		}
 	}

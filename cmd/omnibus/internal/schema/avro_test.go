@@ -2,6 +2,7 @@ package schema_test
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -87,6 +88,48 @@ func TestProduce_ReadsTheBooleansOfDatabases(t *testing.T) {
 		r := w.run("a,b\n"+row+"\n", "produce "+topic+" --register --format csv --csv-header --value-schema "+schema)
 		if r.Code != cli.ExitOK || w.read(topic) != `{"a":true,"b":false}`+"\n" {
 			t.Errorf("%s: code %d, %s, %s", row, r.Code, r.Err, w.read(topic))
+		}
+	}
+}
+
+const visitTimes = `{"type":"record","name":"V","fields":[
+	{"name":"hash","type":["null","bytes"],"default":null},
+	{"name":"clock","type":["null",{"type":"int","logicalType":"time-millis"}],"default":null},
+	{"name":"day","type":["null",{"type":"int","logicalType":"date"}],"default":null},
+	{"name":"at","type":["null",{"type":"long","logicalType":"timestamp-millis"}],"default":null}]}`
+
+func TestProduce_RejectsTextThatATypeReadsInTwoWays(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	flags := " --register -q --value-schema " + w.file("v.avsc", visitTimes)
+	for i, test := range []struct{ flags, in, refusal, advised, want string }{
+		{"--format csv", "hash\n\\xdeadbeef\n", "could be hexadecimal", "--avro-json", `"hash":"\\xdeadbeef"`},
+		{"", `{"hash":"0xCAFE"}`, "could be hexadecimal", "--avro-json", `"hash":"0xCAFE"`},
+		{"--format csv", "clock\n93000\n", "without colons", "--avro-json", `"clock":"00:01:33"`},
+		{"--format csv", "clock\n093000\n", "without colons", "", ""},
+		{"", `{"clock":"1430"}`, "without colons", "", ""},
+		{"", `{"clock":93000,"hash":"\\xyz"}`, "", "", `"clock":"00:01:33"`},
+		{"--format csv", "clock\n52200000\n", "", "", `"clock":"14:30:00"`},
+
+		{"--format csv", "day\n01/31/2001\n", "--date-order mdy", "--date-order mdy", `"day":"2001-01-31"`},
+		{"", `{"day":"1.2.2026"}`, "--date-order dmy", "--date-order dmy", `"day":"2026-02-01"`},
+		{"--format csv --time-zone +01:00", "at\n25/11/2026 09:00:10\n", "--date-order dmy", "--date-order dmy", `"at":"2026-11-25T08:00:10Z"`},
+		{"--time-zone UTC", `{"at":"11/25/2026 9:00 PM"}`, "--date-order mdy", "--date-order mdy", `"at":"2026-11-25T21:00:00Z"`},
+		{"--date-order mdy", `{"day":"25/11/2026"}`, "not a date in the order mdy", "", ""},
+	} {
+		topic := fmt.Sprint("t", i)
+		line := "produce " + topic + flags + " " + test.flags
+		if test.refusal != "" {
+			if r := w.run(test.in, line); r.Code != cli.ExitBadInput || !strings.Contains(r.Err, test.refusal) {
+				t.Errorf("%q: code %d, %s; want %q", test.in, r.Code, r.Err, test.refusal)
+			}
+		}
+		if test.want == "" {
+			continue
+		}
+		r := w.run(test.in, line+" "+test.advised)
+		if got := w.read(topic); r.Code != cli.ExitOK || strings.Count(got, "\n") != 1 || !strings.Contains(got, test.want) {
+			t.Errorf("%q with %q: code %d, %s, %s; want %s", test.in, test.advised, r.Code, r.Err, got, test.want)
 		}
 	}
 }

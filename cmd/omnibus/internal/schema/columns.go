@@ -50,13 +50,16 @@ func (f cellTypes) lookup(name string) table.CellType {
 	return form
 }
 
+// avroRecord is the top level of an Avro schema.
+type avroRecord struct {
+	Fields []struct {
+		Name string `json:"name"`
+		Type any    `json:"type"`
+	} `json:"fields"`
+}
+
 func avroCellTypes(text string) cellTypes {
-	var record struct {
-		Fields []struct {
-			Name string `json:"name"`
-			Type any    `json:"type"`
-		} `json:"fields"`
-	}
+	var record avroRecord
 	if json.Unmarshal([]byte(text), &record) != nil {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -43,8 +44,8 @@ type encoder struct {
 	newSerializer func(more ...registry.Option) serde.Serializer[[]byte]
 	decimals      decimalAmbiguityCheck
 	times         avroTimeCheck
-	local         localTimes
-	converts      bool // the schema is not a JSON Schema, whose records are the input itself
+	texts         fieldTexts
+	hasNewImports bool // so the registry could not be asked whether the schema is compatible
 	file          bool // the schema is from a file, which the user may have changed
 }
 
@@ -80,22 +81,32 @@ func newEncoder(ctx context.Context, client *registryClient, wanted *schemaSpec,
 	_, err := e.encode(ctx, nil, []byte("null"))
 	e.inHeader = e.headers.Len() > 0
 	if own != nil && register == registerDryRun && errors.Is(err, registry.ErrNotFound) {
-		err = e.useUnregisteredSchema(own, wanted)
+		err = e.useUnregisteredSchema(ctx, client, own, wanted)
 	}
 	if err != nil && !errors.Is(err, registry.ErrMismatch) {
 		return nil, wanted.addHint(err)
 	}
 	found := schemaOf(ctx, client, wanted, own, meta)
 	e.forms, e.onlyText = cellTypesOf(found, wanted.message), isStringSchema(found)
-	e.times, e.converts = newAvroTimeCheck(found), found != nil && found.Type != registry.TypeJSONSchema
+	e.times = newAvroTimeCheck(found)
+	e.texts.kinds = fieldKindsOf(found, e.forms)
 	if !wanted.avroJSON {
 		e.decimals = newDecimalAmbiguityCheck(found)
 	}
 	return e, wanted.checkProtobufMessage(found)
 }
 
-// useUnregisteredSchema encodes as if the registry had the schema.
-func (e *encoder) useUnregisteredSchema(own *registry.Schema, wanted *schemaSpec) error {
+// useUnregisteredSchema encodes as if the registry had the schema, unless it would reject it.
+func (e *encoder) useUnregisteredSchema(ctx context.Context, client *registryClient, own *registry.Schema, wanted *schemaSpec) error {
+	e.hasNewImports = slices.ContainsFunc(own.References, func(r registry.Reference) bool { return r.Version == 0 })
+	if !e.hasNewImports {
+		meta := e.meta
+		meta.Context = ctx
+		if err := client.CheckCompatible(meta, own, wanted.options(own, false)...); err != nil {
+			return err
+		}
+	}
+
 	own.ID = unknownID
 	codec, err := registry.NewCodec(own, wanted.options(own, false)...)
 	if err != nil {
@@ -143,9 +154,9 @@ func (e *encoder) CellTypeOf(column string) table.CellType { return e.forms.look
 func (e *encoder) Encode(
 	ctx context.Context, tag uint64, headers []omnibus.Header, content []byte, text bool,
 ) ([]byte, []omnibus.Header, error) {
-	if e.local.zone != nil {
+	if e.texts.appliesTo(content) {
 		var err error
-		if content, err = e.local.withOffsets(content, e.forms); err != nil {
+		if content, err = e.texts.rewrite(content); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -166,6 +177,10 @@ func (e *encoder) Encode(
 		return nil, nil, context.Cause(ctx)
 	case !errors.Is(err, registry.ErrMismatch): // a registry error affects every record: skipping them all would lose them
 		return nil, nil, err
+	}
+
+	if _, needsFlag := e.texts.rewrite(bytes.Clone(content)); needsFlag != nil {
+		return nil, nil, needsFlag
 	}
 	return nil, nil, &input.SchemaMismatchError{Text: strings.TrimPrefix(err.Error(), "registry: "), Fix: e.decimals.hint(content)}
 }

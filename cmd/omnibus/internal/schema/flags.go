@@ -148,6 +148,10 @@ func (f *Flags) open(ctx context.Context, factory *cli.Factory, cluster *connect
 	if err != nil {
 		return missing, err
 	}
+	return f.openWith(ctx, client, topic, to, register)
+}
+
+func (f *Flags) openWith(ctx context.Context, client *registryClient, topic string, to *input.Options, register registerMode) (missing UnregisteredSchemas, err error) {
 	for _, of := range f.givenSchemas() {
 		wanted, err := parseSpec(of.flag, of.text)
 		if err != nil {
@@ -165,9 +169,7 @@ func (f *Flags) open(ctx context.Context, factory *cli.Factory, cluster *connect
 			return missing, cli.UsageError(err)
 		}
 		made.decimals.warn, made.times.warn = to.Warn, to.Warn
-		if made.converts && !of.key && !to.Columns.BySchema { // the cells of a table have their offsets already
-			made.local.zone, _ = to.Columns.Zone() // Validate has checked it
-		}
+		made.texts.configure(to, of.key, f.AvroJSON)
 		if of.key {
 			missing.Key = made.unregistered
 		} else {
