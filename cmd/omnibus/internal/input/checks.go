@@ -149,9 +149,12 @@ func (o *Options) isTimed() bool { return o.TimestampPath != "" || o.Columns.Tim
 // runChecks checks the record that was made of a piece.
 func (r *Reader) runChecks(piece *text.Line) {
 	if base := piece.Seq - piece.Number; base != r.checked.base {
-		r.checked.base, r.checked.begun, r.checked.done = base, false, 0
+		r.checked.base = base
+		r.checked.begun = false
+		r.checked.done = 0
 	}
-	at, line := r.checked.always, piece.Bytes
+	at := r.checked.always
+	line := piece.Bytes
 	if r.table != nil {
 		at |= r.table.scopeOfRow()
 	}
@@ -176,7 +179,8 @@ func (r *Reader) runChecks(piece *text.Line) {
 	}
 	for due &^= r.checked.done; due != 0; due &= due - 1 {
 		c := &checks[bits.TrailingZeros64(due)]
-		if r.checked.details = nil; c.found(r, line) {
+		r.checked.details = nil
+		if c.found(r, line) {
 			r.checked.done |= due & -due
 			r.note(c.class, piece.Seq, r.checked.details...)
 		}

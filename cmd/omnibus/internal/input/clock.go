@@ -40,7 +40,8 @@ func callsJQNow(node reflect.Value) bool {
 			return false
 		}
 		call, ok := reflect.TypeAssert[*gojq.Func](node)
-		return ok && call.Name == "now" || callsJQNow(node.Elem())
+		isNow := ok && call.Name == "now"
+		return isNow || callsJQNow(node.Elem())
 	case reflect.Struct:
 		for field, value := range node.Fields() {
 			if field.IsExported() && callsJQNow(value) {

@@ -77,10 +77,11 @@ func (l *dlqParser) fillRecord(_ context.Context, record *omnibus.Record, piece 
 		return &SkippedError{Letter: &l.last}
 	}
 	*record = l.last.Record
+	record.Tag = piece.Seq
 	if l.last.AutoTimestamp {
 		record.Timestamp = time.Time{}
 	}
-	if record.Tag = piece.Seq; !l.keepPartition {
+	if !l.keepPartition {
 		record.Partition = omnibus.Partition{}
 	}
 	return nil

@@ -63,7 +63,10 @@ func encodeContent(ctx context.Context, record *omnibus.Record, by Encoder, what
 // warnIfNoSchemaID calls warn if the content is text but consumers expect a schema id. It then returns an empty string, so that it
 // warns only once. Records copied from another topic have the id before their content or in a header.
 func (c *schemaEncoder) warnIfNoSchemaID(record *omnibus.Record, what, serializer string, content []byte) (left string) {
-	if serializer == "" || len(content) == 0 || content[0] < ' ' && !bytes.ContainsRune([]byte("\t\n\r"), rune(content[0])) {
+	if serializer == "" || len(content) == 0 {
+		return serializer
+	}
+	if isBinary := content[0] < ' ' && !bytes.ContainsRune([]byte("\t\n\r"), rune(content[0])); isBinary {
 		return serializer
 	}
 	if slices.ContainsFunc(record.Headers, func(h omnibus.Header) bool { return h.Key == "__"+what+"_schema_id" }) {

@@ -175,7 +175,10 @@ func (n nullRule) isNull(b []byte) bool { return n.apply(b) == nil }
 
 // apply returns nil if b means null. Otherwise it returns b.
 func (n nullRule) apply(b []byte) []byte {
-	if n.empty && len(b) == 0 || n.marker != nil && bytes.Equal(b, n.marker) {
+	if n.empty && len(b) == 0 {
+		return nil
+	}
+	if n.marker != nil && bytes.Equal(b, n.marker) {
 		return nil
 	}
 	return b
@@ -221,7 +224,8 @@ func (t *lineParser) keyValueSplitFunc(r *Reader) func(*omnibus.Record) bool {
 	case t.separator != nil:
 		return func(record *omnibus.Record) (found bool) {
 			key, value, found := bytes.Cut(record.Value, t.separator)
-			record.Key, record.Value = slices.Clip(key), value
+			record.Key = slices.Clip(key)
+			record.Value = value
 			return found
 		}
 	}
@@ -231,7 +235,8 @@ func (t *lineParser) keyValueSplitFunc(r *Reader) func(*omnibus.Record) bool {
 func (t *lineParser) fillRecord(ctx context.Context, record *omnibus.Record, piece *text.Line) error {
 	value := piece.Bytes
 	if t.json {
-		if value = bytes.TrimPrefix(value, byteOrderMark); isBlank(value) {
+		value = bytes.TrimPrefix(value, byteOrderMark)
+		if isBlank(value) {
 			return errNoRecord
 		}
 	}
@@ -243,7 +248,8 @@ func (t *lineParser) fillRecord(ctx context.Context, record *omnibus.Record, pie
 		if at < 0 {
 			return cli.BadInput(fmt.Sprintf("the line has no key separator %q", t.separator), "put a key and the separator before the value, or omit --key-separator")
 		}
-		record.Key, value = t.nulls.apply(value[:at:at]), value[at+len(t.separator):]
+		record.Key = t.nulls.apply(value[:at:at])
+		value = value[at+len(t.separator):]
 	}
 	record.Value = t.nulls.apply(value)
 	if t.mapping == nil {
@@ -305,7 +311,10 @@ func (e *envelopeParser) fillRecord(_ context.Context, record *omnibus.Record, p
 	if e.keepPartition {
 		record.Partition = read.Partition
 	}
-	record.Topic, record.Key, record.Value, record.Timestamp = read.Topic, read.Key, read.Value, read.Timestamp
+	record.Topic = read.Topic
+	record.Key = read.Key
+	record.Value = read.Value
+	record.Timestamp = read.Timestamp
 	record.Headers = append(read.Headers, record.Headers...)
 	return nil
 }

@@ -121,23 +121,28 @@ var nonFiniteLiterals = [][]byte{[]byte("NaN"), []byte("Infinity"), []byte("-Inf
 // apply returns a copy of a line with the substitutes.
 func (s invalidJSONReplacements) apply(line []byte) []byte {
 	var out []byte
-	for i, inString := 0, false; i < len(line); {
+	inString := false
+	for i := 0; i < len(line); {
 		next := i + 1
 		switch {
 		case line[i] == '"':
 			inString = !inString
 		case inString:
-			if next = skipChar(line, i); next < 0 {
-				out, i = append(out, s.character...), i+1
+			next = skipChar(line, i)
+			if next < 0 {
+				out = append(out, s.character...)
+				i++
 				continue
 			}
 		default:
 			if word := slices.IndexFunc(nonFiniteLiterals, func(word []byte) bool { return bytes.HasPrefix(line[i:], word) }); word >= 0 {
-				out, i = append(out, s.number...), i+len(nonFiniteLiterals[word])
+				out = append(out, s.number...)
+				i += len(nonFiniteLiterals[word])
 				continue
 			}
 		}
-		out, i = append(out, line[i:next]...), next
+		out = append(out, line[i:next]...)
+		i = next
 	}
 	return out
 }

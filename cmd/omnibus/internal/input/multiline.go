@@ -80,7 +80,8 @@ func (j *multilineJoiner) Next(ctx context.Context) (text.Line, error) {
 		case errors.Is(err, errGrowing) && j.reader.stream.Joining: // the piece stays pending
 			return line, err
 		case err != nil && j.hasPending() && (line.Seq > 0 || err == io.EOF || ctx.Err() != nil || errors.Is(err, errGrowing)):
-			j.delayed, j.err = line, err
+			j.delayed = line
+			j.err = err
 			return j.takeRecord(), nil
 		case err != nil: // after a read error the piece may be incomplete, like a line
 			j.piece.Seq = 0
@@ -132,12 +133,15 @@ func (j *multilineJoiner) add(line text.Line) {
 	if j.hasPending() {
 		j.piece.Bytes = append(j.reader.trimCR(&j.piece).Bytes, j.delimiter...)
 	} else {
-		j.piece.Seq, j.piece.Number = line.Seq, line.Number
-		if j.piece.Bytes = j.piece.Bytes[:0]; j.piece.Bytes == nil {
+		j.piece.Seq = line.Seq
+		j.piece.Number = line.Number
+		j.piece.Bytes = j.piece.Bytes[:0]
+		if j.piece.Bytes == nil {
 			j.piece.Bytes = []byte{} // nil would be a tombstone
 		}
 	}
-	j.piece.Bytes, j.end = append(j.piece.Bytes, line.Bytes...), line.Seq
+	j.piece.Bytes = append(j.piece.Bytes, line.Bytes...)
+	j.end = line.Seq
 }
 
 // takeRecord returns the piece, which is valid until the next one is taken.
@@ -146,6 +150,7 @@ func (j *multilineJoiner) takeRecord() text.Line {
 	if !j.matched && j.end > piece.Seq && j.reader.isFirstLine(&piece) {
 		j.reader.note(noteNoStart, piece.Seq)
 	}
-	j.piece, j.spare = text.Line{Bytes: j.spare}, piece.Bytes
+	j.piece = text.Line{Bytes: j.spare}
+	j.spare = piece.Bytes
 	return piece
 }

@@ -117,12 +117,14 @@ func (e *SchemaMismatchError) Error() string { return e.Text }
 // EnableValueSchema must be called before Validate if values have a schema. The rows of a table then become objects, unless a
 // column is the value.
 func (o *Options) EnableValueSchema() {
-	o.hasValueSchema, o.Columns.BySchema = true, (o.Format == "csv" || o.Format == "tsv") && o.ValueColumn == ""
+	o.hasValueSchema = true
+	o.Columns.BySchema = (o.Format == "csv" || o.Format == "tsv") && o.ValueColumn == ""
 }
 
 // AddTo registers the flags with a command. The one-letter flags are the same as kcat's.
 func (o *Options) AddTo(flags *pflag.FlagSet) {
-	ended, tables := joinWithOr(formatsAccepting(endingFlags)), joinWithOr(formatsAccepting(columnFlags))
+	ended := joinWithOr(formatsAccepting(endingFlags))
+	tables := joinWithOr(formatsAccepting(columnFlags))
 	o.Format = formats[0].name
 	flags.Var(formatFlag{o}, "format", "input format: "+formatsHelp())
 	flags.VarP(&cli.TextFlag{To: &o.Delimiter, Escapes: true}, "delimiter", "D", "record delimiter for "+ended+` (default \n; also \t, \0, \x1e, or several characters)`)
@@ -199,7 +201,8 @@ func (f *headersFlag) Set(text string) error {
 // any other header. Without this check, such a header would become a null header with a strange name.
 func suggestHeaderSyntax(text, name string, hasValue bool) (meant string) {
 	before, _, ok := strings.Cut(name, ":")
-	if !ok || before == "" || hasValue && !strings.HasPrefix(name[len(before):], ": ") {
+	colonIsInName := hasValue && !strings.HasPrefix(name[len(before):], ": ")
+	if !ok || before == "" || colonIsInName {
 		return ""
 	}
 	return before + "=" + strings.TrimLeft(text[len(before)+1:], " ")

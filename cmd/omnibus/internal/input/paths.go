@@ -17,7 +17,8 @@ type jsonLine struct {
 func (m *jqMapping) readLine(text []byte) (line jsonLine, err error) {
 	if m.paths != nil {
 		found, ok := m.paths.Find(text, m.found)
-		if m.found = found; ok {
+		m.found = found
+		if ok {
 			return jsonLine{found: found}, nil
 		}
 	}
@@ -55,7 +56,8 @@ func jqPathsOf(q *gojq.Query) [][]string {
 			return [][]string{names}
 		}
 	case q.Op == gojq.OpAlt:
-		left, right := jqPathsOf(q.Left), jqPathsOf(q.Right)
+		left := jqPathsOf(q.Left)
+		right := jqPathsOf(q.Right)
 		if left != nil && right != nil {
 			return append(left, right...)
 		}
@@ -101,7 +103,8 @@ func (e *jqExpression) findRawValue(line jsonLine) (text []byte) {
 		return nil
 	}
 	for _, slot := range e.slots {
-		if text = line.found[slot]; len(text) > 0 && text[0] != 'n' && text[0] != 'f' {
+		text = line.found[slot]
+		if len(text) > 0 && text[0] != 'n' && text[0] != 'f' {
 			break
 		}
 	}

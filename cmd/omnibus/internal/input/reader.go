@@ -95,6 +95,7 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		return nil, err
 	}
 	r.sources = len(sources)
+
 	r.encoder = newSchemaEncoder(o)
 	if r.parser, err = o.format().parser(o, nullRule{marker: o.NullMarker, empty: o.EmptyNull}); err != nil {
 		return nil, err
@@ -103,19 +104,24 @@ func (o *Options) Open(s Sources) (*Reader, error) {
 		r.split = text.keyValueSplitFunc(r)
 		r.plain = text.supportsFastPath() && o.CRLF != "strip" && r.terminal == nil && r.encoder == nil && o.RecordStart == ""
 	}
+
 	pieceBytesMax := s.RecordBytesMax
 	if most := o.format().pieceBytesMax; most != nil {
 		pieceBytesMax = most(pieceBytesMax)
 	}
 	config := text.Config{LineBytesMax: pieceBytesMax, Delimiter: o.Delimiter, CR: o.crEndsLines(), Quotes: o.firstRowMayWrap(), Whole: r.whole, Repeat: s.Repeat}
 	if s.Stream != nil {
-		config.Direct, config.FirstSeq, config.LinesBefore = true, s.Stream.Offset+1, s.Stream.LinesBefore
+		config.Direct = true
+		config.FirstSeq = s.Stream.Offset + 1
+		config.LinesBefore = s.Stream.LinesBefore
 	}
 	r.lines = text.NewReader(sources, config)
+
 	if r.terminal != nil {
 		r.terminal.delimiter = o.Delimiter
 	}
-	if r.table, _ = r.parser.(*csvParser); r.table != nil {
+	r.table, _ = r.parser.(*csvParser)
+	if r.table != nil {
 		r.table.setSource(r, pieceBytesMax)
 	}
 	if o.RecordStart != "" {
@@ -147,7 +153,8 @@ func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 		case size < 0 && s.Repeat > 1:
 			errs = append(errs, fmt.Errorf("%s cannot be read %d times: specify files instead", source.name, s.Repeat))
 		}
-		source.done, source.values = &r.done, o.format().values
+		source.done = &r.done
+		source.values = o.format().values
 		if size < 0 {
 			source.delayEnd(s.SignalDelay, !r.whole)
 		}
@@ -155,10 +162,12 @@ func (r *Reader) open(s Sources, o *Options) ([]text.Source, error) {
 			r.terminal = findTerminal(name, s.Stdin)
 		}
 		list = append(list, text.Source{Name: source.name, Reader: source})
-		if r.total += size; size < 0 {
+		r.total += size
+		if size < 0 {
 			r.total = math.MinInt64 / 2 // stays negative whatever sizes are added
 		}
 	}
+
 	r.total = max(r.total, -1)
 	if r.total > 0 {
 		r.total *= int64(max(s.Repeat, 1))
@@ -192,6 +201,7 @@ func (r *Reader) Next(ctx context.Context) (*omnibus.Record, error) {
 			}
 			continue
 		}
+
 		r.from = 0
 		if err == nil && r.terminal != nil {
 			err = r.terminal.checkTruncation(r.LocationOf(piece.Seq).File, piece.Bytes)
@@ -242,6 +252,7 @@ func (r *Reader) buildRecord(ctx context.Context, piece *text.Line, err error) (
 			r.table.tableState = tableState{base: piece.Seq - piece.Number, sourceErr: err}
 		}
 	}
+
 	if err == nil {
 		r.record = r.template
 		r.record.Tag = piece.Seq
@@ -260,6 +271,7 @@ func (r *Reader) buildRecord(ctx context.Context, piece *text.Line, err error) (
 	if err != nil {
 		return nil, r.wrapLineError(piece, err)
 	}
+
 	r.runChecks(piece)
 	r.count++
 	return &r.record, nil
@@ -279,7 +291,8 @@ func (r *Reader) BufferedRecords(yield func(*omnibus.Record) bool) {
 	defer func() { r.count += r.lines.Count() - before }()
 	r.record = r.template
 	split := r.split
-	if r.decodes || r.checked.isText && before-r.checked.base < earlyLines { // Next reports the lines that this declines
+	checksText := r.checked.isText && before-r.checked.base < earlyLines
+	if r.decodes || checksText { // Next reports the lines that this declines
 		split = func(record *omnibus.Record) bool {
 			line := record.Value
 			return utf8.Valid(line) && bytes.IndexByte(line, 0) < 0 && !r.isUndecoded(line) && (r.split == nil || r.split(record))
@@ -316,7 +329,8 @@ func (r *Reader) wrapLineError(piece *text.Line, err error) error {
 				bad.What += fmt.Sprintf(" (the row extends to line %d)", piece.Number+uint64(more))
 			}
 			bad.Names = tables.headerRow()
-			bad.EndsFile = tables.rows.Unreadable() || tables.sourceErr != nil && tables.base == piece.Seq-piece.Number
+			hasBadColumns := tables.sourceErr != nil && tables.base == piece.Seq-piece.Number
+			bad.EndsFile = tables.rows.Unreadable() || hasBadColumns
 		}
 		return bad
 	}
@@ -330,7 +344,8 @@ func (r *Reader) wrapLineError(piece *text.Line, err error) error {
 // UnterminatedLineTag returns the tag of the last record if its delimiter is missing, so that the record may continue when the file grows.
 // Otherwise it returns 0.
 func (r *Reader) UnterminatedLineTag() uint64 {
-	if !r.lines.IsUnterminated() || r.joiner != nil && r.joiner.hasPending() {
+	isBeingJoined := r.joiner != nil && r.joiner.hasPending()
+	if !r.lines.IsUnterminated() || isBeingJoined {
 		return 0
 	}
 	return r.last

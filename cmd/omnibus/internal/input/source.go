@@ -116,8 +116,10 @@ func (s *source) Read(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		s.file, s.text = file, text.NewDecodingReader(&countingReader{file, s.done}, s.content)
-		if s.lines = s.text; s.values != nil {
+		s.file = file
+		s.text = text.NewDecodingReader(&countingReader{file, s.done}, s.content)
+		s.lines = s.text
+		if s.values != nil {
 			s.lines = s.values(s.text, s.resumed)
 		}
 	}
@@ -180,7 +182,8 @@ func (o *Options) expectsNULs() bool {
 // AllowsNULs reports whether the bytes of a file may end in NULs, as in UTF-16.
 func (o *Options) AllowsNULs() bool {
 	c := o.contentConfig()
-	return c.Binary || slices.Contains(o.Delimiter, 0) || c.Encoding != nil && text.HasNULs(c.Encoding)
+	isWide := c.Encoding != nil && text.HasNULs(c.Encoding)
+	return c.Binary || slices.Contains(o.Delimiter, 0) || isWide
 }
 
 // errOverwritten means that the rest of a file does not continue the text that was read.
@@ -218,7 +221,9 @@ func (r *appendOnlyReader) Read(p []byte) (int, error) {
 	if changed && (info.Size() < r.info.Size() || !r.hasAt(r.head, 0) || !r.hasAt(r.recent, r.position-int64(len(r.recent)))) {
 		return 0, errOverwritten
 	}
-	r.info, r.position = info, r.position+int64(n)
+
+	r.info = info
+	r.position += int64(n)
 	r.head = append(r.head, p[:min(n, comparedBytes-len(r.head))]...)
 	r.recent = append(r.recent, p[max(n-comparedBytes, 0):n]...)
 	r.recent = append(r.recent[:0], r.recent[max(len(r.recent)-comparedBytes, 0):]...)

@@ -77,12 +77,16 @@ func (s *streamState) Read(p []byte) (int, error) {
 
 // openStream returns the only source.
 func (r *Reader) openStream(stream *Stream, o *Options) []text.Source {
-	r.notes, r.total = stream.Warnings, -1
+	r.notes = stream.Warnings
+	r.total = -1
 	s := &source{name: stream.Name, content: o.contentConfig(), values: o.format().values, done: &r.done, resumed: true}
-	s.content.NoDecompress, s.content.Earlier, s.content.Midway = true, stream.Preamble.Form, stream.LinesBefore > 0
+	s.content.NoDecompress = true
+	s.content.Earlier = stream.Preamble.Form
+	s.content.Midway = stream.LinesBefore > 0
 	s.open = func() (io.ReadCloser, error) { return io.NopCloser(r.stream), nil }
 	r.stream = &streamState{Stream: stream, source: s, tables: []tableFrom{{0, stream.Preamble.Table}}}
-	if r.from = stream.Offset + stream.Finished + 1; stream.Unended.Line > 0 {
+	r.from = stream.Offset + stream.Finished + 1
+	if stream.Unended.Line > 0 {
 		r.from = stream.Offset + stream.Unended.Line
 	}
 	return []text.Source{{Name: stream.Name, Reader: s}}
@@ -93,10 +97,12 @@ func (r *Reader) tableConfig(parser *csvParser) *table.FollowConfig {
 	s := r.stream
 	config := &table.FollowConfig{Preamble: s.Preamble.Table, IsNames: func(first []table.Field) bool { return r.options.exportReader(first) != nil }}
 	if s.LinesBefore > 0 {
-		config.Width, parser.midway = s.Preamble.Width, true
+		config.Width = s.Preamble.Width
+		parser.midway = true
 	}
 	config.OnPreamble = func(tag uint64, p *table.Preamble) {
-		if s.tables = append(s.tables, tableFrom{tag, p}); p.Inherited && s.Finished == 0 {
+		s.tables = append(s.tables, tableFrom{tag, p})
+		if p.Inherited && s.Finished == 0 {
 			r.note(noteKept, tag)
 		}
 	}
@@ -109,14 +115,18 @@ func (r *Reader) isBegun() bool { return r.stream != nil && r.stream.Finished+r.
 // isFinished reports whether an earlier Reader has handled a result of nextPiece. It records a piece that has no end.
 func (r *Reader) isFinished(piece *text.Line, err error) bool {
 	s := r.stream
-	if piece.Seq == 0 || err != nil && errors.As(err, new(*text.ReadError)) {
+	hasFailed := err != nil && errors.As(err, new(*text.ReadError))
+	if piece.Seq == 0 || hasFailed {
 		return false
 	}
+
 	line := piece.Seq - s.Offset
-	unended := r.whole || r.UnterminatedLineTag() > 0 || r.table != nil && r.table.rows.IsRowUnclosed()
+	endsInQuotes := r.table != nil && r.table.rows.IsRowUnclosed()
+	unended := r.whole || r.UnterminatedLineTag() > 0 || endsInQuotes
 	if !unended && line != s.Unended.Line {
 		return piece.Seq < r.from
 	}
+
 	this := Unended{line, crc32.ChecksumIEEE(piece.Bytes)}
 	if !r.whole { // a carriage return may be the beginning of a line's end
 		this.CRC = crc32.ChecksumIEEE(bytes.TrimSuffix(piece.Bytes, []byte{'\r'}))
@@ -157,7 +167,8 @@ func (r *Reader) HasRest() bool {
 // LineEnd returns the bytes that end a line in the Stream's file. They count only at multiples of unit. The result is nil if a later
 // Reader cannot begin at a line, as far as the text so far shows.
 func (r *Reader) LineEnd() (end []byte, unit int) {
-	if r.stream.source.text == nil || r.ofValues || !r.lines.EndsAtDelimiters() || r.table != nil && r.table.width == 0 {
+	lacksColumns := r.table != nil && r.table.width == 0
+	if r.stream.source.text == nil || r.ofValues || !r.lines.EndsAtDelimiters() || lacksColumns {
 		return nil, 0
 	}
 	return r.stream.source.text.EncodedDelimiter()
@@ -180,6 +191,7 @@ func (r *Reader) PreambleAfter(line uint64) Preamble {
 // CheckIsText returns an error if the options cannot read a decompressed text, such as a workbook.
 func (o *Options) CheckIsText(from io.Reader, p Preamble) error {
 	config := o.contentConfig()
-	config.NoDecompress, config.Earlier = true, p.Form
+	config.NoDecompress = true
+	config.Earlier = p.Form
 	return text.CheckIsText(from, config)
 }

@@ -59,10 +59,13 @@ func (t *terminal) checkTruncation(input string, piece []byte) error {
 			break
 		}
 		cut = cut || t.column+end == t.lineBytesMax
-		piece, t.column = piece[end+1:], 0
+		piece = piece[end+1:]
+		t.column = 0
 	}
-	if t.column += len(piece); len(t.delimiter) == 0 || bytes.HasSuffix(t.delimiter, []byte{'\n'}) {
-		cut, t.column = cut || t.column == t.lineBytesMax, 0
+	t.column += len(piece)
+	if len(t.delimiter) == 0 || bytes.HasSuffix(t.delimiter, []byte{'\n'}) {
+		cut = cut || t.column == t.lineBytesMax
+		t.column = 0
 	} else {
 		t.column += len(t.delimiter)
 	}

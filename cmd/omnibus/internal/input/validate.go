@@ -84,7 +84,7 @@ func (o *Options) firstRowMayWrap() bool {
 // crEndsLines reports whether carriage returns end the lines if the first line ends with one.
 func (o *Options) crEndsLines() bool {
 	returns := o.format().crEndsLine
-	return o.isJSONLines() || returns != nil && returns(o)
+	return o.isJSONLines() || (returns != nil && returns(o))
 }
 
 // isJSONLines reports whether each line is JSON. Blank lines are skipped then.

@@ -38,7 +38,10 @@ func (r *Reader) Warnings() []Warning { return r.notes.List() }
 
 // note adds the warning of a check about the line with a Seq, unless it repeats one.
 func (r *Reader) note(class string, seq uint64, details ...any) {
-	n, at, c := r.notes, r.LocationOf(seq), checks[slices.IndexFunc(checks[:], func(c check) bool { return c.class == class })]
+	at := r.LocationOf(seq)
+	c := checks[slices.IndexFunc(checks[:], func(c check) bool { return c.class == class })]
+
+	n := r.notes
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !slices.ContainsFunc(n.list, func(w Warning) bool {

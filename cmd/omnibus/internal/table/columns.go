@@ -128,7 +128,8 @@ func (c *Columns) NewRowMapper(names ColumnNames, count int, separator string) (
 		if r.timestamp.index, err = names.Resolve("--timestamp-column", c.Timestamp, count); err != nil {
 			return nil, err
 		}
-		if r.timestamp.name = c.Timestamp; names != nil {
+		r.timestamp.name = c.Timestamp
+		if names != nil {
 			r.timestamp.name = names[r.timestamp.index]
 		}
 	}
@@ -153,7 +154,8 @@ func (r *RowMapper) precomputeJSONKeys() {
 	for i := range r.fields {
 		field := &r.fields[i]
 		r.textual = r.textual && field.form == Text
-		field.prefix, before = slices.Grow([]byte(before+string(field.field)+`"`), shortBytes), `",`
+		field.prefix = slices.Grow([]byte(before+string(field.field)+`"`), shortBytes)
+		before = `",`
 	}
 }
 

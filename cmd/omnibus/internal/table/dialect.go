@@ -183,7 +183,8 @@ func (d *Dialect) NeedsQuotes(field []byte) bool {
 
 // MayBeSeveralRows reports whether a row has several lines, and both the first and the last would be a row of this width by itself.
 func (d *Dialect) MayBeSeveralRows(row []byte, width int) bool {
-	first, last := bytes.IndexAny(row, "\r\n"), bytes.LastIndexAny(row, "\r\n")
+	first := bytes.IndexAny(row, "\r\n")
+	last := bytes.LastIndexAny(row, "\r\n")
 	isRow := func(line []byte) bool { return bytes.Count(line, []byte(d.Separator))+1 == width }
 	return first >= 0 && (width > 1 || d.tabs) && isRow(row[:first]) && isRow(row[last:])
 }

@@ -51,7 +51,8 @@ func NewExportReader(first []Field) *ExportReader {
 // together with headers, or with a partition and an offset.
 func (e *ExportReader) HasOnlyRecordColumns() bool {
 	has := func(column int) bool { return e.indexes[column] >= 0 }
-	return has(atValue) && (has(atHeaders) || has(atPartition) && has(atOffset)) && len(e.others) == 0
+	hasPosition := has(atPartition) && has(atOffset)
+	return has(atValue) && (has(atHeaders) || hasPosition) && len(e.others) == 0
 }
 
 // UnknownColumns returns the names of columns that a Writer does not write.

@@ -10,8 +10,10 @@ import (
 // splitFast splits a row in one pass if it is simple, as nearly all are: it is complete, it is UTF-8 without control characters and
 // backslashes, and its only quotes are those around whole fields of csv. Otherwise it returns false.
 func (d *Dialect) splitFast(row *Row) bool {
-	line, separator := row.Bytes, d.Separator[0]
-	if d.spaced || len(d.Separator) > 1 || separator != ',' && separator != ';' && separator != '\t' && separator != '|' {
+	line := row.Bytes
+	separator := d.Separator[0]
+	isUsual := separator == ',' || separator == ';' || separator == '\t' || separator == '|'
+	if d.spaced || len(d.Separator) > 1 || !isUsual {
 		return false
 	}
 	s := fastSplitState{fields: row.Fields[:0], separator: separator, quotes: !d.tabs && d.Quotes != QuotesNone}
@@ -42,13 +44,15 @@ type fastSplitState struct {
 // splitBlock adds the fields that end in the block at at. It returns false if the row is not simple. s.fields must have room
 // for all of them: without calls, the loop keeps its variables in registers.
 func (s *fastSplitState) splitBlock(line []byte, at int, marks uint64) bool {
-	fields, n := s.fields[:cap(s.fields)], len(s.fields)
+	fields := s.fields[:cap(s.fields)]
+	n := len(s.fields)
 	for ; marks != 0; marks &= marks - 1 {
 		i := at + bits.TrailingZeros64(marks)
 		switch c := line[i]; {
 		case c == s.separator && !s.open:
 			fields[n].setFromFastSplit(line[s.begin:i])
-			n, s.begin = n+1, i+1
+			n++
+			s.begin = i + 1
 		case c == s.separator && c != '\t': // part of a quoted field
 		case c != '"':
 			return false
@@ -64,9 +68,11 @@ func (s *fastSplitState) splitBlock(line []byte, at int, marks uint64) bool {
 
 // setFromFastSplit makes f a field of a simple row.
 func (f *Field) setFromFastSplit(text []byte) {
-	f.Quoted, f.simple = false, true
+	f.Quoted = false
+	f.simple = true
 	if len(text) > 1 && text[0] == '"' {
-		f.Quoted, text = true, text[1:len(text)-1]
+		f.Quoted = true
+		text = text[1 : len(text)-1]
 	}
 	f.Text = text
 }
@@ -81,7 +87,8 @@ const ones, highs = 0x0101010101010101, 0x8080808080808080
 // specialByteBitmap returns a bit for each byte of the block that begins at at. marks has the separators, quotes, backslashes and control
 // characters. wide is the union of the block's words.
 func specialByteBitmap(line []byte, at int, separator byte) (marks, wide uint64) {
-	block, separators := line[at:min(at+blockBytes, len(line))], ones*uint64(separator)
+	block := line[at:min(at+blockBytes, len(line))]
+	separators := ones * uint64(separator)
 	end := len(block) &^ 7
 	if end < len(block) {
 		wide = loadTailUint64(line, len(block)-end)
@@ -89,7 +96,8 @@ func specialByteBitmap(line []byte, at int, separator byte) (marks, wide uint64)
 	}
 	for ; end >= 8; end -= 8 { // backwards, so that the shift is constant
 		word := binary.LittleEndian.Uint64(block[end-8 : end : end])
-		marks, wide = marks<<8|packHighBits(specialByteMask(word, separators)), wide|word
+		marks = marks<<8 | packHighBits(specialByteMask(word, separators))
+		wide |= word
 	}
 	return marks, wide
 }

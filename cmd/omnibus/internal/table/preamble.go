@@ -50,7 +50,8 @@ type FollowConfig struct {
 // dialect returns the stored dialect. Flags hold against it.
 func (p *Preamble) dialect(c *ReaderConfig) Dialect {
 	d := c.dialect(cmp.Or(string(p.LongSeparator), string([]byte{p.Separator})))
-	d.spaced, d.bare = p.Spaced, d.bare || p.Bare
+	d.spaced = p.Spaced
+	d.bare = d.bare || p.Bare
 	switch {
 	case d.Quotes != QuotesAsNeeded:
 	case p.Quotes:
@@ -86,7 +87,8 @@ func (r *Reader) save(from uint64, p Preamble) {
 func (r *Reader) saveQuotedNulls() {
 	if r.earlier != nil {
 		p := *r.earlier
-		p.Bare, p.QuotedNull = r.splitter.bare, r.source.quotedNull
+		p.Bare = r.splitter.bare
+		p.QuotedNull = r.source.quotedNull
 		r.save(r.source.baseSeq+1, p)
 	}
 }
@@ -115,7 +117,8 @@ func (r *Reader) saveDecimalSign(column, shown string) {
 func (r *Reader) saveLaterNames() {
 	if r.earlier != nil {
 		p := *r.earlier
-		p.Names, p.Inherited = r.row.texts(), false
+		p.Names = r.row.texts()
+		p.Inherited = false
 		r.save(r.row.Seq, p)
 	}
 }
@@ -131,7 +134,8 @@ func (r *Row) texts() (list [][]byte) {
 // inheritPreamble applies the preamble of the earlier source to the first row of the next one, which begins with line. If that row
 // has no names, it makes the earlier names the current row, keeps line for the next one, and returns true.
 func (r *Reader) inheritPreamble(ctx context.Context, line lineResult) bool {
-	d, names := r.earlier.dialect(&r.config), r.earlier.fields(0)
+	d := r.earlier.dialect(&r.config)
+	names := r.earlier.fields(0)
 	var head sample
 	line.Bytes = bytes.Clone(line.Bytes)
 	if line.err == nil && len(names) > 0 { // the names may have line breaks
@@ -143,7 +147,10 @@ func (r *Reader) inheritPreamble(ctx context.Context, line lineResult) bool {
 		}
 		return nil
 	}
-	switch old, first := ColumnNamesOf(names), namesIn(d); {
+
+	old := ColumnNamesOf(names)
+	first := namesIn(d)
+	switch {
 	case len(names) == 0, slices.Equal(first, old):
 		r.useEarlierDialect()
 		return false

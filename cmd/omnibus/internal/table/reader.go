@@ -404,7 +404,8 @@ func (r *Reader) readContinuation(ctx context.Context, end *rowEnd) error {
 // checkQuotedNulls is called for a table whose sample has quotes around all cells. Once a cell has had none, one in quotes is text. If
 // such cells were taken for null before, they are bad input instead, because null deletes a key.
 func (r *Reader) checkQuotedNulls() error {
-	d, s := &r.splitter.Dialect, &r.source
+	d := &r.splitter.Dialect
+	s := &r.source
 	if !d.bare && hasUnquoted(r.row.Fields) {
 		d.bare = true
 		r.saveQuotedNulls()

@@ -24,7 +24,8 @@ func (p *splitter) continuation(line []byte, err error) *rowEnd {
 	}
 	p.end = rowEnd{Dialect: p.Dialect, quoted: true, open: true, recent: p.end.recent[:0]}
 	if p.usesBackslashes() {
-		p.end.quoted, p.end.mayQuote = false, true
+		p.end.quoted = false
+		p.end.mayQuote = true
 		if p.end.scan(line, true); !p.end.open {
 			return nil
 		}
@@ -39,13 +40,15 @@ func (e *rowEnd) scan(part []byte, last bool) {
 		case c == '\r' || c == '\n':
 		case e.escaped:
 			e.escaped = false
-		case c == '\\' && (e.escapes || e.quoted && e.usesBackslashes()):
-			e.escaped, e.mayQuote = true, false
+		case c == '\\' && (e.escapes || (e.quoted && e.usesBackslashes())):
+			e.escaped = true
+			e.mayQuote = false
 		case e.quoted:
 			for i+1 < len(part) && c != '"' && part[i+1] != '"' && part[i+1] != '\\' { // most bytes
 				i++
 			}
-			e.quoted, e.mayQuote = c != '"', c == '"'
+			e.quoted = c != '"'
+			e.mayQuote = c == '"'
 		case e.mayQuote && e.startsQuoted(part[i:]):
 			e.quoted = true
 		case e.mayQuote && c == ' ' && e.spaced:
@@ -54,7 +57,9 @@ func (e *rowEnd) scan(part []byte, last bool) {
 		}
 	}
 	if last {
-		e.open, e.escaped, e.mayQuote = e.quoted || e.escaped, false, false
+		e.open = e.quoted || e.escaped
+		e.escaped = false
+		e.mayQuote = false
 	}
 }
 
@@ -98,7 +103,8 @@ func (r *Reader) scanDiscarded(part text.Line, last bool) {
 }
 
 func (l *longRow) add(part text.Line, last bool) {
-	l.last, l.lastNumber = part.Seq, part.Number
+	l.last = part.Seq
+	l.lastNumber = part.Number
 	l.scan(part.Bytes, last)
 }
 

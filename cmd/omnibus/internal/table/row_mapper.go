@@ -35,7 +35,8 @@ func (r *RowMapper) FillRecord(record *omnibus.Record, row []Field) (err error) 
 	}
 	r.list = append(r.list[:0], record.Headers...)
 	for i := range r.headers {
-		header, cell := &r.headers[i], row[r.headers[i].index].Text
+		header := &r.headers[i]
+		cell := row[r.headers[i].index].Text
 		switch {
 		case len(cell) == 0 && r.columns.OmitEmpty:
 			continue
@@ -71,7 +72,8 @@ func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
 	object := append(r.object[:0], '{')
 	var err error
 	for i := range r.fields {
-		field, cell := &r.fields[i], row[r.fields[i].index].Text
+		field := &r.fields[i]
+		cell := row[r.fields[i].index].Text
 		if len(cell) == 0 && r.columns.OmitEmpty {
 			continue
 		}
@@ -215,7 +217,10 @@ func isBoolean(cell []byte) bool {
 }
 
 func (r *RowMapper) isNull(cell Field) bool {
-	return cell.Text == nil || r.columns.IsNull != nil && r.columns.IsNull(cell)
+	if cell.Text == nil {
+		return true
+	}
+	return r.columns.IsNull != nil && r.columns.IsNull(cell)
 }
 
 // HasRounded reports whether a spreadsheet seems to have rounded a number so far. r may be nil.

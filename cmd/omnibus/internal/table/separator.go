@@ -77,26 +77,48 @@ func scoreSeparator(c *ReaderConfig, s sample, separator byte) *separatorScore {
 		d.Quotes = QuotesNone
 		rows, _ = s.rows(d)
 	}
-	f, same := &separatorScore{separator: separator, rows: len(rows)}, 0
+	f := &separatorScore{separator: separator, rows: len(rows)}
+	if len(rows) == 0 {
+		return f
+	}
+
+	first := rows[0].Fields
+	f.width = len(first)
+	f.oneName = f.width == 1 && c.Header
+	if f.oneName {
+		f.markStray(first)
+		f.strayInName = f.stray
+	}
+
+	same := 0
 	for n, row := range rows {
-		for i, field := range row.Fields {
-			for _, other := range []byte(usualSeparators) {
-				f.stray[other] = f.stray[other] || !field.Quoted && other != separator && !isSeparatorPlausible(field.Text, other, i == 0)
-			}
+		f.markStray(row.Fields)
+		mayBeJSON := n == 0 || !c.Header // names have shown that it is not
+		if mayBeJSON && splitsInsideBrackets(row.Fields) {
+			f.splitsJSON = true
 		}
-		if n == 0 {
-			f.width, f.wanted = len(row.Fields), c.Fits == nil && len(row.Fields) > 1 || c.Fits != nil && c.Fits(row.Fields)
-			if f.oneName = f.width == 1 && c.Header; f.oneName {
-				f.strayInName = f.stray
-			}
-		}
-		f.splitsJSON = f.splitsJSON || (n == 0 || !c.Header) && splitsInsideBrackets(row.Fields) // names have shown that it is not JSON
 		if row.widthWithoutSurplus(f.width) == f.width {
 			same++
 		}
 	}
-	f.wanted = f.wanted && same*4 >= f.rows*3
+
+	fits := f.width > 1
+	if c.Fits != nil {
+		fits = c.Fits(first)
+	}
+	f.wanted = fits && same*4 >= f.rows*3
 	return f
+}
+
+// markStray records the other separators that the fields have without a reason.
+func (f *separatorScore) markStray(fields []Field) {
+	for i, field := range fields {
+		for _, other := range []byte(usualSeparators) {
+			if !field.Quoted && other != f.separator && !isSeparatorPlausible(field.Text, other, i == 0) {
+				f.stray[other] = true
+			}
+		}
+	}
 }
 
 // better returns the better one of two separators, or nil if that cannot be known. Weak signs count only in the whole sample.
@@ -135,11 +157,13 @@ func (f *separatorScore) better(other *separatorScore, usual byte, whole bool) *
 // splitsInsideBrackets reports whether brackets are opened in one field and closed in another. This happens if the separator cuts JSON.
 func splitsInsideBrackets(fields []Field) bool {
 	for _, pair := range []string{"{}", "[]"} {
-		row, torn := 0, false
+		row := 0
+		torn := false
 		for _, field := range fields {
 			if !field.Quoted {
 				open := bytes.Count(field.Text, []byte(pair[:1])) - bytes.Count(field.Text, []byte(pair[1:]))
-				row, torn = row+open, torn || open != 0
+				row += open
+				torn = torn || open != 0
 			}
 		}
 		if torn && row == 0 {

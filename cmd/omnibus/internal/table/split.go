@@ -26,7 +26,8 @@ type splitter struct {
 
 // split returns the fields of a row, in the memory of fields.
 func (p *splitter) split(fields []Field, row []byte) (_ []Field, err error) {
-	fields, p.text = fields[:0], p.text[:0]
+	fields = fields[:0]
+	p.text = p.text[:0]
 	for more := true; more; {
 		if p.spaced && len(fields) > 0 {
 			row = bytes.TrimLeft(row, " ")
@@ -61,7 +62,9 @@ func (d *Dialect) startsQuoted(row []byte) bool {
 func (p *splitter) readPlainField(row []byte) (field Field, rest []byte, more bool, err error) {
 	field.Text = row
 	if at := bytes.Index(row, []byte(p.Separator)); at >= 0 {
-		field.Text, rest, more = row[:at], row[at+len(p.Separator):], true
+		field.Text = row[:at]
+		rest = row[at+len(p.Separator):]
+		more = true
 	}
 	if !p.tabs && len(field.Text) > 0 && field.Text[0] == ' ' && p.startsQuoted(bytes.TrimLeft(field.Text, " ")) {
 		err = cli.BadInput("a space precedes a field's opening quote", "delete the space")
@@ -71,26 +74,32 @@ func (p *splitter) readPlainField(row []byte) (field Field, rest []byte, more bo
 
 // readQuotedField reads a field that begins with a quote, and the separator after it.
 func (p *splitter) readQuotedField(row []byte) (field Field, rest []byte, more bool, err error) {
-	field.Quoted, rest = true, row[1:]
+	field.Quoted = true
+	rest = row[1:]
 	begin := len(p.text)
 	for {
 		part, behind, closed := bytes.Cut(rest, []byte{'"'})
 		if !closed {
 			return field, nil, false, errUnclosedQuote
 		}
-		if rest = behind; len(rest) > 0 && rest[0] == '"' { // two quotes are one quote in the field
-			p.text, rest = append(append(p.text, part...), '"'), rest[1:]
+		rest = behind
+		if len(rest) > 0 && rest[0] == '"' { // two quotes are one quote in the field
+			p.text = append(append(p.text, part...), '"')
+			rest = rest[1:]
 			continue
 		}
-		if field.Text = part; begin < len(p.text) {
+		field.Text = part
+		if begin < len(p.text) {
 			p.text = append(p.text, part...)
 			field.Text = p.text[begin:]
 		}
+
 		if p.Quotes != QuotesAsNeeded {
 			return p.readSeparator(field, rest)
 		}
 		ends := len(rest) == 0 || p.hasSeparatorPrefix(rest)
-		if ends && (p.NeedsQuotes(field.Text) || bytes.IndexByte(field.Text, ',') >= 0) || bytes.IndexByte(field.Text, '\n') >= 0 {
+		isAsInSpreadsheet := ends && (p.NeedsQuotes(field.Text) || bytes.IndexByte(field.Text, ',') >= 0)
+		if isAsInSpreadsheet || bytes.IndexByte(field.Text, '\n') >= 0 {
 			return p.readSeparator(field, rest)
 		}
 		return p.readPlainField(row)
@@ -102,11 +111,13 @@ func (p *splitter) readEscapedField(row []byte) (field Field, rest []byte, more 
 	if rest, isNull := bytes.CutPrefix(row, []byte(NullEscape)); isNull && p.escapes && (len(rest) == 0 || p.hasSeparatorPrefix(rest)) {
 		return p.readSeparator(Field{}, rest)
 	}
-	if field.Quoted = p.startsQuoted(row); field.Quoted {
+	field.Quoted = p.startsQuoted(row)
+	if field.Quoted {
 		row = row[1:]
 	} else if !p.escapes {
 		return p.readPlainField(row)
 	}
+
 	begin := len(p.text)
 	p.text = slices.Grow(p.text, 1) // so that an empty text is not nil
 	for ; len(row) > 0 && (field.Quoted || !p.hasSeparatorPrefix(row)); row = row[1:] {
@@ -114,7 +125,8 @@ func (p *splitter) readEscapedField(row []byte) (field Field, rest []byte, more 
 		switch {
 		case c == '\\' && len(row) > 1 && (p.escapes || row[1] == '"' || row[1] == '\\'):
 			row = row[1:]
-			if c = row[0]; strings.IndexByte(escapeLetters, c) >= 0 {
+			c = row[0]
+			if strings.IndexByte(escapeLetters, c) >= 0 {
 				c = escapedBytes[strings.IndexByte(escapeLetters, c)]
 			}
 		case c != '"' || !field.Quoted:
@@ -126,7 +138,8 @@ func (p *splitter) readEscapedField(row []byte) (field Field, rest []byte, more 
 		}
 		p.text = append(p.text, c)
 	}
-	if field.Text = p.text[begin:]; field.Quoted {
+	field.Text = p.text[begin:]
+	if field.Quoted {
 		return field, nil, false, errUnclosedQuote
 	}
 	return p.readSeparator(field, row)

@@ -111,7 +111,8 @@ func (n *numberFormat) appendConverted(dst, cell []byte) ([]byte, error) {
 // decimalSignOf returns the decimal sign of a number, or "" if it is ambiguous. It is known if the number has both kinds of signs,
 // or one of them twice, or if the column has shown one.
 func (n *numberFormat) decimalSignOf(text string) string {
-	point, comma := strings.LastIndex(text, "."), strings.LastIndex(text, ",")
+	point := strings.LastIndex(text, ".")
+	comma := strings.LastIndex(text, ",")
 	switch {
 	case n.decimalSign != "":
 		return n.decimalSign

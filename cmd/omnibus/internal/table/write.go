@@ -163,8 +163,10 @@ func needsApostrophe(text []byte, point byte) bool {
 	case textMark, '\t', '\r', '\n':
 		return true
 	}
-	return string(text) == nullCell || bytes.HasPrefix(text, []byte(base64Mark)) || isFormula(text, point) || isAutoConverted(text, point) ||
-		len(text) < autoConvertedLenMax && autoConvertedPattern().Match(text)
+	if string(text) == nullCell || bytes.HasPrefix(text, []byte(base64Mark)) || isFormula(text, point) || isAutoConverted(text, point) {
+		return true
+	}
+	return len(text) < autoConvertedLenMax && autoConvertedPattern().Match(text)
 }
 
 // autoConvertedPattern matches text with letters or currency signs that spreadsheets convert to a truth value, an amount of money, a date
@@ -217,7 +219,8 @@ func isFormula(text []byte, point byte) bool {
 func isNumber(text []byte, point byte) bool {
 	whole, rest := leadingDigits(text)
 	if fraction, ok := bytes.CutPrefix(rest, []byte{point}); ok && whole > 0 {
-		if whole, rest = leadingDigits(fraction); whole == 0 {
+		whole, rest = leadingDigits(fraction)
+		if whole == 0 {
 			return false
 		}
 	}
@@ -269,7 +272,8 @@ func isAutoConverted(text []byte, point byte) bool {
 // appendQuoted appends a cell, with quotes as in RFC 4180. It also quotes cells that contain another common separator, so
 // that readers need not guess the separator.
 func appendQuoted(dst, cell []byte) []byte {
-	if !bytes.ContainsAny(cell, "\",;|\t\r\n") && (len(cell) == 0 || cell[0] != ' ' && cell[len(cell)-1] != ' ') {
+	isPadded := len(cell) > 0 && (cell[0] == ' ' || cell[len(cell)-1] == ' ')
+	if !isPadded && !bytes.ContainsAny(cell, "\",;|\t\r\n") {
 		return append(dst, cell...)
 	}
 	dst = append(dst, '"')
@@ -279,6 +283,7 @@ func appendQuoted(dst, cell []byte) []byte {
 		if !found {
 			return append(dst, '"')
 		}
-		dst, cell = append(dst, `""`...), rest
+		dst = append(dst, `""`...)
+		cell = rest
 	}
 }
