@@ -83,6 +83,8 @@ func TestReader_ReadsWhatTheSampleShows(t *testing.T) {
 		{objects, "n,v\n1,tea,\n2,1,,\n", tea, ":3: the row has 4 fields"},
 		{objects + " --csv-header --pad-rows --columns ,,", "n,v\n1,tea\n1,tea,\n", tea + " ¶ " + tea, ""},
 		{"--format csv", "k,v\nk,1,\n", "k=v", ":2: the row has 3 fields"},
+		{"--format csv --pad-rows --columns key,value,", "k,v\nk,1,\nk,1,250\n", "k=v ¶ k=1", `:3: column 3 has "250"`},
+		{"--format csv --csv-header", "key,value,\nk,v,\nk,1,250\n", "k=v", `:3: column 3 has "250"`},
 		{"--format tsv --value-json --crlf strip", "n\tv\r\n1\ttea\t\r\n1\ttea\t\r\n", tea + " ¶ " + tea, ""},
 		{objects, "n,v\n\"1\"\t,\"tea\"\t\n", tea, ""},
 

@@ -195,6 +195,9 @@ func (t *csvParser) bindColumns() error {
 		return err
 	}
 
+	if t.options.ValueColumn == "" && !t.columns.BuildsJSONObject() { // no flag has chosen to leave columns out
+		t.others.RejectUnnamedTail(names)
+	}
 	t.others.ShareDecimalSigns(t.rows)
 	t.chosen = chosen
 	t.width = width

@@ -93,7 +93,7 @@ type RowMapper struct {
 	zone      *time.Location // nil if not given
 	headers   []column
 	fields    []column // of the JSON object
-	nameless  []int    // columns of the object without a name
+	nameless  []int    // columns without a name, whose content would be lost
 	textual   bool     // every cell of the object is a text, even an empty one
 	rounded   bool     // a number column has had a cell that a spreadsheet seems to have rounded
 	numbered  bool     // the first column has no name; pandas and R write row numbers in it
@@ -145,6 +145,15 @@ func (c *Columns) NewRowMapper(names ColumnNames, count int, separator string) (
 		r.precomputeJSONKeys()
 	}
 	return r, err
+}
+
+// RejectUnnamedTail makes content after the last named column bad input, unless a flag uses it.
+func (r *RowMapper) RejectUnnamedTail(names ColumnNames) {
+	for i := len(names) - 1; i > 0 && names[i] == ""; i-- {
+		if !r.usesColumn(i) {
+			r.nameless = append(r.nameless, i)
+		}
+	}
 }
 
 // precomputeJSONKeys prepares the fields for RowMapper.buildJSONObjectFast.

@@ -84,6 +84,8 @@ func (r *Reader) FitRow(width int) error {
 		fix = "give all rows the same number of fields, or add --pad-rows if the missing ones are empty"
 	case used == width && r.config.Header:
 		fix += "; if some rows just end with a separator, add --csv-header --pad-rows --columns " + strconv.Quote(strings.Repeat(",", count-1))
+	case used == width:
+		fix += "; if some rows just end with a separator, add --pad-rows, and end --columns with an empty name"
 	}
 	if used == 1 {
 		fix = "if it is a footer, such as a count of rows, remove it or add --on-bad-input skip; otherwise " + fix

@@ -20,6 +20,9 @@ import (
 // added after the record's existing ones. The row must have as many cells as the first row. An empty timestamp is left
 // unset.
 func (r *RowMapper) FillRecord(record *omnibus.Record, row []Field) (err error) {
+	if err := checkUnnamedColumnsEmpty(r.nameless, row); err != nil {
+		return err
+	}
 	if r.columns.BuildsJSONObject() {
 		if record.Value, err = r.buildJSONObject(row); err != nil {
 			return err
@@ -59,9 +62,6 @@ func (r *RowMapper) parseTimestamp(cell []byte) (time.Time, error) {
 
 // buildJSONObject returns the row as a JSON object, in the order of the columns.
 func (r *RowMapper) buildJSONObject(row []Field) ([]byte, error) {
-	if err := checkUnnamedColumnsEmpty(r.nameless, row); err != nil {
-		return nil, err
-	}
 	if r.numbered && len(row[0].Text) > 0 && !isRowNumber(row[0].Text) {
 		return nil, cli.BadInput("column 1 has "+quoteCell(row[0].Text)+" here, but has no name",
 			"--key-column 1 sends it as the key, and --json-columns omits it; or name it with --csv-header --columns NAME, and if the first row is a title, add --skip-lines")
