@@ -93,7 +93,7 @@ func (t *avroType) convertTaggedString(s *jsonValue) (*jsonValue, error) {
 	if !ok {
 		return s, nil
 	}
-	if _, isNumber := numberString(s); isNumber && t.logical != "uuid" && strings.Contains(s.text, ".") {
+	if _, isNumber := numberString(s); isNumber && t.logical != "uuid" {
 		return nil, &mismatchError{text: "want " + t.String() + ", got " + excerpt(s) +
 			", which could be a number or Avro-encoded bytes: write a number without quotes"}
 	}

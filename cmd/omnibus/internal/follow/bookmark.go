@@ -188,6 +188,7 @@ func (b *Bookmark) load(ctx context.Context) (err error) {
 	}
 	s := &b.state
 	s.header, s.Followed, c.Input.KeepPlainCRLF = bookmarkHeader, c.Follow, s.Options[CRLFEndsLines] != "true"
+	c.Input.UnpacksRaw = s.Options[RawKeepsBytes] == ""
 	if kept, err := strconv.Atoi(s.Options[RequestSize]); err == nil {
 		c.RecordBytesMax = kept
 	}

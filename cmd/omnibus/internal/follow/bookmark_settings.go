@@ -16,6 +16,8 @@ const (
 	// PartitionerClass and CRLFEndsLines keep the values with which the input was begun.
 	PartitionerClass = "partitioner.class"
 	CRLFEndsLines    = "crlf_ends_lines"
+	// RawKeepsBytes does too. A job with --format raw that began without it decompresses its files.
+	RawKeepsBytes = "raw_keeps_bytes"
 	// RequestSize keeps its value while records have unknown outcomes, because lines that are too long get no sequences.
 	RequestSize = "max.request.size"
 )
@@ -37,7 +39,7 @@ func (s *bookmarkState) checkSameJob(c *BookmarkConfig) error {
 	for _, name := range slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(s.Options)), maps.Keys(c.Options)))) {
 		before, now := s.Options[name], c.Options[name]
 		switch {
-		case before == now || name == PartitionerClass || name == CRLFEndsLines || name == RequestSize && !s.Settled:
+		case before == now || name == PartitionerClass || name == CRLFEndsLines || name == RawKeepsBytes || name == RequestSize && !s.Settled:
 		case name == RequestSize, before == "" && c.mayAdd(name) && (s.Settled || name == "--quotes"): // unsettled records are compared with the log
 			s.Options[name] = now
 		default:

@@ -68,6 +68,16 @@ type diskReader struct {
 	keepsLive bool // the live file is never decompressed
 	open      int  // the number of handles
 	buffer    []byte
+
+	keepsMatched bool // no file that the arguments select is decompressed
+}
+
+// mayUnpack reports whether the file's text is its decompressed content if it is compressed.
+func (f *diskFile) mayUnpack() bool {
+	if f.reader.keepsMatched && f.matched {
+		return false
+	}
+	return !f.reader.keepsLive || f.role != live
 }
 
 func (r *diskReader) newFile(e entry, h *handle) *diskFile {
@@ -170,7 +180,7 @@ func (f *diskFile) crc(from, to int64) (uint32, bool) {
 // probe finds the file's version, or why it is broken. known has versions of archives, which need not be read again. It fails only
 // with errChanged.
 func (f *diskFile) probe(known []version, wasGrowing bool) error {
-	f.Packed = archiveEnding(f.path) != "" && !(f.reader.keepsLive && f.role == live)
+	f.Packed = archiveEnding(f.path) != "" && f.mayUnpack()
 	err := f.open()
 	if err == nil {
 		err = f.readVersion(known, wasGrowing)
@@ -187,7 +197,7 @@ func (f *diskFile) readVersion(known []version, wasGrowing bool) error {
 	f.status = statOpen(f.handle.File)
 	f.Size, f.Modified, f.ID.Born = f.status.size, f.status.modified, nanos(sysfile.CreationTimeOfOpen(f.handle.File))
 	for _, v := range known {
-		if v.Packed && v.ID == f.ID && v.Size == f.Size && v.Modified == f.Modified {
+		if v.Packed && f.mayUnpack() && v.ID == f.ID && v.Size == f.Size && v.Modified == f.Modified {
 			f.version = v
 			return nil
 		}
@@ -196,7 +206,7 @@ func (f *diskFile) readVersion(known []version, wasGrowing bool) error {
 	if err := f.readAt(head, 0); err != nil {
 		return err
 	}
-	if f.Packed = f.Packed || isCompressed(head) && !(f.reader.keepsLive && f.role == live); f.Packed {
+	if f.Packed = f.Packed || isCompressed(head) && f.mayUnpack(); f.Packed {
 		return f.readArchive(wasGrowing)
 	}
 	f.Len = f.Size

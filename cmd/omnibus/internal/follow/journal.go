@@ -70,6 +70,8 @@ type journalState struct {
 	Encoding string `json:"encoding,omitempty"`
 	// CRLFEndsLines is the opposite of input.Options.KeepPlainCRLF in the first run, and holds for all runs.
 	CRLFEndsLines bool `json:"crlf_ends_lines,omitempty"`
+	// RawKeepsBytes is the opposite of input.Options.UnpacksRaw, and holds for all runs.
+	RawKeepsBytes bool `json:"raw_keeps_bytes,omitempty"`
 	// Begun is set if records were stored that no note shows, because an older version stored them.
 	Begun bool  `json:"begun,omitempty"`
 	Table table `json:"table"`
@@ -205,6 +207,10 @@ func Run(ctx context.Context, c JournalConfig, journal Journal) (Result, error) 
 	if state.Encoding = c.Input.Encoding; state.Settings == nil {
 		state.CRLFEndsLines = !c.Input.KeepPlainCRLF
 	}
+	if changed && !state.hasRecords() {
+		state.RawKeepsBytes = c.Input.Format == "raw"
+	}
+	c.Input.UnpacksRaw = !state.RawKeepsBytes
 	if changed && !state.hasRecords() { // the new syntax may find records
 		for i := range state.Table.Rows {
 			state.Table.Rows[i].Progress.rewind()

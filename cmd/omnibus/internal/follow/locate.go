@@ -31,7 +31,7 @@ func Locate(ctx context.Context, c Config) (string, error) {
 		if err != nil || s.Topic != c.Topic || !s.mayHaveSent() {
 			continue // OpenBookmark reports the error of the usual one
 		}
-		known[path] = knownFiles(ctx, s.Table, c.Files, c.Input.NoDecompress)
+		known[path] = knownFiles(ctx, s.Table, c.Files, c.Input.NoDecompress || s.Options[RawKeepsBytes] != "")
 		if more := len(known[path]) - len(known[best]); more > 0 || more == 0 && best != "" && s.SavedAt.After(bestAt) {
 			best, bestAt = path, s.SavedAt
 		}

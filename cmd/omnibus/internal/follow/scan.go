@@ -166,7 +166,7 @@ func newFollower(ctx context.Context, c Config, t table, onlyNamed bool) (*follo
 	f := &follower{
 		Config: c, selector: s, handlesMax: handlesMax(), logs: make(map[string]*log), since: t.Since, lastID: t.LastID, columns: t.Columns,
 		said: make(map[message]bool), starting: true, stopWatch: func() {},
-		disk: diskReader{ctx: ctx, keepsNULs: onlyNamed || c.Input.AllowsNULs(), keepsLive: c.Input.NoDecompress, buffer: make([]byte, blockBytes)},
+		disk: diskReader{ctx: ctx, keepsNULs: onlyNamed || c.Input.AllowsNULs(), keepsLive: c.Input.NoDecompress, keepsMatched: c.Input.SendsFileBytes(), buffer: make([]byte, blockBytes)},
 	}
 	for _, r := range t.Rows {
 		l := f.logNamed(r.Log)

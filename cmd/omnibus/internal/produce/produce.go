@@ -147,7 +147,6 @@ func (w *options) parseArgs(args []string, flags *pflag.FlagSet) error {
 		w.Files = files
 		m.Add(err)
 	}
-	w.Input.FormatGiven = given("format")
 	m.AddIf(w.Topic == "", "the topic name is empty")
 	m.AddIf(given("repeat") && w.Repeat == 0, "--repeat is 0, want 1 or more")
 	switch {
@@ -206,7 +205,11 @@ func (w *options) checkFiles(ctx context.Context, f *cli.Factory) error {
 		return err
 	}
 	if w.inFolder {
-		return w.prepareFolder(ctx)
+		if err := w.prepareFolder(ctx); err != nil {
+			return err
+		}
+		w.reportSubfolders(f.IO.Err)
+		return nil
 	}
 	if w.Resume != defaultBookmarkPath || w.Follow {
 		return nil

@@ -125,6 +125,9 @@ func (j *job) openResume(ctx context.Context, config *omnibus.Config) error {
 	requestSize := int(admin.IntSetting(*config, follow.RequestSize))
 	j.inputFlags[follow.PartitionerClass], j.inputFlags[follow.RequestSize] = name, strconv.Itoa(requestSize)
 	j.inputFlags[follow.CRLFEndsLines] = strconv.FormatBool(!j.Input.KeepPlainCRLF)
+	if j.Input.Format == "raw" {
+		j.inputFlags[follow.RawKeepsBytes] = "true"
+	}
 	mark, err := j.openBookmark(ctx, requestSize)
 	if err != nil {
 		return err
