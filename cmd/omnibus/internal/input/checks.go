@@ -92,7 +92,7 @@ var checks = [...]check{
 	{"names_like_data", earlyRow, namesLookLikeData, "beside the row at %s, the first row looks like data or a title, but was used as the header row: " +
 		"name the columns with --columns, or skip a title with --skip-lines; --csv-header silences this note"},
 	{"header_as_record", earlyRow, firstRowLooksLikeNames, "the rows up to %s suggest that line %d is a header row, but it was sent as data: " +
-		"--skip-lines %d skips it or the title above it, and --value-json or --csv-header reads the first row as the column names"},
+		"--skip-lines %d skips it or the title above it, and --csv-header reads the first row as the column names"},
 	{"other_header", wordyRow, func(r *Reader, _ []byte) bool { return hasOnlyWords(r.table.row.Fields) },
 		"the row at %s has only words, unlike the first row of data: if it is the header row of another table, pass the files as arguments instead of concatenating them"},
 	{"row_numbers", earlyRow, omitsMoreThanRowNumbers, "the first column has no name and was omitted, although it does not count the rows at %s: --csv-header --columns NAME keeps it"},

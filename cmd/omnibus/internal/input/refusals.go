@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +19,9 @@ type refusal struct{ text string }
 func (e *refusal) Error() string { return e.text }
 
 func refuse(format string, args ...any) error { return &refusal{fmt.Sprintf(format, args...)} }
+
+// IsRefusal reports whether an error of Next is for a source that is readable, but that the options would misread.
+func IsRefusal(err error) bool { return errors.As(err, new(*refusal)) }
 
 // refuseSource makes the reader pass over the source of a piece, and returns the error for Next.
 func (r *Reader) refuseSource(piece *text.Line, why *refusal) error {
@@ -116,11 +118,23 @@ func (t *csvParser) otherSeparator() string {
 	}
 
 	separator := t.rows.Dialect().Separator
+	if isSeparatorWithSign(other, separator) {
+		return ""
+	}
+
 	isMore := strings.Trim(other, separator) != "" && (t.width == 1 || strings.Contains(other, separator))
 	if !isMore || t.options.FieldSeparator != nil || bytes.Count(t.row.Bytes, []byte(other)) < bytes.Count(names, []byte(other)) {
 		return ""
 	}
 	return other
+}
+
+// isSeparatorWithSign reports whether punctuation is the separator and a sign that belongs to the cell beside it, as in "id,$amount".
+func isSeparatorWithSign(punctuation, separator string) bool {
+	const signs = "$€£¥%#@+-"
+	before, after, found := strings.Cut(punctuation, separator)
+	isOnOneSide := before == "" || after == ""
+	return found && isOnOneSide && strings.Trim(before+after, signs) == ""
 }
 
 // guessesHeader reports whether the first row counts as names only because they are needed.
@@ -139,14 +153,23 @@ func (t *csvParser) checkHeaderRow() error {
 	}
 
 	for i, name := range names[:min(len(names), len(t.row.Fields), comparedColumnsMax)] {
-		shape := shapeOf([]byte(name))
-		isNeverName := slices.Contains([]string{shapeTime, shapeAddress, shapeHash}, shape)
-		if isNeverName && shape == shapeOf(t.row.Fields[i].Text) {
+		if isNeverName(name) && shapeOf([]byte(name)) == shapeOf(t.row.Fields[i].Text) {
 			return fmt.Errorf("the first row is not a header row, because %.40q is like the cell below it: "+
 				"name the columns with --columns, or add --csv-header if these are the column names", name)
 		}
 	}
 	return nil
+}
+
+// isNeverName reports whether a cell is a time, a hash or an address. A name may mention an address among its words.
+func isNeverName(cell string) bool {
+	switch shapeOf([]byte(cell)) {
+	case shapeTime, shapeHash:
+		return true
+	case shapeAddress:
+		return !strings.Contains(cell, " ")
+	}
+	return false
 }
 
 // checkRowNumbers returns an error if the unnamed first column, which is left out, has numbers that do not count the rows. pandas counts

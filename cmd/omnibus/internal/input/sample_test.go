@@ -114,6 +114,9 @@ func TestReader_ReadsWhatTheSampleShows(t *testing.T) {
 		{"--skip-lines 1 --record-start ^e", "e0\ne1\n x\ne2\n", "e1\n x ¶ e2", ""},
 		{"-K :", "[12:30] up\n", "[12=30] up", ""},
 		{objects, ",v\n0,a\n1,b\n,v\n0,c\n", `{"v":"a"} ¶ {"v":"b"} ¶ {"v":"c"}`, ""},
+		{objects, "id,$amount\n1,$5\n", `{"id":"1","$amount":"$5"}`, ""},
+		{objects, "rate%;n\n5%;2\n", `{"rate%":"5%","n":"2"}`, ""},
+		{objects, "n,Mail (as me@example.org)\n1,a@example.org\n", `{"n":"1","Mail (as me@example.org)":"a@example.org"}`, ""},
 		{objects, "\"Last, First\"\n\"Doe, John\"\n", `{"Last, First":"Doe, John"}`, ""},
 	} {
 		for _, from := range []io.Reader{strings.NewReader(test.input), iotest.OneByteReader(strings.NewReader(test.input))} {

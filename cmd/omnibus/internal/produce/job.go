@@ -239,10 +239,18 @@ func (j *job) handleReadError(ctx context.Context, err error) bool {
 	}
 	j.own.badInput, j.own.unread, j.own.lastBad = true, true, badInputPlace{endsFile: true}
 	if j.resume != nil { // the next file's positions depend on the rest of this one
-		j.errors.printLine("stopped here: run the command again when the file is complete and readable")
+		j.errors.printLine("stopped here: " + unreadFileAdvice(err))
 		return false
 	}
 	return j.continueAfterBadInput()
+}
+
+// unreadFileAdvice returns how a run with a bookmark gets past a file that it has not read.
+func unreadFileAdvice(err error) string {
+	if input.IsRefusal(err) {
+		return "add that flag or correct the file; if the bookmark rejects the flag because records were sent without it, send this file with another command"
+	}
+	return "run the command again when the file is complete and readable"
 }
 
 // handleBadInput counts an invalid record, prints the error, and reports whether to continue.
