@@ -41,6 +41,8 @@ type Preamble struct {
 	// Table is nil unless the file is a table. Width is its number of columns.
 	Table *table.Preamble `json:"table,omitempty"`
 	Width int             `json:"width,omitempty"`
+	// Begun reports whether lines were finished. The file that continues them after a rotation is not refused.
+	Begun bool `json:"begun,omitempty"`
 }
 
 // Unended identifies a last record that had no end by its first line and a checksum. The zero value means none.
@@ -109,8 +111,14 @@ func (r *Reader) tableConfig(parser *csvParser) *table.FollowConfig {
 	return config
 }
 
-// isBegun reports whether an earlier Reader has finished lines of the file.
-func (r *Reader) isBegun() bool { return r.stream != nil && r.stream.Finished+r.stream.LinesBefore > 0 }
+// isBegun reports whether an earlier Reader has finished lines of the file, or of the log that it continues.
+func (r *Reader) isBegun() bool {
+	s := r.stream
+	if s == nil {
+		return false
+	}
+	return s.Finished+s.LinesBefore > 0 || s.Preamble.Begun
+}
 
 // isFinished reports whether an earlier Reader has handled a result of nextPiece. It records a piece that has no end.
 func (r *Reader) isFinished(piece *text.Line, err error) bool {
@@ -176,7 +184,7 @@ func (r *Reader) LineEnd() (end []byte, unit int) {
 
 // PreambleAfter returns the preamble for a Reader that begins after a line of the Stream's file.
 func (r *Reader) PreambleAfter(line uint64) Preamble {
-	p := Preamble{Form: r.stream.source.text.Form()}
+	p := Preamble{Form: r.stream.source.text.Form(), Begun: line > 0 || r.stream.Preamble.Begun}
 	if r.table != nil {
 		p.Width = r.table.width
 		for _, t := range r.stream.tables {

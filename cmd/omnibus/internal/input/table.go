@@ -25,7 +25,7 @@ type csvParser struct {
 	row     *table.Row // the last row
 	note    func(class string, seq uint64, details ...any)
 	midway  bool // the rows begin below the first ones of their file
-	begun   bool // an earlier Reader has finished lines of the file
+	begun   bool // as Reader.isBegun reports
 	// swapNames records the column names of a file, and returns those of an earlier one.
 	swapNames func([]string) []string
 	tableState
